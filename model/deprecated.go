@@ -45,8 +45,8 @@ func (p *Problem) Search() *search.Problem {
 	return &search.Problem{Model: strictModel{p.partition}, Steps: p.partition.Steps}
 }
 
-// strictModel wraps a partition's model so that it also rejects the replies that are wrong in every
-// order of the operations.
+// strictModel wraps the sequential model of a partition. It also rejects the replies that were
+// already found to be violations before the linearizability search began.
 type strictModel struct{ *broker.Partition }
 
 func (m strictModel) Apply(s search.State, step int32, out []search.State) []search.State {
@@ -65,7 +65,7 @@ func (m strictModel) violated(step int32) *broker.Violation {
 	return nil
 }
 
-// Checked counts the operations that take part in the search, that is, have a search step.
+// Checked returns the number of operations in the history that the linearizability check covers.
 func (p *Problem) Checked() int {
 	checked, _, _ := p.partition.Counts()
 	return checked
@@ -77,10 +77,12 @@ func (p *Problem) Unknowns() int {
 	return unknown
 }
 
-// Placed converts an order that search.Fast found into the form that Replay verifies.
+// Placed converts a linearization found by search.Fast into a list of history operations. Pass the
+// list to Replay to verify it independently.
 func (p *Problem) Placed(order *search.Order) []Placed { return Order(p.partition, order) }
 
-// Mismatch explains why the model rejects a step in a state.
+// Mismatch returns a readable explanation of a failed linearizability check. d holds the operation
+// at which the check got stuck, and the partition state that contradicts its reply.
 func (p *Problem) Mismatch(d search.DeadEnd) string {
 	o, why := p.operation(d.Step), cmp.Or(strictModel{p.partition}.violated(d.Step), new(p.partition.Explain(d)))
 	return fmt.Sprintf("line %d, process %d: %s; %s (in the state %s)", o.Line, o.Client, Describe(o.Request, o.Reply), why.Note, d.State)
@@ -123,9 +125,9 @@ func (p *Problem) Model(ctx context.Context) porcupine.Model {
 	return m
 }
 
-// Interrupted names the limit that stopped the porcupine checker, in its run on the result of the
-// latest call to p.Model. It returns "" if none did, and only then does porcupine's failure to find
-// a linearization prove that there is none.
+// Interrupted returns the resource limit that stopped the Porcupine linearizability checker, or ""
+// if none did. It refers to the model from the latest call to p.Model. A failed check proves a
+// violation only if the result is "".
 func (p *Problem) Interrupted() string {
 	if err := p.adapter.Err(); err != nil {
 		return err.Error()
@@ -133,12 +135,13 @@ func (p *Problem) Interrupted() string {
 	return ""
 }
 
-// Steps returns the number of steps executed by the model that Model last returned.
+// Steps returns how many state transitions the linearizability checker has tried. It counts those of
+// the model from the latest call to p.Model.
 func (p *Problem) Steps() int64 { return p.adapter.Steps() }
 
-// Cut runs purgelab's own linearizability search (search.Fast) to spare porcupine, the slower
-// checker, some work. If that search finds a linearization, Cut clears p.Operations, which leaves
-// porcupine nothing to check. Cut returns true if the history is not linearizable.
+// Cut runs purgelab's own linearizability checker (search.Fast) as a shortcut before the slower
+// Porcupine checker. It returns true if it proves that the history is not linearizable. If it finds
+// a linearization, it empties p.Operations, so that Porcupine passes at once.
 //
 // Deprecated: Use search.Fast.
 func (p *Problem) Cut(ctx context.Context) (refuted bool) {
@@ -149,7 +152,8 @@ func (p *Problem) Cut(ctx context.Context) (refuted bool) {
 	return !r.Linearizable && r.Err == nil
 }
 
-// Stuck describes the point at which porcupine could not extend its order.
+// Stuck describes where the Porcupine linearizability checker failed: the longest sequence of
+// operations that it could linearize, and the operation that could not come next.
 type Stuck struct {
 	// Order holds the indexes in Problem.Operations of the longest order found.
 	Order []int
@@ -159,8 +163,9 @@ type Stuck struct {
 	Reason string
 }
 
-// Explain finds the operation that no order explains, given the longest partial order of
-// a failed run. It reports false if every operation is in that order.
+// Explain diagnoses a failed linearizability check. Its argument is the longest sequence of
+// operations that Porcupine could linearize. Explain returns the operation that cannot come next,
+// and the reason. It returns false if the sequence already includes every required operation.
 func (p *Problem) Explain(order []int) (Stuck, bool) {
 	ctx := context.Background()
 	adapter := search.NewAdapter(ctx, p.Search(), p.limits)
@@ -189,9 +194,8 @@ func (p *Problem) Until(time int64) []porcupine.Operation {
 	return slices.DeleteFunc(slices.Clone(p.Operations), func(o porcupine.Operation) bool { return o.Call > time })
 }
 
-// Kept returns the model state after the given number of entries of the linearization being
-// verified. It returns nil if a new incarnation, which may lose the latest writes, may not roll back
-// to that state.
+// Kept returns the state to which the partition rolls back if data loss keeps only the given number of
+// leading entries of the linearization. It returns nil if the durability policy forbids that rollback.
 //
 // Deprecated: Only a search needs this method. Use search.Fast and Replay.
 func (p *Proof) Kept(entries int) *State {
@@ -201,9 +205,9 @@ func (p *Proof) Kept(entries int) *State {
 	return p.incarnations.states[entries]
 }
 
-// Since returns where operation i last took effect in the linearization being verified, counted from
-// 1, or 0 if it has not. lost is true if the rollback to a new incarnation discarded that effect.
-// Call it only for a history that has a new incarnation.
+// Since returns the 1-based index of the latest execution of operation i in the linearization, or 0
+// if there is none. lost is true if that execution was lost when the partition restarted as a new
+// incarnation. Call Since only for a history that has such a restart.
 //
 // Deprecated: Only a search needs this method. Use search.Fast and Replay.
 func (p *Proof) Since(i int32) (place int, lost bool) {

@@ -8,7 +8,8 @@ import (
 	"purgelab/model/op"
 )
 
-// executor executes the operations of one history for Replay and checks their replies.
+// executor runs the operations of a recorded history on the sequential model of a partition, and
+// compares the model's replies with the recorded ones.
 type executor struct {
 	sem              Semantics
 	ops              []Operation
@@ -38,8 +39,8 @@ func newExecutor(sem Semantics, ops []Operation) *executor {
 
 func (e *executor) initial() *State { return e.usage.withPreexisting(create(e.firstIncarnation)) }
 
-// execute runs request r on the model, as Semantics.Step does. To keep the state small, it does not
-// track the client sessions that cannot affect any reply of the history.
+// execute runs request r on the sequential model in state s, and returns the next state and the reply. To
+// keep the state small, it omits the client sessions whose deduplication never matters in this history.
 func (e *executor) execute(s *State, r *op.Request, c Choice) (*State, op.Reply) {
 	request, sessions := *r, s.sessions
 	if e.usage.ignoresSession(s, r) {
@@ -52,8 +53,9 @@ func (e *executor) execute(s *State, r *op.Request, c Choice) (*State, op.Reply)
 	return next, reply
 }
 
-// differs calls Differs, but ignores the fields that the history does not record. It also rejects
-// an op.Gone reply (the polled records were removed) that no purge or deletion explains.
+// differs describes how the recorded reply (got) differs from the model's reply (want), or returns
+// "" if they match. It ignores the fields that the history does not record. A reply that says the
+// polled records were removed (op.Gone) is accepted only if a purge or a deletion can explain it.
 func (e *executor) differs(o *Operation, want, got *op.Reply) string {
 	if got.Code == op.Gone && !e.usage.sequenced[o.Request.Session] && !e.removals.within(o.Call, o.Return) {
 		return notRemoved
@@ -78,10 +80,12 @@ func (e *executor) differs(o *Operation, want, got *op.Reply) string {
 	return Differs(o.Request, &w, got)
 }
 
-// mayBeOvertaken reports whether the conditional purge o may have been answered ok although its
-// condition failed. That happens if a purge to a higher generation takes effect before o's reply.
-// Only the rejection of a concurrent purge to a lower generation can reveal this, so the result is
-// false if there is no such rejection.
+// mayBeOvertaken reports whether purge o may have been answered ok although its precondition (the
+// expected end of the log) failed. The broker answers ok if a later purge, with a higher generation,
+// takes effect before o's reply.
+//
+// The failure is observable only if a concurrent purge to a lower generation was refused. Without
+// such a refusal in the history, the result is false.
 func (e *executor) mayBeOvertaken(o *Operation) bool {
 	r := o.Request
 	if r.Kind != op.Purge || r.Expected == nil || r.Intent == 0 || o.Reply == nil || o.Reply.Code != op.OK {

@@ -6,17 +6,17 @@ import (
 	"purgelab/model/op"
 )
 
-// incarnationStart records how much of the previous incarnation's log an incarnation is known to
-// have kept: the generation and end offset at the last op known to be committed in the previous one.
+// incarnationStart records the log prefix that an incarnation is sure to share with its predecessor. The
+// prefix ends at the predecessor's last known commit point, given as a generation and an end offset.
 type incarnationStart struct {
 	incarnation op.Incarnation
 	generation  op.Generation
 	end         op.Offset
 }
 
-// Begin returns the initial state of incarnation i, given the state s that survived from the
-// previous incarnation. agreed is the position up to which their logs are known to match. If it is
-// beyond the end of s, or in another incarnation, the end of s is used instead.
+// Begin returns the initial state of incarnation i. The receiver s is the state that survived from the
+// previous incarnation. The position argument marks the end of the log prefix that both incarnations
+// share. It defaults to the end of s if it lies beyond that end or in another incarnation.
 func (s *State) Begin(i op.Incarnation, agreed op.Position) *State {
 	agreed = s.agreed(agreed)
 	n := *s
@@ -33,9 +33,9 @@ func (s *State) agreed(p op.Position) op.Position {
 	return p
 }
 
-// isValid reports whether p still refers to an offset of the current log. p's generation must be
-// current, and every later incarnation must have begun in that generation and be known to have kept
-// the log up to and including p's offset.
+// isValid reports whether a client's position p still refers to the same place in the log. A purge
+// invalidates p. So does a new incarnation, unless it is known to have kept the log up to and
+// including p.
 func (s *State) isValid(p op.Position) bool {
 	if p.Generation != s.generation || p.Incarnation > s.incarnation || p.Incarnation < s.firstIncarnation {
 		return false
@@ -48,7 +48,8 @@ func (s *State) isValid(p op.Position) bool {
 	return true
 }
 
-// newIncarnation starts the partition's next incarnation without losing any data of s.
+// newIncarnation returns the state and the reply after the partition restarts as a new incarnation,
+// with all its data intact. c supplies the incarnation's number and the last known commit point.
 func (s *State) newIncarnation(c Choice) (*State, op.Reply) {
 	n := s.Begin(c.Incarnation, c.Agreed)
 	reply := n.bounds(op.OK)
@@ -56,9 +57,11 @@ func (s *State) newIncarnation(c Choice) (*State, op.Reply) {
 	return n, reply
 }
 
-// wrongIncarnation reports whether r must be rejected because it targets another incarnation. A
-// purge that restarts offsets is an exception, because it applies in any incarnation once the
-// metadata plane has committed it. It is rejected only if c.Refused says that it was not committed.
+// wrongIncarnation reports whether request r must be rejected because it targets another incarnation
+// of the partition.
+//
+// A purge that restarts offsets is valid in any incarnation once the metadata plane has committed
+// it. The model cannot see that commit, so the caller sets c.Refused if the purge was not committed.
 func (sem Semantics) wrongIncarnation(s *State, r *op.Request, c Choice) bool {
 	if r.Incarnation == 0 || r.Incarnation == s.incarnation {
 		return false
@@ -66,8 +69,8 @@ func (sem Semantics) wrongIncarnation(s *State, r *op.Request, c Choice) bool {
 	return c.Refused || r.Kind != op.Purge || sem.Numbering == Continue
 }
 
-// mayLose reports whether an operation of kind k that took effect may be missing from the next
-// incarnation. l lists the kinds of loss that this incarnation is allowed.
+// mayLose reports whether an applied operation of kind k may be lost when the partition restarts as a new
+// incarnation. l lists the data that the restart may lose: messages, bookmarks, or even fsynced writes.
 func mayLose(l op.Losses, k op.Kind) bool {
 	if l&op.LosesSynced != 0 {
 		return true

@@ -23,7 +23,8 @@ type log struct {
 	hash   uint64 // of all messages in order
 }
 
-// chunks lists the chunks of a log. All but the last are full.
+// chunks is the storage of the model's in-memory message log: a list of fixed-size arrays of
+// messages, which versions of the log share. All but the last are full.
 type chunks struct{ list []*chunk }
 
 // chunk holds consecutive messages. messages[:used] is immutable.
@@ -49,15 +50,15 @@ func (l log) append(batch []op.Payload, ts op.Timestamp) log {
 	return l
 }
 
-// continuesWith reports whether another log that shares l's memory has already written m in the
-// slot after l's last message.
+// continuesWith reports whether the storage slot after l's last message already holds m, so that
+// appending m needs no write. Versions of a log share storage, and another version may have appended m.
 func (l log) continuesWith(m op.Record) bool {
 	k, i := l.n/chunkSize, l.n%chunkSize
 	return l.chunks != nil && k < len(l.chunks.list) && i < l.chunks.list[k].used && l.chunks.list[k].messages[i] == m
 }
 
-// writableChunk returns the chunk for the next message. It copies the last chunk if another
-// log has already used that slot.
+// writableChunk returns the array to which the next message can be appended. Versions of a log share
+// these arrays, so it copies the last one if another version has already appended to it.
 func (l *log) writableChunk() *chunk {
 	k, used := l.n/chunkSize, l.n%chunkSize
 	if l.chunks == nil {

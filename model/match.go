@@ -6,7 +6,8 @@ import (
 	"purgelab/model/op"
 )
 
-// ChoiceOf extracts from a reply the values that the contract leaves to the implementation.
+// ChoiceOf extracts from a recorded reply the values that the model cannot predict, such as the
+// timestamp of an append or the ID of a new session. The model needs them to reproduce the reply.
 func ChoiceOf(r *op.Request, got *op.Reply) Choice {
 	c := Choice{Timestamp: got.Timestamp, Session: got.Session, Gone: got.Code == op.Gone, Refused: got.Code == op.StaleIncarnation}
 	if r.Kind == op.NewIncarnation {

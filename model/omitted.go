@@ -6,9 +6,9 @@ import (
 	"purgelab/model/op"
 )
 
-// omittedFields reports which fields all replies of a history omit. bare is true if the
-// replies have positions and all of them are plain offsets. untimed is true if no reply has
-// a timestamp.
+// omittedFields detects the optional fields that a history's replies never include. The first result
+// is true if the replies give log positions only as offsets, without an incarnation or a generation.
+// The second is true if no reply has a timestamp.
 func omittedFields(ops []Operation) (bare, untimed bool) {
 	untimed = true
 	positioned, tagged := false, false

@@ -30,11 +30,13 @@ type Operation struct {
 // forever is the return time of an operation whose outcome is unknown.
 const forever = math.MaxInt64
 
-// firstIncarnation returns the incarnation in which a history begins, and whether the history has a
-// new-incarnation operation. If such an operation was answered, the result is the incarnation that
-// it ended. Otherwise it is the highest one named by a reply, or by a request that was not rejected
-// as stale. The early acknowledgement of a purge (Operation.Promise) is ignored if a new-incarnation
-// operation has no reply, because it may name an incarnation that never began.
+// firstIncarnation returns the partition's incarnation at the start of a history, and whether the
+// history has a request to start a new incarnation.
+//
+// If such a request was answered, its reply names the previous incarnation, and that is the result.
+// Otherwise the result is the highest incarnation in any reply, or in any request not rejected as
+// stale. If such a request went unanswered, purges that were acknowledged before being applied are
+// ignored: they may name an incarnation that never began.
 func firstIncarnation(ops []Operation) (i op.Incarnation, reincarnated bool) {
 	i = 1
 	var promised op.Incarnation

@@ -29,7 +29,8 @@ func NewPartition(sem Semantics, ops []Operation) *broker.Partition {
 	}, converted)
 }
 
-// Order converts a linearization that the fast search found into the form that Replay verifies.
+// Order converts a linearization found by search.Fast into a list of history operations. Pass the
+// list to Replay, which verifies it on an independent model.
 func Order(p *broker.Partition, order *search.Order) []Placed {
 	out := make([]Placed, 0, len(order.Taken))
 	p.Entries(order, func(e broker.Entry) { out = append(out, Placed{Open: e.Open, Index: e.Index, As: As(e.Kind)}) })

@@ -7,13 +7,12 @@ import (
 	"purgelab/model/op"
 )
 
-// notRemoved is the reason for rejecting an op.Gone reply (the polled records were removed) that no
-// purge or deletion explains.
+// notRemoved is the model's error message for a poll that says its records were removed (op.Gone),
+// when no purge or deletion can have removed them.
 const notRemoved = "the reply is gone, but no purge or delete-records can have removed the range"
 
-// removals indexes the operations that may have removed messages. calls holds their call
-// times in ascending order, and until[i] is the latest time at which any of the first i+1
-// may have taken effect.
+// removals indexes a history's purges and deletions by time. The slice calls lists their start times in
+// ascending order. until[i] is the latest time at which any of the operations 0 to i may take effect.
 type removals struct{ calls, until []int64 }
 
 func removalsOf(ops []Operation) removals {
@@ -43,7 +42,7 @@ func removalsOf(ops []Operation) removals {
 	return r
 }
 
-// within reports whether a removal may have taken effect between call and ret.
+// within reports whether a purge or a deletion may have taken effect between the two given times.
 func (r removals) within(call, ret int64) bool {
 	n, _ := slices.BinarySearchFunc(r.calls, ret, cmp.Compare[int64])
 	return n > 0 && r.until[n-1] > call

@@ -6,8 +6,8 @@ import (
 	"purgelab/model/op"
 )
 
-// Placed is one entry of an order, which is a proposed linearization of a history. It is kept small
-// because an order has about one entry per operation.
+// Placed is one element of a proposed linearization, usually the execution of one operation of the
+// history. The struct is kept small because there is about one per operation.
 type Placed struct {
 	// Open is the value that the implementation chose if no reply shows it: the timestamp of
 	// an append or the generation of a purge. For a Cut it is the number of entries kept.
@@ -16,7 +16,8 @@ type Placed struct {
 	As    As
 }
 
-// As is the kind of an entry in a linearization: an operation, a repeat of it, or a rollback.
+// As says what one element of a linearization does: it executes an operation, executes a duplicate
+// of its request, or rolls the partition back after data loss.
 type As uint8
 
 const (
@@ -30,7 +31,8 @@ const (
 	Cut
 )
 
-// choice returns x.Open, the timestamp or generation that the implementation chose, as a Choice.
+// choice returns the value that the model needs to execute x but that no reply shows: the timestamp
+// of an append, or the generation of a purge.
 func (x *Placed) choice() Choice {
 	return Choice{Timestamp: op.Timestamp(x.Open), Generation: op.Generation(x.Open)}
 }
@@ -76,7 +78,8 @@ type Proof struct {
 	incarnations *incarnationTracker // nil if the history has no new incarnation
 }
 
-// NewProof returns a Proof that starts from a newly created partition.
+// NewProof returns a verifier for a proposed linearization of the history ops. Its model starts as a
+// newly created partition.
 func NewProof(sem Semantics, ops []Operation) *Proof {
 	e := newExecutor(sem, ops)
 	p := &Proof{executor: e, state: e.initial(), placed: make([]bool, len(ops))}
@@ -88,7 +91,7 @@ func NewProof(sem Semantics, ops []Operation) *Proof {
 	return p
 }
 
-// Places returns the number of entries replayed so far.
+// Places returns how many elements of the proposed linearization have been verified so far.
 func (p *Proof) Places() int { return p.entries }
 
 // Place replays the next entry. Any error is an *OrderError, after which the Proof must not
@@ -127,8 +130,8 @@ func (p *Proof) Place(x Placed) error {
 	return nil
 }
 
-// admit marks operation i as placed. It returns the reason why the operation may not come
-// next, or "" if it may.
+// admit checks that operation i may come next in the linearization being verified, and marks it as used.
+// It returns "" on success. Otherwise it returns the reason, such as a violation of real-time order.
 func (p *Proof) admit(i int32) string {
 	o := &p.ops[i]
 	switch {
@@ -148,7 +151,8 @@ func (p *Proof) admit(i int32) string {
 	return ""
 }
 
-// Complete returns an *OrderError if the order omits an operation that must take effect.
+// Complete finishes the verification of a linearization. It returns an *OrderError if the
+// linearization left out an operation that must have taken effect.
 func (p *Proof) Complete() error {
 	for i := range p.ops {
 		if !p.placed[i] && p.requiredReply(&p.ops[i]) != nil {
@@ -159,9 +163,10 @@ func (p *Proof) Complete() error {
 }
 
 // requiredReply returns the reply that the model must give for o, or nil if any reply is acceptable.
-// For a purge that was acknowledged before it was applied, that is the reply which the
-// acknowledgement promised (o.Promise). If the history has new incarnations, any reply to such a
-// purge is acceptable, because it may be applied, lost and applied again.
+//
+// A purge may be acknowledged before it is applied. The model must then match that acknowledgement
+// (o.Promise), unless the partition restarts as a new incarnation during the history. In that case
+// the purge may be applied, lost and applied again, so any reply is acceptable.
 func (p *Proof) requiredReply(o *Operation) *op.Reply {
 	if o.Reply == nil && p.incarnations == nil {
 		return o.Promise
@@ -169,8 +174,8 @@ func (p *Proof) requiredReply(o *Operation) *op.Reply {
 	return o.Reply
 }
 
-// step executes one entry. It returns how the recorded reply differs from the model's, or
-// "".
+// step executes operation o on the model as x, the next element of the linearization being verified.
+// It describes how the recorded reply differs from the model's, or returns "" if they match.
 func (p *Proof) step(o *Operation, x Placed) (reason string) {
 	got := p.requiredReply(o)
 	if got == nil || x.As == Again {

@@ -7,9 +7,9 @@ import (
 	"purgelab/model/op"
 )
 
-// incarnationTracker is the additional state that Replay needs for a history with new
-// incarnations. A Cut entry rolls the partition back to an earlier state; the tracker saves
-// those states and records which entries were lost.
+// incarnationTracker supports verifying a linearization in which the partition loses its latest
+// writes and restarts as a new incarnation. It saves the earlier states to which the partition may
+// roll back, and records which operations each rollback discarded.
 type incarnationTracker struct {
 	list                []*Operation // the new-incarnation operations that have a reply
 	pending             *Operation   // the new incarnation between its Cut and its own entry, or nil
@@ -46,8 +46,8 @@ func (t *incarnationTracker) successor(i op.Incarnation) *Operation {
 	return nil
 }
 
-// saveOnlyFor reduces memory use when the whole linearization is known in advance: the tracker then
-// saves only the states to which a rollback (a Cut entry) in order returns.
+// saveOnlyFor restricts the saved model states to those that the given linearization rolls back to.
+// This reduces memory use when the whole linearization is known in advance.
 func (t *incarnationTracker) saveOnlyFor(order []Placed) {
 	t.wanted = map[int]bool{}
 	for _, x := range order {
@@ -57,8 +57,8 @@ func (t *incarnationTracker) saveOnlyFor(order []Placed) {
 	}
 }
 
-// saveState saves the current state of p, so that a later Cut can roll back to it. o is the
-// operation that p replayed last, or nil if there is none yet.
+// saveState saves the current model state of the verifier p, so that a later data loss can roll the
+// partition back to it. o is the operation that p executed last, or nil if there is none yet.
 func (t *incarnationTracker) saveState(p *Proof, o *Operation) {
 	if o != nil && o.Request.Kind == op.NewIncarnation && t.pending == nil {
 		t.minKept = p.entries
@@ -71,7 +71,8 @@ func (t *incarnationTracker) saveState(p *Proof, o *Operation) {
 	}
 }
 
-// recordEntry records that p has executed the entry x. before is the state that preceded x.
+// recordEntry notes that the verifier p has executed x, the next element of a linearization. If x must be
+// durable, later rollbacks may no longer discard it. The last argument is the model state before x.
 func (t *incarnationTracker) recordEntry(p *Proof, x Placed, before *State) {
 	o := &p.ops[x.Index]
 	t.lastEntry[x.Index] = int32(p.entries + 1)
@@ -83,9 +84,9 @@ func (t *incarnationTracker) recordEntry(p *Proof, x Placed, before *State) {
 	}
 }
 
-// cut models the loss of writes before the new-incarnation operation o. It rolls the partition back
-// to an earlier state of the linearization; kept is the number of entries that survive. It returns
-// the reason if that rollback is not allowed, or "".
+// cut models the loss of the latest writes before operation o starts a new incarnation. It rolls the
+// partition back to its state after a prefix of the linearization; the argument kept is the length
+// of that prefix. It returns "" if the rollback is allowed, and otherwise the reason why not.
 func (p *Proof) cut(o *Operation, kept int64) string {
 	t := p.incarnations
 	s := t.states[int(kept)]
@@ -103,9 +104,9 @@ func (p *Proof) cut(o *Operation, kept int64) string {
 	return ""
 }
 
-// checkAgreedPrefix verifies that the new incarnation o, which starts from state s after a
-// rollback, has the previous incarnation's messages up to the position that o reports as common to
-// both. It returns the difference, or "".
+// checkAgreedPrefix verifies that a rollback changed no committed message. Operation o starts a new
+// incarnation from state s, and its reply gives the position up to which the old log was committed.
+// The old and new logs must match up to there. The result describes the difference, or is "".
 func (t *incarnationTracker) checkAgreedPrefix(s *State, o *Operation) string {
 	a := o.Reply.Agreed
 	switch {
@@ -122,18 +123,19 @@ func (t *incarnationTracker) checkAgreedPrefix(s *State, o *Operation) string {
 	return ""
 }
 
-// lost reports whether a Cut (a rollback) discarded the latest execution of operation i.
+// lost reports whether operation i was discarded when the partition rolled back after data loss, and
+// has not been executed again since.
 func (t *incarnationTracker) lost(i int32) bool {
 	at := int(t.lastEntry[i]) - 1
 	return at >= 0 && slices.ContainsFunc(t.cuts, func(s span) bool { return s.from <= at && at < s.to })
 }
 
-// checkRepeat returns the reason why operation i may not take effect again, or "" if it may.
-//
-// A request that was lost in the rollback to a new incarnation may be repeated if the client sent it
-// more than once, because another copy may be in the log from which that incarnation starts. The
-// metadata plane retries a committed purge request until the partition applies or refuses it, so
-// such a purge may be repeated if it was lost or was concurrent with the start of a new incarnation.
+// checkRepeat returns "" if operation i may be executed a second time, and otherwise the reason why not.
+// A second execution requires that the partition restarted as a new incarnation, and one of these:
+//   - The restart lost the first execution, and the client sent the request more than once. The
+//     surviving replica's log may hold the duplicate.
+//   - The operation is a purge that was lost in the restart or concurrent with it. The metadata plane
+//     retries a committed purge until the partition applies or refuses it.
 func (p *Proof) checkRepeat(i int32) string {
 	o, t := &p.ops[i], p.incarnations
 	intent := o.Request.Kind == op.Purge && o.Request.Intent != 0 && p.sem.Numbering == Restart
@@ -147,7 +149,8 @@ func (p *Proof) checkRepeat(i int32) string {
 	return ""
 }
 
-// overlaps reports whether o is concurrent with a new-incarnation operation.
+// overlaps reports whether operation o is concurrent with a restart of the partition as a new
+// incarnation.
 func (t *incarnationTracker) overlaps(o *Operation) bool {
 	return slices.ContainsFunc(t.list, func(x *Operation) bool { return x.Call < o.Return && o.Call < x.Return })
 }

@@ -60,9 +60,11 @@ func (x *logStep) readCompacted(read func() bool) bool {
 	return ok
 }
 
-// passed returns the range of offsets that a poll read through. Messages in it that the poll skipped
-// were compacted, so no later read may return them. The range is empty if another replica may serve
-// a later read, because each replica compacts independently.
+// passed returns the range of offsets that the poll scanned. A message in that range that the poll
+// did not return was compacted, so no later read may return it.
+//
+// Each replica compacts independently. The range is therefore empty if reads may come from different
+// replicas.
 func (x *logStep) passed() span {
 	n := len(x.Answer.Records)
 	if n == 0 || x.model.UndoneCuts || x.model.StaleReads {
@@ -91,8 +93,8 @@ func withoutEntries(entries, removed []entry) []entry {
 	return out
 }
 
-// compactedBy finds an earlier poll that skipped a message, which proves it compacted. It is used
-// only for explanations.
+// compactedBy returns the index of an earlier poll that skipped message m, or noOp if there is none.
+// Such a poll shows that compaction had removed m. Only violation reports use the result.
 func (x *logStep) compactedBy(m *message) int32 {
 	for i := range int32(len(x.model.Ops)) {
 		earlier := logStep{execution: execution{Op: &x.model.Ops[i]}, logState: logState{model: x.model}}

@@ -25,16 +25,16 @@ type era uint32
 
 func (e era) recovering() bool { return e%2 == 1 }
 
-// succession is a completed new-incarnation operation: a restart of the partition's log after a
-// majority of replicas may have lost writes.
+// succession is a recorded operation that successfully started a new incarnation of the partition.
+// That restarts the partition's log after a majority of replicas may have lost writes.
 type succession struct {
 	*foreign.Op
 	index   int32
 	diverge search.Step
 }
 
-// findIncarnations lists the completed new-incarnation operations, and finds the incarnation in
-// which the history begins.
+// findIncarnations scans the history for the operations that successfully started a new incarnation
+// of the partition. It also determines the partition's incarnation at the start of the history.
 func (m *logModel) findIncarnations() {
 	m.born, m.bornBy = 1, noOp
 	for i := range int32(len(m.Ops)) {
@@ -60,7 +60,9 @@ func (m *logModel) findIncarnations() {
 	}
 }
 
-// eraOf returns the phase of the history in which incarnation i serves clients.
+// eraOf returns the number of the period in which incarnation i serves clients, and whether the
+// history has that period. Periods of service have even numbers, and the recoveries between them
+// have odd numbers.
 func (m *logModel) eraOf(i op.Incarnation) (era, bool) {
 	if len(m.successions) == 0 || i == m.born {
 		return 0, true
@@ -76,8 +78,9 @@ func (s *logState) incarnation() op.Incarnation {
 	return s.model.successions[s.era/2-1].Answer.Position.Incarnation
 }
 
-// incarnationBy returns the index of the operation that started or revealed the partition's current
-// incarnation, for a violation report to cite, or noOp if there is none.
+// incarnationBy returns the index of the operation that started the partition's current incarnation.
+// For the first incarnation, it returns an operation whose reply shows its number, or noOp if there
+// is none. Violation reports cite that operation.
 func (s *logState) incarnationBy() int32 {
 	if s.era < 2 {
 		return s.model.bornBy
@@ -85,8 +88,8 @@ func (s *logState) incarnationBy() int32 {
 	return s.model.successions[s.era/2-1].index
 }
 
-// survives reports whether a position from an earlier incarnation is still valid. It is valid if
-// every later incarnation began in the position's generation and above its offset.
+// survives reports whether a log position from an earlier incarnation is still valid. Each later
+// incarnation must have kept the log up to and including that position, with no purge in between.
 func (s *logState) survives(at *foreign.Position) bool {
 	if at.Incarnation > s.incarnation() || at.Incarnation < s.model.born && s.model.BeginsEmpty {
 		return false
@@ -117,8 +120,9 @@ func (m *logModel) addSuccessions() {
 	}
 }
 
-// earliestDivergence returns the earliest time from which writes may be missing in the new
-// incarnation s. That is the call time of the latest acknowledged write that s is required to keep.
+// earliestDivergence returns the earliest time from which writes may have been lost when the
+// partition restarted as the new incarnation s. The durability policy forbids losing some
+// acknowledged writes, and the result is the call time of the latest of those.
 func (m *logModel) earliestDivergence(s *succession) int64 {
 	first, kept := s.Call, int64(math.MinInt64)
 	for i := range m.Ops {
@@ -135,7 +139,8 @@ func (m *logModel) earliestDivergence(s *succession) int64 {
 	return max(first, kept)
 }
 
-// mayLose reports whether a new incarnation may lack an operation that took effect.
+// mayLose reports whether an applied operation of type f may be lost when the partition restarts as
+// a new incarnation. l lists the kinds of data that the restart is allowed to lose.
 func mayLose(l op.Losses, f string) bool {
 	needed := op.LosesMessages
 	switch f {
@@ -149,7 +154,8 @@ func mayLose(l op.Losses, f string) bool {
 
 func (s *succession) overlaps(o *foreign.Op) bool { return s.Call < o.Return && o.Call < s.Return }
 
-// unanswered returns a copy of an operation without its reply, to stand for a resent request.
+// unanswered returns a copy of operation i with an unknown outcome and no reply. The copy models a
+// duplicate of the request: the broker may execute it, but the client sees no second reply.
 func (p *Partition) unanswered(i int32) *foreign.Op {
 	if p.copies[i] == nil {
 		o := p.Ops[i]
@@ -159,8 +165,9 @@ func (p *Partition) unanswered(i int32) *foreign.Op {
 	return p.copies[i]
 }
 
-// addRetries adds the search steps in which a request that the client sent more than once takes effect
-// a second time, after a new incarnation lost its first effect. It reports whether it added any.
+// addRetries lets the linearizability search execute a retried request a second time, if a new
+// incarnation of the partition lost the first execution. It adds one optional step for each such
+// incarnation, and reports whether it added any.
 func (m *logModel) addRetries(original *search.Step) (added bool) {
 	o := &m.Ops[original.Op]
 	if !o.Again || isRead(o) || m.hasIntent(o) || o.F == foreign.Register {
@@ -186,8 +193,9 @@ func (m *logModel) addRetries(original *search.Step) (added bool) {
 	return added
 }
 
-// mayBeLost reports whether the step's effect may be lost when the next incarnation starts. If the
-// client sent the request more than once, it records that the request may take effect again.
+// mayBeLost reports whether the durability policy allows the partition's next incarnation to lose
+// the current operation. If the client retried the request, mayBeLost also marks it as lost, so that
+// the retry may be executed again.
 func (x *logStep) mayBeLost() bool {
 	next := &x.model.successions[x.era/2]
 	narrowed := !x.model.concrete && (isRead(x.Op) || refused(x.Op))
@@ -200,8 +208,9 @@ func (x *logStep) mayBeLost() bool {
 	return true
 }
 
-// newIncarnation applies one search step of a new-incarnation operation, which restarts the log
-// after possible data loss.
+// newIncarnation models the restart of the partition's log after possible data loss. A restart has
+// three phases: save the state that survives, roll back to it, and resume service. Each call applies
+// one phase, and reports whether it is consistent with the recorded reply.
 func (x *logStep) newIncarnation() bool {
 	a := &x.Answer
 	g := int64(a.Position.Generation)

@@ -11,7 +11,9 @@ import (
 	"purgelab/model/search"
 )
 
-// purgeFacts summarize what the whole history shows about the purges that restart offsets.
+// purgeFacts is an index of a history's purges: which generations they request, when each generation
+// first appears in a reply, and which purges were refused. The checker uses it to limit the orders
+// that it tries for purges that reset offsets to 0.
 type purgeFacts struct {
 	// firstSeen maps each generation to the earliest return time of a reply that shows it.
 	// generations lists the keys of firstSeen in order.
@@ -72,9 +74,9 @@ func (p *Partition) late(o *foreign.Op) bool {
 	return o.F == foreign.Purge && p.Restarts && (p.AcceptedPurges || o.Outcome == history.Accepted)
 }
 
-// delay lets the search place a purge or a deletion after its reply, if the broker may acknowledge
-// it before applying it. Without a deadline it may even take effect after the history ends, so its
-// step is then marked Optional: the search may leave it out.
+// delay extends the time interval in which s, a purge or a deletion, may be linearized. It does so
+// only if the broker may acknowledge the request before applying it. If no deadline applies, the
+// request may even take effect after the history ends, so s is marked Optional.
 func (m *logModel) delay(s *search.Step) {
 	o := &m.Ops[s.Op]
 	if !m.late(o) {
@@ -90,15 +92,16 @@ func (m *logModel) delay(s *search.Step) {
 	}
 }
 
-// promised reports whether o is an acknowledged, unconditional purge that must succeed when it is
-// applied, which may be after its reply. A conditional purge that requests a higher generation can
-// then be applied or refused only after o.
+// promised reports whether o is an acknowledged purge without a precondition. The broker must apply
+// such a purge successfully, though possibly after the acknowledgement. Purges are decided in
+// generation order, so a conditional purge to a higher generation must be linearized after o.
 func (m *logModel) promised(o *foreign.Op) bool {
 	return m.Protocol && !m.rollsBack && o.F == foreign.Purge && acknowledgedRemoval(o) && o.Ask.Expected == nil
 }
 
-// beginsGeneration reports whether purge o must be the one that began the generation that it requests:
-// some reply shows that generation, and no other purge, nor a second execution of o, can have begun it.
+// beginsGeneration reports whether the history proves that purge o started the generation that it
+// requested. That is so if a reply shows the generation, and only a single execution of o can have
+// started it.
 func (m *logModel) beginsGeneration(o *foreign.Op) bool {
 	_, seen := m.purges.firstSeen[int64(o.Ask.Intent)]
 	repeatable := func(s succession) bool {
@@ -108,10 +111,12 @@ func (m *logModel) beginsGeneration(o *foreign.Op) bool {
 		!m.settledApart(o) && !slices.ContainsFunc(m.successions, repeatable) && (!m.rollsBack || granted(o) && !m.late(o))
 }
 
-// settledApart reports whether the conditional purge o may have been answered ok although its
-// condition failed. That happens if a purge to a higher generation takes effect before o's reply.
-// Only the refusal of a concurrent purge to a lower generation can reveal this, so the result is
-// false if there is no such refusal.
+// settledApart reports whether purge o may have been answered ok although its precondition (the
+// expected end of the log) failed. The broker answers ok if a purge to a higher generation takes
+// effect before o's reply.
+//
+// The failure is observable only if a concurrent purge to a lower generation was refused. Without
+// such a refusal in the history, the result is false.
 func (m *logModel) settledApart(o *foreign.Op) bool {
 	if !m.hasIntent(o) || o.Ask.Expected == nil || !granted(o) {
 		return false
@@ -128,7 +133,8 @@ func (m *logModel) settledApart(o *foreign.Op) bool {
 	return false
 }
 
-// addRestart adds the search steps of a purge that restarts offsets.
+// addRestart adds s, a purge that resets offsets to 0, to the operations that the linearizability
+// search must order.
 func (m *logModel) addRestart(s search.Step) {
 	o := &m.Ops[s.Op]
 	if m.hasIntent(o) && (len(m.successions) > 0 || m.settledApart(o)) {
@@ -153,9 +159,11 @@ func (m *logModel) addRestart(s search.Step) {
 	m.pushWithRetries(s, part{})
 }
 
-// addIntent adds the search steps, one per incarnation, in which purge i takes effect without the
-// client seeing a reply. The search may repeat such a step freely, because it is valid only until a
-// purge to the requested generation has been applied or refused.
+// addIntent lets the linearizability search apply purge i without a reply to the client, as when the
+// metadata plane retries a committed purge. It adds one optional step per incarnation.
+//
+// The steps need no limit on repetition. Once a purge to the requested generation has been applied
+// or refused, the model rejects them.
 func (m *logModel) addIntent(i int32) {
 	o := &m.Ops[i]
 	if answered(o) && o.Answer.Code == op.StaleIncarnation {
@@ -178,10 +186,11 @@ func (m *logModel) addIntent(i int32) {
 	}
 }
 
-// generationsAbove lists the generations that the search tries, besides settled+1, for a purge of
-// unknown outcome whose request names none. settled is the highest generation to which a purge was
-// applied or refused, and the list holds those above settled+1 that some reply shows. It is used
-// only if the history's replies have all their fields.
+// generationsAbove returns the generations above settled+1 that appear in replies. The argument is
+// the highest generation for which a purge has been applied or refused.
+//
+// If a purge got no reply and requested no generation, the checker must guess which one it started.
+// It tries settled+1 and then this list, but only if no reply in the history omits a field.
 func (m *logModel) generationsAbove(settled int64) []int64 {
 	first, _ := slices.BinarySearch(m.purges.generations, settled+2)
 	return m.purges.generations[first:]
@@ -230,8 +239,9 @@ func (x *logStep) restart() bool {
 	return true
 }
 
-// refusedIntent checks that a conditional purge could have been refused with op.Mismatch in this
-// state. It records that the generation which the purge requested is used up.
+// refusedIntent reports whether the current purge can have been refused because its precondition
+// (the expected end of the log) failed. If so, it records that no later purge can start the
+// generation that this one requested.
 func (x *logStep) refusedIntent() bool {
 	g := int64(x.Ask.Intent)
 	if g == 0 {
@@ -246,9 +256,9 @@ func (x *logStep) refusedIntent() bool {
 	return true
 }
 
-// LateErasures counts the acknowledged appends that are erased, in the given linearization, by a
-// purge that takes effect after its own acknowledgement. An append counts only if it was called
-// after the acknowledgement of every purge that could have erased it.
+// LateErasures counts the acknowledged appends that a delayed purge erases in the given linearization. A
+// delayed purge is one that the broker acknowledges first and applies later. If an append was sent before
+// the acknowledgement of any purge that could have erased it, it is not counted.
 func (p *Partition) LateErasures(order *search.Order) (count int) {
 	// latest[n] is the latest time at which step n of the order can take effect.
 	latest := make([]int64, len(order.Taken)+1)

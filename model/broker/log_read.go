@@ -40,7 +40,9 @@ func (x *logStep) hasTimestamp(e entry, shown int64) bool {
 		x.reject(WrongTimestamp, by(e.append, e.stampedBy), "%s has the timestamps %d and %d", e.message, e.stamp, shown)
 }
 
-// gone checks an auto-commit poll whose records were removed before its reply was sent.
+// gone checks a poll that committed its consumer offset, but whose records were removed before the
+// reply was sent. It reports whether the reply's offset and record count match the log, and if so
+// applies the commit.
 func (x *logStep) gone() bool {
 	from, n := x.Answer.Position.Offset, int64(*x.Answer.Count)
 	switch short := n < int64(limit(x.Op)); {
@@ -55,8 +57,9 @@ func (x *logStep) gone() bool {
 	return true
 }
 
-// poll checks a poll: it finds the offsets from which a read would return the recorded messages,
-// and requires the poll's strategy to select one of them.
+// poll reports whether a poll's reply matches the log. It finds the offsets from which a read would
+// return the same messages. The requested starting point, such as the log's start or the consumer's
+// stored offset, must be one of them.
 func (x *logStep) poll() bool {
 	if x.Answer.Code == op.Gone {
 		return x.gone()
@@ -93,8 +96,8 @@ func (x *logStep) remaining(offset int64) int64 {
 	return x.end - offset
 }
 
-// lowestEquivalent returns the lowest offset from which a read returns the same as from the given
-// one, because only holes lie between them.
+// lowestEquivalent returns the first offset of the gap that directly precedes the given offset, or
+// that offset itself if there is no gap. Reads from both offsets return the same messages.
 func (x *logStep) lowestEquivalent(offset int64) int64 {
 	if !x.model.hasGaps() {
 		return offset
@@ -213,8 +216,9 @@ func (x *logStep) highestReadable() int64 {
 	return max(x.end, x.model.written.at(x.Return))
 }
 
-// beginsIn checks that the poll's strategy (its rule for where to start) selects an offset in the
-// range from.
+// beginsIn reports whether the poll can have started reading within the given range of offsets. The
+// request determines the starting point: for example, an explicit offset, a timestamp or the
+// consumer's stored offset.
 func (x *logStep) beginsIn(from span) bool {
 	switch x.Ask.Strategy {
 	case op.Next:
@@ -240,7 +244,8 @@ func (x *logStep) beginsIn(from span) bool {
 	}
 }
 
-// lastBeginsIn checks that a poll of the newest messages starts at an offset in the range from.
+// lastBeginsIn reports whether a poll for the last N messages of the log can have started reading
+// within the given range of offsets.
 func (x *logStep) lastBeginsIn(from span) bool {
 	switch wanted := int64(limit(x.Op)); {
 	case x.Ask.Max == nil || x.model.stale(x.Op):

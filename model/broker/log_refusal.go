@@ -8,9 +8,11 @@ import (
 	"purgelab/model/op"
 )
 
-// misdirected reports whether a request targets an incarnation other than the current one. A purge
-// that the metadata plane has committed applies in any incarnation. Only the reply shows whether it
-// was committed, so a purge counts as misdirected only if it was answered op.StaleIncarnation.
+// misdirected reports whether the request must be refused because it targets the wrong incarnation
+// of the partition.
+//
+// A purge that the metadata plane has committed is valid in any incarnation. The model cannot see
+// that commit, so for a purge it trusts the reply: op.StaleIncarnation means misdirected.
 func (x *logStep) misdirected() bool {
 	if x.Ask.Incarnation == 0 || x.Ask.Incarnation == x.incarnation() {
 		return false
@@ -24,8 +26,9 @@ func (p *Partition) malformed(o *foreign.Op) bool {
 		p.takesNumber(o) && (o.Ask.Session == 0) != (sequence(o) == 0)
 }
 
-// admit checks that a request was refused if docs/contract.md requires that: if it targets another
-// incarnation, is malformed, or has an invalid session. It executes any other request.
+// admit validates a request, executes it on the model if it is valid, and reports whether the
+// recorded reply is correct. A request must be refused if it targets another incarnation, is
+// malformed, or has an invalid session; see docs/contract.md.
 func (x *logStep) admit() bool {
 	switch code := x.Answer.Code; {
 	case x.misdirected():
@@ -48,8 +51,8 @@ func (x *logStep) boundsHold() bool {
 	return x.inIncarnation(a.Position) && x.inGeneration(a.Position) && (a.End == nil || x.endIs(*a.End)) && (a.Start == nil || x.startIn(exactly(*a.Start)))
 }
 
-// refusal checks that the reason for an error reply holds, and checks any start and end offsets in
-// the reply.
+// refusal reports whether the model's state justifies the error that the broker returned. It also
+// checks the log's start and end offsets, if the reply includes them.
 func (x *logStep) refusal() bool {
 	a := &x.Answer
 	// A purge's Mismatch reply reports the bounds at a later instant, so they are not checked.
@@ -67,14 +70,15 @@ func (x *logStep) otherGeneration(at *foreign.Position) bool {
 	return isTagged(at) && x.generation != exactly(int64(at.Generation))
 }
 
-// unexpected reports whether the expected position of a conditional purge or deletion may differ
-// from the log's.
+// unexpected reports whether the precondition of a purge or a deletion can fail in this state. The
+// precondition is optional, and names the position at which the client expects the log to end.
 func (x *logStep) unexpected() bool {
 	at := x.Ask.Expected
 	return at != nil && (x.otherGeneration(at) || at.Offset != x.end || x.model.Protocol && isTagged(at) && at.Incarnation != x.incarnation())
 }
 
-// expectationHolds checks the condition of a purge or a deletion that succeeded.
+// expectationHolds checks the precondition of a successful purge or deletion: if the request names
+// an expected end position, the log must end there.
 func (x *logStep) expectationHolds() bool {
 	at := x.Ask.Expected
 	return at == nil || x.inIncarnation(at) && x.inGeneration(at) && x.reaches(at.Offset) && at.Offset == x.end ||
@@ -145,8 +149,8 @@ func (m *logModel) wellFormed(o *foreign.Op) bool {
 	return true
 }
 
-// mayBeRepeated reports whether purge o may be executed a second time, because a new incarnation
-// began without its effect.
+// mayBeRepeated reports whether purge o may be executed twice. That can happen if the partition lost
+// the first execution when it restarted as a new incarnation.
 func (p *Partition) mayBeRepeated(o *foreign.Op) bool {
 	return p.rollsBack && o.F == foreign.Purge && slices.ContainsFunc(p.successions, func(s succession) bool {
 		return o.Call < s.Return && o.Ask.Intent > s.Answer.Position.Generation

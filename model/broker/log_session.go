@@ -9,10 +9,11 @@ import (
 	"purgelab/model/search"
 )
 
-// sessionUse records which client sessions can affect a history's replies; the search omits the
-// others from its state. A session cannot affect a reply if the session table never evicts, and the
-// client sends one request at a time, with rising sequence numbers, and stops after an unknown
-// outcome.
+// sessionUse records which client sessions can affect the replies in a history. The model tracks
+// only those, which keeps its state small.
+//
+// A session is safe to ignore if the broker never evicts sessions and the client is sequential: it
+// sends one request at a time, with rising sequence numbers, and stops after an unknown outcome.
 type sessionUse struct {
 	// kept holds the sessions that the state tracks. sequenced holds those whose sequence numbers can
 	// affect a reply; for the others, only their existence can.
@@ -42,12 +43,13 @@ type session struct {
 	reply uint64
 }
 
-// numbered reports whether the session table deduplicates a request.
+// numbered reports whether the broker deduplicates request o by its client session and sequence number.
 func (p *Partition) numbered(o *foreign.Op) bool {
 	return p.Protocol && p.takesNumber(o) && o.Ask.Session != 0 && sequence(o) != 0
 }
 
-// takesNumber reports whether the session and sequence number apply to this kind of request.
+// takesNumber reports whether o is a type of request that the partition deduplicates, provided that
+// the client sends a session ID and a sequence number with it.
 func (p *Partition) takesNumber(o *foreign.Op) bool {
 	return !isRead(o) && o.F != foreign.Register && o.F != foreign.NewIncarnation && (o.F != foreign.Purge || !p.Restarts)
 }
@@ -61,13 +63,14 @@ func sequence(o *foreign.Op) op.Sequence {
 
 func numberOf(o *foreign.Op) requestNumber { return requestNumber{o.Ask.Session, sequence(o)} }
 
-// sequenced reports whether the state tracks the sequence numbers of a request's session.
+// sequenced reports whether the model must check the sequence number of request o. It does so only
+// for the client sessions in which deduplication can affect a reply.
 func (m *logModel) sequenced(o *foreign.Op) bool {
 	return len(m.sessions.sequenced) > 0 && m.numbered(o) && m.sessions.sequenced[o.Ask.Session]
 }
 
-// resent reports whether o's reply may be the cached reply to another request with the same session
-// and sequence number.
+// resent reports whether the history has another request with the same client session and sequence
+// number as o. The broker may then have answered o from its deduplication cache.
 func (m *logModel) resent(o *foreign.Op) bool {
 	return m.sequenced(o) && m.sessions.copies[numberOf(o)] > 1
 }
@@ -110,8 +113,8 @@ func (m *logModel) findSessions() {
 	m.sessions = t
 }
 
-// addRegister adds the search step that opens a client session. A registration of unknown outcome
-// matters only if it can evict another session.
+// addRegister adds s, a request that opens a client session, to the operations that the linearizability
+// search must order. If the request got no reply, it matters only if it can evict another session.
 func (m *logModel) addRegister(s search.Step) {
 	o := &m.Ops[s.Op]
 	switch id := o.Answer.Session; {
@@ -144,8 +147,8 @@ func (x *logStep) register() bool {
 	return true
 }
 
-// inSession executes a request at most once per sequence number, for a client session that the
-// state tracks.
+// inSession executes a request with deduplication: a client session runs each sequence number at
+// most once. It reports whether the recorded reply is correct.
 func (x *logStep) inSession() bool {
 	id, number, code := x.Ask.Session, sequence(x.Op), x.Answer.Code
 	n := slices.IndexFunc(x.sessions, func(s session) bool { return s.id == id })
@@ -183,8 +186,8 @@ func (x *logStep) inSession() bool {
 	return true
 }
 
-// repeats reports whether a retry got the same reply as the first attempt. The records of a poll
-// are read again.
+// repeats reports whether a retry got the same reply as the first attempt. The broker does not cache
+// a poll's records, so a retried poll must instead fail if they have since been removed.
 func (x *logStep) repeats(s session) bool {
 	first := x.model.Ops[s.by]
 	first.Ask.Incarnation = x.Ask.Incarnation

@@ -8,8 +8,9 @@ import (
 	"purgelab/model/search"
 )
 
-// logStep applies one step of the linearizability search, usually a whole operation, to a copy of
-// the log model's state. Its methods return false if the recorded reply contradicts that state.
+// logStep is the working context for executing one operation, or one phase of it, on the sequential
+// model of a log. It holds the operation and a copy of the model's state. Its methods return false
+// if the recorded reply contradicts that state.
 type logStep struct {
 	execution
 	logState
@@ -150,7 +151,8 @@ func (x *logStep) inIncarnation(at *foreign.Position) bool {
 		x.reject(StaleRead, by(x.incarnationBy()), "the operation shows incarnation %d, but the incarnation is %d", at.Incarnation, x.incarnation())
 }
 
-// inGeneration checks that the generation of a position in a reply can be the log's current one.
+// inGeneration reports whether a position from a reply matches the log's current purge generation.
+// If the model still allows several generations, it keeps only the one in the position.
 func (x *logStep) inGeneration(at *foreign.Position) bool {
 	return !isTagged(at) || x.generation.narrow(exactly(int64(at.Generation))) || x.violation != nil && x.wrongGeneration(at)
 }
@@ -175,8 +177,9 @@ func (x *logStep) names(at *foreign.Position) bool {
 		x.reject(StaleRead, by(x.incarnationBy()), "position %s was accepted, but it is not valid in incarnation %d", at, x.incarnation()))
 }
 
-// reaches reports whether the log's end is at least the given offset. If the contract allows gaps
-// between offsets, it extends the log as needed.
+// reaches reports whether the log's end is at least the given offset. If the broker may skip offsets
+// (Rules.Holes), a higher offset is no contradiction: reaches then moves the model's end up to it
+// and returns true.
 func (x *logStep) reaches(offset int64) bool {
 	if x.model.Holes && offset > x.end {
 		x.end, x.endBy = offset, x.index
@@ -197,7 +200,9 @@ func (x *logStep) endIs(offset int64) bool {
 		x.reject(class, by(x.endBy, x.purgeBy), "the reply shows the end at %d, but the log had reached %d", offset, x.end)
 }
 
-// startFits narrows the possible start offsets to a range, and reports whether any remains.
+// startFits reports whether the log's start offset can be within the given range, and if so
+// restricts it to that range. The model tracks the start as a range because a history does not
+// always reveal it, for example under retention.
 func (x *logStep) startFits(shown span) bool {
 	if x.model.stale(x.Op) {
 		shown.hi = infinite
@@ -217,9 +222,8 @@ func (x *logStep) startFits(shown span) bool {
 	return true
 }
 
-// undoable returns the highest offset to which the log's start may have advanced only temporarily,
-// so that a later leader may report a lower start again. That covers deletions that may be undone,
-// and also retention, because each replica enforces retention independently.
+// undoable returns the highest log start offset that a leader change may roll back. A new leader may
+// report a lower start if it missed a deletion, or because each replica enforces retention independently.
 func (x *logStep) undoable() int64 {
 	if x.model.UndoneCuts && x.model.Limits.isSet() && !x.Settled() {
 		return max(x.unsure, min(x.expirable, x.end))
@@ -227,7 +231,9 @@ func (x *logStep) undoable() int64 {
 	return x.unsure
 }
 
-// startIn checks that the log's start offset can lie in the range that a reply shows.
+// startIn checks the log's start offset against the current reply, and records a violation if they
+// conflict. The argument is a range because a reply may only bound the start: a successful read at
+// offset 5 implies a start of at most 5.
 func (x *logStep) startIn(shown span) bool {
 	switch {
 	case x.startFits(shown):
@@ -260,7 +266,8 @@ func (x *logStep) startShownBy() int32 {
 	return noOp
 }
 
-// missing rejects a reply because it lacks the first message at or above an offset.
+// missing records a lost-message violation and returns false. The lost message is the first one at
+// or above the given offset, which the current reply should have included.
 func (x *logStep) missing(offset int64) bool {
 	if i := seek(x.entries, offset); i < len(x.entries) {
 		e := x.entries[i]
@@ -303,9 +310,11 @@ func (x *logStep) append() bool {
 	return true
 }
 
-// follows checks that message m, whose offset was not recorded, is being appended directly after the
-// message that polls returned just before it. This only prunes the search: a wrong order would also
-// be rejected at those polls, but much later.
+// follows reports whether message m may be appended next, when the history does not record its
+// offset. If a poll returned two messages consecutively, they must also be appended consecutively.
+//
+// The check only speeds up the linearizability search, which would otherwise reject a wrong order
+// much later, at that poll.
 func (x *logStep) follows(m *message) bool {
 	var last *message
 	if n := len(x.entries); n > 0 && (x.model.Holes || x.entries[n-1].offset == x.end-1) {
@@ -364,7 +373,7 @@ func (x *logStep) deleteRecords() bool {
 	return reported == unknown || x.model.LowWatermarks || x.startIn(exactly(reported))
 }
 
-// endAtCall is the lowest end that the log can have had when the operation was called.
+// endAtCall returns a lower bound on the log's end offset at the time the current operation was called.
 func (x *logStep) endAtCall() int64 {
 	end := min(x.model.confirmed.at(x.Call-1), x.end)
 	for i := len(x.entries) - 1; i >= 0 && x.entries[i].offset >= end; i-- {

@@ -10,8 +10,9 @@ import (
 	"purgelab/model/op"
 )
 
-// stamp converts a reply's timestamp to a number, or to unknown. Other brokers report 0 or -1 for
-// none. In a history whose replies have all fields (Rules.Complete), a missing timestamp is 0.
+// stamp returns the timestamp from a reply as an int64. Third-party brokers send 0 or -1 for "no
+// timestamp", so stamp maps those values and nil to the constant unknown. The exception is a history
+// in which no reply omits a field (Rules.Complete): there, every value counts and nil means 0.
 func (p *Partition) stamp(t *op.Timestamp) int64 {
 	switch {
 	case t != nil && (*t > 0 || p.Complete):
@@ -30,9 +31,9 @@ func (p *Partition) askedTime(o *foreign.Op) int64 {
 	return int64(*o.Ask.Timestamp)
 }
 
-// timeFacts hold the offsets and timestamps that a history mentions, from which the search chooses
-// the timestamps to try for an append that got no reply. They are used only if the history's replies
-// have all their fields.
+// timeFacts indexes the offsets and timestamps that appear in a history. The linearizability checker
+// uses it to guess the timestamp of an append that got no reply. It does so only if no reply in the
+// history omits a field (Rules.Complete).
 type timeFacts struct {
 	// ends maps a generation, or anyGeneration, to the highest end offset that an operation may need.
 	ends map[int64]int64
@@ -101,7 +102,8 @@ func (f *timeFacts) show(at *foreign.Position, timestamp int64) {
 	f.shown[key] = append(f.shown[key], timestamp)
 }
 
-// batchTime is the timestamp that replies show for the messages of an append, or unknown.
+// batchTime returns the timestamp of the messages that x appends. If no reply in the history reveals
+// it, the result is the constant unknown.
 func (m *logModel) batchTime(x *execution) int64 {
 	for _, written := range m.of[x.index] {
 		if written.timestamp != unknown && !x.isCopy() {
@@ -111,9 +113,11 @@ func (m *logModel) batchTime(x *execution) int64 {
 	return unknown
 }
 
-// timestampsOf lists the timestamps that the search tries for an append of unknown outcome: the
-// lowest possible one, and those that some operation mentions. The list is empty if the append would
-// take the offsets of an acknowledged append, or if no operation depends on it.
+// timestampsOf lists candidate timestamps for an append that got no reply: the lowest possible one,
+// and those that appear in other operations. The linearizability checker tries each.
+//
+// An empty list means that the append need not be tried in state s. Either its offsets belong to an
+// acknowledged append, or no other operation depends on it.
 func (m *logModel) timestampsOf(s *logState, x *execution) []int64 {
 	f, g, batch := &m.times, s.generation.lo, m.of[x.index]
 	latest := int64(infinite)
@@ -174,8 +178,9 @@ func (x *logStep) firstAtTime(offset int64) bool {
 	return true
 }
 
-// offsetAtTime returns the range of offsets at which a poll by timestamp may begin, ignoring the
-// log's start offset.
+// offsetAtTime returns the offset of the first message at or after the poll's timestamp, even if
+// that message is below the log's start. The result is a range: a single offset if the history
+// determines it, and otherwise all offsets.
 func (x *logStep) offsetAtTime() span {
 	if !x.model.Complete || x.model.Holes {
 		return atLeast(0)

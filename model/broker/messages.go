@@ -38,12 +38,15 @@ type message struct {
 
 func (m *message) String() string { return foreign.Printable(m.payload) }
 
-// identified reports whether a reply can tell the message from others.
+// identified reports whether the message's payload or timestamp may appear in a reply. If not, the
+// checker treats it as interchangeable with similar messages.
 func (m *message) identified() bool {
 	return len(m.readers) > 0 || m.shared || m.recurs || m.timestamp != unknown
 }
 
-// identity returns a value that is equal for messages that no reply can tell apart.
+// identity returns the value that represents the message in the hash of a model state. Messages that
+// no reply mentions are hashed by subject and size alone, so that the checker can merge states that
+// differ only in their order.
 func (m *message) identity() uint64 {
 	if m.identified() {
 		return m.id
@@ -51,7 +54,8 @@ func (m *message) identity() uint64 {
 	return xxhash.Sum64String(m.subject) + uint64(m.size)
 }
 
-// messages indexes the messages of a partition.
+// messages holds all messages that appear in a partition's history, for lookup by operation or by
+// position in the log.
 type messages struct {
 	all []*message
 	// of lists, by operation, the messages that it appends, reads, settles or returns.
@@ -163,8 +167,8 @@ func (p *Partition) sight(payload op.Payload, timestamp int64) {
 	}
 }
 
-// mayBeCopy reports whether a poll may have read a duplicate of message m. A new incarnation may
-// store m a second time if its append had no reply or was resent.
+// mayBeCopy reports whether a poll may have read a duplicate of message m. If m's append was retried
+// or got no reply, the partition may store m again after it restarts as a new incarnation.
 func (p *Partition) mayBeCopy(poll *foreign.Op, m *message) bool {
 	if !p.rollsBack || m.append == noOp {
 		return false
@@ -273,7 +277,8 @@ func (p *Partition) indexPositions() {
 	}
 }
 
-// checkAppendOrder reports a message that is stored before one that was acknowledged earlier.
+// checkAppendOrder reports a violation if offsets contradict real-time order: message B was sent
+// after message A was acknowledged, but B has the lower offset.
 func (p *Partition) checkAppendOrder() {
 	var latest *message // of those at lower positions, the one whose append was called last
 	for _, m := range p.placed {
@@ -288,7 +293,8 @@ func (p *Partition) checkAppendOrder() {
 	}
 }
 
-// placedAt returns the index in p.placed, the messages with known positions, of the one at offset at.
+// placedAt searches p.placed, the sorted list of messages with known offsets, for the given offset.
+// Like slices.BinarySearch, it returns an index and whether a message was found.
 func (p *Partition) placedAt(at int64) (int, bool) {
 	return slices.BinarySearchFunc(p.placed, at, func(m *message, at int64) int { return cmp.Compare(m.at, at) })
 }
@@ -299,7 +305,8 @@ func (p *Partition) sameRequest(a, b *message) bool {
 		p.numbered(&p.Ops[a.append]) && numberOf(&p.Ops[a.append]) == numberOf(&p.Ops[b.append])
 }
 
-// has reports whether an operation with the given name may have taken effect.
+// has reports whether the history contains an operation of type f, such as a purge, that may have
+// taken effect.
 func (p *Partition) has(f string) bool {
 	for i := range p.Ops {
 		if p.Ops[i].F == f && p.Ops[i].Outcome != history.NoEffect {
@@ -309,8 +316,9 @@ func (p *Partition) has(f string) bool {
 	return false
 }
 
-// deadline is the time by which an operation took effect: its return, or the first read of
-// one of its messages. It is Forever if the operation may never take effect.
+// deadline returns the latest time at which operation i can be linearized. That is the time of its
+// reply or, for an append without a reply, of the first read of one of its messages. If nothing
+// proves that the operation took effect, the result is search.Forever.
 func (p *Partition) deadline(i int32) int64 {
 	o := &p.Ops[i]
 	if answered(o) {
@@ -331,7 +339,8 @@ func (p *Partition) deadline(i int32) int64 {
 // latest is the last instant at which an operation can take effect, if it ever does.
 func (p *Partition) latest(i int32) int64 { return min(p.deadline(i), p.Ops[i].Under().Fence) }
 
-// storedBy is an instant by which a message was stored, if it ever was.
+// storedBy returns an upper bound on the time at which the broker stored message m. It does not
+// imply that m was stored.
 func (p *Partition) storedBy(m *message) int64 { return min(m.stored, p.Ops[m.append].Under().Fence) }
 
 // base is the offset of the first message of an append, or unknown.
@@ -344,10 +353,12 @@ func (p *Partition) base(i int32) int64 {
 	return unknown
 }
 
-// appendStep returns the search step of append i to a log or a stream, and whether the search needs
-// that step. An append of unknown outcome that no poll read has no effect but to use up offsets, so
-// such appends of equal size are interchangeable. If the broker may skip offsets anyway, they need
-// no step, unless a purge's count of removed messages may include them (Rules.Opaque).
+// appendStep converts append i into a step for the linearizability search, and reports whether the
+// search needs it.
+//
+// An append that got no reply and was never read only uses up offsets, so such appends of equal size
+// are interchangeable. They are not needed if the broker may skip offsets anyway. With Rules.Opaque
+// they are always needed, because a purge may count their messages as removed.
 func (p *Partition) appendStep(i int32, classSuffix func(*foreign.Op) string) (s search.Step, needed bool) {
 	s = p.step(i)
 	if !s.Is(search.Optional) {

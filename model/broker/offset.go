@@ -18,7 +18,8 @@ const (
 	entryBits = 26
 )
 
-// InRange reports whether the models can represent a position.
+// InRange reports whether a log position is small enough for the checker, which packs each position
+// into one int64.
 func InRange(at *foreign.Position) bool {
 	if at != nil && at.Entry() {
 		return at.Ledger < infinite>>entryBits && at.Offset >= -1 && at.Offset < 1<<entryBits-1
@@ -49,14 +50,16 @@ func (p *Partition) position(offset int64) foreign.Position {
 	return *foreign.At(offset)
 }
 
-// span is the closed range of values that a quantity may have. Replies narrow it.
+// span is an inclusive range of integers. The checker uses it for a value that it does not know
+// exactly, such as the log's start offset, and shrinks it as replies reveal more.
 type span struct{ lo, hi int64 }
 
 func exactly(v int64) span { return span{v, v} }
 func atLeast(v int64) span { return span{v, infinite} }
 func atMost(v int64) span  { return span{-infinite, v} }
 
-// narrow intersects s with other. If nothing remains, it returns false and leaves s.
+// narrow shrinks the range s to its intersection with the given range. If the two are disjoint, it
+// returns false and does not modify s.
 func (s *span) narrow(other span) bool {
 	both := span{max(s.lo, other.lo), min(s.hi, other.hi)}
 	if both.lo > both.hi {
@@ -83,9 +86,9 @@ func (s span) String() string {
 // manyMessages is larger than the number of messages that any purge can remove.
 const manyMessages = 1 << 32
 
-// initialEnds lists the end offsets that the log may have had when the recording began, the most
-// likely first. Each is an end offset that an early reply shows, minus some of the messages that
-// were appended by then and whose offsets were not recorded.
+// initialEnds lists candidates for the log's end offset at the start of the history, the most likely
+// first. It starts from the end offsets in the earliest replies. Appends with unrecorded offsets may have
+// preceded those replies, so it also includes lower values, down by the number of such messages.
 func (p *Partition) initialEnds(empty int64, needs func(i int32) span) []int64 {
 	if p.creation != noOp {
 		return []int64{empty}
@@ -126,8 +129,8 @@ func (p *Partition) initialEnds(empty int64, needs func(i int32) span) []int64 {
 	return out
 }
 
-// InitialEnd returns the end of the log before the first step of a linearization, and whether
-// messages had been appended before that.
+// InitialEnd returns the log's end position at the start of the history, as the given linearization
+// assumes it. It also reports whether the log had been written to before the history began.
 func (p *Partition) InitialEnd(order *search.Order) (foreign.Position, bool) {
 	switch s := unfenced(order.Initial).(type) {
 	case *logState:

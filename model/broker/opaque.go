@@ -7,13 +7,13 @@ import (
 	"purgelab/model/op"
 )
 
-// rankStride spaces the offsets that stand for opaque message IDs (Rules.Opaque), because the
-// models compare numbers: the nth lowest ID of a partition gets the offset n*rankStride. The
-// offsets in between are for messages whose ID no reply shows.
+// rankStride is the distance between the synthetic offsets that replace non-numeric message IDs
+// (Rules.Opaque). The checker needs numbers, so it maps a partition's nth lowest ID to n*rankStride.
+// The gaps leave room for messages whose IDs the history does not record.
 const rankStride = 1 << 24
 
-// ranked returns a copy of ops in which each opaque position (a message ID) has a numeric offset.
-// It also returns those positions, sorted.
+// ranked assigns numeric offsets to the non-numeric message IDs in a history: the nth lowest ID gets
+// n*rankStride. It returns a copy of ops with those offsets, and the sorted list of distinct IDs.
 func ranked(ops []foreign.Op) ([]foreign.Op, []*foreign.Position) {
 	var ids []*foreign.Position
 	byText := map[string]*foreign.Position{}
@@ -46,8 +46,9 @@ func ranked(ops []foreign.Op) ([]foreign.Op, []*foreign.Position) {
 	return ops, ids
 }
 
-// opaquePosition converts an offset back to the broker's message ID or, if no recorded ID has that
-// offset, to a description such as "somewhere after ID".
+// opaquePosition returns the broker's message ID for one of the synthetic offsets that the checker
+// uses in place of non-numeric IDs. If the offset matches no recorded ID, it returns a description
+// such as "somewhere after ID".
 func (p *Partition) opaquePosition(offset int64) foreign.Position {
 	switch n := min(int(offset/rankStride), len(p.ids)); {
 	case n <= 0:
@@ -59,8 +60,9 @@ func (p *Partition) opaquePosition(offset int64) foreign.Position {
 	}
 }
 
-// prepareOpaque lists the message IDs that requests name and no known message has. It also reports a
-// refused purge or poll as a violation, because a broker with opaque IDs must accept any ID.
+// prepareOpaque preprocesses the history of a broker whose message IDs are ordered but not numeric.
+// It collects the requested IDs that belong to no known message. Such a broker must accept any ID,
+// so prepareOpaque also reports a refused purge or poll as a violation.
 func (m *streamModel) prepareOpaque() {
 	for i := range int32(len(m.Ops)) {
 		o := &m.Ops[i]
@@ -79,7 +81,8 @@ func (m *streamModel) prepareOpaque() {
 	}
 }
 
-// lowestEnd returns the lowest end offset of a log that holds all known messages below offset.
+// lowestEnd finds the last known message below the given offset, and returns its offset plus 1. It
+// returns 0 if there is no such message.
 func (p *Partition) lowestEnd(offset int64) int64 {
 	if n, _ := p.placedAt(offset); n > 0 {
 		return p.placed[n-1].at + 1
@@ -87,8 +90,9 @@ func (p *Partition) lowestEnd(offset int64) int64 {
 	return 0
 }
 
-// unrecordedOffset chooses an offset for a message whose position no reply shows. x.variant selects
-// the log's end, or a vacant position before the next known message.
+// unrecordedOffset guesses the offset of an appended message whose ID the history does not record.
+// The candidates are the log's end, and each unused ID that a request mentions before the next known
+// message. The checker tries them all; x.variant is the index of the current guess.
 func (x *streamStep) unrecordedOffset() int64 {
 	m := x.model
 	vacant := notBelow(m.vacant, x.end+1)

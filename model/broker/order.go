@@ -17,7 +17,8 @@ type Entry struct {
 	Kind  EntryKind
 }
 
-// EntryKind is the kind of an entry in a linearization, with the same values as model.As.
+// EntryKind says what one element of a linearization does: it executes an operation, executes a duplicate
+// of its request, or rolls the log back after data loss. The values equal those of model.As.
 type EntryKind uint8
 
 const (
@@ -26,8 +27,8 @@ const (
 	cut
 )
 
-// effective lists the operations that may have taken effect. An Entry refers to an operation by its
-// index in this list.
+// effective returns the indexes of the operations that may have taken effect. A linearization
+// identifies each operation by its place in this list (Entry.Index).
 func (p *Partition) effective() []int32 {
 	var out []int32
 	for i := range p.Ops {
@@ -38,8 +39,8 @@ func (p *Partition) effective() []int32 {
 	return out
 }
 
-// Entries calls visit for each entry of a linearization, in the order in which the entries take
-// effect. The partition's model must be a log.
+// Entries walks a linearization in order, and calls visit for each executed operation and each
+// rollback of the log. It works only for log brokers (Rules.Kind is Log), not for streams or queues.
 func (p *Partition) Entries(order *search.Order, visit func(Entry)) {
 	index, listed := make([]int32, len(p.Ops)), make([]bool, len(p.Ops))
 	for n, i := range p.effective() {
@@ -73,9 +74,12 @@ func (p *Partition) Entries(order *search.Order, visit func(Entry)) {
 	})
 }
 
-// Chain returns a copy of p in which the operations can take effect only in the given order, so that
-// a search of the copy verifies that order. Resent requests and new incarnations stay unconstrained.
-// It also reports whether the order omits an operation that has a reply. p's model must be a log.
+// Chain prepares the verification of a stored linearization. It returns a copy of the history whose
+// operations are constrained to that order, so a linearizability check of the copy passes only if
+// the order is valid. Retries and the starts of new incarnations stay unconstrained.
+//
+// The result omits is true if the order leaves out an operation that has a reply. Chain works only
+// for log brokers (Rules.Kind is Log).
 func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err error) {
 	c := *p
 	c.Model, c.Steps, c.parts = &c, nil, nil
@@ -137,8 +141,9 @@ func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err er
 	return &c, omits, nil
 }
 
-// mayOmit reports whether a certificate (a stored linearization) may leave out operation o. Earlier
-// releases of purgelab did not check some replies, and their certificates omit those.
+// mayOmit reports whether a stored linearization is still acceptable if it leaves out operation o.
+// This is for backward compatibility: earlier releases of purgelab did not check some kinds of
+// replies, and left those operations out of the linearizations that they saved.
 func (p *Partition) mayOmit(o *foreign.Op, key search.Key) bool {
 	_, hasBlindPoll := p.model.(*logModel).tracksPeak[key]
 	partial := o.Partial() && !(len(o.Answer.Records) > 0 && o.Answer.Records[0].At != nil)

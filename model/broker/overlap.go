@@ -5,7 +5,8 @@ import (
 	"purgelab/model/search"
 )
 
-// activity holds the periods in which at least one operation of a set may take effect.
+// activity records the time intervals during which some kind of operation, such as a purge, may be
+// in progress. It lets the checker test quickly whether another operation is concurrent with one.
 type activity highWater
 
 // activityOf returns the periods of time in which at least one selected operation may take effect.
@@ -22,7 +23,8 @@ func (p *Partition) activityOf(selects func(*foreign.Op) bool) (a activity) {
 	return a
 }
 
-// overlaps reports whether any operation of a may take effect during the answered operation o.
+// overlaps reports whether operation o, from its call to its reply, overlaps any of the receiver's
+// time intervals.
 func (a activity) overlaps(o *foreign.Op) bool {
 	return len(a) > 0 && highWater(a).at(o.Return) >= o.Call
 }

@@ -13,7 +13,8 @@ import (
 	"purgelab/model/search"
 )
 
-// Partition is the history of one partition under one contract.
+// Partition holds the recorded history of one partition, and the rules that the broker is expected
+// to follow, prepared for a linearizability check.
 type Partition struct {
 	Rules
 	search.Problem
@@ -58,7 +59,9 @@ type machine interface {
 	canWait(s search.State, optional, required int32) bool
 }
 
-// part says which phase of an operation, or which copy of its request, a search step stands for.
+// part identifies the piece of an operation that one step of the linearizability search executes. An
+// operation can take several steps: one per phase, such as a read and its offset commit, one per
+// message, or one per retry.
 type part struct {
 	phase phase
 	role  role
@@ -78,8 +81,8 @@ const (
 	expiry // the instant from which a limit lets some messages be removed
 )
 
-// isInstant reports whether a search step only marks a point in time, such as a retention deadline,
-// and performs nothing of an operation.
+// isInstant reports whether this step of the linearizability search is a timer event, such as a
+// retention deadline, rather than part of a client's operation.
 func (x part) isInstant() bool { return x.phase == fence || x.phase == expiry }
 
 // role distinguishes the original of a request from its resent copies.
@@ -138,9 +141,9 @@ func New(rules Rules, ops []foreign.Op) *Partition {
 	return p
 }
 
-// checkSupported sets p.Unsupported to the reason why the history cannot be checked, if there is
-// one: retention limits are set but an acknowledged append has no position, or a recreate-topic
-// operation does not succeed exactly once, before all others.
+// checkSupported sets p.Unsupported to an explanation if the checker cannot handle the history. It
+// cannot if retention limits are set and an acknowledged append has no recorded position. It also
+// cannot if the topic is re-created other than once, successfully, at the very start of the history.
 func (p *Partition) checkSupported() {
 	switch {
 	case p.Limits.isSet() && p.any(func(o *foreign.Op) bool { return o.F == foreign.Append && granted(o) && o.Answer.Position == nil }):
@@ -164,8 +167,9 @@ func (p *Partition) Initial() []search.State {
 	return out
 }
 
-// Apply appends to out every state to which step may lead from s, or none if s contradicts the
-// recorded reply. It implements search.Model.
+// Apply executes one operation, or one phase of it, on model state s. The argument step is its index
+// in p.Steps. Apply appends every possible next state to out, or none if s contradicts the recorded
+// reply. It implements search.Model.
 func (p *Partition) Apply(s search.State, step int32, out []search.State) []search.State {
 	if p.fenced {
 		return p.applyFenced(s.(*fencedState), step, out)
@@ -173,9 +177,9 @@ func (p *Partition) Apply(s search.State, step int32, out []search.State) []sear
 	return p.model.apply(s, p.execution(step), out)
 }
 
-// CanWait reports whether the search can skip trying a step of unknown outcome (optional) in state
-// s, before a step that must take effect (required), because trying it afterwards is enough. It
-// implements search.Postponer.
+// CanWait reports whether the linearizability search, in state s, can postpone an operation of
+// unknown outcome until after one that must take effect, without missing a valid order. The
+// arguments optional and required are their indexes in p.Steps. It implements search.Postponer.
 func (p *Partition) CanWait(s search.State, optional, required int32) bool {
 	return !p.parts[required].isInstant() && p.model.canWait(unfenced(s), optional, required)
 }
@@ -189,7 +193,8 @@ func (p *Partition) execution(step int32) execution {
 	return x
 }
 
-// Explain returns the violation that makes a step impossible in a state.
+// Explain describes why a linearizability check failed. d holds the operation at which the search
+// got stuck, and the model state that contradicts its reply.
 func (p *Partition) Explain(d search.DeadEnd) Violation {
 	x := p.execution(d.Step)
 	x.violation = &Violation{}
@@ -217,13 +222,15 @@ func (p *Partition) Counts() (checked, unknown, replies int) {
 	return checked, unknown, replies
 }
 
-// timeClock is the element of a search.Clock (a vector of quantities that never decrease) that holds
-// the earliest time at which a model state can exist. A message cannot be removed before its last
-// read was called, so removing it raises this time to that call. That keeps the search from trying a
-// purge too early.
+// timeClock is the index of real time in search.Clock, the vector of a model state's monotonic
+// counters. That element is a lower bound on the current time.
+//
+// For example, a message must still exist when its last read is called, so removing it advances the
+// time to that call. This keeps the linearizability search from trying a purge too early.
 const timeClock = 2
 
-// step returns a search step for operation i that may take effect from its call to its deadline.
+// step converts operation i into a step for the linearizability search: the time interval in which
+// the operation may take effect. The step is optional if nothing proves that it took effect.
 func (p *Partition) step(i int32) search.Step {
 	s := search.Step{Op: i, Call: p.Ops[i].Call, Return: p.latest(i), Hi: search.Unbounded}
 	if p.deadline(i) == search.Forever {
@@ -232,8 +239,8 @@ func (p *Partition) step(i int32) search.Step {
 	return s
 }
 
-// push adds a search step. It returns the step's index plus 1, which a step that must follow this
-// one stores in its After field.
+// push appends s to the steps that the linearizability search must order. It returns the 1-based
+// index of s. To force another step to come later, store that value in the other step's After field.
 func (p *Partition) push(s search.Step, x part) int32 {
 	if !p.ordersIntents {
 		s.Hi[timeClock] = s.Return
@@ -248,8 +255,9 @@ func (p *Partition) push(s search.Step, x part) int32 {
 	return int32(len(p.Steps))
 }
 
-// class returns the same class number for equal descriptions. The search treats steps of unknown
-// outcome in one class as interchangeable.
+// class interns its arguments: it returns the same positive ID whenever they are equal. Operations
+// of unknown outcome that share an ID are interchangeable, so the linearizability search need not
+// try their permutations.
 func (p *Partition) class(description ...any) int32 {
 	name := fmt.Sprintln(description...)
 	if p.classes[name] == 0 {
@@ -303,8 +311,8 @@ func (p *Partition) mergeRetries() {
 	}
 }
 
-// IsComplete reports whether a history's replies are recorded in full: none lacks its position in
-// the log, and either all or none of those positions include the purge generation.
+// IsComplete reports whether a history's replies are recorded in full. Every reply must include its log
+// position. The positions must also have one format: all with a purge generation, or all without.
 func IsComplete(ops []foreign.Op) bool {
 	var tagged, bare bool
 	for i := range ops {
@@ -330,12 +338,14 @@ func isRead(o *foreign.Op) bool {
 	return o.F == foreign.GetBookmark || o.F == foreign.ListOffsets || o.F == foreign.Poll && !o.Ask.AutoCommit
 }
 
-// consumes reports whether a poll depends on the position of a consumer, or moves it.
+// consumes reports whether o is a poll that uses a consumer's stored offset: it resumes from that
+// offset, or auto-commits a new one.
 func consumes(o *foreign.Op) bool {
 	return o.F == foreign.Poll && (o.Ask.Strategy == op.Next || o.Ask.AutoCommit)
 }
 
-// isBlind reports whether a poll may have returned records that the history does not record.
+// isBlind reports whether o is a poll whose results are unknown, for example because it timed out.
+// The broker may still have delivered messages for it.
 func isBlind(o *foreign.Op) bool {
 	return o.F == foreign.Poll && (o.Outcome == history.Unknown || o.Unread() || answered(o) && o.Answer.Code == op.Gone)
 }
@@ -372,7 +382,8 @@ func limit(o *foreign.Op) int {
 	return int(*o.Ask.Max)
 }
 
-// effectiveByCall lists the selected operations that may have taken effect, sorted by call time.
+// effectiveByCall returns the indexes of the operations that satisfy the given predicate and may
+// have taken effect, sorted by call time.
 func (p *Partition) effectiveByCall(selects func(*foreign.Op) bool) (ops []int32) {
 	for i := range int32(len(p.Ops)) {
 		if o := &p.Ops[i]; o.Outcome != history.NoEffect && selects(o) {

@@ -79,9 +79,9 @@ func newQueue(p *Partition) *queueModel {
 	return m
 }
 
-// checkPurges reports a message that was published before a purge and first delivered after it.
-// Without this check, the search would blame an earlier reply: the first delivery of a newer
-// message, which would seem to overtake the purged one.
+// checkPurges reports a violation if a message was published before a purge and first delivered
+// after it. The linearizability search would also fail on such a history, but with a misleading
+// report: it would say that a newer message was delivered out of order.
 func (m *queueModel) checkPurges() {
 	purges, firstBlind := m.grantedPurges(), int64(search.Forever)
 	for i := range m.Ops {
@@ -134,10 +134,12 @@ func (m *queueModel) add(i int32) {
 	}
 }
 
-// enqueuedBy returns the time by which a publish or a nack has enqueued its messages, if it ever
-// does. That is its return or, for a publish, any earlier deadline that the history sets for
-// requests of unknown outcome (its Fence). That deadline does not bound a nack: even if the nack is
-// lost, the broker requeues its message when the channel closes, which may be later.
+// enqueuedBy returns the latest time at which o, a publish or a nack, can put its messages in the
+// queue. That is normally the time of o's reply.
+//
+// For a publish, the history may give an earlier cutoff (its Fence), after which unanswered requests
+// have no effect. A nack has no such cutoff: even if it is lost, the broker requeues the message
+// when the channel closes.
 func enqueuedBy(o *foreign.Op) int64 {
 	if o.F == foreign.Append {
 		return min(o.Return, o.Under().Fence)
@@ -145,8 +147,9 @@ func enqueuedBy(o *foreign.Op) int64 {
 	return o.Return
 }
 
-// addLanding adds the search step that enqueues the messages of operation i, a publish or a nack, at
-// the latest time at which they can reach the queue. Until then the model treats them as in flight.
+// addLanding schedules the model event that puts the messages of operation i, a publish or a nack,
+// in the queue. The event occurs at the latest time at which they can arrive. Until then the model
+// treats them as in flight.
 func (m *queueModel) addLanding(i, after int32) {
 	if o := &m.Ops[i]; enqueuedBy(o) != search.Forever && o.F != foreign.Settle {
 		s := search.Step{Op: i, Call: enqueuedBy(o), Return: enqueuedBy(o), After: after, Hi: search.Unbounded}
@@ -154,8 +157,8 @@ func (m *queueModel) addLanding(i, after int32) {
 	}
 }
 
-// deliveryOpen reports whether operation i, a nack, was called while the same consumer's poll that
-// delivered one of its messages was still running.
+// deliveryOpen reports whether nack i was sent during a poll: the consumer rejected a message before
+// the poll that delivered it had returned.
 func (m *queueModel) deliveryOpen(i int32) bool {
 	o := &m.Ops[i]
 	for _, named := range m.of[i] {
@@ -168,9 +171,9 @@ func (m *queueModel) deliveryOpen(i int32) bool {
 	return false
 }
 
-// contested reports whether the search must try several places in the order for operation i, which
-// delivers, acks or nacks the given message. It must if, for example, a concurrent operation
-// concerns the same message. Otherwise it applies the operation as early as possible.
+// contested reports whether the linearization point of operation i matters. The operation delivers, acks
+// or nacks the given message. The point matters if, for example, a concurrent operation uses the same
+// message. If it does not, the checker saves work by applying the operation as early as possible.
 func (m *queueModel) contested(i int32, named *message) bool {
 	o, rivals := &m.Ops[i], m.releases[named]
 	if m.releasedBlindly(named) {
@@ -184,8 +187,9 @@ func (m *queueModel) contested(i int32, named *message) bool {
 	return slices.ContainsFunc(rivals, func(j int32) bool { return j != i && m.Ops[j].Call <= o.Return && o.Call <= m.Ops[j].Return })
 }
 
-// releasedBlindly reports whether a consumer acks or nacks a message more often than its recorded
-// polls delivered it. A poll with unrecorded results may then have delivered the message.
+// releasedBlindly reports whether a consumer acks or nacks the given message more often than the
+// history shows it receiving that message. It may then have received the message from a poll whose
+// reply is missing from the history.
 func (m *queueModel) releasedBlindly(named *message) bool {
 	return slices.ContainsFunc(m.releases[named], func(i int32) bool {
 		o, held := &m.Ops[i], 0
@@ -206,16 +210,18 @@ func (m *queueModel) releasedBlindly(named *message) bool {
 	})
 }
 
-// canWait reports whether the linearizability search can skip trying one step (optional) before
-// another (required), because trying it afterwards is enough. That holds if optional is a delivery
-// that the history does not record, and required is valid without it. It never holds if required is
-// a purge, because a message survives a purge only if it is delivered first.
+// canWait reports whether the linearizability search can postpone one step until after another without
+// missing a valid order. The arguments optional and required are the indexes of the two steps.
+//
+// The first must be a poll whose reply is missing from the history, and the second must be valid without
+// it. The second must not be a purge, because a message survives a purge only if it is delivered first.
 func (m *queueModel) canWait(s search.State, optional, required int32) bool {
 	return m.parts[optional].phase == blind && !m.blindPurges && m.Ops[m.Steps[required].Op].F != foreign.Purge && len(m.Apply(s, required, nil)) > 0
 }
 
-// earliestDelivery returns the earliest time at which poll can have received the message got. That
-// is after the call of its publish, and after the return of every earlier poll that received it.
+// earliestDelivery returns the earliest time at which the given poll can have received the given
+// message. The message's publish must have been called by then, and every earlier poll that received
+// the message must have returned.
 func (m *queueModel) earliestDelivery(poll *foreign.Op, got *message) (earliest int64) {
 	if got.append != noOp {
 		earliest = m.Ops[got.append].Call
@@ -228,11 +234,13 @@ func (m *queueModel) earliestDelivery(poll *foreign.Op, got *message) (earliest 
 	return earliest
 }
 
-// maxBlindDeliveries limits the search steps, one per message, that stand for a poll whose results were
-// not recorded. If the poll asks for more messages than this, the model lets it deliver any number.
+// maxBlindDeliveries bounds the checker's work for a poll whose reply is missing from the history.
+// Up to this batch size, the checker models each possible delivery separately. For a larger batch,
+// it lets the poll deliver any number of messages.
 const maxBlindDeliveries = 100
 
-// addPoll adds one search step for each message that a poll delivers.
+// addPoll adds the poll s to the linearizability search. Each message that the poll delivers gets
+// its own linearization point.
 func (m *queueModel) addPoll(s search.Step) {
 	o := &m.Ops[s.Op]
 	key := o.Ask.Key

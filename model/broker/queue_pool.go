@@ -70,9 +70,9 @@ func (p *pool) send(it item) {
 	p.flying, p.hash = slices.Insert(slices.Clip(p.flying), i, it), p.hash+it.hash()
 }
 
-// land moves the messages of operation op that were sent but not yet enqueued to the back of the
-// queue. It leaves the state's hash unchanged: the search also compares the steps taken so far, and
-// those determine which messages are enqueued.
+// land completes a publish or a nack: it moves the in-flight messages of operation op to the back of
+// the queue. The state's hash need not change. The checker compares two states only if the same
+// operations led to both, and then the same messages have arrived in both.
 func (p *pool) land(op int32) {
 	var flying []item
 	for _, it := range p.flying {

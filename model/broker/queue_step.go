@@ -7,8 +7,9 @@ import (
 	"purgelab/model/search"
 )
 
-// queueStep applies one step to a copy of a state. Its methods return false if the reply
-// contradicts the state.
+// queueStep is the working context for executing one operation, or one phase of it, on the
+// sequential model of a queue. It holds the operation and a copy of the model's state. Its methods
+// return false if the recorded reply contradicts that state.
 type queueStep struct {
 	execution
 	queueState
@@ -55,8 +56,9 @@ func (x *queueStep) appendTo(out []search.State) []search.State {
 	return append(out, &next)
 }
 
-// neverPublished appends to out the state in which a publish of unknown outcome has passed its
-// deadline without effect, if that is possible.
+// neverPublished models the case that an unanswered publish never reached the broker. It drops the
+// in-flight messages, and appends the resulting model state to out. It appends nothing if one of the
+// messages is no longer in flight, or if a later operation uses it.
 func (x queueStep) neverPublished(out []search.State) []search.State {
 	for _, m := range x.model.of[x.index] {
 		if it, inFlight := x.ready.take(m); !inFlight || x.namedLater(it) {
@@ -66,7 +68,8 @@ func (x queueStep) neverPublished(out []search.State) []search.State {
 	return x.appendTo(out)
 }
 
-// newItem returns the queue item for a message that is published or returned.
+// newItem creates the queue element for the kth message of the current publish or nack. The element
+// records the message and the time interval in which it is enqueued.
 func (x *queueStep) newItem(k int) item {
 	messages := x.model.of[x.index]
 	it := item{message: messages[k], op: x.index, call: x.Call, done: enqueuedBy(x.Op)}
@@ -76,9 +79,10 @@ func (x *queueStep) newItem(k int) item {
 	return it
 }
 
-// classified returns the queue item, marked as never reaching the queue if no later operation
-// mentions its message and the message may be missing anyway, for example through retention. Such an
-// item blocks no delivery, but a purge may still count it as removed.
+// classified marks a queue element as possibly lost, where that is allowed, and returns it. Two
+// conditions must hold: no later operation uses the message, and the broker may have dropped it, for
+// example through retention. A marked element blocks no delivery, but a purge may still count it as
+// removed.
 func (x *queueStep) classified(it item) item {
 	if (x.model.Retention || it.done == search.Forever) && !x.namedLater(it) {
 		it.done = search.Forever
@@ -95,7 +99,8 @@ func (x *queueStep) isEmpty() bool {
 	return !found || x.reject(LostAppend, by(it.append, it.op, x.purgeBy), "the poll found the queue empty, but %s was ready", it.message)
 }
 
-// dequeue removes a message that may be at the head of the queue.
+// dequeue removes message m from the queue for delivery. It returns false if m is not in the queue,
+// or if another message is certain to be ahead of it.
 func (x *queueStep) dequeue(m *message) (item, bool) {
 	it, found := x.returned.take(m)
 	var ahead item
@@ -148,19 +153,20 @@ func (x *queueStep) deliver(m *message) bool {
 	return ok
 }
 
-// mayRelease reports whether operation i, an ack or a nack, can refer to a message that the poll being
-// applied delivers: it comes from the same consumer and was called or answered after the poll began.
+// mayRelease reports whether operation i, an ack or a nack, can refer to a message from the current poll.
+// It must come from the same consumer, and must have been called or answered after the poll began.
 func (x *queueStep) mayRelease(i int32) bool {
 	o := &x.model.Ops[i]
 	return o.Ask.Key == x.Ask.Key && (o.Call >= x.Call || answered(o) && o.Return >= x.Call)
 }
 
-// anyBlindKey is the stand-in consumer that holds a message taken by a poll with unrecorded
-// results.
+// anyBlindKey is a placeholder consumer ID. The queue model assigns a message to it if the message
+// was delivered by a poll whose reply is missing from the history.
 const anyBlindKey = search.All
 
-// blindDelivery delivers a message to a client that never sees it. The client cannot name
-// the message, so the broker may return it at any time, as when the channel closes.
+// blindDelivery models a poll whose reply was lost, and appends one next state to out for each
+// message that the poll may have taken. The client never saw that message and cannot ack it. The
+// broker may therefore requeue it at any time, as when the channel closes.
 func (x *queueStep) blindDelivery(out []search.State) []search.State {
 	for _, candidate := range slices.Concat(x.worthHiding(&x.returned), x.worthHiding(&x.ready)) {
 		y := *x
@@ -176,9 +182,12 @@ func (x *queueStep) blindDelivery(out []search.State) []search.State {
 	return out
 }
 
-// worthHiding lists the messages that the search tries as the result of a poll whose results were
-// not recorded. Only these can explain another reply: the head of the queue, one that must survive a
-// purge, one that blocks the rest of its batch, and one that is acked without a recorded delivery.
+// worthHiding lists the messages that the checker tries as the result of a poll whose reply was
+// lost. It lists a message only if its delivery could explain another reply:
+//   - the head of the queue;
+//   - a message that appears later, and so must escape any purge;
+//   - a message that blocks the rest of its publish batch;
+//   - a message that is acked although the history shows no delivery of it.
 func (x *queueStep) worthHiding(p *pool) []item {
 	var out []item
 	head, _ := p.head()
@@ -226,8 +235,8 @@ func (x *queueStep) release() bool {
 	return true
 }
 
-// namedLater reports whether a later operation needs the item's message, in which case no purge can
-// have removed it.
+// namedLater reports whether a later operation in the history delivers, acks or nacks the given
+// queued message. If so, no purge can have removed it.
 func (x *queueStep) namedLater(it item) bool {
 	return it.deliveries < len(it.readers) || slices.ContainsFunc(x.model.releases[it.message], func(i int32) bool {
 		o := &x.model.Ops[i]
@@ -237,9 +246,9 @@ func (x *queueStep) namedLater(it item) bool {
 	})
 }
 
-// removable lists the messages in flight (not yet enqueued) that a purge may remove, which are those
-// that no later operation mentions. If a purge removes n of them, the search tries only the first n,
-// because those would block the queue soonest.
+// removable lists the messages whose publish or nack is still in progress, and that a concurrent purge
+// may have removed. It excludes those that a later operation uses. If the purge removed n of them, the
+// checker tries only the first n, because they would be the first to block other deliveries.
 func (x *queueStep) removable(p pool) []item {
 	var out []item
 	for _, it := range p.flying {

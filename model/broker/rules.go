@@ -25,8 +25,8 @@ const (
 	Queue
 )
 
-// Rules are the parameters of a contract. The zero value is the strict contract of a log
-// whose offsets continue after a purge.
+// Rules describes the behaviour that the checker expects of a broker, and the guarantees that it
+// waives. The zero value describes a strictly linearizable log whose offsets continue after a purge.
 type Rules struct {
 	Kind Kind
 
@@ -84,8 +84,9 @@ type Rules struct {
 	excerpt Excerpt
 }
 
-// IsReference reports whether the rules are exactly those of the reference model in package model.
-// That model must then accept every linearization that these rules accept.
+// IsReference reports whether r describes exactly the behaviour of purgelab's own replica, with no
+// guarantee waived. Package model implements that behaviour independently, so it must accept every
+// linearization that is found under r.
 func (r *Rules) IsReference() bool {
 	waives := r.ShortPolls || r.StaleReads || r.Retention || r.Holes || r.AcceptedPurges || r.UndoneCuts || r.LowWatermarks
 	return r.Complete && !waives && !r.NextOffsetCommits

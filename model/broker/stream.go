@@ -44,7 +44,8 @@ type streamState struct {
 	purges  *removal
 }
 
-// streamBounds holds the fields of a streamState that can be compared with ==.
+// streamBounds holds the scalar part of the stream model's state: the end position, the retention
+// thresholds, a hash of the messages and the time. It is a separate struct so that == can compare it.
 type streamBounds struct {
 	end int64
 	// Positions from oldStart to oldEnd may hold messages from before the recording.
@@ -169,10 +170,12 @@ func newStream(p *Partition) *streamModel {
 
 func (m *streamModel) Initial() []search.State { return m.initial }
 
-// canWait reports whether the linearizability search can skip trying one step (optional) before
-// another (required), because trying it afterwards is enough. That holds if optional is a publish of
-// unknown outcome that no poll read, required needs neither a higher sequence number nor more
-// messages, and no purge of unknown outcome can remove the message in between.
+// canWait reports whether the linearizability search can postpone one step until after another
+// without missing a valid order. The arguments optional and required are the indexes of the two
+// steps. All of these must hold:
+//   - The first step is a publish that got no reply and was never read.
+//   - The second step is valid without that publish's sequence numbers and messages.
+//   - No purge of unknown outcome can remove those messages in between.
 func (m *streamModel) canWait(from search.State, optional, required int32) bool {
 	s, i := from.(*streamState), m.Steps[required].Op
 	o, need := &m.Ops[i], m.neededEnd(i)
@@ -187,7 +190,8 @@ func (m *streamModel) canWait(from search.State, optional, required int32) bool 
 	return len(s.selectLive(0, infinite, o.Ask.Subject, math.MaxInt)) >= int(*o.Answer.Count)+keep(o)
 }
 
-// neededEnd returns the range in which the stream's end must lie when an operation takes effect.
+// neededEnd returns the range of stream end positions that is consistent with the reply to operation
+// i. For example, a poll that returned position 5 implies an end of at least 6.
 func (m *streamModel) neededEnd(i int32) span {
 	o := &m.Ops[i]
 	need := atLeast(0)
@@ -249,8 +253,9 @@ func (m *streamModel) add(i int32) {
 	}
 }
 
-// addPoll adds one step for each record of a consumer's poll, because the server hands
-// messages to waiting polls in turn.
+// addPoll adds the poll s to the linearizability search. A consumer's poll is not atomic, because
+// the server distributes messages one at a time among concurrent polls. Each of its records
+// therefore gets its own linearization point.
 func (m *streamModel) addPoll(s search.Step) {
 	o := &m.Ops[s.Op]
 	if consumes(o) {
@@ -284,9 +289,9 @@ func (m *streamModel) addPoll(s search.Step) {
 	}
 }
 
-// readAtOnce returns how many records of poll i its first search step covers. That is all of them,
-// except for a Pulsar reader: it stays open during the poll, so each message that is appended
-// meanwhile gets a later step of its own.
+// readAtOnce returns how many of the leading records of poll i are modelled as one atomic read. That
+// is normally all of them. A Pulsar reader, however, also receives messages that are appended during
+// the poll, and each of those gets its own, later linearization point.
 func (m *streamModel) readAtOnce(i int32) int {
 	o, records := &m.Ops[i], m.of[i]
 	if m.Cursors && !consumes(o) && o.Ask.Strategy != op.Last {

@@ -65,8 +65,8 @@ func (m *streamModel) requestsOf(key string) *consumerRequests {
 	return c
 }
 
-// calledBy reports whether a request about message m, such as an ack, was called at or before
-// instant. The map first holds the call time of the earliest such request for each message.
+// calledBy reports whether a request about message m, such as an ack, had been sent by the given
+// time. The map argument gives, for each message, the call time of the earliest such request.
 func calledBy(first map[*message]int64, m *message, instant int64) bool {
 	call, ok := first[m]
 	return ok && call <= instant

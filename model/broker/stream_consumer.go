@@ -8,7 +8,8 @@ import (
 
 // A consumer exists when the history begins, unless its first request creates it.
 
-// existence says whether a consumer is known to exist in a state.
+// existence is what the stream model knows about a consumer at one point in a history: it exists, it
+// was deleted, or no request has shown either yet.
 type existence int64
 
 const (
@@ -51,8 +52,9 @@ func (x *streamStep) reposition() bool {
 	return true
 }
 
-// mayBeStale reports whether the consumer may have been moved or replaced between a delivery
-// and its ack or nak. The server then matches the request against another delivery, or none.
+// mayBeStale reports whether operation i, an ack or a nak, may refer to an outdated delivery. That
+// happens if the consumer's position was reset, or the consumer was re-created, after it received
+// the message. The server may then apply the request to a different message, or ignore it.
 func (m *streamModel) mayBeStale(i int32) bool {
 	o, moves := &m.Ops[i], m.repositions[m.Ops[i].Ask.Key]
 	if len(moves) == 0 {

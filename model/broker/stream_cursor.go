@@ -44,7 +44,8 @@ func notBelow(list []int64, at int64) []int64 {
 	return list[i:]
 }
 
-// change records that the current step modifies the consumer's cursor, and returns that cursor.
+// change returns the consumer's cursor for modification. It marks the cursor as modified, so that
+// the next model state includes it, and records the current operation for violation reports.
 func (x *streamStep) change() *cursor {
 	c := &x.cursor
 	c.by, x.moved = x.index, true
@@ -63,8 +64,8 @@ func (x *streamStep) advance(to int64) {
 	c.next, c.unacked, c.returned = max(c.next, to), notBelow(c.unacked, to), notBelow(c.returned, to)
 }
 
-// nothingDue checks that the consumer has no message waiting for delivery: none that it has nakked,
-// and no new one at a position lower than the argument.
+// nothingDue reports whether the consumer has no message waiting for delivery. It checks for nakked
+// messages that await redelivery, and for new messages below the given position.
 func (x *streamStep) nothingDue(before int64) bool {
 	for _, at := range x.cursor.returned {
 		if due := x.selectLive(at, at+1, "", 1); len(due) > 0 && x.bindingNak(due[0].message) != noOp && !x.noneIn(at, at+1, "") {
@@ -80,9 +81,9 @@ func (x *streamStep) nothingDue(before int64) bool {
 	return true
 }
 
-// bindingNak returns a nak that obliges a poll to return a message before any new one, or
-// noOp. NATS keeps its redelivery queue only in the leader's memory, so a fault ends the
-// obligation.
+// bindingNak returns the index of a nak that requires the current poll to redeliver message m before
+// any new message. It returns noOp if there is none. NATS keeps its redelivery queue only in the
+// leader's memory, so a fault after the nak cancels the requirement.
 func (x *streamStep) bindingNak(m *message) int32 {
 	for _, i := range slices.Backward(x.model.nakked[delivery{x.Ask.Key, m}]) {
 		if nak := &x.model.Ops[i]; nak.Call < x.Return && x.Return <= nak.Under().Fault {
@@ -92,7 +93,8 @@ func (x *streamStep) bindingNak(m *message) int32 {
 	return noOp
 }
 
-// delivery returns the latest other poll that gave a message to the consumer, or noOp.
+// delivery returns the index of the latest poll, apart from the current operation, that delivered
+// message m to the same consumer. It returns noOp if there is none.
 func (x *execution) delivery(p *Partition, m *message) int32 {
 	for _, i := range slices.Backward(m.readers) {
 		if poll := &p.Ops[i]; i != x.index && poll.Ask.Key == x.Ask.Key && poll.Call < x.Return {
@@ -102,7 +104,8 @@ func (x *execution) delivery(p *Partition, m *message) int32 {
 	return noOp
 }
 
-// deliver hands one record of a poll to its consumer.
+// deliver checks one record of a poll's reply against the stream model. If the consumer can receive
+// that message next, deliver advances the consumer's cursor and returns true.
 func (x *streamStep) deliver() bool {
 	m := x.model.of[x.index][x.nth]
 	at, ok := x.readable(m, x.model.lagging(x.Op))
@@ -133,8 +136,8 @@ func (x *streamStep) deliver() bool {
 	return true
 }
 
-// comesUpAgain reports whether the consumer naks message m or gets it in another poll. The state
-// tracks an unacknowledged message only in that case.
+// comesUpAgain reports whether, anywhere in the history, the consumer naks message m or receives it
+// more than once. Only then does the model need to remember that m is unacknowledged.
 func (x *streamStep) comesUpAgain(m *message) bool {
 	if x.model.AlwaysAdvances {
 		return false
@@ -156,8 +159,9 @@ func (x *streamStep) redelivered(m *message) bool {
 	return x.reject(Redelivered, by(m.append, x.delivery(x.model.Partition, m), x.cursor.by), "%s got %s, which it had already acknowledged or passed", key, m)
 }
 
-// blindPoll applies a poll whose results are unrecorded, and delivers x.variant messages. The
-// client did not see them, so it did not acknowledge them.
+// blindPoll models a poll whose reply is missing from the history. The checker tries every possible
+// number of delivered messages, and x.variant is the current guess. The client did not see those
+// messages, so they stay unacknowledged.
 func (x *streamStep) blindPoll() {
 	n := limit(x.Op)
 	if x.Ask.Strategy != op.Next {
@@ -199,8 +203,9 @@ func (x *streamStep) acknowledge() {
 	}
 }
 
-// acknowledgeThrough applies a cumulative ack. If the history records no positions, x.variant
-// selects the last acknowledged message.
+// acknowledgeThrough applies a cumulative ack to the consumer's cursor. If the history records no
+// message positions, the checker tries each stored message as the last one acknowledged; x.variant
+// is the current guess.
 func (x *streamStep) acknowledgeThrough() {
 	if len(x.model.placed) > 0 {
 		x.advance(min(offsetOf(x.Ask.At)+1, x.end))
@@ -211,9 +216,9 @@ func (x *streamStep) acknowledgeThrough() {
 	}
 }
 
-// skipAll clears the backlog of a Pulsar subscription. If the request is a truncation of the whole
-// topic and the history has not used the subscription yet, the search also tries leaving it
-// unchanged, since it may not exist yet.
+// skipAll clears the backlog of a Pulsar subscription. Truncating a topic does this to all existing
+// subscriptions. One that the history has not used yet may not exist, so for a truncation the
+// checker tries both outcomes: cleared and unchanged.
 func (x *streamStep) skipAll() {
 	end := x.sampledEnd(x.live)
 	if x.Ask.Key == "" && x.cursor.next == unknown {

@@ -21,7 +21,8 @@ func (m *streamModel) addAppend(s search.Step) {
 }
 
 // excess returns the position below which messages must be removed to satisfy the stream's retention
-// limits, or 0. It ignores the entries in superseded, which the limit per subject removes.
+// limits, or 0 if they are satisfied. The argument lists the messages that the per-subject limit
+// already removes; they do not count towards the other limits.
 func (x *streamStep) excess(superseded []entry) int64 {
 	var newer volume
 	for _, e := range slices.Backward(x.live) {
@@ -58,7 +59,9 @@ func (x *streamStep) enforceLimits() {
 // mayExpire reports whether a message may be removed without a request.
 func (x *streamStep) mayExpire(e entry) bool { return e.offset < max(x.expirable, x.aged) }
 
-// expiresApart reports whether a poll may read a replica that expires messages by its own timer.
+// expiresApart reports whether poll o may miss messages that have reached their maximum age although
+// the leader still stores them. A consumer may read from another replica, and each replica expires
+// messages by its own timer.
 func (p *Partition) expiresApart(o *foreign.Op) bool {
 	return p.Limits.Aged != nil && p.LaggingConsumers && consumes(o)
 }

@@ -21,7 +21,9 @@ func (m *streamModel) checkPurges() {
 	}
 }
 
-// purgeBeforeRead finds a purge that had to remove a message before its last read.
+// purgeBeforeRead looks for proof that a purged message was returned. It returns the index of a
+// purge that covered the given message and finished before some poll that read it began, or noOp if
+// there is none.
 func (m *streamModel) purgeBeforeRead(got *message, purges []int32) int32 {
 	for _, i := range m.calledAfter(purges, got.stored) {
 		o := &m.Ops[i]
@@ -37,7 +39,8 @@ func (m *streamModel) purgeBeforeRead(got *message, purges []int32) int32 {
 	return noOp
 }
 
-// lastReader returns the last poll, by call time, that shows that m was still stored.
+// lastReader returns the index of the last poll, by call time, that read message m. Polls that may
+// have read stale data do not count.
 func (p *Partition) lastReader(m *message) int32 {
 	return m.readers[slices.IndexFunc(m.readers, func(i int32) bool { return p.Ops[i].Call == m.needed })]
 }
@@ -79,8 +82,8 @@ func (m *streamModel) checkSurvivors() {
 	}
 }
 
-// purgeBetween returns the latest purge that was called during two operations or between
-// them, or noOp.
+// purgeBetween returns the index of the latest purge that was called after the call of operation
+// first and before the return of operation last. It returns noOp if there is none.
 func (p *Partition) purgeBetween(first, last int32) int32 {
 	found := int32(noOp)
 	for i := range int32(len(p.Ops)) {

@@ -92,7 +92,8 @@ func (x *streamStep) latestPurge() int32 {
 	return x.purges.op
 }
 
-// endIs checks that the stream's end can be the position that a reply shows.
+// endIs checks the end position from a reply against the stream model's end, and records a violation
+// if they conflict. A higher position is allowed if the broker may skip positions.
 func (x *streamStep) endIs(at int64) bool {
 	class := LatestRegressed
 	switch {
@@ -146,7 +147,8 @@ func (x *streamStep) listOffsets() bool {
 	return x.noneIn(0, at, "") && (x.model.Holes || at == x.start() || x.startIsRemoved(at))
 }
 
-// startIsRemoved rejects a reply that gives a removed message as the stream's first one.
+// startIsRemoved records the violation for a reply that says the stream starts at a message that was
+// already removed. It always returns false, so that a failing check can return its result.
 func (x *streamStep) startIsRemoved(at int64) bool {
 	if x.violation == nil {
 		return false
@@ -174,8 +176,9 @@ func (x *streamStep) startIsRemoved(at int64) bool {
 	return x.reject(StartBack, by(appended, purge, shown), "the reply shows the start at %s, after it was at %s", x.model.position(at), x.model.Ops[shown].Answer.Position)
 }
 
-// noneIn checks that the stream holds no message in the positions [from, to) whose subject matches
-// filter. If it finds one that retention may have removed, it removes that message instead of failing.
+// noneIn reports whether the stream can be free of messages in the positions [from, to) whose
+// subject matches filter, as a reply implies. If retention can explain a message's absence, noneIn
+// assumes that it expired and removes it from the model. Any other such message is a violation.
 func (x *streamStep) noneIn(from, to int64, filter string) bool {
 	for {
 		found := x.selectLive(from, to, filter, 1)
@@ -204,8 +207,8 @@ func (x *streamStep) noneIn(from, to int64, filter string) bool {
 	}
 }
 
-// pendingPurge finds, for an explanation, a purge of unknown outcome that was called after
-// the latest one that took effect.
+// pendingPurge returns the index of an unanswered purge that is newer than the last purge applied,
+// or noOp if there is none. A violation report cites it as a possible cause of a missing message.
 func (x *streamStep) pendingPurge() int32 {
 	for i := x.index; x.violation != nil && i > x.latestPurge(); i-- {
 		if o := &x.model.Ops[i]; o.F == foreign.Purge && o.Outcome == history.Unknown {
@@ -277,7 +280,8 @@ func (x *streamStep) readable(m *message, behind bool) (at int64, ok bool) {
 	return at, x.reject(PurgedReturned, by(m.append, remover), "%s was read after it had been removed", m)
 }
 
-// removedBy finds, for an explanation, the operation that removed a message.
+// removedBy returns the index of the operation that removed message m, or noOp if there is none.
+// Only violation reports use the result.
 func (x *streamStep) removedBy(m *message, at int64) int32 {
 	purge := int32(noOp)
 	for r := x.purges; r != nil && x.violation != nil; r = r.earlier {
@@ -347,9 +351,9 @@ func keep(o *foreign.Op) int {
 	return int(*o.Ask.Keep)
 }
 
-// sampledEnd returns the position up to which a purge removes messages: the stream's end at some
-// instant between the purge's call and its effect. Messages that were appended after the call may
-// thus survive. x.variant selects one of the possible ends.
+// sampledEnd returns the position up to which a purge removes messages. The broker reads the
+// stream's end first and removes messages later, so concurrent appends may survive. The checker
+// tries every end that the broker may have read; x.variant is the index of the current guess.
 func (x *streamStep) sampledEnd(candidates []entry) int64 {
 	first := len(x.live)
 	for first > 0 && x.model.storedBy(x.live[first-1].message) >= x.Call {
@@ -400,9 +404,9 @@ func (x *streamStep) purge() bool {
 	return true
 }
 
-// closeLedgers applies a Pulsar truncation, after which the messages of every ledger (storage segment)
-// but the open one may disappear. The newest message's ledger counts as open only if a later message
-// goes into it, because a full ledger, or one from before a restart, is already closed.
+// closeLedgers applies a Pulsar truncation, which lets the broker delete every closed ledger (storage
+// segment). A ledger closes when it is full or the broker restarts, and the history may show neither. The
+// model therefore assumes that the newest ledger is closed, unless a later message is written to it.
 func (x *streamStep) closeLedgers() {
 	current := x.end - 1
 	if x.model.ledgers {

@@ -17,9 +17,9 @@ import (
 // the two ends. So B may as well wait for A. The exception is a subscription that may not exist
 // yet, which a truncation can miss.
 
-// purgeOrder chains the search steps of concurrent Pulsar purges that give the same result in any
-// order, so that the search tries only one order. Its field last holds the ends of those chains for
-// each subscription.
+// purgeOrder speeds up the linearizability check of concurrent Pulsar purges. If several purges give
+// the same result in any order, it links them into one fixed sequence. The field last holds, for
+// each subscription, the final purge of each sequence.
 type purgeOrder struct {
 	last map[search.Key][]int32
 	// exists maps each subscription to a time by which a reply has shown that it exists.
@@ -40,10 +40,11 @@ func (m *streamModel) findSubscriptions() {
 	}
 }
 
-// pushPurge adds s, a search step of a Pulsar purge. If an overlapping step for the same
-// subscription is called no later and returns no later than s, both orders give the same states.
-// pushPurge then makes s follow that step (of several, the last to return), so that the search tries
-// only one order.
+// pushPurge adds the Pulsar purge s to the linearizability search.
+//
+// Two overlapping purges of one subscription commute if one both starts and ends no later than the
+// other. If s has such a predecessor, pushPurge fixes their order, so that the search does not try
+// both. Of several predecessors, it picks the last to end.
 func (m *streamModel) pushPurge(s search.Step, x part) {
 	if by, ok := m.purgeOrder.exists[s.Key]; !ok || s.Call <= by || s.Is(search.Optional) {
 		m.push(s, x)

@@ -41,16 +41,18 @@ func (p *Partition) exists(m *message) bool {
 	return len(m.readers) > 0 || m.recurs || m.append != noOp && granted(&p.Ops[m.append])
 }
 
-// Hollow names an allowance (a waived guarantee) that excuses so much of a history that a pass may
-// be meaningless.
+// Hollow is a warning that a passing check may be vacuous. It names a waived guarantee, such as the
+// freshness of reads, whose waiver left the check with almost nothing to verify.
 type Hollow struct {
 	Allowance Allowance
 	Reason    string
 }
 
-// Hollow lists the allowances (waived guarantees) that may make a pass meaningless, because they
-// excuse every read that should have returned a message, or every acknowledged purge. Reads by
-// position and consumers' polls count separately, and so do purges and deletions.
+// Hollow lists the waived guarantees that may have made a passing check vacuous. There are two cases: no
+// poll returned a message although some should have, or no acknowledged purge had a visible effect.
+//
+// The first case is tested once for reads by position and once for consumers' polls. The second is
+// tested once for purges and once for deletions.
 func (p *Partition) Hollow(e Evidence) []Hollow {
 	var out []Hollow
 	for _, consumer := range []bool{false, true} {
@@ -83,9 +85,9 @@ func (p *Partition) Hollow(e Evidence) []Hollow {
 	return out
 }
 
-// readAcrossPurges reports whether at least two acknowledged purges were each followed by a poll
-// that returned a message from before the purge. One such purge is not enough, because a correct
-// replica that lags could explain it.
+// readAcrossPurges reports whether the given polls suggest that the broker ignores purges. That is
+// so if, for at least two acknowledged purges, a later poll returned a message from before the
+// purge. One occurrence is not enough, because a correct but lagging replica could explain it.
 func (p *Partition) readAcrossPurges(polls []int32) bool {
 	count := 0
 	return p.any(func(purge *foreign.Op) bool {

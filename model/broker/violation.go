@@ -106,8 +106,9 @@ func newViolation(class Class, decisive int32, others cite, format string, args 
 	return Violation{class, fmt.Sprintf(format, args...), append(slices.Compact(ops), decisive)}
 }
 
-// execution describes the search step that a log, stream or queue model is applying: its operation,
-// which of its possible outcomes is being tried, and where to record the reason for a rejection.
+// execution describes one attempt by the linearizability checker to apply an operation, or one phase
+// of it, to the model of a broker. It holds the operation, the outcome being tried, and a place to
+// record why the model rejects it.
 type execution struct {
 	*foreign.Op
 	index int32
@@ -118,7 +119,8 @@ type execution struct {
 	violation *Violation
 }
 
-// isCopy reports whether the step is an extra execution of its request, whose reply no client got.
+// isCopy reports whether x executes a duplicate of a request, whose reply no client saw. The
+// duplicate is a retry by the client or, for a purge, by the metadata plane.
 func (x *execution) isCopy() bool { return x.role == retry || x.role == intent }
 
 // reject returns false. If an explanation is wanted, it first records why the model rejects the step.

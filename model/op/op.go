@@ -12,7 +12,8 @@ import (
 	"strconv"
 )
 
-// Each kind of number has its own type, so that the compiler rejects a mix-up.
+// Offsets, generations, timestamps and the other values in requests have distinct types, so that the
+// compiler rejects passing one as another.
 type (
 	// Incarnation counts the lives of a partition's log, from 1. Op numbers restart in each.
 	Incarnation uint32
@@ -202,7 +203,8 @@ var resetNames = [...]string{"earliest", "latest", "error"}
 
 func (r Reset) String() string { return resetNames[r] }
 
-// ParseReset is the inverse of Reset.String.
+// ParseReset parses an offset reset policy, the equivalent of Kafka's auto.offset.reset: "earliest",
+// "latest" or "error".
 func ParseReset(s string) (Reset, error) {
 	for i, n := range resetNames {
 		if n == s {
@@ -235,8 +237,8 @@ func ParseWhich(s string) (Which, error) {
 	return 0, fmt.Errorf("offset kind %q: expected one of %v", s, whichNames)
 }
 
-// Losses is a set of the kinds of log entries that a partition may have lost when it restarted its
-// log as a new incarnation.
+// Losses is a bit set that says which data a partition may have lost when it restarted as a new
+// incarnation: messages, bookmarks, or even fsynced writes.
 type Losses uint8
 
 const (
@@ -253,7 +255,7 @@ const (
 
 var lossNames = [...]string{"messages", "bookmarks", "synced"}
 
-// Names returns the names of the kinds in the set.
+// Names lists the kinds of data loss in l by name: "messages", "bookmarks" or "synced".
 func (l Losses) Names() []string {
 	var out []string
 	for i, n := range lossNames {
@@ -335,12 +337,15 @@ type Request struct {
 	MaxBytes uint32 `cbor:"20,keyasint,omitempty" json:",omitempty"`
 }
 
-// Batch is what a Kafka producer states about the payloads of an Append.
+// Batch holds the header fields of a Kafka record batch that accompany an Append: its timestamp, and
+// the producer ID, epoch and sequence number used for deduplication.
 //
-// The batches of an idempotent producer are appended in sequence, without gaps. A retry of
-// one of its last five batches gets the original position, with Start -1. Any other batch
-// is refused: with StaleSequence if its epoch is old, with SessionExpired if the producer
-// is unknown, the sequence is not 0 and Resume is not set, and otherwise with Mismatch.
+// The batches of an idempotent producer are appended in sequence, without gaps. A retry of one of
+// its last five batches gets the original position, with the log start offset (Start) reported as
+// -1. Any other batch is refused with:
+//   - StaleSequence if its epoch is old;
+//   - SessionExpired if the producer is unknown, the sequence is not 0 and the Resume field is false;
+//   - Mismatch otherwise.
 type Batch struct {
 	// Timestamp is the highest timestamp of the records. It replaces the leader's clock
 	// and is clamped in the same way.

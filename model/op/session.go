@@ -3,7 +3,7 @@ package op
 // These constants lay out a client session's ID, which fits a signed 64-bit integer:
 //
 //	bits 41-62  the incarnation in which the session was registered, minus 1
-//	bit  40     0 if a partition registered the session; a server sets it in its other session IDs
+//	bit  40     0 for a partition's session; purgelabd sets it for a session of the metadata plane
 //	bits 0-39   the number of the log entry that registered the session
 const (
 	sessionOpBits           = 40

@@ -2,11 +2,13 @@ package search
 
 import "slices"
 
-// attempt is a depth-first search for an order that gets past one step, the goal. To avoid trying
-// every combination of the orders of independent consumers, it also searches projections: smaller
-// problems with only the shared steps and those of a few consumers. If a node cannot pass the goal
-// in a projection, it cannot in the whole problem either, and is pruned. That is cheap, because many
-// nodes have the same projection.
+// attempt is one depth-first search for a linearization that gets past the goal, the operation at
+// which the checker is stuck.
+//
+// Independent consumers have too many interleavings to try. So attempt first tests each search node
+// on projections: smaller histories that keep only a few consumers' operations and those of no
+// consumer. A node that fails in a projection also fails in the full history, and is pruned. The
+// test is cheap because many nodes have the same projection.
 type attempt struct {
 	*graph
 	supply *supply
@@ -20,14 +22,16 @@ type attempt struct {
 	passed  map[uint64]bool // hashes of (node, used steps) that lead past goal
 }
 
-// Estimated memory of a visited node, and of a node on the stack.
+// Estimated bytes that the depth-first linearizability search uses for each node that it has
+// visited, and for each node on its current path.
 const (
 	visitedBytes = 96
 	stackBytes   = 640
 )
 
-// diagnose looks for the smallest set of consumers whose steps, with the shared steps, explain why
-// the search is stuck at node n.
+// diagnose looks for the smallest set of consumers that causes the linearizability search to fail at
+// node n. It repeats the search without the other consumers' operations. A set that still fails is
+// saved for pruning other nodes.
 func (a *attempt) diagnose(n *node) {
 	if len(a.suspects) == 0 || !a.viable(n, whole, Shared) {
 		return
@@ -52,10 +56,10 @@ func (a *attempt) diagnose(n *node) {
 	a.culprit = All
 }
 
-// viable reports whether search node n may still get past the step at which the search is stuck. It
-// tests that cheaply on subproblems, each with only the shared steps and those of a few consumers
-// that are suspected of blocking the search. It tests only those that are smaller than the
-// subproblem being searched (within) and include the consumer whose state has changed.
+// viable reports whether the linearizability search may still get from node n past the operation at
+// which it is stuck. It tests smaller histories, each limited to a few consumers that caused earlier
+// failures; a failure in one rules n out. It tests only the sets of consumers that are proper
+// subsets of the argument within, and that include the consumer whose state has just changed.
 func (a *attempt) viable(n *node, within view, changed Key) bool {
 	if within.key() != All {
 		return true
@@ -76,9 +80,9 @@ func (a *attempt) promising(n *node, v view, first bool) bool {
 	return a.novelty.admits(n, v) && a.viable(n, v, n.changed)
 }
 
-// explore searches depth first from node start for a path past the step at which the search was
-// stuck, and returns nil if it finds none. If v restricts the search to some consumers, the path may
-// end early, at a node that is already known to lead past that step.
+// explore searches depth first, from the given node, for a sequence of operations that gets past the one
+// at which the linearizability check is stuck. It returns that path, or nil if it finds none. If v limits
+// the search to some consumers, the path may stop at a node that an earlier call showed to succeed.
 func (a *attempt) explore(start *node, v view) []cursor {
 	var stack []cursor
 	var hashes []uint64

@@ -6,10 +6,11 @@ import (
 	"sort"
 )
 
-// classes groups the Optional steps (those of unknown outcome) that are interchangeable.
+// classes groups a history's operations of unknown outcome into sets of interchangeable ones, such
+// as equal requests that timed out.
 //
-// Steps of one class differ only in their call time, so a valid order stays valid if it uses them in
-// call order. A search therefore needs to know only how many of each class it has used.
+// The members of a class differ only in their call time, so a linearization can always use them in
+// call order. The search therefore tracks only how many of each class it has used.
 type classes struct {
 	steps   []Step
 	byCall  []int32         // all Optional steps
@@ -39,20 +40,20 @@ func newClasses(steps []Step, key Key) *classes {
 	return c
 }
 
-// sample returns one step that represents a class of interchangeable steps.
+// sample returns one member of the given class, a group of interchangeable operations of unknown outcome.
 func (c *classes) sample(class int32) *Step { return &c.steps[c.members[class][0]] }
 
-// calledIn lists the steps of unknown outcome that were called between from and to, inclusive.
+// calledIn returns the indexes of the operations of unknown outcome whose call time is in [from, to].
 func (c *classes) calledIn(from, to int64) []int32 {
 	first := sort.Search(len(c.byCall), func(n int) bool { return c.steps[c.byCall[n]].Call >= from })
 	last := sort.Search(len(c.byCall), func(n int) bool { return c.steps[c.byCall[n]].Call > to })
 	return c.byCall[first:last]
 }
 
-// relevant trims used, a search node's record of the steps of unknown outcome that it has taken, by
-// class of interchangeable steps. It keeps the classes that belong to the consumers in v and whose
-// upper bound the state's clock has not passed. The other classes can never be taken again, so
-// dropping them lets the search merge nodes that differ only in those.
+// relevant filters a search node's list of the unknown-outcome operations that it has linearized. It
+// drops those of consumers outside v, and those of a kind that can no longer take effect because the
+// model's counters (clock) have advanced too far. They cannot affect the rest of the search, so
+// dropping them lets more nodes compare equal.
 func (c *classes) relevant(used multiset, v view, clock *Clock) multiset {
 	irrelevant := func(class int32) bool {
 		s := c.sample(class)
@@ -64,7 +65,8 @@ func (c *classes) relevant(used multiset, v view, clock *Clock) multiset {
 	return slices.DeleteFunc(slices.Clone(used), irrelevant)
 }
 
-// multiset is a sorted, immutable list of step classes, in which a class may occur repeatedly.
+// multiset is a sorted, immutable list of class IDs, with repeats. A class is a group of interchangeable
+// operations of unknown outcome, and the list counts how many of each a linearization has used.
 type multiset []int32
 
 func (m multiset) with(x int32) multiset {

@@ -5,16 +5,15 @@ import (
 	"slices"
 )
 
-// Fast decides whether a history is linearizable. It extends one order of the steps greedily,
-// earliest deadline first. At a dead end it repairs the order: it goes back some distance and
-// searches from there for a way past the dead end, with growing distance and effort.
+// Fast decides whether a history is linearizable. It builds a linearization greedily, preferring the
+// operation that returns first. At a dead end it backtracks and searches for a way past, going
+// further back and spending more effort in each round.
 //
-// Any order that it completes is valid, however it was found. It reports that no order exists only
-// after a search that began at the initial states, could use every step of unknown outcome, and ran
-// to its end.
+// Any linearization that it completes is valid, however it was found. It reports that none exists only
+// after an exhaustive search from the initial states, with all operations of unknown outcome available.
 //
-// If the callback refuted is not nil, Fast calls it once, when a repair first becomes expensive. The
-// callback returns true to stop the search, if the caller has its own proof that no order exists.
+// The last argument is an optional callback. Fast calls it once, when backtracking first becomes
+// expensive. It returns true to stop the search, if the caller can prove a violation by other means.
 func Fast(ctx context.Context, p *Problem, limits Limits, refuted func() bool) Result {
 	f := newFast(newMeter(ctx, p, limits), All)
 	if deadline, found := f.contradiction(p.Steps); found {
@@ -34,8 +33,9 @@ func Fast(ctx context.Context, p *Problem, limits Limits, refuted func() bool) R
 	return Result{Err: f.err, Steps: f.steps, Reached: f.deadlineAt(int(f.tip().progress())), Key: f.culprit}
 }
 
-// expensiveLevel is the level of backtracking effort from which Fast suspects a violation, because
-// linearizable histories rarely need that much. Fast may then ask its caller for a cheaper proof.
+// expensiveLevel is the round of ever deeper backtracking from which the checker suspects a
+// violation, because linearizable histories rarely need that many rounds. The checker may then ask
+// its caller whether the violation can be proved without further search.
 const expensiveLevel = 2
 
 type fast struct {
@@ -78,7 +78,8 @@ func (f *fast) root(s State) *node {
 	return n
 }
 
-// run performs the fast search, and reports whether it found an order for all required steps.
+// run builds a linearization greedily, and backtracks at dead ends. It reports whether it could
+// order every operation that is known to have taken effect.
 func (f *fast) run() bool {
 	f.order.Initial = f.Model.Initial()[0]
 	f.extend(f.root(f.order.Initial))
@@ -92,7 +93,8 @@ func (f *fast) run() bool {
 	return true
 }
 
-// extend appends a node to the order that is being built.
+// extend appends the operations that led to search node n to the partial linearization, and saves n
+// as a point to backtrack to.
 func (f *fast) extend(n *node) {
 	f.spend(f.classesIn(n.taken), 1)
 	f.order.Taken = append(f.order.Taken, n.taken...)
@@ -104,8 +106,9 @@ func (f *fast) extend(n *node) {
 	}
 }
 
-// classesIn returns the class of each step in taken that has an unknown outcome and can be used
-// only once.
+// classesIn counts the operations of unknown outcome in a piece of a linearization. It returns one
+// class ID for each, where a class is a group of interchangeable operations. It skips those that may
+// take effect any number of times, since they are never used up.
 func (f *fast) classesIn(taken []Taken) multiset {
 	var used multiset
 	for _, t := range taken {

@@ -16,7 +16,8 @@ type Limits struct {
 // contextInterval is the number of steps between two checks of the context.
 const contextInterval = 64
 
-// meter calls the model and enforces the limits.
+// meter runs the sequential model for a linearizability search. It counts transitions and memory,
+// and stops the search when either exceeds its limit or the context ends.
 type meter struct {
 	*Problem
 	ctx    context.Context
@@ -59,7 +60,7 @@ func (m *meter) keep(bytes int) {
 
 func (m *meter) stopped() bool { return m.err != nil || m.steps > m.pauseAt }
 
-// Estimated bytes of a model state with its bookkeeping, and of one Taken step.
+// Estimated bytes of a model state with its bookkeeping, and of one element of a linearization.
 const (
 	stateBytes = 512
 	takenBytes = 24

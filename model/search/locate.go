@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// DeadEnd is a step that the model rejects, and the state in which the step had to take effect.
+// DeadEnd is the point at which a linearizability search fails: an operation that can be postponed
+// no longer, and the model state that contradicts its reply.
 type DeadEnd struct {
 	Step  int32
 	State State
@@ -13,20 +14,20 @@ type DeadEnd struct {
 	Err error
 }
 
-// NoStep is the DeadEnd.Step that Locate returns if a history that was found not linearizable turns
-// out to have a valid order. That indicates a bug in how the model describes its steps.
+// NoStep means that Locate found no failing operation: the history is linearizable after all, although a
+// checker rejected it. That indicates a bug in the pruning hints that the model gives the search.
 const NoStep = -1
 
-// locateLevels is the number of rounds of ever wider backtracking after which Locate accepts a dead
-// end as final.
+// locateLevels limits the effort spent on finding the operation to blame for a violation. After this
+// many rounds of ever deeper backtracking, the search blames the operation at which it is stuck.
 const locateLevels = 3
 
-// Locate finds the first reply that no order explains, in a problem that a checker has found not
-// linearizable. Only explanations use it: the verdict does not depend on it.
+// Locate finds the first reply that no linearization can explain, in a history that a checker has
+// already rejected. It serves only the violation report; the verdict does not depend on it.
 //
-// The fast search prunes a step that would advance the Clock past the upper bound of a later step.
-// If that bound comes from the wrong reply, the search stops too early, at a correct step. Locate
-// therefore searches again without the upper bounds of the remaining steps.
+// The checker prunes by looking ahead: for example, it skips an append if a later reply shows a
+// shorter log. If that later reply is the faulty one, the checker stops too early, at a correct
+// operation. Locate therefore searches again without looking ahead at the remaining replies.
 func Locate(ctx context.Context, p *Problem, refuted Result, limits Limits) DeadEnd {
 	relaxed := &Problem{p.Model, slices.Clone(p.Steps)}
 	for i := range relaxed.Steps {
@@ -55,8 +56,8 @@ func Locate(ctx context.Context, p *Problem, refuted Result, limits Limits) Dead
 	return DeadEnd{Step: NoStep}
 }
 
-// deadEnd returns the step at which the search is stuck, with the earliest state in which that step
-// was due and the model rejected it.
+// deadEnd returns the operation at which the linearizability search is stuck. With it comes the
+// earliest model state in which that operation was next in line but was rejected.
 func (f *fast) deadEnd() DeadEnd {
 	tip := f.tip()
 	d := DeadEnd{f.byRank[tip.progress()], tip.state, f.err}

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// node is a node of the linearizability search: a model state and the set of steps that led to it.
-// To save memory, that set is stored as the number of steps called so far (the field called) and the
-// list of those among them that have not taken effect yet (the field open).
+// node is a point in the linearizability search: a model state, and the set of operations linearized
+// so far. To save memory, the set is stored as a difference. It consists of the first n.called
+// operations in call order, minus those in n.open, which are still pending.
 type node struct {
 	move
 	clock  Clock
@@ -19,7 +19,8 @@ type node struct {
 	open []int32
 }
 
-// progress returns the rank (the place in deadline order) of the first step that has not taken effect.
+// progress measures how far the linearizability search has come at node n. With the operations sorted by
+// the latest time at which they can take effect, it is the index of the first one not yet linearized.
 func (n *node) progress() int32 {
 	if len(n.open) == 0 {
 		return math.MaxInt32
@@ -31,7 +32,8 @@ func (n *node) hash(v view) uint64 {
 	return Mix(Mix(v.hash(n.state), multiset(n.open).hash()), uint64(n.called))
 }
 
-// graph generates the nodes of the fast search.
+// graph generates the search space of the linearizability checker on demand. A node is a model state
+// with the operations linearized so far, and an edge linearizes further operations.
 type graph struct {
 	*meter
 	*schedule
@@ -43,14 +45,15 @@ type graph struct {
 
 func (g *graph) step(rank int32) *Step { return &g.Steps[g.byRank[rank]] }
 
-// waits reports whether the step that must precede x has not taken effect yet.
+// waits reports whether operation x is blocked at search node n: x must follow another operation
+// (x.After), which has not been linearized yet.
 func (g *graph) waits(n *node, x *Step) bool {
 	return x.After > 0 && slices.Contains(n.open, g.rankOf[x.After-1])
 }
 
-// ceiling returns how far the Clock, the state's never-decreasing quantities such as the log's end,
-// may advance from node n before some remaining step becomes impossible. It ignores one step, whose
-// place in deadline order is given by except.
+// ceiling returns upper bounds for the model's monotonic counters, such as the log's end offset, at
+// search node n. Exceeding one would contradict the reply to an operation that is not yet
+// linearized. One operation is ignored; the last argument is its index in g.byRank.
 func (g *graph) ceiling(n *node, except int32) Clock {
 	hi := g.futureHi[n.called]
 	for _, rank := range n.open {
@@ -61,9 +64,9 @@ func (g *graph) ceiling(n *node, except int32) Clock {
 	return hi
 }
 
-// child returns the search node that results from taking the steps of m at node n; rank is the last
-// step's place in deadline order. It returns nil if m advances the Clock (quantities such as the
-// log's end) past the upper bound of a remaining step, which could then never take effect.
+// child returns the search node reached from n by linearizing the operations in m. The argument rank
+// identifies the last of them, as an index in g.byRank. The result is nil if they advance a monotonic
+// counter, such as the log's end offset, further than the reply to a remaining operation allows.
 func (g *graph) child(n *node, v view, rank int32, m move) *node {
 	clock := m.state.Clock()
 	if clock != n.clock {
@@ -85,7 +88,8 @@ func (g *graph) child(n *node, v view, rank int32, m move) *node {
 	return c
 }
 
-// project returns n without the steps of the consumers that are not in view v.
+// project returns a copy of search node n for a smaller problem, which omits the operations of all
+// consumers except those in v.
 func (g *graph) project(n *node, v view) *node {
 	// No step has the key All, so settle does not retry the reads that the model rejected at n.
 	p := &node{clock: n.clock, called: n.called, changed: All, open: make([]int32, 0, len(n.open))}
@@ -99,9 +103,9 @@ func (g *graph) project(n *node, v view) *node {
 	return p
 }
 
-// settle completes a new search node. It adds to n.open, the steps that may take effect next, those
-// that were called by the earliest pending deadline. It applies at once the steps for which no other
-// order needs to be tried.
+// settle finishes building search node n. It extends n.open, the candidates to be linearized next,
+// with every operation that was called before the earliest pending one must take effect. An
+// operation that needs no branching, such as a matching read, is applied immediately.
 func (g *graph) settle(n *node, v view) {
 	for checked := State(nil); checked != n.state; {
 		checked = n.state
@@ -125,12 +129,12 @@ func (g *graph) settle(n *node, v view) {
 	}
 }
 
-// takeAtOnce applies a step without branching, if it is a read that the model accepts or a step that
-// commutes with the others.
+// takeAtOnce linearizes an operation at search node n without trying other orders, if that is safe,
+// and reports whether it did. It is safe for a read whose reply matches n's state (flag Observes),
+// and for an operation that commutes with all others (flag Commutes).
 //
-// This loses no solution, because any valid order from n stays valid if the step is moved to its
-// front. The step has been called, the model accepts it at n, and its flag (Observes or Commutes)
-// guarantees that the model still accepts all other steps.
+// No solution is lost. The operation has been called and is valid at n, and it invalidates no other
+// operation. Any linearization from n therefore stays valid with that operation moved to the front.
 func (g *graph) takeAtOnce(n *node, step int32) bool {
 	x := &g.Steps[step]
 	if !x.Is(Observes|g.eager) || !x.Lo.atMost(&n.clock) || g.waits(n, x) {
@@ -155,10 +159,12 @@ func (g *graph) takeAtOnce(n *node, step int32) bool {
 	return false
 }
 
-// cursor iterates over the children of a search node, the most promising first. It makes three
-// passes: the steps that may enable the step with the earliest deadline, then sequences of steps of
-// unknown outcome, and last the Barrier steps that are not yet due. A Barrier is a step past which
-// no step of unknown outcome can be postponed.
+// cursor iterates over the choices of what to linearize next at a search node, the most promising
+// first. It makes three passes:
+//  1. Operations that may enable the most urgent pending one.
+//  2. Sequences of operations of unknown outcome.
+//  3. Barriers that could also wait. A barrier is an operation past which those of unknown outcome
+//     cannot be postponed.
 type cursor struct {
 	*node
 	pass    int
@@ -175,8 +181,9 @@ const (
 	passEarlyBarriers
 )
 
-// nextChild returns the next child of the cursor's node, or nil after the last. If s is nil, it
-// tries no steps of unknown outcome.
+// nextChild advances the iterator c, and returns the next node that the linearizability search can
+// reach from c's node, or nil after the last. s supplies the operations of unknown outcome to try;
+// if it is nil, none are tried.
 func (g *graph) nextChild(c *cursor, v view, s *supply) *node {
 	for !g.stopped() {
 		if len(c.pending) > 0 {
@@ -200,9 +207,9 @@ func (g *graph) nextChild(c *cursor, v view, s *supply) *node {
 	return nil
 }
 
-// moves lists the ways to take the step that iterator c points at, from c's search node: directly,
-// or after a sequence of steps of unknown outcome. It returns only those that c's current pass over
-// the steps is meant to try.
+// moves lists the ways to linearize the operation that iterator c points at: directly, or after some
+// operations of unknown outcome. The iterator scans the pending operations several times, to try the
+// likelier choices first, and moves returns only those that belong to the current scan.
 func (g *graph) moves(c *cursor, v view, s *supply) []move {
 	step := g.byRank[c.rank]
 	x := &g.Steps[step]
