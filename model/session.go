@@ -50,8 +50,9 @@ func (sem Semantics) executeInSession(s *State, r *op.Request, c Choice) (*State
 	return n, reply
 }
 
-// repeat returns the cached reply of session x. The records of a poll are read from the log
-// again; the reply is op.Gone if they are no longer readable.
+// repeat answers a retry of the last request of client session x with the cached reply. The cache
+// does not hold the messages that a poll returned, so repeat reads them from the log again. If they
+// have been purged since, the reply has the error code op.Gone.
 func (s *State) repeat(x *session) op.Reply {
 	reply := x.reply
 	if !x.poll || reply.Count == 0 {

@@ -8,8 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// sessionUsage records which sessions of a history can affect a reply. Replay leaves the
-// others out of the state, which keeps the session table small.
+// sessionUsage records which client sessions in a history need to be modelled, because request
+// deduplication or session expiry could change a reply. The checker leaves all other sessions out of
+// the model's state, which keeps that state small.
 type sessionUsage struct {
 	sem Semantics
 	// tracked holds the sessions that the state must contain. A session is not tracked if
@@ -93,7 +94,8 @@ func (t *sessionUsage) usesSession(r *op.Request) bool {
 	return r.Session != 0 && r.Sequence != 0 && r.Mutates() && r.Kind != op.Register && (r.Kind != op.Purge || t.sem.Numbering == Continue)
 }
 
-// ignoresSession reports whether r can be executed in s as if it had no session.
+// ignoresSession reports whether the checker can skip session handling (deduplication and expiry)
+// when it executes request r in state s, because that handling cannot change the reply.
 func (t *sessionUsage) ignoresSession(s *State, r *op.Request) bool {
 	if !t.usesSession(r) || t.sequenced[r.Session] {
 		return false

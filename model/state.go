@@ -37,15 +37,16 @@ func ParseNumbering(s string) (Numbering, error) {
 	return 0, fmt.Errorf("semantics %q: expected restart or continue", s)
 }
 
-// Semantics are the parameters of the contract. The zero value is the default.
+// Semantics configures the behaviour that clients can expect of a partition: whether offsets restart
+// after a purge, and how many client sessions are kept. The zero value is the default.
 type Semantics struct {
 	Numbering Numbering
 	// Sessions bounds the session table; 0 leaves it unbounded.
 	Sessions int
 }
 
-// State is the state of a partition between two operations. It is immutable, except that a Proof
-// updates its own private State in place.
+// State is the state of a partition between two operations. It is immutable, with one exception: the
+// type Proof, which replays a history, updates its own private State in place to avoid copies.
 type State struct {
 	incarnation      op.Incarnation
 	firstIncarnation op.Incarnation     // positions of earlier incarnations are invalid
@@ -68,8 +69,8 @@ type bookmark struct {
 	offset op.Offset
 }
 
-// session is a client session, which caches the reply to its last executed request. It omits the
-// records of a poll, which a retry reads from the log.
+// session is a client session. It caches the reply to its last executed request, to answer retries.
+// For a poll, the cache omits the returned messages; a retry reads them from the log again.
 type session struct {
 	id    op.Session
 	last  op.Sequence // 0 before the first request
@@ -83,8 +84,9 @@ func Init() *State { return create(1) }
 // create returns the state of a partition newly created as incarnation i.
 func create(i op.Incarnation) *State { return &State{incarnation: i, firstIncarnation: i} }
 
-// Incarnation, Generation, Settled, Start, End, LastTimestamp and LastSession return the
-// state variables that docs/contract.md defines.
+// Incarnation returns the partition's incarnation. The accessors below return its generation, the
+// highest generation of a purge that was applied or refused (Settled), the log's start and end
+// offsets, the latest append's timestamp, and the highest session ID ever issued.
 func (s *State) Incarnation() op.Incarnation { return s.incarnation }
 func (s *State) Generation() op.Generation   { return s.generation }
 func (s *State) Settled() op.Generation      { return s.settled }
@@ -128,8 +130,8 @@ func (s *State) findBookmark(k op.Key) (int, bool) {
 	return i, i < len(s.bookmarks) && s.bookmarks[i].key == k
 }
 
-// next returns the state for a step to modify: s itself if s.inPlace is set, otherwise a
-// shallow copy.
+// next returns the partition state that a request may modify. This is a shallow copy of s, or s
+// itself if s.inPlace allows updates in place.
 func (s *State) next() *State {
 	if s.inPlace {
 		return s
@@ -154,8 +156,8 @@ func (s *State) withBookmark(k op.Key, o op.Offset) *State {
 	return n
 }
 
-// Equal reports whether two states are equal, so that no operation can distinguish them. It
-// also compares deleted messages, which no operation can observe.
+// Equal reports whether two partition states are identical. It is stricter than what clients can
+// observe, because it also compares the deleted messages below the start offset.
 func (s *State) Equal(o *State) bool {
 	if s == o {
 		return true

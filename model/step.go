@@ -2,8 +2,8 @@ package model
 
 import "purgelab/model/op"
 
-// Choice holds the values of one step that the contract leaves to the implementation, such as the
-// timestamp of an append.
+// Choice holds the values that a broker is free to choose when it executes a request, such as the
+// timestamp of an append. Passing them to Semantics.Step makes the model deterministic.
 type Choice struct {
 	// Timestamp is the timestamp of an append. It is raised to at least LastTimestamp.
 	Timestamp op.Timestamp
@@ -25,8 +25,8 @@ type Choice struct {
 	Agreed      op.Position
 }
 
-// Step executes one request as the tables of docs/contract.md specify, and returns the next
-// state and the reply. It does not modify s, unless s is the private state of a Proof.
+// Step executes request r on partition state s, as docs/contract.md specifies, and returns the next
+// state and the reply. It leaves s unchanged, unless s.inPlace is set to avoid copies during a replay.
 func (sem Semantics) Step(s *State, r *op.Request, c Choice) (*State, op.Reply) {
 	if sem.wrongIncarnation(s, r, c) {
 		return s, s.bounds(op.StaleIncarnation)
@@ -47,8 +47,8 @@ func (sem Semantics) Step(s *State, r *op.Request, c Choice) (*State, op.Reply) 
 	return sem.execute(s, r, c)
 }
 
-// refuse returns an error reply that carries no start or end offset. A failed delete-records
-// reports the low watermark -1 for every error.
+// refuse returns a reply that holds only an error code, without the log's offsets. For a
+// DeleteRecords request, it sets the reply's low watermark to -1, which means that there is none.
 func refuse(r *op.Request, code op.Code) op.Reply {
 	reply := op.Reply{Code: code}
 	if r.Kind == op.DeleteRecords {
@@ -230,8 +230,9 @@ func (s *State) deleteRecords(cutoff op.Offset, expected *op.Position) (*State, 
 	return n, op.Reply{Position: s.position(cutoff)}
 }
 
-// purge executes a purge that restarts offsets. The request carries the generation that the metadata
-// plane assigned to it (Request.Intent), which makes it idempotent, so it needs no session.
+// purge executes a purge that restarts offsets. Request.Intent is the new generation, which the
+// metadata plane assigned. A retry carries the same generation and has no further effect, so purges
+// need no deduplication by client session.
 func (s *State) purge(r *op.Request, c Choice) (*State, op.Reply) {
 	g := r.Intent
 	if g == 0 {

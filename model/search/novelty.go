@@ -1,16 +1,20 @@
 package search
 
-// novelty prunes search nodes that resemble failed ones. With n concurrent writes, up to 2^n nodes
-// have the same state and next deadline, and differ only in the steps that they have taken. After
-// some of them have failed, another is explored only if it has taken a step that none of them took,
-// or left out one that all of them took. Each step can be new in those two ways only once, which
-// leaves about 2n nodes. Pruning can miss an order, so it is never used to prove a violation.
+// novelty is a heuristic that makes the linearizability search skip partial orders that resemble
+// ones that failed. With n concurrent writes, up to 2^n partial orders reach the same state and
+// differ only in which writes they include.
+//
+// Among such orders, the search explores one only if it includes an operation that no failed order
+// included, or omits one that they all included. That leaves about 2n orders. The heuristic can miss
+// a linearization, so it is never used to prove a violation.
 type novelty map[uint64]openSets
 
-// openSets hold the steps that were still pending in any, and in all, of the failed search nodes.
+// openSets summarizes a group of partial linearizations that could not be completed. It holds two
+// sets of operations that were not linearized yet: the union over the group, and the intersection.
 type openSets struct{ any, all rankSet }
 
-// rankSet is a bit set of step ranks (places in deadline order), taken modulo its number of bits.
+// rankSet is a fixed-size bit set of operations, which the search can compare cheaply. An
+// operation's bit is its position in the order of latest possible linearization times, modulo 256.
 type rankSet [4]uint64
 
 func noveltyKey(n *node, v view) (key uint64, open rankSet) {
@@ -28,8 +32,8 @@ func (s openSets) with(open rankSet) openSets {
 	return s
 }
 
-// admits reports whether a node differs enough from the nodes that failed to be worth exploring. A
-// nil novelty admits every node.
+// admits reports whether the linearizability search should explore the partial order n. It returns false
+// if n is too similar to partial orders that already failed. If f is nil, it always returns true.
 func (f novelty) admits(n *node, v view) bool {
 	if f == nil {
 		return true

@@ -11,7 +11,8 @@ import "slices"
 // same resulting state. The step then remains available, because it has no deadline, so
 // the shorter chain can do everything that the longer one can.
 
-// supply is the set of Optional steps (those of unknown outcome) that a search may use.
+// supply holds the operations of unknown outcome, such as timed-out requests, that a linearizability
+// search may insert into its order to explain a later reply.
 type supply struct {
 	*meter
 	*classes
@@ -32,18 +33,20 @@ type supply struct {
 	narrow bool
 }
 
-// noQuota lets a search use any number of steps of unknown outcome.
+// noQuota is the value of supply.quota that puts no limit on how many operations of unknown outcome,
+// such as timed-out requests, a linearizability search may assume to have taken effect.
 const noQuota = 1 << 30
 
-// move is one edge of the search: a sequence of steps of unknown outcome, usually followed by a
-// step that must take effect.
+// move is one way to extend a partial linearization, and the state that results. It adds zero or more
+// operations of unknown outcome, such as timed-out requests, and then usually one completed operation.
 type move struct {
 	state State
 	used  multiset // classes used since the search began
 	taken []Taken
 }
 
-// site is the point in an order at which the search tries to insert steps of unknown outcome.
+// site describes the end of a partial linearization, where the search tries to append operations
+// whose outcome the client never learned, such as timed-out requests.
 type site struct {
 	state State
 	used  multiset
@@ -52,8 +55,8 @@ type site struct {
 	hi    Clock // the chain must not move the clock above this
 }
 
-// chains lists the moves that consist of at least one step of unknown outcome followed by step x,
-// the shortest first.
+// chains lists the ways to linearize the completed operation x directly after one or more operations
+// of unknown outcome, such as timed-out requests. The shortest sequences come first.
 func (s *supply) chains(at *site, x int32) []move {
 	direct := s.apply(at.state, x, nil)
 	if s.Steps[x].Is(Observes) && slices.Contains(direct, at.state) {
@@ -91,11 +94,12 @@ func (s *supply) chains(at *site, x int32) []move {
 	return moves
 }
 
-// candidates selects the steps of unknown outcome that may have to precede step x, as classes of
-// interchangeable steps. The steps of consumers other than x's can be tried later, so it leaves them
-// out, with two exceptions: x is flagged Barrier, so nothing can be postponed past it; or the
-// consumer has a Timed step, whose effect depends on the state that all consumers share, and that
-// state may change.
+// candidates selects the operations of unknown outcome, such as timed-out requests, that may have to
+// be linearized before operation x. It returns them as classes of interchangeable operations.
+//
+// If x belongs to one consumer, the operations of other consumers can be tried later, so they are left
+// out. There are two exceptions. If x has the flag Barrier, nothing can be postponed past it. And a
+// consumer is kept if its operation depends on shared state (the flag Timed) that may change here.
 func (s *supply) candidates(at *site, x *Step, fits bool) []int32 {
 	clock := at.state.Clock()
 	var out []int32
@@ -125,8 +129,9 @@ func (s *supply) candidates(at *site, x *Step, fits bool) []int32 {
 	})
 }
 
-// next returns the next unused step in a class of interchangeable steps, if it is available at time
-// now.
+// next picks, from a class of identical requests of unknown outcome, the first one that the search
+// has not linearized yet. It returns false if there is none, if that request was sent after the time
+// "now", or if linearizing it would exceed s.quota.
 func (s *supply) next(class int32, used multiset, now int64) (int32, bool) {
 	n, members := used.count(class), s.members[class]
 	i := n + int(s.spent[class])
@@ -137,7 +142,8 @@ func (s *supply) next(class int32, used multiset, now int64) (int32, bool) {
 	return members[i], free || s.charged(used) < s.quota
 }
 
-// charged counts the steps in used that count against the search's quota of steps of unknown outcome.
+// charged counts the operations in the set "used" that count against s.quota, the limit on how many
+// operations of unknown outcome the linearizability search may assume to have taken effect.
 func (s *supply) charged(used multiset) int {
 	total := 0
 	for i, class := range used {
@@ -148,8 +154,9 @@ func (s *supply) charged(used multiset) int {
 	return total
 }
 
-// closure lists, breadth first, the sequences of steps of unknown outcome that may precede step x.
-// It draws the steps from the classes in candidates.
+// closure lists, breadth first, the sequences of operations of unknown outcome that could be
+// linearized just before operation x. The parameter "candidates" lists the operations to draw from,
+// as classes of identical requests.
 func (s *supply) closure(at *site, candidates []int32, x int32) []move {
 	postponer, _ := s.Model.(Postponer)
 	chains := []move{{state: at.state, used: at.used}}
@@ -189,7 +196,8 @@ func (s *supply) closure(at *site, candidates []int32, x int32) []move {
 	return chains[1:]
 }
 
-// chainID hashes a sequence of steps of unknown outcome by their classes, regardless of their order.
+// chainID hashes a sequence of requests whose outcome is unknown, such as timed-out ones. The hash
+// ignores their order, and does not distinguish requests that differ only in when they were sent.
 func (s *supply) chainID(chain []Taken) uint64 {
 	var id uint64
 	for _, t := range chain {
@@ -198,9 +206,9 @@ func (s *supply) chainID(chain []Taken) uint64 {
 	return id
 }
 
-// canWait reports whether the search can skip chain, a sequence of steps of unknown outcome that
-// precedes a step which must take effect. It can if moving one of the chain's steps after that step
-// gives the same state.
+// canWait reports whether the linearizability search can discard an order as redundant. The order
+// consists of operations of unknown outcome (the parameter "chain") and then one completed operation.
+// It is redundant if moving one of the former behind the completed operation gives the same state.
 func (s *supply) canWait(chain []Taken, after map[uint64][]State, v view, hash uint64) bool {
 	id := s.chainID(chain)
 	for i, t := range slices.Backward(chain) {
@@ -215,16 +223,18 @@ func (s *supply) canWait(chain []Taken, after map[uint64][]State, v view, hash u
 	return false
 }
 
-// frontier records, for each state, the sets of steps of unknown outcome that were used to reach it.
-// A path that reaches the state with a superset of a recorded set can be pruned, because it has
-// fewer steps left to use.
+// frontier is the linearizability search's cache of visited states. For each state, it records which
+// operations of unknown outcome, such as timed-out requests, each visit had linearized. A new visit
+// that has linearized a superset of them is pruned, because it has fewer choices left.
 type frontier map[uint64][]multiset
 
-// comparisonsPerStep is the number of subset tests that count as one step towards the search limits.
+// comparisonsPerStep makes cache lookups count towards the work limit of a linearizability search:
+// this many set comparisons in frontier.covers cost as much as applying one operation to the model.
 const comparisonsPerStep = 32
 
-// covers reports whether the state with this hash was already reached with a subset of the steps in
-// used.
+// covers reports whether the linearizability search can prune a visit to the state with this hash.
+// The parameter "used" holds the operations of unknown outcome that this visit has linearized. The
+// visit can be pruned if an earlier one needed only a subset of them.
 func (f frontier) covers(m *meter, hash uint64, used multiset) bool {
 	for i, known := range f[hash] {
 		if known.subsetOf(used) {
@@ -237,8 +247,9 @@ func (f frontier) covers(m *meter, hash uint64, used multiset) bool {
 	return false
 }
 
-// add records that a state was reached with the steps in used. It returns false if the state was
-// already reached with a subset of them.
+// add records that the linearizability search visited the state with this hash. The parameter "used"
+// holds the operations of unknown outcome that it linearized on the way. If an earlier visit needed
+// only a subset of them, add records nothing and returns false.
 func (f frontier) add(m *meter, hash uint64, used multiset) bool {
 	if f.covers(m, hash, used) {
 		return false

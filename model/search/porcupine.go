@@ -10,11 +10,12 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Porcupine decides a problem with the porcupine library. Porcupine orders the required steps by
-// their recorded intervals alone, without the reductions of the fast search.
+// Porcupine checks whether a history is linearizable, using the porcupine library. Unlike Fast, it
+// orders the completed operations by their call and return times alone, without further pruning.
 //
-// The first pass uses steps of unknown outcome only where a reply needs them at once. That finds
-// most orders cheaply. If it finds none, the second pass tries them everywhere.
+// The first pass linearizes an operation of unknown outcome, such as a timed-out request, only if
+// the next reply cannot be explained without it. That finds most linearizations cheaply. If it finds
+// none, a second pass tries such operations at every position.
 func Porcupine(ctx context.Context, p *Problem, limits Limits) Result {
 	a := NewAdapter(ctx, p, limits)
 	operations := a.Operations()
@@ -30,10 +31,12 @@ func Porcupine(ctx context.Context, p *Problem, limits Limits) Result {
 	return Result{Err: a.Err(), Steps: a.Steps(), Key: All}
 }
 
-// Adapter presents a problem to porcupine. The input of an operation is the index of its step, as an
-// int32. Each operation that never returns would double porcupine's search. A step of unknown
-// outcome is therefore presented as an instantaneous operation at its call, which only permits the
-// model to apply the step before any later one.
+// Adapter converts a history and its sequential model to the types of the porcupine library. The
+// input of each porcupine operation is an int32 index into Problem.Steps.
+//
+// Each operation that never returns would double porcupine's search. An operation of unknown outcome
+// is therefore passed as one that returns at once and has no effect yet. From then on, the model may
+// apply its effect just before any later operation.
 type Adapter struct {
 	supply    supply
 	followers map[int32][]int32 // step → the steps whose After refers to it
@@ -62,8 +65,8 @@ func (a *Adapter) Err() error { return a.supply.err }
 // Steps returns how many times this run of porcupine has called Model.Apply.
 func (a *Adapter) Steps() int64 { return a.supply.meter.steps }
 
-// Operations returns the history to pass to porcupine: one operation for each element of
-// Problem.Steps, with that step's index as its input.
+// Operations returns the history in porcupine's format. The input of each operation is its index in
+// the original history, Problem.Steps.
 func (a *Adapter) Operations() []porcupine.Operation {
 	out := make([]porcupine.Operation, len(a.supply.Steps))
 	for i := range out {
@@ -76,8 +79,9 @@ func (a *Adapter) Operations() []porcupine.Operation {
 	return out
 }
 
-// stateSet is porcupine's state: all states that the model may be in after the operations so far.
-// The fields now and unlocked depend only on which operations those are, not on their order.
+// stateSet is the state that porcupine tracks: the set of all states that the model may be in after
+// the operations linearized so far. Its fields "now" and "unlocked" are bookkeeping, and are the
+// same for every order of those operations.
 type stateSet struct {
 	moves    []move
 	hash     uint64
@@ -85,7 +89,8 @@ type stateSet struct {
 	unlocked multiset // remaining steps whose After has taken effect
 }
 
-// Model returns the porcupine model.
+// Model wraps the partition's sequential model as a porcupine.Model. A request can have several
+// outcomes, so each porcupine state is a set of possible partition states.
 func (a *Adapter) Model() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any {
@@ -115,8 +120,9 @@ func (a *Adapter) States(state any) []State {
 	return out
 }
 
-// step returns the set of states after a step, or nil if the model rejects the step in every state
-// of from.
+// step is the transition function for porcupine. Given the set of states that the partition may be
+// in, it returns the set of possible states after one more operation. It returns nil if the
+// operation is impossible in all of them.
 func (a *Adapter) step(from *stateSet, step int32) *stateSet {
 	s := &a.supply
 	x := &s.Steps[step]
@@ -141,7 +147,8 @@ func (a *Adapter) step(from *stateSet, step int32) *stateSet {
 	return &next
 }
 
-// outcomes applies a required step to every state of a set.
+// outcomes applies a completed operation to each state that the partition may be in, both directly
+// and after operations of unknown outcome. It returns the possible results and a hash of them.
 func (a *Adapter) outcomes(from *stateSet, step int32) (moves []move, hash uint64) {
 	s := &a.supply
 	for _, m := range from.moves {

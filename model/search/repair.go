@@ -5,7 +5,8 @@ import (
 	"sort"
 )
 
-// effort holds the limits and heuristics of one attempt to get past a dead end.
+// effort holds the limits and heuristics of one backtracking attempt. The greedy linearizability
+// search backtracks when no operation can extend the order that it has built.
 type effort struct {
 	distance    int // the attempt begins this many ranks before the dead end
 	age         int // use only Optional steps called within this many ranks of the dead end
@@ -19,10 +20,12 @@ type effort struct {
 	unlimited bool
 }
 
-// efforts lists the attempts to get past a dead end at one level of effort, in the order in which to
-// try them. Attempts that use no steps of unknown outcome come early, because such a step can be
-// used only once and a later reply may need it. Attempts with recent steps precede those with old
-// ones, because a timed-out request rarely takes effect late.
+// efforts lists the backtracking attempts that the greedy linearizability search makes, in turn,
+// when it is stuck. A higher level backtracks further.
+//
+// Attempts that linearize no operation of unknown outcome come early, because such an operation
+// takes effect only once and a later reply may need it. Attempts with recent operations precede
+// those with old ones, because a timed-out request rarely takes effect late.
 func efforts(level int) []effort {
 	d := 8 << (2 * level)
 	if level == 0 {
@@ -60,8 +63,9 @@ const (
 	lastLevel   = 12     // has no budget, and reaches the start of any history
 )
 
-// repair backtracks when no step can extend the order that is being built. It replaces the end of
-// that order with a path past the dead end, and reports whether it found one.
+// repair backtracks when the greedy search is stuck: no operation can extend its partial
+// linearization. It looks for another ending of that linearization that includes the blocked
+// operation, and reports whether it found one.
 func (f *fast) repair() bool {
 	stuck := int(f.tip().progress())
 	hasOptional := len(f.classes.calledIn(-Forever, f.deadlineAt(stuck))) > 0
@@ -104,9 +108,9 @@ func (e effort) within(other effort) bool {
 		(other.speculative || !e.speculative) && (e.narrow || !other.narrow)
 }
 
-// try backtracks once, within the limits e, and reports whether it found a path past the step at
-// which the search is stuck. That path replaces the end of the order being built, unless e.probe
-// asks only whether a path exists.
+// try makes one backtracking attempt for a linearizability search that cannot place its next
+// operation. It reports whether it found, within the limits in e, an order that places the operation.
+// It adopts that order, unless e.probe marks the attempt as a mere test of whether one exists.
 func (f *fast) try(e effort) bool {
 	goal := f.tip().progress()
 	kept := sort.Search(len(f.checkpoints), func(i int) bool { return int(f.checkpoints[i].progress()) > int(goal)-e.distance })
@@ -144,8 +148,9 @@ func (f *fast) try(e effort) bool {
 	return true
 }
 
-// findPath searches for a way past the dead end, starting at the node from or, if that is nil, at
-// each initial state.
+// findPath looks for a sequence of operations that gets a stuck linearizability search past the
+// operation that it could not place. It continues the partial linearization "from". If that is nil,
+// it starts over from each initial state of the model.
 func (f *fast) findPath(a *attempt, from *node) (initial State, path []cursor) {
 	if from != nil {
 		path = a.explore(from, whole)
@@ -164,7 +169,8 @@ func (f *fast) findPath(a *attempt, from *node) (initial State, path []cursor) {
 	return nil, nil
 }
 
-// supply selects the steps of unknown outcome that one attempt to get past a dead end may use.
+// supply selects the operations of unknown outcome, such as timed-out requests, that one
+// backtracking attempt of the linearizability search may assume to have taken effect.
 func (f *fast) supply(e effort, previous multiset) *supply {
 	s := &supply{meter: f.meter, classes: f.classes, spent: f.spent, previous: previous, quota: e.quota, speculative: e.speculative}
 	s.unlimited, s.narrow = e.unlimited, e.narrow

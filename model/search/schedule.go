@@ -6,8 +6,9 @@ import (
 	"sort"
 )
 
-// schedule orders the required steps of a problem. The fast search names a step by its
-// rank: its position in the order of deadlines.
+// schedule sorts the operations that a linearization must contain by deadline: the latest time at
+// which each can take effect. The greedy search (Fast) refers to an operation by its position in
+// this order, which it calls the rank.
 type schedule struct {
 	byRank   []int32 // rank → step
 	rankOf   []int32 // step → rank
@@ -54,10 +55,10 @@ func newSchedule(steps []Step, key Key) *schedule {
 	return s
 }
 
-// tighten moves the deadlines of steps earlier, using one element of the Clock: a quantity that
-// never decreases, such as the log's end. If step x needs a lower value of it than step y, x
-// precedes y and must take effect by y's deadline. For example, an append must take effect before
-// one with a higher offset returns.
+// tighten lowers each operation's deadline, the latest time at which it can take effect. It uses one
+// quantity that never decreases, such as the log's end; the parameter "dimension" selects it. If
+// operation x needs a lower value than operation y, then x must take effect by y's deadline. For
+// example, an append must take effect before one with a higher offset returns.
 func (s *schedule) tighten(steps []Step, dimension int) {
 	type bound struct{ lo, deadline int64 }
 	var bounds []bound
@@ -80,8 +81,9 @@ func (s *schedule) tighten(steps []Step, dimension int) {
 	}
 }
 
-// contradiction finds the earliest deadline that lies before its own step's call, which no order
-// can meet.
+// contradiction looks for an operation that would have to take effect before it was called, which
+// proves that the history is not linearizable. It returns the time by which the operation had to
+// take effect, or the earliest such time if there are several.
 func (s *schedule) contradiction(steps []Step) (deadline int64, found bool) {
 	for _, i := range s.byRank {
 		if s.deadline[i] < steps[i].Call {
@@ -91,8 +93,8 @@ func (s *schedule) contradiction(steps []Step) (deadline int64, found bool) {
 	return 0, false
 }
 
-// deadlineAt returns the deadline of the step at place rank in deadline order, or of the nearest
-// step if rank is out of range.
+// deadlineAt returns the latest time at which an operation can take effect. The parameter "rank" is
+// the operation's index when the history is sorted by that time. It is clamped to the valid range.
 func (s *schedule) deadlineAt(rank int) int64 {
 	return s.deadline[s.byRank[min(max(rank, 0), len(s.byRank)-1)]]
 }

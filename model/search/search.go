@@ -15,10 +15,12 @@ package search
 
 import "math"
 
-// Forever is the return time of a step that has no deadline.
+// Forever is the return time of an operation that never returned, and so may take effect at any time
+// after its call.
 const Forever = math.MaxInt64
 
-// Model is a sequential model, bound to the steps of one history.
+// Model is the sequential specification against which a history is checked for linearizability. Each
+// Model is built for one history, and identifies that history's operations by their index.
 type Model interface {
 	// Initial lists the states in which the history may begin.
 	Initial() []State
@@ -27,8 +29,9 @@ type Model interface {
 	Apply(s State, step int32, out []State) []State
 }
 
-// Postponer is a Model that can tell the search that a step of unknown outcome need not precede a
-// required step, which spares the search from trying it there.
+// Postponer is a Model that helps to prune the linearizability search. It can tell that an operation
+// of unknown outcome, such as a timed-out request, could just as well follow a given completed
+// operation. The search then does not try it before that operation.
 type Postponer interface {
 	// CanWait claims that an Optional step that takes effect in s, on the way to a required
 	// step, could as well follow the required step.
@@ -43,10 +46,11 @@ type State interface {
 	String() string
 }
 
-// Key names a part of the state, such as the bookmark of one consumer. Keys count from 1.
+// Key names an independent part of a partition's state, such as the bookmark of one consumer, so
+// that the linearizability search can check that part separately. Keys count from 1.
 //
-// A model that gives a step a key guarantees that only steps with the same key depend on that step.
-// Removing all steps of one key from a valid order must leave a valid order.
+// If a model gives an operation a key, only operations with the same key may depend on it. Removing
+// all operations of one key from a valid linearization must leave a valid linearization.
 type Key int32
 
 const (
@@ -56,14 +60,16 @@ const (
 	All Key = -1
 )
 
-// Covers reports whether a search that is restricted to key k includes the steps of key other.
+// Covers reports whether a linearizability search that is restricted to consumer k must include the
+// operations of consumer "other". Operations of no consumer (Shared) are always included.
 func (k Key) Covers(other Key) bool { return k == All || other == Shared || other == k }
 
-// Clock holds quantities that no step decreases, such as the end and the start of a log.
-// None is negative.
+// Clock holds the counters of a partition's state that never decrease, such as the log's end and start
+// offsets. The linearizability search uses them to order operations. All values are at least 0.
 type Clock [4]int64
 
-// Unbounded is the upper bound that every clock satisfies.
+// Unbounded is the Clock whose counters all have the maximum value. As an upper bound, such as
+// Step.Hi, it means that there is no limit.
 var Unbounded = Clock{math.MaxInt64, math.MaxInt64, math.MaxInt64, math.MaxInt64}
 
 func (c *Clock) atMost(d *Clock) bool {
@@ -74,8 +80,9 @@ func (c *Clock) lowerTo(d *Clock) {
 	c[0], c[1], c[2], c[3] = min(c[0], d[0]), min(c[1], d[1]), min(c[2], d[2]), min(c[3], d[3])
 }
 
-// Step is an operation, or one phase of an operation. It takes effect at one instant of
-// the closed interval from Call to Return.
+// Step is the unit that the linearizability search puts in order. It is a client operation, or one
+// part of an operation that is not atomic. It takes effect at one instant between the times Call and
+// Return, inclusive.
 type Step struct {
 	Call, Return int64
 	// Lo and Hi bound the clock of every state in which the step can take effect.
@@ -91,7 +98,8 @@ type Step struct {
 	Flags Flags
 }
 
-// Flags state properties of a step that the search relies on, such as an unknown outcome.
+// Flags describe an operation of a history to the linearizability search. They say, for example,
+// that its outcome is unknown, or that it commutes with other operations.
 type Flags uint8
 
 const (
@@ -120,7 +128,7 @@ const (
 	Harmless
 )
 
-// Is reports whether the step has any of the flags.
+// Is reports whether s.Flags contains at least one of the bits in f, such as Optional.
 func (s *Step) Is(f Flags) bool { return s.Flags&f != 0 }
 
 // Problem is the input of a linearizability search: the steps of one partition's history, and the
@@ -130,24 +138,27 @@ type Problem struct {
 	Steps []Step
 }
 
-// Taken is one element of an Order: a step, and which of its possible next states the search chose.
+// Taken is one entry of a linearization: an operation of the history and, because the model may be
+// nondeterministic, which of the operation's possible results was chosen.
 type Taken struct {
 	Step int32
 	// Outcome is an index into the states that Apply returns, or the constant unchanged.
 	Outcome int32
 }
 
-// unchanged is the Taken.Outcome of a step that is known to leave the state as it is.
+// unchanged is a special value of the field Taken.Outcome. It marks an operation in a linearization
+// that leaves the state as it is, such as a read, so that no next state has to be computed.
 const unchanged = -1
 
-// Order is a sequence of steps that the model accepts.
+// Order is a linearization: an initial state, and a sequence of a history's operations that the
+// sequential model of a partition accepts.
 type Order struct {
 	Initial State
 	Taken   []Taken
 }
 
-// Walk executes order o on the model, and calls visit with each step and the states before and
-// after it.
+// Walk replays the linearization o on the sequential model p.Model. For each operation, it calls
+// visit with the operation's index and the states before and after it.
 func (p *Problem) Walk(o *Order, visit func(step int32, before, after State)) {
 	var outcomes []State
 	s := o.Initial

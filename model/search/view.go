@@ -2,18 +2,21 @@ package search
 
 import "slices"
 
-// view restricts a search to a subproblem: the steps of up to three consumers (keys), and the steps
-// that belong to no consumer. Unused elements hold the key Shared.
+// view selects a part of a history, which is cheaper to check for linearizability than all of it. It
+// names up to three consumers, and selects their operations and all operations that belong to no
+// consumer, such as appends. Unused elements hold the constant Shared.
 type view [3]Key
 
-// whole is the view that does not restrict the search: it includes the steps of all consumers.
+// whole selects the entire history for a linearizability search, and not just the operations of some
+// consumers.
 var whole = view{All}
 
 func (v view) covers(key Key) bool {
 	return key == Shared || v[0] == All || key == v[0] || key == v[1] || key == v[2]
 }
 
-// contains reports whether other selects a proper subset of the keys of v.
+// contains reports whether the consumers that "other" selects from a history are a proper subset of
+// those that v selects.
 func (v view) contains(other view) bool {
 	return v != other && !slices.ContainsFunc(other[:], func(key Key) bool { return !v.covers(key) })
 }
@@ -28,7 +31,8 @@ func (v view) hash(s State) uint64 {
 	return h
 }
 
-// key returns the one consumer to which v restricts the search, or All if v includes several.
+// key returns the ID of the one consumer whose operations v selects from a history. It returns All
+// if v selects several consumers.
 func (v view) key() Key {
 	if v[1] != Shared {
 		return All
@@ -36,11 +40,12 @@ func (v view) key() Key {
 	return v[0]
 }
 
-// maxCombined bounds the number of keys from which viewsOf forms pairs and triples.
+// maxCombined limits how many consumers are combined into pairs and triples when the linearizability
+// search checks parts of a history separately.
 const maxCombined = 8
 
-// viewsOf lists the views (parts of a problem) that hold one, two or three of the given keys, the
-// smallest first.
+// viewsOf lists the parts of a history to check separately for linearizability. Each part covers
+// one, two or three of the consumers in "keys". The smallest parts come first.
 func viewsOf(keys []Key) []view {
 	var singles, pairs, triples []view
 	for _, key := range keys {
