@@ -3,9 +3,9 @@ package traces
 import "fmt"
 
 // advance configures trace validation for the purge design named "advance", in which a purge moves
-// the log's start offset forward, as Kafka's DeleteRecords does. A single replica is checked against
-// Advance.tla. The replica group only has to agree on one log, as in the design named "ordered", so
-// the module TraceAdvanceGroup reuses TraceOrderedGroup.
+// the log's start offset forward, as Kafka's DeleteRecords does. Each replica's events are checked
+// against Advance.tla. Replication works as in the design named "ordered", so the events of the
+// whole group are checked against that design's OrderedGroup.tla.
 var advance = design{
 	name:  "advance",
 	local: traceModule{level: Local, transfer: "Transfer", root: "TraceAdvance", spec: "Advance", log: localLogs, reason: advanceReason},

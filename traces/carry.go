@@ -27,15 +27,16 @@ type itemShape struct {
 	numbers []bool // for each field, true for a number and false for a string
 }
 
-// A fragment is a part of an encoded TLC state: TLA+ text, followed by a long sequence if items is
-// not nil.
+// A fragment is a piece of a TLC state that is being written to a generated TLA+ module. Long
+// sequences are slow to parse as TLA+, so the state's text is cut at each one. A fragment holds the
+// text up to a cut, and the sequence at that cut encoded as numbers (nil in the last fragment).
 type fragment struct {
 	text  string
 	items [][]int
 }
 
-// carry encodes the states in which TLC ended one part of a long trace, so that the next part can
-// begin in them.
+// carry encodes the final states of one TLC run as the initial states of the next. A long trace is
+// validated in several consecutive runs.
 func (e *encoder) carry(states []tlc.Value) []fragment {
 	w := &stateWriter{e: e}
 	w.list("<<", states, ">>")
@@ -92,8 +93,9 @@ func (w *stateWriter) value(v tlc.Value) {
 
 var reNumber = regexp.MustCompile(`^(-1|[0-9]+)$`)
 
-// items encodes a long sequence as numbers: for each item, the number of its itemShape and then its
-// fields. It returns false if the sequence is short or has nested values.
+// items encodes a long TLA+ sequence, such as a log, as numbers, which TLC loads faster. Each
+// element becomes the index of its record type in e.itemShapes, followed by its field values. It
+// returns false if the sequence is short or has nested values.
 func (e *encoder) items(v tlc.Value) ([][]int, bool) {
 	if len(v.Items) <= fewItems {
 		return nil, false
@@ -142,8 +144,9 @@ func (e *encoder) itemShape(s itemShape) int {
 	return e.number(k)
 }
 
-// writeCarried writes the TLA+ operators TraceItem and TraceCarried, which decode the states in
-// which the validation of a long trace resumes.
+// writeCarried writes the TLA+ definitions that let TLC resume a long trace where its previous run
+// stopped. TraceCarried holds the states to resume from. TraceItem decodes the elements of long
+// sequences in those states, which are written as strings of digits.
 func (e *encoder) writeCarried(b *bufio.Writer, width int) {
 	if len(e.itemShapes) > 0 {
 		b.WriteString("TraceItem(t, i) ==\n    LET s == TraceNumber(t, i)\n    IN CASE ")
@@ -177,7 +180,8 @@ func (e *encoder) writeCarried(b *bufio.Writer, width int) {
 	b.WriteString("\n>>\n")
 }
 
-// reader returns a TLA+ expression that decodes an item of this shape.
+// reader returns a TLA+ expression that rebuilds one element of a long sequence, with the fields
+// that s lists. Such sequences are passed to TLC as strings of digits, which it parses faster.
 func (s itemShape) reader() string {
 	var parts []string
 	for i, f := range s.fields {
@@ -194,7 +198,7 @@ func (s itemShape) reader() string {
 	return "[" + strings.Join(parts, ", ") + "]"
 }
 
-// padded concatenates items, after padding each with -1 to the length size.
+// padded concatenates the slices in items. It first pads each with -1 until it has "size" elements.
 func padded(items [][]int, size int) []int {
 	out := make([]int, 0, size*len(items))
 	for _, it := range items {

@@ -9,8 +9,8 @@ import (
 	"purgelab/impl/observe"
 )
 
-// Shown counts how often traces contain an action of the specification, or a situation that matters
-// to a purge.
+// Shown is one row of the trace coverage table. It counts how often the traces contain one action of
+// the TLA+ specification, or one notable combination of events, such as a crash during a purge.
 type Shown struct {
 	Design string `json:"design"`
 	What   string `json:"what"` // an action such as Ordered!PurgeBegin, or a situation
@@ -23,20 +23,23 @@ type Shown struct {
 	Held string `json:"held,omitempty"`
 }
 
-// Missed reports whether a trace could contain the action or situation, but none did.
+// Missed reports whether this row of the coverage table is a gap: no trace contained the action or
+// combination of events that the row counts, although a trace could.
 func (s *Shown) Missed() bool { return s.Count == 0 && s.Never == "" }
 
-// groupReads is the reason that the coverage table gives for a single replica's read actions, which
-// never appear in its traces: reads are validated only for the replica group as a whole.
+// groupReads is a note in the trace coverage table. It explains why the read actions of the
+// single-replica specifications are never counted: reads are validated only for the whole group.
 const groupReads = "reads are validated at the group level"
 
-// The reasons why traces omit actions of the metadata plane and of the leader.
+// Notes in the trace coverage table. They explain why some TLA+ actions never appear in traces:
+// those of the metadata plane, and those that propose or drop uncommitted log entries.
 const (
 	noPlane  = "traces do not record the metadata plane"
 	noLeader = "traces do not record proposals or dropped entries"
 )
 
-// The reasons why traces omit some actions of a snapshot transfer.
+// Notes in the trace coverage table. They explain why some TLA+ actions of a snapshot transfer have
+// no trace step of their own: refusing a transfer, and receiving or syncing a chunk.
 const (
 	refuses = "it changes no state and is counted as a situation"
 	staged  = "included in the StageState that follows"
@@ -68,8 +71,8 @@ var untraced = map[string]string{
 	"TransferGroup!DropOffer":        "an unused offer produces no event",
 }
 
-// renamedActions maps a trace event to its action in the specification where their names differ, for
-// each TLA+ module of a replica group. They differ if one action combines several steps.
+// renamedActions lists the trace events whose TLA+ action has a different name, because that action
+// combines several steps. It maps a TLA+ module and an event's name to the action's name.
 var renamedActions = map[string]map[observe.Action]string{
 	"ResetRecordGroup": {Materialize: "Apply", Filtered: "Apply", ResetRecord: "PurgeLocally"},
 }
@@ -123,7 +126,8 @@ func (c *cover) row(d *design, what string) *Shown {
 	return &c.rows[i]
 }
 
-// saw counts one occurrence of an action or situation, if the coverage table has a row for it.
+// saw records in the trace coverage table that trace t contains a TLA+ action or a notable combination
+// of events. The parameter "what" names the row to increment. An unknown name is ignored.
 func (c *cover) saw(d *design, t *Trace, what string) {
 	if i, ok := c.at[d.name+" "+what]; ok {
 		r := &c.rows[i]
@@ -163,8 +167,8 @@ func (c *cover) trace(t *Trace) {
 // transferActions are the actions that the specification's transfer modules define.
 var transferActions = []observe.Action{Compact, OfferTransfer, RefuseTransfer, StageManifest, StageState, CommitInstall, DropTransfer, CommitElsewhere}
 
-// action returns the specification's action for a step, as Module!Action. It returns false if the
-// step exists only for trace validation and has no action in the specification.
+// action returns the name of the TLA+ action that a trace step corresponds to, as Module!Action. It
+// returns false if the design's specification has no action for the step.
 func (s *step) action(j *traceModule) (string, bool) {
 	switch {
 	case s.ended, s.Action == NewIncarnation && !s.inferred:

@@ -44,8 +44,9 @@ const (
 	replicated = "replicated"
 )
 
-// A constant is a Boolean TLA+ constant in TraceData, the module that is generated from traces. It is
-// TRUE if the traces were recorded with the named variant of a design.
+// A constant tells TLC whether the traces were recorded with an optional change (a variant) to their
+// purge design. It pairs the variant's name with a Boolean TLA+ constant, which the generated module
+// TraceData sets to TRUE if they were.
 type constant struct{ name, variant string }
 
 // designs lists the designs that have trace modules.
@@ -100,7 +101,8 @@ func designNames() []string {
 	return names
 }
 
-// jobs splits a trace into the pieces that TLC validates independently, and returns a job for each.
+// jobs splits a trace into units of work that TLC validates independently. Each job covers events of
+// one partition, from either a single replica or the whole replica group.
 func (d *design) jobs(t *Trace) []*job {
 	var out []*job
 	logs := map[op.Partition]*partitionLog{}
@@ -134,7 +136,8 @@ func (j *job) hasVariant(variant string) bool {
 	return slices.Contains(strings.Split(j.variant, ","), variant)
 }
 
-// unsupported names a setting of the trace that no trace module supports, or returns "".
+// unsupported returns a message if the trace's header names a durability policy or a variant of the
+// design that the TLA+ specification cannot validate. Otherwise it returns "".
 func (d *design) unsupported(t *Trace) string {
 	h := t.Header
 	for _, p := range []struct{ of, policy string }{{"messages", h.Messages}, {"bookmarks", h.Bookmarks}} {

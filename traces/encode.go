@@ -23,7 +23,8 @@ import (
 //
 // A number n is written as n + 1, because some are -1.
 
-// An encoder converts the steps and logs that one TLC process validates into numbers.
+// An encoder converts the trace steps and committed logs for one TLC run into strings of digits. TLC
+// parses those much faster than the same data written as TLA+ records.
 type encoder struct {
 	shapes  []shape
 	shapeAt map[shapeKey]int // indexes into shapes
@@ -38,15 +39,17 @@ type encoder struct {
 	largest    int // the largest number
 }
 
-// A shape is a TLA+ record type in which trace steps are encoded. Its field "count" is the number
-// of steps that have that type.
+// A shape is the layout of the TLA+ record that represents a trace step: an action name and a list
+// of fields. It also counts the steps with this layout, so that the decoder can test for frequent
+// layouts first.
 type shape struct {
 	shapeKey
 	fields []string
 	count  int
 }
 
-// A shapeKey identifies the record type of a step by its action and by whether it has a key field.
+// A shapeKey identifies the layout of the TLA+ record that represents a trace step. The layout
+// depends on the step's action, and on whether the step names a consumer's bookmark.
 type shapeKey struct {
 	name  string
 	keyed bool
@@ -100,8 +103,9 @@ func (e *encoder) step(s *step) []int {
 	return out
 }
 
-// recordName returns the action name that TLC sees for the step. An event of an incarnation that
-// has ended gets the suffix Ended, which no trace module accepts.
+// recordName returns the action name that TLC sees for a trace step. If the step is illegal because
+// its incarnation has ended, the name gets the suffix "Ended". No action has such a name, so TLC
+// rejects the trace at that step.
 func (s *step) recordName() string {
 	if s.ended {
 		return string(s.Action) + "Ended"
@@ -109,8 +113,8 @@ func (s *step) recordName() string {
 	return string(s.Action)
 }
 
-// fields returns the field names of the TLA+ record that encodes the step. These are the fields
-// that the validating module reads, except that the field "key" is omitted if it is empty.
+// fields returns the field names of the TLA+ record that represents this trace step. These are the
+// fields that TLC needs to validate it. The field "key" is omitted if the step has no key.
 func (s *step) fields() []string {
 	return slices.DeleteFunc(slices.Clone(s.reads), func(f string) bool { return f == "key" && s.Key == "" })
 }
@@ -163,8 +167,10 @@ func (e *encoder) write(b *bufio.Writer) {
 	b.WriteString("\n>>\n")
 }
 
-// writeNumbers writes the TLA+ operators TraceNumber, TraceWord and TraceRead, which decode the
-// encoded steps. TraceNumber looks up two digits at a time. A table of all numbers would be slow,
+// writeNumbers writes the TLA+ operators TraceNumber, TraceWord and TraceRead. Trace steps are
+// passed to TLC as strings of fixed-width decimal numbers, and these operators parse the strings.
+//
+// TraceNumber looks up two digits at a time in a table. A table of all numbers would be slow,
 // because TLC searches the domain of a function linearly.
 func (e *encoder) writeNumbers(b *bufio.Writer, width int) {
 	b.WriteString(`TraceDigit == [c \in {"0", "1", "2", "3", "4", "5", "6", "7", "8", "9"} |->
@@ -189,8 +195,8 @@ TracePair == [t \in {x \o y : x, y \in DOMAIN TraceDigit} |-> 10 * TraceDigit[Su
 `, perText, width)
 }
 
-// writeShapes writes the TLA+ operator TraceEvent, which decodes a step into a record. The most
-// frequent record types come first.
+// writeShapes writes the TLA+ operator TraceEvent, which decodes a trace step from a string of
+// digits into a record. It has one CASE branch for each record layout, the most frequent first.
 func (e *encoder) writeShapes(b *bufio.Writer) {
 	order := make([]int, len(e.shapes))
 	for k := range order {
@@ -215,9 +221,9 @@ func (e *encoder) writeShapes(b *bufio.Writer) {
 	b.WriteString("\n")
 }
 
-// texts writes n lists of numbers to a generated TLA+ module, as one definition with the given name.
-// Each list is encoded as a sequence of strings. The callback returns list i, and how many of its
-// numbers make up one item.
+// texts writes the TLA+ definition "name == <<...>>", whose n elements are encoded lists of trace
+// steps. Each list is written as strings of digits, which TLC parses faster than records. The
+// callback returns list i as a flat slice of numbers, and the count of numbers per step.
 func texts(b *bufio.Writer, name string, n int, of func(i int) (numbers []int, size int), width int) {
 	b.WriteString(name + " == <<\n")
 	for i := range n {
@@ -230,8 +236,9 @@ func texts(b *bufio.Writer, name string, n int, of func(i int) (numbers []int, s
 	b.WriteString("\n>>\n")
 }
 
-// text writes numbers as a TLA+ sequence of strings. Each string holds up to perText items, and the
-// parameter size is the count of numbers in one item.
+// text writes a list of records as a TLA+ sequence of digit strings, which TLC parses faster. The
+// slice "numbers" holds the records one after another, with "size" numbers in each. Each number is
+// written with "width" digits, and each string holds up to perText records.
 func text(b *bufio.Writer, numbers []int, size, width int) {
 	b.WriteString("<<")
 	first := true

@@ -84,15 +84,16 @@ func bookmarksText(v tlc.Value) string {
 	return "{" + strings.Join(parts, " ") + "}"
 }
 
-// recordFields maps the short field names of the trace modules to the names that messages use.
+// recordFields maps the abbreviated field names in the TLA+ record of a trace step to readable
+// names, for the message that explains why TLC rejected a trace.
 var recordFields = map[string]string{
 	"op": "op", "r": "replica", "t": "term", "o": "offset", "n": "count", "g": "gen", "f": "front", "l": "last",
 	"b": "boundary", "x": "resetting", "ap": "applied", "st": "start", "en": "end", "q": "requested-gen",
 	"u": "inferred", "ai": "common-incarnation", "ag": "common-gen", "ao": "common-offset",
 }
 
-// actionText formats the specification's action for a step, with the values that the trace module
-// reads.
+// actionText formats a trace step as a call of its TLA+ action, for the message that explains a
+// rejected trace. An example is "Ordered!Materialize(op 12, kind append, ...)".
 func (s *step) actionText(j *traceModule) string {
 	name, ok := s.action(j)
 	if !ok {
@@ -120,8 +121,10 @@ func (s *step) actionText(j *traceModule) string {
 var stateFields = map[string]string{"applied": "ap", "gen": "g", "start": "st", "end": "en"}
 
 // compares reports whether trace validation checks the named field of the replica's state after this
-// step. It does not check the generation ("gen") for actions whose event uses that field for an
-// argument instead, such as the target generation of a purge.
+// trace step.
+//
+// Some events, such as PurgeBegin, use the field "gen" for the purge's target generation and not for
+// the replica's current one. For those events, "gen" is not checked.
 func (s *step) compares(name string) bool {
 	if name == "gen" {
 		switch s.Action {
@@ -132,8 +135,9 @@ func (s *step) compares(name string) bool {
 	return slices.Contains(s.reads, stateFields[name])
 }
 
-// after returns the applied op, generation, start and end that a replica would have after step s.
-// Most actions leave them unchanged.
+// after predicts the state of a replica after trace step s, starting from the specification's state
+// f. The result holds the number of the last applied op, the generation, and the log's start and end
+// offsets. Most actions leave these unchanged.
 func (f specState) after(s step) (out struct{ applied, gen, start, end int64 }) {
 	out.applied, out.gen = f.number("now", "applied"), f.number("now", "gen")
 	out.start, out.end = f.number("now", "start"), f.number("now", "end")

@@ -8,14 +8,15 @@ import (
 // This file builds the steps of a group piece. The group modules take a purge, a boot and a
 // snapshot install as one step each, so only those are inferred from a Boot.
 
-// Propose is a step that validation infers and that no trace contains. It appends the ops of a new
-// incarnation to the specification's log.
+// Propose is the TLA+ action that appends ops to the specification's log. Traces do not record it.
+// When a new incarnation starts, the validator inserts one Propose step for the ops that the
+// incarnation adds to the log.
 const Propose observe.Action = "Propose"
 
-// RequestPurge is the specification's action in which the metadata plane commits a purge request.
-// Traces omit it. For the design in which each replica purges on its own (reset-record), validation
-// of a replica group therefore begins with one inferred RequestPurge, for the highest generation
-// that any replica reaches.
+// RequestPurge is the TLA+ action in which the metadata plane commits a purge request. Traces do not
+// record it, but in the design reset-record a replica may purge only after it. The validator
+// therefore inserts one RequestPurge at the start of a replica group's trace. That step requests the
+// highest generation in the trace, which permits all of the trace's purges.
 const RequestPurge observe.Action = "RequestPurge"
 
 // groupState is what the trace events read so far show of the replica group as a whole.
@@ -49,7 +50,8 @@ func (b *builder) inferRequestPurge() {
 	}
 }
 
-// addGroup adds the steps that stand for one event in the validation of the whole replica group.
+// addGroup converts one trace event into zero or more steps, and appends them to b.steps. TLC later
+// checks those steps against the specification of the whole replica group.
 func (b *builder) addGroup(r *replicaState, l Line) {
 	s, log := step{Line: l}, &b.log.incarnations[b.group.incarnation]
 	switch l.Action {
@@ -104,8 +106,8 @@ func (b *builder) addGroup(r *replicaState, l Line) {
 	b.add(s)
 }
 
-// inferGroupSteps adds the snapshot copy, snapshot install or purge that a Boot event implies and
-// that no event reported.
+// inferGroupSteps handles a replica whose state at restart shows a snapshot copy, snapshot install
+// or purge that the trace did not record. It adds the missing step to those that TLC will validate.
 func (b *builder) inferGroupSteps(r *replicaState, boot Line, i op.Incarnation) {
 	switch {
 	case r.bootsFromCopy(boot, i):
@@ -121,9 +123,10 @@ func (b *builder) inferGroupSteps(r *replicaState, boot Line, i op.Incarnation) 
 	}
 }
 
-// enterIncarnation prepares the validation of trace event l: if l belongs to a later incarnation
-// than the current one, it adds the specification's steps that start that incarnation. If l belongs
-// to an incarnation that has ended or never started, it passes l to addEnded and returns false.
+// enterIncarnation reports whether a trace event should be validated normally, given its
+// incarnation. If the event is the first of a newer incarnation, it adds the steps that start that
+// incarnation. If the event's incarnation has ended or never started, addEnded decides whether the
+// event is legal, and enterIncarnation returns false.
 func (b *builder) enterIncarnation(l Line) bool {
 	i := b.log.index(l.Incarnation)
 	if i < b.group.incarnation {
@@ -136,9 +139,9 @@ func (b *builder) enterIncarnation(l Line) bool {
 	return true
 }
 
-// startIncarnation adds the two inferred steps that begin the next incarnation. NewIncarnation gives
-// all replicas empty disks. Propose then appends all of that incarnation's ops to the specification's
-// log at once, because validation expects an op to be in the log before the trace reports its commit.
+// startIncarnation inserts two steps into the trace to begin the partition's next incarnation. The
+// first step, NewIncarnation, gives all replicas empty disks. The second, Propose, appends all of the
+// incarnation's ops to the specification's log. The ops must be there before the trace commits them.
 func (b *builder) startIncarnation(at Line) {
 	b.group.incarnation++
 	b.group.recommitted = map[op.Number]bool{}
@@ -153,13 +156,15 @@ func (b *builder) startIncarnation(at Line) {
 	b.add(start, propose)
 }
 
-// addEnded handles an event of an incarnation that has ended. Most such events are skipped, because a
-// machine that has not learned of the end may still boot and replay its log. Joining, leading,
-// committing and answering a read become steps that the specification rejects, with two exceptions.
+// addEnded handles a trace event from an incarnation that has already ended. It ignores most events,
+// because a replica that has not learned of the end may still boot and replay its log. For these
+// illegal events, it adds a step that makes TLC reject the trace:
 //
-// If the incarnation was abandoned (it ended before any replica reported its start), it may still
-// elect a leader and commit while it replays the inherited log. If an operator forced the end, the
-// old leader may still answer a read that it had already confirmed.
+//   - The replica becomes a voter.
+//   - It becomes leader or commits an op. This is legal if the incarnation was abandoned before any
+//     replica reported its start, because replaying the inherited log involves both.
+//   - It answers a read. This is legal if an operator forced the end, because the old leader may
+//     already have confirmed the read.
 func (b *builder) addEnded(l Line, abandoned, forced bool) {
 	read := !forced && l.Action == Answer && (l.Kind == "poll" || l.Kind == "get-bookmark" || l.Kind == "list-offsets")
 	if read || l.Action == Joined || !abandoned && (l.Action == BecomeLeader || l.Action == Commit) {
@@ -167,8 +172,9 @@ func (b *builder) addEnded(l Line, abandoned, forced bool) {
 	}
 }
 
-// commonPosition returns the position up to which a NewIncarnation event says that the old and new
-// logs agree, or offset -1 if the event has none.
+// commonPosition returns the log position up to which a new incarnation's log matches that of its
+// predecessor. It parses the position from the Key of the NewIncarnation event e. If the event has
+// no position, the result has offset -1.
 func commonPosition(e observe.Event) op.Position {
 	at, err := op.ParsePosition(e.Key)
 	if err != nil {

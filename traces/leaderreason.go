@@ -2,8 +2,8 @@ package traces
 
 import "fmt"
 
-// holds reports whether n is a member of a set in the specification's state. The parameter "set" is
-// the name of the state's field that contains it.
+// holds reads the set of numbers in one field of a state that TLC printed, and reports whether it
+// contains n. The first parameter is the field's name, such as "leaders".
 func (f specState) holds(set string, n int64) bool {
 	v, _ := f.state.Field(set)
 	for _, x := range v.Items {

@@ -49,8 +49,8 @@ func (b *builder) addLocalEvents() {
 	}
 }
 
-// addLocal converts trace event l, at index i, into the steps that TLC validates against the
-// specification of a single replica, and adds them to the builder.
+// addLocal converts event i of one replica's trace into zero or more steps, and appends them to
+// b.steps. TLC later checks those steps against the specification of a single replica.
 func (b *builder) addLocal(r *replicaState, i int, l Line) {
 	s, disk := step{Line: l}, &b.local
 	if isCrash(l.Action) {
@@ -113,9 +113,9 @@ func (b *builder) addLocal(r *replicaState, i int, l Line) {
 	b.add(steps...)
 }
 
-// update copies the replica's applied op and offsets from an event. It copies the generation only
-// from an event that completes a purge or a snapshot install. In other events, the field gen either
-// is unchanged or holds an argument, such as the target generation of a purge.
+// update copies the number of the last applied op and the log's offsets from a trace event into r.
+// It copies the generation only from an event that completes a purge or a snapshot install, because
+// no other event changes it. Some other events carry a purge's target generation in the same field.
 func (r *replicaState) update(e observe.Event) {
 	r.applied, r.start, r.end = e.Applied, e.Start, e.End
 	if e.Action == PurgeComplete || e.Action == ResetRecord || e.Action == CommitInstall {
@@ -123,8 +123,9 @@ func (r *replicaState) update(e observe.Event) {
 	}
 }
 
-// event builds a trace event of action a for op n and generation g, for use as an inferred step. The
-// event reports the replica's current applied op and offsets, unchanged.
+// event makes up a trace event for an action that the replica must have taken but did not record,
+// for example just before a crash. The event has op number n and generation g, and the replica's
+// current applied op and offsets.
 func (r *replicaState) event(a observe.Action, n op.Number, g op.Generation) observe.Event {
 	return observe.Event{Action: a, Op: n, Generation: g, Applied: r.applied, Start: r.start, End: r.end}
 }
@@ -132,8 +133,9 @@ func (r *replicaState) event(a observe.Action, n op.Number, g op.Generation) obs
 // ownLog returns the committed log of the incarnation whose events are being validated.
 func (b *builder) ownLog() *incarnationLog { return b.log.of(b.piece.Incarnation) }
 
-// inferFromBoot adds the steps that no event reported but that must have occurred, given the state in
-// the Boot event at index i.
+// inferFromBoot fills gaps in a replica's trace when the replica restarts. The Boot event at index i
+// reports the state recovered from disk. If that state shows actions that the trace did not record,
+// inferFromBoot adds them to the steps that TLC will validate.
 func (b *builder) inferFromBoot(r *replicaState, i int, boot *Line) {
 	switch {
 	case !b.design.resets && r.bootsFromCopy(*boot, b.piece.Incarnation):
@@ -151,8 +153,9 @@ func (b *builder) inferFromBoot(r *replicaState, i int, boot *Line) {
 	}
 }
 
-// inferDurableSteps inserts, before a crash, the unreported steps whose effects the next Boot found
-// on the disk. It also records in the crash step what survived the crash.
+// inferDurableSteps handles writes that reached a replica's disk just before a crash, too late to be
+// recorded in the trace. It deduces them from the state that the replica reports at restart, and
+// inserts their steps before the crash. It also annotates the crash with how much data survived.
 func (b *builder) inferDurableSteps(r *replicaState, i int, boot *Line) {
 	disk := &b.local
 	if b.design.resets {
@@ -181,8 +184,9 @@ func (b *builder) inferDurableSteps(r *replicaState, i int, boot *Line) {
 	b.steps[r.crash].Front, b.steps[r.crash].Offset = boot.Front, boot.Offset
 }
 
-// inferMarker infers an unreported purge step of the ordered design from the purge marker that a
-// Boot found on the disk.
+// inferMarker handles a replica that began or completed a purge but crashed before it recorded that
+// in the trace. In the design "ordered", a purge keeps its progress on disk, and the replica reports
+// that progress at restart. inferMarker uses the report to insert the missing step before the crash.
 func (b *builder) inferMarker(r *replicaState, boot Line) {
 	switch begun := b.local.marker == (purgeMarker{"begun", boot.Op}); {
 	case boot.Kind == "begun" && !begun && boot.Op == r.applied+1:
@@ -202,10 +206,10 @@ func (b *builder) nextMaterialize(n op.Number, i int) (observe.Event, bool) {
 	return observe.Event{}, false
 }
 
-// supplyOps tells the specification about the ops up to n that the replica received in a snapshot
-// instead of applying them. For each, it adds a CommitElsewhere step, which means that other
-// replicas committed the op. It stops at the end of the committed log, so TLC rejects a snapshot
-// that claims later ops.
+// supplyOps extends the specification's log up to op n, for a replica that received those ops in a
+// snapshot instead of applying them. For each op, it inserts into the trace the TLA+ action
+// CommitElsewhere, in which the other replicas commit an op. It stops at the end of the committed
+// log, so TLC rejects a snapshot that claims later ops.
 func (b *builder) supplyOps(n op.Number, at Line) {
 	log := b.ownLog()
 	for n = min(n, log.last()); b.local.known < n; {
@@ -217,8 +221,9 @@ func (b *builder) supplyOps(n op.Number, at Line) {
 	}
 }
 
-// addManifest adds a StageManifest step, which begins receiving a snapshot. It first drops any
-// partly received snapshot, so that a resumed transfer counts as a new one.
+// addManifest handles the trace event StageManifest, with which a replica begins to receive a
+// snapshot. It appends the event to the steps that TLC will validate. If a snapshot is already partly
+// received, it first appends a step that drops it, so that a resumed transfer counts as a new one.
 func (b *builder) addManifest(l Line) {
 	s, disk := step{Line: l}, &b.local
 	disk.manifests++
@@ -237,10 +242,9 @@ func (b *builder) addManifest(l Line) {
 	b.add(s)
 }
 
-// inferInstall handles a replica that crashed after it committed a snapshot install but before it
-// reported the install. It replaces the crash step with a CommitInstall step. The crash can be
-// omitted, because in the specification an install also stops the replica and leaves all its data
-// durable.
+// inferInstall handles a replica that installed a snapshot but crashed before it recorded that in the
+// trace. It replaces the crash in the trace with the missing CommitInstall step. The crash is not
+// needed: in the specification, an install also stops the replica and leaves all its data durable.
 func (b *builder) inferInstall(r *replicaState) {
 	staged := b.local.staged
 	if !staged.complete {

@@ -80,9 +80,9 @@ func logOf(t *Trace, p op.Partition) *partitionLog {
 	return a
 }
 
-// setAsideAbandoned moves the abandoned incarnations from a.incarnations to a.abandoned. An
-// incarnation is abandoned if it ended before any replica reported its start. No later incarnation
-// inherits ops from it.
+// setAsideAbandoned moves the incarnations that failed to start from a.incarnations to a.abandoned,
+// because later incarnations inherit no ops from them. An incarnation failed to start if a newer one
+// replaced it before any replica recorded its NewIncarnation event.
 func (a *partitionLog) setAsideAbandoned(starts map[op.Incarnation]observe.Event) {
 	for i := len(a.incarnations) - 2; i > 0; i-- {
 		if l := a.incarnations[i]; starts[l.incarnation].Count == 0 {
@@ -93,10 +93,11 @@ func (a *partitionLog) setAsideAbandoned(starts map[op.Incarnation]observe.Event
 	}
 }
 
-// predecessor returns the number of the incarnation before the one that the NewIncarnation event e
-// starts. If that is the trace's first incarnation, whose number the trace does not record, it
-// returns the number that the event claims (the argument "claimed"), clamped to be at least 1 and
-// below the new incarnation's number.
+// predecessor takes the event e that starts a new incarnation, and returns the number of the
+// previous incarnation.
+//
+// A trace does not record the number of its first incarnation. In that case the result is the
+// parameter "claimed", clamped to at least 1 and to less than the new incarnation's number.
 func (a *partitionLog) predecessor(e observe.Event, claimed op.Incarnation) op.Incarnation {
 	if i := a.index(op.Incarnation(e.Count)); i > 1 {
 		return a.incarnations[i-1].incarnation
@@ -109,7 +110,8 @@ func (a *partitionLog) index(i op.Incarnation) int {
 	return slices.IndexFunc(a.incarnations, func(l incarnationLog) bool { return l.incarnation == i })
 }
 
-// of returns the log of an incarnation, even an abandoned one. An unknown one has an empty log.
+// of returns the committed log of incarnation i, even if that incarnation was replaced before it
+// finished starting. If the trace never mentions i, the result is an empty log.
 func (a *partitionLog) of(i op.Incarnation) *incarnationLog {
 	if at := a.index(i); at >= 0 {
 		return &a.incarnations[at]
@@ -170,17 +172,17 @@ func (l *incarnationLog) inherit(before *incarnationLog, start observe.Event) {
 	}
 }
 
-// learnEffects fills in the effects (the results of applying an op) that l lacks because its
-// incarnation committed the ops but never applied them. It copies them from the next incarnation,
-// which inherited those ops.
+// learnEffects fills in the results of ops, such as the offsets of an append, that are missing from
+// this log. An incarnation can end after it commits an op but before it applies it. The next
+// incarnation inherits and applies the op, so the result is copied from that incarnation's log.
 func (l *incarnationLog) learnEffects(next *incarnationLog) {
 	for n := op.Number(firstOp + 1); n <= next.kept; n++ {
 		l.copyEffect(n, next)
 	}
 }
 
-// copyEffect copies the event that reports the result of applying op n from another incarnation's
-// log, unless l already has such an event.
+// copyEffect copies the result of applying op n from the log "from" into l, unless l already has it.
+// Two incarnations can share an op whose result the trace records for only one of them.
 func (l *incarnationLog) copyEffect(n op.Number, from *incarnationLog) {
 	if _, ok := l.effects[n]; !ok {
 		if e, ok := from.effects[n]; ok {
@@ -224,11 +226,12 @@ func (l *incarnationLog) records() []string {
 	return out
 }
 
-// otherOp is the TLA+ record of an op for which the trace reports no effect on messages or bookmarks.
+// otherOp is the TLA+ value for a log entry that changes no messages or bookmarks, such as a new
+// leader's empty entry. It also stands for an entry that no replica in the trace applied.
 const otherOp = `[k |-> "other"]`
 
-// opRecord returns the TLA+ record of the op whose effect the Materialize event e reports. For the
-// zero event, which stands for an op that no replica applied, it returns otherOp.
+// opRecord returns the TLA+ record for a log entry, given the trace event e in which a replica applied
+// the entry. If no replica applied it, e is the zero value and the record has the kind "other".
 func opRecord(e observe.Event) string {
 	switch e.Kind {
 	case "append":
@@ -243,8 +246,9 @@ func opRecord(e observe.Event) string {
 	return otherOp
 }
 
-// groupLogs returns the TLA+ constant TraceLogs for validating a replica group: for each
-// incarnation, the ops that it adds to those that it inherits.
+// groupLogs returns the committed ops that TLC needs to validate a replica group's trace, as TLA+
+// records for the constant TraceLogs. There is one list per incarnation. It omits the prefix that
+// the incarnation's log shares with its predecessor's.
 func groupLogs(_ Piece, a *partitionLog) [][]string {
 	var out [][]string
 	for _, l := range a.incarnations {
@@ -253,8 +257,9 @@ func groupLogs(_ Piece, a *partitionLog) [][]string {
 	return out
 }
 
-// localLogs returns the TLA+ constant TraceLogs for validating one replica: the log of its
-// incarnation if the replica receives a snapshot, and otherwise nothing.
+// localLogs returns the committed ops that TLC needs to validate one replica's trace, as TLA+
+// records for the constant TraceLogs. If the replica receives a snapshot, its own events do not show
+// the ops in it, so the result is its incarnation's whole log. Otherwise the result is nil.
 func localLogs(p Piece, a *partitionLog) [][]string {
 	receives := slices.ContainsFunc(p.Lines, func(l Line) bool {
 		return l.Action == StageManifest || l.Action == CopyState || l.Action == Boot && p.Incarnation > 0 && l.Applied > firstOp

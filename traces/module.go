@@ -15,8 +15,9 @@ const dataModule = "TraceData"
 // firstOp is the number of the bootstrap op, with which every partition starts.
 const firstOp = 1
 
-// writeModule writes the TLA+ module TraceData, which holds the trace steps of a batch of validation
-// jobs. The same TLA+ module must validate all the jobs.
+// writeModule generates TraceData.tla, which holds the trace steps that one TLC run will validate.
+// The parameter "batch" lists the traces of that run. All of them must be checked against the same
+// specification, which the parameter "module" describes.
 func writeModule(w io.Writer, module *traceModule, batch []*job) error {
 	b := bufio.NewWriterSize(w, 1<<16)
 	fmt.Fprintf(b, "---- MODULE %s ----\n\\* Written from traces; see %s.\nEXTENDS Integers, Sequences, TLC\nTraceFirst == %d\n", dataModule, module.root, firstOp)
@@ -43,9 +44,9 @@ func writeModule(w io.Writer, module *traceModule, batch []*job) error {
 	return b.Flush()
 }
 
-// reachedOf returns, for each validation job, the furthest trace step that TLC is known to have
-// reached. To explain a rejection, TLC prints states only from that step on. Steps are counted from
-// the first one that this TLC run validates.
+// reachedOf returns, for each trace in one TLC run, how far TLC has already got through its steps in
+// earlier runs. The count is relative to this run's first step. When TLC is run again to explain a
+// rejection, it prints states only from that point on.
 func reachedOf(batch []*job) []string {
 	out := make([]string, len(batch))
 	for i, j := range batch {
@@ -54,8 +55,8 @@ func reachedOf(batch []*job) []string {
 	return out
 }
 
-// continued returns a TLA+ Boolean for each validation job of the batch. It is TRUE if some of the
-// job's trace steps remain for a later TLC run.
+// continued returns a TLA+ Boolean for each trace that one TLC run validates. It is TRUE if the run
+// covers only a part of the trace, so that a later run must continue it.
 func continued(batch []*job) []string {
 	out := make([]string, len(batch))
 	for i, j := range batch {
@@ -94,7 +95,8 @@ func quoted(words []string) []string {
 	return out
 }
 
-// keysOf returns, sorted, the bookmark keys that occur in the trace steps of a batch of jobs.
+// keysOf returns the sorted bookmark keys (consumers and consumer groups) that occur in the traces
+// that the given jobs validate.
 func keysOf(batch []*job) []string {
 	seen := map[string]bool{}
 	var out []string
@@ -112,8 +114,8 @@ func keysOf(batch []*job) []string {
 	return out
 }
 
-// number returns a numeric field of the TLA+ record that encodes the step, given the field's name in
-// that record.
+// number returns a numeric field of a trace step, given the short name that the field has in TLA+.
+// For example, "o" is the offset and "g" is the generation.
 func (s *step) number(field string) int64 {
 	switch field {
 	case "op":

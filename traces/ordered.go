@@ -1,7 +1,8 @@
 package traces
 
-// ordered describes how traces of the ordered design are validated: each durable step of a replica
-// against Ordered.tla, and the replica group against OrderedGroup.tla.
+// ordered configures trace validation for the purge design named "ordered", in which a purge is an
+// op and offsets restart. Each replica's disk writes are checked against Ordered.tla. The events of
+// the whole replica group are checked against OrderedGroup.tla.
 var ordered = design{
 	name:  "ordered",
 	local: traceModule{level: Local, transfer: "Transfer", root: "TraceOrdered", spec: "Ordered", log: localLogs, reason: localReason},
@@ -47,12 +48,13 @@ var ordered = design{
 	}, append(groupRules, transferRules...)...),
 }
 
-// materializeFailsRule is the schema of the MaterializeFails event in all designs. The event says
-// that a disk error kept an op from being applied, and that the replica's state did not change.
+// materializeFailsRule lists the fields of the trace event MaterializeFails, for all purge designs. A
+// replica records that event when a disk error keeps it from applying an op. Its state does not change.
 var materializeFailsRule = Rule{Action: MaterializeFails, Needs: words("op"), Group: words("r op g ap st en"), Code: "impl/replica: materialize"}
 
-// groupRules are the schemas of the trace events that are validated against a whole replica group,
-// such as BecomeLeader. The purge designs "ordered" and "advance" share them.
+// groupRules lists the trace events about replication, such as BecomeLeader, and the fields that
+// each must have. These events are validated against the specification of the whole replica group.
+// The purge designs "ordered" and "advance" share the list.
 var groupRules = []Rule{
 	{Action: Rejoin,
 		Group: words("r g ap st en"),

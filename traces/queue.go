@@ -8,9 +8,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// A job is the validation of the trace events of one replica or of one replica group. A long job is
-// split into consecutive parts, each for one TLC run. A part begins in the states in which TLC ended
-// the previous part.
+// A job is the task of validating the trace of one replica or of one replica group with TLC. A long
+// trace is cut into consecutive parts, and each part gets its own TLC run. The final states of one
+// run are the initial states of the next.
 type job struct {
 	trace   int // an index into the list given to Validate
 	module  *traceModule
@@ -35,12 +35,13 @@ type job struct {
 	reject   *Rejection
 }
 
-// last reports whether the steps that are being validated include the job's final step.
+// last reports whether the current TLC run reaches the end of this job's trace. A long trace is
+// validated in several consecutive runs.
 func (j *job) last() bool { return j.to == len(j.steps) }
 
-// ended records that TLC accepted the trace steps of the job's current run, and saves the final
-// state, from which the job's next run starts. TLC prints that state as a quoted string, because it
-// is slow at formatting other values into lines.
+// ended records that TLC accepted the current part of a trace. A long trace is validated in parts,
+// one TLC run each. If another part follows, ended saves the given final state as an initial state
+// for it. TLC prints that state as a quoted string, because it is slow at formatting other values.
 func (j *job) ended(state tlc.Value) error {
 	j.accepted = true
 	if j.last() {
@@ -58,8 +59,9 @@ func (j *job) ended(state tlc.Value) error {
 	return err
 }
 
-// A batchKind holds the jobs that can share a TLC process. They have the same trace module and
-// design variant and, if they validate a replica group, the same number of replicas.
+// A batchKind is a group of traces that one TLC process can validate together. They are checked
+// against the same TLA+ module, and were recorded with the same options of their purge design.
+// Traces of replica groups must also have the same number of replicas.
 type batchKind struct {
 	module   *traceModule
 	variant  string
@@ -70,8 +72,9 @@ type batchKind struct {
 	jobs []*job // the jobs whose next part is ready
 }
 
-// kinds groups the validation jobs that can share a TLC process. Within a purge design, jobs that
-// validate a whole replica group come first, because their steps cost more.
+// kinds sorts the traces to validate into sets that can share one TLC process. For each purge
+// design, the traces of whole replica groups come before those of single replicas, because they are
+// slower to validate.
 func kinds(jobs []*job) []*batchKind {
 	var out []*batchKind
 	for _, d := range designs {
@@ -102,8 +105,9 @@ func kinds(jobs []*job) []*batchKind {
 	return out
 }
 
-// A queue hands out batches of work for TLC. Each job is validated in consecutive parts: the first
-// is ready at once, and each later one when TLC has accepted the previous one.
+// A queue distributes trace validation among concurrent TLC runs, and gives each run a batch of
+// traces. A long trace is cut into consecutive parts. Its first part is ready at once, and each
+// later part when TLC has accepted the previous one.
 type queue struct {
 	kinds []*batchKind
 	limit int            // the most steps in a batch
@@ -154,8 +158,9 @@ func (q *queue) batch(k *batchKind) []*job {
 	return batch
 }
 
-// finish reports to the queue that TLC has run a batch from take. It requeues each job whose steps were
-// accepted and that has more steps. It returns the number of trace steps that no longer need validation.
+// finish tells the queue that a TLC run has ended. The argument is the list of traces that q.take
+// returned for the run. If TLC accepted a part of a long trace, finish queues the next part. It
+// returns the number of trace steps that no longer need validation.
 func (q *queue) finish(batch []*job) (steps int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -81,8 +81,8 @@ func Read(r io.Reader, name string) (*Trace, error) {
 	return t, nil
 }
 
-// behaviourFormat is the format name of package behaviours, whose files are easily mistaken for
-// traces.
+// behaviourFormat is the value of "format" in the header of a file of TLC-generated steps for replay.
+// Such files are easily mistaken for traces, so Read recognizes them and gives a specific error.
 const behaviourFormat = "purgelab-behaviour"
 
 // Limits on the numbers of replicas and partitions in a trace's header, because validation allocates

@@ -25,8 +25,8 @@ func (f specState) text(path ...string) string {
 	return strings.Trim(v.String(), `"`)
 }
 
-// op describes a log entry for a rejection message. It reads the entry's TLA+ record from the named
-// field of the specification's state.
+// op describes a log entry in words, such as "an append of 2", to explain why TLC rejected a trace.
+// The parameter "path" names the field of the TLC state f that holds the entry.
 func (f specState) op(path string) string {
 	v, _ := f.state.Field(path)
 	o := specState{v}
@@ -77,11 +77,12 @@ func (j *traceModule) explain(s step, state tlc.Value) string {
 	return why
 }
 
-// opNumbering is a hint for the author of a trace. It is appended to the messages of those
-// rejections that can result from giving the first op the wrong number.
+// opNumbering is a hint for people who write their own traces. It is appended to a validation error
+// if the likely cause is that the trace numbers its ops wrongly.
 const opNumbering = "op numbers start at 1, and op 1 creates the partition: the first Boot has applied 1 and front 1, and the first Commit has op 2"
 
-// Reasons for rejecting a step that several designs share, for one replica and for the group.
+// Messages that explain why TLC rejected a trace event. Several purge designs use them, both for the
+// trace of one replica and for that of a replica group.
 const (
 	notRunning     = "the replica is not running: it needs a Boot event first"
 	alreadyRunning = "the replica is already running: a second Boot needs a ProcessCrash or PowerLoss before it"
@@ -135,7 +136,8 @@ func localReason(s step, f specState) string {
 	return stateReason(s, f)
 }
 
-// kindOf returns the kind of op that a step applies.
+// kindOf returns the kind of log entry, such as "append" or "purge", that a replica applies in trace
+// step s.
 func kindOf(s step) string {
 	if s.Action == Materialize {
 		return s.Kind
@@ -150,8 +152,9 @@ func bootReason(s step, f specState) string {
 	return recoveryReason(s, f, int64(len(bookmarks(f, "disk"))))
 }
 
-// recoveryReason explains a rejected Boot event: it names the first reported value that differs from
-// what the specification's disk holds.
+// recoveryReason explains why TLC rejected the trace event of a replica's restart. The event reports
+// the state that the replica recovered from disk. The message names the first value in it that
+// differs from what the specification says must be recovered.
 func recoveryReason(s step, f specState, marks int64) string {
 	for _, c := range []struct {
 		name       string
@@ -221,7 +224,8 @@ func effectReason(s step, f specState) string {
 	return ""
 }
 
-// answerReason describes why a reply does not fit the state of the replica that gave it.
+// answerReason explains why TLC rejected a trace event in which a replica answers a client. It contrasts
+// the reply with the replica's state in the specification, such as its start and end offsets.
 func answerReason(s step, f specState) string {
 	start, end := f.number("now", "start"), f.number("now", "end")
 	if int64(s.Applied) == f.number("now", "applied") && int64(s.Start) == start && int64(s.End) == end {
@@ -244,7 +248,8 @@ func answerReason(s step, f specState) string {
 	return stateReason(s, f)
 }
 
-// bookmark returns the specification's bookmark for the step's key, or -1.
+// bookmark returns the offset that the specification's state f stores for the consumer that trace
+// step s names. It returns -1 if there is none.
 func bookmark(s step, f specState) int64 {
 	now, _ := f.state.Field("now")
 	bm, _ := now.Field("bm")

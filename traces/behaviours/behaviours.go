@@ -17,7 +17,8 @@ import (
 	"purgelab/linearizability/strictjson"
 )
 
-// Format is the format name in the header of each behaviour.
+// Format identifies a file of behaviours, the step sequences that TLC generates for replay on the Go
+// replicas. It is the value of "format" in the JSON header line of each behaviour.
 const Format = "purgelab-behaviour"
 
 // Version is the version of the file format for behaviours, the step sequences that TLC generates
@@ -44,7 +45,8 @@ func (b *Behaviour) LineOf(i int) int {
 	return b.Line + 1 + i
 }
 
-// Header is the first line of a behaviour.
+// Header is the JSON line that begins each behaviour in a file. A behaviour is a sequence of
+// specification steps that TLC generated for replay on the Go replicas.
 type Header struct {
 	Format  string `json:"format"`
 	Version int    `json:"version"`
@@ -59,8 +61,9 @@ type Header struct {
 	Actions int `json:"actions"`
 }
 
-// Act is one step of a behaviour. Its op numbers are the specification's, which do not count the op
-// that creates the partition. Its Time is the index of the step.
+// Act is one step of a TLA+ behaviour: an action, its parameters and the resulting state. Its field
+// Time is the step's index. It numbers ops as the specification does, without counting the Go
+// replica's first op, which creates the partition.
 type Act struct {
 	observe.Event
 	// With holds the action's parameters, keyed by their names in the TLA+ variable "last".

@@ -8,9 +8,10 @@ const contractModule = "MCPartition.tla"
 
 var continues = regexp.MustCompile(`(?m)^\s*Numbering = "continue"$`)
 
-// contractHeader returns the file header for behaviours generated from cfg, a TLC configuration of
-// the client contract. The header names the purge design on which to replay them: "advance" if
-// offsets continue after a purge, and "ordered" if they restart.
+// contractHeader returns the file header for the request sequences that TLC generates from
+// Partition.tla, which specifies what clients may observe. cfg is the text of the TLC configuration.
+// The header names the purge design on which to replay the requests: "advance" if offsets continue
+// after a purge, and "ordered" if they restart.
 func contractHeader(cfg []byte) Header {
 	if continues.Match(cfg) {
 		return Header{Design: "advance", Replicas: 3}

@@ -15,7 +15,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// An adapter turns a bounded model into one whose counterexamples can be replayed.
+// An adapter is a set of changes to a TLC model and its configuration. They restrict the model to
+// steps that the Go replicas can be made to take, so that its counterexamples can be replayed on them.
 type adapter struct {
 	module string            // the SIM module to extend
 	begins string            // the prefix of its Init, Next and View; the default is Sim
@@ -29,8 +30,8 @@ type adapter struct {
 	shows string
 }
 
-// adapters says, for each supported TLA+ model module, how to change its models so that TLC finds
-// counterexamples that the Go replicas can replay.
+// adapters holds the changes that restrict a TLC model to steps that the Go replicas can take, so
+// that its counterexamples can be replayed. The key is the file name of the model's TLA+ module.
 var adapters = map[string]adapter{
 	"MCOrderedLocal.tla":     {module: "SIMOrdered.tla", set: "Covered <- SimCovered"},
 	"MCTransfer.tla":         {module: "SIMTransfer.tla", set: "Covered <- SimCovered\n Offered <- SimOffered", led: "Led", shows: "LedShowing", other: map[string]string{"Ops": "<- LedOps", "MaxOps": "= 4"}},
@@ -66,8 +67,9 @@ var adapters = map[string]adapter{
 	},
 }
 
-// incarnationAdapters says how to make a TLA+ model's counterexamples replayable if its
-// configuration starts new incarnations. For such models it takes the place of the map adapters.
+// incarnationAdapters holds the changes that restrict a TLC model to steps that the Go replicas can
+// replay, for models in which a partition starts new incarnations. For those models, an entry here
+// overrides the one in the variable "adapters".
 var incarnationAdapters = map[string]adapter{
 	"MCOrderedGroup.tla": {
 		module: "SIMOrderedGroupSuccession.tla", begins: "Succession", led: "LedBegins", shows: "LedForgets",
@@ -90,10 +92,12 @@ var incarnationAdapters = map[string]adapter{
 
 var begins = regexp.MustCompile(`(?m)^\s*Begins = TRUE$`)
 
-// replicaModule is the text of the TLA+ module in which TLC looks for a replayable counterexample of
-// a single replica. It wraps one of the SIM*.tla modules, which generate steps for replay. The
-// model's counters, such as the number of crashes, bound the search, so they are part of the VIEW by
-// which TLC tells states apart.
+// replicaModule is the template of the TLA+ module in which TLC looks for a counterexample to replay
+// on a single Go replica. It extends one of the SIM*.tla modules, which allow only steps that the Go
+// code can take.
+//
+// Counters, such as the number of crashes so far, bound the search. The module includes them in
+// TLC's VIEW, so that states with different counts stay distinct.
 const replicaModule = `---- MODULE Counterexample ----
 EXTENDS %[1]s
 CountedView == <<View, %[2]sView>>
@@ -101,9 +105,9 @@ CountedSpec == %[2]sInit /\ [][%[2]sNext /\ %[3]s]_<<vars, %[2]sView>> /\ %[4]s
 ====
 `
 
-// groupModule is the text of the TLA+ module in which TLC looks for a replayable counterexample of a
-// replica group. It wraps one of the SIM*.tla modules, which generate steps for replay. It stores
-// SimShown, the state that replay compares with the replicas', in a variable so that TLC prints it.
+// groupModule is the template of the TLA+ module in which TLC looks for a counterexample to replay on
+// a group of Go replicas. It extends a module that allows only steps that the Go code can take. It
+// adds the variable "shown", so that TLC prints the state that the replicas must have after each step.
 const groupModule = `---- MODULE Counterexample ----
 EXTENDS %[1]s
 VARIABLE shown
@@ -112,14 +116,16 @@ CountedSpec == %[2]sInit /\ shown = SimShown /\ [][%[2]sNext /\ %[3]s /\ shown' 
 ====
 `
 
-// HoldsError reports that a model has no counterexample that replicas can replay.
+// HoldsError reports that a model's properties hold in every execution that the Go replicas can
+// reproduce, so TLC found no counterexample to replay.
 type HoldsError struct{ Model string }
 
 func (e *HoldsError) Error() string {
 	return fmt.Sprintf("model %s has no counterexample that replicas can replay; choose a model that violates a property", e.Model)
 }
 
-// Drivable returns an error unless Counterexample supports the model.
+// Drivable returns an error if the counterexamples of TLC model m cannot be replayed on the Go
+// replicas, because the function Counterexample does not support the model's TLA+ module.
 func Drivable(m models.Model) error {
 	if _, ok := adapters[m.Module]; !ok && m.Module != contractModule {
 		return &NotDrivableError{m.Name, m.Module, contractModule + " or one of " + strings.Join(slices.Sorted(maps.Keys(adapters)), ", ")}
@@ -199,8 +205,8 @@ func violation(ctx context.Context, tool tlc.Tool, o tlc.Options, m models.Model
 	return b, res.Property, nil
 }
 
-// config rewrites a model's TLC configuration for the generated module that finds replayable
-// counterexamples. For a replica group, it lets TLC treat only the followers as symmetric.
+// config rewrites a model's TLC configuration so that TLC explores only steps that the Go replicas
+// can replay. For a replica group, it also limits symmetry reduction to the followers.
 func (d *adapter) config(text string, group bool) (string, error) {
 	other := map[string]string{"SPECIFICATION": "CountedSpec"}
 	maps.Copy(other, d.other)

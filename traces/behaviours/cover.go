@@ -2,11 +2,12 @@ package behaviours
 
 import "fmt"
 
-// Cover calls use with behaviours that together take every transition of the graph, in as few steps
-// as possible. This is the Chinese postman problem, in which starting a new behaviour is a free
-// return to the initial state. A minimum-cost flow decides which transitions to repeat, so that each
-// state is entered as often as it is left. An Euler tour then exists, and Cover splits it into
-// behaviours at each return.
+// Cover generates behaviours (paths from the initial state) that together take every transition of a
+// model's state graph, in as few steps as possible. It passes each to the callback "use".
+//
+// This is the Chinese postman problem, in which starting a new behaviour is a free return to the
+// initial state. A minimum-cost flow decides which transitions to repeat, so that each state is
+// entered as often as it is left. An Euler tour then exists, and Cover splits it at each return.
 func (g *Graph) Cover(use func(*Behaviour) error) error {
 	r := tour{Graph: g, times: make([]int, len(g.from)), ends: make([]int, len(g.states)), next: make([]int, len(g.states))}
 	r.count()
@@ -34,7 +35,8 @@ func (g *Graph) Cover(use func(*Behaviour) error) error {
 	return nil
 }
 
-// begin returns a behaviour that has only its initial state.
+// begin starts a new path through the state graph: a Behaviour that holds only the initial state.
+// The parameter "number" is the path's sequence number in the output file, from 1.
 func (g *Graph) begin(number int) *Behaviour {
 	b := &Behaviour{Header: g.head}
 	b.Number = number
@@ -43,15 +45,16 @@ func (g *Graph) begin(number int) *Behaviour {
 	return b
 }
 
-// act returns action a with the graph's state of the given number as its resulting state.
+// act completes a step of a path through TLC's state graph. It returns a copy of the step with its
+// resulting state set to g.states[state].
 func (g *Graph) act(a Act, state int) Act {
 	a.State = g.states[state]
 	a.fill()
 	return a
 }
 
-// end marks the point in the Euler tour at which one behaviour ends and the tour returns to the
-// initial state.
+// end is a sentinel in the list of transitions that covers a model's state graph. It ends one path,
+// and the next path begins in the initial state.
 const end = -1
 
 // A tour is the state of the search for an Euler tour that takes every transition of a Graph.
@@ -62,8 +65,8 @@ type tour struct {
 	next  []int // per state: the transition to try next
 }
 
-// count computes how often the tour must take each transition, and how many behaviours end in each
-// state.
+// count plans a shortest set of paths that covers every transition of the state graph. It computes
+// how often each transition must be taken, and how many paths end in each state.
 func (r *tour) count() {
 	n := len(r.states)
 	f := newFlow(n + 2)
@@ -117,8 +120,8 @@ func (r *tour) walk() []int {
 	return out
 }
 
-// take removes and returns one of the transitions that the tour still has to take from state s. If
-// none remains, it returns the marker end.
+// take returns an edge out of state s that the Euler tour of the state graph still has to traverse,
+// and counts one traversal of it. If no such edge remains, it returns the constant end (-1).
 func (r *tour) take(s int) int {
 	for ; r.next[s] < len(r.out[s]); r.next[s]++ {
 		if t := r.out[s][r.next[s]]; r.times[t] > 0 {

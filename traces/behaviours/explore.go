@@ -15,9 +15,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// printing is the text of a TLA+ module that makes TLC print each step it takes, so that the steps can
-// be replayed on the Go replicas. It wraps a SIM*.tla module, which must define SimShown, the state to
-// compare with the replicas', and Taken, which TLC evaluates once for each state that it expands.
+// printing is the template of a TLA+ module that makes TLC print each step it takes, for replay on
+// the Go replicas. The module that it extends must define two operators. SimShown is the state that
+// the replicas must match. Taken is a hook that TLC evaluates once for each state that it expands.
 const printing = `---- MODULE Behaviours ----
 EXTENDS %s
 PrintFrom == PrintT(ToString(<<"FROM", last, SimShown>>))
@@ -29,14 +29,16 @@ PrintTo == PrintT(ToString(<<"TO", last', SimShown'>>))
 // that favour a fast start.
 const shortSeconds = 10
 
-// NotDrivableError reports a model that yields no replayable behaviours.
+// NotDrivableError reports that the steps of a TLC model cannot be replayed on the Go replicas,
+// because the model's TLA+ module is not supported. Want names the modules that are.
 type NotDrivableError struct{ Model, Module, Want string }
 
 func (e *NotDrivableError) Error() string {
 	return fmt.Sprintf("model %s cannot be replayed: its module is %s, not %s", e.Model, e.Module, e.Want)
 }
 
-// modules gives the design and group size of each SIM*.tla module that generates behaviours.
+// modules lists the TLA+ modules from which TLC can generate steps to replay on the Go replicas. For
+// each, it gives the purge design and the number of replicas (0 for a replica on its own).
 var modules = map[string]Header{
 	"SIMOrdered.tla":                 {Design: "ordered"},
 	"SIMTransfer.tla":                {Design: "ordered"},
@@ -59,7 +61,8 @@ var modules = map[string]Header{
 	"SIMAgreedLog.tla":               {Design: "ordered", Replicas: 3},
 }
 
-// headerOf returns the header of a model's behaviours.
+// headerOf returns the file header for the step sequences that TLC generates from model m. The
+// header names the purge design and the number of replicas on which to replay them.
 func headerOf(m models.Model) (Header, error) {
 	if h, ok := modules[m.Module]; ok {
 		h.Model = m.Name
@@ -118,8 +121,9 @@ func explore(ctx context.Context, tool tlc.Tool, spec string, m models.Model, o 
 	return bad
 }
 
-// printed splits a line that the TLA+ operator PrintFrom or PrintTo printed into its leading tag
-// (mark), the latest action (last) and the state (shown).
+// printed parses a line of TLC's output that describes a step to replay. The line holds a TLA+ tuple
+// of three elements, which it returns as text: the tag "FROM" or "TO", the latest action, and the
+// state after that action. It returns false for any other line.
 func printed(s string) (mark, last, shown string, ok bool) {
 	s, ok = strings.CutPrefix(s, `"<<\"`)
 	if !ok {
@@ -183,8 +187,8 @@ func Simulate(ctx context.Context, tool tlc.Tool, spec string, m models.Model, c
 	return err
 }
 
-// newAct builds an Act from the text that TLC printed for an action (last) and for the state after
-// it (shown).
+// newAct parses one step that TLC printed. The parameter "last" is the TLA+ text of the action and
+// its arguments, and "shown" is the TLA+ text of the resulting state.
 func newAct(last, shown string) (Act, error) {
 	with, err := tlc.ParseValue(last)
 	if err != nil {
@@ -200,8 +204,8 @@ func newAct(last, shown string) (Act, error) {
 	return a, nil
 }
 
-// parameters converts the TLA+ variable last, which records the latest action, into an Act with
-// that action's parameters.
+// parameters returns a step that has only its action name and arguments set. It reads them from the
+// TLA+ record in which the specification stores its most recent action.
 func parameters(last tlc.Value) Act {
 	a := Act{With: plain(last).(map[string]any)}
 	a.Action = observe.Action(text(a.With["a"]))
@@ -209,7 +213,8 @@ func parameters(last tlc.Value) Act {
 	return a
 }
 
-// fill sets the trace event fields of a from its parameters and its resulting state.
+// fill sets the fields of the Act's embedded Event, such as the replica, op number and offsets. It
+// derives them from the TLA+ action's arguments (a.With) and the resulting state (a.State).
 func (a *Act) fill() {
 	if a.Replica = 1; a.With["r"] != nil {
 		fmt.Sscanf(text(a.With["r"]), "r%d", &a.Replica)

@@ -26,7 +26,8 @@ func (f *flow) arc(from, to, most, cost int) int {
 	return n
 }
 
-// flows returns the flow through an arc.
+// flows returns how many units the minimum-cost flow sends along the arc with the given index. That
+// amount is the residual capacity of the reverse arc.
 func (f *flow) flows(arc int) int { return f.left[arc^1] }
 
 // run computes the cheapest maximum flow from source to sink.
@@ -40,8 +41,9 @@ func (f *flow) run(source, sink int) {
 	}
 }
 
-// distances adds the shortest distances from source to the potentials, and reports whether
-// sink is reachable. Reduced costs are small, so it uses a bucket queue.
+// distances is the shortest-path phase of the minimum-cost flow algorithm. It runs Dijkstra's
+// algorithm from the source, adds each node's distance to its potential, and reports whether the
+// sink is reachable. The distances are small integers, so it uses a bucket queue instead of a heap.
 func (f *flow) distances(source, sink int) bool {
 	for i := range f.dist {
 		f.dist[i] = unlimited
@@ -75,7 +77,8 @@ func (f *flow) distances(source, sink int) bool {
 	return far < unlimited
 }
 
-// push sends flow from v to sink along one shortest path. The parameter much limits the amount.
+// push is the augmenting step of the minimum-cost flow algorithm. It sends flow along one shortest
+// path from node v to the sink, and returns the amount sent. The last parameter caps that amount.
 func (f *flow) push(v, sink, much int) int {
 	if v == sink {
 		return much

@@ -55,8 +55,8 @@ func NewAsker(root, kept string, tool tlc.Tool) (*Asker, error) {
 	return a, a.open(kept, checks)
 }
 
-// open prepares the checks that may detect mutations of the specification, and loads their cached
-// results. The parameter kept names the cache directory.
+// open sets up mutation testing of the TLA+ specification. It sorts the checks (TLC runs and Go tests)
+// that will run on each mutation, and loads their earlier results from the cache directory "kept".
 func (a *Asker) open(kept string, checks []check) (err error) {
 	imports := importsOf(a.texts)
 	for i := range checks {
@@ -104,7 +104,8 @@ func (a *Asker) Guards() (map[string][]Guard, error) {
 	return out, nil
 }
 
-// properties returns the names that some model checks as an invariant or property.
+// properties returns the names of all invariants and temporal properties that are listed in the
+// specification's TLC configurations.
 func (a *Asker) properties() (map[string]bool, error) {
 	out := map[string]bool{}
 	spec := filepath.Join(a.root, "spec")
@@ -126,7 +127,8 @@ func (a *Asker) properties() (map[string]bool, error) {
 	return out, nil
 }
 
-// detectors counts the checks of kind k that could detect the mutation of guard g.
+// detectors counts the checks that could detect mutation g of the TLA+ specification. The parameter
+// k selects which to count: TLC model checks, or comparisons with traces and Go code.
 func (a *Asker) detectors(g *Guard, k Kind) (n int) {
 	for i := range a.checks {
 		if c := &a.checks[i]; c.kind == k && c.canDetect(g) {
@@ -136,8 +138,9 @@ func (a *Asker) detectors(g *Guard, k Kind) (n int) {
 	return n
 }
 
-// detects reports whether the check fails because of the mutation. A timeout, or a
-// mutation that TLC cannot evaluate, is not a detection.
+// detects runs check c, a TLC run or a Go test, on the TLA+ specification with mutation g applied.
+// It reports whether the mutation makes the check fail. A timeout, or a mutation that TLC cannot
+// evaluate, does not count.
 func (a *Asker) detects(ctx context.Context, w *workspace, c *check, g *Guard) (bool, error) {
 	failure, err := a.cachedRun(ctx, w, c, g)
 	if err == nil || errors.Is(err, errTimeout) {
@@ -146,9 +149,11 @@ func (a *Asker) detects(ctx context.Context, w *workspace, c *check, g *Guard) (
 	return false, fmt.Errorf("%v: %s: %w", g, c.name, err)
 }
 
-// cachedRun runs check c under mutation g, or without a mutation if g is nil. It returns the failure,
-// or "" if the check passes, and caches that result. If the check also fails without a mutation, the
-// check is broken and nothing is cached, because the stale failure could outlive the repair.
+// cachedRun runs check c, a TLC run or a Go test, on the TLA+ specification with mutation g applied. A
+// nil g means no mutation. It returns the failure message, or "" for a pass, and caches the result.
+//
+// If the check fails on the unmutated specification too, it is broken. cachedRun then returns an
+// error and caches nothing, so that the check runs again once it is fixed.
 func (a *Asker) cachedRun(ctx context.Context, w *workspace, c *check, g *Guard) (string, error) {
 	if failure, ok := a.results.Get(c.resultKey(g)); ok {
 		return failure, nil
@@ -170,11 +175,13 @@ func (a *Asker) cachedRun(ctx context.Context, w *workspace, c *check, g *Guard)
 	return failure, a.results.Put(c.resultKey(g), failure)
 }
 
-// detectorKey returns the cache key that stores which check last detected mutation g. Unlike a
-// cached result, that entry survives a change to the specification.
+// detectorKey returns the cache key for the name of the test that last detected mutation g of the
+// TLA+ specification. That test is tried first next time. Unlike the key of a test result, this key
+// stays the same when other parts of the specification change.
 func detectorKey(g *Guard) string { return "detector of " + g.String() }
 
-// run applies the mutation to the workspace, runs the check and restores the module.
+// run writes mutation g into w, a scratch copy of the TLA+ specification. It then runs check c (a
+// TLC run or a Go test) on that copy, undoes the mutation, and returns the failure message or "".
 func (a *Asker) run(ctx context.Context, w *workspace, c *check, g *Guard) (string, error) {
 	if g == nil {
 		return c.run(ctx, w)
@@ -198,7 +205,8 @@ type Answer struct {
 	Left      int    // applicable checks that were not run
 }
 
-// Answer summarizes the cached results of all checks for the mutation of g.
+// Answer reports whether any test has detected mutation g of the TLA+ specification, and how many
+// tests have run on it. It only reads cached results, and runs nothing.
 func (a *Asker) Answer(g *Guard) (out Answer) {
 	for i := range a.checks {
 		c := &a.checks[i]
@@ -226,5 +234,6 @@ func (a *Asker) Answer(g *Guard) (out Answer) {
 	return out
 }
 
-// Unnoticed reports whether the mutation went undetected: every applicable check ran and passed.
+// Unnoticed reports whether a mutation of the TLA+ specification survived: every test that could
+// have detected it ran and passed.
 func (x *Answer) Unnoticed() bool { return x.By == "" && x.Left == 0 && x.Senseless == 0 }

@@ -54,8 +54,8 @@ type check struct {
 	hash  string          // the hash of all the check's inputs
 }
 
-// prepare computes which TLA+ modules the check reads, and the hash of its inputs under which its
-// results are cached.
+// prepare initializes c, a TLC run or Go test that is used for mutation testing of the specification.
+// It finds the TLA+ modules that c reads, and hashes all of c's inputs for use in cache keys.
 func (c *check) prepare(a *Asker, imports map[string][]string) error {
 	c.reads = map[string]bool{}
 	for _, m := range c.modules {
@@ -84,8 +84,8 @@ func (c *check) prepare(a *Asker, imports map[string][]string) error {
 	return nil
 }
 
-// canDetect reports whether the check is worth running on mutation g of the specification. At the
-// least, the check must read the mutated module.
+// canDetect reports whether c, a TLC run or a Go test, could detect mutation g of the TLA+
+// specification. At the least, c must read the mutated module.
 func (c *check) canDetect(g *Guard) bool {
 	switch {
 	case !c.reads[g.Module]:
@@ -96,7 +96,8 @@ func (c *check) canDetect(g *Guard) bool {
 	return g.Change != Always
 }
 
-// resultKey returns the cache key of the check's result under a mutation, or under none.
+// resultKey returns the cache key for the result of running c, a TLC run or a Go test, on the TLA+
+// specification with mutation g applied. A nil g stands for the unmutated specification.
 func (c *check) resultKey(g *Guard) string {
 	key := c.name + " " + c.hash
 	if g != nil {
@@ -111,7 +112,8 @@ var errMalformed = errors.New("the mutated module does not parse")
 
 var errTimeout = errors.New("the check timed out")
 
-// unevaluable is the result of a check when TLC cannot evaluate the mutated module.
+// unevaluable is the result that mutation testing records when a mutation of the TLA+ specification
+// causes an evaluation error in TLC. It does not count as detecting the mutation.
 const unevaluable = "TLC cannot evaluate it"
 
 const (
@@ -122,9 +124,9 @@ const (
 	timeoutPerSecond = 40 * time.Second // for each second of the model's time in the manifest
 )
 
-// allChecks returns all checks in the order in which they are tried. The comparisons of the
-// specification with traces or Go code come first. The TLC models follow in three groups, each sorted
-// by running time: smoke-tier models that must pass, smoke-tier models that must fail, and the rest.
+// allChecks returns the tests to run on each mutation of the TLA+ specification, in order. Comparisons
+// with traces or Go code come first. TLC models follow in three groups, each sorted by running time:
+// the small models of the smoke test that must pass, those that must fail, and the larger models.
 func (a *Asker) allChecks(list []models.Model) ([]check, error) {
 	rank := func(m *models.Model) int {
 		switch {
@@ -146,8 +148,8 @@ func (a *Asker) allChecks(list []models.Model) ([]check, error) {
 	return out, err
 }
 
-// modelCheck returns a check that runs TLC on model m and compares the result with the one that the
-// manifest expects.
+// modelCheck returns a test for mutations of the specification that runs TLC on model m. The test
+// fails if the result differs from the one that spec/manifest.json records for the model.
 func modelCheck(m models.Model) check {
 	applies := func(g *Guard) bool {
 		switch g.Change {

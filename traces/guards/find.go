@@ -91,11 +91,13 @@ func isStatePredicate(text string, next map[string]bool) bool {
 		!slices.ContainsFunc(word.FindAllString(text, -1), func(w string) bool { return w == "UNCHANGED" || next[w] })
 }
 
-// Find returns the guards (conditions to mutate) of each TLA+ module, given the modules' texts by
-// name. A guard is a conjunct that does not mention the next state, the condition of an IF, or the
-// filter of a set. A definition that is named in properties counts as a single guard. Find skips
-// initial states, defect switches, conditions that only bound a model's size (such as MayCrash), and
-// the operators Taken and Shaped, which serve to export behaviours for replay.
+// Find returns, for each TLA+ module, the conditions that mutation testing will weaken or negate.
+// The map "modules" holds each module's text by name.
+//
+// A condition is a conjunct that does not mention the next state, the test of an IF, or the filter
+// of a set. A definition whose name is in "properties" counts as one condition. Find skips initial
+// states, defect switches, and conditions that only bound a model's size, such as MayCrash. It also
+// skips the operators Taken and Shaped, which are only hooks for generating test cases.
 func Find(modules map[string]string, properties map[string]bool) map[string][]Guard {
 	imports := importsOf(modules)
 	out := map[string][]Guard{}
@@ -107,8 +109,8 @@ func Find(modules map[string]string, properties map[string]bool) map[string][]Gu
 	return out
 }
 
-// find returns the guards (conditions that can be mutated) of one TLA+ module. next is the result of
-// nextStateNames.
+// find returns the conditions in one TLA+ module that mutation testing will weaken or negate. The set
+// "next" names the definitions that refer to the next state; conditions that use them are skipped.
 func find(module, text string, next, properties map[string]bool) []Guard {
 	m := masked(text)
 	var out []Guard
@@ -173,8 +175,8 @@ func (f *finder) add(from, to int, c Change, instead string) {
 	}
 }
 
-// conjunctions finds the guards that are items of a bulleted /\ list in the given range of the
-// module's text.
+// conjunctions collects conditions for mutation testing from the TLA+ source f.text[from:to]. It
+// takes each item of a bulleted /\ list that does not mention the next state.
 func (f *finder) conjunctions(from, to int) {
 	for at := from; at < to; {
 		end := at + strings.IndexByte(f.text[at:], '\n')
@@ -232,7 +234,8 @@ func (f *finder) extent(begin, to, column int) int {
 	return stop
 }
 
-// conditions finds the conditions of IF expressions, except inside other guards.
+// conditions collects the conditions of the IF expressions in the TLA+ source f.text[from:to], so that
+// mutation testing can negate them. It skips an IF inside a condition that was already collected.
 func (f *finder) conditions(from, to int) {
 	var open []int
 	for _, b := range branch.FindAllStringIndex(f.text[from:to], -1) {
@@ -251,7 +254,8 @@ func (f *finder) conditions(from, to int) {
 	}
 }
 
-// inside reports whether the range lies within a guard that was already found.
+// inside reports whether the TLA+ source f.text[from:to] is part of a larger condition that has
+// already been selected for mutation testing.
 func (f *finder) inside(from, to int) bool {
 	return slices.ContainsFunc(f.found, func(g Guard) bool { return g.from <= from && to <= g.to })
 }

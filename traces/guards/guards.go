@@ -39,10 +39,11 @@ type Guard struct {
 	instead  string
 }
 
-// String identifies the guard and its mutation.
+// String identifies a mutation of the TLA+ specification, as "Module!Definition: condition: change".
 func (g *Guard) String() string {
 	return fmt.Sprintf("%s!%s: %s: %s", g.Module, g.Name, g.Text, g.Change)
 }
 
-// mutate applies the mutation to the text of the module.
+// mutate takes the source text of the TLA+ module that contains condition g. It returns that text
+// with the condition negated or replaced by TRUE, as g.Change says.
 func (g *Guard) mutate(text string) string { return text[:g.from] + g.instead + text[g.to:] }

@@ -7,8 +7,8 @@ const (
 	notDrawn = "no sampled behaviour depends on it"
 )
 
-// listed holds the mutations that no check is expected to detect, each with the reason. An entry
-// names the module, the definition, and the beginning of the mutated condition's text.
+// listed holds the mutations of the TLA+ specification that are known to survive all tests, each with
+// the reason. An entry names the module, the definition, and a prefix of the mutated condition's text.
 var listed = []struct{ module, name, text, why string }{
 	{"AgreedLog", "Stop", "r \\notin down", "stopping a replica that is already down changes nothing"},
 	{"Intent", "Ask", "g > intent", "every caller requests the next generation"},
@@ -36,7 +36,8 @@ var listed = []struct{ module, name, text, why string }{
 	{"TraceResetRecordGroup", "TakeBeginSequence", "cursor = Len(Events)", noSample},
 }
 
-// Why explains why no check detects the mutation, or returns "" if it is not listed.
+// Why returns the known reason why no test detects mutation g of the TLA+ specification. It returns
+// "" if g is not among the mutations that are expected to survive.
 func Why(g *Guard) string {
 	for _, l := range listed {
 		if l.module == g.Module && l.name == g.Name && strings.HasPrefix(g.Text, l.text) {

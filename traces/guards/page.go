@@ -81,7 +81,8 @@ func (n *counts) addRow(t *batch.Table, name string) {
 
 var detailsHeader = []string{"module", "definition", "guard", "mutation", "detected by"}
 
-// cells returns the Markdown cells that identify a mutated guard in the mutation report.
+// cells returns the table cells that identify a mutation of the TLA+ specification in the Markdown
+// report: the module, the definition, the condition, and how the condition was changed.
 func (g *Guard) cells() []string {
 	return []string{g.Module, g.Name, "`" + clip(g.Text, 90) + "`", string(g.Change)}
 }
@@ -104,8 +105,8 @@ func parseHints(page string) map[string]string {
 	return hints
 }
 
-// describe names the check that detected the mutation or, if none did, counts the checks that missed
-// it.
+// describe formats the result for mutation g of the TLA+ specification, for the report. It names the
+// test that detected the mutation or, if none did, counts the tests that ran.
 func (x *Answer) describe(g *Guard) string {
 	if x.By != "" {
 		return fmt.Sprintf("%s: %s", x.By, clip(x.Says, 160))

@@ -17,15 +17,15 @@ import (
 // root.
 var traceModules = filepath.Join("traces", "tla")
 
-// samples is the directory of the sample traces. rejections is the file that records the expected
-// explanation for each sample that must be rejected.
+// samples is the directory of the sample traces, some of which are deliberately invalid. rejections
+// is the file that holds the message with which validation must reject each invalid one.
 var (
 	samples    = filepath.Join("traces", "testdata")
 	rejections = filepath.Join(samples, "rejected.txt")
 )
 
-// traceChecks returns one mutation check for each design. The check validates that design's sample
-// traces.
+// traceChecks returns one test for each purge design, for use in mutation testing of the TLA+
+// specification. The test validates the design's sample traces, and fails if a result changes.
 func traceChecks(root string) ([]check, error) {
 	var out []check
 	for _, d := range []struct {
@@ -95,9 +95,9 @@ func (w *workspace) validateSamples(ctx context.Context, design string) (string,
 	return "", nil
 }
 
-// difference describes how the validation report of a sample trace differs from the expected result,
-// or returns "". The text rejections holds the expected explanation of each invalid sample; every
-// other sample must be accepted.
+// difference compares r, the result of validating a sample trace, with the expected result. It
+// describes the mismatch, or returns "". The second parameter is the content of rejected.txt, which
+// gives the expected message for each invalid sample. Every other sample must be accepted.
 func difference(r *traces.Report, rejections string) (string, error) {
 	name := filepath.Base(r.Trace)
 	_, want, isRejected := strings.Cut("\n\n"+rejections, "\n\n"+name+"\n")

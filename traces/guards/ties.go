@@ -15,9 +15,10 @@ import (
 	"purgelab/traces/models"
 )
 
-// ties returns the mutation checks that compare the specification with traces or Go code. They
-// validate sample traces, replay TLC's behaviours on the implementation, run TLC's counterexamples
-// as simulator scenarios, and compare the specification with the Go model of a partition.
+// ties returns the tests that tie the TLA+ specification to traces and Go code, for use in mutation
+// testing of the specification. They validate sample traces, replay TLC-generated steps on the Go
+// replicas, run TLC's counterexamples in the simulator, and compare the specification with the Go
+// model of a partition.
 func ties(root string, list []models.Model) ([]check, error) {
 	out, err := traceChecks(root)
 	if err != nil {
@@ -50,13 +51,14 @@ func ties(root string, list []models.Model) ([]check, error) {
 		"MCPartition.cfg", "MCPartitionContinue.cfg", "MCPartitionSessionsFew.cfg", "MCPartitionSuccession.cfg")), nil
 }
 
-// follows is the name of the replay subtest that compares the implementation's states with the
-// specification's. Mutation checks run only this subtest. The other subtests count the actions and
-// defects that were covered, so a mutation could fail them even though all states agree.
+// follows is the name of the Go subtest that replays TLC-generated steps and compares the Go code's
+// states with the specification's. Mutation testing of the specification runs only this subtest. Its
+// siblings measure coverage, so a mutation could fail them even though all states agree.
 const follows = "follows"
 
-// testCheck returns a check that runs a Go test, which reads the given module and
-// configurations.
+// testCheck wraps a Go test for use in mutation testing of the TLA+ specification. The parameters
+// "pkg" and "run" select the test. "module" and "cfgs" name the TLA+ module and the TLC
+// configurations that the test reads.
 func testCheck(name, pkg, run, module string, cfgs ...string) check {
 	c := check{name: name, kind: Tie, pkg: pkg, modules: []string{strings.TrimSuffix(module, ".tla")}, configs: cfgs}
 	c.run = func(ctx context.Context, w *workspace) (string, error) { return w.test(ctx, pkg, run) }
@@ -120,7 +122,8 @@ func failureMessage(out string) string {
 	return out
 }
 
-// programs builds, on demand, the Go test binaries that run against mutated specifications.
+// programs builds Go test binaries on first use and keeps them. Mutation testing runs the same
+// binaries against many altered copies of the TLA+ specification.
 type programs struct {
 	root, dir string
 	mu        sync.Mutex

@@ -11,16 +11,19 @@ import (
 	"purgelab/linearizability/batch"
 )
 
-// chunkSize is the number of mutations of one module that are tried as a batch. If the checks against
-// traces and Go code detect no mutation in the first batch, the TLC models are tried next.
+// chunkSize is how many mutations of one TLA+ module are tested as a batch. The tests that compare
+// the specification with traces and Go code get one batch. If they detect none of its mutations,
+// mutation testing moves on to model checking with TLC.
 const chunkSize = 4
 
-// A tryFunc reports whether a check detects a mutation.
+// A tryFunc runs one test on the TLA+ specification with one condition mutated, and reports whether
+// the mutation made the test fail.
 type tryFunc func(*check, *Guard) (bool, error)
 
-// Walk tests the mutations in lists, each of which holds the guards of one module. Unless the flag
-// "all" is set, it stops at the first detected mutation of each list. The parameter jobs limits how
-// many lists are processed at once. Walk calls done, possibly concurrently, after each check.
+// Walk runs mutation testing of the TLA+ specification. Each element of "lists" holds the mutations
+// of one module, and "jobs" limits how many modules are tested at once. Unless "all" is set, Walk
+// leaves a module as soon as a test detects one of its mutations. It calls done after each test,
+// possibly concurrently.
 func (a *Asker) Walk(ctx context.Context, lists [][]Guard, all bool, jobs int, done func(*Guard, Answer)) error {
 	dir, err := os.MkdirTemp("", "purgelab-guards-")
 	if err != nil {
@@ -50,7 +53,8 @@ func (a *Asker) Walk(ctx context.Context, lists [][]Guard, all bool, jobs int, d
 	return nil
 }
 
-// tryAll tests every mutation in the list. For each, it runs checks until one detects the mutation.
+// tryAll tries every listed mutation of the TLA+ specification. For each, it runs TLC models and Go
+// tests until one of them fails.
 func (a *Asker) tryAll(list []Guard, ask tryFunc) error {
 	for i := range list {
 		if _, err := a.tryChecks(list[i:i+1], "", ask); err != nil {
@@ -60,13 +64,15 @@ func (a *Asker) tryAll(list []Guard, ask tryFunc) error {
 	return nil
 }
 
-// tryUntilDetected tests one module's mutations until a check detects one. It tries, in order:
+// tryUntilDetected tries mutations of one TLA+ module until a test detects one of them by failing.
+// It runs, in order:
 //
-//  1. each mutation that was detected before, with the check that detected it;
-//  2. the checks against traces and Go code, on the first chunkSize mutations, or on all if no TLC
-//     model reads the module. It skips this step if they apply to less than half of the mutations;
-//  3. the TLC models, on chunkSize mutations at a time, starting with the mutations that the
-//     fewest models apply to.
+//  1. The tests that detected a mutation in an earlier run, each on that mutation.
+//  2. The tests that compare the specification with traces and Go code, on a batch of mutations.
+//  3. The TLC models, batch by batch, starting with the mutations that the fewest models apply to.
+//
+// A batch has chunkSize mutations. Stage 2 is skipped if its tests apply to less than half of the
+// mutations. If no TLC model reads the module, stage 2 continues through all batches.
 func (a *Asker) tryUntilDetected(list []Guard, ask tryFunc) error {
 	for _, k := range []Kind{Tie, Model} {
 		for i := range list {
@@ -102,8 +108,8 @@ func (a *Asker) tryUntilDetected(list []Guard, ask tryFunc) error {
 	return nil
 }
 
-// lastDetector returns the check that last detected the mutation, according to the cache or the
-// stored mutation report, or nil.
+// lastDetector returns the test that failed on mutation g of the TLA+ specification in an earlier
+// run, or nil. It looks in the result cache, and then in the report testdata/mutations.md.
 func (a *Asker) lastDetector(g *Guard) *check {
 	name, ok := a.results.Get(detectorKey(g))
 	if !ok {
@@ -116,8 +122,9 @@ func (a *Asker) lastDetector(g *Guard) *check {
 	return &a.checks[i]
 }
 
-// tryChecks runs each check of a kind on all mutations of the list, until one is detected.
-// An empty kind selects all checks.
+// tryChecks runs each test on each listed mutation of the TLA+ specification, and stops when a test
+// fails. The parameter k selects the tests: Model for TLC models, Tie for comparisons with traces
+// and Go code, or "" for both.
 func (a *Asker) tryChecks(list []Guard, k Kind, ask tryFunc) (noticed bool, err error) {
 	for i := range a.checks {
 		c := &a.checks[i]

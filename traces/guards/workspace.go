@@ -10,11 +10,12 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// A workspace is a copy of the checks' inputs, in which the specification can be mutated:
+// A workspace is a scratch directory for mutation testing, which alters the TLA+ specification to
+// see whether a test fails. It holds a copy of the files that the tests read:
 //
 //	spec/                          the specification
-//	traces/tla/                    the trace modules
-//	model/, traces/replay/, …      where tests run
+//	traces/tla/                    the TLA+ modules that validate traces
+//	model/, traces/replay/, …      the working directories of the Go tests
 type workspace struct {
 	dir, root string // the workspace's directory and the project's root
 	tool      tlc.Tool

@@ -16,8 +16,8 @@ import (
 // Every action has one, so the headers are the list of all actions.
 var reActionHeader = regexp.MustCompile(`(?m)^\s*\(?\\?\*+\s*ACTION:?\s+([A-Za-z_][A-Za-z0-9_]*)`)
 
-// Actions lists, by module, the actions of the design modules in dir. It finds them by the ACTION
-// comment that precedes each one.
+// Actions returns the names of the actions in each TLA+ module in dir. It finds them by the comment
+// "\* ACTION Name" that precedes each action in the specification.
 func Actions(dir string) (map[string][]string, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.tla"))
 	if err != nil {

@@ -16,8 +16,9 @@ import (
 // A defect switch takes effect through operator overrides, as spec/models/MCDefects.tla
 // describes. This file derives them, so that a configuration or --set needs only the switch.
 
-// overridden is the name of a TLA+ constant in TLC configurations. The constant lists the defects
-// whose faulty operators the configuration substitutes for the correct ones.
+// overridden is the name of a set in TLC configuration files. A configuration injects a defect by
+// replacing a correct TLA+ operator with a buggy version. The set lists the defects injected in this
+// way.
 const overridden = "Overridden"
 
 // rootWithDefects is the name of a generated TLA+ module that TLC checks in place of a model's own
@@ -34,7 +35,9 @@ type variant struct{ module, switchName, operator string }
 
 func (v variant) name() string { return v.switchName + "_" + v.operator }
 
-// variantsOf returns the deliberately wrong operators of every design module that root extends.
+// variantsOf returns the buggy versions of TLA+ operators that can be substituted to inject defects.
+// It looks for them in the file MC<Name>Defects.tla, for the module named by the parameter "root"
+// and for every module that it extends.
 func variantsOf(dirs []string, root string) ([]variant, error) {
 	files, err := moduleFiles(dirs)
 	if err != nil {
@@ -64,10 +67,12 @@ func variantsOf(dirs []string, root string) ([]variant, error) {
 	return variants, nil
 }
 
-// matchSwitches rewrites a TLC configuration so that it substitutes faulty operators for exactly the
-// defects that it switches on. It also returns the modules that define those operators. A
-// configuration that already matches is returned unchanged. A substitution for a defect that is
-// neither switched on nor listed in the constant Overridden is left in place.
+// matchSwitches makes the defect flags in a TLC configuration take effect. For each flag that is
+// TRUE, it adds overrides that replace TLA+ operators with their buggy versions. It returns the new
+// text and the modules that define those versions, or cfg unchanged if it is already consistent.
+//
+// The configuration's set Overridden names the defects that have overrides. If one of them is now
+// switched off, its overrides are removed. All other existing overrides are kept.
 func matchSwitches(cfg string, variants []variant) (text string, modules []string) {
 	list := assignments(cfg)
 	values := map[string]string{}

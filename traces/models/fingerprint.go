@@ -21,9 +21,10 @@ func (m Model) fingerprint(dir string) (string, error) {
 	return m.fingerprintBy(dir, func(text string) (string, string) { return significant(text), imports(text) })
 }
 
-// releasedFingerprint hashes a model's files in the way of earlier purgelab releases, so that the
-// fingerprints in manifests that those releases exported still match. Besides the imported TLA+ modules,
-// it hashes every module whose name merely occurs in the text, for example as the name of an action.
+// releasedFingerprint hashes a model's files with the algorithm of earlier purgelab releases. A
+// specification that such a release exported has those hashes in its manifest.json, and must not
+// look modified. Besides the imported TLA+ modules, that algorithm hashes every module whose name
+// merely occurs in the text, for example as the name of an action.
 func (m Model) releasedFingerprint(dir string) (string, error) {
 	return m.fingerprintBy(dir, func(text string) (string, string) { return significant(text), significant(text) })
 }
@@ -41,8 +42,8 @@ func (m Model) fingerprintBy(dir string, read reading) (string, error) {
 	return hex.EncodeToString(h.Sum(nil)[:6]), nil
 }
 
-// modified reports whether the files of a model differ from those for which the manifest
-// recorded its state count.
+// modified reports whether a model's TLA+ modules or TLC configuration have changed since its
+// expected number of states was recorded in manifest.json.
 func (m Model) modified(dir string) (bool, error) {
 	if m.Fingerprint == "" {
 		return false, nil
@@ -95,9 +96,10 @@ func blankComments(text string) string {
 	return string(out)
 }
 
-// Record updates the manifest in dir with the state count, depth and fingerprint of each exhaustive
-// check that passed. The outcomes must come from TLC runs with one worker, because otherwise the
-// depth is only an estimate. It returns the number of entries that changed.
+// Record updates the expected results in the file manifest.json in dir. For each exhaustive TLC run
+// that passed, it stores the number of states, the search depth and a hash of the model's files. The
+// runs must have used one worker, because otherwise the depth is only an estimate. It returns the
+// number of entries that changed.
 func Record(dir string, outcomes []Outcome) (int, error) {
 	list, err := Load(dir)
 	if err != nil {
@@ -125,7 +127,7 @@ func Record(dir string, outcomes []Outcome) (int, error) {
 	return changed, save(dir, list)
 }
 
-// save writes the manifest, one model per line.
+// save writes the TLC models and their expected results to manifest.json in dir, one model per line.
 func save(dir string, list []Model) error {
 	var rows []string
 	for _, m := range list {

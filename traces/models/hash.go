@@ -26,8 +26,9 @@ func HashModule(h io.Writer, dirs []string, name string) error {
 	return hashModules(h, dirs, name, verbatim)
 }
 
-// A reading is a function that extracts two things from a module's text: the text to hash, and the
-// text in which to look for the names of imported modules.
+// A reading is a function that controls how a TLA+ module and its imports are hashed to detect
+// changes. Given a module's source, it returns the text to hash, for example without comments, and
+// the text in which to look for the names of imported modules.
 type reading func(text string) (hashed, imports string)
 
 func imports(text string) string {
@@ -36,7 +37,8 @@ func imports(text string) string {
 
 func verbatim(text string) (string, string) { return text, imports(text) }
 
-// hashModules is like HashModule, but read selects what is hashed and which modules are followed.
+// hashModules writes the named TLA+ module and all that it imports to the hash h. The callback
+// "read" extracts from each module's source the text to hash and the names of its imports.
 func hashModules(h io.Writer, dirs []string, root string, read reading) error {
 	return walkModules(dirs, root, read, func(name, text string) { fmt.Fprintf(h, "%q %q\n", name, text) })
 }

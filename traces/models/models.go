@@ -146,8 +146,8 @@ func (m Model) check(dir string) error {
 	return nil
 }
 
-// Within reports whether running one tier (wanted) also checks the models of another tier (own).
-// Each tier includes the smaller ones.
+// Within reports whether the tier "own" is part of the tier "wanted". A tier is a named set of TLC
+// models: demo, smoke, full or nightly. Each includes the ones before it.
 func Within(own, wanted string) bool {
 	return slices.Index(Tiers, own) <= slices.Index(Tiers, wanted)
 }

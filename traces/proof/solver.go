@@ -24,9 +24,10 @@ var (
 	unlimited = attempt{}
 )
 
-// within returns the Z3 settings for a search for a counterexample whose sets and sequences are
-// bounded by size. If small is set, its integers are bounded too. The settings disable Z3's
-// pattern-based quantifier instantiation, which only slows that search.
+// within returns the Z3 settings to search for a counterexample within a size limit. Each set and
+// sequence has at most "size" elements. If the parameter "small" is true, integers must lie between
+// -1 and that limit, and a set may hold all of them. E-matching is disabled, because it only slows
+// this search.
 func within(size int, small bool) attempt {
 	return attempt{[]string{"rlimit=8000000", "smt.ematching=false"}, &smt.Bounds{Size: size, Small: small}}
 }
@@ -49,8 +50,9 @@ type solver struct {
 	step  *smt.Step
 }
 
-// satisfiable asks Z3 whether the solver's proof step can violate the goal or, if goal is nil,
-// whether the step can occur at all. It also returns a counterexample, or nil if it found none.
+// satisfiable asks Z3 whether the property "goal" can be false under the assumptions of s.step, such
+// as the invariant and one TLA+ action. If goal is nil, it asks whether those assumptions can hold
+// at all. It also returns a satisfying example, or nil if it found none.
 func (s solver) satisfiable(ctx context.Context, goal *smt.Goal) (bool, *smt.Example, error) {
 	attempts := goalAttempts
 	if goal == nil {

@@ -48,8 +48,8 @@ func (t *translator) actions(a action) []action {
 }
 
 // step returns the proof obligations of one TLA+ action. From a state that satisfies the inductive
-// invariant Inv, the action must preserve Inv and satisfy each action property [F]_v that the
-// parameter stepwise lists.
+// invariant Inv, the action must preserve Inv and satisfy the module's action properties. The last
+// parameter holds those properties, each of the form [F]_v.
 //
 // If the action implies x' = e, step substitutes e for x' in the obligations. This spares the solver
 // reasoning about the equality of functions. It also makes a conjunct of Inv whose variables are

@@ -36,8 +36,9 @@ type Search struct {
 	example func() Example
 }
 
-// Search prepares the search for a counterexample in which proof step s violates goal g. It fails if
-// a value cannot be restricted to the bounds b.
+// Search prepares SMT queries that look for a small counterexample to a proof obligation: a case in
+// which the premise of s holds but the property g does not. The bounds b limit the size of each set
+// and sequence. Search fails if a value, such as a set of sets, cannot be limited in this way.
 func (p *Proof) Search(s *Step, g *Goal, b Bounds) (_ *Search, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -73,8 +74,9 @@ func (s *Search) Guess() string {
 	return b.String()
 }
 
-// Check returns the example with the values that Guess's script printed, and a script that is
-// satisfiable if the example is a real counterexample.
+// Check takes the values that the SMT solver found for the query from s.Guess, and builds a
+// candidate counterexample from them. It also returns a second SMT query, which is satisfiable if
+// the candidate really violates the proof obligation.
 func (s *Search) Check(values []string) (Example, string, error) {
 	f := s.finite
 	if len(values) != len(f.terms) {
@@ -96,8 +98,9 @@ func named(decls []*sany.Decl, state map[*sany.Decl]value) []binding {
 	return all
 }
 
-// finite restricts symbolic values to the Bounds of a counterexample search. Each method returns a
-// function that reads the value from the solver's output.
+// finite collects SMT constraints that keep a counterexample small, for example by limiting the size
+// of each set. A method that constrains a TLA+ value returns a callback. Once the solver has run,
+// the callback decodes the concrete value that the solver chose.
 type finite struct {
 	*logic
 	Bounds
@@ -112,8 +115,8 @@ func (f *finite) ask(term string) func() string {
 	return func() string { return strings.NewReplacer("(", "", ")", "", " ", "").Replace(f.output[i]) }
 }
 
-// violation adds the constraint that some conjunct of goal g is false, unless g is nil. The returned
-// function reads that conjunct from the solver's output.
+// violation adds to the counterexample query the assertion that some conjunct of property g is false.
+// Once the solver has run, the returned callback tells which conjunct that is. A nil g adds nothing.
 func (f *finite) violation(g *Goal) func() Conjunct {
 	if g == nil {
 		return func() Conjunct { return Conjunct{} }
@@ -145,9 +148,11 @@ func (f *finite) bindings(all []binding) func() []tlc.Binding {
 	}
 }
 
-// value constrains the symbolic value v to the bounds of the counterexample search, and returns a
-// function that reads v from the solver's output. The parameter "exists" is an SMT formula, and the
-// constraint applies only where it is true: for f[x], for example, only if x is in the domain of f.
+// value adds SMT constraints that keep the TLA+ value v small in a counterexample. Once the solver
+// has run, the returned callback decodes the concrete value of v.
+//
+// The second parameter is an SMT formula, and the constraints apply only if it is true. If v is
+// f[x], for example, the formula says that x is in the domain of f.
 func (f *finite) value(v value, exists string) func() tlc.Value {
 	switch v.kind {
 	case kindRecord:
@@ -183,8 +188,8 @@ func (f *finite) value(v value, exists string) func() tlc.Value {
 	}
 }
 
-// candidates returns the values that a set, or a function's domain, may contain within the bounds of
-// the counterexample search.
+// candidates returns a short list of possible members for the set v, or for the domain of the
+// function or sequence v. Allowing no other members keeps a counterexample finite and small.
 func (f *finite) candidates(v value) (all []value) {
 	if v.kind != kindSequence && f.Small && v.member.kind == kindInt {
 		for n := -1; n <= f.Size; n++ {
@@ -202,8 +207,9 @@ func (f *finite) candidates(v value) (all []value) {
 	return all
 }
 
-// collection requires that every member of a set, or of a function's domain, is one of the bounded
-// values that candidates returns.
+// collection adds SMT constraints that limit the set, function or sequence v to a few elements, so
+// that a counterexample stays small. Once the solver has run, the returned callback decodes the
+// concrete value of v.
 func (f *finite) collection(v value, exists string) func() tlc.Value {
 	type entry struct {
 		present   func() string

@@ -38,8 +38,9 @@ func (s scope) with(name *sany.Decl, v value) scope {
 	return s.bind(name, func(bool) value { return v })
 }
 
-// prime returns the scope for a primed expression. It drops EXCEPT's @, whose value belongs to the
-// unprimed state.
+// prime returns the context in which to translate a primed TLA+ expression e', whose variables refer
+// to the next state. It keeps the bound names. It forgets @, the old value in [f EXCEPT ![x] = @ +
+// 1], because that value belongs to the current state.
 func (s scope) prime() scope { return scope{names: s.names, primed: true} }
 
 // enter returns the scope in which to translate the body of the TLA+ operator that e calls. In that

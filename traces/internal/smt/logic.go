@@ -28,7 +28,8 @@ func (l *logic) text(s string) value {
 	return value{kind: kindString, term: strconv.Itoa(slices.Index(l.strings, s))}
 }
 
-// symbol applies an uninterpreted function to scalars, and declares it on first use.
+// symbol returns the SMT-LIB term (name args...), whose result has the given sort. The arguments
+// must be integers, Booleans or strings. On first use of a name, it also emits a declare-fun for it.
 func (l *logic) symbol(name string, args []value, sort string) string {
 	var sorts, terms []string
 	for _, a := range args {

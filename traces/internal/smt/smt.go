@@ -34,7 +34,9 @@ import (
 // ErrUnsupported marks a module that is outside the supported part of TLA+.
 var ErrUnsupported = errors.New("cannot be translated")
 
-// The names of the proof steps that are not actions of the TLA+ module.
+// An inductive proof has one step for each TLA+ action, named after it. These constants name the
+// other three steps: the initial state satisfies the invariant, the invariant implies the theorems'
+// state predicates, and a stuttering step preserves the invariant.
 const (
 	StepInit    = "Init"
 	StepInv     = "Inv"
@@ -86,7 +88,8 @@ type binding struct {
 	from  *sany.Expr // the set of a bound variable
 }
 
-// Translate returns the obligations that prove the theorems of a module.
+// Translate converts the theorems of a TLA+ module into formulas for an SMT solver. If the solver
+// shows that all the formulas are valid, the theorems hold by induction.
 func Translate(m *sany.Module) (_ *Proof, err error) {
 	defer recoverRefusal(&err)
 	t := &translator{logic: logic{declared: map[string]bool{}}, now: map[*sany.Decl]value{}, next: map[*sany.Decl]value{}}
@@ -266,8 +269,9 @@ func terms(goals ...Goal) []string {
 	return all
 }
 
-// markGiven marks the proof goals that need no solver. It sets the field Given in each goal whose
-// conjuncts all appear literally in the premise.
+// markGiven finds the formulas to prove (goals) that are trivially true, because each of their
+// conjuncts is literally one of the assumptions in "premise". It sets Goal.Given on them, so that
+// the SMT solver is not run for them.
 func markGiven(goals []Goal, premise []string) []Goal {
 	for i, g := range goals {
 		goals[i].Given = !slices.ContainsFunc(terms(g), func(term string) bool { return !slices.Contains(premise, term) })
@@ -275,8 +279,9 @@ func markGiven(goals []Goal, premise []string) []Goal {
 	return goals
 }
 
-// Query returns a script that is unsatisfiable exactly if the step implies the goal. With a nil
-// goal it is unsatisfiable exactly if the premise of the step is contradictory.
+// Query returns an SMT-LIB query that is unsatisfiable exactly if property g follows from the
+// assumptions of proof step s, such as the invariant and one action. If g is nil, the query is
+// unsatisfiable exactly if those assumptions contradict each other.
 func (p *Proof) Query(s *Step, g *Goal) string {
 	if g == nil {
 		return script(p.decls, p.assumptions, s.premise)

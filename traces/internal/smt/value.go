@@ -41,7 +41,8 @@ type value struct {
 	free bool
 }
 
-// refusal is the panic that ends a translation. Translate returns it as an error.
+// refusal is the panic value that aborts the translation from TLA+ to SMT formulas, for example at
+// an unsupported operator. Translate recovers it and returns an error.
 type refusal struct {
 	line   int
 	reason string
@@ -119,8 +120,8 @@ func (v value) mapFields(f func(name string, field value) value) value {
 	return r
 }
 
-// like is a type check. It returns v, but aborts the translation unless v has the same kind and the
-// same record fields as the value "other".
+// like is a type check in the translation from TLA+ to SMT. It returns v if v and the argument have
+// the same kind and the same record fields. Otherwise it aborts the translation.
 func (v value) like(other value) value {
 	if !slices.Equal(v.is(other.kind).names(), other.names()) {
 		refuse("found a record with fields %v where %v are needed", v.names(), other.names())
@@ -128,9 +129,9 @@ func (v value) like(other value) value {
 	return v
 }
 
-// scalars returns the integers, Booleans and strings that make up v. SMT logic is first-order, so
-// only values that consist of such scalars can be bound variables, function keys, or members of a set
-// in the state.
+// scalars flattens v, which may be a nested record, into its integers, Booleans and strings. It aborts
+// the translation to SMT if v contains a set, function or sequence. Those cannot be bound variables,
+// function keys or members of a set in the state, because the solver's logic is first-order.
 func (v value) scalars() []value {
 	if v.kind != kindRecord {
 		return []value{v.is(kindInt, kindBool, kindString)}
