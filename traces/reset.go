@@ -27,8 +27,9 @@ const (
 	BeginSequence   observe.Action = "BeginSequence"
 )
 
-// resetRecord describes how traces of the reset-record design are validated: a replica, including
-// its journal writes, against ResetRecord.tla, and the group against ResetRecordGroup.tla.
+// resetRecord configures trace validation for the reset-record design. The events of each replica,
+// including its journal writes, are checked against ResetRecord.tla. The events of the whole group
+// are checked against ResetRecordGroup.tla.
 var resetRecord = design{
 	name:     "reset-record",
 	variants: words("tagged-bookmarks keep-floor retry-sync"),
@@ -119,10 +120,10 @@ var resetRecord = design{
 	}, resetTransferRules()...),
 }
 
-// resetStart returns, as a TLA+ record, the purge records that are on a reset-record replica's disk
-// before the first trace event of p. Normally they are zero. If a power loss has wiped the log and
-// restarted op numbers, the disk still holds the records of earlier purges, and resetStart takes
-// them from the first Boot event.
+// resetStart returns the initial purge state of a reset-record replica, as a TLA+ record, for
+// validating the part p of a trace. Normally no purge has happened yet, and all fields are 0. But if
+// a power loss wiped the log (restarted is true), earlier purges are still recorded on disk. The
+// values then come from the replica's first Boot event.
 func resetStart(p Piece, restarted bool) string {
 	var e observe.Event
 	if restarted && len(p.Lines) > 0 && p.Lines[0].Action == Boot {
@@ -135,9 +136,10 @@ func resetStart(p Piece, restarted bool) string {
 	return fmt.Sprintf("[g |-> %d, floor |-> %d, done |-> %d]", e.Generation, e.Op, done)
 }
 
-// resetGroupStart returns one TLA+ record for each replica of a reset-record group. The record
-// describes the last purge on the replica's disk before the first trace event of p. It is zero
-// unless a power loss has restarted op numbers; see resetStart.
+// resetGroupStart returns the initial purge state of each replica in the reset-record design, as TLA+
+// records, for validating the part p of a trace. Normally no purge has happened yet, and all fields
+// are 0. If a power loss wiped the logs (restarted is true), each record holds the last purge that
+// the replica found on disk at its first boot.
 func resetGroupStart(p Piece, restarted bool) string {
 	at := make([]observe.Event, p.Replicas)
 	seen := make([]bool, p.Replicas)

@@ -10,17 +10,18 @@ import (
 // This file reconstructs the log under reset-record. Each replica purges at its own floor there,
 // so the same op can have different effects on different replicas.
 
-// A resetPoint is a replica's generation and floor (the last op that its purge removed). If two
-// replicas have the same resetPoint, each op above the floor has the same effect on both.
+// A resetPoint identifies a replica's last purge in the reset-record design: its generation, and the
+// last op that it removed (the floor). Two replicas with the same resetPoint get the same result from
+// each later op, such as the same offset for an append.
 type resetPoint struct {
 	generation op.Generation
 	floor      op.Number
 }
 
-// effectsByReset returns the first trace event that applies each op of partition p, separately for
-// each resetPoint (a replica's generation and the last op that its purge removed). Reset-record
-// replicas purge at different ops, so an op's effect depends on that point. TLC checks that later
-// events for the same op and point agree.
+// effectsByReset indexes the trace events in which a replica of partition p applies an op. In the
+// reset-record design, replicas purge at different ops, so the same op can have different results.
+// The index is therefore keyed by the replica's last purge, and then by op number. It keeps only the
+// first event for each key; TLC checks that later ones agree.
 func effectsByReset(t *Trace, p op.Partition) map[resetPoint]map[op.Number]observe.Event {
 	out := map[resetPoint]map[op.Number]observe.Event{}
 	points := make([]resetPoint, t.Header.Replicas+1)
@@ -43,9 +44,9 @@ func effectsByReset(t *Trace, p op.Partition) map[resetPoint]map[op.Number]obser
 	return out
 }
 
-// snapshotEffects returns the trace events that report the result of applying each op that a
-// snapshot contains, beginning after the sender's last purge. The argument is the StageManifest
-// event with which a replica begins to receive that snapshot.
+// snapshotEffects reconstructs the contents of a snapshot from the trace. For each op in the snapshot
+// since the sender's last purge, it returns the event in which a replica applied that op. The
+// argument is the event that starts the snapshot's download.
 func (a *partitionLog) snapshotEffects(manifest Line) []observe.Event {
 	var out []observe.Event
 	effects := a.byReset[resetPoint{manifest.Generation, manifest.Boundary}]
@@ -55,8 +56,9 @@ func (a *partitionLog) snapshotEffects(manifest Line) []observe.Event {
 	return out
 }
 
-// resetLocalLogs returns the TLA+ constant TraceLogs for validating one reset-record replica: the
-// ops of each snapshot that it receives.
+// resetLocalLogs returns the contents of the snapshots that one reset-record replica downloads in the
+// part p of a trace. Each snapshot is a list of the log entries that it covers, as TLA+ records. TLC
+// receives the result as the constant TraceLogs.
 func resetLocalLogs(p Piece, a *partitionLog) [][]string {
 	var out [][]string
 	for _, l := range p.Lines {
@@ -72,10 +74,12 @@ func resetLocalLogs(p Piece, a *partitionLog) [][]string {
 	return out
 }
 
-// resetGroupLogs returns the TLA+ constant TraceLogs for validating a reset-record group. This is the
-// committed log from op 1, with each op as the client requested it. Two kinds of op are inferred. An
-// append that no replica executed is taken to be a retry without effect. An op of kind "other" that
-// stored a consumer offset is taken to be an auto-commit poll by the first consumer reported for it.
+// resetGroupLogs reconstructs the committed Raft log of a reset-record group from a trace, for TLC to read
+// as the constant TraceLogs. The log starts at op 1, and holds each op as the client requested it.
+//
+// The trace does not identify two kinds of request, so they are deduced. An append that no replica
+// executed becomes a no-op, as a deduplicated retry. An op of unspecified kind that stored a consumer
+// offset becomes an auto-commit poll, by the consumer named in the first event that applied it.
 func resetGroupLogs(p Piece, a *partitionLog) [][]string {
 	executed, polls := map[op.Number]bool{}, map[op.Number]string{}
 	for _, l := range p.Lines {

@@ -21,13 +21,16 @@ const (
 	stageCleaned  = "cleaned"
 )
 
-// A resetStep is an action that takes a purge from one stage to the next.
+// A resetStep is a transition in the state machine of a reset-record purge. Its action, such as
+// deleting the segment files, takes the purge from one state to the next.
 type resetStep struct {
 	action   observe.Action
 	from, to string
 }
 
-// resetSteps lists the steps of a purge in order.
+// resetSteps lists, in order, the disk operations of a purge in the reset-record design. The purge
+// records its start, deletes the segments, records the new generation, deletes the bookmarks, and
+// records its completion.
 var resetSteps = []resetStep{
 	{ResetFrontier, stageNone, stageReset},
 	{UnlinkSegments, stageReset, stageUnlinked},
@@ -70,9 +73,10 @@ func (p *resetProgress) booted(boot Line) {
 	}
 }
 
-// trackReset updates the progress of a reset-record replica's purge from trace step s. It returns
-// the steps that TLC is to validate in place of s, because some steps must be delayed or dropped to
-// match the specification.
+// trackReset notes how far a reset-record replica's purge has got after trace event s, and returns
+// the events for TLC to validate at this point. Usually that is just s. But the specification has no
+// state for a purge that is requested and has not begun. Events from that time, such as holding back
+// a client request, are postponed until the purge begins, or dropped.
 func (d *localState) trackReset(s step) []step {
 	p := &d.reset
 	switch s.Action {
@@ -121,7 +125,8 @@ func (d *localState) trackReset(s step) []step {
 	return []step{s}
 }
 
-// advanceReset moves the current purge to its next stage, if the event is one of resetSteps.
+// advanceReset records how far a reset-record replica's purge has got, if trace event e reports one
+// of the purge's disk operations. It ignores other events.
 func (d *localState) advanceReset(e observe.Event) {
 	s, ok := findResetStep(e.Action)
 	if !ok {
@@ -138,10 +143,11 @@ func (d *localState) advanceReset(e observe.Event) {
 	}
 }
 
-// journalSteps splits the journal write at event i into one step for each op. Each step's Count is
-// the number of elections so far, which lets TLC check that ops are overwritten only after a leader
-// change. A journal write does not say what an op contains, so that is taken from the later event
-// that applies the op. If there is no such event, the op may have any content.
+// journalSteps splits event i of the trace, a journal write of several ops, into one event for each op.
+//
+// It adds two things for TLC. The field Count gets the number of elections so far, so that TLC can
+// check that ops are overwritten only after a leader change. The op's content is copied from the
+// later event that applies the op. Without such an event, TLC accepts any content.
 func (b *builder) journalSteps(i int, l Line) []step {
 	var steps []step
 	elections := sort.SearchInts(b.log.elections, l.Number)
@@ -155,9 +161,10 @@ func (b *builder) journalSteps(i int, l Line) []step {
 	return steps
 }
 
-// inferReset adds the journal write and the purge steps that a reset-record replica performed but did
-// not report before a crash. It infers them from the Boot event at index i. It also records in the
-// crash step which purge records survived.
+// inferReset fills a gap in the trace of a reset-record replica that crashed after writing to disk,
+// but before it reported the writes. Event i is the next boot, and shows what is on disk. From it,
+// inferReset deduces the missing journal and purge events, and inserts them before the crash. It also
+// notes in the crash event how much of the purge survived.
 func (b *builder) inferReset(r *replicaState, i int, boot Line) {
 	p, crash := &b.local.reset, &b.steps[r.crash]
 	crash.Last, crash.Count, crash.Kind = boot.Last, boot.Count, boot.Kind
@@ -186,8 +193,9 @@ func (b *builder) inferReset(r *replicaState, i int, boot Line) {
 	}
 }
 
-// inferResetSteps infers the steps of the purge to generation g, from its current stage up to
-// and including last.
+// inferResetSteps inserts, before a replica's crash, the events that it did not report for the purge
+// to generation g. A reset-record purge is a fixed sequence of disk operations. The inserted events
+// begin after the latest known operation, and end with the one given in the argument last.
 func (b *builder) inferResetSteps(r *replicaState, boot Line, last observe.Action, g op.Generation) {
 	for _, s := range resetSteps {
 		if s.from != b.local.reset.stage || s.action == UnlinkBookmarks && last == ResetRecord {

@@ -9,9 +9,9 @@ import (
 	"purgelab/model/op"
 )
 
-// Rule is the schema of the events of one action. Every event has t, replica, partition, action,
-// and the state after it (gen, applied, start, end). Any other field must be zero unless the rule
-// names it.
+// Rule is the schema for one type of trace event, such as Commit or Boot. All events have a time, a
+// replica, a partition, an action, and the replica's resulting state (gen, applied, start, end). Any
+// other field must be zero unless the Rule lists it.
 type Rule struct {
 	Action observe.Action
 	// Needs names the fields that must be nonzero, and May those that may be.
@@ -24,8 +24,8 @@ type Rule struct {
 	Code         string // where the implementation takes the step
 }
 
-// words splits a list at spaces. It returns an empty slice instead of nil, because a nil field list
-// in a Rule means that the event is not validated.
+// words splits a space-separated list, and never returns nil. The difference matters in Rule.Local and
+// Rule.Group: nil means that TLC skips the trace event, and empty that TLC checks it without fields.
 func words(list string) []string { return append([]string{}, strings.Fields(list)...) }
 
 func (r *Rule) fields(l Level) []string {
@@ -35,15 +35,17 @@ func (r *Rule) fields(l Level) []string {
 	return r.Group
 }
 
-// These are the allowed values of an event's field "kind": in an event that applies an op, in a
-// Commit, and in a Boot, where it gives the state of the purge found on the disk.
+// These are the allowed values of the field "kind" of a trace event. effectKinds is for events that
+// apply an op, and opKinds for events that commit one. bootKinds is for a replica's startup, and says
+// how far the last purge on its disk had got.
 var (
 	effectKinds = words("append store delete advance other")
 	opKinds     = words("append store delete advance purge other")
 	bootKinds   = words("none begun complete")
 )
 
-// A field is one of the event fields that only some actions use.
+// A field describes an optional field of a trace event, such as "term" or "offset", for schema
+// checks. It holds the field's name, whether it is unset, and its value as text.
 type field struct {
 	name string
 	zero bool
@@ -65,7 +67,8 @@ func fieldsOf(e observe.Event) []field {
 	}
 }
 
-// check returns an error if an event does not fit the header or the rule of its action.
+// check validates event e of the trace file whose header is h. The event's replica and partition must
+// be within the counts that h declares, and its fields must match the schema for its type of event.
 func (h Header) check(e observe.Event) error {
 	if e.Replica < 1 || e.Replica > h.Replicas {
 		return fmt.Errorf("replica %d is out of range: replicas are numbered from 1, and the header declares %d", e.Replica, h.Replicas)
@@ -132,8 +135,8 @@ func unusedField(event, name, value string) error {
 	return fmt.Errorf("%s does not use the field %q, but it is set to %s", event, name, value)
 }
 
-// refusals lists the names of the error codes of replies. An Answer event, which reports the reply
-// to a read, may have one of them in its field "kind".
+// refusals lists the names of the errors that a replica can return to a client. The trace event for a
+// failed read carries one of these names in place of the kind of read.
 var refusals = func() (out []string) {
 	for c := op.OK + 1; c <= op.BadRequest; c++ {
 		out = append(out, c.String())
@@ -141,7 +144,8 @@ var refusals = func() (out []string) {
 	return out
 }()
 
-// checkAnswer returns an error if the fields of an Answer do not fit its kind.
+// checkAnswer validates a trace event that reports a replica's reply to a client read. e.Kind must
+// name a type of read or an error code, and the fields key and count must suit that type.
 func checkAnswer(e observe.Event) error {
 	switch {
 	case e.Kind == "poll":
@@ -162,14 +166,14 @@ func (r *Rule) leavesDown() bool {
 	return r.Action == ProcessCrash || r.Action == PowerLoss || r.Action == BeginSequence
 }
 
-// isRequest reports whether the rule's events describe an op as the client requested it, as a Commit
-// does, instead of the result of applying the op.
+// isRequest reports whether trace events with schema r describe a client's request, as Commit does.
+// Such events come before the op is applied, so they lack its results, such as an append's offset.
 func (r *Rule) isRequest() bool {
 	return slices.Contains([]observe.Action{Commit, Hold, Release, Refuse}, r.Action)
 }
 
-// hasOpKind reports whether the field "kind" of the rule's events names a kind of op, such as
-// "append". That kind then decides which other fields the event has.
+// hasOpKind reports whether trace events with schema r use their field "kind" for a kind of op, such
+// as "append". That kind then decides which other fields the event has.
 func (r *Rule) hasOpKind() bool { return len(r.Kinds) > 0 && r.Kinds[0] == effectKinds[0] }
 
 // checkEffect returns an error if an event's offset, count and key do not fit its kind of op.

@@ -7,7 +7,8 @@ import (
 	"purgelab/model/op"
 )
 
-// The names of the situations (combinations of trace events) that Cover counts.
+// These constants name the corner cases that the coverage report counts in traces, such as a leader
+// change during a purge.
 const (
 	incarnationBegan       = "a new incarnation"
 	committedLost          = "a new incarnation lacks what was committed"
@@ -37,14 +38,16 @@ func crashAfter(a observe.Action) string {
 	return "a crash after " + string(a)
 }
 
-// A situation is a combination of events that the traces of some designs should contain.
+// A situation is a corner case that test runs should exercise, such as a leader change during a
+// purge. The coverage report counts its occurrences in the traces of the listed purge designs.
 type situation struct {
 	name    string
 	designs []*design
 	needs   observe.Action // an action that the design's traces must record, or empty
 }
 
-// situations lists all situations, beginning with crashes between the durable steps of a purge.
+// situations lists the corner cases that the coverage report counts in traces. The first entries are
+// crashes between the disk writes of a purge.
 var situations = func() []situation {
 	logged, reset := []*design{&ordered, &advance}, []*design{&resetRecord}
 	out := []situation{
@@ -80,8 +83,8 @@ var situations = func() []situation {
 	)
 }()
 
-// in reports, in ok, whether trace coverage tracks situation s (a combination of events) for purge
-// design d. If so, but d's traces cannot contain s, the string result gives the reason.
+// The method "in" reports whether the coverage report lists corner case s for purge design d. If s is
+// listed but cannot appear in d's traces, the string result explains why.
 func (s *situation) in(d *design) (never string, ok bool) {
 	if !slices.Contains(s.designs, d) {
 		return "", false
@@ -92,8 +95,9 @@ func (s *situation) in(d *design) (never string, ok bool) {
 	return never, true
 }
 
-// situationsIn lists each occurrence in a trace of a situation that Cover counts, such as a retried
-// purge. It omits the crashes that crashesIn finds.
+// situationsIn returns the names of the corner cases that occur in trace t, such as a retried purge,
+// once for each occurrence. The coverage report counts them. Crashes at particular points of a purge
+// or of recovery are not included; crashesIn finds those.
 func situationsIn(t *Trace) []string {
 	var w situationFinder
 	m, b := t.Header.Messages == replicated, t.Header.Bookmarks == replicated
@@ -114,8 +118,8 @@ func situationsIn(t *Trace) []string {
 	return w.out
 }
 
-// A situationFinder scans a partition's events and log for the situations that Cover counts, such as
-// a retried purge.
+// A situationFinder scans a partition's trace events and log for corner cases, such as a retried
+// purge, and collects their names for the coverage report.
 type situationFinder struct {
 	at      []replicaActivity // by replica, from 1
 	commits map[op.Number]observe.Event
@@ -213,14 +217,16 @@ func (w *situationFinder) line(e observe.Event, volatile bool) {
 	}
 }
 
-// isPurgeStep reports whether an action is a durable step of a purge other than the last.
+// isPurgeStep reports whether action a is a disk operation that leaves a purge unfinished, such as
+// PurgeBegin or UnlinkSegments. It is false for PurgeComplete.
 func isPurgeStep(a observe.Action) bool {
 	_, resets := findResetStep(a)
 	return a == PurgeBegin || a == PurgeSwitch || resets && a != PurgeComplete
 }
 
-// crashesIn lists, for each crash in one replica's steps, the purge step or Boot that precedes it.
-// Inferred steps count too.
+// crashesIn names the point at which each crash hit one replica, for the coverage report. A name such
+// as "a crash after PurgeBegin" gives the replica's latest purge or startup event. That event may be
+// one that the replica did not report, and that was deduced from its disk after the restart.
 func crashesIn(steps []step) []string {
 	var out []string
 	// found is set while a purge that the last Boot found is still incomplete.
@@ -246,8 +252,8 @@ func crashesIn(steps []step) []string {
 	return out
 }
 
-// log scans the committed log of each incarnation for the situations that trace coverage counts,
-// such as a retried purge. If the flag "deletes" is set, deleting all records counts as a purge.
+// log scans the committed log of each incarnation for corner cases that the coverage report counts, such
+// as a retried purge. If deletes is true, a DeleteRecords op that empties the partition counts as a purge.
 func (w *situationFinder) log(a *partitionLog, deletes bool) {
 	for i := range a.incarnations {
 		l := &a.incarnations[i]

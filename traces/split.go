@@ -47,9 +47,9 @@ func Split(t *Trace) []Piece {
 	return out
 }
 
-// appliesAnything reports whether the trace events of p are worth validating: whether a replica
-// applies an op, skips one because a purge removed it, or installs a snapshot. A Boot from a
-// received snapshot's directory counts as an install.
+// appliesAnything reports whether p, a part of a trace, is worth validating. It is if some replica
+// applies an op, skips an op that a purge removed, or installs a snapshot. A replica that restarts
+// from a downloaded snapshot has installed it, even if it crashed before it reported that.
 func appliesAnything(p *Piece) bool {
 	staged := map[int]string{} // by replica
 	for _, l := range p.Lines {

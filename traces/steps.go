@@ -8,7 +8,9 @@ import (
 	"purgelab/model/op"
 )
 
-// A step is one trace event, recorded or inferred, in the form in which TLC validates it.
+// A step is a trace event, with the extra data that TLC needs to check it against the specification.
+// Most steps come from the trace file. Others are deduced, such as a disk write that a replica did
+// not report before it crashed.
 type step struct {
 	Line
 	// inferred marks a step that has no event in the file. For example, a crash can fall between
@@ -34,7 +36,8 @@ type step struct {
 	reads []string
 }
 
-// inferredAt returns an inferred step with the line number, time and replica of another event.
+// inferredAt turns e into a step for TLC to validate, and marks it as deduced from other events instead of
+// read from the trace file. The step borrows its line number, time and replica from the given line.
 func inferredAt(at Line, e observe.Event) step {
 	e.Time, e.Replica, e.Partition = at.Time, at.Replica, at.Partition
 	e.Incarnation = cmp.Or(e.Incarnation, at.Incarnation)
@@ -42,8 +45,9 @@ func inferredAt(at Line, e observe.Event) step {
 }
 
 // A builder turns the trace events of one replica, or of one replica group, into the steps that TLC
-// validates. It tracks what each replica has reported, so that it can infer from a Boot which steps
-// the preceding crash left unreported. It never decides whether a step is allowed.
+// validates. A replica can crash after a disk write but before it reports the write. The builder adds
+// such missing events, by comparing what the replica reported with the state in which it restarts. It
+// never decides whether a step is allowed.
 type builder struct {
 	design   *design
 	piece    Piece
@@ -70,7 +74,9 @@ type replicaState struct {
 
 const noCrash = -1
 
-// buildSteps converts the trace events of p into the steps that TLC validates.
+// buildSteps prepares p, the trace events of one replica or replica group, for TLC. It returns the
+// sequence to validate: the recorded events, plus deduced ones such as writes that a crash left
+// unreported.
 func buildSteps(d *design, p Piece, log *partitionLog) []step {
 	b := &builder{design: d, piece: p, log: log, replicas: make([]replicaState, p.Replicas+1)}
 	b.forgetReplicas()
@@ -103,9 +109,9 @@ func (b *builder) add(steps ...step) { b.steps = append(b.steps, steps...) }
 // these events, not the replica itself, so they name no incarnation.
 func isCrash(a observe.Action) bool { return a == ProcessCrash || a == PowerLoss }
 
-// addCrash adds the step for a crash or a Shutdown. A crash of a replica that is already down adds no
-// step. If it is a power loss, though, the earlier ProcessCrash step becomes a PowerLoss, because the
-// disk has now lost its unsynced writes.
+// addCrash appends a replica's crash or shutdown event l to the steps that TLC will validate. A crash
+// of a replica that is already down is not appended. But if a power loss follows a process crash, the
+// crash already in the list is changed to a power loss, because the unsynced writes are now lost.
 func (b *builder) addCrash(r *replicaState, l Line) {
 	switch {
 	case r.running || l.Action == Shutdown:
@@ -116,26 +122,29 @@ func (b *builder) addCrash(r *replicaState, l Line) {
 	}
 }
 
-// booted updates the replica's tracked state from a Boot event. Call it only after inferring the
-// unreported steps that the Boot implies, because that needs the state from before the Boot.
+// booted updates the replica's tracked state from its Boot event. Call it only after deducing which events
+// the preceding crash left unreported, because that compares the old state with the Boot event.
 func (r *replicaState) booted(boot Line) {
 	r.running, r.hasState, r.crash = true, true, noCrash
 	r.dataDir, r.generation = boot.Key, boot.Generation
 }
 
-// switchedDir reports whether a Boot opens a different data directory than the replica used when it
-// crashed. If so, the replica committed a snapshot install but crashed before it reported it.
+// switchedDir reports whether the replica restarted in a different data directory than it had when it
+// crashed. Only a snapshot install switches directories. A true result thus means that the replica
+// completed an install, but crashed before it wrote the trace event.
 func (r *replicaState) switchedDir(boot Line) bool {
 	return r.crash != noCrash && boot.Key != r.dataDir
 }
 
-// bootsFromCopy reports whether a replica's first Boot shows that it copied a snapshot without
-// reporting a CopyState event. Only an incarnation after the first can start from a copied snapshot.
+// bootsFromCopy reports whether a replica first starts with ops already applied, although the trace
+// does not show where it got them. It must then have copied another replica's snapshot, and the event
+// for that is missing. This is possible only in incarnations after the first.
 func (r *replicaState) bootsFromCopy(boot Line, i op.Incarnation) bool {
 	return i > 0 && !r.hasState && r.crash == noCrash && boot.Applied > firstOp
 }
 
-// insertBeforeCrash inserts a step just before the crash of a replica that is down.
+// insertBeforeCrash inserts s into the steps that TLC will validate, just before the latest crash of
+// replica r. It is for things that r did before the crash but had no time to report. r must be down.
 func (b *builder) insertBeforeCrash(r *replicaState, s step) {
 	at := r.crash
 	b.steps = slices.Insert(b.steps, at, s)
@@ -146,12 +155,14 @@ func (b *builder) insertBeforeCrash(r *replicaState, s step) {
 	}
 }
 
-// inferBeforeCrash inserts an inferred step just before the crash of a replica that is down.
+// inferBeforeCrash adds event e, which replica r performed but did not report before it crashed, to
+// the steps that TLC will validate. It places e just before that crash, and marks it as deduced.
 func (b *builder) inferBeforeCrash(r *replicaState, e observe.Event) {
 	b.insertBeforeCrash(r, inferredAt(b.steps[r.crash].Line, e))
 }
 
-// snapshotEvent returns an event of action a for a snapshot that holds the replica state reported in l.
+// snapshotEvent builds a trace event of type a about a snapshot, such as its install. The snapshot's
+// last op, generation and offsets are copied from the replica state in trace line l.
 func snapshotEvent(a observe.Action, l Line) observe.Event {
 	return observe.Event{Action: a, Op: l.Applied, Generation: l.Generation, Applied: l.Applied, Start: l.Start, End: l.End}
 }

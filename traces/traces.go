@@ -101,7 +101,8 @@ type Piece struct {
 	Lines       []Line
 }
 
-// MarshalText returns the name of the piece, so that JSON omits its events.
+// MarshalText describes which part of a trace p is, such as "partition 0, replica 2". JSON reports
+// thus show this short name instead of all of p's events.
 func (p Piece) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
 func (p Piece) String() string {

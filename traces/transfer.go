@@ -7,8 +7,8 @@ import (
 	"purgelab/impl/observe"
 )
 
-// The actions of a snapshot transfer. CommitElsewhere never appears in a trace: it is inferred
-// for each op that a replica receives as part of a snapshot.
+// These constants name the trace events of a snapshot transfer. Replicas never emit CommitElsewhere. The
+// validator adds it for each op that other replicas committed and this one received in a snapshot.
 const (
 	Compact         observe.Action = "Compact"
 	OfferTransfer   observe.Action = "OfferTransfer"
@@ -22,8 +22,9 @@ const (
 	CommitElsewhere observe.Action = "CommitElsewhere"
 )
 
-// transferRules are the rules for the events of a snapshot transfer. RefuseTransfer and ReclaimOld
-// change nothing that the specification models, so they are not validated.
+// transferRules holds the schemas of the trace events of a snapshot transfer. TLC does not check two
+// of them, because they change no state that the specification models: RefuseTransfer (declining a
+// snapshot) and ReclaimOld (deleting an unused data directory).
 var transferRules = []Rule{
 	{Action: Compact, Needs: words("op"),
 		Local: words("op g ap st en"),
@@ -52,9 +53,10 @@ var transferRules = []Rule{
 		Code: "impl/replica: traceStartup"},
 }
 
-// resetTransferRules returns transferRules, adapted to the reset-record design. That design has no
-// CopyState event. Its snapshots are identified not only by their last op, but also by the sender's
-// generation and by the last op that the sender's purge removed.
+// resetTransferRules returns the schemas of the snapshot transfer events in traces of the
+// reset-record design. They differ from the other designs' in two ways. There is no event for copying
+// a snapshot into a new incarnation (CopyState). And a snapshot is identified not only by its last
+// op, but also by the generation and last removed op of the sender's purge.
 func resetTransferRules() []Rule {
 	var out []Rule
 	modules := strings.NewReplacer("TransferGroup!", "TransferResetGroup!", "Transfer!", "TransferReset!")

@@ -129,10 +129,12 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 	return out, nil
 }
 
-// conclude sets a trace's verdict from the separate validations of its replicas and replica groups.
-// The parameter "silent" lists the silent disk corruptions in the run. After such corruption, a
-// correct replica may mistake corrupt data for a torn write and recover less than the specification
-// expects. If only Boot events are rejected, the verdict is then undecided instead of fail.
+// conclude sets a trace's verdict from the results for its replicas and replica groups.
+//
+// The argument lists the kinds of silent disk corruption that the run injected. A correct replica can
+// mistake such corruption for a torn write, and so restart with less data than the specification
+// expects. If there was corruption and TLC rejected only restarts, the verdict is therefore undecided
+// instead of fail.
 func (r *Report) conclude(silent []string) {
 	// For the same line, the local level gives the more precise reason.
 	slices.SortStableFunc(r.Rejections, func(a, b Rejection) int {
@@ -189,8 +191,9 @@ func (v *validator) run(ctx context.Context, jobs []*job) error {
 	return errors.Join(errs...)
 }
 
-// cut returns the index of the trace step before which the job's next TLC run stops. That run begins
-// at step j.from. A long job is split over several runs, so that TLC's stack does not overflow.
+// cut returns the end index (exclusive) of the next slice of j.steps for TLC to validate. The slice
+// starts at j.from. j holds the trace of one replica or group, and a long one is validated over
+// several TLC runs so that TLC's stack does not overflow.
 func (v *validator) cut(j *job) int {
 	if v.o.cut != nil {
 		return v.o.cut(j)
@@ -255,9 +258,13 @@ func (j *job) judged() int {
 	return j.from
 }
 
-// readPrinted parses a progress report that TLC printed while validating a batch of jobs. It is a
-// tuple <<"DONE", job, state>>, <<"STEP", job, cursor>> or <<"AT", job, cursor, state, enabled>>.
-// The cursor counts the job's trace steps in the current TLC run.
+// readPrinted parses a progress tuple that TLC printed while it validated a batch of traces. It
+// returns the tuple's tag, the trace j that it refers to, and a position in j counted from the start
+// of this TLC run.
+//
+// <<"DONE", j, state>> means that TLC accepted all steps of this run. <<"STEP", j, cursor>> gives a
+// position that TLC reached. <<"AT", j, cursor, state, enabled>> adds the specification's state and
+// enabled actions there.
 func readPrinted(batch []*job, v tlc.Value) (word string, j *job, cursor int) {
 	if v.Shape != tlc.Tuple || len(v.Items) < 3 {
 		return "", nil, 0
@@ -271,7 +278,8 @@ func readPrinted(batch []*job, v tlc.Value) (word string, j *job, cursor int) {
 	return strings.Trim(v.Items[0].Text, `"`), batch[piece-1], cursor
 }
 
-// stopsAt records which step TLC rejected, counted from 1 over all steps of the job.
+// stopsAt records in j.reject which event of j's trace the specification does not allow. The argument
+// is that event's position in j.steps, counted from 1.
 func (j *job) stopsAt(cursor int) {
 	cursor = min(cursor, len(j.steps))
 	s := j.steps[cursor-1]
@@ -282,8 +290,9 @@ func (j *job) stopsAt(cursor int) {
 	}
 }
 
-// explain runs TLC again on the rejected jobs to find the furthest state that each reaches. The
-// next step is the rejected one. If this run fails, the jobs stay rejected without an explanation.
+// explain finds out why the specification rejects each of the given traces. It runs TLC on them again
+// to get the last state that matches; the next event is the one at fault. If this run fails, the
+// traces stay rejected without an explanation.
 func (v *validator) explain(ctx context.Context, rejected []*job) error {
 	res, err := v.tlc(ctx, rejected, "Told")
 	if err != nil {

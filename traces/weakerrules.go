@@ -2,9 +2,9 @@ package traces
 
 import "purgelab/impl/observe"
 
-// weakerRules documents the exceptions in trace validation. Normally TLC checks an event against the
-// specification's action of the same name. For each TLA+ module that validates traces, the map lists
-// the other events and describes what they are checked against instead.
+// weakerRules documents the trace events that are not checked in the usual way, against the
+// specification's action of the same name. It is keyed by the TLA+ module that validates the trace,
+// and then by event. Each value says what that event is checked against instead.
 var weakerRules = map[string]map[observe.Action]string{
 	"TraceOrdered": {
 		StageState: allChunks,

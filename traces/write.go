@@ -11,11 +11,11 @@ import (
 	"purgelab/model/op"
 )
 
-// Writer writes a trace. It is an observe.Sink, so a replica or a simulator can write to it
-// directly. Close returns the first error.
+// Writer writes a trace. It is an observe.Sink, so a replica or a simulator can write to it directly.
+// Close returns the first error.
 //
-// Every replica reports a Commit when it reaches the op, and again after each boot. Writer omits
-// a Commit that equals the last one that it wrote for that op.
+// Every replica emits a Commit event for each committed op that it processes, and does so again after
+// a restart. Writer omits such a duplicate if it equals the last Commit written for that op.
 type Writer struct {
 	out         *bufio.Writer
 	enc         *json.Encoder
@@ -41,7 +41,8 @@ func NewWriter(w io.Writer, h Header) *Writer {
 	return t
 }
 
-// ContinueWriter returns a Writer of the events that follow those of a trace. It writes no header.
+// ContinueWriter returns a Writer for appending events to the existing trace previous. It writes only
+// the new events to w, without a header.
 func ContinueWriter(w io.Writer, previous *Trace) *Writer {
 	t := NewWriter(io.Discard, previous.Header)
 	for _, l := range previous.Lines {
@@ -51,7 +52,8 @@ func ContinueWriter(w io.Writer, previous *Trace) *Writer {
 	return t
 }
 
-// Observe writes one event to the trace, unless it repeats a Commit that is already written.
+// Observe writes event e to the trace. Every replica reports the commit of each op, so Observe skips
+// a Commit event if it has already written an identical one for that op.
 func (t *Writer) Observe(e observe.Event) {
 	if t.err != nil {
 		return
@@ -78,9 +80,9 @@ func commitIdentity(e observe.Event) observe.Event {
 	return observe.Event{Action: e.Action, Op: e.Op, Term: e.Term, Kind: e.Kind, Generation: commitGeneration(e), Key: e.Key, Offset: e.Offset, Count: e.Count}
 }
 
-// commitGeneration returns the generation that a committed purge op requests. For any other op it
-// returns 0, because the event's gen is then the reporting replica's own generation, which may differ
-// between replicas.
+// commitGeneration returns the target generation if Commit event e is for a purge, and 0 otherwise.
+// For other ops, e.Generation is only the current generation of the reporting replica. That can
+// differ between replicas, so it must be ignored when their Commit events are compared.
 func commitGeneration(e observe.Event) op.Generation {
 	if e.Kind == "purge" {
 		return e.Generation
@@ -88,7 +90,8 @@ func commitGeneration(e observe.Event) op.Generation {
 	return 0
 }
 
-// Count returns how many of the events a Writer would write, given that it omits repeated Commits.
+// Count returns how many of the given events a Writer would write to a trace. That can be fewer than
+// len(events), because the commit of an op is written only once, however many replicas report it.
 func Count(events []observe.Event) int {
 	w := NewWriter(io.Discard, Header{})
 	for _, e := range events {

@@ -20,16 +20,17 @@ import (
 //	Propose n=2 append 1 c1
 //	Answer r=r2 poll k1 next 3 earliest
 
-// opWords lists the fields of each kind of op, in the order in which they appear in the text form of
-// an action. An append by a client with a session ends with the client's name. A store of a consumer
-// offset ends with the word "bare" if the client sends no generation; the field g is then the
-// generation in which the client read the offset.
+// opWords gives, for each kind of op, the order of its arguments in a scenario (a test script with
+// one action per line). For example, "store k1 5 2" stores offset 5 of generation 2 for consumer k1.
+//
+// Two kinds may have one more word. An append ends with the client's name if the client has a session. A
+// store ends with "bare" if the client does not send the generation in which it read the offset.
 var opWords = map[string][]string{
 	"append": {"n"}, "store": {"key", "o", "g"}, "commit": {"key", "n"}, "delete": {"key"}, "advance": {"o"}, "purge": {"g"}, "other": {},
 }
 
-// readWords lists the fields of each kind of read request, in the order in which they appear when an
-// action is written as a line of a scenario file.
+// readWords gives, for each kind of client read, the order of its arguments in a scenario (a test
+// script with one action per line). An example is "poll k1 next 3 earliest".
 var readWords = map[string][]string{
 	"poll": {"key", "strategy", "max", "reset"}, "get": {"key"}, "list": {"which"},
 }
@@ -38,8 +39,8 @@ var readWords = map[string][]string{
 // text. All other fields are numbers.
 var textFields = []string{"key", "strategy", "reset", "which"}
 
-// Words formats an action as a line of text for a scenario. It omits the parameters that replay can
-// derive from the state.
+// Words formats a TLA+ action as one line of a test script, such as "Materialize n=3 append 1". It
+// omits the parameters that can be derived from the state when the script runs.
 func Words(a *behaviours.Act) string {
 	words := []string{string(a.Action)}
 	if r, ok := a.With["r"].(string); ok {
@@ -73,8 +74,9 @@ func Words(a *behaviours.Act) string {
 	return strings.Join(appendOperand(words, q.Kind, readWords[q.Kind], q), " ")
 }
 
-// appendOperand formats the op or read request that an action carries. It appends the kind, and then
-// the values of the named fields, to words. If kind is empty, it appends nothing.
+// appendOperand formats a log op or a client read for a line of a test script. It appends kind to the
+// slice words, followed by the values of the named fields of the struct operand. If kind is empty, it
+// appends nothing.
 func appendOperand(words []string, kind string, names []string, operand any) []string {
 	if kind == "" {
 		return words
@@ -88,9 +90,9 @@ func appendOperand(words []string, kind string, names []string, operand any) []s
 	return words
 }
 
-// Action parses a specification action from the words of a scenario line, in the format that Words
-// writes. n is the size of the replica group, or 0 for a single replica. On an error, the result
-// "at" is the index of the offending word.
+// Action parses one line of a test script, already split at spaces, into a TLA+ action. An example is
+// "Materialize n=3 append 1". It is the inverse of Words. n is the size of the replica group, or 0
+// for a single replica. On an error, the result "at" is the index of the offending word.
 func Action(words []string, design string, n int) (a *behaviours.Act, at int, err error) {
 	a = &behaviours.Act{With: map[string]any{}}
 	a.Action = observe.Action(words[0])
@@ -132,7 +134,8 @@ func Action(words []string, design string, n int) (a *behaviours.Act, at int, er
 	return a, len(words), nil
 }
 
-// parseOperand parses the op or read at the end of an action.
+// parseOperand parses the log op or client read that ends a line of a test script, such as "append
+// 1". It starts at words[from], and stores the result in the parameters of action a.
 func parseOperand(a *behaviours.Act, words []string, from int) (at int, err error) {
 	kind, rest := words[from], words[from+1:]
 	o := map[string]any{"k": kind}

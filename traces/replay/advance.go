@@ -30,10 +30,9 @@ func takeListOffsets(d *driver, a *localAct) error {
 	return nil
 }
 
-// takePowerLossAdvance replays a power loss in the purge design "advance" (DeleteRecords). The
-// action's parameters decide which unsynced writes survive. Its parameter s is the number of
-// surviving message batches in the specification, where it includes batches that the replica has
-// already removed.
+// takePowerLossAdvance simulates a power loss for the purge design "advance" (DeleteRecords). The
+// TLA+ action a says which unsynced writes survive. Its count of surviving message batches includes
+// batches that the replica has already deleted, because the specification keeps those in its state.
 func takePowerLossAdvance(d *driver, a *localAct) error {
 	now, err := d.readTagged(d.crashImage())
 	if err != nil {

@@ -38,8 +38,9 @@ func (g *group) useAgreedLog() {
 	g.agreed.terms = map[uint64]int{g.members[g.lead].Replica.View().Term: 1}
 }
 
-// startIncarnation resets the tracked acknowledgements and Raft terms when a new incarnation starts.
-// It increments the specification's term, because AgreedLog.tla counts an incarnation as a term.
+// startIncarnation forgets the followers' acknowledgements and the Raft terms of the previous
+// incarnation. It also increments the expected term, because the TLA+ model of quorum replication
+// treats a new incarnation as a new term.
 func (a *agreedLog) startIncarnation(members int) {
 	a.resetAcks(members)
 	a.floor, a.terms = 0, map[uint64]int{}
@@ -51,16 +52,16 @@ func (a *agreedLog) resetAcks(members int) {
 	a.acks, a.late = make([]ack, members), make([]ack, members)
 }
 
-// markLate is called when a replica loses writes that it has acknowledged. It saves the replica's
-// last acknowledgement, which can still reach the leader later.
+// markLate saves the last acknowledgement of replica id, which has just lost acknowledged writes. The
+// test can then deliver it to the leader as a delayed message, to commit an op that the replica lost.
 func (a *agreedLog) markLate(id int) {
 	if a.acks[id].op > 0 {
 		a.late[id], a.acks[id] = a.acks[id], ack{}
 	}
 }
 
-// withAdmissions adds to op number n the membership changes that precede that op in the real Raft
-// log. AgreedLog.tla has no such entries, so its op numbers do not count them.
+// withAdmissions converts op number n from a numbering that skips Raft membership changes to one that
+// counts them. The real Raft log has such entries, but the log of the TLA+ model does not.
 func (a *agreedLog) withAdmissions(n op.Number) op.Number {
 	if a != nil {
 		for _, x := range a.admitted {
@@ -72,8 +73,8 @@ func (a *agreedLog) withAdmissions(n op.Number) op.Number {
 	return n
 }
 
-// admissions counts the Raft membership changes in the replicas' log up to op n. The specification's
-// log has no such entries.
+// admissions counts the Raft membership changes, which admit rejoining replicas, in the log up to op
+// n. The TLA+ model has no such entries, so callers subtract the count to get the model's op number.
 func (a *agreedLog) admissions(n op.Number) (count int) {
 	if a != nil {
 		for _, x := range a.admitted {
@@ -85,9 +86,9 @@ func (a *agreedLog) admissions(n op.Number) (count int) {
 	return count
 }
 
-// acknowledged inspects an outgoing Raft message x. If x acknowledges log entries to the current
-// leader, it is recorded so that a later action can deliver it and commit those entries. The group's
-// Watch is told of every acknowledgement.
+// acknowledged remembers outgoing Raft message x if it acknowledges log entries to the current
+// leader. The test delivers the acknowledgement later, when the TLA+ model commits those entries.
+// Every acknowledgement, to any leader, is also reported to the test's observer, g.watch.
 func (a *agreedLog) acknowledged(g *group, x *replica.Message) {
 	m := x.Raft
 	index, ok := host.Acknowledges(m)
@@ -102,9 +103,11 @@ func (a *agreedLog) acknowledged(g *group, x *replica.Message) {
 	}
 }
 
-// write does a replica's pending Raft work, such as writing its journal. When the group replays
-// AgreedLog.tla, write stops before an fsync, because that is a separate action there. It then also
-// applies the committed ops, because a leader that never applies them would step down.
+// write does replica m's pending Raft work, such as writing its journal.
+//
+// It differs in two ways when the test follows AgreedLog.tla, the model of quorum replication. It
+// stops before an fsync, which is a separate action in that model. And it applies the committed ops,
+// because a leader that never applies them would step down.
 func (g *group) write(m *member) error {
 	for v := m.Replica.View(); v.Agreeing && !(v.Syncing && g.agreed != nil); v = m.Replica.View() {
 		if err := g.step(m, replica.Input{Work: true, Job: replica.Agree}); err != nil {
@@ -117,7 +120,8 @@ func (g *group) write(m *member) error {
 	return nil
 }
 
-// report tells the group's observer about a crash, if the replica was running.
+// report sends a crash event for replica m to the test's observer, g.watch, if there is one. It does
+// nothing if the replica was already down.
 func (g *group) report(m *member, wasUp bool, crash observe.Action) {
 	if g.watch != nil && wasUp {
 		g.watch.Observe(observe.Event{Action: crash, Replica: m.ID})
@@ -167,9 +171,9 @@ func takeProposeAt(g *group, a *groupAct) error {
 	return err
 }
 
-// replicateOne sends the ops up to n to a follower, and stops when the follower has written them,
-// before any fsync. It withholds from the leader all acknowledgements of uncommitted ops, so that
-// nothing new commits.
+// replicateOne makes the leader send one follower the ops up to n, and stops when the follower has
+// written them, before any fsync. Committing is a separate action in the TLA+ model under test, so
+// the leader is not allowed to see acknowledgements beyond its current commit index.
 func (g *group) replicateOne(a *groupAct, to, n int) error {
 	l, err := g.leading(a)
 	if err != nil {
@@ -234,8 +238,9 @@ func takeSyncJournal(g *group, a *groupAct) error {
 	return nil
 }
 
-// takeCommitBy delivers to the leader the acknowledgements that commit an op. As Raft requires, an op
-// of an earlier term commits only together with the first op of the leader's own term.
+// takeCommitBy performs the TLA+ action CommitBy: it commits op a.N by delivering to the leader the
+// acknowledgements of the replicas a.By. As Raft requires, an op of an earlier term commits only
+// together with the first op of the leader's own term.
 func takeCommitBy(g *group, a *groupAct) error {
 	l, err := g.leading(a)
 	if err != nil {
@@ -323,7 +328,8 @@ func takeStop(g *group, a *groupAct) error {
 
 func takeReturn(g *group, a *groupAct) error { return g.of(a).reboot() }
 
-// takeAdmission delivers all messages, without elections, until a rejoining replica is a voter again.
+// takeAdmission performs the TLA+ action Rejoin: it delivers all messages between the replicas until the
+// rejoining replica is a Raft voter again. The action does not change the leader, so no election is held.
 func takeAdmission(g *group, a *groupAct) error {
 	l, err := g.leading(a)
 	if err != nil {

@@ -95,9 +95,9 @@ type agreedEntry struct {
 	Term  int    `tla:"t"`
 }
 
-// agreedReplicaView holds the values of a replica that are compared with AgreedLog.tla. These are its
-// journal entries since the incarnation began. If the replica may have lost acknowledged writes, only
-// the journal length that it reports is compared.
+// agreedReplicaView is the part of a replica's state that is compared with AgreedLog.tla, the model
+// of quorum replication. It holds the journal entries of the current incarnation. If the replica may
+// have lost acknowledged writes, its entries are not compared, only how many it claims to have.
 type agreedReplicaView struct {
 	Down, Suspect bool
 	Journal       []agreedEntry

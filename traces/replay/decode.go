@@ -16,7 +16,8 @@ import (
 // reports whether v has one of those forms.
 type jsonDecoder interface{ decodeJSON(v any) bool }
 
-// ignored is the type of a field that may have any value and is not compared.
+// ignored is the Go type for a field of a TLA+ state that is not compared with the real replica. It
+// accepts any value when the state is decoded, and discards it.
 type ignored struct{}
 
 func (*ignored) decodeJSON(any) bool { return true }

@@ -77,7 +77,8 @@ func differValues(want, got reflect.Value) *Difference {
 	return &Difference{Want: encodeValue(want), Got: encodeValue(got)}
 }
 
-// below prepends a path to the field of a difference.
+// below prepends path to d.Field, which names the value on which the specification and the replica
+// differ. For example, the path ".disk" turns ".marker" into ".disk.marker". It returns d.
 func (d *Difference) below(path string) *Difference {
 	d.Field = path + d.Field
 	return d

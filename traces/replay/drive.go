@@ -34,8 +34,9 @@ func NewDrive(design replica.Design, variants replica.Variants, policy replica.P
 	return &Drive{d, &Table[i]}, nil
 }
 
-// ShowLeader boots a second real replica, with ID 2, to stand for the leader that the Drive otherwise
-// only simulates. The sink then also receives the leader's events and snapshot offers.
+// ShowLeader adds the leader's events and snapshot offers to the recorded events of a test of one
+// follower. Such a test normally fakes the leader's messages. ShowLeader boots a second real replica,
+// with ID 2, to produce the leader's events, and returns it.
 func (v *Drive) ShowLeader() (*replica.Replica, error) {
 	l, err := newDriver(v.d.design, 0)
 	if err != nil {
@@ -55,17 +56,20 @@ func (v *Drive) Member() *replica.Replica { return v.d.Replica }
 // ErrNotTaken means that the replica cannot perform an action in its current state.
 var ErrNotTaken = errors.New("not taken")
 
-// withLeader lists the actions of a single replica that can be checked only if the leader's events
-// are recorded too; see Drive.ShowLeader.
+// withLeader lists the TLA+ actions of a follower that depend on the leader's log or snapshot. A test
+// can check their outcome only if it records the leader's events as well as the follower's.
 var withLeader = []observe.Action{"CommitElsewhere", "StageManifest", "RefuseTransfer"}
 
-// NeedsLeader reports whether checking the action requires the leader's events.
+// NeedsLeader reports whether a follower's TLA+ action a depends on the leader's log or snapshot. A
+// test with such an action must call Drive.ShowLeader, so that the leader's events are recorded too.
 func NeedsLeader(a *behaviours.Act) bool { return slices.Contains(withLeader, a.Action) }
 
-// Take makes the replica perform an action. For PowerLoss, With["keep"] names the unsynced changes
-// that survive, in the format that Left returns. If Stopped(err) is true, the replica stopped by
-// itself, and Take has simulated its crash. Any other error except ErrNotTaken is a failure of the
-// driver.
+// Take makes the replica perform one TLA+ action. The parameter "keep" of a PowerLoss action names
+// the unsynced disk changes that survive: "none", "all", or a comma-separated list.
+//
+// Take returns ErrNotTaken if the replica could not perform the action. If the replica halted on an
+// error, Take simulates its crash and returns an error for which Stopped is true. Any other error is
+// a failure of the test harness.
 func (v *Drive) Take(action *behaviours.Act) error {
 	a, _ := parseLocalAct(action) // a scenario may give any value to a parameter that the action does not use
 	d := v.d
@@ -114,9 +118,9 @@ func (v *Drive) Take(action *behaviours.Act) error {
 	return err
 }
 
-// outcome converts the error from performing an action into the error that Take returns. The result
-// is ErrNotTaken if the action was invalid, or if the replica skipped it, refused it or deviated
-// from it. Any other error is returned unchanged.
+// outcome maps to ErrNotTaken every error that means that a replica did not perform a TLA+ action:
+// the action was invalid, or the replica skipped it, refused it or deviated from it. Any other error
+// is returned unchanged.
 func outcome(err error) error {
 	var miss *notTaken
 	var fault *invalidAction
@@ -179,7 +183,8 @@ func (v *Drive) Left() string {
 	}
 }
 
-// parseKept parses a list of the disk changes that survive a power loss, as Drive.Left formats it.
+// parseKept returns a predicate that reports whether an unsynced disk change survives a simulated power
+// loss. The argument is "none", "all", or a comma-separated list of the names of surviving changes.
 func parseKept(text string) func(crashfs.Change) bool {
 	return func(c crashfs.Change) bool {
 		return text == "all" || slices.Contains(strings.Split(text, ","), nameOf(c))
@@ -198,7 +203,9 @@ func (v *Drive) Up() error {
 	return takeBoot(d, nil)
 }
 
-// Rest commits all ops that the running replica has received, and lets it finish its work.
+// Rest brings the replica under test to an idle state. It commits all ops in the log, and runs the
+// replica's background work, such as applying ops and purging, until none is left. The replica must
+// be running.
 func (v *Drive) Rest() error {
 	d := v.d
 	d.image = nil
@@ -242,9 +249,9 @@ func (v *Drive) Rest() error {
 
 const patience = 15
 
-// Follow replays behaviour b on a single replica and returns the first difference from the
-// specification, as Replay does. It also returns b's actions as lines of a scenario. A Drive can
-// perform those lines later without b's expected states, whichever defects are switched on.
+// Follow makes a single replica perform the actions of TLA+ behaviour b, and returns the first
+// difference between the replica's state and the specification's. It also returns the actions as a
+// test script, one per line. The script can be run later without b, and with any defects switched on.
 func Follow(b *behaviours.Behaviour, defects defect.Set) (words []string, diff *Difference, err error) {
 	diff, err = follow(b, defects, func(d *driver, a *behaviours.Act) {
 		if a.Action == "Init" {

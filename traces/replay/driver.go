@@ -84,9 +84,9 @@ func newDriver(design replica.Design, defects defect.Set) (*driver, error) {
 	return d, d.Prepare(1)
 }
 
-// Observe implements observe.Sink. It records the replica's event and forwards it to the driver's
-// sink. Events of a boot that replay interrupts on purpose (a partialBoot) are not forwarded. Those
-// from a snapshot install on are delayed until the specification's next Boot action.
+// Observe implements observe.Sink. It records the replica's event and forwards it to d.sink, with two
+// exceptions. Events are not forwarded during a boot that the test interrupts on purpose. A snapshot
+// install, and every event after it, is held back until the specification's next Boot action.
 func (d *driver) Observe(e observe.Event) {
 	d.events = append(d.events, e)
 	if d.sink != nil && d.partialBoot == nil && !d.incoming.withhold(e) {
@@ -120,8 +120,9 @@ func (d *driver) config(disk *crashfs.Disk) replica.Config {
 
 func (d *driver) processCrash() { d.crash(host.ProcessCrash()) }
 
-// crash simulates failure f of the replica's host. If the last action of the specification ended in
-// the middle of a call to the replica, the disk is first reset to the copy saved at that point.
+// crash simulates failure f of the replica's host. One call to the replica can cover several TLA+
+// actions, so the replica may be ahead of the specification. In that case crash first rolls the disk
+// back to d.image, a copy that was saved at the point that the specification has reached.
 func (d *driver) crash(f host.Failure) {
 	if d.image != nil {
 		d.Disk = d.image
@@ -180,8 +181,8 @@ func (d *driver) step(in replica.Input) error {
 	return err
 }
 
-// work runs one step of the replica's background job j, and reports whether the replica emitted an
-// event of the given action.
+// work runs one step of the replica's background task j, such as a purge or a checkpoint. It reports
+// whether the step emitted a trace event for the given TLA+ action.
 func (d *driver) work(j replica.Job, action observe.Action) (bool, error) {
 	seen := len(d.events)
 	if err := d.step(replica.Input{Work: true, Job: j}); err != nil {

@@ -45,13 +45,13 @@ type resetRecord struct {
 	Floor      int
 }
 
-// resetting reports whether a purge has begun but has not yet written its reset record. The stored
-// consumer offsets do not matter in that state, because the replica serves no request until the purge
-// has removed them.
+// resetting reports whether a purge has begun, but has not yet written the file that records its new
+// generation (the reset record). In that state, consumer offsets are not compared with the
+// specification, because the replica serves no request until the purge has removed them.
 func (r resetRecords) resetting() bool { return r.Ckpt.Resetting > r.Reset.Generation }
 
-// cleaning reports whether a purge has written its reset record but has not yet recorded the
-// removal of the consumer offsets.
+// cleaning reports whether a purge is in its last phase, the removal of consumer offsets. The disk
+// then records the purge's new generation, but does not yet mark the purge as complete.
 func (r resetRecords) cleaning() bool { return r.Reset.Generation > r.Done }
 
 func (p location) readFlat(disk *crashfs.Disk) (*flatLayout, error) {

@@ -123,8 +123,9 @@ func (g *group) begin(n int) error {
 	return nil
 }
 
-// Observe implements observe.Sink. It records the replica's event, updates what replay tracks of the
-// replica, and forwards the event to the group's Watch, if any.
+// Observe implements observe.Sink. It records the replica's event, and uses it to track the replica's
+// snapshot download, checkpoint and incarnation. It then forwards the event to the test's observer,
+// if there is one.
 func (m *member) Observe(e observe.Event) {
 	m.seen = append(m.seen, e)
 	m.trackFetch(e)
@@ -150,8 +151,8 @@ func (m *member) config() replica.Config {
 }
 
 // electionTimer returns a random source that fixes every election timeout at slightly above the
-// minimum. A follower forgets its leader after the minimum timeout, so replay can tick it that far
-// without making it start an election.
+// minimum. A follower votes for a new candidate only after the minimum timeout. A test can thus
+// advance a follower's clock until it is willing to vote, without making it start its own election.
 func electionTimer(id int, boot uint64) *rand.Rand {
 	return host.FixedTimer(0x155, uint64(id)<<8|boot&0xff)
 }
@@ -240,8 +241,8 @@ func (g *group) runConsensus(m *member) error {
 	return nil
 }
 
-// pass delivers those queued messages from one replica to another that the filter wanted accepts.
-// It drops all other queued messages.
+// pass empties the queue of Raft messages. It delivers a message only if it goes between the given
+// sender and receiver, and wanted(message) is true. It drops all others.
 func (g *group) pass(from, to int, wanted func(*raftpb.Message) bool) error {
 	list := g.Queue
 	g.Queue = nil
@@ -264,8 +265,9 @@ func (g *group) pass(from, to int, wanted func(*raftpb.Message) bool) error {
 // exchange is the one that waits for a snapshot offer to time out.
 const rounds = 150
 
-// replicate makes the leader send a follower exactly the ops up to n. It lowers the follower's
-// acknowledgements to at most the op number in "heard", so that they cannot commit any later op.
+// replicate makes the leader send one follower exactly the ops up to n. The parameter "heard" is the
+// highest op that this may commit: the index in each of the follower's acknowledgements is capped at
+// that op before the leader sees it.
 func (g *group) replicate(to, n, heard int) error {
 	if g.lead == 0 {
 		return &notTaken{"BecomeLeader"}
@@ -450,8 +452,8 @@ func (m *member) applyTo(n int) error {
 	return nil
 }
 
-// emitted reports whether the replica has emitted action a since the last call. If n is not 0, the
-// event must be for op n.
+// emitted reports whether the replica has recorded a trace event for TLA+ action a. If n is not 0,
+// the event must be for op n. Each call clears the recorded events.
 func (m *member) emitted(a observe.Action, n int) bool {
 	defer func() { m.seen = m.seen[:0] }()
 	return slices.ContainsFunc(m.seen, func(e observe.Event) bool { return e.Action == a && (n == 0 || e.Op == m.g.implOp(n)) })

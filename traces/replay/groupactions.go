@@ -51,8 +51,7 @@ func takeBecomeLeader(g *group, a *groupAct) error {
 	return g.elect(a.Replica)
 }
 
-// applyOp makes the replica that action a names apply op a.N, and any earlier ops that it has not
-// applied.
+// applyOp makes replica a.Replica apply its log up to and including op a.N.
 func (g *group) applyOp(a *groupAct) error {
 	n, m := a.N, g.of(a)
 	if slices.Contains(g.begun, n) {

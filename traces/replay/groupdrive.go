@@ -13,7 +13,8 @@ import (
 	"purgelab/traces/behaviours"
 )
 
-// Watch is notified of what happens in a replica group that a GroupDrive runs.
+// Watch is the observer of a scripted test of a replica group. It is told of the replicas' events,
+// and of client requests and replies, so that it can check them.
 type Watch interface {
 	observe.Sink
 	// Booted is called after a replica is opened.
@@ -32,7 +33,8 @@ type Watch interface {
 	Promised(id int, n op.Number)
 }
 
-// stopped wraps the error of a replica that stopped by itself.
+// stopped is the error of a replica that halted, for example after a disk error. It carries the
+// replica's ID, so that the caller knows which replica's crash to simulate.
 type stopped struct {
 	id  int
 	err error
@@ -41,8 +43,8 @@ type stopped struct {
 func (s *stopped) Error() string { return s.err.Error() }
 func (s *stopped) Unwrap() error { return s.err }
 
-// GroupDrive takes a group of replicas through actions without comparing states, as Drive does for
-// one replica.
+// GroupDrive runs a scripted test on a group of real replicas: it makes them perform TLA+ actions, one at
+// a time. It does not compare their states with the specification's; the caller checks the result.
 type GroupDrive struct {
 	g      *group
 	table  *Group
@@ -77,8 +79,8 @@ func (v *GroupDrive) Agree() {
 	v.g.useAgreedLog()
 }
 
-// OfAgreedLog reports whether an action exists only in AgreedLog.tla, the specification of quorum
-// replication, and not in the modules of the purge designs.
+// OfAgreedLog reports whether action a is specific to AgreedLog.tla, the model of quorum replication.
+// A test script that contains such an action must call GroupDrive.Agree first.
 func OfAgreedLog(a observe.Action) bool {
 	return a != "Rejoin" && a != "NewIncarnation" && slices.ContainsFunc(agreedRows, func(r GroupRow) bool { return r.Action == a }) &&
 		!slices.ContainsFunc(resetGroupRows, func(r GroupRow) bool { return r.Action == a })
@@ -90,20 +92,22 @@ func (v *GroupDrive) Member(id int) *replica.Replica { return v.g.members[id].Re
 // Leader returns the leader's ID, or 0.
 func (v *GroupDrive) Leader() int { return v.g.lead }
 
-// Incarnation returns the group's current incarnation, and the number of the last op that it
-// inherited from earlier ones. That op is numbered as in the specification.
+// Incarnation returns the group's current incarnation, and the last op of the log with which that
+// incarnation started. The op number is the TLA+ specification's, which differs from the replicas'.
 func (v *GroupDrive) Incarnation() (i op.Incarnation, after int) {
 	return v.g.incarnation, v.g.specOp(v.g.basis)
 }
 
-// Op converts an op number of the implementation to that of the specification.
+// Op converts a replica's op number to the TLA+ specification's. They differ because the replicas
+// begin with setup ops, and the specification has an extra op at the start of each new incarnation.
 func (v *GroupDrive) Op(n op.Number) int { return v.g.reached(n) }
 
 // withoutLeader lists the actions that need no leader.
 var withoutLeader = []observe.Action{"RequestPurge", "PurgeLocally", "BecomeLeader", "ProcessCrash", "PowerLoss", "Boot", "Rejoin", "NewIncarnation", "CommitInstall", "DropOffer", "RefuseTransfer"}
 
-// Take makes the replica group perform one action of the specification, as Drive.Take does for a
-// single replica.
+// Take makes the replica group perform one TLA+ action, such as Commit or PowerLoss. It returns
+// ErrNotTaken if the group cannot. If a replica halts on an error, Take simulates its crash and
+// returns that error.
 func (v *GroupDrive) Take(action *behaviours.Act) error {
 	a, _ := parseGroupAct(action) // as in Drive.Take
 	g := v.g
@@ -134,9 +138,9 @@ func (v *GroupDrive) Take(action *behaviours.Act) error {
 	return v.handleError(err)
 }
 
-// handleError converts the error from an action for the GroupDrive's caller. If err says that a
-// replica stopped by itself, it also simulates that replica's crash. An error that means that the
-// action was not performed becomes ErrNotTaken.
+// handleError handles an error that occurred while the replica group performed a TLA+ action, and
+// returns the error to report. If a replica halted, it simulates that replica's crash and adds its ID
+// to the error. If the group merely could not perform the action, it returns ErrNotTaken.
 func (v *GroupDrive) handleError(err error) error {
 	var end *stopped
 	if errors.As(err, &end) {
@@ -150,8 +154,9 @@ func (v *GroupDrive) handleError(err error) error {
 	return outcome(err)
 }
 
-// answer sends a read to a replica and delivers no Raft messages, so the replica cannot confirm that
-// it is the leader. The reply is left for the group's Watch to check.
+// answer performs the TLA+ action Answer: it sends a client read to a replica and waits for the
+// reply. It delivers no Raft messages meanwhile, so the replica cannot confirm that it is the leader.
+// The test's observer checks the reply.
 func (v *GroupDrive) answer(a *groupAct) error {
 	q, err := a.Q.request()
 	if err != nil {
@@ -176,8 +181,9 @@ func (v *GroupDrive) answer(a *groupAct) error {
 	return nil
 }
 
-// FollowGroup replays a behaviour of a group and also returns its actions as text, as Follow does
-// for one replica.
+// FollowGroup makes a replica group perform the actions of TLA+ behaviour b, and returns the first
+// difference between the replicas' states and the specification's. It also returns the actions as a
+// test script, one per line.
 func FollowGroup(b *behaviours.Behaviour, defects defect.Set) (words []string, diff *Difference, err error) {
 	if diff, err = Replay(b, defects); err != nil {
 		return nil, nil, err

@@ -31,8 +31,8 @@ func (g *group) ask(n int, r *op.Request) error {
 	return g.write(m)
 }
 
-// These tokens match replies to the requests that replay sends. A purge uses purgeToken plus its
-// generation, and any other write uses its op number.
+// These are the correlation IDs of the client requests that a test sends to a replica group. The
+// purge to generation g has the ID purgeToken+g. Any other write has its op number as its ID.
 const (
 	readToken     = 1 << 40
 	registerToken = 1 << 41

@@ -123,8 +123,9 @@ func (v *GroupDrive) atRest() error {
 	return nil
 }
 
-// Ask sends a client request to the leader, and runs the group for one election timeout so that the
-// leader can reply. The reply goes to the group's Watch. Call Rest first, so that there is a leader.
+// Ask sends a client request to the leader, and runs the replicas for one election timeout so that
+// the leader can reply. The reply is not returned, but passed to the test's observer. The group must
+// have a leader; the method Rest ensures that.
 func (v *GroupDrive) Ask(r *op.Request) error {
 	v.tokens++
 	v.g.watch.Asked(v.tokens, r)

@@ -17,7 +17,8 @@ import (
 
 // This file tracks the snapshot transfers of a group.
 
-// transfers holds the snapshot transfer messages whose delivery a group is delaying.
+// transfers holds snapshot transfer messages that replicas have sent. The test delivers each only
+// when a TLA+ action calls for it.
 type transfers struct {
 	faults *faultfs.Set             // shared by all disks
 	reply  *replica.Message         // the leader's last message
@@ -37,9 +38,9 @@ type fetch struct {
 	done    *replica.Message // its notification of the install
 }
 
-// trackCheckpoint keeps m.saved equal to the last applied op in the replica's latest checkpoint,
-// given the replica's event e. Completing a purge also writes a checkpoint at the purge's op, except
-// in the reset-record design, where it sets m.saved back to 0.
+// trackCheckpoint updates m.saved, the last op that the replica's checkpoint covers, from trace event
+// e. A checkpoint, a snapshot install or a completed purge sets it to the event's op. In the
+// reset-record design, a completed purge sets it to 0 instead.
 func (m *member) trackCheckpoint(e observe.Event) {
 	switch e.Action {
 	case "Checkpoint", "CommitInstall":
@@ -51,13 +52,16 @@ func (m *member) trackCheckpoint(e observe.Event) {
 	}
 }
 
-// hasTransfers reports whether a behaviour of a group models snapshot transfers.
+// hasTransfers reports whether TLA+ behaviour b comes from a replica group model that includes
+// snapshot transfers. Only those models have the variable "given".
 func hasTransfers(b *behaviours.Behaviour) bool { return declares(b, "given") }
 
-// configure sets up a replica so that snapshot transfers and compaction can stop at any point: each
-// message batch gets its own chunk, and each op its own journal file. The exception is a policy that
-// acknowledges writes without an fsync. The journal then stays one file and is never compacted, so
-// that a power loss can keep any prefix of it.
+// configure makes snapshot transfers and journal compaction advance in the smallest steps, so that a
+// test can stop them anywhere. Each message batch gets its own snapshot chunk, and each op its own
+// journal file.
+//
+// If the durability policy acknowledges writes without an fsync, the journal remains one file and is
+// never compacted. A simulated power loss can then keep any prefix of it.
 func (s *transfers) configure(cfg *replica.Config) {
 	if cfg.Compact = (replica.Compaction{Bytes: 1}); cfg.Policy == (replica.Policy{}) {
 		cfg.JournalBytes = 1
@@ -96,8 +100,8 @@ func (m *member) trackFetch(e observe.Event) {
 // received remains.
 func (p *fetch) interrupted() { p.from, p.asked, p.done = 0, nil, nil }
 
-// kept reports whether a disk change belongs to the snapshot being received. Replay lets all such
-// changes survive a power loss.
+// kept reports whether the unsynced disk change c is in the directory of the snapshot that the
+// replica is downloading. A simulated power loss keeps all such changes.
 func (p *fetch) kept(c crashfs.Change) bool {
 	return p.dataDir != "" && (c.Path == p.dataDir || strings.HasPrefix(c.Path, p.dataDir+"/") || c.Path+"/"+c.To == p.dataDir)
 }

@@ -14,8 +14,8 @@ import (
 
 // This file holds the parts of an action and of a state that the group modules share.
 
-// A groupAct is an action of a replica group. Most of its parameters come from the specification's
-// variable "last", which records the latest action. groupState.completeParameters adds the others.
+// A groupAct is a TLA+ action of a replica group, with its parameters. The specification records most
+// parameters with the action. The others are derived from the state that follows it.
 type groupAct struct {
 	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	sparse
@@ -64,8 +64,9 @@ type groupState interface {
 	compare(g *group) *Difference
 }
 
-// selfContained returns a copy of action a that can be performed without the specification's states. It
-// adds the parameters that must be derived from the state after a, and also returns that state, decoded.
+// selfContained returns a copy of TLA+ action a that has all the parameters needed to perform it.
+// TLC's output leaves some of them implicit in the next state, so selfContained copies those from
+// there. It also returns that state, decoded.
 func (t *Group) selfContained(a *behaviours.Act) (*behaviours.Act, groupState, error) {
 	s := t.newState()
 	if err := decode("state", a.State, s); err != nil {
@@ -78,8 +79,9 @@ func (t *Group) selfContained(a *behaviours.Act) (*behaviours.Act, groupState, e
 	return &out, s, nil
 }
 
-// A groupView holds the values of a group that are compared after each action. A value that the
-// specification leaves open is zero in both the expected and the actual view.
+// A groupView is the part of a replica group's state that is compared with the TLA+ specification
+// after each action. One groupView is built from the specification, and one from the real replicas. A
+// value that the specification does not determine is zero in both.
 type groupView[R any] struct {
 	Rep    map[string]R
 	Leader string `tla:",optional"`
@@ -89,8 +91,8 @@ type groupView[R any] struct {
 	Inc    int
 }
 
-// newViews starts a comparison of a replica group with the specification. It returns the expected
-// and the actual values to compare, with only the leader filled in.
+// newViews returns two summaries of a replica group's state for the caller to complete and compare:
+// want for the TLA+ specification, and got for the real replicas. It sets only the leader in each.
 func newViews[R any](g *group, leader replicaSet) (want, got groupView[R]) {
 	want.Rep, got.Rep = map[string]R{}, map[string]R{}
 	want.Leader = leader.String()
@@ -130,7 +132,8 @@ func (g *group) ids(s replicaSet) (ids []int) {
 	return ids
 }
 
-// checkMembers returns an error unless a variable has a value for exactly the group's replicas.
+// checkMembers checks a TLA+ state variable that maps replica names to values. It returns an error
+// unless the keys are exactly the names of the replicas in g.
 func checkMembers[V any](g *group, variable string, values map[string]V) error {
 	for _, m := range g.members[1:] {
 		if _, ok := values[m.name()]; !ok {
@@ -155,7 +158,7 @@ func (m *member) unreadable(field string, want any, err error) *Difference {
 	return &Difference{Field: "rep." + m.name() + "." + field, Want: encode(want), Got: err.Error()}
 }
 
-// set sets a parameter of an action.
+// set stores v, in its JSON form, as the named parameter of TLA+ action a.
 func set(a *behaviours.Act, name string, v any) { a.With[name] = encode(v) }
 
 // unset removes parameters of an action.
@@ -165,16 +168,16 @@ func unset(a *behaviours.Act, names ...string) {
 	}
 }
 
-// setWithout sets the parameter "without" of action a to the replicas s, which take no part in the
-// action. It does nothing if s is empty.
+// setWithout excludes the replicas s from TLA+ action a, for example from a Commit because they
+// cannot receive the op. It lists them in the action's parameter "without", unless s is empty.
 func setWithout(a *behaviours.Act, s replicaSet) {
 	if len(s) > 0 {
 		set(a, "without", s.String())
 	}
 }
 
-// joinSet converts the named parameter of action a from a set of replicas to a comma-separated
-// string, such as r2,r3, which is its form in a scenario.
+// joinSet rewrites one parameter of TLA+ action a from a set of replicas to a comma-separated string,
+// such as "r2,r3". The parameter can then be written as one word in a test script.
 func joinSet(a *behaviours.Act, name string) {
 	var s replicaSet
 	if s.decodeJSON(a.With[name]) {

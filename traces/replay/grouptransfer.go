@@ -133,9 +133,9 @@ func takeGroupDropTransfer(g *group, a *groupAct) error {
 	return g.until(m, replica.Clear, "ReclaimOld")
 }
 
-// dropOvertaken makes a member abandon a snapshot download because its own log has already reached
-// the snapshot's last op. It runs the member to the point where it notices that: just before the
-// install, or when its request for more data times out.
+// dropOvertaken makes replica m abandon a snapshot download that it no longer needs, because its own
+// log has reached the snapshot's last op. A replica checks this only just before the install, or when
+// a request for more data times out. dropOvertaken runs m until one of those happens.
 func (g *group) dropOvertaken(m *member) error {
 	if m.pull.from != 0 && m.pull.asked == nil {
 		return g.until(m, replica.Install, "DropTransfer")
@@ -230,7 +230,8 @@ func (g *group) fromLeader(to int, m *raftpb.Message) error {
 	return g.runConsensus(g.members[to])
 }
 
-// heartbeat delivers a heartbeat from the leader.
+// heartbeat delivers a Raft heartbeat to replica m in the leader's name, so that m learns the current
+// leader and term.
 func (g *group) heartbeat(m *member) error {
 	if g.lead == 0 {
 		return &notTaken{"BecomeLeader"}
@@ -238,8 +239,9 @@ func (g *group) heartbeat(m *member) error {
 	return g.fromLeader(m.ID, &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Commit: ptr[uint64](0)})
 }
 
-// offer starts a snapshot transfer to replica m. It sends m a Raft snapshot message, delivers m's
-// resulting request to the leader, and delivers the leader's offer to m.
+// offer starts a snapshot transfer to replica m, in three messages. A Raft MsgSnap tells m that it
+// needs a snapshot. m then asks the leader for one. The leader replies with an offer, which describes
+// the snapshot that m can download.
 func (g *group) offer(m *member) error {
 	if err := g.heartbeat(m); err != nil {
 		return err
@@ -280,7 +282,8 @@ func (g *group) exchange(m *member, wanted func(*transfer.Message) bool) error {
 	return &notTaken{"snapshot response"}
 }
 
-// resume repeats the snapshot offer unless the member is already fetching from the leader.
+// resume makes replica m start or continue its snapshot download, by having the leader announce the
+// snapshot again. It does nothing if m is already downloading from the leader.
 func (g *group) resume(m *member) error {
 	if m.pull.from == g.lead {
 		return nil
@@ -288,8 +291,8 @@ func (g *group) resume(m *member) error {
 	return g.expect(m, "StageManifest", func() error { return g.offer(m) })
 }
 
-// expect calls the function take, and returns an error unless replica m emits an event of the given
-// action during that call.
+// expect runs the callback, and returns an error unless replica m emits a trace event for the given
+// TLA+ action meanwhile.
 func (g *group) expect(m *member, action observe.Action, take func() error) error {
 	m.seen = m.seen[:0]
 	if err := take(); err != nil {
@@ -301,8 +304,8 @@ func (g *group) expect(m *member, action observe.Action, take func() error) erro
 	return nil
 }
 
-// until runs background job j on replica m until m emits an event of the given action. It returns an
-// error if that does not happen within a fixed number of steps.
+// until runs replica m's background task j, such as a snapshot install, step by step until m emits a
+// trace event for the given TLA+ action. It returns an error if that takes too many steps.
 func (g *group) until(m *member, j replica.Job, action observe.Action) error {
 	const most = 32 // more than any job needs
 	m.seen = m.seen[:0]

@@ -26,9 +26,9 @@ import (
 //	                base                        9 is the last op of the base
 //	                                            of the third incarnation
 
-// implOp converts the specification's op number n to the implementation's. The specification starts
-// each new incarnation with an extra op that the implementation lacks. For such an op, implOp
-// returns the number of the op before it.
+// implOp converts op number n from the TLA+ specification's numbering to the replicas'. The
+// specification begins each new incarnation with a marker op, which the replicas do not have. A
+// marker op is mapped to the last real op before it.
 func (g *group) implOp(n int) op.Number {
 	at := n + base
 	for _, s := range g.begun {
@@ -39,8 +39,9 @@ func (g *group) implOp(n int) op.Number {
 	return g.agreed.withAdmissions(op.Number(max(at, base)))
 }
 
-// specOp converts the implementation's op number n to the specification's. It returns 0 for the
-// setup ops that precede the specification's first op.
+// specOp converts op number n from the replicas' numbering to the TLA+ specification's. It returns 0
+// for the replicas' first ops, which the specification omits: they create the partition, start the
+// first leader's term and register the client session.
 func (g *group) specOp(n op.Number) int {
 	x := max(int(n), base) - base - g.agreed.admissions(n)
 	for _, s := range g.begun {
@@ -51,9 +52,9 @@ func (g *group) specOp(n op.Number) int {
 	return x
 }
 
-// reached converts a replica's progress, given as the implementation's op number n, to the
-// specification's numbering. The specification has an extra op at the start of each new incarnation.
-// Unlike specOp, reached counts such ops as done if they directly follow op n.
+// reached returns how far a replica whose log ends at op n has got in the TLA+ specification's log.
+// The specification begins each new incarnation with a marker op, which replicas do not have. Marker
+// ops that directly follow op n count as reached.
 func (g *group) reached(n op.Number) int {
 	x := g.specOp(n)
 	for slices.Contains(g.begun, x+1) {
@@ -66,8 +67,9 @@ func (g *group) reached(n op.Number) int {
 // log. It returns 1 for an op from before that incarnation.
 func (g *group) raftIndex(n int) uint64 { return uint64(max(g.implOp(n), g.basis) - g.basis + 1) }
 
-// PolicyOf returns the durability policy with which to replay behaviour b. Unless b says otherwise,
-// the policy is "persisted": messages and bookmarks are fsynced before they are acknowledged.
+// PolicyOf returns the durability policy that replicas need in order to reproduce b, an execution of
+// the TLA+ specification. The default is "persisted": messages and bookmarks are fsynced before they
+// are acknowledged.
 func PolicyOf(b *behaviours.Behaviour) (p replica.Policy) {
 	if slices.ContainsFunc(b.Acts, func(a behaviours.Act) bool { return a.Action == "BeginSequence" }) {
 		return replica.Policy{Messages: replica.Replicated, Bookmarks: replica.Replicated}
@@ -85,23 +87,25 @@ func PolicyOf(b *behaviours.Behaviour) (p replica.Policy) {
 	return p
 }
 
-// VariantsOf returns the options of the reset-record design that a replica needs to replay behaviour
-// b. It selects the variant retry-sync if an fsync fails during a purge in b, because only that
-// variant retries the fsync instead of rebooting.
+// VariantsOf returns the options that a reset-record replica needs in order to reproduce b, an
+// execution of the TLA+ specification. It sets RetrySync if b contains a failed fsync during a purge.
+// With that option the replica retries the fsync; without it, the replica would reboot.
 func VariantsOf(b *behaviours.Behaviour) replica.Variants {
 	return replica.Variants{RetrySync: slices.ContainsFunc(b.Acts, func(a behaviours.Act) bool { return a.Action == "SyncFails" && a.With["step"] != nil })}
 }
 
-// A change is one of the Raft membership changes that admit a replica to the group. The field id is
-// that replica, n is the op that carries the change, and step is the specification's name for it.
+// A change is a Raft membership change for a rejoining replica. Rejoining takes several changes, such
+// as adding the replica as a learner and promoting it to a voter. Here step says which change this
+// is, n is its op number, and id is the replica.
 type change struct {
 	n    int
 	id   int
 	step string
 }
 
-// proposeChange makes the leader propose the next membership change that admits a replica to the
-// group. The replica requests each change except the last, which the leader proposes itself.
+// proposeChange makes the leader propose one of the Raft membership changes by which a replica
+// rejoins the group. a.Step selects it: "learner" adds the replica, "voter" promotes it, and "end"
+// completes the change. The replica must request the first two; the leader proposes "end" by itself.
 func (g *group) proposeChange(a *groupAct) error {
 	id, err := replicaOf("of", a.Of, len(g.members)-1)
 	if err != nil {
@@ -139,7 +143,8 @@ func (g *group) proposeChange(a *groupAct) error {
 	return &notTaken{"Join"}
 }
 
-// catchUpLearner replicates the log to a replica that op n has just admitted.
+// catchUpLearner sends the log up to op n to a new Raft learner, if op n is the membership change
+// that added that learner. Otherwise it does nothing.
 func (g *group) catchUpLearner(n int) error {
 	c := g.change
 	if c.n != n || c.step != "learner" {
@@ -190,9 +195,9 @@ func (m *member) losePower(n int) error {
 	return &notTaken{"PowerLoss"}
 }
 
-// takeRejoin makes a replica lose its state, so that it must rejoin the group. It replaces the
-// replica's disk with an empty one. That is unnecessary, and skipped, if the replica lost power under
-// a policy that acknowledges writes without an fsync.
+// takeRejoin performs the TLA+ action Rejoin: it gives a replica an empty disk, so that the replica must
+// rejoin the group as a new member. The disk is kept if the replica lost power under a policy that
+// acknowledges writes without an fsync. Such a replica may have lost writes, so it rejoins anyway.
 func takeRejoin(g *group, a *groupAct) error {
 	m := g.of(a)
 	if !m.Off || g.policy == (replica.Policy{}) {
@@ -271,8 +276,9 @@ func (g *group) startIncarnation(operator bool) error {
 	return nil
 }
 
-// adoptBase prepares a member to continue from the log that the metadata plane chose for the
-// current incarnation. was is the member's configuration in its previous incarnation.
+// adoptBase configures replica m for a new incarnation. Each incarnation starts from one replica's
+// old log, which the metadata plane selects, and adoptBase points m at that log. The argument is m's
+// configuration in its previous incarnation.
 func (m *member) adoptBase(was replica.Config) {
 	past := []replica.Past{{Incarnation: was.Incarnation, Dir: was.Dir}}
 	if was.Base != nil {
@@ -283,9 +289,9 @@ func (m *member) adoptBase(was replica.Config) {
 	m.apart, m.pull, m.saved = false, fetch{}, 0
 }
 
-// checkAgreement checks a replica's report e of a new incarnation. The report gives the position
-// (generation and offset) up to which that incarnation has the same messages as the previous one. If
-// the position is invalid or too high, checkAgreement records a Difference in g.claimed.
+// checkAgreement checks a NewIncarnation event e. In it, a replica claims that the new incarnation has the
+// same messages as the previous one up to some generation and offset. If that position is invalid, or
+// higher than the specification allows, the mismatch is stored in g.claimed and fails the replay.
 func (g *group) checkAgreement(e *observe.Event) {
 	if g.agreed != nil {
 		return // AgreedLog does not model positions

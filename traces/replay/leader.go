@@ -22,8 +22,8 @@ type proposal struct {
 	term uint64
 }
 
-// notDiverged is the value of driver.divergedAt while the replica's journal is a prefix of the
-// leader's log.
+// notDiverged stands in for the op number after which the replica's journal differs from the leader's
+// log, when there is no such op. It is the largest int.
 const notDiverged = int(^uint(0) >> 1)
 
 // propose appends an op to the simulated leader's log.
@@ -36,8 +36,9 @@ func (d *driver) replaceLeader(n int) {
 	d.term++
 }
 
-// commitAs records request r as committed op n in the simulated leader's log. If that log has a
-// different, uncommitted op at n, it simulates a new leader that overwrites the op.
+// commitAs records request r as committed op n in the log of the fake leader, which the test uses to
+// feed a single real follower. If that log has a different, uncommitted op at n, commitAs simulates
+// the election of a new leader that overwrites it.
 func (d *driver) commitAs(n int, r op.Request) error {
 	switch same := n <= len(d.log) && reflect.DeepEqual(d.log[n-1].Request, r); {
 	case n <= d.committed && !same:
@@ -52,8 +53,8 @@ func (d *driver) commitAs(n int, r op.Request) error {
 	return nil
 }
 
-// shared returns the last op that the replica's journal has in common with the simulated leader's
-// log.
+// shared returns the last op on which the journal of the follower under test matches the leader's
+// log. The leader is not a real replica: the test keeps its log in d.log.
 func (d *driver) shared() int { return min(int(d.Replica.View().Last)-1, d.divergedAt) }
 
 // commit informs the replica that op n is committed, and sends it the op if necessary.
@@ -93,8 +94,8 @@ func (d *driver) deliver(n, committed int) error {
 	return d.fromLeader(m)
 }
 
-// takeCut simulates the election of a new leader whose log ends at the op that the action names, so
-// that the replica's later ops will be overwritten.
+// takeCut performs the TLA+ action Cut, a log truncation. It simulates the election of a new leader
+// whose log ends at op a.N. That leader will overwrite the replica's later ops.
 func takeCut(d *driver, a *localAct) error {
 	n, last := a.N, int(d.Replica.View().Last)-1
 	held := n < d.divergedAt && n < len(d.log) // the leader's log has the ops to be cut
@@ -110,7 +111,8 @@ func takeCut(d *driver, a *localAct) error {
 	return nil
 }
 
-// nextTerm starts a new term with the same log, and informs the replica.
+// nextTerm increments the Raft term of the fake leader, as if it had been re-elected without losing
+// any ops. It sends a heartbeat so that the follower under test learns the new term.
 func (d *driver) nextTerm() error {
 	d.term++
 	return d.heartbeat()

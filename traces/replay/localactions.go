@@ -17,9 +17,9 @@ func takeBoot(d *driver, _ *localAct) error {
 	return d.boot()
 }
 
-// take makes the replica perform action a in the way that r describes. Afterwards it discards any
-// copy of the disk that the previous action left in d.image, because such a copy is valid only for a
-// crash that follows directly.
+// take makes the replica perform TLA+ action a, by calling the handler in r. An action may save a
+// copy of the disk in d.image, for use if the very next action is a crash. take therefore discards
+// the copy that the previous action saved.
 func (d *driver) take(r *Row, a *localAct) error {
 	was := d.image
 	err := r.take(d, a)
@@ -39,8 +39,8 @@ func (d *driver) crashImage() *crashfs.Disk {
 
 func takeNothing(*driver, *localAct) error { return nil }
 
-// commitOp commits op number a.N on the replica. If the simulated leader's log does not have that op
-// yet, commitOp first appends o to it.
+// commitOp makes the follower under test receive and commit the op whose number is given in action a.
+// If the fake leader's log does not have that op yet, commitOp first appends operation o to it.
 func (d *driver) commitOp(a *localAct, o operation) error {
 	n := a.N
 	if n == len(d.log)+1 {
@@ -60,7 +60,8 @@ func takeMaterialize(d *driver, a *localAct) error {
 	return d.once(replica.ApplyOne, "Materialize")
 }
 
-// once runs one step of the replica's job j, in which the replica must emit action.
+// once runs a single step of the replica's background task j, such as applying an op. It returns an
+// error unless the step emits a trace event for the given TLA+ action.
 func (d *driver) once(j replica.Job, action observe.Action) error {
 	done, err := d.work(j, action)
 	if err == nil && !done {
@@ -83,8 +84,8 @@ func takePurgeBegin(d *driver, a *localAct) error {
 	return d.until(replica.PurgeOn, "PurgeBegin")
 }
 
-// startPurge commits the purge op of action a and lets the replica begin to apply it, unless the
-// replica is already purging.
+// startPurge commits a purge to generation a.G as op a.N of the log, and lets the replica begin to
+// apply it. It does nothing if the replica is already purging.
 func (d *driver) startPurge(a *localAct) error {
 	if d.Replica.View().Purging {
 		return nil

@@ -8,7 +8,8 @@ import (
 
 // This file compares a group with the states of OrderedGroup and of the modules that extend it.
 
-// logGroupState is a state of OrderedGroup.tla or of a module that extends it.
+// logGroupState is the expected state of a replica group whose purges are ops in the Raft log. It is
+// decoded from a state of the TLA+ module OrderedGroup, or of a module that extends it.
 type logGroupState struct {
 	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	partial
@@ -144,13 +145,14 @@ func (s *logGroupState) viewReplica(m *member, want, got *logReplicaView) *Diffe
 	return nil
 }
 
-// A receivedSnapshot is the snapshot at op N that a replica is receiving. Got counts its chunks.
+// A receivedSnapshot is the TLA+ model's state of a snapshot download. N is the snapshot's last op,
+// Batches is the number of message batches in it, and Got is the number of chunks received so far.
 type receivedSnapshot struct{ N, Batches, Got int }
 
-// view converts the specification's progress of a snapshot download to the values that are compared
-// with the replica: the snapshot's last op, and the number of message batches that have arrived. The
-// specification counts two chunks instead of batches. The first chunk stands for all batches but the
-// last, and the second for the last batch. The rest of the snapshot arrives with the leader's offer.
+// view returns the progress that a real replica's snapshot download should show: the snapshot's last
+// op, and the number of message batches received. The TLA+ model sends every snapshot in two chunks,
+// so view converts chunks to batches. Chunk 1 holds all batches but the last, and chunk 2 the last.
+// Data other than messages is not counted, because it arrives before the first chunk.
 func (x receivedSnapshot) view() stagedView {
 	switch x.Got {
 	case 1:

@@ -23,8 +23,9 @@ func (e *MisreadError) Error() string {
 
 func (e *MisreadError) Unwrap() error { return e.Err }
 
-// each calls act with the index of each action of behaviour b. It stops at the first error or
-// Difference from the specification, and adds the action's place in b to it.
+// each calls act(i) for each step i of b, an execution of the TLA+ specification. It stops when act
+// returns an error or a mismatch between replica and specification. It returns that result, annotated
+// with the step's position in b.
 func each(b *behaviours.Behaviour, act func(i int) (*Difference, error)) (*Difference, error) {
 	for i := range b.Acts {
 		a := &b.Acts[i]

@@ -22,7 +22,8 @@ func keyOf(name string) op.Key {
 	return k
 }
 
-// An operation is an op of the specification's log. opWords lists the fields of each kind.
+// An operation is a log entry as the TLA+ specification represents it, such as an append or a purge.
+// Kind decides which of the other fields are used.
 type operation struct {
 	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	sparse
@@ -35,13 +36,14 @@ type operation struct {
 	Bare       bool   // the store is sent without its generation
 }
 
-// theSession is the ID of the only client session in a replica group's behaviour. A session's ID is
-// the number of the op that registered it. In the specification, the session is registered from the
-// start and has a single append, which the client may retry.
+// theSession is the session ID of the one idempotent producer in the TLA+ models of a replica group.
+// That producer is registered from the start, and makes one append, which it may retry. A session's
+// ID is the number of the op that registered it, here the last of the setup ops (base).
 const theSession op.Session = base
 
-// hasSession reports whether o is an append by the client that has a session. The messages of such an
-// append carry the client's name as their payload.
+// hasSession reports whether o is an append by an idempotent producer, that is, a client whose
+// retries are deduplicated through a session. In the TLA+ models, the names of such clients begin
+// with "c". Their messages carry that name as their payload.
 func (o operation) hasSession() bool { return o.Kind == "append" && strings.HasPrefix(o.Client, "c") }
 
 // request converts o, which is op n of the log, to a client request. The messages of an append are
@@ -78,21 +80,23 @@ func (o operation) request(n int) (op.Request, error) {
 	return op.Request{}, &invalidAction{fmt.Sprintf("op %v has no corresponding client request", tlaText(encode(o)))}
 }
 
-// operandsOf returns the op and the read in an action's parameters, which are zero if absent.
+// operandsOf decodes two parameters of TLA+ action a: the log entry "o" and the client read "q". The
+// result for an absent parameter is the zero value.
 func operandsOf(a *behaviours.Act) (o operation, q query) {
 	_, _ = decode("", a.With["o"], &o), decode("", a.With["q"], &q)
 	return o, q
 }
 
-// Bare reports whether an action stores a consumer offset without its generation.
+// Bare reports whether TLA+ action a commits a consumer offset without naming its generation, as a
+// client that is unaware of purges does.
 func Bare(a *behaviours.Act) bool {
 	o, _ := operandsOf(a)
 	r, err := o.request(1)
 	return err == nil && r.Kind == op.StoreBookmark && r.Bare
 }
 
-// A query is a client's read request, such as a poll, as the specification represents it. readWords
-// lists the fields of each kind.
+// A query is a client's read request as the TLA+ specification represents it. Kind is "poll", "get" (a
+// stored consumer offset) or "list" (the start or end offset), and decides which other fields are used.
 type query struct {
 	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	sparse
@@ -123,8 +127,9 @@ func (q query) request() (*op.Request, error) {
 	return r, nil
 }
 
-// A payload identifies a message as the specification does: by the op that appended it, in
-// decimal, or by the name of a client with a session.
+// A payload is the content of a test message, which also identifies the message. It is normally the
+// decimal number of the op that appended the message. For an idempotent producer it is the producer's
+// name, so that a retry has the same content.
 type payload string
 
 func (p *payload) decodeJSON(v any) bool {
@@ -168,10 +173,10 @@ type replyRecord struct {
 	Payload payload `tla:"p"`
 }
 
-// compare returns the first difference between the specification's reply, want, and the replica's
-// reply r to the read q. The specification identifies a message by its op number, but the replica by
-// its client's name if that client has a session. The parameter log holds the specification's ops
-// for that conversion, and is nil if no client has a session.
+// compare returns the first difference between want, the specification's reply to read q, and the
+// replica's reply r. The specification represents each message by its op number, but a real message
+// from an idempotent producer holds the producer's name. compare translates those numbers to names by
+// looking them up in log, which is nil if there is no such producer.
 func (want reply) compare(log []operation, q *op.Request, r op.Reply) *Difference {
 	for i, x := range want.Records {
 		if n, err := strconv.Atoi(string(x.Payload)); err == nil {

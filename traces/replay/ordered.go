@@ -14,8 +14,8 @@ type progress struct{ steps int }
 func (p progress) begun() bool    { return p.steps >= 1 }
 func (p progress) switched() bool { return p.steps >= 2 }
 
-// takePowerLossOrdered replays a power loss in the purge design "ordered". The action's parameters
-// decide which unsynced changes survive, so that the disk matches the specification's next state.
+// takePowerLossOrdered simulates a power loss for the purge design "ordered". The TLA+ action a says
+// which unsynced disk changes survive, so the real disk ends up as the specification's does.
 func takePowerLossOrdered(d *driver, a *localAct) error {
 	now, err := d.readTagged(d.crashImage())
 	if err != nil {
@@ -45,15 +45,15 @@ func takePowerLossOrdered(d *driver, a *localAct) error {
 	return nil
 }
 
-// survivors selects the message batches and consumer offsets on a disk that survive a power loss.
+// survivors describes which message batches and consumer offsets a simulated power loss leaves on disk.
 type survivors struct {
 	dataDir string // the data directory
 	back    map[string]bool
 	ends    map[string]int64 // by file: the end of its last surviving entry
 }
 
-// leave selects the first s message batches and the first b bookmark entries of directory f to
-// survive the power loss.
+// leave records that a simulated power loss is to keep only the first s message batches and the first
+// b consumer offset entries in f, the parsed files of one directory.
 func (k *survivors) leave(f *directory, s, b int) {
 	k.ends = map[string]int64{}
 	for i, x := range f.Segs {
@@ -74,9 +74,10 @@ func (k *survivors) leave(f *directory, s, b int) {
 	}
 }
 
-// change reports whether an unsynced disk change survives the power loss. Of the message batches and
-// consumer offsets, only those that k selects survive, together with the directory entries of their
-// files. All other kinds of data survive.
+// change reports whether a simulated power loss keeps the unsynced disk change c. In a file of
+// messages or consumer offsets, a write is kept only up to the file offset in k.ends, and the file's
+// creation only if some of its data is kept. Deletions in a directory listed in k.back are undone.
+// All other changes are kept.
 func (k *survivors) change(c crashfs.Change) bool {
 	for g := range k.back { //purgelab:unordered it only tests for a match
 		if c.Path == k.dataDir+"/"+g && c.From != "" {
@@ -111,9 +112,9 @@ type orderedDisk struct {
 	Undoable []int // the removed directories that a power loss can restore
 }
 
-// addDirectory adds f, the directory of generation g, to the disk contents that are compared with
-// the specification. The flag "opened" says that a boot would open this directory. Only then does
-// the comparison include how many of its entries are fsynced.
+// addDirectory adds the files f of generation g to the disk state that is compared with the
+// specification. The counts of fsynced batches and bookmarks are compared only for the generation
+// that a restart would open. They are therefore set to zero unless opened is true.
 func (v *orderedDisk) addDirectory(g int, f directory, opened bool) {
 	if !opened {
 		f.SegsSynced, f.BmsSynced = 0, 0
@@ -133,8 +134,9 @@ func (s *orderedState) view() localView {
 	return s.viewWith(disk, max(s.Disk.Marker.Op, front(f.Ckpt.Applied, f.Segs, f.Bms)))
 }
 
-// openedAtBoot returns the generation whose directory a boot would open, as the TLA+ operator
-// OpenedAtBoot does.
+// openedAtBoot returns the generation whose data the replica would open if it restarted now. Each
+// generation has its own directory, and the choice depends on whether the last purge completed. It
+// mirrors the TLA+ operator OpenedAtBoot.
 func (s *orderedState) openedAtBoot() int {
 	opened := 0
 	switch m := s.Disk.Marker; m.State {
@@ -150,8 +152,9 @@ func (s *orderedState) openedAtBoot() int {
 	return opened
 }
 
-// front returns the highest op number that appears on a disk, in its checkpoint, message batches or
-// bookmarks. It mirrors the TLA+ operator Front.
+// front returns the highest op number on a replica's disk: the maximum over the checkpoint, the
+// message batches and the bookmarks. A restarted replica must apply its log up to that op before it
+// serves clients. It mirrors the TLA+ operator Front.
 func front(checkpoint int, segs []batch, bms []mark) int {
 	if n := len(segs); n > 0 {
 		checkpoint = max(checkpoint, segs[n-1].Op)

@@ -13,8 +13,9 @@ import (
 
 // This file validates the parameters of actions in scenarios.
 
-// parameters lists the required parameters of each action of a single replica. The parameter o stands
-// for an op, and q for a read. All others are written as NAME=VALUE in an action's text.
+// parameters maps each TLA+ action of a single replica to the space-separated names of the arguments
+// that a test script must give it. The name "o" stands for a log op, such as "append 1", and "q" for
+// a client read. A script writes all other arguments as NAME=VALUE.
 var parameters = map[observe.Action]string{
 	"Boot": "", "Serve": "", "ProcessCrash": "", "PowerLoss": "keep", "Answer": "q", "ListOffsets": "start end", "Checkpoint": "", "Reclaim": "", "Compact": "n",
 	"Materialize": "n o", "PurgeBegin": "n g", "PurgeSwitch": "n g", "PurgeComplete": "g", "PurgeDuplicate": "n g",
@@ -33,14 +34,16 @@ var groupParameters = map[observe.Action]string{
 	"ProposeAt": "r n v", "Receive": "r n", "SyncJournal": "r", "CommitBy": "n by", "LosePower": "r n", "ReplaceDisk": "r", "Stop": "r", "Return": "r", "Elect": "r by",
 }
 
-// resetGroupParameters lists the required parameters of each action of a reset-record group.
+// resetGroupParameters maps each TLA+ action of a replica group in the reset-record design to the
+// space-separated names of the arguments that a test script must give it.
 var resetGroupParameters = map[observe.Action]string{
 	"Propose": "n o", "StoreProgress": "n o", "Receive": "r n commit", "Commit": "n", "RequestPurge": "g", "Apply": "r n", "PurgeLocally": "r g",
 	"Answer": "r q", "BecomeLeader": "r", "ProcessCrash": "s", "PowerLoss": "s", "Boot": "r",
 	"OfferTransfer": "r n", "StageManifest": "r", "CommitInstall": "r", "DropTransfer": "r",
 }
 
-// Parameters returns the required parameters of each action that a scenario can take.
+// Parameters returns the TLA+ actions that a test script may contain, for a replica group or for a
+// single replica. It maps each action to the space-separated names of its required arguments.
 func Parameters(design string, group bool) map[observe.Action]string {
 	switch {
 	case !group:
@@ -67,15 +70,16 @@ func checkRequired(a *behaviours.Act, needs string) error {
 	return nil
 }
 
-// textParameters lists the NAME=VALUE parameters of an action's text that are parsed as strings
+// textParameters lists the NAME=VALUE arguments in a test script whose values are parsed as strings
 // instead of numbers.
 var textParameters = []string{"keep", "step", "k", "without", "s", "by", "v"}
 
-// highest is the largest number that an action's text may contain. No behaviour reaches it.
+// highest is the largest number allowed as an argument in a test script. The numbers that TLC
+// generates from the bounded models are all smaller.
 const highest = 9999
 
-// parseNumber parses an action's parameter, or a field of an op, as an integer from least to highest.
-// Some callers allow -1, which stands for the end offset or for a missing generation.
+// parseNumber parses a numeric argument in a test script. The value must be an integer in the range
+// [least, highest]. Some callers allow -1, which stands for the end offset or for a missing generation.
 func parseNumber(name, word string, least int) (float64, error) {
 	n, err := strconv.Atoi(word)
 	if err != nil || n < least || n > highest {
@@ -96,7 +100,8 @@ func replicaOf(name, word string, n int) (int, error) {
 	return i, nil
 }
 
-// checkSupported returns an error if the implementation has no request for an op or read.
+// checkSupported returns an error if the log op or client read in TLA+ action a cannot be converted
+// to a client request that a real replica accepts.
 func checkSupported(a *behaviours.Act) (err error) {
 	switch o, q := operandsOf(a); {
 	case q.Kind != "":

@@ -54,8 +54,9 @@ func (g *group) decideIncarnation(operator bool) error {
 	return fmt.Errorf("%w: the metadata plane did not end incarnation %d", &notTaken{"NewIncarnation"}, g.incarnation)
 }
 
-// needsOperator reports whether all members have reported their logs to the metadata plane and no
-// majority is intact, so that only an operator can start a new incarnation.
+// needsOperator reports whether the metadata plane is unable to start a new incarnation unless an
+// operator forces it. That is so when every replica has told the plane what log it holds, and no
+// majority of them is known to have kept all its acknowledged writes.
 func (g *group) needsOperator() bool {
 	id := g.cluster.Plane.Leader()
 	if id == 0 {
@@ -90,9 +91,9 @@ func (g *group) force() error {
 	return nil
 }
 
-// reportsLate brings a replica that was down when a new incarnation began into that incarnation.
-// Only a defect in the metadata plane lets one begin without it. The replica reports its old log to
-// the plane, and is then set to continue from the log that the plane chose.
+// reportsLate moves replica m into an incarnation that began while m was down. Normally the metadata plane
+// waits for every replica, so this happens only when a defect is switched on. m first tells the plane what
+// its old log holds. It is then configured to start from the same log as the other replicas.
 func (m *member) reportsLate() error {
 	old := *m.missed
 	old.Sink, m.missed = nil, nil

@@ -61,15 +61,15 @@ func (d *driver) checkEnabled(action observe.Action) error {
 	return nil
 }
 
-// ofDown lists the actions that need a stopped replica. ofAny lists those for which the replica may
-// be stopped or running.
+// These lists give the TLA+ actions of a replica group that do not need a running replica. The
+// actions in ofDown require the replica to be stopped. Those in ofAny work in either state.
 var (
 	ofDown = []observe.Action{"Boot", "Rejoin", "Return"}
 	ofAny  = []observe.Action{"LosePower", "ReplaceDisk"}
 )
 
-// wantsDown reports whether an action is possible only while its replica is stopped. Rejoin is such
-// an action, except in AgreedLog.tla, where the rejoining replica is already running.
+// wantsDown reports whether TLA+ action a, such as Boot, requires its replica to be stopped. For Rejoin
+// this depends on the model: the replica is running in AgreedLog.tla, and stopped in all others.
 func (g *group) wantsDown(a observe.Action) bool {
 	return slices.Contains(ofDown, a) && !(g.agreed != nil && a == "Rejoin")
 }

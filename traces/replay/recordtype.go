@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// This file defines how a struct stands for a TLA+ record.
+// A struct embeds one of these empty types to relax how it is decoded from a TLA+ record.
 //
-// Each exported field has its Go name with a lower-case first letter, or the name in its tla tag;
-// the tag "-" hides it. A record must have exactly the fields of its struct, so that a comparison
-// cannot skip one unnoticed. The exceptions are pointers and fields tagged ",optional", which may
-// be absent, and structs that embed one of these markers:
+// By default, the record must have exactly the struct's exported fields, so that a comparison cannot skip
+// one unnoticed. Only pointers and fields tagged ",optional" may be absent. A field's name in the record
+// is its Go name with a lower-case first letter, or the name in its tla tag. The tag "-" hides a field.
 type (
 	partial struct{} // the record may have further fields, which replay does not use
 	sparse  struct{} // as partial, and every field is optional
 )
 
-// A recordType describes the TLA+ record that a Go struct type is decoded from.
+// A recordType is the mapping between the fields of a Go struct type and those of a TLA+ record. It
+// is built by reflection, and used to decode, encode and compare states.
 type recordType struct {
 	fields []field // sorted by name
 	open   bool    // the record may have further fields
@@ -29,8 +29,8 @@ type field struct {
 	optional bool
 }
 
-// in returns the value of field f in the given struct. It returns the invalid Value if the field is
-// optional and zero.
+// The method "in" returns the value of field f of the struct record. If the field is optional and
+// unset, it returns the zero reflect.Value, which callers treat as an absent field.
 func (f field) in(record reflect.Value) reflect.Value {
 	if v := record.FieldByIndex(f.index); !f.optional || !v.IsZero() {
 		return v

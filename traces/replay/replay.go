@@ -62,8 +62,9 @@ func Replay(b *behaviours.Behaviour, defects defect.Set) (*Difference, error) {
 	return follow(b, defects, func(*driver, *behaviours.Act) {})
 }
 
-// follow is like Replay, but for a single replica it calls performed after each action, before the
-// states are compared.
+// follow makes real replicas perform the actions of TLA+ behaviour b, and returns the first
+// difference between their states and the specification's. If b has a single replica, the callback
+// runs after each action, before the states are compared.
 func follow(b *behaviours.Behaviour, defects defect.Set, performed func(*driver, *behaviours.Act)) (*Difference, error) {
 	design, err := replica.ParseDesign(b.Design)
 	if err != nil {
@@ -113,8 +114,8 @@ func declares(b *behaviours.Behaviour, variable string) bool {
 	return len(b.Acts) > 0 && b.Acts[0].State[variable] != nil
 }
 
-// perform makes a single replica perform action a in the way that table t describes. An unknown or
-// impossible action is an error.
+// perform makes a single replica perform TLA+ action a, using the handler that t lists for the action. It
+// returns an error if there is no handler, or if the action is impossible in the replica's state.
 func (d *driver) perform(t *Design, a *localAct) error {
 	i := slices.IndexFunc(t.Rows, func(r Row) bool { return r.Action == a.Action })
 	if i < 0 {
@@ -127,7 +128,8 @@ func (d *driver) perform(t *Design, a *localAct) error {
 	return d.take(&t.Rows[i], a)
 }
 
-// tableOf returns the table that says how to perform the actions of a group's behaviour.
+// tableOf returns the handlers that make a replica group perform each TLA+ action of behaviour b. The
+// choice depends on the model that b was generated from.
 func tableOf(b *behaviours.Behaviour) (*Group, error) {
 	name := b.Design
 	if isAgreed(b) {
@@ -140,7 +142,8 @@ func tableOf(b *behaviours.Behaviour) (*Group, error) {
 	return &Groups[i], nil
 }
 
-// replayGroup is Replay for a group.
+// replayGroup starts a group of real replicas and makes it perform the actions of TLA+ behaviour b.
+// It returns the first difference between the replicas' states and the specification's, or nil.
 func replayGroup(b *behaviours.Behaviour, design replica.Design, defects defect.Set) (*Difference, error) {
 	t, err := tableOf(b)
 	if err != nil {
@@ -171,8 +174,8 @@ func replayGroup(b *behaviours.Behaviour, design replica.Design, defects defect.
 	})
 }
 
-// perform makes the replica group perform action a in the way that table t describes. An unknown or
-// impossible action is an error.
+// perform makes the replica group perform TLA+ action a, using the handler that t lists for the action. It
+// returns an error if there is no handler, or if the action is impossible in the replicas' state.
 func (g *group) perform(t *Group, a *groupAct) error {
 	i := slices.IndexFunc(t.Rows, func(r GroupRow) bool { return r.Action == a.Action })
 	if i < 0 {
@@ -187,8 +190,9 @@ func (g *group) perform(t *Group, a *groupAct) error {
 	return g.claimed.orNil()
 }
 
-// asDifference reports a replica's failure to perform an action as a Difference from the
-// specification. If err means that the action itself is invalid, it returns err instead.
+// asDifference decides who is at fault when a replica fails to perform a TLA+ action with error err.
+// If the input asked for a malformed or impossible action, it returns err as an error. Otherwise the
+// replica deviates from the specification, and it returns that mismatch as a Difference.
 func asDifference(action observe.Action, err error) (*Difference, error) {
 	var diff *Difference
 	var fault *invalidAction

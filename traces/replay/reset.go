@@ -13,9 +13,10 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
-// A partialBoot is a boot that finishes the removal of bookmarks for an interrupted purge. The
-// specification does that in several steps, but the implementation in one call. To see the disk after
-// each step, the driver repeats the boot on a copy of the disk and interrupts it at that step.
+// A partialBoot is a replica restart that the test has stopped halfway. After a crash during a purge,
+// the restart deletes the remaining consumer offsets. That is several steps in the specification, but
+// one call in the replica. To see the disk after each step, the test reruns the restart on a copy of
+// the disk and interrupts it at that step.
 type partialBoot struct {
 	before *crashfs.Disk // the disk before the boot
 	last   vfs.Label     // the last disk call to complete; if empty, stop before the bookmark cleanup
@@ -29,8 +30,9 @@ const (
 	syncBookmarks  = "purge.bookmark.dirsync"
 )
 
-// image boots the replica on a copy of the disk, and crashes it at the disk call that o selects. It
-// returns the resulting disk, and whether the boot reached that call.
+// image boots the replica on a copy of the disk, and crashes it after the file system call named by
+// o.last and o.times. If o.last is empty, it crashes before the first consumer offset is deleted. It
+// returns the resulting disk, and whether the boot got that far.
 func (o *partialBoot) image(d *driver) (disk *crashfs.Disk, there bool) {
 	disk = o.before.Clone()
 	stop := host.Trigger{Label: string(o.last), Nth: o.times, After: true}
@@ -62,8 +64,9 @@ func takeBootReset(d *driver, a *localAct) error {
 	return nil
 }
 
-// advanceBoot continues an interrupted boot until it has completed the disk call with the given
-// label. If the boot makes that call repeatedly, the parameter "times" selects the occurrence.
+// advanceBoot takes a replica restart that the test has stopped halfway, and runs it up to a later
+// file system call. Each such call carries a label that names its call site. The restart stops after
+// the nth call with the label given in last, where n is the argument times.
 func (d *driver) advanceBoot(last vfs.Label, times int, action observe.Action) error {
 	next := partialBoot{d.partialBoot.before, last, times}
 	disk, there := next.image(d)
@@ -206,13 +209,15 @@ func isPrefix[E comparable](some, list []E) bool {
 	return len(some) <= len(list) && slices.Equal(some, list[:len(some)])
 }
 
-// nextCall maps each stage of a reset-record purge, as the specification names it, to the label of
-// the purge's next disk call. Replay makes that call fail to simulate a failed purge step.
+// nextCall is used to inject a disk error into a purge of the reset-record design. Its keys are the
+// specification's names for how far the purge has got. Each value names the file system call that the
+// purge makes next, which is the call to fail.
 var nextCall = map[string]string{
 	"reset": unlinkSegment, "unlinked": syncSegments, "empty": "purge.reset", "clean": unlinkBookmark, "cleaned": "purge.gen",
 }
 
-// takeStepFails makes the disk call of the purge's next step fail.
+// takeStepFails performs the TLA+ action StepFails: it injects a disk error into the next file system
+// call of a running purge. a.Step says how far the purge has got, and so which call that is.
 func takeStepFails(d *driver, a *localAct) error {
 	label, ok := nextCall[a.Step]
 	if !ok {
@@ -228,13 +233,13 @@ func takeStepFails(d *driver, a *localAct) error {
 	return d.failing(faultfs.FailBefore, label, a.Action)
 }
 
-// nextDirSync maps a completed step of a purge to the label of the next step's directory fsync, if
-// it has one.
+// nextDirSync names the directory fsync that a purge makes after deleting files. The keys are the
+// specification's purge stages: "unlinked" for the segment files, and "clean" for the bookmark files.
 var nextDirSync = map[string]string{"unlinked": syncSegments, "clean": syncBookmarks}
 
-// takeSyncFails makes a directory fsync of a purge fail, so that the directory's changes stay visible
-// but are not durable. The implementation has two bookmark directories and the specification only
-// one; for bookmarks, the fsync of the first directory fails.
+// takeSyncFails performs the TLA+ action SyncFails: it fails a directory fsync during a purge, so that the
+// deletions stay visible but are not durable. The specification has one directory of consumer offsets, but
+// the replica fsyncs two in turn. In that case the first fsync is the one that fails.
 func takeSyncFails(d *driver, a *localAct) error {
 	label, ok := nextDirSync[a.Step]
 	if !d.variants.RetrySync || !ok {
@@ -243,7 +248,8 @@ func takeSyncFails(d *driver, a *localAct) error {
 	return d.failing(faultfs.NamesForget, label, a.Action)
 }
 
-// failing runs purge steps until the disk call with the given label has failed.
+// failing injects a fault into the file system call that label names, and runs the replica's current
+// purge until it hits the fault. The argument how is the kind of fault.
 func (d *driver) failing(how faultfs.Action, label string, action observe.Action) error {
 	rule, err := faultfs.Parse(string(how) + " label=" + label)
 	if err != nil {

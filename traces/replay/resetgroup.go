@@ -13,7 +13,8 @@ import (
 // consumer is the only consumer that stores an offset in ResetRecordGroup.tla.
 var consumer = op.Key{ID: 1}
 
-// consumerPoll is the only kind of read in ResetRecordGroup.tla.
+// consumerPoll is a poll that continues from the consumer's stored offset. The TLA+ model of a
+// reset-record group has no other read, so every read in that model is replayed as this request.
 var consumerPoll = query{Kind: "poll", Key: keyName(consumer), Strategy: "next", Max: 100, Reset: "earliest"}
 
 func takeResetPropose(g *group, a *groupAct) error {

@@ -5,8 +5,9 @@ import "purgelab/impl/replica"
 // This file performs the snapshot transfers of a reset-record group. Its specification
 // stages a whole snapshot in one action.
 
-// takeResetOffer makes the leader offer a snapshot in the reset-record design. It first lets any
-// earlier offer expire, because in this design an offer stays open even after a purge.
+// takeResetOffer makes the leader of a reset-record group offer its followers a new snapshot to
+// download. It first waits until any earlier offer times out. In this design a purge does not
+// withdraw an offer, so the leader would otherwise keep serving the old snapshot.
 func takeResetOffer(g *group, a *groupAct) error {
 	if g.of(a).Replica.View().Offers != 0 {
 		if err := takeDropOffer(g, a); err != nil {

@@ -24,8 +24,8 @@ type resetGroupState struct {
 	Given map[string]struct{ N int } `tla:",optional"` // the op of each staged snapshot
 }
 
-// A resetEntry is an op of the log: an append of message ID, a store of an offset, or a deletion
-// of all records.
+// A resetEntry is a Raft log entry in the TLA+ model of a reset-record group. It appends one message
+// (identified by the field ID), stores a consumer offset, or deletes all records.
 type resetEntry struct {
 	//lint:ignore U1000 recordtype.go reads this marker by reflection
 	sparse
@@ -166,7 +166,8 @@ func (s *resetGroupState) completeParameters(a *behaviours.Act) {
 	}
 }
 
-// setRequest sets the parameters of action a to the client request that produces log entry e.
+// setRequest derives the client request that produces e, a Raft log entry of the TLA+ model. It stores
+// that request in the parameters of TLA+ action a, so that the test can send it to the real leader.
 func (s *resetGroupState) setRequest(a *behaviours.Act, e resetEntry) {
 	switch e.Kind {
 	case "advance":

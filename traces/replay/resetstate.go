@@ -31,8 +31,8 @@ type file[E any] struct {
 	Synced  int
 }
 
-// A version is one entry of a consumer's bookmark file in the specification: a stored offset with
-// its purge generation.
+// A version is one stored value of a consumer's offset, with its purge generation. The TLA+
+// specification models each consumer's bookmark file as a sequence of these values, oldest first.
 type version struct {
 	bookmark
 	Generation int `tla:"g"`
@@ -46,14 +46,14 @@ type resetDisk struct {
 	Files      map[string]bookmarkFile
 }
 
-// bookmarkFile holds the values in one consumer's bookmark file that are compared with the
-// specification: the newest stored offset (Now), the one as of the checkpoint (Then), and the newest
-// durable one (Stable).
+// bookmarkFile summarizes the file that holds the history of one consumer's stored offset, for
+// comparison with the specification. Now is the latest offset. Then is the offset at the time of the
+// last checkpoint. Stable is the latest offset that would survive a power loss.
 type bookmarkFile struct{ Now, Then, Stable *bookmark }
 
-// addFile adds one consumer's bookmark file to the disk contents that are compared with the
-// specification. It takes the list of all offsets that the file holds, and the list of those that
-// would survive a power loss.
+// addFile adds one consumer's bookmark file to the disk state that is compared with the
+// specification. The file holds a history of the consumer's stored offset. The slice all is that
+// history, oldest first, and durable is the part that would survive a power loss.
 func (v *resetDisk) addFile(key string, all, durable []bookmark) {
 	if len(all) == 0 {
 		return
@@ -65,7 +65,8 @@ func (v *resetDisk) addFile(key string, all, durable []bookmark) {
 	v.Files[key] = f
 }
 
-// newest returns the last version of a bookmark that was stored by an op up to n, or nil.
+// newest returns a consumer's stored offset as of op n, or nil if it had none. The slice versions is
+// the history of that offset, oldest first.
 func newest(versions []bookmark, n int) *bookmark {
 	for _, v := range slices.Backward(versions) {
 		if v.Op <= n {

@@ -12,18 +12,18 @@ import (
 // This file restarts op numbers in the reset-record design, after all machines lose power
 // under a replicated policy or the partition is recreated.
 
-// restartLabel identifies a directory fsync that a reset-record replica makes at boot, when a power
-// loss has wiped its log and op numbers must start again. The boot makes this call twice, and the
-// second call makes the new numbering durable.
+// restartLabel names the directory fsync at which a test crashes a booting reset-record replica. The
+// replica makes this call when a power loss has wiped its whole log, and it starts a new log from op
+// 1. It makes the call twice, and the new log is durable after the second.
 const restartLabel = "replica.sequence.dirsync"
 
 // volatile reports whether, under the replica's design and durability policy, a power loss wipes the
 // whole log, so that op numbers start again.
 func (d *driver) volatile() bool { return host.Volatile(d.design, d.policy) }
 
-// takeBeginSequence replays the action BeginSequence, in which a power loss wipes a reset-record
-// replica's log and op numbers start again. It cuts the power, boots the replica, and crashes it as
-// soon as the new numbering is durable.
+// takeBeginSequence simulates a power loss that wipes a reset-record replica's whole log, so that the
+// replica starts a new log from op 1. It cuts the power, boots the replica, and crashes it as soon as
+// the new log is durable. The specification calls this action BeginSequence.
 func takeBeginSequence(d *driver, a *localAct) error {
 	if !d.volatile() {
 		return &invalidAction{fmt.Sprintf("BeginSequence requires reset-record with a replicated policy, not %+v", d.policy)}
@@ -41,11 +41,12 @@ func takeBeginSequence(d *driver, a *localAct) error {
 	return nil
 }
 
-// clearLog forgets the leader's log.
+// clearLog empties the log of the fake leader that the test simulates. It is called when the replica
+// starts again from op 1, because its log was wiped or the partition was re-created.
 func (d *driver) clearLog() { d.log, d.committed, d.divergedAt, d.cut = nil, 0, notDiverged, 0 }
 
-// takeRecreate deletes the partition and creates it again. It leaves the old files in
-// place, because their removal is never guaranteed.
+// takeRecreate performs the TLA+ action Recreate: it deletes the partition and creates it again in a
+// new directory. It leaves the old files on disk, because a replica must not rely on their removal.
 func takeRecreate(d *driver, _ *localAct) error {
 	d.partialBoot = nil
 	d.processCrash()

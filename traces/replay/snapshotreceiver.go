@@ -40,7 +40,8 @@ type snapshotPoint struct {
 	Floor      int
 }
 
-// offeredBy returns the identity of the snapshot that the leader offers to the replica in action a.
+// offeredBy returns which snapshot the leader offers to the replica, according to the parameters of
+// TLA+ action a.
 func offeredBy(a *localAct) snapshotPoint {
 	if a.X != nil {
 		return *a.X
@@ -54,9 +55,9 @@ func (c *incoming) interrupted() {
 	c.sender, c.asked, c.installed, c.holding, c.withheld = nil, nil, nil, false, nil
 }
 
-// withhold buffers event e, and returns true, if e is a snapshot install (CommitInstall) or follows
-// one. An install also reboots the replica, but the specification has a separate Boot action, so
-// these events must not reach the sink before that action.
+// withhold delays trace events so that they match the specification's order, and reports whether it
+// has buffered e. A real replica installs a snapshot and restarts in one call, but the specification
+// restarts it in a later Boot action. The install event and all later ones are buffered until then.
 func (c *incoming) withhold(e observe.Event) bool {
 	if c.holding = c.holding || e.Action == "CommitInstall"; c.holding {
 		c.withheld = append(c.withheld, e)
@@ -64,7 +65,8 @@ func (c *incoming) withhold(e observe.Event) bool {
 	return c.holding
 }
 
-// release passes the withheld events to sink.
+// release forwards to sink the trace events that have been buffered since a snapshot install, and
+// stops buffering. It is called when the specification reaches the restart that follows the install.
 func (c *incoming) release(sink observe.Sink) {
 	for _, e := range c.withheld {
 		if sink != nil {
@@ -74,7 +76,8 @@ func (c *incoming) release(sink observe.Sink) {
 	c.holding, c.withheld = false, nil
 }
 
-// offer offers snapshot x to the replica, and requires the replica to respond with the given action.
+// offer makes the fake leader offer snapshot x to the replica for download. It returns an error unless the
+// replica then emits the given trace event: StageManifest if it accepts, or RefuseTransfer.
 func (d *driver) offer(x snapshotPoint, action observe.Action) error {
 	if err := d.checkOp(x.Op, 0); err != nil {
 		return err
@@ -104,8 +107,8 @@ func (d *driver) offer(x snapshotPoint, action observe.Action) error {
 	return d.expect(action, func() error { return d.deliverTransfer(&transfer.Message{Offer: m, ID: m.ID()}) })
 }
 
-// expect calls the function take, and returns an error unless the replica emits an event of the
-// given action during that call.
+// expect runs the callback, and returns an error unless the replica emits a trace event for the given
+// TLA+ action meanwhile.
 func (d *driver) expect(action observe.Action, take func() error) error {
 	seen := len(d.events)
 	if err := take(); err != nil {
@@ -122,7 +125,8 @@ func (d *driver) deliverTransfer(m *transfer.Message) error {
 	return d.step(replica.Input{Message: &replica.Message{From: leader, To: self, Incarnation: 1, Member: leader, Transfer: m}})
 }
 
-// resume repeats the snapshot offer after a crash.
+// resume restarts a snapshot download that a crash of the replica interrupted, by making the fake
+// leader offer the same snapshot again. It does nothing if no download was interrupted.
 func (d *driver) resume() error {
 	if d.incoming.sender != nil || d.incoming.state.Op == 0 {
 		return nil
@@ -153,7 +157,8 @@ func takeStageManifest(d *driver, a *localAct) error {
 	return nil
 }
 
-// takeCompact compacts the journal up to the checkpoint and removes the files.
+// takeCompact performs the TLA+ action Compact: it makes the replica delete the journal files that
+// its checkpoint covers. It returns an error unless the journal then begins after op a.N.
 func takeCompact(d *driver, a *localAct) error {
 	if int(d.Replica.View().Last)-1 == a.N {
 		if err := d.nextTerm(); err != nil {
@@ -190,10 +195,13 @@ func takeRefuseTransfer(d *driver, a *localAct) error {
 	return err
 }
 
-// withImage calls the function take and saves a copy of the disk from the middle of that call in
-// d.image, so that a following crash can start from it. The copy is made just before the first disk
-// call with the given label that follows a call with the label in "after". An empty label matches
-// any call. If there is no such call, it saves the final disk.
+// withImage runs the callback, and saves in d.image a copy of the disk from partway through it. If
+// the next action is a crash, it uses that copy.
+//
+// Two labels of file system calls select the moment. withImage waits for a call labelled with the
+// first argument, and copies the disk just before the next call labelled with the second. An empty
+// first label means no wait, and an empty second label matches any call. If the moment never comes,
+// it copies the final disk.
 func (d *driver) withImage(after, label vfs.Label, take func() error) error {
 	passed := after == ""
 	var image *crashfs.Disk

@@ -40,15 +40,16 @@ func (d *driver) applyAll(log []proposal) error {
 // leaderSink wraps an event sink, and sets the replica of each event to the leader's ID.
 type leaderSink struct{ observe.Sink }
 
-// Observe forwards e to the wrapped sink as an event of the leader.
+// Observe sets the replica ID of trace event e to the leader's, and forwards e to the embedded Sink.
 func (w leaderSink) Observe(e observe.Event) {
 	e.Replica = leader
 	w.Sink.Observe(e)
 }
 
-// advanceLeader makes the real leader replica, if Drive.ShowLeader started one, apply the log up to
-// the last op of snapshot x. In the reset-record design it is called only when a snapshot is
-// offered, because only the offer says at which op the leader must have purged.
+// advanceLeader updates the optional second replica that produces the leader's trace events in a test
+// of one follower. It makes that replica apply the log up to the last op of snapshot x. In the
+// reset-record design it is called only when the follower is offered x, because the op at which the
+// leader purged is not known earlier.
 func (d *driver) advanceLeader(x snapshotPoint) error {
 	l := d.incoming.leader
 	if l == nil || x.Op <= len(l.log) {
@@ -63,7 +64,8 @@ func (d *driver) advanceLeader(x snapshotPoint) error {
 	return l.applyAll(slices.Clone(d.log[:x.Op]))
 }
 
-// reportOffer emits the leader's OfferTransfer event.
+// reportOffer records in the trace that the leader has offered the follower the snapshot with
+// manifest m. It does nothing if the test does not record the leader's events.
 func (d *driver) reportOffer(m *transfer.Manifest) {
 	if d.incoming.leader == nil {
 		return
@@ -121,8 +123,10 @@ func (d *driver) offering(x snapshotPoint) (*transfer.Sender, *transfer.Manifest
 	return s, m, nil
 }
 
-// purgeAt makes a reset-record replica purge at the moment when its journal ends at x.Floor, the last
-// op that the purge must remove. It pads the journal with uncommitted ops if necessary.
+// purgeAt reproduces the purge that precedes snapshot x, on the reset-record replica that is to send
+// x. In this design a purge removes every op in the journal, committed or not. purgeAt therefore
+// fills the journal up to x.Floor, the last op to remove, and then purges. If log is too short, it
+// adds uncommitted ops.
 func (d *driver) purgeAt(log []proposal, x snapshotPoint) error {
 	if x.Generation == 0 {
 		return nil
@@ -157,8 +161,9 @@ func (d *driver) saved() (int, error) {
 	return now.directories[now.present].Ckpt.Applied, nil
 }
 
-// engine opens a storage engine on the replica's disk, with the given defects switched on. It tells
-// the engine that the log ends at the specification's op n.
+// engine opens a storage engine on the replica's disk, with the given defects switched on, so that a
+// snapshot can be read from it. The engine needs to know the last op of the log; n gives that op in
+// the specification's numbering.
 func (d *driver) engine(n int, defects defect.Set) (engine.Engine, error) {
 	o := engine.Options{
 		FS: d.Disk.FS(), Dir: d.dir, Identity: d.identity, Defects: defects, HighestOp: func() op.Number { return op.Number(n) + 1 },

@@ -17,8 +17,8 @@ import (
 
 // This file reads staged and installed snapshots from a disk.
 
-// dataDirOn returns the replica's current data directory, which changes with each snapshot install.
-// It reads the name from the replica's file "member".
+// dataDirOn returns the path of the replica's current data directory on fs. Each snapshot install
+// switches to a new directory under p.dir, and stores that directory's name in the file "member".
 func (p location) dataDirOn(fs vfs.FS) (string, error) {
 	b, answer, err := record.Read(fs, p.dir+"/member", p.identity)
 	if answer != record.Value {
@@ -51,8 +51,8 @@ func (s *stage) messages(fs vfs.FS) (*directory, error) {
 	return s.readDirectory(fs, s.generationDir())
 }
 
-// generationDir returns the directory of the received snapshot's messages, in the layout of package
-// engine/tagged.
+// generationDir returns the directory that holds the messages of the snapshot being received. It
+// applies to the designs ordered and advance, which keep each generation N in a directory gen-N.
 func (s *stage) generationDir() string {
 	return s.dataDir + "/gen-" + strconv.Itoa(int(s.m.Point.Generation))
 }
@@ -85,8 +85,8 @@ func (d *driver) staging(fs vfs.FS, present string) (*stage, error) {
 	return s, nil
 }
 
-// whole reports whether the snapshot being received has its checkpoint on the disk and, if the
-// partition was ever purged, its purge record.
+// whole reports whether the replica has written the metadata files of the snapshot that it is receiving.
+// These are the checkpoint and, if the partition was ever purged, the file that records the last purge.
 func (s *stage) whole(fs vfs.FS) bool {
 	there := func(file string) bool {
 		_, answer, _ := record.Read(fs, file, s.identity)
@@ -99,8 +99,8 @@ func (s *stage) whole(fs vfs.FS) bool {
 	return there(in+"/checkpoint") && (s.m.Point.Generation == 0 || there(s.dataDir+last))
 }
 
-// stageState is the specification's state of a snapshot being received. TransferReset.tla
-// identifies the snapshot by the field X, and Transfer.tla by its last op N.
+// stageState is the TLA+ specification's state of a snapshot download. In the reset-record design, the
+// field X identifies the snapshot. In the other designs, the field N does, by the snapshot's last op.
 type stageState struct {
 	N      int           `tla:",optional"`
 	X      snapshotPoint `tla:",optional"`
@@ -109,7 +109,8 @@ type stageState struct {
 	State  string        // whether its records are written: yes, no or, with a defect, unsynced
 }
 
-// stageView holds the values of a snapshot being received that are compared with the specification.
+// stageView describes the progress of a snapshot download. One is built from the TLA+ specification
+// and one from the replica's disk, and the two are compared.
 type stageView struct {
 	N     int
 	X     snapshotPoint
@@ -118,8 +119,9 @@ type stageView struct {
 	State string
 }
 
-// view returns the values that the specification expects of a snapshot being received. The parameter
-// kept is the number of chunks that are known to be durable; after an fsync, all received chunks are.
+// view returns the progress that the replica's snapshot download should show in specification state
+// s. The argument is the number of chunks known to be durable. It is ignored if s says that all
+// received chunks are fsynced.
 func (s *stageState) view(kept int) stageView {
 	if s.Synced {
 		kept = s.Got
@@ -127,8 +129,9 @@ func (s *stageState) view(kept int) stageView {
 	return stageView{s.N, s.X, s.Got, kept, s.State}
 }
 
-// readTransfers adds three things to the view out: the snapshot being received, the last installed
-// snapshot, and the op at which the journal starts.
+// readTransfers reads the replica's snapshot state from its disk, and stores it in *out for
+// comparison with the specification. That state is the download in progress, the last installed
+// snapshot, and the op after which the journal begins.
 func (d *driver) readTransfers(out *localView) error {
 	disk := d.crashImage()
 	fs := disk.FS()
@@ -177,8 +180,9 @@ func (p location) firstOf(fs vfs.FS, dataDir string) (int, error) {
 	return number(n), err
 }
 
-// stagedSurvivors returns a predicate that says which unsynced writes of a partly received snapshot
-// survive the power loss a. It selects them to match the specification's next state.
+// stagedSurvivors returns a predicate that reports which unsynced writes of a partly downloaded
+// snapshot survive a simulated power loss. It keeps the data that the specification still has after
+// its PowerLoss action, a.
 func (d *driver) stagedSurvivors(a *localAct) (func(crashfs.Change) bool, error) {
 	all := func(crashfs.Change) bool { return true }
 	is := a.after.common()

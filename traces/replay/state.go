@@ -73,7 +73,8 @@ type commonState struct {
 	Journal *struct{ First, Held int }
 }
 
-// decodeState decodes the state after an action.
+// decodeState decodes the TLA+ state that TLC recorded after action a, from JSON into the Go struct
+// for purge design t.
 func (t *Design) decodeState(a *behaviours.Act) (localState, error) {
 	variables := a.State
 	if up := variables["up"]; up == "down" || up == nil { // mem is then a placeholder with other fields
@@ -109,8 +110,9 @@ type bookmark struct {
 	Offset int `tla:"o"`
 }
 
-// view returns the in-memory state m in the form in which it is compared with the specification. It
-// drops the consumers that have no stored offset, and clears the field Orphan.
+// view normalizes a replica's in-memory state, so that the specification's and the real one can be
+// compared. It drops the consumers that have no stored offset. It also clears Orphan, a variable that
+// only the specification has.
 func (m memory) view() memory {
 	stored := map[string]bookmark{}
 	for key, b := range m.Bookmarks { //purgelab:unordered each goes under its own key
@@ -135,7 +137,8 @@ func memoryOf(r *replica.Replica, f *engine.Facts, number func(op.Number) int) m
 	return m
 }
 
-// A localView holds the values of a single replica that are compared after each action.
+// A localView is the part of a single replica's state that is compared with the TLA+ specification
+// after every step of a replay. One is built from the specification, and one from the real replica.
 type localView struct {
 	Disk any // an orderedDisk, an advanceDisk or a resetDisk
 	Up   string
@@ -148,9 +151,9 @@ type localView struct {
 	Stage stageView
 }
 
-// viewWith returns the values that the specification expects of a replica, given those that it
-// expects of the disk. The parameter "front" is the highest op number on that disk. A recovering
-// replica is expected to serve clients once it has applied that op.
+// viewWith returns the state that a real replica should have in specification state s. The caller
+// supplies the expected disk contents, and the highest op number on that disk (front). A restarted
+// replica should serve clients once it has applied that op.
 func (s *commonState) viewWith(disk any, front int) localView {
 	v := localView{Disk: disk, Up: s.Up}
 	if s.Up == "replay" && s.Mem.Applied >= front {
@@ -171,7 +174,8 @@ func (s *commonState) viewWith(disk any, front int) localView {
 	return v
 }
 
-// view reads, from the replica and its disk, the values that are compared with the specification.
+// view reads the actual state of the replica under test, for comparison with the specification. It
+// covers the disk contents, journal length and in-memory state and, if transfers is true, snapshots.
 func (d *driver) view(t *Design, transfers bool) (localView, error) {
 	disk, err := t.readDisk(d)
 	if err != nil {

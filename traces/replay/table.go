@@ -9,8 +9,8 @@ import (
 // This file maps each action of the specification to the driver's function and to the code
 // that implements it. testdata/actions.md is generated from it.
 
-// Row is an entry of the replay table. It describes how a single replica is made to perform one
-// action of the specification.
+// Row maps one TLA+ action to the handler that makes a single real replica perform it. Its text
+// fields document that mapping.
 type Row struct {
 	Action observe.Action
 	Call   string // what the driver does
@@ -19,7 +19,8 @@ type Row struct {
 	take   func(*driver, *localAct) error
 }
 
-// Design describes how a single replica of one purge design is replayed.
+// Design holds what is needed to test a single replica of one purge design against its TLA+
+// specification: a handler for each action, and the functions that read the states to compare.
 type Design struct {
 	Name string
 	Rows []Row
@@ -29,14 +30,16 @@ type Design struct {
 	readDisk func(*driver) (any, error)
 }
 
-// Table describes, for each purge design, how a single replica is replayed.
+// Table lists, for each purge design, the handlers that make a single real replica perform the
+// actions of the design's TLA+ specification.
 var Table = []Design{
 	{"ordered", orderedRows, func() localState { return new(orderedState) }, (*driver).readOrderedDisk},
 	{"advance", advanceRows, func() localState { return new(advanceState) }, (*driver).readAdvanceDisk},
 	{"reset-record", resetRows, func() localState { return new(resetState) }, (*driver).readResetDisk},
 }
 
-// GroupRow describes how a replica group is made to perform an action of the specification.
+// GroupRow maps one TLA+ action to the handler that makes a group of real replicas perform it. The
+// embedded Row names the action and documents the mapping.
 type GroupRow struct {
 	Row
 	take func(*group, *groupAct) error
@@ -46,7 +49,8 @@ func groupRow(action observe.Action, call, code, note string, take func(*group, 
 	return GroupRow{Row{Action: action, Call: call, Code: code, Note: note}, take}
 }
 
-// Group describes how a group of replicas is replayed.
+// Group holds what is needed to test a group of replicas against one TLA+ model: a handler for each
+// action, and the type into which the model's states are decoded.
 type Group struct {
 	Name string
 	Rows []GroupRow
@@ -54,7 +58,8 @@ type Group struct {
 	newState func() groupState
 }
 
-// Groups describes the replay of a replica group for each purge design, and for AgreedLog.tla.
+// Groups lists the handlers that make a group of real replicas perform TLA+ actions. It has an entry
+// for each purge design, and one for AgreedLog.tla, the model of quorum replication.
 var Groups = []Group{
 	{"ordered", slices.Concat(logGroupRows, transferGroupRows), newLogGroupState},
 	{"advance", slices.DeleteFunc(slices.Concat(logGroupRows, transferGroupRows), func(r GroupRow) bool { return purging[r.Action] }), newLogGroupState},

@@ -27,7 +27,8 @@ type directory struct {
 	SegsSynced, BmsSynced int
 }
 
-// checkpoint is the parsed checkpoint record in a generation's directory.
+// checkpoint holds the fields of a replica's checkpoint file, parsed for comparison with the
+// specification. Each purge generation has its own directory with such a file.
 type checkpoint struct{ Applied, Boundary, Settled, Start, End int }
 
 // A batch holds the N messages that one op appended, starting at offset Base.
@@ -36,13 +37,15 @@ type batch struct {
 	extent
 }
 
-// extent locates an entry on the disk: its file, and its end within that file.
+// extent locates a message batch or a stored consumer offset on disk: its file, and the byte offset
+// at which it ends.
 type extent struct {
 	file string
 	end  int64
 }
 
-// A mark is an entry in the log file of consumer offsets.
+// A mark is one write of a bookmark, parsed from the append-only file of consumer offsets. It adds
+// the consumer's key and the write's location on disk to the bookmark.
 type mark struct {
 	bookmark
 	Key string
@@ -65,7 +68,8 @@ type layout struct {
 	directories map[int]*directory
 }
 
-// readTagged parses a disk image in the layout of package engine/tagged.
+// readTagged parses a replica's files on a simulated disk, for the designs ordered and advance. Their
+// storage engine, engine/tagged, keeps a purge marker file and one directory for each generation.
 func (p location) readTagged(disk *crashfs.Disk) (*layout, error) {
 	fs := disk.FS()
 	dataDir, err := p.dataDirOn(fs)
@@ -189,7 +193,8 @@ func (f *directory) readMarks(fs vfs.FS, name string) error {
 	return nil
 }
 
-// readNowAndDurable parses the disk as it is, and as the worst power loss would leave it.
+// readNowAndDurable applies the parser read to the replica's disk twice. The result "now" is from the
+// current contents. The result "durable" is from a copy that has lost all unsynced writes.
 func readNowAndDurable[L any](d *driver, read func(*crashfs.Disk) (L, error)) (now, durable L, err error) {
 	if now, err = read(d.crashImage()); err != nil {
 		return now, durable, err

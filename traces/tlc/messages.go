@@ -49,8 +49,9 @@ const (
 	maxLine               = 64 << 20
 )
 
-// readMessages passes every framed message to message, and every line outside a frame to line. It
-// drops an unfinished last frame, which a killed process leaves.
+// readMessages parses the output of TLC's -tool mode, which wraps each message in STARTMSG and ENDMSG
+// lines. It calls the first callback for each such message, and the second for every other line. It
+// drops an unfinished last message, which a killed process leaves.
 func readMessages(r io.Reader, message func(Message), line func(string)) error {
 	in := bufio.NewScanner(r)
 	in.Buffer(make([]byte, 64<<10), maxLine)

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 )
 
-// subdirectories lists where modules are searched for after a specification's own directory. TLA+
-// module names are global, so a module has the same name in whichever of them it is stored.
+// subdirectories lists the subdirectories of a specification that are also searched for TLA+ modules.
+// TLA+ has one global namespace, so the subdirectory is not part of a module's name.
 var subdirectories = []string{"refinement", "models", "simulation"}
 
 // SearchPath returns the directories that hold the modules of the given specification
