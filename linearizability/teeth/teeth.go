@@ -177,9 +177,9 @@ type Cell struct {
 	Replay string `json:"replay,omitempty"` // a command that reproduces the result
 }
 
-// newCell returns the initial table entry for whether checking method l catches defect t. The check
-// is to be run if l is among the selected layers and is required to catch t. The entry's Outcome is
-// then left empty. Otherwise it is NotExpected.
+// newCell returns a record for the result of testing one layer of checks, l, against one defect, t.
+// An empty Outcome means that the test has yet to run. The Outcome is NotExpected if l is not
+// selected or is not required to catch t.
 func newCell(t *Tooth, l Layer, layers []Layer) Cell {
 	c := Cell{Defect: t.Name, Layer: l}
 	if !t.must(l) || !slices.Contains(layers, l) {

@@ -66,7 +66,8 @@ func (c *incoming) withhold(e observe.Event) bool {
 }
 
 // release forwards to sink the trace events that have been buffered since a snapshot install, and
-// stops buffering. It is called when the specification reaches the restart that follows the install.
+// stops buffering. The replica installs a snapshot and reopens itself in one step, but the
+// specification takes two, so the events of the reopening wait for the second.
 func (c *incoming) release(sink observe.Sink) {
 	for _, e := range c.withheld {
 		if sink != nil {
