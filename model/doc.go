@@ -11,7 +11,7 @@
 // or the number of a new session. ChoiceOf takes them from a recorded reply.
 //
 // The package does not search for a linearization; package search does that on the models of
-// package broker. Replay verifies the order that a search found or a certificate lists.
+// package broker. Verify checks the order that a search found or a certificate lists.
 //
 // The model:
 //
@@ -22,7 +22,7 @@
 //
 // Its application to a recorded history:
 //
-//	operation.go           a recorded operation
+//	history.go             what a history's operations show of the partition
 //	replay.go              verifies an order
 //	replay_incarnation.go  the rollback that precedes a new incarnation
 //	executor.go            executes an operation and checks its reply
@@ -30,6 +30,6 @@
 //	session_usage.go       finds the sessions that can affect a reply
 //	omitted.go             finds the reply fields that a history does not record
 //	removals.go            finds when messages may have been removed
-//	partition.go           converts operations for package broker, and orders back
+//	partition.go           prepares operations for package broker, and converts orders back
 //	describe.go            formats requests and replies
 package model

@@ -6,13 +6,14 @@ import (
 	"sort"
 
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // executor runs the operations of a recorded history on the sequential model of a partition, and
 // compares the model's replies with the recorded ones.
 type executor struct {
 	sem              Semantics
-	ops              []Operation
+	ops              []*operation.Op
 	usage            sessionUsage
 	removals         removals
 	bare, untimed    bool // see omittedFields
@@ -20,33 +21,35 @@ type executor struct {
 	reincarnated     bool // the history has a new-incarnation operation
 	// mismatches are the purges answered with op.Mismatch, sorted by return time.
 	// longestMismatch is the longest duration among them.
-	mismatches      []*Operation
+	mismatches      []*operation.Op
 	longestMismatch int64
+	// records is the memory that holds the records of the recorded reply being compared.
+	records []op.Record
 }
 
-func newExecutor(sem Semantics, ops []Operation) *executor {
+func newExecutor(sem Semantics, ops []*operation.Op) *executor {
 	e := &executor{sem: sem, ops: ops, usage: sessionUsageOf(sem, ops), removals: removalsOf(ops)}
 	e.firstIncarnation, e.reincarnated = firstIncarnation(ops)
 	e.bare, e.untimed = omittedFields(ops)
-	for i := range ops {
-		if o := &ops[i]; o.Request.Kind == op.Purge && o.Reply != nil && o.Reply.Code == op.Mismatch {
+	for _, o := range ops {
+		if o.F == operation.Purge && answered(o) && o.Answer.Code == op.Mismatch {
 			e.mismatches, e.longestMismatch = append(e.mismatches, o), max(e.longestMismatch, o.Return-o.Call)
 		}
 	}
-	slices.SortFunc(e.mismatches, func(a, b *Operation) int { return cmp.Compare(a.Return, b.Return) })
+	slices.SortFunc(e.mismatches, func(a, b *operation.Op) int { return cmp.Compare(a.Return, b.Return) })
 	return e
 }
 
 func (e *executor) initial() *State { return e.usage.withPreexisting(create(e.firstIncarnation)) }
 
-// execute runs request r on the sequential model in state s, and returns the next state and the reply. To
+// execute runs r, the request of o, on the sequential model in state s, and returns the next state and the reply. To
 // keep the state small, it omits the client sessions whose deduplication never matters in this history.
-func (e *executor) execute(s *State, r *op.Request, c Choice) (*State, op.Reply) {
-	request, sessions := *r, s.sessions
-	if e.usage.ignoresSession(s, r) {
-		request.Session, request.Sequence = 0, 0
+func (e *executor) execute(s *State, o *operation.Op, r op.Request, c Choice) (*State, op.Reply) {
+	sessions := s.sessions
+	if e.usage.ignoresSession(s, o) {
+		r.Session, r.Sequence = 0, 0
 	}
-	next, reply := e.sem.Step(s, &request, c)
+	next, reply := e.sem.Step(s, &r, c)
 	if r.Kind == op.Register && e.sem.Sessions == 0 && !e.usage.tracked[reply.Session] {
 		next.sessions = sessions
 	}
@@ -56,16 +59,16 @@ func (e *executor) execute(s *State, r *op.Request, c Choice) (*State, op.Reply)
 // differs describes how the recorded reply (got) differs from the model's reply (want), or returns
 // "" if they match. It ignores the fields that the history does not record. A reply that says the
 // polled records were removed (op.Gone) is accepted only if a purge or a deletion can explain it.
-func (e *executor) differs(o *Operation, want, got *op.Reply) string {
-	if got.Code == op.Gone && !e.usage.sequenced[o.Request.Session] && !e.removals.within(o.Call, o.Return) {
+func (e *executor) differs(o *operation.Op, r *op.Request, want, got *op.Reply) string {
+	if got.Code == op.Gone && !e.usage.sequenced[o.Ask.Session] && !e.removals.within(o.Call, o.Return) {
 		return notRemoved
 	}
 	w := *want
 	switch {
-	case o.Partial:
+	case o.Partial():
 		w.Position, w.Start, w.End = got.Position, got.Start, got.End
 	case !e.bare || got.Position.Incarnation != 0:
-	case want.Code.HasBounds() || o.Request.Kind == op.Purge && e.sem.Numbering == Restart:
+	case want.Code.HasBounds() || o.F == operation.Purge && e.sem.Numbering == Restart:
 		w.Position = got.Position
 	default:
 		w.Position = op.Position{Offset: want.Position.Offset}
@@ -77,7 +80,7 @@ func (e *executor) differs(o *Operation, want, got *op.Reply) string {
 			w.Records[i].Timestamp = 0
 		}
 	}
-	return Differs(o.Request, &w, got)
+	return Differs(r, &w, got)
 }
 
 // mayBeOvertaken reports whether purge o may have been answered ok although its precondition (the
@@ -86,9 +89,9 @@ func (e *executor) differs(o *Operation, want, got *op.Reply) string {
 //
 // The failure is observable only if a concurrent purge to a lower generation was refused. Without
 // such a refusal in the history, the result is false.
-func (e *executor) mayBeOvertaken(o *Operation) bool {
-	r := o.Request
-	if r.Kind != op.Purge || r.Expected == nil || r.Intent == 0 || o.Reply == nil || o.Reply.Code != op.OK {
+func (e *executor) mayBeOvertaken(o *operation.Op) bool {
+	r := &o.Ask
+	if o.F != operation.Purge || r.Expected == nil || r.Intent == 0 || !answered(o) || o.Answer.Code != op.OK {
 		return false
 	}
 	n := sort.Search(len(e.mismatches), func(n int) bool { return e.mismatches[n].Return > o.Call })
@@ -96,7 +99,7 @@ func (e *executor) mayBeOvertaken(o *Operation) bool {
 		if low.Return-e.longestMismatch >= o.Return {
 			break
 		}
-		if low.Call < o.Return && low.Request.Intent < r.Intent {
+		if low.Call < o.Return && low.Ask.Intent < r.Intent {
 			return true
 		}
 	}

@@ -4,30 +4,25 @@ import (
 	"slices"
 
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // omittedFields detects the optional fields that a history's replies never include. The first result
 // is true if the replies give log positions only as offsets, without an incarnation or a generation.
 // The second is true if no reply has a timestamp.
-func omittedFields(ops []Operation) (bare, untimed bool) {
+func omittedFields(ops []*operation.Op) (bare, untimed bool) {
 	untimed = true
 	positioned, tagged := false, false
 	for i := 0; i < len(ops) && (untimed || !tagged); i++ {
-		r, a := ops[i].Request, ops[i].Reply
-		if a == nil || ops[i].Partial {
+		o := ops[i]
+		if !answered(o) || o.Partial() {
 			continue
 		}
-		positions := a.Code.HasBounds() || r.Kind == op.NewIncarnation
+		kind, a := op.KindNamed(o.F), o.ReplicaReply(nil)
+		positions := a.Code.HasBounds() || kind == op.NewIncarnation
 		if !positions {
 			untimed = untimed && a.Timestamp == 0 && !slices.ContainsFunc(a.Records, func(m op.Record) bool { return m.Timestamp != 0 })
-			if a.Code == op.OK || a.Code == op.Gone {
-				switch r.Kind {
-				case op.Append, op.Poll, op.DeleteRecords, op.Purge:
-					positions = true
-				case op.GetBookmark, op.ListOffsets:
-					positions = a.Found
-				}
-			}
+			positions = kind.HasPosition(a.Code, a.Found)
 		}
 		positioned = positioned || positions
 		tagged = tagged || positions && a.Position.Incarnation != 0

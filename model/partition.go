@@ -1,36 +1,25 @@
 package model
 
 import (
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/model/broker"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
-// NewPartition prepares a history of one partition of purgelab's replicas for the linearizability
-// checkers.
-func NewPartition(sem Semantics, ops []Operation) *broker.Partition {
-	converted, complete := make([]foreign.Op, len(ops)), true
+// PartitionOf prepares the history of one partition of purgelab's replicas, from its creation on,
+// for the linearizability checkers.
+func PartitionOf(sem Semantics, ops []operation.Op) *broker.Partition {
+	complete := true
 	for i := range ops {
-		o := &ops[i]
-		n := history.Op{Process: o.Client, Request: o.Request, Again: o.Again, Partial: o.Partial, Call: o.Call, Return: o.Return, Line: o.Line}
-		switch {
-		case o.Reply != nil:
-			n.Outcome, n.Reply = history.Answered, o.Reply
-		case o.Promise != nil:
-			n.Outcome, n.Reply = history.Accepted, o.Promise
-		default:
-			n.Return = history.Never
-		}
-		converted[i], complete = foreign.OfNative(&n), complete && !o.Partial
+		complete = complete && !ops[i].Partial()
 	}
 	return broker.New(broker.Rules{
 		Restarts: sem.Numbering == Restart, Sessions: sem.Sessions, Protocol: true, BeginsEmpty: true, Complete: complete,
-	}, converted)
+	}, ops)
 }
 
 // Order converts a linearization found by search.Fast into a list of history operations. Pass the
-// list to Replay, which verifies it on an independent model.
+// list to Verify, which verifies it on an independent model.
 func Order(p *broker.Partition, order *search.Order) []Placed {
 	out := make([]Placed, 0, len(order.Taken))
 	p.Entries(order, func(e broker.Entry) { out = append(out, Placed{Open: e.Open, Index: e.Index, As: As(e.Kind)}) })

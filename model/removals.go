@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // notRemoved is the model's error message for a poll that says its records were removed (op.Gone),
@@ -15,24 +16,23 @@ const notRemoved = "the reply is gone, but no purge or delete-records can have r
 // ascending order. until[i] is the latest time at which any of the operations 0 to i may take effect.
 type removals struct{ calls, until []int64 }
 
-func removalsOf(ops []Operation) removals {
+func removalsOf(ops []*operation.Op) removals {
 	var r removals
-	removes := func(o *Operation) bool {
-		k := o.Request.Kind
-		return (k == op.Purge || k == op.DeleteRecords || k == op.NewIncarnation) && (o.Reply == nil || o.Reply.Code == op.OK)
+	removes := func(o *operation.Op) bool {
+		return (o.Removes() || o.F == operation.NewIncarnation) && (!answered(o) || o.Answer.Code == op.OK)
 	}
-	incarnations := byCall(ops, func(o *Operation) bool { return o.Request.Kind == op.NewIncarnation && o.Reply != nil })
+	incarnations := byCall(ops, func(o *operation.Op) bool { return o.F == operation.NewIncarnation && answered(o) })
 	// A purge that a new incarnation lost is executed again, possibly long after its reply.
-	repeatable := func(o *Operation) bool {
+	repeatable := func(o *operation.Op) bool {
 		return slices.ContainsFunc(incarnations, func(i int32) bool {
-			return o.Call < ops[i].Return && o.Request.Intent > ops[i].Reply.Position.Generation
+			return o.Call < ops[i].Return && o.Ask.Intent > ops[i].Answer.Position.OfReplica().Generation
 		})
 	}
 	for _, i := range byCall(ops, removes) {
-		o := &ops[i]
+		o := ops[i]
 		until := o.Return
-		if o.Reply == nil || repeatable(o) {
-			until = forever
+		if !answered(o) || repeatable(o) {
+			until = operation.Never
 		}
 		if n := len(r.until); n > 0 {
 			until = max(until, r.until[n-1])

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Placed is one element of a proposed linearization, usually the execution of one operation of the
@@ -12,7 +13,7 @@ type Placed struct {
 	// Open is the value that the implementation chose if no reply shows it: the timestamp of
 	// an append or the generation of a purge. For a Cut it is the number of entries kept.
 	Open  int64
-	Index int32 // index of the operation in the history
+	Index int32 // index of the operation in operation.Effective
 	As    As
 }
 
@@ -48,15 +49,15 @@ func (e *OrderError) Error() string {
 	return fmt.Sprintf("entry %d, history line %d: %s", e.At, e.Line, e.Reason)
 }
 
-// Replay verifies that order is a linearization of one partition's history: the order
+// Verify checks that order is a linearization of one partition's history: the order
 // respects real time, and the model gives every recorded reply when it executes the
 // operations in that order. The order may omit only operations of unknown outcome.
 //
 // A nil error proves that the history is linearizable. An *OrderError does not prove the
-// opposite, because another order may be valid. Replay executes one model step per entry and
+// opposite, because another order may be valid. Verify executes one model step per entry and
 // uses none of the search code.
-func Replay(sem Semantics, ops []Operation, order []Placed) error {
-	p := NewProof(sem, ops)
+func Verify(sem Semantics, ops []operation.Op, order []Placed) error {
+	p := newProof(sem, operation.Effective(ops))
 	if p.incarnations != nil {
 		p.incarnations.saveOnlyFor(order)
 	}
@@ -78,9 +79,9 @@ type Proof struct {
 	incarnations *incarnationTracker // nil if the history has no new incarnation
 }
 
-// NewProof returns a verifier for a proposed linearization of the history ops. Its model starts as a
+// newProof returns a verifier for a proposed linearization of the history ops. Its model starts as a
 // newly created partition.
-func NewProof(sem Semantics, ops []Operation) *Proof {
+func newProof(sem Semantics, ops []*operation.Op) *Proof {
 	e := newExecutor(sem, ops)
 	p := &Proof{executor: e, state: e.initial(), placed: make([]bool, len(ops))}
 	p.state.inPlace = !e.reincarnated
@@ -100,7 +101,7 @@ func (p *Proof) Place(x Placed) error {
 	if x.Index < 0 || int(x.Index) >= len(p.ops) {
 		return &OrderError{p.entries, 0, fmt.Sprintf("operation index %[2]d is outside the range 0 to %[1]d", len(p.ops)-1, x.Index)}
 	}
-	o := &p.ops[x.Index]
+	o := p.ops[x.Index]
 	reason := ""
 	switch {
 	case x.As == Again && p.mayBeOvertaken(o):
@@ -133,15 +134,15 @@ func (p *Proof) Place(x Placed) error {
 // admit checks that operation i may come next in the linearization being verified, and marks it as used.
 // It returns "" on success. Otherwise it returns the reason, such as a violation of real-time order.
 func (p *Proof) admit(i int32) string {
-	o := &p.ops[i]
+	o := p.ops[i]
 	switch {
 	case p.placed[i]:
 		return "the operation is in the order twice"
-	case o.Reply == nil && o.Request.Kind == op.NewIncarnation:
+	case !answered(o) && o.F == operation.NewIncarnation:
 		return "the new-incarnation has no reply, so its initial state is unknown"
-	case o.Reply != nil && o.Return < p.latestCall:
+	case answered(o) && o.Return < p.latestCall:
 		return fmt.Sprintf("the operation returned at %d, but is ordered after one that was called at %d", o.Return, p.latestCall)
-	case p.incarnations != nil && p.incarnations.pending != nil && p.incarnations.pending != o && o.Reply != nil:
+	case p.incarnations != nil && p.incarnations.pending != nil && p.incarnations.pending != o && answered(o):
 		return "only operations of unknown outcome can come between keep= and its new-incarnation"
 	}
 	p.placed[i] = true
@@ -154,35 +155,34 @@ func (p *Proof) admit(i int32) string {
 // Complete finishes the verification of a linearization. It returns an *OrderError if the
 // linearization left out an operation that must have taken effect.
 func (p *Proof) Complete() error {
-	for i := range p.ops {
-		if !p.placed[i] && p.requiredReply(&p.ops[i]) != nil {
-			return &OrderError{p.entries, p.ops[i].Line, "the operation is not in the order"}
+	for i, o := range p.ops {
+		if !p.placed[i] && p.needsReply(o) {
+			return &OrderError{p.entries, o.Line, "the operation is not in the order"}
 		}
 	}
 	return nil
 }
 
-// requiredReply returns the reply that the model must give for o, or nil if any reply is acceptable.
+// needsReply reports whether the model must give the recorded reply for o.
 //
-// A purge may be acknowledged before it is applied. The model must then match that acknowledgement
-// (o.Promise), unless the partition restarts as a new incarnation during the history. In that case
+// A purge may be acknowledged before it is applied. The model must then match that acknowledgement,
+// unless the partition restarts as a new incarnation during the history. In that case
 // the purge may be applied, lost and applied again, so any reply is acceptable.
-func (p *Proof) requiredReply(o *Operation) *op.Reply {
-	if o.Reply == nil && p.incarnations == nil {
-		return o.Promise
-	}
-	return o.Reply
+func (p *Proof) needsReply(o *operation.Op) bool {
+	return answered(o) || promised(o) && p.incarnations == nil
 }
 
 // step executes operation o on the model as x, the next element of the linearization being verified.
 // It describes how the recorded reply differs from the model's, or returns "" if they match.
-func (p *Proof) step(o *Operation, x Placed) (reason string) {
-	got := p.requiredReply(o)
-	if got == nil || x.As == Again {
-		p.state, _ = p.execute(p.state, o.Request, x.choice())
+func (p *Proof) step(o *operation.Op, x Placed) (reason string) {
+	request := o.ReplicaRequest()
+	if !p.needsReply(o) || x.As == Again {
+		p.state, _ = p.execute(p.state, o, request, x.choice())
 		return ""
 	}
 	var want op.Reply
-	p.state, want = p.execute(p.state, o.Request, ChoiceOf(o.Request, got))
-	return p.differs(o, &want, got)
+	got := o.ReplicaReply(p.records[:0])
+	p.records = got.Records
+	p.state, want = p.execute(p.state, o, request, ChoiceOf(&request, &got))
+	return p.differs(o, &request, &want, &got)
 }

@@ -5,17 +5,18 @@ import (
 	"slices"
 
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // incarnationTracker supports verifying a linearization in which the partition loses its latest
 // writes and restarts as a new incarnation. It saves the earlier states to which the partition may
 // roll back, and records which operations each rollback discarded.
 type incarnationTracker struct {
-	list                []*Operation // the new-incarnation operations that have a reply
-	pending             *Operation   // the new incarnation between its Cut and its own entry, or nil
-	beforeCut, afterCut *State       // the states around the latest Cut
-	lastEntry           []int32      // per operation, 1 + the index of its latest entry; 0 if none
-	cuts                []span       // the entries that each Cut discarded
+	list                []*operation.Op // the new-incarnation operations that have a reply
+	pending             *operation.Op   // the new incarnation between its Cut and its own entry, or nil
+	beforeCut, afterCut *State          // the states around the latest Cut
+	lastEntry           []int32         // per operation, 1 + the index of its latest entry; 0 if none
+	cuts                []span          // the entries that each Cut discarded
 	// states[n] is the state after n entries. A Cut must keep at least minKept entries,
 	// because the new incarnation may not lose the last of them.
 	states  map[int]*State
@@ -26,10 +27,10 @@ type incarnationTracker struct {
 // span is the half-open range [from, to) of entries in the linearization that is being replayed.
 type span struct{ from, to int }
 
-func newIncarnationTracker(ops []Operation) *incarnationTracker {
+func newIncarnationTracker(ops []*operation.Op) *incarnationTracker {
 	t := &incarnationTracker{lastEntry: make([]int32, len(ops)), states: map[int]*State{}}
-	for i := range ops {
-		if o := &ops[i]; o.Request.Kind == op.NewIncarnation && o.Reply != nil {
+	for _, o := range ops {
+		if o.F == operation.NewIncarnation && answered(o) {
 			t.list = append(t.list, o)
 		}
 	}
@@ -37,9 +38,9 @@ func newIncarnationTracker(ops []Operation) *incarnationTracker {
 }
 
 // successor returns the operation that ends incarnation i and starts the next one, or nil.
-func (t *incarnationTracker) successor(i op.Incarnation) *Operation {
+func (t *incarnationTracker) successor(i op.Incarnation) *operation.Op {
 	for _, o := range t.list {
-		if o.Reply.Agreed.Incarnation == i {
+		if o.Answer.Agreed.OfReplica().Incarnation == i {
 			return o
 		}
 	}
@@ -59,8 +60,8 @@ func (t *incarnationTracker) saveOnlyFor(order []Placed) {
 
 // saveState saves the current model state of the verifier p, so that a later data loss can roll the
 // partition back to it. o is the operation that p executed last, or nil if there is none yet.
-func (t *incarnationTracker) saveState(p *Proof, o *Operation) {
-	if o != nil && o.Request.Kind == op.NewIncarnation && t.pending == nil {
+func (t *incarnationTracker) saveState(p *Proof, o *operation.Op) {
+	if o != nil && o.F == operation.NewIncarnation && t.pending == nil {
 		t.minKept = p.entries
 	}
 	if t.minKept == p.entries {
@@ -74,12 +75,12 @@ func (t *incarnationTracker) saveState(p *Proof, o *Operation) {
 // recordEntry notes that the verifier p has executed x, the next element of a linearization. If x must be
 // durable, later rollbacks may no longer discard it. The last argument is the model state before x.
 func (t *incarnationTracker) recordEntry(p *Proof, x Placed, before *State) {
-	o := &p.ops[x.Index]
+	o := p.ops[x.Index]
 	t.lastEntry[x.Index] = int32(p.entries + 1)
 	if o == t.pending {
 		t.pending = nil
 	}
-	if next := t.successor(before.incarnation); t.pending == nil && p.state != before && next != nil && !mayLose(next.Request.MayLose, o.Request.Kind) {
+	if next := t.successor(before.incarnation); t.pending == nil && p.state != before && next != nil && !mayLose(next.Ask.MayLose, op.KindNamed(o.F)) {
 		t.minKept = p.entries + 1
 	}
 }
@@ -87,11 +88,11 @@ func (t *incarnationTracker) recordEntry(p *Proof, x Placed, before *State) {
 // cut models the loss of the latest writes before operation o starts a new incarnation. It rolls the
 // partition back to its state after a prefix of the linearization; the argument kept is the length
 // of that prefix. It returns "" if the rollback is allowed, and otherwise the reason why not.
-func (p *Proof) cut(o *Operation, kept int64) string {
+func (p *Proof) cut(o *operation.Op, kept int64) string {
 	t := p.incarnations
 	s := t.states[int(kept)]
 	switch {
-	case o.Request.Kind != op.NewIncarnation || o != t.successor(p.state.incarnation):
+	case o.F != operation.NewIncarnation || o != t.successor(p.state.incarnation):
 		return fmt.Sprintf("keep= must name the new-incarnation that follows incarnation %d", p.state.incarnation)
 	case t.pending != nil:
 		return "a second keep= comes before the new-incarnation of the first"
@@ -107,8 +108,8 @@ func (p *Proof) cut(o *Operation, kept int64) string {
 // checkAgreedPrefix verifies that a rollback changed no committed message. Operation o starts a new
 // incarnation from state s, and its reply gives the position up to which the old log was committed.
 // The old and new logs must match up to there. The result describes the difference, or is "".
-func (t *incarnationTracker) checkAgreedPrefix(s *State, o *Operation) string {
-	a := o.Reply.Agreed
+func (t *incarnationTracker) checkAgreedPrefix(s *State, o *operation.Op) string {
+	a := o.Answer.Agreed.OfReplica()
 	switch {
 	case a.Generation != s.generation || t.afterCut.generation == a.Generation && t.afterCut.End() >= a.Offset:
 		return ""
@@ -137,11 +138,11 @@ func (t *incarnationTracker) lost(i int32) bool {
 //   - The operation is a purge that was lost in the restart or concurrent with it. The metadata plane
 //     retries a committed purge until the partition applies or refuses it.
 func (p *Proof) checkRepeat(i int32) string {
-	o, t := &p.ops[i], p.incarnations
-	intent := o.Request.Kind == op.Purge && o.Request.Intent != 0 && p.sem.Numbering == Restart
+	o, t := p.ops[i], p.incarnations
+	intent := o.F == operation.Purge && o.Ask.Intent != 0 && p.sem.Numbering == Restart
 	switch {
-	case intent && (t.lost(i) || o.Reply != nil && t.overlaps(o)):
-	case !o.Request.Mutates() || o.Request.Kind == op.NewIncarnation || !t.lost(i):
+	case intent && (t.lost(i) || answered(o) && t.overlaps(o)):
+	case !mutates(o) || o.F == operation.NewIncarnation || !t.lost(i):
 		return "the operation was not lost in a new incarnation, so it cannot take effect again"
 	case !o.Again && !intent:
 		return "the request was sent only once, so it cannot take effect again"
@@ -151,6 +152,6 @@ func (p *Proof) checkRepeat(i int32) string {
 
 // overlaps reports whether operation o is concurrent with a restart of the partition as a new
 // incarnation.
-func (t *incarnationTracker) overlaps(o *Operation) bool {
-	return slices.ContainsFunc(t.list, func(x *Operation) bool { return x.Call < o.Return && o.Call < x.Return })
+func (t *incarnationTracker) overlaps(o *operation.Op) bool {
+	return slices.ContainsFunc(t.list, func(x *operation.Op) bool { return x.Call < o.Return && o.Call < x.Return })
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // sessionUsage records which client sessions in a history need to be modelled, because request
@@ -26,35 +27,35 @@ type sessionUsage struct {
 	preexisting []session
 }
 
-func sessionUsageOf(sem Semantics, ops []Operation) sessionUsage {
+func sessionUsageOf(sem Semantics, ops []*operation.Op) sessionUsage {
 	type use struct {
 		last  op.Sequence
 		until int64
 	}
 	t := sessionUsage{sem: sem, tracked: map[op.Session]bool{}, sequenced: map[op.Session]bool{}}
 	uses, opened := map[op.Session]use{}, map[op.Session]bool{}
-	for _, i := range byCall(ops, func(o *Operation) bool { return o.Request.Kind == op.Register || t.usesSession(o.Request) }) {
-		o := &ops[i]
-		r := o.Request
-		if r.Kind == op.Register && o.Reply != nil {
-			opened[o.Reply.Session] = true
-			uses[o.Reply.Session] = use{0, o.Return}
+	for _, i := range byCall(ops, func(o *operation.Op) bool { return o.F == operation.Register || t.usesSession(o) }) {
+		o := ops[i]
+		r := &o.Ask
+		if o.F == operation.Register && answered(o) {
+			opened[o.Answer.Session] = true
+			uses[o.Answer.Session] = use{0, o.Return}
 		}
-		if !t.usesSession(r) {
+		if !t.usesSession(o) {
 			continue
 		}
 		u := uses[r.Session]
-		sequential := r.Sequence > u.last && o.Call >= u.until
-		if o.Reply == nil {
-			u.until = forever
+		sequential := *r.Sequence > u.last && o.Call >= u.until
+		if !answered(o) {
+			u.until = operation.Never
 		} else {
 			u.until = o.Return
-			sequential = sequential && o.Reply.Code != op.StaleSequence
-			if o.Reply.Code == op.SessionExpired {
+			sequential = sequential && o.Answer.Code != op.StaleSequence
+			if o.Answer.Code == op.SessionExpired {
 				t.tracked[r.Session] = true
 			}
 		}
-		u.last = max(u.last, r.Sequence)
+		u.last = max(u.last, *r.Sequence)
 		uses[r.Session] = u
 		if !sequential || sem.Sessions > 0 {
 			t.tracked[r.Session], t.sequenced[r.Session] = true, true
@@ -63,9 +64,9 @@ func sessionUsageOf(sem Semantics, ops []Operation) sessionUsage {
 	if len(t.tracked) == 0 || sem.Sessions > 0 {
 		return t
 	}
-	for i := range ops {
-		r, a := ops[i].Request, ops[i].Reply
-		if t.usesSession(r) && t.tracked[r.Session] && a != nil && a.Code != op.SessionExpired && !opened[r.Session] {
+	for _, o := range ops {
+		r := &o.Ask
+		if t.usesSession(o) && t.tracked[r.Session] && answered(o) && o.Answer.Code != op.SessionExpired && !opened[r.Session] {
 			opened[r.Session] = true
 			t.preexisting = append(t.preexisting, session{id: r.Session})
 		}
@@ -75,10 +76,10 @@ func sessionUsageOf(sem Semantics, ops []Operation) sessionUsage {
 }
 
 // byCall returns the indexes of the wanted operations, sorted by call time.
-func byCall(ops []Operation, wanted func(*Operation) bool) (order []int32) {
+func byCall(ops []*operation.Op, wanted func(*operation.Op) bool) (order []int32) {
 	sorted, latest := true, int64(math.MinInt64)
-	for i := range ops {
-		if o := &ops[i]; wanted(o) {
+	for i, o := range ops {
+		if wanted(o) {
 			order = append(order, int32(i))
 			sorted, latest = sorted && latest <= o.Call, o.Call
 		}
@@ -89,15 +90,17 @@ func byCall(ops []Operation, wanted func(*Operation) bool) (order []int32) {
 	return order
 }
 
-// usesSession reports whether the session table deduplicates r.
-func (t *sessionUsage) usesSession(r *op.Request) bool {
-	return r.Session != 0 && r.Sequence != 0 && r.Mutates() && r.Kind != op.Register && (r.Kind != op.Purge || t.sem.Numbering == Continue)
+// usesSession reports whether the session table deduplicates the request of o.
+func (t *sessionUsage) usesSession(o *operation.Op) bool {
+	numbered := o.Ask.Session != 0 && o.Ask.Sequence != nil && *o.Ask.Sequence != 0
+	return numbered && mutates(o) && o.F != operation.Register && (o.F != operation.Purge || t.sem.Numbering == Continue)
 }
 
 // ignoresSession reports whether the checker can skip session handling (deduplication and expiry)
-// when it executes request r in state s, because that handling cannot change the reply.
-func (t *sessionUsage) ignoresSession(s *State, r *op.Request) bool {
-	if !t.usesSession(r) || t.sequenced[r.Session] {
+// when it executes o in state s, because that handling cannot change the reply.
+func (t *sessionUsage) ignoresSession(s *State, o *operation.Op) bool {
+	r := &o.Ask
+	if !t.usesSession(o) || t.sequenced[r.Session] {
 		return false
 	}
 	return !t.tracked[r.Session] || slices.ContainsFunc(s.sessions, func(x session) bool { return x.id == r.Session })

@@ -30,12 +30,15 @@ var arrows = []arrow{
 		From: []string{"impl/..."}, Never: []string{"linearizability/...", "traces/...", "cmd/..."}, Except: []string{"linearizability/workload", "linearizability/faults", "linearizability/history"},
 		Why: "the implementation does not depend on its checkers",
 	}, {
-		From:  []string{"impl/replica/...", "impl/meta", "impl/consensus", "impl/engine/...", "impl/transfer", "impl/journal", "impl/segment", "impl/bookmark", "impl/record", "impl/framed", "impl/purge", "impl/recovery", "impl/vfs/...", "impl/observe", "impl/defect", "impl/raftlog"},
+		From:  []string{"impl/replica/...", "impl/meta", "impl/consensus", "impl/engine/...", "impl/transfer", "impl/journal", "impl/segment", "impl/bookmark", "impl/record", "impl/framed", "impl/purge", "impl/vfs/...", "impl/observe", "impl/defect", "impl/raftlog"},
 		Never: []string{"linearizability/...", "impl/host", "impl/sim/...", "impl/node/..."}, Tests: true,
 		Why: "a replica does not know whether it runs in the simulator or on a machine",
 	}, {
-		From: []string{"model/..."}, Only: []string{"model/...", "linearizability/foreign", "linearizability/history", "github.com/anishathalye/porcupine", "github.com/cespare/xxhash/v2"},
-		Why: "the models need only the operations of a history and the search",
+		From: []string{"model/..."}, Only: []string{"model/...", "github.com/anishathalye/porcupine", "github.com/cespare/xxhash/v2"}, Never: []string{"linearizability/..."},
+		Why: "the models know operations, and not how histories are recorded or read",
+	}, {
+		From: []string{"model/operation"}, Only: []string{"model/op", "model/excerpt"},
+		Why: "operations are vocabulary, which the reference model and the searched one share",
 	}, {
 		From: []string{"model/search"}, Only: []string{"github.com/anishathalye/porcupine"},
 		Why: "the checkers know no contract",
@@ -43,7 +46,7 @@ var arrows = []arrow{
 		From: []string{"model/op"}, Only: []string{},
 		Why: "the vocabulary is a leaf",
 	}, {
-		From: []string{"impl/consensus"}, Never: []string{"impl/vfs/...", "impl/journal", "impl/record", "impl/framed", "impl/segment", "impl/bookmark", "impl/engine/...", "impl/purge", "impl/recovery", "impl/replica/..."},
+		From: []string{"impl/consensus"}, Never: []string{"impl/vfs/...", "impl/journal", "impl/record", "impl/framed", "impl/segment", "impl/bookmark", "impl/engine/...", "impl/purge", "impl/replica/..."},
 		Why: "consensus does no I/O",
 	}, {
 		From: []string{"impl/engine/...", "impl/transfer", "impl/replica/internal/..."}, Never: []string{"impl/consensus", "impl/replica"},

@@ -122,7 +122,7 @@ func everyVerdict(sem model.Semantics, ops []model.Operation) (v verdicts, class
 	}
 	v.naive = naive(sem, ops)
 	v.whole, _ = uncut(context.Background(), sem, ops, model.Limits{Steps: DefaultMaxSteps, Bytes: DefaultMaxBytes})
-	v.fast = checkPartition(context.Background(), ops, Options{Semantics: sem, Checker: "fast"}).Verdict
+	v.fast = checkOperations(context.Background(), ops, Options{Semantics: sem, Checker: "fast"}).Verdict
 	return v, class
 }
 
@@ -158,4 +158,9 @@ func smallShape(r *rand.Rand) shape {
 		s.begins, s.loses = 1, op.Losses(r.IntN(8))
 	}
 	return s
+}
+
+// checkOperations checks the operations of one partition.
+func checkOperations(ctx context.Context, ops []model.Operation, o Options) Result {
+	return checkPartition(ctx, 0, model.Convert(ops), o)
 }

@@ -2,7 +2,7 @@
 // effect at one instant between its call and its return, so that the model of package broker
 // gives the recorded replies. Partitions are checked independently.
 //
-// Check takes the history of a simulated run. Package contract reads the files of any system
+// History takes the history of a simulated run. Package contract reads the files of any system
 // and calls Partition. Both report the result types defined here, and both use package
 // decide to run the checkers, which docs/checking.md describes. A checker that reaches a
 // limit leaves the history undecided, which is not a pass.
@@ -16,12 +16,12 @@ import (
 	"io"
 	"time"
 
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Property is the name of the checked property in reports.
@@ -88,18 +88,23 @@ type Result struct {
 	Evidence *Evidence `json:"evidence,omitempty"`
 }
 
-// Check returns the overall verdict and the results sorted by partition. It returns an error
-// only if an HTML timeline could not be written.
-func Check(ctx context.Context, ops []history.Op, o Options) (verdict.Result, []Result, error) {
+// History checks the history of purgelab's replicas, from the creation of its partitions on. It returns
+// the overall verdict and the results sorted by partition. It returns an error only if an HTML
+// timeline could not be written.
+func History(ctx context.Context, ops []operation.Op, o Options) (verdict.Result, []Result, error) {
 	var all []Result
-	var failed error
-	for _, p := range history.Partitions(ops) {
-		r := checkPartition(ctx, Operations(ops, p), o)
-		r.Partition = p
-		failed = errors.Join(failed, decide.WritePage(o.HTML, p, &r.Result))
-		all = append(all, r)
+	for _, part := range operation.ByPartition(ops) {
+		all = append(all, checkPartition(ctx, part[0].Partition, part, o))
 	}
-	return Total(all), all, failed
+	return Total(all), all, o.writePages(all)
+}
+
+// writePages writes the timeline of each partition that has a violation, if o asks for that.
+func (o *Options) writePages(all []Result) (err error) {
+	for i := range all {
+		err = errors.Join(err, decide.WritePage(o.HTML, all[i].Partition, &all[i].Result))
+	}
+	return err
 }
 
 // Total returns the worst verdict among the partitions, with the reason from the first partition
@@ -131,30 +136,4 @@ func DecidedBy(partitions []Result) string {
 		}
 	}
 	return checker
-}
-
-// Operations selects the operations of a partition that may have taken effect.
-func Operations(ops []history.Op, partition op.Partition) []model.Operation {
-	selected := func(o *history.Op) bool { return o.Request.Partition == partition && o.Outcome != history.NoEffect }
-	n := 0
-	for i := range ops {
-		if selected(&ops[i]) {
-			n++
-		}
-	}
-	out := make([]model.Operation, 0, n)
-	for i := range ops {
-		o := &ops[i]
-		if !selected(o) {
-			continue
-		}
-		m := model.Operation{Client: o.Process, Request: o.Request, Call: o.Call, Return: o.Return, Line: o.Line, Again: o.Again, Partial: o.Partial}
-		if o.Outcome == history.Answered {
-			m.Reply = o.Reply
-		} else if o.Outcome == history.Accepted && o.Request.Expected == nil {
-			m.Promise = o.Reply // not for a conditional purge, which may have no effect
-		}
-		out = append(out, m)
-	}
-	return out
 }

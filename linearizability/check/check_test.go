@@ -54,21 +54,21 @@ func broken(t *testing.T) []history.Op {
 // TestLimitsAreUndecided checks that a search that reaches a limit is undecided.
 func TestLimitsAreUndecided(t *testing.T) {
 	list := Operations(broken(t), 0)
-	v := checkPartition(context.Background(), list, Options{Checker: "porcupine"})
+	v := checkOperations(context.Background(), list, Options{Checker: "porcupine"})
 	require.Equal(t, verdict.Fail, v.Verdict)
 
-	v = checkPartition(context.Background(), list, Options{Checker: "porcupine", MaxSteps: 50})
+	v = checkOperations(context.Background(), list, Options{Checker: "porcupine", MaxSteps: 50})
 	require.Equal(t, verdict.Undecided, v.Verdict)
 	require.Equal(t, "checker porcupine: no verdict after 50 steps of the model; try --checker fast", v.Reason)
 	require.Less(t, v.Steps, int64(1000))
 
-	v = checkPartition(context.Background(), list, Options{Checker: "porcupine", Timeout: time.Nanosecond})
+	v = checkOperations(context.Background(), list, Options{Checker: "porcupine", Timeout: time.Nanosecond})
 	require.Equal(t, verdict.Undecided, v.Verdict)
 	require.Equal(t, "checker porcupine met the time limit; raise --timeout, or try --checker fast", v.Reason)
 
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	v = checkPartition(ctx, list, Options{Checker: "porcupine"})
+	v = checkOperations(ctx, list, Options{Checker: "porcupine"})
 	require.Equal(t, verdict.Undecided, v.Verdict)
 }
 

@@ -128,17 +128,17 @@ func TestLossesAroundIncarnations(t *testing.T) {
 	)
 	// A purge requested in one incarnation may take effect in the next.
 	stored2 := stored(9, 10, op.Position{Incarnation: 2})
-	none := in(2, operation(11, 12, op.Request{Kind: op.GetBookmark}, op.Reply{}))
+	none := in(2, exchange(11, 12, op.Request{Kind: op.GetBookmark}, op.Reply{}))
 	explained(t, broker.BookmarkRewound, []int64{9, 11},
 		[]model.Operation{a, begin, stored2, none},
-		[]model.Operation{a, in(1, operation(3, 0, op.Request{Kind: op.Purge, Intent: 1}, op.Reply{})), begin, stored2, none},
+		[]model.Operation{a, in(1, exchange(3, 0, op.Request{Kind: op.Purge, Intent: 1}, op.Reply{})), begin, stored2, none},
 		[]model.Operation{a, in(1, purged(3, 4, 1)), begin, stored2, none},                              // the lost purge is executed again
 		[]model.Operation{a, in(1, stored(3, 4, pos(0, 0))), begin, none},                               // the bookmark is lost
 		[]model.Operation{a, in(1, stored(3, 4, pos(0, 0))), begin, in(2, bookmarked(7, 8, pos(0, 0)))}, // the bookmark survives
 	)
 	// Sessions are lost, too.
-	open := operation(1, 2, op.Request{Kind: op.Register}, op.Reply{Session: 7})
-	expired := numbered(1, operation(7, 8, op.Request{Kind: op.Append, Payloads: []op.Payload{"c"}}, op.Reply{Code: op.SessionExpired}))
+	open := exchange(1, 2, op.Request{Kind: op.Register}, op.Reply{Session: 7})
+	expired := numbered(1, exchange(7, 8, op.Request{Kind: op.Append, Payloads: []op.Payload{"c"}}, op.Reply{Code: op.SessionExpired}))
 	expired.Request.Incarnation = 2
 	again := open
 	again.Request = &op.Request{Kind: op.Register, Incarnation: 2}
@@ -151,8 +151,8 @@ func TestUnrequestedChanges(t *testing.T) {
 	explained(t, broker.LostAppend, []int64{1, 3, 5},
 		[]model.Operation{abc, trimmed(3, 4, pos(0, 1)), earliest(5, 6, pos(0, 2))},
 		[]model.Operation{abc, trimmed(3, 4, pos(0, 1)), earliest(5, 6, pos(0, 1))},
-		[]model.Operation{abc, trimmed(3, 4, pos(0, 1)), operation(4, 0, op.Request{Kind: op.DeleteRecords, At: pos(0, 2)}, op.Reply{}), earliest(5, 6, pos(0, 2))},
-		[]model.Operation{abc, trimmed(3, 4, pos(0, 1)), operation(4, 0, op.Request{Kind: op.DeleteRecords, At: pos(0, -1)}, op.Reply{}), earliest(5, 6, pos(0, 3))},
+		[]model.Operation{abc, trimmed(3, 4, pos(0, 1)), exchange(4, 0, op.Request{Kind: op.DeleteRecords, At: pos(0, 2)}, op.Reply{}), earliest(5, 6, pos(0, 2))},
+		[]model.Operation{abc, trimmed(3, 4, pos(0, 1)), exchange(4, 0, op.Request{Kind: op.DeleteRecords, At: pos(0, -1)}, op.Reply{}), earliest(5, 6, pos(0, 3))},
 	)
 	explained(t, broker.LostAppend, []int64{1, 3, 4},
 		[]model.Operation{abc, trimmed(3, 7, pos(0, 2)), earliest(4, 6, pos(0, 1))},
@@ -162,7 +162,7 @@ func TestUnrequestedChanges(t *testing.T) {
 	explained(t, broker.UnrequestedPurge, []int64{3, 5},
 		[]model.Operation{abc, purged(3, 4, 1), earliest(5, 6, pos(2, 0))},
 		[]model.Operation{abc, purged(3, 4, 1), earliest(5, 6, pos(1, 0))},
-		[]model.Operation{abc, purged(3, 4, 1), operation(4, 0, op.Request{Kind: op.Purge}, op.Reply{}), earliest(5, 6, pos(2, 0))},
+		[]model.Operation{abc, purged(3, 4, 1), exchange(4, 0, op.Request{Kind: op.Purge}, op.Reply{}), earliest(5, 6, pos(2, 0))},
 	)
 }
 
@@ -184,7 +184,7 @@ func TestImpliedBookmarks(t *testing.T) {
 		[]model.Operation{a, set, stored(4, 0, pos(0, 0)), deleted(5, 6, op.OK), deleted(7, 8, op.OK)},
 	)
 	abc := appended(1, 2, pos(0, 0), "a", "b", "c")
-	late := operation(9, 10, op.Request{Kind: op.Poll, Reset: op.Latest, Max: 1}, op.Reply{Position: pos(0, 3)})
+	late := exchange(9, 10, op.Request{Kind: op.Poll, Reset: op.Latest, Max: 1}, op.Reply{Position: pos(0, 3)})
 	explained(t, broker.FreshSkipped, []int64{1, 3, 9},
 		[]model.Operation{abc, set, late},
 		[]model.Operation{abc, set, trimmed(5, 6, pos(0, 2)), late}, // the bookmark is below the start
@@ -193,7 +193,7 @@ func TestImpliedBookmarks(t *testing.T) {
 		[]model.Operation{a, deleted(3, 4, op.OK)},
 		[]model.Operation{a, stored(2, 0, pos(0, 0)), deleted(3, 4, op.OK)},
 	)
-	refused := operation(9, 10, op.Request{Kind: op.Poll, Reset: op.Fail, Max: 1}, op.Reply{Code: op.OffsetOutOfRange, Position: pos(0, -1), Start: 2, End: 2})
+	refused := exchange(9, 10, op.Request{Kind: op.Poll, Reset: op.Fail, Max: 1}, op.Reply{Code: op.OffsetOutOfRange, Position: pos(0, -1), Start: 2, End: 2})
 	ab := appended(1, 2, pos(0, 0), "a", "b")
 	explained(t, broker.WrongRefusal, []int64{1, 7, 9},
 		[]model.Operation{ab, set, deleted(5, 6, op.OK), trimmed(7, 8, pos(0, 2)), refused},
@@ -260,7 +260,7 @@ func TestOneIncarnation(t *testing.T) {
 
 // The reply stale-sequence is valid only after the session has executed a higher sequence number.
 func TestRefusedNumbers(t *testing.T) {
-	refused := numbered(2, operation(5, 6, op.Request{Kind: op.Append, Payloads: []op.Payload{"b"}}, op.Reply{Code: op.StaleSequence}))
+	refused := numbered(2, exchange(5, 6, op.Request{Kind: op.Append, Payloads: []op.Payload{"b"}}, op.Reply{Code: op.StaleSequence}))
 	explained(t, broker.WrongRefusal, []int64{1, 5},
 		[]model.Operation{numbered(1, appended(1, 2, pos(0, 0), "a")), refused},
 		[]model.Operation{numbered(3, appended(1, 2, pos(0, 0), "a")), refused},
@@ -300,7 +300,7 @@ func TestUnansweredDeletions(t *testing.T) {
 // below the log's start.
 func TestPollsThatBeginAtTheEnd(t *testing.T) {
 	abcd, set := appended(1, 2, pos(0, 0), "a", "b", "c", "d"), stored(3, 4, pos(0, 1))
-	late := operation(20, 21, op.Request{Kind: op.Poll, Reset: op.Latest, Max: 1}, op.Reply{Position: pos(0, 4)})
+	late := exchange(20, 21, op.Request{Kind: op.Poll, Reset: op.Latest, Max: 1}, op.Reply{Position: pos(0, 4)})
 	last := unknown(5, op.Request{Kind: op.StoreBookmark, At: pos(0, 3)})
 	explained(t, broker.FreshSkipped, []int64{1, 3, 6, 20},
 		[]model.Operation{abcd, set, trimmed(6, 7, pos(0, 2)), late},
@@ -310,7 +310,7 @@ func TestPollsThatBeginAtTheEnd(t *testing.T) {
 		[]model.Operation{abcd, set, unknown(5, op.Request{Kind: op.DeleteRecords, At: pos(0, -1)}), trimmed(6, 7, pos(0, 2)), late},
 	)
 	// An auto-commit poll cannot lower the bookmark, unless the bookmark was deleted first.
-	low := operation(8, 9, op.Request{Kind: op.Poll, Strategy: op.First, AutoCommit: true, Max: 1}, op.Reply{Count: 1, Position: pos(0, 0), Records: records([]op.Payload{"a"})})
+	low := exchange(8, 9, op.Request{Kind: op.Poll, Strategy: op.First, AutoCommit: true, Max: 1}, op.Reply{Count: 1, Position: pos(0, 0), Records: records([]op.Payload{"a"})})
 	set, cut := stored(3, 4, pos(0, 2)), trimmed(10, 11, pos(0, 3))
 	explained(t, broker.FreshSkipped, []int64{1, 3, 10, 20},
 		[]model.Operation{abcd, set, low, cut, late},
@@ -322,18 +322,18 @@ func TestPollsThatBeginAtTheEnd(t *testing.T) {
 		[]model.Operation{abcd, stored(2, 4, pos(0, 3)), stored(3, 5, pos(0, 2)), low, cut, late},
 	)
 	// After two concurrent polls, the bookmark is at least the higher of their last offsets.
-	one := operation(4, 5, op.Request{Kind: op.Poll, AutoCommit: true, Max: 1}, op.Reply{Count: 1, Position: pos(0, 0), Records: records([]op.Payload{"a"})})
-	two := operation(3, 6, op.Request{Kind: op.Poll, Strategy: op.First, AutoCommit: true, Max: 3}, op.Reply{Count: 3, Position: pos(0, 0), Records: records([]op.Payload{"a", "b", "c"})})
+	one := exchange(4, 5, op.Request{Kind: op.Poll, AutoCommit: true, Max: 1}, op.Reply{Count: 1, Position: pos(0, 0), Records: records([]op.Payload{"a"})})
+	two := exchange(3, 6, op.Request{Kind: op.Poll, Strategy: op.First, AutoCommit: true, Max: 3}, op.Reply{Count: 3, Position: pos(0, 0), Records: records([]op.Payload{"a", "b", "c"})})
 	explained(t, broker.FreshSkipped, []int64{1, 3, 10, 20},
 		[]model.Operation{abcd, two, one, cut, late},
 		[]model.Operation{abcd, two, one, unknown(7, op.Request{Kind: op.StoreBookmark, At: pos(0, 0)}), cut, late},
 		[]model.Operation{abcd, two, one, last, cut, late},
-		[]model.Operation{abcd, operation(1, 2, op.Request{Kind: op.StoreBookmark, At: pos(0, 3), Bare: true}, op.Reply{}), two, cut, late},
-		[]model.Operation{abcd, two, one, cut, operation(20, 21, *late.Request, op.Reply{Position: pos(0, 3), Count: 1, Records: records([]op.Payload{"d"})})},
+		[]model.Operation{abcd, exchange(1, 2, op.Request{Kind: op.StoreBookmark, At: pos(0, 3), Bare: true}, op.Reply{}), two, cut, late},
+		[]model.Operation{abcd, two, one, cut, exchange(20, 21, *late.Request, op.Reply{Position: pos(0, 3), Count: 1, Records: records([]op.Payload{"d"})})},
 	)
 	// The bookmark was stored in an older generation.
 	ab, cut := appended(12, 13, pos(1, 0), "e", "f"), trimmed(14, 15, pos(1, 1))
-	late = operation(20, 21, *late.Request, op.Reply{Position: pos(1, 2)})
+	late = exchange(20, 21, *late.Request, op.Reply{Position: pos(1, 2)})
 	explained(t, broker.OldBookmark, []int64{3, 5, 12, 20},
 		[]model.Operation{abcd, stored(3, 4, pos(0, 1)), purged(5, 6, 1), ab, cut, late},
 		[]model.Operation{abcd, stored(3, 4, pos(0, 1)), purged(5, 6, 1), ab, cut, stored(16, 17, pos(1, 1)), late},

@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
@@ -17,15 +16,7 @@ import (
 // checked returns the checker's result for ops, using each operation's call time as its line
 // number.
 func checked(t *testing.T, ops []model.Operation) check.Result {
-	var recorded []history.Op
-	for _, o := range ops {
-		x := history.Op{Process: o.Client, Request: o.Request, Reply: o.Reply, Again: o.Again, Call: o.Call, Return: history.Never, Line: o.Line}
-		if o.Reply != nil {
-			x.Outcome, x.Return = history.Answered, o.Return
-		}
-		recorded = append(recorded, x)
-	}
-	_, results, err := check.Check(t.Context(), recorded, check.Options{})
+	_, results, err := check.History(t.Context(), model.Convert(ops), check.Options{})
 	require.NoError(t, err)
 	return results[0]
 }
@@ -51,7 +42,7 @@ func explained(t *testing.T, class broker.Class, calls []int64, bad []model.Oper
 // These functions build operations from a call time and a return time. A return time of 0
 // means an unknown outcome.
 
-func operation(call, ret int64, r op.Request, a op.Reply) model.Operation {
+func exchange(call, ret int64, r op.Request, a op.Reply) model.Operation {
 	o := model.Operation{Client: int(call), Request: &r, Call: call, Return: ret, Line: int(call)}
 	if ret > 0 {
 		o.Reply = &a
@@ -64,7 +55,7 @@ func pos(g op.Generation, o op.Offset) op.Position {
 }
 
 func appended(call, ret int64, p op.Position, messages ...op.Payload) model.Operation {
-	return operation(call, ret, op.Request{Kind: op.Append, Payloads: messages}, op.Reply{Position: p})
+	return exchange(call, ret, op.Request{Kind: op.Append, Payloads: messages}, op.Reply{Position: p})
 }
 
 func records(messages []op.Payload) (out []op.Record) {
@@ -76,7 +67,7 @@ func records(messages []op.Payload) (out []op.Record) {
 
 func read(call, ret int64, r op.Request, p op.Position, messages ...op.Payload) model.Operation {
 	r.Kind, r.Max = op.Poll, 9
-	return operation(call, ret, r, op.Reply{Position: p, Records: records(messages), Count: uint32(len(messages))})
+	return exchange(call, ret, r, op.Reply{Position: p, Records: records(messages), Count: uint32(len(messages))})
 }
 
 func first(call, ret int64, p op.Position, messages ...op.Payload) model.Operation {
@@ -88,27 +79,27 @@ func next(call, ret int64, p op.Position, messages ...op.Payload) model.Operatio
 }
 
 func purged(call, ret int64, g op.Generation) model.Operation {
-	return operation(call, ret, op.Request{Kind: op.Purge, Intent: g}, op.Reply{Position: pos(g, 0)})
+	return exchange(call, ret, op.Request{Kind: op.Purge, Intent: g}, op.Reply{Position: pos(g, 0)})
 }
 
 func stored(call, ret int64, p op.Position) model.Operation {
-	return operation(call, ret, op.Request{Kind: op.StoreBookmark, At: p}, op.Reply{})
+	return exchange(call, ret, op.Request{Kind: op.StoreBookmark, At: p}, op.Reply{})
 }
 
 func bookmarked(call, ret int64, p op.Position) model.Operation {
-	return operation(call, ret, op.Request{Kind: op.GetBookmark}, op.Reply{Found: true, Position: p})
+	return exchange(call, ret, op.Request{Kind: op.GetBookmark}, op.Reply{Found: true, Position: p})
 }
 
 func newest(call, ret int64, p op.Position) model.Operation {
-	return operation(call, ret, op.Request{Kind: op.ListOffsets, Which: op.LatestOffset}, op.Reply{Found: true, Position: p})
+	return exchange(call, ret, op.Request{Kind: op.ListOffsets, Which: op.LatestOffset}, op.Reply{Found: true, Position: p})
 }
 
 func earliest(call, ret int64, p op.Position) model.Operation {
-	return operation(call, ret, op.Request{Kind: op.ListOffsets}, op.Reply{Found: true, Position: p})
+	return exchange(call, ret, op.Request{Kind: op.ListOffsets}, op.Reply{Found: true, Position: p})
 }
 
 func trimmed(call, ret int64, p op.Position) model.Operation {
-	return operation(call, ret, op.Request{Kind: op.DeleteRecords, At: p}, op.Reply{Position: p})
+	return exchange(call, ret, op.Request{Kind: op.DeleteRecords, At: p}, op.Reply{Position: p})
 }
 
 func again(o model.Operation) model.Operation {
@@ -135,13 +126,13 @@ func in(n op.Incarnation, o model.Operation) model.Operation {
 func begun(call, ret int64, n op.Incarnation, agreed op.Position, end op.Offset) model.Operation {
 	p := agreed
 	p.Incarnation, p.Offset = n, -1
-	return operation(call, ret, op.Request{Kind: op.NewIncarnation, MayLose: op.LosesSynced}, op.Reply{Position: p, End: end, Agreed: agreed})
+	return exchange(call, ret, op.Request{Kind: op.NewIncarnation, MayLose: op.LosesSynced}, op.Reply{Position: p, End: end, Agreed: agreed})
 }
 
 func deleted(call, ret int64, code op.Code) model.Operation {
-	return operation(call, ret, op.Request{Kind: op.DeleteBookmark}, op.Reply{Code: code})
+	return exchange(call, ret, op.Request{Kind: op.DeleteBookmark}, op.Reply{Code: code})
 }
 
 func unknown(call int64, r op.Request) model.Operation {
-	return operation(call, 0, r, op.Reply{})
+	return exchange(call, 0, r, op.Reply{})
 }

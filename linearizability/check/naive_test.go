@@ -16,6 +16,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // naive is a brute-force checker that serves as the test oracle. It treats an operation of
@@ -40,7 +41,7 @@ func naive(sem model.Semantics, ops []model.Operation) verdict.Verdict {
 		o := &ops[i]
 		p := porcupine.Operation{ClientId: o.Client, Input: i, Call: o.Call, Return: o.Return}
 		if o.Reply == nil {
-			p.Return = history.Never
+			p.Return = operation.Never
 		}
 		all = append(all, p)
 	}

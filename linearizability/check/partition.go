@@ -3,17 +3,18 @@ package check
 import (
 	"context"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
+	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
 // ReplayLimit is the largest history, in operations, for which Partition double-checks the
-// linearization that it found by replaying it on the sequential reference model. The replay needs a
-// second copy of the operations in memory. The function Check has no such limit.
+// linearization that it found by replaying it on the sequential reference model. The function History
+// has no such limit.
 const ReplayLimit = 250_000
 
 // Partition checks that p, the history of one partition of any broker, is linearizable. A history
@@ -33,18 +34,19 @@ func Partition(ctx context.Context, p *broker.Partition, allowances []broker.All
 	r := newResult(p, &d, allowances)
 	r.Partition = p.Ops[0].Partition
 	if p.IsReference() && len(p.Ops) <= ReplayLimit && r.Order != nil {
-		r.replay(o.Semantics, Operations(foreign.ToNative(p.Ops), r.Partition))
+		r.replay(o.Semantics, p.Ops)
 	}
 	return r, d.Order
 }
 
 // checkPartition checks the history of one partition that purgelab's own replicas served.
-func checkPartition(ctx context.Context, ops []model.Operation, o Options) Result {
+func checkPartition(ctx context.Context, partition op.Partition, ops []operation.Op, o Options) Result {
 	ctx, cancel := decide.WithTimeout(ctx, o.Timeout)
 	defer cancel()
-	p := model.NewPartition(o.Semantics, ops)
+	p := model.PartitionOf(o.Semantics, ops)
 	d := decide.Partition(ctx, p, nil, o.decide())
 	r := newResult(p, &d, nil)
+	r.Partition = partition
 	if p.IsReference() && r.Order != nil {
 		r.replay(o.Semantics, ops)
 	}
@@ -73,8 +75,8 @@ func newResult(p *broker.Partition, d *decide.Decision, allowances []broker.Allo
 // replay double-checks the linearization of a passing history by executing it on the sequential
 // model in package model, which is tested against the TLA+ specification. If that model rejects it,
 // the result becomes undecided.
-func (r *Result) replay(sem model.Semantics, ops []model.Operation) {
-	if err := model.Replay(sem, ops, r.Order); err != nil {
+func (r *Result) replay(sem model.Semantics, ops []operation.Op) {
+	if err := model.Verify(sem, ops, r.Order); err != nil {
 		r.Result, r.Order, r.Evidence = decide.Internal(err).Summary(Property), nil, nil
 	}
 }

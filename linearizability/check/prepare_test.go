@@ -19,7 +19,7 @@ import (
 func alone(t *testing.T, rec *history.Recorder, o Options) Result {
 	ops, err := rec.Ops()
 	require.NoError(t, err)
-	return checkPartition(context.Background(), Operations(ops, 0), o)
+	return checkOperations(context.Background(), Operations(ops, 0), o)
 }
 
 // Of two concurrent stores of a consumer offset, either may apply last. A store of unknown outcome

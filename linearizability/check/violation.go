@@ -3,12 +3,11 @@ package check
 import (
 	"fmt"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/operation"
 )
 
 // Violation is a broken guarantee, with the operations that show it. If the checker recognized the
@@ -39,12 +38,12 @@ func (r *Result) Add(v Violation) {
 	}
 }
 
-func describe(ops []foreign.Op, v *decide.Violation) Violation {
+func describe(ops []operation.Op, v *decide.Violation) Violation {
 	out := Violation{Class: judge.Class(v.Class), Promise: v.Promise(), Reason: fmt.Sprintf("%s: %s", v.Class, v.Note), Support: v.Support, Excerpt: v.Excerpt}
 	for _, i := range v.Ops {
 		o := &ops[i]
 		s := verdict.Shown{Line: o.Line, Process: o.Process, Call: o.Call, Request: o.DescribeRequest(), Answer: o.DescribeAnswer()}
-		if o.Return != history.Never {
+		if o.Return != operation.Never {
 			s.Return = o.Return
 		}
 		if out.Shown = append(out.Shown, s); v.Class == "" {

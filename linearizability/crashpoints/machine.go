@@ -275,7 +275,7 @@ func (m *machine) judge() (failure string) {
 	if m.broken != nil {
 		return m.broken.Error()
 	}
-	ops, err := m.rec.Ops()
+	ops, err := m.rec.Operations()
 	if err != nil {
 		return err.Error()
 	}
@@ -283,7 +283,7 @@ func (m *machine) judge() (failure string) {
 	if m.o.Design == replica.Advance {
 		how.Semantics.Numbering = model.Continue
 	}
-	r, _, err := check.Check(context.Background(), ops, how)
+	r, _, err := check.History(context.Background(), ops, how)
 	if err != nil || r.Verdict != verdict.Pass {
 		return fmt.Sprintf("%s: %s %v", r.Property, r.Reason, err)
 	}

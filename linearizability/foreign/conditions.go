@@ -5,48 +5,12 @@ import (
 	"slices"
 	"sort"
 
-	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
-// Conditions tells the checker when faults began and ended around one operation. A history records
-// three types of event for this:
-//   - a fault begins;
-//   - "settled": all faults are healed;
-//   - "fence": earlier requests can no longer take effect.
-//
-// Each field is the logical time of such an event, or history.Never if there is none. Logical time
-// numbers the calls and returns in order. An event at time t follows the call or return at t.
-type Conditions struct {
-	// Settled is the settled event whose period contains the whole operation.
-	Settled int64
-	// Fence is the first fence of an operation of unknown outcome. The request took effect
-	// before it, or never.
-	Fence int64
-	// NextSettled is the first settled event after the reply or the fence of a purge or a
-	// deletion. A broker that applies such a request late has applied it by then.
-	NextSettled int64
-	// Fault is the first fault after the latest settled event before a nak. It may precede
-	// the nak.
-	Fault int64
-}
-
-var noConditions = Conditions{history.Never, history.Never, history.Never, history.Never}
-
-// Under returns when the nearest faults began and were healed, relative to the operation. The
-// checker needs these times, because a broker may be allowed to lag until all faults are healed.
-func (o *Op) Under() Conditions {
-	if o.Conditions == nil {
-		return noConditions
-	}
-	return *o.Conditions
-}
-
-// Settled reports whether the operation ran while all faults were healed and the broker had caught up.
-func (o *Op) Settled() bool { return o.Conditions != nil && o.Conditions.Settled != history.Never }
-
-// Removes reports whether the operation asks for the removal of messages.
-func (o *Op) Removes() bool { return o.F == Purge || o.F == DeleteRecords }
+// noConditions are the conditions of an operation that no event of the fault injector concerns.
+var noConditions = new(operation.Op).Under()
 
 // timeline holds the times of the fault injector's events. Each list is sorted.
 type timeline struct {
@@ -69,10 +33,10 @@ type fence struct{ calledBy, at int64 }
 
 // annotate stores in each operation when the nearest faults began and were healed. The checker uses
 // these times to decide whether the broker was allowed to lag.
-func (t *timeline) annotate(ops []Op) {
-	writes := map[op.Partition][]*Op{}
+func (t *timeline) annotate(ops []operation.Op) {
+	writes := map[op.Partition][]*operation.Op{}
 	for i := range ops {
-		if o := &ops[i]; (o.F == Append || o.Removes() || o.Repositions()) && o.Outcome != history.NoEffect {
+		if o := &ops[i]; (o.F == operation.Append || o.Removes() || o.Repositions()) && o.Outcome != operation.NoEffect {
 			writes[o.Partition] = append(writes[o.Partition], o)
 		}
 	}
@@ -80,7 +44,7 @@ func (t *timeline) annotate(ops []Op) {
 	for n := 1; n < len(t.fences); n++ {
 		t.fences[n].calledBy = max(t.fences[n].calledBy, t.fences[n-1].calledBy)
 	}
-	periods, shared := map[op.Partition][]settledPeriod{}, map[Conditions]*Conditions{noConditions: nil}
+	periods, shared := map[op.Partition][]settledPeriod{}, map[operation.Conditions]*operation.Conditions{noConditions: nil}
 	for i := range ops {
 		o := &ops[i]
 		if _, ok := periods[o.Partition]; !ok {
@@ -98,9 +62,9 @@ func (t *timeline) annotate(ops []Op) {
 // and none of the given writes is in progress. A period begins where the history records that all
 // faults are healed (a "settled" event). It ends at the next fault or the next call of a write. It
 // is empty if a write was already in progress at its start.
-func (t *timeline) untilWrites(writes []*Op) []settledPeriod {
-	last := func(o *Op) int64 {
-		if o.Return == history.Never {
+func (t *timeline) untilWrites(writes []*operation.Op) []settledPeriod {
+	last := func(o *operation.Op) int64 {
+		if o.Return == operation.Never {
 			return o.Call
 		}
 		return o.Return
@@ -116,7 +80,7 @@ func (t *timeline) untilWrites(writes []*Op) []settledPeriod {
 	return periods
 }
 
-func (t *timeline) conditions(o *Op, periods []settledPeriod) Conditions {
+func (t *timeline) conditions(o *operation.Op, periods []settledPeriod) operation.Conditions {
 	c := noConditions
 	// settledBefore counts the settled events that precede an instant.
 	settledBefore := func(instant int64) int {
@@ -129,10 +93,10 @@ func (t *timeline) conditions(o *Op, periods []settledPeriod) Conditions {
 			c.Settled = p.from
 		}
 	}
-	if o.F == Return && nextFault < len(t.faults) {
+	if o.F == operation.Return && nextFault < len(t.faults) {
 		c.Fault = t.faults[nextFault]
 	}
-	if n := sort.Search(len(t.fences), func(n int) bool { return t.fences[n].calledBy >= o.Call }); n < len(t.fences) && o.Outcome == history.Unknown {
+	if n := sort.Search(len(t.fences), func(n int) bool { return t.fences[n].calledBy >= o.Call }); n < len(t.fences) && o.Outcome == operation.Unknown {
 		c.Fence = t.fences[n].at
 	}
 	if n := settledBefore(min(o.Return, c.Fence)); n < len(periods) && o.Removes() {

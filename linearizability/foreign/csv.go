@@ -10,6 +10,8 @@ import (
 	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/jsonl"
+	"purgelab/model/operation"
 )
 
 const (
@@ -19,7 +21,9 @@ const (
 
 var (
 	requiredColumns = []string{"process", "call", "return", "f"}
-	knownColumns    = slices.Concat(requiredColumns, []string{"outcome", "partition"}, fields.Names)
+	knownColumns    = slices.Concat(requiredColumns, []string{"outcome", "partition"}, operation.FieldNames)
+	// tableFunctions lists the values of the column f.
+	tableFunctions = operation.BrokerFunctions()
 	// textColumns hold free text, which may begin with #.
 	textColumns = []string{"payloads", "records", "key", "subject", "note"}
 )
@@ -131,7 +135,7 @@ func (t *table) resemblesOperation() bool {
 	return named && timed && len(t.rows.cells) >= len(requiredColumns)
 }
 
-func isFunction(text string) bool { return slices.Contains(Functions, strings.ToLower(text)) }
+func isFunction(text string) bool { return slices.Contains(tableFunctions, strings.ToLower(text)) }
 
 // readLine handles one line below the header.
 func (t *table) readLine() error {
@@ -150,12 +154,12 @@ func (t *table) readLine() error {
 	case slices.EqualFunc(cells, t.columns, namesColumn):
 		t.notes.count(repeatedHeaders)
 		return nil
-	case cells[t.process].Text == nemesis && (!isFunction(cells[t.f].Text) || fields.IsNemesisEvent(strings.ToLower(cells[t.f].Text))):
+	case cells[t.process].Text == nemesis && (!isFunction(cells[t.f].Text) || jsonl.IsNemesisEvent(strings.ToLower(cells[t.f].Text))):
 		return t.nemesisRow(cells)
 	case t.rows.unended:
 		t.notes.count(unendedRows)
 	}
-	return t.operation(cells)
+	return t.readOperation(cells)
 }
 
 func namesColumn(cell form.Value, column string) bool {
@@ -192,7 +196,7 @@ func (t *table) wrongWidth() error {
 	return cells[0].Errorf("wrong number of fields: expected %d as in the header, got %d; %s", len(t.columns), len(cells), cause)
 }
 
-func (r *Reader) finishTable() ([]Op, error) {
+func (r *Reader) finishTable() ([]operation.Op, error) {
 	marks := r.marks.pointers()
 	slices.SortFunc(marks, byTime)
 	r.rank(marks, false) // rows may be in any order, and a process may pipeline requests

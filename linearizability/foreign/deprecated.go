@@ -1,53 +1,65 @@
 package foreign
 
-import (
-	"errors"
-	"slices"
+import "purgelab/model/operation"
 
-	"purgelab/linearizability/history"
-	"purgelab/model/op"
+// Deprecated: Use the types of package operation.
+type (
+	Op         = operation.Op
+	Ask        = operation.Ask
+	Answer     = operation.Answer
+	Record     = operation.Record
+	Position   = operation.Position
+	Conditions = operation.Conditions
 )
 
-var errNewIncarnation = errors.New("f: new-incarnation can only be checked in a replica's own history, under the strict restart or continue contract")
+// Deprecated: Use the constants of package operation.
+const (
+	Append         = operation.Append
+	Poll           = operation.Poll
+	StoreBookmark  = operation.StoreBookmark
+	DeleteBookmark = operation.DeleteBookmark
+	GetBookmark    = operation.GetBookmark
+	ListOffsets    = operation.ListOffsets
+	DeleteRecords  = operation.DeleteRecords
+	Purge          = operation.Purge
+	Settle         = operation.Settle
+	Return         = operation.Return
+	CreateConsumer = operation.CreateConsumer
+	DeleteConsumer = operation.DeleteConsumer
+	SeekConsumer   = operation.SeekConsumer
+	RecreateTopic  = operation.RecreateTopic
+	Register       = operation.Register
+	NewIncarnation = operation.NewIncarnation
+)
 
-// FromNative converts operations recorded from purgelab's own replicas into the broker-independent
-// type Op. It skips session registrations. An operation that starts a new incarnation gives an
-// *Error, which cites the given file name. The result shares memory with ops.
+// Functions lists the names of all operations.
 //
-// Deprecated: Use OfNative, which converts every operation.
-func FromNative(file string, ops []history.Op) ([]Op, error) {
-	out := make([]Op, 0, len(ops))
-	for i := range ops {
-		if kind := ops[i].Request.Kind; kind == op.NewIncarnation {
-			return nil, &Error{file, ops[i].Line, 1, errNewIncarnation}
-		} else if kind != op.Register {
-			out = append(out, OfNative(&ops[i]))
-		}
-	}
-	return out, nil
-}
+// Deprecated: Use operation.BrokerFunctions.
+var Functions = operation.BrokerFunctions()
 
-// withoutProtocol keeps older callers working, which do not expect the operations that only
-// purgelab's replicas have. It runs unless Reader.Protocol is set.
+// At returns a position that is only an offset.
 //
-// If the caller's Reader.Native callback asks for it, the whole history moves to out.Native, in the
-// replicas' own format. Otherwise session registrations are dropped, and the start of a new
-// incarnation is an error.
-func (r *Reader) withoutProtocol(out *Recording) error {
-	if r.Native != nil && out.Format == Purgelab && !slices.ContainsFunc(out.Ops, func(o Op) bool { return !o.IsNative() }) {
-		if ops := ToNative(out.Ops); r.Native(ops) {
-			out.Native, out.Ops = ops, nil
-			return nil
-		}
-	}
-	if i := slices.IndexFunc(out.Ops, func(o Op) bool { return o.F == NewIncarnation }); i >= 0 {
-		return r.errorAt(out.Ops[i].Line, out.Ops[i].Column, "%w", errNewIncarnation)
-	}
-	out.Ops = slices.DeleteFunc(out.Ops, func(o Op) bool {
-		if o.F == Register {
-			r.notes.count(registrations)
-		}
-		return o.F == Register
-	})
-	return nil
+// Deprecated: Use operation.At.
+func At(offset int64) *Position { return operation.At(offset) }
+
+// OpaqueAt returns a position that only its text identifies.
+//
+// Deprecated: Use operation.OpaqueAt.
+func OpaqueAt(text string) *Position { return operation.OpaqueAt(text) }
+
+// ParsePosition parses a numeric position.
+//
+// Deprecated: Use operation.ParsePosition.
+func ParsePosition(s string) (Position, error) { return operation.ParsePosition(s) }
+
+// Printable shortens and escapes a name or a payload for use in a message.
+//
+// Deprecated: Use operation.Printable.
+func Printable[T ~string](name T) string { return operation.Printable(name) }
+
+// DescribeList prints the first few of n elements.
+//
+// Deprecated: Use operation.DescribeList.
+func DescribeList(n int, element func(k int) string) string {
+	return operation.DescribeList(n, element)
 }

@@ -9,11 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
-func read(t *testing.T, format Format, text string) ([]Op, error) {
+func read(t *testing.T, format Format, text string) ([]operation.Op, error) {
 	t.Helper()
 	return Read("f", format, bufio.NewReader(strings.NewReader(text)))
 }
@@ -66,21 +66,21 @@ func TestJepsen(t *testing.T) {
 {:process 5, :type :fail, :f :send, :value [[:send 5 8]]}`)
 	require.NoError(t, err)
 	require.Len(t, ops, 6)
-	require.Equal(t, Op{
-		Process: 3, F: Append, Partition: 5, Ask: Ask{Payloads: []op.Payload{"1"}}, Answer: Answer{Position: At(10)},
-		Outcome: history.Answered, Call: 3, Return: 6, Line: 4, Column: 1,
+	require.Equal(t, operation.Op{
+		Process: 3, F: operation.Append, Partition: 5, Ask: operation.Ask{Payloads: []op.Payload{"1"}}, Answer: operation.Answer{Position: operation.At(10)},
+		Outcome: operation.Answered, Call: 3, Return: 6, Line: 4, Column: 1,
 	}, ops[0])
 	two := uint32(2)
-	require.Equal(t, Op{
-		Process: 3, F: Poll, Partition: 5, Ask: Ask{Strategy: op.AtOffset, At: At(4), Max: &two},
-		Answer:  Answer{Position: At(4), Records: []Record{{At: At(4), Payload: `"x"`}, {At: At(6), Payload: ":y"}}},
-		Outcome: history.Answered, Call: 3, Return: 6, Line: 4, Column: 1,
+	require.Equal(t, operation.Op{
+		Process: 3, F: operation.Poll, Partition: 5, Ask: operation.Ask{Strategy: op.AtOffset, At: operation.At(4), Max: &two},
+		Answer:  operation.Answer{Position: operation.At(4), Records: []operation.Record{{At: operation.At(4), Payload: `"x"`}, {At: operation.At(6), Payload: ":y"}}},
+		Outcome: operation.Answered, Call: 3, Return: 6, Line: 4, Column: 1,
 	}, ops[1])
 	require.Nil(t, ops[2].Answer.Position, "an offset that is not known")
-	require.Equal(t, history.Unknown, ops[3].Outcome)
-	require.EqualValues(t, history.Never, ops[3].Return)
-	require.Equal(t, history.NoEffect, ops[4].Outcome)
-	require.Equal(t, &Position{Ledger: noLedger, Offset: 6}, ops[5].Before)
+	require.Equal(t, operation.Unknown, ops[3].Outcome)
+	require.EqualValues(t, operation.Never, ops[3].Return)
+	require.Equal(t, operation.NoEffect, ops[4].Outcome)
+	require.Equal(t, &operation.Position{Ledger: operation.NoLedger, Offset: 6}, ops[5].Before)
 }
 
 // In a CSV history, operations with equal times overlap, and omitted fields are nil.
@@ -95,9 +95,9 @@ func TestCSV(t *testing.T) {
 	require.Equal(t, []op.Payload{"a", "b"}, ops[0].Ask.Payloads)
 	require.Equal(t, "7:3", ops[0].Answer.Position.String())
 	require.Less(t, ops[1].Call, ops[0].Return, "they are at the same time, so they overlap")
-	require.Equal(t, []Record{{At: &Position{Ledger: 7, Offset: 3}, Payload: "a"}, {Payload: "b"}}, ops[1].Answer.Records)
+	require.Equal(t, []operation.Record{{At: &operation.Position{Ledger: 7, Offset: 3}, Payload: "a"}, {Payload: "b"}}, ops[1].Answer.Records)
 	require.Nil(t, ops[1].Answer.Position)
-	require.Equal(t, history.Unknown, ops[2].Outcome)
+	require.Equal(t, operation.Unknown, ops[2].Outcome)
 }
 
 // Every parse error names the file, line and column, and what was expected.

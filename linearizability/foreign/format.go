@@ -9,6 +9,8 @@ import (
 
 	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/jsonl"
+	"purgelab/model/operation"
 )
 
 // Format is the file format of a history.
@@ -72,9 +74,9 @@ func detectJSON(text []byte) Format {
 			return Purgelab
 		case fields.Where(&v, "process").Text == nemesis:
 			guess = Jepsen
-		case f == Poll && fields.Where(&v, "value").Kind == form.Seq:
+		case f == operation.Poll && fields.Where(&v, "value").Kind == form.Seq:
 			return Jepsen
-		case slices.Contains(fields.Functions, f):
+		case slices.Contains(jsonl.Functions, f):
 			return Purgelab
 		case slices.Contains(jepsenFunctions, f):
 			return Jepsen

@@ -7,6 +7,7 @@ import (
 
 	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // workload converts the operations of Jepsen's kafka workload into Ops. Each send, and each key of
@@ -14,7 +15,7 @@ import (
 // consumers as the checker in jepsen.tests.kafka does.
 type workload struct {
 	*Reader
-	ops       []Op
+	ops       []operation.Op
 	consumers []consumer // by process index
 	failed    map[message]bool
 }
@@ -26,7 +27,7 @@ type consumer map[int]cursor
 
 // cursor is where a consumer's next poll of a key must begin. The zero value allows any position.
 type cursor struct {
-	after   *Position
+	after   *operation.Position
 	atStart bool
 }
 
@@ -35,7 +36,7 @@ type message struct {
 	payload op.Payload
 }
 
-func (r *Reader) finishJepsen() ([]Op, error) {
+func (r *Reader) finishJepsen() ([]operation.Op, error) {
 	w := &workload{Reader: r, consumers: make([]consumer, len(r.processes.all)), failed: map[message]bool{}}
 	marks := r.marks.pointers()
 	if err := w.order(marks); err != nil {
@@ -46,7 +47,7 @@ func (r *Reader) finishJepsen() ([]Op, error) {
 		return nil, err
 	}
 	w.findFailedSends(spans)
-	w.ops = make([]Op, 0, len(spans))
+	w.ops = make([]operation.Op, 0, len(spans))
 	for _, s := range spans {
 		switch w.event(s.call).f {
 		case "send", "poll", "txn":
@@ -194,22 +195,22 @@ func (w *workload) transaction(s span) error {
 	return nil
 }
 
-func (w *workload) add(s span, f string, key int) *Op {
-	w.ops = append(w.ops, Op{
+func (w *workload) add(s span, f string, key int) *operation.Op {
+	w.ops = append(w.ops, operation.Op{
 		Process: w.processes.number(s.call.process), F: f, Partition: op.Partition(w.partitions.number(key)),
-		Call: s.call.instant, Return: history.Never, Line: s.call.line, Column: s.call.column,
+		Call: s.call.instant, Return: operation.Never, Line: s.call.line, Column: s.call.column,
 	})
 	return &w.ops[len(w.ops)-1]
 }
 
 func (w *workload) send(s span, b batch, follows bool) {
-	o := w.add(s, Append, b.key)
+	o := w.add(s, operation.Append, b.key)
 	o.Ask.Payloads, o.Follows = []op.Payload{b.records[0].Payload}, follows
 	switch s.outcome() {
 	case history.OK:
-		o.Outcome, o.Return, o.Answer.Position = history.Answered, s.end.instant, b.records[0].At
+		o.Outcome, o.Return, o.Answer.Position = operation.Answered, s.end.instant, b.records[0].At
 	case history.Fail:
-		o.Outcome, o.Return = history.NoEffect, s.end.instant
+		o.Outcome, o.Return = operation.NoEffect, s.end.instant
 	}
 }
 
@@ -224,7 +225,7 @@ func (w *workload) poll(s span, b batch, moved consumer) {
 		from = w.consumers[s.call.process][b.key]
 	}
 	moved[b.key] = cursor{after: b.records[len(b.records)-1].At}
-	failed := func(r Record) bool { return w.failed[message{b.key, r.Payload}] }
+	failed := func(r operation.Record) bool { return w.failed[message{b.key, r.Payload}] }
 	if s.outcome() != history.OK && slices.ContainsFunc(b.records, failed) {
 		w.notes.count(abortedReads)
 		return
@@ -234,9 +235,9 @@ func (w *workload) poll(s span, b batch, moved consumer) {
 		from, contiguous = cursor{}, 1
 	}
 	for records := range slices.Chunk(b.records, contiguous) {
-		o := w.add(s, Poll, b.key)
-		o.Outcome, o.Return, o.Before, o.FromStart = history.Answered, s.end.instant, from.after, from.atStart
-		o.Ask = Ask{Strategy: op.AtOffset, At: records[0].At, Max: new(uint32(len(records)))}
-		o.Answer = Answer{Position: records[0].At, Records: records}
+		o := w.add(s, operation.Poll, b.key)
+		o.Outcome, o.Return, o.Before, o.FromStart = operation.Answered, s.end.instant, from.after, from.atStart
+		o.Ask = operation.Ask{Strategy: op.AtOffset, At: records[0].At, Max: new(uint32(len(records)))}
+		o.Answer = operation.Answer{Position: records[0].At, Records: records}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"purgelab/model/operation"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -21,16 +23,16 @@ func TestJepsenConsumer(t *testing.T) {
 		between string
 		want    cursor
 	}{
-		"nothing":                {"", cursor{after: At(0)}},
-		"assigned again":         {assign, cursor{after: At(0)}},
-		"failed assign":          {ednOperation("assign", "fail", "[6]"), cursor{after: At(0)}},
-		"failed poll":            {poll("fail", 1), cursor{after: At(0)}},
-		"unknown poll":           {poll("info", 1), cursor{after: At(0)}},
+		"nothing":                {"", cursor{after: operation.At(0)}},
+		"assigned again":         {assign, cursor{after: operation.At(0)}},
+		"failed assign":          {ednOperation("assign", "fail", "[6]"), cursor{after: operation.At(0)}},
+		"failed poll":            {poll("fail", 1), cursor{after: operation.At(0)}},
+		"unknown poll":           {poll("info", 1), cursor{after: operation.At(0)}},
 		"assigned away and back": {ednOperation("assign", "ok", "[6]") + assign, cursor{}},
 		"subscribed":             {ednOperation("subscribe", "ok", "[5]") + poll("ok", 1), cursor{}},
 		"crashed":                {ednOperation("crash", "info", "nil"), cursor{}},
 		"rewound":                {rewind + ednOperation("poll", "ok", "[[:poll {5 []}]]"), cursor{atStart: true}},
-		"rewound and polled":     {rewind + poll("ok", 1), cursor{after: At(1)}},
+		"rewound and polled":     {rewind + poll("ok", 1), cursor{after: operation.At(1)}},
 	} {
 		ops := record(t, assign+poll("ok", 0)+x.between+poll("ok", 2)).Ops
 		last := ops[len(ops)-1]
@@ -41,7 +43,7 @@ func TestJepsenConsumer(t *testing.T) {
 func TestJepsenTransaction(t *testing.T) {
 	const polls = "[[:poll {:a [[0 1]] 0 [[0 1]]}] [:poll {:a [[4 2]]}]]"
 	r := record(t, "{:process :nemesis :type :info :f :crash}\n"+ednOperation("txn", "ok", polls))
-	require.Equal(t, At(0), r.Ops[2].Before)
+	require.Equal(t, operation.At(0), r.Ops[2].Before)
 	require.Equal(t, "a", r.Source.PartitionName(r.Ops[0].Partition))
 	require.Equal(t, "0", r.Source.PartitionName(r.Ops[1].Partition))
 	require.Equal(t, Note{"nemesis rows", "1 skipped"}, r.Notes[0])

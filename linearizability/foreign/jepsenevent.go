@@ -8,7 +8,9 @@ import (
 	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/jsonl"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 var (
@@ -40,7 +42,7 @@ type microOp struct {
 // batch holds one or more records of one Jepsen key (a partition).
 type batch struct {
 	key     int
-	records []Record
+	records []operation.Record
 }
 
 // isNemesis reports whether a Jepsen event comes from the nemesis (the fault injector). That is
@@ -69,7 +71,7 @@ func (r *Reader) jepsenEvent(v *form.Value) error {
 	}
 	process, kind, f, time := values[0], values[1], values[2], values[3]
 	value, index, seek, rebalances := values[4], values[5], values[6], values[7]
-	eventType, err := fields.OneOf("type", kind, fields.Types)
+	eventType, err := fields.OneOf("type", kind, jsonl.Types)
 	if err != nil {
 		return err
 	}
@@ -148,13 +150,13 @@ func (r *Reader) microOp(v *form.Value, to *microOp) (err error) {
 	case len(items) > 0 && items[0].Text == "poll":
 		return r.polled(v, to)
 	case len(items) == 3 && items[0].Text == "send" && items[1].Kind != form.Nil:
-		var sent Record
+		var sent operation.Record
 		if items[2].Kind == form.Seq {
 			err = offsetAndValue(&items[2], &sent)
 		} else {
 			sent.Payload = printed(&items[2])
 		}
-		*to = microOp{send: true, batches: []batch{{r.key(&items[1]), []Record{sent}}}}
+		*to = microOp{send: true, batches: []batch{{r.key(&items[1]), []operation.Record{sent}}}}
 		return err
 	}
 	return v.Errorf("expected [:send k v] or [:poll], got %s", v)
@@ -185,7 +187,7 @@ func (r *Reader) polled(v *form.Value, to *microOp) error {
 }
 
 // offsetAndValue reads [offset value]; the offset may be nil.
-func offsetAndValue(v *form.Value, to *Record) error {
+func offsetAndValue(v *form.Value, to *operation.Record) error {
 	if v.Kind != form.Seq || len(v.Items) != 2 {
 		return v.Errorf("expected [offset value], got %s", v)
 	}
@@ -197,8 +199,15 @@ func offsetAndValue(v *form.Value, to *Record) error {
 	if err := fields.Signed(&v.Items[0], offset); err != nil {
 		return err
 	}
-	to.At = At(*offset)
+	to.At = operation.At(*offset)
 	return nil
 }
 
 func printed(v *form.Value) op.Payload { return op.Payload(strings.Clone(v.String())) }
+
+func orZero[T any](p *T) (value T) {
+	if p != nil {
+		return *p
+	}
+	return value
+}

@@ -8,6 +8,8 @@ import (
 	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/jsonl"
+	"purgelab/model/operation"
 )
 
 // jsonLine reads an event of the purgelab format.
@@ -15,19 +17,15 @@ import (
 // A file need not be sorted, so calls and replies are paired only after all lines are read. Until
 // then, a reply is stored in the operation that its process invoked last, which nearly always turns
 // out to be the right one.
-func (r *Reader) jsonLine(v *form.Value) error {
-	if fields.OfNemesis(v) {
-		return r.nemesisLine(v)
+func (r *Reader) jsonLine(e *jsonl.Event) error {
+	if e.OfNemesis {
+		return r.nemesisLine(e.Object)
 	}
-	l, err := r.decoder.Line(v)
+	m, err := r.addMark(e.Object, e.Process, history.Type(e.Type), e.Time)
 	if err != nil {
 		return err
 	}
-	m, err := r.addMark(v, l.Process, history.Type(l.Type), l.Time)
-	if err != nil {
-		return err
-	}
-	m.f, m.partition = uint8(l.F), l.Partition
+	m.f, m.partition = uint8(e.Function), e.Op.Partition
 	for len(r.unanswered) <= m.process {
 		r.unanswered = append(r.unanswered, noItem)
 	}
@@ -38,13 +36,12 @@ func (r *Reader) jsonLine(v *form.Value) error {
 	m.item = *latest
 	o := &r.ops[m.item]
 	if m.kind == history.Invoke {
-		o.F, o.Partition, o.Line, o.Column, m.request = fields.Functions[l.F], l.Partition, m.line, m.column, l.Written
-		r.setAsk(o, &l.Values)
+		*o = e.Op
+		o.Return, o.Line, o.Column, m.request = operation.Never, m.line, m.column, e.Written
 		return nil
 	}
-	m.request, m.intent, m.accepted, m.again, *latest = l.Echoed, l.Intent, l.Accepted, l.Again, noItem
-	o.Answer = r.answer(&l.Values)
-	o.Answer.Session = l.Session
+	m.request, m.intent, m.accepted, m.again = e.Echoed, e.Op.Ask.Intent, e.Accepted, e.Op.Again
+	o.Answer, *latest = e.Op.Answer, noItem
 	return nil
 }
 
@@ -56,9 +53,9 @@ const noItem = -1
 // written and so never becomes resident.
 func (r *Reader) addOp() int {
 	if len(r.ops) == cap(r.ops) {
-		r.ops = append(make([]Op, 0, r.nextCapacity()), r.ops...)
+		r.ops = append(make([]operation.Op, 0, r.nextCapacity()), r.ops...)
 	}
-	r.ops = append(r.ops, Op{Return: history.Never})
+	r.ops = append(r.ops, operation.Op{Return: operation.Never})
 	return len(r.ops) - 1
 }
 
@@ -77,13 +74,13 @@ func (r *Reader) addMark(event, process *form.Value, kind history.Type, time *fo
 	return m, fields.About("time", err)
 }
 
-func (r *Reader) finishLines() ([]Op, error) {
+func (r *Reader) finishLines() ([]operation.Op, error) {
 	marks := r.marks.pointers()
 	slices.SortFunc(marks, byTime)
 	if !useTimesAsInstants(marks) {
 		r.rank(marks, true)
 	}
-	spans, err := r.pair(marks, func(m *mark) string { return fields.Functions[m.f] })
+	spans, err := r.pair(marks, func(m *mark) string { return jsonl.Functions[m.f] })
 	if err != nil {
 		return nil, err
 	}
@@ -92,11 +89,11 @@ func (r *Reader) finishLines() ([]Op, error) {
 		inPlace = inPlace && s.call.item == i && (s.end == nil || s.end.item == i)
 	}
 	if !inPlace {
-		ops = make([]Op, len(spans))
+		ops = make([]operation.Op, len(spans))
 	}
 	for i, s := range spans {
 		o := r.ops[s.call.item]
-		o.Process, o.Call, o.Answer = r.processes.number(s.call.process), s.call.instant, Answer{}
+		o.Process, o.Call, o.Answer = r.processes.number(s.call.process), s.call.instant, operation.Answer{}
 		if s.end != nil {
 			if err := r.join(&o, s.call, s.end); err != nil {
 				return nil, r.errorAt(s.end.line, s.end.column, "%w", err)
@@ -108,7 +105,7 @@ func (r *Reader) finishLines() ([]Op, error) {
 }
 
 // join merges a completion event into the operation of its invocation.
-func (r *Reader) join(o *Op, call, end *mark) error {
+func (r *Reader) join(o *operation.Op, call, end *mark) error {
 	switch misplaced := end.request &^ call.request; {
 	case end.partition != o.Partition:
 		return fmt.Errorf("partition: expected %d as invoked at line %d, got %d", o.Partition, r.fileLine(o.Line), end.partition)
@@ -118,9 +115,6 @@ func (r *Reader) join(o *Op, call, end *mark) error {
 		return fmt.Errorf("%s: belongs on the invoke, but is only on the completion", misplaced)
 	}
 	o.Answer, o.Again, o.Ask.Intent = r.ops[end.item].Answer, end.again, cmp.Or(o.Ask.Intent, end.intent)
-	if a := &o.Answer; o.F == Poll && a.Position != nil && a.Records == nil {
-		a.Records = []Record{}
-	}
 	if end.returns() {
 		o.Return = end.instant
 	}

@@ -9,6 +9,8 @@ import (
 	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/jsonl"
+	"purgelab/model/operation"
 )
 
 // These are the names that a history file uses for the fault injector's process (Jepsen's nemesis) and
@@ -16,7 +18,7 @@ import (
 // a fault, except "settled" (all faults are healed), "fence" (earlier requests can no longer take
 // effect), "contract" (declares what to check) and "omitted" (operations were left out).
 const (
-	nemesis       = fields.Nemesis
+	nemesis       = jsonl.Nemesis
 	settledEvent  = "settled"
 	fenceEvent    = "fence"
 	contractEvent = "contract"
@@ -78,7 +80,7 @@ func (r *Reader) addNemesis(f string, before, time *form.Value) error {
 // applyNemesis stores in each operation when the nearest faults began and were healed, and when its
 // request could no longer take effect. These times come from the fault injector's events. If such an
 // event has the same timestamp as a call or return, the order that constrains the broker less is assumed.
-func (r *Reader) applyNemesis(ops []Op) error {
+func (r *Reader) applyNemesis(ops []operation.Op) error {
 	if len(r.nemesis) == 0 {
 		return nil
 	}
@@ -87,7 +89,7 @@ func (r *Reader) applyNemesis(ops []Op) error {
 	for _, e := range r.nemesis {
 		switch e.f {
 		case settledEvent:
-			t.settled = append(t.settled, settledPeriod{r.source.instantAt(e.time), history.Never - 1, len(t.faults)})
+			t.settled = append(t.settled, settledPeriod{r.source.instantAt(e.time), operation.Never - 1, len(t.faults)})
 		case omittedEvent:
 			if n := len(t.settled) - 1; n >= 0 {
 				t.settled[n].to = min(t.settled[n].to, r.source.instantBefore(e.time))

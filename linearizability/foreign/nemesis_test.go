@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/history"
+	"purgelab/model/operation"
 )
 
 const withNemesis = `{"process":0,"type":"invoke","f":"purge","time":1}
@@ -23,9 +24,9 @@ const withNemesis = `{"process":0,"type":"invoke","f":"purge","time":1}
 {"process":"nemesis","type":"info","f":"contract","value":{"semantics":"kafka","allow":["short-polls"]},"time":0}
 `
 
-func conditionsOf(ops []Op) (fenced, settled []bool) {
+func conditionsOf(ops []operation.Op) (fenced, settled []bool) {
 	for i := range ops {
-		fenced, settled = append(fenced, ops[i].Under().Fence != history.Never), append(settled, ops[i].Settled())
+		fenced, settled = append(fenced, ops[i].Under().Fence != operation.Never), append(settled, ops[i].Settled())
 	}
 	return fenced, settled
 }
@@ -35,7 +36,7 @@ func TestNemesisEvents(t *testing.T) {
 	require.Equal(t, &history.Declaration{Semantics: "kafka", Allow: []string{"short-polls"}}, r.Declared)
 	var written bytes.Buffer
 	require.NoError(t, Write(&written, r.Ops))
-	for _, ops := range [][]Op{r.Ops, record(t, written.String()).Ops} {
+	for _, ops := range [][]operation.Op{r.Ops, record(t, written.String()).Ops} {
 		fenced, settled := conditionsOf(ops)
 		require.Equal(t, []bool{true, false, false, false}, fenced, written.String())
 		require.Equal(t, []bool{false, false, true, false}, settled, written.String())

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/model/excerpt"
 )
 
 // Note tells the user that a part of a history file was skipped or ignored, and why.

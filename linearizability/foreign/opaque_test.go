@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"purgelab/model/operation"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -18,18 +20,18 @@ func TestOpaquePositionsAreOrdered(t *testing.T) {
 	} {
 		for i, a := range ascending {
 			for k, b := range ascending {
-				require.Equal(t, cmp.Compare(i, k), OpaqueAt(a).Compare(*OpaqueAt(b)), "%s, %s", a, b)
+				require.Equal(t, cmp.Compare(i, k), operation.OpaqueAt(a).Compare(*operation.OpaqueAt(b)), "%s, %s", a, b)
 			}
 		}
 	}
 }
 
 func TestTableSplitsRecordsOnlyBesideOpaquePositions(t *testing.T) {
-	for position, want := range map[string]Record{"5": {Payload: "5-0=a"}, "5-0": {At: OpaqueAt("5-0"), Payload: "a"}} {
+	for position, want := range map[string]operation.Record{"5": {Payload: "5-0=a"}, "5-0": {At: operation.OpaqueAt("5-0"), Payload: "a"}} {
 		table := "process,call,return,f,payloads,position,strategy,records\n0,1,2,append,a," + position + ",,\n0,3,4,poll,,,first,5-0=a\n"
 		ops, err := Read("h.csv", CSV, bufio.NewReader(strings.NewReader(table)))
 		require.NoError(t, err)
-		require.Equal(t, []Record{want}, ops[1].Answer.Records)
+		require.Equal(t, []operation.Record{want}, ops[1].Answer.Records)
 	}
 }
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/internal/excerpt"
-	"purgelab/linearizability/internal/fields"
+	"purgelab/model/excerpt"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // mark holds the data of an event that is needed to sort events and to pair calls with returns, in
@@ -21,11 +21,11 @@ type mark struct {
 	kind         history.Type
 
 	// The remaining fields are used for JSON lines.
-	f               uint8 // index in fields.Functions
+	f               uint8 // index in jsonl.Functions
 	accepted, again bool
 	partition       op.Partition
 	intent          op.Generation
-	request         fields.Set // the request fields present in the event
+	request         operation.Fields // the request fields present in the event
 }
 
 func (m *mark) returns() bool { return m.kind == history.OK || m.kind == history.Fail }
@@ -104,7 +104,7 @@ func (r *Reader) firstToCallAgain(tied []*mark) int {
 func useTimesAsInstants(marks []*mark) bool {
 	var last int64
 	for _, m := range marks {
-		if m.time.text != 0 || m.time.whole <= last || m.time.whole == history.Never {
+		if m.time.text != 0 || m.time.whole <= last || m.time.whole == operation.Never {
 			return false
 		}
 		m.instant, last = m.time.whole, m.time.whole

@@ -1,3 +1,11 @@
+// Package foreign reads the operations of a history from three formats (docs/history.md):
+//
+//	purgelab  JSON lines
+//	jepsen    the EDN or JSON of Jepsen's kafka workload
+//	csv       a table with one operation in each row
+//
+// It orders the events of one or more files, pairs calls with replies, and writes operations as JSON
+// lines. Package operation defines an operation, and package contract decides which replies are right.
 package foreign
 
 import (
@@ -9,12 +17,14 @@ import (
 	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/jsonl"
+	"purgelab/model/operation"
 )
 
 // Recording is a parsed history, with the data needed to cite the lines, names and times of its files.
 type Recording struct {
 	Format Format
-	Ops    []Op
+	Ops    []operation.Op
 	Native []history.Op // in place of Ops; see Reader.Native
 	Notes  []Note
 	Source Source
@@ -32,7 +42,7 @@ type Reader struct {
 	// Native, if not nil, is offered the operations of a JSON-lines history that
 	// package history can represent. If it returns true they become the result.
 	//
-	// Deprecated: Set Protocol, and call ToNative.
+	// Deprecated: Set Protocol, and use Recording.Ops.
 	Native func([]history.Op) bool
 
 	format     Format
@@ -49,10 +59,9 @@ type Reader struct {
 	file         progress // read progress of the current file, or nil if unknown
 	declared     *history.Declaration
 
-	decoder fields.Decoder
-	pools
+	decoder    fields.Decoder
 	marks      blocks[mark]
-	ops        []Op                // operations read from JSON lines and tables
+	ops        []operation.Op      // operations read from JSON lines and tables
 	unanswered []int               // by process, its latest operation if that has no reply yet
 	jepsen     blocks[jepsenEvent] // events read from a Jepsen history
 }
@@ -60,7 +69,7 @@ type Reader struct {
 // Read reads a history; file is the name that appears in errors. Every error about the content is
 // an *Error. Operations are returned in the order of their calls, except that those of a CSV
 // history keep the order of its rows.
-func Read(file string, format Format, r *bufio.Reader) ([]Op, error) {
+func Read(file string, format Format, r *bufio.Reader) ([]operation.Op, error) {
 	var reader Reader
 	if err := reader.Add(file, format, r); err != nil {
 		return nil, err
@@ -95,7 +104,7 @@ func (r *Reader) Add(file string, format Format, in io.Reader) error {
 	case format == CSV:
 		err = r.readTable(b)
 	case format == Purgelab:
-		err = form.NewJSON(b).Each(r.jsonLine)
+		err = jsonl.NewReader(b, &r.decoder).Each(r.jsonLine)
 	case format != Jepsen:
 		return fmt.Errorf("format %q: expected one of %v", format, Formats)
 	case jsonStart.Match(head(b)) && !ednStart.Match(head(b)):
@@ -127,7 +136,7 @@ func (r *Reader) Finish() (*Recording, error) {
 	}
 	r.marks, r.ops = blocks[mark]{}, nil
 	for i := 0; i < len(out.Ops) && err == nil; i++ {
-		if cause := out.Ops[i].validate(); cause != nil {
+		if cause := out.Ops[i].Validate(); cause != nil {
 			err = r.errorAt(out.Ops[i].Line, out.Ops[i].Column, "%w", cause)
 		}
 	}

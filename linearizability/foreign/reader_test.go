@@ -13,8 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/jsonl"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 func record(t testing.TB, text string) *Recording { return recordWith(t, &Reader{}, text) }
@@ -34,10 +35,10 @@ func TestSpreadsheetExport(t *testing.T) {
 		"||||||||\r\n" + header + "# a 5\" comment\r\n# 1|2|3|purge|||||\r\nnemesis|2|3|kill|||||n1\r\n"
 	for _, separator := range separators {
 		r := record(t, strings.ReplaceAll(text, "|", string(separator)))
-		require.Equal(t, []Op{{
-			F: Poll, Outcome: history.Answered, Call: 1, Return: 2, Line: 4, Column: 1,
-			Ask:    Ask{Key: "a \"b\"\nc", AutoCommit: true, Max: new(uint32(5))},
-			Answer: Answer{Records: []Record{{At: At(3), Payload: "YQ=="}, {Payload: "123="}, {Payload: "k=v"}}},
+		require.Equal(t, []operation.Op{{
+			F: operation.Poll, Outcome: operation.Answered, Call: 1, Return: 2, Line: 4, Column: 1,
+			Ask:    operation.Ask{Key: "a \"b\"\nc", AutoCommit: true, Max: new(uint32(5))},
+			Answer: operation.Answer{Records: []operation.Record{{At: operation.At(3), Payload: "YQ=="}, {Payload: "123="}, {Payload: "k=v"}}},
 		}}, r.Ops)
 		require.Equal(t, []Note{
 			{"ignored fields", "Node"}, {"title rows", "1 skipped above the header"}, {"repeated headers", "1 skipped"},
@@ -72,7 +73,7 @@ func TestEqualTimes(t *testing.T) {
 			for i, now := 0, 0; i < 8; i++ {
 				now += random.IntN(2)
 				times = append(times, now)
-				fmt.Fprintf(&text, `{"process":%d,"type":%q,"f":"purge","time":%d}`+"\n", p, fields.Types[i%2], now)
+				fmt.Fprintf(&text, `{"process":%d,"type":%q,"f":"purge","time":%d}`+"\n", p, jsonl.Types[i%2], now)
 			}
 		}
 		r := record(t, text.String())
@@ -116,8 +117,8 @@ func TestReadersAgree(t *testing.T) {
 	direct := record(t, regexp.MustCompile(`.*new-incarnation.*`).ReplaceAllString(string(text), "")).Ops
 	require.Len(t, converted, len(direct))
 	for i, o := range direct {
-		if !o.answered() {
-			o.Answer = Answer{}
+		if !o.HasAnswer() {
+			o.Answer = operation.Answer{}
 		}
 		require.Equal(t, o, converted[i])
 	}

@@ -7,23 +7,22 @@ import (
 	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/jsonl"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // unknownCell in the records column says that a poll's result was not recorded.
 // An empty cell says that the poll returned nothing.
 const unknownCell = "?"
 
-// operation reads one operation from a CSV row that has a cell for every column.
-func (t *table) operation(cells []form.Value) error {
-	f, err := fields.OneOf("f", &cells[t.f], Functions)
+// readOperation reads one operation from a CSV row that has a cell for every column.
+func (t *table) readOperation(cells []form.Value) error {
+	f, err := fields.OneOf("f", &cells[t.f], tableFunctions)
 	if err != nil {
 		return err
 	}
-	item := t.addOp()
-	e := &t.ops[item]
-	e.F, e.Line, e.Column = Functions[f], t.line(cells[0].Line), cells[0].Column
-	var values fields.Values
+	values := fields.Values{Op: operation.Op{F: tableFunctions[f], Return: operation.Never, Line: t.line(cells[0].Line), Column: cells[0].Column}}
 	var outcome *form.Value
 	recorded := t.hasRecords
 	for i, column := range t.columns {
@@ -36,13 +35,14 @@ func (t *table) operation(cells []form.Value) error {
 		case column == "records" && cell.Text == unknownCell:
 			recorded = false
 		default:
-			if err := t.set(e, &values, column, cell); err != nil {
+			if err := t.set(&values, column, cell); err != nil {
 				return fields.About(column, err)
 			}
 		}
 	}
-	t.setAsk(e, &values)
-	e.Answer, e.Again = t.answer(&values), values.Again
+	item := t.addOp()
+	e := &t.ops[item]
+	*e = values.Op
 	end := &cells[t.end]
 	kind, err := rowOutcome(e, outcome, end)
 	if err != nil {
@@ -51,24 +51,24 @@ func (t *table) operation(cells []form.Value) error {
 	if err := t.complete(e, kind, values.Accepted); err != nil {
 		return cells[0].Errorf("%w", err)
 	}
-	if e.answered() && end.Text == "" {
+	if e.HasAnswer() && end.Text == "" {
 		return end.Errorf("return: the time of the reply is missing; if there was no reply, set outcome to info")
 	}
-	if a := &e.Answer; e.F == Poll && !recorded {
-		a.Position = nil
-	} else if e.F == Poll && a.Records == nil {
-		a.Records = []Record{}
+	if a := &e.Answer; e.F == operation.Poll && !recorded {
+		a.Position, a.Records = nil, nil
+	} else if e.F == operation.Poll && a.Records == nil {
+		a.Records = []operation.Record{}
 	}
 	return t.addMarks(e, cells, kind)
 }
 
 // rowOutcome reads the outcome cell, or infers the outcome if that is nil.
-func rowOutcome(e *Op, outcome, end *form.Value) (history.Type, error) {
+func rowOutcome(e *operation.Op, outcome, end *form.Value) (history.Type, error) {
 	switch a := &e.Answer; {
 	case outcome != nil:
-		i, err := fields.OneOf("outcome", outcome, fields.Types[history.OK:])
+		i, err := fields.OneOf("outcome", outcome, jsonl.Types[history.OK:])
 		return history.OK + history.Type(i), err
-	case end.Text != "", a.hasData(), a.Code != op.OK && history.Judged(a.Code):
+	case end.Text != "", hasData(a), a.Code != op.OK && history.Judged(a.Code):
 		return history.OK, nil
 	}
 	return history.Info, nil
@@ -76,7 +76,7 @@ func rowOutcome(e *Op, outcome, end *form.Value) (history.Type, error) {
 
 // addMarks records the call event and the return event of the operation in the current CSV row. The
 // events of all rows are later sorted by timestamp, to find the operations' real-time order.
-func (t *table) addMarks(e *Op, cells []form.Value, kind history.Type) (err error) {
+func (t *table) addMarks(e *operation.Op, cells []form.Value, kind history.Type) (err error) {
 	call := mark{item: len(t.ops) - 1, line: e.Line, kind: history.Invoke}
 	if call.process, err = t.Reader.process(&cells[t.process]); err != nil {
 		return err
@@ -123,19 +123,17 @@ func (t *table) time(cell *form.Value) (stamp, error) {
 	return t.clock.parse(cell)
 }
 
-// set decodes one non-empty cell of a CSV row. It stores the partition column in e, and a request
-// or reply column in v. It ignores unknown columns. It also ignores the columns "process", "call",
-// "return" and "f", which are decoded elsewhere.
-func (t *table) set(e *Op, v *fields.Values, column string, cell *form.Value) (err error) {
+// set decodes one non-empty cell of a CSV row into v. It ignores unknown columns, and the columns
+// "process", "call", "return" and "f", which are decoded elsewhere.
+func (t *table) set(v *fields.Values, column string, cell *form.Value) (err error) {
 	switch column {
 	case "process", "call", "return", "f":
 	case "partition":
-		err = fields.Unsigned(cell, &e.Partition)
+		err = fields.Unsigned(cell, &v.Op.Partition)
 	case "payloads":
-		v.Payloads, err = splitList(cell, func(part string) op.Payload { return op.Payload(part) })
+		v.Op.Ask.Payloads, err = splitList(cell, func(part string) op.Payload { return op.Payload(part) })
 	case "records":
-		v.Written |= fields.Records
-		v.Records, err = splitList(cell, parseRecord)
+		v.Op.Answer.Records, err = splitList(cell, parseRecord)
 	default:
 		if field := fields.Named(column); field != 0 {
 			err = t.decoder.Decode(field, cell, v)
@@ -157,13 +155,13 @@ func splitList[T any](cell *form.Value, parse func(string) T) ([]T, error) {
 }
 
 // parseRecord reads position=payload, or a payload, which may contain = itself.
-func parseRecord(part string) fields.Record {
+func parseRecord(part string) operation.Record {
 	if prefix, payload, ok := fields.CutRecord(part); ok {
-		if at, ok := fields.TryPlace(prefix); ok {
-			return fields.Record{Written: fields.At, At: at, Payload: op.Payload(payload)}
+		if at, ok := operation.TryPosition(prefix); ok {
+			return operation.Record{At: &at, Payload: op.Payload(payload)}
 		}
 	}
-	return fields.Record{Payload: op.Payload(part)}
+	return operation.Record{Payload: op.Payload(part)}
 }
 
 // nemesisRow reads a CSV row that records an event of the fault injector. The event's time is in

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Source maps the line, process, partition and time numbers of operations back to the text of their
@@ -55,7 +55,7 @@ func nameOf(names map[int]string, number int) string {
 // TimeText returns the time of a call or return as its file writes it, or "never".
 func (s *Source) TimeText(instant int64) string {
 	switch {
-	case instant == history.Never:
+	case instant == operation.Never:
 		return "never"
 	case s.hasTime(instant):
 		return s.clock.text(s.times[instant-1])
@@ -86,7 +86,7 @@ func (s *Source) Delayed(by string) (func(instant int64) int64, error) {
 // rank of the last event whose timestamp is at most t.
 func (s *Source) instantAt(t stamp) int64 {
 	if s.times == nil {
-		return min(t.whole, history.Never-1)
+		return min(t.whole, operation.Never-1)
 	}
 	return int64(sort.Search(len(s.times), func(i int) bool { return s.times[i].compare(t) > 0 }))
 }

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/stretchr/testify/require"
+	"purgelab/model/operation"
 
-	"purgelab/linearizability/history"
+	"github.com/stretchr/testify/require"
 )
 
 // Writing any sample history and reading it back gives the same operations, apart from process
@@ -37,17 +37,17 @@ func TestWrittenIsRead(t *testing.T) {
 
 // normalized returns a comparable form of operations: their contents in call order, each with the
 // operations that had returned before it began.
-func normalized(ops []Op) (out []any) {
+func normalized(ops []operation.Op) (out []any) {
 	type one struct {
-		op   Op
+		op   operation.Op
 		over []string
 	}
-	ops = append([]Op(nil), ops...)
+	ops = append([]operation.Op(nil), ops...)
 	sortByCall(ops)
 	for i := range ops {
 		x := one{op: ops[i]}
 		for k := range ops {
-			if ops[k].Outcome != history.Unknown && ops[k].Return < ops[i].Call {
+			if ops[k].Outcome != operation.Unknown && ops[k].Return < ops[i].Call {
 				x.over = append(x.over, ops[k].F)
 			}
 		}
@@ -57,8 +57,8 @@ func normalized(ops []Op) (out []any) {
 	return out
 }
 
-func sortByCall(ops []Op) {
-	slices.SortStableFunc(ops, func(a, b Op) int { return cmp.Compare(a.Call, b.Call) })
+func sortByCall(ops []operation.Op) {
+	slices.SortStableFunc(ops, func(a, b operation.Op) int { return cmp.Compare(a.Call, b.Call) })
 }
 
 func TestWriteKeepsEveryField(t *testing.T) {
@@ -71,9 +71,9 @@ func TestWriteKeepsEveryField(t *testing.T) {
 	require.Zero(t, *ops[0].Ask.Sequence)
 	require.Zero(t, *ops[1].Ask.Timestamp)
 	require.True(t, ops[0].Follows && ops[1].FromStart)
-	require.Equal(t, history.Answered, ops[1].Outcome)
-	require.Equal(t, history.Accepted, ops[2].Outcome)
-	require.Equal(t, Ask{Intent: 2, Expected: &Position{Incarnation: 1, Generation: 1, Ledger: noLedger, Offset: 4}}, ops[2].Ask)
+	require.Equal(t, operation.Answered, ops[1].Outcome)
+	require.Equal(t, operation.Accepted, ops[2].Outcome)
+	require.Equal(t, operation.Ask{Intent: 2, Expected: &operation.Position{Incarnation: 1, Generation: 1, Ledger: operation.NoLedger, Offset: 4}}, ops[2].Ask)
 	var b bytes.Buffer
 	require.NoError(t, Write(&b, ops))
 	got, err := read(t, Purgelab, b.String())

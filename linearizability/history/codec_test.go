@@ -10,6 +10,7 @@ import (
 
 	"purgelab/linearizability/seeds"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // fuzzer generates requests and replies. It sets only the fields that the operation uses,
@@ -38,13 +39,14 @@ func fuzzer(seed int64) *fuzz.Fuzzer {
 			if r.Kind != op.NewIncarnation {
 				r.MayLose = 0
 			}
-			if !usesAt(r) {
+			var o operation.Op
+			if o.SetRequest(r); o.Ask.At == nil {
 				r.At, r.Bare = op.Position{}, false
 			}
 			if r.Bare {
 				r.At = op.Position{Offset: r.At.Offset}
 			}
-			if !usesKey(r) {
+			if o.Ask.Key == "" {
 				r.Key = op.Key{}
 			}
 		},

@@ -1,8 +1,10 @@
 package history
 
 import (
-	"fmt"
+	"encoding/json"
 	"io"
+
+	"purgelab/linearizability/internal/jsonl"
 )
 
 // Declaration is a history file's own statement of the broker semantics and guarantees against
@@ -22,9 +24,9 @@ type Declaration struct {
 // Write writes one line of a history file, stating the broker semantics and guarantees to check the
 // history against. The line is an event named "contract", and may appear anywhere in the file.
 func (d *Declaration) Write(w io.Writer) error {
-	value, err := marshal(d)
+	value, err := json.Marshal(d)
 	if err == nil {
-		_, err = fmt.Fprintf(w, `{"process":"nemesis","type":"info","f":"contract","value":%s,"time":0}`+"\n", value)
+		_, err = w.Write(jsonl.AppendNemesis(nil, "contract", value, jsonl.Time{}))
 	}
 	return err
 }

@@ -1,5 +1,5 @@
 // Package history records the requests that clients sent and the replies that they received.
-// A history is the input of the linearizability check. This package reads and writes the
+// A history is the input of the linearizability check. This package records and writes the
 // histories of replicas; package foreign reads every supported format. docs/history.md
 // specifies the file format.
 //
@@ -19,9 +19,9 @@
 package history
 
 import (
-	"math"
-
+	"purgelab/linearizability/internal/jsonl"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Type is the kind of an event.
@@ -34,9 +34,7 @@ const (
 	Info
 )
 
-var typeNames = [...]string{"invoke", "ok", "fail", "info"}
-
-func (t Type) String() string { return typeNames[t] }
+func (t Type) String() string { return jsonl.Types[t] }
 
 // Event is one line of a history.
 type Event struct {
@@ -70,39 +68,17 @@ type Event struct {
 	Line int
 }
 
-// Outcome is what the client knows about the effect of an operation.
-type Outcome uint8
-
-const (
-	// Unknown means that the operation may take effect at any time after its call, or never.
-	Unknown Outcome = iota
-	// Answered means that the client received Reply.
-	Answered
-	// NoEffect means that the operation had no effect and never will.
-	NoEffect
-	// Accepted means that a purge takes effect once, at any time after its call. Reply is
-	// its result if it is unconditional.
-	Accepted
-)
-
-func (o Outcome) String() string {
-	return [...]string{"unknown", "answered", "no effect", "accepted"}[o]
-}
-
-// Never is the return time of an operation that did not return.
-const Never = math.MaxInt64
-
-// Op is one operation: an invocation paired with its completion.
-type Op struct {
-	Process int
-	Request *op.Request
-	Reply   *op.Reply // nil unless Answered or Accepted
-	Outcome Outcome
-	Again   bool // the request was sent more than once
-	Partial bool // see Event.Partial
-	Call    int64
-	Return  int64 // Never if the outcome is Unknown
-	Line    int   // line of the invocation, or its event number; counted from 1
+// Operation returns the part of an operation that the event records: its process, its partition, and
+// its request or its reply. The result shares memory with the event.
+func (e *Event) Operation() operation.Op {
+	o := operation.Op{Process: e.Process, F: e.Kind.String()}
+	if e.Type == Invoke {
+		o.SetRequest(e.Request)
+	} else if e.Reply != nil {
+		o.SetReply(e.Reply, e.Partial)
+	}
+	o.Partition = e.Partition
+	return o
 }
 
 // Judged reports whether the checker must verify a reply with code c against the partition's state.

@@ -3,136 +3,93 @@ package history
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
-	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
-// Pair matches every invocation with its completion and returns the operations in call
-// order. The file name appears in errors.
-func Pair(file string, events []Event) ([]Op, error) {
-	p := pairing{file: file, open: map[int]int{}, ops: slices.Grow([]Op(nil), len(events)/2)}
-	for i := range events {
-		line := events[i].Line
-		if line == 0 {
-			line = i + 1
+// Operations matches every invocation with its completion and returns the operations in call order.
+// They are those that a reader of the written history gets, and share memory with the events. The
+// file name appears in errors, each of which is a *ParseError.
+func Operations(file string, events []Event) ([]operation.Op, error) {
+	spans, err := pair(file, events)
+	if err != nil {
+		return nil, err
+	}
+	ops := make([]operation.Op, len(spans))
+	for i, s := range spans {
+		o := &ops[i]
+		*o = operation.Op{Process: s.call.Process, Call: s.call.Time, Return: operation.Never, Line: s.line, Column: 1}
+		o.SetRequest(s.call.Request)
+		if s.end == nil {
+			continue
 		}
-		if err := p.add(&events[i], line); err != nil {
-			return nil, err
+		o.Outcome, o.Again, o.Ask.Intent = s.end.outcome(), s.end.Again, cmp.Or(o.Ask.Intent, s.end.Intent)
+		if o.Outcome != operation.Unknown {
+			o.Return = s.end.Time
+		}
+		if o.HasAnswer() {
+			o.SetReply(s.end.Reply, s.end.Partial)
+			o.Normalize()
 		}
 	}
-	return p.ops, nil
+	return ops, nil
 }
 
-// Unpair is the inverse of Pair. An operation of unknown outcome gets an info event directly
-// after its invoke, and times are renumbered from 1. An operation that overlaps an earlier
-// one of the same process is moved to a new process.
-func Unpair(ops []Op) []Event {
-	events := make([]Event, 0, 2*len(ops))
-	unused := 0
-	for i := range ops {
-		unused = max(unused, ops[i].Process+1)
-	}
-	busyUntil := map[int]int64{}
-	for _, o := range ops {
-		if o.Call < busyUntil[o.Process] {
-			o.Process = unused
-			unused++
-		}
-		call := Event{Process: o.Process, Kind: o.Request.Kind, Partition: o.Request.Partition, Time: o.Call, Line: o.Line}
-		end := call
-		call.Request = o.Request
-		end.Reply, end.Again, end.Partial, end.Accepted = o.Reply, o.Again, o.Partial, o.Outcome == Accepted
-		switch o.Outcome {
-		case Unknown:
-			end.Type = Info
-		case NoEffect:
-			end.Type, end.Time = Fail, o.Return
+// span pairs an invocation with its completion. end is nil if there is no completion.
+type span struct {
+	call, end *Event
+	line      int // of the invocation, or its event number
+}
+
+// pair matches invocations with completions, and returns them in call order.
+func pair(file string, events []Event) ([]span, error) {
+	spans, open := make([]span, 0, len(events)/2), map[int]int{} // process → index in spans
+	for i := range events {
+		e, line := &events[i], cmp.Or(events[i].Line, i+1)
+		var err error
+		switch at, busy := open[e.Process]; {
+		case e.Type == Invoke && busy:
+			err = fmt.Errorf("process %d invokes again before its %s of line %d has completed", e.Process, spans[at].call.Request.Kind, spans[at].line)
+		case e.Type == Invoke:
+			open[e.Process], spans = len(spans), append(spans, span{call: e, line: line})
+		case !busy:
+			err = fmt.Errorf("process %d: the %s event of %s has no matching invoke", e.Process, e.Type, e.Kind)
 		default:
-			end.Type, end.Time = OK, o.Return
+			err = spans[at].complete(e)
+			delete(open, e.Process)
 		}
-		busyUntil[o.Process] = end.Time
-		events = append(events, call, end)
+		if err != nil {
+			return nil, &ParseError{file, line, 1, err}
+		}
 	}
-	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(a.Time, b.Time) })
-	for i := range events {
-		events[i].Time = int64(i + 1)
-	}
-	return events
+	return spans, nil
 }
 
-// pairing matches invocations and completions incrementally.
-type pairing struct {
-	file string
-	ops  []Op
-	open map[int]int // process → index in ops
-}
-
-func (p *pairing) add(e *Event, line int) error {
-	at, busy := p.open[e.Process]
-	bad := func(err error) error { return &ParseError{p.file, line, 1, err} }
-	if e.Type == Invoke {
-		if busy {
-			return bad(fmt.Errorf("process %d invokes again before its %s of line %d has completed",
-				e.Process, p.ops[at].Request.Kind, p.ops[at].Line))
-		}
-		p.open[e.Process] = len(p.ops)
-		if len(p.ops) == cap(p.ops) {
-			p.ops = slices.Grow(p.ops, len(p.ops)) // append alone would copy a long history five times
-		}
-		p.ops = append(p.ops, Op{Process: e.Process, Request: e.Request, Call: e.Time, Return: Never, Line: line})
-		return nil
+// complete sets the span's completion, or returns an error if e contradicts its invocation.
+func (s *span) complete(e *Event) error {
+	switch r := s.call.Request; {
+	case e.Kind != r.Kind:
+		return fmt.Errorf("f: expected %s as invoked at line %d, got %s", r.Kind, s.line, e.Kind)
+	case e.Partition != r.Partition:
+		return fmt.Errorf("partition: expected %d as invoked at line %d, got %d", r.Partition, s.line, e.Partition)
+	case e.Intent != 0 && r.Intent != 0 && e.Intent != r.Intent:
+		return fmt.Errorf("intent: expected %d as invoked at line %d, got %d", r.Intent, s.line, e.Intent)
+	case e.Type == OK && !Judged(e.Reply.Code):
+		return fmt.Errorf("code: %s means that the request had no effect; record it as fail, not ok", e.Reply.Code)
 	}
-	if !busy {
-		return bad(fmt.Errorf("process %d: the %s event of %s has no matching invoke", e.Process, e.Type, e.Kind))
-	}
-	if err := complete(&p.ops[at], e); err != nil {
-		return bad(err)
-	}
-	delete(p.open, e.Process)
+	s.end = e
 	return nil
 }
 
-func complete(o *Op, e *Event) error {
-	if e.Kind != o.Request.Kind {
-		return fmt.Errorf("f: expected %s as invoked at line %d, got %s", o.Request.Kind, o.Line, e.Kind)
-	}
-	if e.Partition != o.Request.Partition {
-		return fmt.Errorf("partition: expected %d as invoked at line %d, got %d", o.Request.Partition, o.Line, e.Partition)
-	}
-	if e.Intent != 0 && e.Intent != o.Request.Intent {
-		if o.Request.Intent != 0 {
-			return fmt.Errorf("intent: expected %d as invoked at line %d, got %d", o.Request.Intent, o.Line, e.Intent)
-		}
-		r := *o.Request
-		r.Intent = e.Intent
-		o.Request = &r
-	}
-	o.Again, o.Partial = e.Again, e.Partial
+// outcome returns what a completion says about the effect of its operation.
+func (e *Event) outcome() operation.Outcome {
 	switch {
 	case e.Type == Info:
-		return nil
-	case e.Type == Fail && (e.Reply == nil || !Judged(e.Reply.Code)):
-		o.Outcome = NoEffect
-	case !Judged(e.Reply.Code):
-		return fmt.Errorf("code: %s means that the request had no effect; record it as fail, not ok", e.Reply.Code)
+		return operation.Unknown
+	case e.Reply == nil || !Judged(e.Reply.Code):
+		return operation.NoEffect
 	case e.Accepted:
-		o.Outcome, o.Reply = Accepted, e.Reply
-	default:
-		o.Outcome, o.Reply = Answered, e.Reply
+		return operation.Accepted
 	}
-	o.Return = e.Time
-	return nil
-}
-
-// Partitions returns the partitions that the operations address, sorted.
-func Partitions(ops []Op) []op.Partition {
-	var out []op.Partition
-	for i := range ops {
-		if p := ops[i].Request.Partition; !slices.Contains(out, p) {
-			out = append(out, p)
-		}
-	}
-	slices.Sort(out)
-	return out
+	return operation.Answered
 }

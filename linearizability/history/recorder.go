@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Recorder collects the events of a run in the order in which they happen. Each event gets a
@@ -95,8 +96,8 @@ func (r *Recorder) Settle(place int, intent op.Generation) {
 // Events returns the recorded events. The slice is shared with the recorder.
 func (r *Recorder) Events() []Event { return r.events }
 
-// Ops returns the operations recorded so far, by pairing each invocation with its completion.
-func (r *Recorder) Ops() ([]Op, error) { return Pair("history", r.events) }
+// Operations returns the operations recorded so far, by pairing each invocation with its completion.
+func (r *Recorder) Operations() ([]operation.Op, error) { return Operations("history", r.events) }
 
 func (r *Recorder) complete(now int64, e Event) {
 	o, ok := r.open[e.Process]

@@ -45,11 +45,9 @@ func (s *spill) take(e Event) bool {
 		return false
 	}
 	if s.err == nil {
-		var text []byte
-		if text, s.err = encodeLine(&e); s.err == nil {
-			_, s.err = s.out.Write(text)
-			s.size += int64(len(text))
-		}
+		text := e.appendLine(s.out.AvailableBuffer())
+		_, s.err = s.out.Write(text)
+		s.size += int64(len(text))
 	}
 	return true
 }
@@ -71,11 +69,7 @@ func (r *Recorder) Spilled() (func(io.Writer) error, error) {
 				return fmt.Errorf("history: copy: %w", err)
 			}
 			copied = offset
-			text, err := encodeLine(&kept[i])
-			if err != nil {
-				return fmt.Errorf("history: %w", err)
-			}
-			out.Write(text)
+			out.Write(kept[i].appendLine(out.AvailableBuffer()))
 		}
 		if _, err := io.CopyN(out, in, size-copied); err != nil {
 			return fmt.Errorf("history: copy: %w", err)

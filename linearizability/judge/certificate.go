@@ -9,6 +9,7 @@ import (
 	"purgelab/linearizability/internal/textfile"
 	"purgelab/model"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // partitionWord starts a partition's header line in a certificate. A certificate is a text file
@@ -37,16 +38,17 @@ import (
 // Between them come the operations that were uncommitted in the surviving replica's log.
 const partitionWord = "partition"
 
-// WriteCertificate writes a linearization of one partition's history as text, so that it can be verified
+// Write writes a linearization of one partition's history as text, so that it can be verified
 // later. The text is a header line, followed by one line per operation in linearization order.
-func WriteCertificate(w io.Writer, partition op.Partition, ops []model.Operation, order []model.Placed) error {
+func Write(w io.Writer, partition op.Partition, ops []operation.Op, order []model.Placed) error {
 	b := bufio.NewWriter(w)
 	fmt.Fprintf(b, "%s %d\n", partitionWord, partition)
-	names := namesOf(ops)
+	effective := operation.Effective(ops)
+	names := namesOf(effective)
 	for _, x := range order {
-		o := &ops[x.Index]
+		o := effective[x.Index]
 		b.WriteString(names[x.Index].String())
-		unreplied := o.Reply == nil
+		unreplied := o.Outcome != operation.Answered
 		switch x.As {
 		case model.Cut:
 			fmt.Fprintf(b, " keep=%d", x.Open)
@@ -54,10 +56,10 @@ func WriteCertificate(w io.Writer, partition op.Partition, ops []model.Operation
 			b.WriteString(" again")
 			unreplied = true
 		}
-		if unreplied && o.Request.Kind == op.Append {
+		if unreplied && o.F == operation.Append {
 			fmt.Fprintf(b, " t=%d", x.Open)
 		}
-		if unreplied && o.Request.Kind == op.Purge {
+		if unreplied && o.F == operation.Purge {
 			fmt.Fprintf(b, " g=%d", x.Open)
 		}
 		b.WriteByte('\n')
@@ -78,7 +80,7 @@ func (n opName) String() string {
 
 // namesOf returns the identifier of each operation in a saved linearization: its line in the
 // history file, and its rank among the partition's operations on that line.
-func namesOf(ops []model.Operation) []opName {
+func namesOf(ops []*operation.Op) []opName {
 	out, count := make([]opName, len(ops)), map[int]int{}
 	for i := range ops {
 		line := ops[i].Line
@@ -97,9 +99,9 @@ type CertificateError struct {
 func (e *CertificateError) Error() string { return fmt.Sprintf("line %d: %v", e.Line, e.Err) }
 func (e *CertificateError) Unwrap() error { return e.Err }
 
-// ReadCertificate reads a certificate: the linearizations of all partitions. ops returns the
+// Read reads a certificate: the linearizations of all partitions. ops returns the
 // operations of a partition. Every error is a *CertificateError, except for errors in reading r.
-func ReadCertificate(r io.Reader, ops func(op.Partition) []model.Operation) (map[op.Partition][]model.Placed, error) {
+func Read(r io.Reader, ops func(op.Partition) []operation.Op) (map[op.Partition][]model.Placed, error) {
 	orders := map[op.Partition][]model.Placed{}
 	var current op.Partition
 	var names map[string]int32 // operation indexes of the current partition, by name
@@ -123,7 +125,7 @@ func ReadCertificate(r io.Reader, ops func(op.Partition) []model.Operation) (map
 				return nil, &CertificateError{n, fmt.Errorf("partition %d is listed twice", current)}
 			}
 			orders[current], names = nil, map[string]int32{}
-			for i, n := range namesOf(ops(current)) {
+			for i, n := range namesOf(operation.Effective(ops(current))) {
 				names[n.String()] = int32(i)
 			}
 		case names == nil:

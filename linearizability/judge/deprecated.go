@@ -1,15 +1,20 @@
 package judge
 
+//lint:file-ignore SA1019 this file converts from the deprecated model.Operation
+
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
+	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Verdict is the result of Judge. For a pass, Order holds a verified linearization. Otherwise
@@ -27,7 +32,7 @@ type Verdict struct {
 // Judge checks whether the operations of one partition are linearizable, with purgelab's own
 // checker and not with Porcupine.
 //
-// Deprecated: Use check.Check.
+// Deprecated: Use check.History.
 func Judge(sem model.Semantics, ops []model.Operation) Verdict {
 	var v Verdict
 	p, d := runFastSearch(sem, ops)
@@ -63,7 +68,7 @@ func reasons(d decide.Decision) (out []Reason) {
 // Explain returns the earliest linearizability violation in ops that it can classify, for example
 // as a lost append or a stale read. It returns nil if there is none.
 //
-// Deprecated: Use check.Check.
+// Deprecated: Use check.History.
 func Explain(sem model.Semantics, ops []model.Operation) *Reason {
 	if all := ExplainAll(sem, ops); len(all) > 0 {
 		return &all[0]
@@ -73,7 +78,7 @@ func Explain(sem model.Semantics, ops []model.Operation) *Reason {
 
 // ExplainAll returns one violation of each class that was found, the earliest first.
 //
-// Deprecated: Use check.Check.
+// Deprecated: Use check.History.
 func ExplainAll(sem model.Semantics, ops []model.Operation) []Reason {
 	_, d := runFastSearch(sem, ops)
 	return reasons(d)
@@ -118,4 +123,18 @@ func (r *Reason) Text(ops []model.Operation) string {
 		text += "; " + s.String()
 	}
 	return text
+}
+
+// WriteCertificate writes a linearization of one partition's history as text.
+//
+// Deprecated: Use Write.
+func WriteCertificate(w io.Writer, partition op.Partition, ops []model.Operation, order []model.Placed) error {
+	return Write(w, partition, model.Convert(ops), order)
+}
+
+// ReadCertificate reads the linearizations of all partitions.
+//
+// Deprecated: Use Read.
+func ReadCertificate(r io.Reader, ops func(op.Partition) []model.Operation) (map[op.Partition][]model.Placed, error) {
+	return Read(r, func(p op.Partition) []operation.Op { return model.Convert(ops(p)) })
 }

@@ -17,6 +17,7 @@ import (
 	"purgelab/linearizability/probe/internal/nats"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/probe/internal/traffic"
+	"purgelab/model/operation"
 )
 
 // BenchmarkRecording compares the rate of 8 recorded clients with that of a bare loop,
@@ -36,7 +37,7 @@ func BenchmarkRecording(b *testing.B) {
 		profile, err := broker.Create(b.Context())
 		require.NoError(b, err)
 		// An ack depends on its delivery, so the bare loop could not repeat it.
-		profile.Features = slices.DeleteFunc(profile.Features, func(f target.Feature) bool { return f == target.PollNext })
+		profile.Features = slices.DeleteFunc(profile.Features, func(f operation.Feature) bool { return f == operation.FeaturePollNext })
 		return profile
 	}
 	var recorded, bare time.Duration
@@ -69,8 +70,8 @@ func recordFor(b *testing.B, broker target.Broker, profile target.Profile, clien
 	return time.Since(begin)
 }
 
-func replayBare(b *testing.B, broker target.Broker, clients int, ops []foreign.Op) time.Duration {
-	queue := make(chan *foreign.Op, len(ops))
+func replayBare(b *testing.B, broker target.Broker, clients int, ops []operation.Op) time.Duration {
+	queue := make(chan *operation.Op, len(ops))
 	for i := range ops {
 		queue <- &ops[i]
 	}

@@ -11,12 +11,12 @@ import (
 	"strings"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/internal/excerpt"
 	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/excerpt"
+	"purgelab/model/operation"
 )
 
 // reportTopic stands for the topic's random name in a bug report.
@@ -38,7 +38,7 @@ type bugReport struct {
 // configuration from the log directory.
 func (p *probe) bugReport() *bugReport {
 	b := &bugReport{violation: p.result.firstViolation(), version: p.result.Version, configuration: p.describeConfiguration()}
-	ops := map[int]*foreign.Op{}
+	ops := map[int]*operation.Op{}
 	for i := range p.history.Foreign {
 		ops[p.history.Foreign[i].Line] = &p.history.Foreign[i]
 	}
@@ -55,7 +55,7 @@ func (p *probe) bugReport() *bugReport {
 		var requests []string
 		for _, line := range played.Lines {
 			// Of the probe's own requests, only the writes and the cited reads matter.
-			if o := ops[line]; o != nil && (step.IsRequest() || o.F == foreign.Append || slices.Contains(cited, line)) {
+			if o := ops[line]; o != nil && (step.IsRequest() || o.F == operation.Append || slices.Contains(cited, line)) {
 				requests = append(requests, fmt.Sprintf("%s → %s", p.explain(o), code(o.DescribeAnswer())))
 				if len(cited) > 0 && line == cited[len(cited)-1] {
 					b.decisive, b.request = i+1, requests[len(requests)-1]
@@ -81,7 +81,7 @@ func (p *probe) bugReport() *bugReport {
 	return b
 }
 
-func (p *probe) explain(o *foreign.Op) string {
+func (p *probe) explain(o *operation.Op) string {
 	if b, ok := p.broker.(target.Explaining); ok {
 		if text := b.Explain(o); text != "" {
 			return text

@@ -78,7 +78,7 @@ func (p *probe) whyUndecided(ctx context.Context, incomplete error) string {
 		return "no message was read back"
 	case evidence != nil && evidence.Expiries == 0 && p.refusesPurges && p.script == nil:
 		return "the topic takes no purge, and no reply shows that it was compacted; raise --duration"
-	case evidence != nil && evidence.PurgesSeen == 0 && purges && !slices.Contains(p.result.Allow, "retention"):
+	case evidence != nil && evidence.PurgesSeen == 0 && purges && !p.contract.AllowsRetention():
 		// With retention allowed, no removal could be attributed to a purge.
 		return "no reply shows that a purge took effect"
 	}

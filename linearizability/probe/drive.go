@@ -72,7 +72,7 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 			return err
 		}
 	}
-	if profile.LatePurges() {
+	if profile.Contract().AllowsLatePurges() {
 		// This measures the delay of a purge while no other is pending.
 		if err := d.settle(ctx); err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/operation"
 )
 
 // lifecycleCase describes a mock topic, the text that its passing history must contain, and the
@@ -29,11 +30,11 @@ type lifecycleCase struct {
 // the topic's retention limits removed a message.
 const removal = "a removal"
 
-func limits(l history.Limits, features ...target.Feature) func(*target.Profile) {
+func limits(l history.Limits, features ...operation.Feature) func(*target.Profile) {
 	return func(p *target.Profile) { p.Limits, p.Features = l, slices.Concat(p.Features, features) }
 }
 
-func features(f ...target.Feature) func(*target.Profile) { return limits(history.Limits{}, f...) }
+func features(f ...operation.Feature) func(*target.Profile) { return limits(history.Limits{}, f...) }
 
 func maxAge(p *target.Profile) { p.MaxAge = 10 * time.Millisecond }
 
@@ -43,10 +44,10 @@ var lifecycleCases = []lifecycleCase{
 	{"stream with an age", subjectProfile("lagging-consumers"), maxAge, removal, "expires-early"},
 	{"ack wait", subjectProfile(), func(p *target.Profile) { p.AckWait = 20 * time.Millisecond }, "ack_wait", "never-redelivers redelivers-at-once"},
 	{
-		"changing consumers", subjectProfile(), features(target.DeleteConsumer, target.SeekConsumer, target.CreateAtEnd), "delete-consumer",
+		"changing consumers", subjectProfile(), features(operation.FeatureDeleteConsumer, operation.FeatureSeekConsumer, operation.FeatureCreateAtEnd), "delete-consumer",
 		"serves-deleted-consumers remembers-deleted-consumers ignores-seeks",
 	},
-	{"new stream", subjectProfile(), features(target.RecreateTopic), "recreate-topic", "recreation-keeps-consumers recreation-keeps-numbering"},
+	{"new stream", subjectProfile(), features(operation.FeatureRecreateTopic), "recreate-topic", "recreation-keeps-consumers recreation-keeps-numbering"},
 	{"log of 12 bytes", logProfile("kafka"), limits(history.Limits{Bytes: 12}), removal, "keeps-one-less"},
 	{"log with an age", logProfile("kafka"), maxAge, removal, "expires-early"},
 	{"compacted log", logProfile("kafka"), limits(history.Limits{PerSubject: 1}, target.MessageKeys), removal, "compacts-across-subjects never-purges"},
@@ -55,10 +56,10 @@ var lifecycleCases = []lifecycleCase{
 		p.RefusesPurges = true
 	}, removal, "deletes-despite-refusing"},
 	{"producer time", logProfile("kafka"), func(p *target.Profile) {
-		features(target.Timestamps, target.ProducerTime)(p)
+		features(operation.FeatureTimestamps, operation.FeatureProducerTime)(p)
 		p.MaxAppend = 1
 	}, `"which":"timestamp"`, "assumes-ordered-timestamps"},
-	{"new log", logProfile("kafka"), features(target.RecreateTopic, target.Bookmarks), "recreate-topic", "recreation-keeps-messages recreation-keeps-bookmarks"},
+	{"new log", logProfile("kafka"), features(operation.FeatureRecreateTopic, operation.FeatureBookmarks), "recreate-topic", "recreation-keeps-messages recreation-keeps-bookmarks"},
 }
 
 // untilSeed probes a mock broker with one seed after another until done accepts the result. A short

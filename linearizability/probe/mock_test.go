@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // mockLag is the delay of a mock broker that simulates lag. The mocks compare it with the clock and
@@ -38,7 +38,7 @@ func (m *mock) every(n int) bool {
 // mockBroker runs the requests of all connections one at a time.
 type mockBroker struct {
 	profile target.Profile
-	do      func(connection int, o *foreign.Op) (foreign.Answer, error)
+	do      func(connection int, o *operation.Op) (operation.Answer, error)
 
 	mu          sync.Mutex
 	connections int
@@ -60,7 +60,7 @@ func (b *mockBroker) Connect(context.Context, int) (target.Client, error) {
 	return mockClient{b, b.connections}, nil
 }
 
-func (c mockClient) Do(_ context.Context, o *foreign.Op) (foreign.Answer, error) {
+func (c mockClient) Do(_ context.Context, o *operation.Op) (operation.Answer, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.do(c.id, o)
@@ -107,13 +107,13 @@ func selectEntries(entries []entry, from, to int64, subject string) []entry {
 	})
 }
 
-func at(offset int64) foreign.Answer { return foreign.Answer{Position: foreign.At(offset)} }
+func at(offset int64) operation.Answer { return operation.Answer{Position: operation.At(offset)} }
 
 // records answers a poll with as many of the entries as it asked for.
-func records(entries []entry, ask *foreign.Ask) foreign.Answer {
-	answer := foreign.Answer{Records: []foreign.Record{}}
+func records(entries []entry, ask *operation.Ask) operation.Answer {
+	answer := operation.Answer{Records: []operation.Record{}}
 	for _, e := range entries[:min(len(entries), int(*ask.Max))] {
-		answer.Records = append(answer.Records, foreign.Record{At: foreign.At(e.at), Payload: e.payload})
+		answer.Records = append(answer.Records, operation.Record{At: operation.At(e.at), Payload: e.payload})
 	}
 	return answer
 }

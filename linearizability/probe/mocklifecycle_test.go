@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // livingStream adds limits, an ack wait, and the lifecycle of consumers and of the topic to a mockStream.
@@ -45,7 +45,7 @@ func compacted(m *mock, entries []entry) []entry {
 	})
 }
 
-func (s *livingStream) do(connection int, o *foreign.Op) (foreign.Answer, error) {
+func (s *livingStream) do(connection int, o *operation.Op) (operation.Answer, error) {
 	if s.ages == nil {
 		s.ages, s.deleted, s.pending = ages{}, map[string]bool{}, map[pendingAck]time.Time{}
 	}
@@ -53,26 +53,26 @@ func (s *livingStream) do(connection int, o *foreign.Op) (foreign.Answer, error)
 		s.live = s.live[1:]
 	}
 	switch key := o.Ask.Key; {
-	case o.F == foreign.RecreateTopic:
+	case o.F == operation.RecreateTopic:
 		s.recreate()
-		return foreign.Answer{}, nil
-	case s.deleted[key] && o.F != foreign.CreateConsumer && !s.is("serves-deleted-consumers"):
-		return foreign.Answer{}, target.NoEffect(errors.New("no such consumer"))
+		return operation.Answer{}, nil
+	case s.deleted[key] && o.F != operation.CreateConsumer && !s.is("serves-deleted-consumers"):
+		return operation.Answer{}, target.NoEffect(errors.New("no such consumer"))
 	case o.Repositions():
 		s.reposition(o)
-		return foreign.Answer{}, nil
-	case o.F == foreign.Settle || o.F == foreign.Return:
+		return operation.Answer{}, nil
+	case o.F == operation.Settle || o.F == operation.Return:
 		if !s.release(o) {
-			return foreign.Answer{}, nil
+			return operation.Answer{}, nil
 		}
-	case o.F == foreign.Poll && key != "":
+	case o.F == operation.Poll && key != "":
 		s.redeliver(key)
 	}
 	answer, err := s.mockStream.do(connection, o)
 	for _, r := range answer.Records {
 		s.pending[pendingAck{o.Ask.Key, r.Payload}] = time.Now()
 	}
-	if o.F == foreign.Append {
+	if o.F == operation.Append {
 		s.ages[o.Ask.Payloads[0]] = time.Now()
 		s.enforceLimits()
 	}
@@ -93,10 +93,10 @@ func (s *livingStream) enforceLimits() {
 }
 
 // release ends a delivery, and reports whether the consumer had it.
-func (s *livingStream) release(o *foreign.Op) bool {
+func (s *livingStream) release(o *operation.Op) bool {
 	d := pendingAck{o.Ask.Key, o.Ask.Payloads[0]}
 	_, had := s.pending[d]
-	if delete(s.pending, d); o.F == foreign.Settle && s.AckWait > 0 {
+	if delete(s.pending, d); o.F == operation.Settle && s.AckWait > 0 {
 		s.returned[d.key] = slices.DeleteFunc(s.returned[d.key], func(e entry) bool { return e.payload == d.payload })
 	}
 	return had
@@ -115,12 +115,12 @@ func (s *livingStream) redeliver(key string) {
 	}
 }
 
-func (s *livingStream) reposition(o *foreign.Op) {
+func (s *livingStream) reposition(o *operation.Op) {
 	key, existed := o.Ask.Key, !s.deleted[o.Ask.Key]
-	s.deleted[key] = o.F == foreign.DeleteConsumer
+	s.deleted[key] = o.F == operation.DeleteConsumer
 	switch {
-	case o.F == foreign.DeleteConsumer, o.F == foreign.CreateConsumer && (existed || s.is("remembers-deleted-consumers")),
-		o.F == foreign.SeekConsumer && s.is("ignores-seeks"):
+	case o.F == operation.DeleteConsumer, o.F == operation.CreateConsumer && (existed || s.is("remembers-deleted-consumers")),
+		o.F == operation.SeekConsumer && s.is("ignores-seeks"):
 		return
 	case o.Ask.At != nil:
 		s.cursors[key] = o.Ask.At.Offset
@@ -151,25 +151,25 @@ type livingLog struct {
 	stamps map[int64]op.Timestamp
 }
 
-func (l *livingLog) do(connection int, o *foreign.Op) (foreign.Answer, error) {
+func (l *livingLog) do(connection int, o *operation.Op) (operation.Answer, error) {
 	if l.ages == nil {
 		l.ages, l.stamps = ages{}, map[int64]op.Timestamp{}
 	}
 	l.clean()
 	switch {
-	case o.F == foreign.RecreateTopic:
+	case o.F == operation.RecreateTopic:
 		l.recreate()
-		return foreign.Answer{}, nil
-	case o.F == foreign.DeleteRecords && l.RefusesPurges:
+		return operation.Answer{}, nil
+	case o.F == operation.DeleteRecords && l.RefusesPurges:
 		if l.is("deletes-despite-refusing") {
 			l.start = l.end
 		}
-		return foreign.Answer{}, target.NoEffect(errors.New("policy violation"))
-	case o.F == foreign.ListOffsets && o.Ask.Which == op.OffsetForTimestamp:
+		return operation.Answer{}, target.NoEffect(errors.New("policy violation"))
+	case o.F == operation.ListOffsets && o.Ask.Which == op.OffsetForTimestamp:
 		return l.lookUp(*o.Ask.Timestamp), nil
 	}
 	answer, err := l.mockLog.do(connection, o)
-	if o.F != foreign.Append || answer.Position == nil || l.Limits.Bytes+l.Limits.PerSubject == 0 && l.MaxAge == 0 && o.Ask.Timestamp == nil {
+	if o.F != operation.Append || answer.Position == nil || l.Limits.Bytes+l.Limits.PerSubject == 0 && l.MaxAge == 0 && o.Ask.Timestamp == nil {
 		return answer, err
 	}
 	for k, payload := range o.Ask.Payloads {
@@ -201,7 +201,7 @@ func (l *livingLog) clean() {
 	}
 }
 
-func (l *livingLog) lookUp(t op.Timestamp) foreign.Answer {
+func (l *livingLog) lookUp(t op.Timestamp) operation.Answer {
 	live := selectEntries(l.entries, l.start, l.end, "")
 	i := slices.IndexFunc(live, func(e entry) bool { return l.stamps[e.at] >= t })
 	if l.is("assumes-ordered-timestamps") {
@@ -209,7 +209,7 @@ func (l *livingLog) lookUp(t op.Timestamp) foreign.Answer {
 		}
 	}
 	if i < 0 || i == len(live) {
-		return foreign.Answer{Found: new(false)}
+		return operation.Answer{Found: new(false)}
 	}
 	return at(live[i].at)
 }

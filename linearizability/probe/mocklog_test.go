@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // mockLog is a log with offsets and bookmarks, under the contracts restart, continue, kafka and iggy.
@@ -26,7 +26,7 @@ type logState struct {
 	start, end int64
 }
 
-func (l *mockLog) do(_ int, o *foreign.Op) (foreign.Answer, error) {
+func (l *mockLog) do(_ int, o *operation.Op) (operation.Answer, error) {
 	if l.bookmarks == nil {
 		l.bookmarks = map[string]int64{}
 	}
@@ -38,38 +38,38 @@ func (l *mockLog) do(_ int, o *foreign.Op) (foreign.Answer, error) {
 	ask := &o.Ask
 	switch {
 	case l.is("stores-nothing"):
-		return foreign.Answer{}, nil
-	case o.F == foreign.Append:
+		return operation.Answer{}, nil
+	case o.F == operation.Append:
 		return l.append(ask.Payloads)
-	case o.F == foreign.Poll:
+	case o.F == operation.Poll:
 		return l.poll(ask), nil
-	case o.F == foreign.DeleteRecords:
+	case o.F == operation.DeleteRecords:
 		return l.deleteRecords(ask.At.Offset)
-	case o.F == foreign.ListOffsets && ask.Which == op.LatestOffset:
+	case o.F == operation.ListOffsets && ask.Which == op.LatestOffset:
 		return at(l.end), nil
-	case o.F == foreign.ListOffsets:
+	case o.F == operation.ListOffsets:
 		return at(max(l.start, l.tentative)), nil
-	case o.F == foreign.StoreBookmark && ask.At.Offset >= l.end && l.Semantics != "kafka":
-		return foreign.Answer{Code: op.InvalidOffset}, nil
-	case o.F == foreign.StoreBookmark && !l.is("forgets-bookmarks"):
+	case o.F == operation.StoreBookmark && ask.At.Offset >= l.end && l.Semantics != "kafka":
+		return operation.Answer{Code: op.InvalidOffset}, nil
+	case o.F == operation.StoreBookmark && !l.is("forgets-bookmarks"):
 		l.bookmarks[ask.Key] = ask.At.Offset
-	case o.F == foreign.GetBookmark:
+	case o.F == operation.GetBookmark:
 		if stored, ok := l.bookmarks[ask.Key]; ok {
 			return at(stored), nil
 		}
-		return foreign.Answer{Found: new(false)}, nil
-	case o.F == foreign.Purge && l.is("purges-late"):
+		return operation.Answer{Found: new(false)}, nil
+	case o.F == operation.Purge && l.is("purges-late"):
 		l.purges = append(l.purges, time.Now().Add(mockLag))
-	case o.F == foreign.Purge && !l.is("never-purges"):
+	case o.F == operation.Purge && !l.is("never-purges"):
 		l.purge()
 	}
-	return foreign.Answer{}, nil
+	return operation.Answer{}, nil
 }
 
-func (l *mockLog) append(payloads []op.Payload) (foreign.Answer, error) {
+func (l *mockLog) append(payloads []op.Payload) (operation.Answer, error) {
 	switch {
 	case l.is("refuses-appends"):
-		return foreign.Answer{Code: op.BadRequest}, nil
+		return operation.Answer{Code: op.BadRequest}, nil
 	case l.is("leaves-holes"):
 		l.end++
 	}
@@ -95,27 +95,27 @@ func (l *mockLog) append(payloads []op.Payload) (foreign.Answer, error) {
 }
 
 func (l *mockLog) purge() {
-	if !l.Restarts() || l.is("keeps-offsets") {
+	if !l.Contract().RestartsOffsets() || l.is("keeps-offsets") {
 		l.start = l.end
 	} else {
 		l.logState = logState{}
 	}
-	if l.Restarts() && !l.is("keeps-bookmarks") {
+	if l.Contract().RestartsOffsets() && !l.is("keeps-bookmarks") {
 		clear(l.bookmarks)
 	}
 }
 
-func (l *mockLog) deleteRecords(below int64) (foreign.Answer, error) {
+func (l *mockLog) deleteRecords(below int64) (operation.Answer, error) {
 	if below == -1 {
 		below = l.end
 	}
 	l.tentative = 0
 	switch {
 	case below > l.end:
-		return foreign.Answer{Code: op.OffsetOutOfRange}, nil
+		return operation.Answer{Code: op.OffsetOutOfRange}, nil
 	case l.is("loses-unconfirmed-deletions") && l.every(3):
 		l.tentative = below
-		return foreign.Answer{}, errors.New("the leader changed")
+		return operation.Answer{}, errors.New("the leader changed")
 	case l.is("never-purges"):
 		return at(below), nil
 	case l.is("deletes-one-more"):
@@ -130,7 +130,7 @@ func (l *mockLog) deleteRecords(below int64) (foreign.Answer, error) {
 	return at(l.start), nil
 }
 
-func (l *mockLog) poll(ask *foreign.Ask) foreign.Answer {
+func (l *mockLog) poll(ask *operation.Ask) operation.Answer {
 	s := l.logState
 	s.start = max(s.start, l.tentative)
 	switch {
@@ -149,7 +149,7 @@ func (l *mockLog) poll(ask *foreign.Ask) foreign.Answer {
 		return records(nil, ask)
 	}
 	if outside := from < s.start || from > s.end && l.Semantics != "iggy"; outside && ask.Strategy == op.AtOffset || l.is("refuses-polls") {
-		return foreign.Answer{Code: op.OffsetOutOfRange}
+		return operation.Answer{Code: op.OffsetOutOfRange}
 	}
 	switch {
 	case l.is("never-delivers"):
@@ -168,10 +168,10 @@ func (l *mockLog) poll(ask *foreign.Ask) foreign.Answer {
 
 func logProfile(semantics string, allow ...string) target.Profile {
 	p := target.Profile{Semantics: semantics, Allow: allow}
-	if p.Restarts() {
-		p.Features = []target.Feature{target.PollOffset, target.PollFirst, target.PollNext, target.Bookmarks, target.Purge}
+	if p.Contract().RestartsOffsets() {
+		p.Features = []operation.Feature{operation.FeaturePollOffset, operation.FeaturePollFirst, operation.FeaturePollNext, operation.FeatureBookmarks, operation.FeaturePurge}
 	} else {
-		p.Features = []target.Feature{target.PollOffset, target.ListOffsets, target.DeleteRecords}
+		p.Features = []operation.Feature{operation.FeaturePollOffset, operation.FeatureListOffsets, operation.FeatureDeleteRecords}
 	}
 	if slices.Contains(allow, "holes") {
 		p.MaxAppend = 1

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // mockQueue is a queue for one client, under the contract rabbitmq. Its purge reports no
@@ -18,7 +18,7 @@ type mockQueue struct {
 	returns                                map[op.Payload]int
 }
 
-func (q *mockQueue) do(connection int, o *foreign.Op) (foreign.Answer, error) {
+func (q *mockQueue) do(connection int, o *operation.Op) (operation.Answer, error) {
 	if q.returns == nil {
 		q.returns = map[op.Payload]int{}
 		if q.is("has-a-backlog") {
@@ -31,23 +31,23 @@ func (q *mockQueue) do(connection int, o *foreign.Op) (foreign.Answer, error) {
 		}
 	}
 	switch {
-	case o.F == foreign.Append && !q.is("keeps-nothing"):
+	case o.F == operation.Append && !q.is("keeps-nothing"):
 		q.ready = append(q.ready, o.Ask.Payloads[0])
-	case o.F == foreign.Purge && !q.is("never-purges"):
+	case o.F == operation.Purge && !q.is("never-purges"):
 		if q.ready = nil; !q.is("keeps-returned-messages") {
 			q.returned = nil
 		}
 		if q.is("purges-unsettled-messages") {
 			q.unsettled = nil
 		}
-	case o.F == foreign.Settle:
+	case o.F == operation.Settle:
 		q.settle(o.Ask.Payloads[0])
-	case o.F == foreign.Return:
+	case o.F == operation.Return:
 		q.requeue(o.Ask.Payloads[0])
-	case o.F == foreign.Poll:
+	case o.F == operation.Poll:
 		return q.get(), nil
 	}
-	return foreign.Answer{}, nil
+	return operation.Answer{}, nil
 }
 
 func (q *mockQueue) settle(p op.Payload) (found bool) {
@@ -70,7 +70,7 @@ func (q *mockQueue) requeue(p op.Payload) {
 	}
 }
 
-func (q *mockQueue) get() foreign.Answer {
+func (q *mockQueue) get() operation.Answer {
 	window := 1
 	switch {
 	case q.is("never-delivers"):
@@ -87,11 +87,11 @@ func (q *mockQueue) get() foreign.Answer {
 			q.prefetched, *source = append(q.prefetched, (*source)[0]), (*source)[1:]
 		}
 	}
-	answer := foreign.Answer{Records: []foreign.Record{}}
+	answer := operation.Answer{Records: []operation.Record{}}
 	if len(q.prefetched) > 0 {
 		p := q.prefetched[0]
 		q.prefetched, q.unsettled = q.prefetched[1:], append(q.unsettled, p)
-		answer.Records = append(answer.Records, foreign.Record{Payload: p})
+		answer.Records = append(answer.Records, operation.Record{Payload: p})
 	}
 	return answer
 }
@@ -99,7 +99,7 @@ func (q *mockQueue) get() foreign.Answer {
 func queueProfile(allow ...string) target.Profile {
 	p := target.Profile{
 		Semantics: "rabbitmq", Allow: allow, MaxAppend: 1, MaxPull: 1, SilentAcks: true,
-		Features: []target.Feature{target.PollNext, target.Purge, target.Acks, target.Channels},
+		Features: []operation.Feature{operation.FeaturePollNext, operation.FeaturePurge, operation.FeatureAcks, target.Channels},
 	}
 	if slices.Contains(allow, "delivery-limit") {
 		p.DeliveryLimit = new(1)

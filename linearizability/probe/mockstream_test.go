@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // mockStream has consumers with read positions, under the contracts nats and pulsar.
@@ -23,44 +23,44 @@ type mockStream struct {
 
 func (s *mockStream) end() int64 { return int64(len(s.all)) + 1 }
 
-func (s *mockStream) do(_ int, o *foreign.Op) (foreign.Answer, error) {
+func (s *mockStream) do(_ int, o *operation.Op) (operation.Answer, error) {
 	if s.cursors == nil {
 		s.cursors, s.returned = map[string]int64{}, map[string][]entry{}
 	}
 	defer func() { s.past.add(s.live) }()
 	switch ask := &o.Ask; {
-	case o.F == foreign.Append:
+	case o.F == operation.Append:
 		e := entry{s.end(), ask.Payloads[0], ask.Subject}
 		if s.all = append(s.all, e); !s.is("keeps-nothing") {
 			s.live = append(s.live, e)
 		}
 		return at(e.at), nil
-	case o.F == foreign.ListOffsets && ask.Which == op.EarliestOffset && len(s.live) > 0:
+	case o.F == operation.ListOffsets && ask.Which == op.EarliestOffset && len(s.live) > 0:
 		return at(s.live[0].at), nil
-	case o.F == foreign.ListOffsets:
+	case o.F == operation.ListOffsets:
 		return at(s.end()), nil
-	case o.F == foreign.Purge && s.Semantics == "pulsar":
+	case o.F == operation.Purge && s.Semantics == "pulsar":
 		s.skipAll(ask.Key)
-	case o.F == foreign.Purge:
+	case o.F == operation.Purge:
 		return s.purge(*ask), nil
-	case o.F == foreign.Return && !s.is("ignores-naks"), o.F == foreign.Settle && s.is("loses-acks") && s.every(3):
+	case o.F == operation.Return && !s.is("ignores-naks"), o.F == operation.Settle && s.is("loses-acks") && s.every(3):
 		i := slices.IndexFunc(s.all, func(e entry) bool { return e.payload == ask.Payloads[0] })
 		if !s.is("ignores-naks-after-purges") || s.all[i].at >= s.cursorsAtPurge[ask.Key] {
 			s.returned[ask.Key] = append(s.returned[ask.Key], s.all[i])
 		}
-	case o.F == foreign.Poll && ask.Strategy == op.Next:
+	case o.F == operation.Poll && ask.Strategy == op.Next:
 		return s.pull(ask), nil
-	case o.F == foreign.Poll && ask.Strategy == op.First:
+	case o.F == operation.Poll && ask.Strategy == op.First:
 		return records(selectEntries(s.live, 0, math.MaxInt64, ask.Subject), ask), nil
-	case o.F == foreign.Poll && ask.Subject != "":
+	case o.F == operation.Poll && ask.Subject != "":
 		return records(selectEntries(s.live, ask.At.Offset, math.MaxInt64, ask.Subject), ask), nil
-	case o.F == foreign.Poll:
+	case o.F == operation.Poll:
 		return records(selectEntries(s.live, ask.At.Offset, ask.At.Offset+1, ""), ask), nil
 	}
-	return foreign.Answer{}, nil
+	return operation.Answer{}, nil
 }
 
-func (s *mockStream) purge(ask foreign.Ask) foreign.Answer {
+func (s *mockStream) purge(ask operation.Ask) operation.Answer {
 	below := s.end()
 	if ask.At != nil && ask.At.Offset > 0 { // 0 means not set
 		below = min(below, ask.At.Offset)
@@ -82,7 +82,7 @@ func (s *mockStream) purge(ask foreign.Ask) foreign.Answer {
 	if s.is("purges-skip-survivors") {
 		s.skipAll("")
 	}
-	return foreign.Answer{Count: new(uint32(len(removed)))}
+	return operation.Answer{Count: new(uint32(len(removed)))}
 }
 
 func (s *mockStream) skipAll(key string) {
@@ -93,7 +93,7 @@ func (s *mockStream) skipAll(key string) {
 	}
 }
 
-func (s *mockStream) pull(ask *foreign.Ask) foreign.Answer {
+func (s *mockStream) pull(ask *operation.Ask) operation.Answer {
 	seen := s.live
 	switch {
 	case s.is("never-delivers"), s.is("starves-one-consumer") && ask.Key == target.Keys[1]:
@@ -112,7 +112,7 @@ func (s *mockStream) pull(ask *foreign.Ask) foreign.Answer {
 	due = append(due, selectEntries(seen, s.cursors[ask.Key], math.MaxInt64, ask.Subject)...)
 	n := min(len(due), int(*ask.Max))
 	s.returned[ask.Key] = slices.Clone(due[min(n, again):again])
-	if n > again && s.Has(target.Acks) { // without acks, each poll attaches anew
+	if n > again && s.Has(operation.FeatureAcks) { // without acks, each poll attaches anew
 		s.cursors[ask.Key] = due[n-1].at + 1
 	}
 	return records(due, ask)
@@ -121,19 +121,19 @@ func (s *mockStream) pull(ask *foreign.Ask) foreign.Answer {
 func streamProfile(allow ...string) target.Profile {
 	return target.Profile{
 		Semantics: "nats", Allow: allow, MaxAppend: 1, MaxRead: 1,
-		Features: []target.Feature{target.PollOffset, target.PollNext, target.ListOffsets, target.Purge, target.Acks},
+		Features: []operation.Feature{operation.FeaturePollOffset, operation.FeaturePollNext, operation.FeatureListOffsets, operation.FeaturePurge, operation.FeatureAcks},
 	}
 }
 
 func subjectProfile(allow ...string) target.Profile {
 	p := streamProfile(allow...)
-	p.Features = append(p.Features, target.Subjects)
+	p.Features = append(p.Features, operation.FeatureSubjects)
 	return p
 }
 
 func pulsarProfile(allow ...string) target.Profile {
 	return target.Profile{
 		Semantics: "pulsar", Allow: allow, MaxAppend: 1,
-		Features: []target.Feature{target.PollFirst, target.PollNext, target.Purge, target.PurgeKey},
+		Features: []operation.Feature{operation.FeaturePollFirst, operation.FeaturePollNext, operation.FeaturePurge, operation.FeaturePurgeKey},
 	}
 }

@@ -49,7 +49,7 @@ func Mechanisms() []string { return slices.Clone(kafka.Mechanisms) }
 // Optional lists the kinds of request that a user can exclude from the workload with Options.Without.
 // Only append cannot be excluded.
 func Optional() (names []string) {
-	for _, f := range target.Requests {
+	for _, f := range target.Omittable {
 		names = append(names, string(f))
 	}
 	return names

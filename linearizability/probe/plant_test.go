@@ -108,12 +108,12 @@ func passingProbe(t *testing.T, name string) *Result {
 // stored is an acknowledged message.
 type stored struct {
 	record
-	append *operation
+	append *recordedOp
 }
 
 func (r *recording) messages() map[int64]stored {
 	all := map[int64]stored{}
-	for _, o := range r.where(func(o *operation) bool { return o.is("append") && o.succeeded() }) {
+	for _, o := range r.where(func(o *recordedOp) bool { return o.is("append") && o.succeeded() }) {
 		for i, p := range o.call.Value.Payloads {
 			at := *o.reply.Value.Position + int64(i)
 			all[at] = stored{record{at, p}, o}
@@ -123,17 +123,17 @@ func (r *recording) messages() map[int64]stored {
 }
 
 // untouched reports whether a message was acknowledged before a read, and no purge can have removed it.
-func (r *recording) untouched(m stored, read *operation) bool {
-	return m.append != nil && m.append.until < read.call.Time && len(r.during(m.append.call.Time, read.until, (*operation).purges)) == 0
+func (r *recording) untouched(m stored, read *recordedOp) bool {
+	return m.append != nil && m.append.until < read.call.Time && len(r.during(m.append.call.Time, read.until, (*recordedOp).purges)) == 0
 }
 
 // consumes reports whether a poll is that of a consumer. Kafka's consumers read by offset.
-func (r *recording) consumes(o *operation) bool {
+func (r *recording) consumes(o *recordedOp) bool {
 	return o.is("poll") && o.reply.Type == "ok" && (o.call.Value.Strategy == "next" || r.events[0].Value.Semantics == "kafka")
 }
 
 // hide removes messages from the replies of some polls, and the acks that those led to.
-func (r *recording) hide(polls func(*operation) bool, hidden func(record) bool) {
+func (r *recording) hide(polls func(*recordedOp) bool, hidden func(record) bool) {
 	undelivered := map[[2]string]bool{}
 	for _, o := range r.ops {
 		ask := &o.call.Value
@@ -154,7 +154,7 @@ func (r *recording) hide(polls func(*operation) bool, hidden func(record) bool) 
 func plantPurgedMessage(r *recording) (edits []func()) {
 	messages := r.messages()
 	var start int64
-	for _, o := range r.where(func(o *operation) bool { return o.settled != 0 && o.reply.Type == "ok" }) {
+	for _, o := range r.where(func(o *recordedOp) bool { return o.settled != 0 && o.reply.Type == "ok" }) {
 		ask, reply := &o.call.Value, &o.reply.Value
 		if ask.Which == "earliest" {
 			start = *reply.Position
@@ -176,14 +176,14 @@ func plantPurgedMessage(r *recording) (edits []func()) {
 // plantMissingAppend hides a message from every reader.
 func plantMissingAppend(r *recording) (edits []func()) {
 	messages, seen := r.messages(), map[record]bool{}
-	for _, o := range r.where(func(o *operation) bool { return o.is("poll") && o.call.Value.Strategy == "offset" }) {
+	for _, o := range r.where(func(o *recordedOp) bool { return o.is("poll") && o.call.Value.Strategy == "offset" }) {
 		got := o.reply.Value.Records
 		for i, m := range got {
 			// A Kafka poll that ends early may be merely short.
 			certain := o.settled != 0 || i < len(got)-1 || !r.consumes(o)
 			if certain && !seen[m] && r.untouched(messages[m.At], o) {
 				seen[m] = true
-				edits = append(edits, func() { r.hide(func(*operation) bool { return true }, func(x record) bool { return x == m }) })
+				edits = append(edits, func() { r.hide(func(*recordedOp) bool { return true }, func(x record) bool { return x == m }) })
 			}
 		}
 	}
@@ -199,7 +199,7 @@ func plantExcessDeletion(r *recording) (edits []func()) {
 		if !o.purges() || !o.succeeded() || ask.At == nil && ask.Keep == nil || ask.Subject != "" {
 			continue
 		}
-		next := slices.IndexFunc(r.ops[i:], func(x *operation) bool {
+		next := slices.IndexFunc(r.ops[i:], func(x *recordedOp) bool {
 			return x.call.Value.Which == "earliest" && x.succeeded() && x.call.Time > o.until
 		})
 		if next < 0 {
@@ -210,7 +210,7 @@ func plantExcessDeletion(r *recording) (edits []func()) {
 		if m.append == nil || m.append.until > o.call.Time || m.At < 2 || ask.At != nil && *ask.At != start {
 			continue
 		}
-		if len(r.during(m.append.call.Time, r.ops[i+next].until, (*operation).purges)) == 1 {
+		if len(r.during(m.append.call.Time, r.ops[i+next].until, (*recordedOp).purges)) == 1 {
 			edits = append(edits, func() {
 				if ask.Keep != nil {
 					*ask.Keep++
@@ -229,19 +229,19 @@ func plantExcessDeletion(r *recording) (edits []func()) {
 // plantOldBookmark returns edits that each make reads return the previous value of a stored
 // consumer offset, until that offset next changes.
 func plantOldBookmark(r *recording) (edits []func()) {
-	previous := map[string]*operation{}
-	for _, o := range r.where(func(o *operation) bool { return o.is("store-bookmark") && o.succeeded() }) {
+	previous := map[string]*recordedOp{}
+	for _, o := range r.where(func(o *recordedOp) bool { return o.is("store-bookmark") && o.succeeded() }) {
 		key, old := o.call.Value.Key, previous[o.call.Value.Key]
 		if previous[key] = o; old == nil || *old.call.Value.At == *o.call.Value.At {
 			continue
 		}
-		changes := func(x *operation) bool {
+		changes := func(x *recordedOp) bool {
 			return x.call.Value.Key == key && (x.is("store-bookmark") || x.is("delete-bookmark"))
 		}
-		reads := r.where(func(x *operation) bool {
+		reads := r.where(func(x *recordedOp) bool {
 			return x.is("get-bookmark") && x.call.Value.Key == key && x.succeeded() && x.call.Time > o.until
 		})
-		n := slices.IndexFunc(reads, func(x *operation) bool { return len(r.during(o.call.Time, x.until, changes)) > 1 })
+		n := slices.IndexFunc(reads, func(x *recordedOp) bool { return len(r.during(o.call.Time, x.until, changes)) > 1 })
 		if n > 0 {
 			edits = append(edits, func() {
 				for _, read := range reads[:n] {
@@ -257,14 +257,14 @@ func plantOldBookmark(r *recording) (edits []func()) {
 // time when the broker has caught up.
 func plantStarvation(r *recording) (edits []func()) {
 	messages := r.messages()
-	for _, o := range r.where(func(o *operation) bool { return o.settled != 0 && r.consumes(o) }) {
+	for _, o := range r.where(func(o *recordedOp) bool { return o.settled != 0 && r.consumes(o) }) {
 		got := o.reply.Value.Records
 		if len(got) == 0 || !r.untouched(messages[got[len(got)-1].At], o) {
 			continue
 		}
 		since := messages[got[len(got)-1].At].append.call.Time
 		edits = append(edits, func() {
-			r.hide(func(x *operation) bool {
+			r.hide(func(x *recordedOp) bool {
 				return r.consumes(x) && x.call.Value.Key == o.call.Value.Key && x.call.Time > since
 			}, func(record) bool { return true })
 		})

@@ -15,6 +15,7 @@ import (
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/probe/internal/traffic"
+	"purgelab/model/operation"
 )
 
 const (
@@ -123,10 +124,8 @@ func (p *probe) selectContract(profile *target.Profile) error {
 	r.Version, r.Semantics = profile.Version, profile.Semantics
 	r.Allow = slices.Compact(slices.Sorted(slices.Values(slices.Concat(profile.Allow, p.Allow))))
 	profile.Allow = r.Allow
-	c, err := contract.Find(r.Semantics)
-	if err == nil {
-		p.contract, err = c.Weaken(r.Allow)
-	}
+	var err error
+	p.contract, err = profile.FindContract()
 	p.contract.DeliveryLimit, p.refusesPurges = profile.DeliveryLimit, profile.RefusesPurges
 	p.contract.Limits = profile.DeclaredLimits(target.Settings(p.Settings).Int(target.PayloadBytes.Name))
 	if err == nil {
@@ -134,7 +133,7 @@ func (p *probe) selectContract(profile *target.Profile) error {
 	}
 	if err == nil && p.MaxPurgeDelay > 0 {
 		p.contract.MaxPurgeDelay = strconv.FormatInt(p.MaxPurgeDelay.Microseconds(), 10)
-		if !profile.LatePurges() {
+		if !p.contract.AllowsLatePurges() {
 			err = fmt.Errorf("--max-purge-delay needs the contract iggy or the allowance accepted-purges; under %s a purge applies before its reply", r.Semantics)
 		}
 	}
@@ -154,7 +153,7 @@ func (p *probe) selectRequests(profile *target.Profile) {
 		p.result.Without = slices.Concat(p.Without, drawWithout(p.Seed, &offered, len(p.Faults) > 0))
 	}
 	profile.Select(p.result.Without)
-	if p.Vary && !profile.Has(target.Bookmarks) && !slices.Contains(p.Fixed, "faults") {
+	if p.Vary && !profile.Has(operation.FeatureBookmarks) && !slices.Contains(p.Fixed, "faults") {
 		p.Faults = slices.DeleteFunc(p.Faults, func(fault string) bool { return fault == nemesis.KillBookmark })
 	}
 }

@@ -47,8 +47,8 @@ type record struct {
 	Payload string `json:"p"`
 }
 
-// operation is a client operation in a probe's history, with its call and reply events.
-type operation struct {
+// recordedOp is a client operation in a probe's history, with its call and reply events.
+type recordedOp struct {
 	call, reply *event
 	// until is the last time at which it can take effect: that of its reply or its fence.
 	until int64
@@ -56,20 +56,20 @@ type operation struct {
 	settled int64
 }
 
-func (o *operation) is(f string) bool { return o.call.F == f }
-func (o *operation) purges() bool     { return o.is("purge") || o.is("delete-records") }
-func (o *operation) succeeded() bool  { return o.reply.Type == "ok" && o.reply.Value.Code == "" }
+func (o *recordedOp) is(f string) bool { return o.call.F == f }
+func (o *recordedOp) purges() bool     { return o.is("purge") || o.is("delete-records") }
+func (o *recordedOp) succeeded() bool  { return o.reply.Type == "ok" && o.reply.Value.Code == "" }
 
 // recording is a history with numeric offsets that tests can inspect and edit. It does not use the
 // checker's parser, because the tests check how that parser interprets the history's "settled" and
 // "fence" events.
 type recording struct {
 	events []*event
-	ops    []*operation // by call
+	ops    []*recordedOp // by call
 }
 
 func parseRecording(t *testing.T, history []byte) *recording {
-	r, open, settled := &recording{}, map[any]*operation{}, int64(0)
+	r, open, settled := &recording{}, map[any]*recordedOp{}, int64(0)
 	for line := range bytes.Lines(history) {
 		e := new(event)
 		require.NoError(t, json.Unmarshal(line, e))
@@ -86,7 +86,7 @@ func parseRecording(t *testing.T, history []byte) *recording {
 		case e.Process == "nemesis":
 			settled = 0
 		case e.Type == "invoke":
-			if o = (&operation{call: e, until: math.MaxInt64}); o.purges() || o.is("append") {
+			if o = (&recordedOp{call: e, until: math.MaxInt64}); o.purges() || o.is("append") {
 				settled = 0
 			}
 			o.settled, open[e.Process], r.ops = settled, o, append(r.ops, o)
@@ -110,7 +110,7 @@ func (r *recording) encode(t *testing.T) []byte {
 }
 
 // where returns the operations that match.
-func (r *recording) where(match func(*operation) bool) (found []*operation) {
+func (r *recording) where(match func(*recordedOp) bool) (found []*recordedOp) {
 	for _, o := range r.ops {
 		if match(o) {
 			found = append(found, o)
@@ -120,8 +120,8 @@ func (r *recording) where(match func(*operation) bool) (found []*operation) {
 }
 
 // during returns the operations that match and may take effect between two times.
-func (r *recording) during(from, to int64, match func(*operation) bool) []*operation {
-	return r.where(func(o *operation) bool {
+func (r *recording) during(from, to int64, match func(*recordedOp) bool) []*recordedOp {
+	return r.where(func(o *recordedOp) bool {
 		return o.call.Time <= to && o.until >= from && o.reply.Type != "fail" && o.reply.Value.Code == "" && match(o)
 	})
 }

@@ -14,9 +14,9 @@ import (
 
 	"purgelab/linearizability/batch"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/external"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/model/operation"
 )
 
 const (
@@ -87,12 +87,12 @@ func (p *probe) transcript(v check.Violation) (_ *script.Script, cited []int) {
 		for _, s := range v.Shown {
 			cited, end = append(cited, s.Line), max(end, s.Call, s.Return)
 		}
-		decisive := ops[slices.IndexFunc(ops, func(o foreign.Op) bool { return o.Line == cited[len(cited)-1] })]
+		decisive := ops[slices.IndexFunc(ops, func(o operation.Op) bool { return o.Line == cited[len(cited)-1] })]
 		first := decisive.Partition
-		if slices.ContainsFunc(ops, func(o foreign.Op) bool { return o.F == foreign.RecreateTopic && o.Partition == first }) {
+		if slices.ContainsFunc(ops, func(o operation.Op) bool { return o.F == operation.RecreateTopic && o.Partition == first }) {
 			first-- // the deleted topic may have left something behind
 		}
-		ops = slices.DeleteFunc(slices.Clone(ops), func(o foreign.Op) bool { return o.Partition < first || o.Partition > decisive.Partition })
+		ops = slices.DeleteFunc(slices.Clone(ops), func(o operation.Op) bool { return o.Partition < first || o.Partition > decisive.Partition })
 	}
 	faults := slices.DeleteFunc(slices.Clone(p.result.Faults), func(f Fault) bool { return f.From < ops[0].Call })
 	return &script.Script{

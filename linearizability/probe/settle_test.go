@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 // settleOnly gives the workload no time, so that the history holds only the fault-free phase in
@@ -19,11 +20,11 @@ func TestSettleMeetsEveryKindOfPurgedMessage(t *testing.T) {
 	r := probeMock(t, streamProfile("lagging-consumers"), "", settleOnly)
 	require.Equal(t, 2, r.Settled)
 	h := parseRecording(t, readFile(t, r.Out, HistoryFile))
-	purges := h.where((*operation).purges)
+	purges := h.where((*recordedOp).purges)
 	require.Len(t, purges, 1)
 	at := purges[0].call.Time
 	count := func(key, f string, before bool) (n int) {
-		for _, o := range h.where(func(o *operation) bool { return o.is(f) && o.call.Value.Key == key && o.call.Time < at == before }) {
+		for _, o := range h.where(func(o *recordedOp) bool { return o.is(f) && o.call.Value.Key == key && o.call.Time < at == before }) {
 			if f != "poll" {
 				n++
 			} else if o.settled != 0 {
@@ -44,10 +45,10 @@ func TestSettleMeetsEveryKindOfPurgedMessage(t *testing.T) {
 func TestSettlePurgesOverBookmarks(t *testing.T) {
 	r := probeMock(t, logProfile("restart"), "", settleOnly)
 	h := parseRecording(t, readFile(t, r.Out, HistoryFile))
-	at := h.where((*operation).purges)[0].call.Time
+	at := h.where((*recordedOp).purges)[0].call.Time
 	for _, key := range target.Keys {
-		require.NotEmpty(t, h.during(0, at, func(o *operation) bool { return o.is("store-bookmark") && o.call.Value.Key == key }))
-		require.NotEmpty(t, h.where(func(o *operation) bool { return o.is("get-bookmark") && o.call.Value.Key == key && o.settled > at }))
+		require.NotEmpty(t, h.during(0, at, func(o *recordedOp) bool { return o.is("store-bookmark") && o.call.Value.Key == key }))
+		require.NotEmpty(t, h.where(func(o *recordedOp) bool { return o.is("get-bookmark") && o.call.Value.Key == key && o.settled > at }))
 	}
 }
 
@@ -64,31 +65,31 @@ func TestSettleWaitsOnlyAsLongAsNeeded(t *testing.T) {
 
 func TestWithoutLeavesOutEachRequest(t *testing.T) {
 	stream, log := subjectProfile(), logProfile("restart")
-	stream.Features = append(stream.Features, target.PollFirst)
-	log.Features = append(log.Features, target.ListOffsets, target.DeleteRecords)
-	polls := func(strategy string) func(*operation) bool {
-		return func(o *operation) bool { return o.call.Value.Strategy == strategy }
+	stream.Features = append(stream.Features, operation.FeaturePollFirst)
+	log.Features = append(log.Features, operation.FeatureListOffsets, operation.FeatureDeleteRecords)
+	polls := func(strategy string) func(*recordedOp) bool {
+		return func(o *recordedOp) bool { return o.call.Value.Strategy == strategy }
 	}
-	named := func(f string) func(*operation) bool {
-		return func(o *operation) bool { return strings.HasSuffix(o.call.F, f) }
+	named := func(f string) func(*recordedOp) bool {
+		return func(o *recordedOp) bool { return strings.HasSuffix(o.call.F, f) }
 	}
 	for name, c := range map[string]struct {
 		profile target.Profile
-		uses    func(*operation) bool
+		uses    func(*recordedOp) bool
 	}{
 		"poll-offset":    {stream, polls("offset")},
 		"poll-first":     {log, polls("first")},
 		"poll-next":      {stream, polls("next")},
-		"acks":           {stream, func(o *operation) bool { return o.is("settle") || o.is("return") }},
+		"acks":           {stream, func(o *recordedOp) bool { return o.is("settle") || o.is("return") }},
 		"naks":           {stream, named("return")},
 		"bookmarks":      {log, named("bookmark")},
 		"list-offsets":   {log, named("list-offsets")},
 		"delete-records": {log, named("delete-records")},
 		"purge":          {log, named("purge")},
-		"purge-subject":  {stream, func(o *operation) bool { return o.purges() && o.call.Value.Subject != "" }},
-		"purge-below":    {stream, func(o *operation) bool { return o.purges() && o.call.Value.At != nil }},
-		"purge-keep":     {stream, func(o *operation) bool { return o.call.Value.Keep != nil }},
-		"purge-key":      {pulsarProfile(), func(o *operation) bool { return o.purges() && o.call.Value.Key != "" }},
+		"purge-subject":  {stream, func(o *recordedOp) bool { return o.purges() && o.call.Value.Subject != "" }},
+		"purge-below":    {stream, func(o *recordedOp) bool { return o.purges() && o.call.Value.At != nil }},
+		"purge-keep":     {stream, func(o *recordedOp) bool { return o.call.Value.Keep != nil }},
+		"purge-key":      {pulsarProfile(), func(o *recordedOp) bool { return o.purges() && o.call.Value.Key != "" }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/operation"
 )
 
 // mockTarget adds a target whose topics are mock streams. With the setting blocks=small they
@@ -30,7 +30,7 @@ func mockTarget(t *testing.T) Options {
 				m.quirks = []string{"ignores-keep"}
 			}
 			stream := &mockStream{mock: m}
-			return &mockBroker{profile: m.Profile, do: func(connection int, o *foreign.Op) (foreign.Answer, error) {
+			return &mockBroker{profile: m.Profile, do: func(connection int, o *operation.Op) (operation.Answer, error) {
 				for i, p := range o.Ask.Payloads {
 					o.Ask.Payloads[i] = p[:min(len(p), 200)]
 				}

@@ -10,6 +10,7 @@ import (
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/operation"
 )
 
 // errEarlyViolation stops a probe before its workload, because the trial requests to an adapter
@@ -20,10 +21,10 @@ var errEarlyViolation = errors.New("the first requests already break the contrac
 // checkDeclaration returns an error if an adapter program declares a feature that its declared
 // contract does not define.
 func (p *probe) checkDeclaration(profile *target.Profile) error {
-	for _, s := range traffic.Samples(profile, foreign.At(1)) {
-		if p.contract.Accepts(&s.Op) != nil || s.Feature == target.PurgeKey && p.contract.Name != "pulsar" {
+	for _, f := range profile.Features {
+		if f != target.Channels && !p.contract.Defines(f) {
 			return usageError{fmt.Errorf(`the adapter declares %s, which the contract %s does not define; remove it, or name it under "without" (docs/adapters.md)`,
-				s.Feature, p.contract.Name)}
+				f, p.contract.Name)}
 		}
 	}
 	return nil
@@ -33,7 +34,7 @@ func (p *probe) checkDeclaration(profile *target.Profile) error {
 // each feature that the broker supports, and checks the resulting history.
 func (d *driver) tryAdapter(ctx context.Context, recorder *traffic.Recorder) error {
 	err := d.await(ctx, func(ctx context.Context) error {
-		return d.clients.Try(ctx, func(feature target.Feature, err error) {
+		return d.clients.Try(ctx, func(feature operation.Feature, err error) {
 			d.warnNow("the first request of %s did not succeed: %v", feature, err)
 		})
 	})

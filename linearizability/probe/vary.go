@@ -9,6 +9,7 @@ import (
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/powerfs"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 // These numbers select the independent random streams that derive from one seed. Package traffic
@@ -118,8 +119,8 @@ func drawFaults(r *rand.Rand, nodes int) []string {
 }
 
 var (
-	purges = []target.Feature{target.Purge, target.DeleteRecords, target.PurgeSubject, target.PurgeBelow, target.PurgeKeep, target.PurgeKey}
-	reads  = []target.Feature{target.PollOffset, target.PollFirst, target.PollNext}
+	purges = []operation.Feature{operation.FeaturePurge, operation.FeatureDeleteRecords, operation.FeaturePurgeSubject, operation.FeaturePurgeBelow, operation.FeaturePurgeKeep, operation.FeaturePurgeKey}
+	reads  = []operation.Feature{operation.FeaturePollOffset, operation.FeaturePollFirst, operation.FeaturePollNext}
 )
 
 // drawWithout chooses at random the kinds of request that a probe omits under --vary, so that a bug
@@ -137,29 +138,29 @@ func drawWithout(seed uint64, profile *target.Profile, faults bool) (without []s
 	for range maxDraws {
 		without = nil
 		only := pick(r, purges...)
-		for _, f := range target.Requests {
+		for _, f := range target.Omittable {
 			omitted := r.IntN(4) == 0
 			switch {
-			case profile.Expires() && (f == target.Purge || f == target.ListOffsets):
+			case profile.Expires() && (f == operation.FeaturePurge || f == operation.FeatureListOffsets):
 				omitted = false // these expose a purge even if retention leaves only one message
 			case slices.Contains(purges, f) && single:
 				omitted = f != only
 			case slices.Contains(purges, f):
 				omitted = r.IntN(6) == 0
-			case f == target.Naks:
+			case f == operation.FeatureNaks:
 				omitted = !naks
-			case f == target.PollNext && profile.Has(target.PurgeKey):
+			case f == operation.FeaturePollNext && profile.Has(operation.FeaturePurgeKey):
 				omitted = false // only a consumer's poll observes a purge of its backlog
-			case f == target.ListOffsets:
+			case f == operation.FeatureListOffsets:
 				omitted = r.IntN(8) == 0 // it is the most direct view of a purge
-			case f == target.Acks && profile.Has(target.Channels):
+			case f == operation.FeatureAcks && profile.Has(target.Channels):
 				omitted = false // without acks a channel would hold every message forever
 			}
 			if omitted && profile.Has(f) {
 				without = append(without, string(f))
 			}
 		}
-		stays := func(f target.Feature) bool { return profile.Has(f) && !slices.Contains(without, string(f)) }
+		stays := func(f operation.Feature) bool { return profile.Has(f) && !slices.Contains(without, string(f)) }
 		if slices.ContainsFunc(purges, stays) && slices.ContainsFunc(reads, stays) {
 			return without
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/nemesis"
-	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 func varied(t *testing.T, name string, seed uint64, change func(*Options)) Options {
@@ -72,12 +72,12 @@ func TestDrawnRequestsKeepAPurgeAndARead(t *testing.T) {
 		for _, name := range without {
 			left[name] = true
 		}
-		require.NotContains(t, drawWithout(seed, new(pulsarProfile()), seed%2 == 0), string(target.PollNext))
+		require.NotContains(t, drawWithout(seed, new(pulsarProfile()), seed%2 == 0), string(operation.FeaturePollNext))
 		profile = subjectProfile()
 		profile.Select(without)
 		require.True(t, slices.ContainsFunc(purges, profile.Has) && slices.ContainsFunc(reads, profile.Has), "without %v", without)
 	}
-	for _, f := range []target.Feature{target.Purge, target.PurgeKeep, target.Naks, target.PollNext} {
+	for _, f := range []operation.Feature{operation.FeaturePurge, operation.FeaturePurgeKeep, operation.FeatureNaks, operation.FeaturePollNext} {
 		require.True(t, left[string(f)], "%s is never left out", f)
 	}
 }

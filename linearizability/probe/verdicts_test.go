@@ -14,6 +14,7 @@ import (
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/operation"
 )
 
 // mockCase is a mock and the verdicts that a probe of it may have.
@@ -75,9 +76,9 @@ func TestCorrectMocksPass(t *testing.T) {
 }
 
 func TestBrokenMocksDoNotPass(t *testing.T) {
-	silent := target.Profile{Semantics: "continue", Features: []target.Feature{target.Purge, target.PollFirst}}
+	silent := target.Profile{Semantics: "continue", Features: []operation.Feature{operation.FeaturePurge, operation.FeaturePollFirst}}
 	withBookmarks := likeKafka
-	withBookmarks.Features = append(slices.Clone(likeKafka.Features), target.Bookmarks)
+	withBookmarks.Features = append(slices.Clone(likeKafka.Features), operation.FeatureBookmarks)
 	probeMocks(t, []mockCase{
 		{silent, "stores-nothing", noPass},
 		{likeKafka, "never-delivers", fails},

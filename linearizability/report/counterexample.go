@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/model/excerpt"
 	"purgelab/traces/models"
 	"purgelab/traces/tlc"
 )

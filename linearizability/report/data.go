@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"purgelab/impl/observe"
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/model/excerpt"
 	"purgelab/model/op"
 )
 

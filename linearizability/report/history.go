@@ -2,70 +2,16 @@ package report
 
 import (
 	"cmp"
-	"errors"
-	"io"
-	"iter"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/verdict"
-	"purgelab/model"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
-
-// unknownReply stands for the reply of an operation whose outcome is unknown.
-const unknownReply = "unknown"
-
-// ReadOperations returns an iterator over the client operations in a simulated run's history, whose
-// times are in microseconds. It keeps only the operations in flight in memory.
-func ReadOperations(in *history.Reader) iter.Seq2[Operation, error] {
-	return func(yield func(Operation, error) bool) {
-		inFlight := map[int]history.Event{}
-		var now int64
-		for {
-			e, err := in.Next()
-			if errors.Is(err, io.EOF) {
-				break
-			} else if err != nil {
-				yield(Operation{}, err)
-				return
-			}
-			now = e.Time
-			if call, ok := inFlight[e.Process]; e.Type == history.Invoke {
-				inFlight[e.Process] = e
-			} else if delete(inFlight, e.Process); ok && !yield(simulated(&call, &e, e.Type.String()), nil) {
-				return
-			}
-		}
-		for _, process := range slices.Sorted(maps.Keys(inFlight)) {
-			call := inFlight[process]
-			if !yield(simulated(&call, &history.Event{Time: now}, "open"), nil) {
-				return
-			}
-		}
-	}
-}
-
-func simulated(call, end *history.Event, outcome string) Operation {
-	o := Operation{
-		Process: call.Process, Partition: int(call.Partition), Name: call.Kind.String(), Line: call.Line, Generation: -1,
-		Start: call.Time / 1000, End: end.Time / 1000, Outcome: outcome, Purges: call.Kind == op.DeleteRecords,
-		Request: model.DescribeRequest(call.Request), Reply: cmp.Or(end.Note, unknownReply),
-	}
-	if end.Reply != nil {
-		o.Reply = model.DescribeReply(call.Request, end.Reply)
-		if end.Type == history.OK && end.Reply.Code != op.OK {
-			o.Outcome = "error"
-		}
-	}
-	return o
-}
 
 // Checked returns the report's section for a history file whose linearizability was checked. The
 // argument unit is Microseconds if the file's times are known to be microseconds, and otherwise
@@ -114,7 +60,7 @@ func Basis(evidence *check.Evidence, notChecked []contract.NotJudged) []Setting 
 
 // clockOf returns a function that converts a history's logical times into timeline times in the
 // given unit.
-func clockOf(h *contract.History, ops []foreign.Op, unit Unit) func(instant int64) int64 {
+func clockOf(h *contract.History, ops []operation.Op, unit Unit) func(instant int64) int64 {
 	if unit != Order {
 		return func(instant int64) int64 {
 			t, _ := strconv.ParseInt(h.TimeText(instant), 10, 64)
@@ -146,11 +92,11 @@ func retimed(s verdict.Shown, unit Unit, clock func(int64) int64) verdict.Shown 
 }
 
 // recorded converts operation x of history h into the form that the HTML report displays.
-func recorded(h *contract.History, x *foreign.Op, unit Unit, clock func(int64) int64) Operation {
+func recorded(h *contract.History, x *operation.Op, unit Unit, clock func(int64) int64) Operation {
 	outcome, code := x.Outcome, x.Answer.Code
 	o := Operation{
 		Process: x.Process, Partition: int(x.Partition), Name: x.F, Line: x.Line, Start: x.Call, End: x.Return,
-		Request: x.DescribeRequest(), Reply: x.DescribeAnswer(), Purges: x.F == foreign.DeleteRecords,
+		Request: x.DescribeRequest(), Reply: x.DescribeAnswer(), Purges: x.F == operation.DeleteRecords,
 	}
 	o.Generation, o.ProcessName, o.PartitionName = -1, h.ProcessName(o.Process), h.PartitionName(op.Partition(o.Partition))
 	if o.File, o.Line = h.Locate(o.Line); o.File == h.Path {
@@ -159,14 +105,14 @@ func recorded(h *contract.History, x *foreign.Op, unit Unit, clock func(int64) i
 	if unit == Order {
 		o.CallTime, o.ReturnTime = h.TimeText(o.Start), h.TimeText(o.End)
 	}
-	if o.End == history.Never {
+	if o.End == operation.Never {
 		o.End, o.ReturnTime = o.Start, "never"
 	}
 	o.Start, o.End = clock(o.Start), clock(o.End)
 	switch {
-	case outcome == history.Unknown:
+	case outcome == operation.Unknown:
 		o.Outcome = "info"
-	case outcome == history.NoEffect:
+	case outcome == operation.NoEffect:
 		o.Outcome = "fail"
 	case code != op.OK:
 		o.Outcome = "error"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/model/excerpt"
 )
 
 // MaxBytes is the largest size of a page.

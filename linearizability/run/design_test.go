@@ -10,6 +10,7 @@ import (
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // The advance design passes whether clients send full positions (with the generation) or plain offsets.
@@ -35,7 +36,7 @@ func TestAdvanceReachesItsCases(t *testing.T) {
 		require.NoError(t, err)
 		for i := range ops {
 			o := &ops[i]
-			if o.Outcome != history.Answered {
+			if o.Outcome != operation.Answered {
 				continue
 			}
 			q, a := o.Request, o.Reply

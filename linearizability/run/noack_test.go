@@ -8,6 +8,7 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/seeds"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Requests with ack=none appear in the history with an unknown outcome and no session.
@@ -29,7 +30,7 @@ func TestUnacknowledgedRequests(t *testing.T) {
 		unknown := 0
 		for i := range ops {
 			o := &ops[i]
-			if o.Outcome != history.Unknown || o.Request.Session != 0 || o.Request.Kind == op.Purge {
+			if o.Outcome != operation.Unknown || o.Request.Session != 0 || o.Request.Kind == op.Purge {
 				continue
 			}
 			unknown++

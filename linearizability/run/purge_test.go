@@ -12,6 +12,7 @@ import (
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Runs pass whether purges are acknowledged when accepted or when applied, with one or several
@@ -101,15 +102,15 @@ func TestHistoryTellsAcceptedFromApplied(t *testing.T) {
 			if o.Request.Kind != op.Purge {
 				continue
 			}
-			require.True(t, o.Outcome == history.NoEffect || o.Request.Intent > 0, "line %d: its intent is known in the end", o.Line)
+			require.True(t, o.Outcome == operation.NoEffect || o.Request.Intent > 0, "line %d: its intent is known in the end", o.Line)
 			switch o.Outcome {
-			case history.Accepted:
+			case operation.Accepted:
 				accepted++
 				if at[o.Call/1000] {
 					siblings++
 				}
 				at[o.Call/1000] = true
-			case history.Answered:
+			case operation.Answered:
 				applied++
 			}
 		}

@@ -10,8 +10,9 @@ import (
 	"os"
 	"runtime"
 
-	"purgelab/linearizability/history"
+	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/workload"
+	"purgelab/model/operation"
 	"purgelab/traces"
 )
 
@@ -103,12 +104,20 @@ func (sp *spill) finish(m *simulation, r *Result) error {
 
 // operations loads the client history from the temporary files to which a long simulation wrote it,
 // for the linearizability checker.
-func (sp *spill) operations() ([]history.Op, error) {
+func (sp *spill) operations() ([]operation.Op, error) {
 	runtime.GC() // the history takes the place of the simulation, which is unreachable now
 	in, out := io.Pipe()
 	defer in.Close()
 	go func() { out.CloseWithError(sp.writeHistory(out)) }()
-	return history.ReadOps(HistoryFile, in)
+	reader := foreign.Reader{Protocol: true}
+	if err := reader.Add(HistoryFile, foreign.Purgelab, in); err != nil {
+		return nil, err
+	}
+	recording, err := reader.Finish()
+	if err != nil {
+		return nil, err
+	}
+	return recording.Ops, nil
 }
 
 func fromStart(f *os.File) *bufio.Reader {

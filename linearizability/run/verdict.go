@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/invariant"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
+	"purgelab/model/operation"
 )
 
 // evaluate returns the run's result, with a verdict for each property. If the simulation ended
@@ -55,11 +56,11 @@ func (m *simulation) evaluate(ctx context.Context) *Result {
 	return r
 }
 
-func (r *Result) operations() ([]history.Op, error) {
+func (r *Result) operations() ([]operation.Op, error) {
 	if r.spill != nil {
 		return r.spill.operations()
 	}
-	return history.Pair(HistoryFile, r.History)
+	return history.Operations(HistoryFile, r.History)
 }
 
 // linearizable checks whether the run's client history is linearizable.
@@ -68,7 +69,7 @@ func (r *Result) linearizable(ctx context.Context) verdict.Result {
 	if err != nil {
 		return verdict.Result{Property: check.Property, Reason: err.Error()}
 	}
-	total, all, err := check.Check(ctx, ops, r.CheckOptions())
+	total, all, err := check.History(ctx, ops, r.CheckOptions())
 	r.Checked = all
 	if err != nil {
 		return verdict.Result{Property: check.Property, Reason: err.Error()}

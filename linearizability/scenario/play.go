@@ -281,13 +281,13 @@ func (r *Result) judge(ctx context.Context, w *partition, stuck string) {
 // judgeHistory checks that the history is linearizable.
 func (r *Result) judgeHistory(ctx context.Context, rec *history.Recorder) {
 	r.History = rec.Events()
-	ops, err := rec.Ops()
+	ops, err := rec.Operations()
 	if err != nil {
 		r.Undecided = err.Error()
 		return
 	}
 	// The history is short, and an interrupt must not turn a played scenario into "not met".
-	v, _, err := check.Check(context.WithoutCancel(ctx), ops, r.options())
+	v, _, err := check.History(context.WithoutCancel(ctx), ops, r.options())
 	switch {
 	case err != nil:
 		r.Undecided = err.Error()

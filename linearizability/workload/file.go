@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/strictjson"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // A script is stored as JSON lines. Requests have the same form as in a history
@@ -83,7 +84,7 @@ func Parse(file string, r io.Reader) (*Script, error) {
 }
 
 // scriptKinds are the operations that a script may contain.
-var scriptKinds = []op.Kind{op.Append, op.Poll, op.StoreBookmark, op.DeleteBookmark, op.GetBookmark, op.ListOffsets, op.DeleteRecords, op.Purge}
+var scriptKinds = operation.Functions(func(k *operation.Kind) bool { return op.KindNamed(k.F) != 0 && !k.ReplicaOnly })
 
 // maxCount limits the number of clients, and that of partitions, in a script.
 const maxCount = 64
@@ -110,14 +111,15 @@ func parseStep(text []byte) (Step, error) {
 		s.Request = &op.Request{Partition: l.Partition}
 		return s, nil
 	}
-	kind, err := op.ParseKind(l.F)
-	if err != nil || !slices.Contains(scriptKinds, kind) {
+	if !slices.Contains(scriptKinds, l.F) {
 		return Step{}, fmt.Errorf("f %q: expected %s or one of %v", l.F, recreate, scriptKinds)
 	}
 	value := []byte(l.Value)
 	if len(value) == 0 {
 		value = []byte("{}")
 	}
+	kind := op.KindNamed(l.F)
+	var err error
 	s.Request, err = history.DecodeRequest(kind, l.Partition, value)
 	switch {
 	case err != nil:

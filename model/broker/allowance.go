@@ -3,7 +3,8 @@ package broker
 // Allowance names a guarantee that a user can waive. docs/checking.md describes each one.
 type Allowance string
 
-// The allowances, each of which waives one guarantee of a broker's contract.
+// The allowances, each of which waives one guarantee of a broker's contract. An allowance has the
+// name of the field of Rules that it sets, except that DeliveryLimit sets LimitsDelivery.
 const (
 	ShortPolls       Allowance = "short-polls"
 	StaleReads       Allowance = "stale-reads"
@@ -12,7 +13,7 @@ const (
 	AcceptedPurges   Allowance = "accepted-purges"
 	UndoneCuts       Allowance = "undone-cuts"
 	LowWatermarks    Allowance = "low-watermarks"
-	EmptyBeyondEnd   Allowance = "empty-beyond-end"
+	AwaitsOffsets    Allowance = "empty-beyond-end"
 	Redelivery       Allowance = "redelivery"
 	LaggingConsumers Allowance = "lagging-consumers"
 	Prefetch         Allowance = "prefetch"
@@ -46,7 +47,7 @@ func (r *Rules) rule(a Allowance) *bool {
 		return &r.UndoneCuts
 	case LowWatermarks:
 		return &r.LowWatermarks
-	case EmptyBeyondEnd:
+	case AwaitsOffsets:
 		return &r.AwaitsOffsets
 	case Redelivery:
 		return &r.Redelivery

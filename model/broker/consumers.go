@@ -4,18 +4,18 @@ import (
 	"slices"
 	"sort"
 
-	"purgelab/linearizability/foreign"
+	"purgelab/model/operation"
 )
 
 // checkConsumers applies the rules for clients that keep their own read position, as in Jepsen's
 // kafka workload. These rules do not depend on the linearization, so they need no search.
 func (p *Partition) checkConsumers() {
-	removals := p.Retention || p.Limits.isSet() || p.has(foreign.Purge) || p.has(foreign.DeleteRecords)
+	removals := p.Retention || p.Limits.isSet() || p.has(operation.Purge) || p.has(operation.DeleteRecords)
 	lastSend, lastPoll := int32(noOp), map[int]int32{}
 	for i := range int32(len(p.Ops)) {
 		o := &p.Ops[i]
 		switch {
-		case o.F == foreign.Append:
+		case o.F == operation.Append:
 			if !o.Follows {
 				lastSend = noOp
 			}
@@ -26,7 +26,7 @@ func (p *Partition) checkConsumers() {
 				p.report(WrongOrder, i, by(j), "%s was sent after %s and stored before it", p.of[i][0], p.of[j][0])
 			}
 			lastSend = i
-		case o.F == foreign.Poll && len(p.of[i]) > 0:
+		case o.F == operation.Poll && len(p.of[i]) > 0:
 			previous, ok := lastPoll[o.Process]
 			if !ok || o.Before == nil {
 				previous = noOp

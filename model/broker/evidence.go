@@ -3,8 +3,7 @@ package broker
 import (
 	"slices"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -70,8 +69,8 @@ func lostMessages(before, after search.State) bool {
 	return before.(*streamState).purges != after.(*streamState).purges
 }
 
-func acknowledgedRemoval(o *foreign.Op) bool {
-	return o.Removes() && (granted(o) || o.Outcome == history.Accepted)
+func acknowledgedRemoval(o *operation.Op) bool {
+	return o.Removes() && (granted(o) || o.Outcome == operation.Accepted)
 }
 
 // effectWatch finds the purges whose effect some later reply shows. For each purge in a

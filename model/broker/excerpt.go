@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -27,7 +26,7 @@ const (
 // Weaken prepares a partial history for checking, so that it is not rejected merely because
 // operations were omitted. It returns relaxed checker rules, and ops without the reply details that
 // depend on omitted operations. e says which operations may have been omitted.
-func (e Excerpt) Weaken(rules Rules, ops []foreign.Op) (Rules, []foreign.Op) {
+func (e Excerpt) Weaken(rules Rules, ops []operation.Op) (Rules, []operation.Op) {
 	if e == Whole {
 		return rules, ops
 	}
@@ -40,17 +39,17 @@ func (e Excerpt) Weaken(rules Rules, ops []foreign.Op) (Rules, []foreign.Op) {
 	appended := map[op.Payload]bool{}
 	for i := range ops {
 		for _, payload := range ops[i].Ask.Payloads {
-			appended[payload] = appended[payload] || ops[i].F == foreign.Append
+			appended[payload] = appended[payload] || ops[i].F == operation.Append
 		}
 	}
 	ops = slices.Clone(ops)
 	for i := range ops {
 		switch o := &ops[i]; o.F {
-		case foreign.Purge:
+		case operation.Purge:
 			o.Answer.Count = nil
-		case foreign.Poll:
+		case operation.Poll:
 			dropRecords(o, rules.Kind, appended)
-		case foreign.Settle, foreign.Return:
+		case operation.Settle, operation.Return:
 			o.Ask.Payloads = slices.DeleteFunc(slices.Clone(o.Ask.Payloads), func(p op.Payload) bool { return !appended[p] })
 		}
 	}
@@ -60,12 +59,12 @@ func (e Excerpt) Weaken(rules Rules, ops []foreign.Op) (Rules, []foreign.Op) {
 // dropRecords adapts poll o to a partial history, which omits some appends. It removes the messages
 // of those appends from the reply, because the checker would take them for messages that nobody
 // wrote.
-func dropRecords(o *foreign.Op, kind Kind, appended map[op.Payload]bool) {
+func dropRecords(o *operation.Op, kind Kind, appended map[op.Payload]bool) {
 	a := &o.Answer
 	if len(a.Records) == 0 {
 		return
 	}
-	first, kept := cmp.Or(a.Records[0].At, a.Position), []foreign.Record{}
+	first, kept := cmp.Or(a.Records[0].At, a.Position), []operation.Record{}
 	for k, r := range a.Records {
 		if r.At == nil && first != nil && (k == 0 || kind == Log) {
 			r.At = new(*first)
@@ -102,12 +101,12 @@ func (p *Partition) Support(ops []int32, e Excerpt) []int32 {
 	}
 	for _, i := range ops {
 		o, named := &p.Ops[i], p.of[i]
-		if e != Sparse || len(named) == 0 || o.F == foreign.Append {
+		if e != Sparse || len(named) == 0 || o.F == operation.Append {
 			continue
 		}
 		for _, m := range []*message{named[0], named[len(named)-1]} {
 			out = append(out, m.append)
-			if p.Kind == Queue && o.F != foreign.Poll {
+			if p.Kind == Queue && o.F != operation.Poll {
 				out = append(out, (&execution{Op: o, index: i}).delivery(p, m))
 			}
 		}
@@ -121,7 +120,7 @@ func (p *Partition) window(ops []int32) (first, last int64) {
 	first = search.Forever
 	for _, i := range ops {
 		o := &p.Ops[i]
-		if first, last = min(first, o.Call), max(last, o.Call); o.Return != history.Never {
+		if first, last = min(first, o.Call), max(last, o.Call); o.Return != operation.Never {
 			last = max(last, o.Return)
 		}
 	}
@@ -138,7 +137,7 @@ func (p *Partition) concerns(ops []int32) func(i int32) bool {
 	}
 	return func(i int32) bool {
 		o := &p.Ops[i]
-		return o.Outcome != history.NoEffect && (keys[o.Ask.Key] || p.Kind == Queue || o.F == foreign.Poll && !consumes(o))
+		return o.Outcome != operation.NoEffect && (keys[o.Ask.Key] || p.Kind == Queue || o.F == operation.Poll && !consumes(o))
 	}
 }
 
@@ -155,7 +154,7 @@ func (p *Partition) Between(ops []int32, e Excerpt) (out []int32) {
 			continue
 		}
 		changes := !isRead(o) || p.Kind != Log && consumes(o)
-		if changes && o.F != foreign.Register && (o.F != foreign.Append || e != Sparse || p.Limits.bySize()) && o.Under().NextSettled >= first {
+		if changes && o.F != operation.Register && (o.F != operation.Append || e != Sparse || p.Limits.bySize()) && o.Under().NextSettled >= first {
 			out = append(out, i)
 		}
 	}
@@ -166,6 +165,6 @@ func (p *Partition) Between(ops []int32, e Excerpt) (out []int32) {
 // between the call and the return of p.Ops[i], and so may influence its reply.
 func (p *Partition) MayOverlap(removal, i int32) bool {
 	r, o := &p.Ops[removal], &p.Ops[i]
-	effective := r.Removes() && !refused(r) && r.Outcome != history.NoEffect
+	effective := r.Removes() && !refused(r) && r.Outcome != operation.NoEffect
 	return effective && removal != i && r.Call < o.Return && (p.latest(removal) > o.Call || p.late(r))
 }

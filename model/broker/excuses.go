@@ -3,8 +3,8 @@ package broker
 import (
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -79,11 +79,11 @@ func (w *excuseWatch) floating(i int32) (execution, bool) {
 	o := &w.Ops[i]
 	x := execution{Op: o, index: i, part: part{key: w.keys[o.Ask.Key]}}
 	switch {
-	case !answered(o) || isBlind(o) || w.repeat[i] || refused(o) && o.F != foreign.Poll:
+	case !answered(o) || isBlind(o) || w.repeat[i] || refused(o) && o.F != operation.Poll:
 		return x, false
 	case w.Kind == Log:
-		return x, isRead(o) && (o.F == foreign.Poll || o.Answer.Position != nil || o.Answer.Found != nil)
-	case o.F != foreign.Poll || refused(o):
+		return x, isRead(o) && (o.F == operation.Poll || o.Answer.Position != nil || o.Answer.Found != nil)
+	case o.F != operation.Poll || refused(o):
 		return x, false
 	case w.Kind == Stream && o.Ask.Strategy != op.Next:
 		return x, !consumes(o)
@@ -98,7 +98,7 @@ func (w *excuseWatch) floating(i int32) (execution, bool) {
 func (w *excuseWatch) fits(rules Rules, s search.State, x execution) bool {
 	defer func(actual Rules) { w.Rules = actual }(w.Rules)
 	w.Rules = rules
-	if x.F == foreign.Poll && x.phase == secondary && w.Kind != Log && (!w.exhausts(x.Op) || w.lagging(x.Op) || w.Prefetch) {
+	if x.F == operation.Poll && x.phase == secondary && w.Kind != Log && (!w.exhausts(x.Op) || w.lagging(x.Op) || w.Prefetch) {
 		return true
 	}
 	return len(w.model.apply(s, x, nil)) > 0
@@ -212,7 +212,7 @@ func (w *excuseWatch) undoes(x execution, s *logState) bool {
 }
 
 func (w *excuseWatch) queueExcuse(x execution, s *queueState) Allowance {
-	if x.F != foreign.Poll {
+	if x.F != operation.Poll {
 		return ""
 	}
 	passes := x.Call // the poll skipped any remaining message enqueued before this time

@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -115,12 +114,12 @@ func (s *logState) String() string { return fmt.Sprintf("start %s, end %d", s.st
 func newLog(p *Partition) *logModel {
 	m := &logModel{Partition: p, tracksPeak: map[search.Key]bool{}, lowerings: map[string]activity{}}
 	m.monotone = !p.reusesOffsets()
-	m.tagged = p.any(func(o *foreign.Op) bool {
+	m.tagged = p.any(func(o *operation.Op) bool {
 		return isTagged(o.Answer.Position) || len(o.Answer.Records) > 0 && isTagged(o.Answer.Records[0].At)
 	})
 	m.concrete = p.Complete && !p.Retention && !p.UndoneCuts && !p.Holes
 	p.ordersIntents = m.concrete && m.tagged && p.Restarts && !p.StaleReads &&
-		!p.any(func(o *foreign.Op) bool { return o.Under().Fence != history.Never }) // fences need timeClock
+		!p.any(func(o *operation.Op) bool { return o.Under().Fence != operation.Never }) // fences need timeClock
 	if p.Protocol {
 		m.findIncarnations()
 		m.findSessions()
@@ -137,7 +136,7 @@ func newLog(p *Partition) *logModel {
 			m.initial = append(m.initial, m.initialState(end))
 		}
 	}
-	if p.EmptyAboveEnd {
+	if p.AwaitsReplication {
 		m.findWritten()
 	}
 	if p.Holes {
@@ -181,33 +180,33 @@ func (m *logModel) initialState(end int64) *logState {
 func (m *logModel) Initial() []search.State { return m.initial }
 
 // deletes reports whether an operation removes messages by advancing the log's start offset.
-func (m *logModel) deletes(o *foreign.Op) bool {
-	return o.F == foreign.DeleteRecords || o.F == foreign.Purge && !m.Restarts
+func (m *logModel) deletes(o *operation.Op) bool {
+	return o.F == operation.DeleteRecords || o.F == operation.Purge && !m.Restarts
 }
 
-func deletesAll(o *foreign.Op) bool { return o.Ask.At == nil || o.Ask.At.Offset == -1 }
+func deletesAll(o *operation.Op) bool { return o.Ask.At == nil || o.Ask.At.Offset == -1 }
 
 // ranged reports whether o is a failed poll that still reveals which offsets it read. Such a poll
 // fails with the error op.Gone, because its records were removed between the read and the reply, but
 // the reply includes their first offset and count.
-func (m *logModel) ranged(o *foreign.Op) bool {
+func (m *logModel) ranged(o *operation.Op) bool {
 	a := &o.Answer
-	return answered(o) && o.F == foreign.Poll && a.Code == op.Gone && a.Position != nil && a.Count != nil && *a.Count > 0 && !m.Holes && !m.SplitAutoCommit
+	return answered(o) && o.F == operation.Poll && a.Code == op.Gone && a.Position != nil && a.Count != nil && *a.Count > 0 && !m.Holes && !m.SplitAutoCommit
 }
 
 // informative reports whether an operation can change the log, or has a reply that can contradict
 // the log's state.
-func (m *logModel) informative(o *foreign.Op) bool {
+func (m *logModel) informative(o *operation.Op) bool {
 	switch code := o.Answer.Code; {
-	case o.F == foreign.NewIncarnation, m.Protocol && !answered(o) && m.malformed(o):
+	case o.F == operation.NewIncarnation, m.Protocol && !answered(o) && m.malformed(o):
 		return false
-	case m.stale(o) && (!m.monotone || refused(o) || o.F == foreign.Poll && len(o.Answer.Records) == 0):
+	case m.stale(o) && (!m.monotone || refused(o) || o.F == operation.Poll && len(o.Answer.Records) == 0):
 		return false
 	case refused(o):
-		return m.Protocol || code == op.NotFound || history.HasBounds(code) && code != op.StaleIncarnation
+		return m.Protocol || code == op.NotFound || code.HasBounds() && code != op.StaleIncarnation
 	case !isRead(o):
 		return true
-	case o.F == foreign.Poll:
+	case o.F == operation.Poll:
 		return !isBlind(o)
 	}
 	return answered(o) && (o.Answer.Position != nil || o.Answer.Found != nil)
@@ -217,8 +216,8 @@ func (m *logModel) informative(o *foreign.Op) bool {
 // the operations of different consumers independently. The result is search.Shared, which allows no
 // such independence, if o uses no consumer offset. It is also Shared if the history depends on
 // session sequence numbers, since those order requests across consumers.
-func (m *logModel) keyOf(o *foreign.Op) search.Key {
-	keyed := consumes(o) || o.F == foreign.StoreBookmark || o.F == foreign.GetBookmark || o.F == foreign.DeleteBookmark
+func (m *logModel) keyOf(o *operation.Op) search.Key {
+	keyed := consumes(o) || o.F == operation.StoreBookmark || o.F == operation.GetBookmark || o.F == operation.DeleteBookmark
 	if !keyed || len(m.sessions.sequenced) > 0 {
 		return search.Shared
 	}
@@ -229,7 +228,7 @@ func (m *logModel) keyOf(o *foreign.Op) search.Key {
 // arguments. The linearizability search treats two such requests as interchangeable only if their
 // strings are equal too. The string holds the session, sequence number, incarnation and resend flag,
 // omitting those that cannot affect this history.
-func (m *logModel) classSuffix(o *foreign.Op) string {
+func (m *logModel) classSuffix(o *operation.Op) string {
 	if !m.Protocol {
 		return ""
 	}
@@ -243,7 +242,7 @@ func (m *logModel) classSuffix(o *foreign.Op) string {
 func (m *logModel) add(i int32) {
 	o := &m.Ops[i]
 	s, needed := m.step(i), m.informative(o)
-	if needed && o.F == foreign.Append && !refused(o) {
+	if needed && o.F == operation.Append && !refused(o) {
 		s, needed = m.appendStep(i, m.classSuffix)
 	}
 	if !needed {
@@ -253,9 +252,9 @@ func (m *logModel) add(i int32) {
 	m.bound(&s)
 	s.Key = m.keyOf(o)
 	switch {
-	case o.F == foreign.Register:
+	case o.F == operation.Register:
 		m.addRegister(s)
-	case o.F == foreign.Purge && m.Restarts:
+	case o.F == operation.Purge && m.Restarts:
 		m.addRestart(s)
 	case m.ranged(o):
 		m.pushWithRetries(s, part{})
@@ -266,14 +265,14 @@ func (m *logModel) add(i int32) {
 			s.Class = m.class(o.F, a.Key, a.Strategy, a.At, m.askedTime(o), a.Reset, limit(o), a.Max == nil, m.classSuffix(o))
 		}
 		m.pushWithRetries(s, part{phase: blind})
-	case refused(o) || isRead(o) || o.F == foreign.Poll && len(m.of[i]) == 0:
+	case refused(o) || isRead(o) || o.F == operation.Poll && len(m.of[i]) == 0:
 		s.Flags |= search.Observes
 		m.pushWithRetries(s, part{})
-	case o.F == foreign.Poll && m.SplitAutoCommit:
+	case o.F == operation.Poll && m.SplitAutoCommit:
 		m.addSplitPoll(s)
 	case m.deletes(o):
 		m.addDeletion(s)
-	case o.F == foreign.Append:
+	case o.F == operation.Append:
 		if m.base(i) != unknown && (m.monotone || m.shownPosition(i) != nil) {
 			s.Flags |= search.Harmless
 		}

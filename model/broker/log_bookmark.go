@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sort"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // bookmark is the last offset that a consumer has read, or absent.
@@ -67,24 +67,24 @@ func (x *logStep) bookmarkIn(shown span) bool {
 	}
 	class, cited := FreshSkipped, by(x.mark.by)
 	switch {
-	case shown.hi < x.mark.lo && x.F == foreign.Poll:
+	case shown.hi < x.mark.lo && x.F == operation.Poll:
 		return x.reject(BookmarkRewound, cited, "%s has %s, and its poll went back to offset %d",
-			foreign.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span), shown.hi+1)
-	case shown.hi < x.mark.lo, x.mark.hi == absent && x.mark.by != noOp && x.mark.by != x.model.creation && x.F != foreign.Poll:
+			operation.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span), shown.hi+1)
+	case shown.hi < x.mark.lo, x.mark.hi == absent && x.mark.by != noOp && x.mark.by != x.model.creation && x.F != operation.Poll:
 		class = BookmarkRewound
-	case x.mark.by != noOp && x.mark.by == x.model.creation && x.F != foreign.Poll:
+	case x.mark.by != noOp && x.mark.by == x.model.creation && x.F != operation.Poll:
 		class = OldBookmark
-	case x.mark.by == noOp && x.purgeBy != noOp && (x.F != foreign.Poll || x.earlierCommit() != noOp):
+	case x.mark.by == noOp && x.purgeBy != noOp && (x.F != operation.Poll || x.earlierCommit() != noOp):
 		class, cited = OldBookmark, by(x.purgeBy, x.earlierCommit())
-	case x.F == foreign.Poll:
+	case x.F == operation.Poll:
 		if i := seek(x.entries, max(x.mark.hi+1, x.start.hi)); i < len(x.entries) {
 			e := x.entries[i]
 			return x.reject(class, by(x.mark.by, e.append, x.startBy), "%s has %s, and its poll skipped %s at offset %d",
-				foreign.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span), e.message, e.offset)
+				operation.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span), e.message, e.offset)
 		}
 	}
 	return x.reject(class, cited, "the reply shows %s for %s, which has %s",
-		x.model.describeBookmark(shown), foreign.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span))
+		x.model.describeBookmark(shown), operation.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span))
 }
 
 // earlierCommit finds, for a violation report, the latest operation that may have stored the
@@ -93,7 +93,7 @@ func (x *logStep) earlierCommit() int32 {
 	found, ops := int32(noOp), x.model.Ops
 	for i := range int32(len(ops)) {
 		o := &ops[i]
-		commits := o.F == foreign.StoreBookmark && granted(o) || o.Ask.AutoCommit && len(o.Answer.Records) > 0
+		commits := o.F == operation.StoreBookmark && granted(o) || o.Ask.AutoCommit && len(o.Answer.Records) > 0
 		if commits && o.Ask.Key == x.Ask.Key && o.Call < min(x.Call, ops[x.purgeBy].Return) && (found == noOp || o.Call > ops[found].Call) {
 			found = i
 		}
@@ -128,8 +128,8 @@ func (x *logStep) lateCommit() bool {
 func (m *logModel) lowering(key string) activity {
 	a, known := m.lowerings[key]
 	if !known {
-		a = m.activityOf(func(o *foreign.Op) bool {
-			return o.Ask.Key == key && (o.F == foreign.StoreBookmark || o.F == foreign.DeleteBookmark)
+		a = m.activityOf(func(o *operation.Op) bool {
+			return o.Ask.Key == key && (o.F == operation.StoreBookmark || o.F == operation.DeleteBookmark)
 		})
 		m.lowerings[key] = a
 	}
@@ -140,7 +140,7 @@ func (m *logModel) lowering(key string) activity {
 // as an auto-commit, can take effect. The broker applies writes in FIFO order. The deadline is
 // therefore the first acknowledgement of a write that was sent after o returned, or else the end of
 // the history.
-func (m *logModel) queuedUntil(o *foreign.Op) int64 {
+func (m *logModel) queuedUntil(o *operation.Op) int64 {
 	if m.writes == nil {
 		var end int64
 		for i := range m.Ops {
@@ -149,7 +149,7 @@ func (m *logModel) queuedUntil(o *foreign.Op) int64 {
 				continue
 			}
 			end = max(end, w.Return)
-			if granted(w) && (w.F == foreign.Append || w.F == foreign.StoreBookmark || w.F == foreign.DeleteBookmark) {
+			if granted(w) && (w.F == operation.Append || w.F == operation.StoreBookmark || w.F == operation.DeleteBookmark) {
 				m.writes = append(m.writes, span{w.Call, w.Return})
 			}
 		}

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"sort"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
-func isTagged(at *foreign.Position) bool { return at != nil && at.Incarnation != 0 }
+func isTagged(at *operation.Position) bool { return at != nil && at.Incarnation != 0 }
 
 // neededEnd infers from the request and reply of operation i what the log's end offset can have been
 // when it took effect. For example, an append at offset 5 requires the end offset to be exactly 5.
@@ -22,22 +22,22 @@ func (m *logModel) neededEnd(i int32) span {
 		pinned = atLeast
 	}
 	switch {
-	case o.F == foreign.Append && m.base(i) != unknown:
+	case o.F == operation.Append && m.base(i) != unknown:
 		return exactly(m.base(i))
-	case hasBounds(o) && o.Answer.End != nil && o.F != foreign.Purge:
+	case hasBounds(o) && o.Answer.End != nil && o.F != operation.Purge:
 		return pinned(*o.Answer.End)
 	case m.ranged(o) && int(*o.Answer.Count) < limit(o) && m.exhausts(o):
 		return exactly(at + int64(*o.Answer.Count))
 	case m.ranged(o):
 		return atLeast(at + int64(*o.Answer.Count))
 	case !granted(o) || isBlind(o) || notFound(o):
-	case o.F == foreign.Poll && len(m.of[i]) > 0:
+	case o.F == operation.Poll && len(m.of[i]) > 0:
 		last := m.recordOffset(o, len(m.of[i])-1)
 		if newest := o.Ask.Strategy == op.Last && m.concrete && !m.ShortPolls && !m.stale(o); last != unknown && (m.exhausts(o) || newest) && !m.Holes {
 			return exactly(last + 1)
 		}
 		return atLeast(max(last+1, 0))
-	case o.F == foreign.Poll && !m.EmptyAboveEnd && !m.EmptyBeyondEnd && !m.stale(o):
+	case o.F == operation.Poll && !m.AwaitsReplication && !m.UnboundedPolls && !m.stale(o):
 		if o.Ask.Strategy == op.AtOffset {
 			at = asked
 		}
@@ -45,19 +45,19 @@ func (m *logModel) neededEnd(i int32) span {
 			return exactly(at)
 		}
 		return atLeast(max(at, 0))
-	case o.F == foreign.ListOffsets && at != unknown && o.Ask.Which == op.LatestOffset:
+	case o.F == operation.ListOffsets && at != unknown && o.Ask.Which == op.LatestOffset:
 		return pinned(at)
-	case o.F == foreign.ListOffsets && o.Ask.Which == op.OffsetForTimestamp:
+	case o.F == operation.ListOffsets && o.Ask.Which == op.OffsetForTimestamp:
 		return atLeast(max(at+1, 0))
-	case o.F == foreign.ListOffsets:
+	case o.F == operation.ListOffsets:
 		return atLeast(max(at, 0))
 	case m.deletes(o) && deletesAll(o) && at != unknown && !m.SampledCuts:
 		return exactly(at)
-	case m.late(o), o.F == foreign.Purge && m.Restarts:
+	case m.late(o), o.F == operation.Purge && m.Restarts:
 	case m.deletes(o):
 		return atLeast(max(asked, at, 0))
-	case (o.F == foreign.StoreBookmark || o.F == foreign.GetBookmark) && !m.UncheckedCommits:
-		if o.F == foreign.StoreBookmark {
+	case (o.F == operation.StoreBookmark || o.F == operation.GetBookmark) && !m.UncheckedCommits:
+		if o.F == operation.StoreBookmark {
 			at = asked
 		}
 		return atLeast(m.lastRead(max(at, -1)) + 1)
@@ -70,15 +70,15 @@ func (m *logModel) neededStart(i int32) span {
 	o := &m.Ops[i]
 	at, isStart := offsetOf(o.Answer.Position), false
 	switch {
-	case hasBounds(o) && o.Answer.Start != nil && o.F != foreign.Purge:
+	case hasBounds(o) && o.Answer.Start != nil && o.F != operation.Purge:
 		at, isStart = *o.Answer.Start, true
 	case !granted(o) && !m.ranged(o) || m.stale(o) || notFound(o):
 		at = unknown
-	case o.F == foreign.Poll && len(m.of[i]) > 0:
+	case o.F == operation.Poll && len(m.of[i]) > 0:
 		at, isStart = m.recordOffset(o, 0), o.Ask.Strategy == op.First || o.Ask.Strategy == op.Last && m.exhausts(o)
-	case o.F == foreign.Poll && m.concrete:
+	case o.F == operation.Poll && m.concrete:
 		isStart = o.Ask.Strategy == op.First
-	case o.F == foreign.ListOffsets:
+	case o.F == operation.ListOffsets:
 		isStart = o.Ask.Which == op.EarliestOffset
 	case m.deletes(o) && !m.LowWatermarks:
 		isStart = !deletesAll(o) && o.Ask.At.Offset < at
@@ -107,14 +107,14 @@ func (m *logModel) canWait(s search.State, optional, required int32) bool {
 	switch {
 	case s.(*logState).end < need.lo || o.Ask.Expected != nil || isBlind(o):
 		return false
-	case need.lo == need.hi, o.F == foreign.StoreBookmark, o.F == foreign.Purge && m.Restarts, o.F == foreign.GetBookmark && notFound(o):
+	case need.lo == need.hi, o.F == operation.StoreBookmark, o.F == operation.Purge && m.Restarts, o.F == operation.GetBookmark && notFound(o):
 		return true
-	case o.F == foreign.GetBookmark:
+	case o.F == operation.GetBookmark:
 		return need.lo > 0
-	case o.F != foreign.Poll || refused(o) || m.mayBeShort(o):
+	case o.F != operation.Poll || refused(o) || m.mayBeShort(o):
 		return false
 	case len(m.of[i]) == 0:
-		return o.Ask.Strategy != op.Next && m.EmptyBeyondEnd
+		return o.Ask.Strategy != op.Next && m.UnboundedPolls
 	}
 	return need.lo > 0 && (o.Ask.Strategy == op.Next || !o.Ask.AutoCommit)
 }
@@ -137,7 +137,7 @@ func (h highWater) at(time int64) int64 {
 func (m *logModel) findWritten() {
 	var appends []int32
 	for i := range int32(len(m.Ops)) {
-		if m.Ops[i].F == foreign.Append {
+		if m.Ops[i].F == operation.Append {
 			appends = append(appends, i)
 		}
 	}
@@ -156,7 +156,7 @@ func (m *logModel) findWritten() {
 func (m *logModel) findConfirmed() {
 	for i := range int32(len(m.Ops)) {
 		end := m.neededEnd(i).lo
-		if m.Ops[i].F == foreign.Append && m.base(i) != unknown {
+		if m.Ops[i].F == operation.Append && m.base(i) != unknown {
 			end += int64(len(m.of[i]))
 		}
 
@@ -173,10 +173,10 @@ func (m *logModel) findConfirmed() {
 func (m *logModel) findNamed() {
 	for i := range m.Ops {
 		o := &m.Ops[i]
-		for _, at := range []*foreign.Position{o.Ask.At, o.Answer.Position} {
+		for _, at := range []*operation.Position{o.Ask.At, o.Answer.Position} {
 			switch {
-			case at == nil || o.F == foreign.Append || len(o.Answer.Records) > 0 && o.Answer.Records[0].At != nil:
-			case o.F == foreign.StoreBookmark || o.F == foreign.GetBookmark:
+			case at == nil || o.F == operation.Append || len(o.Answer.Records) > 0 && o.Answer.Records[0].At != nil:
+			case o.F == operation.StoreBookmark || o.F == operation.GetBookmark:
 				m.named = append(m.named, at.Offset, at.Offset+1)
 			default:
 				m.named = append(m.named, at.Offset)

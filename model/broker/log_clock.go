@@ -3,8 +3,8 @@ package broker
 import (
 	"math"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -100,25 +100,25 @@ func (m *logModel) between(s *search.Step, lo, hi logPoint) {
 
 // shownPosition returns a log position that reveals in which generation operation i took effect, such
 // as the position in its reply. It returns nil if the history has none.
-func (m *logModel) shownPosition(i int32) *foreign.Position {
+func (m *logModel) shownPosition(i int32) *operation.Position {
 	o := &m.Ops[i]
 	at := o.Answer.Position
 	switch {
-	case o.F == foreign.Append && !answered(o):
+	case o.F == operation.Append && !answered(o):
 		for _, written := range m.of[i] {
 			if written.at != unknown {
 				return m.shownPosition(written.placedBy)
 			}
 		}
-	case !answered(o), notFound(o), o.F == foreign.Purge && (o.Answer.Code == op.Mismatch || m.Restarts && !refused(o)):
+	case !answered(o), notFound(o), o.F == operation.Purge && (o.Answer.Code == op.Mismatch || m.Restarts && !refused(o)):
 		return nil
-	case refused(o) && (!hasBounds(o) || o.F == foreign.Purge && !m.Protocol):
+	case refused(o) && (!hasBounds(o) || o.F == operation.Purge && !m.Protocol):
 		return nil
-	case o.F == foreign.Register, o.F == foreign.DeleteBookmark && granted(o):
+	case o.F == operation.Register, o.F == operation.DeleteBookmark && granted(o):
 		return nil
 	case at == nil && len(o.Answer.Records) > 0:
 		at = o.Answer.Records[0].At
-	case granted(o) && o.F == foreign.StoreBookmark:
+	case granted(o) && o.F == operation.StoreBookmark:
 		at = o.Ask.At
 	}
 	if !isTagged(at) {
@@ -132,17 +132,17 @@ func (m *logModel) shownPosition(i int32) *foreign.Position {
 // search tries the operation only within those bounds.
 func (m *logModel) bound(s *search.Step) {
 	o := &m.Ops[s.Op]
-	if s.Is(search.Optional) && !m.beginsGeneration(o) || m.late(o) && o.F != foreign.Purge {
+	if s.Is(search.Optional) && !m.beginsGeneration(o) || m.late(o) && o.F != operation.Purge {
 		m.boundRequest(s)
 		return
 	}
 	at, named := m.shownPosition(s.Op), o.Ask.Incarnation
 	switch {
-	case at != nil && o.F != foreign.StoreBookmark || at != nil && refused(o):
+	case at != nil && o.F != operation.StoreBookmark || at != nil && refused(o):
 		named = at.Incarnation
-	case o.F == foreign.Purge && m.Restarts && granted(o) && o.Answer.Position != nil:
+	case o.F == operation.Purge && m.Restarts && granted(o) && o.Answer.Position != nil:
 		named = o.Answer.Position.Incarnation
-	case o.F == foreign.Purge && m.Restarts, o.Answer.Code == op.StaleIncarnation:
+	case o.F == operation.Purge && m.Restarts, o.Answer.Code == op.StaleIncarnation:
 		named = 0
 	}
 	e, known := m.eraOf(named)
@@ -152,7 +152,7 @@ func (m *logModel) bound(s *search.Step) {
 	}
 	switch intent := int64(o.Ask.Intent); {
 	case !known || m.resent(o):
-	case o.F == foreign.Register && granted(o):
+	case o.F == operation.Register && granted(o):
 		m.between(s, e.first(), e.last())
 		s.Hi[sessionClock] = e.session(o.Answer.Session - 1)
 	case m.beginsGeneration(o) && o.Ask.Expected != nil:
@@ -178,7 +178,7 @@ func (m *logModel) bound(s *search.Step) {
 func (m *logModel) boundRequest(s *search.Step) {
 	o := &m.Ops[s.Op]
 	e, known := m.eraOf(o.Ask.Incarnation)
-	if !known || o.F == foreign.Purge && len(m.successions) > 0 {
+	if !known || o.F == operation.Purge && len(m.successions) > 0 {
 		return
 	}
 	last, at := e, o.Ask.At
@@ -199,7 +199,7 @@ func (m *logModel) boundRequest(s *search.Step) {
 	if m.concrete {
 		lo = e.at(int64(at.Generation), max(at.Offset, 0), 0)
 	}
-	if o.F != foreign.StoreBookmark && at.Offset >= 0 && !m.SplitAutoCommit {
+	if o.F != operation.StoreBookmark && at.Offset >= 0 && !m.SplitAutoCommit {
 		hi.start = at.Offset
 	}
 	m.between(s, lo, hi)

@@ -3,8 +3,8 @@ package broker
 import (
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Compaction may remove a message once its subject has Limits.PerSubject newer ones. Offsets and the
@@ -41,7 +41,7 @@ func (x *logStep) readCompacted(read func() bool) bool {
 	if !x.model.stale(x.Op) {
 		readable = all[seek(all, x.start.lo):]
 	}
-	shown := map[int64]bool{offsetOf(x.Answer.Position): x.F == foreign.ListOffsets}
+	shown := map[int64]bool{offsetOf(x.Answer.Position): x.F == operation.ListOffsets}
 	for _, m := range x.model.of[x.index] {
 		shown[m.at] = true
 	}

@@ -5,9 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -28,7 +27,7 @@ func (e era) recovering() bool { return e%2 == 1 }
 // succession is a recorded operation that successfully started a new incarnation of the partition.
 // That restarts the partition's log after a majority of replicas may have lost writes.
 type succession struct {
-	*foreign.Op
+	*operation.Op
 	index   int32
 	diverge search.Step
 }
@@ -39,13 +38,13 @@ func (m *logModel) findIncarnations() {
 	m.born, m.bornBy = 1, noOp
 	for i := range int32(len(m.Ops)) {
 		o := &m.Ops[i]
-		if o.F == foreign.NewIncarnation && granted(o) {
+		if o.F == operation.NewIncarnation && granted(o) {
 			m.successions = append(m.successions, succession{Op: o, index: i})
 		}
 		shown := o.Ask.Incarnation
 		if showsPosition(o) && isTagged(o.Answer.Position) {
 			shown = o.Answer.Position.Incarnation
-		} else if o.Answer.Code == op.StaleIncarnation || o.F == foreign.Purge && m.Restarts {
+		} else if o.Answer.Code == op.StaleIncarnation || o.F == operation.Purge && m.Restarts {
 			shown = 0
 		}
 		if answered(o) && shown != 0 && (m.bornBy == noOp || o.Return < m.Ops[m.bornBy].Return) {
@@ -90,7 +89,7 @@ func (s *logState) incarnationBy() int32 {
 
 // survives reports whether a log position from an earlier incarnation is still valid. Each later
 // incarnation must have kept the log up to and including that position, with no purge in between.
-func (s *logState) survives(at *foreign.Position) bool {
+func (s *logState) survives(at *operation.Position) bool {
 	if at.Incarnation > s.incarnation() || at.Incarnation < s.model.born && s.model.BeginsEmpty {
 		return false
 	}
@@ -131,8 +130,8 @@ func (m *logModel) earliestDivergence(s *succession) int64 {
 		if !granted(o) || o.Return >= s.Call || m.resent(o) {
 			continue
 		}
-		changes := o.F == foreign.Append || o.F == foreign.StoreBookmark || o.F == foreign.DeleteBookmark
-		if o.F == foreign.NewIncarnation || changes && !mayLose(s.Ask.MayLose, o.F) {
+		changes := o.F == operation.Append || o.F == operation.StoreBookmark || o.F == operation.DeleteBookmark
+		if o.F == operation.NewIncarnation || changes && !mayLose(s.Ask.MayLose, o.F) {
 			kept = max(kept, o.Call)
 		}
 	}
@@ -144,22 +143,22 @@ func (m *logModel) earliestDivergence(s *succession) int64 {
 func mayLose(l op.Losses, f string) bool {
 	needed := op.LosesMessages
 	switch f {
-	case foreign.Poll, foreign.StoreBookmark, foreign.DeleteBookmark:
+	case operation.Poll, operation.StoreBookmark, operation.DeleteBookmark:
 		needed = op.LosesBookmarks
-	case foreign.Purge: // a purge is as durable as the stricter of the two policies
+	case operation.Purge: // a purge is as durable as the stricter of the two policies
 		needed = op.LosesBookmarks | op.LosesMessages
 	}
 	return l&op.LosesSynced != 0 || l&needed == needed
 }
 
-func (s *succession) overlaps(o *foreign.Op) bool { return s.Call < o.Return && o.Call < s.Return }
+func (s *succession) overlaps(o *operation.Op) bool { return s.Call < o.Return && o.Call < s.Return }
 
 // unanswered returns a copy of operation i with an unknown outcome and no reply. The copy models a
 // duplicate of the request: the broker may execute it, but the client sees no second reply.
-func (p *Partition) unanswered(i int32) *foreign.Op {
+func (p *Partition) unanswered(i int32) *operation.Op {
 	if p.copies[i] == nil {
 		o := p.Ops[i]
-		o.Outcome, o.Answer, o.Return = history.Unknown, foreign.Answer{}, history.Never
+		o.Outcome, o.Answer, o.Return = operation.Unknown, operation.Answer{}, operation.Never
 		p.copies[i] = &o
 	}
 	return p.copies[i]
@@ -170,7 +169,7 @@ func (p *Partition) unanswered(i int32) *foreign.Op {
 // incarnation, and reports whether it added any.
 func (m *logModel) addRetries(original *search.Step) (added bool) {
 	o := &m.Ops[original.Op]
-	if !o.Again || isRead(o) || m.hasIntent(o) || o.F == foreign.Register {
+	if !o.Again || isRead(o) || m.hasIntent(o) || o.F == operation.Register {
 		return false
 	}
 	for n := range m.successions {
@@ -181,9 +180,9 @@ func (m *logModel) addRetries(original *search.Step) (added bool) {
 		step := search.Step{Op: original.Op, Call: max(o.Call, s.Call), Return: search.Forever, Key: original.Key, Flags: search.Optional}
 		x := part{role: retry}
 		switch m.unanswered(original.Op); o.F {
-		case foreign.Append:
+		case operation.Append:
 			step.Flags |= search.Forced
-		case foreign.Poll:
+		case operation.Poll:
 			step.Flags, x.phase = step.Flags|search.Timed, blind
 		}
 		m.between(&step, e.first(), e.last())

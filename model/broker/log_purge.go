@@ -5,9 +5,8 @@ import (
 	"slices"
 	"sort"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -21,7 +20,7 @@ type purgeFacts struct {
 	generations []int64
 	intents     map[op.Generation]int // number of purges with each intent
 	// mismatches are the purges that were refused, sorted by return time.
-	mismatches      []*foreign.Op
+	mismatches      []*operation.Op
 	longestMismatch int64
 }
 
@@ -29,10 +28,10 @@ func (m *logModel) findPurges() {
 	f := purgeFacts{firstSeen: map[int64]int64{}, intents: map[op.Generation]int{}}
 	for i := range int32(len(m.Ops)) {
 		o := &m.Ops[i]
-		if o.F == foreign.Purge && o.Outcome != history.NoEffect {
+		if o.F == operation.Purge && o.Outcome != operation.NoEffect {
 			f.intents[o.Ask.Intent]++
 		}
-		if o.F == foreign.Purge && answered(o) && o.Answer.Code == op.Mismatch {
+		if o.F == operation.Purge && answered(o) && o.Answer.Code == op.Mismatch {
 			f.mismatches, f.longestMismatch = append(f.mismatches, o), max(f.longestMismatch, o.Return-o.Call)
 		}
 		if at := m.shownPosition(i); at != nil && answered(o) {
@@ -45,18 +44,18 @@ func (m *logModel) findPurges() {
 		}
 	}
 	slices.Sort(f.generations)
-	slices.SortFunc(f.mismatches, func(a, b *foreign.Op) int { return cmp.Compare(a.Return, b.Return) })
+	slices.SortFunc(f.mismatches, func(a, b *operation.Op) int { return cmp.Compare(a.Return, b.Return) })
 	m.purges = f
 }
 
 // hasIntent reports whether a purge request carries its intent: the number of the generation that it
 // is to begin. That number makes the purge idempotent.
-func (m *logModel) hasIntent(o *foreign.Op) bool {
-	return m.Protocol && m.Restarts && o.F == foreign.Purge && o.Ask.Intent != 0
+func (m *logModel) hasIntent(o *operation.Op) bool {
+	return m.Protocol && m.Restarts && o.F == operation.Purge && o.Ask.Intent != 0
 }
 
 // generationOf is the generation that a purge begins, or 0 if the history does not say.
-func generationOf(o *foreign.Op) int64 {
+func generationOf(o *operation.Op) int64 {
 	if at := o.Answer.Position; isTagged(at) && !refused(o) {
 		return int64(at.Generation)
 	}
@@ -64,14 +63,14 @@ func generationOf(o *foreign.Op) int64 {
 }
 
 // late reports whether o is a purge or a deletion that may take effect after its reply.
-func (p *Partition) late(o *foreign.Op) bool {
-	if refused(o) || o.Outcome == history.NoEffect {
+func (p *Partition) late(o *operation.Op) bool {
+	if refused(o) || o.Outcome == operation.NoEffect {
 		return false
 	}
-	if o.F == foreign.DeleteRecords {
+	if o.F == operation.DeleteRecords {
 		return p.LateDeletions && p.AcceptedPurges && o.Answer.Position == nil
 	}
-	return o.F == foreign.Purge && p.Restarts && (p.AcceptedPurges || o.Outcome == history.Accepted)
+	return o.F == operation.Purge && p.Restarts && (p.AcceptedPurges || o.Outcome == operation.Accepted)
 }
 
 // delay extends the time interval in which s, a purge or a deletion, may be linearized. It does so
@@ -87,7 +86,7 @@ func (m *logModel) delay(s *search.Step) {
 		s.Return = min(s.Return, m.PurgeDeadline(accepted))
 	}
 	s.Flags &^= search.Optional
-	if s.Return == search.Forever && !m.promised(o) || o.Outcome == history.Unknown || o.Ask.Expected != nil {
+	if s.Return == search.Forever && !m.promised(o) || o.Outcome == operation.Unknown || o.Ask.Expected != nil {
 		s.Flags |= search.Optional
 	}
 }
@@ -95,14 +94,14 @@ func (m *logModel) delay(s *search.Step) {
 // promised reports whether o is an acknowledged purge without a precondition. The broker must apply
 // such a purge successfully, though possibly after the acknowledgement. Purges are decided in
 // generation order, so a conditional purge to a higher generation must be linearized after o.
-func (m *logModel) promised(o *foreign.Op) bool {
-	return m.Protocol && !m.rollsBack && o.F == foreign.Purge && acknowledgedRemoval(o) && o.Ask.Expected == nil
+func (m *logModel) promised(o *operation.Op) bool {
+	return m.Protocol && !m.rollsBack && o.F == operation.Purge && acknowledgedRemoval(o) && o.Ask.Expected == nil
 }
 
 // beginsGeneration reports whether the history proves that purge o started the generation that it
 // requested. That is so if a reply shows the generation, and only a single execution of o can have
 // started it.
-func (m *logModel) beginsGeneration(o *foreign.Op) bool {
+func (m *logModel) beginsGeneration(o *operation.Op) bool {
 	_, seen := m.purges.firstSeen[int64(o.Ask.Intent)]
 	repeatable := func(s succession) bool {
 		return s.overlaps(o) || o.Call < s.Return && o.Ask.Intent > s.Answer.Agreed.Generation
@@ -117,7 +116,7 @@ func (m *logModel) beginsGeneration(o *foreign.Op) bool {
 //
 // The failure is observable only if a concurrent purge to a lower generation was refused. Without
 // such a refusal in the history, the result is false.
-func (m *logModel) settledApart(o *foreign.Op) bool {
+func (m *logModel) settledApart(o *operation.Op) bool {
 	if !m.hasIntent(o) || o.Ask.Expected == nil || !granted(o) {
 		return false
 	}
@@ -154,7 +153,7 @@ func (m *logModel) addRestart(s search.Step) {
 		s.Flags |= search.Observes // a superseded intent stays superseded
 	}
 	if s.Is(search.Optional) {
-		s.Class = m.class(foreign.Purge, generationOf(o), o.Ask.Expected, m.classSuffix(o))
+		s.Class = m.class(operation.Purge, generationOf(o), o.Ask.Expected, m.classSuffix(o))
 	}
 	m.pushWithRetries(s, part{})
 }
@@ -266,18 +265,18 @@ func (p *Partition) LateErasures(order *search.Order) (count int) {
 	for n, t := range slices.Backward(order.Taken) {
 		latest[n] = min(latest[n+1], p.Steps[t.Step].Return)
 	}
-	var purges, appends []*foreign.Op
+	var purges, appends []*operation.Op
 	for i := range p.Ops {
-		if o := &p.Ops[i]; o.F == foreign.Purge && o.Outcome != history.NoEffect && !refused(o) {
+		if o := &p.Ops[i]; o.F == operation.Purge && o.Outcome != operation.NoEffect && !refused(o) {
 			purges = append(purges, o)
 		}
 	}
 	for n, t := range order.Taken {
 		o := &p.Ops[p.Steps[t.Step].Op]
-		if o.F == foreign.Append && granted(o) {
+		if o.F == operation.Append && granted(o) {
 			appends = append(appends, o)
 		}
-		if o.F != foreign.Purge || refused(o) || latest[n+1] == search.Forever {
+		if o.F != operation.Purge || refused(o) || latest[n+1] == search.Forever {
 			continue
 		}
 		var returned int64

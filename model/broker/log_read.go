@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 func (x *logStep) listOffsets() bool {
@@ -162,7 +162,7 @@ func (x *logStep) notStored(m *message, at int64) bool {
 	if x.violation == nil {
 		return false
 	}
-	written := &foreign.Position{Generation: anyGeneration}
+	written := &operation.Position{Generation: anyGeneration}
 	if m.append != noOp {
 		written = cmp.Or(x.model.shownPosition(m.append), written)
 	}
@@ -192,7 +192,7 @@ func (x *logStep) emptyPoll() bool {
 		if at = x.Ask.At.Offset; x.model.AwaitsOffsets {
 			from.hi = infinite
 		}
-	case at == unknown || x.model.EmptyBeyondEnd:
+	case at == unknown || x.model.UnboundedPolls:
 		return x.beginsIn(from)
 	}
 	switch {
@@ -202,7 +202,7 @@ func (x *logStep) emptyPoll() bool {
 		return x.missing(at)
 	case x.model.Complete && at != offsetOf(x.Answer.Position):
 		return x.reject(MalformedReply, by(), "the poll at offset %d was answered for offset %d", at, offsetOf(x.Answer.Position))
-	case !x.model.EmptyAboveEnd:
+	case !x.model.AwaitsReplication:
 		x.reaches(at)
 	}
 	return x.beginsIn(span{x.lowestEquivalent(at), at})
@@ -210,7 +210,7 @@ func (x *logStep) emptyPoll() bool {
 
 // highestReadable is the highest offset at which a poll is not refused.
 func (x *logStep) highestReadable() int64 {
-	if x.model.Holes || x.model.EmptyBeyondEnd {
+	if x.model.Holes || x.model.UnboundedPolls {
 		return infinite
 	}
 	return max(x.end, x.model.written.at(x.Return))

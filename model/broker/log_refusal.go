@@ -3,9 +3,8 @@ package broker
 import (
 	"slices"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // misdirected reports whether the request must be refused because it targets the wrong incarnation
@@ -17,12 +16,12 @@ func (x *logStep) misdirected() bool {
 	if x.Ask.Incarnation == 0 || x.Ask.Incarnation == x.incarnation() {
 		return false
 	}
-	return x.F != foreign.Purge || !x.model.Restarts || x.Answer.Code == op.StaleIncarnation
+	return x.F != operation.Purge || !x.model.Restarts || x.Answer.Code == op.StaleIncarnation
 }
 
 // malformed reports whether the contract refuses a request in every state, such as an empty append.
-func (p *Partition) malformed(o *foreign.Op) bool {
-	return o.F == foreign.Append && len(o.Ask.Payloads) == 0 || o.F == foreign.Poll && limit(o) == 0 ||
+func (p *Partition) malformed(o *operation.Op) bool {
+	return o.F == operation.Append && len(o.Ask.Payloads) == 0 || o.F == operation.Poll && limit(o) == 0 ||
 		p.takesNumber(o) && (o.Ask.Session == 0) != (sequence(o) == 0)
 }
 
@@ -43,7 +42,7 @@ func (x *logStep) admit() bool {
 }
 
 // hasBounds reports whether o's reply is an error that may carry the log's start and end offsets.
-func hasBounds(o *foreign.Op) bool { return answered(o) && history.HasBounds(o.Answer.Code) }
+func hasBounds(o *operation.Op) bool { return answered(o) && o.Answer.Code.HasBounds() }
 
 // boundsHold checks the start and end offsets that an error reply reports.
 func (x *logStep) boundsHold() bool {
@@ -56,17 +55,17 @@ func (x *logStep) boundsHold() bool {
 func (x *logStep) refusal() bool {
 	a := &x.Answer
 	// A purge's Mismatch reply reports the bounds at a later instant, so they are not checked.
-	if hasBounds(x.Op) && (x.F != foreign.Purge || x.model.Protocol && a.Code != op.Mismatch) && !x.boundsHold() {
+	if hasBounds(x.Op) && (x.F != operation.Purge || x.model.Protocol && a.Code != op.Mismatch) && !x.boundsHold() {
 		return false
 	}
-	if a.Code == op.NotFound && (x.F == foreign.DeleteBookmark || x.F == foreign.GetBookmark && !x.model.Complete) {
+	if a.Code == op.NotFound && (x.F == operation.DeleteBookmark || x.F == operation.GetBookmark && !x.model.Complete) {
 		return x.bookmarkIn(exactly(absent))
 	}
 	return x.refusalHolds() ||
 		x.reject(WrongRefusal, by(x.startBy, x.endBy), "the reply is %s, but the start is %s and the end is %d", a.Code, x.start, x.end)
 }
 
-func (x *logStep) otherGeneration(at *foreign.Position) bool {
+func (x *logStep) otherGeneration(at *operation.Position) bool {
 	return isTagged(at) && x.generation != exactly(int64(at.Generation))
 }
 
@@ -94,18 +93,18 @@ func (x *logStep) refusalHolds() bool {
 	case code == op.StaleGeneration:
 		return !foreignPosition && x.otherGeneration(x.Ask.At)
 	case exact && !x.names(x.Ask.At):
-	case code == op.Mismatch && exact && x.F == foreign.Purge && x.model.Restarts:
+	case code == op.Mismatch && exact && x.F == operation.Purge && x.model.Restarts:
 		return x.refusedIntent()
 	case code == op.Mismatch:
 		return x.Ask.Intent != 0 && !exact || x.Removes() && x.unexpected()
-	case code == op.InvalidOffset && x.F == foreign.StoreBookmark:
+	case code == op.InvalidOffset && x.F == operation.StoreBookmark:
 		return at < 0 || x.model.lastRead(at) >= x.end && !x.model.UncheckedCommits
 	case code != op.OffsetOutOfRange:
-	case x.F == foreign.DeleteRecords:
+	case x.F == operation.DeleteRecords:
 		return (at < -1 || at > x.end) && (!exact || x.expectationHolds())
-	case x.F == foreign.Poll && x.Ask.Strategy == op.AtOffset:
+	case x.F == operation.Poll && x.Ask.Strategy == op.AtOffset:
 		return at > x.end || x.startFits(atLeast(at+1))
-	case x.F == foreign.Poll && x.Ask.Strategy == op.Next:
+	case x.F == operation.Poll && x.Ask.Strategy == op.Next:
 		return x.Ask.Reset == op.Fail && x.bookmarkOutOfRange()
 	}
 	return false
@@ -114,7 +113,7 @@ func (x *logStep) refusalHolds() bool {
 // checkReplies records a violation for replies that no order of the operations could explain, such as
 // one whose fields do not fit its request. It applies only to histories of purgelab's own replicas.
 func (m *logModel) checkReplies() {
-	removals := m.activityOf(func(o *foreign.Op) bool { return o.Removes() || o.F == foreign.NewIncarnation })
+	removals := m.activityOf(func(o *operation.Op) bool { return o.Removes() || o.F == operation.NewIncarnation })
 	for i := range int32(len(m.Ops)) {
 		o := &m.Ops[i]
 		if !answered(o) {
@@ -131,19 +130,19 @@ func (m *logModel) checkReplies() {
 
 // wellFormed reports whether the fields of o's reply fit its request and its reply code, whatever
 // the log's state.
-func (m *logModel) wellFormed(o *foreign.Op) bool {
+func (m *logModel) wellFormed(o *operation.Op) bool {
 	a := &o.Answer
 	switch at := offsetOf(a.Position); {
-	case o.F == foreign.Purge && a.Code == op.Mismatch:
-	case o.F == foreign.NewIncarnation && refused(o), m.tagged && showsPosition(o) && !isTagged(a.Position):
+	case o.F == operation.Purge && a.Code == op.Mismatch:
+	case o.F == operation.NewIncarnation && refused(o), m.tagged && showsPosition(o) && !isTagged(a.Position):
 		return false
-	case history.HasBounds(a.Code), o.F == foreign.NewIncarnation:
+	case a.Code.HasBounds(), o.F == operation.NewIncarnation:
 		return at == -1 || !m.tagged
 	case a.Code == op.Gone:
-		return o.F == foreign.Poll && o.Ask.AutoCommit && m.ranged(o) && len(a.Records) == 0
+		return o.F == operation.Poll && o.Ask.AutoCommit && m.ranged(o) && len(a.Records) == 0
 	case refused(o):
-		return at == -1 || o.F != foreign.DeleteRecords
-	case o.F == foreign.Purge && m.Restarts && isTagged(a.Position):
+		return at == -1 || o.F != operation.DeleteRecords
+	case o.F == operation.Purge && m.Restarts && isTagged(a.Position):
 		return at == 0 && (o.Ask.Intent == 0 || o.Ask.Intent == a.Position.Generation)
 	}
 	return true
@@ -151,8 +150,8 @@ func (m *logModel) wellFormed(o *foreign.Op) bool {
 
 // mayBeRepeated reports whether purge o may be executed twice. That can happen if the partition lost
 // the first execution when it restarted as a new incarnation.
-func (p *Partition) mayBeRepeated(o *foreign.Op) bool {
-	return p.rollsBack && o.F == foreign.Purge && slices.ContainsFunc(p.successions, func(s succession) bool {
+func (p *Partition) mayBeRepeated(o *operation.Op) bool {
+	return p.rollsBack && o.F == operation.Purge && slices.ContainsFunc(p.successions, func(s succession) bool {
 		return o.Call < s.Return && o.Ask.Intent > s.Answer.Position.Generation
 	})
 }

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -44,34 +44,34 @@ type session struct {
 }
 
 // numbered reports whether the broker deduplicates request o by its client session and sequence number.
-func (p *Partition) numbered(o *foreign.Op) bool {
+func (p *Partition) numbered(o *operation.Op) bool {
 	return p.Protocol && p.takesNumber(o) && o.Ask.Session != 0 && sequence(o) != 0
 }
 
 // takesNumber reports whether o is a type of request that the partition deduplicates, provided that
 // the client sends a session ID and a sequence number with it.
-func (p *Partition) takesNumber(o *foreign.Op) bool {
-	return !isRead(o) && o.F != foreign.Register && o.F != foreign.NewIncarnation && (o.F != foreign.Purge || !p.Restarts)
+func (p *Partition) takesNumber(o *operation.Op) bool {
+	return !isRead(o) && o.F != operation.Register && o.F != operation.NewIncarnation && (o.F != operation.Purge || !p.Restarts)
 }
 
-func sequence(o *foreign.Op) op.Sequence {
+func sequence(o *operation.Op) op.Sequence {
 	if o.Ask.Sequence == nil {
 		return 0
 	}
 	return *o.Ask.Sequence
 }
 
-func numberOf(o *foreign.Op) requestNumber { return requestNumber{o.Ask.Session, sequence(o)} }
+func numberOf(o *operation.Op) requestNumber { return requestNumber{o.Ask.Session, sequence(o)} }
 
 // sequenced reports whether the model must check the sequence number of request o. It does so only
 // for the client sessions in which deduplication can affect a reply.
-func (m *logModel) sequenced(o *foreign.Op) bool {
+func (m *logModel) sequenced(o *operation.Op) bool {
 	return len(m.sessions.sequenced) > 0 && m.numbered(o) && m.sessions.sequenced[o.Ask.Session]
 }
 
 // resent reports whether the history has another request with the same client session and sequence
 // number as o. The broker may then have answered o from its deduplication cache.
-func (m *logModel) resent(o *foreign.Op) bool {
+func (m *logModel) resent(o *operation.Op) bool {
 	return m.sequenced(o) && m.sessions.copies[numberOf(o)] > 1
 }
 
@@ -82,10 +82,10 @@ func (m *logModel) findSessions() {
 	}
 	t := sessionUse{kept: map[op.Session]bool{}, sequenced: map[op.Session]bool{}, copies: map[requestNumber]int{}}
 	uses, opened := map[op.Session]use{}, map[op.Session]bool{}
-	requests := m.effectiveByCall(func(o *foreign.Op) bool { return o.F == foreign.Register || m.numbered(o) })
+	requests := m.effectiveByCall(func(o *operation.Op) bool { return o.F == operation.Register || m.numbered(o) })
 	for _, i := range requests {
 		o := &m.Ops[i]
-		if o.F == foreign.Register {
+		if o.F == operation.Register {
 			opened[o.Answer.Session], uses[o.Answer.Session] = true, use{0, o.Return}
 			continue
 		}
@@ -200,12 +200,12 @@ func (x *logStep) repeats(s session) bool {
 		again := newLogStep(s.before, execution{Op: x.Op, index: x.index, part: x.part, variant: variant})
 		again.timestamps = []int64{s.timestamp}
 		fits = again.execute() && again.timestamp == s.timestamp
-		if x.F != foreign.Poll {
+		if x.F != operation.Poll {
 			break
 		}
 	}
 	at := x.Answer.Position
-	if !fits || x.F != foreign.Poll || at == nil || len(x.Answer.Records) == 0 && x.Answer.Code != op.Gone {
+	if !fits || x.F != operation.Poll || at == nil || len(x.Answer.Records) == 0 && x.Answer.Code != op.Gone {
 		return fits
 	}
 	readable := s.before.era == x.era && s.before.generation == x.generation && at.Offset >= x.start.lo

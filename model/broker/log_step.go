@@ -3,8 +3,8 @@ package broker
 import (
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -40,14 +40,14 @@ func (m *logModel) apply(from search.State, e execution, out []search.State) []s
 	}
 	variants, timestamps := 1, []int64(nil)
 	switch {
-	case e.phase == blind || e.F == foreign.Poll && e.Ask.Strategy == op.Next && e.phase == primary:
+	case e.phase == blind || e.F == operation.Poll && e.Ask.Strategy == op.Next && e.phase == primary:
 		variants = bookmarkCases
-	case e.F == foreign.Append && m.Holes && m.base(e.index) == unknown:
+	case e.F == operation.Append && m.Holes && m.base(e.index) == unknown:
 		variants += len(m.namedAbove(s.end))
-	case e.F == foreign.Append && m.Complete && !refused(e.Op) && m.batchTime(&e) == unknown:
+	case e.F == operation.Append && m.Complete && !refused(e.Op) && m.batchTime(&e) == unknown:
 		timestamps = m.timestampsOf(s, &e)
 		variants = len(timestamps)
-	case e.F == foreign.Purge && m.Restarts && m.Complete && m.tagged && !answered(e.Op) && generationOf(e.Op) == 0:
+	case e.F == operation.Purge && m.Restarts && m.Complete && m.tagged && !answered(e.Op) && generationOf(e.Op) == 0:
 		variants += len(m.generationsAbove(s.settled))
 	}
 	for e.variant = range variants {
@@ -55,11 +55,11 @@ func (m *logModel) apply(from search.State, e execution, out []search.State) []s
 		if x.timestamps = timestamps; x.run() {
 			out = append(out, x.result())
 		}
-		if m.concrete && len(out) > before && e.F == foreign.Poll && e.phase == primary {
+		if m.concrete && len(out) > before && e.F == operation.Poll && e.phase == primary {
 			break // the variants exclude each other
 		}
 	}
-	if len(out) == before && !answered(e.Op) && e.F != foreign.Append && m.sequenced(e.Op) {
+	if len(out) == before && !answered(e.Op) && e.F != operation.Append && m.sequenced(e.Op) {
 		x := newLogStep(s, e)
 		if x.refusedUnseen = true; x.run() {
 			out = append(out, x.result())
@@ -92,7 +92,7 @@ func (x *logStep) run() bool {
 	switch {
 	case !x.model.Protocol || x.phase == secondary:
 		return x.execute()
-	case x.F == foreign.NewIncarnation:
+	case x.F == operation.NewIncarnation:
 		return x.newIncarnation()
 	case x.era.recovering() && answered(x.Op), x.role == retry && !(x.era.recovering() && slices.Contains(x.lost, x.index)):
 		return false
@@ -108,29 +108,29 @@ func (x *logStep) execute() bool {
 		return x.refusal()
 	case x.phase == blind:
 		return x.blindPoll()
-	case x.phase == secondary && x.F == foreign.Poll:
+	case x.phase == secondary && x.F == operation.Poll:
 		return x.lateCommit()
 	case x.phase == secondary:
 		return x.startIn(atLeast(x.Answer.Position.Offset))
-	case x.F == foreign.Purge && x.model.Restarts:
+	case x.F == operation.Purge && x.model.Restarts:
 		return x.restart()
 	case showsPosition(x.Op) && !(x.inIncarnation(x.Answer.Position) && x.inGeneration(x.Answer.Position)) || !x.names(x.Ask.At):
 		return false
 	}
 	switch x.F {
-	case foreign.Register:
+	case operation.Register:
 		return x.register()
-	case foreign.Append:
+	case operation.Append:
 		return x.append()
-	case foreign.Poll:
+	case operation.Poll:
 		return x.readCompacted(x.poll)
-	case foreign.ListOffsets:
+	case operation.ListOffsets:
 		return x.readCompacted(x.listOffsets)
-	case foreign.StoreBookmark:
+	case operation.StoreBookmark:
 		return x.storeBookmark()
-	case foreign.GetBookmark:
+	case operation.GetBookmark:
 		return x.getBookmark()
-	case foreign.DeleteBookmark:
+	case operation.DeleteBookmark:
 		return x.deleteBookmark()
 	}
 	return x.deleteRecords()
@@ -138,26 +138,26 @@ func (x *logStep) execute() bool {
 
 // showsPosition reports whether o's reply has a position that the model must compare with the log's
 // state.
-func showsPosition(o *foreign.Op) bool {
+func showsPosition(o *operation.Op) bool {
 	if o.Answer.Position == nil || refused(o) {
 		return o.Answer.Position != nil && hasBounds(o)
 	}
-	return !notFound(o) && o.F != foreign.Register && o.F != foreign.StoreBookmark && o.F != foreign.DeleteBookmark
+	return !notFound(o) && o.F != operation.Register && o.F != operation.StoreBookmark && o.F != operation.DeleteBookmark
 }
 
 // inIncarnation checks that a position in a reply names the log's current incarnation.
-func (x *logStep) inIncarnation(at *foreign.Position) bool {
+func (x *logStep) inIncarnation(at *operation.Position) bool {
 	return !x.model.Protocol || !isTagged(at) || at.Incarnation == x.incarnation() ||
 		x.reject(StaleRead, by(x.incarnationBy()), "the operation shows incarnation %d, but the incarnation is %d", at.Incarnation, x.incarnation())
 }
 
 // inGeneration reports whether a position from a reply matches the log's current purge generation.
 // If the model still allows several generations, it keeps only the one in the position.
-func (x *logStep) inGeneration(at *foreign.Position) bool {
+func (x *logStep) inGeneration(at *operation.Position) bool {
 	return !isTagged(at) || x.generation.narrow(exactly(int64(at.Generation))) || x.violation != nil && x.wrongGeneration(at)
 }
 
-func (x *logStep) wrongGeneration(at *foreign.Position) bool {
+func (x *logStep) wrongGeneration(at *operation.Position) bool {
 	g := int64(at.Generation)
 	switch old := g < x.generation.lo && at != x.Ask.At; {
 	case old && len(x.Answer.Records) > 0:
@@ -165,14 +165,14 @@ func (x *logStep) wrongGeneration(at *foreign.Position) bool {
 		return x.reject(PurgedReturned, by(m.append, x.purgeBy), "%s of generation %d was read after generation %d had begun", m, g, x.generation.lo)
 	case g > x.generation.hi && at != x.Ask.At:
 		return x.reject(UnrequestedPurge, by(x.purgeBy, x.endBy), "the reply shows generation %d, but the purges had led only to generation %s", g, x.generation)
-	case old && x.F == foreign.GetBookmark && granted(x.Op):
+	case old && x.F == operation.GetBookmark && granted(x.Op):
 		return x.reject(OldBookmark, by(x.purgeBy), "the bookmark is of generation %d, but the generation is %s", g, x.generation)
 	}
 	return x.reject(StaleRead, by(x.purgeBy, x.endBy), "the operation shows generation %d, but the generation is %s", g, x.generation)
 }
 
 // names checks that a request's position belongs to the current incarnation and generation.
-func (x *logStep) names(at *foreign.Position) bool {
+func (x *logStep) names(at *operation.Position) bool {
 	return x.inGeneration(at) && (!x.model.Protocol || !isTagged(at) || x.survives(at) ||
 		x.reject(StaleRead, by(x.incarnationBy()), "position %s was accepted, but it is not valid in incarnation %d", at, x.incarnation()))
 }
@@ -193,7 +193,7 @@ func (x *logStep) endIs(offset int64) bool {
 		return x.reject(Gap, by(x.endBy, x.purgeBy), "the reply shows offset %d, but the log ends at %d", offset, x.end)
 	}
 	class := LatestRegressed
-	if x.F == foreign.Append {
+	if x.F == operation.Append {
 		class = LostAppend
 	}
 	return offset == x.end || x.model.stale(x.Op) ||

@@ -5,9 +5,8 @@ import (
 	"slices"
 	"sort"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // stamp returns the timestamp from a reply as an int64. Third-party brokers send 0 or -1 for "no
@@ -24,7 +23,7 @@ func (p *Partition) stamp(t *op.Timestamp) int64 {
 }
 
 // askedTime returns the timestamp that a lookup by time asks for, or unknown.
-func (p *Partition) askedTime(o *foreign.Op) int64 {
+func (p *Partition) askedTime(o *operation.Op) int64 {
 	if o.Ask.Timestamp == nil {
 		return p.stamp(nil)
 	}
@@ -51,7 +50,7 @@ type logPosition struct{ generation, offset int64 }
 
 func (m *logModel) findTimes() {
 	f := timeFacts{ends: map[int64]int64{}, shown: map[logPosition][]int64{}}
-	needs := func(at *foreign.Position, end int64) {
+	needs := func(at *operation.Position, end int64) {
 		g := int64(anyGeneration)
 		if isTagged(at) {
 			g = int64(at.Generation)
@@ -65,11 +64,11 @@ func (m *logModel) findTimes() {
 		if at := o.Ask.Expected; at != nil {
 			needs(at, at.Offset+1)
 		}
-		if unseen := !answered(o) || o.Again && m.rollsBack; unseen && !isRead(o) && o.Outcome != history.NoEffect {
+		if unseen := !answered(o) || o.Again && m.rollsBack; unseen && !isRead(o) && o.Outcome != operation.NoEffect {
 			if at := o.Ask.At; at != nil {
 				needs(at, at.Offset+1)
 			}
-			if o.F == foreign.Poll && o.Ask.Strategy == op.AtTimestamp {
+			if o.F == operation.Poll && o.Ask.Strategy == op.AtTimestamp {
 				f.asked = append(f.asked, m.askedTime(o))
 			}
 		}
@@ -81,12 +80,12 @@ func (m *logModel) findTimes() {
 			continue
 		}
 		switch e, known := m.eraOf(at.Incarnation); {
-		case o.F == foreign.NewIncarnation:
+		case o.F == operation.NewIncarnation:
 			needs(at, *o.Answer.End)
 			needs(o.Answer.Agreed, o.Answer.Agreed.Offset)
-		case o.F == foreign.Append && granted(o) && known && (isTagged(at) || m.monotone) && !m.resent(o):
+		case o.F == operation.Append && granted(o) && known && (isTagged(at) || m.monotone) && !m.resent(o):
 			f.appends = append(f.appends, placedAppend{e.pack(int64(at.Generation), at.Offset), m.stamp(o.Answer.Timestamp)})
-		case o.F == foreign.ListOffsets && o.Ask.Which == op.OffsetForTimestamp:
+		case o.F == operation.ListOffsets && o.Ask.Which == op.OffsetForTimestamp:
 			f.show(at, m.stamp(o.Answer.Timestamp))
 		case o.Answer.Code == op.Gone && o.Ask.Strategy == op.AtTimestamp:
 			f.show(at, m.askedTime(o))
@@ -97,7 +96,7 @@ func (m *logModel) findTimes() {
 	m.times = f
 }
 
-func (f *timeFacts) show(at *foreign.Position, timestamp int64) {
+func (f *timeFacts) show(at *operation.Position, timestamp int64) {
 	key := logPosition{int64(at.Generation), at.Offset}
 	f.shown[key] = append(f.shown[key], timestamp)
 }

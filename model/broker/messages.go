@@ -8,9 +8,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -36,7 +35,7 @@ type message struct {
 	previous, next *message
 }
 
-func (m *message) String() string { return foreign.Printable(m.payload) }
+func (m *message) String() string { return operation.Printable(m.payload) }
 
 // identified reports whether the message's payload or timestamp may appear in a reply. If not, the
 // checker treats it as interchangeable with similar messages.
@@ -84,8 +83,8 @@ func (p *Partition) indexMessages() {
 	byPayload, failed := make(map[op.Payload]*message, len(p.Ops)), map[op.Payload]int32{}
 	for i := range int32(len(p.Ops)) {
 		switch o := &p.Ops[i]; {
-		case o.F != foreign.Append || p.repeat[i]:
-		case o.Outcome == history.NoEffect || refused(o):
+		case o.F != operation.Append || p.repeat[i]:
+		case o.Outcome == operation.NoEffect || refused(o):
 			for _, payload := range o.Ask.Payloads {
 				failed[payload] = i
 			}
@@ -104,13 +103,13 @@ func (p *Partition) indexMessages() {
 	}
 	for i := range int32(len(p.Ops)) {
 		switch o := &p.Ops[i]; {
-		case o.F == foreign.Poll && granted(o):
+		case o.F == operation.Poll && granted(o):
 			p.of[i] = make([]*message, len(o.Answer.Records))
 			for k := range o.Answer.Records {
 				p.of[i][k] = lookUp(o.Answer.Records[k].Payload, i)
 			}
 			p.indexPoll(i)
-		case (o.F == foreign.Settle || o.F == foreign.Return) && o.Outcome != history.NoEffect:
+		case (o.F == operation.Settle || o.F == operation.Return) && o.Outcome != operation.NoEffect:
 			for _, payload := range o.Ask.Payloads {
 				p.of[i] = append(p.of[i], lookUp(payload, i))
 			}
@@ -150,7 +149,7 @@ func (p *Partition) indexAppend(i int32, byPayload map[op.Payload]*message) {
 }
 
 // recordOffset returns the offset that a poll reports for a record.
-func (p *Partition) recordOffset(o *foreign.Op, k int) int64 {
+func (p *Partition) recordOffset(o *operation.Op, k int) int64 {
 	if at := o.Answer.Records[k].At; at != nil {
 		return offsetOf(at)
 	}
@@ -169,7 +168,7 @@ func (p *Partition) sight(payload op.Payload, timestamp int64) {
 
 // mayBeCopy reports whether a poll may have read a duplicate of message m. If m's append was retried
 // or got no reply, the partition may store m again after it restarts as a new incarnation.
-func (p *Partition) mayBeCopy(poll *foreign.Op, m *message) bool {
+func (p *Partition) mayBeCopy(poll *operation.Op, m *message) bool {
 	if !p.rollsBack || m.append == noOp {
 		return false
 	}
@@ -309,7 +308,7 @@ func (p *Partition) sameRequest(a, b *message) bool {
 // taken effect.
 func (p *Partition) has(f string) bool {
 	for i := range p.Ops {
-		if p.Ops[i].F == f && p.Ops[i].Outcome != history.NoEffect {
+		if p.Ops[i].F == f && p.Ops[i].Outcome != operation.NoEffect {
 			return true
 		}
 	}
@@ -325,7 +324,7 @@ func (p *Partition) deadline(i int32) int64 {
 		return o.Return
 	}
 	deadline := int64(search.Forever)
-	if o.F == foreign.Append {
+	if o.F == operation.Append {
 		for _, m := range p.of[i] {
 			deadline = min(deadline, max(m.stored, o.Call))
 		}
@@ -359,7 +358,7 @@ func (p *Partition) base(i int32) int64 {
 // An append that got no reply and was never read only uses up offsets, so such appends of equal size
 // are interchangeable. They are not needed if the broker may skip offsets anyway. With Rules.Opaque
 // they are always needed, because a purge may count their messages as removed.
-func (p *Partition) appendStep(i int32, classSuffix func(*foreign.Op) string) (s search.Step, needed bool) {
+func (p *Partition) appendStep(i int32, classSuffix func(*operation.Op) string) (s search.Step, needed bool) {
 	s = p.step(i)
 	if !s.Is(search.Optional) {
 		return s, !refused(&p.Ops[i])
@@ -367,7 +366,7 @@ func (p *Partition) appendStep(i int32, classSuffix func(*foreign.Op) string) (s
 	if s.Flags |= search.Forced; slices.ContainsFunc(p.of[i], (*message).identified) {
 		return s, true
 	}
-	s.Class = p.class(foreign.Append, len(p.of[i]), p.Ops[i].Ask.Subject, classSuffix(&p.Ops[i]))
+	s.Class = p.class(operation.Append, len(p.of[i]), p.Ops[i].Ask.Subject, classSuffix(&p.Ops[i]))
 	for _, m := range p.of[i] {
 		if m.size > 0 {
 			s.Class = p.class("size", s.Class, m.size)

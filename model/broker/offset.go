@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"purgelab/linearizability/foreign"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -20,7 +20,7 @@ const (
 
 // InRange reports whether a log position is small enough for the checker, which packs each position
 // into one int64.
-func InRange(at *foreign.Position) bool {
+func InRange(at *operation.Position) bool {
 	if at != nil && at.Entry() {
 		return at.Ledger < infinite>>entryBits && at.Offset >= -1 && at.Offset < 1<<entryBits-1
 	}
@@ -28,7 +28,7 @@ func InRange(at *foreign.Position) bool {
 }
 
 // offsetOf maps a position to a number, so that later positions get higher numbers.
-func offsetOf(at *foreign.Position) int64 {
+func offsetOf(at *operation.Position) int64 {
 	switch {
 	case at == nil:
 		return unknown
@@ -39,15 +39,15 @@ func offsetOf(at *foreign.Position) int64 {
 }
 
 // position is the inverse of offsetOf.
-func (p *Partition) position(offset int64) foreign.Position {
+func (p *Partition) position(offset int64) operation.Position {
 	if p.Opaque {
 		return p.opaquePosition(offset)
 	}
 	if p.ledgers {
 		ledger := (offset + 1) >> entryBits
-		return foreign.Position{Ledger: ledger, Offset: offset - ledger<<entryBits}
+		return operation.Position{Ledger: ledger, Offset: offset - ledger<<entryBits}
 	}
-	return *foreign.At(offset)
+	return *operation.At(offset)
 }
 
 // span is an inclusive range of integers. The checker uses it for a value that it does not know
@@ -107,7 +107,7 @@ func (p *Partition) initialEnds(empty int64, needs func(i int32) span) []int64 {
 			highest = max(highest, need.lo)
 			if need.lo == need.hi {
 				ends = append(ends, need.lo)
-			} else if o.F == foreign.Append && p.deadline(i) != search.Forever {
+			} else if o.F == operation.Append && p.deadline(i) != search.Forever {
 				unplaced += int64(len(o.Ask.Payloads))
 			}
 		}
@@ -131,12 +131,12 @@ func (p *Partition) initialEnds(empty int64, needs func(i int32) span) []int64 {
 
 // InitialEnd returns the log's end position at the start of the history, as the given linearization
 // assumes it. It also reports whether the log had been written to before the history began.
-func (p *Partition) InitialEnd(order *search.Order) (foreign.Position, bool) {
+func (p *Partition) InitialEnd(order *search.Order) (operation.Position, bool) {
 	switch s := unfenced(order.Initial).(type) {
 	case *logState:
 		return p.position(s.end), s.end > 0
 	case *streamState:
 		return p.position(s.end), s.end > 1 && (!p.Holes || len(p.preexisting) > 0)
 	}
-	return foreign.Position{}, false
+	return operation.Position{}, false
 }

@@ -3,8 +3,8 @@ package broker
 import (
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // rankStride is the distance between the synthetic offsets that replace non-numeric message IDs
@@ -14,16 +14,16 @@ const rankStride = 1 << 24
 
 // ranked assigns numeric offsets to the non-numeric message IDs in a history: the nth lowest ID gets
 // n*rankStride. It returns a copy of ops with those offsets, and the sorted list of distinct IDs.
-func ranked(ops []foreign.Op) ([]foreign.Op, []*foreign.Position) {
-	var ids []*foreign.Position
-	byText := map[string]*foreign.Position{}
-	share := func(at **foreign.Position) {
+func ranked(ops []operation.Op) ([]operation.Op, []*operation.Position) {
+	var ids []*operation.Position
+	byText := map[string]*operation.Position{}
+	share := func(at **operation.Position) {
 		if *at == nil {
 			return
 		}
 		text := (*at).String()
 		if byText[text] == nil {
-			byText[text] = foreign.OpaqueAt(text)
+			byText[text] = operation.OpaqueAt(text)
 			ids = append(ids, byText[text])
 		}
 		*at = byText[text]
@@ -39,7 +39,7 @@ func ranked(ops []foreign.Op) ([]foreign.Op, []*foreign.Position) {
 			share(&o.Answer.Records[k].At)
 		}
 	}
-	slices.SortFunc(ids, func(a, b *foreign.Position) int { return a.Compare(*b) })
+	slices.SortFunc(ids, func(a, b *operation.Position) int { return a.Compare(*b) })
 	for n, id := range ids {
 		id.Offset = int64(n+1) * rankStride
 	}
@@ -49,14 +49,14 @@ func ranked(ops []foreign.Op) ([]foreign.Op, []*foreign.Position) {
 // opaquePosition returns the broker's message ID for one of the synthetic offsets that the checker
 // uses in place of non-numeric IDs. If the offset matches no recorded ID, it returns a description
 // such as "somewhere after ID".
-func (p *Partition) opaquePosition(offset int64) foreign.Position {
+func (p *Partition) opaquePosition(offset int64) operation.Position {
 	switch n := min(int(offset/rankStride), len(p.ids)); {
 	case n <= 0:
-		return *foreign.OpaqueAt("an unrecorded position")
+		return *operation.OpaqueAt("an unrecorded position")
 	case p.ids[n-1].Offset == offset:
 		return *p.ids[n-1]
 	default:
-		return *foreign.OpaqueAt("somewhere after " + p.ids[n-1].String())
+		return *operation.OpaqueAt("somewhere after " + p.ids[n-1].String())
 	}
 }
 
@@ -69,7 +69,7 @@ func (m *streamModel) prepareOpaque() {
 		if _, placed := m.placedAt(offsetOf(o.Ask.At)); o.Ask.At != nil && !placed {
 			m.vacant = append(m.vacant, offsetOf(o.Ask.At))
 		}
-		if refused(o) && (o.F == foreign.Purge || o.F == foreign.Poll && o.Answer.Code != op.NotFound) {
+		if refused(o) && (o.F == operation.Purge || o.F == operation.Poll && o.Answer.Code != op.NotFound) {
 			m.report(WrongRefusal, i, by(), "the %s was refused with %s, but every position is valid", o.F, o.Answer.Code)
 		}
 	}

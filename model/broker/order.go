@@ -3,9 +3,8 @@ package broker
 import (
 	"fmt"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -32,7 +31,7 @@ const (
 func (p *Partition) effective() []int32 {
 	var out []int32
 	for i := range p.Ops {
-		if p.Ops[i].Outcome != history.NoEffect {
+		if p.Ops[i].Outcome != operation.NoEffect {
 			out = append(out, int32(i))
 		}
 	}
@@ -59,11 +58,11 @@ func (p *Partition) Entries(order *search.Order, visit func(Entry)) {
 		case x.phase == rewind:
 			e.Kind, e.Open = cut, kept
 		case answered(x.Op):
-		case x.F == foreign.Append:
+		case x.F == operation.Append:
 			e.Open = s.timestamp
-		case x.F == foreign.Purge && p.Protocol:
+		case x.F == operation.Purge && p.Protocol:
 			e.Open = s.settled
-		case x.F == foreign.Purge:
+		case x.F == operation.Purge:
 			e.Open = generationOf(x.Op)
 		}
 		if x.isCopy() && (answered(&p.Ops[x.index]) || listed[x.index]) {
@@ -88,7 +87,7 @@ func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err er
 	stepsOf := make([][]int, len(p.Ops))
 	for n := range p.Steps {
 		s, x := p.Steps[n], p.execution(int32(n))
-		if !x.isInstant() && !x.isCopy() && x.F != foreign.NewIncarnation {
+		if !x.isInstant() && !x.isCopy() && x.F != operation.NewIncarnation {
 			stepsOf[s.Op] = append(stepsOf[s.Op], n)
 			continue
 		}
@@ -131,7 +130,7 @@ func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err er
 			if omits = true; !p.mayOmit(o, s.Key) {
 				return nil, false, wrong(len(order), i, "the operation is not in the order")
 			}
-			if isRead(o) || refused(o) || o.F == foreign.Register && !log.sessions.kept[o.Answer.Session] {
+			if isRead(o) || refused(o) || o.F == operation.Register && !log.sessions.kept[o.Answer.Session] {
 				continue
 			}
 			s.Return, s.Flags, s.Class = search.Forever, search.Optional|search.Timed, 0
@@ -144,10 +143,10 @@ func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err er
 // mayOmit reports whether a stored linearization is still acceptable if it leaves out operation o.
 // This is for backward compatibility: earlier releases of purgelab did not check some kinds of
 // replies, and left those operations out of the linearizations that they saved.
-func (p *Partition) mayOmit(o *foreign.Op, key search.Key) bool {
+func (p *Partition) mayOmit(o *operation.Op, key search.Key) bool {
 	_, hasBlindPoll := p.model.(*logModel).tracksPeak[key]
 	partial := o.Partial() && !(len(o.Answer.Records) > 0 && o.Answer.Records[0].At != nil)
-	unchecked := o.F == foreign.Register || !granted(o) && (!history.HasBounds(o.Answer.Code) || o.Answer.Code == op.StaleIncarnation) && p.Protocol || p.late(o)
+	unchecked := o.F == operation.Register || !granted(o) && (!o.Answer.Code.HasBounds() || o.Answer.Code == op.StaleIncarnation) && p.Protocol || p.late(o)
 	return partial || unchecked || hasBlindPoll || p.stale(o) || refused(o) && p.Holes || o.Ask.Which == op.OffsetForTimestamp ||
-		o.F == foreign.Poll && granted(o) && len(o.Answer.Records) == 0 && !p.exhausts(o)
+		o.F == operation.Poll && granted(o) && len(o.Answer.Records) == 0 && !p.exhausts(o)
 }

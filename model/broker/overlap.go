@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"purgelab/linearizability/foreign"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -11,9 +11,9 @@ type activity highWater
 
 // activityOf returns the periods of time in which at least one selected operation may take effect.
 // An operation is selected if the callback returns true for it.
-func (p *Partition) activityOf(selects func(*foreign.Op) bool) (a activity) {
+func (p *Partition) activityOf(selects func(*operation.Op) bool) (a activity) {
 	var until int64
-	for _, i := range p.effectiveByCall(func(o *foreign.Op) bool { return !refused(o) && selects(o) }) {
+	for _, i := range p.effectiveByCall(func(o *operation.Op) bool { return !refused(o) && selects(o) }) {
 		if o := &p.Ops[i]; p.late(o) || p.mayBeRepeated(o) {
 			until = search.Forever
 		}
@@ -25,6 +25,6 @@ func (p *Partition) activityOf(selects func(*foreign.Op) bool) (a activity) {
 
 // overlaps reports whether operation o, from its call to its reply, overlaps any of the receiver's
 // time intervals.
-func (a activity) overlaps(o *foreign.Op) bool {
+func (a activity) overlaps(o *operation.Op) bool {
 	return len(a) > 0 && highWater(a).at(o.Return) >= o.Call
 }

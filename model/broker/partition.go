@@ -7,9 +7,8 @@ import (
 	"slices"
 	"sort"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -18,7 +17,7 @@ import (
 type Partition struct {
 	Rules
 	search.Problem
-	Ops []foreign.Op
+	Ops []operation.Op
 	// Violations lists the violations found without a search, at most one of each class.
 	Violations []Violation
 	// Unsupported says why no search can check the history. It is usually empty.
@@ -31,10 +30,10 @@ type Partition struct {
 	keys    map[string]search.Key
 	names   []string // by key
 	classes map[string]int32
-	repeat  []bool              // by operation: is a retry merged into an earlier operation
-	ledgers bool                // positions name ledgers
-	ids     []*foreign.Position // all positions in order; only with Opaque
-	fenced  bool                // some step is a fence, and all states are fencedStates
+	repeat  []bool                // by operation: is a retry merged into an earlier operation
+	ledgers bool                  // positions name ledgers
+	ids     []*operation.Position // all positions in order; only with Opaque
+	fenced  bool                  // some step is a fence, and all states are fencedStates
 	// ordersIntents says that the clock has intentClock in place of timeClock.
 	ordersIntents bool
 	messages
@@ -46,7 +45,7 @@ type Partition struct {
 	// have a reply.
 	rollsBack   bool
 	successions []succession
-	copies      map[int32]*foreign.Op // see unanswered
+	copies      map[int32]*operation.Op // see unanswered
 }
 
 // machine is the sequential model of a log, a stream or a queue, against which a history is
@@ -96,8 +95,8 @@ const (
 )
 
 // New prepares the operations of one partition for a search under rules. It does not change ops.
-func New(rules Rules, ops []foreign.Op) *Partition {
-	p := &Partition{Rules: rules, Ops: ops, keys: map[string]search.Key{}, names: []string{""}, classes: map[string]int32{}}
+func New(rules Rules, ops []operation.Op) *Partition {
+	p := &Partition{Rules: rules.withDeprecated(), Ops: ops, keys: map[string]search.Key{}, names: []string{""}, classes: map[string]int32{}}
 	if p.Model = p; rules.Opaque {
 		p.Ops, p.ids = ranked(ops)
 	}
@@ -108,11 +107,11 @@ func New(rules Rules, ops []foreign.Op) *Partition {
 			p.keys[name], p.names = search.Key(len(p.names)), append(p.names, name)
 		}
 	}
-	p.repeat, p.copies = make([]bool, len(ops)), map[int32]*foreign.Op{}
-	if p.rollsBack = p.has(foreign.NewIncarnation); !rules.Protocol {
+	p.repeat, p.copies = make([]bool, len(ops)), map[int32]*operation.Op{}
+	if p.rollsBack = p.has(operation.NewIncarnation); !rules.Protocol {
 		p.mergeRetries()
 	}
-	p.creation = int32(slices.IndexFunc(p.Ops, func(o foreign.Op) bool { return o.F == foreign.RecreateTopic && granted(&o) }))
+	p.creation = int32(slices.IndexFunc(p.Ops, func(o operation.Op) bool { return o.F == operation.RecreateTopic && granted(&o) }))
 	p.indexMessages()
 	p.checkConsumers()
 	p.checkSupported()
@@ -127,7 +126,7 @@ func New(rules Rules, ops []foreign.Op) *Partition {
 	}
 	for i := range ops {
 		// A Pulsar truncation that failed may have moved some of the cursors.
-		if p.repeat[i] || ops[i].F == foreign.NewIncarnation || ops[i].F == foreign.RecreateTopic || ops[i].F == foreign.Register && !rules.Protocol || p.Ops[i].Outcome == history.NoEffect && !(rules.Cursors && ops[i].F == foreign.Purge) {
+		if p.repeat[i] || ops[i].F == operation.NewIncarnation || ops[i].F == operation.RecreateTopic || ops[i].F == operation.Register && !rules.Protocol || p.Ops[i].Outcome == operation.NoEffect && !(rules.Cursors && ops[i].F == operation.Purge) {
 			continue
 		}
 		before := len(p.Steps)
@@ -146,11 +145,11 @@ func New(rules Rules, ops []foreign.Op) *Partition {
 // cannot if the topic is re-created other than once, successfully, at the very start of the history.
 func (p *Partition) checkSupported() {
 	switch {
-	case p.Limits.isSet() && p.any(func(o *foreign.Op) bool { return o.F == foreign.Append && granted(o) && o.Answer.Position == nil }):
+	case p.Limits.isSet() && p.any(func(o *operation.Op) bool { return o.F == operation.Append && granted(o) && o.Answer.Position == nil }):
 		p.Unsupported = "limits need the position of every acknowledged append"
-	case p.creation != noOp && p.any(func(o *foreign.Op) bool {
-		return o != &p.Ops[p.creation] && o.Outcome != history.NoEffect && (o.F == foreign.RecreateTopic || answered(o) && o.Call < p.Ops[p.creation].Return)
-	}), p.creation == noOp && p.has(foreign.RecreateTopic) && p.any(answered):
+	case p.creation != noOp && p.any(func(o *operation.Op) bool {
+		return o != &p.Ops[p.creation] && o.Outcome != operation.NoEffect && (o.F == operation.RecreateTopic || answered(o) && o.Call < p.Ops[p.creation].Return)
+	}), p.creation == noOp && p.has(operation.RecreateTopic) && p.any(answered):
 		p.Unsupported = "recreate-topic must succeed once, before the other operations of its partition; record those that overlap it as info"
 	}
 }
@@ -215,7 +214,7 @@ func (p *Partition) Counts() (checked, unknown, replies int) {
 		switch o := &p.Ops[i]; {
 		case answered(o) && !o.Unread():
 			replies++
-		case o.Outcome != history.Accepted && p.deadline(i) == search.Forever:
+		case o.Outcome != operation.Accepted && p.deadline(i) == search.Forever:
 			unknown++
 		}
 	}
@@ -286,7 +285,7 @@ func (p *Partition) mergeRetries() {
 	first, cloned := map[number]int32{}, false
 	for i := range int32(len(p.Ops)) {
 		o := &p.Ops[i]
-		if o.Ask.Sequence == nil || !granted(o) && o.Outcome != history.Unknown || isRead(o) {
+		if o.Ask.Sequence == nil || !granted(o) && o.Outcome != operation.Unknown || isRead(o) {
 			continue
 		}
 		n := number{o.Ask.Session, *o.Ask.Sequence, o.F}
@@ -313,7 +312,7 @@ func (p *Partition) mergeRetries() {
 
 // IsComplete reports whether a history's replies are recorded in full. Every reply must include its log
 // position. The positions must also have one format: all with a purge generation, or all without.
-func IsComplete(ops []foreign.Op) bool {
+func IsComplete(ops []operation.Op) bool {
 	var tagged, bare bool
 	for i := range ops {
 		o := &ops[i]
@@ -327,55 +326,57 @@ func IsComplete(ops []foreign.Op) bool {
 	return !(tagged && bare)
 }
 
-func answered(o *foreign.Op) bool { return o.Outcome == history.Answered }
-func granted(o *foreign.Op) bool  { return answered(o) && o.Answer.Code == op.OK }
-func refused(o *foreign.Op) bool {
-	return answered(o) && o.Answer.Code != op.OK && (o.Answer.Code != op.Gone || o.F != foreign.Poll)
+func answered(o *operation.Op) bool { return o.Outcome == operation.Answered }
+func granted(o *operation.Op) bool  { return answered(o) && o.Answer.Code == op.OK }
+func refused(o *operation.Op) bool {
+	return answered(o) && o.Answer.Code != op.OK && (o.Answer.Code != op.Gone || o.F != operation.Poll)
 }
 
 // isRead reports whether an operation leaves a log and its bookmarks unchanged.
-func isRead(o *foreign.Op) bool {
-	return o.F == foreign.GetBookmark || o.F == foreign.ListOffsets || o.F == foreign.Poll && !o.Ask.AutoCommit
+func isRead(o *operation.Op) bool {
+	return o.F == operation.GetBookmark || o.F == operation.ListOffsets || o.F == operation.Poll && !o.Ask.AutoCommit
 }
 
 // consumes reports whether o is a poll that uses a consumer's stored offset: it resumes from that
 // offset, or auto-commits a new one.
-func consumes(o *foreign.Op) bool {
-	return o.F == foreign.Poll && (o.Ask.Strategy == op.Next || o.Ask.AutoCommit)
+func consumes(o *operation.Op) bool {
+	return o.F == operation.Poll && (o.Ask.Strategy == op.Next || o.Ask.AutoCommit)
 }
 
 // isBlind reports whether o is a poll whose results are unknown, for example because it timed out.
 // The broker may still have delivered messages for it.
-func isBlind(o *foreign.Op) bool {
-	return o.F == foreign.Poll && (o.Outcome == history.Unknown || o.Unread() || answered(o) && o.Answer.Code == op.Gone)
+func isBlind(o *operation.Op) bool {
+	return o.F == operation.Poll && (o.Outcome == operation.Unknown || o.Unread() || answered(o) && o.Answer.Code == op.Gone)
 }
 
 // stale reports whether a lagging replica may have served the read o.
-func (p *Partition) stale(o *foreign.Op) bool {
-	return p.StaleReads && !o.Settled() && (o.F == foreign.Poll && !consumes(o) || o.F == foreign.ListOffsets && p.Kind == Log && !p.LeaderOffsets)
+func (p *Partition) stale(o *operation.Op) bool {
+	return p.StaleReads && !o.Settled() && (o.F == operation.Poll && !consumes(o) || o.F == operation.ListOffsets && p.Kind == Log && !p.LeaderOffsets)
 }
 
 // lagging reports whether the contract lets poll o miss the latest writes, because the broker's
 // consumers may lag behind the log.
-func (p *Partition) lagging(o *foreign.Op) bool {
+func (p *Partition) lagging(o *operation.Op) bool {
 	return p.LaggingConsumers && consumes(o) && !o.Settled()
 }
 
 // mayBeShort reports whether a poll may return fewer messages than are available.
-func (p *Partition) mayBeShort(o *foreign.Op) bool { return p.ShortPolls && !o.Settled() }
+func (p *Partition) mayBeShort(o *operation.Op) bool { return p.ShortPolls && !o.Settled() }
 
 // exhausts reports whether a poll claims that no further message was available.
-func (p *Partition) exhausts(o *foreign.Op) bool {
+func (p *Partition) exhausts(o *operation.Op) bool {
 	return isShort(o) && !p.mayBeShort(o) && !p.stale(o)
 }
 
 // isShort reports whether a poll returned fewer messages than it asked for.
-func isShort(o *foreign.Op) bool { return o.Ask.Max != nil && len(o.Answer.Records) < int(*o.Ask.Max) }
+func isShort(o *operation.Op) bool {
+	return o.Ask.Max != nil && len(o.Answer.Records) < int(*o.Ask.Max)
+}
 
-func notFound(o *foreign.Op) bool { return o.Answer.Found != nil && !*o.Answer.Found }
+func notFound(o *operation.Op) bool { return o.Answer.Found != nil && !*o.Answer.Found }
 
 // limit is the number of records that a poll may return.
-func limit(o *foreign.Op) int {
+func limit(o *operation.Op) int {
 	if o.Ask.Max == nil {
 		return math.MaxInt32
 	}
@@ -384,9 +385,9 @@ func limit(o *foreign.Op) int {
 
 // effectiveByCall returns the indexes of the operations that satisfy the given predicate and may
 // have taken effect, sorted by call time.
-func (p *Partition) effectiveByCall(selects func(*foreign.Op) bool) (ops []int32) {
+func (p *Partition) effectiveByCall(selects func(*operation.Op) bool) (ops []int32) {
 	for i := range int32(len(p.Ops)) {
-		if o := &p.Ops[i]; o.Outcome != history.NoEffect && selects(o) {
+		if o := &p.Ops[i]; o.Outcome != operation.NoEffect && selects(o) {
 			ops = append(ops, i)
 		}
 	}
@@ -397,13 +398,13 @@ func (p *Partition) effectiveByCall(selects func(*foreign.Op) bool) (ops []int32
 }
 
 // reusesOffsets reports whether two messages may have had the same offset.
-func (p *Partition) reusesOffsets() bool { return p.rollsBack || p.Restarts && p.has(foreign.Purge) }
+func (p *Partition) reusesOffsets() bool { return p.rollsBack || p.Restarts && p.has(operation.Purge) }
 
 func (p *Partition) byCall(a, b int32) int { return cmp.Compare(p.Ops[a].Call, p.Ops[b].Call) }
 
 // grantedPurges lists the purges that succeeded, sorted by call time.
 func (p *Partition) grantedPurges() []int32 {
-	return p.effectiveByCall(func(o *foreign.Op) bool { return o.F == foreign.Purge && granted(o) })
+	return p.effectiveByCall(func(o *operation.Op) bool { return o.F == operation.Purge && granted(o) })
 }
 
 // calledAfter returns the operations of ops that were called after time. ops must be sorted by call.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/linearizability/foreign"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -64,12 +64,12 @@ func newQueue(p *Partition) *queueModel {
 	}
 	for i := range int32(len(p.Ops)) {
 		switch o := &p.Ops[i]; {
-		case o.F == foreign.Poll:
+		case o.F == operation.Poll:
 			m.blindKeys[o.Ask.Key] = m.blindKeys[o.Ask.Key] || isBlind(o)
 			if first, ok := m.subscribed[o.Ask.Key]; !ok || o.Call < first {
 				m.subscribed[o.Ask.Key] = o.Call
 			}
-		case o.F == foreign.Return && !refused(o), o.F == foreign.Settle && granted(o):
+		case o.F == operation.Return && !refused(o), o.F == operation.Settle && granted(o):
 			for _, named := range p.of[i] {
 				m.releases[named] = append(m.releases[named], i)
 			}
@@ -115,15 +115,15 @@ func (m *queueModel) add(i int32) {
 	o, s := &m.Ops[i], m.step(i)
 	switch {
 	case refused(o):
-	case o.F == foreign.Poll:
+	case o.F == operation.Poll:
 		m.addPoll(s)
-	case o.F == foreign.Purge:
+	case o.F == operation.Purge:
 		s.Class, m.blindPurges = m.class(o.F), m.blindPurges || !answered(o)
 		m.push(s, part{})
-	case o.F == foreign.Settle && !answered(o):
+	case o.F == operation.Settle && !answered(o):
 		// No step is needed: a message that its consumer holds forever is equivalent to a settled
 		// one.
-	case o.F == foreign.Append, !answered(o) && !m.deliveryOpen(i):
+	case o.F == operation.Append, !answered(o) && !m.deliveryOpen(i):
 		s.Return, s.Flags = s.Call, search.Commutes
 		m.addLanding(i, m.push(s, part{}))
 	default:
@@ -140,8 +140,8 @@ func (m *queueModel) add(i int32) {
 // For a publish, the history may give an earlier cutoff (its Fence), after which unanswered requests
 // have no effect. A nack has no such cutoff: even if it is lost, the broker requeues the message
 // when the channel closes.
-func enqueuedBy(o *foreign.Op) int64 {
-	if o.F == foreign.Append {
+func enqueuedBy(o *operation.Op) int64 {
+	if o.F == operation.Append {
 		return min(o.Return, o.Under().Fence)
 	}
 	return o.Return
@@ -151,7 +151,7 @@ func enqueuedBy(o *foreign.Op) int64 {
 // in the queue. The event occurs at the latest time at which they can arrive. Until then the model
 // treats them as in flight.
 func (m *queueModel) addLanding(i, after int32) {
-	if o := &m.Ops[i]; enqueuedBy(o) != search.Forever && o.F != foreign.Settle {
+	if o := &m.Ops[i]; enqueuedBy(o) != search.Forever && o.F != operation.Settle {
 		s := search.Step{Op: i, Call: enqueuedBy(o), Return: enqueuedBy(o), After: after, Hi: search.Unbounded}
 		m.push(s, part{phase: secondary})
 	}
@@ -179,7 +179,7 @@ func (m *queueModel) contested(i int32, named *message) bool {
 	if m.releasedBlindly(named) {
 		return true
 	}
-	if o.F == foreign.Poll {
+	if o.F == operation.Poll {
 		if rivals = named.readers; m.Backlog {
 			return true
 		}
@@ -216,13 +216,13 @@ func (m *queueModel) releasedBlindly(named *message) bool {
 // The first must be a poll whose reply is missing from the history, and the second must be valid without
 // it. The second must not be a purge, because a message survives a purge only if it is delivered first.
 func (m *queueModel) canWait(s search.State, optional, required int32) bool {
-	return m.parts[optional].phase == blind && !m.blindPurges && m.Ops[m.Steps[required].Op].F != foreign.Purge && len(m.Apply(s, required, nil)) > 0
+	return m.parts[optional].phase == blind && !m.blindPurges && m.Ops[m.Steps[required].Op].F != operation.Purge && len(m.Apply(s, required, nil)) > 0
 }
 
 // earliestDelivery returns the earliest time at which the given poll can have received the given
 // message. The message's publish must have been called by then, and every earlier poll that received
 // the message must have returned.
-func (m *queueModel) earliestDelivery(poll *foreign.Op, got *message) (earliest int64) {
+func (m *queueModel) earliestDelivery(poll *operation.Op, got *message) (earliest int64) {
 	if got.append != noOp {
 		earliest = m.Ops[got.append].Call
 	}

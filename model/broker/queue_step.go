@@ -3,7 +3,7 @@ package broker
 import (
 	"slices"
 
-	"purgelab/linearizability/foreign"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -20,25 +20,25 @@ func (m *queueModel) apply(from search.State, e execution, out []search.State) [
 	x := queueStep{e, *from.(*queueState), m}
 	ok := true
 	switch {
-	case x.F == foreign.Purge:
+	case x.F == operation.Purge:
 		return x.purge(out)
 	case x.phase == blind:
 		return x.blindDelivery(out)
-	case x.F == foreign.Poll && x.phase == secondary:
+	case x.F == operation.Poll && x.phase == secondary:
 		if ok = x.isEmpty(); ok && !x.backlog {
 			return append(out, from)
 		}
 		x.backlog = false
-	case x.F == foreign.Poll:
+	case x.F == operation.Poll:
 		ok = x.deliver(m.of[x.index][x.nth])
-	case x.F == foreign.Append && x.phase == secondary:
+	case x.F == operation.Append && x.phase == secondary:
 		if !answered(x.Op) {
 			out = x.neverPublished(out)
 		}
 		x.ready.land(x.index)
 	case x.phase == secondary:
 		x.returned.land(x.index)
-	case x.F == foreign.Append:
+	case x.F == operation.Append:
 		for k := range m.of[x.index] {
 			x.ready.send(x.classified(x.newItem(k)))
 		}
@@ -217,9 +217,9 @@ func (x *queueStep) release() bool {
 		} else if !answered(x.Op) {
 			continue
 		} else if had, _ = x.returned.take(m); had.holder != x.key && (had.holder != anyBlindKey || !x.model.blindKeys[x.Ask.Key]) {
-			return x.reject(WrongAcceptance, by(m.append), "%s does not hold %s", foreign.Printable(x.Ask.Key), m)
+			return x.reject(WrongAcceptance, by(m.append), "%s does not hold %s", operation.Printable(x.Ask.Key), m)
 		}
-		if x.F == foreign.Settle {
+		if x.F == operation.Settle {
 			continue
 		}
 		it := x.newItem(k)
@@ -242,7 +242,7 @@ func (x *queueStep) namedLater(it item) bool {
 		o := &x.model.Ops[i]
 		neverDelivered := it.op == it.append && it.holder != anyBlindKey
 		stillHeld := it.holder > 0 && o.Call > it.call
-		return answered(o) && i != it.op && (o.F == foreign.Settle || neverDelivered || stillHeld)
+		return answered(o) && i != it.op && (o.F == operation.Settle || neverDelivered || stillHeld)
 	})
 }
 

@@ -48,9 +48,9 @@ type Rules struct {
 	NextOffsetCommits bool // a bookmark is the next offset to read, not the last one read
 	LeaderOffsets     bool // StaleReads does not cover list-offsets
 	ProducerTime      bool // timestamps may fall
-	EmptyAboveEnd     bool // a poll at an offset that is being replicated is empty
-	EmptyBeyondEnd    bool // a poll at any offset beyond the end is empty
-	AwaitsOffsets     bool // like EmptyBeyondEnd, but only for a poll with an explicit offset
+	AwaitsReplication bool // a poll at an offset that is being replicated is empty
+	AwaitsOffsets     bool // a poll that names an offset beyond the end is empty
+	UnboundedPolls    bool // a poll that begins beyond the end is empty, whatever its strategy
 	SplitAutoCommit   bool // an auto-commit follows its read as a separate step
 	ReadsEverything   bool // the consumers together read the log from its beginning
 	// Protocol applies the sessions, intents and incarnations of docs/contract.md.
@@ -80,6 +80,11 @@ type Rules struct {
 	Backlog        bool // the queue may hold messages when the recording begins
 	LimitsDelivery bool // a message returned more than DeliveryLimit times may be dropped
 	DeliveryLimit  int
+
+	// Deprecated: Use AwaitsReplication.
+	EmptyAboveEnd bool
+	// Deprecated: Use UnboundedPolls.
+	EmptyBeyondEnd bool
 
 	excerpt Excerpt
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -117,28 +117,28 @@ func (s *streamState) Clock() search.Clock {
 }
 
 func (s *streamState) String() string {
-	return fmt.Sprintf("%d messages: %s", len(s.live), foreign.DescribeList(len(s.live), func(k int) string { return s.live[k].message.String() }))
+	return fmt.Sprintf("%d messages: %s", len(s.live), operation.DescribeList(len(s.live), func(k int) string { return s.live[k].message.String() }))
 }
 
 func newStream(p *Partition) *streamModel {
 	m := &streamModel{Partition: p, nakked: map[delivery][]int32{}, firstBlindPurge: search.Forever}
 	for i := range p.Ops {
 		// Pulsar's client delays naks, so a Pulsar nak guarantees nothing.
-		if o := &p.Ops[i]; o.F == foreign.Return && granted(o) && !p.Cursors {
+		if o := &p.Ops[i]; o.F == operation.Return && granted(o) && !p.Cursors {
 			for _, named := range p.of[i] {
 				d := delivery{o.Ask.Key, named}
 				m.nakked[d] = append(m.nakked[d], int32(i))
 			}
 		}
 	}
-	m.truncations = p.activityOf(func(o *foreign.Op) bool { return p.Cursors && o.F == foreign.Purge && o.Ask.Key == "" })
+	m.truncations = p.activityOf(func(o *operation.Op) bool { return p.Cursors && o.F == operation.Purge && o.Ask.Key == "" })
 	if p.Cursors {
 		m.findSubscriptions()
 	}
-	if p.any((*foreign.Op).Repositions) {
+	if p.any((*operation.Op).Repositions) {
 		m.repositions = map[string]activity{}
 		for _, key := range p.names {
-			m.repositions[key] = p.activityOf(func(o *foreign.Op) bool { return o.Repositions() && o.Ask.Key == key })
+			m.repositions[key] = p.activityOf(func(o *operation.Op) bool { return o.Repositions() && o.Ask.Key == key })
 		}
 	}
 	if p.Opaque {
@@ -182,8 +182,8 @@ func (m *streamModel) canWait(from search.State, optional, required int32) bool 
 	switch {
 	case !m.Steps[optional].Is(search.Forced) || m.firstBlindPurge <= m.Steps[required].Return || m.Retention || m.Limits.isSet() || s.end < need.lo:
 		return false
-	case o.F != foreign.Purge:
-		return need.lo == need.hi || o.F != foreign.Append && o.F != foreign.StoreBookmark && o.F != foreign.CreateConsumer && !isBlind(o)
+	case o.F != operation.Purge:
+		return need.lo == need.hi || o.F != operation.Append && o.F != operation.StoreBookmark && o.F != operation.CreateConsumer && !isBlind(o)
 	case o.Answer.Count == nil:
 		return false
 	}
@@ -196,14 +196,14 @@ func (m *streamModel) neededEnd(i int32) span {
 	o := &m.Ops[i]
 	need := atLeast(0)
 	switch at := offsetOf(o.Answer.Position); {
-	case o.F == foreign.Append && m.base(i) != unknown:
+	case o.F == operation.Append && m.base(i) != unknown:
 		return exactly(m.base(i))
 	case !granted(o):
-	case o.F == foreign.ListOffsets && at != unknown && o.Ask.Which == op.LatestOffset:
+	case o.F == operation.ListOffsets && at != unknown && o.Ask.Which == op.LatestOffset:
 		return exactly(at)
-	case o.F == foreign.ListOffsets:
+	case o.F == operation.ListOffsets:
 		need.lo = max(at, 0)
-	case o.F == foreign.Poll:
+	case o.F == operation.Poll:
 		for _, read := range m.of[i] {
 			need.lo = max(need.lo, read.at+1)
 		}
@@ -214,8 +214,8 @@ func (m *streamModel) neededEnd(i int32) span {
 func (m *streamModel) add(i int32) {
 	o := &m.Ops[i]
 	s, needed := m.step(i), !refused(o)
-	if o.F == foreign.Append {
-		s, needed = m.appendStep(i, func(*foreign.Op) string { return "" })
+	if o.F == operation.Append {
+		s, needed = m.appendStep(i, func(*operation.Op) string { return "" })
 	}
 	end := m.neededEnd(i)
 	if s.Hi[endClock] = end.hi; !m.Holes {
@@ -224,10 +224,10 @@ func (m *streamModel) add(i int32) {
 		s.Lo[endClock] = m.lowestEnd(end.lo)
 	}
 	switch {
-	case o.F == foreign.Poll && (needed || o.Answer.Code == op.NotFound):
+	case o.F == operation.Poll && (needed || o.Answer.Code == op.NotFound):
 		m.addPoll(s)
 	case !needed:
-	case o.F == foreign.ListOffsets:
+	case o.F == operation.ListOffsets:
 		if at := offsetOf(o.Answer.Position); at != unknown && granted(o) {
 			s.Flags = search.Observes
 			if !m.Holes {
@@ -235,14 +235,14 @@ func (m *streamModel) add(i int32) {
 			}
 			m.push(s, part{})
 		}
-	case o.F == foreign.Purge:
+	case o.F == operation.Purge:
 		m.addPurge(s)
-	case o.F == foreign.Append:
+	case o.F == operation.Append:
 		m.addAppend(s)
 	case o.Repositions():
 		m.addReposition(s)
-	case o.F == foreign.Return && !answered(o): // an unacked message may be redelivered anyway
-	case o.F != foreign.StoreBookmark && !slices.ContainsFunc(m.of[i], func(named *message) bool { return m.nakked[delivery{o.Ask.Key, named}] != nil }):
+	case o.F == operation.Return && !answered(o): // an unacked message may be redelivered anyway
+	case o.F != operation.StoreBookmark && !slices.ContainsFunc(m.of[i], func(named *message) bool { return m.nakked[delivery{o.Ask.Key, named}] != nil }):
 		// An ack that cancels no nak only forbids a redelivery, so it enables no other step.
 		if s.Key, s.Flags = m.keys[o.Ask.Key], search.Observes; answered(o) {
 			m.push(s, part{})

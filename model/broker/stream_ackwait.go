@@ -3,8 +3,7 @@ package broker
 import (
 	"slices"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
+	"purgelab/model/operation"
 )
 
 // If the history states no ack wait, an unacknowledged message may be redelivered at any time, or
@@ -40,24 +39,24 @@ func (m *streamModel) checkAckWait() {
 }
 
 func (m *streamModel) requestsOf(key string) *consumerRequests {
-	c := &consumerRequests{key: key, acks: map[*message]int64{}, naks: map[*message]int64{}, acksAll: history.Never}
-	c.blindUntil = highWater(m.activityOf(func(o *foreign.Op) bool { return o.Ask.Key == key && isBlind(o) }))
-	c.cleared = m.activityOf(func(o *foreign.Op) bool {
-		return m.Cursors && o.F == foreign.Purge && (o.Ask.Key == "" || o.Ask.Key == key)
+	c := &consumerRequests{key: key, acks: map[*message]int64{}, naks: map[*message]int64{}, acksAll: operation.Never}
+	c.blindUntil = highWater(m.activityOf(func(o *operation.Op) bool { return o.Ask.Key == key && isBlind(o) }))
+	c.cleared = m.activityOf(func(o *operation.Op) bool {
+		return m.Cursors && o.F == operation.Purge && (o.Ask.Key == "" || o.Ask.Key == key)
 	})
-	for _, i := range m.effectiveByCall(func(o *foreign.Op) bool { return o.Ask.Key == key && !refused(o) }) {
+	for _, i := range m.effectiveByCall(func(o *operation.Op) bool { return o.Ask.Key == key && !refused(o) }) {
 		o, first := &m.Ops[i], c.acks
 		switch {
-		case o.F == foreign.StoreBookmark:
+		case o.F == operation.StoreBookmark:
 			c.acksAll = min(c.acksAll, o.Call)
 			continue
-		case o.F == foreign.Return:
+		case o.F == operation.Return:
 			first = c.naks
-		case o.F == foreign.Poll && consumes(o) && granted(o) && o.Settled() && !isBlind(o) && m.exhausts(o):
+		case o.F == operation.Poll && consumes(o) && granted(o) && o.Settled() && !isBlind(o) && m.exhausts(o):
 			c.drained = append(c.drained, i)
 		}
 		for _, named := range m.of[i] {
-			if _, seen := first[named]; !seen && (o.F != foreign.Poll || o.Ask.AutoCommit) {
+			if _, seen := first[named]; !seen && (o.F != operation.Poll || o.Ask.AutoCommit) {
 				first[named] = o.Call
 			}
 		}
@@ -76,9 +75,9 @@ func calledBy(first map[*message]int64, m *message, instant int64) bool {
 // without a nak. polls are the consumer's polls that got the message, in call order.
 func (m *streamModel) checkEarlyRedelivery(c *consumerRequests, got *message, polls []int32) {
 	for n := 1; n < len(polls) && !m.Redelivery; n++ { // with Redelivery, a crash may erase a delivery
-		both := foreign.Op{Call: m.Ops[polls[n-1]].Call, Return: max(m.Ops[polls[n-1]].Return, m.Ops[polls[n]].Return)}
+		both := operation.Op{Call: m.Ops[polls[n-1]].Call, Return: max(m.Ops[polls[n-1]].Return, m.Ops[polls[n]].Return)}
 		if both.Return < m.Limits.AckDeadline(both.Call) && !calledBy(c.naks, got, both.Return) && !m.repositions[c.key].overlaps(&both) {
-			m.report(Redelivered, polls[n], by(got.append, polls[n-1]), "%s got %s again before its ack wait had passed", foreign.Printable(c.key), got)
+			m.report(Redelivered, polls[n], by(got.append, polls[n-1]), "%s got %s again before its ack wait had passed", operation.Printable(c.key), got)
 		}
 	}
 }
@@ -97,10 +96,10 @@ func (m *streamModel) checkMissingRedelivery(c *consumerRequests, got *message, 
 				last, delivered = j, max(delivered, m.Ops[j].Return)
 			}
 		}
-		since := foreign.Op{Call: m.Ops[last].Call, Return: o.Return}
+		since := operation.Op{Call: m.Ops[last].Call, Return: o.Return}
 		if m.Limits.AckDeadline(max(delivered, 1)) < o.Under().Settled && !m.repositions[c.key].overlaps(&since) && !c.cleared.overlaps(&since) {
 			m.report(NotRedelivered, m.lastReader(got), by(got.append, last, i),
-				"%s did not get %s again after its ack wait, although it was unacknowledged and is read afterwards", foreign.Printable(c.key), got)
+				"%s did not get %s again after its ack wait, although it was unacknowledged and is read afterwards", operation.Printable(c.key), got)
 			return
 		}
 	}

@@ -1,8 +1,8 @@
 package broker
 
 import (
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -31,11 +31,11 @@ func (m *streamModel) addReposition(s search.Step) {
 func (x *streamStep) reposition() bool {
 	to := cursor{next: max(offsetOf(x.Ask.At), 0), existence: present, by: x.index, clearedBy: noOp}
 	switch {
-	case x.F == foreign.DeleteConsumer:
+	case x.F == operation.DeleteConsumer:
 		to.existence = deleted
-	case x.F == foreign.SeekConsumer && x.cursor.existence == deleted:
-		return x.reject(WrongAcceptance, by(x.cursor.by), "%s was moved after it had been deleted", foreign.Printable(x.Ask.Key))
-	case x.F == foreign.SeekConsumer:
+	case x.F == operation.SeekConsumer && x.cursor.existence == deleted:
+		return x.reject(WrongAcceptance, by(x.cursor.by), "%s was moved after it had been deleted", operation.Printable(x.Ask.Key))
+	case x.F == operation.SeekConsumer:
 	case x.cursor.existence == present:
 		return true
 	case x.cursor.existence == presumed && x.variant == 1:
@@ -60,7 +60,7 @@ func (m *streamModel) mayBeStale(i int32) bool {
 	if len(moves) == 0 {
 		return false
 	}
-	since := foreign.Op{Call: o.Call, Return: o.Return}
+	since := operation.Op{Call: o.Call, Return: o.Return}
 	for _, named := range m.of[i] {
 		delivered := int64(1) // the start of the history, unless a delivery is found
 		for _, j := range named.readers {

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // cursor is a NATS consumer or a Pulsar subscription. Its lists are sorted and immutable.
@@ -152,7 +152,7 @@ func (x *streamStep) comesUpAgain(m *message) bool {
 }
 
 func (x *streamStep) redelivered(m *message) bool {
-	key, purge := foreign.Printable(x.Ask.Key), x.cursor.clearedBy
+	key, purge := operation.Printable(x.Ask.Key), x.cursor.clearedBy
 	if purge != noOp && (m.append == noOp || x.model.Ops[m.append].Call < x.model.Ops[purge].Return) {
 		return x.reject(PurgedReturned, by(m.append, purge), "%s got %s after its backlog had been cleared", key, m)
 	}
@@ -193,7 +193,7 @@ func (x *streamStep) acknowledge() {
 			continue
 		}
 		switch {
-		case x.F == foreign.Settle:
+		case x.F == operation.Settle:
 			c := x.change()
 			c.unacked, c.returned = without(c.unacked, at), without(c.returned, at)
 		case x.model.nakked[delivery{x.Ask.Key, m}] != nil:

@@ -3,7 +3,7 @@ package broker
 import (
 	"slices"
 
-	"purgelab/linearizability/foreign"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -62,6 +62,6 @@ func (x *streamStep) mayExpire(e entry) bool { return e.offset < max(x.expirable
 // expiresApart reports whether poll o may miss messages that have reached their maximum age although
 // the leader still stores them. A consumer may read from another replica, and each replica expires
 // messages by its own timer.
-func (p *Partition) expiresApart(o *foreign.Op) bool {
+func (p *Partition) expiresApart(o *operation.Op) bool {
 	return p.Limits.Aged != nil && p.LaggingConsumers && consumes(o)
 }

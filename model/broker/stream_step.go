@@ -5,9 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -50,26 +49,26 @@ func (x *streamStep) run() bool {
 	switch {
 	case x.phase == expiry:
 		x.aged = max(x.aged, x.model.expiry[x.nth].end)
-	case x.F == foreign.Append && x.phase == secondary:
+	case x.F == operation.Append && x.phase == secondary:
 		x.enforceLimits()
-	case x.F == foreign.Append:
+	case x.F == operation.Append:
 		return x.append()
-	case x.F == foreign.ListOffsets:
+	case x.F == operation.ListOffsets:
 		return x.listOffsets()
-	case x.F == foreign.Purge && !x.model.Cursors:
+	case x.F == operation.Purge && !x.model.Cursors:
 		return x.purge()
-	case x.F == foreign.Purge && x.phase == secondary:
+	case x.F == operation.Purge && x.phase == secondary:
 		x.closeLedgers()
-	case x.F == foreign.Purge:
+	case x.F == operation.Purge:
 		x.skipAll()
-	case x.F == foreign.StoreBookmark:
+	case x.F == operation.StoreBookmark:
 		x.acknowledgeThrough()
 	case x.Repositions():
 		return x.reposition()
 	case consumes(x.Op) && x.cursor.existence == deleted:
 		return x.phase != primary || len(x.Answer.Records) == 0 || x.reject(DeletedConsumer, by(x.cursor.by),
-			"%s got %s after it had been deleted", foreign.Printable(x.Ask.Key), x.model.of[x.index][x.nth])
-	case x.F != foreign.Poll:
+			"%s got %s after it had been deleted", operation.Printable(x.Ask.Key), x.model.of[x.index][x.nth])
+	case x.F != operation.Poll:
 		x.acknowledge()
 	case x.phase == blind:
 		x.blindPoll()
@@ -159,11 +158,11 @@ func (x *streamStep) startIsRemoved(at int64) bool {
 		appended, purge = x.model.placed[n].append, x.removedBy(x.model.placed[n], at)
 	}
 	for i := range int32(len(x.model.Ops)) {
-		if o := &x.model.Ops[i]; o.F == foreign.ListOffsets && o.Ask.Which == op.EarliestOffset && o.Return < x.Call && offsetOf(o.Answer.Position) > at {
+		if o := &x.model.Ops[i]; o.F == operation.ListOffsets && o.Ask.Which == op.EarliestOffset && o.Return < x.Call && offsetOf(o.Answer.Position) > at {
 			shown = i
 		}
 	}
-	if shown == noOp && purge != noOp && x.model.Ops[purge].F == foreign.Append {
+	if shown == noOp && purge != noOp && x.model.Ops[purge].F == operation.Append {
 		return x.reject(LimitExceeded, by(appended, purge), "the reply shows the start at %s after later messages had filled the limit", x.model.position(at))
 	}
 	if shown == noOp && purge != noOp && !answered(&x.model.Ops[purge]) {
@@ -185,7 +184,7 @@ func (x *streamStep) noneIn(from, to int64, filter string) bool {
 		if len(found) == 0 {
 			return true
 		}
-		e, consumer := found[0], x.F == foreign.Poll && x.Ask.Strategy == op.Next
+		e, consumer := found[0], x.F == operation.Poll && x.Ask.Strategy == op.Next
 		if e.offset < x.aged && x.model.expiresApart(x.Op) {
 			from = e.offset + 1
 			continue
@@ -196,11 +195,11 @@ func (x *streamStep) noneIn(from, to int64, filter string) bool {
 			continue
 		}
 		if consumer && slices.Contains(x.cursor.returned, e.offset) {
-			return x.reject(IgnoredNak, by(e.append, x.delivery(x.model.Partition, e.message), x.bindingNak(e.message), x.latestPurge()), "%s did not get %s again after its nak", foreign.Printable(x.Ask.Key), e.message)
+			return x.reject(IgnoredNak, by(e.append, x.delivery(x.model.Partition, e.message), x.bindingNak(e.message), x.latestPurge()), "%s did not get %s again after its nak", operation.Printable(x.Ask.Key), e.message)
 		}
 		if consumer {
 			return x.reject(FreshSkipped, by(e.append, x.cursor.by, x.latestPurge()),
-				"%s did not get %s at %s, which %s", foreign.Printable(x.Ask.Key), e.message, x.model.position(e.offset), x.model.noCause(""))
+				"%s did not get %s at %s, which %s", operation.Printable(x.Ask.Key), e.message, x.model.position(e.offset), x.model.noCause(""))
 		}
 		return x.reject(LostAppend, by(e.append, x.latestPurge(), x.pendingPurge()),
 			"%s at %s is missing, but %s", e.message, x.model.position(e.offset), x.model.noCause(" it"))
@@ -211,7 +210,7 @@ func (x *streamStep) noneIn(from, to int64, filter string) bool {
 // or noOp if there is none. A violation report cites it as a possible cause of a missing message.
 func (x *streamStep) pendingPurge() int32 {
 	for i := x.index; x.violation != nil && i > x.latestPurge(); i-- {
-		if o := &x.model.Ops[i]; o.F == foreign.Purge && o.Outcome == history.Unknown {
+		if o := &x.model.Ops[i]; o.F == operation.Purge && o.Outcome == operation.Unknown {
 			return i
 		}
 	}
@@ -265,7 +264,7 @@ func (x *streamStep) readable(m *message, behind bool) (at int64, ok bool) {
 	at, live := x.find(m)
 	switch {
 	case m.subject != "" && !matches(x.Ask.Subject, m.subject):
-		return at, x.reject(Invented, by(m.append), "%s has the subject %s", m, foreign.Printable(m.subject))
+		return at, x.reject(Invented, by(m.append), "%s has the subject %s", m, operation.Printable(m.subject))
 	case m.append == noOp && at >= x.oldEnd:
 		return at, x.reject(Invented, by(), "%s was read, but no operation appended it", m)
 	case at >= x.end:
@@ -274,7 +273,7 @@ func (x *streamStep) readable(m *message, behind bool) (at int64, ok bool) {
 		return at, true
 	}
 	remover := x.removedBy(m, at)
-	if remover != noOp && x.model.Ops[remover].F == foreign.Append {
+	if remover != noOp && x.model.Ops[remover].F == operation.Append {
 		return at, x.reject(LimitExceeded, by(m.append, remover), "%s was read after later messages had filled the limit", m)
 	}
 	return at, x.reject(PurgedReturned, by(m.append, remover), "%s was read after it had been removed", m)
@@ -344,7 +343,7 @@ func (x *streamStep) get() bool {
 	return true
 }
 
-func keep(o *foreign.Op) int {
+func keep(o *operation.Op) int {
 	if o.Ask.Keep == nil {
 		return 0
 	}

@@ -3,7 +3,7 @@ package broker
 import (
 	"slices"
 
-	"purgelab/linearizability/foreign"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -30,7 +30,7 @@ func (m *streamModel) findSubscriptions() {
 	m.purgeOrder = purgeOrder{map[search.Key][]int32{}, map[search.Key]int64{search.Shared: 0}}
 	for i := range m.Ops {
 		o := &m.Ops[i]
-		if !granted(o) || o.Ask.Key == "" || o.F != foreign.Purge && !(consumes(o) && len(o.Answer.Records) > 0) {
+		if !granted(o) || o.Ask.Key == "" || o.F != operation.Purge && !(consumes(o) && len(o.Answer.Records) > 0) {
 			continue
 		}
 		key := m.keys[o.Ask.Key]

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/linearizability/foreign"
+	"purgelab/model/operation"
 )
 
 // Blank explains why a partition's replies record too little to reveal any purge violation. It
@@ -13,11 +13,11 @@ func (p *Partition) Blank() string {
 	var polls, recordedPolls, reads, recordedReads int
 	for i := range p.Ops {
 		o := &p.Ops[i]
-		if !answered(o) || o.F != foreign.Poll && !isRead(o) {
+		if !answered(o) || o.F != operation.Poll && !isRead(o) {
 			continue
 		}
 		recorded := refused(o) || o.Answer.Position != nil || o.Answer.Found != nil
-		if o.F == foreign.Poll {
+		if o.F == operation.Poll {
 			if polls, recorded = polls+1, !o.Unread(); recorded {
 				recordedPolls++
 			}
@@ -31,7 +31,7 @@ func (p *Partition) Blank() string {
 		return "no poll recorded its result; a poll's reply needs the field records"
 	case reads > 0 && recordedReads == 0:
 		return "no read recorded its result"
-	case p.any(func(o *foreign.Op) bool { return o.F == foreign.Append }) && !slices.ContainsFunc(p.all, p.exists):
+	case p.any(func(o *operation.Op) bool { return o.F == operation.Append }) && !slices.ContainsFunc(p.all, p.exists):
 		return "no append was acknowledged, and no message was read"
 	}
 	return ""
@@ -56,8 +56,8 @@ type Hollow struct {
 func (p *Partition) Hollow(e Evidence) []Hollow {
 	var out []Hollow
 	for _, consumer := range []bool{false, true} {
-		alike := func(o *foreign.Op) bool { return o.F == foreign.Poll && consumes(o) == consumer }
-		if p.any(func(o *foreign.Op) bool { return alike(o) && len(o.Answer.Records) > 0 }) {
+		alike := func(o *operation.Op) bool { return o.F == operation.Poll && consumes(o) == consumer }
+		if p.any(func(o *operation.Op) bool { return alike(o) && len(o.Answer.Records) > 0 }) {
 			continue
 		}
 		polls := "read by position"
@@ -70,8 +70,8 @@ func (p *Partition) Hollow(e Evidence) []Hollow {
 			}
 		}
 	}
-	for _, f := range []string{foreign.Purge, foreign.DeleteRecords} {
-		late := p.any(func(o *foreign.Op) bool { return o.F == f && acknowledgedRemoval(o) && p.late(o) })
+	for _, f := range []string{operation.Purge, operation.DeleteRecords} {
+		late := p.any(func(o *operation.Op) bool { return o.F == f && acknowledgedRemoval(o) && p.late(o) })
 		if late && len(e.Excused[AcceptedPurges]) > 0 && !slices.ContainsFunc(e.Seen, func(i int32) bool { return p.Ops[i].F == f }) {
 			reason := fmt.Sprintf("no acknowledged %s is seen to take effect, and each is excused as not yet applied; record a settled event or set --max-purge-delay", f)
 			out = append(out, Hollow{AcceptedPurges, reason})
@@ -90,9 +90,9 @@ func (p *Partition) Hollow(e Evidence) []Hollow {
 // purge. One occurrence is not enough, because a correct but lagging replica could explain it.
 func (p *Partition) readAcrossPurges(polls []int32) bool {
 	count := 0
-	return p.any(func(purge *foreign.Op) bool {
+	return p.any(func(purge *operation.Op) bool {
 		across := func(i int32) bool {
-			return p.Ops[i].F == foreign.Poll && len(p.of[i]) > 0 && p.of[i][0].stored < purge.Call && purge.Return < p.Ops[i].Call
+			return p.Ops[i].F == operation.Poll && len(p.of[i]) > 0 && p.of[i][0].stored < purge.Call && purge.Return < p.Ops[i].Call
 		}
 		if acknowledgedRemoval(purge) && slices.ContainsFunc(polls, across) {
 			count++
@@ -102,7 +102,7 @@ func (p *Partition) readAcrossPurges(polls []int32) bool {
 }
 
 // any reports whether selects returns true for any operation of the partition.
-func (p *Partition) any(selects func(*foreign.Op) bool) bool {
+func (p *Partition) any(selects func(*operation.Op) bool) bool {
 	for i := range p.Ops {
 		if selects(&p.Ops[i]) {
 			return true

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/linearizability/foreign"
+	"purgelab/model/operation"
 )
 
 // Violation is a broken promise and the operations that show it.
@@ -110,7 +110,7 @@ func newViolation(class Class, decisive int32, others cite, format string, args 
 // of it, to the model of a broker. It holds the operation, the outcome being tried, and a place to
 // record why the model rejects it.
 type execution struct {
-	*foreign.Op
+	*operation.Op
 	index int32
 	part
 	// variant selects one of the step's possible outcomes.

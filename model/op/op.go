@@ -9,6 +9,7 @@ package op
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 )
 
@@ -63,39 +64,6 @@ func ParsePosition(s string) (Position, error) {
 	return p, nil
 }
 
-// ConsumerKind says whether a bookmark belongs to a consumer or a group. The same rules hold for
-// both.
-type ConsumerKind uint8
-
-const (
-	Consumer ConsumerKind = iota
-	Group
-)
-
-func (k ConsumerKind) String() string {
-	if k == Group {
-		return "group"
-	}
-	return "consumer"
-}
-
-// Key names the owner of a bookmark.
-type Key struct {
-	Kind ConsumerKind `json:"kind" cbor:"1,keyasint"`
-	ID   uint32       `json:"id" cbor:"2,keyasint"`
-}
-
-// String prints a key as consumer-3 or group-3.
-func (k Key) String() string { return k.Kind.String() + "-" + strconv.FormatUint(uint64(k.ID), 10) }
-
-// Less orders keys: consumers before groups, then by id.
-func (k Key) Less(o Key) bool {
-	if k.Kind != o.Kind {
-		return k.Kind < o.Kind
-	}
-	return k.ID < o.ID
-}
-
 // Kind is the operation that a request asks for.
 type Kind uint8
 
@@ -136,12 +104,28 @@ func (k Kind) String() string {
 
 // ParseKind is the inverse of Kind.String.
 func ParseKind(s string) (Kind, error) {
-	for k := Register; int(k) < len(kindNames); k++ {
-		if kindNames[k] == s {
-			return k, nil
-		}
+	if k := KindNamed(s); k != 0 {
+		return k, nil
 	}
 	return 0, fmt.Errorf("operation %q: expected one of %v", s, kindNames[1:])
+}
+
+// KindNamed returns the kind whose String is name, or 0 if there is none.
+func KindNamed(name string) Kind { return Kind(max(slices.Index(kindNames[:], name), 0)) }
+
+// HasPosition reports whether the reply to a request of kind k carries a position, given the reply's
+// Code and Found. Only a success or the reply Gone can.
+func (k Kind) HasPosition(code Code, found bool) bool {
+	if code != OK && code != Gone {
+		return false
+	}
+	switch k {
+	case Append, Poll, DeleteRecords, Purge:
+		return true
+	case GetBookmark, ListOffsets:
+		return found
+	}
+	return false
 }
 
 // Mutates reports whether the request is written to the replicated log. Reads are not, except for a

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 
 	"purgelab/impl/observe"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/strictjson"
@@ -29,7 +28,7 @@ func (r *Run) operations(yield func(report.Operation, error) bool) {
 		return
 	}
 	defer f.Close()
-	for o, err := range report.ReadOperations(history.NewReader(f.Name(), f)) {
+	for o, err := range report.StreamOperations(f.Name(), f) {
 		if err != nil {
 			err = ReadError{err}
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/seeds"
@@ -19,6 +18,7 @@ import (
 	"purgelab/model"
 	"purgelab/model/broker"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -61,9 +61,9 @@ func exhaustive(p *search.Problem) bool {
 }
 
 // damage corrupts a history: it changes one reply, or swaps the times of two operations.
-func damage(ops []foreign.Op, r *rand.Rand) {
+func damage(ops []operation.Op, r *rand.Rand) {
 	o, other := &ops[r.IntN(len(ops))], &ops[r.IntN(len(ops))]
-	if o.Outcome != history.Answered {
+	if o.Outcome != operation.Answered {
 		return
 	}
 	a := &o.Answer
@@ -73,12 +73,12 @@ func damage(ops []foreign.Op, r *rand.Rand) {
 	case k == 1 && len(a.Records) > 0:
 		a.Records = a.Records[1:]
 	case k == 2 && len(a.Records) > 1:
-		a.Records = []foreign.Record{a.Records[1], a.Records[0]}
+		a.Records = []operation.Record{a.Records[1], a.Records[0]}
 	case a.Count != nil:
 		a.Count = number(max(int(*a.Count)+1-2*r.IntN(2), 0))
-	case k == 3 && o.F == foreign.Poll:
-		a.Records = []foreign.Record{}
-	case other.Outcome == history.Answered:
+	case k == 3 && o.F == operation.Poll:
+		a.Records = []operation.Record{}
+	case other.Outcome == operation.Answered:
 		o.Call, o.Return, other.Call, other.Return = other.Call, other.Return, o.Call, o.Return
 	}
 }
@@ -113,7 +113,7 @@ var worlds = []kept{
 	{name: "continue", make: newExact, noPositions: true},
 }
 
-func (w kept) record(r *rand.Rand, clients, count int, unknown float64) []foreign.Op {
+func (w kept) record(r *rand.Rand, clients, count int, unknown float64) []operation.Op {
 	ops := live(w.make(), r, clients, count, unknown)
 	if w.noPositions {
 		return withoutPositions(ops)
@@ -141,7 +141,7 @@ func find(t *testing.T, name string, allow ...string) Contract {
 }
 
 // listing prints a history in the message of a failed assertion.
-type listing []foreign.Op
+type listing []operation.Op
 
 func (l listing) String() string {
 	var b strings.Builder
@@ -219,8 +219,8 @@ func TestLogModelAgreesWithReplicaModel(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 4))
 			ops := live(logWorldOf(c.Semantics().Numbering, false)(), r, 3, 16, 0.15)
 			damage(ops, r)
-			empty := foreign.Op{F: foreign.ListOffsets, Outcome: history.Answered}
-			empty.Ask.Which, empty.Answer.Position = op.LatestOffset, foreign.At(0)
+			empty := operation.Op{F: operation.ListOffsets, Outcome: operation.Answered}
+			empty.Ask.Which, empty.Answer.Position = op.LatestOffset, operation.At(0)
 			h := &History{Foreign: append(ops, empty)}
 			got, err := c.Judge(t.Context(), h, Options{})
 			require.NoError(t, err)
@@ -242,12 +242,12 @@ func TestLogModelAgreesWithReplicaModel(t *testing.T) {
 
 func newExact() world {
 	w := newStreamWorld(false)
-	w.exact, w.last = true, *foreign.At(-1)
+	w.exact, w.last = true, *operation.At(-1)
 	return w
 }
 
 // withoutPositions removes the positions and counts from the replies.
-func withoutPositions(ops []foreign.Op) []foreign.Op {
+func withoutPositions(ops []operation.Op) []operation.Op {
 	for i := range ops {
 		a := &ops[i].Answer
 		a.Position, a.Count = nil, nil
@@ -278,7 +278,7 @@ func TestHoles(t *testing.T) {
 	require.NoError(t, err)
 	looser, err := strict.Weaken([]string{holes.Name, lows.Name})
 	require.NoError(t, err)
-	judge := func(ops []foreign.Op, c Contract) verdict.Verdict {
+	judge := func(ops []operation.Op, c Contract) verdict.Verdict {
 		rep, err := c.Judge(context.Background(), &History{Foreign: ops}, Options{})
 		require.NoError(t, err)
 		return rep.Total.Verdict
@@ -293,11 +293,11 @@ func TestHoles(t *testing.T) {
 		spread := slices.Clone(ops)
 		for i := range spread {
 			o := &spread[i]
-			far := func(p *foreign.Position) *foreign.Position {
+			far := func(p *operation.Position) *operation.Position {
 				if p == nil {
 					return nil
 				}
-				return foreign.At(3*p.Offset + 2)
+				return operation.At(3*p.Offset + 2)
 			}
 			if o.Ask.At != nil && o.Ask.At.Offset >= 0 {
 				o.Ask.At = far(o.Ask.At)

@@ -7,120 +7,119 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // waivers defines each allowance (a waived guarantee) independently of the models. Each function
 // erases from a history the information that is needed only to check that guarantee.
-var waivers = map[Option]func(c *Contract, ops []foreign.Op){
-	shortPolls: each(func(_ *Contract, o *foreign.Op) { claimNoEnd(o) }),
-	staleReads: each(func(_ *Contract, o *foreign.Op) {
-		if o.F == foreign.ListOffsets || o.F == foreign.Poll && !isConsumers(o) {
+var waivers = map[Option]func(c *Contract, ops []operation.Op){
+	shortPolls: each(func(_ *Contract, o *operation.Op) { claimNoEnd(o) }),
+	staleReads: each(func(_ *Contract, o *operation.Op) {
+		if o.F == operation.ListOffsets || o.F == operation.Poll && !isConsumers(o) {
 			drop(o)
 		}
 	}),
 	lagging:    each(dropConsumers),
 	redelivery: each(dropConsumers),
-	lows: each(func(_ *Contract, o *foreign.Op) {
+	lows: each(func(_ *Contract, o *operation.Op) {
 		if o.Removes() && o.Answer.Code == op.OK {
 			o.Answer.Position = nil
 		}
 	}),
-	accepted: each(func(_ *Contract, o *foreign.Op) {
-		if o.F == foreign.Purge {
+	accepted: each(func(_ *Contract, o *operation.Op) {
+		if o.F == operation.Purge {
 			forgetOutcome(o)
 		}
 	}),
 	// A deletion that was seen and undone is one that the reads of the start cannot vouch for.
-	undoneCuts: func(c *Contract, ops []foreign.Op) {
-		if slices.ContainsFunc(ops, func(o foreign.Op) bool { return o.Removes() && o.Outcome == history.Unknown }) {
+	undoneCuts: func(c *Contract, ops []operation.Op) {
+		if slices.ContainsFunc(ops, func(o operation.Op) bool { return o.Removes() && o.Outcome == operation.Unknown }) {
 			each(forgetStart)(c, ops)
 		}
 	},
 	// An empty poll may have been beyond the end, unless an earlier append had reached its offset.
-	beyondEnd: func(_ *Contract, ops []foreign.Op) {
+	awaitsOffsets: func(_ *Contract, ops []operation.Op) {
 		for i := range ops {
 			poll := &ops[i]
-			reached := func(o foreign.Op) bool {
-				return o.F == foreign.Append && o.Return < poll.Call && o.Answer.Position != nil && o.Answer.Position.Offset >= poll.Ask.At.Offset
+			reached := func(o operation.Op) bool {
+				return o.F == operation.Append && o.Return < poll.Call && o.Answer.Position != nil && o.Answer.Position.Offset >= poll.Ask.At.Offset
 			}
-			if poll.F == foreign.Poll && len(poll.Answer.Records) == 0 && poll.Ask.At != nil && !slices.ContainsFunc(ops, reached) {
+			if poll.F == operation.Poll && len(poll.Answer.Records) == 0 && poll.Ask.At != nil && !slices.ContainsFunc(ops, reached) {
 				drop(poll)
 			}
 		}
 	},
 	retention: each(forgetStart),
-	holes: each(func(_ *Contract, o *foreign.Op) {
-		if o.F != foreign.Append {
+	holes: each(func(_ *Contract, o *operation.Op) {
+		if o.F != operation.Append {
 			drop(o)
 		}
 		o.Answer.Position = nil
 	}),
-	prefetch: each(func(_ *Contract, o *foreign.Op) {
-		if o.F == foreign.Poll {
+	prefetch: each(func(_ *Contract, o *operation.Op) {
+		if o.F == operation.Poll {
 			o.Call = 1
 			claimNoEnd(o)
 		}
 	}),
-	returnOrder: func(c *Contract, ops []foreign.Op) {
-		if slices.ContainsFunc(ops, func(o foreign.Op) bool {
-			return o.F == foreign.Return || o.F == foreign.Poll && o.Outcome == history.Unknown
+	returnOrder: func(c *Contract, ops []operation.Op) {
+		if slices.ContainsFunc(ops, func(o operation.Op) bool {
+			return o.F == operation.Return || o.F == operation.Poll && o.Outcome == operation.Unknown
 		}) {
 			each(forgetStart)(c, ops)
 		}
 	},
 	// No message of these short histories reaches the limit.
-	deliveryLimit: func(*Contract, []foreign.Op) {},
-	backlog:       each(func(_ *Contract, o *foreign.Op) { o.Answer.Count = nil }),
+	deliveryLimit: func(*Contract, []operation.Op) {},
+	backlog:       each(func(_ *Contract, o *operation.Op) { o.Answer.Count = nil }),
 }
 
-func each(erase func(*Contract, *foreign.Op)) func(*Contract, []foreign.Op) {
-	return func(c *Contract, ops []foreign.Op) {
+func each(erase func(*Contract, *operation.Op)) func(*Contract, []operation.Op) {
+	return func(c *Contract, ops []operation.Op) {
 		for i := range ops {
 			erase(c, &ops[i])
 		}
 	}
 }
 
-func isConsumers(o *foreign.Op) bool {
-	return o.F == foreign.Poll && (o.Ask.Strategy == op.Next || o.Ask.AutoCommit)
+func isConsumers(o *operation.Op) bool {
+	return o.F == operation.Poll && (o.Ask.Strategy == op.Next || o.Ask.AutoCommit)
 }
 
-func drop(o *foreign.Op) { o.Outcome, o.Answer = history.NoEffect, foreign.Answer{} }
+func drop(o *operation.Op) { o.Outcome, o.Answer = operation.NoEffect, operation.Answer{} }
 
-func forgetOutcome(o *foreign.Op) {
-	o.Outcome, o.Return, o.Answer = history.Unknown, history.Never, foreign.Answer{}
+func forgetOutcome(o *operation.Op) {
+	o.Outcome, o.Return, o.Answer = operation.Unknown, operation.Never, operation.Answer{}
 }
 
-func dropConsumers(_ *Contract, o *foreign.Op) {
+func dropConsumers(_ *Contract, o *operation.Op) {
 	if isConsumers(o) {
 		drop(o)
 	}
 }
 
 // claimNoEnd edits a poll so that it no longer implies that no further messages were available.
-func claimNoEnd(o *foreign.Op) {
-	if o.F == foreign.Poll && o.Ask.Strategy != op.Last {
+func claimNoEnd(o *operation.Op) {
+	if o.F == operation.Poll && o.Ask.Strategy != op.Last {
 		o.Ask.Max = nil
-	} else if o.F == foreign.Poll {
+	} else if o.F == operation.Poll {
 		forgetOutcome(o)
 	}
 }
 
 // forgetStart erases the replies that depend on which messages have been removed. It keeps the
 // positions of appends and the end of the log.
-func forgetStart(_ *Contract, o *foreign.Op) {
+func forgetStart(_ *Contract, o *operation.Op) {
 	o.Answer.Count = nil
 	switch {
-	case o.F == foreign.ListOffsets && o.Ask.Which == op.LatestOffset, o.F == foreign.Append:
-	case o.F == foreign.Purge:
+	case o.F == operation.ListOffsets && o.Ask.Which == op.LatestOffset, o.F == operation.Append:
+	case o.F == operation.Purge:
 		o.Answer.Position = nil
-	case o.F == foreign.DeleteRecords:
+	case o.F == operation.DeleteRecords:
 		forgetOutcome(o)
 	default:
 		drop(o)
@@ -128,7 +127,7 @@ func forgetStart(_ *Contract, o *foreign.Op) {
 }
 
 // damageAny corrupts a history like damage, or else changes a position in a reply.
-func damageAny(ops []foreign.Op, r *rand.Rand) {
+func damageAny(ops []operation.Op, r *rand.Rand) {
 	o := &ops[r.IntN(len(ops))]
 	if at := o.Answer.Position; at == nil || r.IntN(2) == 0 {
 		damage(ops, r)
@@ -144,7 +143,7 @@ func TestAllowanceWaivesOnlyItsGuarantee(t *testing.T) {
 	for _, w := range worlds {
 		t.Run(w.name, func(t *testing.T) {
 			strict := find(t, w.name)
-			check := func(c Contract, ops []foreign.Op) verdict.Verdict {
+			check := func(c Contract, ops []operation.Op) verdict.Verdict {
 				rules, err := c.rules(&History{})
 				require.NoError(t, err)
 				return decide.Partition(t.Context(), broker.New(rules, ops), nil, decide.Options{Checker: decide.Fast}).Verdict

@@ -16,6 +16,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Recordings of real brokers, and cases reduced from them, get the listed verdict and reason.
@@ -88,7 +89,7 @@ func TestReleasedCertificate(t *testing.T) {
 	}
 	require.Equal(t, verdict.Pass, verify())
 
-	omitted := slices.IndexFunc(h.Foreign, func(o foreign.Op) bool { return o.F == foreign.DeleteRecords && o.Answer.Code != op.OK })
-	h.Foreign[omitted].Ask.At = foreign.At(0)
+	omitted := slices.IndexFunc(h.Foreign, func(o operation.Op) bool { return o.F == operation.DeleteRecords && o.Answer.Code != op.OK })
+	h.Foreign[omitted].Ask.At = operation.At(0)
 	require.Equal(t, verdict.Undecided, verify())
 }

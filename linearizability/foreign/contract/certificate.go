@@ -7,14 +7,13 @@ import (
 	"slices"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // HasCertificates reports whether a pass under this contract can be saved as a certificate, a file
@@ -25,9 +24,9 @@ func (c *Contract) HasCertificates() bool { return c.base.Kind == broker.Log }
 // WriteCertificate writes the linearization of each partition of a history that passed. Every
 // result in passed must include a linearization.
 func (c *Contract) WriteCertificate(w io.Writer, h *History, passed []check.Result) error {
-	ops := foreign.ToNative(h.Operations())
+	parts := partitionFinder(operation.ByPartition(h.Operations()))
 	for _, r := range passed {
-		if err := judge.WriteCertificate(w, r.Partition, check.Operations(ops, r.Partition), r.Order); err != nil {
+		if err := judge.Write(w, r.Partition, parts(r.Partition), r.Order); err != nil {
 			return err
 		}
 	}
@@ -43,17 +42,16 @@ func (c *Contract) VerifyCertificate(ctx context.Context, h *History, certificat
 	if err != nil {
 		return r, 0, err
 	}
-	native := foreign.ToNative(ops)
-	named := func(p op.Partition) []model.Operation { return check.Operations(native, p) }
-	orders, err := judge.ReadCertificate(certificate, named)
+	parts := operation.ByPartition(ops)
+	orders, err := judge.Read(certificate, partitionFinder(parts))
 	if err != nil {
 		return r, 0, err
 	}
 	count := 0
-	for _, part := range partitions(ops) {
+	for _, part := range parts {
 		n := part[0].Partition
 		if rules, part := h.Excerpt.Weaken(rules, part); rules.IsReference() {
-			err = model.Replay(c.Semantics(), named(n), orders[n])
+			err = model.Verify(c.Semantics(), part, orders[n])
 		} else {
 			err = decide.Replay(ctx, broker.New(rules, part), orders[n], c.allowances())
 		}
@@ -63,9 +61,19 @@ func (c *Contract) VerifyCertificate(ctx context.Context, h *History, certificat
 		}
 		count += len(orders[n])
 	}
-	if count == 0 || !slices.ContainsFunc(native, func(o history.Op) bool { return o.Outcome == history.Answered }) {
+	if count == 0 || !slices.ContainsFunc(ops, func(o operation.Op) bool { return o.Outcome == operation.Answered }) {
 		return check.Total(nil), count, nil
 	}
 	r.Verdict = verdict.Pass
 	return r, count, nil
+}
+
+// partitionFinder returns a function that selects a partition from the result of
+// operation.ByPartition. That function returns nil for a partition without operations.
+func partitionFinder(parts [][]operation.Op) func(op.Partition) []operation.Op {
+	byNumber := map[op.Partition][]operation.Op{}
+	for _, part := range parts {
+		byNumber[part[0].Partition] = part
+	}
+	return func(p op.Partition) []operation.Op { return byNumber[p] }
 }

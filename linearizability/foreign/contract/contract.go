@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
 	"purgelab/model/broker"
+	"purgelab/model/operation"
 )
 
 // Contract is what a kind of broker promises.
@@ -36,11 +36,11 @@ type Contract struct {
 	// removal of messages that exceed them.
 	Limits history.Limits
 
-	base      broker.Rules
-	strict    bool            // it is the contract of docs/contract.md
-	limited   bool            // it defines the Limits that remove messages
-	functions []string        // the operations that it defines
-	allowed   map[string]bool // the allowances in force, by name
+	id      operation.Contracts // selects its requests in operation.Kinds
+	base    broker.Rules
+	strict  bool            // it is the contract of docs/contract.md
+	limited bool            // it defines the Limits that remove messages
+	allowed map[string]bool // the allowances in force, by name
 }
 
 // DefaultDeliveryLimit is how often RabbitMQ 4 lets a message be requeued, by default, before it
@@ -61,7 +61,7 @@ var (
 	staleReads    = Option{string(broker.StaleReads), "a read that is not a consumer's may come from a replica that is behind"}
 	undoneCuts    = Option{string(broker.UndoneCuts), "a deletion of unknown outcome may be seen and later undone"}
 	lows          = Option{string(broker.LowWatermarks), "delete-records reports the lowest start of all replicas, which may be below that of the leader"}
-	beyondEnd     = Option{string(broker.EmptyBeyondEnd), "a poll beyond the end may be empty in place of refused"}
+	awaitsOffsets = Option{string(broker.AwaitsOffsets), "a poll beyond the end may be empty in place of refused"}
 	retention     = Option{string(broker.Retention), "the oldest messages may be removed without a request"}
 	redelivery    = Option{string(broker.Redelivery), "an acknowledged message that is still stored may be delivered again"}
 	lagging       = Option{string(broker.LaggingConsumers), "a consumer's pull may miss the newest messages or return a purged one"}
@@ -71,91 +71,77 @@ var (
 	backlog       = Option{string(broker.Backlog), "the queue may hold messages when the recording begins"}
 )
 
-var (
-	logFunctions = []string{
-		foreign.Append, foreign.Poll, foreign.StoreBookmark, foreign.DeleteBookmark, foreign.GetBookmark,
-		foreign.ListOffsets, foreign.DeleteRecords, foreign.Purge, foreign.RecreateTopic,
-	}
-	streamFunctions = []string{
-		foreign.Append, foreign.Poll, foreign.StoreBookmark, foreign.ListOffsets, foreign.Purge, foreign.Settle, foreign.Return,
-	}
-	natsFunctions = slices.Concat(streamFunctions, []string{
-		foreign.CreateConsumer, foreign.DeleteConsumer, foreign.SeekConsumer, foreign.RecreateTopic,
-	})
-	queueFunctions = []string{foreign.Append, foreign.Poll, foreign.Settle, foreign.Return, foreign.Purge, foreign.RecreateTopic}
-)
-
 // Contracts lists the built-in contracts. The first is the default.
-var Contracts = []Contract{
+var Contracts = named([]Contract{
 	{
-		Name:      "restart",
-		Systems:   "designs ordered and reset-record",
-		Says:      "messages and bookmarks go together, offsets restart at 0",
-		Options:   []Option{shortPolls, accepted, staleReads, retention},
-		base:      broker.Rules{Restarts: true},
-		strict:    true,
-		functions: logFunctions,
+		id:      operation.Restart,
+		Systems: "designs ordered and reset-record",
+		Says:    "messages and bookmarks go together, offsets restart at 0",
+		Options: []Option{shortPolls, accepted, staleReads, retention},
+		base:    broker.Rules{Restarts: true},
+		strict:  true,
 	},
 	{
-		Name:      "continue",
-		Systems:   "design advance",
-		Says:      "the start moves to the end, numbering and bookmarks stay",
-		Options:   []Option{shortPolls, holes, staleReads, undoneCuts, lows, retention},
-		strict:    true,
-		functions: logFunctions,
+		id:      operation.Continue,
+		Systems: "design advance",
+		Says:    "the start moves to the end, numbering and bookmarks stay",
+		Options: []Option{shortPolls, holes, staleReads, undoneCuts, lows, retention},
+		strict:  true,
 	},
 	{
-		Name:      "nats",
-		Systems:   "NATS JetStream",
-		Says:      "messages up to a sampled end are removed, or those selected by subject, sequence or keep",
-		Options:   []Option{shortPolls, staleReads, redelivery, lagging, retention},
-		base:      broker.Rules{Kind: broker.Stream},
-		limited:   true,
-		functions: natsFunctions,
+		id:      operation.NATS,
+		Systems: "NATS JetStream",
+		Says:    "messages up to a sampled end are removed, or those selected by subject, sequence or keep",
+		Options: []Option{shortPolls, staleReads, redelivery, lagging, retention},
+		base:    broker.Rules{Kind: broker.Stream},
+		limited: true,
 	},
 	{
-		Name:      "pulsar",
-		Systems:   "Pulsar",
-		Says:      "each cursor moves to the end, and closed ledgers may be removed",
-		Options:   []Option{shortPolls, redelivery, retention},
-		base:      broker.Rules{Kind: broker.Stream, Cursors: true, Holes: true},
-		functions: streamFunctions,
+		id:      operation.Pulsar,
+		Systems: "Pulsar",
+		Says:    "each cursor moves to the end, and closed ledgers may be removed",
+		Options: []Option{shortPolls, redelivery, retention},
+		base:    broker.Rules{Kind: broker.Stream, Cursors: true, Holes: true},
 	},
 	{
-		Name:      "rabbitmq",
-		Systems:   "RabbitMQ quorum queues",
-		Says:      "ready messages are removed, and unsettled deliveries stay",
-		Options:   []Option{shortPolls, prefetch, returnOrder, deliveryLimit, backlog, retention},
-		base:      broker.Rules{Kind: broker.Queue},
-		functions: queueFunctions,
+		id:      operation.RabbitMQ,
+		Systems: "RabbitMQ quorum queues",
+		Says:    "ready messages are removed, and unsettled deliveries stay",
+		Options: []Option{shortPolls, prefetch, returnOrder, deliveryLimit, backlog, retention},
+		base:    broker.Rules{Kind: broker.Queue},
 	},
 	{
-		Name:    "kafka",
+		id:      operation.Kafka,
 		Systems: "Kafka, Redpanda, nisshi",
 		Says:    "the start moves to the high watermark, and the reply is the low watermark",
-		Options: []Option{shortPolls, holes, staleReads, undoneCuts, beyondEnd, retention},
+		Options: []Option{shortPolls, holes, staleReads, undoneCuts, awaitsOffsets, retention},
 		base: broker.Rules{
-			LowWatermarks: true, SampledCuts: true, UncheckedCommits: true, ProducerTime: true, EmptyAboveEnd: true, LeaderOffsets: true,
+			LowWatermarks: true, SampledCuts: true, UncheckedCommits: true, ProducerTime: true, AwaitsReplication: true, LeaderOffsets: true,
 		},
-		limited:   true,
-		functions: logFunctions,
+		limited: true,
 	},
 	{
-		Name:      "iggy",
-		Systems:   "Iggy",
-		Says:      "messages and bookmarks go together, some time after the acknowledgement",
-		Options:   []Option{shortPolls, staleReads, retention},
-		base:      broker.Rules{Restarts: true, AcceptedPurges: true, LateDeletions: true, EmptyBeyondEnd: true, SplitAutoCommit: true},
-		functions: logFunctions,
+		id:      operation.Iggy,
+		Systems: "Iggy",
+		Says:    "messages and bookmarks go together, some time after the acknowledgement",
+		Options: []Option{shortPolls, staleReads, retention},
+		base:    broker.Rules{Restarts: true, AcceptedPurges: true, LateDeletions: true, UnboundedPolls: true, SplitAutoCommit: true},
 	},
 	{
-		Name:      foreign.OpaqueContract,
-		Systems:   "Redis and Valkey Streams",
-		Says:      "all messages are removed, or those below an id, or all but the newest; consumers keep their place",
-		Options:   []Option{shortPolls, staleReads, redelivery, retention},
-		base:      broker.Rules{Kind: broker.Stream, Holes: true, Opaque: true, AlwaysAdvances: true},
-		functions: []string{foreign.Append, foreign.Poll, foreign.Purge, foreign.Settle, foreign.RecreateTopic},
+		id:      operation.Redis,
+		Systems: "Redis and Valkey Streams",
+		Says:    "all messages are removed, or those below an id, or all but the newest; consumers keep their place",
+		Options: []Option{shortPolls, staleReads, redelivery, retention},
+		base:    broker.Rules{Kind: broker.Stream, Holes: true, Opaque: true, AlwaysAdvances: true},
 	},
+})
+
+// named gives each contract the name that the table of requests has for it.
+func named(contracts []Contract) []Contract {
+	for i := range contracts {
+		contracts[i].Name = contracts[i].id.Names()[0]
+	}
+	return contracts
 }
 
 // Names returns the names of the built-in contracts.

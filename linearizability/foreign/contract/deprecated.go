@@ -1,5 +1,7 @@
 package contract
 
+//lint:file-ignore SA1019 this file converts to and from the deprecated history.Op
+
 import (
 	"context"
 	"io"
@@ -11,6 +13,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Read reads a history from one file, as ReadMerged does from several.
@@ -23,7 +26,7 @@ func (c *Contract) Read(path string, format foreign.Format) (*History, error) {
 // returns them in the field History.Ours instead if purgelab's own replicas produced them.
 func (c *Contract) ReadMerged(paths []string, format foreign.Format) (*History, error) {
 	h, err := Load(format, paths...)
-	if err != nil || c.Name != "restart" && c.Name != "continue" || h.Format != foreign.Purgelab || slices.ContainsFunc(h.Foreign, func(o foreign.Op) bool { return !o.IsNative() }) {
+	if err != nil || !c.strict || h.Format != foreign.Purgelab || slices.ContainsFunc(h.Foreign, func(o operation.Op) bool { return !o.IsNative() }) {
 		return h, err
 	}
 	if ops := foreign.ToNative(h.Foreign); c.readsAsOurs(ops) {
@@ -48,8 +51,8 @@ func (c *Contract) readsAsOurs(ops []history.Op) bool {
 		case o.Reply.Position.Incarnation != 0:
 			return true
 		case !o.Partial:
-			offsets = offsets || history.HasPosition(kind, o.Reply) || history.HasBounds(o.Reply.Code)
-		case kind == op.Purge && c.Name == "restart":
+			offsets = offsets || history.HasPosition(kind, o.Reply) || o.Reply.Code.HasBounds()
+		case kind == op.Purge && c.base.Restarts:
 			unplacedPurge = true
 		default:
 			incomplete = true
@@ -82,7 +85,7 @@ func (c *Contract) Claims(h *History) (claims *Claims, ok bool, err error) {
 		return nil, true, err
 	}
 	claims = &Claims{}
-	for _, part := range partitions(ops) {
+	for _, part := range operation.ByPartition(ops) {
 		claims.Ops = append(claims.Ops, c.weakened(c.dense(foreign.ToNative(part)), timesIncomplete(part))...)
 		if p := broker.New(rules, part); len(p.Violations) > 0 {
 			r, _ := check.Partition(context.Background(), p, nil, check.Options{})
@@ -140,7 +143,7 @@ func (c *Contract) weakened(ops []history.Op, untimed bool) []history.Op {
 	ops = slices.Clone(ops)
 	for i := range ops {
 		o := &ops[i]
-		if o.Outcome != history.Answered {
+		if o.Outcome != operation.Answered {
 			continue
 		}
 		r, a := *o.Request, *o.Reply
@@ -151,7 +154,7 @@ func (c *Contract) weakened(ops []history.Op, untimed bool) []history.Op {
 			o.Partial && granted && a.Count == 0 && !a.Found && (poll || !r.Mutates())
 		switch {
 		case c.allows(accepted) && granted && r.Kind == op.Purge:
-			o.Outcome, r.Intent = history.Accepted, a.Position.Generation
+			o.Outcome, r.Intent = operation.Accepted, a.Position.Generation
 		case c.allows(shortPolls) && granted && poll && !void:
 			r.Max, void = min(r.Max, a.Count), a.Count == 0
 		}
@@ -162,7 +165,7 @@ func (c *Contract) weakened(ops []history.Op, untimed bool) []history.Op {
 			}
 		}
 		if void {
-			o.Outcome, o.Reply, o.Return, o.Partial = history.Unknown, nil, history.Never, false
+			o.Outcome, o.Reply, o.Return, o.Partial = operation.Unknown, nil, operation.Never, false
 		}
 	}
 	return ops

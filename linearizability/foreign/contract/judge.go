@@ -5,16 +5,15 @@ import (
 	"context"
 	"errors"
 	"io"
-	"maps"
 	"slices"
 	"time"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -76,7 +75,7 @@ func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, e
 		return nil, err
 	}
 	rep, recorded := &Report{}, surveyOf(ops)
-	for _, part := range partitions(ops) {
+	for _, part := range operation.ByPartition(ops) {
 		p := broker.New(h.Excerpt.Weaken(rules, part))
 		recorded.unchecked += p.Unchecked
 		r, order := check.Partition(ctx, p, c.allowances(), check.Options{Semantics: c.Semantics(), Timeout: o.Timeout, Checker: o.Checker})
@@ -115,12 +114,12 @@ func (c *Contract) Acceptors(ctx context.Context, h *History) []string {
 			continue
 		}
 		rules, ops, err := other.prepare(h)
-		rejects := func(part []foreign.Op) bool {
+		rejects := func(part []operation.Op) bool {
 			ctx, cancel := context.WithTimeout(ctx, acceptorTimeout)
 			defer cancel()
 			return !decide.Accepts(ctx, broker.New(h.Excerpt.Weaken(rules, part)))
 		}
-		if err == nil && !slices.ContainsFunc(partitions(ops), rejects) {
+		if err == nil && !slices.ContainsFunc(operation.ByPartition(ops), rejects) {
 			names = append(names, other.Name)
 		}
 	}
@@ -136,20 +135,4 @@ func (f *Findings) add(p *broker.Partition, order *search.Order) {
 		f.LateErasures = cmp.Or(f.LateErasures, new(int))
 		*f.LateErasures += p.LateErasures(order)
 	}
-}
-
-// partitions groups operations by partition, in ascending order.
-func partitions(ops []foreign.Op) [][]foreign.Op {
-	if len(ops) > 0 && !slices.ContainsFunc(ops, func(o foreign.Op) bool { return o.Partition != ops[0].Partition }) {
-		return [][]foreign.Op{ops}
-	}
-	parts := map[op.Partition][]foreign.Op{}
-	for _, o := range ops {
-		parts[o.Partition] = append(parts[o.Partition], o)
-	}
-	var out [][]foreign.Op
-	for _, n := range slices.Sorted(maps.Keys(parts)) {
-		out = append(out, parts[n])
-	}
-	return out
 }

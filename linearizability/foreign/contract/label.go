@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/model/excerpt"
 )
 
 // label rewrites the operations that a result cites, so that they show the line numbers, process

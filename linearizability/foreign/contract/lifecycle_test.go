@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strconv"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // lifecycleWorlds are the simulated brokers that have retention limits, or consumers that are
@@ -28,7 +28,7 @@ func limited(name string, l history.Limits) kept {
 	return kept{name: name, limits: l, make: func() world {
 		w := &limitedWorld{streamWorld: newStreamWorld(false), limits: l, stamps: map[op.Payload]int64{}, deleted: map[string]bool{}}
 		if name == "kafka" {
-			w.exact, w.last = true, *foreign.At(-1)
+			w.exact, w.last = true, *operation.At(-1)
 		}
 		return w
 	}}
@@ -44,41 +44,41 @@ type limitedWorld struct {
 	deleted map[string]bool
 }
 
-func (w *limitedWorld) pick(r *rand.Rand, n int) foreign.Op {
+func (w *limitedWorld) pick(r *rand.Rand, n int) operation.Op {
 	if w.exact || r.IntN(5) > 0 {
 		return w.streamWorld.pick(r, n)
 	}
-	o := foreign.Op{F: foreign.CreateConsumer, Ask: foreign.Ask{Key: fmt.Sprintf("c%d", r.IntN(2))}}
+	o := operation.Op{F: operation.CreateConsumer, Ask: operation.Ask{Key: fmt.Sprintf("c%d", r.IntN(2))}}
 	switch r.IntN(6) {
 	case 0, 1:
-		o.F = foreign.DeleteConsumer
+		o.F = operation.DeleteConsumer
 	case 2:
-		o.F, o.Ask.At = foreign.SeekConsumer, foreign.At(1+r.Int64N(5))
+		o.F, o.Ask.At = operation.SeekConsumer, operation.At(1+r.Int64N(5))
 	case 3:
-		o.Ask.At = foreign.At(1 + r.Int64N(5))
+		o.Ask.At = operation.At(1 + r.Int64N(5))
 	case 4:
 		o.Ask.Which = op.LatestOffset
 	}
 	return o
 }
 
-func (w *limitedWorld) does(o *foreign.Op, r *rand.Rand) {
+func (w *limitedWorld) does(o *operation.Op, r *rand.Rand) {
 	switch key := o.Ask.Key; {
-	case o.F == foreign.DeleteConsumer:
+	case o.F == operation.DeleteConsumer:
 		w.deleted[key] = true
-	case o.F == foreign.SeekConsumer && w.deleted[key]:
+	case o.F == operation.SeekConsumer && w.deleted[key]:
 		o.Answer.Code = op.NotFound
-	case o.F == foreign.SeekConsumer, o.F == foreign.CreateConsumer && w.deleted[key]:
-		w.deleted[key], w.cursors[key] = false, *foreign.At(0)
+	case o.F == operation.SeekConsumer, o.F == operation.CreateConsumer && w.deleted[key]:
+		w.deleted[key], w.cursors[key] = false, *operation.At(0)
 		if o.Ask.At != nil {
-			w.cursors[key] = *foreign.At(o.Ask.At.Offset - 1)
+			w.cursors[key] = *operation.At(o.Ask.At.Offset - 1)
 		} else if o.Ask.Which == op.LatestOffset {
 			w.cursors[key] = w.last
 		}
 	case !w.deleted[key]:
 		w.streamWorld.does(o, r)
 	}
-	if o.F == foreign.Append {
+	if o.F == operation.Append {
 		if w.clock = max(w.clock, o.Call); w.exact { // the producer sets the timestamp
 			w.clock = o.Call
 		}
@@ -86,14 +86,14 @@ func (w *limitedWorld) does(o *foreign.Op, r *rand.Rand) {
 	}
 	if !w.exact || r.IntN(2) == 0 {
 		w.compact()
-		w.trim(func(oldest foreign.Record) bool { return w.overflows() })
+		w.trim(func(oldest operation.Record) bool { return w.overflows() })
 	}
 	if age, err := strconv.ParseInt(w.limits.Age, 10, 64); err == nil && r.IntN(2) == 0 {
-		w.trim(func(oldest foreign.Record) bool { return w.stamps[oldest.Payload]+age < o.Call })
+		w.trim(func(oldest operation.Record) bool { return w.stamps[oldest.Payload]+age < o.Call })
 	}
 }
 
-func (w *limitedWorld) trim(due func(oldest foreign.Record) bool) {
+func (w *limitedWorld) trim(due func(oldest operation.Record) bool) {
 	for len(w.log) > 0 && due(w.log[0]) {
 		w.start, w.log = w.log[0].At.Offset+1, w.log[1:]
 	}
@@ -118,7 +118,7 @@ func (w *limitedWorld) compact() {
 	for _, m := range w.log {
 		left[w.subject[m.Payload]]++
 	}
-	w.log = slices.DeleteFunc(w.log, func(m foreign.Record) bool {
+	w.log = slices.DeleteFunc(w.log, func(m operation.Record) bool {
 		left[w.subject[m.Payload]]--
 		return w.limits.PerSubject > 0 && left[w.subject[m.Payload]] >= w.limits.PerSubject
 	})

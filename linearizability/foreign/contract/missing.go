@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/model/broker"
+	"purgelab/model/operation"
 )
 
 // NotJudged is a guarantee that was not checked, because the history lacks the data or because the
@@ -35,14 +34,14 @@ type survey struct {
 	pollsWithoutMax, purgesWithoutCount                            bool
 	unchecked                                                      int
 	// initialEnd is the end of the log when the recording began, if the log was not empty.
-	initialEnd *foreign.Position
+	initialEnd *operation.Position
 }
 
-func surveyOf(ops []foreign.Op) survey {
+func surveyOf(ops []operation.Op) survey {
 	var s survey
 	for i := range ops {
 		o := &ops[i]
-		if o.Outcome != history.Answered && o.Outcome != history.Accepted {
+		if o.Outcome != operation.Answered && o.Outcome != operation.Accepted {
 			continue
 		}
 		at, timestamp := o.Answer.Position, o.Answer.Timestamp
@@ -53,9 +52,9 @@ func surveyOf(ops []foreign.Op) survey {
 		s.generations = s.generations || at != nil && at.Incarnation != 0
 		s.timestamps = s.timestamps || timestamp != nil
 		s.sequences = s.sequences || o.Ask.Sequence != nil
-		s.purges = s.purges || o.F == foreign.Purge || o.F == foreign.DeleteRecords
-		s.pollsWithoutMax = s.pollsWithoutMax || o.F == foreign.Poll && o.Ask.Max == nil
-		s.purgesWithoutCount = s.purgesWithoutCount || o.F == foreign.Purge && o.Answer.Count == nil
+		s.purges = s.purges || o.F == operation.Purge || o.F == operation.DeleteRecords
+		s.pollsWithoutMax = s.pollsWithoutMax || o.F == operation.Poll && o.Ask.Max == nil
+		s.purgesWithoutCount = s.purgesWithoutCount || o.F == operation.Purge && o.Answer.Count == nil
 	}
 	return s
 }

@@ -9,59 +9,59 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // redisWorld simulates a Redis stream. Its clients sometimes ask for entry IDs that do not exist.
 type redisWorld struct {
 	clock  int // ids are clock/3, a hyphen and clock%3
-	log    []foreign.Record
-	passed map[string]*foreign.Position
+	log    []operation.Record
+	passed map[string]*operation.Position
 }
 
-func newRedisWorld() world { return &redisWorld{clock: 24, passed: map[string]*foreign.Position{}} }
+func newRedisWorld() world { return &redisWorld{clock: 24, passed: map[string]*operation.Position{}} }
 
-func redisID(clock int) *foreign.Position {
-	return foreign.OpaqueAt(fmt.Sprintf("%d-%d", clock/3, clock%3))
+func redisID(clock int) *operation.Position {
+	return operation.OpaqueAt(fmt.Sprintf("%d-%d", clock/3, clock%3))
 }
 
-func (w *redisWorld) pick(r *rand.Rand, n int) foreign.Op {
+func (w *redisWorld) pick(r *rand.Rand, n int) operation.Op {
 	at, limit := redisID(w.clock+3-r.IntN(9)), number(1+r.IntN(3))
 	switch k := r.IntN(13); {
 	case k < 5:
-		return foreign.Op{F: foreign.Append, Ask: foreign.Ask{Payloads: payload(n)}}
+		return operation.Op{F: operation.Append, Ask: operation.Ask{Payloads: payload(n)}}
 	case k < 7:
-		return foreign.Op{F: foreign.Poll, Ask: foreign.Ask{Strategy: op.AtOffset, At: at, Max: limit}}
+		return operation.Op{F: operation.Poll, Ask: operation.Ask{Strategy: op.AtOffset, At: at, Max: limit}}
 	case k < 8:
-		return foreign.Op{F: foreign.Poll, Ask: foreign.Ask{Strategy: op.First, Max: limit}}
+		return operation.Op{F: operation.Poll, Ask: operation.Ask{Strategy: op.First, Max: limit}}
 	case k < 10:
-		return foreign.Op{F: foreign.Poll, Ask: foreign.Ask{Key: fmt.Sprint("c", r.IntN(2)), Max: limit}}
+		return operation.Op{F: operation.Poll, Ask: operation.Ask{Key: fmt.Sprint("c", r.IntN(2)), Max: limit}}
 	case k < 12:
-		return foreign.Op{F: foreign.Purge, Ask: foreign.Ask{At: at}}
+		return operation.Op{F: operation.Purge, Ask: operation.Ask{At: at}}
 	}
-	return foreign.Op{F: foreign.Purge, Ask: foreign.Ask{Keep: number(r.IntN(3))}}
+	return operation.Op{F: operation.Purge, Ask: operation.Ask{Keep: number(r.IntN(3))}}
 }
 
-func (w *redisWorld) sees(*foreign.Op) {}
+func (w *redisWorld) sees(*operation.Op) {}
 
-func (w *redisWorld) does(o *foreign.Op, r *rand.Rand) {
-	rest := slices.DeleteFunc(slices.Clone(w.log), func(m foreign.Record) bool {
+func (w *redisWorld) does(o *operation.Op, r *rand.Rand) {
+	rest := slices.DeleteFunc(slices.Clone(w.log), func(m operation.Record) bool {
 		passed := w.passed[o.Ask.Key]
 		return o.Ask.At != nil && m.At.Compare(*o.Ask.At) < 0 || passed != nil && m.At.Compare(*passed) <= 0
 	})
 	switch o.F {
-	case foreign.Append:
+	case operation.Append:
 		w.clock += 1 + r.IntN(3)
 		o.Answer.Position = redisID(w.clock)
-		w.log = append(w.log, foreign.Record{At: o.Answer.Position, Payload: o.Ask.Payloads[0]})
-	case foreign.Poll:
+		w.log = append(w.log, operation.Record{At: o.Answer.Position, Payload: o.Ask.Payloads[0]})
+	case operation.Poll:
 		o.Answer.Records = rest[:min(len(rest), int(*o.Ask.Max))]
 		if n := len(o.Answer.Records); n > 0 && o.Ask.Key != "" {
 			w.passed[o.Ask.Key] = rest[n-1].At
 		}
-	case foreign.Purge:
+	case operation.Purge:
 		if o.Ask.Keep != nil {
 			rest = rest[max(len(rest)-int(*o.Ask.Keep), 0):]
 		}

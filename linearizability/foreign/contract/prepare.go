@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
 	"purgelab/model"
 	"purgelab/model/broker"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Semantics returns the settings of the sequential reference model (package model) that match the
@@ -25,15 +25,15 @@ func (c *Contract) Semantics() model.Semantics {
 // withProtocol extends r with the checks that apply only to purgelab's own replicas: those of
 // client sessions, purge requests and incarnations. It adds them only if the history records the
 // data that they need. The user cannot switch these checks off.
-func (c *Contract) withProtocol(r broker.Rules, h *History, ops []foreign.Op) broker.Rules {
+func (c *Contract) withProtocol(r broker.Rules, h *History, ops []operation.Op) broker.Rules {
 	if !c.strict {
 		return r
 	}
 	native, tagged, refusesNumbers := h.Format == foreign.Purgelab || h.Ours != nil, false, false
 	for i := range ops {
 		o := &ops[i]
-		r.Protocol = r.Protocol || o.F == foreign.Register || o.F == foreign.NewIncarnation || o.Ask.Incarnation != 0
-		r.BeginsEmpty = r.BeginsEmpty || o.F == foreign.NewIncarnation
+		r.Protocol = r.Protocol || o.F == operation.Register || o.F == operation.NewIncarnation || o.Ask.Incarnation != 0
+		r.BeginsEmpty = r.BeginsEmpty || o.F == operation.NewIncarnation
 		native = native && o.IsNative()
 		tagged = tagged || o.Answer.Position != nil && o.Answer.Position.Incarnation != 0
 		refusesNumbers = refusesNumbers || o.Answer.Code == op.StaleSequence || o.Answer.Code == op.SessionExpired
@@ -46,16 +46,16 @@ func (c *Contract) withProtocol(r broker.Rules, h *History, ops []foreign.Op) br
 
 // timesIncomplete reports whether a history uses timestamps but lacks one for some message. A
 // history uses timestamps if any message has one, or if any request queries by time.
-func timesIncomplete(ops []foreign.Op) bool {
+func timesIncomplete(ops []operation.Op) bool {
 	var timed, untimed bool
 	note := func(t *op.Timestamp) { timed, untimed = timed || t != nil && *t != 0, untimed || t == nil || *t == 0 }
 	for i := range ops {
 		o := &ops[i]
 		a := &o.Answer
-		if timed = timed || o.Ask.Timestamp != nil; o.Outcome != history.Answered || a.Code != op.OK {
+		if timed = timed || o.Ask.Timestamp != nil; o.Outcome != operation.Answered || a.Code != op.OK {
 			continue
 		}
-		if o.F == foreign.Append || o.F == foreign.ListOffsets && o.Ask.Which == op.OffsetForTimestamp && a.Position != nil {
+		if o.F == operation.Append || o.F == operation.ListOffsets && o.Ask.Which == op.OffsetForTimestamp && a.Position != nil {
 			note(a.Timestamp)
 		}
 		for k := range a.Records {
@@ -75,7 +75,7 @@ func (c *Contract) Validate(h *History) error {
 // rules returns the rules against which history h is checked: those of the contract, without the
 // guarantees that the user waived, and with settings such as retention limits.
 func (c *Contract) rules(h *History) (broker.Rules, error) {
-	r := c.base.With(true, c.allowances()...)
+	r := c.weakenedRules()
 	r.NextOffsetCommits, r.DeliveryLimit = c.NextOffsetCommits, *cmp.Or(c.DeliveryLimit, new(DefaultDeliveryLimit))
 	r.ReadsEverything = h.Format == foreign.Jepsen
 	var err error
@@ -127,7 +127,7 @@ func (c *Contract) limits(h *History) (l broker.Limits, err error) {
 
 // prepare returns the inputs for checking history h: the contract's rules and the history's operations.
 // It returns an error if a setting is invalid or the contract does not define one of the operations.
-func (c *Contract) prepare(h *History) (broker.Rules, []foreign.Op, error) {
+func (c *Contract) prepare(h *History) (broker.Rules, []operation.Op, error) {
 	rules, err := c.rules(h)
 	if err != nil {
 		return rules, nil, err
@@ -140,45 +140,4 @@ func (c *Contract) prepare(h *History) (broker.Rules, []foreign.Op, error) {
 		}
 	}
 	return c.withProtocol(rules, h, ops), ops, err
-}
-
-// Accepts returns an error if the contract does not define the operation.
-func (c *Contract) Accepts(o *foreign.Op) error {
-	a := &o.Ask
-	jetStream := c.base.Kind == broker.Stream && !c.base.Cursors
-	switch {
-	case o.F == foreign.NewIncarnation && !c.strict:
-		return errors.New("f: new-incarnation can only be checked under the restart or continue contract")
-	case o.F == foreign.Register, o.F == foreign.NewIncarnation:
-	case !slices.Contains(c.functions, o.F):
-		return fmt.Errorf("f: expected one of %v under %s, got %s", c.functions, c.Name, o.F)
-	case o.F == foreign.Purge && !jetStream && (a.Keep != nil || a.At != nil || a.Subject != ""):
-		return fmt.Errorf("keep, at, subject: a purge under %s supports none of these fields", c.Name)
-	case o.F == foreign.Purge && a.Keep != nil && *a.Keep > 0 && a.At != nil && (a.At.Offset > 0 || c.base.Opaque):
-		return errors.New("keep, at: a purge can have only one of these fields")
-	case o.F == foreign.CreateConsumer && (a.Which == op.OffsetForTimestamp || a.Which == op.LatestOffset && a.At != nil):
-		return errors.New("which, at: a consumer begins at a position, or else at earliest or latest")
-	case o.F == foreign.Poll && a.AutoCommit && a.Key == "":
-		return errors.New("key: a poll with auto_commit needs the consumer")
-	}
-	err := cmp.Or(c.acceptsPosition(a.At), c.acceptsPosition(a.Expected), c.acceptsPosition(o.Answer.Position), c.acceptsPosition(o.Answer.Agreed))
-	for i := range o.Answer.Records {
-		err = cmp.Or(err, c.acceptsPosition(o.Answer.Records[i].At))
-	}
-	return err
-}
-
-func (c *Contract) acceptsPosition(at *foreign.Position) error {
-	switch {
-	case at != nil && c.base.Opaque && at.Offset < 0:
-		return fmt.Errorf("position %s: %s has no negative positions", at, c.Name)
-	case c.base.Opaque:
-	case at != nil && at.Opaque():
-		return fmt.Errorf("position %q: expected a number under %s; only the contract %s has opaque positions", foreign.Printable(at.String()), c.Name, foreign.OpaqueContract)
-	case at != nil && at.Entry() && c.base.Kind == broker.Log:
-		return fmt.Errorf("position: expected a number or i<incarnation>:g<generation>:<offset>, got the entry %s of a ledger", at)
-	case !broker.InRange(at):
-		return fmt.Errorf("position %s is out of range: offsets must be below 2^62, ledgers below 2^36 and entries below 2^26", at)
-	}
-	return nil
 }

@@ -10,10 +10,9 @@ import (
 	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // The queue model treats the messages that a purge removed before anyone received them as
@@ -23,22 +22,22 @@ func TestWhatNobodyNamesIsAlike(t *testing.T) {
 	c, err := Find("rabbitmq")
 	require.NoError(t, err)
 	ops := live(&queueWorld{held: map[string][]op.Payload{}}, rand.New(rand.NewPCG(1, 1)), 16, 5000, 0)
-	judged := func(ops []foreign.Op) verdict.Result {
+	judged := func(ops []operation.Op) verdict.Result {
 		rep, err := c.Judge(context.Background(), &History{Foreign: ops}, Options{})
 		require.NoError(t, err)
 		return rep.Total
 	}
 	require.Equal(t, verdict.Pass, judged(ops).Verdict)
 
-	message := func(at int64, p op.Payload) foreign.Op {
-		return foreign.Op{Process: int(at), F: foreign.Append, Ask: foreign.Ask{Payloads: []op.Payload{p}}, Outcome: history.Answered, Call: at, Return: 100 + at, Line: int(at)}
+	message := func(at int64, p op.Payload) operation.Op {
+		return operation.Op{Process: int(at), F: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{p}}, Outcome: operation.Answered, Call: at, Return: 100 + at, Line: int(at)}
 	}
-	var many []foreign.Op
+	var many []operation.Op
 	for i := range int64(12) {
 		many = append(many, message(i+1, op.Payload(rune('a'+i))))
 	}
-	purge := func(count int) foreign.Op {
-		return foreign.Op{F: foreign.Purge, Outcome: history.Answered, Call: 200, Return: 201, Line: 90, Answer: foreign.Answer{Count: number(count)}}
+	purge := func(count int) operation.Op {
+		return operation.Op{F: operation.Purge, Outcome: operation.Answered, Call: 200, Return: 201, Line: 90, Answer: operation.Answer{Count: number(count)}}
 	}
 	require.Equal(t, verdict.Pass, judged(append(many, purge(12))).Verdict)
 	require.Equal(t, verdict.Fail, judged(append(many, purge(11))).Verdict)
@@ -47,20 +46,20 @@ func TestWhatNobodyNamesIsAlike(t *testing.T) {
 // fifo is the state of a plain FIFO queue, which keeps its messages in one definite order.
 type fifo struct{ returned, ready, held []op.Payload }
 
-func (q fifo) step(o *foreign.Op) (bool, fifo) {
+func (q fifo) step(o *operation.Op) (bool, fifo) {
 	q = fifo{slices.Clone(q.returned), slices.Clone(q.ready), slices.Clone(q.held)}
 	key, size := op.Payload(o.Ask.Key), len(q.returned)+len(q.ready)
 	switch {
-	case o.F == foreign.Append:
+	case o.F == operation.Append:
 		q.ready = append(q.ready, o.Ask.Payloads...)
-	case o.F == foreign.Purge:
+	case o.F == operation.Purge:
 		return int(*o.Answer.Count) == size, fifo{held: q.held}
-	case o.F != foreign.Poll:
+	case o.F != operation.Poll:
 		i := slices.Index(q.held, key+o.Ask.Payloads[0])
 		if i < 0 {
 			return false, q
 		}
-		if q.held = slices.Delete(q.held, i, i+1); o.F == foreign.Return {
+		if q.held = slices.Delete(q.held, i, i+1); o.F == operation.Return {
 			q.returned = append(q.returned, o.Ask.Payloads...)
 		}
 	case size == 0 || len(o.Answer.Records) == 0:
@@ -82,9 +81,9 @@ func (q fifo) step(o *foreign.Op) (bool, fifo) {
 // singleGets is a simulated queue whose polls each ask for one message.
 type singleGets struct{ world }
 
-func (w singleGets) pick(r *rand.Rand, n int) foreign.Op {
+func (w singleGets) pick(r *rand.Rand, n int) operation.Op {
 	o := w.world.pick(r, n)
-	if o.F == foreign.Poll {
+	if o.F == operation.Poll {
 		o.Ask.Max = number(1)
 	}
 	return o
@@ -95,7 +94,7 @@ func (w singleGets) pick(r *rand.Rand, n int) foreign.Op {
 func TestQueueModelIsFIFO(t *testing.T) {
 	plain := porcupine.Model{
 		Init:  func() any { return fifo{} },
-		Step:  func(state, input, _ any) (bool, any) { return state.(fifo).step(input.(*foreign.Op)) },
+		Step:  func(state, input, _ any) (bool, any) { return state.(fifo).step(input.(*operation.Op)) },
 		Equal: func(a, b any) bool { return fmt.Sprint(a) == fmt.Sprint(b) },
 	}
 	c, count := find(t, "rabbitmq"), map[bool]uint64{}

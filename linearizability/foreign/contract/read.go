@@ -9,6 +9,7 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/model/broker"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // History is a history that was read from one file or merged from several.
@@ -17,9 +18,10 @@ type History struct {
 	Format foreign.Format
 	// Foreign holds the operations. Only the deprecated Read and ReadMerged may store them in
 	// Ours instead.
-	Foreign []foreign.Op
-	Ours    []history.Op
-	Notes   []NotJudged // what the reader ignored or skipped
+	Foreign []operation.Op
+	//lint:ignore SA1019 the field is released with this type
+	Ours  []history.Op
+	Notes []NotJudged // what the reader ignored or skipped
 	// Declared is the contract that the file names for itself, or nil.
 	Declared *history.Declaration
 	// Excerpt says which operations the file lacks.
@@ -84,7 +86,9 @@ func (h *History) TimeText(instant int64) string { return h.source.TimeText(inst
 
 // WriteWithTimes writes operations as JSON lines. Their call and return times are the timestamps
 // that the input history recorded, not the logical times that the checker uses.
-func (h *History) WriteWithTimes(w io.Writer, ops []foreign.Op) error { return h.source.Write(w, ops) }
+func (h *History) WriteWithTimes(w io.Writer, ops []operation.Op) error {
+	return h.source.Write(w, ops)
+}
 
 // delayed returns a function that adds a delay to a logical time, an event's rank in the history.
 // The delay is measured by the history's recorded timestamps, and the result is the rank of the
@@ -93,13 +97,13 @@ func (h *History) delayed(by string) (func(instant int64) int64, error) { return
 
 // Operations returns the history's operations in the broker-independent form. If a deprecated
 // reader stored them in the form of purgelab's own replicas (h.Ours), it converts them.
-func (h *History) Operations() []foreign.Op {
+func (h *History) Operations() []operation.Op {
 	if h.Ours == nil {
 		return h.Foreign
 	}
-	ops := make([]foreign.Op, len(h.Ours))
+	ops := make([]operation.Op, len(h.Ours))
 	for i := range ops {
-		ops[i] = foreign.OfNative(&h.Ours[i])
+		ops[i] = h.Ours[i].Operation()
 	}
 	return ops
 }

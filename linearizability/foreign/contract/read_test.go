@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
+	"purgelab/model/operation"
 )
 
 func readInputs(names ...string) (*History, error) {
@@ -154,7 +154,7 @@ func TestDelayedInstants(t *testing.T) {
 		later, err := h.delayed(x.by)
 		require.NoError(t, err)
 		require.Equal(t, x.want, h.TimeText(later(h.Foreign[0].Call)))
-		require.EqualValues(t, history.Never, later(history.Never))
+		require.EqualValues(t, operation.Never, later(operation.Never))
 		_, err = h.delayed(x.wrongUnit)
 		require.Error(t, err)
 	}

@@ -7,24 +7,24 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/broker"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
 // truncatingWorld simulates Pulsar, with three times the usual number of purges.
 type truncatingWorld struct{ *streamWorld }
 
-func (w truncatingWorld) pick(r *rand.Rand, n int) (o foreign.Op) {
+func (w truncatingWorld) pick(r *rand.Rand, n int) (o operation.Op) {
 	for range 3 {
-		if o = w.streamWorld.pick(r, n); o.F == foreign.Purge {
+		if o = w.streamWorld.pick(r, n); o.F == operation.Purge {
 			break
 		}
 	}
 	return o
 }
 
-func pulsarProblem(t *testing.T, ops []foreign.Op) *broker.Partition {
+func pulsarProblem(t *testing.T, ops []operation.Op) *broker.Partition {
 	c := find(t, "pulsar")
 	rules, err := c.rules(&History{})
 	require.NoError(t, err)
@@ -36,7 +36,7 @@ func pulsarProblem(t *testing.T, ops []foreign.Op) *broker.Partition {
 func unordered(p *broker.Partition) (free *search.Problem, changed bool) {
 	free = &search.Problem{Model: p.Model, Steps: slices.Clone(p.Steps)}
 	for i := range free.Steps {
-		if s := &free.Steps[i]; p.Ops[s.Op].F == foreign.Purge && s.After > 0 {
+		if s := &free.Steps[i]; p.Ops[s.Op].F == operation.Purge && s.After > 0 {
 			s.After, changed = 0, true
 		}
 	}

@@ -9,21 +9,22 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/model"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // world is a simple, independent implementation of a correct broker, for generating histories. The
 // method pick chooses an operation, sees is called when a purge reads the log's end, and does is
 // called when the operation takes effect.
 type world interface {
-	pick(r *rand.Rand, n int) foreign.Op
-	sees(o *foreign.Op)
-	does(o *foreign.Op, r *rand.Rand)
+	pick(r *rand.Rand, n int) operation.Op
+	sees(o *operation.Op)
+	does(o *operation.Op, r *rand.Rand)
 }
 
 // live runs random clients against a simulated broker and returns their history. Some operations
 // get an unknown outcome, and some of those never take effect.
-func live(w world, r *rand.Rand, clients, count int, unknown float64) []foreign.Op {
-	var ops []foreign.Op
+func live(w world, r *rand.Rand, clients, count int, unknown float64) []operation.Op {
+	var ops []operation.Op
 	stage := make([]int, clients) // 0 idle, then: called, seen, done
 	at := make([]int, clients)
 	lost := make([]bool, clients)
@@ -39,7 +40,7 @@ func live(w world, r *rand.Rand, clients, count int, unknown float64) []foreign.
 		now++
 		if stage[c] == 0 {
 			o := w.pick(r, len(ops))
-			o.Process, o.Call, o.Return, o.Line = c, now, history.Never, len(ops)+1
+			o.Process, o.Call, o.Return, o.Line = c, now, operation.Never, len(ops)+1
 			ops = append(ops, o)
 			at[c], stage[c], lost[c] = len(ops)-1, 1, r.Float64() < unknown
 			continue
@@ -55,11 +56,11 @@ func live(w world, r *rand.Rand, clients, count int, unknown float64) []foreign.
 		default:
 			stage[c] = 0
 			if lost[c] {
-				o.Outcome, o.Answer = history.Unknown, foreign.Answer{}
+				o.Outcome, o.Answer = operation.Unknown, operation.Answer{}
 			} else {
-				o.Outcome, o.Return = history.Answered, now
-				if o.F == foreign.Poll && o.Answer.Records == nil {
-					o.Answer.Records = []foreign.Record{}
+				o.Outcome, o.Return = operation.Answered, now
+				if o.F == operation.Poll && o.Answer.Records == nil {
+					o.Answer.Records = []operation.Record{}
 				}
 			}
 		}
@@ -80,39 +81,39 @@ type streamWorld struct {
 	full    bool // the ledger of the last message is closed
 	exact   bool
 	start   int64 // if exact
-	last    foreign.Position
-	log     []foreign.Record
+	last    operation.Position
+	log     []operation.Record
 	subject map[op.Payload]string
-	cursors map[string]foreign.Position // the last one passed
-	ends    map[int]foreign.Position
+	cursors map[string]operation.Position // the last one passed
+	ends    map[int]operation.Position
 }
 
 func newStreamWorld(ledgers bool) *streamWorld {
-	w := &streamWorld{ledgers: ledgers, subject: map[op.Payload]string{}, cursors: map[string]foreign.Position{}, ends: map[int]foreign.Position{}}
-	w.last = *foreign.At(0)
+	w := &streamWorld{ledgers: ledgers, subject: map[op.Payload]string{}, cursors: map[string]operation.Position{}, ends: map[int]operation.Position{}}
+	w.last = *operation.At(0)
 	if ledgers {
 		w.last.Ledger = 3
 	}
 	return w
 }
 
-func (w *streamWorld) pick(r *rand.Rand, n int) foreign.Op {
+func (w *streamWorld) pick(r *rand.Rand, n int) operation.Op {
 	key := fmt.Sprintf("c%d", r.IntN(2))
 	switch k := r.IntN(10); {
 	case k < 4:
-		return foreign.Op{F: foreign.Append, Ask: foreign.Ask{Payloads: payload(n), Subject: string("ab"[r.IntN(2)])}}
+		return operation.Op{F: operation.Append, Ask: operation.Ask{Payloads: payload(n), Subject: string("ab"[r.IntN(2)])}}
 	case k < 6:
 		if !w.ledgers && r.IntN(3) == 0 {
-			return foreign.Op{F: foreign.ListOffsets, Ask: foreign.Ask{Which: op.Which(r.IntN(2))}}
+			return operation.Op{F: operation.ListOffsets, Ask: operation.Ask{Which: op.Which(r.IntN(2))}}
 		}
-		return foreign.Op{F: foreign.Poll, Ask: foreign.Ask{Strategy: op.First, Max: number(1 + r.IntN(3))}}
+		return operation.Op{F: operation.Poll, Ask: operation.Ask{Strategy: op.First, Max: number(1 + r.IntN(3))}}
 	case k < 8:
-		return foreign.Op{F: foreign.Poll, Ask: foreign.Ask{Key: key, Max: number(1 + r.IntN(2)), AutoCommit: r.IntN(3) > 0}}
+		return operation.Op{F: operation.Poll, Ask: operation.Ask{Key: key, Max: number(1 + r.IntN(2)), AutoCommit: r.IntN(3) > 0}}
 	}
-	o := foreign.Op{F: foreign.Purge}
+	o := operation.Op{F: operation.Purge}
 	switch k := r.IntN(4); {
 	case w.exact && k > 1:
-		return foreign.Op{F: foreign.DeleteRecords, Ask: foreign.Ask{At: foreign.At(int64(r.IntN(7) - 1))}}
+		return operation.Op{F: operation.DeleteRecords, Ask: operation.Ask{At: operation.At(int64(r.IntN(7) - 1))}}
 	case w.exact:
 	case w.ledgers && k < 2:
 		o.Ask.Key = key
@@ -122,25 +123,25 @@ func (w *streamWorld) pick(r *rand.Rand, n int) foreign.Op {
 	case k == 2:
 		o.Ask.Keep = number(r.IntN(3))
 	case k == 3:
-		o.Ask.At = foreign.At(int64(r.IntN(8)))
+		o.Ask.At = operation.At(int64(r.IntN(8)))
 	}
 	return o
 }
 
-func (w *streamWorld) sees(o *foreign.Op) { w.ends[o.Line] = w.last }
+func (w *streamWorld) sees(o *operation.Op) { w.ends[o.Line] = w.last }
 
-func (w *streamWorld) does(o *foreign.Op, r *rand.Rand) {
+func (w *streamWorld) does(o *operation.Op, r *rand.Rand) {
 	switch o.F {
-	case foreign.Append:
+	case operation.Append:
 		if w.last.Offset++; w.full {
-			w.last = foreign.Position{Ledger: w.last.Ledger + 1}
+			w.last = operation.Position{Ledger: w.last.Ledger + 1}
 		}
 		w.full = w.ledgers && r.IntN(5) == 0
 		p := w.last
-		w.log = append(w.log, foreign.Record{At: &p, Payload: o.Ask.Payloads[0]})
+		w.log = append(w.log, operation.Record{At: &p, Payload: o.Ask.Payloads[0]})
 		w.subject[o.Ask.Payloads[0]] = o.Ask.Subject
 		o.Answer.Position = &p
-	case foreign.Poll:
+	case operation.Poll:
 		for _, m := range w.log {
 			if passed, ok := w.cursors[o.Ask.Key]; o.Ask.Key != "" && ok && m.At.Compare(passed) <= 0 || len(o.Answer.Records) == int(*o.Ask.Max) {
 				continue
@@ -149,27 +150,27 @@ func (w *streamWorld) does(o *foreign.Op, r *rand.Rand) {
 		}
 		if k := o.Ask.Key; k != "" {
 			if _, ok := w.cursors[k]; !ok {
-				w.cursors[k] = foreign.Position{Ledger: -1, Offset: -9}
+				w.cursors[k] = operation.Position{Ledger: -1, Offset: -9}
 			}
 			if n := len(o.Answer.Records); n > 0 && o.Ask.AutoCommit {
 				w.cursors[k] = *o.Answer.Records[n-1].At
 			}
 		}
-	case foreign.ListOffsets:
+	case operation.ListOffsets:
 		end := w.last.Next()
 		switch o.Answer.Position = &end; {
 		case o.Ask.Which == op.LatestOffset:
 		case w.exact:
-			o.Answer.Position = foreign.At(w.start)
+			o.Answer.Position = operation.At(w.start)
 		case len(w.log) > 0:
 			o.Answer.Position = w.log[0].At
 		}
-	case foreign.DeleteRecords:
+	case operation.DeleteRecords:
 		w.delete(o)
-	case foreign.Purge:
+	case operation.Purge:
 		if w.exact {
 			c := *o
-			c.Ask.At = foreign.At(-1)
+			c.Ask.At = operation.At(-1)
 			w.delete(&c)
 			o.Answer = c.Answer
 			return
@@ -179,22 +180,22 @@ func (w *streamWorld) does(o *foreign.Op, r *rand.Rand) {
 }
 
 // delete executes Kafka's DeleteRecords.
-func (w *streamWorld) delete(o *foreign.Op) {
+func (w *streamWorld) delete(o *operation.Op) {
 	at, end := *o.Ask.At, w.last.Next()
 	if at.Offset == -1 {
 		at = end
 	}
 	if at.Compare(end) > 0 {
 		low, high := w.start, end.Offset
-		o.Answer = foreign.Answer{Code: op.OffsetOutOfRange, Start: &low, End: &high}
+		o.Answer = operation.Answer{Code: op.OffsetOutOfRange, Start: &low, End: &high}
 		return
 	}
-	w.log = slices.DeleteFunc(w.log, func(m foreign.Record) bool { return m.At.Compare(at) < 0 })
+	w.log = slices.DeleteFunc(w.log, func(m operation.Record) bool { return m.At.Compare(at) < 0 })
 	w.start = max(w.start, at.Offset)
-	o.Answer.Position = foreign.At(w.start)
+	o.Answer.Position = operation.At(w.start)
 }
 
-func (w *streamWorld) purge(o *foreign.Op) {
+func (w *streamWorld) purge(o *operation.Op) {
 	end := w.ends[o.Line]
 	if w.ledgers {
 		if _, ok := w.cursors[o.Ask.Key]; !ok && o.Ask.Key != "" {
@@ -210,24 +211,24 @@ func (w *streamWorld) purge(o *foreign.Op) {
 			}
 		}
 		if o.Ask.Key == "" {
-			w.log = slices.DeleteFunc(w.log, func(m foreign.Record) bool {
+			w.log = slices.DeleteFunc(w.log, func(m operation.Record) bool {
 				return (m.At.Ledger < w.last.Ledger || w.full) && m.At.Compare(low) <= 0
 			})
 		}
 		return
 	}
-	about := func(m foreign.Record) bool { return o.Ask.Subject == "" || w.subject[m.Payload] == o.Ask.Subject }
+	about := func(m operation.Record) bool { return o.Ask.Subject == "" || w.subject[m.Payload] == o.Ask.Subject }
 	before := len(w.log)
 	switch {
 	case o.Ask.Keep != nil:
 		w.log = w.log[max(0, len(w.log)-int(*o.Ask.Keep)):]
 	case o.Ask.At != nil && o.Ask.At.Offset > 0:
-		w.log = slices.DeleteFunc(w.log, func(m foreign.Record) bool { return m.At.Compare(*o.Ask.At) < 0 })
+		w.log = slices.DeleteFunc(w.log, func(m operation.Record) bool { return m.At.Compare(*o.Ask.At) < 0 })
 		if o.Ask.At.Offset > w.last.Offset+1 {
 			w.last.Offset = o.Ask.At.Offset - 1
 		}
 	default:
-		w.log = slices.DeleteFunc(w.log, func(m foreign.Record) bool { return m.At.Compare(end) <= 0 && about(m) })
+		w.log = slices.DeleteFunc(w.log, func(m operation.Record) bool { return m.At.Compare(end) <= 0 && about(m) })
 	}
 	o.Answer.Count = number(before - len(w.log))
 }
@@ -239,40 +240,40 @@ type queueWorld struct {
 	held  map[string][]op.Payload
 }
 
-func (w *queueWorld) pick(r *rand.Rand, n int) foreign.Op {
+func (w *queueWorld) pick(r *rand.Rand, n int) operation.Op {
 	key := fmt.Sprintf("c%d", r.IntN(2))
 	switch k := r.IntN(10); {
 	case k < 4:
-		return foreign.Op{F: foreign.Append, Ask: foreign.Ask{Payloads: payload(n)}}
+		return operation.Op{F: operation.Append, Ask: operation.Ask{Payloads: payload(n)}}
 	case k < 7:
-		return foreign.Op{F: foreign.Poll, Ask: foreign.Ask{Key: key, Max: number(1 + r.IntN(2)), AutoCommit: r.IntN(4) == 0}}
+		return operation.Op{F: operation.Poll, Ask: operation.Ask{Key: key, Max: number(1 + r.IntN(2)), AutoCommit: r.IntN(4) == 0}}
 	case k < 9 && len(w.held[key]) > 0:
-		o := foreign.Op{F: []string{foreign.Settle, foreign.Return}[r.IntN(2)], Ask: foreign.Ask{Key: key, Payloads: w.held[key][:1]}}
+		o := operation.Op{F: []string{operation.Settle, operation.Return}[r.IntN(2)], Ask: operation.Ask{Key: key, Payloads: w.held[key][:1]}}
 		w.held[key] = slices.Clone(w.held[key][1:]) // nobody else asks for it
 		return o
 	}
-	return foreign.Op{F: foreign.Purge}
+	return operation.Op{F: operation.Purge}
 }
 
-func (w *queueWorld) sees(*foreign.Op) {}
+func (w *queueWorld) sees(*operation.Op) {}
 
-func (w *queueWorld) does(o *foreign.Op, _ *rand.Rand) {
+func (w *queueWorld) does(o *operation.Op, _ *rand.Rand) {
 	switch o.F {
-	case foreign.Append:
+	case operation.Append:
 		w.ready = append(w.ready, o.Ask.Payloads...)
-	case foreign.Poll:
+	case operation.Poll:
 		n := min(len(w.ready), int(*o.Ask.Max))
 		for _, p := range w.ready[:n] {
-			o.Answer.Records = append(o.Answer.Records, foreign.Record{Payload: p})
+			o.Answer.Records = append(o.Answer.Records, operation.Record{Payload: p})
 			if !o.Ask.AutoCommit {
 				w.held[o.Ask.Key] = append(slices.Clip(w.held[o.Ask.Key]), p)
 			}
 		}
 		w.ready, w.back = slices.Clone(w.ready[n:]), max(w.back-n, 0)
-	case foreign.Return:
+	case operation.Return:
 		w.ready = slices.Insert(slices.Clone(w.ready), w.back, o.Ask.Payloads...)
 		w.back += len(o.Ask.Payloads)
-	case foreign.Purge:
+	case operation.Purge:
 		o.Answer.Count = number(len(w.ready))
 		w.ready, w.back = nil, 0
 	}
@@ -293,48 +294,48 @@ func logWorldOf(n model.Numbering, unchecked bool) func() world {
 	return func() world { return &logWorld{model.Semantics{Numbering: n}, model.Init(), unchecked} }
 }
 
-func (w *logWorld) pick(r *rand.Rand, n int) foreign.Op {
-	ask := foreign.Ask{Key: fmt.Sprintf("consumer-%d", r.IntN(2))}
-	at := foreign.At(r.Int64N(int64(w.state.End()) + 2))
+func (w *logWorld) pick(r *rand.Rand, n int) operation.Op {
+	ask := operation.Ask{Key: fmt.Sprintf("consumer-%d", r.IntN(2))}
+	at := operation.At(r.Int64N(int64(w.state.End()) + 2))
 	switch k := r.IntN(20); {
 	case k < 6:
-		return foreign.Op{F: foreign.Append, Ask: foreign.Ask{Payloads: append(payload(n), payload(-n-1)...)[:1+r.IntN(2)]}}
+		return operation.Op{F: operation.Append, Ask: operation.Ask{Payloads: append(payload(n), payload(-n-1)...)[:1+r.IntN(2)]}}
 	case k < 12:
 		ask.Strategy, ask.Reset = op.Strategy(r.IntN(4)*r.IntN(2)), op.Reset(r.IntN(3))
 		ask.Max, ask.AutoCommit = number(1+r.IntN(3)), r.IntN(2) == 0
 		if ask.Strategy == op.AtOffset {
 			ask.At = at
 		}
-		return foreign.Op{F: foreign.Poll, Ask: ask}
+		return operation.Op{F: operation.Poll, Ask: ask}
 	case k < 14 && (!w.unchecked || at.Offset < int64(w.state.End())):
 		ask.At = at
-		return foreign.Op{F: foreign.StoreBookmark, Ask: ask}
+		return operation.Op{F: operation.StoreBookmark, Ask: ask}
 	case k < 16:
-		return foreign.Op{F: foreign.GetBookmark, Ask: ask}
+		return operation.Op{F: operation.GetBookmark, Ask: ask}
 	case k == 16:
-		return foreign.Op{F: foreign.DeleteBookmark, Ask: ask}
+		return operation.Op{F: operation.DeleteBookmark, Ask: ask}
 	case k == 17:
-		return foreign.Op{F: foreign.ListOffsets, Ask: foreign.Ask{Which: op.Which(r.IntN(2))}}
+		return operation.Op{F: operation.ListOffsets, Ask: operation.Ask{Which: op.Which(r.IntN(2))}}
 	case k == 18:
-		return foreign.Op{F: foreign.DeleteRecords, Ask: foreign.Ask{At: foreign.At(at.Offset - r.Int64N(2))}}
+		return operation.Op{F: operation.DeleteRecords, Ask: operation.Ask{At: operation.At(at.Offset - r.Int64N(2))}}
 	}
-	return foreign.Op{F: foreign.Purge}
+	return operation.Op{F: operation.Purge}
 }
 
-func (w *logWorld) sees(*foreign.Op) {}
+func (w *logWorld) sees(*operation.Op) {}
 
-func (w *logWorld) does(o *foreign.Op, _ *rand.Rand) {
-	request := foreign.ToNative([]foreign.Op{*o})[0].Request
+func (w *logWorld) does(o *operation.Op, _ *rand.Rand) {
+	request := foreign.ToNative([]operation.Op{*o})[0].Request
 	var reply op.Reply
 	w.state, reply = w.sem.Step(w.state, request, model.Choice{})
 	o.Answer.Code = reply.Code
 	if history.HasPosition(request.Kind, &reply) {
-		o.Answer.Position = foreign.At(int64(reply.Position.Offset))
+		o.Answer.Position = operation.At(int64(reply.Position.Offset))
 	}
-	if o.F == foreign.GetBookmark {
+	if o.F == operation.GetBookmark {
 		o.Answer.Found = &reply.Found
 	}
 	for _, m := range reply.Records {
-		o.Answer.Records = append(o.Answer.Records, foreign.Record{Payload: m.Payload})
+		o.Answer.Records = append(o.Answer.Records, operation.Record{Payload: m.Payload})
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/model/excerpt"
 )
 
 // Kind is the type of an EDN or JSON value.

@@ -5,11 +5,10 @@ import (
 	"context"
 	"slices"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -112,7 +111,7 @@ func firstViolation(ctx context.Context, p *broker.Partition, deadEnd broker.Vio
 func shortestFailingPrefix(ctx context.Context, p *broker.Partition, from int32, budget search.Limits) (prefix *broker.Partition, last int32, certain bool) {
 	var replies []int32
 	for i := range int32(len(p.Ops)) {
-		if o := &p.Ops[i]; o.Outcome == history.Answered && o.Return >= p.Ops[from].Return {
+		if o := &p.Ops[i]; o.Outcome == operation.Answered && o.Return >= p.Ops[from].Return {
 			replies = append(replies, i)
 		}
 	}
@@ -137,14 +136,14 @@ func shortestFailingPrefix(ctx context.Context, p *broker.Partition, from int32,
 
 // until returns a copy of the history truncated at the given time. Operations in flight at that
 // time get an unknown outcome. Later ones become no-ops, so that all operations keep their indexes.
-func until(ops []foreign.Op, instant int64) []foreign.Op {
+func until(ops []operation.Op, instant int64) []operation.Op {
 	ops = slices.Clone(ops)
 	for i := range ops {
 		switch o := &ops[i]; {
 		case o.Call > instant:
-			*o = foreign.Op{F: foreign.ListOffsets, Partition: o.Partition, Outcome: history.NoEffect, Call: o.Call, Return: o.Call}
-		case o.Return > instant && o.Outcome != history.NoEffect && o.F != foreign.NewIncarnation:
-			o.Outcome, o.Return, o.Answer = history.Unknown, history.Never, foreign.Answer{}
+			*o = operation.Op{F: operation.ListOffsets, Partition: o.Partition, Outcome: operation.NoEffect, Call: o.Call, Return: o.Call}
+		case o.Return > instant && o.Outcome != operation.NoEffect && o.F != operation.NewIncarnation:
+			o.Outcome, o.Return, o.Answer = operation.Unknown, operation.Never, operation.Answer{}
 		}
 	}
 	return ops
@@ -152,7 +151,7 @@ func until(ops []foreign.Op, instant int64) []foreign.Op {
 
 // merge adds violation v to a list, unless it duplicates an entry. Two violations are duplicates if
 // they are of the same class, such as lost append, or involve the same append or wrong reply.
-func merge(ops []foreign.Op, list []Violation, v Violation) []Violation {
+func merge(ops []operation.Op, list []Violation, v Violation) []Violation {
 	last := decisive(&v.Violation)
 	if purge := &ops[last]; v.Class == broker.WrongCount {
 		// A purge that cannot be linearized also fails the correct reads that saw its effect.
@@ -169,9 +168,9 @@ func merge(ops []foreign.Op, list []Violation, v Violation) []Violation {
 }
 
 // isKnown reports whether a list has a violation with the same class or the same cause.
-func isKnown(ops []foreign.Op, list []Violation, v *broker.Violation) bool {
+func isKnown(ops []operation.Op, list []Violation, v *broker.Violation) bool {
 	return slices.ContainsFunc(list, func(w Violation) bool {
-		sameMessage := slices.ContainsFunc(v.Ops, func(i int32) bool { return ops[i].F == foreign.Append && slices.Contains(w.Ops, i) })
+		sameMessage := slices.ContainsFunc(v.Ops, func(i int32) bool { return ops[i].F == operation.Append && slices.Contains(w.Ops, i) })
 		sameReply := slices.Contains(w.Ops, decisive(v)) || slices.Contains(v.Ops, decisive(&w.Violation))
 		return w.Class != "" && (w.Class == v.Class || sameMessage || sameReply)
 	})
@@ -181,11 +180,11 @@ func isKnown(ops []foreign.Op, list []Violation, v *broker.Violation) bool {
 // violations. It erases the reply of the given incorrect operation, and the replies to similar
 // requests. It returns false if that operation changes state that all consumers share, because the
 // state would then be unknown.
-func withoutRepliesLike(p *broker.Partition, wrong *foreign.Op) ([]foreign.Op, bool) {
+func withoutRepliesLike(p *broker.Partition, wrong *operation.Op) ([]operation.Op, bool) {
 	keyed := p.Kind != broker.Queue && wrong.Ask.Key != ""
-	counted := wrong.F == foreign.Purge && wrong.Answer.Count != nil
-	empty := wrong.F == foreign.Poll && len(wrong.Answer.Records) == 0
-	reads := wrong.F == foreign.ListOffsets || wrong.F == foreign.Poll && (p.Kind != broker.Queue || empty) || wrong.Answer.Code != op.OK
+	counted := wrong.F == operation.Purge && wrong.Answer.Count != nil
+	empty := wrong.F == operation.Poll && len(wrong.Answer.Records) == 0
+	reads := wrong.F == operation.ListOffsets || wrong.F == operation.Poll && (p.Kind != broker.Queue || empty) || wrong.Answer.Code != op.OK
 	if !keyed && !counted && !reads || p.Protocol && wrong.Ask.Session != 0 && wrong.Answer.Code != op.OK {
 		return nil, false
 	}
@@ -197,8 +196,8 @@ func withoutRepliesLike(p *broker.Partition, wrong *foreign.Op) ([]foreign.Op, b
 		switch {
 		case counted:
 			o.Answer.Count = nil
-		case keyed && o.Ask.Key == wrong.Ask.Key && o.F != foreign.Append && o.F != foreign.Purge, !keyed && alike:
-			o.Outcome, o.Answer = history.NoEffect, foreign.Answer{}
+		case keyed && o.Ask.Key == wrong.Ask.Key && o.F != operation.Append && o.F != operation.Purge, !keyed && alike:
+			o.Outcome, o.Answer = operation.NoEffect, operation.Answer{}
 		}
 	}
 	return ops, true

@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -104,7 +103,7 @@ func unexplained(reply int32, certain bool) Violation {
 // edit is a what-if change to a subset of a history's operations, or to the rules for checking them. It
 // is used to test whether a violation survives the change. The callback find takes an operation's index
 // in the full history, and returns the copy to modify, or nil if it is not in the subset.
-type edit func(rules *broker.Rules, find func(int32) *foreign.Op)
+type edit func(rules *broker.Rules, find func(int32) *operation.Op)
 
 // check decides whether a subset of the history's operations is linearizable. The slice cited holds
 // their indexes, sorted. The kind argument says what sort of operations the subset may omit, so
@@ -113,13 +112,13 @@ func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdi
 	if v.steps > verifierSteps {
 		return verdict.Undecided, nil
 	}
-	rules, ops := v.Rules, make([]foreign.Op, len(cited))
+	rules, ops := v.Rules, make([]operation.Op, len(cited))
 	for n, i := range cited {
 		ops[n] = v.Ops[i]
 	}
 	rules.ReadsEverything = rules.ReadsEverything && v.found.Class == broker.LostWrite
 	if change != nil {
-		change(&rules, func(i int32) *foreign.Op {
+		change(&rules, func(i int32) *operation.Op {
 			if n, ok := slices.BinarySearch(cited, i); ok {
 				return &ops[n]
 			}
@@ -179,11 +178,11 @@ func (v *verifier) inContext(cited []int32, kind broker.Excerpt) effect {
 		return remains
 	}
 	others = others[max(len(others)-maxContext, 0):]
-	result, found := v.check(v.Support(slices.Concat(cited, others), kind), kind, func(_ *broker.Rules, find func(int32) *foreign.Op) {
+	result, found := v.check(v.Support(slices.Concat(cited, others), kind), kind, func(_ *broker.Rules, find func(int32) *operation.Op) {
 		for _, i := range others {
 			if o := find(i); o.Ask.Keep != nil && kind == broker.Sparse {
 				// A sparse excerpt may omit the messages that this purge keeps.
-				o.Ask.Keep, o.Outcome, o.Return, o.Answer = nil, history.Unknown, history.Never, foreign.Answer{}
+				o.Ask.Keep, o.Outcome, o.Return, o.Answer = nil, operation.Unknown, operation.Never, operation.Answer{}
 			}
 		}
 	})
@@ -202,7 +201,7 @@ func (v *verifier) inContext(cited []int32, kind broker.Excerpt) effect {
 func (v *verifier) grow(kind broker.Excerpt, horizon int64) (broker.Violation, bool) {
 	var latest []int32
 	for i := int32(len(v.Ops)) - 1; i >= 0 && len(latest) < maxContext; i-- {
-		if v.Ops[i].Call <= horizon && v.Ops[i].Outcome != history.NoEffect && !slices.Contains(v.found.Ops, i) {
+		if v.Ops[i].Call <= horizon && v.Ops[i].Outcome != operation.NoEffect && !slices.Contains(v.found.Ops, i) {
 			latest = append(latest, i)
 		}
 	}
@@ -277,19 +276,19 @@ func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Vi
 	for _, purge := range slices.Backward(candidates[max(len(candidates)-maxCandidates, 0):]) {
 		with := v.Support(citing(f.Ops, purge), kind)
 		_, before := v.check(slices.DeleteFunc(slices.Clone(with), func(i int32) bool { return i == purge }), kind, nil)
-		if len(before) == 0 || v.Ops[decisive(&before[0])].F == foreign.Append {
+		if len(before) == 0 || v.Ops[decisive(&before[0])].F == operation.Append {
 			continue
 		}
 		read := decisive(&before[0])
-		_, after := v.check(with, kind, func(rules *broker.Rules, find func(int32) *foreign.Op) {
+		_, after := v.check(with, kind, func(rules *broker.Rules, find func(int32) *operation.Op) {
 			r, o := find(purge), find(read)
 			rules.AcceptedPurges, o.Call = false, o.Return
-			r.Outcome, r.Return = history.Answered, max(min(r.Return, o.Return-1), r.Call)
+			r.Outcome, r.Return = operation.Answered, max(min(r.Return, o.Return-1), r.Call)
 		})
 		if len(after) == 0 || !v.MayOverlap(purge, read) || after[0].Class == before[0].Class || after[0].Note == before[0].Note || before[0].Class == "" {
 			continue
 		}
-		if f.Ops = citing(f.Ops, purge); v.Ops[purge].Outcome != history.Answered || read != last || f.Class != after[0].Class {
+		if f.Ops = citing(f.Ops, purge); v.Ops[purge].Outcome != operation.Answered || read != last || f.Class != after[0].Class {
 			f.Class = before[0].Class
 		}
 		f.Note = fmt.Sprintf("if the %s had not taken effect, %s; if it had, %s", v.Ops[purge].F, before[0].Note, after[0].Note)
@@ -307,13 +306,13 @@ func (v *verifier) refusedRemoval(f broker.Violation, kind broker.Excerpt) broke
 	since, until, tried := v.Ops[f.Ops[0]].Call, v.Ops[decisive(&f)].Return, 0
 	for i := int32(len(v.Ops)) - 1; i >= 0 && tried < maxCandidates; i-- {
 		o := &v.Ops[i]
-		if !o.Removes() || o.Outcome != history.NoEffect && o.Answer.Code == op.OK || o.Call < since || o.Call > until {
+		if !o.Removes() || o.Outcome != operation.NoEffect && o.Answer.Code == op.OK || o.Call < since || o.Call > until {
 			continue
 		}
 		tried++
-		result, _ := v.check(v.Support(citing(f.Ops, i), kind), kind, func(_ *broker.Rules, find func(int32) *foreign.Op) {
+		result, _ := v.check(v.Support(citing(f.Ops, i), kind), kind, func(_ *broker.Rules, find func(int32) *operation.Op) {
 			r := find(i)
-			r.Outcome, r.Answer, r.Ask.Expected = history.Answered, foreign.Answer{}, nil
+			r.Outcome, r.Answer, r.Ask.Expected = operation.Answered, operation.Answer{}, nil
 		})
 		if result == verdict.Pass {
 			f.Ops, f.Note = citing(f.Ops, i), fmt.Sprintf("%s; the cited %s would explain this, but it was refused", f.Note, o.F)

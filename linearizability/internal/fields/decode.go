@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"purgelab/linearizability/foreign/form"
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/model/excerpt"
 	"purgelab/model/op"
 )
 

@@ -40,6 +40,12 @@ func (p *Pool[T]) New(v T) *T {
 	return out
 }
 
+// Fill points *to at a new zero value, and returns that pointer.
+func (p *Pool[T]) Fill(to **T) *T {
+	*to = &p.Take(1)[0]
+	return *to
+}
+
 // texts copies strings into blocks, so that they do not keep the input buffer alive. It
 // reuses a recent copy, because a payload is usually read soon after it is appended.
 type texts struct {

@@ -71,9 +71,9 @@ func withinEdits(a, b string, n int) bool {
 	return withinEdits(a[1:], b, n-1) || withinEdits(a, b[1:], n-1) || withinEdits(a[1:], b[1:], n-1)
 }
 
-// hasField returns a function that reports whether map v has a field with a given name. The map's
+// HasField returns a function that reports whether map v has a field with a given name. The map's
 // keys are normalized with CanonicalName before the comparison.
-func hasField(v *form.Value) func(string) bool {
+func HasField(v *form.Value) func(string) bool {
 	return func(name string) bool {
 		for i := 0; i < len(v.Items); i += 2 {
 			if CanonicalName(v.Items[i].Text) == name {
@@ -97,7 +97,7 @@ func (d *Decoder) Pick(v *form.Value, known []string, values []*form.Value) (ext
 		switch {
 		case at < 0:
 			extra = true
-			if err := d.IgnoreField(name, known, hasField(v)); err != nil {
+			if err := d.IgnoreField(name, known, HasField(v)); err != nil {
 				return extra, err
 			}
 		case values[at] != nil:

@@ -15,9 +15,9 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Every failing sample, in any format, shrinks to a minimal JSON-lines history that fails for the
@@ -104,13 +104,13 @@ func TestOnlyTheLastAnswerIsWrong(t *testing.T) {
 
 // When a history is cut at an instant, operations still in progress get an unknown outcome.
 func TestCut(t *testing.T) {
-	ops := []foreign.Op{
-		{Call: 1, Return: 2, Outcome: history.Answered, Answer: foreign.Answer{Position: foreign.At(0)}},
-		{Call: 3, Return: 6, Outcome: history.Answered, Answer: foreign.Answer{Position: foreign.At(1)}},
-		{Call: 4, Return: 5, Outcome: history.Answered},
-		{Call: 7, Return: 8, Outcome: history.Answered},
+	ops := []operation.Op{
+		{Call: 1, Return: 2, Outcome: operation.Answered, Answer: operation.Answer{Position: operation.At(0)}},
+		{Call: 3, Return: 6, Outcome: operation.Answered, Answer: operation.Answer{Position: operation.At(1)}},
+		{Call: 4, Return: 5, Outcome: operation.Answered},
+		{Call: 7, Return: 8, Outcome: operation.Answered},
 	}
 	got := cut(ops, []int{0, 1, 3}, 5)
-	require.Equal(t, []foreign.Op{ops[0], {Call: 3, Return: history.Never}}, got)
+	require.Equal(t, []operation.Op{ops[0], {Call: 3, Return: operation.Never}}, got)
 	require.Len(t, cut(ops, []int{0, 1, 3}, 9), 3)
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/ddmin"
 	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Removing an operation can create a false violation: without an acknowledged append, the next
@@ -47,7 +47,7 @@ type Recorded struct {
 type Call struct {
 	Partition    op.Partition
 	Line         int
-	Call, Return int64        // Return is history.Never if the outcome is unknown
+	Call, Return int64        // Return is operation.Never if the outcome is unknown
 	Appends      []op.Payload // payloads that the call tried to append, whatever its outcome
 	Reads        []op.Payload
 }
@@ -113,7 +113,7 @@ func History(ctx context.Context, r *Recorded, o HistoryOptions) (*HistoryResult
 	for i := range r.Calls {
 		ops = append(ops, i)
 	}
-	all, err := r.Judge(ctx, ops, history.Never)
+	all, err := r.Judge(ctx, ops, operation.Never)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +122,7 @@ func History(ctx context.Context, r *Recorded, o HistoryOptions) (*HistoryResult
 		return nil, notWrong(all)
 	}
 	w := &wrong{
-		Recorded: r, partition: all[first].Partition, until: history.Never,
+		Recorded: r, partition: all[first].Partition, until: operation.Never,
 		class: all[first].Class, reason: all[first].Reason, quoted: all[first].Quoted, shown: all[first].Shown, appended: map[op.Payload]bool{},
 	}
 	if out, err := w.support(ctx, all[first]); out != nil || err != nil {
@@ -165,7 +165,7 @@ func (w *wrong) support(ctx context.Context, whole check.Result) (*HistoryResult
 		return nil, nil
 	}
 	v := whole.Violations[first]
-	out := &HistoryResult{Until: history.Never, Before: len(w.Calls), Runs: 1, excerpt: v.Excerpt}
+	out := &HistoryResult{Until: operation.Never, Before: len(w.Calls), Runs: 1, excerpt: v.Excerpt}
 	n := int32(0) // index in the partition
 	for i := range w.Calls {
 		if w.Calls[i].Partition != w.partition {
@@ -211,7 +211,7 @@ func (w *wrong) beginning(ctx context.Context) *left {
 			continue
 		}
 		ops, instants = append(ops, i), append(instants, c.Call)
-		if c.Return != history.Never {
+		if c.Return != operation.Never {
 			instants = append(instants, c.Return)
 		}
 		for _, p := range c.Appends {

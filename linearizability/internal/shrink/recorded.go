@@ -10,6 +10,7 @@ import (
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
 	"purgelab/model/broker"
+	"purgelab/model/operation"
 )
 
 // Record loads a history file for shrinking, to be checked against the broker guarantees in c. It
@@ -25,11 +26,11 @@ func Record(c *contract.Contract, name string, format foreign.Format) (*Recorded
 
 // Events prepares the history of a simulated run for shrinking.
 func Events(c *contract.Contract, name string, events []history.Event) (*Recorded, error) {
-	ops, err := history.Pair(name, events)
+	ops, err := history.Operations(name, events)
 	if err != nil {
 		return nil, err
 	}
-	r, _ := Of(c, &contract.History{Path: name, Format: foreign.Purgelab, Ours: ops})
+	r, _ := Of(c, &contract.History{Path: name, Format: foreign.Purgelab, Foreign: ops})
 	return r, nil
 }
 
@@ -42,7 +43,7 @@ func Of(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *
 	for i := range ops {
 		o := &ops[i]
 		x := Call{Partition: o.Partition, Line: o.Line, Call: o.Call, Return: o.Return}
-		if o.F == foreign.Append {
+		if o.F == operation.Append {
 			x.Appends = o.Ask.Payloads
 		}
 		for k := range o.Answer.Records {
@@ -74,15 +75,15 @@ func Of(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *
 
 // cut returns the operations with the given indexes, truncated at the given time. It drops the
 // operations invoked later, and gives those still in flight an unknown outcome.
-func cut(ops []foreign.Op, left []int, until int64) []foreign.Op {
-	var out []foreign.Op
+func cut(ops []operation.Op, left []int, until int64) []operation.Op {
+	var out []operation.Op
 	for _, i := range left {
 		o := ops[i]
 		if o.Call > until {
 			continue
 		}
 		if o.Return > until {
-			o.Outcome, o.Return, o.Answer = history.Unknown, history.Never, foreign.Answer{}
+			o.Outcome, o.Return, o.Answer = operation.Unknown, operation.Never, operation.Answer{}
 		}
 		out = append(out, o)
 	}

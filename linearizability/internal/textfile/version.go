@@ -3,7 +3,7 @@ package textfile
 import (
 	"fmt"
 
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/model/excerpt"
 )
 
 // VersionField names the format version in histories, plans, workloads, scenarios,

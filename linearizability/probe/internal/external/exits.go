@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/internal/excerpt"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/excerpt"
+	"purgelab/model/operation"
 )
 
 const (
@@ -55,17 +55,17 @@ func (e *exits) note(kind string, responded bool) bool {
 }
 
 // kindOf names a request without its arguments, such as "poll offset" or "purge keep".
-func kindOf(o *foreign.Op) string {
+func kindOf(o *operation.Op) string {
 	switch ask := &o.Ask; {
-	case o.F == foreign.Poll && ask.AutoCommit:
+	case o.F == operation.Poll && ask.AutoCommit:
 		return "poll with auto_commit"
-	case o.F == foreign.Poll:
+	case o.F == operation.Poll:
 		return "poll " + ask.Strategy.String()
-	case o.F == foreign.ListOffsets:
+	case o.F == operation.ListOffsets:
 		return "list-offsets " + ask.Which.String()
-	case o.F == foreign.Purge && ask.At != nil:
+	case o.F == operation.Purge && ask.At != nil:
 		return "purge at"
-	case o.F == foreign.Purge && ask.Keep != nil:
+	case o.F == operation.Purge && ask.Keep != nil:
 		return "purge keep"
 	}
 	return o.F

@@ -7,6 +7,7 @@ package external
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -21,10 +22,12 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/linearizability/internal/jsonl"
 	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/excerpt"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Target probes any broker through an adapter program that the user supplies.
@@ -57,8 +60,8 @@ type declaration struct {
 // Resolver implements target.Fencing. It returns a predicate on the writes acknowledged after a restart.
 // A true result means that earlier requests of unknown outcome can no longer take effect. It is true for
 // any append if the adapter program declares that guarantee for its broker. Otherwise it is never true.
-func (b *broker) Resolver(*foreign.Op) func(*foreign.Op) bool {
-	return func(o *foreign.Op) bool { return b.fences && o.F == foreign.Append }
+func (b *broker) Resolver(*operation.Op) func(*operation.Op) bool {
+	return func(o *operation.Op) bool { return b.fences && o.F == operation.Append }
 }
 
 func open(config target.Config) (target.Broker, error) {
@@ -159,23 +162,19 @@ func (c *client) checkEnvelope(f string) {
 	}
 }
 
-func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
-	request, err := foreign.EncodeAsk(o)
+func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, error) {
+	response, err := c.call(ctx, o.F, kindOf(o), jsonl.AppendRequest(nil, o))
 	if err != nil {
-		return foreign.Answer{}, target.NoEffect(err)
-	}
-	response, err := c.call(ctx, o.F, kindOf(o), request)
-	if err != nil {
-		return foreign.Answer{}, err
+		return operation.Answer{}, err
 	}
 	// The history reader defines the values, so it parses them too.
-	const event = `{"process":0,"type":%q,"f":%q,"value":%s,"time":%d}` + "\n"
-	var text strings.Builder
-	_ = c.broker.contract.Declaration().Write(&text) // a Builder does not fail
-	fmt.Fprintf(&text, event+event, "invoke", o.F, request, 1, "ok", o.F, response, 2)
+	var text bytes.Buffer
+	_ = c.broker.contract.Declaration().Write(&text) // a Buffer does not fail
+	text.Write(jsonl.AppendInvocation(nil, o, jsonl.Time{Number: 1}))
+	text.Write(jsonl.AppendResponse(nil, o, response, jsonl.Time{Number: 2}))
 	var reader foreign.Reader
 	var recording *foreign.Recording
-	if err = reader.Add("response", foreign.Purgelab, strings.NewReader(text.String())); err == nil {
+	if err = reader.Add("response", foreign.Purgelab, &text); err == nil {
 		recording, err = reader.Finish()
 	}
 	if e, ok := errors.AsType[*foreign.Error](err); ok {
@@ -185,7 +184,7 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) 
 		err = c.broker.checkAnswer(&recording.Ops[0])
 	}
 	if err != nil {
-		return foreign.Answer{}, invalid(o.F, err)
+		return operation.Answer{}, invalid(o.F, err)
 	}
 	for _, note := range recording.Notes {
 		c.broker.Warn("in the adapter's response to %s, %s: %s", o.F, note.What, note.Why)
@@ -199,8 +198,8 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) 
 
 // checkAnswer returns an error for an adapter response that would make the history uncheckable, so
 // that the problem is reported at once.
-func (b *broker) checkAnswer(o *foreign.Op) error {
-	if b.needsPositions && o.F == foreign.Append && o.Answer.Code == op.OK && o.Answer.Position == nil {
+func (b *broker) checkAnswer(o *operation.Op) error {
+	if b.needsPositions && o.F == operation.Append && o.Answer.Code == op.OK && o.Answer.Position == nil {
 		return errors.New("position: required, because poll-offset and purge-below name only positions that appends have returned")
 	}
 	return b.contract.Accepts(o)
@@ -229,31 +228,31 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	decoder := json.NewDecoder(strings.NewReader(string(value)))
 	decoder.DisallowUnknownFields()
 	if err = decoder.Decode(&d); err == nil {
-		err = d.validate()
+		b.contract, err = contract.Find(d.Semantics)
 	}
 	if err == nil {
-		b.contract, err = contract.Find(d.Semantics)
+		err = d.validate(&b.contract)
 	}
 	if err != nil {
 		return target.Profile{}, invalid("create", err)
 	}
-	b.fences, b.needsPositions = d.Fences, d.Opaque() && (d.Has(target.PollOffset) || d.Has(target.PurgeBelow))
+	b.fences, b.needsPositions = d.Fences, b.contract.HasOpaquePositions() && (d.Has(operation.FeaturePollOffset) || d.Has(operation.FeaturePurgeBelow))
 	return d.Profile, nil
 }
 
-func (d *declaration) validate() error {
+func (d *declaration) validate(c *contract.Contract) error {
 	for _, f := range d.Features {
-		if !slices.Contains(target.Features, f) {
-			return fmt.Errorf("unknown feature %q; the features are %v", f, target.Features)
+		if !slices.Contains(target.Declarable, f) {
+			return fmt.Errorf("unknown feature %q; the features are %v", f, target.Declarable)
 		}
 	}
 	for _, name := range d.Omitted {
-		if !slices.Contains(target.Requests, target.Feature(name)) {
-			return fmt.Errorf("without: unknown request %q; the requests are %v", name, target.Requests)
+		if !slices.Contains(target.Omittable, operation.Feature(name)) {
+			return fmt.Errorf("without: unknown request %q; the requests are %v", name, target.Omittable)
 		}
 	}
 	switch {
-	case d.Opaque() && d.Has(target.Subjects):
+	case c.HasOpaquePositions() && d.Has(operation.FeatureSubjects):
 		return fmt.Errorf("the contract %s has no subjects", d.Semantics)
 	case d.DeliveryLimit != nil && (*d.DeliveryLimit < 0 || *d.DeliveryLimit > math.MaxInt32):
 		return fmt.Errorf("delivery_limit must be between 0 and %d", math.MaxInt32)

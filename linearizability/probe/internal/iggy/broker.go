@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 // Target probes a single Apache Iggy server.
@@ -73,9 +74,9 @@ func (b *broker) login(ctx context.Context, c *client) error {
 }
 
 func (b *broker) Create(ctx context.Context) (target.Profile, error) {
-	p := target.Profile{Semantics: "iggy", Features: []target.Feature{
-		target.PollOffset, target.PollFirst, target.PollLast, target.PollNext, target.AutoCommit,
-		target.Bookmarks, target.DeleteBookmark, target.Purge,
+	p := target.Profile{Semantics: "iggy", Features: []operation.Feature{
+		operation.FeaturePollOffset, operation.FeaturePollFirst, operation.FeaturePollLast, operation.FeaturePollNext, operation.FeatureAutoCommit,
+		operation.FeatureBookmarks, operation.FeatureDeleteBookmark, operation.FeaturePurge,
 	}}
 	c, err := b.connect(ctx)
 	if err != nil {

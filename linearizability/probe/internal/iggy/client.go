@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // client sends requests to partition 0 of the probe's topic over Iggy's HTTP API.
@@ -57,38 +57,38 @@ func errorCode(err error) string {
 
 // Do sends operation o to Iggy. After a server error the outcome is unknown, because Iggy may
 // commit a request after it has answered 503 or 504.
-func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, err error) {
+func (c *client) Do(ctx context.Context, o *operation.Op) (answer operation.Answer, err error) {
 	consumer := slices.Index(target.Keys, o.Ask.Key) + 1
 	offsets := c.topic + "/consumer-offsets"
 	switch o.F {
-	case foreign.RecreateTopic:
+	case operation.RecreateTopic:
 		return answer, c.recreate(ctx)
-	case foreign.Append:
+	case operation.Append:
 		if c.segments != nil {
 			c.segments.topic.RLock()
 			defer c.segments.topic.RUnlock()
 		}
 		return c.send(ctx, o.Ask.Payloads)
-	case foreign.Poll:
+	case operation.Poll:
 		if c.segments != nil {
 			c.segments.mu.RLock()
 			defer c.segments.mu.RUnlock()
 		}
 		return c.poll(ctx, consumer, &o.Ask)
-	case foreign.DeleteRecords:
+	case operation.DeleteRecords:
 		return answer, c.deleteSegments(ctx, o.Ask.At.Offset)
-	case foreign.Purge:
+	case operation.Purge:
 		return answer, c.call(ctx, http.MethodDelete, c.topic+"/purge", nil, nil)
-	case foreign.StoreBookmark:
+	case operation.StoreBookmark:
 		request := map[string]any{"consumer_id": fmt.Sprint(consumer), "partition_id": 0, "offset": o.Ask.At.Offset}
 		if err = c.call(ctx, http.MethodPut, offsets, request, nil); errorCode(err) == "invalid_offset" {
-			return foreign.Answer{Code: op.InvalidOffset}, nil
+			return operation.Answer{Code: op.InvalidOffset}, nil
 		}
 		return answer, err
-	case foreign.DeleteBookmark:
+	case operation.DeleteBookmark:
 		err = c.call(ctx, http.MethodDelete, fmt.Sprintf("%s/%d?partition_id=0", offsets, consumer), nil, nil)
 		if errorCode(err) == "consumer_offset_not_found" {
-			return foreign.Answer{Code: op.NotFound}, nil
+			return operation.Answer{Code: op.NotFound}, nil
 		}
 		return answer, err
 	}
@@ -100,12 +100,12 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, 
 		err = c.call(ctx, http.MethodGet, c.topic, nil, nil)
 	}
 	if stored.Offset == nil {
-		return foreign.Answer{Found: new(false)}, err
+		return operation.Answer{Found: new(false)}, err
 	}
-	return foreign.Answer{Position: foreign.At(*stored.Offset)}, err
+	return operation.Answer{Position: operation.At(*stored.Offset)}, err
 }
 
-func (c *client) send(ctx context.Context, payloads []op.Payload) (answer foreign.Answer, err error) {
+func (c *client) send(ctx context.Context, payloads []op.Payload) (answer operation.Answer, err error) {
 	var messages []map[string]any
 	for _, p := range payloads {
 		payload := []byte(p)
@@ -122,7 +122,7 @@ func (c *client) send(ctx context.Context, payloads []op.Payload) (answer foreig
 	}
 	err = c.call(ctx, http.MethodPost, c.topic+"/messages", map[string]any{"partitioning": partition, "messages": messages}, &response)
 	if len(response.Confirmations) == 1 { // older servers report no offset
-		answer.Position = foreign.At(response.Confirmations[0].Base)
+		answer.Position = operation.At(response.Confirmations[0].Base)
 		if c.segments != nil {
 			c.segments.acknowledged(answer.Position.Offset)
 		}
@@ -130,7 +130,7 @@ func (c *client) send(ctx context.Context, payloads []op.Payload) (answer foreig
 	return answer, err
 }
 
-func (c *client) poll(ctx context.Context, consumer int, ask *foreign.Ask) (foreign.Answer, error) {
+func (c *client) poll(ctx context.Context, consumer int, ask *operation.Ask) (operation.Answer, error) {
 	var at int64
 	if ask.At != nil {
 		at = ask.At.Offset
@@ -144,12 +144,12 @@ func (c *client) poll(ctx context.Context, consumer int, ask *foreign.Ask) (fore
 	path := fmt.Sprintf("%s/messages?consumer_id=%d&partition_id=0&kind=%s&value=%d&count=%d&auto_commit=%t",
 		c.topic, consumer, ask.Strategy, at, *ask.Max, ask.AutoCommit)
 	err := c.call(ctx, http.MethodGet, path, nil, &response)
-	answer := foreign.Answer{Records: []foreign.Record{}}
+	answer := operation.Answer{Records: []operation.Record{}}
 	for _, m := range response.Messages {
 		if c.segments != nil {
 			m.Payload = bytes.TrimRight(m.Payload, "\x00")
 		}
-		answer.Records = append(answer.Records, foreign.Record{At: foreign.At(m.Header.Offset), Payload: op.Payload(m.Payload)})
+		answer.Records = append(answer.Records, operation.Record{At: operation.At(m.Header.Offset), Payload: op.Payload(m.Payload)})
 	}
 	return answer, err
 }

@@ -22,6 +22,7 @@ import (
 	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 var record = flag.String("record", "", "iggy-server whose responses replace "+exchangesFile)
@@ -125,31 +126,31 @@ func TestRecordedExchanges(t *testing.T) {
 	one := new(uint32(1))
 	for _, step := range []struct {
 		f      string
-		ask    foreign.Ask
+		ask    operation.Ask
 		answer string
 	}{
-		{foreign.Append, foreign.Ask{Payloads: []op.Payload{"a", "b"}}, `{"position":0}`},
-		{foreign.Append, foreign.Ask{Payloads: []op.Payload{"c"}}, `{"position":2}`},
-		{foreign.Poll, foreign.Ask{Strategy: op.First, Max: one}, `{"records":[{"at":0,"p":"a"}]}`},
-		{foreign.Poll, foreign.Ask{Strategy: op.Last, Max: one}, `{"records":[{"at":2,"p":"c"}]}`},
-		{foreign.Poll, foreign.Ask{Strategy: op.AtOffset, At: foreign.At(9), Max: one}, `{"records":[]}`},
-		{foreign.GetBookmark, foreign.Ask{Key: key}, `{"found":false}`},
-		{foreign.DeleteBookmark, foreign.Ask{Key: key}, `{"code":"not-found"}`},
-		{foreign.StoreBookmark, foreign.Ask{Key: key, At: foreign.At(9)}, `{"code":"invalid-offset"}`},
-		{foreign.StoreBookmark, foreign.Ask{Key: key, At: foreign.At(0)}, `{}`},
-		{foreign.Poll, foreign.Ask{Key: key, AutoCommit: true, Max: one}, `{"records":[{"at":1,"p":"b"}]}`},
-		{foreign.GetBookmark, foreign.Ask{Key: key}, `{"position":1}`},
-		{foreign.DeleteBookmark, foreign.Ask{Key: key}, `{}`},
-		{foreign.Purge, foreign.Ask{}, `{}`},
-		{foreign.Append, foreign.Ask{Payloads: []op.Payload{"d"}}, `{"position":0}`},
+		{operation.Append, operation.Ask{Payloads: []op.Payload{"a", "b"}}, `{"position":0}`},
+		{operation.Append, operation.Ask{Payloads: []op.Payload{"c"}}, `{"position":2}`},
+		{operation.Poll, operation.Ask{Strategy: op.First, Max: one}, `{"records":[{"at":0,"p":"a"}]}`},
+		{operation.Poll, operation.Ask{Strategy: op.Last, Max: one}, `{"records":[{"at":2,"p":"c"}]}`},
+		{operation.Poll, operation.Ask{Strategy: op.AtOffset, At: operation.At(9), Max: one}, `{"records":[]}`},
+		{operation.GetBookmark, operation.Ask{Key: key}, `{"found":false}`},
+		{operation.DeleteBookmark, operation.Ask{Key: key}, `{"code":"not-found"}`},
+		{operation.StoreBookmark, operation.Ask{Key: key, At: operation.At(9)}, `{"code":"invalid-offset"}`},
+		{operation.StoreBookmark, operation.Ask{Key: key, At: operation.At(0)}, `{}`},
+		{operation.Poll, operation.Ask{Key: key, AutoCommit: true, Max: one}, `{"records":[{"at":1,"p":"b"}]}`},
+		{operation.GetBookmark, operation.Ask{Key: key}, `{"position":1}`},
+		{operation.DeleteBookmark, operation.Ask{Key: key}, `{}`},
+		{operation.Purge, operation.Ask{}, `{}`},
+		{operation.Append, operation.Ask{Payloads: []op.Payload{"d"}}, `{"position":0}`},
 	} {
-		answer, err := c.Do(t.Context(), &foreign.Op{F: step.f, Ask: step.ask})
+		answer, err := c.Do(t.Context(), &operation.Op{F: step.f, Ask: step.ask})
 		require.NoError(t, err, step.f)
 		text, err := foreign.EncodeAnswer(&answer)
 		require.NoError(t, err)
 		require.JSONEq(t, step.answer, string(text), step.f)
 	}
 	require.NoError(t, b.Delete(t.Context()))
-	_, err = c.Do(t.Context(), &foreign.Op{F: foreign.GetBookmark, Ask: foreign.Ask{Key: key}})
+	_, err = c.Do(t.Context(), &operation.Op{F: operation.GetBookmark, Ask: operation.Ask{Key: key}})
 	require.Error(t, err, "a missing topic is not an absent bookmark")
 }

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 const (
@@ -47,7 +47,7 @@ type segments struct {
 // would block a deletion. Polls by offset are left out, because the result of a poll below the log
 // start is unspecified.
 func segmentProfile(p *target.Profile) {
-	p.Features = []target.Feature{target.PollFirst, target.PollLast, target.DeleteRecords, target.RecreateTopic}
+	p.Features = []operation.Feature{operation.FeaturePollFirst, operation.FeaturePollLast, operation.FeatureDeleteRecords, operation.FeatureRecreateTopic}
 	p.MaxAppend, p.MaxRead, p.KeepsNewest = 1, maxSegmentRead, true
 }
 
@@ -115,7 +115,7 @@ func (c *client) lookAtDeletion(ctx context.Context) error {
 	if !s.pending {
 		return nil
 	}
-	first, err := c.poll(ctx, 0, &foreign.Ask{Strategy: op.First, Max: new(uint32(1))})
+	first, err := c.poll(ctx, 0, &operation.Ask{Strategy: op.First, Max: new(uint32(1))})
 	if err == nil {
 		s.pending = len(first.Records) > 0 && first.Records[0].At.Offset < s.start
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 func TestSystemPrefix(t *testing.T) {
@@ -41,6 +42,6 @@ func TestCreateFallsBackToDurability(t *testing.T) {
 	require.NoError(t, err)
 	profile, err := b.Create(t.Context())
 	require.NoError(t, err)
-	require.True(t, profile.Has(target.Purge))
+	require.True(t, profile.Has(operation.FeaturePurge))
 	require.Contains(t, <-created, `"consumer_offset_durability":"persisted","durability":"persisted"`)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 // Mechanisms lists the SASL mechanisms with which the probe can log in; the first is the default.
@@ -104,25 +104,25 @@ func (b *broker) Leader(ctx context.Context) (node int, err error) {
 //   - A DeleteRecords is not in any log, so a former leader may keep a higher start offset and show
 //     it when it leads again. That start cannot exceed the offset of the first new append. So the
 //     request is resolved once a later DeleteRecords reports a low watermark at or above that offset.
-func (b *broker) Resolver(unknown *foreign.Op) func(*foreign.Op) bool {
+func (b *broker) Resolver(unknown *operation.Op) func(*operation.Op) bool {
 	switch key := unknown.Ask.Key; {
-	case b.Replicas == 1 || unknown.F == foreign.Append:
-		return func(o *foreign.Op) bool { return o.F == foreign.Append }
-	case unknown.F != foreign.DeleteRecords:
-		return func(o *foreign.Op) bool { return o.F == foreign.StoreBookmark && o.Ask.Key == key }
+	case b.Replicas == 1 || unknown.F == operation.Append:
+		return func(o *operation.Op) bool { return o.F == operation.Append }
+	case unknown.F != operation.DeleteRecords:
+		return func(o *operation.Op) bool { return o.F == operation.StoreBookmark && o.Ask.Key == key }
 	}
-	var end *foreign.Position
-	return func(o *foreign.Op) bool {
-		if o.F == foreign.Append && end == nil {
+	var end *operation.Position
+	return func(o *operation.Op) bool {
+		if o.F == operation.Append && end == nil {
 			end = o.Answer.Position
 		}
-		return o.F == foreign.DeleteRecords && end != nil && o.Answer.Position.Offset >= end.Offset
+		return o.F == operation.DeleteRecords && end != nil && o.Answer.Position.Offset >= end.Offset
 	}
 }
 
 func (b *broker) Create(ctx context.Context) (target.Profile, error) {
-	p := target.Profile{Semantics: "kafka", Features: []target.Feature{
-		target.PollOffset, target.ListOffsets, target.Timestamps, target.DeleteRecords, target.Bookmarks,
+	p := target.Profile{Semantics: "kafka", Features: []operation.Feature{
+		operation.FeaturePollOffset, operation.FeatureListOffsets, operation.FeatureTimestamps, operation.FeatureDeleteRecords, operation.FeatureBookmarks,
 	}}
 	if b.Faults && b.Replicas > 1 {
 		// A new leader's high watermark may lie below an acknowledged append, which is why
@@ -146,7 +146,7 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 			p.Version = "a Kafka-compatible broker"
 		}
 		if versions.HasKey(kmsg.OffsetDelete.Int16()) {
-			p.Features = append(p.Features, target.DeleteBookmark)
+			p.Features = append(p.Features, operation.FeatureDeleteBookmark)
 		}
 		return c.createTopic(ctx, b.Replicas, b.topicConfig())
 	})

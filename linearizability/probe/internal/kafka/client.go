@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // client sends requests for partition 0 of the probe's topic. It uses the same partition leader and
@@ -52,17 +52,17 @@ func (c *client) findLeader(ctx context.Context) (id int32, err error) {
 	return p.Leader, nil
 }
 
-func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, error) {
 	switch ask := &o.Ask; o.F {
-	case foreign.Append:
+	case operation.Append:
 		return c.produce(ctx, ask)
-	case foreign.RecreateTopic:
-		return foreign.Answer{}, c.broker.recreate(ctx, c.topicID)
-	case foreign.Poll:
+	case operation.RecreateTopic:
+		return operation.Answer{}, c.broker.recreate(ctx, c.topicID)
+	case operation.Poll:
 		return c.fetch(ctx, ask.At.Offset, int(*ask.Max))
-	case foreign.ListOffsets:
+	case operation.ListOffsets:
 		return c.listOffsets(ctx, ask)
-	case foreign.DeleteRecords:
+	case operation.DeleteRecords:
 		return c.deleteRecords(ctx, ask.At.Offset)
 	}
 	return c.bookmark(ctx, o)
@@ -70,10 +70,10 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) 
 
 // outcome converts a Kafka error code into an answer or an error. Most errors leave the request's
 // outcome unknown: a deposed leader may answer NOT_LEADER_OR_FOLLOWER even after it has written.
-func outcome(answer foreign.Answer, code int16) (foreign.Answer, error) {
+func outcome(answer operation.Answer, code int16) (operation.Answer, error) {
 	switch err := kerr.ErrorForCode(code); {
 	case errors.Is(err, kerr.OffsetOutOfRange):
-		return foreign.Answer{Code: op.OffsetOutOfRange}, nil
+		return operation.Answer{Code: op.OffsetOutOfRange}, nil
 	case errors.Is(err, kerr.NotEnoughReplicas), errors.Is(err, kerr.PolicyViolation),
 		errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed):
 		return answer, target.NoEffect(err)
@@ -82,7 +82,7 @@ func outcome(answer foreign.Answer, code int16) (foreign.Answer, error) {
 	}
 }
 
-func (c *client) produce(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
+func (c *client) produce(ctx context.Context, ask *operation.Ask) (operation.Answer, error) {
 	timestamp := time.Now().UnixMilli()
 	if ask.Timestamp != nil {
 		timestamp = int64(*ask.Timestamp)
@@ -95,16 +95,16 @@ func (c *client) produce(ctx context.Context, ask *foreign.Ask) (foreign.Answer,
 	}}
 	resp, err := req.RequestWith(ctx, c.leader)
 	if err != nil {
-		return foreign.Answer{}, err
+		return operation.Answer{}, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return foreign.Answer{}, errMalformed
+		return operation.Answer{}, errMalformed
 	}
 	p := resp.Topics[0].Partitions[0]
 	if p.LogAppendTime > 0 {
 		timestamp = p.LogAppendTime
 	}
-	return outcome(foreign.Answer{Position: foreign.At(p.BaseOffset), Timestamp: new(op.Timestamp(timestamp))}, p.ErrorCode)
+	return outcome(operation.Answer{Position: operation.At(p.BaseOffset), Timestamp: new(op.Timestamp(timestamp))}, p.ErrorCode)
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -137,16 +137,16 @@ var errChanged = errors.New("the log changed between the fetches of one poll")
 // several requests, but it reads only up to the high watermark of the first response. The poll thus
 // counts as one read at the time of that response: later requests return the same records as it
 // would have, unless a deletion or compaction intervenes, in which case fetch fails.
-func (c *client) fetch(ctx context.Context, offset int64, limit int) (foreign.Answer, error) {
+func (c *client) fetch(ctx context.Context, offset int64, limit int) (operation.Answer, error) {
 	answer, first, err := c.fetchSegment(ctx, offset)
 	for last := first; err == nil && len(answer.Records) < limit && offset < last.next && last.next < first.end; {
-		var more foreign.Answer
+		var more operation.Answer
 		offset = last.next
 		more, last, err = c.fetchSegment(ctx, offset)
 		if err == nil && (more.Code != op.OK || last.end != first.end && c.broker.Settings["cleanup"] != "") {
 			err = errChanged
 		}
-		answer.Records = append(answer.Records, slices.DeleteFunc(more.Records, func(r foreign.Record) bool { return r.At.Offset >= first.end })...)
+		answer.Records = append(answer.Records, slices.DeleteFunc(more.Records, func(r operation.Record) bool { return r.At.Offset >= first.end })...)
 	}
 	answer.Records = answer.Records[:min(limit, len(answer.Records))]
 	return answer, err
@@ -155,7 +155,7 @@ func (c *client) fetch(ctx context.Context, offset int64, limit int) (foreign.An
 // progress holds the offset after the last batch of a Fetch response, and the high watermark.
 type progress struct{ next, end int64 }
 
-func (c *client) fetchSegment(ctx context.Context, offset int64) (answer foreign.Answer, _ progress, err error) {
+func (c *client) fetchSegment(ctx context.Context, offset int64) (answer operation.Answer, _ progress, err error) {
 	const maxBytes = 50 << 20
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.FetchOffset, partition.PartitionMaxBytes, partition.CurrentLeaderEpoch = offset, maxBytes, c.epoch
@@ -179,14 +179,14 @@ func (c *client) fetchSegment(ctx context.Context, offset int64) (answer foreign
 	}
 	// The response holds whole batches. Like any consumer, this drops records below the offset.
 	fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: c.topic}, p, kgo.DefaultDecompressor(), nil)
-	answer.Records = []foreign.Record{}
+	answer.Records = []operation.Record{}
 	for _, r := range fetched.Records {
-		answer.Records = append(answer.Records, foreign.Record{At: foreign.At(r.Offset), Payload: op.Payload(r.Value)})
+		answer.Records = append(answer.Records, operation.Record{At: operation.At(r.Offset), Payload: op.Payload(r.Value)})
 	}
 	return answer, progress{next, p.HighWatermark}, fetched.Err
 }
 
-func (c *client) listOffsets(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
+func (c *client) listOffsets(ctx context.Context, ask *operation.Ask) (operation.Answer, error) {
 	const earliest, latest = -2, -1
 	partition := kmsg.NewListOffsetsRequestTopicPartition()
 	partition.CurrentLeaderEpoch = c.epoch
@@ -202,35 +202,35 @@ func (c *client) listOffsets(ctx context.Context, ask *foreign.Ask) (foreign.Ans
 	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: c.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{partition}}}
 	resp, err := req.RequestWith(ctx, c.leader)
 	if err != nil {
-		return foreign.Answer{}, err
+		return operation.Answer{}, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return foreign.Answer{}, errMalformed
+		return operation.Answer{}, errMalformed
 	}
 	p := resp.Topics[0].Partitions[0]
 	if p.Offset < 0 && ask.Which == op.OffsetForTimestamp {
-		return outcome(foreign.Answer{Found: new(false)}, p.ErrorCode)
+		return outcome(operation.Answer{Found: new(false)}, p.ErrorCode)
 	}
-	return outcome(foreign.Answer{Position: foreign.At(p.Offset)}, p.ErrorCode)
+	return outcome(operation.Answer{Position: operation.At(p.Offset)}, p.ErrorCode)
 }
 
-func (c *client) deleteRecords(ctx context.Context, below int64) (foreign.Answer, error) {
+func (c *client) deleteRecords(ctx context.Context, below int64) (operation.Answer, error) {
 	req := kmsg.NewPtrDeleteRecordsRequest()
 	req.TimeoutMillis = timeoutMillis
 	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: c.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: below}}}}
 	resp, err := req.RequestWith(ctx, c.leader)
 	if err != nil {
-		return foreign.Answer{}, err
+		return operation.Answer{}, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return foreign.Answer{}, errMalformed
+		return operation.Answer{}, errMalformed
 	}
 	p := resp.Topics[0].Partitions[0]
 	if p.ErrorCode == 0 && c.broker.Settings["cleanup"] == "compact" {
-		return foreign.Answer{}, &target.Violation{
+		return operation.Answer{}, &target.Violation{
 			Promise: "a topic that is only compacted refuses DeleteRecords", // Partition.deleteRecordsOnLeader
 			Reason:  "invalid request accepted: DeleteRecords succeeded under cleanup.policy=compact",
 		}
 	}
-	return outcome(foreign.Answer{Position: foreign.At(p.LowWatermark)}, p.ErrorCode)
+	return outcome(operation.Answer{Position: operation.At(p.LowWatermark)}, p.ErrorCode)
 }

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Setup describes, for a bug report, how to create the Kafka topic.
@@ -21,9 +21,9 @@ func (b *broker) Setup() []string {
 
 // Explain describes request o in Kafka's terms, for a bug report. It converts the probe's consumer
 // offset (the last message read) to Kafka's committed offset (the next one to read).
-func (b *broker) Explain(o *foreign.Op) string {
+func (b *broker) Explain(o *operation.Op) string {
 	switch ask := &o.Ask; o.F {
-	case foreign.Append:
+	case operation.Append:
 		batch := fmt.Sprintf("the values `%s`", ask.Payloads)
 		if ask.Subject != "" {
 			batch += fmt.Sprintf(", the key `%s`", ask.Subject)
@@ -32,19 +32,19 @@ func (b *broker) Explain(o *foreign.Op) string {
 			batch += fmt.Sprintf(", the CreateTime %d", *ask.Timestamp)
 		}
 		return "Produce one batch with " + batch + " and acks=all, and take the base offset"
-	case foreign.RecreateTopic:
+	case operation.RecreateTopic:
 		return "Delete the topic, create it again, and wait until every node's metadata has the new one"
-	case foreign.Poll:
+	case operation.Poll:
 		return fmt.Sprintf("Fetch from offset %s, and take at most %d records", ask.At, *ask.Max)
-	case foreign.DeleteRecords:
+	case operation.DeleteRecords:
 		return fmt.Sprintf("DeleteRecords before offset %s, and take the low watermark", ask.At)
-	case foreign.StoreBookmark:
+	case operation.StoreBookmark:
 		return fmt.Sprintf("OffsetCommit of offset %d for the group `%s`", ask.At.Offset+1, ask.Key)
-	case foreign.GetBookmark:
+	case operation.GetBookmark:
 		return fmt.Sprintf("OffsetFetch for the group `%s`, and take the offset less 1", ask.Key)
-	case foreign.DeleteBookmark:
+	case operation.DeleteBookmark:
 		return fmt.Sprintf("OffsetDelete for the group `%s`", ask.Key)
-	case foreign.ListOffsets:
+	case operation.ListOffsets:
 		if ask.Which == op.OffsetForTimestamp {
 			return fmt.Sprintf("ListOffsets for the timestamp %d", *ask.Timestamp)
 		}

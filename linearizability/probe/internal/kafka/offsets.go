@@ -8,23 +8,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 // bookmark commits, fetches or deletes the offset of a Kafka consumer group without members, as
 // operation o asks. The history records the last offset read, which is Kafka's committed offset
 // minus one.
-func (c *client) bookmark(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+func (c *client) bookmark(ctx context.Context, o *operation.Op) (operation.Answer, error) {
 	group := c.topic + "-" + o.Ask.Key
 	coordinator, err := c.coordinator(ctx, group)
 	if err != nil {
-		return foreign.Answer{}, target.NoEffect(err)
+		return operation.Answer{}, target.NoEffect(err)
 	}
 	switch o.F {
-	case foreign.StoreBookmark:
+	case operation.StoreBookmark:
 		return c.commit(ctx, coordinator, group, o.Ask.At.Offset+1)
-	case foreign.GetBookmark:
+	case operation.GetBookmark:
 		return c.committed(ctx, coordinator, group)
 	}
 	return c.deleteOffset(ctx, coordinator, group)
@@ -50,7 +50,7 @@ func (c *client) coordinator(ctx context.Context, group string) (*kgo.Broker, er
 	return c.coordinators[group], nil
 }
 
-func (c *client) commit(ctx context.Context, to *kgo.Broker, group string, next int64) (foreign.Answer, error) {
+func (c *client) commit(ctx context.Context, to *kgo.Broker, group string, next int64) (operation.Answer, error) {
 	partition := kmsg.NewOffsetCommitRequestTopicPartition()
 	partition.Offset = next
 	req := kmsg.NewPtrOffsetCommitRequest()
@@ -58,15 +58,15 @@ func (c *client) commit(ctx context.Context, to *kgo.Broker, group string, next 
 	req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: c.topic, TopicID: c.topicID, Partitions: []kmsg.OffsetCommitRequestTopicPartition{partition}}}
 	resp, err := req.RequestWith(ctx, to)
 	if err != nil {
-		return foreign.Answer{}, err
+		return operation.Answer{}, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return foreign.Answer{}, errMalformed
+		return operation.Answer{}, errMalformed
 	}
-	return outcome(foreign.Answer{}, resp.Topics[0].Partitions[0].ErrorCode)
+	return outcome(operation.Answer{}, resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-func (c *client) committed(ctx context.Context, to *kgo.Broker, group string) (foreign.Answer, error) {
+func (c *client) committed(ctx context.Context, to *kgo.Broker, group string) (operation.Answer, error) {
 	// Versions below 8 use Group and Topics, and later ones use Groups.
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Group, req.Topics = group, []kmsg.OffsetFetchRequestTopic{{Topic: c.topic, Partitions: []int32{0}}}
@@ -75,7 +75,7 @@ func (c *client) committed(ctx context.Context, to *kgo.Broker, group string) (f
 	req.Groups = []kmsg.OffsetFetchRequestGroup{g}
 	resp, err := req.RequestWith(ctx, to)
 	if err != nil {
-		return foreign.Answer{}, err
+		return operation.Answer{}, err
 	}
 	next, code := int64(-1), resp.ErrorCode
 	for _, t := range resp.Topics {
@@ -92,25 +92,25 @@ func (c *client) committed(ctx context.Context, to *kgo.Broker, group string) (f
 		}
 	}
 	if next < 0 {
-		return outcome(foreign.Answer{Found: new(false)}, code)
+		return outcome(operation.Answer{Found: new(false)}, code)
 	}
-	return outcome(foreign.Answer{Position: foreign.At(next - 1)}, code)
+	return outcome(operation.Answer{Position: operation.At(next - 1)}, code)
 }
 
-func (c *client) deleteOffset(ctx context.Context, to *kgo.Broker, group string) (foreign.Answer, error) {
+func (c *client) deleteOffset(ctx context.Context, to *kgo.Broker, group string) (operation.Answer, error) {
 	req := kmsg.NewPtrOffsetDeleteRequest()
 	req.Group = group
 	req.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: c.topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{}}}}
 	resp, err := req.RequestWith(ctx, to)
 	switch {
 	case err != nil:
-		return foreign.Answer{}, err
+		return operation.Answer{}, err
 	case resp.ErrorCode == kerr.GroupIDNotFound.Code:
-		return foreign.Answer{}, nil // a group that does not exist has no offset
+		return operation.Answer{}, nil // a group that does not exist has no offset
 	case resp.ErrorCode != 0:
-		return outcome(foreign.Answer{}, resp.ErrorCode)
+		return outcome(operation.Answer{}, resp.ErrorCode)
 	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
-		return foreign.Answer{}, errMalformed
+		return operation.Answer{}, errMalformed
 	}
-	return outcome(foreign.Answer{}, resp.Topics[0].Partitions[0].ErrorCode)
+	return outcome(operation.Answer{}, resp.Topics[0].Partitions[0].ErrorCode)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 var settings = []target.Setting{
@@ -73,10 +74,10 @@ func (b *broker) describeSettings(p *target.Profile) {
 	}
 	if s["timestamps"] != "" {
 		p.MaxAppend = 1 // a history records the timestamp only of a single-message append
-		p.Features = append(p.Features, target.ProducerTime)
+		p.Features = append(p.Features, operation.FeatureProducerTime)
 	}
 	if b.RecreatesTopic() {
-		p.Features = append(p.Features, target.RecreateTopic)
+		p.Features = append(p.Features, operation.FeatureRecreateTopic)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/model/excerpt"
 	"purgelab/traces/tlc"
 )
 

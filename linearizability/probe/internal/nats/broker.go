@@ -8,9 +8,9 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 type broker struct{ target.Config }
@@ -72,9 +72,9 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 		// goroutine raises after the PubAck (processNextMsgRequest, processStreamSignal). In a
 		// cluster the consumer reads the replica on its own leader, which applies a purge later.
 		Semantics: "nats", Allow: []string{"lagging-consumers"},
-		Features: []target.Feature{
-			target.PollOffset, target.PollFirst, target.PollLast, target.PollNext, target.ListOffsets,
-			target.Purge, target.Subjects, target.Acks,
+		Features: []operation.Feature{
+			operation.FeaturePollOffset, operation.FeaturePollFirst, operation.FeaturePollLast, operation.FeaturePollNext, operation.FeatureListOffsets,
+			operation.FeaturePurge, operation.FeatureSubjects, operation.FeatureAcks,
 		},
 		MaxAppend: 1, MaxRead: 1,
 	}
@@ -98,7 +98,7 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 			}
 		}
 		for _, key := range target.Keys {
-			if _, err := c.manage(ctx, &foreign.Op{F: foreign.CreateConsumer, Ask: foreign.Ask{Key: key}}); err != nil {
+			if _, err := c.manage(ctx, &operation.Op{F: operation.CreateConsumer, Ask: operation.Ask{Key: key}}); err != nil {
 				return fmt.Errorf("creating %s: %w", key, err)
 			}
 		}
@@ -116,13 +116,13 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 // In a cluster, the write must go through the same Raft log as the request, because that log's
 // earlier entries are by then applied or overwritten. So an append or a purge needs a later append.
 // A delivery or an ack needs a later ack by the same consumer.
-func (b *broker) Resolver(unknown *foreign.Op) func(*foreign.Op) bool {
-	confirmation, key := foreign.Append, unknown.Ask.Key
+func (b *broker) Resolver(unknown *operation.Op) func(*operation.Op) bool {
+	confirmation, key := operation.Append, unknown.Ask.Key
 	if b.Replicas > 1 && key != "" {
-		confirmation = foreign.Settle
+		confirmation = operation.Settle
 	}
-	return func(o *foreign.Op) bool {
-		return o.F == confirmation && (o.F == foreign.Append || o.Ask.Key == key)
+	return func(o *operation.Op) bool {
+		return o.F == confirmation && (o.F == operation.Append || o.Ask.Key == key)
 	}
 }
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // maxReplies bounds the buffered replies of a client. It exceeds the largest batch of a pull.
@@ -86,23 +86,23 @@ func (c *client) Close() { c.conn.Close() }
 // subjects if s is empty.
 func (c *client) subject(s string) string { return c.stream + "." + cmp.Or(s, ">") }
 
-func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, error) {
 	switch ask := &o.Ask; {
-	case o.F == foreign.Append:
+	case o.F == operation.Append:
 		r, err := c.call(ctx, c.subject(ask.Subject), []byte(ask.Payloads[0]))
-		return foreign.Answer{Position: foreign.At(r.Seq)}, err
+		return operation.Answer{Position: operation.At(r.Seq)}, err
 	case o.Repositions():
 		return c.manage(ctx, o)
-	case o.F == foreign.RecreateTopic:
-		return foreign.Answer{}, c.broker.recreate(ctx)
-	case o.F == foreign.Purge:
+	case o.F == operation.RecreateTopic:
+		return operation.Answer{}, c.broker.recreate(ctx)
+	case o.F == operation.Purge:
 		return c.purge(ctx, ask)
-	case o.F == foreign.ListOffsets:
+	case o.F == operation.ListOffsets:
 		return c.bound(ctx, ask.Which)
-	case o.F == foreign.Settle:
-		return foreign.Answer{}, c.acknowledge(ctx, ask, "+ACK")
-	case o.F == foreign.Return:
-		return foreign.Answer{}, c.acknowledge(ctx, ask, "-NAK")
+	case o.F == operation.Settle:
+		return operation.Answer{}, c.acknowledge(ctx, ask, "+ACK")
+	case o.F == operation.Return:
+		return operation.Answer{}, c.acknowledge(ctx, ask, "-NAK")
 	case ask.Strategy == op.Next:
 		return c.pull(ctx, ask)
 	default:
@@ -110,7 +110,7 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) 
 	}
 }
 
-func (c *client) purgeRequest(ask *foreign.Ask) map[string]any {
+func (c *client) purgeRequest(ask *operation.Ask) map[string]any {
 	request := map[string]any{}
 	if ask.Subject != "" {
 		request["filter"] = c.subject(ask.Subject)
@@ -124,25 +124,25 @@ func (c *client) purgeRequest(ask *foreign.Ask) map[string]any {
 	return request
 }
 
-func (c *client) purge(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
+func (c *client) purge(ctx context.Context, ask *operation.Ask) (operation.Answer, error) {
 	r, err := c.api(ctx, "STREAM.PURGE."+c.stream, c.purgeRequest(ask))
-	return foreign.Answer{Count: &r.Purged}, err
+	return operation.Answer{Count: &r.Purged}, err
 }
 
-func (c *client) bound(ctx context.Context, which op.Which) (foreign.Answer, error) {
+func (c *client) bound(ctx context.Context, which op.Which) (operation.Answer, error) {
 	r, err := c.api(ctx, "STREAM.INFO."+c.stream, nil)
 	switch {
 	case err != nil:
-		return foreign.Answer{}, err
+		return operation.Answer{}, err
 	case r.Cluster != nil && r.Cluster.Name != "" && r.Cluster.Leader == "":
-		return foreign.Answer{}, errNoLeader // without a leader, any replica answers from its own state
+		return operation.Answer{}, errNoLeader // without a leader, any replica answers from its own state
 	case which == op.EarliestOffset:
-		return foreign.Answer{Position: foreign.At(r.State.First)}, nil
+		return operation.Answer{Position: operation.At(r.State.First)}, nil
 	}
-	return foreign.Answer{Position: foreign.At(r.State.Last + 1)}, nil
+	return operation.Answer{Position: operation.At(r.State.Last + 1)}, nil
 }
 
-func (c *client) getRequest(ask *foreign.Ask) map[string]any {
+func (c *client) getRequest(ask *operation.Ask) map[string]any {
 	request := map[string]any{}
 	switch ask.Strategy {
 	case op.First:
@@ -158,18 +158,18 @@ func (c *client) getRequest(ask *foreign.Ask) map[string]any {
 }
 
 // get reads one message from the stream leader.
-func (c *client) get(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
+func (c *client) get(ctx context.Context, ask *operation.Ask) (operation.Answer, error) {
 	r, err := c.api(ctx, "STREAM.MSG.GET."+c.stream, c.getRequest(ask))
 	if hasCode(err, noMessageFound) {
-		return foreign.Answer{Records: []foreign.Record{}}, nil
+		return operation.Answer{Records: []operation.Record{}}, nil
 	}
-	return foreign.Answer{Records: []foreign.Record{{At: foreign.At(r.Message.Seq), Payload: op.Payload(r.Message.Data)}}}, err
+	return operation.Answer{Records: []operation.Record{{At: operation.At(r.Message.Seq), Payload: op.Payload(r.Message.Data)}}}, err
 }
 
 // pull takes the messages that a consumer has ready. The status 404 or 408 ends a batch
 // that is not full.
-func (c *client) pull(ctx context.Context, ask *foreign.Ask) (foreign.Answer, error) {
-	answer := foreign.Answer{Records: []foreign.Record{}}
+func (c *client) pull(ctx context.Context, ask *operation.Ask) (operation.Answer, error) {
+	answer := operation.Answer{Records: []operation.Record{}}
 	request := fmt.Appendf(nil, `{"batch":%d,"no_wait":true}`, *ask.Max)
 	inbox, err := c.send("$JS.API.CONSUMER.MSG.NEXT."+c.stream+"."+ask.Key, request)
 	for err == nil && len(answer.Records) < int(*ask.Max) {
@@ -187,7 +187,7 @@ func (c *client) pull(ctx context.Context, ask *foreign.Ask) (foreign.Answer, er
 			return answer, err
 		}
 		c.acks[delivery{ask.Key, op.Payload(m.Data)}] = m.Reply
-		answer.Records = append(answer.Records, foreign.Record{At: foreign.At(int64(meta.Sequence.Stream)), Payload: op.Payload(m.Data)})
+		answer.Records = append(answer.Records, operation.Record{At: operation.At(int64(meta.Sequence.Stream)), Payload: op.Payload(m.Data)})
 	}
 	return answer, err
 }
@@ -227,7 +227,7 @@ func (c *client) countAfter(ctx context.Context, seq int64, subject string) (n i
 }
 
 // acknowledge sends an ack or a nak, and waits for the server's confirmation.
-func (c *client) acknowledge(ctx context.Context, ask *foreign.Ask, body string) error {
+func (c *client) acknowledge(ctx context.Context, ask *operation.Ask, body string) error {
 	_, err := c.request(ctx, c.acks[delivery{ask.Key, ask.Payloads[0]}], []byte(body))
 	return err
 }

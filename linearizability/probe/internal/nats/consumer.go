@@ -6,20 +6,20 @@ import (
 	"slices"
 	"time"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // manage creates, deletes or seeks a consumer. Creating one that exists and deleting one that
 // does not are successes that change nothing.
-func (c *client) manage(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+func (c *client) manage(ctx context.Context, o *operation.Op) (operation.Answer, error) {
 	r := c.broker.consumerRequest(o)
 	_, err := c.api(ctx, r.api, r.config)
 	switch {
-	case o.F == foreign.CreateConsumer && hasCode(err, consumerExists), o.F == foreign.DeleteConsumer && hasCode(err, consumerNotFound):
+	case o.F == operation.CreateConsumer && hasCode(err, consumerExists), o.F == operation.DeleteConsumer && hasCode(err, consumerNotFound):
 		err = nil
-	case o.F == foreign.CreateConsumer && hasCode(err, consumerNotCreated):
+	case o.F == operation.CreateConsumer && hasCode(err, consumerNotCreated):
 		// The server rewrites the files of a consumer that exists, and refuses if it cannot.
 		if _, missing := c.api(ctx, "CONSUMER.INFO."+c.stream+"."+o.Ask.Key, nil); missing == nil {
 			c.broker.Warn("the server could not store %s, which exists: %v", o.Ask.Key, err)
@@ -28,15 +28,15 @@ func (c *client) manage(ctx context.Context, o *foreign.Op) (foreign.Answer, err
 	case hasCode(err, consumerNotFound), hasCode(err, invalidReset):
 		err = target.NoEffect(err)
 	}
-	return foreign.Answer{}, err
+	return operation.Answer{}, err
 }
 
-func (b *broker) consumerRequest(o *foreign.Op) streamRequest {
+func (b *broker) consumerRequest(o *operation.Op) streamRequest {
 	name := b.Topic + "." + o.Ask.Key
 	switch o.F {
-	case foreign.DeleteConsumer:
+	case operation.DeleteConsumer:
 		return streamRequest{"CONSUMER.DELETE." + name, nil}
-	case foreign.SeekConsumer: // sequence 0 would mean the ack floor
+	case operation.SeekConsumer: // sequence 0 would mean the ack floor
 		return streamRequest{"CONSUMER.RESET." + name, map[string]any{"seq": max(o.Ask.At.Offset, 1)}}
 	}
 	request := map[string]any{"stream_name": b.Topic, "config": b.consumerConfig(&o.Ask)}
@@ -49,7 +49,7 @@ func (b *broker) consumerRequest(o *foreign.Op) streamRequest {
 // consumerConfig returns the configuration of a pull consumer. The workload's first consumer has no
 // subject filter. Each of the others has one filter or a list of all subjects, because the server
 // has separate code for those cases.
-func (b *broker) consumerConfig(ask *foreign.Ask) map[string]any {
+func (b *broker) consumerConfig(ask *operation.Ask) map[string]any {
 	config := map[string]any{
 		"durable_name": ask.Key, "ack_policy": "explicit", "max_ack_pending": -1,
 		"ack_wait": cmp.Or(b.Settings.Millis("ack-wait-ms"), 24*time.Hour),

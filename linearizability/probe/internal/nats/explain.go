@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Setup lists, for a bug report, the JetStream API calls that create the stream and its consumers.
@@ -16,33 +16,33 @@ func (b *broker) Setup() (lines []string) {
 		lines = append(lines, explainAPI(r.api, r.config))
 	}
 	for _, key := range target.Keys {
-		lines = append(lines, b.Explain(&foreign.Op{F: foreign.CreateConsumer, Ask: foreign.Ask{Key: key}}))
+		lines = append(lines, b.Explain(&operation.Op{F: operation.CreateConsumer, Ask: operation.Ask{Key: key}}))
 	}
 	return lines
 }
 
 // Explain describes request o as NATS publishes and JetStream API calls, for a bug report.
-func (b *broker) Explain(o *foreign.Op) string {
+func (b *broker) Explain(o *operation.Op) string {
 	c := &client{stream: b.Topic}
 	switch ask := &o.Ask; {
-	case o.F == foreign.Append:
+	case o.F == operation.Append:
 		return fmt.Sprintf("Publish `%s` on `%s`, and take the sequence of the PubAck", ask.Payloads[0], c.subject(ask.Subject))
 	case o.Repositions():
 		r := b.consumerRequest(o)
 		return explainAPI(r.api, r.config)
-	case o.F == foreign.RecreateTopic:
+	case o.F == operation.RecreateTopic:
 		return explainAPI("STREAM.DELETE."+b.Topic, nil) + ", and repeat the setup"
-	case o.F == foreign.Purge:
+	case o.F == operation.Purge:
 		return explainAPI("STREAM.PURGE."+b.Topic, c.purgeRequest(ask))
-	case o.F == foreign.ListOffsets && ask.Which == op.EarliestOffset:
+	case o.F == operation.ListOffsets && ask.Which == op.EarliestOffset:
 		return explainAPI("STREAM.INFO."+b.Topic, nil) + ", and take `first_seq`"
-	case o.F == foreign.ListOffsets:
+	case o.F == operation.ListOffsets:
 		return explainAPI("STREAM.INFO."+b.Topic, nil) + ", and take `last_seq` + 1"
-	case o.F == foreign.Settle:
+	case o.F == operation.Settle:
 		return fmt.Sprintf("Send `+ACK` for `%s` of `%s`, and wait for the confirmation", ask.Payloads[0], ask.Key)
-	case o.F == foreign.Return:
+	case o.F == operation.Return:
 		return fmt.Sprintf("Send `-NAK` for `%s` of `%s`, and wait for the confirmation", ask.Payloads[0], ask.Key)
-	case o.F != foreign.Poll:
+	case o.F != operation.Poll:
 		return ""
 	case ask.Strategy == op.Next:
 		return explainAPI("CONSUMER.MSG.NEXT."+b.Topic+"."+ask.Key, map[string]any{"batch": *ask.Max, "no_wait": true})

@@ -7,6 +7,7 @@ import (
 
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 var settings = []target.Setting{
@@ -57,13 +58,13 @@ func (b *broker) describeSettings(p *target.Profile) {
 		p.Limits.MessageOverhead = uint32(overhead + len(b.Topic+"."+target.AllSubjects[0]))
 	}
 	if s["consumers"] != "" {
-		p.Features = append(p.Features, target.DeleteConsumer, target.SeekConsumer)
+		p.Features = append(p.Features, operation.FeatureDeleteConsumer, operation.FeatureSeekConsumer)
 		if b.Replicas == 1 { // in a cluster, a consumer takes the end from a replica that may be behind
-			p.Features = append(p.Features, target.CreateAtEnd)
+			p.Features = append(p.Features, operation.FeatureCreateAtEnd)
 		}
 	}
 	if b.RecreatesTopic() {
-		p.Features = append(p.Features, target.RecreateTopic)
+		p.Features = append(p.Features, operation.FeatureRecreateTopic)
 	}
 }
 

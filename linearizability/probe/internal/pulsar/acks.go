@@ -9,8 +9,8 @@ import (
 	"github.com/coder/websocket"
 	"github.com/coder/websocket/wsjson"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 var acks = target.Setting{Name: "acks", Help: "individual: the consumers acknowledge messages", Values: []string{"none", "individual"}}
@@ -22,7 +22,7 @@ func (b *broker) describeAcks(p *target.Profile) {
 	if b.Settings[acks.Name] == "" {
 		return
 	}
-	p.Features, p.Omitted, p.AckWait = append(p.Features, target.Acks), append(p.Omitted, string(target.Naks)), time.Microsecond
+	p.Features, p.Omitted, p.AckWait = append(p.Features, operation.FeatureAcks), append(p.Omitted, string(operation.FeatureNaks)), time.Microsecond
 	if b.Stops { // a cursor is stored after it has moved (ManagedCursorImpl.asyncMarkDelete)
 		p.Allow = append(p.Allow, "redelivery")
 	}
@@ -30,7 +30,7 @@ func (b *broker) describeAcks(p *target.Profile) {
 
 // acknowledge acknowledges one message. The WebSocket API does not confirm that, so it waits
 // until the topic's statistics show the ack.
-func (c *client) acknowledge(ctx context.Context, ask *foreign.Ask) error {
+func (c *client) acknowledge(ctx context.Context, ask *operation.Ask) error {
 	id := c.ids[ask.Payloads[0]]
 	at, err := position(id)
 	if err != nil {
@@ -54,9 +54,9 @@ type cursorStats struct{ MarkDeletePosition, IndividuallyDeletedMessages string 
 
 var ackedRange = regexp.MustCompile(`\(([-\d:]+)\.\.([-\d:]+)\]`)
 
-func (s cursorStats) hasAcknowledged(at foreign.Position) bool {
+func (s cursorStats) hasAcknowledged(at operation.Position) bool {
 	reaches := func(text string) bool {
-		bound, err := foreign.ParsePosition(text)
+		bound, err := operation.ParsePosition(text)
 		return err == nil && at.Compare(bound) <= 0
 	}
 	for _, r := range ackedRange.FindAllStringSubmatch(s.IndividuallyDeletedMessages, -1) {

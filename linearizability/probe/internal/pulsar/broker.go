@@ -10,11 +10,11 @@ import (
 	"runtime"
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/maven"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Target probes a single Apache Pulsar server in standalone mode.
@@ -116,7 +116,7 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	p := target.Profile{
 		Semantics: "pulsar",
 		Allow:     []string{"short-polls"}, // only a timeout shows that a subscription is empty; see Expect
-		Features:  []target.Feature{target.PollFirst, target.PollNext, target.Purge, target.PurgeKey},
+		Features:  []operation.Feature{operation.FeaturePollFirst, operation.FeaturePollNext, operation.FeaturePurge, operation.FeaturePurgeKey},
 		MaxAppend: 1,
 	}
 	b.describeAcks(&p)
@@ -159,8 +159,8 @@ func (b *broker) Connect(ctx context.Context, _ int) (_ target.Client, err error
 // acknowledged after a restart proves that no request from before the restart can still take
 // effect. Pulsar has no log of requests to replay, and it closes the topic's last ledger and
 // recovers every cursor before it accepts a message.
-func (b *broker) Resolver(*foreign.Op) func(*foreign.Op) bool {
-	return func(o *foreign.Op) bool { return o.F == foreign.Append }
+func (b *broker) Resolver(*operation.Op) func(*operation.Op) bool {
+	return func(o *operation.Op) bool { return o.F == operation.Append }
 }
 
 func (b *broker) Delete(ctx context.Context) error {

@@ -11,9 +11,9 @@ import (
 	"github.com/coder/websocket/wsjson"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // These are the idle timeouts of a poll. A poll ends when no message has arrived for the time
@@ -72,18 +72,18 @@ func (c *client) socket(ctx context.Context, path string) (*websocket.Conn, erro
 	return conn, err
 }
 
-func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, err error) {
-	if o.F != foreign.Poll && o.F != foreign.Settle {
+func (c *client) Do(ctx context.Context, o *operation.Op) (answer operation.Answer, err error) {
+	if o.F != operation.Poll && o.F != operation.Settle {
 		c.newest = ""
 	}
 	switch ask := &o.Ask; {
-	case o.F == foreign.Append:
+	case o.F == operation.Append:
 		return c.publish(ctx, ask.Payloads[0])
-	case o.F == foreign.Purge && ask.Key == "":
+	case o.F == operation.Purge && ask.Key == "":
 		return answer, c.admin(ctx, http.MethodDelete, "/truncate", nil)
-	case o.F == foreign.Purge:
+	case o.F == operation.Purge:
 		return answer, c.admin(ctx, http.MethodPost, "/subscription/"+ask.Key+"/skip_all", nil)
-	case o.F == foreign.Settle:
+	case o.F == operation.Settle:
 		return answer, c.acknowledge(ctx, ask)
 	case ask.Strategy == op.First:
 		conn, err := c.socket(ctx, "reader/"+c.path+"?messageId=earliest")
@@ -101,7 +101,7 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, 
 	}
 }
 
-func (c *client) publish(ctx context.Context, payload op.Payload) (answer foreign.Answer, err error) {
+func (c *client) publish(ctx context.Context, payload op.Payload) (answer operation.Answer, err error) {
 	var reply frame
 	if err = wsjson.Write(ctx, c.producer, map[string][]byte{"payload": []byte(payload)}); err == nil {
 		err = wsjson.Read(ctx, c.producer, &reply)
@@ -139,8 +139,8 @@ func (c *client) attached(ctx context.Context, key string, f func(*websocket.Con
 }
 
 // receive takes the messages of a poll from a consumer or a reader.
-func (c *client) receive(ctx context.Context, conn *websocket.Conn, ask *foreign.Ask) (foreign.Answer, error) {
-	answer := foreign.Answer{Records: []foreign.Record{}}
+func (c *client) receive(ctx context.Context, conn *websocket.Conn, ask *operation.Ask) (operation.Answer, error) {
+	answer := operation.Answer{Records: []operation.Record{}}
 	silence := quiet
 	if c.newest != "" && !c.acked[ask.Key] {
 		silence = patient
@@ -160,7 +160,7 @@ func (c *client) receive(ctx context.Context, conn *websocket.Conn, ask *foreign
 		if err != nil {
 			return answer, err
 		}
-		answer.Records = append(answer.Records, foreign.Record{At: at, Payload: op.Payload(m.Payload)})
+		answer.Records = append(answer.Records, operation.Record{At: at, Payload: op.Payload(m.Payload)})
 		if ask.Key != "" && c.Settings[acks.Name] != "" {
 			c.ids[op.Payload(m.Payload)] = m.MessageID
 		}
@@ -172,7 +172,7 @@ func (c *client) receive(ctx context.Context, conn *websocket.Conn, ask *foreign
 }
 
 // position decodes a message id, a protobuf message that begins with the ledger and entry.
-func position(id []byte) (*foreign.Position, error) {
+func position(id []byte) (*operation.Position, error) {
 	var fields [2]int64
 	for i := range fields {
 		number, kind, n := protowire.ConsumeTag(id)
@@ -185,5 +185,5 @@ func position(id []byte) (*foreign.Position, error) {
 		}
 		fields[i], id = int64(value), id[n+size:]
 	}
-	return &foreign.Position{Ledger: fields[0], Offset: fields[1]}, nil
+	return &operation.Position{Ledger: fields[0], Offset: fields[1]}, nil
 }

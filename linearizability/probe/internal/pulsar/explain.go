@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Setup describes, for a bug report, how to create the Pulsar topic and its subscriptions.
@@ -16,17 +16,17 @@ func (b *broker) Setup() []string {
 }
 
 // Explain describes request o in Pulsar's terms, for a bug report.
-func (b *broker) Explain(o *foreign.Op) string {
+func (b *broker) Explain(o *operation.Op) string {
 	switch ask := &o.Ask; {
-	case o.F == foreign.Append:
+	case o.F == operation.Append:
 		return fmt.Sprintf("Produce `%s` without batching, and take the ledger and entry", ask.Payloads[0])
-	case o.F == foreign.Purge && ask.Key == "":
+	case o.F == operation.Purge && ask.Key == "":
 		return fmt.Sprintf("`DELETE /admin/v2/%s/truncate`", b.path)
-	case o.F == foreign.Purge:
+	case o.F == operation.Purge:
 		return fmt.Sprintf("`POST /admin/v2/%s/subscription/%s/skip_all`", b.path, ask.Key)
-	case o.F == foreign.Settle:
+	case o.F == operation.Settle:
 		return fmt.Sprintf("Attach a consumer to `%s`, acknowledge `%s`, and wait until `internalStats` shows that", ask.Key, ask.Payloads[0])
-	case o.F != foreign.Poll:
+	case o.F != operation.Poll:
 		return ""
 	case ask.Strategy == op.First:
 		return fmt.Sprintf("Open a reader at the earliest position, and take at most %d messages", *ask.Max)

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 // statusTimeout bounds the wait for one node's status. A paused node does not answer.
@@ -75,7 +75,7 @@ func (b *broker) connect(node int) *client {
 	}
 }
 
-func (b *broker) uses(f target.Feature) bool { return !slices.Contains(b.Without, string(f)) }
+func (b *broker) uses(f operation.Feature) bool { return !slices.Contains(b.Without, string(f)) }
 
 // settings are the fields of the request that creates the topic.
 func (b *broker) settings() map[string]any {
@@ -116,9 +116,9 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	p := target.Profile{
 		Version:   fmt.Sprintf("purgelabd %s (%s, messages %s, bookmarks %s)", s.Version, t.Design, t.Messages, t.Bookmarks),
 		Semantics: "restart",
-		Features: []target.Feature{
-			target.PollOffset, target.PollFirst, target.PollLast, target.PollNext, target.AutoCommit, target.Bookmarks,
-			target.DeleteBookmark, target.ListOffsets, target.Timestamps, target.DeleteRecords, target.Purge, target.Recreate,
+		Features: []operation.Feature{
+			operation.FeaturePollOffset, operation.FeaturePollFirst, operation.FeaturePollLast, operation.FeaturePollNext, operation.FeatureAutoCommit, operation.FeatureBookmarks,
+			operation.FeatureDeleteBookmark, operation.FeatureListOffsets, operation.FeatureTimestamps, operation.FeatureDeleteRecords, operation.FeaturePurge, target.Recreate,
 		},
 	}
 	if size := b.Settings.Int(target.PayloadBytes.Name); size > 0 {
@@ -140,12 +140,12 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 // Normally any append is enough, because it is applied after every earlier entry of the partition's
 // Raft log that will ever commit. A purge may still be waiting in the metadata log, so it needs a
 // later purge (docs/contract.md).
-func (b *broker) Resolver(unknown *foreign.Op) func(*foreign.Op) bool {
-	confirmation := foreign.Append
-	if unknown.F == foreign.Purge {
-		confirmation = foreign.Purge
+func (b *broker) Resolver(unknown *operation.Op) func(*operation.Op) bool {
+	confirmation := operation.Append
+	if unknown.F == operation.Purge {
+		confirmation = operation.Purge
 	}
-	return func(o *foreign.Op) bool { return o.F == confirmation }
+	return func(o *operation.Op) bool { return o.F == confirmation }
 }
 
 func (b *broker) Delete(ctx context.Context) (err error) {

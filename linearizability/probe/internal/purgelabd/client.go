@@ -8,10 +8,9 @@ import (
 	"net/http"
 	"slices"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // client sends the probe's requests to the topic's last partition, whose history is recorded. It
@@ -65,17 +64,17 @@ func (c *client) Close() {
 	c.release(c.sessions)
 }
 
-func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, error) {
 	var r reply
 	var err error
-	if o.F == foreign.Append {
+	if o.F == operation.Append {
 		c.stirSiblings(ctx)
 	}
 	req := c.operation(o.F, fieldsOf(o))
-	switch mutates := o.Ask.AutoCommit || o.F != foreign.Poll && o.F != foreign.GetBookmark && o.F != foreign.ListOffsets; {
-	case o.F == foreign.Purge && c.uses(target.TopicPurge) && c.purges.Add(1)%2 == 0:
+	switch mutates := o.Ask.AutoCommit || o.F != operation.Poll && o.F != operation.GetBookmark && o.F != operation.ListOffsets; {
+	case o.F == operation.Purge && c.uses(target.TopicPurge) && c.purges.Add(1)%2 == 0:
 		r, err = c.purgeTopic(ctx)
-	case o.F == foreign.Purge && c.sessions.retries && !c.advance:
+	case o.F == operation.Purge && c.sessions.retries && !c.advance:
 		r, err = c.sendOnce(ctx, &c.sessions.purger, req)
 	case mutates && c.sessions.retries:
 		r, err = c.sendOnce(ctx, &c.sessions.partition, req)
@@ -87,26 +86,26 @@ func (c *client) Do(ctx context.Context, o *foreign.Op) (foreign.Answer, error) 
 
 // interpret sorts a response into one of three cases: a reply for the checker to judge, an error
 // that the server may return at any time, or a refusal that a valid request must never get.
-func (c *client) interpret(o *foreign.Op, r *reply, err error) (foreign.Answer, error) {
+func (c *client) interpret(o *operation.Op, r *reply, err error) (operation.Answer, error) {
 	code, unknown := op.ParseCode(r.Code)
 	switch {
 	case c.superseded(r):
-		return foreign.Answer{}, target.NoEffect(err)
-	case err == nil, unknown == nil && code != op.StaleIncarnation && (history.HasBounds(code) || code == op.NotFound || code == op.Gone):
+		return operation.Answer{}, target.NoEffect(err)
+	case err == nil, unknown == nil && code != op.StaleIncarnation && (code.HasBounds() || code == op.NotFound || code == op.Gone):
 		return r.answer(code)
 	case r.Effect != "none":
-		return foreign.Answer{}, err
+		return operation.Answer{}, err
 	case code == op.SessionExpired && !c.Local: // other clients may evict a session
-		return foreign.Answer{}, target.NoEffect(err)
+		return operation.Answer{}, target.NoEffect(err)
 	}
-	return foreign.Answer{}, target.NoEffect(refusal(o.F, r, err))
+	return operation.Answer{}, target.NoEffect(refusal(o.F, r, err))
 }
 
 // superseded reports whether a request was refused because the partition has started a new
 // incarnation of its Raft log, as it does after a majority has lost writes. Later connections use
 // the new incarnation, and the checker learns of it from the positions in their replies.
 func (c *client) superseded(r *reply) bool {
-	p, err := foreign.ParsePosition(r.Position)
+	p, err := operation.ParsePosition(r.Position)
 	later := uint32(p.Incarnation)
 	if r.Code != op.StaleIncarnation.String() || err != nil || later <= c.sessions.incarnation {
 		return false
@@ -166,7 +165,7 @@ func (c *client) bare(f string, fields map[string]any) request {
 	return request{http.MethodPost, c.partitionPath(c.probed(), f), fields}
 }
 
-func fieldsOf(o *foreign.Op) map[string]any {
+func fieldsOf(o *operation.Op) map[string]any {
 	ask, fields := &o.Ask, map[string]any{}
 	if ask.Key != "" {
 		fields["key"] = ask.Key
@@ -178,11 +177,11 @@ func fieldsOf(o *foreign.Op) map[string]any {
 		fields["timestamp"] = *ask.Timestamp
 	}
 	switch o.F {
-	case foreign.Append:
+	case operation.Append:
 		fields["payloads"] = ask.Payloads
-	case foreign.Poll:
+	case operation.Poll:
 		fields["strategy"], fields["max"], fields["auto_commit"] = ask.Strategy.String(), *ask.Max, ask.AutoCommit
-	case foreign.ListOffsets:
+	case operation.ListOffsets:
 		fields["which"] = ask.Which.String()
 	}
 	return fields
@@ -190,24 +189,24 @@ func fieldsOf(o *foreign.Op) map[string]any {
 
 // answer converts a reply for the history. It keeps every field that the server reported, so that
 // all are checked.
-func (r *reply) answer(code op.Code) (foreign.Answer, error) {
-	a := foreign.Answer{Code: code, Found: r.Found, Timestamp: r.Timestamp, Start: r.Start, End: r.End, Count: r.Count}
+func (r *reply) answer(code op.Code) (operation.Answer, error) {
+	a := operation.Answer{Code: code, Found: r.Found, Timestamp: r.Timestamp, Start: r.Start, End: r.End, Count: r.Count}
 	if r.Position == "" {
 		return a, nil
 	}
-	position, err := foreign.ParsePosition(r.Position)
+	position, err := operation.ParsePosition(r.Position)
 	if err != nil {
 		return a, err
 	}
 	a.Position = &position
 	if r.Records != nil {
-		a.Records = make([]foreign.Record, len(r.Records))
+		a.Records = make([]operation.Record, len(r.Records))
 	}
 	for i, m := range r.Records {
 		if want := position.Offset + int64(i); m.Offset != want {
 			return a, fmt.Errorf("%w: record %d of a poll from %s has the offset %d", target.ErrProtocol, i, position, m.Offset)
 		}
-		a.Records[i] = foreign.Record{Payload: m.Payload, Timestamp: &m.Timestamp}
+		a.Records[i] = operation.Record{Payload: m.Payload, Timestamp: &m.Timestamp}
 	}
 	return a, nil
 }

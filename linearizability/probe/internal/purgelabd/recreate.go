@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net/http"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // leftovers holds what a client may remember of a deleted topic: its incarnation, a position and
@@ -40,7 +40,7 @@ func (b *broker) Recreate(ctx context.Context) error {
 		return refusal("deletion of the topic", &r, err)
 	}
 	for range c.Addrs {
-		if err := c.refuses(ctx, "a read of the deleted topic", c.bare(foreign.Poll, map[string]any{}), op.UnknownPartition); err != nil {
+		if err := c.refuses(ctx, "a read of the deleted topic", c.bare(operation.Poll, map[string]any{}), op.UnknownPartition); err != nil {
 			return err
 		}
 	}
@@ -72,15 +72,15 @@ func (c *client) collectLeftovers(ctx context.Context) (*leftovers, error) {
 	if err := errors.Join(c.register(ctx, &old.partition, c.insist), c.register(ctx, &old.purger, c.insist)); err != nil {
 		return nil, err
 	}
-	r, err := c.insist(ctx, old.partition.number(c.operation(foreign.Append, map[string]any{"payloads": []string{"last"}})))
+	r, err := c.insist(ctx, old.partition.number(c.operation(operation.Append, map[string]any{"payloads": []string{"last"}})))
 	if old.position = r.Position; err != nil {
-		return nil, refusal(foreign.Append, &r, err)
+		return nil, refusal(operation.Append, &r, err)
 	}
 	return old, nil
 }
 
 func (c *client) refusesLeftovers(ctx context.Context, old *leftovers) error {
-	appending := func() request { return c.bare(foreign.Append, map[string]any{"payloads": []string{"stale"}}) }
+	appending := func() request { return c.bare(operation.Append, map[string]any{"payloads": []string{"stale"}}) }
 	addressed := appending()
 	addressed.fields["incarnation"] = old.incarnation
 	for _, check := range []struct {
@@ -88,9 +88,9 @@ func (c *client) refusesLeftovers(ctx context.Context, old *leftovers) error {
 		req  request
 		want op.Code
 	}{
-		{"a poll at the first position", c.bare(foreign.Poll, map[string]any{"at": fmt.Sprintf("i%d:g0:0", old.incarnation)}), op.StaleIncarnation},
-		{"a poll at the last position", c.bare(foreign.Poll, map[string]any{"at": old.position}), op.StaleIncarnation},
-		{"a deletion below a position", c.bare(foreign.DeleteRecords, map[string]any{"at": old.position}), op.StaleIncarnation},
+		{"a poll at the first position", c.bare(operation.Poll, map[string]any{"at": fmt.Sprintf("i%d:g0:0", old.incarnation)}), op.StaleIncarnation},
+		{"a poll at the last position", c.bare(operation.Poll, map[string]any{"at": old.position}), op.StaleIncarnation},
+		{"a deletion below a position", c.bare(operation.DeleteRecords, map[string]any{"at": old.position}), op.StaleIncarnation},
 		{"an append to the incarnation", addressed, op.StaleIncarnation},
 		{"an append in a session", old.partition.number(appending()), op.SessionExpired},
 		{"a purge in a session", old.purger.number(request{http.MethodPost, c.path + "/purge", map[string]any{}}), op.SessionExpired},

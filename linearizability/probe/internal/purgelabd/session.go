@@ -10,6 +10,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 const (
@@ -58,7 +59,7 @@ func (b *broker) acquire() *sessions {
 	b.clients++
 	return &sessions{
 		incarnation: b.incarnation.Load(), purger: session{purger: true},
-		retries: b.uses(target.Sessions) && b.clients%retryingShare == 2,
+		retries: b.uses(operation.FeatureSessions) && b.clients%retryingShare == 2,
 	}
 }
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 // The history records only the topic's last partition. The other partitions get unrecorded appends and
@@ -38,9 +38,9 @@ func (c *client) stirSiblings(ctx context.Context) {
 		return
 	}
 	turn /= siblingShare
-	f, fields := foreign.Append, map[string]any{"payloads": []string{"sibling"}}
+	f, fields := operation.Append, map[string]any{"payloads": []string{"sibling"}}
 	if turn%siblingPurgeShare == 0 {
-		f, fields = foreign.Purge, map[string]any{}
+		f, fields = operation.Purge, map[string]any{}
 	}
 	other := &client{broker: c.broker, http: target.NewHTTP(c.Addrs[c.node%len(c.Addrs)], c.TLS)}
 	defer func() { other.http.Close() }()

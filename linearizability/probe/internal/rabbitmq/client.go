@@ -11,9 +11,9 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // registration is how long the probe waits after declaring a quorum queue, so that RabbitMQ has
@@ -84,7 +84,7 @@ func (c *client) Close() { c.socket.Close() }
 func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	p := target.Profile{
 		Semantics: "rabbitmq",
-		Features:  []target.Feature{target.PollNext, target.Purge, target.Acks, target.Channels},
+		Features:  []operation.Feature{operation.FeaturePollNext, operation.FeaturePurge, operation.FeatureAcks, target.Channels},
 		MaxAppend: 1, MaxPull: 1,
 		// The channel sends an ack to the queue's Raft log without waiting (rabbit_fifo_client).
 		// Its next get, purge or publish is a later entry of that log, answered after the commit.
@@ -118,27 +118,27 @@ func (b *broker) Delete(ctx context.Context) error {
 	return err
 }
 
-func (c *client) Do(ctx context.Context, o *foreign.Op) (answer foreign.Answer, err error) {
+func (c *client) Do(ctx context.Context, o *operation.Op) (answer operation.Answer, err error) {
 	if c.channel.IsClosed() {
 		return answer, target.NoEffect(amqp.ErrClosed)
 	}
 	defer c.closeWhenDone(ctx)()
 	switch o.F {
-	case foreign.Append:
+	case operation.Append:
 		return answer, c.publish(ctx, o.Ask.Payloads[0])
-	case foreign.Purge:
+	case operation.Purge:
 		count, err := c.channel.QueuePurge(c.queue, false)
-		return foreign.Answer{Count: new(uint32(count))}, err
-	case foreign.Poll:
-		answer.Records = []foreign.Record{}
+		return operation.Answer{Count: new(uint32(count))}, err
+	case operation.Poll:
+		answer.Records = []operation.Record{}
 		m, found, err := c.channel.Get(c.queue, false)
 		if found {
 			c.tags[op.Payload(m.Body)] = m.DeliveryTag
-			answer.Records = append(answer.Records, foreign.Record{Payload: op.Payload(m.Body)})
+			answer.Records = append(answer.Records, operation.Record{Payload: op.Payload(m.Body)})
 		}
 		return answer, err
 	}
-	return answer, c.acknowledge(o.Ask.Payloads[0], o.F == foreign.Settle)
+	return answer, c.acknowledge(o.Ask.Payloads[0], o.F == operation.Settle)
 }
 
 // publish sends a message and waits for the publisher confirm. A negative confirm leaves the outcome

@@ -3,7 +3,7 @@ package rabbitmq
 import (
 	"fmt"
 
-	"purgelab/linearizability/foreign"
+	"purgelab/model/operation"
 )
 
 // Setup describes, for a bug report, how to declare the quorum queue.
@@ -12,17 +12,17 @@ func (b *broker) Setup() []string {
 }
 
 // Explain describes request o as an AMQP method, for a bug report.
-func (b *broker) Explain(o *foreign.Op) string {
+func (b *broker) Explain(o *operation.Op) string {
 	switch o.F {
-	case foreign.Append:
+	case operation.Append:
 		return fmt.Sprintf("`basic.publish` of the persistent message `%s`, and wait for the confirm", o.Ask.Payloads[0])
-	case foreign.Purge:
+	case operation.Purge:
 		return "`queue.purge`"
-	case foreign.Poll:
+	case operation.Poll:
 		return "`basic.get` with manual acknowledgement"
-	case foreign.Settle:
+	case operation.Settle:
 		return fmt.Sprintf("`basic.ack` of `%s`", o.Ask.Payloads[0])
-	case foreign.Return:
+	case operation.Return:
 		return fmt.Sprintf("`basic.nack` of `%s` with requeue, or close its channel", o.Ask.Payloads[0])
 	}
 	return ""

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strconv"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Key returns the script's text, by which the shrinker recognizes a script that it has tested.
@@ -39,7 +39,7 @@ func (s *Script) filter(keep func(i int, step *Step) bool) *Script {
 // messages lists the messages that the script appends, in order.
 func (s *Script) messages() (names []op.Payload) {
 	for i := range s.Steps {
-		if s.Steps[i].Verb == foreign.Append {
+		if s.Steps[i].Verb == operation.Append {
 			names = append(names, s.Steps[i].Ask.Payloads...)
 		}
 	}
@@ -80,7 +80,7 @@ func (s *Script) repaired(original *Script) *Script {
 	for _, step := range s.Steps {
 		valid := step.Verb != "" && repair(&step.At) && repair(&step.Time)
 		switch {
-		case step.Verb == foreign.Append:
+		case step.Verb == operation.Append:
 			appended = append(appended, step.Ask.Payloads...)
 		case step.isAck():
 			_, valid = find(step.Ask.Payloads[0])
@@ -175,7 +175,7 @@ func (s *Script) merged() *Script {
 		case step.Verb == Wait:
 			c.Steps[n-1].Delay = min(c.Steps[n-1].Delay+step.Delay, maxWait)
 			continue
-		case step.Verb == foreign.Append && maps.Equal(c.Steps[n-1].fields(), step.fields()):
+		case step.Verb == operation.Append && maps.Equal(c.Steps[n-1].fields(), step.fields()):
 			c.Steps[n-1].Ask.Payloads = slices.Concat(c.Steps[n-1].Ask.Payloads, step.Ask.Payloads)
 			continue
 		}
@@ -189,7 +189,7 @@ func (s *Script) merged() *Script {
 func (s *Script) withoutMessages(from, to int) *Script {
 	removed, c := s.messages()[from:to], s.clone()
 	for i := range c.Steps {
-		if step := &c.Steps[i]; step.Verb == foreign.Append {
+		if step := &c.Steps[i]; step.Verb == operation.Append {
 			step.Ask.Payloads = slices.DeleteFunc(slices.Clone(step.Ask.Payloads), func(m op.Payload) bool { return slices.Contains(removed, m) })
 			if len(step.Ask.Payloads) == 0 {
 				*step = Step{}

@@ -1,7 +1,6 @@
 package script
 
 import (
-	"bufio"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,10 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/jsonl"
 	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/model/excerpt"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 var (
@@ -223,9 +224,9 @@ func (p *parser) request(s *Step, args []string) (err error) {
 	if s.Ask, err = decodeAsk(s.Verb, value); err != nil {
 		return err
 	}
-	fields := s.fields()
+	known := s.fields()
 	for _, name := range given {
-		if _, known := fields[name]; !known {
+		if _, ok := known[name]; !ok {
 			return fmt.Errorf("%s=%v has no meaning for %s", name, value[name], s.name())
 		}
 	}
@@ -234,18 +235,23 @@ func (p *parser) request(s *Step, args []string) (err error) {
 
 // requestFields lists the names that a request in a script may use in its NAME=VALUE arguments.
 // History files use the same names.
-var requestFields = []string{"key", "at", "max", "strategy", "auto_commit", "which", "subject", "keep", "timestamp"}
+var requestFields = func() []string {
+	var all operation.Fields
+	for _, k := range operation.Kinds {
+		if !k.ReplicaOnly {
+			all |= k.Arguments()
+		}
+	}
+	return (all &^ operation.FieldPayloads).Keys()
+}()
 
-func decodeAsk(f string, value map[string]any) (foreign.Ask, error) {
-	line, _ := json.Marshal(map[string]any{"process": 0, "type": "invoke", "f": f, "value": value, "time": 1}) // cannot fail
-	ops, err := foreign.Read("", foreign.Purgelab, bufio.NewReader(strings.NewReader(string(line)+"\n")))
-	if e, ok := errors.AsType[*foreign.Error](err); ok {
-		err = e.Err
-	}
+func decodeAsk(f string, value map[string]any) (operation.Ask, error) {
+	text, _ := json.Marshal(value) // cannot fail
+	v, err := jsonl.ParseRequest(f, text, &fields.Decoder{Opaque: true})
 	if err != nil {
-		return foreign.Ask{}, err
+		return operation.Ask{}, err
 	}
-	return ops[0].Ask, nil
+	return v.Op.Ask, v.Op.Validate()
 }
 
 // message validates a message name, such as m1, in step s of a script. The name is also the message's
@@ -254,7 +260,7 @@ func (p *parser) message(s *Step, name op.Payload) error {
 	switch {
 	case !messageName.MatchString(string(name)):
 		return fmt.Errorf("expected NAME=VALUE or the name of a message, such as m1, not %q", name)
-	case s.Verb != foreign.Append:
+	case s.Verb != operation.Append:
 		_, err := p.reference(string(name))
 		return err
 	case p.appended[name]:

@@ -10,11 +10,11 @@ import (
 	"sync"
 	"time"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Stage holds the clients and the fault injector with which a script runs against a broker.
@@ -46,7 +46,7 @@ func (s *Script) Check(profile *target.Profile) error {
 		if !step.IsRequest() {
 			continue
 		}
-		if profile.Opaque() && o.Ask.At != nil && (step.At.Message == "" || step.At.Offset != 0) {
+		if profile.Contract().HasOpaquePositions() && o.Ask.At != nil && (step.At.Message == "" || step.At.Offset != 0) {
 			return fmt.Errorf("line %d: the broker's positions are opaque, so at must be the name of a message, without an offset", step.Line)
 		}
 		if err := profile.Supports(&o); err != nil {
@@ -220,7 +220,7 @@ func (p *play) send(ctx context.Context, client int, s *Step, played *Played) er
 		return err
 	}
 	batches := [][]op.Payload{o.Ask.Payloads}
-	if limit := p.player.Profile().MaxAppend; o.F == foreign.Append && limit > 0 {
+	if limit := p.player.Profile().MaxAppend; o.F == operation.Append && limit > 0 {
 		batches = slices.Collect(slices.Chunk(o.Ask.Payloads, limit))
 	}
 	for _, batch := range batches {
@@ -241,7 +241,7 @@ func (p *play) send(ctx context.Context, client int, s *Step, played *Played) er
 
 // resolve returns a step's request, with each reference to a message replaced by the position or
 // the timestamp that the broker gave that message.
-func (p *play) resolve(s *Step) (foreign.Op, error) {
+func (p *play) resolve(s *Step) (operation.Op, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	o := s.request()

@@ -15,9 +15,10 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/internal/jsonl"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // header is the first line of a script.
@@ -40,9 +41,12 @@ const (
 	Wait    = "wait"
 )
 
+// requestVerbs lists the values of Step.Verb that are requests.
+var requestVerbs = operation.BrokerFunctions()
+
 // verbs maps the history's names "settle" and "return", which would mislead in a script, to the
 // words that a script uses for those requests.
-var verbs = map[string]string{foreign.Settle: "ack", foreign.Return: "nak"}
+var verbs = map[string]string{operation.Settle: "ack", operation.Return: "nak"}
 
 // Script is a broker's configuration and the steps to run against a new topic. Its methods
 // return changed copies.
@@ -65,8 +69,8 @@ type Step struct {
 	Races bool
 	// Delay is also the length of a Wait.
 	Delay time.Duration
-	Role  nemesis.Role // of a fault
-	Ask   foreign.Ask  // of a request
+	Role  nemesis.Role  // of a fault
+	Ask   operation.Ask // of a request
 	// At and Time, if they name a message, replace Ask.At and Ask.Timestamp.
 	At, Time Reference
 	// Line is the step's line in the script file, or its request's line in the source history.
@@ -92,14 +96,14 @@ func (r Reference) String() string {
 func (s *Step) IsFault() bool { return slices.Contains(nemesis.Actions, s.Verb) }
 
 // IsRequest reports whether the step is a request.
-func (s *Step) IsRequest() bool { return slices.Contains(foreign.Functions, s.Verb) }
+func (s *Step) IsRequest() bool { return slices.Contains(requestVerbs, s.Verb) }
 
 // ofFault reports whether the step injects a fault, heals one, or is the election that follows one.
 func (s *Step) ofFault() bool { return s.IsFault() || s.Verb == Heal || s.Verb == Elect }
 
-func (s *Step) isAck() bool { return s.Verb == foreign.Settle || s.Verb == foreign.Return }
+func (s *Step) isAck() bool { return s.Verb == operation.Settle || s.Verb == operation.Return }
 
-func (s *Step) isPull() bool { return s.Verb == foreign.Poll && s.Ask.Strategy == op.Next }
+func (s *Step) isPull() bool { return s.Verb == operation.Poll && s.Ask.Strategy == op.Next }
 
 func (s *Step) isPurge() bool {
 	o := s.request()
@@ -108,15 +112,16 @@ func (s *Step) isPurge() bool {
 
 // isRead reports whether the step is a request that changes nothing.
 func (s *Step) isRead() bool {
-	return s.Verb == foreign.Poll && !s.isPull() || s.Verb == foreign.ListOffsets || s.Verb == foreign.GetBookmark
+	o := s.request()
+	return s.IsRequest() && !o.Writes()
 }
 
 // request returns the step's request without executing the script. Positions and timestamps that
 // are relative to a message are known only during a replay, so they are set to 0.
-func (s *Step) request() foreign.Op {
-	o := foreign.Op{F: s.Verb, Ask: s.Ask}
+func (s *Step) request() operation.Op {
+	o := operation.Op{F: s.Verb, Ask: s.Ask}
 	if s.At.Message != "" {
-		o.Ask.At = foreign.At(0)
+		o.Ask.At = operation.At(0)
 	}
 	if s.Time.Message != "" {
 		o.Ask.Timestamp = new(op.Timestamp(0))
@@ -128,9 +133,8 @@ func (s *Step) request() foreign.Op {
 func (s *Step) fields() map[string]string {
 	o := s.request()
 	o.Ask.Payloads = nil
-	encoded, _ := foreign.EncodeAsk(&o) // a request holds only numbers and strings
 	var raw map[string]json.RawMessage
-	_ = json.Unmarshal(encoded, &raw)
+	_ = json.Unmarshal(jsonl.AppendRequest(nil, &o), &raw) // the writer makes valid JSON
 	fields := map[string]string{}
 	for name, value := range raw {
 		fields[name] = strings.Trim(string(value), `"`)
@@ -245,7 +249,7 @@ func (s *Script) Outline() (names []string) {
 		if step.Races {
 			name = "racing " + name
 		}
-		changes := step.IsFault() || step.IsRequest() && !step.isRead() && step.Verb != foreign.Append
+		changes := step.IsFault() || step.IsRequest() && !step.isRead() && step.Verb != operation.Append
 		if changes && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
@@ -258,7 +262,7 @@ func (s *Script) Outline() (names []string) {
 func (s *Script) Writes(lines []int) (kinds []string) {
 	for i := range s.Steps {
 		step := &s.Steps[i]
-		if step.IsRequest() && slices.Contains(lines, step.Line) && !step.isRead() && !step.isPull() && step.Verb != foreign.Append {
+		if step.IsRequest() && slices.Contains(lines, step.Line) && !step.isRead() && !step.isPull() && step.Verb != operation.Append {
 			kinds = append(kinds, step.kind())
 		}
 	}
@@ -275,7 +279,7 @@ func (s *Script) MustPurge() bool {
 // arguments, as in "purge keep".
 func (s *Step) kind() string {
 	switch {
-	case s.Verb == foreign.Purge:
+	case s.Verb == operation.Purge:
 		return strings.Join(append([]string{s.Verb}, slices.Sorted(maps.Keys(s.fields()))...), " ")
 	case s.isPull():
 		return "pull"

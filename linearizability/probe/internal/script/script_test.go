@@ -10,10 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 const everything = `purgelab script 1
@@ -145,19 +144,19 @@ func TestEditedScriptsParse(t *testing.T) {
 }
 
 func TestTranscribe(t *testing.T) {
-	answered := func(call, ret int64, f string, ask foreign.Ask, at int64) foreign.Op {
-		return foreign.Op{F: f, Ask: ask, Call: call, Return: ret, Outcome: history.Answered, Answer: foreign.Answer{Position: foreign.At(at)}}
+	answered := func(call, ret int64, f string, ask operation.Ask, at int64) operation.Op {
+		return operation.Op{F: f, Ask: ask, Call: call, Return: ret, Outcome: operation.Answered, Answer: operation.Answer{Position: operation.At(at)}}
 	}
-	ops := []foreign.Op{
-		answered(10, 20, foreign.Append, foreign.Ask{Payloads: []op.Payload{"m7", "m8"}}, 40),
-		answered(30, 60, foreign.DeleteRecords, foreign.Ask{At: foreign.At(41)}, 41),
-		answered(35, 50, foreign.Append, foreign.Ask{Payloads: []op.Payload{"m9"}}, 42),
-		{F: foreign.DeleteRecords, Ask: foreign.Ask{At: foreign.At(45)}, Call: 100, Return: history.Never, Outcome: history.Unknown},
-		{F: foreign.ListOffsets, Call: 200, Return: 210, Outcome: history.NoEffect},
-		answered(400_000, 400_010, foreign.DeleteRecords, foreign.Ask{At: foreign.At(-1)}, 43),
-		answered(500_000, 500_010, foreign.ListOffsets, foreign.Ask{}, 43),
+	ops := []operation.Op{
+		answered(10, 20, operation.Append, operation.Ask{Payloads: []op.Payload{"m7", "m8"}}, 40),
+		answered(30, 60, operation.DeleteRecords, operation.Ask{At: operation.At(41)}, 41),
+		answered(35, 50, operation.Append, operation.Ask{Payloads: []op.Payload{"m9"}}, 42),
+		{F: operation.DeleteRecords, Ask: operation.Ask{At: operation.At(45)}, Call: 100, Return: operation.Never, Outcome: operation.Unknown},
+		{F: operation.ListOffsets, Call: 200, Return: 210, Outcome: operation.NoEffect},
+		answered(400_000, 400_010, operation.DeleteRecords, operation.Ask{At: operation.At(-1)}, 43),
+		answered(500_000, 500_010, operation.ListOffsets, operation.Ask{}, 43),
 	}
-	ops[5].Conditions = &foreign.Conditions{Settled: 2000}
+	ops[5].Conditions = &operation.Conditions{Settled: 2000}
 	faults := []nemesis.Event{
 		{Fault: nemesis.KillPurge, Role: nemesis.Leader, From: 130, To: 900, Effect: true},
 		{Fault: nemesis.Pause, Role: nemesis.Leader, From: 1000, To: 1100},

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/internal/ddmin"
 	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/model/operation"
 )
 
 const (
@@ -68,7 +68,7 @@ func (k *Shrinker) starts(whole *Script, cited []int) (starts []*Script) {
 	recent := writes.filter(func(i int, _ *Step) bool { return i >= min(first, lastFault)-20 })
 	// Most bugs of recovery need only appends, purges and one fault.
 	log := writes.filter(func(i int, s *Step) bool {
-		return s.Verb == foreign.Append || s.isPurge() || isCited(*s) || s.ofFault() && i >= lastFault
+		return s.Verb == operation.Append || s.isPurge() || isCited(*s) || s.ofFault() && i >= lastFault
 	}).sequential().onAllNodes()
 	add := func(s *Script) {
 		if s != nil && len(s.Steps) > 0 && !slices.ContainsFunc(starts, func(other *Script) bool { return other.Key() == s.Key() }) {
@@ -154,7 +154,7 @@ func (s *Script) kinds() (kinds []string) {
 	counts := map[string]int{}
 	for i := range s.Steps {
 		kind := s.Steps[i].kind()
-		if counts[kind]++; counts[kind] == 2 && kind != foreign.Append && kind != Heal {
+		if counts[kind]++; counts[kind] == 2 && kind != operation.Append && kind != Heal {
 			kinds = append(kinds, kind)
 		}
 	}
@@ -197,12 +197,12 @@ var simplifications = []func(*Step) bool{
 		return applies
 	},
 	func(s *Step) bool { // drop arguments of a purge
-		applies := s.Verb == foreign.Purge && s.Ask.Subject != ""
+		applies := s.Verb == operation.Purge && s.Ask.Subject != ""
 		s.Ask.Subject = ""
 		return applies
 	},
 	func(s *Step) bool {
-		applies := s.Verb == foreign.Purge && (s.Ask.At != nil || s.Ask.Keep != nil)
+		applies := s.Verb == operation.Purge && (s.Ask.At != nil || s.Ask.Keep != nil)
 		s.Ask.At, s.At, s.Ask.Keep = nil, Reference{}, nil
 		return applies
 	},

@@ -5,11 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 const (
@@ -28,7 +27,7 @@ type timed struct {
 // Transcribe converts a history, up to the time end, into script steps: its requests in call order,
 // its faults, and the points at which the broker had caught up. Requests that overlapped stay
 // concurrent, and wait steps preserve the timing. Beyond MaxSteps, the earliest steps are dropped.
-func Transcribe(ops []foreign.Op, faults []nemesis.Event, end int64) []Step {
+func Transcribe(ops []operation.Op, faults []nemesis.Event, end int64) []Step {
 	events := slices.Concat(requests(ops), faultSteps(faults))
 	slices.SortStableFunc(events, func(a, b timed) int { return cmp.Compare(a.from, b.from) })
 	var steps []Step
@@ -75,14 +74,14 @@ func faultSteps(faults []nemesis.Event) (steps []timed) {
 // expresses other positions and timestamps relative to such messages.
 type stored struct {
 	name op.Payload
-	at   *foreign.Position
+	at   *operation.Position
 	time *op.Timestamp
 }
 
-func requests(ops []foreign.Op) (steps []timed) {
+func requests(ops []operation.Op) (steps []timed) {
 	var messages []stored
 	appended := map[op.Payload]bool{}
-	settled := int64(history.Never)
+	settled := int64(operation.Never)
 	for i := range ops {
 		o := &ops[i]
 		if o.Settled() && o.Under().Settled != settled {
@@ -90,10 +89,10 @@ func requests(ops []foreign.Op) (steps []timed) {
 			steps = append(steps, timed{Step: Step{Verb: CatchUp}, from: settled})
 		}
 		// An append that overlapped a re-creation of the topic appears twice in the history.
-		if o.Outcome == history.NoEffect || o.F == foreign.Append && appended[o.Ask.Payloads[0]] {
+		if o.Outcome == operation.NoEffect || o.F == operation.Append && appended[o.Ask.Payloads[0]] {
 			continue
 		}
-		if o.F == foreign.Append {
+		if o.F == operation.Append {
 			appended[o.Ask.Payloads[0]] = true
 		}
 		s := Step{Verb: o.F, Ask: o.Ask, Line: o.Line}
@@ -108,7 +107,7 @@ func requests(ops []foreign.Op) (steps []timed) {
 		if at := s.Ask.At; at != nil && (at.Offset > 0 || !at.Bare()) {
 			s.At = nearest(messages, func(m stored) (int64, bool) { return distance(m.at, at) })
 		}
-		if t := s.Ask.Timestamp; t != nil && *t > 0 && o.F != foreign.Append {
+		if t := s.Ask.Timestamp; t != nil && *t > 0 && o.F != operation.Append {
 			s.Time = nearest(messages, func(m stored) (int64, bool) {
 				if m.time == nil {
 					return 0, false
@@ -117,7 +116,7 @@ func requests(ops []foreign.Op) (steps []timed) {
 			})
 		}
 		to := o.Return
-		if to == history.Never {
+		if to == operation.Never {
 			to = o.Call + unknownLatency.Microseconds()
 		}
 		steps, messages = append(steps, timed{s, o.Call, to}), append(messages, storedBy(o)...)
@@ -127,8 +126,8 @@ func requests(ops []foreign.Op) (steps []timed) {
 
 // storedBy returns the messages of an acknowledged append. The reply has only the first message's
 // position; the others are derived from it if positions are numbers.
-func storedBy(o *foreign.Op) (messages []stored) {
-	if o.F != foreign.Append || o.Answer.Code != op.OK {
+func storedBy(o *operation.Op) (messages []stored) {
+	if o.F != operation.Append || o.Answer.Code != op.OK {
 		return nil
 	}
 	at := o.Answer.Position
@@ -141,7 +140,7 @@ func storedBy(o *foreign.Op) (messages []stored) {
 
 // moved returns the given log position advanced by offset messages. It returns nil if the position is
 // nil. It also returns nil for an opaque message ID, which allows no arithmetic, unless offset is 0.
-func moved(at *foreign.Position, offset int64) *foreign.Position {
+func moved(at *operation.Position, offset int64) *operation.Position {
 	if at == nil || at.Opaque() && offset != 0 {
 		return nil
 	}
@@ -152,7 +151,7 @@ func moved(at *foreign.Position, offset int64) *foreign.Position {
 
 // distance returns the second log position minus the first, in messages. It returns false if they
 // cannot be subtracted, for example because they are in different generations.
-func distance(from, to *foreign.Position) (int64, bool) {
+func distance(from, to *operation.Position) (int64, bool) {
 	if from == nil || from.Opaque() != to.Opaque() {
 		return 0, false
 	}

@@ -11,7 +11,7 @@ import (
 	"net"
 	"net/http"
 
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/model/excerpt"
 )
 
 // maxBody bounds the size of an HTTP response, in bytes.

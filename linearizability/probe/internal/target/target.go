@@ -8,9 +8,9 @@ import (
 	"errors"
 	"io"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Target describes one kind of broker, such as Kafka, and how the probe starts and connects to it.
@@ -114,7 +114,7 @@ type Explaining interface {
 	// Setup lists what Create does.
 	Setup() []string
 	// Explain describes how a client sends a request, or returns "" to use the history's wording.
-	Explain(*foreign.Op) string
+	Explain(*operation.Op) string
 }
 
 // Transferring is a Broker that counts its state transfers.
@@ -132,7 +132,7 @@ type Fencing interface {
 	// their disks. The returned function receives each write that is sent after the restart and
 	// acknowledged. It returns true once these writes show that the request has taken effect or never
 	// will. Each adapter documents why its rule is sound.
-	Resolver(unknown *foreign.Op) func(acknowledged *foreign.Op) bool
+	Resolver(unknown *operation.Op) func(acknowledged *operation.Op) bool
 }
 
 // Recreating is an optional interface for a Broker that can delete the test topic and create it again
@@ -163,7 +163,7 @@ type Streaming interface {
 type Client interface {
 	// Do sends the request once. A refusal that depends on the state of the log is an
 	// answer with a code. After an error the outcome is unknown, unless it is NoEffect.
-	Do(context.Context, *foreign.Op) (foreign.Answer, error)
+	Do(context.Context, *operation.Op) (operation.Answer, error)
 	Close()
 }
 

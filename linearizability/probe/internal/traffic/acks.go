@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 var (
@@ -25,16 +25,16 @@ type delivery struct {
 // acknowledge acks the oldest received messages until only keep remain unacknowledged. If mayReturn
 // is set, it naks one in five instead.
 func (c *client) acknowledge(ctx context.Context, keep int, mayReturn bool) error {
-	for len(c.held) > keep && c.profile.Has(target.Acks) {
-		o := c.held[0].request(foreign.Settle)
+	for len(c.held) > keep && c.profile.Has(operation.FeatureAcks) {
+		o := c.held[0].request(operation.Settle)
 		if mayReturn && c.generator.chance(5) {
-			o.F = foreign.Return
+			o.F = operation.Return
 		}
 		if err := c.sendAck(ctx, o); err != nil {
 			return err
 		}
 		c.held = slices.Delete(c.held, 0, 1)
-		if o.F == foreign.Return && c.generator.promptPulls {
+		if o.F == operation.Return && c.generator.promptPulls {
 			if err := c.do(ctx, new(pollRequest(c.profile, op.Next, o.Ask.Key, nil, 1))); err != nil {
 				return err
 			}
@@ -43,14 +43,14 @@ func (c *client) acknowledge(ctx context.Context, keep int, mayReturn bool) erro
 	return nil
 }
 
-func (d delivery) request(f string) foreign.Op {
-	return foreign.Op{F: f, Ask: foreign.Ask{Key: d.key, Payloads: []op.Payload{d.payload}}}
+func (d delivery) request(f string) operation.Op {
+	return operation.Op{F: f, Ask: operation.Ask{Key: d.key, Payloads: []op.Payload{d.payload}}}
 }
 
 // sendAck sends an ack or a nak. Some brokers never reply to these. The client then continues, and
 // the operation remains pending in the history. It gets a process ID of its own, because a process
 // can have only one pending operation.
-func (c *client) sendAck(ctx context.Context, o foreign.Op) error {
+func (c *client) sendAck(ctx context.Context, o operation.Op) error {
 	if !c.profile.SilentAcks {
 		return c.do(ctx, &o)
 	}
@@ -82,7 +82,7 @@ func (c *client) confirmAcks() {
 func (c *client) abandonDeliveries() {
 	unsettled := slices.Concat(c.parked, c.held)
 	for _, o := range c.unconfirmed {
-		if c.recorder.complete(&o, errUnconfirmed); o.F == foreign.Settle {
+		if c.recorder.complete(&o, errUnconfirmed); o.F == operation.Settle {
 			unsettled = append(unsettled, delivery{o.Ask.Key, o.Ask.Payloads[0]})
 		}
 	}
@@ -91,7 +91,7 @@ func (c *client) abandonDeliveries() {
 		return
 	}
 	for _, d := range unsettled {
-		o := d.request(foreign.Return)
+		o := d.request(operation.Return)
 		o.Process, o.Partition = c.id, c.connectedTo
 		c.recorder.invoke(&o)
 		c.recorder.complete(&o, errClosed)

@@ -5,19 +5,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	_ "purgelab/linearizability/seeds" // accepts -seeds
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 func TestBookmarkKillsAimAtReplacements(t *testing.T) {
 	traffic := New(nil, &target.Profile{Semantics: "restart"}, nil, Options{})
-	store := func(key string, at int64) *foreign.Op {
-		return &foreign.Op{F: foreign.StoreBookmark, Ask: foreign.Ask{Key: key, At: foreign.At(at)}}
+	store := func(key string, at int64) *operation.Op {
+		return &operation.Op{F: operation.StoreBookmark, Ask: operation.Ask{Key: key, At: operation.At(at)}}
 	}
-	appendTwo := &foreign.Op{
-		F: foreign.Append, Ask: foreign.Ask{Payloads: []op.Payload{"a", "b"}}, Answer: foreign.Answer{Position: foreign.At(0)},
+	appendTwo := &operation.Op{
+		F: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{"a", "b"}}, Answer: operation.Answer{Position: operation.At(0)},
 	}
 	traffic.generator.learn(appendTwo)
 	require.Equal(t, AnyWrite, traffic.aimOf(store("c", 1)), "the first store has nothing to lose")
@@ -27,7 +27,7 @@ func TestBookmarkKillsAimAtReplacements(t *testing.T) {
 	require.Equal(t, AnyWrite, traffic.aimOf(store("c", 2)), "the broker refuses a bookmark at the end")
 	require.Equal(t, AnyWrite, traffic.aimOf(store("d", 1)))
 
-	purge := &foreign.Op{F: foreign.Purge}
+	purge := &operation.Op{F: operation.Purge}
 	require.Equal(t, AtPurge, traffic.aimOf(purge))
 	traffic.generator.learn(purge)
 	traffic.generator.learn(appendTwo)

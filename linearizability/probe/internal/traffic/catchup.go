@@ -7,6 +7,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 const (
@@ -28,7 +29,7 @@ const (
 // Options.SettleTimeout, the event is recorded even if the broker is still behind.
 func (s *settling) catchUp(ctx context.Context, purged op.Payload) (last message, err error) {
 	w := &wait{deadline: time.Now().Add(s.options.SettleTimeout)}
-	if s.profile.LatePurges() {
+	if s.profile.Contract().AllowsLatePurges() {
 		if err := s.awaitPurges(ctx, w, purged); err != nil {
 			return last, err
 		}
@@ -50,7 +51,7 @@ func (s *settling) beginPeriod(ctx context.Context, w *wait, last message) error
 	if c, ok := s.conn.(target.Streaming); ok {
 		c.Expect(s.pad(last.payload))
 	}
-	if s.profile.LateReads() {
+	if s.profile.Contract().AllowsLateReads() {
 		if err := s.awaitReads(ctx, w, last.payload); err != nil {
 			return err
 		}
@@ -100,14 +101,14 @@ func (s *settling) awaitPurges(ctx context.Context, w *wait, purged op.Payload) 
 // Finally it sleeps for as long as it has waited, so that the other consumers can catch up too.
 func (s *settling) awaitReads(ctx context.Context, w *wait, last op.Payload) (err error) {
 	begin, has := time.Now(), s.profile.Has
-	if has(target.PollOffset) || has(target.PollFirst) {
+	if has(operation.FeaturePollOffset) || has(operation.FeaturePollFirst) {
 		err = w.until(ctx, func() (bool, error) {
 			read, err := s.readLog(ctx, true)
 			expired := s.profile.MaxAge > 0 && len(read) == 0
 			return slices.Contains(read, last) || expired, err
 		})
 	}
-	if err == nil && has(target.PollNext) {
+	if err == nil && has(operation.FeaturePollNext) {
 		s.canary++
 		err = w.until(ctx, func() (bool, error) {
 			if c, ok := s.conn.(target.Lagging); ok {

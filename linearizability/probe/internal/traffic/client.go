@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 const (
@@ -33,7 +33,7 @@ type client struct {
 	// keeps for a later step of Settle.
 	held, parked []delivery
 	// unconfirmed are the acks and naks that await a later reply; see Profile.SilentAcks.
-	unconfirmed []foreign.Op
+	unconfirmed []operation.Op
 }
 
 func (c *client) run(ctx, stop context.Context) {
@@ -43,7 +43,7 @@ func (c *client) run(ctx, stop context.Context) {
 			return
 		}
 		o := c.generator.next()
-		if IsPurge(&o) && c.generator.races && len(c.clients) > 1 && c.generator.chance(2) {
+		if o.Removes() && c.generator.races && len(c.clients) > 1 && c.generator.chance(2) {
 			c.awaitAppend(stop)
 		}
 		if c.do(ctx, &o) == nil && len(c.held) > 0 {
@@ -53,7 +53,7 @@ func (c *client) run(ctx, stop context.Context) {
 			}
 			c.generator.shuffle(c.held)
 			// The history records any error.
-			_ = c.acknowledge(ctx, keep, c.profile.Has(target.Naks) && !c.profile.VolatileNaks)
+			_ = c.acknowledge(ctx, keep, c.profile.Has(operation.FeatureNaks) && !c.profile.VolatileNaks)
 		}
 	}
 }
@@ -106,9 +106,9 @@ func (c *client) disconnect() {
 }
 
 // do runs and records one operation. After an error the client is disconnected.
-func (c *client) do(ctx context.Context, o *foreign.Op) (err error) {
+func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 	o.Process = c.id
-	pull := o.F == foreign.Poll && o.Ask.Strategy == op.Next
+	pull := o.F == operation.Poll && o.Ask.Strategy == op.Next
 	if pull && c.profile.Has(target.Channels) {
 		o.Ask.Key = fmt.Sprintf("channel-%d.%d", c.id, c.connections)
 	}
@@ -119,11 +119,11 @@ func (c *client) do(ctx context.Context, o *foreign.Op) (err error) {
 	defer cancel()
 	begin := time.Now()
 	c.announce(o, begin)
-	if o.F == foreign.Append {
+	if o.F == operation.Append {
 		c.announceAppend()
 	}
-	var answer foreign.Answer
-	if o.F == foreign.RecreateTopic {
+	var answer operation.Answer
+	if o.F == operation.RecreateTopic {
 		answer, err = c.sendRecreation(ctx, o)
 	} else {
 		answer, err = c.send(limited, o)
@@ -140,13 +140,13 @@ func (c *client) do(ctx context.Context, o *foreign.Op) (err error) {
 		}
 		return fmt.Errorf("%s: %w", o.F, err)
 	}
-	if mutates(o) && o.Answer.Code == op.OK {
+	if o.Writes() && o.Answer.Code == op.OK {
 		c.latency[c.aimOf(o)].Store(int64(time.Since(begin)))
 	}
-	if o.F == foreign.Append && o.Answer.Code == op.OK {
+	if o.F == operation.Append && o.Answer.Code == op.OK {
 		c.written.Add(1)
 	}
-	if pull && (c.profile.Has(target.Acks) || c.profile.Has(target.Channels)) {
+	if pull && (c.profile.Has(operation.FeatureAcks) || c.profile.Has(target.Channels)) {
 		for _, r := range o.Answer.Records {
 			if d := (delivery{o.Ask.Key, r.Payload}); c.profile.AckWait == 0 || !slices.Contains(c.held, d) {
 				c.held = append(c.held, d)

@@ -3,8 +3,8 @@ package traffic
 import (
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 // fencer determines when a request of unknown outcome, such as one that timed out, can no longer
@@ -27,15 +27,15 @@ type fencer struct {
 }
 
 type unknownWrite struct {
-	op foreign.Op
+	op operation.Op
 	// down is the first time after the write ended at which all nodes were down. Until then
 	// it is 0 and resolves is nil.
 	down     int64
-	resolves func(acknowledged *foreign.Op) bool
+	resolves func(acknowledged *operation.Op) bool
 	resolved bool
 }
 
-func (f *fencer) invoked(o *foreign.Op) { f.inFlight[o.Process] = o.Call }
+func (f *fencer) invoked(o *operation.Op) { f.inFlight[o.Process] = o.Call }
 
 // allDown records that all of the broker's nodes were down at the given time. Earlier requests of
 // unknown outcome can then survive only on disk, so writes sent afterwards can show that they are
@@ -51,7 +51,7 @@ func (f *fencer) allDown(now int64) {
 // completed records that the write o has ended. Its acknowledgement may prove that earlier writes
 // of unknown outcome are no longer pending. In that case completed returns true and a cutoff time.
 // No write invoked before the cutoff can still take effect.
-func (f *fencer) completed(o *foreign.Op, acknowledged, unknown bool, now int64) (before int64, ok bool) {
+func (f *fencer) completed(o *operation.Op, acknowledged, unknown bool, now int64) (before int64, ok bool) {
 	delete(f.inFlight, o.Process)
 	if unknown {
 		f.unknown = append(f.unknown, unknownWrite{op: *o})

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/workload"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // mixLength is the number of requests after which the workload chooses new proportions for the
@@ -31,7 +31,7 @@ type generator struct {
 	payloads, requests, purges, settles int
 	// look, if not nil, is the read to send next, after a purge. If atEdge is set, an edgePurge
 	// follows.
-	look   *foreign.Op
+	look   *operation.Op
 	atEdge bool
 	// edgeKind is the index of the latest edgePurge among purgeKinds.
 	edgeKind int
@@ -47,7 +47,7 @@ type generator struct {
 	// stored holds the consumers whose bookmark probably exists.
 	stored map[string]bool
 	// returned holds the opaque positions of the acknowledged appends.
-	returned []*foreign.Position
+	returned []*operation.Position
 }
 
 func newGenerator(p *target.Profile, r *rand.Rand, v variation) *generator {
@@ -59,13 +59,13 @@ func newGenerator(p *target.Profile, r *rand.Rand, v variation) *generator {
 func (g *generator) drawMix() {
 	g.workload = workload.New(workload.Options{Clients: 1, Partitions: 1, Ops: math.MaxInt, Bare: true}, g.rand)
 	g.teachBounds()
-	if g.only = ""; g.profile.Has(target.PurgeSubject) && g.rand.IntN(g.oneSubjectShare) == 0 {
+	if g.only = ""; g.profile.Has(operation.FeaturePurgeSubject) && g.rand.IntN(g.oneSubjectShare) == 0 {
 		g.only = g.subject()
 	}
 }
 
 // next returns the next request of the workload for a client to send.
-func (g *generator) next() foreign.Op {
+func (g *generator) next() operation.Op {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if look := g.look; look != nil {
@@ -81,13 +81,13 @@ func (g *generator) next() foreign.Op {
 		if !ok {
 			continue
 		}
-		if at := o.Ask.At; o.F == foreign.DeleteRecords && g.profile.KeepsNewest && (at.Offset < 0 || at.Offset >= g.end) {
+		if at := o.Ask.At; o.F == operation.DeleteRecords && g.profile.KeepsNewest && (at.Offset < 0 || at.Offset >= g.end) {
 			at.Offset = max(g.end-1, 0)
 		}
 		if !g.name(&o.Ask) {
 			continue
 		}
-		if g.requests++; IsPurge(&o) {
+		if g.requests++; o.Removes() {
 			g.purges++
 			g.planFollowUps()
 		}
@@ -97,7 +97,7 @@ func (g *generator) next() foreign.Op {
 
 // draw returns a random request. It returns false if the request should be skipped, for example
 // because the broker does not support it or the workload has had its share of purges.
-func (g *generator) draw() (foreign.Op, bool) {
+func (g *generator) draw() (operation.Op, bool) {
 	if g.atEdge {
 		g.atEdge = false
 		return g.edgePurge()
@@ -107,18 +107,18 @@ func (g *generator) draw() (foreign.Op, bool) {
 	}
 	choice, _ := g.workload.Next(0)
 	o, ok := g.translate(choice.Request)
-	crowded := IsPurge(&o) && g.purges*g.purgeShare > g.requests
+	crowded := o.Removes() && g.purges*g.purgeShare > g.requests
 	return o, ok && !crowded && !g.wasted(&o)
 }
 
 // single returns an append of one message. The subject applies if the broker has subjects.
-func (g *generator) single(subject string) foreign.Op {
+func (g *generator) single(subject string) operation.Op {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.profile.Has(target.Subjects) {
+	if !g.profile.Has(operation.FeatureSubjects) {
 		subject = ""
 	}
-	o := foreign.Op{F: foreign.Append, Ask: foreign.Ask{Payloads: []op.Payload{g.payload()}, Subject: subject}}
+	o := operation.Op{F: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{g.payload()}, Subject: subject}}
 	g.label(&o.Ask)
 	return o
 }
@@ -159,17 +159,17 @@ func (g *generator) chance(n int) bool {
 
 // translate converts a request of the simulator's workload into one for the broker. It returns
 // false if the broker does not support the request.
-func (g *generator) translate(r *op.Request) (foreign.Op, bool) {
+func (g *generator) translate(r *op.Request) (operation.Op, bool) {
 	has := g.profile.Has
-	o := foreign.Op{F: r.Kind.String()}
-	at := foreign.At(max(int64(r.At.Offset), 0))
+	o := operation.Op{F: r.Kind.String()}
+	at := operation.At(max(int64(r.At.Offset), 0))
 	key := target.Keys[(int(r.Key.ID)+len(target.Keys)-1)%len(target.Keys)]
 	switch r.Kind {
 	case op.Append:
 		for range bounded(len(r.Payloads), g.profile.MaxAppend) {
 			o.Ask.Payloads = append(o.Ask.Payloads, g.payload())
 		}
-		if has(target.Subjects) {
+		if has(operation.FeatureSubjects) {
 			o.Ask.Subject = g.subject()
 		}
 		g.label(&o.Ask)
@@ -177,65 +177,65 @@ func (g *generator) translate(r *op.Request) (foreign.Op, bool) {
 	case op.Poll:
 		return g.poll(r, key, at)
 	case op.StoreBookmark:
-		o.Ask = foreign.Ask{Key: key, At: at}
-		return o, has(target.Bookmarks)
+		o.Ask = operation.Ask{Key: key, At: at}
+		return o, has(operation.FeatureBookmarks)
 	case op.GetBookmark:
 		o.Ask.Key = key
-		return o, has(target.Bookmarks)
+		return o, has(operation.FeatureBookmarks)
 	case op.DeleteBookmark:
 		o.Ask.Key = key
-		return o, has(target.DeleteBookmark)
+		return o, has(operation.FeatureDeleteBookmark)
 	case op.ListOffsets:
 		o.Ask.Which = r.Which
 		if r.Which == op.OffsetForTimestamp {
 			o.Ask.Timestamp = new(max(r.Timestamp, 0))
-			return o, has(target.Timestamps)
+			return o, has(operation.FeatureTimestamps)
 		}
-		return o, has(target.ListOffsets)
+		return o, has(operation.FeatureListOffsets)
 	case op.DeleteRecords:
 		if r.At.Offset < 0 {
 			at.Offset = -1
 		}
 		return g.partialPurge(at)
 	}
-	if has(target.Purge) {
+	if has(operation.FeaturePurge) {
 		o.Ask.Subject = g.only
 		return o, true
 	}
-	return g.partialPurge(foreign.At(-1))
+	return g.partialPurge(operation.At(-1))
 }
 
-func (g *generator) poll(r *op.Request, key string, at *foreign.Position) (foreign.Op, bool) {
+func (g *generator) poll(r *op.Request, key string, at *operation.Position) (operation.Op, bool) {
 	p, strategy := g.profile, r.Strategy
 	// The client of a broker without consumer positions reads by offset.
-	if strategy == op.Next && !p.Has(target.PollNext) {
+	if strategy == op.Next && !p.Has(operation.FeaturePollNext) {
 		strategy = op.AtOffset
 		at.Offset = g.start + g.rand.Int64N(max(g.end-g.start, 0)+1)
 	}
 	o := pollRequest(p, strategy, key, at, int(r.Max))
-	o.Ask.AutoCommit = strategy == op.Next && r.AutoCommit && p.Has(target.AutoCommit)
-	if strategy != op.Next && p.Has(target.Subjects) && g.rand.IntN(2) == 0 {
+	o.Ask.AutoCommit = strategy == op.Next && r.AutoCommit && p.Has(operation.FeatureAutoCommit)
+	if strategy != op.Next && p.Has(operation.FeatureSubjects) && g.rand.IntN(2) == 0 {
 		o.Ask.Subject = g.subject()
 	}
-	return o, p.Has(target.PollFeatures[strategy])
+	return o, p.Has(o.Kind().Feature)
 }
 
 // pollRequest builds a poll. key names the consumer for the strategy op.Next, and at is the start
 // position for op.AtOffset.
-func pollRequest(p *target.Profile, strategy op.Strategy, key string, at *foreign.Position, limit int) foreign.Op {
-	ask := foreign.Ask{Strategy: strategy, Max: new(uint32(bounded(limit, p.MaxRead)))}
+func pollRequest(p *target.Profile, strategy op.Strategy, key string, at *operation.Position, limit int) operation.Op {
+	ask := operation.Ask{Strategy: strategy, Max: new(uint32(bounded(limit, p.MaxRead)))}
 	switch strategy {
 	case op.Next:
 		ask.Key, ask.Max = key, new(uint32(bounded(limit, p.MaxPull)))
-		if p.Has(target.Subjects) {
+		if p.Has(operation.FeatureSubjects) {
 			ask.Subject = target.Filters[key]
 		}
 	case op.AtOffset:
-		if ask.At = at; p.Has(target.Subjects) && at.Offset < 1 {
-			ask.At = foreign.At(1) // sequence 0 means not set
+		if ask.At = at; p.Has(operation.FeatureSubjects) && at.Offset < 1 {
+			ask.At = operation.At(1) // sequence 0 means not set
 		}
 	}
-	return foreign.Op{F: foreign.Poll, Ask: ask}
+	return operation.Op{F: operation.Poll, Ask: ask}
 }
 
 func (g *generator) subject() string {
@@ -251,32 +251,32 @@ func bounded(n, limit int) int {
 
 // learn updates the generator's estimate of the log's start and end offsets from the completed
 // operation o, so that later requests use realistic offsets.
-func (g *generator) learn(o *foreign.Op) {
-	if o.Answer.Code != op.OK || o.F == foreign.Poll {
+func (g *generator) learn(o *operation.Op) {
+	if o.Answer.Code != op.OK || o.F == operation.Poll {
 		return
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if IsPurge(o) {
+	if o.Removes() {
 		g.purged = time.Now()
 	}
 	at := o.Answer.Position
 	switch {
-	case o.F == foreign.StoreBookmark || o.F == foreign.DeleteBookmark:
-		g.stored[o.Ask.Key] = o.F == foreign.StoreBookmark
+	case o.F == operation.StoreBookmark || o.F == operation.DeleteBookmark:
+		g.stored[o.Ask.Key] = o.F == operation.StoreBookmark
 		return
-	case o.F == foreign.Purge && g.profile.Restarts():
+	case o.F == operation.Purge && g.profile.Contract().RestartsOffsets():
 		g.forget()
-	case o.F == foreign.Purge && o.Ask.Subject == "" && o.Ask.At == nil && o.Ask.Keep == nil && o.Ask.Key == "":
+	case o.F == operation.Purge && o.Ask.Subject == "" && o.Ask.At == nil && o.Ask.Keep == nil && o.Ask.Key == "":
 		g.start = g.end
 	case at == nil:
 		return
-	case o.F == foreign.Append:
+	case o.F == operation.Append:
 		g.end = max(g.end, g.number(at)+int64(len(o.Ask.Payloads)))
 		if t := o.Answer.Timestamp; t != nil {
 			g.workload.Learn(&op.Request{Kind: op.Append}, &op.Reply{Timestamp: *t}, true, 0)
 		}
-	case o.F == foreign.DeleteRecords, o.F == foreign.ListOffsets && o.Ask.Which == op.EarliestOffset:
+	case o.F == operation.DeleteRecords, o.F == operation.ListOffsets && o.Ask.Which == op.EarliestOffset:
 		g.start = at.Offset
 	}
 	g.teachBounds()
@@ -298,7 +298,7 @@ func (g *generator) forget() {
 }
 
 // replaces reports whether a request to store a consumer offset probably overwrites an earlier one.
-func (g *generator) replaces(store *foreign.Ask) bool {
+func (g *generator) replaces(store *operation.Ask) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.stored[store.Key] && store.At.Offset < g.end

@@ -3,9 +3,9 @@ package traffic
 import (
 	"context"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 const (
@@ -20,8 +20,8 @@ const (
 func (c *client) inspect(ctx context.Context, all bool) error {
 	_, err := c.readLog(ctx, all)
 	for _, key := range target.Keys {
-		if err == nil && c.profile.Has(target.Bookmarks) {
-			err = c.do(ctx, &foreign.Op{F: foreign.GetBookmark, Ask: foreign.Ask{Key: key}})
+		if err == nil && c.profile.Has(operation.FeatureBookmarks) {
+			err = c.do(ctx, &operation.Op{F: operation.GetBookmark, Ask: operation.Ask{Key: key}})
 		}
 	}
 	return err
@@ -41,14 +41,14 @@ func (c *client) readLog(ctx context.Context, all bool) (read []op.Payload, err 
 	if all {
 		polls = c.maxPolls()
 	}
-	if c.profile.Opaque() {
+	if c.profile.Contract().HasOpaquePositions() {
 		return c.readOpaqueLog(ctx, polls)
 	}
-	if c.profile.Has(target.PollFirst) {
+	if c.profile.Has(operation.FeaturePollFirst) {
 		strategy = op.First
 	}
-	for ; polls > 0 && (strategy == op.First || c.profile.Has(target.PollOffset)); polls-- {
-		o := pollRequest(c.profile, strategy, "", foreign.At(next), readSize)
+	for ; polls > 0 && (strategy == op.First || c.profile.Has(operation.FeaturePollOffset)); polls-- {
+		o := pollRequest(c.profile, strategy, "", operation.At(next), readSize)
 		if err := c.do(ctx, &o); err != nil {
 			return nil, err
 		}
@@ -58,7 +58,7 @@ func (c *client) readLog(ctx context.Context, all bool) (read []op.Payload, err 
 		switch at := lastPosition(&o); {
 		case at != nil && (at.Offset >= next || strategy == op.First):
 			next = at.Offset + 1
-		case len(o.Answer.Records) == 0 && c.profile.Has(target.Subjects) && next < end:
+		case len(o.Answer.Records) == 0 && c.profile.Has(operation.FeatureSubjects) && next < end:
 			next++ // a purge by subject leaves gaps
 		default:
 			return read, nil
@@ -73,10 +73,10 @@ func (c *client) readLog(ctx context.Context, all bool) (read []op.Payload, err 
 func (c *client) readBounds(ctx context.Context) (start, end int64, err error) {
 	bounds := c.generator.bounds()
 	for which := range bounds {
-		if !c.profile.Has(target.ListOffsets) {
+		if !c.profile.Has(operation.FeatureListOffsets) {
 			break
 		}
-		o := foreign.Op{F: foreign.ListOffsets, Ask: foreign.Ask{Which: op.Which(which)}}
+		o := operation.Op{F: operation.ListOffsets, Ask: operation.Ask{Which: op.Which(which)}}
 		if err := c.do(ctx, &o); err != nil {
 			return 0, 0, err
 		}
@@ -88,7 +88,7 @@ func (c *client) readBounds(ctx context.Context) (start, end int64, err error) {
 }
 
 // lastPosition returns the position of the last message of a poll, or nil.
-func lastPosition(poll *foreign.Op) *foreign.Position {
+func lastPosition(poll *operation.Op) *operation.Position {
 	records := poll.Answer.Records
 	n := int64(len(records))
 	switch {
@@ -97,9 +97,9 @@ func lastPosition(poll *foreign.Op) *foreign.Position {
 	case records[n-1].At != nil:
 		return records[n-1].At
 	case poll.Answer.Position != nil:
-		return foreign.At(poll.Answer.Position.Offset + n - 1)
+		return operation.At(poll.Answer.Position.Offset + n - 1)
 	case poll.Ask.At != nil:
-		return foreign.At(poll.Ask.At.Offset + n - 1)
+		return operation.At(poll.Ask.At.Offset + n - 1)
 	}
 	return nil
 }
@@ -109,9 +109,9 @@ func lastPosition(poll *foreign.Op) *foreign.Position {
 // unacknowledged in c.held.
 func (c *client) drain(ctx context.Context, key string, keep int) (got map[op.Payload]bool, err error) {
 	got = map[op.Payload]bool{}
-	for polls := c.maxPolls(); polls > 0 && c.profile.Has(target.PollNext); polls-- {
+	for polls := c.maxPolls(); polls > 0 && c.profile.Has(operation.FeaturePollNext); polls-- {
 		o := pollRequest(c.profile, op.Next, key, nil, readSize)
-		o.Ask.AutoCommit = c.profile.Has(target.AutoCommit) && !c.profile.Has(target.Bookmarks)
+		o.Ask.AutoCommit = c.profile.Has(operation.FeatureAutoCommit) && !c.profile.Has(operation.FeatureBookmarks)
 		if err := c.do(ctx, &o); err != nil {
 			return nil, err
 		}
@@ -130,9 +130,9 @@ func (c *client) drain(ctx context.Context, key string, keep int) (got map[op.Pa
 }
 
 // storeBookmark stores a bookmark if the broker has bookmarks and the position is known.
-func (c *client) storeBookmark(ctx context.Context, key string, at *foreign.Position) error {
-	if at == nil || !c.profile.Has(target.Bookmarks) {
+func (c *client) storeBookmark(ctx context.Context, key string, at *operation.Position) error {
+	if at == nil || !c.profile.Has(operation.FeatureBookmarks) {
 		return nil
 	}
-	return c.do(ctx, &foreign.Op{F: foreign.StoreBookmark, Ask: foreign.Ask{Key: key, At: foreign.At(at.Offset)}})
+	return c.do(ctx, &operation.Op{F: operation.StoreBookmark, Ask: operation.Ask{Key: key, At: operation.At(at.Offset)}})
 }

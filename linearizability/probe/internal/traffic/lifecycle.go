@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 const (
@@ -35,57 +35,57 @@ type lifecycle struct {
 
 // lifecycleRequest sometimes returns a request that creates, deletes or seeks a consumer, or that
 // re-creates the topic.
-func (g *generator) lifecycleRequest() (o foreign.Op, ok bool) {
+func (g *generator) lifecycleRequest() (o operation.Op, ok bool) {
 	has := g.profile.Has
-	if has(target.RecreateTopic) && !g.recreated && g.requests-g.topicSince > recreateAfter && g.rand.IntN(recreateShare) == 0 {
+	if has(operation.FeatureRecreateTopic) && !g.recreated && g.requests-g.topicSince > recreateAfter && g.rand.IntN(recreateShare) == 0 {
 		g.recreated, g.topicSince = true, g.requests
-		return foreign.Op{F: foreign.RecreateTopic}, true
+		return operation.Op{F: operation.RecreateTopic}, true
 	}
 	if len(g.deleted) > 0 && g.rand.IntN(createShare) == 0 {
-		o.F, o.Ask.Key, g.deleted = foreign.CreateConsumer, g.deleted[0], g.deleted[1:]
+		o.F, o.Ask.Key, g.deleted = operation.CreateConsumer, g.deleted[0], g.deleted[1:]
 		if way := g.rand.IntN(4); way == 0 {
 			o.Ask.At = g.anyPosition()
-		} else if way == 1 && has(target.CreateAtEnd) {
+		} else if way == 1 && has(operation.FeatureCreateAtEnd) {
 			o.Ask.Which = op.LatestOffset
 		}
 		return o, true
 	}
-	if !has(target.DeleteConsumer) && !has(target.SeekConsumer) || g.rand.IntN(moveShare) > 0 {
+	if !has(operation.FeatureDeleteConsumer) && !has(operation.FeatureSeekConsumer) || g.rand.IntN(moveShare) > 0 {
 		return o, false
 	}
 	if o.Ask.Key = target.Keys[g.rand.IntN(len(target.Keys))]; slices.Contains(g.deleted, o.Ask.Key) {
 		return o, false
 	}
 	if g.rand.IntN(2) == 0 {
-		o.F, o.Ask.At = foreign.SeekConsumer, g.anyPosition()
-		return o, has(target.SeekConsumer)
+		o.F, o.Ask.At = operation.SeekConsumer, g.anyPosition()
+		return o, has(operation.FeatureSeekConsumer)
 	}
-	if o.F = foreign.DeleteConsumer; has(target.DeleteConsumer) {
+	if o.F = operation.DeleteConsumer; has(operation.FeatureDeleteConsumer) {
 		g.deleted = append(g.deleted, o.Ask.Key)
 	}
-	return o, has(target.DeleteConsumer)
+	return o, has(operation.FeatureDeleteConsumer)
 }
 
 // anyPosition returns a random position between a little below the log's start and the log's end.
-func (g *generator) anyPosition() *foreign.Position {
+func (g *generator) anyPosition() *operation.Position {
 	const below = 3
-	return foreign.At(max(g.end-g.rand.Int64N(max(g.end-g.start, 0)+below+1), 1))
+	return operation.At(max(g.end-g.rand.Int64N(max(g.end-g.start, 0)+below+1), 1))
 }
 
 // wasted reports whether to skip a request. It skips most polls by a deleted consumer, because each
 // one fails and forces a reconnect.
-func (g *generator) wasted(o *foreign.Op) bool {
-	return o.F == foreign.Poll && slices.Contains(g.deleted, o.Ask.Key) && g.rand.IntN(4) > 0
+func (g *generator) wasted(o *operation.Op) bool {
+	return o.F == operation.Poll && slices.Contains(g.deleted, o.Ask.Key) && g.rand.IntN(4) > 0
 }
 
 // label sets the message key and the timestamp of an append, if the broker supports them.
-func (g *generator) label(ask *foreign.Ask) {
+func (g *generator) label(ask *operation.Ask) {
 	if g.profile.Has(target.MessageKeys) {
 		if ask.Subject = g.subject(); g.rand.IntN(4) == 0 {
 			ask.Subject = target.CompactionKeys[g.rand.IntN(len(target.CompactionKeys))]
 		}
 	}
-	if g.profile.Has(target.ProducerTime) {
+	if g.profile.Has(operation.FeatureProducerTime) {
 		ask.Timestamp = new(op.Timestamp(timeStep*g.payloads + g.rand.IntN(timeSkew)))
 	}
 }
@@ -103,10 +103,10 @@ func (g *generator) settled() {
 // workload deleted, and waits until every unacknowledged message is due for redelivery.
 func (s *settling) restore(ctx context.Context, w *wait) error {
 	for _, key := range target.Keys {
-		if !s.profile.Has(target.CreateConsumer) {
+		if !s.profile.Has(operation.FeatureCreateConsumer) {
 			break
 		}
-		if err := s.do(ctx, &foreign.Op{F: foreign.CreateConsumer, Ask: foreign.Ask{Key: key}}); err != nil {
+		if err := s.do(ctx, &operation.Op{F: operation.CreateConsumer, Ask: operation.Ask{Key: key}}); err != nil {
 			return err
 		}
 	}

@@ -3,9 +3,8 @@ package traffic
 import (
 	"context"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // For a broker with opaque positions, the generator's offsets are indexes into the list of
@@ -13,17 +12,17 @@ import (
 
 // plain returns a position in the form that requests use: an offset without its purge generation
 // or, if the broker's positions are opaque IDs, the position unchanged.
-func plain(at *foreign.Position) *foreign.Position {
+func plain(at *operation.Position) *operation.Position {
 	if at.Opaque() {
 		return at
 	}
-	return foreign.At(at.Offset)
+	return operation.At(at.Offset)
 }
 
 // number returns the offset that the generator uses for an appended message's position. If the
 // broker's positions are opaque IDs, it numbers them in the order in which they were returned.
-func (g *generator) number(at *foreign.Position) int64 {
-	if !g.profile.Opaque() {
+func (g *generator) number(at *operation.Position) int64 {
+	if !g.profile.Contract().HasOpaquePositions() {
 		return at.Offset
 	}
 	g.returned = append(g.returned, at)
@@ -33,9 +32,9 @@ func (g *generator) number(at *foreign.Position) int64 {
 // name turns the numeric offset in a generated request into a real message ID, for brokers whose
 // positions are opaque IDs. It uses the offset as an index into the IDs that appends have returned,
 // clamped to that list. It returns false if it needs an ID and the list is still empty.
-func (g *generator) name(ask *foreign.Ask) bool {
+func (g *generator) name(ask *operation.Ask) bool {
 	switch {
-	case ask.At == nil || !g.profile.Opaque():
+	case ask.At == nil || !g.profile.Contract().HasOpaquePositions():
 	case len(g.returned) == 0:
 		return false
 	default:
@@ -45,7 +44,7 @@ func (g *generator) name(ask *foreign.Ask) bool {
 }
 
 // firstReturned returns the position of the first acknowledged append, or nil.
-func (g *generator) firstReturned() *foreign.Position {
+func (g *generator) firstReturned() *operation.Position {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if len(g.returned) == 0 {
@@ -58,7 +57,7 @@ func (g *generator) firstReturned() *foreign.Position {
 // last message of the previous poll, because the position after that message cannot be computed.
 func (c *client) readOpaqueLog(ctx context.Context, polls int) (read []op.Payload, err error) {
 	o := pollRequest(c.profile, op.First, "", nil, readSize)
-	if first := c.generator.firstReturned(); first != nil && !c.profile.Has(target.PollFirst) {
+	if first := c.generator.firstReturned(); first != nil && !c.profile.Has(operation.FeaturePollFirst) {
 		o = pollRequest(c.profile, op.AtOffset, "", first, readSize)
 	}
 	for ; polls > 0 && c.profile.Supports(&o) == nil; polls-- {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // filler is the character with which payloads are padded to the configured size.
@@ -14,7 +14,7 @@ const filler = "."
 
 // send sends a request with its payloads padded, and removes the padding from the answer. A
 // payload whose padding has changed keeps it, so the checker reports an unexpected message.
-func (c *client) send(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+func (c *client) send(ctx context.Context, o *operation.Op) (operation.Answer, error) {
 	if c.options.PayloadBytes == 0 {
 		return c.conn.Do(ctx, o)
 	}

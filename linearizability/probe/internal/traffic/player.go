@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // Player sends a fixed script of requests to the broker, instead of randomly generated ones. Send may
@@ -54,18 +54,18 @@ func (p *Player) Connect(ctx context.Context, client, nodes int) (err error) {
 // Send sends request o to the broker over the given client's connection, and records it in the
 // history. It first fills in defaults for a poll's message limit and subject filter, and for an
 // append's subject. It returns an error only if o could not be sent; the history has the outcome.
-func (p *Player) Send(ctx context.Context, client int, o *foreign.Op) error {
+func (p *Player) Send(ctx context.Context, client int, o *operation.Op) error {
 	c := p.clients[client]
 	if c.conn == nil {
 		return errors.New("the connection is closed")
 	}
 	send := func() error { return c.do(ctx, o) }
 	switch ask := &o.Ask; o.F {
-	case foreign.Append:
-		if ask.Subject == "" && p.profile.Has(target.Subjects) {
+	case operation.Append:
+		if ask.Subject == "" && p.profile.Has(operation.FeatureSubjects) {
 			ask.Subject = target.AllSubjects[0]
 		}
-	case foreign.Poll:
+	case operation.Poll:
 		limit := readSize
 		if ask.Max != nil {
 			limit = int(*ask.Max)
@@ -76,7 +76,7 @@ func (p *Player) Send(ctx context.Context, client int, o *foreign.Op) error {
 		} else if plain.At != nil {
 			ask.At = plain.At
 		}
-	case foreign.Settle, foreign.Return:
+	case operation.Settle, operation.Return:
 		i := slices.IndexFunc(c.held, func(d delivery) bool {
 			return d.payload == ask.Payloads[0] && (d.key == ask.Key || p.profile.Has(target.Channels))
 		})
@@ -97,16 +97,16 @@ func (p *Player) Send(ctx context.Context, client int, o *foreign.Op) error {
 // sent updates the Player after it has sent request o. It remembers the newest appended message, so
 // that the Player can later wait until that message is readable. After a failed request, it records
 // that the broker can no longer be assumed to be up to date.
-func (p *Player) sent(o *foreign.Op, failure error) {
+func (p *Player) sent(o *operation.Op, failure error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if failure != nil {
 		p.unsettle()
 	}
 	switch {
-	case o.F == foreign.Append && failure == nil && o.Answer.Code == op.OK && (o.Ask.Subject == "" || o.Ask.Subject == target.AllSubjects[0]):
+	case o.F == operation.Append && failure == nil && o.Answer.Code == op.OK && (o.Ask.Subject == "" || o.Ask.Subject == target.AllSubjects[0]):
 		p.newest = message{payload: o.Ask.Payloads[len(o.Ask.Payloads)-1]}
-	case mutates(o) && o.F != foreign.Settle && o.F != foreign.Return && o.F != foreign.StoreBookmark:
+	case o.Writes() && o.F != operation.Settle && o.F != operation.Return && o.F != operation.StoreBookmark:
 		p.newest = message{}
 	}
 }
@@ -150,12 +150,12 @@ func (p *Player) Recover(ctx context.Context) error {
 // allows stale reads, it first waits until the newest message is readable. If the script has left no
 // suitable message, CatchUp appends one and waits for that.
 func (p *Player) CatchUp(ctx context.Context) error {
-	return p.retry(ctx, func() error { return p.catchUp(ctx, p.profile.LateReads()) })
+	return p.retry(ctx, func() error { return p.catchUp(ctx, p.profile.Contract().AllowsLateReads()) })
 }
 
 func (p *Player) catchUp(ctx context.Context, needsMessage bool) error {
 	s, w := &p.period, &wait{deadline: time.Now().Add(p.options.SettleTimeout)}
-	if p.profile.LatePurges() {
+	if p.profile.Contract().AllowsLatePurges() {
 		p.newest = message{}
 		if err := s.awaitPurges(ctx, w, ""); err != nil {
 			return err

@@ -7,13 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 // edgeRequests returns the requests for a stream that always holds the messages 50 to 99.
-func edgeRequests(without ...string) (requests []foreign.Op) {
-	profile := target.Profile{Semantics: "nats", Features: []target.Feature{target.Purge, target.Subjects, target.ListOffsets}}
+func edgeRequests(without ...string) (requests []operation.Op) {
+	profile := target.Profile{Semantics: "nats", Features: []operation.Feature{operation.FeaturePurge, operation.FeatureSubjects, operation.FeatureListOffsets}}
 	profile.Select(without)
 	g := newGenerator(&profile, rand.New(rand.NewPCG(1, 0)), variation{purgeShare: 4, oneSubjectShare: 4, edges: true, looks: true})
 	g.start, g.end = 50, 100
@@ -24,18 +24,20 @@ func edgeRequests(without ...string) (requests []foreign.Op) {
 }
 
 func TestEdgePurgesReachEveryEdgeAndPair(t *testing.T) {
-	kind := func(o *foreign.Op) string { return fmt.Sprint(o.Ask.Subject != "", o.Ask.At != nil, o.Ask.Keep != nil) }
+	kind := func(o *operation.Op) string {
+		return fmt.Sprint(o.Ask.Subject != "", o.Ask.At != nil, o.Ask.Keep != nil)
+	}
 	requests, positions, pairs := edgeRequests(), map[int64]bool{}, map[string]bool{}
 	for i := range len(requests) - 2 {
 		o := &requests[i]
-		if !IsPurge(o) {
+		if !o.Removes() {
 			continue
 		}
-		require.Equal(t, foreign.ListOffsets, requests[i+1].F)
+		require.Equal(t, operation.ListOffsets, requests[i+1].F)
 		if o.Ask.At != nil {
 			positions[o.Ask.At.Offset] = true
 		}
-		if next := &requests[i+2]; IsPurge(next) {
+		if next := &requests[i+2]; next.Removes() {
 			pairs[kind(o)+kind(next)] = true
 		}
 	}
@@ -47,7 +49,7 @@ func TestEdgePurgesReachEveryEdgeAndPair(t *testing.T) {
 
 func TestEdgePurgesRespectWithout(t *testing.T) {
 	for _, o := range edgeRequests("purge", "purge-subject") {
-		if IsPurge(&o) {
+		if o.Removes() {
 			require.Empty(t, o.Ask.Subject)
 			require.True(t, o.Ask.At != nil && o.Ask.At.Offset > 0 || o.Ask.Keep != nil && *o.Ask.Keep > 0, "%+v purges everything", o.Ask)
 		}

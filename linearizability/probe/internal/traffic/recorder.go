@@ -3,25 +3,19 @@ package traffic
 import (
 	"bufio"
 	"cmp"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/linearizability/internal/jsonl"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/excerpt"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
-
-// nemesis is the JSON process name of the history events that are not client operations, such as
-// faults.
-const nemesis = `"nemesis"`
 
 // failureDelay is how long the recorder waits for requests in flight to fail once all of the broker's
 // nodes are down.
@@ -91,7 +85,7 @@ func (r *Recorder) Declare(d *history.Declaration) {
 func (r *Recorder) Fault(name, note string) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.line(nemesis, "info", name, r.note(note), 0)
+	r.nemesis(name, jsonl.NoteValue(r.note(note)))
 	return r.last
 }
 
@@ -99,7 +93,7 @@ func (r *Recorder) settled() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.counts.Settled++
-	r.line(nemesis, "info", "settled", nil, 0)
+	r.nemesis("settled", nil)
 }
 
 // Fence makes the recorder write fence events to the history. A fence is a deadline for earlier
@@ -125,62 +119,46 @@ func (r *Recorder) AllDown() {
 }
 
 // invoke records the call of an operation. It must be called before the request is sent.
-func (r *Recorder) invoke(o *foreign.Op) {
-	value, err := foreign.EncodeAsk(o)
-	r.write(o, "invoke", value, err)
+func (r *Recorder) invoke(o *operation.Op) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.counts.Operations++
+	r.write(jsonl.AppendInvocation(r.out.AvailableBuffer(), o, r.now()))
+	if o.Call, o.Line = r.last, r.lines; r.fencer != nil && o.Writes() {
+		r.fencer.invoked(o)
+	}
 }
 
 // complete records the answer, or the error that the client got instead.
-func (r *Recorder) complete(o *foreign.Op, failure error) {
-	if failure == nil {
-		value, err := foreign.EncodeAnswer(&o.Answer)
-		r.write(o, "ok", value, err)
-		return
+func (r *Recorder) complete(o *operation.Op, failure error) {
+	end := jsonl.Completion{Type: jsonl.OK, Answer: &o.Answer}
+	if failure != nil {
+		if end = (jsonl.Completion{Type: jsonl.Info, Note: r.note(failure.Error())}); errors.Is(failure, target.ErrNoEffect) || !o.Writes() {
+			end.Type = jsonl.Fail
+		}
 	}
-	kind := "info"
-	if errors.Is(failure, target.ErrNoEffect) || !mutates(o) {
-		kind = "fail"
-	}
-	r.write(o, kind, r.note(failure.Error()), nil)
-}
-
-func (r *Recorder) note(text string) []byte {
-	if text == "" {
-		return nil
-	}
-	value, _ := json.Marshal(map[string]string{"note": excerpt.Message(r.redact.Replace(text))}) // cannot fail
-	return value
-}
-
-func (r *Recorder) write(o *foreign.Op, kind string, value []byte, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.err = cmp.Or(r.err, err)
-	acknowledged := kind == "ok" && o.Answer.Code == op.OK
+	acknowledged := end.Type == jsonl.OK && o.Answer.Code == op.OK
 	switch {
-	case kind == "invoke":
-		r.counts.Operations++
-	case kind == "fail":
+	case end.Type == jsonl.Fail:
 		r.counts.Failed++
-	case kind == "info":
+	case end.Type == jsonl.Info:
 		r.counts.Unknown++
-	case IsPurge(o) && acknowledged:
+	case o.Removes() && acknowledged:
 		r.counts.Purges++
 	}
-	r.line(strconv.Itoa(o.Process), kind, o.F, value, o.Partition)
-	if kind == "invoke" {
-		o.Call, o.Line = r.last, r.lines
-	}
-	if r.fencer == nil || !mutates(o) {
+	r.write(jsonl.AppendCompletion(r.out.AvailableBuffer(), o, end, r.now()))
+	if r.fencer == nil || !o.Writes() {
 		return
 	}
-	if kind == "invoke" {
-		r.fencer.invoked(o)
-	} else if before, ok := r.fencer.completed(o, acknowledged, kind == "info", r.last); ok {
+	if before, ok := r.fencer.completed(o, acknowledged, end.Type == jsonl.Info, r.last); ok {
 		r.counts.Fences++
-		r.line(nemesis, "info", "fence", fmt.Appendf(nil, `{"before":%d}`, before), 0)
+		r.nemesis("fence", jsonl.FenceValue(before))
 	}
 }
+
+func (r *Recorder) note(text string) string { return excerpt.Message(r.redact.Replace(text)) }
 
 // tick returns the timestamp for a new event: the current time in microseconds, raised if necessary
 // so that timestamps strictly increase.
@@ -189,29 +167,14 @@ func (r *Recorder) tick() int64 {
 	return r.last
 }
 
-// line writes one event. The process and the value, which may be nil, are JSON.
-func (r *Recorder) line(process, kind, f string, value []byte, partition op.Partition) {
-	b := append(append(r.out.AvailableBuffer(), `{"process":`...), process...)
-	b = append(append(b, `,"type":"`...), kind...)
-	b = append(append(append(b, `","f":"`...), f...), '"')
-	if value != nil {
-		b = append(append(b, `,"value":`...), value...)
-	}
-	if partition != 0 {
-		b = strconv.AppendInt(append(b, `,"partition":`...), int64(partition), 10)
-	}
-	b = strconv.AppendInt(append(b, `,"time":`...), r.tick(), 10)
-	_, _ = r.out.Write(append(b, "}\n"...))
-	r.lines++
+func (r *Recorder) now() jsonl.Time { return jsonl.Time{Number: r.tick()} }
+
+// nemesis writes an event that is not a client operation. The value is JSON, or nil.
+func (r *Recorder) nemesis(f string, value []byte) {
+	r.write(jsonl.AppendNemesis(r.out.AvailableBuffer(), f, value, r.now()))
 }
 
-// IsPurge reports whether an operation asks for the removal of messages.
-func IsPurge(o *foreign.Op) bool { return o.F == foreign.Purge || o.F == foreign.DeleteRecords }
-
-// mutates reports whether an operation may change the broker's state.
-func mutates(o *foreign.Op) bool {
-	if o.F == foreign.Poll {
-		return o.Ask.AutoCommit || o.Ask.Strategy == op.Next
-	}
-	return o.F != foreign.GetBookmark && o.F != foreign.ListOffsets
+func (r *Recorder) write(line []byte) {
+	_, _ = r.out.Write(line)
+	r.lines++
 }

@@ -7,9 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // recreateTimeout bounds the attempts to delete and create the topic.
@@ -32,7 +31,7 @@ type succession struct {
 	partition op.Partition
 	inFlight  map[*client]*flight
 	// timedOut holds the writes that timed out, which the broker may still apply.
-	timedOut []foreign.Op
+	timedOut []operation.Op
 	// During a re-creation, done is not nil, overlapped holds the clients that have sent their
 	// request, and pending counts those requests and the re-creation until they end.
 	done       chan struct{}
@@ -44,19 +43,19 @@ type succession struct {
 
 // flight is a request in flight, which may overlap a re-creation of the topic.
 type flight struct {
-	op *foreign.Op
+	op *operation.Op
 	// copy, if not nil, is the write's duplicate in the history of the next partition.
-	copy     *foreign.Op
+	copy     *operation.Op
 	overlaps bool
 }
 
 // enter records in the history that the client is about to send request o. If the client's
 // connection was opened for a topic that has since been deleted, it first reconnects.
-func (c *client) enter(ctx context.Context, o *foreign.Op) error {
+func (c *client) enter(ctx context.Context, o *operation.Op) error {
 	for s := &c.topics; ; {
 		s.mu.Lock()
 		done, current := s.done, s.partition
-		mayOverlap := done != nil && !s.overlapped[c] && o.F != foreign.RecreateTopic
+		mayOverlap := done != nil && !s.overlapped[c] && o.F != operation.RecreateTopic
 		if mayOverlap || done == nil && c.connectedTo == current {
 			c.invoke(o)
 			s.mu.Unlock()
@@ -70,7 +69,7 @@ func (c *client) enter(ctx context.Context, o *foreign.Op) error {
 				return ctx.Err()
 			}
 		}
-		if c.disconnect(); o.F == foreign.Settle || o.F == foreign.Return {
+		if c.disconnect(); o.F == operation.Settle || o.F == operation.Return {
 			return errOldTopic
 		}
 		if err := c.connect(ctx); err != nil {
@@ -80,13 +79,13 @@ func (c *client) enter(ctx context.Context, o *foreign.Op) error {
 }
 
 // invoke records the call of a request. The caller must hold the lock of c.topics.
-func (c *client) invoke(o *foreign.Op) {
+func (c *client) invoke(o *operation.Op) {
 	s := &c.topics
-	if o.F == foreign.RecreateTopic {
+	if o.F == operation.RecreateTopic {
 		s.partition++
 		s.done, s.overlapped = make(chan struct{}), map[*client]bool{}
 		for other, f := range s.inFlight {
-			if s.overlap(other, f); mutates(f.op) {
+			if s.overlap(other, f); f.op.Writes() {
 				f.copy = c.invokeCopy(*f.op)
 			}
 		}
@@ -106,7 +105,7 @@ func (s *succession) overlap(c *client, f *flight) {
 	s.pending++
 }
 
-func (c *client) invokeCopy(o foreign.Op) *foreign.Op {
+func (c *client) invokeCopy(o operation.Op) *operation.Op {
 	c.topics.copies++
 	o.Process, o.Partition = -c.topics.copies, c.topics.partition
 	c.recorder.invoke(&o)
@@ -114,19 +113,19 @@ func (c *client) invokeCopy(o foreign.Op) *foreign.Op {
 }
 
 // leave records the end of a request, and returns the error that was recorded for it.
-func (c *client) leave(o *foreign.Op, answer foreign.Answer, err error) error {
+func (c *client) leave(o *operation.Op, answer operation.Answer, err error) error {
 	s := &c.topics
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f := s.inFlight[c]
 	delete(s.inFlight, c)
-	if o.Answer = answer; f.overlaps && err == nil && o.F != foreign.RecreateTopic {
-		o.Answer, err = foreign.Answer{}, errOverlap
+	if o.Answer = answer; f.overlaps && err == nil && o.F != operation.RecreateTopic {
+		o.Answer, err = operation.Answer{}, errOverlap
 	}
 	if c.recorder.complete(o, err); f.copy != nil {
 		c.recorder.complete(f.copy, err)
 	}
-	if errors.Is(err, context.DeadlineExceeded) && mutates(o) && o.F != foreign.RecreateTopic && c.profile.Has(target.RecreateTopic) {
+	if errors.Is(err, context.DeadlineExceeded) && o.Writes() && o.F != operation.RecreateTopic && c.profile.Has(operation.FeatureRecreateTopic) {
 		s.timedOut = append(s.timedOut, *o)
 	}
 	if !f.overlaps {
@@ -154,7 +153,7 @@ func (s *succession) connectsTo() op.Partition {
 
 // sendRecreation repeats the request to delete and re-create the topic until it succeeds. Each
 // attempt deletes what an earlier one has created, so together they are one operation.
-func (c *client) sendRecreation(ctx context.Context, o *foreign.Op) (foreign.Answer, error) {
+func (c *client) sendRecreation(ctx context.Context, o *operation.Op) (operation.Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, recreateTimeout)
 	defer cancel()
 	for {

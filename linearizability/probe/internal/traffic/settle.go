@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 const (
@@ -30,7 +30,7 @@ type settling struct {
 // message is an appended message. Its position is nil if the broker did not report it.
 type message struct {
 	payload op.Payload
-	at      *foreign.Position
+	at      *operation.Position
 }
 
 // Settle reads the broker's whole state twice, each time after the broker has caught up, so that
@@ -113,7 +113,7 @@ func (s *settling) append(ctx context.Context, n int) (messages []message, err e
 // arrives. The park argument is how many of its newest deliveries each consumer leaves
 // unacknowledged. It is ignored if the broker has neither naks nor an ack timeout.
 func (s *settling) readEverything(ctx context.Context, park int) error {
-	if !s.profile.Has(target.Naks) && s.profile.AckWait == 0 {
+	if !s.profile.Has(operation.FeatureNaks) && s.profile.AckWait == 0 {
 		park = 0
 	}
 	if err := s.inspect(ctx, true); err != nil {
@@ -159,7 +159,7 @@ func (s *settling) nakParked(ctx context.Context, nth int) error {
 		s.parked = nil
 	}
 	for i := 0; i < len(s.parked); i += nth - 1 {
-		if err := s.sendAck(ctx, s.parked[i].request(foreign.Return)); err != nil {
+		if err := s.sendAck(ctx, s.parked[i].request(operation.Return)); err != nil {
 			return err
 		}
 		s.parked = slices.Delete(s.parked, i, i+1)
@@ -205,16 +205,16 @@ func (s *settling) purge(ctx context.Context, bookmark message) (message, error)
 
 // readAround tries the other reads that could still return a purged message: a poll at its offset,
 // a poll of the last messages, and a look-up by timestamp.
-func (s *settling) readAround(ctx context.Context, purged *foreign.Position) error {
-	var reads []foreign.Op
-	if s.profile.Has(target.PollOffset) && purged != nil {
+func (s *settling) readAround(ctx context.Context, purged *operation.Position) error {
+	var reads []operation.Op
+	if s.profile.Has(operation.FeaturePollOffset) && purged != nil {
 		reads = append(reads, pollRequest(s.profile, op.AtOffset, "", plain(purged), readSize))
 	}
-	if s.profile.Has(target.PollLast) {
+	if s.profile.Has(operation.FeaturePollLast) {
 		reads = append(reads, pollRequest(s.profile, op.Last, "", nil, readSize))
 	}
-	if s.profile.Has(target.Timestamps) {
-		reads = append(reads, foreign.Op{F: foreign.ListOffsets, Ask: foreign.Ask{Which: op.OffsetForTimestamp, Timestamp: new(op.Timestamp(0))}})
+	if s.profile.Has(operation.FeatureTimestamps) {
+		reads = append(reads, operation.Op{F: operation.ListOffsets, Ask: operation.Ask{Which: op.OffsetForTimestamp, Timestamp: new(op.Timestamp(0))}})
 	}
 	for i := range reads {
 		if err := s.do(ctx, &reads[i]); err != nil {

@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
 )
 
 // Options configure the clients of a probe: their number, request rate, timeouts and workload.
@@ -160,11 +160,11 @@ const (
 
 // aimOf classifies a write, for the timing of faults, as a purge, an overwrite of a consumer
 // offset, or any other write.
-func (t *Traffic) aimOf(o *foreign.Op) Aim {
+func (t *Traffic) aimOf(o *operation.Op) Aim {
 	switch {
-	case IsPurge(o):
+	case o.Removes():
 		return AtPurge
-	case o.F == foreign.StoreBookmark && t.generator.replaces(&o.Ask):
+	case o.F == operation.StoreBookmark && t.generator.replaces(&o.Ask):
 		return AtBookmark
 	}
 	return AnyWrite
@@ -191,9 +191,9 @@ func (t *Traffic) AwaitCall(ctx context.Context, aim Aim) (call Call, ok bool) {
 
 // announce signals that a client is sending write o, so that a fault can be injected during that
 // write. It wakes the fault injector if that is blocked in AwaitCall for this kind of write.
-func (t *Traffic) announce(o *foreign.Op, now time.Time) {
+func (t *Traffic) announce(o *operation.Op, now time.Time) {
 	a := t.waiter.Load()
-	if a == nil || !mutates(o) {
+	if a == nil || !o.Writes() {
 		return
 	}
 	if aim := t.aimOf(o); (a.aim == AnyWrite || a.aim == aim) && t.waiter.CompareAndSwap(a, nil) {

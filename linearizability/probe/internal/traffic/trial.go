@@ -3,11 +3,10 @@ package traffic
 import (
 	"context"
 	"errors"
-	"slices"
 
-	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // trialMessages is the number of messages that Try appends before it sends its other requests.
@@ -15,46 +14,72 @@ const trialMessages = 5
 
 // Sample is an example request that exercises one feature of a broker.
 type Sample struct {
-	Feature target.Feature
-	foreign.Op
+	Feature operation.Feature
+	operation.Op
 }
 
-// Samples returns an example request for each feature that the broker supports according to p, with
-// the reads first. The at argument is the log position for requests that take one.
-func Samples(p *target.Profile, at *foreign.Position) []Sample {
-	key, acked := target.Keys[0], []op.Payload{"m1"}
-	request := func(f string, ask foreign.Ask) foreign.Op { return foreign.Op{F: f, Ask: ask} }
-	committing := pollRequest(p, op.Next, target.Keys[1], nil, 2)
-	committing.Ask.AutoCommit = true
-	return slices.DeleteFunc([]Sample{
-		{target.PollFirst, pollRequest(p, op.First, "", nil, 2)},
-		{target.PollLast, pollRequest(p, op.Last, "", nil, 2)},
-		{target.PollOffset, pollRequest(p, op.AtOffset, "", at, 2)},
-		{target.PollNext, pollRequest(p, op.Next, key, nil, 2)},
-		{target.Acks, request(foreign.Settle, foreign.Ask{Key: key, Payloads: acked})},
-		{target.Naks, request(foreign.Return, foreign.Ask{Key: key, Payloads: acked})},
-		{target.AutoCommit, committing},
-		{target.Bookmarks, request(foreign.StoreBookmark, foreign.Ask{Key: key, At: at})},
-		{target.Bookmarks, request(foreign.GetBookmark, foreign.Ask{Key: key})},
-		{target.DeleteBookmark, request(foreign.DeleteBookmark, foreign.Ask{Key: key})},
-		{target.ListOffsets, request(foreign.ListOffsets, foreign.Ask{Which: op.LatestOffset})},
-		{target.Timestamps, request(foreign.ListOffsets, foreign.Ask{Which: op.OffsetForTimestamp, Timestamp: new(op.Timestamp(0))})},
-		{target.DeleteRecords, request(foreign.DeleteRecords, foreign.Ask{At: at})},
-		{target.PurgeBelow, request(foreign.Purge, foreign.Ask{At: at})},
-		{target.PurgeKeep, request(foreign.Purge, foreign.Ask{Keep: new(uint32(trialMessages - 2))})},
-		{target.PurgeSubject, request(foreign.Purge, foreign.Ask{Subject: target.AllSubjects[0]})},
-		{target.PurgeKey, request(foreign.Purge, foreign.Ask{Key: key})},
-		{target.Purge, request(foreign.Purge, foreign.Ask{})},
-	}, func(s Sample) bool { return !p.Has(s.Feature) || p.Supports(&s.Op) != nil })
+// Samples returns an example request for each feature that the broker supports according to p. The
+// requests follow the order of operation.Kinds, in which reads precede purges. The at argument is the
+// log position for requests that take one.
+func Samples(p *target.Profile, at *operation.Position) (samples []Sample) {
+	add := func(f operation.Feature, k *operation.Kind, option operation.Fields) {
+		if o := example(p, k, k.Required|option, at); p.Has(f) && !k.ReplicaOnly && p.Supports(&o) == nil {
+			samples = append(samples, Sample{f, o})
+		}
+	}
+	for i := range operation.Kinds {
+		k := &operation.Kinds[i]
+		for _, option := range k.Options {
+			if option.Omittable {
+				add(option.Feature, k, option.Field)
+			}
+		}
+		add(k.Feature, k, 0)
+	}
+	return samples
+}
+
+// example returns a request of kind k that has the given arguments.
+func example(p *target.Profile, k *operation.Kind, arguments operation.Fields, at *operation.Position) operation.Op {
+	key := target.Keys[0]
+	if arguments.Has(operation.FieldAutoCommit) {
+		key = target.Keys[1] // leaves the messages of the first consumer to the other examples
+	}
+	o := operation.Op{F: k.F}
+	switch a := &o.Ask; {
+	case k.F == operation.Poll:
+		o = pollRequest(p, k.Strategy, key, at, 2)
+		o.Ask.AutoCommit = arguments.Has(operation.FieldAutoCommit)
+		return o
+	case k.ByTime:
+		a.Which, a.Timestamp = op.OffsetForTimestamp, new(op.Timestamp(0))
+	case k.F == operation.ListOffsets:
+		a.Which = op.LatestOffset
+	}
+	for field := range arguments.All() {
+		switch a := &o.Ask; field {
+		case operation.FieldPayloads:
+			a.Payloads = []op.Payload{"m1"}
+		case operation.FieldKey:
+			a.Key = key
+		case operation.FieldAt:
+			a.At = at
+		case operation.FieldSubject:
+			a.Subject = target.AllSubjects[0]
+		case operation.FieldKeep:
+			a.Keep = new(uint32(trialMessages - 2))
+		}
+	}
+	return o
 }
 
 // Try appends a few messages, sends one request for each feature and reads the log, all with one
 // client, so that a faulty adapter program is noticed before the workload starts. It calls
 // unanswered for each request that got no reply. It must not be called during Run.
-func (t *Traffic) Try(ctx context.Context, unanswered func(feature target.Feature, err error)) error {
+func (t *Traffic) Try(ctx context.Context, unanswered func(feature operation.Feature, err error)) error {
 	c := t.clients[0]
 	// try resends a request if the adapter program exits. Only a few exits are tolerated.
-	try := func(feature target.Feature, send func() error) error {
+	try := func(feature operation.Feature, send func() error) error {
 		return c.retry(ctx, ctx, false, func() error {
 			err := send()
 			if err == nil || errors.Is(err, target.ErrExited) || t.Err() != nil {
@@ -64,9 +89,9 @@ func (t *Traffic) Try(ctx context.Context, unanswered func(feature target.Featur
 			return nil
 		})
 	}
-	var second *foreign.Position
+	var second *operation.Position
 	for n := range trialMessages {
-		err := try(foreign.Append, func() error {
+		err := try(operation.Append, func() error {
 			o := c.generator.single(target.AllSubjects[0])
 			err := c.do(ctx, &o)
 			if at := o.Answer.Position; n == 1 && at != nil {
@@ -80,10 +105,10 @@ func (t *Traffic) Try(ctx context.Context, unanswered func(feature target.Featur
 	}
 	at := second
 	if at == nil {
-		at = foreign.At(1)
+		at = operation.At(1)
 	}
 	for _, s := range Samples(t.profile, at) {
-		if s.Ask.At != nil && second == nil && t.profile.Opaque() {
+		if s.Ask.At != nil && second == nil && t.profile.Contract().HasOpaquePositions() {
 			continue
 		}
 		if err := try(s.Feature, func() error { return c.sendSample(ctx, s.Op) }); err != nil {
@@ -95,8 +120,8 @@ func (t *Traffic) Try(ctx context.Context, unanswered func(feature target.Featur
 
 // sendSample sends o, an example request that tries out one feature of the broker. If o is an ack or
 // a nak, it is applied to the client's oldest unacknowledged message, or skipped if there is none.
-func (c *client) sendSample(ctx context.Context, o foreign.Op) error {
-	if o.F != foreign.Settle && o.F != foreign.Return {
+func (c *client) sendSample(ctx context.Context, o operation.Op) error {
+	if o.F != operation.Settle && o.F != operation.Return {
 		return c.do(ctx, &o)
 	}
 	if len(c.held) == 0 {

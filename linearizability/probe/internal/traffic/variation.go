@@ -5,9 +5,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // raceWait bounds how long a purge waits for the append that it is to race.
@@ -59,9 +58,9 @@ func drawVariation(r *rand.Rand) variation {
 func (g *generator) planFollowUps() {
 	switch {
 	case !g.looks:
-	case g.profile.Has(target.ListOffsets):
-		g.look = &foreign.Op{F: foreign.ListOffsets, Ask: foreign.Ask{Which: op.EarliestOffset}}
-	case g.profile.Has(target.PollFirst):
+	case g.profile.Has(operation.FeatureListOffsets):
+		g.look = &operation.Op{F: operation.ListOffsets, Ask: operation.Ask{Which: op.EarliestOffset}}
+	case g.profile.Has(operation.FeaturePollFirst):
 		g.look = new(pollRequest(g.profile, op.First, "", nil, 1))
 	}
 	g.atEdge = g.edges && g.rand.IntN(2) == 0

@@ -1,12 +1,11 @@
-package foreign
+package operation
 
 import (
 	"cmp"
 	"fmt"
 	"strings"
 
-	"purgelab/linearizability/history"
-	"purgelab/linearizability/internal/excerpt"
+	"purgelab/model/excerpt"
 	"purgelab/model/op"
 )
 
@@ -44,13 +43,13 @@ func (o *Op) DescribeRequest() string {
 // DescribeAnswer prints the outcome of the operation.
 func (o *Op) DescribeAnswer() string {
 	switch a := &o.Answer; {
-	case o.Outcome != history.Answered:
+	case o.Outcome != Answered:
 		return o.Outcome.String()
 	case a.Agreed != nil && a.Position != nil:
 		return fmt.Sprintf("i%d:g%d [%d, %d), agreed %s", a.Position.Incarnation, a.Position.Generation, orZero(a.Start), orZero(a.End), a.Agreed)
 	case a.Code == op.Gone && a.Position != nil:
 		return fmt.Sprintf("gone, %d records at %s", orZero(a.Count), a.Position)
-	case history.HasBounds(a.Code) && a.Position != nil && !a.Position.Bare() && !a.Position.Opaque():
+	case a.Code.HasBounds() && a.Position != nil && !a.Position.Bare() && !a.Position.Opaque():
 		return fmt.Sprintf("%s, i%d:g%d [%d, %d)", a.Code, a.Position.Incarnation, a.Position.Generation, orZero(a.Start), orZero(a.End))
 	case a.Code != op.OK && a.Start != nil && a.End != nil:
 		return fmt.Sprintf("%s [%d, %d)", a.Code, *a.Start, *a.End)

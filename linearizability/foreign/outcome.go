@@ -1,0 +1,45 @@
+package foreign
+
+import (
+	"fmt"
+
+	"purgelab/linearizability/history"
+	"purgelab/model/op"
+	"purgelab/model/operation"
+)
+
+// complete classifies an operation as answered, accepted, unknown or without effect, and sets
+// o.Outcome. It goes by the type of the return event (ok, fail or info) and by the reply's error
+// code, which must already be parsed into o.Answer.
+func (r *Reader) complete(o *operation.Op, kind history.Type, accepted bool) error {
+	a := &o.Answer
+	switch {
+	case accepted && (kind != history.OK || o.F != operation.Purge || a.Code != op.OK):
+		return fmt.Errorf("accepted: allowed only on the ok event of a purge without a code, not on the %s event of %s", kind, o.F)
+	case accepted:
+		o.Outcome = operation.Accepted
+	case kind == history.Info:
+		o.Outcome = operation.Unknown
+	case kind == history.Fail && (a.Code == op.OK || !history.Judged(a.Code)):
+		o.Outcome = operation.NoEffect
+	case !history.Judged(a.Code):
+		return fmt.Errorf("code: %s means that the request had no effect; record it as fail, not ok", a.Code)
+	default:
+		o.Outcome = operation.Answered
+	}
+	if !o.HasAnswer() {
+		if a.Code == op.OK && hasData(a) {
+			r.notes.count(unusedAnswers)
+		}
+		*a = operation.Answer{}
+	}
+	if o.F != operation.Register {
+		a.Session = 0
+	}
+	o.Normalize()
+	return nil
+}
+
+func hasData(a *operation.Answer) bool {
+	return a.Position != nil || len(a.Records) > 0 || a.Count != nil || a.Found != nil
+}

@@ -1,0 +1,35 @@
+package operation
+
+// Conditions tells the checker when faults began and ended around one operation. A history records
+// three types of event for this:
+//   - a fault begins;
+//   - "settled": all faults are healed;
+//   - "fence": earlier requests can no longer take effect.
+//
+// Each field is the logical time of such an event, or Never if there is none. Logical time
+// numbers the calls and returns in order. An event at time t follows the call or return at t.
+type Conditions struct {
+	// Settled is the settled event whose period contains the whole operation.
+	Settled int64
+	// Fence is the first fence of an operation of unknown outcome. The request took effect
+	// before it, or never.
+	Fence int64
+	// NextSettled is the first settled event after the reply or the fence of a purge or a
+	// deletion. A broker that applies such a request late has applied it by then.
+	NextSettled int64
+	// Fault is the first fault after the latest settled event before a nak. It may precede
+	// the nak.
+	Fault int64
+}
+
+// Under returns when the nearest faults began and were healed, relative to the operation. The
+// checker needs these times, because a broker may be allowed to lag until all faults are healed.
+func (o *Op) Under() Conditions {
+	if o.Conditions == nil {
+		return Conditions{Never, Never, Never, Never}
+	}
+	return *o.Conditions
+}
+
+// Settled reports whether the operation ran while all faults were healed and the broker had caught up.
+func (o *Op) Settled() bool { return o.Conditions != nil && o.Conditions.Settled != Never }

@@ -1,0 +1,142 @@
+package operation
+
+import "purgelab/model/op"
+
+// The names of requests, which are the values of Op.F. docs/history.md describes each request.
+const (
+	Append         = "append"
+	Poll           = "poll"
+	StoreBookmark  = "store-bookmark"
+	DeleteBookmark = "delete-bookmark"
+	GetBookmark    = "get-bookmark"
+	ListOffsets    = "list-offsets"
+	DeleteRecords  = "delete-records"
+	Purge          = "purge"
+	// Settle acknowledges delivered messages of a queue, and Return requeues them.
+	Settle = "settle"
+	Return = "return"
+	// CreateConsumer creates a consumer that starts at Ask.At or, if that is nil, at Ask.Which.
+	CreateConsumer = "create-consumer"
+	DeleteConsumer = "delete-consumer"
+	// SeekConsumer makes a consumer forget its deliveries and continue at Ask.At.
+	SeekConsumer = "seek-consumer"
+	// RecreateTopic deletes the topic and creates it again. The history records the new topic as
+	// another partition, and this is its first operation.
+	RecreateTopic = "recreate-topic"
+	// Register opens a client session, and NewIncarnation starts a new incarnation of a partition.
+	Register       = "register"
+	NewIncarnation = "new-incarnation"
+)
+
+// The features that the rows of Kinds need from a broker.
+const (
+	FeaturePollOffset     Feature = "poll-offset"
+	FeaturePollFirst      Feature = "poll-first"
+	FeaturePollLast       Feature = "poll-last"
+	FeaturePollTimestamp  Feature = "poll-timestamp"
+	FeaturePollNext       Feature = "poll-next"
+	FeatureAutoCommit     Feature = "auto-commit"
+	FeatureAcks           Feature = "acks"
+	FeatureNaks           Feature = "naks"
+	FeatureBookmarks      Feature = "bookmarks"
+	FeatureDeleteBookmark Feature = DeleteBookmark
+	FeatureListOffsets    Feature = ListOffsets
+	FeatureTimestamps     Feature = "timestamps"
+	FeatureDeleteRecords  Feature = DeleteRecords
+	FeaturePurge          Feature = Purge
+	FeaturePurgeSubject   Feature = "purge-subject"
+	FeaturePurgeBelow     Feature = "purge-below"
+	FeaturePurgeKeep      Feature = "purge-keep"
+	FeaturePurgeKey       Feature = "purge-key" // a purge clears the backlog of one consumer
+	FeatureSessions       Feature = "sessions"  // clients number their mutations and retry them
+	FeatureCreateConsumer Feature = CreateConsumer
+	FeatureCreateAtEnd    Feature = "create-at-end"
+	FeatureDeleteConsumer Feature = DeleteConsumer
+	FeatureSeekConsumer   Feature = SeekConsumer
+	FeatureRecreateTopic  Feature = RecreateTopic
+	FeatureSubjects       Feature = "subjects"      // messages have subjects, by which requests can filter
+	FeatureProducerTime   Feature = "producer-time" // an append sets the timestamp of its message
+)
+
+const (
+	logs      = Restart | Continue | Kafka | Iggy
+	streams   = NATS | Pulsar | Redis
+	contracts = logs | streams | RabbitMQ
+)
+
+// bySubject is the option of the requests that publish to a subject or filter by one.
+var bySubject = Option{Field: FieldSubject, Need: Need{Feature: FeatureSubjects, Declared: true}}
+
+// Kinds is the table of requests. The order of its rows is the order in which a varied probe draws
+// the features to omit, so a new row goes last.
+var Kinds = []Kind{
+	{
+		F: Append, Required: FieldPayloads, Writes: true, Contracts: contracts,
+		Options: []Option{bySubject, {Field: FieldAtTime, Need: Need{Feature: FeatureProducerTime}}},
+	}, {
+		F: Poll, Strategy: op.AtOffset, Required: FieldAt, Optional: FieldStrategy | FieldMax, Contracts: contracts,
+		Need: declared(FeaturePollOffset), Options: []Option{bySubject},
+	}, {
+		F: Poll, Strategy: op.First, Optional: FieldStrategy | FieldMax, Contracts: contracts,
+		Need: declared(FeaturePollFirst), Options: []Option{bySubject},
+	}, {
+		F: Poll, Strategy: op.Last, Optional: FieldStrategy | FieldMax, Contracts: contracts,
+		Need: declared(FeaturePollLast), Options: []Option{bySubject},
+	}, {
+		F: Poll, Strategy: op.AtTimestamp, Optional: FieldStrategy | FieldMax | FieldAtTime, Contracts: contracts,
+		Need: Need{Feature: FeaturePollTimestamp}, Options: []Option{bySubject},
+	}, {
+		F: Poll, Strategy: op.Next, Required: FieldKey, Optional: FieldStrategy | FieldMax, Writes: true, Contracts: contracts,
+		Need: declared(FeaturePollNext), Options: []Option{bySubject, {Field: FieldAutoCommit, Need: declared(FeatureAutoCommit)}},
+	}, {
+		F: Settle, Required: FieldKey | FieldPayloads, Writes: true, Contracts: streams | RabbitMQ,
+		Need: declared(FeatureAcks),
+	}, {
+		F: Return, Required: FieldKey | FieldPayloads, Writes: true, Contracts: NATS | Pulsar | RabbitMQ,
+		Need: Need{Feature: FeatureNaks, ImpliedBy: FeatureAcks, Omittable: true},
+	}, {
+		F: StoreBookmark, Required: FieldKey | FieldAt, Writes: true, Contracts: logs | NATS | Pulsar,
+		Need: declared(FeatureBookmarks),
+	}, {
+		F: GetBookmark, Required: FieldKey, Contracts: logs,
+		Need: declared(FeatureBookmarks),
+	}, {
+		F: DeleteBookmark, Required: FieldKey, Writes: true, Contracts: logs,
+		Need: declared(FeatureDeleteBookmark),
+	}, {
+		F: ListOffsets, Optional: FieldWhich, Contracts: logs | NATS | Pulsar,
+		Need: declared(FeatureListOffsets),
+	}, {
+		F: ListOffsets, ByTime: true, Optional: FieldWhich | FieldAtTime, Contracts: logs | NATS | Pulsar,
+		Need: declared(FeatureTimestamps),
+	}, {
+		F: DeleteRecords, Required: FieldAt, Writes: true, Contracts: logs,
+		Need: declared(FeatureDeleteRecords),
+	}, {
+		F: Purge, Writes: true, Contracts: contracts,
+		Need: declared(FeaturePurge), Options: []Option{
+			{Field: FieldSubject, Narrows: true, Contracts: NATS | Redis, Need: Need{Feature: FeaturePurgeSubject, ImpliedBy: FeatureSubjects, Omittable: true}},
+			{Field: FieldAt, Narrows: true, Contracts: NATS | Redis, Need: declared(FeaturePurgeBelow).impliedBy(FeatureSubjects)},
+			{Field: FieldKeep, Narrows: true, Contracts: NATS | Redis, Need: declared(FeaturePurgeKeep).impliedBy(FeatureSubjects)},
+			{Field: FieldKey, Narrows: true, Contracts: Pulsar, Ignorable: true, Need: declared(FeaturePurgeKey)},
+		},
+	}, {
+		F: Register, Writes: true, ReplicaOnly: true, Contracts: contracts,
+		Need: Need{Feature: FeatureSessions, Omittable: true},
+	}, {
+		F: NewIncarnation, Optional: FieldMayLose, Writes: true, ReplicaOnly: true, Contracts: Restart | Continue,
+	}, {
+		F: CreateConsumer, Required: FieldKey, Optional: FieldAt, Writes: true, NamesFault: true, Contracts: NATS,
+		Need:    Need{Feature: FeatureCreateConsumer, ImpliedBy: FeatureDeleteConsumer},
+		Options: []Option{{Field: FieldWhich, Need: Need{Feature: FeatureCreateAtEnd}}},
+	}, {
+		F: DeleteConsumer, Required: FieldKey, Writes: true, NamesFault: true, Contracts: NATS,
+		Need: Need{Feature: FeatureDeleteConsumer, Omittable: true},
+	}, {
+		F: SeekConsumer, Required: FieldKey | FieldAt, Writes: true, NamesFault: true, Contracts: NATS,
+		Need: Need{Feature: FeatureSeekConsumer, Omittable: true},
+	}, {
+		F: RecreateTopic, Writes: true, NamesFault: true, Contracts: contracts &^ Pulsar,
+		Need: Need{Feature: FeatureRecreateTopic},
+	},
+}
