@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 
 	"github.com/klauspost/compress/zstd"
+
+	"purgelab/linearizability/internal/textfile"
 )
 
 // Stdin is the path that stands for standard input.
@@ -54,7 +56,7 @@ func Open(path string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("history: %s: %w", path, err), file.Close())
 	}
-	return &fileReader{toUTF8(decompressed), decompressed, file, raw, size}, nil
+	return &fileReader{textfile.NewReader(decompressed), decompressed, file, raw, size}, nil
 }
 
 func decompress(compressed *countingReader) (io.ReadCloser, error) {

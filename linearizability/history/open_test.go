@@ -10,6 +10,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/internal/textfile"
 )
 
 func zipped(t *testing.T, text string) []byte {
@@ -81,8 +83,14 @@ func TestOpenEncodings(t *testing.T) {
 		require.NoError(t, err, name)
 		require.Equal(t, want, got, name)
 	}
-	_, err := readThroughOpen(t, "\xff\xfea")
-	require.ErrorIs(t, err, errUTF16)
+	for name, content := range map[string]string{
+		"half a code unit":   "\xff\xfea",
+		"half a pair":        "\xff\xfea\x00\x3d\xd8",
+		"unpaired surrogate": "\xfe\xff\xde\x00\x00a",
+	} {
+		_, err := readThroughOpen(t, content)
+		require.ErrorIs(t, err, textfile.ErrUTF16, name)
+	}
 }
 
 func TestOpenLimitsExpansion(t *testing.T) {

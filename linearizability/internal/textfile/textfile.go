@@ -7,19 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
-
-// BOM is the byte order mark in UTF-8.
-const BOM = "\ufeff"
-
-// NewReader returns the text of r as UTF-8 without a leading BOM. Input that has
-// no BOM passes through unchanged.
-func NewReader(r io.Reader) io.Reader {
-	return transform.NewReader(r, unicode.BOMOverride(transform.Nop))
-}
 
 // ReadAll decodes r as NewReader does. It stops with an error as soon as the text
 // exceeds limitMiB mebibytes; a file of a larger size is refused without reading it.
