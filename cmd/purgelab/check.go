@@ -65,6 +65,7 @@ or an unreadable file.`,
 	cmd.Flags().StringVar(&f.html, "html", "", "write a page with the violations on a timeline to this `file`")
 	cmd.Flags().StringVar(&f.certificate, "certificate", "", "write the linearization that proves a pass to this `file`")
 	cmd.Flags().StringVar(&f.verify, "verify", "", "verify the history against the certificate in this `file` instead of searching")
+	markNotReplayed(cmd.Flags(), "html", "certificate")
 	f.junit.add(cmd)
 	return cmd
 }
@@ -165,7 +166,7 @@ func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string,
 		err = writeCertificate(cmd, f.certificate, c, h, found.Partitions)
 	}
 	if err == nil && page != "" {
-		replay := replayCommand(cmd, paths, "semantics", "format", "commits", "allow", "delivery-limit", "checker", "timeout", "merge", "max-purge-delay")
+		replay := replayCommand(cmd, paths)
 		err = writeHTML(cmd, page, checkPage(h, c, found, replay))
 	}
 	if err != nil {

@@ -24,6 +24,7 @@ type junitFlag struct {
 // add registers --junit on cmd. It wraps cmd.RunE, which must be set.
 func (j *junitFlag) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&j.path, "junit", "", "also write the verdicts to this `file` as JUnit XML")
+	markNotReplayed(cmd.Flags(), "junit")
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if j.path == "" {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/guarantee"
 	"purgelab/linearizability/run"
@@ -65,7 +66,7 @@ Exit codes: 0 TLC and the simulator agree, 1 they disagree, 2 undecided, 3 bad u
 			}
 			if embedded {
 				m := guarantee.Known()
-				if err := output.write(m, "purgelab matrix --embedded --out "+out); err != nil {
+				if err := output.write(m, cmdline.New("matrix").Flags("--embedded").Flag("out", out).String()); err != nil {
 					return err
 				}
 				return reportMatrix(cmd, m, m.Summary(), output)
@@ -82,6 +83,7 @@ Exit codes: 0 TLC and the simulator agree, 1 they disagree, 2 undecided, 3 bad u
 	f.BoolVar(&fresh, "fresh", false, "discard the runs of an interrupted computation")
 	f.StringSliceVar(&only.designs, "design", nil, "repeat only the runs of these designs")
 	f.StringSliceVar(&only.classes, "class", nil, "repeat only the runs of these fault classes")
+	markNotReplayed(f, "out", "jobs", "state", "fresh")
 	addSpecFlag(cmd)
 	completeList(cmd, "design", designNames())
 	completeList(cmd, "class", matrixClasses())
@@ -134,7 +136,7 @@ func computeMatrix(cmd *cobra.Command, o guarantee.Options, fresh bool, output m
 	default:
 		return &exitError{exitViolated, err}
 	}
-	if err := output.write(m, m.Command(filepath.ToSlash(output.page))); err != nil {
+	if err := output.write(m, replayLine(cmd).Flag("out", filepath.ToSlash(output.page)).String()); err != nil {
 		return err
 	}
 	if err := guarantee.Clear(o.State); err != nil {

@@ -120,6 +120,10 @@ no purge taking effect.`,
 	fs.StringVar(&f.Out, "out", "", "output directory (default: out/TARGET-DATE-TIME)")
 	f.junit.add(cmd)
 	fs.BoolVar(&f.Force, "force", false, "replace an earlier probe in the output directory")
+	markSecret(fs, "storage", "fault-command", "heal-command")
+	markNotReplayed(fs, "out", "force", "seeds", "time-limit", "jobs", "shrink-timeout")
+	// The script of a replay holds these, or its steps take their place.
+	markNotReplayed(fs, "nodes", "set", "design", "without", "vary", "clients", "duration", "rate", "faults", "fault-interval", "settle-interval")
 	return cmd
 }
 

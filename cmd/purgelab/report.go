@@ -5,15 +5,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"purgelab/cmd/internal/atomicfile"
 	"purgelab/cmd/internal/rundir"
-	"purgelab/cmd/internal/text"
 	"purgelab/linearizability/report"
 )
 
@@ -78,30 +74,4 @@ func writeHTML(cmd *cobra.Command, file string, page report.Page) error {
 		return usageError("--html: %w", err)
 	}
 	return err
-}
-
-// replayCommand returns the command line that runs cmd on args again, with those of the
-// named flags that the user has set.
-func replayCommand(cmd *cobra.Command, args []string, flags ...string) string {
-	words := []string{cmd.CommandPath()}
-	for _, arg := range args {
-		words = append(words, text.ShellWord(arg))
-	}
-	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if !slices.Contains(flags, f.Name) {
-			return
-		}
-		values := []string{f.Value.String()}
-		if list, ok := f.Value.(pflag.SliceValue); ok {
-			values = list.GetSlice()
-		}
-		for _, value := range values {
-			separator := " "
-			if f.NoOptDefVal != "" {
-				separator = "="
-			}
-			words = append(words, "--"+f.Name+separator+text.ShellWord(value))
-		}
-	})
-	return strings.Join(words, " ")
 }

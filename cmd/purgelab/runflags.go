@@ -104,6 +104,9 @@ func (f *runFlags) fromPlan(cmd *cobra.Command) error {
 			i++
 			value = kept[i]
 		}
+		if f.workload != "" && (name == "ops" || name == "clients") {
+			continue // the workload determines them
+		}
 		if flag := cmd.Flags().Lookup(name); flag != nil && !flag.Changed {
 			if err := cmd.Flags().Set(name, value); err != nil {
 				return usageError("%s: settings: --%s: %w", f.faults.value, name, err)

@@ -66,6 +66,7 @@ Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
 	f.DurationVar(&c.options.Timeout, "timeout", 30*time.Minute, "time limit per model, after which it is undecided")
 	f.StringVar(&c.options.Keep, "keep", "", "save TLC's raw output in `DIR`")
 	f.StringVar(&c.html, "html", "", "write a page that steps through the counterexamples to this `file`")
+	markNotReplayed(f, "tier", "update", "jobs", "keep", "html")
 	c.junit.add(cmd)
 	return cmd
 }
@@ -165,11 +166,11 @@ func specPage(cmd *cobra.Command, outcomes []models.Outcome, args []string) repo
 		if o.Result == nil || o.Result.Verdict != tlc.Fail {
 			continue
 		}
-		name, flags := o.Model.Name, []string{"spec", "set"}
-		if len(args) == len(outcomes) && isConfigFile(args[i]) {
-			name, flags = args[i], append(flags, "module")
+		name := o.Model.Name
+		if len(args) == len(outcomes) {
+			name = args[i]
 		}
-		page.Runs = append(page.Runs, report.Counterexample(o, replayCommand(cmd, []string{name}, flags...)))
+		page.Runs = append(page.Runs, report.Counterexample(o, modelReplay(cmd, name)))
 	}
 	if len(outcomes) == 1 {
 		page.Title = "purgelab spec check: " + outcomes[0].Model.Name
@@ -178,6 +179,21 @@ func specPage(cmd *cobra.Command, outcomes []models.Outcome, args []string) repo
 		page.Lead = "The check passes because TLC found the violation that the model is meant to show."
 	}
 	return page
+}
+
+// modelReplay returns the command that checks one model again, given its name or its .cfg file.
+func modelReplay(cmd *cobra.Command, name string) string {
+	line, enclosed := replayLine(cmd, "module"), false
+	if isConfigFile(name) {
+		line = replayLine(cmd)
+		if abs, err := filepath.Abs(name); err == nil {
+			_, enclosed = models.Enclosing(abs)
+		}
+	}
+	if spec := cmd.Flag("spec"); !spec.Changed && !enclosed && spec.Value.String() != "" {
+		line.Flag("spec", relativeToWorkDir(spec.Value.String())) // another argument selected it
+	}
+	return line.Args(name).String()
 }
 
 // checkUsage rejects flags of "spec check" that would be ignored, or would make --update record wrong

@@ -130,6 +130,7 @@ was not executed, 3 bad usage.`,
 	cmd.Flags().BoolVar(&withTraces, "traces", false, "also validate the trace of every run with TLC")
 	addSpecFlag(cmd)
 	cmd.Flags().BoolVar(&fresh, "fresh", false, "discard the saved progress of an interrupted sweep")
+	markNotReplayed(cmd.Flags(), "jobs", "out", "fresh")
 	remote.add(cmd, "hand the seeds to workers through the queue at this `URL`, nats://HOST[:PORT][/NAME]")
 	cases.add(cmd)
 	return cmd
@@ -183,7 +184,7 @@ func traceValidator(cmd *cobra.Command) (*run.TraceJudge, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &run.TraceJudge{Tool: tool, Spec: spec}, nil
+	return &run.TraceJudge{Tool: tool, Spec: spec, SpecFlag: cmd.Flag("spec").Value.String()}, nil
 }
 
 func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.TraceJudge) error {

@@ -55,6 +55,7 @@ Exit codes: 0 all caught, 1 a defect was missed or a control failed, 2 undecided
 			if o.Spec, o.Models, err = loadSpec(cmd); err != nil {
 				return err
 			}
+			o.SpecFlag = cmd.Flag("spec").Value.String()
 			if o.Scenarios, err = scenario.Own(); err != nil {
 				return err
 			}

@@ -69,6 +69,7 @@ interrupt keeps the traces that are already complete.`,
 	f.add(cmd)
 	cmd.Flags().StringVar(&out, "out", "", "`directory` for the traces")
 	cmd.Flags().IntVar(&count, "count", count, "number of traces, with consecutive seeds")
+	markNotReplayed(cmd.Flags(), "out", "count")
 	return cmd
 }
 

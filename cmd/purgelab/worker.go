@@ -66,6 +66,7 @@ type queueFlags struct {
 func (f *queueFlags) add(cmd *cobra.Command, usage string) {
 	cmd.Flags().StringVar(&f.url, "queue", "", usage)
 	f.tls.add(cmd.Flags())
+	markNotReplayed(cmd.Flags(), "queue", "tls", "tls-ca", "tls-cert", "tls-key") // a replay is local
 }
 
 func (f *queueFlags) connect(cmd *cobra.Command) (q *queue.Queue, err error) {

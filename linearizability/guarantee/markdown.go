@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"purgelab/linearizability/batch"
+	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/faults"
 )
 
@@ -71,10 +72,11 @@ var classDescriptions = map[faults.Class]string{
 
 // Command returns the command line that computes m and writes it to page.
 func (m *Matrix) Command(page string) string {
-	if m.Runs == DefaultRuns {
-		return "purgelab matrix --out " + page
+	line := cmdline.New("matrix")
+	if m.Runs != DefaultRuns {
+		line.Flag("runs", fmt.Sprint(m.Runs))
 	}
-	return fmt.Sprintf("purgelab matrix --runs %d --out %s", m.Runs, page)
+	return line.Flag("out", page).String()
 }
 
 type page struct {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
 )
@@ -115,14 +116,14 @@ func readWeakness(file string, text []byte) (*Weakness, error) {
 
 // command returns the command line that runs the stored fault plan on configuration s.
 func (w *Weakness) command(s Subject) string {
-	out := fmt.Sprintf("purgelab run --design %s --faults %s", s.Design, w.File)
+	line := cmdline.New("run").Flag("design", s.Design).Flag("faults", w.File)
 	if s.Variant != w.Subject.Variant {
-		out += fmt.Sprintf(" --variant=%s", s.Variant)
+		line.Flags("--variant=" + s.Variant)
 	}
 	if s.Positions != w.Subject.Positions {
-		out += fmt.Sprintf(" --positions %s", s.Positions)
+		line.Flag("positions", s.Positions)
 	}
-	return out
+	return line.String()
 }
 
 // fits reports whether the saved counterexample w should be replayed when the purge design s is tested

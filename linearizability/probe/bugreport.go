@@ -32,12 +32,15 @@ type bugReport struct {
 	// decisive is the number of the step that shows the violation, and request its request.
 	decisive int
 	request  string
+	// command replays the script from a file named FILE.
+	command string
 }
 
 // bugReport builds the report of a replayed script that showed a violation. It reads the node's
 // configuration from the log directory.
 func (p *probe) bugReport() *bugReport {
 	b := &bugReport{violation: p.result.firstViolation(), version: p.result.Version, configuration: p.describeConfiguration()}
+	b.command = p.replayCommand(p.script, "FILE")
 	ops := map[int]*foreign.Op{}
 	for i := range p.history.Foreign {
 		ops[p.history.Foreign[i].Line] = &p.history.Foreign[i]
@@ -125,7 +128,7 @@ func (p *probe) describeConfiguration() string {
 	if p.local() {
 		fmt.Fprintf(&b, "- Platform: %s/%s, on loopback\n", runtime.GOOS, runtime.GOARCH)
 	}
-	if p.NodeCommand != "" {
+	if p.NodeCommand != "" && !p.holdsLogin(p.NodeCommand) {
 		fmt.Fprintf(&b, "- Command of a node: %s\n", code(p.NodeCommand))
 	}
 	if size := p.Settings[target.PayloadBytes.Name]; size != "" {
@@ -159,8 +162,18 @@ func (b *bugReport) markdown(s *script.Script, r *Reproduction) []byte {
 		fmt.Fprintf(&out, "These steps showed a violation in %d of %d runs, each with a new topic", r.Reproduced, r.Replays)
 		fmt.Fprint(&out, " and, unless the broker was already running, new servers.\n\n")
 	}
-	fmt.Fprintf(&out, "## Script\n\n`purgelab probe %s --replay FILE` runs the same steps from this file:\n\n```\n%s```\n", s.Target, s)
+	fmt.Fprintf(&out, "## Script\n\n%s runs the same steps from this file:\n\n```\n%s```\n", verbatim(b.command), s)
 	return out.Bytes()
+}
+
+// verbatim formats a command as the subject of a Markdown sentence. Unlike code, it alters no
+// character, so a command that inline code cannot hold becomes an indented block.
+func verbatim(command string) string {
+	if !strings.ContainsAny(command, "`\r\n") {
+		return "`" + command + "`"
+	}
+	indent := strings.NewReplacer("\r\n", "\r\n    ", "\n", "\n    ", "\r", "\r    ")
+	return "    " + indent.Replace(command) + "\n\nThat command"
 }
 
 // oneLine makes a broker's or a user's text safe for a line of a file or a terminal.

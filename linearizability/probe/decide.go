@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"purgelab/linearizability/check"
+	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/internal/shrink"
-	"purgelab/linearizability/probe/internal/external"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/verdict"
@@ -29,7 +29,7 @@ const (
 func (p *probe) decide(ctx context.Context, incomplete error) error {
 	r := p.result
 	if r.Operations > 0 {
-		r.Check = "purgelab check " + external.ShellWord(p.path(HistoryFile))
+		r.Check = cmdline.New("check").Args(p.path(HistoryFile)).String()
 		var err error
 		if p.history, err = contract.Load(foreign.Purgelab, p.path(HistoryFile)); err != nil {
 			return err

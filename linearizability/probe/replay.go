@@ -39,6 +39,9 @@ func (o *Options) loadScript() error {
 		s.Nodes = o.Nodes
 	}
 	maps.Copy(s.Settings, o.Settings)
+	if o.Server.Design != "" && s.Settings[designSetting] == "" {
+		s.Settings[designSetting] = o.Server.Design // the bug report repeats the script
+	}
 	s.Target, s.Without = o.Target, slices.Concat(s.Without, o.Without)
 	o.useScript(s)
 	return nil

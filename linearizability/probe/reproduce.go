@@ -8,14 +8,12 @@ import (
 	"math"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"purgelab/linearizability/batch"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/probe/internal/external"
 	"purgelab/linearizability/probe/internal/script"
 )
 
@@ -187,32 +185,8 @@ func causeOf(s *script.Script, v check.Violation) Cause {
 
 func (p *probe) writeScript(s *script.Script, r *Reproduction) error {
 	r.Script, r.Steps = p.path(ScriptFile), len(s.Steps)
-	r.Command = p.command("--replay", r.Script)
+	r.Command = p.replayCommand(s, r.Script)
 	p.result.Reproduction = r
 	comment := fmt.Sprintf("# %s on %s: %d of %d replays\n", cmp.Or(r.Class, "a violation"), oneLine(p.result.Version), r.Reproduced, r.Replays)
 	return os.WriteFile(r.Script, []byte(comment+s.String()), 0o644)
-}
-
-// command returns the command line of a probe of the same broker. It leaves out the storage
-// URL and the TLS flags, and the fault commands, which may hold secrets.
-func (o *Options) command(args ...string) string {
-	words := slices.Concat([]string{"purgelab", "probe", o.Target}, args)
-	for _, flag := range [][2]string{
-		{"--server-bin", o.ServerBin}, {"--node-command", o.NodeCommand}, {"--addr", strings.Join(o.Addrs, ",")},
-		{"--defect", o.Server.Defect}, {"--allow", strings.Join(o.Allow, ",")},
-	} {
-		if flag[1] != "" {
-			words = append(words, flag[:]...)
-		}
-	}
-	for _, arg := range o.Server.Args {
-		words = append(words, "--server-arg", arg)
-	}
-	if o.external() {
-		words = slices.Concat(words, []string{"--"}, o.Command)
-	}
-	for i := range words {
-		words[i] = external.ShellWord(words[i])
-	}
-	return strings.Join(words, " ")
 }

@@ -56,6 +56,9 @@ type Record struct {
 	Faults     map[faults.Kind]int   `json:"faultsInEffect"`
 	// Checker names the checkers that decided the history. It is empty if none did.
 	Checker string `json:"checker,omitempty"`
+	// Replays holds the command for each property that did not pass, if Settings lack a part of
+	// it, such as --checker or --spec. ReplayOf returns the command for any property.
+	Replays map[string]string `json:"replays,omitempty"`
 }
 
 // maxRecordMiB limits the size of run.json.
@@ -124,7 +127,9 @@ func (r *Result) writeEvents(w io.Writer) error {
 }
 
 // WriteTrace writes the trace as NDJSON.
-func (r *Result) WriteTrace(w io.Writer) error {
+func (r *Result) WriteTrace(w io.Writer) error { return r.writeTrace(w, r.Settings.Replay()) }
+
+func (r *Result) writeTrace(w io.Writer, replay string) error {
 	settings, err := json.Marshal(r.Settings)
 	if err != nil {
 		return err
@@ -136,7 +141,7 @@ func (r *Result) WriteTrace(w io.Writer) error {
 	if err := traces.NewWriter(w, traces.Header{
 		Design: r.Settings.Design, Replicas: r.Settings.Replicas, Partitions: r.Partitions, Variant: r.Settings.Variant,
 		Messages: r.Settings.Messages, Bookmarks: r.Settings.Bookmarks, Silent: r.silent(),
-		Buffered: r.Settings.tuning()["write-buffer"] > 0, Stores: r.Settings.storeReplicas(), Events: events, Replay: r.Settings.Replay(), Settings: settings,
+		Buffered: r.Settings.tuning()["write-buffer"] > 0, Stores: r.Settings.storeReplicas(), Events: events, Replay: replay, Settings: settings,
 	}).Close(); err != nil {
 		return err
 	}
@@ -190,7 +195,8 @@ func (r *Result) silent() []string {
 
 // Digest hashes the bytes of the history and of the trace. The trace header names
 // the plan and workload files, so their paths are replaced by PlanFile and
-// ScriptFile: renaming an input does not change the digest.
+// ScriptFile: renaming an input does not change the digest. Its replay
+// command is reduced to the seed and Settings.Flags, so the checker does not either.
 func (r *Result) Digest() (string, error) {
 	canonical := *r
 	if !slices.Contains(faults.Classes, faults.Class(r.Settings.Faults)) {
@@ -199,8 +205,9 @@ func (r *Result) Digest() (string, error) {
 	if r.Settings.Workload != "" {
 		canonical.Settings.Workload = ScriptFile
 	}
+	replay := canonical.Settings.runLine().Flags(canonical.Settings.Flags()...).String()
 	h := xxhash.New()
-	if err := errors.Join(r.writeEvents(h), canonical.WriteTrace(h)); err != nil {
+	if err := errors.Join(r.writeEvents(h), canonical.writeTrace(h, replay)); err != nil {
 		return "", err
 	}
 	return fmt.Sprintf("%016x", h.Sum64()), nil
@@ -216,7 +223,7 @@ func (r *Result) Record() (*Record, error) {
 		Settings: r.Settings, Versions: Versions(), Replay: r.replay(), Digest: d,
 		Verdict: r.Verdict, Results: r.Results, Violations: r.Violations,
 		Operations: r.Ops, Steps: r.Steps, Millis: r.Millis, Effects: r.Effects, Faults: r.Faults,
-		Checker: check.DecidedBy(r.Checked),
+		Checker: check.DecidedBy(r.Checked), Replays: r.replays(),
 	}, nil
 }
 

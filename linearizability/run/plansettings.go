@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 
 	"purgelab/linearizability/faults"
 )
@@ -43,6 +45,28 @@ func KeptFlags(file string) ([]string, error) {
 		return nil, fmt.Errorf("faults: %s: settings: %w", file, err)
 	}
 	return append([]string{"--seed", fmt.Sprint(s.Seed)}, s.Flags()...), nil
+}
+
+// flagsOfPlan returns the names of the flags that the settings in the plan file would set. A replay
+// command must give these flags even if they have their default values.
+func (s *Settings) flagsOfPlan() (names []string) {
+	if s.Plan == nil || s.Plan.Shows == nil || slices.Contains(faults.Classes, faults.Class(s.Faults)) {
+		return nil
+	}
+	kept, err := Kept(s.Plan.Shows)
+	if kept.Workload != "" {
+		// A plan may come from a queue, so the file that it names is not opened.
+		names, kept.Workload = []string{"workload"}, ""
+	}
+	if kept.Plan = s.Plan; err != nil || kept.Complete() != nil {
+		return nil // the command refuses such a file
+	}
+	for _, word := range kept.Flags() {
+		if name, ok := strings.CutPrefix(word, "--"); ok {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // maxReplicas is the size of the largest cluster.

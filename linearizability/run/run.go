@@ -51,7 +51,8 @@ type Result struct {
 	// took.
 	Rested, Served int64
 
-	spill *spill // nil unless the records are on disk; see Stream
+	spill      *spill      // nil unless the records are on disk; see Stream
+	traceJudge *TraceJudge // nil unless the trace was validated
 }
 
 // Limits on the simulated time that the clients of a run may take.

@@ -3,6 +3,7 @@
 // once more, and checks what was recorded.
 //
 //	settings.go  the inputs of a run; the same flags reproduce it byte for byte
+//	replay.go    those flags, and the replay commands
 //	vary.go      settings chosen by the seed; tuning.go has the low-level ones
 //	run.go       the phases of a run
 //	script.go    the clients and their history
@@ -21,9 +22,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -33,6 +32,8 @@ import (
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/workload"
 )
+
+const defaultTimeout = 30 * time.Second
 
 // Settings are the inputs of a run. Complete replaces each zero field with its default.
 type Settings struct {
@@ -110,7 +111,7 @@ func (s *Settings) Complete() error {
 	word(&s.PurgeAck, "applied")
 	word(&s.Faults, string(faults.None))
 	if s.Timeout == 0 {
-		s.Timeout = 30 * time.Second
+		s.Timeout = defaultTimeout
 	}
 	if s.Replicas != 1 && s.Replicas != 3 && s.Replicas != 5 {
 		return fmt.Errorf("replicas %d: expected 1, 3 or 5", s.Replicas)
@@ -282,75 +283,3 @@ func (s *Settings) loadScript() error {
 	}
 	return nil
 }
-
-// Flags returns the command-line arguments of this run, without the seed. It omits defaults and, if
-// Vary is set, the settings that the seed chooses.
-func (s *Settings) Flags() []string {
-	var out []string
-	if s.Vary {
-		out = append(out, "--vary")
-	}
-	num := func(name string, v, d int) {
-		if s.Vary && (v != 0 || s.fixed(name)) || !s.Vary && v != d {
-			out = append(out, "--"+name, strconv.Itoa(v))
-		}
-	}
-	word := func(name, v, d string) {
-		if s.Vary && v != "" || !s.Vary && v != d {
-			out = append(out, "--"+name, v)
-		}
-	}
-	num("replicas", s.Replicas, 3)
-	num("partitions", s.Partitions, 1)
-	word("design", s.Design, "ordered")
-	word("messages", s.Messages, "persisted")
-	word("bookmarks", s.Bookmarks, "persisted")
-	word("variant", s.Variant, "")
-	word("positions", s.Positions, "tagged")
-	if s.Script == nil {
-		num("clients", s.Clients, 4)
-		num("ops", s.Ops, 300)
-	}
-	word("workload", s.Workload, "")
-	word("faults", s.Faults, string(faults.None))
-	word("defect", s.Defect, "")
-	word("purge-ack", s.PurgeAck, "applied")
-	num("recreate", s.Recreate, 0)
-	num("compact-ops", s.CompactOps, 0)
-	if s.Hold {
-		out = append(out, "--hold")
-	} else if s.Vary && s.fixed("hold") {
-		out = append(out, "--hold=false")
-	}
-	word("tune", s.Tune, "")
-	return out
-}
-
-// Replay returns the command that reproduces this run.
-func (s *Settings) Replay() string {
-	return s.command("run", "--seed", strconv.FormatUint(s.Seed, 10))
-}
-
-// ReplayOf returns the command that repeats this run and checks the given property again. The
-// property TraceAccepted needs trace validation by TLC, so its command is "purgelab sweep --traces"
-// with a single seed.
-func (s *Settings) ReplayOf(property string) string {
-	if property != TraceAccepted {
-		return s.Replay()
-	}
-	return s.command("sweep", "--seeds", fmt.Sprintf("%d..%[1]d", s.Seed), "--traces")
-}
-
-// command appends the flags of s to a subcommand, quoted for a POSIX shell.
-func (s *Settings) command(words ...string) string {
-	words = append(words, s.Flags()...)
-	for i, w := range words {
-		if !plainWord.MatchString(w) {
-			words[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
-		}
-	}
-	return "purgelab " + strings.Join(words, " ")
-}
-
-// plainWord matches what a shell takes literally.
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)

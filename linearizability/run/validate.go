@@ -18,6 +18,8 @@ const TraceAccepted = "TraceAccepted"
 type TraceJudge struct {
 	Tool tlc.Tool
 	Spec string
+	// SpecFlag is the --spec argument that selected Spec, if any. Replay commands repeat it.
+	SpecFlag string
 }
 
 // Traces are validated in batches to amortize the start of TLC. The first batch has
@@ -70,6 +72,7 @@ func (t *TraceJudge) decide(ctx context.Context, jobs int, runs []*Result) (deci
 	}
 	for i, r := range runs {
 		if cut := ctx.Err() != nil && reports[i].Verdict == tlc.Undecided; !cut {
+			r.traceJudge = t
 			r.addTraceVerdict(&reports[i])
 		} else if r.Verdict != verdict.Fail {
 			continue // the run is repeated when the sweep resumes
@@ -102,7 +105,7 @@ func (r *Result) addTraceVerdict(report *traces.Report) {
 		x.Verdict = verdict.Pass
 	case tlc.Fail:
 		first := report.Rejections[0]
-		first.Replay = r.Settings.ReplayOf(TraceAccepted)
+		first.Replay = r.replayOf(TraceAccepted)
 		x.Verdict, x.Reason = verdict.Fail, fmt.Sprintf("line %d of %s: %s", first.Line, TraceFile, first.Reason)
 		r.Rejection = first.Explain(TraceFile)
 	}
@@ -118,20 +121,9 @@ func (r *Result) separateTraceFailure(failure Red) *Red {
 	for _, x := range r.Results {
 		if x.Property == TraceAccepted && x.Verdict != verdict.Pass && failure.Property != TraceAccepted {
 			failure.Verdict, failure.Property, failure.Reason, failure.Violated = x.Verdict, x.Property, x.Reason, nil
-			failure.Symptoms, failure.Replay = nil, r.Settings.ReplayOf(TraceAccepted)
+			failure.Symptoms, failure.Replay = nil, r.replayOf(TraceAccepted)
 			return &failure
 		}
 	}
 	return nil
-}
-
-// replay returns the command that reproduces the run's verdict. That command includes trace
-// validation only if the verdict comes from trace validation alone.
-func (r *Result) replay() string {
-	for _, x := range r.Results {
-		if x.Verdict == r.Verdict {
-			return r.Settings.ReplayOf(x.Property)
-		}
-	}
-	return r.Settings.Replay()
 }

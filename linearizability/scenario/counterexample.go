@@ -9,6 +9,7 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
+	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/guarantee"
 	"purgelab/traces/behaviours"
 	"purgelab/traces/replay"
@@ -145,8 +146,9 @@ func FromCounterexample(ctx context.Context, b *behaviours.Behaviour, name, prop
 		c.Limit = property
 		says = "W" + why[1:]
 	}
-	head := fmt.Sprintf("# purgelab trace behaviours --model %s --counterexample\nscenario: %s\nsays: %s.\n"+
-		"origin: TLC, %s violated\nreplicas: %d\ndesign: %s\n", b.Model, c.Name, says, property, max(b.Replicas, 1), b.Design)
+	command := cmdline.New("trace", "behaviours").Flag("model", b.Model).Flags("--counterexample")
+	head := fmt.Sprintf("# %s\nscenario: %s\nsays: %s.\n"+
+		"origin: TLC, %s violated\nreplicas: %d\ndesign: %s\n", command, c.Name, says, property, max(b.Replicas, 1), b.Design)
 	if policy != (replica.Policy{}) {
 		head += fmt.Sprintf("messages: %s\nbookmarks: %s\n", policy.Messages, policy.Bookmarks)
 	}

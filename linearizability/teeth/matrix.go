@@ -26,6 +26,8 @@ type Options struct {
 	Tool   func(context.Context) (tlc.Tool, error)
 	Spec   string // directory of the specification
 	Models []models.Model
+	// SpecFlag is the --spec argument that selected Spec, if any. Replay commands repeat it.
+	SpecFlag string
 	// Scenarios are the input of the scenario layer.
 	Scenarios []*scenario.Scenario
 	// Progress, if not nil, is called after each cell. Calls are not concurrent.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/scenario"
 )
 
@@ -54,7 +55,9 @@ func (m *builder) scenarioLayer(ctx context.Context, teeth []Tooth, cells []*Cel
 }
 
 func (m *builder) scenario(ctx context.Context, s *scenario.Scenario, c *Cell, control *Control) {
-	replay := "purgelab scenario " + s.Name
+	line := cmdline.New("scenario").Args(s.Name)
+	replay := line.String()
+	withDefect := line.Flags("--defect").String()
 	for _, way := range s.Ways() {
 		if err := ctx.Err(); err != nil {
 			c.undecided(interrupted + err.Error())
@@ -65,11 +68,11 @@ func (m *builder) scenario(ctx context.Context, s *scenario.Scenario, c *Cell, c
 		switch r := scenario.Play(ctx, s, way, true); {
 		case c.Outcome == Missed || c.Outcome == Undecided: // an earlier variant decided the cell
 		case r.Met():
-			c.violated(true, s.Red, s.Says, replay+" --defect")
+			c.violated(true, s.Red, s.Says, withDefect)
 		case r.Undecided != "" && len(r.Red) == 0:
 			c.undecided(r.Undecided)
 		default:
-			c.Outcome, c.Property, c.Reason, c.Replay = Missed, "", r.Trouble(), replay+" --defect"
+			c.Outcome, c.Property, c.Reason, c.Replay = Missed, "", r.Trouble(), withDefect
 		}
 		control.Runs++
 		switch r := scenario.Play(ctx, s, way, false); {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/batch"
+	"purgelab/linearizability/cmdline"
 	"purgelab/traces/models"
 	"purgelab/traces/tlc"
 )
@@ -98,13 +99,13 @@ func (m *builder) specLayer(ctx context.Context, tool tlc.Tool, teeth []Tooth, c
 	done := 0
 	models.Check(ctx, tool, list, models.Options{Dir: m.o.Spec, Jobs: batch.Jobs(m.o.Jobs), Timeout: specLimit}, func(o models.Outcome) {
 		if done < broken {
-			recordModel(cells[of[done]], &teeth[of[done]], o)
+			recordModel(cells[of[done]], &teeth[of[done]], o, m.modelReplay(o.Model))
 			m.cellDone()
 		} else {
 			control.Runs++
 			switch o.Verdict {
 			case tlc.Fail:
-				control.violated(o.Problem, "purgelab spec check "+o.Model.Name)
+				control.violated(o.Problem, m.modelReplay(o.Model))
 			case tlc.Undecided:
 				control.undecided(o.Problem)
 			}
@@ -114,8 +115,11 @@ func (m *builder) specLayer(ctx context.Context, tool tlc.Tool, teeth []Tooth, c
 	return control
 }
 
-func recordModel(c *Cell, t *Tooth, o models.Outcome) {
-	replay := "purgelab spec check " + o.Model.Name
+func (m *builder) modelReplay(model models.Model) string {
+	return cmdline.New("spec", "check").Args(model.Name).Optional("spec", m.o.SpecFlag).String()
+}
+
+func recordModel(c *Cell, t *Tooth, o models.Outcome, replay string) {
 	if o.Result != nil {
 		c.States = o.Result.Distinct
 	}

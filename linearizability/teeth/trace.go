@@ -30,8 +30,9 @@ func (m *builder) validator(ctx context.Context, tool tlc.Tool) validateFunc {
 	}
 }
 
-// traced simulates the run with settings s and returns its trace.
-func traced(ctx context.Context, s run.Settings) (*traces.Trace, error) {
+// traced simulates the run with settings s and returns its trace. The name of the trace is the command
+// that validates it again, with Options.SpecFlag.
+func traced(ctx context.Context, s run.Settings, specFlag string) (*traces.Trace, error) {
 	s.NoTrace = false
 	r, err := run.Run(ctx, s)
 	if err != nil {
@@ -41,7 +42,7 @@ func traced(ctx context.Context, s run.Settings) (*traces.Trace, error) {
 	if err := r.WriteTrace(&b); err != nil {
 		return nil, err
 	}
-	return traces.Read(&b, r.Settings.Replay())
+	return traces.Read(&b, (&run.TraceJudge{SpecFlag: specFlag}).Replay(&r.Settings))
 }
 
 // corrupted reports whether a disk silently corrupted data during the traced run. The TLA+
@@ -59,6 +60,7 @@ type traceSearch struct {
 	lowest        uint64 // seeds 1 to lowest were used after the failing rounds
 	seed          uint64 // of the latest trace
 	skipCorrupted bool
+	specFlag      string // see Options.SpecFlag
 }
 
 // next returns another trace of a run with the defect enabled, for TLC to validate. The first few
@@ -80,7 +82,7 @@ func (s *traceSearch) next(ctx context.Context, round, limit int) (*traces.Trace
 			}
 			s.seed = s.lowest
 		}
-		t, err := traced(ctx, h.tooth.settings(s.seed))
+		t, err := traced(ctx, h.tooth.settings(s.seed), s.specFlag)
 		if err != nil || !s.skipCorrupted || !corrupted(t) {
 			return t, err
 		}
@@ -95,7 +97,7 @@ func (s *traceSearch) next(ctx context.Context, round, limit int) (*traces.Trace
 func (m *builder) rejected(ctx context.Context, validate validateFunc, seeds []*seedSearch, cells []*Cell) error {
 	searches := make([]traceSearch, len(seeds))
 	for i, h := range seeds {
-		searches[i].seedSearch = h
+		searches[i] = traceSearch{seedSearch: h, specFlag: m.o.SpecFlag}
 	}
 	for round := range 2 * failingRounds {
 		var list []*traces.Trace
@@ -165,7 +167,7 @@ func (m *builder) accepted(ctx context.Context, validate validateFunc, seeds []*
 			if seed == 0 || slices.ContainsFunc(settings, func(x run.Settings) bool { return x.Replay() == s.Replay() }) {
 				continue
 			}
-			t, err := traced(ctx, s)
+			t, err := traced(ctx, s, m.o.SpecFlag)
 			if err != nil {
 				return control, err
 			}
@@ -179,7 +181,7 @@ func (m *builder) accepted(ctx context.Context, validate validateFunc, seeds []*
 	var substitutes []*traces.Trace
 	for i, r := range reports {
 		if r.Verdict == tlc.Undecided && corrupted(list[i]) {
-			t, err := uncorrupted(ctx, settings[i], m.o.Runs)
+			t, err := m.uncorrupted(ctx, settings[i])
 			if err != nil {
 				return control, err
 			}
@@ -202,12 +204,11 @@ func (m *builder) accepted(ctx context.Context, validate validateFunc, seeds []*
 }
 
 // uncorrupted tries the seeds after s.Seed in order, and returns the trace of the first run without
-// silent disk corruption. The limit argument is the number of seeds to try. It returns nil if all of
-// those runs have corruption.
-func uncorrupted(ctx context.Context, s run.Settings, limit int) (*traces.Trace, error) {
-	for ; limit > 0 && ctx.Err() == nil; limit-- {
+// silent disk corruption. It returns nil if all of Options.Runs runs have corruption.
+func (m *builder) uncorrupted(ctx context.Context, s run.Settings) (*traces.Trace, error) {
+	for limit := m.o.Runs; limit > 0 && ctx.Err() == nil; limit-- {
 		s.Seed++
-		if t, err := traced(ctx, s); err != nil || !corrupted(t) {
+		if t, err := traced(ctx, s, m.o.SpecFlag); err != nil || !corrupted(t) {
 			return t, err
 		}
 	}

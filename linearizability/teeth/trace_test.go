@@ -19,7 +19,7 @@ func corruptedRun(t *testing.T) *seedSearch {
 	for seed := uint64(1); len(h.failingSeeds) < 2; seed++ {
 		require.Less(t, seed, uint64(100), "no seeds with and without silent corruption")
 		s := h.tooth.settings(seed)
-		with, err := traced(context.Background(), s)
+		with, err := traced(context.Background(), s, "")
 		require.NoError(t, err)
 		if len(h.failingSeeds) == 1 {
 			if !corrupted(with) {
@@ -28,7 +28,7 @@ func corruptedRun(t *testing.T) *seedSearch {
 			continue
 		}
 		s.Defect = ""
-		without, err := traced(context.Background(), s)
+		without, err := traced(context.Background(), s, "")
 		require.NoError(t, err)
 		if corrupted(with) && corrupted(without) {
 			h.failingSeeds = append(h.failingSeeds, seed)

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"purgelab/cmd/internal/rundir"
-	"purgelab/cmd/internal/text"
+	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/models"
@@ -166,13 +166,8 @@ func withExampleFirst(sections []report.Run) []report.Run {
 	return slices.Insert(slices.Delete(sections, i, i+1), 0, example)
 }
 
-// specArgument returns the user's --spec flag, if any, for the commands that the report suggests.
-func (d *demo) specArgument() string {
-	if d.SpecFlag == "" {
-		return ""
-	}
-	return " --spec " + text.ShellWord(d.SpecFlag)
-}
+// withSpec completes a command that the report suggests with the user's --spec flag, if any.
+func (d *demo) withSpec(line *cmdline.Line) string { return line.Optional("spec", d.SpecFlag).String() }
 
 func verdictOf(v tlc.Verdict) verdict.Verdict {
 	switch v {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"purgelab/cmd/internal/text"
+	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/models"
@@ -48,7 +49,7 @@ func (d *demo) addModel(o models.Outcome) {
 		c.Detail = "found the expected counterexample to " + o.Model.Expect
 	}
 	if o.Result != nil && o.Result.Verdict == tlc.Fail {
-		d.counterexamples = append(d.counterexamples, report.Counterexample(o, "purgelab spec check "+o.Model.Name+d.specArgument()))
+		d.counterexamples = append(d.counterexamples, report.Counterexample(o, d.withSpec(cmdline.New("spec", "check").Args(o.Model.Name))))
 	}
 	d.page.Models = append(d.page.Models, m)
 	d.add(c, verdictOf(o.Verdict))

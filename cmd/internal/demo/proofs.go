@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"purgelab/cmd/internal/text"
+	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/proof"
@@ -59,7 +60,7 @@ func (d *demo) addProof(c report.Check, results []proof.Result) {
 		}
 		c.Detail = text.Plural(proved, "obligation") + " proved, for every size"
 	} else if i := slices.IndexFunc(results, func(r proof.Result) bool { return r.Verdict == v }); i >= 0 {
-		c.Detail, c.Replay = results[i].Problem, "purgelab spec prove"+d.specArgument()
+		c.Detail, c.Replay = results[i].Problem, d.withSpec(cmdline.New("spec", "prove"))
 	}
 	d.add(c, verdictOf(v))
 }

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"purgelab/cmd/internal/text"
 	"purgelab/linearizability/check"
+	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/judge"
@@ -56,7 +56,7 @@ func (d *demo) checkRecordings(ctx context.Context) error {
 		}
 		c := report.Check{Layer: layerBrokers, Name: r.name, Detail: detail, Seconds: time.Since(begun).Seconds()}
 		if found.Verdict != verdict.Pass {
-			c.Replay = fmt.Sprintf("purgelab check %s --semantics %s", text.ShellWord(file), r.semantics)
+			c.Replay = cmdline.New("check").Args(file).Flag("semantics", r.semantics).String()
 		}
 		d.add(c, v)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"purgelab/cmd/internal/rundir"
 	"purgelab/cmd/internal/text"
+	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
@@ -62,7 +63,7 @@ func (d *demo) addTrace(i int, r traces.Report, seconds float64) {
 	if len(r.Rejections) > 0 {
 		first := r.Rejections[0]
 		c.Detail = fmt.Sprintf("rejected at line %d: %s", first.Line, first.Reason)
-		c.Replay = "purgelab trace validate " + text.ShellWord(filepath.Join(s.dir, run.TraceFile)) + d.specArgument()
+		c.Replay = d.withSpec(cmdline.New("trace", "validate").Args(filepath.Join(s.dir, run.TraceFile)))
 		section := &d.page.Runs[i]
 		rejected := report.Violation{Property: run.TraceAccepted, Reason: c.Detail, Replay: c.Replay}
 		section.Violations = slices.Insert(section.Violations, 0, rundir.Rejected(rejected, first.Line, first.Event))

@@ -63,7 +63,7 @@ func (q *Queue) Executor(w *run.Sweep, traces string) run.Executor {
 			Queue: q, header: header{version, q.build, rand.Text()}, sweep: w, report: report,
 			nextSeed: next, unfinished: map[int][]uint64{},
 		}
-		job, err := encodeJob(c.header, &w.Settings, traces)
+		job, err := encodeJob(c.header, w, traces)
 		if err == nil {
 			err = c.run(ctx, job)
 		}

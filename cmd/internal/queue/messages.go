@@ -49,6 +49,8 @@ type job struct {
 	Script string `json:"script,omitempty"`
 	// Traces, if not empty, asks for trace validation; see Fingerprint.
 	Traces string `json:"traces,omitempty"`
+	// SpecFlag is the coordinator's --spec argument. A worker only repeats it in replay commands.
+	SpecFlag string `json:"specFlag,omitempty"`
 }
 
 // task asks a worker to run some seeds.
@@ -91,7 +93,8 @@ func decode(data []byte, m message, build string) error {
 	return nil
 }
 
-func encodeJob(h header, s *run.Settings, traces string) ([]byte, error) {
+func encodeJob(h header, w *run.Sweep, traces string) ([]byte, error) {
+	s := &w.Settings
 	var plan, script bytes.Buffer
 	if s.Plan != nil {
 		if err := s.Plan.Write(&plan); err != nil {
@@ -103,7 +106,11 @@ func encodeJob(h header, s *run.Settings, traces string) ([]byte, error) {
 			return nil, err
 		}
 	}
-	data, err := json.Marshal(job{header: h, Settings: *s, Checker: s.Checker, Plan: plan.String(), Script: script.String(), Traces: traces})
+	j := job{header: h, Settings: *s, Checker: s.Checker, Plan: plan.String(), Script: script.String(), Traces: traces}
+	if w.Traces != nil {
+		j.SpecFlag = w.Traces.SpecFlag
+	}
+	data, err := json.Marshal(j)
 	if len(data) > maxJobBytes {
 		return nil, refusal("the fault plan and the workload take %d bytes, but a queue carries at most %d", len(data), maxJobBytes)
 	}

@@ -224,9 +224,12 @@ func (w *Worker) parseJob(data []byte) (sweep run.Sweep, err error) {
 	if sweep.Settings, err = j.settings(); err != nil || j.Traces == "" {
 		return sweep, err
 	}
-	if sweep.Traces, err = w.Validator(); err != nil {
+	validator, err := w.Validator()
+	if err != nil {
 		return sweep, err
 	}
+	sweep.Traces = new(*validator)
+	sweep.Traces.SpecFlag = j.SpecFlag
 	own, err := Fingerprint(sweep.Traces)
 	if err == nil && own != j.Traces {
 		err = fmt.Errorf("it validates traces with %.100q, but this worker has %q", j.Traces, own)

@@ -98,7 +98,7 @@ func (r *Run) checks() []report.Check {
 				continue
 			}
 			out = append(out, report.Check{
-				Layer: layer, Name: r.name(), Verdict: x.Verdict.String(), Property: x.Property, Detail: text.Reason(x.Property, x.Reason), Replay: r.record.Settings.ReplayOf(x.Property),
+				Layer: layer, Name: r.name(), Verdict: x.Verdict.String(), Property: x.Property, Detail: text.Reason(x.Property, x.Reason), Replay: r.record.ReplayOf(x.Property),
 			})
 		}
 		if pass == all && all > 0 {

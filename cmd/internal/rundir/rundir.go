@@ -51,7 +51,7 @@ func CheckReusable(dir string, s *run.Settings) error {
 		return fmt.Errorf("%s contains %s but no %s; %s", dir, filepath.Base(files[0]), run.RecordFile, remedy)
 	case err != nil:
 		return fmt.Errorf("%w; %s", err, remedy)
-	case old.Settings.Replay() != s.Replay():
+	case old.Settings.Seed != s.Seed || !slices.Equal(old.Settings.Flags(), s.Flags()):
 		return fmt.Errorf("%s contains a different run; %s\n  existing   %s\n  requested  %s", dir, remedy, old.Settings.Replay(), s.Replay())
 	}
 	return nil

@@ -34,7 +34,7 @@ func (r *Run) violations() []report.Violation {
 			continue
 		}
 		v := report.Violation{
-			Property: x.Property, Reason: text.Reason(x.Property, x.Reason), Replay: s.ReplayOf(x.Property),
+			Property: x.Property, Reason: text.Reason(x.Property, x.Reason), Replay: r.record.ReplayOf(x.Property),
 			Expected: guarantee.Listed(guarantee.SubjectOf(s), x.Property), At: r.record.Millis, Partition: report.AnyPartition,
 		}
 		i := slices.IndexFunc(r.record.Violations, func(seen invariant.Violation) bool { return seen.Property == x.Property })

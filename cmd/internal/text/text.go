@@ -3,7 +3,6 @@ package text
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 )
@@ -37,14 +36,4 @@ func OtherSeeds(seeds []uint64, skip uint64) string {
 		out = append(out[:limit], fmt.Sprintf("and %d more", n))
 	}
 	return strings.Join(out, ", ")
-}
-
-var shellSafe = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-// ShellWord quotes a path, if necessary, for a command that the user can paste.
-func ShellWord(s string) string {
-	if shellSafe.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

@@ -15,6 +15,4 @@ func TestPhrases(t *testing.T) {
 	require.Equal(t, "gone", Reason("NoFreshLoss", "NoFreshLoss: gone"))
 	require.Equal(t, "gone", Reason("Linearizable", "gone"))
 	require.Empty(t, OtherSeeds([]uint64{4}, 4))
-	require.Equal(t, "out/demo/a.ndjson", ShellWord("out/demo/a.ndjson"))
-	require.Equal(t, `'it'\''s here'`, ShellWord("it's here"))
 }

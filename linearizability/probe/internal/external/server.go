@@ -3,9 +3,10 @@ package external
 import (
 	"context"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"al.essio.dev/pkg/shellescape"
 
 	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/target"
@@ -40,20 +41,10 @@ func launch(_ context.Context, c *cluster.Cluster, config *target.Config) (err e
 		}
 		var pairs []string
 		for k, name := range Placeholders {
-			pairs = append(pairs, "{"+name+"}", ShellWord(values[k]))
+			pairs = append(pairs, "{"+name+"}", shellescape.Quote(values[k]))
 		}
-		script := "cd " + ShellWord(dir) + " && exec env " + strings.NewReplacer(pairs...).Replace(config.NodeCommand)
+		script := "cd " + shellescape.Quote(dir) + " && exec env " + strings.NewReplacer(pairs...).Replace(config.NodeCommand)
 		n.Command = cluster.Command{Args: []string{"sh", "-c", script}}
 	}
 	return nil
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:,-]+$`)
-
-// ShellWord quotes s for a shell, if it needs that.
-func ShellWord(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
