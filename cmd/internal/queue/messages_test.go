@@ -50,6 +50,20 @@ func TestJobsAreValidated(t *testing.T) {
 	}
 }
 
+// The user runs a replay command where the coordinator ran, so it must not name a worker's files.
+func TestReplayHasTheFlagsOfTheCoordinator(t *testing.T) {
+	own := &run.TraceJudge{Spec: t.TempDir(), SpecFlag: "worker"}
+	fingerprint, err := Fingerprint(own)
+	require.NoError(t, err)
+	sent := &run.Sweep{Settings: run.Settings{Checker: "fast"}, Traces: &run.TraceJudge{SpecFlag: "my spec"}}
+	data, err := encodeJob(header{version, "a", rand.Text()}, sent, fingerprint)
+	require.NoError(t, err)
+	w := Worker{queue: &Queue{build: "a"}, Validator: func() (*run.TraceJudge, error) { return own, nil }}
+	got, err := w.parseJob(data)
+	require.NoError(t, err)
+	require.Equal(t, "purgelab sweep --seeds 0..0 --traces --checker fast --spec 'my spec'", got.Traces.Replay(&got.Settings))
+}
+
 func TestResultsAreValidated(t *testing.T) {
 	failure := func(seed uint64, v verdict.Verdict) *run.Red { return &run.Red{Seed: seed, Verdict: v} }
 	for name, outcomes := range map[string][]*run.Outcome{
