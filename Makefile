@@ -32,8 +32,7 @@ GROUPS      ?= 300
 GUARDS      ?= each
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
-APIDIFF     := golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
-RELEASE     := b1f7674
+RELEASE     := 76bc3b25
 
 # Compilers and tests are short-lived, so less garbage collection saves time.
 test test-full check: export GOGC ?= 400
@@ -89,12 +88,9 @@ check: ## gofmt, vet, staticcheck and the rules of ARCHITECTURE.md
 	$(GO) run ./cmd/lint
 
 apidiff: ## fail if the Go API is incompatible with that of the last release
-	rm -rf "$(OUT)/apidiff" && mkdir -p "$(OUT)/apidiff/release"
-	git archive $(RELEASE) | tar -x -C "$(OUT)/apidiff/release"
-	cd "$(OUT)/apidiff/release" && $(GO) run $(APIDIFF) -m -w ../release.api purgelab
-	rm -r "$(OUT)/apidiff/release"
-	$(GO) run $(APIDIFF) -m -incompatible "$(OUT)/apidiff/release.api" purgelab >"$(OUT)/apidiff/changes.txt"
-	@if grep . "$(OUT)/apidiff/changes.txt"; then echo "make: these changes break programs written against $(RELEASE)" >&2; exit 1; fi
+	release=$$(mktemp -d); trap 'rm -r "$$release"' EXIT; \
+	git archive $(RELEASE) | tar -x -C "$$release"; \
+	$(GO) test ./cmd/lint -count 1 -run TestReleasedAPI -release "$$release"
 
 prove: tools ## prove the one-page modules with Z3, and test the prover against TLC and planted bugs
 	$(BIN) spec prove

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -80,4 +81,16 @@ func TestUncompilablePackageIsAnError(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "model", "m.go"), []byte("// Package model.\npackage model\n\nvar x int = \"no\"\n"), 0o644))
 	_, err := lint(dir)
 	require.ErrorContains(t, err, "purgelab/model")
+}
+
+// TestArrowsNameExistingPackages requires that each package of this module that a rule names
+// exists, because a rule for any other cannot fail.
+func TestArrowsNameExistingPackages(t *testing.T) {
+	for _, a := range arrows {
+		for _, pattern := range slices.Concat(a.From, a.Never, a.Only, a.Except) {
+			if top, _, _ := strings.Cut(pattern, "/"); top != "database" && !strings.Contains(top, ".") {
+				require.DirExists(t, filepath.Join("../..", strings.TrimSuffix(pattern, "/...")))
+			}
+		}
+	}
 }

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"flag"
+	"go/types"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/exp/apidiff"
+	"golang.org/x/tools/go/packages"
+)
+
+var release = flag.String("release", "", "`directory` with the source of the release whose API must keep working")
+
+// TestReleasedAPI fails if a change breaks programs written against the release.
+func TestReleasedAPI(t *testing.T) {
+	if *release == "" {
+		t.Skip("run by make apidiff")
+	}
+	for _, change := range incompatibleChanges(t, *release, "../..") {
+		t.Error(change)
+	}
+}
+
+// TestMovedTypes checks that a type may move behind an alias only if it keeps its fields and methods.
+func TestMovedTypes(t *testing.T) {
+	const (
+		user    = `package user; import "purgelab/a"; func Use(a.T) {}`
+		forward = `package a; import "purgelab/b"; type T = b.U; type S struct{ X int }`
+		method  = `; func (U) M() {}`
+	)
+	old := writeModule(t, map[string]string{"user": user, "a": `package a; type T struct{ X int }; type S struct{ X int }; func (T) M() {}`})
+	for _, c := range []struct{ a, b, want string }{
+		{forward, `package b; type U struct{ X, Y int }` + method, ""},
+		{forward, `package b; type U struct{ Y int }` + method, "T.X: removed"},
+		{forward, `package b; type U struct{ X int }`, "M: removed"},
+		{`package a; import "purgelab/b"; type T = b.U; type S = b.U`, `package b; type U struct{ X int }` + method, "changed from"},
+	} {
+		changes := incompatibleChanges(t, old, writeModule(t, map[string]string{"user": user, "a": c.a, "b": c.b}))
+		require.Equal(t, c.want == "", len(changes) == 0, "%s: %v", c.b, changes)
+		require.Contains(t, strings.Join(changes, "\n"), c.want)
+	}
+}
+
+// writeModule creates a module with one file for each package, and returns its directory.
+func writeModule(t *testing.T, sources map[string]string) string {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module purgelab\n\ngo 1.26\n"), 0o644))
+	for name, source := range sources {
+		require.NoError(t, os.Mkdir(filepath.Join(dir, name), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name, name+".go"), []byte(source), 0o644))
+	}
+	return dir
+}
+
+func incompatibleChanges(t *testing.T, oldDir, newDir string) (changes []string) {
+	old, current := loadAPI(t, oldDir), loadAPI(t, newDir)
+	undoMoves(old, current)
+	for _, c := range apidiff.ModuleChanges(old, current).Changes {
+		if !c.Compatible {
+			changes = append(changes, c.Message)
+		}
+	}
+	return changes
+}
+
+// loadAPI type-checks the packages of a module that other programs can import.
+func loadAPI(t *testing.T, dir string) *apidiff.Module {
+	all, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports}, "./...")
+	require.NoError(t, err)
+	m := &apidiff.Module{Path: "purgelab"}
+	for _, p := range all {
+		require.Empty(t, p.Errors)
+		if p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
+			m.Packages = append(m.Packages, p.Types)
+		}
+	}
+	require.NotEmpty(t, m.Packages)
+	return m
+}
+
+// undoMoves gives each type that has moved to a new package, and left an alias behind, its released
+// package and name again. Such a move breaks no program, but apidiff identifies the types of other
+// packages by those two, and would report every use. After undoMoves it compares the type's fields
+// and methods. If two released types have become one, only one of them gets its name back.
+func undoMoves(old, current *apidiff.Module) {
+	released := map[string]*types.Package{}
+	for _, p := range old.Packages {
+		released[p.Path()] = p
+	}
+	for _, p := range current.Packages {
+		if released[p.Path()] == nil {
+			continue
+		}
+		for _, name := range p.Scope().Names() {
+			was, _ := released[p.Path()].Scope().Lookup(name).(*types.TypeName)
+			alias, _ := p.Scope().Lookup(name).(*types.TypeName)
+			if was == nil || was.IsAlias() || alias == nil || !alias.IsAlias() {
+				continue
+			}
+			moved, _ := types.Unalias(alias.Type()).(*types.Named)
+			if moved != nil && slices.Contains(current.Packages, moved.Obj().Pkg()) && released[moved.Obj().Pkg().Path()] == nil {
+				*moved.Obj() = *types.NewTypeName(alias.Pos(), p, name, moved)
+			}
+		}
+	}
+}
