@@ -22,6 +22,9 @@ func PartitionOf(sem Semantics, ops []operation.Op) *broker.Partition {
 // list to Verify, which verifies it on an independent model.
 func Order(p *broker.Partition, order *search.Order) []Placed {
 	out := make([]Placed, 0, len(order.Taken))
-	p.Entries(order, func(e broker.Entry) { out = append(out, Placed{Open: e.Open, Index: e.Index, As: As(e.Kind)}) })
+	p.Entries(order, func(e broker.Entry) { out = append(out, PlacedOf(e)) })
 	return out
 }
+
+// PlacedOf converts one entry of a linearization for Verify.
+func PlacedOf(e broker.Entry) Placed { return Placed{Open: e.Open, Index: e.Index, As: As(e.Kind)} }

@@ -64,10 +64,7 @@ func newResult(p *broker.Partition, d *decide.Decision, allowances []broker.Allo
 		r.Add(describe(p.Ops, &v))
 	}
 	if r.Verdict == verdict.Pass {
-		r.Evidence = newEvidence(d.Evidence, allowances)
-		if d.Order != nil && p.Kind == broker.Log {
-			r.Order = model.Order(p, d.Order)
-		}
+		r.Evidence, r.Order = newEvidence(d.Evidence, allowances), d.Placed
 	}
 	return r
 }

@@ -43,15 +43,15 @@ type progress interface{ Progress() float64 }
 
 // estimateFrom is how many operations must have been read before the reader estimates the total
 // number in the file.
-const estimateFrom = 1 << 15
+const estimateFrom = 1 << 14
 
 // nextCapacity returns the new capacity for the list of operations when it is full. Operations are
 // large and costly to copy, so a long list grows in one step to the size that is estimated for the
-// whole file.
+// whole file. The estimate is generous, because capacity that is never written takes no memory.
 func (r *Reader) nextCapacity() int {
 	n := len(r.ops)
 	if n < estimateFrom || r.file == nil || r.file.Progress() == 0 {
 		return max(2*n, 16)
 	}
-	return min(max(int(1.03*float64(n)/r.file.Progress()), n+n/4), 64*n)
+	return min(max(int(1.3*float64(n)/r.file.Progress()), n+n/4), 64*n)
 }

@@ -48,14 +48,14 @@ func (r *Reader) jsonLine(e *jsonl.Event) error {
 // noItem stands for "no operation" where an index into the list of parsed operations is expected.
 const noItem = -1
 
-// addOp appends an operation and returns its index. It grows the list itself, in fewer steps than
+// addOp appends a zero operation and returns its index. It grows the list itself, in fewer steps than
 // append would, which saves memory: fewer old copies are left behind, and unused capacity is never
 // written and so never becomes resident.
 func (r *Reader) addOp() int {
 	if len(r.ops) == cap(r.ops) {
 		r.ops = append(make([]operation.Op, 0, r.nextCapacity()), r.ops...)
 	}
-	r.ops = append(r.ops, operation.Op{Return: operation.Never})
+	r.ops = r.ops[:len(r.ops)+1]
 	return len(r.ops) - 1
 }
 
@@ -92,14 +92,16 @@ func (r *Reader) finishLines() ([]operation.Op, error) {
 		ops = make([]operation.Op, len(spans))
 	}
 	for i, s := range spans {
-		o := r.ops[s.call.item]
-		o.Process, o.Call, o.Answer = r.processes.number(s.call.process), s.call.instant, operation.Answer{}
-		if s.end != nil {
-			if err := r.join(&o, s.call, s.end); err != nil {
-				return nil, r.errorAt(s.end.line, s.end.column, "%w", err)
-			}
+		o := &ops[i]
+		if !inPlace {
+			*o = r.ops[s.call.item]
 		}
-		ops[i] = o
+		o.Process, o.Call = r.processes.number(s.call.process), s.call.instant
+		if s.end == nil {
+			o.Answer = operation.Answer{}
+		} else if err := r.join(o, s.call, s.end); err != nil {
+			return nil, r.errorAt(s.end.line, s.end.column, "%w", err)
+		}
 	}
 	return ops, nil
 }

@@ -35,7 +35,10 @@ func (p *Partition) checkConsumers() {
 			lastPoll[o.Process] = i
 		}
 	}
-	if lost, _ := p.Unread(); p.ReadsEverything && !removals && lost > 0 {
+	if !p.ReadsEverything || removals {
+		return
+	}
+	if lost, _ := p.Unread(); lost > 0 {
 		p.reportLost(lost)
 	}
 }

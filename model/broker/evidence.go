@@ -29,6 +29,12 @@ type Evidence struct {
 // Otherwise Evidence also finds the replies that depend on weakened guarantees: on one of the given
 // allowances, such as stale reads, or on a purge that took effect after its acknowledgement.
 func (p *Partition) Evidence(order *search.Order, allowances []Allowance) Evidence {
+	return p.EvidenceAndEntries(order, allowances, nil)
+}
+
+// EvidenceAndEntries does the work of Evidence and, if visit is not nil, of Entries. It executes the
+// linearization only once.
+func (p *Partition) EvidenceAndEntries(order *search.Order, allowances []Allowance, visit func(Entry)) Evidence {
 	var e Evidence
 	for _, m := range p.all {
 		if len(m.readers) > 0 {
@@ -44,7 +50,12 @@ func (p *Partition) Evidence(order *search.Order, allowances []Allowance) Eviden
 		return e
 	}
 	effects, excuses := effectWatch{Partition: p}, newExcuseWatch(p, order, allowances)
+	list := func(int32, search.State) {}
+	if visit != nil {
+		list = p.entryLister(visit)
+	}
 	p.Walk(order, func(step int32, before, after search.State) {
+		list(step, after)
 		if x := p.execution(step); x.phase != fence {
 			before, after = unfenced(before), unfenced(after)
 			effects.step(x, before, after)

@@ -197,7 +197,8 @@ func (x *logStep) repeats(s session) bool {
 	}
 	fits := false
 	for variant := 0; variant < bookmarkCases && !fits; variant++ {
-		again := newLogStep(s.before, execution{Op: x.Op, index: x.index, part: x.part, variant: variant})
+		var again logStep
+		again.begin(s.before, execution{Op: x.Op, index: x.index, part: x.part, variant: variant})
 		again.timestamps = []int64{s.timestamp}
 		fits = again.execute() && again.timestamp == s.timestamp
 		if x.F != operation.Poll {

@@ -26,8 +26,9 @@ type logStep struct {
 	refusedUnseen bool
 }
 
-func newLogStep(s *logState, e execution) logStep {
-	return logStep{execution: e, logState: *s, from: s, mark: s.bookmarks[e.key]}
+// begin prepares x, which is zero, to execute e in state s.
+func (x *logStep) begin(s *logState, e execution) {
+	x.execution, x.logState, x.from, x.mark = e, *s, s, s.bookmarks[e.key]
 }
 
 func (m *logModel) apply(from search.State, e execution, out []search.State) []search.State {
@@ -51,7 +52,8 @@ func (m *logModel) apply(from search.State, e execution, out []search.State) []s
 		variants += len(m.generationsAbove(s.settled))
 	}
 	for e.variant = range variants {
-		x := newLogStep(s, e)
+		var x logStep
+		x.begin(s, e)
 		if x.timestamps = timestamps; x.run() {
 			out = append(out, x.result())
 		}
@@ -60,7 +62,8 @@ func (m *logModel) apply(from search.State, e execution, out []search.State) []s
 		}
 	}
 	if len(out) == before && !answered(e.Op) && e.F != operation.Append && m.sequenced(e.Op) {
-		x := newLogStep(s, e)
+		var x logStep
+		x.begin(s, e)
 		if x.refusedUnseen = true; x.run() {
 			out = append(out, x.result())
 		}

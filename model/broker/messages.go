@@ -65,10 +65,39 @@ type messages struct {
 	// sightings are the timestamps that replies show of payloads that may have been stored
 	// more than once.
 	sightings map[op.Payload][]int64
+	// spare and spareLists are the memory, allocated at once, for the elements of all and of.
+	spare      []message
+	spareLists []*message
+}
+
+// allocate makes room for the messages that the operations append and read, and returns how many
+// they append.
+func (p *Partition) allocate() (appended int) {
+	read := 0
+	for i := range p.Ops {
+		if o := &p.Ops[i]; o.F == operation.Append {
+			appended += len(o.Ask.Payloads)
+		} else {
+			read += len(o.Answer.Records)
+		}
+	}
+	p.all, p.spare, p.spareLists = make([]*message, 0, appended), make([]message, appended), make([]*message, appended+read)
+	p.of, p.sightings = make([][]*message, len(p.Ops)), map[op.Payload][]int64{}
+	return appended
+}
+
+// newList returns a list for the n messages of one append or poll.
+func (p *Partition) newList(n int) (list []*message) {
+	list, p.spareLists = p.spareLists[:n:n], p.spareLists[n:]
+	return list
 }
 
 func (p *Partition) newMessage(payload op.Payload, appendedBy int32) *message {
-	m := &message{payload: payload, id: uint64(len(p.all)), append: appendedBy, at: unknown, timestamp: unknown, placedBy: noOp, stampedBy: noOp, stored: search.Forever}
+	if len(p.spare) == 0 {
+		p.spare = make([]message, 1)
+	}
+	m := &p.spare[0]
+	p.spare, *m = p.spare[1:], message{payload: payload, id: uint64(len(p.all)), append: appendedBy, at: unknown, timestamp: unknown, placedBy: noOp, stampedBy: noOp, stored: search.Forever}
 	if p.Limits.Bytes > 0 {
 		m.size = max(int64(len(payload)), p.Limits.PaddedTo) + p.Limits.MessageOverhead
 	}
@@ -79,8 +108,7 @@ func (p *Partition) newMessage(payload op.Payload, appendedBy int32) *message {
 // indexMessages builds the index of a partition's messages, and reports the violations that need
 // no search.
 func (p *Partition) indexMessages() {
-	p.of, p.sightings = make([][]*message, len(p.Ops)), map[op.Payload][]int64{}
-	byPayload, failed := make(map[op.Payload]*message, len(p.Ops)), map[op.Payload]int32{}
+	byPayload, failed := make(map[op.Payload]*message, p.allocate()), map[op.Payload]int32{}
 	for i := range int32(len(p.Ops)) {
 		switch o := &p.Ops[i]; {
 		case o.F != operation.Append || p.repeat[i]:
@@ -93,18 +121,20 @@ func (p *Partition) indexMessages() {
 		}
 	}
 	lookUp := func(payload op.Payload, i int32) *message {
-		if byPayload[payload] == nil {
-			byPayload[payload] = p.newMessage(payload, noOp)
+		m := byPayload[payload]
+		if m == nil {
+			m = p.newMessage(payload, noOp)
+			byPayload[payload] = m
 			if j, ok := failed[payload]; ok {
-				p.report(AbortedRead, i, by(j), "%s was read, although its append failed", byPayload[payload])
+				p.report(AbortedRead, i, by(j), "%s was read, although its append failed", m)
 			}
 		}
-		return byPayload[payload]
+		return m
 	}
 	for i := range int32(len(p.Ops)) {
 		switch o := &p.Ops[i]; {
 		case o.F == operation.Poll && granted(o):
-			p.of[i] = make([]*message, len(o.Answer.Records))
+			p.of[i] = p.newList(len(o.Answer.Records))
 			for k := range o.Answer.Records {
 				p.of[i][k] = lookUp(o.Answer.Records[k].Payload, i)
 			}
@@ -120,7 +150,7 @@ func (p *Partition) indexMessages() {
 
 func (p *Partition) indexAppend(i int32, byPayload map[op.Payload]*message) {
 	o := &p.Ops[i]
-	p.of[i] = make([]*message, len(o.Ask.Payloads))
+	p.of[i] = p.newList(len(o.Ask.Payloads))
 	for k, payload := range o.Ask.Payloads {
 		m := p.newMessage(payload, i)
 		m.subject, m.stored, p.of[i][k] = o.Ask.Subject, o.Return, m
@@ -244,6 +274,7 @@ func (p *Partition) reportMoved(poll int32, m *message, at int64) {
 }
 
 func (p *Partition) indexPositions() {
+	p.placed = make([]*message, 0, len(p.all))
 	for _, m := range p.all {
 		if m.append == noOp && len(m.readers) > 0 && p.creation != noOp {
 			p.report(Invented, m.readers[0], by(p.creation), "%s was read from the new topic, but no operation appended it there", m)
@@ -254,7 +285,7 @@ func (p *Partition) indexPositions() {
 			p.report(Invented, m.readers[0], by(), "%s was read, but no operation appended it", m)
 		}
 	}
-	slices.SortStableFunc(p.placed, func(a, b *message) int { return cmp.Compare(a.at, b.at) })
+	p.sortPlaced()
 	unique := !p.reusesOffsets()
 	var appended *message // the lowest message that has a recorded append
 	for n, m := range p.placed {
@@ -273,6 +304,28 @@ func (p *Partition) indexPositions() {
 	}
 	if unique && len(p.Violations) == 0 {
 		p.checkAppendOrder()
+	}
+}
+
+// sortPlaced sorts p.placed by position, and equal positions by id. It sorts copies of those keys,
+// because following a pointer for each comparison is several times slower.
+func (p *Partition) sortPlaced() {
+	type key struct {
+		at int64
+		id uint64
+	}
+	keys := make([]key, len(p.placed))
+	for n, m := range p.placed {
+		keys[n] = key{m.at, m.id}
+	}
+	slices.SortFunc(keys, func(a, b key) int {
+		if a.at != b.at {
+			return cmp.Compare(a.at, b.at)
+		}
+		return cmp.Compare(a.id, b.id)
+	})
+	for n, k := range keys {
+		p.placed[n] = p.all[k.id]
 	}
 }
 

@@ -29,7 +29,7 @@ const (
 // effective returns the indexes of the operations that may have taken effect. A linearization
 // identifies each operation by its place in this list (Entry.Index).
 func (p *Partition) effective() []int32 {
-	var out []int32
+	out := make([]int32, 0, len(p.Ops))
 	for i := range p.Ops {
 		if p.Ops[i].Outcome != operation.NoEffect {
 			out = append(out, int32(i))
@@ -41,12 +41,19 @@ func (p *Partition) effective() []int32 {
 // Entries walks a linearization in order, and calls visit for each executed operation and each
 // rollback of the log. It works only for log brokers (Rules.Kind is Log), not for streams or queues.
 func (p *Partition) Entries(order *search.Order, visit func(Entry)) {
+	list := p.entryLister(visit)
+	p.Walk(order, func(step int32, _, after search.State) { list(step, after) })
+}
+
+// entryLister returns a function to call with each step of a linearization and the state after it.
+// That function passes the linearization's entries to visit.
+func (p *Partition) entryLister(visit func(Entry)) func(step int32, after search.State) {
 	index, listed := make([]int32, len(p.Ops)), make([]bool, len(p.Ops))
 	for n, i := range p.effective() {
 		index[i] = int32(n)
 	}
 	var count, kept int64
-	p.Walk(order, func(step int32, _, after search.State) {
+	return func(step int32, after search.State) {
 		x := p.execution(step)
 		e, s := Entry{Index: index[x.index]}, unfenced(after).(*logState)
 		switch {
@@ -70,7 +77,7 @@ func (p *Partition) Entries(order *search.Order, visit func(Entry)) {
 		}
 		listed[x.index], count = true, count+1
 		visit(e)
-	})
+	}
 }
 
 // Chain prepares the verification of a stored linearization. It returns a copy of the history whose

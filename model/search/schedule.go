@@ -27,8 +27,9 @@ func newSchedule(steps []Step, key Key) *schedule {
 			s.byCall = append(s.byCall, int32(i))
 		}
 	}
+	bounds := make([]bound, 0, len(s.byCall))
 	for dimension := range len(Clock{}) {
-		s.tighten(steps, len(Clock{})-1-dimension)
+		s.tighten(steps, len(Clock{})-1-dimension, bounds)
 	}
 	for _, i := range slices.Backward(s.byCall) {
 		if first := steps[i].After - 1; first >= 0 {
@@ -55,13 +56,16 @@ func newSchedule(steps []Step, key Key) *schedule {
 	return s
 }
 
+// bound says that one counter of the clock has reached lo by the deadline.
+type bound struct{ lo, deadline int64 }
+
 // tighten lowers each operation's deadline, the latest time at which it can take effect. It uses one
 // quantity that never decreases, such as the log's end; the parameter "dimension" selects it. If
 // operation x needs a lower value than operation y, then x must take effect by y's deadline. For
 // example, an append must take effect before one with a higher offset returns.
-func (s *schedule) tighten(steps []Step, dimension int) {
-	type bound struct{ lo, deadline int64 }
-	var bounds []bound
+//
+// The last argument is an empty list with room for one element per step.
+func (s *schedule) tighten(steps []Step, dimension int, bounds []bound) {
 	for _, i := range s.byCall {
 		b := bound{steps[i].Lo[dimension], s.deadline[i]}
 		if n := len(bounds) - 1; n < 0 || b.lo > bounds[n].lo || b.deadline < bounds[n].deadline {

@@ -26,7 +26,7 @@ func (c *Contract) Read(path string, format foreign.Format) (*History, error) {
 // returns them in the field History.Ours instead if purgelab's own replicas produced them.
 func (c *Contract) ReadMerged(paths []string, format foreign.Format) (*History, error) {
 	h, err := Load(format, paths...)
-	if err != nil || !c.strict || h.Format != foreign.Purgelab || slices.ContainsFunc(h.Foreign, func(o operation.Op) bool { return !o.IsNative() }) {
+	if err != nil || c.Name != "restart" && c.Name != "continue" || h.Format != foreign.Purgelab || slices.ContainsFunc(h.Foreign, func(o operation.Op) bool { return !o.IsNative() }) {
 		return h, err
 	}
 	if ops := foreign.ToNative(h.Foreign); c.readsAsOurs(ops) {
@@ -52,7 +52,7 @@ func (c *Contract) readsAsOurs(ops []history.Op) bool {
 			return true
 		case !o.Partial:
 			offsets = offsets || history.HasPosition(kind, o.Reply) || o.Reply.Code.HasBounds()
-		case kind == op.Purge && c.base.Restarts:
+		case kind == op.Purge && c.Name == "restart":
 			unplacedPurge = true
 		default:
 			incomplete = true

@@ -11,7 +11,7 @@ type batch struct {
 }
 
 const (
-	batchValues = 8192 // number of values at which a batch is full
+	batchValues = 2048 // number of values at which a batch is full
 	batches     = 3
 )
 

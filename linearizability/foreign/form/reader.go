@@ -237,6 +237,11 @@ func (r *Reader) collection(v *Value, kind Kind, end byte) error {
 	level := &r.levels[r.depth]
 	from := len(*level)
 	for {
+		if r.json && kind == Map {
+			if err := r.compactFields(level, from); err != nil {
+				return err
+			}
+		}
 		c, err := r.skip()
 		if err != nil {
 			return r.torn(err)

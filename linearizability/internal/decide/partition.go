@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"purgelab/linearizability/verdict"
+	"purgelab/model"
 	"purgelab/model/broker"
 	"purgelab/model/search"
 )
@@ -17,6 +18,8 @@ type Decision struct {
 	Violations []Violation
 	// Evidence summarizes the observations that support a pass.
 	Evidence broker.Evidence
+	// Placed is the linearization of a log that passed, if the fast search found it.
+	Placed []model.Placed
 }
 
 // Partition decides whether the history of a partition is linearizable. The allowances are the guarantees
@@ -33,7 +36,12 @@ func Partition(ctx context.Context, p *broker.Partition, allowances []broker.All
 		if d.Order == nil { // porcupine does not reveal its order
 			d.Order = search.Fast(ctx, &p.Problem, ExplainLimits(&p.Problem), nil).Order
 		}
-		d.Evidence = p.Evidence(d.Order, allowances)
+		var place func(broker.Entry)
+		if d.Order != nil && p.Kind == broker.Log {
+			d.Placed = make([]model.Placed, 0, len(d.Order.Taken))
+			place = func(e broker.Entry) { d.Placed = append(d.Placed, model.PlacedOf(e)) }
+		}
+		d.Evidence = p.EvidenceAndEntries(d.Order, allowances, place)
 	}
 	return d
 }
