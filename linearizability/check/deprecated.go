@@ -10,8 +10,6 @@ import (
 	"purgelab/model/operation"
 )
 
-//lint:file-ignore SA1019 this file converts from the deprecated history.Op and model.Operation
-
 // Check returns the overall verdict and the results sorted by partition. It returns an error
 // only if an HTML timeline could not be written.
 //

@@ -1,7 +1,5 @@
 package foreign
 
-//lint:file-ignore SA1019 this file converts to and from the deprecated history.Op
-
 import (
 	"errors"
 	"slices"

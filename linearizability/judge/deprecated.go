@@ -1,7 +1,5 @@
 package judge
 
-//lint:file-ignore SA1019 this file converts from the deprecated model.Operation
-
 import (
 	"cmp"
 	"context"

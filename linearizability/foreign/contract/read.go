@@ -19,9 +19,8 @@ type History struct {
 	// Foreign holds the operations. Only the deprecated Read and ReadMerged may store them in
 	// Ours instead.
 	Foreign []operation.Op
-	//lint:ignore SA1019 the field is released with this type
-	Ours  []history.Op
-	Notes []NotJudged // what the reader ignored or skipped
+	Ours    []history.Op
+	Notes   []NotJudged // what the reader ignored or skipped
 	// Declared is the contract that the file names for itself, or nil.
 	Declared *history.Declaration
 	// Excerpt says which operations the file lacks.
