@@ -22,3 +22,23 @@ func (c Contract) AllowsRetention() bool { return c.weakenedRules().Retention }
 
 // weakenedRules returns the contract's rules without the guarantees that its allowances waive.
 func (c *Contract) weakenedRules() broker.Rules { return c.base.With(true, c.allowances()...) }
+
+// SequentialRules returns the rules of the contract's model for one client of a broker that has no
+// delay: no guarantee is waived, every purge applies before its reply, and positions are consecutive
+// numbers. Of the topic's limits, only those on the number of messages apply.
+func (c Contract) SequentialRules() broker.Rules {
+	r := c.base
+	r.AcceptedPurges, r.LateDeletions, r.SplitAutoCommit, r.Opaque, r.Holes = false, false, false, false, false
+	r.NextOffsetCommits = c.NextOffsetCommits
+	r.Limits = broker.Limits{Messages: int64(c.Limits.Messages), PerSubject: int(c.Limits.PerSubject)}
+	return r
+}
+
+// AllowsStaleReads reports whether a read that is not a consumer's may show an earlier state.
+func (c Contract) AllowsStaleReads() bool { return c.weakenedRules().StaleReads }
+
+// AllowsShortPolls reports whether a poll may return fewer messages than are available.
+func (c Contract) AllowsShortPolls() bool { return c.weakenedRules().ShortPolls }
+
+// AllowsLaggingConsumers reports whether a consumer may not yet have seen an append or a purge.
+func (c Contract) AllowsLaggingConsumers() bool { return c.weakenedRules().LaggingConsumers }

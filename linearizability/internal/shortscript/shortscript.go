@@ -1,0 +1,199 @@
+// Package shortscript lists every short sequence of requests that a contract can tell apart. The
+// idea is that of bounded black-box crash testing (Mohan et al., OSDI 2018).
+//
+// The requests are the rows of operation.Kinds that a broker has the features for. The package has
+// no model of its own: it executes each candidate on the contract's model (broker.Execute). The
+// model's state gives the arguments that differ, such as the start, a gap, the end and an offset
+// beyond it. Of the values of one argument that are alike in that way and lead to the same state, a
+// script uses only the first. These rules also keep the space small:
+//
+//   - The first message has the first subject, because subjects are interchangeable.
+//   - A theme uses only some kinds of request, and only a few purges.
+//   - A purge that changes nothing is the last purge, and at most one other step changes nothing.
+//
+// Scripts have no faults. The caller places those between the steps.
+//
+//	space := shortscript.New(shortscript.Storage, shortscript.Broker{Contract: c, Features: features})
+//	for n := 1; ; n++ {
+//		for _, script := range space.Scripts(n) {
+//			for _, step := range script.Steps() { ... }
+//		}
+//	}
+package shortscript
+
+import (
+	"slices"
+
+	"purgelab/linearizability/foreign/contract"
+	"purgelab/model/broker"
+	"purgelab/model/op"
+	"purgelab/model/operation"
+)
+
+// Theme selects the kinds of request of a script.
+type Theme string
+
+const (
+	// Storage has appends and every kind of purge, with every argument that differs.
+	Storage Theme = "storage"
+	// Consumers adds pulls, acks, naks, bookmarks and closed connections to the plainer purges.
+	Consumers Theme = "consumers"
+	// Lifecycle re-creates the topic, and creates, deletes and seeks a consumer.
+	Lifecycle Theme = "lifecycle"
+	// Faults has a few requests of each kind that a recovery must preserve.
+	Faults Theme = "faults"
+)
+
+// Themes lists all themes.
+var Themes = []Theme{Storage, Consumers, Lifecycle, Faults}
+
+// Close is the F of the step that closes the consumer's connection. It is not a request.
+const Close = "close"
+
+// Consumer is the key of the consumer that scripts use.
+const Consumer = "consumer-1"
+
+// Broker describes what scripts can ask of a broker.
+type Broker struct {
+	Contract contract.Contract
+	// Features lists what the broker supports, including the features that others imply.
+	Features []operation.Feature
+	// Subjects are the subjects or keys that an append can have. Without any, appends have none.
+	Subjects []string
+	// Batches is set if one append can store several messages.
+	Batches bool
+	// Channels is set if closing a connection returns its unsettled messages.
+	Channels bool
+	// KeepsNewest is set if the cutoff of a deletion must be the offset of a message.
+	KeepsNewest bool
+}
+
+// Step is one request of a script.
+type Step struct {
+	// F and Ask are the request. Messages are named m1, m2 and so on. A position is an offset of
+	// the model, whose first message is at 0 in a log and at 1 in a JetStream or Redis stream.
+	F   string
+	Ask operation.Ask
+	// Near, if not empty, is the message closest to Ask.At, and Distance is Ask.At minus its offset.
+	// They give the position on a broker that numbers its messages differently.
+	Near     op.Payload
+	Distance int64
+	// Place says how the position or the number to keep relates to the stored messages.
+	Place Place
+}
+
+// Place classifies an argument by the state in which it is used.
+type Place string
+
+const (
+	Zero    Place = "zero"
+	Removed Place = "removed" // below the start
+	Start   Place = "start"
+	Gap     Place = "gap" // removed, but above the start
+	Inside  Place = "inside"
+	End     Place = "end"
+	Beyond  Place = "beyond"
+	Latest  Place = "latest" // whatever the end is when the request takes effect
+)
+
+// Script is a sequence of steps. Scripts share the memory of their common beginnings.
+type Script struct {
+	previous *Script // nil for the empty script
+	step     Step
+	// reply is the answer that the model accepts, or nil if the broker refuses the step.
+	reply *operation.Answer
+	// idle is set if the step changes nothing.
+	idle bool
+}
+
+// Steps returns the steps in order. They share memory with other scripts, and must not be changed.
+func (s *Script) Steps() (steps []Step) {
+	for _, prefix := range s.prefixes() {
+		steps = append(steps, prefix.step)
+	}
+	return steps
+}
+
+// prefixes returns the scripts of the first step, of the first two steps, and so on.
+func (s *Script) prefixes() (all []*Script) {
+	for ; s.previous != nil; s = s.previous {
+		all = append(all, s)
+	}
+	slices.Reverse(all)
+	return all
+}
+
+// Space holds the scripts of one theme for one broker. It is not safe for concurrent use.
+type Space struct {
+	Broker
+	theme Theme
+	rules broker.Rules
+	// levels[n] holds all sequences of n steps, including those that are only beginnings of scripts.
+	levels [][]*Script
+}
+
+// New returns the scripts of a theme. It generates them on demand.
+func New(theme Theme, b Broker) *Space {
+	return &Space{Broker: b, theme: theme, rules: b.Contract.SequentialRules(), levels: [][]*Script{{{}}}}
+}
+
+// Scripts returns the scripts of exactly n steps, in an order that depends only on the arguments of
+// New. Time and memory grow about sevenfold with each step.
+func (s *Space) Scripts(n int) (scripts []*Script) {
+	if s.Empty() {
+		return nil
+	}
+	for len(s.levels) <= n {
+		var longer []*Script
+		for _, script := range s.levels[len(s.levels)-1] {
+			longer = append(longer, s.extensions(script)...)
+		}
+		s.levels = append(s.levels, longer)
+	}
+	for _, script := range s.levels[n] {
+		if slices.ContainsFunc(script.Steps(), s.completes) {
+			scripts = append(scripts, script)
+		}
+	}
+	return scripts
+}
+
+// extensions returns the sequences that continue a script by one step.
+func (s *Space) extensions(script *Script) (longer []*Script) {
+	type effect struct {
+		f, subject string
+		arguments  operation.Fields
+		place      Place
+		state      uint64
+	}
+	at, seen := s.stateAfter(script), map[effect]bool{}
+	for _, step := range s.candidates(at) {
+		reply, after := at.execute(step)
+		next := &Script{previous: script, step: step, reply: reply, idle: !after.Changed && at.observable(step)}
+		e := effect{step.F, step.Ask.Subject, step.Ask.Arguments(), step.Place, after.Hash}
+		if seen[e] && step.F != operation.Append && !isAck(step) || !s.permits(at, next) {
+			continue
+		}
+		seen[e], longer = true, append(longer, next)
+	}
+	return longer
+}
+
+func (b *Broker) has(f operation.Feature) bool { return slices.Contains(b.Features, f) }
+
+// supports reports whether the broker has the features that a request needs.
+func (b *Broker) supports(step Step) bool {
+	o := operation.Op{F: step.F, Ask: step.Ask}
+	if step.F == operation.Append {
+		return true // its subject may be a key
+	}
+	return !slices.ContainsFunc(o.Needs(), func(f operation.Feature) bool { return !b.has(f) })
+}
+
+func isPurge(step Step) bool { return (&operation.Op{F: step.F}).Removes() }
+
+func isAck(step Step) bool { return step.F == operation.Settle || step.F == operation.Return }
+
+func isLifecycle(step Step) bool {
+	return step.F == operation.RecreateTopic || (&operation.Op{F: step.F}).Repositions()
+}

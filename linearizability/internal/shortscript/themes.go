@@ -1,0 +1,102 @@
+package shortscript
+
+import (
+	"slices"
+
+	"purgelab/model/operation"
+)
+
+// maxLifecycle bounds the requests of a script that create, delete or seek something.
+const maxLifecycle = 3
+
+// Empty reports whether the broker lacks the features for any script of the theme.
+func (s *Space) Empty() bool {
+	hasAny := func(features ...operation.Feature) bool { return slices.ContainsFunc(features, s.has) }
+	purges := hasAny(operation.FeaturePurge, operation.FeatureDeleteRecords, operation.FeaturePurgeSubject,
+		operation.FeaturePurgeBelow, operation.FeaturePurgeKeep, operation.FeaturePurgeKey)
+	switch s.theme {
+	case Consumers:
+		return !purges || !hasAny(operation.FeaturePollNext, operation.FeatureBookmarks)
+	case Lifecycle:
+		return !hasAny(operation.FeatureRecreateTopic, operation.FeatureDeleteConsumer, operation.FeatureSeekConsumer)
+	}
+	return !purges
+}
+
+// completes reports whether a sequence with this step is a script of the theme.
+func (s *Space) completes(step Step) bool {
+	if s.theme == Lifecycle {
+		return isLifecycle(step)
+	}
+	return isPurge(step) || step.F == Close
+}
+
+// maxPurges bounds the purges of a script. Subjects multiply the kinds of purge, so a broker with
+// subjects gets fewer.
+func (s *Space) maxPurges() int {
+	switch {
+	case s.theme == Lifecycle:
+		return 1
+	case s.theme == Storage && !s.has(operation.FeaturePurgeSubject):
+		return 3
+	}
+	return 2
+}
+
+// offers reports whether the theme has a step, judging only by its request.
+func (s *Space) offers(at *state, step Step) bool {
+	switch {
+	case step.F == operation.Append:
+		return s.offersAppend(at, step)
+	case isPurge(step):
+		return at.purges < s.maxPurges() && !at.purgedNothing && (s.theme == Storage || isPlain(step))
+	case isLifecycle(step):
+		creates := step.F == operation.CreateConsumer
+		plain := step.Place != Zero && step.Place != Beyond && step.Place != Gap
+		return s.theme == Lifecycle && at.lifecycle < maxLifecycle && plain && (creates == at.deleted || step.F == operation.RecreateTopic)
+	case s.theme == Storage || at.deleted:
+		return false
+	case s.theme == Consumers:
+		return true
+	}
+	// The other themes only move the consumer past what is stored.
+	switch step.F {
+	case operation.Poll:
+		return *step.Ask.Max == wholePull && at.appended > 0
+	case operation.Settle:
+		return step.Ask.Payloads[0] == at.held[0]
+	case operation.StoreBookmark:
+		return step.Ask.At.Offset == at.End-1
+	}
+	return false
+}
+
+// offersAppend reports whether the theme has an append. Two messages in one step give the later steps
+// more to work on. Storage needs them only for a broker that stores a batch as one unit.
+func (s *Space) offersAppend(at *state, step Step) bool {
+	switch pair := len(step.Ask.Payloads) > 1; {
+	case s.theme == Storage:
+		return !pair || s.Batches
+	case pair:
+		return at.steps == 0
+	}
+	return s.theme == Consumers || len(s.Subjects) == 0 || step.Ask.Subject == s.Subjects[0]
+}
+
+// isPlain reports whether a purge has at most one argument, whose value is not extreme.
+func isPlain(purge Step) bool {
+	positioned := purge.Ask.At != nil || purge.Ask.Keep != nil
+	keepsAll := purge.Ask.Keep != nil && purge.Place == Start
+	return !positioned || purge.Ask.Subject == "" && (purge.Place == Inside || purge.Place == End || purge.Place == Latest || keepsAll)
+}
+
+// permits reports whether the theme has a step, judging by its outcome.
+func (s *Space) permits(at *state, next *Script) bool {
+	switch step := next.step; {
+	case next.reply == nil && (step.F == operation.Append || step.F == operation.Poll || isAck(step)):
+		return false
+	case isPurge(step), isLifecycle(step), !next.idle:
+		return true
+	}
+	return s.theme == Consumers && at.idle == 0
+}
