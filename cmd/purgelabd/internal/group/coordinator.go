@@ -70,6 +70,7 @@ type Request struct {
 	Ticket               Ticket
 	Now                  Millis
 	ClientID, ClientHost string
+	Connection           *Connection // may be nil
 	Body                 kmsg.Request
 }
 
@@ -138,13 +139,16 @@ func (c *Coordinator) Step(r Request) {
 	case *kmsg.JoinGroupRequest:
 		c.join(r, req)
 	case *kmsg.SyncGroupRequest:
+		c.noteSender(r.Connection, req.Group, req.MemberID)
 		c.sync(r.Ticket, req)
 	case *kmsg.HeartbeatRequest:
+		c.noteSender(r.Connection, req.Group, req.MemberID)
 		c.answer(r.Ticket, &kmsg.HeartbeatResponse{ErrorCode: codeOf(c.heartbeat(req))})
 	case *kmsg.LeaveGroupRequest:
 		c.answer(r.Ticket, c.leave(req))
 	case *kmsg.OffsetCommitRequest:
-		c.answer(r.Ticket, c.commitOffsets(req))
+		c.noteSender(r.Connection, req.Group, req.MemberID)
+		c.answer(r.Ticket, c.commitOffsets(req, r.Connection))
 	case *kmsg.OffsetFetchRequest:
 		c.answer(r.Ticket, c.fetchOffsets(req))
 	case *kmsg.OffsetDeleteRequest:

@@ -25,6 +25,8 @@ type driver struct {
 	ticket  Ticket
 	answers map[Ticket]kmsg.Response
 	starts  int
+
+	connection *Connection // of the next requests
 }
 
 func newDriver(t *testing.T, log ...op.Payload) *driver {
@@ -65,7 +67,7 @@ func (d *driver) flush() {
 
 func (d *driver) step(req kmsg.Request) Ticket {
 	d.ticket++
-	d.Step(Request{Ticket: d.ticket, Now: d.clock, ClientID: "c", Body: req})
+	d.Step(Request{Ticket: d.ticket, Now: d.clock, ClientID: "c", Connection: d.connection, Body: req})
 	return d.ticket
 }
 

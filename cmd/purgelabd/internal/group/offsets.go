@@ -57,7 +57,7 @@ func (c *Coordinator) resolve(topic string, index int32) (p partition, exists bo
 	return partition{t.ID, index}, index >= 0 && index < t.Partitions
 }
 
-func (c *Coordinator) commitOffsets(req *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
+func (c *Coordinator) commitOffsets(req *kmsg.OffsetCommitRequest, from *Connection) *kmsg.OffsetCommitResponse {
 	fenced, gone := c.checkCommitter(req), map[string]bool{}
 	if m, err := c.groups[req.Group].identify(req.MemberID, req.InstanceID); err == nil {
 		for _, t := range m.topics {
@@ -71,6 +71,8 @@ func (c *Coordinator) commitOffsets(req *kmsg.OffsetCommitRequest) *kmsg.OffsetC
 			return kerr.UnknownTopicOrPartition
 		case fenced != nil:
 			return fenced
+		case req.Generation < 0 && c.carriesOldPosition(from, req.Group, topic):
+			return kerr.UnknownMemberID
 		}
 		return c.commit(req.Group, p, commit{offset: asked.Offset, leaderEpoch: asked.LeaderEpoch, metadata: orEmpty(asked.Metadata)})
 	})

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"purgelab/cmd/purgelabd/internal/group"
 )
 
 const (
@@ -36,6 +38,8 @@ type conn struct {
 	// afterFailure holds, for each partition whose last batch failed, the sequence after
 	// that batch. Only the writing goroutine uses it.
 	afterFailure map[partition]sequence
+	// membership belongs to the group coordinator's goroutine.
+	membership group.Connection
 }
 
 func (s *Server) serveConn(ctx context.Context, socket net.Conn) {

@@ -68,7 +68,7 @@ func (r *request) askCoordinator(req kmsg.Request) (kmsg.Response, *kerr.Error) 
 	host, _, _ := net.SplitHostPort(r.socket.RemoteAddr().String())
 	done := make(chan kmsg.Response, 2)
 	select {
-	case r.groupCalls <- groupCall{group.Request{ClientID: r.clientID, ClientHost: "/" + host, Body: req}, done}:
+	case r.groupCalls <- groupCall{group.Request{ClientID: r.clientID, ClientHost: "/" + host, Connection: &r.membership, Body: req}, done}:
 	case <-r.ctx.Done():
 		return nil, kerr.CoordinatorNotAvailable
 	}

@@ -45,6 +45,20 @@ func TestSuccessorStartsAfresh(t *testing.T) {
 
 // A group member that has committed offset 3 of a deleted topic still reads all five records of
 // the re-created one.
+func TestRemovedMemberCannotCommitWithoutAGeneration(t *testing.T) {
+	addr := servertest.Start(t, servertest.Options{}).Nodes[0].Kafka
+	consumer, admin := dial(t, addr), dial(t, addr)
+	admin.create("t", 1)
+	consumer.awaitCoordinator()
+	member := consumer.joinAlone("g", "t")
+	admin.recreate("t")
+	beat := consumer.do(&kmsg.HeartbeatRequest{Group: "g", MemberID: member, Generation: 1})
+	require.Equal(t, "UNKNOWN_MEMBER_ID", errorName(beat.(*kmsg.HeartbeatResponse).ErrorCode))
+	require.Equal(t, "UNKNOWN_MEMBER_ID", errorName(consumer.commit(commitRequest("g", "t", 0, 10, ""))))
+	require.EqualValues(t, -1, admin.committed("g", "t"))
+	require.Equal(t, "ok", errorName(admin.commit(commitRequest("g", "t", 0, 3, ""))))
+}
+
 func TestGroupReadsAllOfTheSuccessor(t *testing.T) {
 	addrs := servertest.Start(t, servertest.Options{}).KafkaAddrs()
 	w := dial(t, addrs[0])
