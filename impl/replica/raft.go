@@ -7,6 +7,7 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/impl/raftlog"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/model/op"
 )
 
 // raftState is what the replica tracks about its raft node and the current batch of raft work.
@@ -17,6 +18,8 @@ type raftState struct {
 	// The term and the role as of the end of the previous step.
 	term    uint64
 	leading bool
+	// announced is the highest commit index that a leader has sent with entries or with a snapshot.
+	announced op.Number
 }
 
 // stage says how far the replica has come in writing and fsyncing the current batch of raft work.
@@ -31,6 +34,12 @@ const (
 func (r *Replica) receiveRaft(m *Message) {
 	if !r.noteSpace(m.Raft) {
 		return
+	}
+	switch m.Raft.GetType() {
+	case raftpb.MsgApp:
+		r.raft.announced = max(r.raft.announced, op.Number(m.Raft.GetCommit()))
+	case raftpb.MsgSnap:
+		r.raft.announced = max(r.raft.announced, op.Number(m.Raft.GetSnapshot().GetMetadata().GetIndex()))
 	}
 	// A message that raft rejects, from an unknown sender for example, is not an error of
 	// this replica.

@@ -30,6 +30,9 @@ type View struct {
 	Facts     engine.Facts
 	// Leader is the machine that leads in Term, or 0 if it is unknown.
 	Leader int
+	// LeaderCommitted is the last op that the leader is known to have committed. It exceeds Committed
+	// while this replica lacks some of those ops.
+	LeaderCommitted op.Number
 	// Offers is the op of the oldest snapshot on offer, or 0.
 	Offers op.Number
 	// Staging is the name of the directory that holds a partly received snapshot, or "".
@@ -60,7 +63,7 @@ func (r *Replica) View() View {
 	v.Home, v.Base = r.dir.Member.DataDir, r.lineage.baseLast()
 	v.Role, v.Term, v.Committed, v.Last = st.Role, st.Term, r.lineage.opOf(st.Commit), r.lastOp()
 	v.Serving, v.Purging, v.Facts = r.serving, r.purger.Running(), r.eng.Facts()
-	v.Leader = datadir.MachineOf(st.Leader)
+	v.Leader, v.LeaderCommitted = datadir.MachineOf(st.Leader), r.lineage.opOf(max(st.Commit, r.raft.announced))
 	v.Offers, _ = r.offers.lowest()
 	v.Staging, v.JournalFile = r.dir.Staging, r.jr.FirstFile()
 	if e := r.dir.Member.Evidence; r.group.joining && e.Intact {

@@ -142,6 +142,7 @@ func (b *Broker) newTopic(s *meta.TopicState) *topic {
 	fresh, formatted := true, b.identity.get().Formatted
 	for i, p := range s.Partitions {
 		t.partitions = append(t.partitions, b.newPartition(t, p.ID, i))
+		t.partitions[i].founding = b.caughtUp.Load() && formatted[p.ID] == 0
 		fresh = fresh && formatted[p.ID] == 0 && p.Incarnation == 1
 	}
 	b.trace.begin(t, fresh)

@@ -57,6 +57,10 @@ type partition struct {
 	failure error      // why the replica is down; nil while it starts
 	last    node.State // the replica's state when it went down
 	epoch   int32      // the highest leader epoch that was reported
+	catchUp catchUp
+	// founding is true from the creation of the topic on a node that is up to date, until the replica
+	// first stops.
+	founding bool
 
 	// Only the supervisor goroutine uses these fields.
 	decisions host.Supervisor // decision logic shared with the simulator
@@ -146,6 +150,9 @@ func (p *partition) tend(t *target) {
 		n.Learn(intents)
 	}
 	state := n.State()
+	p.mu.Lock()
+	p.catchUp.look(&state.View)
+	p.mu.Unlock()
 	p.b.plane.stands(meta.Local{Partition: p.id, Incarnation: t.Incarnation, Standing: host.Standing(state.Standing)})
 	if host.HasBase(&state.View) {
 		p.retire(t)
@@ -222,7 +229,7 @@ func (p *partition) stop() error {
 	}
 	err := n.Close()
 	p.mu.Lock()
-	p.last = n.State()
+	p.last, p.catchUp, p.founding = n.State(), catchUp{}, false
 	p.node.Store(nil)
 	p.mu.Unlock()
 	if errors.Is(err, corrupt.ErrCorrupt) && host.RejoinsAfterCorruption(p.topic.design, p.topic.policy, p.b.cfg.nodes()) {

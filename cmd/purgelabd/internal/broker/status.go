@@ -33,8 +33,10 @@ type Partition struct {
 	Epoch       int32 // grows with each leader; never falls, also across incarnations
 	Replicas    []int
 	Incarnation op.Incarnation
-	// State is "serving", "starting", "joining", "copying", "sealed" or "failed".
+	// State is one of ReplicaStates.
 	State string
+	// Founding is true while the replica of a topic that was just created starts for the first time.
+	Founding bool
 	// Error is the reason of the state "failed".
 	Error string
 	// Outage is the error of the last attempt to write to the message store, while that keeps failing.
@@ -87,9 +89,10 @@ type Status struct {
 // Status returns this node's current view of the cluster.
 func (b *Broker) Status() Status {
 	plane, _ := b.plane.watch()
+	ready, caughtUp := b.ready(plane), b.caughtUp.Load() // before the topics, which they vouch for
 	topics := b.Topics()
 	return Status{
-		ID: b.cfg.ID, Cluster: b.identity.get().Cluster, Ready: b.ready(plane), CaughtUp: b.caughtUp.Load(), Controller: plane.leader,
+		ID: b.cfg.ID, Cluster: b.identity.get().Cluster, Ready: ready, CaughtUp: caughtUp, Controller: plane.leader,
 		Nodes: b.Nodes(), Topics: topics, SnapshotsInstalled: b.snapshots.Load(), Restarts: b.restarts.Load(),
 		Space: b.reserve.Space(), Removal: b.deletions.total(topics), TransferFailures: b.transferFailures.Load(),
 	}
@@ -167,7 +170,7 @@ func (p *partition) status() Partition {
 		v = n.State().View
 	}
 	s := Partition{
-		Index: p.index, Incarnation: p.target.Incarnation, State: "starting",
+		Index: p.index, Incarnation: p.target.Incarnation, State: Starting,
 		Generation: v.Facts.Generation, Start: v.Facts.Start, End: v.Facts.End, Applied: v.Facts.Applied, Committed: v.Committed,
 	}
 	if first := p.target.First; first > 0 && v.Incarnation >= first {
@@ -185,16 +188,19 @@ func (p *partition) status() Partition {
 	}
 	switch {
 	case p.failure != nil:
-		s.State, s.Error = "failed", p.failure.Error()
+		s.State, s.Error = Failed, p.failure.Error()
 	case n == nil || v.Incarnation != s.Incarnation:
 	case v.Sealed:
-		s.State = "sealed"
+		s.State = Sealed
 	case v.Copying:
-		s.State = "copying"
+		s.State = Copying
 	case v.Joining:
-		s.State = "joining"
+		s.State = Joining
+	case v.Serving && (p.founding || p.catchUp.reached(&v)):
+		s.State = Serving
 	case v.Serving:
-		s.State = "serving"
+		s.State = CatchingUp
 	}
+	s.Founding = p.founding && s.State == Starting
 	return s
 }

@@ -20,11 +20,14 @@ func (s *Server) live(*call) (response, error) {
 	}
 }
 
-// ready serves the readiness check, which succeeds while the node is part of a majority and knows
-// all topics.
+// ready serves the readiness check, which succeeds while the node is part of a majority, knows all
+// topics and holds their data. An operator may then replace the next node.
 func (s *Server) ready(*call) (response, error) {
 	switch status := s.config.Broker.Status(); {
 	case status.Ready:
+		if err := status.CheckReplicas(); err != nil {
+			return nil, refuse(op.NotReady, "%v", err)
+		}
 		return success, nil
 	case status.Cluster == 0:
 		return nil, refuse(op.NotReady, "the cluster has not formed: all nodes must meet once")
@@ -37,7 +40,7 @@ func (s *Server) ready(*call) (response, error) {
 // scrape serves the metrics, whose response is the only one that is not JSON.
 func (s *Server) scrape(w http.ResponseWriter, r *http.Request) {
 	admitted := func(*call) (response, error) { return success, nil }
-	if err := s.admit(r, map[string]endpoint{http.MethodGet: admitted}); err != nil {
+	if err := s.admit(r, map[string]endpoint{http.MethodGet: admitted, http.MethodHead: admitted}); err != nil {
 		respond(w, nil, err)
 		return
 	}
@@ -57,7 +60,7 @@ func (s *Server) finish(w http.ResponseWriter, r *http.Request, began time.Time,
 // the client chose.
 func operationOf(r *http.Request, status int) string {
 	kind, err := op.ParseKind(r.PathValue("operation"))
-	switch known := r.Method == "GET" || r.Method == "POST" || r.Method == "PUT" || r.Method == "DELETE"; {
+	switch known := r.Method == "GET" || r.Method == "HEAD" || r.Method == "POST" || r.Method == "PUT" || r.Method == "DELETE"; {
 	case r.Pattern == "" || r.Pattern == "/" || !known || status == http.StatusMethodNotAllowed:
 		return "invalid"
 	case path.Base(r.Pattern) != "{operation}":

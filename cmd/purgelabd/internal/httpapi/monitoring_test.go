@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/servertest"
 )
 
@@ -97,4 +99,43 @@ func TestMetrics(t *testing.T) {
 	require.NoError(t, err)
 	defer r.Body.Close()
 	require.Equal(t, 403, r.StatusCode)
+}
+
+// The nodes are replaced one at a time with empty directories, each as soon as its predecessor is ready.
+func TestRollOnReadiness(t *testing.T) {
+	cluster := servertest.Start(t, servertest.Options{Nodes: 3})
+	c := client{t, cluster.Nodes[0].HTTP}
+	c.want("PUT /topics/t", `{"design":"advance"}`, 201, `{}`)
+	const records = 5
+	for range records {
+		c.want("POST "+partition+"append", `{"payloads":["`+strings.Repeat("x", 1<<20)+`"]}`, 200, `{}`)
+	}
+	for _, n := range cluster.Nodes {
+		n.Stop()
+		require.NoError(t, os.RemoveAll(n.Dir))
+		n.Start()
+		require.Eventually(t, func() bool { return head(t, n.HTTP, "/readyz") == 200 }, servertest.Patience, time.Millisecond)
+		topic, ok := n.Broker.Topic("t")
+		require.True(t, ok)
+		p := topic.Partitions[0]
+		require.Equal(t, broker.Serving, p.State)
+		require.EqualValues(t, records, p.End)
+		require.EqualValues(t, 1, p.Incarnation)
+	}
+}
+
+func head(t *testing.T, addr, path string) (status int) {
+	r, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Head("http://" + addr + path)
+	require.NoError(t, err)
+	require.NoError(t, r.Body.Close())
+	return r.StatusCode
+}
+
+func TestCreatingATopicKeepsTheNodeReady(t *testing.T) {
+	n := servertest.Start(t, servertest.Options{}).Nodes[0]
+	_, err := n.Broker.CreateTopic(t.Context(), broker.TopicConfig{Name: "t", Partitions: 8})
+	require.NoError(t, err)
+	for _, path := range []string{"/readyz", "/livez", "/metrics", "/v1/status"} {
+		require.Equal(t, 200, head(t, n.HTTP, path), path)
+	}
 }

@@ -74,9 +74,9 @@ func New(c Config) *Server {
 	mux := http.NewServeMux()
 	for pattern, methods := range map[string]map[string]endpoint{
 		"/":                        nil,
-		"/livez":                   {"GET": s.live},
-		"/readyz":                  {"GET": s.ready},
-		"/v1/status":               {"GET": s.status},
+		"/livez":                   {"GET": s.live, "HEAD": s.live},
+		"/readyz":                  {"GET": s.ready, "HEAD": s.ready},
+		"/v1/status":               {"GET": s.status, "HEAD": s.status},
 		"/v1/register-purger":      {"POST": s.registerPurger},
 		"/v1/leftovers":            {"GET": s.listLeftovers},
 		"/v1/leftovers/{name}":     {"DELETE": s.removeLeftover},

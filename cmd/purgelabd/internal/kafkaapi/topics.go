@@ -94,7 +94,7 @@ func (s *Server) awaitLeaders(ctx context.Context, topics ...string) {
 	defer cancel()
 	for len(topics) > 0 && ctx.Err() == nil {
 		t, _ := s.broker.Topic(topics[0])
-		if slices.ContainsFunc(t.Partitions, func(p broker.Partition) bool { return p.Leader == 0 || p.State != "serving" }) {
+		if slices.ContainsFunc(t.Partitions, func(p broker.Partition) bool { return p.Leader == 0 || p.State != broker.Serving }) {
 			time.Sleep(5 * time.Millisecond)
 		} else {
 			topics = topics[1:]

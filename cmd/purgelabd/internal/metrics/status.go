@@ -33,8 +33,8 @@ func partition(kind prometheus.ValueType, name, help string, value func(replica)
 const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
 
 var nodeMetrics = []metric[broker.Status]{
-	node(gauge, "ready", "1 if the node is part of a majority and knows all topics.",
-		func(s broker.Status) float64 { return oneIf(s.Ready) }),
+	node(gauge, "ready", "1 if the node is part of a majority, knows all topics and holds their data, as for /readyz.",
+		func(s broker.Status) float64 { return oneIf(s.Ready && s.CheckReplicas() == nil) }),
 	node(gauge, "is_controller", "1 if the node leads the metadata plane.",
 		func(s broker.Status) float64 { return oneIf(s.Controller == s.ID) }),
 	node(gauge, "connected_nodes", "Nodes that this node reaches, itself included.", func(s broker.Status) (n float64) {
@@ -82,6 +82,9 @@ var partitionMetrics = []metric[replica]{
 		func(r replica) float64 { return float64(r.Removal.Failures) }),
 }
 
+var partitionState = prometheus.NewDesc(namespace+"_partition_state", "1 for the state that the replica is in, and 0 for the others.",
+	[]string{"topic", "partition", "state"}, nil)
+
 // statusCollector is a Prometheus collector that reads all its metrics from one snapshot of the
 // broker's status.
 type statusCollector func() broker.Status
@@ -93,6 +96,7 @@ func (statusCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, m := range partitionMetrics {
 		out <- m.desc
 	}
+	out <- partitionState
 }
 
 func (read statusCollector) Collect(out chan<- prometheus.Metric) {
@@ -104,6 +108,9 @@ func (read statusCollector) Collect(out chan<- prometheus.Metric) {
 		for _, p := range t.Partitions {
 			for _, m := range partitionMetrics {
 				out <- prometheus.MustNewConstMetric(m.desc, m.kind, m.value(replica{p, status.ID}), t.Name, strconv.Itoa(p.Index))
+			}
+			for _, state := range broker.ReplicaStates {
+				out <- prometheus.MustNewConstMetric(partitionState, gauge, oneIf(p.State == state), t.Name, strconv.Itoa(p.Index), state)
 			}
 		}
 	}

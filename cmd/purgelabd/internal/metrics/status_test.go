@@ -2,8 +2,10 @@ package metrics
 
 import (
 	"errors"
+	"fmt"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,7 +20,7 @@ func TestStatusIsExported(t *testing.T) {
 		ID: 2, Ready: true, Controller: 1, Nodes: []broker.Node{{Connected: true}, {Connected: true}, {}},
 		SnapshotsInstalled: 3, Restarts: 4, TransferFailures: 5, Removal: engine.Removal{Bytes: 6, Err: errors.New("failed")},
 		Topics: []broker.Topic{{Name: "t", Partitions: []broker.Partition{
-			{Index: 7, Leader: 1, Outage: "down", Start: 8, End: 9, Applied: 10, Committed: 11, Removal: engine.Removal{Bytes: 12, Failures: 13}},
+			{Index: 7, State: broker.Joining, Leader: 1, Outage: "down", Start: 8, End: 9, Applied: 10, Committed: 11, Removal: engine.Removal{Bytes: 12, Failures: 13}},
 		}}},
 	}
 	status.Space.Spare, status.Space.Reserve = -14, 1
@@ -35,8 +37,14 @@ func TestStatusIsExported(t *testing.T) {
 			require.Contains(t, string(page), "`"+sample[:strings.IndexAny(sample, "{ ")]+"`")
 		}
 	}
+	for _, state := range broker.ReplicaStates {
+		sample := fmt.Sprintf(`partition_state{partition="7",state=%q,topic="t"} %v`, state, oneIf(state == broker.Joining))
+		require.Contains(t, got, sample)
+		require.Contains(t, string(page), "| `"+state+"` |")
+		got = slices.DeleteFunc(got, func(s string) bool { return s == sample })
+	}
 	require.ElementsMatch(t, []string{
-		"ready 1", "is_controller 0", "connected_nodes 2", "transfers_total 3", "replica_restarts_total 4", "transfer_failures_total 5",
+		"ready 0", "is_controller 0", "connected_nodes 2", "transfers_total 3", "replica_restarts_total 4", "transfer_failures_total 5",
 		"removal_pending_bytes 6", "removal_failing 1", "disk_spare_bytes -14", "request_memory_bytes 15", `build_info{version="v"} 1`,
 		"partition_is_leader 0", "partition_has_leader 1", "partition_failed 1", "partition_start_offset 8", "partition_end_offset 9",
 		"partition_applied_op 10", "partition_committed_op 11", "partition_removal_pending_bytes 12", "partition_removal_failures_total 13",

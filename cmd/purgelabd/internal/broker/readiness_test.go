@@ -1,0 +1,41 @@
+package broker
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+func TestCatchUp(t *testing.T) {
+	var c catchUp
+	for i, x := range []struct {
+		member             uint64
+		leader             int
+		applied, committed op.Number
+		reached            bool
+	}{
+		{1, 0, 5, 5, false}, {1, 0, 5, 5, false}, // without a leader the replica cannot know what it lacks
+		{1, 2, 5, 90, false}, {1, 2, 80, 100, false},
+		{1, 2, 100, 110, true}, {1, 0, 100, 110, true}, // an election does not undo it
+		{2, 2, 110, 110, false}, {2, 2, 110, 110, true},
+	} {
+		v := replica.View{Member: x.member, Leader: x.leader, LeaderCommitted: x.committed}
+		v.Facts.Applied = x.applied
+		c.look(&v)
+		require.Equal(t, x.reached, c.reached(&v), "look %d", i)
+	}
+}
+
+func TestOnlyServingReplicasAreReady(t *testing.T) {
+	for _, state := range ReplicaStates {
+		s := Status{Topics: []Topic{{Name: "t", Partitions: []Partition{{State: Serving}, {Index: 1, State: state}}}}}
+		if state == Serving {
+			require.NoError(t, s.CheckReplicas())
+		} else {
+			require.ErrorContains(t, s.CheckReplicas(), `partition 1 of topic "t" is `+state)
+		}
+	}
+}
