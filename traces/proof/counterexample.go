@@ -14,7 +14,8 @@ import (
 type Counterexample struct {
 	Constants []Binding `json:"constants"`
 	State     []Binding `json:"state"`
-	// Action, Arguments and Next are empty if the state itself is the violation.
+	// Action, Arguments and Next are empty if the state itself is the violation. Next is also empty
+	// if the action is not well defined.
 	Action    string    `json:"action,omitempty"`
 	Arguments []Binding `json:"arguments,omitempty"` // the variables of the \E around the action
 	Next      []Binding `json:"next,omitempty"`
@@ -38,7 +39,7 @@ func newCounterexample(step string, e *smt.Example) *Counterexample {
 		Constants: bindings(e.Constants), State: bindings(e.State), Arguments: bindings(e.Arguments), Next: bindings(e.Next),
 		Line: e.Violated.Line, Formula: e.Violated.Text,
 	}
-	if len(e.Next) > 0 {
+	if len(e.Next)+len(e.Arguments) > 0 {
 		c.Action = step
 	}
 	return c
@@ -76,6 +77,9 @@ func (c *Counterexample) String() string {
 		if len(c.Arguments) > 0 {
 			action += " with " + strings.Join(equations(c.Arguments), ", ")
 		}
+		section("action", action)
+	}
+	if len(c.Next) > 0 {
 		var changes []string
 		for _, change := range tlc.Diff(stepOf(c.State), stepOf(c.Next)) {
 			changes = append(changes, change.String())
@@ -83,7 +87,6 @@ func (c *Counterexample) String() string {
 		if changes == nil {
 			changes = []string{"the same"}
 		}
-		section("action", action)
 		section("next state", changes...)
 	}
 	section("false", fmt.Sprintf("line %d: %s", c.Line, c.Formula))

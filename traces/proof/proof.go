@@ -8,6 +8,7 @@
 package proof
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,7 +44,7 @@ func Load(ctx context.Context, tool tlc.Tool, file string) (*Module, error) {
 	if err == nil {
 		p, err = smt.Translate(parsed)
 	}
-	if errors.Is(err, sany.ErrInvalid) || errors.Is(err, smt.ErrUnsupported) {
+	if errors.Is(err, sany.ErrInvalid) || errors.Is(err, sany.ErrUnsupported) || errors.Is(err, smt.ErrUnsupported) {
 		return nil, fmt.Errorf("%w %s: %w", ErrInput, file, err)
 	} else if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
@@ -53,7 +54,8 @@ func Load(ctx context.Context, tool tlc.Tool, file string) (*Module, error) {
 
 // Steps returns the names of the steps of the proof. "Init" shows that the initial states satisfy the
 // invariant Inv, and "Inv" shows that the invariant implies the theorems. One step for each action,
-// and the step "stuttering", show that Inv is preserved.
+// and the step "stuttering", show that Inv is preserved. If the assumptions apply a function, a first
+// step "ASSUME" shows that they stay inside its domain.
 func (m *Module) Steps() []string {
 	var names []string
 	for _, s := range m.proof.Steps {
@@ -78,7 +80,8 @@ type Result struct {
 	Verdict     tlc.Verdict `json:"verdict"`
 	Obligations int         `json:"obligations"`
 	Proved      int         `json:"proved"`
-	// Property is the conjunct of Inv or of a theorem that was refuted or is undecided.
+	// Property is the conjunct of Inv or of a theorem that was refuted or is undecided, or
+	// "well-definedness".
 	Property string `json:"property,omitempty"`
 	Problem  string `json:"problem,omitempty"` // one line, unless the verdict is Pass
 	// Counterexample is nil if the step has not failed, or only large or infinite states show it.
@@ -140,7 +143,7 @@ func (m *Module) proveStep(ctx context.Context, z Z3, step *smt.Step, timeout ti
 			r.Property, r.Problem = goal.Name, fmt.Sprintf("%s is neither proved nor refuted: %v", goal.Name, err)
 			return r
 		case refuted:
-			r.Verdict, r.Property, r.Problem = tlc.Fail, goal.Name, refutation(step.Name, goal.Name)
+			r.Verdict, r.Property, r.Problem = tlc.Fail, goal.Name, refutation(step.Name, goal)
 			r.Counterexample = newCounterexample(step.Name, example)
 			return r
 		}
@@ -157,14 +160,18 @@ func (m *Module) proveStep(ctx context.Context, z Z3, step *smt.Step, timeout ti
 	return r
 }
 
-func refutation(step, goal string) string {
-	switch step {
-	case smt.StepInit:
-		return "an initial state violates " + goal
-	case smt.StepInv:
-		return "Inv does not imply " + goal
+func refutation(step string, goal *smt.Goal) string {
+	switch {
+	case step == smt.StepInit && goal.Fault == "":
+		return "an initial state violates " + goal.Name
+	case step == smt.StepInit || step == smt.StepAssume:
+		return step + " " + goal.Fault
+	case step == smt.StepInv && goal.Fault == "":
+		return "Inv does not imply " + goal.Name
+	case step == smt.StepInv:
+		return fmt.Sprintf("Inv or a theorem %s, in a state that satisfies Inv", goal.Fault)
 	}
-	return fmt.Sprintf("%s violates %s, from a state that satisfies Inv", step, goal)
+	return fmt.Sprintf("%s %s, from a state that satisfies Inv", step, cmp.Or(goal.Fault, "violates "+goal.Name))
 }
 
 func contradiction(step string) string {

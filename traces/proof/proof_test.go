@@ -73,7 +73,12 @@ func problems(results []Result) (all []string) {
 }
 
 func TestFailures(t *testing.T) {
-	const nothing = "fail: contradictory premise: "
+	const (
+		nothing = "fail: contradictory premise: "
+		from    = ", from a state that satisfies Inv"
+		applies = " applies a function outside its domain"
+		outside = "fail: Inv or a theorem" + applies + ", in a state that satisfies Inv"
+	)
 	for i, c := range []struct {
 		name  string
 		edits []string
@@ -88,10 +93,20 @@ func TestFailures(t *testing.T) {
 		{"a wrong initial state", []string{"Init == n = 0", "Init == n = 1"}, []string{"fail: an initial state violates Below"}},
 		{"a false theorem", []string{"past[i] < Limit", "past[i] < Limit - 1"}, []string{"fail: Inv does not imply Safe"}},
 		{"a false step theorem", []string{"n' > n]", "n' > n + 1]"}, []string{"fail: Add violates n' > n + 1, from a state that satisfies Inv"}},
-		{"a variable that stuttering may change", []string{"_<<n, past>>", "_n"}, []string{"fail: stuttering violates TypeOK, from a state that satisfies Inv"}},
-		{"a variable that an action leaves open", []string{` /\ past' = Append(past, n)`, ""}, []string{"fail: Add violates TypeOK, from a state that satisfies Inv"}},
-		{"a value outside the domain", []string{"Safe == ", `Safe == [i \in {1} |-> 0][2] = 0 /\ `}, []string{"fail: Inv does not imply Safe"}},
-		{"an element beyond the end", []string{"Safe == ", `Safe == Append(past, 0)[0] >= 0 /\ `}, []string{"fail: Inv does not imply Safe"}},
+		{"a variable that stuttering may change", []string{"_<<n, past>>", "_n"}, []string{"fail: stuttering does not assign past'" + from}},
+		{"a variable that an action leaves open", []string{` /\ past' = Append(past, n)`, ""}, []string{"fail: Add does not assign past'" + from}},
+		{"a variable that one alternative leaves open", []string{"n' = n + k", `(n' = n + k \/ n = 5)`}, []string{"fail: Add does not assign n'" + from}},
+		{"a variable that Init leaves open", []string{"Init == n = 0", "Init == TRUE"}, []string{"fail: Init does not assign n"}},
+		{"a variable that is read too early", []string{"n + k <= Limit", "n' <= Limit"}, []string{"fail: Add reads n' before assigning it" + from}},
+		{"a value outside the domain", []string{"Safe == ", `Safe == [i \in {1} |-> 0][2] \in Int /\ `}, []string{outside}},
+		{"an element beyond the end", []string{"Safe == ", `Safe == past[1] \in Int /\ `}, []string{outside}},
+		{"a subsequence beyond the end", []string{"Safe == ", `Safe == Len(SubSeq(past, 1, 2)) = 2 /\ `}, []string{outside}},
+		{"an invariant outside the domain", []string{"Inv == ", `Inv == past[0] \in Int /\ `}, []string{outside}},
+		{"an action outside the domain", []string{"Append(past, n)", "Append(past, past[1])"}, []string{"fail: Add" + applies + from}},
+		{"an alternative that an earlier one hides", []string{"n' = n + k", `(n' \in Int \/ n' = past[0]) /\ n' = n + k`}, []string{"fail: Add" + applies + from}},
+		{"a set of arguments outside the domain", []string{"{1, 2}", `{1, 2} \ {past[1]}`}, []string{"fail: Add" + applies + from}},
+		{"a step theorem outside the domain", []string{"n' > n]", `past[1] \in Int]`}, []string{"fail: Add makes a theorem apply a function outside its domain" + from}},
+		{"an assumption outside the domain", []string{`Limit \in Nat`, `Limit \in Nat /\ <<1>>[Limit] = 1`}, []string{"fail: ASSUME" + applies}},
 		{"a bug in large states only", []string{"n + k <= Limit", `(n + k <= Limit \/ Len(past) > 1000)`}, []string{"fail: Add violates Below, from a state that satisfies Inv"}},
 	} {
 		if testing.Short() && i > 0 {
@@ -109,7 +124,7 @@ func TestFailures(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	tool, _ := tools(t)
 	for i, c := range []struct{ old, new, want string }{
-		{"n <= Limit\n", "n <= CHOOSE x \\in Nat : TRUE\n", "line 11: $BoundedChoose is not supported, in CHOOSE x \\in Nat : TRUE"},
+		{"n <= Limit\n", "n <= CHOOSE x \\in Nat : TRUE\n", "line 11: CHOOSE is not supported, in CHOOSE x \\in Nat : TRUE"},
 		{"n <= Limit\n", "n <= Limitt\n", "Unknown operator: `Limitt'"},
 		{"n <= Limit\n", "n <= \n", "syntax error: "},
 		{"n <= Limit\n", "n * n <= Limit\n", "* is not supported"},
@@ -117,6 +132,18 @@ func TestRefusals(t *testing.T) {
 		{"n <= Limit\n", "n' <= Limit\n", "Inv must be a state predicate"},
 		{"n <= Limit\n", "\\A s \\in SUBSET Nat : n \\in s\n", "cannot quantify over values that contain a set"},
 		{"Below == n <= Limit", "RECURSIVE R(_)\nR(x) == R(x)\nBelow == R(n)", "RECURSIVE R is not supported"},
+		{"n <= Limit\n", "\\A x \\in {} : CASE x -> x\n", "line 11: CASE is not supported"},
+		{"n <= Limit\n", "\\A x : x = x\n", `\A without a set is not supported`},
+		{"n <= Limit\n", "n \\in {x + 1 : x \\in Nat}\n", `{e : x \in S} is not supported`},
+		{"n <= Limit\n", "bound:: n <= Limit\n", "a label is not supported"},
+		{"n <= Limit\n", "TypeOK!1\n", "a subexpression selected with ! is not supported"},
+		{"n <= Limit\n", "LET N == INSTANCE Naturals IN \\A x \\in N!Nat : x = 7\n", "INSTANCE is not supported"},
+		{"n <= Limit\n", "LET Twice(F(_)) == F(F(n)) IN Twice(LAMBDA x : x) = n\n", "the operator parameter F is not supported"},
+		{"n <= Limit\n", "LET f[x \\in Nat] == f[x] IN f[0] = 0\n", "a recursive function is not supported"},
+		{"n <= Limit\n", "\"\xe8\" = \"\xe9\"\n", "a string that is not UTF-8 is not supported"},
+		{"n <= Limit\n", "[a |-> <<{1}>>] \\notin {[a |-> <<{TRUE}>>]}\n", "found an integer where a Boolean is needed"},
+		{"n <= Limit\n", "[[a |-> 1] EXCEPT " + strings.Repeat("!.a = @ + @, ", 40) + "!.a = @].a = 0\n", "a formula expands to more than"},
+		{"Seq(Nat)", "Seq({})", "does not give the type of past"},
 		{"Sequences\n", "Sequences, Mine\n", "Cannot find source file for module Mine"},
 		{"Sequences\n", "Sequences, FiniteSets\nASSUME Cardinality({}) = 0\n", "Cardinality of module FiniteSets is not supported"},
 		{` /\ past \in Seq(Nat)`, "", `TypeOK must have a conjunct past \in S`},
@@ -134,6 +161,45 @@ func TestRefusals(t *testing.T) {
 		require.ErrorIs(t, err, ErrInput, c.new)
 		require.ErrorContains(t, err, c.want)
 	}
+}
+
+// Each of these modules has a false theorem, which a translation that trusts its types would prove.
+func TestFalseTheorems(t *testing.T) {
+	tool, z3 := tools(t)
+	for i, c := range []struct{ name, want string }{
+		{"Submodule", "line 13: a second module in the file is not supported"},
+		{"NestedFieldTypo", "line 9: found a record with the fields generation where gen are needed"},
+		{"LocalInstance", "line 2: INSTANCE is not supported"},
+		{"NamedInstance", "line 2: INSTANCE is not supported"},
+		{"StringIsInt", "found a string where an integer is needed"},
+		{"BoolIsInt", "found a Boolean where an integer is needed"},
+		{"ConstantInTypeOK", `an ASSUME must have a conjunct C \in S`},
+		{"OpenVariable", "fail: Next does not assign y'"},
+		{"SelfReference", "fail: Next reads x' before assigning it"},
+	} {
+		if testing.Short() && i > 0 {
+			continue
+		}
+		m, err := Load(t.Context(), tool, "testdata/false/"+c.name+".tla")
+		if err != nil {
+			require.ErrorIs(t, err, ErrInput)
+			require.ErrorContains(t, err, c.want)
+			continue
+		}
+		require.Contains(t, strings.Join(problems(m.Prove(t.Context(), z3, Options{})), "\n"), c.want)
+	}
+}
+
+// The order of evaluation guards an application, and strings keep their characters.
+func TestWellDefined(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts Java")
+	}
+	m, z3 := load(t, edited(t, counter,
+		"Safe == ", `Safe == "é" # "è" /\ (past = <<>> \/ past[1] >= 0) /\ [past EXCEPT ![0] = past[0]] = past /\ `,
+		"n' = n + k", "(IF n >= 0 THEN n' = n + k ELSE FALSE)",
+		`Limit \in Nat`, `Limit > 0 /\ Limit \in Nat /\ <<1>>[1] = 1`))
+	require.Empty(t, problems(m.Prove(t.Context(), z3, Options{})))
 }
 
 func script(t *testing.T, name, body string) string {

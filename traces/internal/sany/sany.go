@@ -34,7 +34,7 @@ type Kind int
 
 const (
 	// Unknown is syntax that this package does not convert, such as a label or a LAMBDA, or
-	// an operator of a module other than Naturals, Integers and Sequences.
+	// an operator of a module other than Naturals, Integers and Sequences. The name describes it.
 	Unknown Kind = iota
 	// Builtin is an operator of TLA+ itself, or of Naturals, Integers or Sequences.
 	Builtin
@@ -83,8 +83,12 @@ func (e *Expr) Is(names ...string) bool {
 	return false
 }
 
-// ErrInvalid marks a file that cannot be read, or is not a self-contained TLA+ module.
-var ErrInvalid = errors.New("not a valid module")
+var (
+	// ErrInvalid marks a file that cannot be read, or is not a self-contained TLA+ module.
+	ErrInvalid = errors.New("not a valid module")
+	// ErrUnsupported marks a file with an INSTANCE or a second module, which a Module cannot hold.
+	ErrUnsupported = errors.New("is not supported")
+)
 
 // Parse parses the TLA+ module in a file. The module may extend only the standard modules. SANY reads
 // a copy of the file in an empty directory, so that no neighbouring file can redefine them.
@@ -97,6 +101,10 @@ func Parse(ctx context.Context, tool tlc.Tool, file string) (*Module, error) {
 	if header == nil {
 		return nil, fmt.Errorf("%w: no line of the form ---- MODULE Name ----", ErrInvalid)
 	}
+	// SANY's output omits a submodule with all its theorems, so only the text shows that there is one.
+	if starts := moduleStart.FindAllIndex(source, 2); len(starts) > 1 {
+		return nil, fmt.Errorf("line %d: a second module in the file %w", 1+bytes.Count(source[:starts[1][0]], []byte("\n")), ErrUnsupported)
+	}
 	dir, err := os.MkdirTemp("", "purgelab-sany-")
 	if err != nil {
 		return nil, err
@@ -108,7 +116,7 @@ func Parse(ctx context.Context, tool tlc.Tool, file string) (*Module, error) {
 		return nil, err
 	}
 	// SANY unpacks the standard modules into java.io.tmpdir. Without -o it downloads a schema.
-	java := []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djava.io.tmpdir=" + dir, "-cp", tool.Jar}
+	java := []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dfile.encoding=UTF-8", "-Djava.io.tmpdir=" + dir, "-cp", tool.Jar}
 	cmd := exec.CommandContext(ctx, tool.Java, append(java, "tla2sany.xml.XMLExporter", "-o", name)...)
 	var log bytes.Buffer
 	cmd.Dir, cmd.Stderr = dir, &log
@@ -132,6 +140,7 @@ func Parse(ctx context.Context, tool tlc.Tool, file string) (*Module, error) {
 }
 
 var (
+	moduleStart  = regexp.MustCompile(`----[ \t]*MODULE`)
 	moduleHeader = regexp.MustCompile(`----\s*MODULE\s+(\w+)`)
 	// SANY exports a tree and exits with 0 even after some semantic errors.
 	complaint = regexp.MustCompile(`\*\*\* ?(Errors|Abort messages|Parse Error)|Lexical error|Fatal errors`)

@@ -1,11 +1,13 @@
 package sany
 
 import (
+	"cmp"
 	"encoding/xml"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // element is a node of the XML that SANY exports.
@@ -70,12 +72,29 @@ func convert(text []byte, source string) (*Module, error) {
 	for _, e := range root.all("context", "entry") {
 		c.entries[e.first("UID").Text] = e.last()
 	}
+	// An instance's operators have the bodies in TLC's jar, which are placeholders: a < b is a = b.
+	if e := c.instance(&root); e != nil {
+		return nil, fmt.Errorf("line %d: INSTANCE %w; name Naturals, Integers and Sequences in EXTENDS", e.number("location", "line", "begin"), ErrUnsupported)
+	}
 	for _, node := range root.all("context", "entry", "ModuleNode") {
 		if node.first("uniquename").Text == c.module {
 			return c.members(node), nil
 		}
 	}
 	return nil, fmt.Errorf("SANY's output lacks module %q", c.module)
+}
+
+// instance returns an INSTANCE of the module at or below e, or nil.
+func (c *converter) instance(e *element) *element {
+	if e.XMLName.Local == "InstanceNode" && c.own(e) {
+		return e
+	}
+	for _, child := range e.Children {
+		if found := c.instance(child); found != nil {
+			return found
+		}
+	}
+	return nil
 }
 
 func (c *converter) members(node *element) *Module {
@@ -126,9 +145,14 @@ func (c *converter) decl(ref *element) *Decl {
 		d.Kind = Parameter
 	case tag == "OpDeclNode" && e.number("arity") == 0:
 		d.Kind = map[int]Kind{2: Constant, 3: Variable}[e.number("kind")]
+	case tag == "FormalParamNode" || tag == "OpDeclNode":
+		d.Name = "the operator parameter " + d.Name
 	case tag != "UserDefinedOpKind":
+		d.Name = "the name of a theorem or assumption"
 	case len(e.all("recursive")) > 0:
 		d.Name = "RECURSIVE " + d.Name
+	case c.own(e) && !c.own(e.first("body").last()):
+		d.Name = "INSTANCE" // in a LET, where it leaves no other trace
 	case c.own(e):
 		d.Kind = Definition
 		for _, p := range e.all("params", "leibnizparam", "FormalParamNodeRef") {
@@ -152,6 +176,9 @@ func (c *converter) expr(e *element) *Expr {
 		x.Op = &Decl{Kind: Number, Name: e.first("IntValue").Text}
 	case "StringNode":
 		x.Op = &Decl{Kind: String, Name: e.first("StringValue").Text}
+		if strings.ContainsRune(x.Op.Name, utf8.RuneError) { // different bytes may have become equal
+			x.Op = &Decl{Name: "a string that is not UTF-8"}
+		}
 	case "AtNode":
 		x.Op = &Decl{Kind: Builtin, Name: "@"}
 	case "OpApplNode":
@@ -168,9 +195,17 @@ func (c *converter) expr(e *element) *Expr {
 			}
 		}
 	default:
-		x.Op = &Decl{Name: e.XMLName.Local}
+		x.Op = &Decl{Name: cmp.Or(unconverted[e.XMLName.Local], "this syntax")}
 	}
 	return x
+}
+
+// unconverted describes the nodes that become Unknown.
+var unconverted = map[string]string{
+	"AssumeProveNode": "ASSUME ... PROVE",
+	"DecimalNode":     "a decimal number",
+	"LabelNode":       "a label",
+	"OpArgNode":       "an operator as an argument",
 }
 
 // source returns the TLA+ source text of an element on one line, for error messages. SANY counts a

@@ -16,6 +16,7 @@ type action struct {
 	scope     scope
 	arguments []binding // the variables of the \E around the action
 	given     string    // the formula stating that each argument is in its set
+	sets      []Goal    // that those sets are well defined
 }
 
 // actions splits a TLA+ action into its alternatives, at each \/ and \E. A variable that \E binds
@@ -24,6 +25,7 @@ type action struct {
 func (t *translator) actions(a action) []action {
 	e := a.formula
 	defer locate(e)
+	t.count()
 	switch body := expand(e); {
 	case body.Is(`\lor`, "$DisjList"):
 		var all []action
@@ -32,14 +34,15 @@ func (t *translator) actions(a action) []action {
 		}
 		return all
 	case body.Is("$BoundedExists"):
-		for _, b := range body.Bounds {
-			from := t.eval(b.Set, a.scope)
-			x := t.arbitrary(memberOf(from), t.newName(), nil)
-			a.scope, a.given = a.scope.with(b.Name, x), and(a.given, from.has(x))
-			a.arguments = append(slices.Clone(a.arguments), binding{b.Name.Name, x, b.Set})
+		defined := a.definedness(t)
+		bound, inner, member := defined.choose(body.Bounds, a.scope, a.given)
+		if bound == nil {
+			refuse("the set is always empty, in %s", body.Text)
 		}
-		a.formula = body.Args[0]
-		return t.actions(a)
+		return t.actions(action{
+			formula: body.Args[0], scope: inner, arguments: slices.Concat(a.arguments, bound),
+			given: and(a.given, member), sets: defined.found,
+		})
 	}
 	if a.name = fmt.Sprintf("line %d", e.Line); e.Op.Kind == sany.Definition {
 		a.name = e.Op.Name
@@ -47,73 +50,71 @@ func (t *translator) actions(a action) []action {
 	return []action{a}
 }
 
-// step returns the proof obligations of one TLA+ action. From a state that satisfies the inductive
-// invariant Inv, the action must preserve Inv and satisfy the module's action properties. The last
-// parameter holds those properties, each of the form [F]_v.
-//
-// If the action implies x' = e, step substitutes e for x' in the obligations. This spares the solver
-// reasoning about the equality of functions. It also makes a conjunct of Inv whose variables are
-// unchanged identical to one of the premises.
-func (t *translator) step(a action, holds []string, inv *sany.Expr, stepwise []*sany.Expr) *Step {
-	unknown := t.next
-	defer func() { t.next = unknown }()
-	next := maps.Clone(unknown)
-	maps.Copy(next, t.assignments(a.formula, a.scope))
-	t.next = next
+// definedness returns a collection that starts with the conditions of the sets around a.
+func (a action) definedness(t *translator) *definedness {
+	d := &definedness{t: t, found: slices.Clone(a.sets)}
+	for i := range d.found {
+		d.found[i].Conjuncts = slices.Clone(d.found[i].Conjuncts)
+	}
+	return d
+}
 
-	s := &Step{Name: a.name, arguments: a.arguments, next: next}
-	s.premise = and(and(holds...), a.given, t.eval(a.formula, a.scope).bool())
+// initialStep returns the obligations that Init is well defined and implies Inv.
+func (p *Proof) initialStep(init, inv *sany.Expr) *Step {
+	empty := maps.Clone(p.now)
+	for _, x := range p.module.Variables {
+		empty[x] = slot{p.now[x].value, "false"}
+	}
+	defined := &definedness{t: p.t}
+	formula, now := defined.runAll(init, scope{now: empty}, "true", p.module.Variables)
+	return &Step{
+		Name: StepInit, now: now, premise: and(p.assumptions, formula),
+		Goals: append(defined.goals(p.assumptions), p.t.goals(inv, scope{now: now})...),
+	}
+}
+
+// invariantStep returns the obligations that Inv, whose conjuncts are the formulas holds, is well
+// defined and implies the state predicates in always.
+func (p *Proof) invariantStep(holds []string, inv *sany.Expr, always []*sany.Expr) *Step {
+	s, defined := scope{now: p.now}, &definedness{t: p.t}
+	defined.require(inv, s, "true")
+	var goals []Goal
+	for _, property := range always {
+		defined.require(property, s, "true")
+		goals = append(goals, p.t.goals(property, s)...)
+	}
+	return &Step{
+		Name: StepInv, now: p.now, premise: and(p.assumptions, and(holds...)),
+		Goals: append(defined.goals(""), markGiven(goals, holds)...),
+	}
+}
+
+// actionStep returns the proof obligations of one TLA+ action. From a state that satisfies the
+// inductive invariant Inv, the action must be well defined, preserve Inv and satisfy the module's action
+// properties. The last parameter holds those properties, each of the form [F]_v.
+func (p *Proof) actionStep(a action, holds []string, inv *sany.Expr, stepwise []*sany.Expr) *Step {
+	t, before := p.t, and(p.assumptions, and(holds...))
+	defined := a.definedness(t)
+	formula, next := defined.runAll(a.formula, a.scope, a.given, p.module.Variables)
+	step := &Step{
+		Name: a.name, arguments: a.arguments, now: p.now, next: next,
+		premise: and(before, a.given, formula), Goals: defined.goals(before),
+	}
+
+	s := scope{now: p.now, next: next}
+	defined = &definedness{t: t}
+	var goals []Goal
 	for _, claim := range stepwise {
-		f := claim.Args[0]
-		term := or(t.eval(f, scope{}).bool(), t.unchanged(claim.Args[1], scope{}))
-		s.Goals = append(s.Goals, Goal{Name: f.Text, Conjuncts: []Conjunct{{expand(f).Line, expand(f).Text, term}}})
+		f, subscript := claim.Args[0], claim.Args[1]
+		same := t.unchanged(subscript, s)
+		defined.require(subscript, s, "true")
+		defined.require(subscript, s.prime(), "true")
+		defined.require(f, s, not(same))
+		goals = append(goals, Goal{Name: f.Text, Conjuncts: []Conjunct{{expand(f).Line, expand(f).Text, or(t.eval(f, s).bool(), same)}}})
 	}
-	s.Goals = append(s.Goals, markGiven(t.goals(inv, scope{primed: true}), holds)...)
-	return s
-}
-
-// assignments returns the value that each primed variable must have if the formula e is true, as in
-// x' = 1. The result may be incomplete.
-func (t *translator) assignments(e *sany.Expr, s scope) map[*sany.Decl]value {
-	defer locate(e)
-	t.count()
-	found := map[*sany.Decl]value{}
-	switch {
-	case e.Op.Kind == sany.Definition:
-		return t.assignments(e.Op.Body, t.enter(e, s))
-	case e.Is(`\land`, "$ConjList"):
-		for _, arg := range e.Args {
-			maps.Copy(found, t.assignments(arg, s))
-		}
-	case e.Is("$IfThenElse"):
-		c, then, otherwise := t.eval(e.Args[0], s).bool(), t.assignments(e.Args[1], s), t.assignments(e.Args[2], s)
-		for x, a := range then {
-			if b, ok := otherwise[x]; ok {
-				found[x] = ite(c, a, b)
-			}
-		}
-	case e.Is("=") && e.Args[0].Is("'") && e.Args[0].Args[0].Op.Kind == sany.Variable:
-		// ite checks that the value has x's shape, and gives that shape to {} and <<>>.
-		x := e.Args[0].Args[0].Op
-		found[x] = ite("true", t.eval(e.Args[1], s), t.now[x])
-	case e.Is("UNCHANGED"):
-		for _, x := range variables(e.Args[0]) {
-			found[x] = t.now[x]
-		}
+	for i := range defined.found {
+		defined.found[i].Fault = "makes a theorem apply a function outside its domain"
 	}
-	return found
-}
-
-// variables returns the variables that are elements of a tuple, which may be nested.
-func variables(e *sany.Expr) []*sany.Decl {
-	if e = expand(e); e.Op.Kind == sany.Variable {
-		return []*sany.Decl{e.Op}
-	}
-	var all []*sany.Decl
-	if e.Is("$Tuple") {
-		for _, arg := range e.Args {
-			all = append(all, variables(arg)...)
-		}
-	}
-	return all
+	step.Goals = slices.Concat(step.Goals, defined.goals(""), goals, markGiven(t.goals(inv, s.prime()), holds))
+	return step
 }

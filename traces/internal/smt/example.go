@@ -48,13 +48,16 @@ func (p *Proof) Search(s *Step, g *Goal, b Bounds) (_ *Search, err error) {
 	before.declared = maps.Clone(before.declared)
 	defer func(steps int) { p.t.logic, p.t.steps = before, steps }(p.t.steps)
 
-	f := &finite{logic: &p.t.logic, Bounds: b, facts: []string{p.assumptions, s.premise}}
-	constants := f.bindings(named(p.module.Constants, p.t.now))
-	state := f.bindings(named(p.module.Variables, p.t.now))
-	arguments, next := f.bindings(s.arguments), f.bindings(nil)
-	if s.next != nil {
-		next = f.bindings(named(p.module.Variables, s.next))
+	premise, now, after := s.premise, s.now, s.next
+	if g != nil && g.premise != "" { // the step has not been taken
+		if premise, after = g.premise, nil; s.Name == StepInit {
+			now = nil
+		}
 	}
+	f := &finite{logic: &p.t.logic, Bounds: b, facts: []string{premise}}
+	constants := f.bindings(named(p.module.Constants, p.now))
+	state := f.bindings(named(p.module.Variables, now))
+	arguments, next := f.bindings(s.arguments), f.bindings(named(p.module.Variables, after))
 	violated := f.violation(g)
 	return &Search{f, slices.Clone(f.decls), func() Example { return Example{violated(), constants(), state(), arguments(), next()} }}, nil
 }
@@ -90,10 +93,12 @@ func (s *Search) Check(values []string) (Example, string, error) {
 	return s.example(), script(s.decls, facts...), nil
 }
 
-func named(decls []*sany.Decl, state map[*sany.Decl]value) []binding {
+func named(decls []*sany.Decl, in state) []binding {
 	var all []binding
 	for _, d := range decls {
-		all = append(all, binding{name: d.Name, value: state[d]})
+		if v, ok := in[d]; ok {
+			all = append(all, binding{name: d.Name, value: v.value})
+		}
 	}
 	return all
 }
@@ -109,7 +114,12 @@ type finite struct {
 	output []string // their values
 }
 
-func (f *finite) ask(term string) func() string {
+// ask returns a callback for the value of a term of type t in the solver's model.
+func (f *finite) ask(t *typ, term string) func() string {
+	if strings.Contains(term, "(forall ") { // the solver evaluates no quantifier, so a constant names the term
+		name := f.fresh(t).term
+		f.facts, term = append(f.facts, call("=", name, term)), name
+	}
 	i := len(f.terms)
 	f.terms = append(f.terms, term)
 	return func() string { return strings.NewReplacer("(", "", ")", "", " ", "").Replace(f.output[i]) }
@@ -125,7 +135,7 @@ func (f *finite) violation(g *Goal) func() Conjunct {
 	var set []func() string
 	for _, c := range g.Conjuncts {
 		flag := f.symbol(f.newName(), nil, "Bool")
-		flags, set = append(flags, flag), append(set, f.ask(flag))
+		flags, set = append(flags, flag), append(set, f.ask(typeBool, flag))
 		f.facts = append(f.facts, implies(flag, not(c.term)))
 	}
 	f.facts = append(f.facts, or(flags...))
@@ -158,7 +168,7 @@ func (f *finite) value(v value, exists string) func() tlc.Value {
 	case kindRecord:
 		var fields []func() tlc.Value
 		for _, name := range v.names() {
-			fields = append(fields, f.value(v.fields[name], exists))
+			fields = append(fields, f.value(v.parts[name], exists))
 		}
 		return func() tlc.Value {
 			out := tlc.Value{Shape: tlc.Record}
@@ -174,7 +184,7 @@ func (f *finite) value(v value, exists string) func() tlc.Value {
 			f.facts = append(f.facts, implies(exists, call("<=", "(- 1)", v.term, strconv.Itoa(f.Size))))
 		}
 	}
-	result, known := f.ask(v.term), f.strings
+	result, known := f.ask(v.typ, v.term), f.strings
 	return func() tlc.Value {
 		text := result()
 		if i, err := strconv.Atoi(text); v.kind == kindString && err == nil && i >= 0 && i < len(known) {
@@ -191,7 +201,10 @@ func (f *finite) value(v value, exists string) func() tlc.Value {
 // candidates returns a short list of possible members for the set v, or for the domain of the
 // function or sequence v. Allowing no other members keeps a counterexample finite and small.
 func (f *finite) candidates(v value) (all []value) {
-	if v.kind != kindSequence && f.Small && v.member.kind == kindInt {
+	if v.key == nil || v.kind != kindSet && v.item == nil {
+		return nil
+	}
+	if v.kind != kindSequence && f.Small && v.key.kind == kindInt {
 		for n := -1; n <= f.Size; n++ {
 			all = append(all, number(n))
 		}
@@ -201,7 +214,7 @@ func (f *finite) candidates(v value) (all []value) {
 		if v.kind == kindSequence {
 			all = append(all, number(n))
 		} else {
-			all = append(all, f.arbitrary(*v.member, f.newName(), nil))
+			all = append(all, f.fresh(v.key))
 		}
 	}
 	return all
@@ -220,14 +233,14 @@ func (f *finite) collection(v value, exists string) func() tlc.Value {
 	for i := range candidates {
 		present := v.has(candidates[i])
 		key := f.value(candidates[i], and(exists, present))
-		if entries[i] = (entry{f.ask(present), key, key}); v.kind != kindSet {
+		if entries[i] = (entry{f.ask(typeBool, present), key, key}); v.kind != kindSet {
 			entries[i].item = f.value(v.at(candidates[i]), and(exists, present))
 		}
 	}
 	if v.kind == kindSequence {
 		f.facts = append(f.facts, implies(exists, call("<=", "0", v.term, strconv.Itoa(f.Size))))
 	} else {
-		f.facts = append(f.facts, implies(exists, f.all(set(v.member, v.has), func(x value) string {
+		f.facts = append(f.facts, implies(exists, f.all(set(v.key, v.has), func(x value) string {
 			var cases []string
 			for _, c := range candidates {
 				cases = append(cases, f.equal(x, c))

@@ -13,102 +13,128 @@ const maxSteps = 1_000_000
 // translator converts TLA+ expressions to symbolic values for the SMT solver.
 type translator struct {
 	logic
-	// now has the constants and variables, next the constants and primed variables.
-	now, next map[*sany.Decl]value
-	steps     int
+	steps int
 }
 
-// scope is the context in which a TLA+ expression is translated: the bound names, the value of
-// EXCEPT's @, and whether the expression is primed.
-type scope struct {
-	// names binds parameters by substitution, as TLA+ does: an argument is primed if its use is.
-	names  map[*sany.Decl]func(primed bool) value
-	old    *value // the value of @ in an EXCEPT
-	primed bool
+// state holds the constants and variables. It is never modified, because sets and functions read it
+// long after their creation.
+type state map[*sany.Decl]slot
+
+// slot is a constant or variable of a state that Init or an action may still be filling in.
+type slot struct {
+	value
+	// assigned is the formula under which the variable has a value. Otherwise value is unconstrained.
+	assigned string
 }
 
-func (s scope) bind(name *sany.Decl, v func(primed bool) value) scope {
-	names := map[*sany.Decl]func(bool) value{}
-	maps.Copy(names, s.names)
-	names[name], s.names = v, names
+func (s state) with(d *sany.Decl, v value) state {
+	s = maps.Clone(s)
+	s[d] = slot{v, "true"}
 	return s
 }
 
-func (s scope) with(name *sany.Decl, v value) scope {
-	return s.bind(name, func(bool) value { return v })
+// scope is the context in which a TLA+ expression is translated.
+type scope struct {
+	now, next state // next is nil outside actions
+	names     map[*sany.Decl]argument
+	old       *value // the value of @ in an EXCEPT
+	primed    bool
 }
+
+// argument is what a name is bound to: the value of a bound variable, or else the expression that was
+// passed for a parameter, with the scope of that call.
+type argument struct {
+	value value
+	expr  *sany.Expr
+	scope scope
+}
+
+func (s scope) bind(name *sany.Decl, a argument) scope {
+	names := map[*sany.Decl]argument{}
+	maps.Copy(names, s.names)
+	names[name], s.names = a, names
+	return s
+}
+
+func (s scope) with(name *sany.Decl, v value) scope { return s.bind(name, argument{value: v}) }
 
 // prime returns the context in which to translate a primed TLA+ expression e', whose variables refer
 // to the next state. It keeps the bound names. It forgets @, the old value in [f EXCEPT ![x] = @ +
 // 1], because that value belongs to the current state.
-func (s scope) prime() scope { return scope{names: s.names, primed: true} }
-
-// enter returns the scope in which to translate the body of the TLA+ operator that e calls. In that
-// scope, the operator's parameters are bound to e's arguments.
-func (t *translator) enter(e *sany.Expr, s scope) scope {
-	inner := scope{names: s.names, primed: s.primed}
-	for i, p := range e.Op.Params {
-		inner = inner.bind(p, func(primed bool) value {
-			if primed && !s.primed {
-				return t.eval(e.Args[i], s.prime())
-			}
-			return t.eval(e.Args[i], s)
-		})
+func (s scope) prime() scope {
+	if s.primed || s.next == nil {
+		refuse("a prime is not allowed here")
 	}
-	return inner
+	s.primed, s.old = true, nil
+	return s
+}
+
+// slot returns a constant or variable, from the next state if s is primed.
+func (s scope) slot(d *sany.Decl) slot {
+	from := s.now
+	if s.primed {
+		from = s.next
+	}
+	v, ok := from[d]
+	if !ok {
+		refuse("%s is used before an ASSUME or TypeOK gives its type", d.Name)
+	}
+	return v
+}
+
+// resolve follows definitions, parameters and primes to the expression that e stands for, and returns
+// it with its scope. Parameters are bound by substitution, as in TLA+: an argument is primed if its
+// use is.
+func (t *translator) resolve(e *sany.Expr, s scope) (*sany.Expr, scope) {
+	for {
+		t.count()
+		switch a := s.names[e.Op]; {
+		case e.Op.Kind == sany.Definition:
+			caller := s
+			for i, p := range e.Op.Params {
+				s = s.bind(p, argument{expr: e.Args[i], scope: caller})
+			}
+			e, s.old = e.Op.Body, nil
+		case a.expr != nil:
+			a.scope.now, a.scope.next = s.now, s.next // variables may have been assigned since the call
+			if s.primed && !a.scope.primed {
+				a.scope = a.scope.prime()
+			}
+			e, s = a.expr, a.scope
+		case e.Is("'"):
+			e, s = e.Args[0], s.prime()
+		default:
+			return e, s
+		}
+	}
 }
 
 func (t *translator) eval(e *sany.Expr, s scope) value {
 	defer locate(e)
-	t.count()
+	e, s = t.resolve(e, s)
+	defer locate(e)
 	switch e.Op.Kind {
 	case sany.Number:
 		return integer(e.Op.Name)
 	case sany.String:
 		return t.text(e.Op.Name)
 	case sany.Parameter:
-		return s.names[e.Op](s.primed)
-	case sany.Definition:
-		return t.eval(e.Op.Body, t.enter(e, s))
+		return s.names[e.Op].value
 	case sany.Constant, sany.Variable:
-		state := t.now
-		if s.primed {
-			state = t.next
-		}
-		v, ok := state[e.Op]
-		if !ok {
-			refuse("%s is used before an ASSUME or TypeOK gives its type", e.Op.Name)
-		}
-		return v
-	case sany.Builtin:
-		for _, group := range []func(operands) (value, bool){t.logical, t.arithmetic, t.sets, t.records, t.functions, t.sequences} {
-			if v, ok := group(operands{t, e, s}); ok {
-				return v
-			}
+		return s.slot(e.Op).value
+	}
+	for _, group := range []func(operands) (value, bool){t.logical, t.arithmetic, t.sets, t.records, t.functions, t.sequences} {
+		if v, ok := group(operands{t, e, s}); ok {
+			return v
 		}
 	}
-	refuse("%s is not supported, in %s", e.Op.Name, e.Text)
+	refuseOperator(e)
 	return value{}
 }
 
 func (t *translator) count() {
 	if t.steps++; t.steps > maxSteps {
 		refuse("the module expands to more than %d expressions", maxSteps)
-	}
-}
-
-// locate adds the line number of expression e to a translation error that has none yet. Such errors
-// are panics of type refusal, so locate must be deferred.
-func locate(e *sany.Expr) {
-	switch r := recover().(type) {
-	case nil:
-	case refusal:
-		if r.line == 0 {
-			r.line = e.Line
-		}
-		panic(r)
-	default:
-		panic(r)
 	}
 }
 
@@ -137,7 +163,7 @@ func (o operands) terms(f func(int) string) []string {
 // body as a function of that variable.
 func (o operands) binder() (value, func(value) value) {
 	if len(o.Bounds) != 1 {
-		refuse("only one bound variable is supported, in %s", o.Text)
+		refuse("a function of several arguments is not supported, in %s", o.Text)
 	}
 	b := o.Bounds[0]
 	return o.t.eval(b.Set, o.scope).is(kindSet), func(x value) value { return o.t.eval(o.Args[0], o.scope.with(b.Name, x)) }
@@ -161,11 +187,7 @@ func (o operands) forall(i int, negate bool) string {
 // unchanged translates UNCHANGED e. It handles each element of a tuple separately, because the
 // elements may have different types.
 func (t *translator) unchanged(e *sany.Expr, s scope) string {
-	t.count()
-	switch {
-	case e.Op.Kind == sany.Definition:
-		return t.unchanged(e.Op.Body, t.enter(e, s))
-	case e.Is("$Tuple"):
+	if e, s = t.resolve(e, s); e.Is("$Tuple") {
 		return and(operands{t, e, s}.terms(func(i int) string { return t.unchanged(e.Args[i], s) })...)
 	}
 	return t.equal(t.eval(e, s.prime()), t.eval(e, s))

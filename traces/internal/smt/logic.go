@@ -25,7 +25,7 @@ func (l *logic) text(s string) value {
 	if !slices.Contains(l.strings, s) {
 		l.strings = append(l.strings, s)
 	}
-	return value{kind: kindString, term: strconv.Itoa(slices.Index(l.strings, s))}
+	return value{typ: typeString, term: strconv.Itoa(slices.Index(l.strings, s))}
 }
 
 // symbol returns the SMT-LIB term (name args...), whose result has the given sort. The arguments
@@ -43,96 +43,81 @@ func (l *logic) symbol(name string, args []value, sort string) string {
 	return call(name, terms...)
 }
 
-// arbitrary returns an unconstrained symbolic value of the same type as the sample value shape. It
-// is built from uninterpreted SMT functions of args, so equal names and args give equal values.
-func (l *logic) arbitrary(shape value, name string, args []value) value {
-	with := func(x value) []value { return slices.Concat(args, x.like(*shape.member).scalars()) }
-	if shape.has != nil && (shape.member == nil || shape.kind != kindSet && shape.at == nil) {
-		refuse("the type of the elements of an empty set or sequence is not known here")
+// arbitrary returns an unconstrained symbolic value of type t. It is built from uninterpreted SMT
+// functions of args, so equal names and args give equal values.
+func (l *logic) arbitrary(t *typ, name string, args []value) value {
+	with := func(x value) []value { return slices.Concat(args, x.scalars()) }
+	at := func(x value) value { return l.arbitrary(t.item, name+"[]", with(x)) }
+	switch {
+	case t.kind == kindRecord:
+		return record(t.names(), func(f string) value { return l.arbitrary(t.fields[f], name+"."+f, args) })
+	case t.kind == kindSet:
+		return set(t.key, func(x value) string { return l.symbol(name, with(x), "Bool") })
+	case !t.collection():
+		return value{typ: t, term: l.symbol(name, args, t.sort())}
+	case t.item == nil:
+		return zero(t)
+	case t.kind == kindSequence:
+		return sequence(l.symbol(name+":len", args, "Int"), t.item, at)
 	}
-	var v value
-	switch shape.kind {
-	case kindRecord:
-		return shape.mapFields(func(f string, shape value) value { return l.arbitrary(shape, name+"."+f, args) })
-	case kindSet:
-		return set(shape.member, func(x value) string { return l.symbol(name, with(x), "Bool") })
-	case kindFunction:
-		v = function(l.arbitrary(shape.domain(), name+":domain", args), nil)
-	case kindSequence:
-		v = sequence(l.symbol(name+":len", args, "Int"), nil)
-	default:
-		return value{kind: shape.kind, term: l.symbol(name, args, shape.sort())}
-	}
-	element := shape.at(*shape.member)
-	v.free, v.at = true, func(x value) value { return l.arbitrary(element, name+"[]", with(x)) }
-	return v
+	return function(l.arbitrary(&typ{kind: kindSet, key: t.key}, name+":domain", args), t.item, at)
 }
 
-// apply translates the function application f[x]. TLA+ leaves the result unspecified if x is outside
-// the domain, so apply then returns an arbitrary value, on which no proof can depend.
-func (l *logic) apply(f, x value) value {
-	if f.is(kindFunction, kindSequence).at == nil {
-		refuse("the empty sequence has no elements")
-	}
-	inside := f.at(x)
-	if f.free {
-		return inside
-	}
-	return ite(f.has(x), inside, l.arbitrary(inside, l.newName(), slices.Clone(l.bound)))
-}
+// fresh returns an unconstrained value of type t that no other formula mentions.
+func (l *logic) fresh(t *typ) value { return l.arbitrary(t, l.newName(), nil) }
 
-// forall returns a formula which states that body holds for all values of the same type as shape. A
-// nil shape has no values, so the formula is then true.
-func (l *logic) forall(shape *value, body func(value) string) string {
-	if shape == nil {
+// forall returns a formula which states that body holds for all values of type t.
+func (l *logic) forall(t *typ, body func(value) string) string {
+	if t == nil {
 		return "true"
 	}
 	outer := len(l.bound)
 	var binders []string
-	var bind func(string, value) value
-	bind = func(_ string, shape value) value {
-		if shape.kind == kindRecord {
-			return shape.mapFields(bind)
+	var bind func(*typ) value
+	bind = func(t *typ) value {
+		if t.kind == kindRecord {
+			return record(t.names(), func(name string) value { return bind(t.fields[name]) })
 		}
-		if shape.has != nil {
-			refuse("cannot quantify over values that contain %s, except in a top-level \\E of the next-state action", shape.kind)
+		if t.collection() {
+			refuse("cannot quantify over values that contain %s, except in an \\E that chooses the next state", t.kind)
 		}
 		// Naming a variable by its depth gives equal formulas the same text.
-		x := value{kind: shape.kind, term: "q" + strconv.Itoa(len(l.bound))}
+		x := value{typ: t, term: "q" + strconv.Itoa(len(l.bound))}
 		l.bound, binders = append(l.bound, x), append(binders, call(x.term, x.sort()))
 		return x
 	}
-	formula := body(bind("", *shape))
+	formula := body(bind(t))
 	l.bound = l.bound[:outer]
 	return call("forall", "("+strings.Join(binders, " ")+")", formula)
 }
 
 // all translates the TLA+ formula \A x \in s : body.
 func (l *logic) all(s value, body func(value) string) string {
-	return l.forall(s.is(kindSet).member, func(x value) string { return implies(s.has(x), body(x)) })
+	return l.forall(s.is(kindSet).key, func(x value) string { return implies(s.has(x), body(x)) })
 }
 
 func (l *logic) subset(a, b value) string { return l.all(a, b.is(kindSet).has) }
 
 func (l *logic) equal(a, b value) string {
+	a, b = a.as(b.typ), b.as(a.typ)
 	pointwise := func(x value) string { return l.equal(a.at(x), b.at(x)) }
-	switch a.like(b).kind {
-	case kindRecord:
+	switch {
+	case a.kind == kindRecord:
 		var each []string
 		for _, f := range a.names() {
-			each = append(each, l.equal(a.fields[f], b.fields[f]))
+			each = append(each, l.equal(a.parts[f], b.parts[f]))
 		}
 		return and(each...)
-	case kindSet:
-		return l.forall(either(a.member, b.member), func(x value) string { return call("=", a.has(x), b.has(x)) })
-	case kindFunction:
-		return and(l.equal(a.domain(), b.domain()), l.all(a.domain(), pointwise))
-	case kindSequence:
-		if a.at != nil && b.at != nil {
-			return and(call("=", a.term, b.term), l.all(a.domain(), pointwise))
-		}
+	case a.kind == kindSet:
+		return l.forall(a.key, func(x value) string { return call("=", a.has(x), b.has(x)) })
+	case !a.collection():
+		return call("=", a.term, b.term)
+	case a.item == nil:
+		return "true" // both are empty
+	case a.kind == kindSequence:
+		return and(call("=", a.term, b.term), l.all(a.domain(), pointwise))
 	}
-	return call("=", a.term, b.term)
+	return and(l.equal(a.domain(), b.domain()), l.all(a.domain(), pointwise))
 }
 
 // into returns a formula which states that every element of the function or sequence f is in set s.

@@ -1,12 +1,12 @@
 package smt
 
 import (
-	"maps"
+	"slices"
 
 	"purgelab/traces/internal/sany"
 )
 
-// This file translates the supported operators. Each function handles one group of operators,
+// This file translates the operators that subset.go lists. Each function handles one group of operators,
 // and returns false for any other operator.
 
 func (t *translator) logical(o operands) (value, bool) {
@@ -36,8 +36,6 @@ func (t *translator) logical(o operands) (value, bool) {
 		term = not(o.forall(0, true))
 	case "UNCHANGED":
 		term = t.unchanged(o.Args[0], o.scope)
-	case "'":
-		return t.eval(o.Args[0], o.scope.prime()), true
 	case "$IfThenElse":
 		return ite(o.bool(0), o.value(1), o.value(2)), true
 	default:
@@ -59,8 +57,7 @@ func (t *translator) arithmetic(o operands) (value, bool) {
 func (t *translator) sets(o operands) (value, bool) {
 	switch o.Op.Name {
 	case "BOOLEAN":
-		member := boolean("true")
-		return set(&member, func(x value) string { x.is(kindBool); return "true" }), true
+		return set(typeBool, func(value) string { return "true" }), true
 	case "Int":
 		return integers(func(string) string { return "true" }), true
 	case "Nat":
@@ -69,29 +66,30 @@ func (t *translator) sets(o operands) (value, bool) {
 		low, high := o.int(0), o.int(1)
 		return integers(func(x string) string { return call("<=", low, x, high) }), true
 	case "$SetEnumerate":
-		var member *value
+		var key *typ
 		members := make([]value, len(o.Args))
 		for i := range members {
-			members[i], member = o.value(i), &members[0]
+			members[i] = o.value(i)
+			key = unify(members[i].typ, key)
 		}
-		return set(member, func(x value) string {
+		return set(key, func(x value) string {
 			return or(o.terms(func(i int) string { return t.equal(x, members[i]) })...)
 		}), true
 	case "$SubsetOf":
 		s, test := o.binder()
-		return set(s.member, func(x value) string { return and(s.has(x), test(x).bool()) }), true
+		return set(s.key, func(x value) string { return and(s.has(x), test(x).bool()) }), true
 	case "SUBSET":
 		s := o.set(0)
-		return set(&s, func(x value) string { return t.subset(x, s) }), true
+		return set(s.typ, func(x value) string { return t.subset(x, s) }), true
 	case `\union`:
 		a, b := o.set(0), o.set(1)
-		return set(either(a.member, b.member), func(x value) string { return or(a.has(x), b.has(x)) }), true
+		return set(unify(b.key, a.key), func(x value) string { return or(a.has(x), b.has(x)) }), true
 	case `\intersect`:
 		a, b := o.set(0), o.set(1)
-		return set(a.member, func(x value) string { return and(a.has(x), b.has(x)) }), true
+		return set(unify(b.key, a.key), func(x value) string { return and(a.has(x), b.has(x)) }), true
 	case `\`:
 		a, b := o.set(0), o.set(1)
-		return set(a.member, func(x value) string { return and(a.has(x), not(b.has(x))) }), true
+		return set(unify(b.key, a.key), func(x value) string { return and(a.has(x), not(b.has(x))) }), true
 	case `\in`:
 		return boolean(o.set(1).has(o.value(0))), true
 	case `\notin`:
@@ -104,11 +102,11 @@ func (t *translator) sets(o operands) (value, bool) {
 
 func (t *translator) records(o operands) (value, bool) {
 	pairs := func() value {
-		r := value{kind: kindRecord, fields: map[string]value{}}
+		var names []string
 		for _, pair := range o.Args {
-			r.fields[pair.Args[0].Op.Name] = t.eval(pair.Args[1], o.scope)
+			names = append(names, pair.Args[0].Op.Name)
 		}
-		return r
+		return record(names, func(name string) value { return t.eval(o.Args[slices.Index(names, name)].Args[1], o.scope) })
 	}
 	switch o.Op.Name {
 	case "$RcdConstructor":
@@ -116,12 +114,17 @@ func (t *translator) records(o operands) (value, bool) {
 	case "$RcdSelect":
 		return o.value(0).field(o.Args[1].Op.Name), true
 	case "$SetOfRcds":
-		sets := pairs()
-		member := sets.mapFields(func(_ string, s value) value { return memberOf(s) })
-		return set(&member, func(r value) string {
+		sets, key := pairs(), &typ{kind: kindRecord, fields: map[string]*typ{}}
+		for _, f := range sets.names() {
+			key.fields[f] = sets.parts[f].is(kindSet).key
+		}
+		if slices.ContainsFunc(key.names(), func(f string) bool { return key.fields[f] == nil }) {
+			return set(nil, nil), true
+		}
+		return set(key, func(r value) string {
 			var each []string
-			for _, f := range r.like(member).names() {
-				each = append(each, sets.fields[f].has(r.fields[f]))
+			for _, f := range key.names() {
+				each = append(each, sets.parts[f].has(r.parts[f]))
 			}
 			return and(each...)
 		}), true
@@ -129,25 +132,25 @@ func (t *translator) records(o operands) (value, bool) {
 	return value{}, false
 }
 
-func memberOf(s value) value {
-	if s.is(kindSet).member == nil {
-		refuse("the type of the elements of {} is not known here")
-	}
-	return *s.member
-}
-
 func (t *translator) functions(o operands) (value, bool) {
 	switch o.Op.Name {
 	case "$FcnConstructor":
-		return function(o.binder()), true
+		domain, at := o.binder()
+		if domain.key == nil {
+			return function(domain, nil, nil), true
+		}
+		return function(domain, at(zero(domain.key)).typ, at), true
 	case "$FcnApply":
-		return t.apply(o.value(0), o.value(1)), true
+		return o.value(0).apply(o.value(1)), true
 	case "DOMAIN":
 		return o.value(0).domain(), true
 	case "$SetOfFcns":
 		from, to := o.set(0), o.set(1)
-		member := function(from, func(value) value { return memberOf(to) })
-		return set(&member, func(f value) string { return and(t.equal(f.is(kindFunction).domain(), from), t.into(f, to)) }), true
+		key := &typ{kind: kindFunction, key: from.key, item: to.key}
+		if from.key == nil || to.key == nil {
+			key = &typ{kind: kindFunction} // only the empty function can be a member
+		}
+		return set(key, func(f value) string { return and(t.equal(f.domain(), from), t.into(f, to)) }), true
 	case "$Except":
 		v := o.value(0)
 		for _, pair := range o.Args[1:] {
@@ -170,25 +173,31 @@ func (t *translator) except(old value, path []*sany.Expr, rhs *sany.Expr, s scop
 		s.old = &old
 		return t.eval(rhs, s)
 	}
-	v := old
-	if name := path[0].Op; old.kind == kindRecord && name.Kind == sany.String {
-		v.fields = maps.Clone(old.fields)
-		v.fields[name.Name] = t.except(old.field(name.Name), path[1:], rhs, s)
-		return v
+	if field := path[0].Op; old.kind == kindRecord && field.Kind == sany.String {
+		changed := t.except(old.field(field.Name), path[1:], rhs, s)
+		return record(old.names(), func(name string) value {
+			if name == field.Name {
+				return changed
+			}
+			return old.parts[name]
+		})
 	}
 	if old.is(kindFunction, kindSequence).at == nil {
 		return old
 	}
 	key := t.eval(path[0], s)
 	changed := t.except(old.at(key), path[1:], rhs, s)
-	v.free, v.at = false, func(x value) value { return ite(t.equal(x, key), changed, old.at(x)) }
-	return v
+	item, at := unify(changed.typ, old.item), func(x value) value { return ite(t.equal(x, key), changed, old.at(x)) }
+	if old.kind == kindSequence {
+		return sequence(old.term, item, at)
+	}
+	return function(old.domain(), item, at)
 }
 
 func (t *translator) sequences(o operands) (value, bool) {
 	switch o.Op.Name {
 	case "$Tuple":
-		s := sequence("0", nil)
+		s := sequence("0", nil, nil)
 		for i := range o.Args {
 			s = appended(s, o.value(i))
 		}
@@ -200,13 +209,17 @@ func (t *translator) sequences(o operands) (value, bool) {
 	case "SubSeq":
 		s, before := o.value(0).is(kindSequence), call("-", o.int(1), "1")
 		length := call("-", o.int(2), before)
-		return sequence(call("ite", call("<", length, "0"), "0", length), func(i value) value {
-			return t.apply(s, integer(call("+", i.int(), before)))
+		if s.at == nil {
+			return s, true
+		}
+		return sequence(call("ite", call("<", length, "0"), "0", length), s.item, func(i value) value {
+			return s.at(integer(call("+", i.term, before)))
 		}), true
 	case "Seq":
 		of := o.set(0)
-		member := sequence("0", func(value) value { return memberOf(of) })
-		return set(&member, func(s value) string { return and(call("<=", "0", s.is(kindSequence).term), t.into(s, of)) }), true
+		return set(&typ{kind: kindSequence, key: typeInt, item: of.key}, func(s value) string {
+			return and(call("<=", "0", s.term), t.into(s, of))
+		}), true
 	}
 	return value{}, false
 }

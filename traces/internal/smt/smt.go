@@ -2,10 +2,14 @@
 // as good as this package, so it knows few operators and refuses all others.
 //
 //	smt.go        the proof obligations of a module
-//	action.go     the obligations of one action
+//	subset.go     the supported operators
+//	declare.go    the types of constants and variables
+//	action.go     the steps of a proof
+//	assign.go     how Init and actions give variables their values
+//	defined.go    the conditions under which an expression has a value
 //	expr.go       names, definitions and primes
 //	operators.go  the meaning of each operator
-//	value.go      symbolic values
+//	value.go      symbolic values, with types.go and term.go
 //	logic.go      symbols, quantifiers and equality
 //	example.go    finite examples, with expand.go; no obligation is proved by them
 //
@@ -16,14 +20,25 @@
 //	Inv => P              for THEOREM Spec => []P
 //	Inv /\ A => [F]_v     for THEOREM Spec => [][F]_v
 //
-// TLA+ is untyped, and the logic (UFLIA) is not. TypeOK gives each variable a shape, such as
-// "sequence of integers". The translation assumes that primed variables, and functions applied
-// outside their domain, also have the usual shape; their value is otherwise arbitrary.
+// # Why types are sound
+//
+// TLA+ is untyped, and the logic (UFLIA) is not. The translation gives each expression a type, such as
+// "sequence of integers", and refuses a module in which types disagree. The expression really has a
+// value of that type, because:
+//
+//   - A constant has the type that an ASSUME states.
+//   - A variable has the type of the expression that Init or the action assigned to it. It is an
+//     obligation that each variable is assigned, and is not read before that.
+//   - It is an obligation that each function is applied inside its domain. All other operators are
+//     total on operands of the right types.
+//
+// A state may therefore be represented by typed symbols, with any values outside the domains of its
+// functions. Step "Inv" shows that the invariant is well defined for every such representation that
+// satisfies its translation. The other steps show that the translation holds, and need not repeat that.
 package smt
 
 import (
-	"errors"
-	"fmt"
+	"cmp"
 	"slices"
 	"strings"
 	"sync"
@@ -31,13 +46,12 @@ import (
 	"purgelab/traces/internal/sany"
 )
 
-// ErrUnsupported marks a module that is outside the supported part of TLA+.
-var ErrUnsupported = errors.New("cannot be translated")
-
 // An inductive proof has one step for each TLA+ action, named after it. These constants name the
-// other three steps: the initial state satisfies the invariant, the invariant implies the theorems'
-// state predicates, and a stuttering step preserves the invariant.
+// other steps: the assumptions are well defined (only if they apply a function), the initial state
+// satisfies the invariant, the invariant implies the theorems' state predicates, and a stuttering step
+// preserves the invariant.
 const (
+	StepAssume  = "ASSUME"
 	StepInit    = "Init"
 	StepInv     = "Inv"
 	StepStutter = "stuttering"
@@ -52,7 +66,8 @@ type Proof struct {
 	mu          sync.Mutex // guards t, in which values declare their symbols on first use
 	t           *translator
 	module      *sany.Module
-	assumptions string
+	now, next   state    // arbitrary states; the variables of next are not assigned
+	assumptions string   // the formula of all ASSUMEs
 	decls       []string // the declarations of the symbols in the obligations
 }
 
@@ -64,7 +79,7 @@ type Step struct {
 
 	premise   string
 	arguments []binding
-	next      map[*sany.Decl]value // the next state; nil for StepInit and StepInv
+	now, next state // next is nil unless the step is an action
 }
 
 // Goal is a named property that a proof step must establish, split into its conjuncts.
@@ -73,6 +88,13 @@ type Goal struct {
 	Conjuncts []Conjunct
 	// Given reports that each conjunct appears verbatim in the premise, so no solver is needed.
 	Given bool
+	// Fault is set if the goal is that a formula is well defined. It says what the step does if the
+	// goal is false, such as "applies a function outside its domain".
+	Fault string
+
+	// premise, if set, replaces that of the step. The step's own formula cannot be assumed while it
+	// is not known to be well defined.
+	premise string
 }
 
 // Conjunct is one conjunct of a Goal, with its place in the TLA+ module.
@@ -92,52 +114,39 @@ type binding struct {
 // shows that all the formulas are valid, the theorems hold by induction.
 func Translate(m *sany.Module) (_ *Proof, err error) {
 	defer recoverRefusal(&err)
-	t := &translator{logic: logic{declared: map[string]bool{}}, now: map[*sany.Decl]value{}, next: map[*sany.Decl]value{}}
-	p := &Proof{t: t, module: m}
-	init, next, vars := specification(p.definition("Spec"))
-	inv := predicate(p.definition("Inv"))
-	p.declare()
-
-	var always []Goal
-	var stepwise []*sany.Expr
-	for _, theorem := range m.Theorems {
-		p.Theorems = append(p.Theorems, theorem.Text)
-		if claim := p.claim(theorem); claim.Is("$SquareAct") {
-			stepwise = append(stepwise, claim)
-		} else {
-			always = append(always, t.goals(predicate(claim), scope{})...)
-		}
-	}
 	if len(m.Theorems) == 0 {
 		refuse("the module has no THEOREM")
 	}
-	invariant := t.goals(inv, scope{})
-	holds := terms(invariant...)
-	p.Steps = []*Step{
-		{Name: StepInit, premise: t.eval(init, scope{}).bool(), Goals: invariant},
-		{Name: StepInv, premise: and(holds...), Goals: markGiven(always, holds)},
+	t := &translator{logic: logic{declared: map[string]bool{}}}
+	p := &Proof{t: t, module: m}
+	init, next, vars := specification(p.definition("Spec"))
+	inv := predicate(p.definition("Inv"))
+	var always, stepwise []*sany.Expr
+	for _, theorem := range m.Theorems {
+		p.Theorems = append(p.Theorems, theorem.Text)
+		if claim := p.claim(theorem); expand(claim).Is("$SquareAct") {
+			stepwise = append(stepwise, expand(claim))
+		} else {
+			always = append(always, predicate(claim))
+		}
 	}
-	stutter := action{name: StepStutter, given: "true", formula: &sany.Expr{
+	roots := slices.Concat(m.Assumptions, []*sany.Expr{p.definition("TypeOK"), init, next, vars, inv}, always)
+	for _, claim := range stepwise {
+		roots = append(roots, claim.Args...)
+	}
+	requireSubset(roots)
+
+	p.declare()
+	holds := terms(t.goals(inv, scope{now: p.now})...)
+	p.Steps = append(p.Steps, p.initialStep(init, inv), p.invariantStep(holds, inv, always))
+	stutter := action{name: StepStutter, scope: scope{now: p.now, next: p.next}, given: "true", formula: &sany.Expr{
 		Op: &sany.Decl{Kind: sany.Builtin, Name: "UNCHANGED"}, Args: []*sany.Expr{vars}, Line: vars.Line,
 	}}
-	for _, a := range append(t.actions(action{formula: next, given: "true"}), stutter) {
-		p.Steps = append(p.Steps, t.step(a, holds, inv, stepwise))
+	for _, a := range append(t.actions(action{formula: next, scope: stutter.scope, given: "true"}), stutter) {
+		p.Steps = append(p.Steps, p.actionStep(a, holds, inv, stepwise))
 	}
 	p.decls = slices.Clone(t.decls)
 	return p, nil
-}
-
-func recoverRefusal(err *error) {
-	switch r := recover().(type) {
-	case nil:
-	case refusal:
-		if r.line > 0 {
-			r.reason = fmt.Sprintf("line %d: %s", r.line, r.reason)
-		}
-		*err = fmt.Errorf("%w: %s", ErrUnsupported, r.reason)
-	default:
-		panic(r)
-	}
 }
 
 // definition returns an expression that refers to the module's definition of name, which must have no
@@ -200,46 +209,6 @@ func (p *Proof) claim(theorem *sany.Expr) *sany.Expr {
 	return expand(theorem.Args[1]).Args[0]
 }
 
-// declare infers the type of each constant and variable x from the first conjunct x \in S or x
-// \subseteq S in the module's assumptions or in TypeOK. It takes only the type from TypeOK, and does
-// not assume that TypeOK holds.
-func (p *Proof) declare() {
-	t := p.t
-	for _, e := range append(slices.Clone(p.module.Assumptions), p.definition("TypeOK")) {
-		for _, c := range conjuncts(e) {
-			if c.Is(`\in`, `\subseteq`) {
-				t.declare(c)
-			}
-		}
-	}
-	for _, d := range slices.Concat(p.module.Constants, p.module.Variables) {
-		if _, ok := t.now[d]; !ok {
-			refuse(`an ASSUME or TypeOK must have a conjunct %s \in S or %[1]s \subseteq S`, d.Name)
-		}
-	}
-	var assumed []string
-	for _, e := range p.module.Assumptions {
-		assumed = append(assumed, t.eval(e, scope{}).bool())
-	}
-	p.assumptions = and(assumed...)
-}
-
-func (t *translator) declare(c *sany.Expr) {
-	defer locate(c)
-	d := c.Args[0].Op
-	if _, known := t.now[d]; known || d.Kind != sany.Constant && d.Kind != sany.Variable {
-		return
-	}
-	shape := t.eval(c.Args[1], scope{}).is(kindSet)
-	if c.Is(`\in`) {
-		shape = memberOf(shape)
-	}
-	t.now[d] = t.arbitrary(shape, d.Name, nil)
-	if t.next[d] = t.now[d]; d.Kind == sany.Variable {
-		t.next[d] = t.arbitrary(shape, d.Name+"'", nil)
-	}
-}
-
 // goals returns one goal for each top-level conjunct of a property.
 func (t *translator) goals(property *sany.Expr, s scope) []Goal {
 	parts := []*sany.Expr{expand(property)}
@@ -284,9 +253,9 @@ func markGiven(goals []Goal, premise []string) []Goal {
 // unsatisfiable exactly if those assumptions contradict each other.
 func (p *Proof) Query(s *Step, g *Goal) string {
 	if g == nil {
-		return script(p.decls, p.assumptions, s.premise)
+		return script(p.decls, s.premise)
 	}
-	return script(p.decls, p.assumptions, s.premise, not(and(terms(*g)...)))
+	return script(p.decls, cmp.Or(g.premise, s.premise), not(and(terms(*g)...)))
 }
 
 func script(decls []string, facts ...string) string {

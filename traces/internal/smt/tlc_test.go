@@ -101,7 +101,7 @@ func newComparison(t *testing.T, in instance) *comparison {
 	c.proof, err = Translate(module)
 	require.NoError(t, err)
 	_, next, _ := specification(c.proof.definition("Spec"))
-	c.actions = c.proof.t.actions(action{formula: next, given: "true"})
+	c.actions = c.proof.t.actions(action{formula: next, scope: scope{now: c.proof.now, next: c.proof.next}, given: "true"})
 	c.explore(tool)
 	return c
 }
@@ -184,10 +184,10 @@ func (c *comparison) sample(n int) []string {
 	return slices.Compact(chosen)
 }
 
-// literal converts a value of TLC to a symbolic value of the given shape.
-func (c *comparison) literal(v tlc.Value, shape value) value {
+// literal converts a value of TLC to a symbolic value of the given type.
+func (c *comparison) literal(v tlc.Value, of *typ) value {
 	t := c.proof.t
-	switch shape.kind {
+	switch of.kind {
 	case kindInt:
 		n, err := strconv.Atoi(v.Text)
 		require.NoError(c, err)
@@ -197,41 +197,40 @@ func (c *comparison) literal(v tlc.Value, shape value) value {
 	case kindString:
 		return t.text(strings.Trim(v.Text, `"`))
 	case kindRecord:
-		return shape.mapFields(func(name string, shape value) value {
+		return record(of.names(), func(name string) value {
 			f, ok := v.Field(name)
 			require.True(c, ok, "%s has no field %s", v, name)
-			return c.literal(f, shape)
+			return c.literal(f, of.fields[name])
 		})
 	}
 	var keys, items []value
 	if low, high, ok := strings.Cut(v.Text, ".."); ok { // an interval
 		return integers(func(x string) string {
-			return call("<=", c.literal(tlc.Value{Text: low}, number(0)).term, x, c.literal(tlc.Value{Text: high}, number(0)).term)
+			return call("<=", c.literal(tlc.Value{Text: low}, typeInt).term, x, c.literal(tlc.Value{Text: high}, typeInt).term)
 		})
 	}
 	for i, item := range v.Items {
 		switch {
-		case shape.kind == kindSet:
-			keys = append(keys, c.literal(item, *shape.member))
+		case of.kind == kindSet:
+			keys = append(keys, c.literal(item, of.key))
 			continue
 		case v.Shape == tlc.Tuple: // also a function whose domain is 1 .. n
 			keys = append(keys, number(i+1))
 		default:
-			keys = append(keys, c.literal(v.Keys[i], *shape.member))
+			keys = append(keys, c.literal(v.Keys[i], of.key))
 		}
-		items = append(items, c.literal(item, shape.at(*shape.member)))
+		items = append(items, c.literal(item, of.item))
 	}
-	out := shape
-	out.term, out.has = strconv.Itoa(len(keys)), func(x value) string {
+	out := value{typ: of, term: strconv.Itoa(len(keys)), has: func(x value) string {
 		var cases []string
 		for _, key := range keys {
 			cases = append(cases, t.equal(x, key))
 		}
 		return or(cases...)
-	}
-	if shape.kind != kindSet {
+	}}
+	if of.kind != kindSet {
 		out.at = func(x value) value {
-			result := shape.at(x) // arbitrary
+			result := zero(of.item)
 			for i, key := range keys {
 				result = ite(t.equal(x, key), items[i], result)
 			}
@@ -242,11 +241,11 @@ func (c *comparison) literal(v tlc.Value, shape value) value {
 }
 
 // is returns a formula which states that the variables have their values in the given state.
-func (c *comparison) is(variables map[*sany.Decl]value, state string) string {
+func (c *comparison) is(variables state, text string) string {
 	var each []string
 	for _, d := range c.proof.module.Variables {
-		v, _ := c.parse(state).Field(d.Name)
-		each = append(each, c.proof.t.equal(variables[d], c.literal(v, variables[d])))
+		v, _ := c.parse(text).Field(d.Name)
+		each = append(each, c.proof.t.equal(variables[d].value, c.literal(v, variables[d].typ)))
 	}
 	return and(each...)
 }
@@ -257,26 +256,26 @@ type query struct{ formula, want, problem string }
 // differences lists where the SMT translation and TLC disagree on the initial state or on the
 // successors of the given states.
 func (c *comparison) differences(states []string) (problems []string) {
-	t := c.proof.t
-	symbols, unknown := t.now, t.next
-	defer func() { t.now, t.next = symbols, unknown }()
-	t.now, t.next = map[*sany.Decl]value{}, map[*sany.Decl]value{}
-	for d, v := range symbols {
-		if t.now[d], t.next[d] = v, unknown[d]; d.Kind == sany.Constant {
-			t.now[d] = c.literal(c.parse(c.constants[d.Name]), v)
-			t.next[d] = t.now[d]
-		}
+	p, t := c.proof, c.proof.t
+	defer func(now, next state) { p.now, p.next = now, next }(p.now, p.next)
+	for _, d := range p.module.Constants {
+		v := c.literal(c.parse(c.constants[d.Name]), p.now[d].typ)
+		p.now, p.next = p.now.with(d, v), p.next.with(d, v)
 	}
-	init, next, _ := specification(c.proof.definition("Spec"))
-	queries := []query{{call("distinct", t.eval(init, scope{}).bool(), c.is(t.now, c.states[0])), "unsat", "the initial states differ"}}
+	init, next, _ := specification(p.definition("Spec"))
+	first := p.initialStep(init, p.definition("TypeOK"))
+	queries := []query{
+		{and(first.premise, c.is(first.now, c.states[0])), "sat", "only TLC allows the initial state"},
+		{and(first.premise, not(c.is(first.now, c.states[0]))), "unsat", "only the translation allows an initial state"},
+	}
 	for _, from := range states {
 		t.steps = 0
-		for _, d := range c.proof.module.Variables {
+		for _, d := range p.module.Variables {
 			v, _ := c.parse(from).Field(d.Name)
-			t.now[d] = c.literal(v, symbols[d])
+			p.now = p.now.with(d, c.literal(v, p.now[d].typ))
 		}
-		for _, a := range t.actions(action{formula: next, given: "true"}) {
-			step := t.step(a, nil, c.proof.definition("TypeOK"), nil)
+		for _, a := range t.actions(action{formula: next, scope: scope{now: p.now, next: p.next}, given: "true"}) {
+			step := p.actionStep(a, nil, p.definition("TypeOK"), nil)
 			var known []string
 			for _, m := range c.moves[from] {
 				if m.action == a.name {

@@ -4,7 +4,7 @@
 EXTENDS Integers, Sequences
 
 CONSTANT Keys
-ASSUME Keys \subseteq Nat
+ASSUME Keys \subseteq Nat /\ 1 \in Keys
 
 VARIABLES steps, n, b, word, s, pairs, q, f
 
@@ -72,13 +72,17 @@ Either   == Step /\ (n' = 2 \/ n' = 3) /\ b' = (n' = 2) /\ UNCHANGED <<word, res
 (* UNCHANGED is also a test. *)
 Tested == Step /\ UNCHANGED <<word, rest>> /\ n' \in {n, n + 1} /\ b' = (UNCHANGED (n + 1))
 
+(* A variable may be assigned in only some alternatives, and by a later conjunct in the others. *)
+Late   == Step /\ UNCHANGED <<b, word, rest>> /\ (b => n' = 2) /\ (n' = 3 \/ n > 0) /\ n' \in 2 .. 4
+Within == Step /\ UNCHANGED <<scalars, pairs, q, f>> /\ \E t \in SUBSET {0, 1} : s' = t /\ 0 \in s'
+
 Next ==
     \/ Arithmetic \/ Less \/ AtMost \/ Implies \/ Equivalent \/ Vacuous
     \/ Algebra \/ Subsets \/ NoSet \/ Domains \/ Types \/ Equality \/ Word
     \/ \E on \in BOOLEAN : Pair(on)
     \/ Grow \/ Element \/ Replace \/ Nested \/ Local \/ Choice \/ Branch \/ Either \/ Tested
     \/ \E i \in 1 .. 3 : Cut(i) \/ Update(i)
-    \/ All \/ NotAll \/ Some \/ NoneOf
+    \/ All \/ NotAll \/ Some \/ NoneOf \/ Late \/ Within
     \/ \E t \in SUBSET {x \in s : x > 2} : Pick(t)
 
 Spec == Init /\ [][Next]_<<steps, scalars, rest>>
