@@ -116,6 +116,8 @@ func describeStep(s *script.Step, nodes int) (text string) {
 		script.Heal:        "End the fault, start what is down, and wait until the broker answers.",
 		script.Elect:       "Make that node the leader.",
 		script.CatchUp:     "Wait until readers and consumers have caught up.",
+		script.Read:        "Read the log and the bookmarks.",
+		script.Close:       "Close the consumer's connection.",
 		script.Wait:        fmt.Sprintf("Wait %s.", s.Delay),
 		"":                 "End any fault, and read everything back, before and after the broker has caught up.",
 	}[s.Verb]

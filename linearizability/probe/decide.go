@@ -60,7 +60,8 @@ func (p *probe) decide(ctx context.Context, incomplete error) error {
 func (p *probe) whyUndecided(ctx context.Context, incomplete error) string {
 	faults, evidence := p.result.Faults, p.result.Evidence
 	exit := slices.IndexFunc(faults, func(f Fault) bool { return f.Fault == nemesis.Exit })
-	purges := !p.refusesPurges && (p.script == nil || p.script.MustPurge())
+	// The purges of a script may be meant to remove nothing, or be refused.
+	purges := !p.refusesPurges && p.script == nil
 	switch {
 	case ctx.Err() != nil:
 		return "interrupted"

@@ -32,8 +32,9 @@ type driver struct {
 	extensions int
 }
 
-// drive records the history: an initial read, and then rounds of workload. Each round ends with a
-// settle phase, which lets the broker catch up without faults and reads everything back.
+// drive records the history: an initial read, a purge of unread messages, and then rounds of workload.
+// Each round ends with a settle phase, which lets the broker catch up without faults and reads
+// everything back.
 func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target.Profile, nodes *deployment) (err error) {
 	history, err := os.Create(p.path(HistoryFile))
 	if err != nil {
@@ -72,12 +73,11 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 			return err
 		}
 	}
-	if profile.Contract().AllowsLatePurges() {
-		// This measures the delay of a purge while no other is pending.
-		if err := d.settle(ctx); err != nil {
-			return err
-		}
+	// This also measures the delay of a late purge, while no other is pending.
+	if err := d.await(ctx, d.clients.PurgeUnread); err != nil {
+		return fmt.Errorf("could not purge and read the new topic: %w", err)
 	}
+	d.warnIfOverdue()
 	p.say("running the workload on %s for %s", profile.Version, p.Duration)
 	for round := 0; d.elapsed < p.Duration || d.extend(); round++ {
 		if round%2 == 1 && profile.Has(target.Recreate) {
@@ -111,7 +111,7 @@ func (d *driver) extend() bool {
 // begin waits until the clients can read the probe's new topic. It then syncs the nodes' disks, so
 // that a power loss cannot undo the topic's creation.
 func (d *driver) begin(ctx context.Context) error {
-	if err := d.await(ctx, d.clients.ReadAll); err != nil {
+	if err := d.await(ctx, d.clients.Inspect); err != nil {
 		return fmt.Errorf("could not read the new topic: %w", err)
 	}
 	if d.nodes != nil {

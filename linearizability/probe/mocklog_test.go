@@ -17,6 +17,8 @@ type mockLog struct {
 	past      timeline[logState]
 	bookmarks map[string]int64
 	purges    []time.Time // when the accepted purges apply
+	// deferred is set while a purge waits for the next append.
+	deferred bool
 	// tentative is a start that a deletion of unknown outcome shows until the next write.
 	tentative int64
 }
@@ -60,6 +62,8 @@ func (l *mockLog) do(_ int, o *operation.Op) (operation.Answer, error) {
 		return operation.Answer{Found: new(false)}, nil
 	case o.F == operation.Purge && l.is("purges-late"):
 		l.purges = append(l.purges, time.Now().Add(mockLag))
+	case o.F == operation.Purge && l.is("purges-at-the-next-append"):
+		l.deferred = true
 	case o.F == operation.Purge && !l.is("never-purges"):
 		l.purge()
 	}
@@ -72,6 +76,9 @@ func (l *mockLog) append(payloads []op.Payload) (operation.Answer, error) {
 		return operation.Answer{Code: op.BadRequest}, nil
 	case l.is("leaves-holes"):
 		l.end++
+	case l.deferred:
+		l.deferred = false
+		l.purge()
 	}
 	position, lost := l.end, l.is("loses-appends") && l.every(4)
 	for _, p := range payloads {

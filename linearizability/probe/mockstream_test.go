@@ -95,7 +95,10 @@ func (s *mockStream) skipAll(key string) {
 
 func (s *mockStream) pull(ask *operation.Ask) operation.Answer {
 	seen := s.live
+	_, started := s.returned[ask.Key]
 	switch {
+	case s.is("starts-at-purged-messages") && !started:
+		seen = s.all
 	case s.is("never-delivers"), s.is("starves-one-consumer") && ask.Key == target.Keys[1]:
 		seen = nil
 	case s.is("consumers-ignore-purges"):

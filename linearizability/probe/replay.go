@@ -69,13 +69,17 @@ func (d *driver) play(ctx context.Context, profile *target.Profile) (err error) 
 		return usageError{fmt.Errorf("%s: %w", d.Replay, err)}
 	}
 	d.say("replaying %d steps on %s", len(d.script.Steps), profile.Version)
-	d.played, err = d.script.Play(ctx, script.Stage{Traffic: d.clients, Nemesis: d.nemesis, Jitter: d.repeated, Await: d.await})
+	stage := script.Stage{Traffic: d.clients, Nemesis: d.nemesis, Await: d.await}
+	if d.repeated {
+		stage.Jitter = d.nemesis.Rand
+	}
+	d.played, err = d.script.Play(ctx, stage)
 	d.warnIfOverdue()
-	if i := slices.IndexFunc(d.played, func(step script.Played) bool { return step.Skipped != "" }); err == nil && i >= 0 {
-		return skippedError{fmt.Errorf("the step on line %d could not run: %s", d.script.Steps[i].Line, d.played[i].Skipped)}
+	if cause := d.script.Incomplete(d.played); err == nil && cause != nil {
+		return skippedError{cause}
 	}
 	return err
 }
 
-// skippedError says that a replay ran to its end without one of its steps.
+// skippedError says that a replay ran to its end although one of its steps did not run or failed.
 type skippedError struct{ error }

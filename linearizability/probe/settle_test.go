@@ -18,11 +18,12 @@ func settleOnly(o *Options) { o.Duration = time.Nanosecond }
 
 func TestSettleMeetsEveryKindOfPurgedMessage(t *testing.T) {
 	r := probeMock(t, streamProfile("lagging-consumers"), "", settleOnly)
-	require.Equal(t, 2, r.Settled)
+	require.Equal(t, 3, r.Settled)
 	h := parseRecording(t, readFile(t, r.Out, HistoryFile))
 	purges := h.where((*recordedOp).purges)
-	require.Len(t, purges, 1)
-	at := purges[0].call.Time
+	require.Len(t, purges, 2)
+	require.Empty(t, h.during(0, purges[0].call.Time, func(o *recordedOp) bool { return o.call.Value.Strategy == "next" }), "no consumer reads before the first purge")
+	at := purges[1].call.Time
 	count := func(key, f string, before bool) (n int) {
 		for _, o := range h.where(func(o *recordedOp) bool { return o.is(f) && o.call.Value.Key == key && o.call.Time < at == before }) {
 			if f != "poll" {
@@ -33,19 +34,19 @@ func TestSettleMeetsEveryKindOfPurgedMessage(t *testing.T) {
 		}
 		return n
 	}
-	// consumer-2 and consumer-3 are drained during the first and the second wait.
-	require.Equal(t, 3+2, count("consumer-1", "poll", true), "the live messages, and two after their naks")
-	require.Equal(t, 2+1, count("consumer-1", "return", true), "one nak is pending at the purge")
-	require.Equal(t, 1, count("consumer-1", "return", false), "one nak follows the purge")
-	require.Equal(t, 3, count("consumer-1", "poll", false), "the live messages after the purge")
-	require.Equal(t, 3, count("consumer-2", "poll", false))
-	require.EqualValues(t, 3+5, *purges[0].reply.Value.Count, "five messages were never delivered")
+	// The three waits drain consumer-2, consumer-3 and consumer-1.
+	require.Equal(t, 1+3+2, count("consumer-2", "poll", true), "the message that ended the first period, the live messages, and two after their naks")
+	require.Equal(t, 2+1, count("consumer-2", "return", true), "one nak is pending at the purge")
+	require.Equal(t, 1, count("consumer-2", "return", false), "one nak follows the purge")
+	require.Equal(t, 3, count("consumer-2", "poll", false), "the live messages after the purge")
+	require.Equal(t, 3, count("consumer-3", "poll", false))
+	require.EqualValues(t, 3+1+3+5, *purges[1].reply.Value.Count, "five messages were never delivered")
 }
 
 func TestSettlePurgesOverBookmarks(t *testing.T) {
 	r := probeMock(t, logProfile("restart"), "", settleOnly)
 	h := parseRecording(t, readFile(t, r.Out, HistoryFile))
-	at := h.where((*recordedOp).purges)[0].call.Time
+	at := h.where((*recordedOp).purges)[1].call.Time
 	for _, key := range target.Keys {
 		require.NotEmpty(t, h.during(0, at, func(o *recordedOp) bool { return o.is("store-bookmark") && o.call.Value.Key == key }))
 		require.NotEmpty(t, h.where(func(o *recordedOp) bool { return o.is("get-bookmark") && o.call.Value.Key == key && o.settled > at }))
@@ -58,7 +59,7 @@ func TestSettleWaitsOnlyAsLongAsNeeded(t *testing.T) {
 	require.Empty(t, r.Warnings)
 
 	r = probeMock(t, likeKafka, "never-delivers", settleOnly)
-	require.Equal(t, 2, r.Settled, "the periods begin although the broker is behind")
+	require.Equal(t, 3, r.Settled, "the periods begin although the broker is behind")
 	require.Len(t, r.Warnings, 1)
 	require.Contains(t, r.Warnings[0], "had not caught up after 300ms")
 }

@@ -136,6 +136,12 @@ func (n *Nemesis) Heal(ctx context.Context) error {
 	return err
 }
 
+// Approach does nothing, because a fault of this nemesis waits for no other script.
+func (n *Nemesis) Approach(context.Context) error { return nil }
+
+// Idle waits for d, or until ctx is done.
+func (n *Nemesis) Idle(ctx context.Context, d time.Duration) { traffic.Sleep(ctx, d) }
+
 // Active reports whether a fault has begun and is not healed.
 func (n *Nemesis) Active() bool { return n.active != nil }
 

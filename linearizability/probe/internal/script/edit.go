@@ -3,7 +3,6 @@ package script
 import (
 	"maps"
 	"slices"
-	"strconv"
 
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/model/op"
@@ -203,7 +202,7 @@ func (s *Script) withoutMessages(from, to int) *Script {
 func (s *Script) Renamed() *Script {
 	names := map[op.Payload]op.Payload{}
 	for i, name := range s.messages() {
-		names[name] = op.Payload("m" + strconv.Itoa(i+1))
+		names[name] = numbered(i + 1)
 	}
 	c := s.clone()
 	for i := range c.Steps {

@@ -124,7 +124,7 @@ func (p *parser) step(number int, words []string) (err error) {
 		s.Delay, err = parseDuration(args[0])
 	case s.Verb == Wait:
 		err = errors.New("wait takes one time, such as 2s")
-	case !slices.Contains([]string{Heal, Elect, CatchUp}, s.Verb):
+	case !slices.Contains([]string{Heal, Elect, CatchUp, Read, Close}, s.Verb):
 		err = fmt.Errorf("unknown step %q; docs/brokers.md lists the steps", s.Verb)
 	case len(args) > 0:
 		err = fmt.Errorf("%s takes no arguments", s.Verb)
@@ -189,6 +189,9 @@ func (p *parser) fault(s *Step, args []string) error {
 
 // request parses the messages and the fields of a request step, using the parser of history files.
 func (p *parser) request(s *Step, args []string) (err error) {
+	if args, err = expandRanges(args); err != nil {
+		return err
+	}
 	value := map[string]any{}
 	var payloads []string
 	for _, arg := range args {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,15 +18,30 @@ import (
 	"purgelab/model/operation"
 )
 
-// Stage holds the clients and the fault injector with which a script runs against a broker.
+// Stage is what a script runs on.
 type Stage struct {
-	Traffic *traffic.Traffic // with Script.Clients clients
-	Nemesis *nemesis.Nemesis
-	// Jitter replaces the delay of each racing step with a random one of up to twice its length.
-	Jitter bool
+	Traffic *traffic.Traffic
+	Nemesis Injector
+	// Jitter, if not nil, varies the delay of each racing step, between 0 and twice its value.
+	Jitter *rand.Rand
 	// Await calls a function that retries until its context is done, and ends that context after a
 	// timeout.
 	Await func(context.Context, func(context.Context) error) error
+}
+
+// Injector injects the faults of a script and keeps its time. A nemesis.Nemesis does so for one script,
+// and a nemesis.Member for a script that shares its broker with others.
+type Injector interface {
+	// Approach is called once for each fault: before the request that directly precedes it, or else
+	// before the fault itself.
+	Approach(context.Context) error
+	Choose(context.Context, nemesis.Role) []int
+	Begin(ctx context.Context, action string, nodes []int, e nemesis.Event) error
+	Active() bool
+	Heal(context.Context) error
+	Elect(context.Context) error
+	// Idle waits for the length of a wait step.
+	Idle(context.Context, time.Duration)
 }
 
 // Played is the result of running one step of a script: its lines in the history, or why it was
@@ -35,6 +51,26 @@ type Played struct {
 	Lines []int
 	// Skipped says why the step could not run, or is empty.
 	Skipped string
+	// Failed is the error that a request got although no fault was active or raced with it.
+	Failed string
+}
+
+// Incomplete returns an error if a step of the script did not run, or failed without a fault. A
+// history without a violation then does not show that the broker passes the script.
+func (s *Script) Incomplete(played []Played) error {
+	for i, step := range s.Steps {
+		name := fmt.Sprintf("the step on line %d", step.Line)
+		if step.Line == 0 {
+			name = fmt.Sprintf("the step %q", step.String())
+		}
+		switch {
+		case played[i].Skipped != "":
+			return fmt.Errorf("%s could not run: %s", name, played[i].Skipped)
+		case played[i].Failed != "":
+			return fmt.Errorf("%s failed without a fault: %s", name, played[i].Failed)
+		}
+	}
+	return nil
 }
 
 // Check returns an error unless the broker that profile describes supports every request in the
@@ -80,7 +116,12 @@ func (s *Script) Play(ctx context.Context, stage Stage) (_ []Played, err error) 
 	for from, to := 0, 0; from < len(s.Steps) && err == nil; from = to {
 		for to = from + 1; to < len(s.Steps) && s.Steps[to].Races; to++ {
 		}
-		if s.Steps[from].IsRequest() || s.Steps[from].IsFault() {
+		if s.approachesFault(from, to) {
+			err = stage.Nemesis.Approach(ctx)
+		}
+		if err != nil {
+			break
+		} else if s.Steps[from].IsRequest() || s.Steps[from].IsFault() {
 			err = p.race(ctx, from, to)
 		} else {
 			err = p.note(from, func() error { return p.control(ctx, &s.Steps[from]) })
@@ -91,6 +132,15 @@ func (s *Script) Play(ctx context.Context, stage Stage) (_ []Played, err error) 
 		err = p.note(len(s.Steps), func() error { return p.afterHeal(ctx, p.player.ReadBack) })
 	}
 	return p.played, err
+}
+
+// approachesFault reports whether the concurrent steps [from, to) are the requests that directly
+// precede a fault, or have a fault that no request directly precedes.
+func (s *Script) approachesFault(from, to int) bool {
+	if s.Steps[from].IsFault() {
+		return from == 0 || !s.Steps[from-1].IsRequest()
+	}
+	return s.Steps[to-1].IsFault() || s.Steps[from].IsRequest() && to < len(s.Steps) && s.Steps[to].IsFault()
 }
 
 // highestNumber returns the largest number in the script's message names, such as 7 for m7, or the
@@ -119,7 +169,12 @@ func (p *play) note(step int, f func() error) error {
 func (p *play) control(ctx context.Context, s *Step) error {
 	switch s.Verb {
 	case Wait:
-		traffic.Sleep(ctx, s.Delay)
+		p.Nemesis.Idle(ctx, s.Delay)
+		return nil
+	case Read:
+		return p.Await(ctx, p.player.Read)
+	case Close:
+		p.player.CloseConnection()
 		return nil
 	case CatchUp:
 		return p.afterHeal(ctx, p.player.CatchUp)
@@ -164,13 +219,15 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 		victims = p.Nemesis.Choose(ctx, fault.Role)
 	}
 	clients := p.connect(ctx, from, to)
+	// Requests that race may fail each other, as a poll does that races its consumer's deletion.
+	mayFail := to-from > 1 || p.Nemesis.Active()
 	var group sync.WaitGroup
 	defer group.Wait()
 	begin := time.Now()
 	for i := from; i < to; i++ {
 		s := &p.Steps[i]
-		if s.Races && p.Jitter {
-			begin = begin.Add(time.Duration(p.Nemesis.Rand.Int64N(2*int64(s.Delay) + 1)))
+		if s.Races && p.Jitter != nil {
+			begin = begin.Add(time.Duration(p.Jitter.Int64N(2*int64(s.Delay) + 1)))
 		} else if s.Races {
 			begin = begin.Add(s.Delay)
 		}
@@ -182,6 +239,9 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 				nemesis.SleepUntil(at)
 				if err := p.send(ctx, clients[i-from], s, &p.played[i]); err != nil {
 					p.played[i].Skipped = err.Error()
+				}
+				if mayFail {
+					p.played[i].Failed = ""
 				}
 			})
 		}
@@ -226,8 +286,11 @@ func (p *play) send(ctx context.Context, client int, s *Step, played *Played) er
 	for _, batch := range batches {
 		sent := o
 		sent.Ask.Payloads = batch
-		if err := p.player.Send(ctx, client, &sent); err != nil {
+		failure, err := p.player.Send(ctx, client, &sent)
+		if err != nil {
 			return err
+		} else if failure != nil {
+			played.Failed = failure.Error()
 		}
 		played.Lines = append(played.Lines, sent.Line)
 		p.mu.Lock()

@@ -39,6 +39,8 @@ const (
 	Elect   = "elect"    // makes the node of the latest fault the leader
 	CatchUp = "catch-up" // begins a settled period
 	Wait    = "wait"
+	Read    = "read"  // reads the log and the bookmarks
+	Close   = "close" // closes the connection that polls the consumers
 )
 
 // requestVerbs lists the values of Step.Verb that are requests.
@@ -160,9 +162,7 @@ func (s *Step) String() string {
 	case s.Role != "":
 		words = append(words, string(s.Role))
 	case s.IsRequest():
-		for _, p := range s.Ask.Payloads {
-			words = append(words, string(p))
-		}
+		words = append(words, listMessages(s.Ask.Payloads)...)
 		fields := s.fields()
 		for _, name := range slices.Sorted(maps.Keys(fields)) {
 			words = append(words, name+"="+fields[name])
@@ -249,7 +249,7 @@ func (s *Script) Outline() (names []string) {
 		if step.Races {
 			name = "racing " + name
 		}
-		changes := step.IsFault() || step.IsRequest() && !step.isRead() && step.Verb != operation.Append
+		changes := step.IsFault() || step.Verb == Close || step.IsRequest() && !step.isRead() && step.Verb != operation.Append
 		if changes && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
@@ -267,12 +267,6 @@ func (s *Script) Writes(lines []int) (kinds []string) {
 		}
 	}
 	return kinds
-}
-
-// MustPurge reports whether a replay of the script can pass only if some purge visibly takes effect. That
-// is required of every script that has a purge, unless one of its faults overlaps a request.
-func (s *Script) MustPurge() bool {
-	return len(s.Purges()) > 0 && !slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Races && step.IsFault() })
 }
 
 // kind returns the step's name without its arguments. For a purge it adds the names of the

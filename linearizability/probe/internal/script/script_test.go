@@ -207,3 +207,16 @@ func TestReproduceTriesOtherOrdersAndNodes(t *testing.T) {
 		require.NotNil(t, k.Reproduce(t.Context(), steps(t, whole), nil, 1), failing)
 	}
 }
+
+func TestRangesOfMessages(t *testing.T) {
+	const text = header + "\ntarget nats\nnodes 1\n\nappend m1..m20\nappend m21 m22\nread\nclose\n"
+	s, err := Parse("f", text)
+	require.NoError(t, err)
+	require.Len(t, s.messages(), 22)
+	require.Equal(t, text, s.String())
+
+	for _, step := range []string{"append m5..m1", "append m1..m10001", "append m1..m6000 m6001..m12000"} {
+		_, err := Parse("f", header+"\n"+step)
+		require.ErrorContains(t, err, "must ascend and name at most 10000 messages")
+	}
+}

@@ -15,6 +15,9 @@ func (p *Profile) Supports(o *operation.Op) error {
 		unkeyed := *o
 		unkeyed.Ask.Subject, o = "", &unkeyed
 	}
+	if p.Has(Recreate) && o.F == operation.RecreateTopic && o.Ask.Arguments() == 0 {
+		return nil
+	}
 	ask, kind := &o.Ask, o.Kind()
 	for _, f := range o.Needs() {
 		if !p.Has(f) {

@@ -22,15 +22,12 @@ const (
 // an event in the history, after which the checker accepts no stale reads. It returns the last
 // appended message.
 //
-// The payload argument, if not empty, is a message that the latest purge should remove. Its
-// disappearance shows that the purge has been applied.
-//
 // No wait is needed if the broker may neither serve stale reads nor delay purges. After
 // Options.SettleTimeout, the event is recorded even if the broker is still behind.
-func (s *settling) catchUp(ctx context.Context, purged op.Payload) (last message, err error) {
+func (s *settling) catchUp(ctx context.Context) (last message, err error) {
 	w := &wait{deadline: time.Now().Add(s.options.SettleTimeout)}
 	if s.profile.Contract().AllowsLatePurges() {
-		if err := s.awaitPurges(ctx, w, purged); err != nil {
+		if err := s.awaitPurges(ctx, w, nil); err != nil {
 			return last, err
 		}
 	}
@@ -56,30 +53,31 @@ func (s *settling) beginPeriod(ctx context.Context, w *wait, last message) error
 			return err
 		}
 	}
+	s.markSettled(w)
+	return ctx.Err()
+}
+
+// markSettled records the start of a settled period, which follows the wait w.
+func (s *settling) markSettled(w *wait) {
 	if w.expired {
 		s.overdue++
 	}
 	s.settled = true
 	s.recorder.settled()
-	return ctx.Err()
 }
 
 // awaitPurges waits until the broker has applied the purges that it acknowledged. It reads the log
-// until the given message, which the last purge should remove, is gone.
+// until the given messages, which they should remove, are gone.
 //
 // A purge of an empty log cannot be observed, so it also waits for a fixed time after the last
 // acknowledgement. That time is Options.MaxPurgeDelay if set, or else twice the longest delay seen.
-func (s *settling) awaitPurges(ctx context.Context, w *wait, purged op.Payload) error {
+func (s *settling) awaitPurges(ctx context.Context, w *wait, removed []op.Payload) error {
 	acknowledged := s.generator.lastPurge()
 	if acknowledged.IsZero() {
 		return nil
 	}
-	if purged != "" {
-		err := w.until(ctx, func() (bool, error) {
-			read, err := s.readLog(ctx, true)
-			return !slices.Contains(read, purged), err
-		})
-		if err != nil {
+	if len(removed) > 0 {
+		if err := s.awaitRemoval(ctx, w, removed); err != nil {
 			return err
 		}
 		s.purgeDelay = max(s.purgeDelay, time.Since(acknowledged))
@@ -98,10 +96,11 @@ func (s *settling) awaitPurges(ctx context.Context, w *wait, purged op.Payload) 
 // miss a bug in the deliveries. It therefore asks the broker for the consumers' lag. If the broker
 // cannot report that, it polls just one consumer to the end, a different one on each call.
 //
-// Finally it sleeps for as long as it has waited, so that the other consumers can catch up too.
+// It then sleeps for as long as it has waited, so that the other consumers can catch up too.
 func (s *settling) awaitReads(ctx context.Context, w *wait, last op.Payload) (err error) {
-	begin, has := time.Now(), s.profile.Has
-	if has(operation.FeaturePollOffset) || has(operation.FeaturePollFirst) {
+	begin, has, c := time.Now(), s.profile.Has, s.profile.Contract()
+	logLags := c.AllowsStaleReads() || c.AllowsShortPolls()
+	if logLags && (has(operation.FeaturePollOffset) || has(operation.FeaturePollFirst)) {
 		err = w.until(ctx, func() (bool, error) {
 			read, err := s.readLog(ctx, true)
 			expired := s.profile.MaxAge > 0 && len(read) == 0
@@ -109,19 +108,25 @@ func (s *settling) awaitReads(ctx context.Context, w *wait, last op.Payload) (er
 		})
 	}
 	if err == nil && has(operation.FeaturePollNext) {
-		s.canary++
-		err = w.until(ctx, func() (bool, error) {
-			if c, ok := s.conn.(target.Lagging); ok {
-				return s.ask(ctx, c)
-			}
-			got, err := s.drain(ctx, target.Keys[s.canary%len(target.Keys)], 0)
-			return got[last], err
-		})
+		err = s.awaitConsumers(ctx, w, last)
 	}
-	if err == nil {
+	if err == nil && !s.reportsLag() {
 		w.sleep(ctx, max(time.Since(begin), minReadMargin))
 	}
 	return err
+}
+
+// awaitConsumers waits until the broker reports that the consumers have caught up or, if it cannot
+// report that, until one of s.canaries has got the last message.
+func (s *settling) awaitConsumers(ctx context.Context, w *wait, last op.Payload) error {
+	s.canary++
+	return w.until(ctx, func() (bool, error) {
+		if c, ok := s.conn.(target.Lagging); ok {
+			return s.ask(ctx, c)
+		}
+		got, err := s.drain(ctx, s.canaries[s.canary%len(s.canaries)], 0)
+		return got[last], err
+	})
 }
 
 // ask asks the adapter whether the consumers have caught up. The query is not recorded in the

@@ -122,7 +122,7 @@ func (s *settling) restore(ctx context.Context, w *wait) error {
 // everything again. The broker must redeliver the messages that the client left unacknowledged.
 func (s *settling) awaitRedelivery(ctx context.Context) error {
 	s.parked = nil
-	_, err := s.catchUp(ctx, "")
+	_, err := s.catchUp(ctx)
 	if err == nil {
 		err = s.readEverything(ctx, s.generator.maxParked)
 	}

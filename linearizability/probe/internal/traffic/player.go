@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/broker"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -21,6 +23,10 @@ type Player struct {
 	// newest is the last message if every consumer has yet to get it, and otherwise empty.
 	newest message
 	period settling
+	// writes holds the acknowledged appends and purges of the current topic, in order. It is
+	// incomplete if uncertain is set, because a write has failed or raced.
+	writes    []operation.Op
+	uncertain bool
 }
 
 // Player returns a Player, which sends a fixed script of requests to the broker. The script's own
@@ -28,7 +34,7 @@ type Player struct {
 // appends get higher numbers, so that payloads stay unique.
 func (t *Traffic) Player(reserved int) *Player {
 	t.generator.payloads = reserved
-	return &Player{Traffic: t, period: settling{client: t.clients[0]}}
+	return &Player{Traffic: t, period: settling{client: t.clients[0], canaries: target.Keys[1:]}}
 }
 
 // Profile returns the version, contract and features of the broker that the script runs against.
@@ -53,18 +59,17 @@ func (p *Player) Connect(ctx context.Context, client, nodes int) (err error) {
 
 // Send sends request o to the broker over the given client's connection, and records it in the
 // history. It first fills in defaults for a poll's message limit and subject filter, and for an
-// append's subject. It returns an error only if o could not be sent; the history has the outcome.
-func (p *Player) Send(ctx context.Context, client int, o *operation.Op) error {
+// append's subject. The first result is the error that the client got in place of a reply, and the
+// second says why o could not be sent.
+func (p *Player) Send(ctx context.Context, client int, o *operation.Op) (failure, unsent error) {
 	c := p.clients[client]
 	if c.conn == nil {
-		return errors.New("the connection is closed")
+		return nil, errors.New("the connection is closed")
 	}
 	send := func() error { return c.do(ctx, o) }
 	switch ask := &o.Ask; o.F {
 	case operation.Append:
-		if ask.Subject == "" && p.profile.Has(operation.FeatureSubjects) {
-			ask.Subject = target.AllSubjects[0]
-		}
+		ask.Subject = cmp.Or(ask.Subject, p.defaultSubject())
 	case operation.Poll:
 		limit := readSize
 		if ask.Max != nil {
@@ -76,12 +81,20 @@ func (p *Player) Send(ctx context.Context, client int, o *operation.Op) error {
 		} else if plain.At != nil {
 			ask.At = plain.At
 		}
+	case operation.RecreateTopic:
+		if !p.profile.Has(operation.FeatureRecreateTopic) {
+			send = func() error {
+				ctx, cancel := context.WithTimeout(ctx, recreateTimeout)
+				defer cancel()
+				return p.Recreate(ctx)
+			}
+		}
 	case operation.Settle, operation.Return:
 		i := slices.IndexFunc(c.held, func(d delivery) bool {
 			return d.payload == ask.Payloads[0] && (d.key == ask.Key || p.profile.Has(target.Channels))
 		})
 		if i < 0 {
-			return fmt.Errorf("%s was not delivered to %s on this connection", ask.Payloads[0], ask.Key)
+			return nil, fmt.Errorf("%s was not delivered to %s on this connection", ask.Payloads[0], ask.Key)
 		}
 		*o = c.held[i].request(o.F)
 		c.held = slices.Delete(c.held, i, i+1)
@@ -90,8 +103,17 @@ func (p *Player) Send(ctx context.Context, client int, o *operation.Op) error {
 			return c.sendAck(ctx, *o)
 		}
 	}
-	p.sent(o, send())
-	return nil
+	failure = send()
+	p.sent(o, failure)
+	return failure, nil
+}
+
+// defaultSubject is the subject of an append that names none. Every consumer reads it.
+func (p *Player) defaultSubject() string {
+	if p.profile.Has(operation.FeatureSubjects) {
+		return target.AllSubjects[0]
+	}
+	return ""
 }
 
 // sent updates the Player after it has sent request o. It remembers the newest appended message, so
@@ -103,6 +125,7 @@ func (p *Player) sent(o *operation.Op, failure error) {
 	if failure != nil {
 		p.unsettle()
 	}
+	p.remember(o, failure)
 	switch {
 	case o.F == operation.Append && failure == nil && o.Answer.Code == op.OK && (o.Ask.Subject == "" || o.Ask.Subject == target.AllSubjects[0]):
 		p.newest = message{payload: o.Ask.Payloads[len(o.Ask.Payloads)-1]}
@@ -110,6 +133,50 @@ func (p *Player) sent(o *operation.Op, failure error) {
 		p.newest = message{}
 	}
 }
+
+// remember adds an append or a purge to p.writes.
+func (p *Player) remember(o *operation.Op, failure error) {
+	switch {
+	case o.F == operation.RecreateTopic:
+		p.writes, p.uncertain = nil, failure != nil
+	case o.F != operation.Append && !o.Removes():
+	case failure != nil || o.Process != 0:
+		p.uncertain = true
+	case o.Answer.Code == op.OK:
+		write := operation.Op{F: o.F, Ask: o.Ask, Outcome: operation.Answered}
+		if o.F == operation.Append && o.Answer.Position != nil {
+			write.Answer.Position = plain(o.Answer.Position)
+		}
+		p.writes = append(p.writes, write)
+	}
+}
+
+// removed lists the messages that the script's purges have removed from the log, according to the
+// contract's model. It is empty if that is not known.
+func (p *Player) removed() (messages []message) {
+	c := p.profile.Contract()
+	rules := c.SequentialRules()
+	rules.Opaque = c.HasOpaquePositions()
+	if rules.Holes = rules.Opaque || rules.Cursors; p.uncertain || rules.Kind == broker.Queue {
+		return nil
+	}
+	contents, ok := broker.Execute(rules, p.writes)
+	stored := map[op.Payload]bool{}
+	for _, m := range contents.Stored {
+		stored[m.Payload] = true
+	}
+	for _, o := range p.writes {
+		for _, payload := range o.Ask.Payloads {
+			if ok && !stored[payload] {
+				messages = append(messages, message{payload, o.Answer.Position})
+			}
+		}
+	}
+	return messages
+}
+
+// CloseConnection closes the connection of the client that polls the consumers.
+func (p *Player) CloseConnection() { p.clients[0].disconnect() }
 
 func (p *Player) unsettle() {
 	if p.period.settled {
@@ -148,16 +215,16 @@ func (p *Player) Recover(ctx context.Context) error {
 
 // CatchUp marks in the history that reads must be up to date from now on. If the broker's contract
 // allows stale reads, it first waits until the newest message is readable. If the script has left no
-// suitable message, CatchUp appends one and waits for that.
+// suitable message, and the broker cannot report its lag, CatchUp appends one and waits for that.
 func (p *Player) CatchUp(ctx context.Context) error {
-	return p.retry(ctx, func() error { return p.catchUp(ctx, p.profile.Contract().AllowsLateReads()) })
+	return p.retry(ctx, func() error { return p.catchUp(ctx, p.profile.Contract().AllowsLateReads() && !p.period.reportsLag()) })
 }
 
 func (p *Player) catchUp(ctx context.Context, needsMessage bool) error {
 	s, w := &p.period, &wait{deadline: time.Now().Add(p.options.SettleTimeout)}
 	if p.profile.Contract().AllowsLatePurges() {
 		p.newest = message{}
-		if err := s.awaitPurges(ctx, w, ""); err != nil {
+		if err := s.awaitPurges(ctx, w, nil); err != nil {
 			return err
 		}
 	}
@@ -172,16 +239,48 @@ func (p *Player) catchUp(ctx context.Context, needsMessage bool) error {
 			return err
 		}
 		last = appended[0]
+		ask := operation.Ask{Payloads: []op.Payload{last.payload}, Subject: p.defaultSubject()}
+		p.remember(&operation.Op{F: operation.Append, Ask: ask, Answer: operation.Answer{Position: last.at}}, nil)
 	}
 	return s.beginPeriod(ctx, w, last)
 }
 
-// ReadBack performs the final reads after a script of requests. It first reads the log as the script
-// left it. It then makes sure that the log holds a message, and waits until the broker is up to date.
-// Finally it reads the log and the consumer offsets, and drains the consumers.
+// Read reads the log and the consumer offsets in every way that the broker offers, and changes nothing.
+func (p *Player) Read(ctx context.Context) error {
+	return p.retry(ctx, func() error {
+		if err := p.period.inspect(ctx, true); err != nil {
+			return err
+		}
+		return p.readAround(ctx, p.removed())
+	})
+}
+
+func (p *Player) readAround(ctx context.Context, removed []message) error {
+	var purged *operation.Position
+	if len(removed) > 0 {
+		purged = removed[len(removed)-1].at
+	}
+	return p.period.readAround(ctx, purged)
+}
+
+// ReadBack performs the final reads after a script of requests. It first reads the state that the
+// script left, and drains all consumers but one. It then makes sure that the log holds a new message,
+// and waits until the broker is up to date. Finally it reads the log and the consumer offsets again,
+// and drains every consumer.
 func (p *Player) ReadBack(ctx context.Context) error {
 	return p.retry(ctx, func() error {
-		err := p.period.inspect(ctx, true)
+		var err error
+		removed := p.removed()
+		if p.newest.payload == "" { // otherwise the script has ended with an append
+			var payloads []op.Payload
+			for _, m := range removed {
+				payloads = append(payloads, m.payload)
+			}
+			err = p.period.readUndisturbed(ctx, payloads, target.Keys[0], target.Keys[2])
+		}
+		if err == nil {
+			err = p.readAround(ctx, removed)
+		}
 		if err == nil {
 			err = p.catchUp(ctx, true)
 		}

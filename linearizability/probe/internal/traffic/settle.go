@@ -25,6 +25,8 @@ type settling struct {
 	purges int // attempted so far
 	// settled is set while the history is in a settled period.
 	settled bool
+	// canaries are the consumers that may be drained to find out whether the broker has caught up.
+	canaries []string
 }
 
 // message is an appended message. Its position is nil if the broker did not report it.
@@ -37,7 +39,8 @@ type message struct {
 // the checker can reject any stale read. One client reads the log and the consumer offsets, and
 // drains the consumers. The first read shows the state that the workload left. The second follows a
 // purge that is sent while there are undelivered messages, naks, unacknowledged deliveries and
-// stored consumer offsets.
+// stored consumer offsets. Between that purge and the next append, the client reads the log and
+// drains one consumer.
 //
 // All faults must be healed, and Run must have returned. After an error Settle starts again until
 // ctx is done, and then returns the last error.
@@ -48,9 +51,27 @@ func (t *Traffic) Settle(ctx context.Context) error {
 			_ = c.do(ctx, &o) // confirms the acks; the history records any error
 		}
 	}
-	s := &settling{client: t.clients[0]}
+	return t.settle(ctx, (*settling).run)
+}
+
+// PurgeUnread appends messages, purges them before any consumer has read, and then reads everything
+// back. It shows a consumer that starts wrongly, and must precede Run.
+func (t *Traffic) PurgeUnread(ctx context.Context) error {
+	return t.settle(ctx, func(s *settling, ctx context.Context) error {
+		if s.profile.Has(target.Channels) { // only a poll shows whether a new queue is empty
+			if _, err := s.drain(ctx, target.Keys[0], 0); err != nil {
+				return err
+			}
+		}
+		return s.purgeAndRead(ctx, nil)
+	})
+}
+
+// settle runs the steps of a settle with one client. After an error it starts them again.
+func (t *Traffic) settle(ctx context.Context, steps func(*settling, context.Context) error) error {
+	s := &settling{client: t.clients[0], canaries: target.Keys}
 	return s.retry(ctx, ctx, false, func() error {
-		err := s.run(ctx)
+		err := steps(s, ctx)
 		if s.settled { // after an error the broker may be changing its leader
 			s.settled = false
 			s.recorder.Fault("unsettled", "a request failed")
@@ -63,19 +84,29 @@ func (s *settling) run(ctx context.Context) error {
 	if err := s.inspect(ctx, false); err != nil {
 		return err
 	}
-	last, err := s.catchUp(ctx, "")
+	last, err := s.catchUp(ctx)
 	if err == nil {
 		err = s.readEverything(ctx, s.generator.maxParked)
 	}
 	if err == nil {
 		err = s.redeliver(ctx)
 	}
-	var purged message
 	if err == nil {
-		purged, err = s.purge(ctx, last)
+		err = s.purgeAndRead(ctx, last.at)
+	}
+	return err
+}
+
+// purgeAndRead stores a bookmark for every consumer, unless that is nil, and sends a purge. It then
+// reads everything back, both before and after further appends.
+func (s *settling) purgeAndRead(ctx context.Context, bookmark *operation.Position) error {
+	purged, err := s.purge(ctx, bookmark)
+	if err == nil && purged.payload != "" {
+		s.firstReader++
+		err = s.readUndisturbed(ctx, []op.Payload{purged.payload}, target.Keys[s.firstReader%len(target.Keys)])
 	}
 	if err == nil {
-		_, err = s.catchUp(ctx, purged.payload)
+		_, err = s.catchUp(ctx)
 	}
 	if err == nil {
 		err = s.nakParked(ctx, 1)
@@ -168,15 +199,15 @@ func (s *settling) nakParked(ctx context.Context, nth int) error {
 }
 
 // purge sets up state that a purge could mishandle, and then sends a purge. The setup appends a
-// backlog, commits bookmark.at as every consumer's offset, and naks some deliveries. The result is a
+// backlog, commits bookmark as every consumer's offset, and naks some deliveries. The result is a
 // message that the purge should remove, or the zero value if no purge succeeded.
-func (s *settling) purge(ctx context.Context, bookmark message) (message, error) {
+func (s *settling) purge(ctx context.Context, bookmark *operation.Position) (message, error) {
 	backlog, err := s.append(ctx, backlogMessages)
 	if err != nil {
 		return message{}, err
 	}
 	for _, key := range target.Keys {
-		if err := s.storeBookmark(ctx, key, bookmark.at); err != nil {
+		if err := s.storeBookmark(ctx, key, bookmark); err != nil {
 			return message{}, err
 		}
 	}
@@ -196,22 +227,24 @@ func (s *settling) purge(ctx context.Context, bookmark message) (message, error)
 			purged = backlog[0]
 		}
 	}
-	if s.profile.Expires() {
-		// Read now: after more appends, a retention limit could also explain the removal.
-		_, err = s.readLog(ctx, false)
-	}
-	return purged, err
+	return purged, nil
 }
 
 // readAround tries the other reads that could still return a purged message: a poll at its offset,
-// a poll of the last messages, and a look-up by timestamp.
+// a poll of the last messages of each subject, and a look-up by timestamp.
 func (s *settling) readAround(ctx context.Context, purged *operation.Position) error {
 	var reads []operation.Op
 	if s.profile.Has(operation.FeaturePollOffset) && purged != nil {
 		reads = append(reads, pollRequest(s.profile, op.AtOffset, "", plain(purged), readSize))
 	}
 	if s.profile.Has(operation.FeaturePollLast) {
-		reads = append(reads, pollRequest(s.profile, op.Last, "", nil, readSize))
+		last := pollRequest(s.profile, op.Last, "", nil, readSize)
+		reads = append(reads, last)
+		for _, last.Ask.Subject = range target.AllSubjects {
+			if s.profile.Has(operation.FeatureSubjects) {
+				reads = append(reads, last)
+			}
+		}
 	}
 	if s.profile.Has(operation.FeatureTimestamps) {
 		reads = append(reads, operation.Op{F: operation.ListOffsets, Ask: operation.Ask{Which: op.OffsetForTimestamp, Timestamp: new(op.Timestamp(0))}})

@@ -49,10 +49,11 @@ type Traffic struct {
 	clients   []*client
 	topics    succession
 
-	// Only Settle uses these: the longest delay of a purge so far, a round-robin counter that selects
-	// the consumer to drain during a wait, and the number of waits that timed out.
-	purgeDelay      time.Duration
-	canary, overdue int
+	// Only Settle uses these: the longest delay of a purge so far, round-robin counters that select
+	// the consumer to drain during a wait and directly after a purge, and the number of waits that
+	// timed out.
+	purgeDelay                   time.Duration
+	canary, firstReader, overdue int
 
 	fatal atomic.Pointer[error]
 
@@ -91,19 +92,11 @@ func (t *Traffic) Run(ctx, stop context.Context) {
 	group.Wait()
 }
 
-// ReadAll reads everything that the broker holds. It tries again after an error until ctx
-// is done, and then returns the last error. It must not be called during Run.
-func (t *Traffic) ReadAll(ctx context.Context) error {
+// Inspect reads the log and the consumer offsets, and polls no consumer. It tries again after an error
+// until ctx is done, and then returns the last error. It must not be called during Run.
+func (t *Traffic) Inspect(ctx context.Context) error {
 	c := t.clients[0]
-	return c.retry(ctx, ctx, false, func() error {
-		err := c.inspect(ctx, true)
-		for _, key := range target.Keys {
-			if err == nil {
-				_, err = c.drain(ctx, key, 0)
-			}
-		}
-		return err
-	})
+	return c.retry(ctx, ctx, false, func() error { return c.inspect(ctx, true) })
 }
 
 // Recreate deletes the topic, creates it again, and reads the new topic's contents. The history
@@ -116,7 +109,7 @@ func (t *Traffic) Recreate(ctx context.Context) error {
 	}
 	t.topics.partition++
 	t.generator.restart()
-	return t.ReadAll(ctx)
+	return t.Inspect(ctx)
 }
 
 // Overdue returns the number of timeouts while waiting for the broker to catch up. After each one, a

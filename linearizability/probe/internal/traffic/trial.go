@@ -20,10 +20,10 @@ type Sample struct {
 
 // Samples returns an example request for each feature that the broker supports according to p. The
 // requests follow the order of operation.Kinds, in which reads precede purges. The at argument is the
-// log position for requests that take one.
+// log position for requests that take one. There are no examples that create or delete something.
 func Samples(p *target.Profile, at *operation.Position) (samples []Sample) {
 	add := func(f operation.Feature, k *operation.Kind, option operation.Fields) {
-		if o := example(p, k, k.Required|option, at); p.Has(f) && !k.ReplicaOnly && p.Supports(&o) == nil {
+		if o := example(p, k, k.Required|option, at); p.Has(f) && !k.ReplicaOnly && !k.NamesFault && p.Supports(&o) == nil {
 			samples = append(samples, Sample{f, o})
 		}
 	}
@@ -115,7 +115,7 @@ func (t *Traffic) Try(ctx context.Context, unanswered func(feature operation.Fea
 			return err
 		}
 	}
-	return t.ReadAll(ctx)
+	return t.Inspect(ctx)
 }
 
 // sendSample sends o, an example request that tries out one feature of the broker. If o is an ack or

@@ -1,0 +1,97 @@
+package traffic
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/op"
+	"purgelab/model/operation"
+)
+
+// lookShare is the share of Options.SettleTimeout that the probe waits after a consumer first returns
+// a removed message, before it polls another one.
+const lookShare = 10
+
+// readUndisturbed reads the broker's state before any further append, which could hide a purge that
+// applies only at the next append. It reads the log and the consumer offsets, and drains the given
+// consumers. The argument removed lists messages that the acknowledged purges must have removed.
+//
+// If the contract lets reads lag, readUndisturbed waits for as long as they show such a message. If
+// they still do after Options.SettleTimeout, it reads everything in a settled period, in which the
+// checker rejects them.
+func (s *settling) readUndisturbed(ctx context.Context, removed []op.Payload, keys ...string) error {
+	c, w := s.profile.Contract(), &wait{deadline: time.Now().Add(s.options.SettleTimeout)}
+	var err error
+	if c.AllowsLatePurges() {
+		err = s.awaitPurges(ctx, w, removed)
+	} else if c.AllowsStaleReads() {
+		err = s.awaitRemoval(ctx, w, removed)
+	}
+	if err == nil {
+		err = s.restore(ctx, w)
+	}
+	reportsLag := s.reportsLag()
+	switch {
+	case err != nil || !c.AllowsLaggingConsumers() || !s.profile.Has(operation.FeaturePollNext):
+	case reportsLag:
+		err = s.awaitConsumers(ctx, w, "")
+	default:
+		err = s.awaitConsumerRemoval(ctx, w, removed, keys)
+	}
+	if err != nil {
+		return err
+	}
+	if w.expired {
+		keys = target.Keys
+	}
+	if w.expired || reportsLag {
+		s.markSettled(w)
+	}
+	if err := s.inspect(ctx, true); err != nil {
+		return err
+	}
+	for _, key := range keys {
+		if _, err := s.drain(ctx, key, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// reportsLag reports whether the broker can show that it has caught up without a new message. That
+// is so if only its consumers may lag, and the adapter can ask them.
+func (s *settling) reportsLag() bool {
+	c := s.profile.Contract()
+	_, asks := s.conn.(target.Lagging)
+	return asks && !c.AllowsStaleReads() && !c.AllowsShortPolls() && !c.AllowsLatePurges()
+}
+
+// awaitRemoval reads the log until it has none of the given messages.
+func (s *settling) awaitRemoval(ctx context.Context, w *wait, removed []op.Payload) error {
+	if len(removed) == 0 {
+		return nil
+	}
+	return w.until(ctx, func() (bool, error) {
+		read, err := s.readLog(ctx, true)
+		return !slices.ContainsFunc(read, func(m op.Payload) bool { return slices.Contains(removed, m) }), err
+	})
+}
+
+// awaitConsumerRemoval waits until a consumer gets none of the given messages. A poll consumes the
+// evidence, so each look takes another consumer, beginning with the preferred ones, and the last
+// consumer is left for the caller.
+func (s *settling) awaitConsumerRemoval(ctx context.Context, w *wait, removed []op.Payload, preferred []string) error {
+	others := slices.DeleteFunc(slices.Clone(target.Keys), func(key string) bool { return slices.Contains(preferred, key) })
+	keys := slices.Concat(preferred, others)
+	for i, pause := range []time.Duration{s.options.SettleTimeout / lookShare, s.options.SettleTimeout} {
+		got, err := s.drain(ctx, keys[i], 0)
+		if err != nil || !slices.ContainsFunc(removed, func(m op.Payload) bool { return got[m] }) {
+			return err
+		}
+		w.sleep(ctx, pause)
+	}
+	w.expired = true
+	return ctx.Err()
+}
