@@ -217,9 +217,10 @@ bench-engines: engine-tools ## measure deletion and appends on the storage ENGIN
 	cd $(STORAGE) && $(GO) test -run '^$$' -bench DeleteRecords -benchtime 5x -timeout 0 -engines $(ENGINES)
 	cd $(STORAGE) && $(GO) test -run '^$$' -bench Append -benchtime 4x -timeout 0 -engines $(ENGINES)
 
-agree: ## compare both checkers with exhaustive searches on small random histories
+agree: ## compare both checkers with exhaustive searches on small random histories, and with each other on runs with defects
 	$(GO) test ./linearizability/check -run TestAgree$$ -v -timeout 0 -seeds 8400
 	$(GO) test ./linearizability/foreign/contract -run 'Agree|FIFO|Allowance' -timeout 0 -seeds 400
+	$(GO) test ./linearizability/teeth -run TestCheckersAgreeOnDefects -v -timeout 0 -seeds 400
 
 sweep: build ## fault-injected runs of three replicas over the seeds SWEEP
 	$(BIN) sweep --seeds $(SWEEP) --replicas 3 --faults all --clients 4 --ops 300 --out $(OUT)/sweep

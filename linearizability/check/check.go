@@ -73,8 +73,7 @@ type Result struct {
 	Class   judge.Class `json:"class,omitempty"`
 	Promise string      `json:"promise,omitempty"`
 	Quoted  []string    `json:"quoted,omitempty"`
-	// Order is the linearization that proves a pass. It is set only for a log, and only if
-	// the fast search found it.
+	// Order is the linearization that proves a pass. It is set only for a log.
 	Order []model.Placed `json:"-"`
 	// Violations lists one violation of each kind. The fields above describe the first.
 	Violations []Violation `json:"violations,omitempty"`

@@ -10,7 +10,7 @@ import (
 )
 
 // Evidence counts what a passing history exercised, such as the messages read and the purges whose
-// effect was seen. The counts are taken from the linearization that purgelab's own checker found.
+// effect was seen. The counts are taken from the linearization that the checker found.
 type Evidence struct {
 	// Messages counts the distinct messages that polls returned.
 	Messages int `json:"messages_read"`

@@ -20,8 +20,8 @@ const ReplayLimit = 250_000
 // Partition checks that p, the history of one partition of any broker, is linearizable. A history
 // that records too little to reveal any violation gets the verdict undecided.
 //
-// The second result is the linearization, if purgelab's own checker found one; it is nil if
-// Porcupine decided. Use the package foreign/contract to build p from a history file.
+// The second result is the linearization, or nil if there is none. Use the package foreign/contract
+// to build p from a history file.
 func Partition(ctx context.Context, p *broker.Partition, allowances []broker.Allowance, o Options) (Result, *search.Order) {
 	ctx, cancel := decide.WithTimeout(ctx, o.Timeout)
 	defer cancel()

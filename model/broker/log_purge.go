@@ -92,8 +92,8 @@ func (m *logModel) delay(s *search.Step) {
 }
 
 // promised reports whether o is an acknowledged purge without a precondition. The broker must apply
-// such a purge successfully, though possibly after the acknowledgement. Purges are decided in
-// generation order, so a conditional purge to a higher generation must be linearized after o.
+// such a purge successfully, though possibly after the acknowledgement. The refusal of a higher
+// intent must therefore not cancel o.
 func (m *logModel) promised(o *operation.Op) bool {
 	return m.Protocol && !m.rollsBack && o.F == operation.Purge && acknowledgedRemoval(o) && o.Ask.Expected == nil
 }
@@ -146,8 +146,14 @@ func (m *logModel) addRestart(s search.Step) {
 		m.pushWithRetries(s, part{})
 		return
 	}
-	if m.delay(&s); m.beginsGeneration(o) && (!answered(o) || m.late(o)) {
+	m.delay(&s)
+	switch begins := m.beginsGeneration(o); {
+	case begins && (!answered(o) || m.late(o)):
 		s.Return, s.Flags = min(s.Return, max(o.Call, m.purges.firstSeen[int64(o.Ask.Intent)])), 0
+	case !answered(o) && !s.Is(search.Optional):
+		// boundRequest covers only the states that the purge changes. A purge that must take
+		// effect may do so after a higher intent has superseded it.
+		s.Hi = search.Unbounded
 	}
 	if o.Ask.Intent != 0 {
 		s.Flags |= search.Observes // a superseded intent stays superseded

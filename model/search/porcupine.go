@@ -26,7 +26,7 @@ func Porcupine(ctx context.Context, p *Problem, limits Limits) Result {
 		found = porcupine.CheckOperations(a.Model(), operations)
 	}
 	if found {
-		return Result{Linearizable: true, Steps: a.Steps()}
+		return Result{Linearizable: true, Steps: a.Steps(), finished: a}
 	}
 	return Result{Err: a.Err(), Steps: a.Steps(), Key: All}
 }
@@ -40,6 +40,7 @@ func Porcupine(ctx context.Context, p *Problem, limits Limits) Result {
 type Adapter struct {
 	supply    supply
 	followers map[int32][]int32 // step → the steps whose After refers to it
+	last      *stateSet         // the result of the latest step that fitted
 }
 
 // NewAdapter returns an Adapter that presents problem p to porcupine, for one run within limits.
@@ -87,6 +88,9 @@ type stateSet struct {
 	hash     uint64
 	now      int64    // the latest call of an Optional step
 	unlocked multiset // remaining steps whose After has taken effect
+	// The set results from applying step to previous, which is nil for the initial set.
+	previous *stateSet
+	step     int32
 }
 
 // Model wraps the partition's sequential model as a porcupine.Model. A request can have several
@@ -130,6 +134,7 @@ func (a *Adapter) step(from *stateSet, step int32) *stateSet {
 		return nil
 	}
 	next := *from
+	next.previous, next.step = from, step
 	if x.Is(Optional) {
 		s.count()
 		next.now = max(from.now, x.Call)
@@ -144,6 +149,7 @@ func (a *Adapter) step(from *stateSet, step int32) *stateSet {
 	}
 	// Porcupine keeps each state with one bit for every operation.
 	s.keep(len(s.Steps)/8 + sizeOf(next.moves[0].state)*len(next.moves))
+	a.last = &next
 	return &next
 }
 
@@ -172,6 +178,48 @@ func (a *Adapter) outcomes(from *stateSet, step int32) (moves []move, hash uint6
 		}
 	}
 	return kept, hash
+}
+
+// order reconstructs the linearization that porcupine found. It follows the state sets backwards
+// from the last one, and finds in each the move that led to the move chosen in its successor.
+func (a *Adapter) order() *Order {
+	a.supply.meter = newMeter(context.Background(), a.supply.Problem, Limits{}) // repeats only work that was within the limits
+	if a.last == nil {
+		return &Order{Initial: a.supply.Model.Initial()[0]}
+	}
+	var pieces [][]Taken
+	chosen := a.last.moves[0]
+	for set := a.last; set.previous != nil; set = set.previous {
+		if !a.supply.Steps[set.step].Is(Optional) {
+			var taken []Taken
+			chosen, taken = a.origin(set, chosen)
+			pieces = append(pieces, taken)
+		}
+	}
+	slices.Reverse(pieces)
+	return &Order{chosen.state, slices.Concat(pieces...)}
+}
+
+// origin returns the move of set.previous from which outcomes derived the given move of set, and
+// the steps between the two.
+func (a *Adapter) origin(set *stateSet, result move) (move, []Taken) {
+	s, from := &a.supply, set.previous
+	for _, m := range from.moves {
+		var moves []move
+		for i, next := range s.apply(m.state, set.step, nil) {
+			moves = append(moves, move{next, m.used, []Taken{{set.step, int32(i)}}})
+		}
+		if from.now != -Forever {
+			moves = append(moves, s.chains(&site{m.state, m.used, whole, from.now, s.Steps[set.step].Hi}, set.step)...)
+		}
+		for _, next := range moves {
+			clock := next.state.Clock()
+			if next.state.Hash(All) == result.state.Hash(All) && slices.Equal(s.relevant(next.used, whole, &clock), result.used) {
+				return m, next.taken
+			}
+		}
+	}
+	panic("search: a state of porcupine's order has no predecessor")
 }
 
 func (s *stateSet) String() string {

@@ -187,6 +187,17 @@ type Result struct {
 	Reached int64
 	// Key identifies the projection that is not linearizable, if the history is not.
 	Key Key
+
+	finished *Adapter // the run in which Porcupine found an order
+}
+
+// Linearization returns the order that either checker found, or nil. After Porcupine, it costs up
+// to one more pass over the history.
+func (r *Result) Linearization() *Order {
+	if r.finished != nil {
+		return r.finished.order()
+	}
+	return r.Order
 }
 
 // Mix folds v into the hash h. The constants are those of splitmix64.

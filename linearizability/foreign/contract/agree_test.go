@@ -32,15 +32,15 @@ func exhaustive(p *search.Problem) bool {
 	seen := map[node]bool{}
 	var visit func(s search.State, done []byte) bool
 	visit = func(s search.State, done []byte) bool {
-		deadline := int64(search.Forever)
+		deadline, complete := int64(search.Forever), true
 		for i := range p.Steps {
 			if done[i] == 0 && !p.Steps[i].Is(search.Optional) {
-				deadline = min(deadline, p.Steps[i].Return)
+				deadline, complete = min(deadline, p.Steps[i].Return), false
 			}
 		}
 		n := node{string(done), s.Hash(search.All)}
-		if deadline == search.Forever || seen[n] {
-			return !seen[n]
+		if complete || seen[n] {
+			return complete
 		}
 		seen[n] = true
 		for i, x := range p.Steps {

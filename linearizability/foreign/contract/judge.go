@@ -40,7 +40,7 @@ type Report struct {
 // They do not violate the rules being checked, but a user may still want to know about them.
 type Findings struct {
 	// LateErasures counts the acknowledged appends that only a late purge explains. It is
-	// nil unless purges may be late and the fast search found an order.
+	// nil unless purges may be late and the history is linearizable.
 	LateErasures *int `json:"late_erasures,omitempty"`
 	// Lost and Unseen count the acknowledged sends of a Jepsen history that no poll
 	// returned, below and above the highest offset that one did return.

@@ -7,7 +7,6 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
-	"purgelab/model/search"
 )
 
 // Decision is the verdict on one partition's history, with the violations that explain a failure or
@@ -18,7 +17,7 @@ type Decision struct {
 	Violations []Violation
 	// Evidence summarizes the observations that support a pass.
 	Evidence broker.Evidence
-	// Placed is the linearization of a log that passed, if the fast search found it.
+	// Placed is the linearization of a log that passed.
 	Placed []model.Placed
 }
 
@@ -33,11 +32,9 @@ func Partition(ctx context.Context, p *broker.Partition, allowances []broker.All
 			d.Outcome = Internal(err)
 		}
 	case verdict.Pass:
-		if d.Order == nil { // porcupine does not reveal its order
-			d.Order = search.Fast(ctx, &p.Problem, ExplainLimits(&p.Problem), nil).Order
-		}
+		d.Order = d.Linearization()
 		var place func(broker.Entry)
-		if d.Order != nil && p.Kind == broker.Log {
+		if p.Kind == broker.Log {
 			d.Placed = make([]model.Placed, 0, len(d.Order.Taken))
 			place = func(e broker.Entry) { d.Placed = append(d.Placed, model.PlacedOf(e)) }
 		}
