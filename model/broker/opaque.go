@@ -77,6 +77,7 @@ func (m *streamModel) prepareOpaque() {
 	m.vacant = slices.Compact(m.vacant)
 	inBatch := func(x *message) bool { return x.at == unknown && x.append != noOp && len(m.of[x.append]) > 1 }
 	if len(m.vacant) > 0 && slices.ContainsFunc(m.all, inBatch) {
+		m.vacant = nil // unrecordedOffset guesses one position per append
 		m.Unsupported = "a batch has a message of unknown position, which may lie on either side of a requested position; record one message per append"
 	}
 }

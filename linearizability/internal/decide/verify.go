@@ -129,8 +129,11 @@ func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdi
 	found, limits := p.Violations, search.Limits{Steps: excerptSteps + 4*int64(len(p.Steps))}
 	v.steps += int64(len(ops))
 	if len(found) == 0 {
+		if p.Unsupported != "" {
+			return verdict.Undecided, nil
+		}
 		r := search.Fast(context.Background(), &p.Problem, limits, nil)
-		if v.steps += r.Steps; r.Err != nil || p.Unsupported != "" {
+		if v.steps += r.Steps; r.Err != nil {
 			return verdict.Undecided, nil
 		} else if r.Linearizable {
 			return verdict.Pass, nil
