@@ -137,6 +137,8 @@ type checkLine struct {
 	Evidence   *check.Evidence      `json:"evidence,omitempty"`
 	// AcceptedBy lists the contracts that accept a history that fails the default one.
 	AcceptedBy []string `json:"accepted_by,omitempty"`
+	// AcceptedWith lists the allowances of which any one makes a failing history pass.
+	AcceptedWith []string `json:"accepted_with,omitempty"`
 	verdict.Result
 	contract.Findings
 }
@@ -176,13 +178,15 @@ func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string,
 	if found.Total.Verdict == verdict.Fail && h.Declared == nil && f.defersToFile(cmd) {
 		acceptors = c.Acceptors(cmd.Context(), h)
 	}
-	return &checkLine{
+	line := &checkLine{
 		File: h.Path, Partitions: found.Partitions, NotJudged: found.NotJudged, Checker: check.DecidedBy(found.Partitions),
 		Contract: c.Declaration(), Evidence: found.Evidence, AcceptedBy: acceptors, Result: found.Total, Findings: found.Findings,
-	}, printCheck(text, h, c, found, acceptors)
+		AcceptedWith: c.AcceptingAllowances(cmd.Context(), h, found),
+	}
+	return line, printCheck(text, h, c, found, line)
 }
 
-func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report *contract.Report, acceptors []string) error {
+func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report *contract.Report, line *checkLine) error {
 	name, total := h.Path, report.Total
 	checked, unknown, replies := 0, 0, 0
 	for _, r := range report.Partitions {
@@ -207,8 +211,11 @@ func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report
 		}
 	}
 	fmt.Fprintf(out, "  contract: %s\n", c.Describe())
-	if len(acceptors) > 0 {
-		fmt.Fprintf(out, "  that is only the default; the history passes with --semantics %s\n", strings.Join(acceptors, " or "))
+	if len(line.AcceptedBy) > 0 {
+		fmt.Fprintf(out, "  that is only the default; the history passes with --semantics %s\n", strings.Join(line.AcceptedBy, " or "))
+	}
+	if len(line.AcceptedWith) > 0 {
+		fmt.Fprintf(out, "  %s\n", contract.AllowanceHint(line.AcceptedWith))
 	}
 	if report.Evidence != nil {
 		fmt.Fprintf(out, "  evidence: %s\n", report.Evidence)

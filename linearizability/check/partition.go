@@ -61,7 +61,7 @@ func newResult(p *broker.Partition, d *decide.Decision, allowances []broker.Allo
 	r := Result{Result: d.Summary(Property), Steps: d.Steps, Checker: d.Checker}
 	r.Operations, r.Unknown, r.Replies = p.Counts()
 	for _, v := range d.Violations {
-		r.Add(describe(p.Ops, &v))
+		r.Add(describe(p, &v))
 	}
 	if r.Verdict == verdict.Pass {
 		r.Evidence, r.Order = newEvidence(d.Evidence, allowances), d.Placed

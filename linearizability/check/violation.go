@@ -38,10 +38,10 @@ func (r *Result) Add(v Violation) {
 	}
 }
 
-func describe(ops []operation.Op, v *decide.Violation) Violation {
-	out := Violation{Class: judge.Class(v.Class), Promise: v.Promise(), Reason: fmt.Sprintf("%s: %s", v.Class, v.Note), Support: v.Support, Excerpt: v.Excerpt}
+func describe(p *broker.Partition, v *decide.Violation) Violation {
+	out := Violation{Class: judge.Class(v.Class), Promise: p.PromiseOf(&v.Violation), Reason: fmt.Sprintf("%s: %s", v.Class, v.Note), Support: v.Support, Excerpt: v.Excerpt}
 	for _, i := range v.Ops {
-		o := &ops[i]
+		o := &p.Ops[i]
 		s := verdict.Shown{Line: o.Line, Process: o.Process, Call: o.Call, Request: o.DescribeRequest(), Answer: o.DescribeAnswer()}
 		if o.Return != operation.Never {
 			s.Return = o.Return

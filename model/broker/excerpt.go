@@ -143,18 +143,19 @@ func (p *Partition) concerns(ops []int32) func(i int32) bool {
 
 // Between takes the indexes of an excerpt's operations. It returns the history's other operations,
 // such as purges, that may have changed the state during the excerpt's time span. If e is Sparse, the
-// excerpt tolerates missing appends, so appends are returned only if they can trigger size-based
-// retention.
+// excerpt tolerates missing appends, so appends are returned only if they decide what size-based
+// retention or a purge with keep removes.
 func (p *Partition) Between(ops []int32, e Excerpt) (out []int32) {
 	first, last := p.window(ops)
 	concerns := p.concerns(ops)
+	appendsMatter := e != Sparse || p.Limits.bySize() || slices.ContainsFunc(ops, func(i int32) bool { return keep(&p.Ops[i]) > 0 })
 	for i := range int32(len(p.Ops)) {
 		o := &p.Ops[i]
 		if o.Call > last || p.latest(i) < first && !p.late(o) || !concerns(i) || refused(o) || slices.Contains(ops, i) {
 			continue
 		}
 		changes := !isRead(o) || p.Kind != Log && consumes(o)
-		if changes && o.F != operation.Register && (o.F != operation.Append || e != Sparse || p.Limits.bySize()) && o.Under().NextSettled >= first {
+		if changes && o.F != operation.Register && (o.F != operation.Append || appendsMatter) && o.Under().NextSettled >= first {
 			out = append(out, i)
 		}
 	}

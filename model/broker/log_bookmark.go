@@ -75,7 +75,7 @@ func (x *logStep) bookmarkIn(shown span) bool {
 	case x.mark.by != noOp && x.mark.by == x.model.creation && x.F != operation.Poll:
 		class = OldBookmark
 	case x.mark.by == noOp && x.purgeBy != noOp && (x.F != operation.Poll || x.earlierCommit() != noOp):
-		class, cited = OldBookmark, by(x.purgeBy, x.earlierCommit())
+		class, cited = OldBookmark, by(x.purgeOfBookmark(), x.earlierCommit())
 	case x.F == operation.Poll:
 		if i := seek(x.entries, max(x.mark.hi+1, x.start.hi)); i < len(x.entries) {
 			e := x.entries[i]

@@ -74,7 +74,7 @@ func (x *logStep) poll() bool {
 	after := first + len(x.Answer.Records)
 	e, last := x.entries[first], x.entries[after-1].offset
 	if !x.startFits(atMost(e.offset)) {
-		return x.reject(PurgedReturned, by(e.append, x.startBy), "%s was read at offset %d after the start had moved to %d", e.message, e.offset, x.start.lo)
+		return x.belowStart(e.message, e.offset)
 	}
 	if x.model.exhausts(x.Op) && x.remaining(last+1) > 0 {
 		return x.missing(last + 1)
@@ -159,7 +159,7 @@ func (x *logStep) locateRecords() (first int, ok bool) {
 }
 
 func (x *logStep) notStored(m *message, at int64) bool {
-	if x.violation == nil {
+	if x.violation == nil || x.rejectIfRemoved(m) {
 		return false
 	}
 	written := &operation.Position{Generation: anyGeneration}
@@ -168,7 +168,7 @@ func (x *logStep) notStored(m *message, at int64) bool {
 	}
 	switch i, current := seek(x.entries, at), int64(written.Generation) == x.generation.lo; {
 	case at != unknown && at < x.start.lo:
-		return x.reject(PurgedReturned, by(m.append, x.startBy), "%s was read at offset %d after the start had moved to %d", m, at, x.start.lo)
+		return x.belowStart(m, at)
 	case i < len(x.entries) && x.entries[i].offset == at && (m.append == noOp || x.purgeBy == noOp || current):
 		return x.reject(PositionReused, by(x.entries[i].append, m.append), "offset %d holds %s, but the poll returned %s there", at, x.entries[i].message, m)
 	case m.append == noOp:

@@ -163,9 +163,13 @@ func (x *logStep) inGeneration(at *operation.Position) bool {
 func (x *logStep) wrongGeneration(at *operation.Position) bool {
 	g := int64(at.Generation)
 	switch old := g < x.generation.lo && at != x.Ask.At; {
-	case old && len(x.Answer.Records) > 0:
+	case old && x.F == operation.Poll && len(x.model.of[x.index]) > 0:
 		m := x.model.of[x.index][0]
-		return x.reject(PurgedReturned, by(m.append, x.purgeBy), "%s of generation %d was read after generation %d had begun", m, g, x.generation.lo)
+		purge, begun := x.purgeOf(m)
+		if begun <= g { // the reply gives m a later generation than it had
+			purge, begun = x.purgeBy, x.generation.lo
+		}
+		return x.reject(PurgedReturned, by(m.append, purge), "%s of generation %d was read after generation %d had begun", m, g, begun)
 	case g > x.generation.hi && at != x.Ask.At:
 		return x.reject(UnrequestedPurge, by(x.purgeBy, x.endBy), "the reply shows generation %d, but the purges had led only to generation %s", g, x.generation)
 	case old && x.F == operation.GetBookmark && granted(x.Op):

@@ -253,7 +253,11 @@ func (p *Partition) indexPoll(i int32) {
 func (p *Partition) reportMoved(poll int32, m *message, at int64) {
 	first, second := p.Ops[m.placedBy].Answer.Position, p.Ops[poll].Answer.Position
 	if isTagged(first) && isTagged(second) && first.Generation < second.Generation {
-		p.report(PurgedReturned, poll, by(m.append, m.placedBy, p.purgeBetween(m.placedBy, poll)),
+		purge := p.purgeEnding(int64(first.Generation))
+		if purge == noOp || generationOf(&p.Ops[purge]) > int64(second.Generation) {
+			purge = p.purgeBetween(m.placedBy, poll)
+		}
+		p.report(PurgedReturned, poll, by(m.append, m.placedBy, purge),
 			"%s was read in generation %d, although it was purged with generation %d", m, second.Generation, first.Generation)
 		return
 	}

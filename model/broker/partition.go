@@ -196,7 +196,7 @@ func (p *Partition) execution(step int32) execution {
 // got stuck, and the model state that contradicts its reply.
 func (p *Partition) Explain(d search.DeadEnd) Violation {
 	x := p.execution(d.Step)
-	x.violation = &Violation{}
+	x.violation = &Violation{order: d.Order}
 	p.model.apply(unfenced(d.State), x, nil)
 	x.reject("", by(), "no order of the concurrent operations explains this reply")
 	return *x.violation
@@ -360,8 +360,11 @@ func (p *Partition) lagging(o *operation.Op) bool {
 	return p.LaggingConsumers && consumes(o) && !o.Settled()
 }
 
-// mayBeShort reports whether a poll may return fewer messages than are available.
-func (p *Partition) mayBeShort(o *operation.Op) bool { return p.ShortPolls && !o.Settled() }
+// mayBeShort reports whether a poll may return fewer messages than are available. A settled broker
+// must still make progress, so there only a poll that read something may be short.
+func (p *Partition) mayBeShort(o *operation.Op) bool {
+	return p.ShortPolls && (!o.Settled() || len(o.Answer.Records) > 0 || o.Answer.Code == op.Gone)
+}
 
 // exhausts reports whether a poll claims that no further message was available.
 func (p *Partition) exhausts(o *operation.Op) bool {

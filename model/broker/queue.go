@@ -216,7 +216,8 @@ func (m *queueModel) releasedBlindly(named *message) bool {
 // The first must be a poll whose reply is missing from the history, and the second must be valid without
 // it. The second must not be a purge, because a message survives a purge only if it is delivered first.
 func (m *queueModel) canWait(s search.State, optional, required int32) bool {
-	return m.parts[optional].phase == blind && !m.blindPurges && m.Ops[m.Steps[required].Op].F != operation.Purge && len(m.Apply(s, required, nil)) > 0
+	return m.parts[optional].phase == blind && !m.blindPurges && m.Ops[m.Steps[required].Op].F != operation.Purge &&
+		len(m.apply(s, m.execution(required), nil)) > 0
 }
 
 // earliestDelivery returns the earliest time at which the given poll can have received the given

@@ -120,7 +120,7 @@ func (x *streamStep) deliver() bool {
 		}
 	case unacked:
 	case !x.model.Redelivery || at < x.cursor.cleared:
-		return x.redelivered(m)
+		return x.redelivered(m, at)
 	default: // Redelivery covers only messages that are still stored.
 		if _, ok := x.readable(m, false); !ok {
 			return false
@@ -151,8 +151,8 @@ func (x *streamStep) comesUpAgain(m *message) bool {
 	return polls > 1 || polls == 1 && x.phase == blind || x.model.nakked[delivery{x.Ask.Key, m}] != nil
 }
 
-func (x *streamStep) redelivered(m *message) bool {
-	key, purge := operation.Printable(x.Ask.Key), x.cursor.clearedBy
+func (x *streamStep) redelivered(m *message, at int64) bool {
+	key, purge := operation.Printable(x.Ask.Key), x.purgeThatCleared(at)
 	if purge != noOp && (m.append == noOp || x.model.Ops[m.append].Call < x.model.Ops[purge].Return) {
 		return x.reject(PurgedReturned, by(m.append, purge), "%s got %s after its backlog had been cleared", key, m)
 	}

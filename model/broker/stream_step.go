@@ -21,6 +21,8 @@ type streamStep struct {
 	moved  bool
 	// variants is the number of the step's outcomes, if there are several.
 	variants int
+	// lastExpired is the newest message that the step assumed to have expired.
+	lastExpired *message
 }
 
 func (m *streamModel) apply(from search.State, e execution, out []search.State) []search.State {
@@ -219,7 +221,7 @@ func (x *streamStep) pendingPurge() int32 {
 
 func (x *streamStep) expire(through entry) {
 	x.remove(through.offset+1, "")
-	if x.model.Cursors {
+	if x.lastExpired = through.message; x.model.Cursors {
 		x.expired = through.offset + 1
 	}
 }
@@ -338,7 +340,10 @@ func (x *streamStep) get() bool {
 		x.advance(from)
 	}
 	if _, live := x.find(records[0]); !live && !stale {
-		return x.reject(LostAppend, by(records[0].append), "the poll returned %s and lacks a newer message", records[0])
+		if newer := x.lastExpired; newer != nil {
+			return x.reject(LostAppend, by(records[0].append, newer.append), "%s is missing, although the poll returned the older message %s", newer, records[0])
+		}
+		return x.reject(PurgedReturned, by(records[0].append, x.removedBy(records[0], records[0].at)), "%s was read after it had been removed", records[0])
 	}
 	return true
 }
@@ -393,7 +398,7 @@ func (x *streamStep) purge() bool {
 		case surplus > 0 && x.mayExpire(selected[surplus-1]):
 			x.expire(selected[surplus-1])
 		case surplus > 0 || int64(-surplus) > old:
-			return x.reject(WrongCount, by(x.latestPurge(), x.endBy), "the purge reports %d removed messages, but it selects %d", *count, removed)
+			return x.wrongCount(selected[:removed], old)
 		}
 	}
 	x.remove(min(below, x.end), filter)
@@ -401,6 +406,28 @@ func (x *streamStep) purge() bool {
 		x.end, x.endBy = below, x.index
 	}
 	return true
+}
+
+// wrongCount rejects a purge whose count is not that of the selected messages. Up to old more may
+// predate the recording.
+func (x *streamStep) wrongCount(selected []entry, old int64) bool {
+	if x.violation == nil {
+		return false
+	}
+	count, bound, n := int64(*x.Answer.Count), "", int64(len(selected))
+	expirable := int64(seek(selected, max(x.expirable, x.aged)))
+	switch {
+	case old == 0 && expirable == 0:
+	case count < n:
+		bound, n = "at least ", n-expirable
+	default:
+		bound, n = "at most ", n+old
+	}
+	format := "the purge reports %d removed messages, but it selects %s%d"
+	if x.model.dependsOnOrder(&x.execution) {
+		format += " in one order of the concurrent requests, and no other order fits"
+	}
+	return x.reject(WrongCount, by(x.latestPurge(), x.endBy), format, count, bound, n)
 }
 
 // closeLedgers applies a Pulsar truncation, which lets the broker delete every closed ledger (storage

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/search"
 )
 
 // Violation is a broken promise and the operations that show it.
@@ -12,6 +14,21 @@ type Violation struct {
 	Class Class
 	Note  string
 	Ops   []int32 // indexes in the partition; the decisive operation is last
+
+	names []op.Payload  // the messages that Note mentions
+	order *search.Order // while the violation is described, the order that led to the state
+}
+
+// NamesMessages reports whether the note of v mentions a message.
+func (v *Violation) NamesMessages() bool { return len(v.names) > 0 }
+
+// SameMessages reports whether the notes of v and w mention the same messages.
+func (v *Violation) SameMessages(w *Violation) bool { return slices.Equal(v.names, w.names) }
+
+// SameFinding reports whether v and w have one class and mention the same messages. Their notes can
+// still differ in the numbers that they take from a state.
+func (v *Violation) SameFinding(w *Violation) bool {
+	return v.Class == w.Class && v.SameMessages(w)
 }
 
 // Class names a kind of violation.
@@ -51,43 +68,6 @@ const (
 	DeletedConsumer  Class = "deleted consumer served"
 )
 
-var promises = map[Class]string{
-	LostAppend:       "an acknowledged message stays readable until a request removes it",
-	Duplicate:        "an append stores each message once",
-	Gap:              "positions are consecutive, and an append wrote each one",
-	PositionReused:   "a position holds one message, and a message has one position",
-	WrongOrder:       "messages are stored and delivered in the order of their appends",
-	StaleRead:        "a reply shows the state at an instant between its call and its return",
-	PurgedReturned:   "a message that a purge or a deletion removed is never read again",
-	OldBookmark:      "a purge deletes all bookmarks",
-	FreshSkipped:     "a consumer continues where it was and skips no message",
-	BookmarkRewound:  "a consumer's position is the one last stored, committed or read",
-	StartBack:        "the start of the log never falls",
-	LatestRegressed:  "the end of the log never falls",
-	RetriedTwice:     "a session executes each sequence number once, and a retry gets the first reply",
-	Invented:         "a read returns only messages that were appended and that match the request",
-	AbortedRead:      "an append that failed stores nothing",
-	LostWrite:        "consumers that read past an acknowledged message have read it",
-	WrongRefusal:     "a request is refused only for a reason that holds",
-	WrongAcceptance:  "a request whose precondition does not hold is refused",
-	WrongCount:       "a purge reports the number of messages that it removed",
-	WrongTimestamp:   "a message keeps its timestamp, and timestamps that the broker assigns never fall",
-	Redelivered:      "a message is delivered again only after it was returned or left unacknowledged",
-	IgnoredNak:       "after a confirmed nak, the message is delivered before any new one",
-	IgnoredDeletion:  "an acknowledged deletion moves the start to its cutoff",
-	WrongLookup:      "a look-up by time finds the first readable message at or after that time",
-	UnrequestedPurge: "a purge request begins one generation, and nothing else begins any",
-	MalformedReply:   "a reply has the fields that the contract gives it",
-	"":               "every reply is the one that the contract gives at some instant between its call and its return",
-	LimitExceeded:    "a stream is within its limits on size when it acknowledges an append",
-	DeletedConsumer:  "a deleted consumer gets no message until it is created again",
-	NotRedelivered:   "a stored message that is not acknowledged is delivered again after its ack wait",
-	Oversized:        "a poll returns at most the requested number of messages",
-}
-
-// Promise returns the text of the guarantee that the violation breaks.
-func (v *Violation) Promise() string { return promises[v.Class] }
-
 // noOp is the operation index that means "no operation".
 const noOp = -1
 
@@ -103,7 +83,13 @@ func by(ops ...int32) cite {
 func newViolation(class Class, decisive int32, others cite, format string, args ...any) Violation {
 	ops := slices.DeleteFunc(others[:], func(i int32) bool { return i == noOp || i == decisive })
 	slices.Sort(ops)
-	return Violation{class, fmt.Sprintf(format, args...), append(slices.Compact(ops), decisive)}
+	v := Violation{Class: class, Note: fmt.Sprintf(format, args...), Ops: append(slices.Compact(ops), decisive)}
+	for _, arg := range args {
+		if m, ok := arg.(*message); ok {
+			v.names = append(v.names, m.payload)
+		}
+	}
+	return v
 }
 
 // execution describes one attempt by the linearizability checker to apply an operation, or one phase

@@ -12,6 +12,8 @@ type DeadEnd struct {
 	State State
 	// Err names the limit that ended Locate. If it is set, the step may be a correct one.
 	Err error
+	// Order leads to State. It lacks the steps of keys that the dead end does not depend on.
+	Order *Order
 }
 
 // NoStep means that Locate found no failing operation: the history is linearizable after all, although a
@@ -60,7 +62,7 @@ func Locate(ctx context.Context, p *Problem, refuted Result, limits Limits) Dead
 // earliest model state in which that operation was next in line but was rejected.
 func (f *fast) deadEnd() DeadEnd {
 	tip := f.tip()
-	d := DeadEnd{f.byRank[tip.progress()], tip.state, f.err}
+	d := DeadEnd{f.byRank[tip.progress()], tip.state, f.err, new(f.order)}
 	for f.waits(tip, &f.Steps[d.Step]) {
 		d.Step = f.Steps[d.Step].After - 1
 	}
@@ -69,7 +71,7 @@ func (f *fast) deadEnd() DeadEnd {
 		if c.progress() != tip.progress() || !x.Lo.atMost(&c.clock) || f.waits(c.node, x) || len(f.apply(c.state, d.Step, nil)) > 0 {
 			break
 		}
-		d.State = c.state
+		d.State, d.Order.Taken = c.state, f.order.Taken[:c.length]
 	}
 	return d
 }

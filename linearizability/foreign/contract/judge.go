@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 	"time"
 
 	"purgelab/linearizability/check"
@@ -98,32 +97,6 @@ func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, e
 	}
 	rep.NotJudged = append(append(rep.NotJudged, c.given()...), h.Notes...)
 	return rep, err
-}
-
-// acceptorTimeout limits each linearizability check that is run to find out which other broker
-// contracts a history would satisfy (see Contract.Acceptors).
-const acceptorTimeout = 2 * time.Second
-
-// Acceptors lists the other contracts under which the history passes with no guarantee waived.
-func (c *Contract) Acceptors(ctx context.Context, h *History) []string {
-	var names []string
-	own, _, _ := c.prepare(h)
-	for _, other := range Contracts {
-		// Only the strict contract checks the protocol that a history records.
-		if other.Name == c.Name || own.Protocol && !other.strict {
-			continue
-		}
-		rules, ops, err := other.prepare(h)
-		rejects := func(part []operation.Op) bool {
-			ctx, cancel := context.WithTimeout(ctx, acceptorTimeout)
-			defer cancel()
-			return !decide.Accepts(ctx, broker.New(h.Excerpt.Weaken(rules, part)))
-		}
-		if err == nil && !slices.ContainsFunc(operation.ByPartition(ops), rejects) {
-			names = append(names, other.Name)
-		}
-	}
-	return names
 }
 
 func (f *Findings) add(p *broker.Partition, order *search.Order) {

@@ -29,7 +29,9 @@ func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Viol
 	ops := p.Ops
 	var list []Violation
 	for _, rule := range p.Violations {
-		if v, ok := verify(p, rule, ops[decisive(&rule)].Return); ok {
+		if v, ok := withFirstRemoval(ctx, p, rule); ok {
+			list = append(list, v)
+		} else if v, ok := verify(p, rule, ops[decisive(&rule)].Return); ok {
 			list = append(list, v)
 		} else if len(list) == 0 {
 			list = append(list, unexplained(decisive(&rule), true))
@@ -68,6 +70,65 @@ func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Viol
 		return cmp.Compare(ops[decisive(&a.Violation)].Return, ops[decisive(&b.Violation)].Return)
 	})
 	return list, nil
+}
+
+// withFirstRemoval explains a purged message that was found without a search. Such a violation cites
+// a purge that had to remove the message if it was still stored. Only a search shows whether an
+// earlier request had removed it.
+func withFirstRemoval(ctx context.Context, p *broker.Partition, rule broker.Violation) (Violation, bool) {
+	if rule.Class != broker.PurgedReturned || p.Kind != broker.Stream {
+		return Violation{}, false
+	}
+	first, ok := deadEndOf(ctx, p)
+	if !ok {
+		return Violation{}, false
+	}
+	otherCause := slices.ContainsFunc(first.Ops[:len(first.Ops)-1], func(i int32) bool { return !slices.Contains(rule.Ops, i) })
+	if !otherCause || !first.SameFinding(&rule) {
+		return Violation{}, false
+	}
+	v, ok := verify(p, first, p.Ops[decisive(&first)].Return)
+	return v, ok && v.SameFinding(&rule)
+}
+
+// deadEndOf searches p within small limits, and describes the point at which that search fails.
+func deadEndOf(ctx context.Context, p *broker.Partition) (broker.Violation, bool) {
+	if p.Unsupported != "" {
+		return broker.Violation{}, false
+	}
+	limits := furtherLimits(&p.Problem)
+	found := Run(ctx, &p.Problem, Options{Checker: Fast, Limits: limits})
+	if found.Verdict != verdict.Fail {
+		return broker.Violation{}, false
+	}
+	d, err := Locate(ctx, &p.Problem, found, limits)
+	if err != nil || d.Err != nil {
+		return broker.Violation{}, false
+	}
+	return p.Explain(d), true
+}
+
+// settledNote ends the note of each violation in a history that fails only as its broker is settled.
+const settledNote = "; only the settled period makes this a violation: without its settled events, the history is linearizable"
+
+// failsOnlyWhenSettled reports whether a failing history is linearizable if the allowances for a
+// delay never end.
+func failsOnlyWhenSettled(ctx context.Context, p *broker.Partition) bool {
+	r := &p.Rules
+	delays := r.ShortPolls || r.StaleReads || r.LaggingConsumers || r.AcceptedPurges || r.UndoneCuts
+	settles := func(o operation.Op) bool { return o.Settled() || o.Under().NextSettled != operation.Never }
+	if !delays || !slices.ContainsFunc(p.Ops, settles) {
+		return false
+	}
+	ops := slices.Clone(p.Ops)
+	for i := range ops {
+		if c := ops[i].Under(); settles(ops[i]) {
+			c.Settled, c.NextSettled = operation.Never, operation.Never
+			ops[i].Conditions = &c
+		}
+	}
+	unsettled := broker.New(p.Rules, ops)
+	return solve(ctx, unsettled, Options{Checker: Fast, Limits: ExplainLimits(&unsettled.Problem)}).Verdict == verdict.Pass
 }
 
 func verify(p *broker.Partition, found broker.Violation, horizon int64) (Violation, bool) {

@@ -30,6 +30,10 @@ func Partition(ctx context.Context, p *broker.Partition, allowances []broker.All
 		var err error
 		if d.Violations, err = violations(ctx, p, d.Outcome); err != nil {
 			d.Outcome = Internal(err)
+		} else if failsOnlyWhenSettled(ctx, p) {
+			for i := range d.Violations {
+				d.Violations[i].Note += settledNote
+			}
 		}
 	case verdict.Pass:
 		d.Order = d.Linearization()
@@ -58,13 +62,18 @@ func solve(ctx context.Context, p *broker.Partition, o Options) Outcome {
 
 // Accepts reports whether purgelab's own checker (Fast) finds the history linearizable. A pass that
 // proves nothing, for example because no poll recorded its result, does not count.
-func Accepts(ctx context.Context, p *broker.Partition) bool {
+func Accepts(ctx context.Context, p *broker.Partition, allowances ...broker.Allowance) bool {
 	d := Decision{Outcome: solve(ctx, p, Options{Checker: Fast})}
 	if d.Verdict != verdict.Pass {
 		return false
 	}
-	d.Evidence = p.Evidence(d.Order, nil)
+	d.Evidence = p.Evidence(d.Order, allowances)
 	return Vacuous(ctx, p, &d) == ""
+}
+
+// Refutes reports whether a short search finds that the history is not linearizable.
+func Refutes(ctx context.Context, p *broker.Partition) bool {
+	return solve(ctx, p, Options{Checker: Fast, Limits: furtherLimits(&p.Problem)}).Verdict == verdict.Fail
 }
 
 // Vacuous returns the reason why a history's pass proves nothing, or "" if the pass is meaningful.

@@ -2,12 +2,10 @@ package decide
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
-	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -67,11 +65,29 @@ func (v *verifier) asCited(strict bool) (Violation, bool) {
 	}
 	for _, kind := range v.kinds {
 		v.steps = 0
-		if _, ok := v.shows(v.found.Ops, kind); ok && (!strict || v.inContext(v.found.Ops, kind) != excused) {
-			return v.finish(v.found, kind), true
+		if _, ok := v.shows(v.found.Ops, kind); ok && (!strict || v.inContext(v.found.Ops, kind, nil) != excused) {
+			return v.finish(v.regardlessOfOrder(kind), kind), true
 		}
 	}
 	return Violation{}, false
+}
+
+// regardlessOfOrder returns the violation to report for the verified one. If that one cites a read
+// that overlaps the wrong reply, it may hold only if the read came first. A fault that the reply has
+// without the read holds in both orders, and is preferred.
+func (v *verifier) regardlessOfOrder(kind broker.Excerpt) broker.Violation {
+	cited, wrong := v.found.Ops, &v.Ops[decisive(&v.found)]
+	for n, i := range cited[:len(cited)-1] {
+		if o := &v.Ops[i]; o.F != operation.Poll && o.F != operation.ListOffsets || o.Return < wrong.Call || o.Call > wrong.Return {
+			continue
+		}
+		rest := slices.Delete(slices.Clone(cited), n, n+1)
+		if f, ok := v.shows(rest, kind); ok && f.NamesMessages() && !f.SameFinding(&v.found) && v.inContext(rest, kind, &f) == remains {
+			f.Ops, v.found = rest, f
+			return f
+		}
+	}
+	return v.found
 }
 
 // withMore extends the evidence for a violation with more operations, until the evidence is not
@@ -82,12 +98,35 @@ func (v *verifier) asCited(strict bool) (Violation, bool) {
 // history has already failed.
 func (v *verifier) withMore(horizon int64) (Violation, bool) {
 	for _, kind := range v.kinds {
-		v.steps = 0
-		if grown, ok := v.grow(kind, horizon); ok {
+		if grown, ok := v.growFaithfully(kind, horizon); ok {
 			return v.finish(grown, kind), true
 		}
 	}
 	return v.asCited(false)
+}
+
+// growFaithfully is grow for a report. The states of an excerpt lack the omitted operations, so the
+// numbers in its note may be false for the whole history. That note is used only if it blames another
+// message, which shows that the search stopped in an order that did not happen.
+func (v *verifier) growFaithfully(kind broker.Excerpt, horizon int64) (broker.Violation, bool) {
+	grown, ok := v.grow(kind, horizon, false)
+	if !ok || grown.Note == v.found.Note && !slices.ContainsFunc(grown.Ops, v.isOtherCause) {
+		return grown, ok
+	}
+	if exact, ok := v.grow(kind, horizon, true); ok {
+		return exact, true
+	}
+	if !grown.SameFinding(&v.found) {
+		return grown, grown.NamesMessages()
+	}
+	grown.Note = v.found.Note
+	return grown, true
+}
+
+// isOtherCause reports whether citing operation i would suggest that it removed a message that
+// another request had removed.
+func (v *verifier) isOtherCause(i int32) bool {
+	return v.found.Class == broker.PurgedReturned && v.Ops[i].Removes() && !slices.Contains(v.found.Ops, i)
 }
 
 // unexplained returns a violation whose cause was not identified. Its only evidence is the
@@ -175,7 +214,9 @@ const (
 	obscured // another violation or a search limit hides the answer
 )
 
-func (v *verifier) inContext(cited []int32, kind broker.Excerpt) effect {
+// inContext rechecks the cited operations. If blame is not nil, it is the violation that they have by
+// themselves, and the recheck must not blame other messages.
+func (v *verifier) inContext(cited []int32, kind broker.Excerpt, blame *broker.Violation) effect {
 	others := v.Between(cited, kind)
 	if len(others) == 0 {
 		return remains
@@ -189,10 +230,14 @@ func (v *verifier) inContext(cited []int32, kind broker.Excerpt) effect {
 			}
 		}
 	})
+	same := func(f broker.Violation) bool {
+		otherMessages := blame != nil && blame.NamesMessages() && f.NamesMessages() && !f.SameMessages(blame)
+		return decisive(&f) == decisive(&v.found) && !otherMessages
+	}
 	switch {
 	case result == verdict.Pass:
 		return excused
-	case slices.ContainsFunc(found, func(f broker.Violation) bool { return decisive(&f) == decisive(&v.found) }):
+	case slices.ContainsFunc(found, same):
 		return remains
 	}
 	return obscured
@@ -201,17 +246,25 @@ func (v *verifier) inContext(cited []int32, kind broker.Excerpt) effect {
 // grow looks for a set of operations that reproduces a violation when checked alone. It starts with the
 // operations listed in the violation. It then adds others in growing batches, working backwards from the
 // time horizon. Once the violation is reproduced, it drops the additions that are not needed.
-func (v *verifier) grow(kind broker.Excerpt, horizon int64) (broker.Violation, bool) {
+//
+// With exact set, the operations must also give the same note, so that a reader can check its numbers.
+func (v *verifier) grow(kind broker.Excerpt, horizon int64, exact bool) (broker.Violation, bool) {
+	v.steps = 0
+	// What a purge removes depends only on the stored messages.
+	onlyAppends := exact && v.found.Class == broker.PurgedReturned
+	if onlyAppends && len(v.found.Ops) > 1 {
+		horizon = min(horizon, v.Ops[v.found.Ops[len(v.found.Ops)-2]].Return)
+	}
 	var latest []int32
 	for i := int32(len(v.Ops)) - 1; i >= 0 && len(latest) < maxContext; i-- {
-		if v.Ops[i].Call <= horizon && v.Ops[i].Outcome != operation.NoEffect && !slices.Contains(v.found.Ops, i) {
+		if o := &v.Ops[i]; o.Call <= horizon && o.Outcome != operation.NoEffect && !slices.Contains(v.found.Ops, i) && (!onlyAppends || o.F == operation.Append) {
 			latest = append(latest, i)
 		}
 	}
 	holds := func(more []int32) bool {
 		cited := citing(v.found.Ops, more...)
-		_, ok := v.shows(cited, kind)
-		return ok && v.inContext(cited, kind) == remains
+		f, ok := v.shows(cited, kind)
+		return ok && (!exact || f.Note == v.found.Note) && v.inContext(cited, kind, &f) == remains
 	}
 	for n := 4; n < 4*len(latest)+4; n *= 4 {
 		more := slices.Sorted(slices.Values(latest[:min(n, len(latest))]))
@@ -239,88 +292,4 @@ func shrink(list []int32, holds func([]int32) bool) []int32 {
 		}
 	}
 	return list
-}
-
-// finish prepares a violation for the report, once its evidence has been confirmed. It adds the
-// related operations and the notes that a reader needs to understand it.
-func (v *verifier) finish(f broker.Violation, kind broker.Excerpt) Violation {
-	v.steps = 0
-	if !slices.ContainsFunc(v.Violations, func(rule broker.Violation) bool { return decisive(&rule) == decisive(&f) }) {
-		f = v.bothOrders(f, kind)
-	}
-	support := v.Support(f.Ops, kind)
-	if alone, _ := v.check(slices.Sorted(slices.Values(f.Ops)), broker.Contiguous, nil); alone != verdict.Fail {
-		f.Ops = citing(f.Ops, support...)
-	}
-	return Violation{v.refusedRemoval(f, kind), support, kind}
-}
-
-// citing merges two lists of operation indexes that are evidence of a violation. The result is
-// sorted, except that the last element of the first list stays last: it is the operation that got
-// the wrong reply.
-func citing(cited []int32, more ...int32) []int32 {
-	last := cited[len(cited)-1]
-	out := slices.DeleteFunc(slices.Concat(cited, more), func(i int32) bool { return i == last })
-	slices.Sort(out)
-	return append(slices.Compact(out), last)
-}
-
-// maxCandidates limits how many purges or deletions are examined as the possible cause of one
-// violation, when its report is written.
-const maxCandidates = 3
-
-// bothOrders explains a read that overlaps a purge and is wrong whether it came before or after the
-// purge. It gives the reason for each order.
-func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Violation {
-	last := decisive(&f)
-	candidates := slices.DeleteFunc(slices.Concat(v.Between([]int32{last}, kind), f.Ops), func(i int32) bool {
-		return !v.MayOverlap(i, last) || v.Ops[last].Removes()
-	})
-	for _, purge := range slices.Backward(candidates[max(len(candidates)-maxCandidates, 0):]) {
-		with := v.Support(citing(f.Ops, purge), kind)
-		_, before := v.check(slices.DeleteFunc(slices.Clone(with), func(i int32) bool { return i == purge }), kind, nil)
-		if len(before) == 0 || v.Ops[decisive(&before[0])].F == operation.Append {
-			continue
-		}
-		read := decisive(&before[0])
-		_, after := v.check(with, kind, func(rules *broker.Rules, find func(int32) *operation.Op) {
-			r, o := find(purge), find(read)
-			rules.AcceptedPurges, o.Call = false, o.Return
-			r.Outcome, r.Return = operation.Answered, max(min(r.Return, o.Return-1), r.Call)
-		})
-		if len(after) == 0 || !v.MayOverlap(purge, read) || after[0].Class == before[0].Class || after[0].Note == before[0].Note || before[0].Class == "" {
-			continue
-		}
-		if f.Ops = citing(f.Ops, purge); v.Ops[purge].Outcome != operation.Answered || read != last || f.Class != after[0].Class {
-			f.Class = before[0].Class
-		}
-		f.Note = fmt.Sprintf("if the %s had not taken effect, %s; if it had, %s", v.Ops[purge].F, before[0].Note, after[0].Note)
-		break
-	}
-	return f
-}
-
-// refusedRemoval annotates a violation about lost messages with a likely cause. It looks for a
-// purge or deletion that the broker refused, but that would explain the loss had it been executed.
-func (v *verifier) refusedRemoval(f broker.Violation, kind broker.Excerpt) broker.Violation {
-	if f.Class != broker.LostAppend && f.Class != broker.FreshSkipped {
-		return f
-	}
-	since, until, tried := v.Ops[f.Ops[0]].Call, v.Ops[decisive(&f)].Return, 0
-	for i := int32(len(v.Ops)) - 1; i >= 0 && tried < maxCandidates; i-- {
-		o := &v.Ops[i]
-		if !o.Removes() || o.Outcome != operation.NoEffect && o.Answer.Code == op.OK || o.Call < since || o.Call > until {
-			continue
-		}
-		tried++
-		result, _ := v.check(v.Support(citing(f.Ops, i), kind), kind, func(_ *broker.Rules, find func(int32) *operation.Op) {
-			r := find(i)
-			r.Outcome, r.Answer, r.Ask.Expected = operation.Answered, operation.Answer{}, nil
-		})
-		if result == verdict.Pass {
-			f.Ops, f.Note = citing(f.Ops, i), fmt.Sprintf("%s; the cited %s would explain this, but it was refused", f.Note, o.F)
-			break
-		}
-	}
-	return f
 }

@@ -1,0 +1,81 @@
+package contract
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
+	"purgelab/model/operation"
+)
+
+// acceptorTimeout limits each check of a partition under another contract, which only adds a hint
+// to a failure.
+const acceptorTimeout = 2 * time.Second
+
+// Acceptors lists the other contracts under which the history passes with no guarantee waived.
+func (c *Contract) Acceptors(ctx context.Context, h *History) []string {
+	var names []string
+	own, _, _ := c.prepare(h)
+	for _, other := range Contracts {
+		// Only the strict contract checks the protocol that a history records.
+		if other.Name != c.Name && (!own.Protocol || other.strict) && other.passes(ctx, h, nil) {
+			names = append(names, other.Name)
+		}
+	}
+	return names
+}
+
+// AcceptingAllowances lists the allowances of which any one makes a failing history pass. The report
+// is that of Judge for h.
+func (c *Contract) AcceptingAllowances(ctx context.Context, h *History, report *Report) []string {
+	if report.Total.Verdict != verdict.Fail {
+		return nil
+	}
+	var accepting []string
+	for _, o := range c.Options {
+		weaker := *c
+		weaker.allowed = map[string]bool{o.Name: true}
+		if maps.Copy(weaker.allowed, c.allowed); !c.allows(o) && weaker.passes(ctx, h, report.Partitions) {
+			accepting = append(accepting, o.Name)
+		}
+	}
+	return accepting
+}
+
+// AllowanceHint words the result of AcceptingAllowances for a user.
+func AllowanceHint(names []string) string {
+	return "the history passes if " + strings.Join(names, " or ") + " is allowed; allow that only if the broker documents it"
+}
+
+// passes reports whether the history passes. The results, if any, are those of its partitions under a
+// stricter contract. Their excerpts are tried first, because they refute most contracts at once.
+func (c *Contract) passes(ctx context.Context, h *History, stricter []check.Result) bool {
+	rules, ops, err := c.prepare(h)
+	if err != nil {
+		return false
+	}
+	parts := operation.ByPartition(ops)
+	for n, r := range stricter {
+		for _, v := range r.Violations {
+			var cited []operation.Op
+			for _, i := range v.Support {
+				cited = append(cited, parts[n][i])
+			}
+			if cited != nil && decide.Refutes(ctx, broker.New(v.Excerpt.Weaken(rules, cited))) {
+				return false
+			}
+		}
+	}
+	return !slices.ContainsFunc(parts, func(part []operation.Op) bool {
+		p := broker.New(h.Excerpt.Weaken(rules, part))
+		ctx, cancel := context.WithTimeout(ctx, acceptorTimeout)
+		defer cancel()
+		return !decide.Accepts(ctx, p, c.allowances()...)
+	})
+}

@@ -1,0 +1,131 @@
+package contract
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/verdict"
+)
+
+func loadCase(t *testing.T, name string) *History {
+	h, err := Load(foreign.Auto, "testdata/cases/"+name)
+	require.NoError(t, err)
+	return h
+}
+
+// loadScript reads a history in the notation of sequentialTable.
+func loadScript(t *testing.T, script string) *History {
+	h, err := readStream("script", strings.NewReader(sequentialTable(strings.TrimSpace(script))))
+	require.NoError(t, err)
+	return h
+}
+
+func reportOf(t *testing.T, c Contract, h *History) *Report {
+	report, err := c.Judge(t.Context(), h, Options{})
+	require.NoError(t, err)
+	return report
+}
+
+func violationsOf(report *Report) (all []check.Violation) {
+	for _, r := range report.Partitions {
+		all = append(all, r.Violations...)
+	}
+	return all
+}
+
+func citedLines(v check.Violation) (lines []int) {
+	for _, s := range v.Shown {
+		lines = append(lines, s.Line)
+	}
+	return lines
+}
+
+func TestExplanationsHoldForTheWholeHistory(t *testing.T) {
+	for _, c := range []struct {
+		file            string
+		contract        Contract
+		reason, promise string
+		lines           []int
+	}{
+		{
+			"verdicts/count-off-by-one.csv", find(t, "redis"),
+			"wrong purge count: the purge reports 2 removed messages, but it selects 1",
+			"a purge reports the number of messages that it removed", []int{3, 4, 5, 6, 7, 8},
+		}, {
+			"verdicts/earlier-purge-removed-it.csv", find(t, "nats"),
+			"purged message returned: m1 was read after it had been removed",
+			"a message that a purge or a deletion removed is never read again", []int{2, 3, 4, 5, 7},
+		}, {
+			"verdicts/loss-under-retention.jsonl.zst", find(t, "continue", "retention"),
+			"lost append: m70 at offset 69 is missing, but no request removed it",
+			"an acknowledged message stays readable until a request removes it, or retention removes it with all older ones", []int{345, 361, 377},
+		}, {
+			"reports/q11-commit-outlives-topic-wrong.csv", find(t, "kafka"),
+			"bookmark of an older generation used: the reply shows a bookmark of 2 for g, which has no bookmark",
+			"a topic that is deleted and created again has no bookmarks", []int{6, 8},
+		},
+	} {
+		all := violationsOf(reportOf(t, c.contract, loadCase(t, c.file)))
+		require.Len(t, all, 1, c.file)
+		require.Equal(t, []any{c.reason, c.promise, c.lines}, []any{all[0].Reason, all[0].Promise, citedLines(all[0])}, c.file)
+	}
+}
+
+// The second poll lacks b in any order. That a is gone follows only if the first poll came first.
+func TestExplanationDoesNotDependOnTheOrderOfReads(t *testing.T) {
+	all := violationsOf(reportOf(t, find(t, "continue", "retention"), loadScript(t, `
+append payloads=a;b position=0
+poll strategy=last max=8 return=40
+poll strategy=last max=7 records=0=a return=41`)))
+	require.Equal(t, "lost append: b at offset 1 is missing, but no request removed it", all[0].Reason)
+}
+
+func TestEvidenceDoesNotDependOnTheChecker(t *testing.T) {
+	c, h := find(t, "restart"), loadCase(t, "verdicts/checkers-disagree.jsonl.zst")
+	for _, checker := range check.Checkers {
+		report, err := c.Judge(t.Context(), h, Options{Checker: checker})
+		require.NoError(t, err)
+		require.Equal(t, verdict.Pass, report.Total.Verdict, checker)
+		require.Equal(t, []int{14, 17}, []int{report.Evidence.PurgesSeen, report.Evidence.Purges}, checker)
+	}
+}
+
+// A settled broker may return fewer messages than it has, but not none.
+func TestSettlingDemandsProgress(t *testing.T) {
+	const note = "only the settled period makes this a violation"
+	for _, name := range Names() {
+		c, start := find(t, name, "short-polls"), "append payloads=a\nappend payloads=b\nsettled process=nemesis\n"
+		first, empty := "poll key=c auto_commit=true max=9 records=a\n", "poll key=c auto_commit=true max=9\n"
+		rest := strings.Replace(first, "records=a", "records=b", 1)
+		require.Equal(t, verdict.Pass, reportOf(t, c, loadScript(t, start+first+rest+empty)).Total.Verdict, name)
+		for _, stuck := range []string{empty, first + empty} {
+			total := reportOf(t, c, loadScript(t, start+stuck)).Total
+			require.Equal(t, verdict.Fail, total.Verdict, name)
+			require.Contains(t, total.Reason, note, name)
+		}
+		skipped := violationsOf(reportOf(t, c, loadScript(t, start+rest)))
+		require.NotEmpty(t, skipped, name)
+		require.False(t, slices.ContainsFunc(skipped, func(v check.Violation) bool { return strings.Contains(v.Reason, note) }), name)
+	}
+}
+
+func TestAcceptingAllowances(t *testing.T) {
+	for script, want := range map[string][]string{
+		"append payloads=a;b position=0\npoll strategy=first max=9 records=0=a":                        {"short-polls", "stale-reads"},
+		"append payloads=a;b position=0\npoll strategy=first max=9 records=1=b":                        {"retention"},
+		"append payloads=a position=0\nappend payloads=b position=2\npoll max=9 key=c records=0=a;2=b": {"holes"},
+		"append payloads=a;b position=0\npoll strategy=first max=9 records=0=b;1=a":                    nil,
+		// Both allowances would make the history linearizable, but nothing would be checked.
+		"append payloads=a;b position=0\npoll key=c max=9": nil,
+	} {
+		c, h := find(t, "kafka"), loadScript(t, script)
+		report := reportOf(t, c, h)
+		require.Equal(t, verdict.Fail, report.Total.Verdict, script)
+		require.Equal(t, want, c.AcceptingAllowances(t.Context(), h, report), script)
+	}
+}
