@@ -41,14 +41,19 @@ func (r *Result) Add(v Violation) {
 func describe(p *broker.Partition, v *decide.Violation) Violation {
 	out := Violation{Class: judge.Class(v.Class), Promise: p.PromiseOf(&v.Violation), Reason: fmt.Sprintf("%s: %s", v.Class, v.Note), Support: v.Support, Excerpt: v.Excerpt}
 	for _, i := range v.Ops {
-		o := &p.Ops[i]
-		s := verdict.Shown{Line: o.Line, Process: o.Process, Call: o.Call, Request: o.DescribeRequest(), Answer: o.DescribeAnswer()}
-		if o.Return != operation.Never {
-			s.Return = o.Return
-		}
+		s := Show(&p.Ops[i])
 		if out.Shown = append(out.Shown, s); v.Class == "" {
 			out.Reason = fmt.Sprintf("%s → %s: %s", s.Request, s.Answer, v.Note)
 		}
 	}
 	return out
+}
+
+// Show describes an operation that a violation cites.
+func Show(o *operation.Op) verdict.Shown {
+	s := verdict.Shown{Line: o.Line, Process: o.Process, Call: o.Call, Request: o.DescribeRequest(), Answer: o.DescribeAnswer()}
+	if o.Return != operation.Never {
+		s.Return = o.Return
+	}
+	return s
 }

@@ -25,7 +25,7 @@ var (
 	// tableFunctions lists the values of the column f.
 	tableFunctions = operation.BrokerFunctions()
 	// textColumns hold free text, which may begin with #.
-	textColumns = []string{"payloads", "records", "key", "subject", "note"}
+	textColumns = []string{"payloads", "records", "key", "subject", "note", "error_reply"}
 )
 
 // table reads a CSV history: it finds the header, and separates the operations from other lines.

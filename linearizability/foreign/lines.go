@@ -42,6 +42,12 @@ func (r *Reader) jsonLine(e *jsonl.Event) error {
 	}
 	m.request, m.intent, m.accepted, m.again = e.Echoed, e.Op.Ask.Intent, e.Accepted, e.Op.Again
 	o.Answer, *latest = e.Op.Answer, noItem
+	if e.ErrorReply != "" {
+		if r.errorTexts == nil {
+			r.errorTexts = map[int]string{}
+		}
+		r.errorTexts[m.line] = e.ErrorReply
+	}
 	return nil
 }
 
@@ -120,5 +126,9 @@ func (r *Reader) join(o *operation.Op, call, end *mark) error {
 	if end.returns() {
 		o.Return = end.instant
 	}
-	return r.complete(o, end.kind, end.accepted)
+	err := r.complete(o, end.kind, end.accepted)
+	if text := r.errorTexts[end.line]; text != "" && err == nil {
+		err = r.addErrorReply(o, end.kind, text, new(end.time))
+	}
+	return err
 }

@@ -15,13 +15,18 @@ import (
 
 // These are the names that a history file uses for the fault injector's process (Jepsen's nemesis) and
 // for its events, which describe the test and are not operations. Every event of that process counts as
-// a fault, except "settled" (all faults are healed), "fence" (earlier requests can no longer take
+// a fault, except "fault-free" and "settled" (all faults are healed), "fence" (earlier requests can no longer take
 // effect), "contract" (declares what to check) and "omitted" (operations were left out).
 const (
 	nemesis       = jsonl.Nemesis
 	settledEvent  = "settled"
 	fenceEvent    = "fence"
 	contractEvent = "contract"
+	// faultFreeEvent is like settledEvent, but does not say that the broker has caught up.
+	faultFreeEvent = "fault-free"
+	// unsettledEvent counts as a fault, because the broker may be changing its leader. No fault was
+	// injected, so it does not excuse a request that keeps failing.
+	unsettledEvent = "unsettled"
 	// omittedEvent ends a settled period in an excerpt. Unlike a fault, it excuses no lost nak.
 	omittedEvent = "omitted"
 	// faultEvent is the name under which Write writes every fault.
@@ -33,6 +38,10 @@ const (
 type nemesisEvent struct {
 	f            string
 	time, before stamp
+}
+
+func isFault(f string) bool {
+	return f != settledEvent && f != faultFreeEvent && f != fenceEvent && f != omittedEvent
 }
 
 // nemesisLine reads a JSON line that the fault injector (the nemesis) logged.
@@ -54,7 +63,7 @@ func (r *Reader) nemesisLine(v *form.Value) error {
 // needed, and the error is reported later, if the history marks fault-free periods with "settled"
 // events: the next fault ends each such period.
 func (r *Reader) addNemesis(f string, before, time *form.Value) error {
-	fault := f != settledEvent && f != fenceEvent && f != omittedEvent
+	fault := isFault(f)
 	c := &r.clock
 	if fault {
 		c = &clock{kind: r.clock.kind}
@@ -62,7 +71,7 @@ func (r *Reader) addNemesis(f string, before, time *form.Value) error {
 	e := nemesisEvent{f: f}
 	var err error
 	if e.time, err = c.parse(time); err != nil && fault {
-		r.untimedFault = cmp.Or(r.untimedFault, r.errorAt(r.line(time.Line), time.Column, "time: a fault needs a time in a history with settled events"))
+		r.untimedFault = cmp.Or(r.untimedFault, r.errorAt(r.line(time.Line), time.Column, "time: a fault needs a time in a history with settled or fault-free events"))
 		return nil
 	} else if err != nil {
 		return fields.About("time", err)
@@ -86,10 +95,13 @@ func (r *Reader) applyNemesis(ops []operation.Op) error {
 	}
 	slices.SortStableFunc(r.nemesis, func(a, b nemesisEvent) int { return a.time.compare(b.time) })
 	var t timeline
+	declaresNoFault := false
 	for _, e := range r.nemesis {
 		switch e.f {
 		case settledEvent:
 			t.settled = append(t.settled, settledPeriod{r.source.instantAt(e.time), operation.Never - 1, len(t.faults)})
+		case faultFreeEvent:
+			declaresNoFault = true
 		case omittedEvent:
 			if n := len(t.settled) - 1; n >= 0 {
 				t.settled[n].to = min(t.settled[n].to, r.source.instantBefore(e.time))
@@ -100,7 +112,7 @@ func (r *Reader) applyNemesis(ops []operation.Op) error {
 			t.faults = append(t.faults, r.source.instantBefore(e.time))
 		}
 	}
-	if len(t.settled) > 0 && r.untimedFault != nil {
+	if (len(t.settled) > 0 || declaresNoFault) && r.untimedFault != nil {
 		return r.untimedFault
 	}
 	for n := range t.settled {

@@ -29,7 +29,8 @@ type Recording struct {
 	Notes  []Note
 	Source Source
 	// Declared is the contract that the files name, or nil.
-	Declared *history.Declaration
+	Declared     *history.Declaration
+	Availability Availability
 }
 
 // Reader reads one history from one file, or from one file per client. Add parses
@@ -58,6 +59,8 @@ type Reader struct {
 	untimedFault error    // error for the first fault without a valid time
 	file         progress // read progress of the current file, or nil if unknown
 	declared     *history.Declaration
+	errorTexts   map[int]string // the error_reply of each JSON line that has one
+	loggedErrors []loggedError
 
 	decoder    fields.Decoder
 	marks      blocks[mark]
@@ -150,6 +153,7 @@ func (r *Reader) Finish() (*Recording, error) {
 		return nil, err
 	}
 	out.Notes, out.Source, out.Declared = r.notes.list(), r.source, r.declared
+	out.Availability = r.availability()
 	return out, nil
 }
 

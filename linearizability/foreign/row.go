@@ -51,6 +51,11 @@ func (t *table) readOperation(cells []form.Value) error {
 	if err := t.complete(e, kind, values.Accepted); err != nil {
 		return cells[0].Errorf("%w", err)
 	}
+	if values.ErrorReply != "" {
+		if err := t.errorRow(e, kind, values.ErrorReply, end); err != nil {
+			return err
+		}
+	}
 	if e.HasAnswer() && end.Text == "" {
 		return end.Errorf("return: the time of the reply is missing; if there was no reply, set outcome to info")
 	}
@@ -60,6 +65,22 @@ func (t *table) readOperation(cells []form.Value) error {
 		a.Records = []operation.Record{}
 	}
 	return t.addMarks(e, cells, kind)
+}
+
+// errorRow records the error_reply of a row, whose return cell is end.
+func (t *table) errorRow(e *operation.Op, kind history.Type, text string, end *form.Value) error {
+	var returned *stamp
+	if end.Text != "" {
+		time, err := t.time(end)
+		if err != nil {
+			return fields.About("return", err)
+		}
+		returned = &time
+	}
+	if err := t.addErrorReply(e, kind, text, returned); err != nil {
+		return end.Errorf("%w", err)
+	}
+	return nil
 }
 
 // rowOutcome reads the outcome cell, or infers the outcome if that is nil.
@@ -174,7 +195,7 @@ func (t *table) nemesisRow(cells []form.Value) error {
 	if f == fenceEvent && cells[t.end].Text != "" {
 		time = &cells[t.end]
 	}
-	if f == settledEvent || f == fenceEvent {
+	if f == settledEvent || f == fenceEvent || f == faultFreeEvent {
 		for _, cell := range []*form.Value{&cells[t.call], time} {
 			if _, err := t.time(cell); err != nil {
 				return fields.About(f, err)

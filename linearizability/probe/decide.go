@@ -109,6 +109,14 @@ func (p *probe) checkHistory(ctx context.Context) error {
 	return nil
 }
 
+// nameAllowances warns if the history passes with one more allowance.
+func (p *probe) nameAllowances(ctx context.Context) {
+	report := &contract.Report{Total: check.Total(p.partitions), Partitions: p.partitions}
+	if names := p.contract.AcceptingAllowances(ctx, p.history, report); names != nil {
+		p.warn("%s", contract.AllowanceHint(names))
+	}
+}
+
 // reduce writes the smallest failing history that it finds within its time limit.
 func (p *probe) reduce(ctx context.Context) {
 	p.say("reducing the history")
@@ -116,6 +124,9 @@ func (p *probe) reduce(ctx context.Context) {
 	defer cancel()
 	recorded, write := shrink.Of(&p.contract, p.history)
 	small, err := shrink.History(ctx, recorded, shrink.HistoryOptions{})
+	if errors.Is(err, shrink.ErrNeedsWholeHistory) {
+		return
+	}
 	var text bytes.Buffer
 	if err == nil {
 		err = write(&text, small)

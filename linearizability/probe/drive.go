@@ -59,6 +59,9 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 	}
 	defer func() {
 		d.clients.Close()
+		if ctx.Err() != nil { // the broker had no time to recover from its latest errors
+			recorder.Fault("interrupted", "")
+		}
 		p.result.Counts = recorder.Counts()
 		err = errors.Join(err, recorder.Flush(), history.Close())
 	}()
@@ -123,6 +126,7 @@ func (d *driver) begin(ctx context.Context) error {
 		}
 	}
 	d.patience += 2 * d.SettleTimeout
+	d.nemesis.Recorder.FaultFree()
 	return nil
 }
 
@@ -202,6 +206,7 @@ func (d *driver) await(ctx context.Context, f func(context.Context) error) error
 		if err := errors.Join(d.nodes.Exited()...); err != nil {
 			cancel()
 			<-done
+			d.nemesis.Recorder.Fault(nemesis.Exit, err.Error())
 			return err
 		}
 	}

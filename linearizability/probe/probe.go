@@ -164,6 +164,7 @@ func (p *probe) runOnce(ctx context.Context) (*Result, error) {
 func (p *probe) explainFailure(ctx context.Context) error {
 	wanted := p.wantsScript == nil || p.wantsScript()
 	if len(p.partitions) > 0 && (wanted || p.ShrinkTimeout == 0) && len(p.result.Violations[0].Shown) > 0 {
+		p.nameAllowances(ctx)
 		p.reduce(ctx)
 	}
 	switch {

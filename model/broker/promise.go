@@ -38,6 +38,7 @@ var promises = map[Class]string{
 	LimitExceeded:    "a stream is within its limits on size when it acknowledges an append",
 	DeletedConsumer:  "a deleted consumer gets no message until it is created again",
 	NotRedelivered:   "a stored message that is not acknowledged is delivered again after its ack wait",
+	KeepsFailing:     "with no fault active, the broker serves a valid request",
 	Oversized:        "a poll returns at most the requested number of messages",
 }
 

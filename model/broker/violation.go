@@ -66,6 +66,8 @@ const (
 	LimitExceeded    Class = "limit not enforced"
 	NotRedelivered   Class = "missing redelivery"
 	DeletedConsumer  Class = "deleted consumer served"
+	// KeepsFailing is the one class that is no violation of linearizability; package contract finds it.
+	KeepsFailing Class = "valid request keeps failing"
 )
 
 // noOp is the operation index that means "no operation".

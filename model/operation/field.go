@@ -44,6 +44,7 @@ const (
 	FieldAgain
 	FieldAgreed
 	FieldNote
+	FieldErrorReply
 )
 
 // RequestFields is the set of all fields of a request.
@@ -55,6 +56,7 @@ var FieldNames = []string{
 	"payloads", "key", "at", "at_time", "strategy", "reset", "max", "auto_commit", "which", "subject", "keep",
 	"session", "sequence", "intent", "expected", "before", "from_start", "follows", "incarnation", "may_lose",
 	"code", "position", "records", "count", "found", "timestamp", "start", "end", "accepted", "again", "agreed", "note",
+	"error_reply",
 }
 
 // Has reports whether s contains at least one of the given fields.

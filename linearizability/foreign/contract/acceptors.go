@@ -73,6 +73,9 @@ func (c *Contract) passes(ctx context.Context, h *History, stricter []check.Resu
 		}
 	}
 	return !slices.ContainsFunc(parts, func(part []operation.Op) bool {
+		if result, _ := h.outage(&rules, part); result.Verdict != verdict.Pass {
+			return true
+		}
 		p := broker.New(h.Excerpt.Weaken(rules, part))
 		ctx, cancel := context.WithTimeout(ctx, acceptorTimeout)
 		defer cancel()

@@ -25,6 +25,8 @@ type History struct {
 	Declared *history.Declaration
 	// Excerpt says which operations the file lacks.
 	Excerpt broker.Excerpt
+	// Availability describes the failed requests in Foreign. It does not hold for a subset of them.
+	Availability foreign.Availability
 
 	source foreign.Source
 }
@@ -54,7 +56,7 @@ func readStream(name string, in io.Reader) (*History, error) {
 }
 
 func newHistory(path string, r *foreign.Recording) *History {
-	h := &History{Path: path, Format: r.Format, Foreign: r.Ops, Declared: r.Declared, source: r.Source}
+	h := &History{Path: path, Format: r.Format, Foreign: r.Ops, Declared: r.Declared, Availability: r.Availability, source: r.Source}
 	if r.Declared != nil {
 		h.Excerpt = broker.Excerpt(r.Declared.Excerpt)
 	}

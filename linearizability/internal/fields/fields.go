@@ -22,10 +22,11 @@ func Named(name string) operation.Fields { return byName[name] }
 // Values holds the request and reply fields decoded from one JSON event or table row.
 type Values struct {
 	// Op holds the fields that an operation keeps.
-	Op       operation.Op
-	Written  operation.Fields
-	Accepted bool
-	Note     string
+	Op         operation.Op
+	Written    operation.Fields
+	Accepted   bool
+	Note       string
+	ErrorReply string
 }
 
 // Decoder decodes the request and reply fields of the events in one history.
@@ -124,6 +125,8 @@ func (d *Decoder) replyField(field operation.Fields, x *form.Value, v *Values) e
 		return Truth(x, &v.Op.Again)
 	case operation.FieldAgreed:
 		return d.position(x, &a.Agreed)
+	case operation.FieldErrorReply:
+		return shared(d, x, &v.ErrorReply)
 	default:
 		return shared(d, x, &v.Note)
 	}

@@ -25,6 +25,8 @@ type Completion struct {
 	// Intent is that of a purge, if it became known only after the invocation.
 	Intent op.Generation
 	Note   string
+	// ErrorReply is the text of an error that the broker returned and does not call temporary.
+	ErrorReply string
 }
 
 // AppendInvocation appends to b the line that invokes o.
@@ -48,6 +50,7 @@ func AppendCompletion(b []byte, o *operation.Op, c Completion, time Time) []byte
 	value.nonZero("intent", uint64(c.Intent))
 	value.flag("again", c.Again)
 	value.nonEmpty("note", c.Note)
+	value.nonEmpty("error_reply", c.ErrorReply)
 	if line.b = value.end(); value.empty {
 		line.b = line.b[:without]
 	}

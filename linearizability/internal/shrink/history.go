@@ -5,6 +5,7 @@ package shrink
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -71,6 +72,9 @@ type HistoryResult struct {
 	excerpt broker.Excerpt
 }
 
+// ErrNeedsWholeHistory reports a violation that no part of a history shows.
+var ErrNeedsWholeHistory = errors.New("a request that keeps failing cannot be minimized, because any omitted operation might be its success")
+
 // NotWrongError reports that a history cannot be shrunk, because its check passes or is undecided.
 type NotWrongError struct{ Result verdict.Result }
 
@@ -120,6 +124,9 @@ func History(ctx context.Context, r *Recorded, o HistoryOptions) (*HistoryResult
 	first := slices.IndexFunc(all, func(r check.Result) bool { return r.Verdict == verdict.Fail })
 	if first < 0 {
 		return nil, notWrong(all)
+	}
+	if all[first].Class == judge.Class(broker.KeepsFailing) {
+		return nil, ErrNeedsWholeHistory
 	}
 	w := &wrong{
 		Recorded: r, partition: all[first].Partition, until: operation.Never,

@@ -54,6 +54,9 @@ func Of(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *
 	judge := func(ctx context.Context, left []int, until int64, kind broker.Excerpt) ([]check.Result, error) {
 		part := *h
 		part.Ours, part.Foreign, part.Excerpt = nil, cut(ops, left, until), kind
+		if len(left) < len(ops) || until != operation.Never {
+			part.Availability = foreign.Availability{}
+		}
 		rep, err := c.Judge(ctx, &part, contract.Options{})
 		if err != nil {
 			return nil, err

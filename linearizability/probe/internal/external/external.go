@@ -142,11 +142,18 @@ func (c *client) call(ctx context.Context, f, kind string, value []byte) (json.R
 	if response.Type == "ok" {
 		return json.RawMessage(cmp.Or(string(response.Value), "{}")), nil
 	}
-	var failure struct{ Note string }
+	var failure struct {
+		Note       string
+		ErrorReply string `json:"error_reply"`
+	}
 	_ = json.Unmarshal(response.Value, &failure) // the note is optional
-	err := errors.New(cmp.Or(failure.Note, "the adapter gave no reason"))
+	err := errors.New(cmp.Or(failure.ErrorReply, failure.Note, "the adapter gave no reason"))
 	if response.Type == "fail" {
 		err = target.NoEffect(err)
+	}
+	// Only a reply shows that an append or a purge had no effect, unless nothing could be sent.
+	if failure.ErrorReply != "" || response.Type == "fail" && (f == operation.Append || f == operation.Purge || f == operation.DeleteRecords) {
+		err = target.Reply(err)
 	}
 	return nil, err
 }

@@ -71,7 +71,11 @@ func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, err
 // outcome converts a Kafka error code into an answer or an error. Most errors leave the request's
 // outcome unknown: a deposed leader may answer NOT_LEADER_OR_FOLLOWER even after it has written.
 func outcome(answer operation.Answer, code int16) (operation.Answer, error) {
-	switch err := kerr.ErrorForCode(code); {
+	err := kerr.ErrorForCode(code)
+	if err != nil && !kerr.IsRetriable(err) {
+		err = target.Reply(err)
+	}
+	switch {
 	case errors.Is(err, kerr.OffsetOutOfRange):
 		return operation.Answer{Code: op.OffsetOutOfRange}, nil
 	case errors.Is(err, kerr.NotEnoughReplicas), errors.Is(err, kerr.PolicyViolation),

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/nats-io/nats.go"
@@ -28,6 +29,10 @@ const (
 	consumerExists     = 10148
 	invalidReset       = 10204
 )
+
+// temporaryCodes are the codes for a cluster that is not available, a node that does not lead, too few
+// resources, too little memory or storage, an offline stream or consumer, and too many requests.
+var temporaryCodes = []int{10008, 10009, 10023, 10028, 10047, 10118, 10119, 10167}
 
 var errNoLeader = errors.New("the stream has no leader")
 
@@ -74,6 +79,11 @@ type apiError struct {
 }
 
 func (e *apiError) Error() string { return fmt.Sprintf("%s (%d)", e.Description, e.Code) }
+
+// Is matches target.ErrReply, unless the code reports a missing leader or a lack of resources.
+func (e *apiError) Is(mark error) bool {
+	return mark == target.ErrReply && !slices.Contains(temporaryCodes, e.Code)
+}
 
 func hasCode(err error, code int) bool {
 	e, ok := errors.AsType[*apiError](err)

@@ -150,7 +150,7 @@ func (c *client) publish(ctx context.Context, payload op.Payload) error {
 		return err
 	}
 	if ok, err := confirm.WaitContext(ctx); !ok {
-		return cmp.Or(err, errNotConfirmed)
+		return cmp.Or(err, c.notConfirmed())
 	}
 	select {
 	case r, open := <-c.returned:
@@ -160,6 +160,15 @@ func (c *client) publish(ctx context.Context, payload op.Payload) error {
 	default:
 	}
 	return nil
+}
+
+// notConfirmed returns the error of a publish that got no positive confirm. On a channel that is still
+// open, the broker sent a negative one.
+func (c *client) notConfirmed() error {
+	if c.channel.IsClosed() {
+		return errNotConfirmed
+	}
+	return target.Reply(errNotConfirmed)
 }
 
 // acknowledge sends an ack, or a nack that requeues. AMQP does not answer either.

@@ -89,6 +89,13 @@ func (r *Recorder) Fault(name, note string) int64 {
 	return r.last
 }
 
+// FaultFree records that no fault is active until the next call of Fault.
+func (r *Recorder) FaultFree() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.nemesis("fault-free", nil)
+}
+
 func (r *Recorder) settled() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -135,6 +142,9 @@ func (r *Recorder) complete(o *operation.Op, failure error) {
 	if failure != nil {
 		if end = (jsonl.Completion{Type: jsonl.Info, Note: r.note(failure.Error())}); errors.Is(failure, target.ErrNoEffect) || !o.Writes() {
 			end.Type = jsonl.Fail
+		}
+		if errors.Is(failure, target.ErrReply) {
+			end.Note, end.ErrorReply = "", end.Note
 		}
 	}
 	r.mu.Lock()

@@ -1,0 +1,351 @@
+package contract
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/judge"
+	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
+	"purgelab/model/excerpt"
+	"purgelab/model/op"
+	"purgelab/model/operation"
+)
+
+// A request that fails constrains no linearization, so a broker that stops working stays linearizable.
+// This file finds such a broker. A correct one also fails requests, and none of these is accused:
+//
+//	a fault is active, or the history      only failures in a period that the history declares
+//	logs no faults                         fault-free count
+//	the client timed out or lost its       only the broker's own error replies count, and the broker
+//	connection                             must have served other requests in between
+//	the broker elects a leader by itself   the errors must last until the history ends, or else be
+//	                                       those of purges between acknowledged appends
+//	the client may not send the request,   such a request must have succeeded before
+//	or the release lacks it
+//	the topic or the consumer is deleted   their requests do not count
+//
+// Failures that last until the end and meet only the first and last conditions leave the history
+// undecided.
+
+// AvailabilityProperty is the property that a broker violates if it keeps failing a valid request.
+const AvailabilityProperty = "Available"
+
+// repeatedFailures is the number of consecutive failures that count as repeated. For an undecided
+// verdict, only minFaultFree of them need to be in the fault-free period.
+const repeatedFailures, minFaultFree = 3, 2
+
+// requestShape groups the requests that differ only in their payloads, positions and amounts.
+type requestShape struct {
+	f, key    string
+	strategy  op.Strategy
+	which     op.Which
+	arguments operation.Fields
+}
+
+// streak holds the failures of one shape of request, in one fault-free period, since its last success.
+type streak struct {
+	failures []*operation.Op
+	period   foreign.Period
+	// success is the latest success before the failures with the same f, or nil.
+	success *operation.Op
+	// servedUntil is the latest return of a success with this shape.
+	servedUntil int64
+	// earlier counts the failures since that success that precede the period.
+	earlier int
+}
+
+// outages examines the failed requests of one partition.
+type outages struct {
+	foreign.Availability
+	rules *broker.Rules
+	ops   []*operation.Op // by call
+	// lastCreation is the return of the history's last recreate-topic, or 0.
+	lastCreation int64
+	// managed holds the consumers that are deleted, created or moved.
+	managed map[string]bool
+}
+
+// outage returns the verdict on a partition whose broker keeps failing a valid request, and the
+// violation if that verdict is a failure. It returns a pass for any other partition.
+func (h *History) outage(rules *broker.Rules, part []operation.Op) (verdict.Result, *check.Violation) {
+	if h.Excerpt != broker.Whole || !h.failsWithoutFault(rules, part) {
+		return verdict.Result{Verdict: verdict.Pass}, nil
+	}
+	x := &outages{Availability: h.Availability, rules: rules, managed: map[string]bool{}}
+	for i := range h.Foreign {
+		if o := &h.Foreign[i]; o.F == operation.RecreateTopic && o.Outcome != operation.NoEffect {
+			x.lastCreation = max(x.lastCreation, o.Return)
+		}
+	}
+	for i := range part {
+		if x.ops = append(x.ops, &part[i]); part[i].Repositions() {
+			x.managed[part[i].Ask.Key] = true
+		}
+	}
+	slices.SortStableFunc(x.ops, func(a, b *operation.Op) int { return cmp.Compare(a.Call, b.Call) })
+	result := verdict.Result{Verdict: verdict.Pass, Property: AvailabilityProperty}
+	for _, s := range x.streaks() {
+		lasts := s.period.To == operation.Never && s.servedUntil < s.failures[0].Call
+		if v := x.violation(s, lasts); v != nil {
+			result.Verdict = verdict.Fail
+			return result, v
+		}
+		if lasts && result.Verdict == verdict.Pass && x.repeats(s.failures, max(repeatedFailures-s.earlier, minFaultFree)) {
+			first := s.failures[0]
+			file, line := h.Locate(first.Line)
+			result.Verdict = verdict.Undecided
+			result.Reason = fmt.Sprintf("with no fault active, the last %d requests like %q (%s:%d) failed or timed out, so the broker may have stopped working",
+				s.earlier+len(s.failures), first.DescribeRequest(), file, line)
+		}
+	}
+	return result, nil
+}
+
+// failsWithoutFault reports whether enough requests failed in fault-free periods to form a streak.
+func (h *History) failsWithoutFault(rules *broker.Rules, part []operation.Op) bool {
+	periods, failures := h.Availability.FaultFree, 0
+	for i := 0; i < len(part) && len(periods) > 0 && failures < minFaultFree; i++ {
+		if o := &part[i]; !served(rules, o) {
+			n := sort.Search(len(periods), func(n int) bool { return periods[n].To >= o.Call })
+			if n < len(periods) && periods[n].From < o.Call {
+				failures++
+			}
+		}
+	}
+	return failures == minFaultFree
+}
+
+// served reports whether o got a reply that the model judges. It does not judge the claim that a
+// request is invalid, nor any refusal of a stream's or a queue's append or unconditional purge.
+func served(rules *broker.Rules, o *operation.Op) bool {
+	switch code := o.Answer.Code; {
+	case !o.HasAnswer():
+		return false
+	case code == op.OK || rules.Protocol:
+		return true
+	case rules.Kind != broker.Log && (o.F == operation.Append || o.F == operation.Purge && o.Ask.Expected == nil):
+		return false
+	default:
+		return code != op.BadRequest
+	}
+}
+
+// errorOf returns the error with which the broker answered o, or "".
+func (x *outages) errorOf(o *operation.Op) string {
+	if o.HasAnswer() && !served(x.rules, o) {
+		return o.Answer.Code.String()
+	}
+	return excerpt.Message(x.ErrorReplies[o.Line].Text)
+}
+
+// mustServe reports whether the contract has a reply to o in every state.
+func (x *outages) mustServe(o *operation.Op) bool {
+	a := &o.Ask
+	switch o.F {
+	case operation.Append:
+		return len(a.Payloads) > 0
+	case operation.Purge, operation.ListOffsets:
+		return true
+	case operation.DeleteRecords:
+		return !x.rules.LateDeletions // Iggy deletes only sealed segments
+	case operation.Poll:
+		// A stream's first position is 1, and it may refuse to read below that.
+		return !x.managed[a.Key] && (a.Max == nil || *a.Max > 0) && (x.rules.Kind == broker.Log || a.At == nil || a.At.Offset > 0 || x.rules.Holes)
+	case operation.StoreBookmark, operation.GetBookmark, operation.DeleteBookmark:
+		return x.rules.Kind == broker.Log
+	}
+	return false
+}
+
+func (x *outages) shapeOf(o *operation.Op) requestShape {
+	shape := requestShape{f: o.F, strategy: o.Ask.Strategy, which: o.Ask.Which, arguments: o.Ask.Arguments()}
+	if x.rules.Kind != broker.Queue { // a queue's key is a channel, which an error closes
+		shape.key = o.Ask.Key
+	}
+	return shape
+}
+
+// end returns the time at which the client learned that o had failed, or operation.Never.
+func (x *outages) end(o *operation.Op) int64 {
+	if reply, ok := x.ErrorReplies[o.Line]; ok {
+		return min(o.Return, reply.Returned)
+	}
+	return o.Return
+}
+
+// streaks returns the streaks of at least minFaultFree failures. A streak
+// that a success ended has a servedUntil after its failures.
+func (x *outages) streaks() (all []*streak) {
+	current, successes := map[requestShape]*streak{}, map[string]*operation.Op{}
+	periods := x.FaultFree
+	for _, o := range x.ops {
+		if !x.mustServe(o) {
+			continue
+		}
+		for len(periods) > 0 && periods[0].To < o.Call {
+			periods = periods[1:]
+		}
+		shape := x.shapeOf(o)
+		s := current[shape]
+		if s == nil {
+			s = &streak{}
+			current[shape] = s
+		}
+		if served(x.rules, o) {
+			if s.servedUntil = max(s.servedUntil, o.Return); o.Answer.Code == op.OK {
+				successes[o.F] = o
+			}
+			if len(s.failures) < minFaultFree {
+				s.failures, s.earlier = nil, 0
+			}
+			continue
+		}
+		if o.Call <= s.servedUntil {
+			continue
+		}
+		faultFree := len(periods) > 0 && periods[0].From < o.Call && x.end(o) <= periods[0].To
+		if len(s.failures) > 0 && (s.servedUntil > s.failures[0].Call || s.period.To < o.Call) {
+			next := &streak{servedUntil: s.servedUntil}
+			if s.servedUntil < s.failures[0].Call {
+				next.earlier = s.earlier + len(s.failures)
+			}
+			s, current[shape] = next, next
+		}
+		if !faultFree {
+			s.earlier++
+			continue
+		}
+		if len(s.failures) == 0 {
+			s.period, s.success = periods[0], successes[o.F]
+		}
+		if s.failures = append(s.failures, o); len(s.failures) == minFaultFree {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// servedBetween returns a selected operation that was called and answered between two times, or nil.
+func (x *outages) servedBetween(from, to int64, selects func(*operation.Op) bool) *operation.Op {
+	for _, o := range x.ops[sort.Search(len(x.ops), func(n int) bool { return x.ops[n].Call > from }):] {
+		if o.Call >= to {
+			break
+		}
+		if served(x.rules, o) && o.Return < to && selects(o) {
+			return o
+		}
+	}
+	return nil
+}
+
+// repeats reports whether enough failures follow each other. Requests that were all pending when the
+// recording ended do not.
+func (x *outages) repeats(failures []*operation.Op, enough int) bool {
+	count, last, byProcess := 0, int64(0), map[int]int{}
+	for _, o := range failures {
+		if o.Call <= x.lastCreation {
+			continue
+		}
+		if last < o.Call && x.end(o) != operation.Never {
+			count, last = count+1, x.end(o)
+		}
+		if byProcess[o.Process]++; byProcess[o.Process] == enough {
+			return true
+		}
+	}
+	return count >= enough
+}
+
+// violation returns the violation that a streak shows, or nil. The argument lasts says that the
+// request never succeeded again, and no fault followed.
+func (x *outages) violation(s *streak, lasts bool) *check.Violation {
+	if s.success == nil {
+		return nil
+	}
+	var cited []*operation.Op
+	suffix := "the broker acknowledged appends in between"
+	if s.failures[0].Removes() {
+		cited = x.errorsBetween(s.failures, func(o *operation.Op) bool { return o.F == operation.Append && o.Answer.Code == op.OK })
+	}
+	if cited == nil && lasts && s.failures[0].Call > x.lastCreation {
+		suffix = "it never succeeded again, although the broker served other requests"
+		cited = x.errorsBetween(s.failures, func(*operation.Op) bool { return true })
+	}
+	if cited == nil {
+		return nil
+	}
+	last := cited[len(cited)-1]
+	v := &check.Violation{
+		Class: judge.Class(broker.KeepsFailing), Promise: (&broker.Violation{Class: broker.KeepsFailing}).Promise(),
+		Reason: fmt.Sprintf("%s: with no fault active, %d requests like %q failed in a row, the last one cited with %q; %s",
+			broker.KeepsFailing, len(s.failures), last.DescribeRequest(), x.errorOf(last), suffix),
+	}
+	for _, o := range append([]*operation.Op{s.success}, cited...) {
+		shown := check.Show(o)
+		if text := x.errorOf(o); text != "" {
+			shown.Answer = "error: " + text
+		}
+		v.Shown = append(v.Shown, shown)
+	}
+	return v
+}
+
+// errorsBetween returns the first repeatedFailures error replies that alternate with selected
+// successes, together with those successes. It returns nil if there are fewer.
+func (x *outages) errorsBetween(failures []*operation.Op, selects func(*operation.Op) bool) (cited []*operation.Op) {
+	for _, o := range failures {
+		if x.errorOf(o) == "" {
+			continue
+		}
+		if len(cited) == 0 {
+			cited = append(cited, o)
+		} else if between := x.servedBetween(x.end(cited[len(cited)-1]), o.Call, selects); between != nil {
+			cited = append(cited, between, o)
+		}
+		if len(cited) == 2*repeatedFailures-1 {
+			return cited
+		}
+	}
+	return nil
+}
+
+// uncheckedOutage returns a note if the last appends or the last purges of a history all failed, and
+// the history does not say whether a fault explains that.
+func (h *History) uncheckedOutage(ops []operation.Op) []NotJudged {
+	if periods := h.Availability.FaultFree; len(periods) > 0 && periods[len(periods)-1].To == operation.Never {
+		return nil
+	}
+	for _, f := range []string{operation.Append, operation.Purge} {
+		failed := 0
+		for i := len(ops) - 1; i >= 0 && (ops[i].F != f || !ops[i].HasAnswer()); i-- {
+			if ops[i].F == f && ops[i].Outcome == operation.NoEffect {
+				failed++
+			}
+		}
+		if failed >= repeatedFailures {
+			return []NotJudged{{"availability", fmt.Sprintf("the last %d %s requests failed, and no event says that no fault was active", failed, f)}}
+		}
+	}
+	return nil
+}
+
+// addOutage makes the result of a partition fail, or its pass undecided, if the broker keeps failing
+// a valid request. A violation of linearizability takes precedence.
+func (h *History) addOutage(r *check.Result, rules *broker.Rules, part []operation.Op) {
+	if r.Verdict == verdict.Fail {
+		return
+	}
+	switch result, v := h.outage(rules, part); {
+	case v != nil:
+		r.Result, r.Checker, r.Evidence, r.Order = result, decide.Rules, nil, nil
+		r.Add(*v)
+	case result.Verdict == verdict.Undecided && r.Verdict == verdict.Pass:
+		r.Result, r.Checker, r.Evidence, r.Order = result, "", nil, nil
+	}
+}

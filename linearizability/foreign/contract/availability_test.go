@@ -1,0 +1,127 @@
+package contract
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/history"
+	"purgelab/linearizability/verdict"
+)
+
+// outageSteps are the words of the scripts in TestAvailability.
+var outageSteps = map[string]string{
+	"calm":     "fault-free process=nemesis",
+	"settled":  "settled process=nemesis",
+	"unsettle": "unsettled process=nemesis",
+	"kill":     "kill process=nemesis",
+	"append":   "append payloads=?",
+	"append!":  "append payloads=? outcome=fail error_reply=broken",
+	"append?":  "append payloads=? outcome=info process=writer",
+	"invalid":  "append payloads=? code=bad-request",
+	"pending":  "append payloads=? outcome=info return=",
+	"purge":    "purge",
+	"purge!":   "purge outcome=info error_reply=broken",
+	"purge-":   "purge outcome=fail",
+	"keep!":    "purge keep=1 outcome=info error_reply=broken",
+	"read":     "list-offsets which=latest position=",
+	"pull!":    "poll key=c max=1 outcome=fail error_reply=broken",
+	"delete":   "delete-consumer key=c",
+	"recreate": "recreate-topic partition=1",
+}
+
+func outageHistory(t *testing.T, script string) *History {
+	lines := []string{"append payloads=first position=1", "poll strategy=first max=1 records=1=first"}
+	for n, word := range strings.Fields(script) {
+		require.Contains(t, outageSteps, word)
+		lines = append(lines, strings.Replace(outageSteps[word], "?", "m"+strings.Repeat("m", n), 1))
+	}
+	return loadScript(t, strings.Join(lines, "\n"))
+}
+
+func TestAvailability(t *testing.T) {
+	const fail, undecided, pass = verdict.Fail, verdict.Undecided, verdict.Pass
+	for _, c := range []struct {
+		why, script string
+		want        verdict.Verdict
+	}{
+		{"appends fail for good", "calm append! read append! read append!", fail},
+		{"appends are called invalid", "calm invalid read invalid read invalid", fail},
+		{"after settling", "kill settled append! unsettle read append! read append!", fail},
+		{"purges fail for a while", "calm purge purge! append purge! append purge! purge", fail},
+		{"one kind of purge fails", "calm purge keep! append purge keep! append keep!", fail},
+		{"a consumer is never served again", "calm pull! read pull! read pull!", fail},
+
+		{"timeouts", "calm append? read append? read append?", undecided},
+		{"failures without a reply", "calm purge purge- append purge- append purge-", undecided},
+		{"failures outlast a fault", "kill append? settled append? append?", undecided},
+		{"nothing is served", "calm append! append! append!", undecided},
+		{"the client may never purge", "calm purge! append purge! append purge!", undecided},
+
+		{"no fault is logged", "append! read append! read append!", pass},
+		{"a fault is active", "calm kill append! read append! read append!", pass},
+		{"a fault ends the errors", "calm append! read append! read append! kill", pass},
+		{"an election", "calm append! read append! read append! append", pass},
+		{"an election during purges", "calm purge purge! read purge! read purge! purge", pass},
+		{"two errors after a success", "append? append calm append! read append!", pass},
+		{"two errors", "calm append! read append!", pass},
+		{"errors in different periods", "calm purge purge! append kill settled purge! append kill settled purge!", pass},
+		{"successes in between", "calm purge purge! append purge purge! append purge purge!", pass},
+		{"the recording ends", "calm pending pending pending", pass},
+		{"the consumer is deleted", "calm delete pull! read pull! read pull!", pass},
+		{"the topic is deleted", "calm append! read append! read append! recreate", pass},
+	} {
+		contract, h := find(t, "nats"), outageHistory(t, c.script)
+		report := reportOf(t, contract, h)
+		require.Equal(t, c.want, report.Total.Verdict, "%s: %s", c.why, report.Total.Reason)
+		if c.want != pass {
+			require.Equal(t, AvailabilityProperty, report.Total.Property, c.why)
+			require.Empty(t, contract.AcceptingAllowances(t.Context(), h, report), c.why)
+			require.Empty(t, contract.Acceptors(t.Context(), h), c.why)
+		}
+	}
+}
+
+func TestOutageIsExplained(t *testing.T) {
+	v := violationsOf(reportOf(t, find(t, "nats"), outageHistory(t, "calm purge purge! append purge! append purge! purge")))[0]
+	require.Equal(t, `valid request keeps failing: with no fault active, 3 requests like "purge" failed in a row, the last one cited with "broken"; `+
+		`the broker acknowledged appends in between`, v.Reason)
+	require.Equal(t, []int{5, 6, 7, 8, 9, 10}, citedLines(v))
+	require.Equal(t, "error: broken", v.Shown[5].Answer)
+
+	notes := reportOf(t, find(t, "nats"), outageHistory(t, "append! append! append!")).NotJudged
+	require.Contains(t, notes, NotJudged{"availability", "the last 3 append requests failed, and no event says that no fault was active"})
+}
+
+// The errors of requests that were pending when a fault began may come from that fault.
+func TestErrorsAfterAFaultDoNotCount(t *testing.T) {
+	h := loadScript(t, `
+fault-free process=nemesis
+purge
+purge outcome=info error_reply=broken return=100
+append payloads=a position=1
+purge outcome=info error_reply=broken return=101
+append payloads=b position=2
+purge outcome=info error_reply=broken return=102
+kill process=nemesis`)
+	require.Equal(t, verdict.Pass, reportOf(t, find(t, "nats"), h).Total.Verdict)
+}
+
+func TestWritesRefusedForGood(t *testing.T) {
+	c := find(t, "nats")
+	c.Limits = history.Limits{PerSubject: 1, Age: "100"}
+	for file, want := range map[string]verdict.Verdict{"right": verdict.Pass, "wrong": verdict.Undecided} {
+		require.Equal(t, want, reportOf(t, c, loadCase(t, "reports/q08-writes-refused-for-good-"+file+".csv")).Total.Verdict)
+	}
+}
+
+func TestErrorReplyNeedsAFailure(t *testing.T) {
+	for _, text := range []string{
+		"process,call,return,f,error_reply\np,1,2,purge,broken\n",
+		`{"process":0,"type":"invoke","f":"purge","time":1}` + "\n" + `{"process":0,"type":"ok","f":"purge","value":{"error_reply":"broken"},"time":2}`,
+	} {
+		_, err := Check(t.Context(), strings.NewReader(text), "nats")
+		require.ErrorContains(t, err, "error_reply: allowed only on a request that failed")
+	}
+}
