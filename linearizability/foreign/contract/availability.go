@@ -91,6 +91,9 @@ func (h *History) outage(rules *broker.Rules, part []operation.Op) (verdict.Resu
 	slices.SortStableFunc(x.ops, func(a, b *operation.Op) int { return cmp.Compare(a.Call, b.Call) })
 	result := verdict.Result{Verdict: verdict.Pass, Property: AvailabilityProperty}
 	for _, s := range x.streaks() {
+		if s.success == nil && s.failures[0].Removes() && rules.Kind == broker.Log && rules.Limits.PerSubject > 0 {
+			continue // Kafka refuses deletions in a topic that is only compacted
+		}
 		lasts := s.period.To == operation.Never && s.servedUntil < s.failures[0].Call
 		if v := x.violation(s, lasts); v != nil {
 			result.Verdict = verdict.Fail

@@ -74,6 +74,7 @@ func TestExplanationsHoldForTheWholeHistory(t *testing.T) {
 		require.Len(t, all, 1, c.file)
 		require.Equal(t, []any{c.reason, c.promise, c.lines}, []any{all[0].Reason, all[0].Promise, citedLines(all[0])}, c.file)
 	}
+	require.Equal(t, verdict.Pass, reportOf(t, find(t, "kafka"), loadCase(t, "reports/q11-commit-outlives-topic-right.csv")).Total.Verdict)
 }
 
 // The second poll lacks b in any order. That a is gone follows only if the first poll came first.
