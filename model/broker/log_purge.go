@@ -34,7 +34,8 @@ func (m *logModel) findPurges() {
 		if o.F == operation.Purge && answered(o) && o.Answer.Code == op.Mismatch {
 			f.mismatches, f.longestMismatch = append(f.mismatches, o), max(f.longestMismatch, o.Return-o.Call)
 		}
-		if at := m.shownPosition(i); at != nil && answered(o) {
+		// A stale read has no step, but the append of a message that it shows takes its generation.
+		if at := m.shownPosition(i); at != nil && answered(o) && (!m.stale(o) || len(m.of[i]) > 0) {
 			g := int64(at.Generation)
 			if first, seen := f.firstSeen[g]; !seen {
 				f.firstSeen[g], f.generations = o.Return, append(f.generations, g)

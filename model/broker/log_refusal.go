@@ -116,7 +116,7 @@ func (m *logModel) checkReplies() {
 	removals := m.activityOf(func(o *operation.Op) bool { return o.Removes() || o.F == operation.NewIncarnation })
 	for i := range int32(len(m.Ops)) {
 		o := &m.Ops[i]
-		if !answered(o) {
+		if !o.HasAnswer() {
 			continue
 		}
 		if o.Answer.Code == op.Gone && !m.Retention && !m.sequenced(o) && !removals.overlaps(o) {
@@ -143,7 +143,7 @@ func (m *logModel) wellFormed(o *operation.Op) bool {
 	case refused(o):
 		return at == -1 || o.F != operation.DeleteRecords
 	case o.F == operation.Purge && m.Restarts && isTagged(a.Position):
-		return at == 0 && (o.Ask.Intent == 0 || o.Ask.Intent == a.Position.Generation)
+		return at == 0 && a.Position.Generation > 0 && (o.Ask.Intent == 0 || o.Ask.Intent == a.Position.Generation)
 	}
 	return true
 }

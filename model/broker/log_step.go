@@ -290,6 +290,9 @@ func (x *logStep) append() bool {
 	} else if x.variant > 0 {
 		x.end = x.model.namedAbove(x.end)[x.variant-1]
 	}
+	if placed && x.model.StaleReads && !answered(x.Op) && !x.inGenerationOfRead() {
+		return false
+	}
 	if base := x.model.base(x.index); placed && base != unknown && !x.endIs(base) {
 		return false
 	}
@@ -315,6 +318,17 @@ func (x *logStep) append() bool {
 	}
 	x.endBy = x.index
 	return true
+}
+
+// inGenerationOfRead checks that an append without a reply takes effect in the generation in which a
+// poll shows its messages. A stale poll has no step that would check this.
+func (x *logStep) inGenerationOfRead() bool {
+	at := x.model.shownPosition(x.index)
+	if at == nil || x.generation.narrow(exactly(int64(at.Generation))) {
+		return true
+	}
+	read := x.model.of[x.index][slices.IndexFunc(x.model.of[x.index], func(m *message) bool { return m.at != unknown })]
+	return x.reject(PositionReused, by(read.placedBy, x.purgeBy), "%s was read in generation %d, but it was appended in generation %s", read, at.Generation, x.generation)
 }
 
 // follows reports whether message m may be appended next, when the history does not record its

@@ -316,7 +316,7 @@ func IsComplete(ops []operation.Op) bool {
 	var tagged, bare bool
 	for i := range ops {
 		o := &ops[i]
-		if o.Partial() {
+		if o.Partial() || o.Outcome == operation.Accepted && o.Ask.Expected == nil && o.Answer.Position == nil {
 			return false
 		}
 		if at := o.Answer.Position; answered(o) && showsPosition(o) {

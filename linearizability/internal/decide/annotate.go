@@ -62,6 +62,9 @@ func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Vi
 		if len(after) == 0 || !v.MayOverlap(purge, read) || after[0].Class == before[0].Class || after[0].Note == before[0].Note || before[0].Class == "" {
 			continue
 		}
+		if both, _ := v.check(with, kind, nil); both != verdict.Fail {
+			continue // with the purge, the cited operations would not show the violation
+		}
 		without, ok := v.noteInWhole(&before[0], func(_ *broker.Rules, find func(int32) *operation.Op) { find(purge).Outcome = operation.NoEffect })
 		afterwards, alsoOK := v.noteInWhole(&after[0], applied)
 		if !ok || !alsoOK {

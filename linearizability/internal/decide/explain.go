@@ -49,7 +49,9 @@ func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Viol
 			break
 		}
 		d, err := Locate(ctx, &p.Problem, found, limits)
-		if err != nil {
+		if err != nil && len(list) > 0 {
+			break // the hints of the search assume that no reply is malformed
+		} else if err != nil {
 			return nil, err
 		}
 		v := Violation{Violation: p.Explain(d)}
