@@ -98,6 +98,8 @@ no purge taking effect.`,
 	fs.StringToStringVar(&f.Settings, "set", nil, "NAME=VALUE: a setting of the broker or its topic; may be repeated")
 	fs.StringSliceVar(&f.Faults, "faults", nil, "faults to inject in turn: "+strings.Join(probe.Faults(), ", "))
 	completeList(cmd, "faults", probe.Faults())
+	fs.StringVar(&f.Disk, "disk", probe.Disks()[0], "file system that loses power: "+strings.Join(probe.Disks(), ", ")+"; all but fuse need root")
+	completeList(cmd, "disk", probe.Disks())
 	fs.DurationVar(&f.FaultInterval, "fault-interval", f.FaultInterval, "mean time from a recovery to the next fault")
 	fs.StringVar(&f.FaultCommand, "fault-command", "", "shell command that injects a fault into a running broker; with --faults, the fault command")
 	fs.StringVar(&f.HealCommand, "heal-command", "", "shell command that heals the fault of --fault-command")
@@ -230,6 +232,9 @@ func printProbe(out io.Writer, r *probe.Result) error {
 	if len(r.Faults) > 0 {
 		row("faults", "%s", faultSummary(r))
 	}
+	if r.Disk != "" {
+		row("disk", "%s", r.Disk)
+	}
 	if r.Transfers != nil {
 		row("transfers", "%s seen", plural(*r.Transfers, "state transfer"))
 	}
@@ -260,6 +265,9 @@ func printProbe(out io.Writer, r *probe.Result) error {
 	}
 	if r.Reproduction != nil {
 		printReproduction(&b, r.Reproduction)
+	}
+	if r.DiskReplay != nil && r.Reproduction == nil {
+		row("real disk", "%s", r.DiskReplay)
 	}
 	if r.BugReport != "" {
 		row("bug report", "%s", r.BugReport)

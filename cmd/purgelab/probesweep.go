@@ -120,6 +120,9 @@ func printReproduction(b *bytes.Buffer, r *probe.Reproduction) {
 	} else {
 		probeRow(b, "script", "%s, reproduced in %d of %s", plural(r.Steps, "step"), r.Reproduced, plural(r.Replays, "replay"))
 	}
+	if r.DiskReplay != nil {
+		probeRow(b, "real disk", "%s", r.DiskReplay)
+	}
 	probeRow(b, "replay", "%s", r.Command)
 	if r.Report != "" {
 		probeRow(b, "bug report", "%s", r.Report)

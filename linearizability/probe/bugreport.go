@@ -109,7 +109,7 @@ func describeStep(s *script.Step, nodes int) (text string) {
 		nemesis.Restart:    "Stop {} with SIGTERM.",
 		nemesis.Pause:      "Pause {} with SIGSTOP.",
 		nemesis.Partition:  "Hold back the traffic between {} and the other nodes.",
-		nemesis.Power:      "Cut the power of {}. The disk may lose each write whose file was not fsynced, and each new name, rename or removal whose directory was not.",
+		nemesis.Power:      "Cut the power of {}.",
 		nemesis.Wipe:       "Kill {} with SIGKILL, and delete its copy of the data.",
 		nemesis.FsyncError: "Make every fsync of {} fail with EIO. When the fault ends, cut its power.",
 		nemesis.Command:    "Run the fault command.",
@@ -129,6 +129,7 @@ func (p *probe) describeConfiguration() string {
 	fmt.Fprintf(&b, "- Version: %s\n- Nodes: %d\n", code(p.result.Version), p.Nodes)
 	if p.local() {
 		fmt.Fprintf(&b, "- Platform: %s/%s, on loopback\n", runtime.GOOS, runtime.GOARCH)
+		b.WriteString(p.describeDisk())
 	}
 	if p.NodeCommand != "" && !p.holdsLogin(p.NodeCommand) {
 		fmt.Fprintf(&b, "- Command of a node: %s\n", code(p.NodeCommand))
@@ -149,8 +150,9 @@ func (p *probe) describeConfiguration() string {
 	return b.String()
 }
 
-// markdown renders the bug report. r is nil if the user supplied the script.
-func (b *bugReport) markdown(s *script.Script, r *Reproduction) []byte {
+// markdown renders the bug report. r is nil if the user supplied the script, and disk unless it
+// failed on the FUSE disk.
+func (b *bugReport) markdown(s *script.Script, r *Reproduction, disk *DiskReplay) []byte {
 	var out bytes.Buffer
 	v := b.violation
 	fmt.Fprintf(&out, "# %s: %s\n\n", code(b.version), cmp.Or(string(v.Class), "a reply that no order of the requests explains"))
@@ -163,6 +165,9 @@ func (b *bugReport) markdown(s *script.Script, r *Reproduction) []byte {
 	if r != nil {
 		fmt.Fprintf(&out, "These steps showed a violation in %d of %d runs, each with a new topic", r.Reproduced, r.Replays)
 		fmt.Fprint(&out, " and, unless the broker was already running, new servers.\n\n")
+	}
+	if disk != nil {
+		fmt.Fprintf(&out, "The violation occurred on the simulated disk, and was %s.\n\n", oneLine(disk.String()))
 	}
 	fmt.Fprintf(&out, "## Script\n\n%s runs the same steps from this file:\n\n```\n%s```\n", verbatim(b.command), s)
 	return out.Bytes()

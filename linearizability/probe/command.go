@@ -65,6 +65,9 @@ func (o *Options) addBroker(line *cmdline.Line) {
 	} else {
 		line.Optional("node-command", o.NodeCommand)
 	}
+	if o.hasRealDisk() {
+		line.Flag("disk", o.Disk)
+	}
 	line.Optional("addr", strings.Join(o.Addrs, ",")).Optional("defect", o.Server.Defect)
 }
 

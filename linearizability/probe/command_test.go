@@ -29,7 +29,7 @@ func fullOptions() Options {
 		Command: []string{
 			"python3", "it's here.py", "--password=hunter3", "hunter4", "redis://u:hunter2@127.0.0.1",
 		},
-		NodeCommand: "server --port {port}",
+		NodeCommand: "server --port {port}", Disk: "xfs",
 	}
 }
 

@@ -24,7 +24,7 @@ type deployment struct {
 
 // deploy starts the broker's nodes. The caller must Close the deployment.
 func (p *probe) deploy(ctx context.Context, config target.Config) (*deployment, error) {
-	nodes, err := cluster.New(cluster.Options{Nodes: p.Nodes, Logs: config.Logs, Proxy: p.injects(nemesis.Partition), Power: config.Power})
+	nodes, err := cluster.New(cluster.Options{Nodes: p.Nodes, Logs: config.Logs, Proxy: p.injects(nemesis.Partition), Disk: p.disk()})
 	if err != nil {
 		return nil, err
 	}

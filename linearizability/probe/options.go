@@ -102,6 +102,8 @@ type Options struct {
 	SettleTimeout time.Duration
 
 	Faults []string
+	// Disk is one of Disks. It holds the nodes' data if a fault cuts the power or fails an fsync.
+	Disk string
 	// FaultInterval is the mean time from the broker's recovery to the next fault.
 	FaultInterval time.Duration
 	// FaultCommand and HealCommand are shell commands that break and repair a broker that the probe
@@ -187,7 +189,7 @@ func (o *Options) complete() error {
 	}
 	o.SettleTimeout = cmp.Or(o.SettleTimeout, defaultSettleTimeout)
 	o.SettleInterval = cmp.Or(o.SettleInterval, min(o.Duration/4, maxDefaultSettleInterval))
-	if err := o.checkNodeCommand(); err != nil {
+	if err := cmp.Or(o.checkNodeCommand(), o.checkDisk()); err != nil {
 		return err
 	}
 	switch {

@@ -61,6 +61,9 @@ func (p *probe) page() report.Page {
 		line.Detail = fmt.Sprintf("%s. Guarantee: %s.", v.Reason, v.Promise)
 		page.Checks = append(page.Checks, line)
 	}
+	if r.DiskReplay != nil {
+		page.Lead += fmt.Sprintf(" The violation occurred on the FUSE disk, and was %s.", r.DiskReplay)
+	}
 	if p.history == nil {
 		return page
 	}

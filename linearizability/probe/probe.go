@@ -85,6 +85,10 @@ type Result struct {
 	Contract string `json:"contract,omitempty"`
 	Counts
 	Faults []Fault `json:"faults"`
+	// Disk is the kind of disk that held the nodes' data, if a fault needed one. DiskReplay is set if
+	// a script failed on the FUSE disk.
+	Disk       string      `json:"disk,omitempty"`
+	DiskReplay *DiskReplay `json:"disk_replay,omitempty"`
 	// Transfers is a lower bound of the state transfers, if the broker counts them.
 	Transfers *int `json:"transfers,omitempty"`
 
@@ -172,8 +176,8 @@ func (p *probe) explainFailure(ctx context.Context) error {
 	case wanted && p.ShrinkTimeout > 0:
 		return errors.Join(p.writeFiles(), p.reproduce(ctx))
 	case p.script != nil:
-		p.result.BugReport = p.path(BugFile)
-		return os.WriteFile(p.result.BugReport, p.bugReport().markdown(p.script, nil), 0o644)
+		p.result.BugReport, p.result.DiskReplay = p.path(BugFile), p.replayOnRealDisk(ctx, p.script)
+		return os.WriteFile(p.result.BugReport, p.bugReport().markdown(p.script, nil, p.result.DiskReplay), 0o644)
 	}
 	return nil
 }
@@ -241,7 +245,7 @@ func (o Options) probe() *probe {
 	return &probe{Options: o, secrets: strings.NewReplacer(secrets...), result: &Result{
 		Format: formatVersion, Target: o.Target, Topic: "purgelab-" + strings.ToLower(rand.Text()[:12]),
 		Nodes: o.Nodes, Clients: o.Clients, Seed: o.Seed, Without: o.Without, Settings: o.Settings,
-		Faults: []Fault{}, Out: o.Out,
+		Faults: []Fault{}, Disk: o.disk(), Out: o.Out,
 	}}
 }
 

@@ -40,6 +40,8 @@ type Reproduction struct {
 	// Reproduced counts the replays that showed a violation, out of Replays, each on a new broker.
 	Reproduced int `json:"reproduced"`
 	Replays    int `json:"replays"`
+	// DiskReplay is set if those replays lost power on the FUSE disk.
+	DiskReplay *DiskReplay `json:"disk_replay,omitempty"`
 	// Command replays the script.
 	Command string `json:"command"`
 	Cause
@@ -169,11 +171,13 @@ func (p *probe) confirm(ctx, limited context.Context, replays *replayer, s *scri
 	}
 	if report != nil {
 		r.Report, r.Cause = p.path(BugFile), causeOf(s, report.violation)
+		p.result.DiskReplay = p.replayOnRealDisk(ctx, s)
+		r.DiskReplay = p.result.DiskReplay
 	}
 	if err := p.writeScript(s, r); err != nil || report == nil {
 		return err
 	}
-	return os.WriteFile(r.Report, report.markdown(s, r), 0o644)
+	return os.WriteFile(r.Report, report.markdown(s, r, r.DiskReplay), 0o644)
 }
 
 func causeOf(s *script.Script, v check.Violation) Cause {

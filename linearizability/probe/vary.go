@@ -54,7 +54,7 @@ func (o *Options) draw(r *rand.Rand) {
 	}
 	// A cluster is slow to start, and most of its own bugs need a fault.
 	if open("faults") && o.local() && (r.IntN(2) == 0 || o.Nodes > 1 && r.IntN(4) > 0) {
-		o.Faults = drawFaults(r, o.Nodes)
+		o.Faults = o.suitDisk(drawFaults(r, o.Nodes))
 	}
 	if open("fault-interval") {
 		o.FaultInterval = pick(r, 50*time.Millisecond, 150*time.Millisecond, 400*time.Millisecond)

@@ -100,6 +100,15 @@ func (d *Disk) node(dir bool) *node {
 	return &node{id: d.nextID, dir: dir}
 }
 
+// Inode returns a number that identifies the file or directory at a path, also after a rename or a
+// power loss. It returns false if there is none.
+func (d *Disk) Inode(path string) (uint64, bool) {
+	if n := d.find(path); n != nil {
+		return n.id, true
+	}
+	return 0, false
+}
+
 // FS returns the file system for a process that starts now. It stops working at the next crash.
 func (d *Disk) FS() vfs.FS { return &files{d: d, boot: d.boot} }
 

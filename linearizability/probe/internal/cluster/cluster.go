@@ -26,8 +26,8 @@ type Options struct {
 	Logs string
 	// Proxy routes the traffic between nodes through the Network.
 	Proxy bool
-	// Power puts each data directory on a disk that can lose power.
-	Power bool
+	// Disk, if not empty, is the kind of disk that can lose power on which each data directory lies.
+	Disk string
 }
 
 // Command is a program with its arguments, and additions to its environment.
@@ -44,7 +44,7 @@ type Node struct {
 
 	log     string
 	process *Process // nil while the node is down
-	disk    *powerfs.Disk
+	disk    powerfs.Volume
 }
 
 // Cluster is a set of nodes. It is not safe for concurrent use.
@@ -85,8 +85,8 @@ func New(o Options) (_ *Cluster, err error) {
 		if err := n.boot(); err != nil {
 			return nil, err
 		}
-		if o.Power {
-			if n.disk, err = powerfs.Mount(n.DataDir); err != nil {
+		if o.Disk != "" {
+			if n.disk, err = powerfs.MountKind(o.Disk, n.DataDir); err != nil {
 				return nil, err
 			}
 		}
@@ -229,8 +229,18 @@ func (c *Cluster) SyncDisks() error {
 	return nil
 }
 
+// CutPower kills nodes, and stops their disks without waiting for the processes to end. It returns how
+// many nodes were running. Stop and LosePower must follow.
+func (c *Cluster) CutPower(nodes []int) (running int, err error) {
+	running = c.Signal(nodes, syscall.SIGKILL)
+	for _, i := range nodes {
+		err = errors.Join(err, c.Nodes[i].disk.CutPower())
+	}
+	return running, err
+}
+
 // LosePower drops unsynced changes from the disks of nodes that are down, and returns how
-// many it dropped.
+// many it dropped, or a negative number if the disks do not count them.
 func (c *Cluster) LosePower(nodes []int, r *rand.Rand) (dropped int, err error) {
 	for _, i := range nodes {
 		n, err := c.Nodes[i].disk.LosePower(r)
@@ -243,10 +253,10 @@ func (c *Cluster) LosePower(nodes []int, r *rand.Rand) (dropped int, err error) 
 }
 
 // FailFsyncs makes every fsync on the disks of nodes fail, or succeed again. It returns how
-// many have failed since the previous call.
+// many have failed since the previous call. The disks must be of the kind powerfs.FUSE.
 func (c *Cluster) FailFsyncs(nodes []int, fail bool) (failed int) {
 	for _, i := range nodes {
-		failed += c.Nodes[i].disk.FailFsyncs(fail)
+		failed += c.Nodes[i].disk.(*powerfs.Disk).FailFsyncs(fail)
 	}
 	return failed
 }

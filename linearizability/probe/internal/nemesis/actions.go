@@ -154,11 +154,14 @@ func (e *Event) note(format string, args ...any) {
 
 // kill sends SIGKILL. A power loss also drops unsynced data, and a wipe all data.
 func (n *Nemesis) kill(ctx context.Context, action string, a *active) error {
+	if action == Power {
+		running, err := n.Cluster.CutPower(a.nodes)
+		n.Cluster.Stop(ctx.Done(), a.nodes, syscall.SIGKILL)
+		a.Effect = running > 0
+		return errors.Join(err, n.losePower(a))
+	}
 	a.Effect = n.Cluster.Stop(ctx.Done(), a.nodes, syscall.SIGKILL) > 0
-	switch action {
-	case Power:
-		return n.losePower(a)
-	case Wipe:
+	if action == Wipe {
 		n.wiped = true
 		pattern := "*"
 		if b, ok := n.Broker.(target.Wiping); ok {
@@ -171,7 +174,9 @@ func (n *Nemesis) kill(ctx context.Context, action string, a *active) error {
 
 func (n *Nemesis) losePower(a *active) error {
 	dropped, err := n.Cluster.LosePower(a.nodes, n.Rand)
-	a.note("%d unsynced changes dropped", dropped)
+	if dropped >= 0 {
+		a.note("%d unsynced changes dropped", dropped)
+	}
 	return err
 }
 

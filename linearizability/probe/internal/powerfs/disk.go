@@ -1,8 +1,12 @@
-// Package powerfs mounts a crashfs disk with FUSE, so that an unmodified broker can lose
-// power. The fault model is that of crashfs: a write is durable after fsync of its file,
-// and a create, rename or unlink after fsync of its directory.
+// Package powerfs mounts disks on which an unmodified broker can lose power.
 //
-// The disk lives in memory. It has no symbolic links, and it does not keep owners or modes.
+// A Disk is a crashfs disk in memory, mounted with FUSE. Its fault model is that of crashfs: a write is
+// durable after fsync of its file, and a create, rename or unlink after fsync of its directory. That is
+// all that POSIX promises, and less than common file systems give. An Image is one of those.
+//
+// A Disk has no owners, link counts, special files, extended attributes or hole punching. It stores
+// permissions but does not enforce them, a read leaves the access time, and a power loss keeps the
+// latest times and permissions.
 package powerfs
 
 import (
@@ -12,6 +16,7 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"time"
 
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -35,6 +40,16 @@ type Disk struct {
 	// While failing is set, each fsync fails and is counted in failed.
 	failing bool
 	failed  int
+	// attributes holds what crashfs does not keep, by inode number.
+	attributes map[uint64]*attributes
+}
+
+// attributes are the metadata of a file, a directory or a symbolic link.
+type attributes struct {
+	id                          uint64
+	permissions                 uint32
+	accessed, modified, changed time.Time
+	target                      string // of a symbolic link; otherwise empty
 }
 
 // mounting is locked during a mount, to keep child processes from starting meanwhile. The FUSE
@@ -63,7 +78,7 @@ var Available = sync.OnceValue(func() bool {
 
 // Mount mounts an empty disk on dir.
 func Mount(dir string) (*Disk, error) {
-	d := &Disk{dir: dir, disk: crashfs.New()}
+	d := &Disk{dir: dir, disk: crashfs.New(), attributes: map[uint64]*attributes{}}
 	d.files = d.disk.FS()
 	return d, d.mount()
 }
@@ -79,6 +94,9 @@ func (d *Disk) Unmount() error {
 	d.unmount = nil
 	return nil
 }
+
+// CutPower implements Volume. It does nothing, because an fsync of this disk takes no time.
+func (d *Disk) CutPower() error { return nil }
 
 // LosePower drops unsynced changes and returns their number. A change is one directory entry, one
 // file length or one sector. Half of the calls drop all changes, and the others drop each with

@@ -24,13 +24,13 @@ func (d *Disk) mount() error {
 	defer mounting.Unlock()
 	// All changes pass through the kernel, so its caches stay valid until the unmount.
 	forever := 24 * time.Hour
-	server, err := fs.Mount(d.dir, &directory{inode: inode{disk: d}}, &fs.Options{
+	server, err := fs.Mount(d.dir, &directory{inode{disk: d, attributes: d.attributesOf(".")}}, &fs.Options{
 		MountOptions: fuse.MountOptions{
 			Name: "purgelab", DirectMount: true, DisableXAttrs: true,
 			DisabledCapabilities: fuse.CAP_PASSTHROUGH,
 			Logger:               log.New(io.Discard, "", 0),
 		},
-		EntryTimeout: &forever, AttrTimeout: &forever,
+		EntryTimeout: &forever, AttrTimeout: &forever, NullPermissions: true,
 		UID: uint32(os.Getuid()), GID: uint32(os.Getgid()),
 	})
 	if err != nil {
@@ -54,6 +54,7 @@ func (d *Disk) mount() error {
 type inode struct {
 	fs.Inode
 	disk *Disk
+	*attributes
 }
 
 // lock locks the disk and returns the function that unlocks it.
@@ -91,14 +92,6 @@ func errno(err error) syscall.Errno {
 	return syscall.EIO
 }
 
-// attributes fills in the attributes of a file or directory. It reports the current time as the
-// modification time, so that a broker's retention by age never finds an old file.
-func attributes(out *fuse.Attr, mode uint32, size int64) {
-	now := time.Now()
-	out.Mode, out.Size, out.Nlink = mode, uint64(size), 1
-	out.SetTimes(&now, &now, &now)
-}
-
 type directory struct{ inode }
 
 var _ interface {
@@ -110,6 +103,7 @@ var _ interface {
 	fs.NodeCreater
 	fs.NodeMkdirer
 	fs.NodeLinker
+	fs.NodeSymlinker
 	fs.NodeUnlinker
 	fs.NodeRmdirer
 	fs.NodeRenamer
@@ -119,12 +113,16 @@ var _ interface {
 func (n *directory) join(name string) string { return path.Join(".", n.Path(nil), name) }
 
 func (n *directory) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
-	attributes(&out.Attr, fuse.S_IFDIR|0o755, 0)
+	defer n.lock()()
+	n.fill(&out.Attr, fuse.S_IFDIR, 0)
 	return fs.OK
 }
 
-func (n *directory) Setattr(ctx context.Context, f fs.FileHandle, _ *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
-	return n.Getattr(ctx, f, out)
+func (n *directory) Setattr(_ context.Context, _ fs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
+	defer n.lock()()
+	n.set(in)
+	n.fill(&out.Attr, fuse.S_IFDIR, 0)
+	return fs.OK
 }
 
 func (n *directory) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
@@ -134,11 +132,11 @@ func (n *directory) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 
 // lookup returns the inode that the kernel already has for a name, or a new one.
 func (n *directory) lookup(ctx context.Context, name string, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
-	child := n.GetChild(name)
+	child, a := n.GetChild(name), n.disk.attributesOf(n.join(name))
 	if _, err := n.disk.files.List(n.join(name)); err == nil {
-		attributes(&out.Attr, fuse.S_IFDIR|0o755, 0)
+		a.fill(&out.Attr, fuse.S_IFDIR, 0)
 		if child == nil {
-			child = n.NewInode(ctx, &directory{inode{disk: n.disk}}, fs.StableAttr{Mode: fuse.S_IFDIR})
+			child = n.NewInode(ctx, &directory{inode{disk: n.disk, attributes: a}}, fs.StableAttr{Mode: fuse.S_IFDIR})
 		}
 		return child, fs.OK
 	}
@@ -146,9 +144,9 @@ func (n *directory) lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	if err != nil {
 		return nil, errno(err)
 	}
-	f := &file{inode{disk: n.disk}, content}
+	f := &file{inode{disk: n.disk, attributes: a}, content}
 	if child == nil {
-		child = n.NewInode(ctx, f, fs.StableAttr{Mode: fuse.S_IFREG})
+		child = n.NewInode(ctx, f, fs.StableAttr{Mode: a.kind(), Ino: a.id}) // hard links share the inode
 	}
 	return child, f.stat(&out.Attr)
 }
@@ -158,29 +156,31 @@ func (n *directory) Readdir(context.Context) (fs.DirStream, syscall.Errno) {
 	names, err := n.disk.files.List(n.join("."))
 	entries := make([]fuse.DirEntry, len(names))
 	for i, name := range names {
-		entries[i] = fuse.DirEntry{Name: name, Mode: fuse.S_IFREG}
 		if dir, ok := strings.CutSuffix(name, "/"); ok {
 			entries[i] = fuse.DirEntry{Name: dir, Mode: fuse.S_IFDIR}
+		} else {
+			a := n.disk.attributesOf(n.join(name))
+			entries[i] = fuse.DirEntry{Name: name, Mode: a.kind(), Ino: a.id}
 		}
 	}
 	return fs.NewListDirStream(entries), errno(err)
 }
 
-func (n *directory) Create(ctx context.Context, name string, flags, _ uint32, out *fuse.EntryOut) (*fs.Inode, fs.FileHandle, uint32, syscall.Errno) {
+func (n *directory) Create(ctx context.Context, name string, flags, mode uint32, out *fuse.EntryOut) (*fs.Inode, fs.FileHandle, uint32, syscall.Errno) {
 	defer n.lock()()
 	if _, err := n.disk.files.Create(label, n.join(name)); err != nil {
 		return nil, nil, 0, errno(err)
 	}
-	child, status := n.lookup(ctx, name, out)
+	child, status := n.created(ctx, name, mode, out)
 	return child, openFlags(flags), 0, status
 }
 
-func (n *directory) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
+func (n *directory) Mkdir(ctx context.Context, name string, mode uint32, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
 	defer n.lock()()
 	if err := n.disk.files.Mkdir(label, n.join(name)); err != nil {
 		return nil, errno(err)
 	}
-	return n.lookup(ctx, name, out)
+	return n.created(ctx, name, mode, out)
 }
 
 func (n *directory) Link(_ context.Context, existing fs.InodeEmbedder, name string, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
@@ -192,17 +192,18 @@ func (n *directory) Link(_ context.Context, existing fs.InodeEmbedder, name stri
 	if err := n.disk.files.Link(label, f.Path(nil), n.join(name)); err != nil {
 		return nil, errno(err)
 	}
+	n.touch()
 	return f.EmbeddedInode(), f.stat(&out.Attr)
 }
 
 func (n *directory) Unlink(_ context.Context, name string) syscall.Errno {
 	defer n.lock()()
-	return errno(n.disk.files.Remove(label, n.join(name)))
+	return n.changes(errno(n.disk.files.Remove(label, n.join(name))))
 }
 
 func (n *directory) Rmdir(_ context.Context, name string) syscall.Errno {
 	defer n.lock()()
-	return n.rmdir(n.join(name))
+	return n.changes(n.rmdir(n.join(name)))
 }
 
 func (n *directory) rmdir(dir string) syscall.Errno {
@@ -218,7 +219,10 @@ func (n *directory) Rename(_ context.Context, name string, parent fs.InodeEmbedd
 	if !ok || flags&^unix.RENAME_NOREPLACE != 0 { // the kernel enforces NOREPLACE
 		return syscall.EINVAL
 	}
-	from, to := n.join(name), destination.join(newName)
+	return n.changes(destination.changes(n.rename(n.join(name), destination.join(newName))))
+}
+
+func (n *directory) rename(from, to string) syscall.Errno {
 	if _, err := n.disk.files.List(from); err != nil {
 		return errno(n.disk.files.Rename(label, from, to))
 	}
@@ -233,7 +237,7 @@ func (n *directory) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno 
 	return errno(n.fsync(func(l vfs.Label) error { return n.disk.files.SyncDir(l, n.join(".")) }))
 }
 
-// file is a regular file of a mounted Disk. It keeps the underlying file open, so it still works
+// file is a regular file or a symbolic link of a mounted Disk. It keeps the underlying file open, so it still works
 // after an unlink or a rename.
 type file struct {
 	inode
@@ -249,6 +253,7 @@ var _ interface {
 	fs.NodeSetattrer
 	fs.NodeOpener
 	fs.NodeReader
+	fs.NodeReadlinker
 	fs.NodeWriter
 	fs.NodeAllocater
 	fs.NodeFsyncer
@@ -256,7 +261,7 @@ var _ interface {
 
 func (f *file) stat(out *fuse.Attr) syscall.Errno {
 	size, err := f.content.Size()
-	attributes(out, fuse.S_IFREG|0o644, size)
+	f.fill(out, f.kind(), size+int64(len(f.target)))
 	return errno(err)
 }
 
@@ -271,7 +276,9 @@ func (f *file) Setattr(_ context.Context, _ fs.FileHandle, in *fuse.SetAttrIn, o
 		if err := f.content.Truncate(label, int64(size)); err != nil {
 			return errno(err)
 		}
+		f.touch()
 	}
+	f.set(in)
 	return f.stat(&out.Attr)
 }
 
@@ -291,6 +298,7 @@ func (f *file) Read(_ context.Context, _ fs.FileHandle, buf []byte, offset int64
 func (f *file) Write(_ context.Context, handle fs.FileHandle, data []byte, offset int64) (uint32, syscall.Errno) {
 	defer f.lock()()
 	n, err := f.content.WriteAt(label, data, offset)
+	f.touch()
 	// The kernel sends no fsync for a synchronous write that bypasses its cache.
 	if flags, _ := handle.(openFlags); err == nil && flags&syscall.O_DSYNC != 0 {
 		err = f.fsync(f.content.Sync)
@@ -306,6 +314,7 @@ func (f *file) Allocate(_ context.Context, _ fs.FileHandle, offset, length uint6
 	size, err := f.content.Size()
 	if end := int64(offset + length); err == nil && mode == 0 && end > size {
 		err = f.content.Truncate(label, end)
+		f.touch()
 	}
 	return errno(err)
 }

@@ -1,0 +1,66 @@
+package probe
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/powerfs"
+	"purgelab/linearizability/verdict"
+)
+
+// The embedded NATS loses a purge on every file system, and later messages only on the FUSE disk.
+const (
+	undonePurge  = "append m1 m2 m3\npurge\npower all\n"
+	lostMessages = "append m1\npurge\nappend m2 m3\npower all\n"
+)
+
+func replayOnDisk(t *testing.T, disk, steps string) *Result {
+	if err := powerfs.Check(powerfs.Ext4); err != nil || !powerfs.Available() {
+		t.Skip("needs FUSE and ext4:", err)
+	}
+	o := Defaults("nats")
+	o.Out, o.Disk, o.Replay = t.TempDir(), disk, filepath.Join(t.TempDir(), "script.txt")
+	require.NoError(t, os.WriteFile(o.Replay, []byte("purgelab script 1\ntarget nats\nattempts 30\n\n"+steps), 0o644))
+	r, err := Run(t.Context(), o)
+	require.NoError(t, err)
+	require.Equal(t, disk, r.Disk)
+	return r
+}
+
+func TestPowerLossOnExt4(t *testing.T) {
+	t.Parallel()
+	r := replayOnDisk(t, powerfs.Ext4, undonePurge)
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+	require.Nil(t, r.DiskReplay)
+	require.Regexp(t, `(?s)Disk: ext4.*--disk ext4`, string(readFile(t, r.BugReport)))
+}
+
+func TestFailureOnFUSEIsReplayedOnExt4(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a dozen servers")
+	}
+	for steps, says := range map[string]string{undonePurge: "also reproduced on ext4", lostMessages: "not reproduced on ext4 in 10 replays"} {
+		r := replayOnDisk(t, powerfs.FUSE, steps)
+		require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+		require.Contains(t, string(readFile(t, r.BugReport)), says)
+	}
+}
+
+func TestDiskOptions(t *testing.T) {
+	for says, change := range map[string]func(*Options){
+		`unknown disk "zfs"`:                    func(o *Options) { o.Disk = "zfs" },
+		"fsync-error needs --disk fuse":         func(o *Options) { o.Faults = []string{nemesis.FsyncError} },
+		"applies to a broker that the probe st": func(o *Options) { o.Addrs = []string{"127.0.0.1:1"} },
+	} {
+		o := Defaults("nats")
+		o.Out, o.Disk = "out", powerfs.Ext4
+		change(&o)
+		require.ErrorContains(t, o.complete(), says)
+	}
+	o := Options{Disk: powerfs.Ext4}
+	require.Equal(t, []string{nemesis.Power}, o.suitDisk([]string{nemesis.Power, nemesis.FsyncError}))
+}

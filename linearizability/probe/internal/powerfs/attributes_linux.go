@@ -1,0 +1,89 @@
+package powerfs
+
+import (
+	"context"
+	"syscall"
+	"time"
+
+	"github.com/hanwen/go-fuse/v2/fs"
+	"github.com/hanwen/go-fuse/v2/fuse"
+)
+
+// permissionBits selects the part of a mode that chmod sets.
+const permissionBits = 0o7777
+
+// attributesOf returns the attributes of what a path names, or nil if it does not exist. The caller
+// holds the disk's lock.
+func (d *Disk) attributesOf(name string) *attributes {
+	id, ok := d.disk.Inode(name)
+	if !ok {
+		return nil
+	}
+	if d.attributes[id] == nil {
+		now := time.Now()
+		d.attributes[id] = &attributes{id: id, permissions: 0o755, accessed: now, modified: now, changed: now}
+	}
+	return d.attributes[id]
+}
+
+// touch records a change of the content.
+func (a *attributes) touch() {
+	a.modified = time.Now()
+	a.changed = a.modified
+}
+
+func (a *attributes) set(in *fuse.SetAttrIn) {
+	if mode, ok := in.GetMode(); ok {
+		a.permissions = mode & permissionBits
+	}
+	if t, ok := in.GetATime(); ok {
+		a.accessed = t
+	}
+	if t, ok := in.GetMTime(); ok {
+		a.modified = t
+	}
+	a.changed = time.Now()
+}
+
+func (a *attributes) fill(out *fuse.Attr, kind uint32, size int64) {
+	out.Mode, out.Size, out.Nlink = kind|a.permissions, uint64(size), 1
+	out.SetTimes(&a.accessed, &a.modified, &a.changed)
+}
+
+// Symlink stores a symbolic link as an empty file, so that its name is as durable as any other.
+func (n *directory) Symlink(ctx context.Context, target, name string, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
+	defer n.lock()()
+	if _, err := n.disk.files.Create(label, n.join(name)); err != nil {
+		return nil, errno(err)
+	}
+	n.disk.attributesOf(n.join(name)).target = target
+	return n.created(ctx, name, 0o777, out)
+}
+
+// created gives a new entry of the directory its permissions, and returns its inode.
+func (n *directory) created(ctx context.Context, name string, mode uint32, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
+	n.disk.attributesOf(n.join(name)).permissions = mode & permissionBits
+	n.touch()
+	return n.lookup(ctx, name, out)
+}
+
+// changes returns the status of a call that changes the directory's entries, and records its time.
+func (n *directory) changes(status syscall.Errno) syscall.Errno {
+	if status == fs.OK {
+		n.touch()
+	}
+	return status
+}
+
+func (f *file) Readlink(context.Context) ([]byte, syscall.Errno) {
+	defer f.lock()()
+	return []byte(f.target), fs.OK
+}
+
+// kind returns the type bits of the mode of a file or a symbolic link.
+func (a *attributes) kind() uint32 {
+	if a.target != "" {
+		return fuse.S_IFLNK
+	}
+	return fuse.S_IFREG
+}
