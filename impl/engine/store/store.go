@@ -112,4 +112,8 @@ var (
 	// ErrNoEffect marks a call that changed nothing and never will, for example because no
 	// connection could be made.
 	ErrNoEffect = errors.New("store: the call had no effect")
+	// ErrFull marks a call that failed because the database has no room. It says nothing about the
+	// outcome. A store that returns it must still read and remove, and must accept a commit that
+	// lacks its first batches because they were deleted meanwhile; see package overflow.
+	ErrFull = errors.New("store: the database is full")
 )

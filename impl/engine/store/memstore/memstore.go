@@ -38,6 +38,9 @@ var ErrTimeout = errors.New("memstore: injected timeout")
 type Store struct {
 	// Inject, if not nil, chooses the fault of each call. method is the name of the method.
 	Inject func(method, log string) Fault
+	// Capacity, if not 0, limits the bytes of all batches. A commit beyond it fails with
+	// store.ErrFull, and so does every commit if it is negative.
+	Capacity int
 
 	logs    map[string]*contents
 	delayed []func() error
@@ -81,6 +84,21 @@ func (s *Store) Restore(backup *Store) { s.logs = backup.Clone().logs }
 // examine or corrupt them.
 func (s *Store) Batches(log string) []store.Batch { return s.get(log).batches }
 
+// Bytes returns the size of the batches of all logs.
+func (s *Store) Bytes() (bytes int) {
+	for _, name := range slices.Sorted(maps.Keys(s.logs)) {
+		bytes += size(s.logs[name].batches)
+	}
+	return bytes
+}
+
+func size(batches []store.Batch) (bytes int) {
+	for i := range batches {
+		bytes += len(batches[i].Data)
+	}
+	return bytes
+}
+
 // Load implements store.Store. It returns the state of the named log.
 func (s *Store) Load(ctx context.Context, log string) (store.State, error) {
 	return call(ctx, s, "Load", log, func() (store.State, error) { return s.get(log).state, nil })
@@ -93,6 +111,9 @@ func (s *Store) Commit(ctx context.Context, log string, next store.State, batche
 		c := s.get(log)
 		if c.state.Version != next.Version-1 {
 			return none, store.ErrConflict
+		}
+		if s.Capacity < 0 || s.Capacity > 0 && len(batches) > 0 && s.Bytes()+size(batches) > s.Capacity {
+			return none, fmt.Errorf("%w: %w", store.ErrNoEffect, store.ErrFull)
 		}
 		if s.logs == nil {
 			s.logs = map[string]*contents{}
@@ -108,9 +129,9 @@ func (s *Store) Read(ctx context.Context, log string, from, to op.Offset, maxByt
 	return call(ctx, s, "Read", log, func() ([]store.Batch, error) {
 		c := s.get(log)
 		rest := c.batches[c.above(from):]
-		n, size := 0, 0
-		for n < len(rest) && rest[n].Base < to && (n == 0 || size < maxBytes) {
-			size += len(rest[n].Data)
+		n, bytes := 0, 0
+		for n < len(rest) && rest[n].Base < to && (n == 0 || bytes < maxBytes) {
+			bytes += len(rest[n].Data)
 			n++
 		}
 		return cloneBatches(rest[:n]), nil
