@@ -212,6 +212,7 @@ engine-tools:
 engines: engine-tools ## install and start what the storage ENGINES need; run scenarios and probes on each
 	$(GO) test $(STORAGE)/slatedb $(STORAGE)/slatestore -count 1 -library "$(SLATEDB)"
 	cd $(STORAGE) && $(GO) test -count 1 -timeout 30m -parallel 8 -engines $(ENGINES)
+	cd cmd/purgelabd && $(GO) test -count 1 -run FullPostgres -engines $(ENGINES)
 
 bench-engines: engine-tools ## measure deletion and appends on the storage ENGINES
 	cd $(STORAGE) && $(GO) test -run '^$$' -bench DeleteRecords -benchtime 5x -timeout 0 -engines $(ENGINES)

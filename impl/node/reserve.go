@@ -35,8 +35,8 @@ const (
 // Wrap returns, a write that finds no space shrinks the ballast and is retried. The ballast grows
 // back when there is room. A Reserve is safe for concurrent use.
 type Reserve struct {
-	dir     string
-	bytes   int64
+	file    string // the ballast
+	size    func(total int64) int64
 	measure func(dir string) (free, total int64, err error)
 	written atomic.Int64 // bytes written since the last measurement
 
@@ -49,7 +49,21 @@ type Reserve struct {
 // delete messages when the disk fills up. A size of 0 bytes selects the default. NewReserve does
 // not touch dir, which the caller must lock before the first use.
 func NewReserve(dir string, bytes int64) *Reserve {
-	return &Reserve{dir: dir, bytes: bytes, measure: freeSpace}
+	return NewReserveFile(filepath.Join(dir, ballastFile), func(total int64) int64 { return cmp.Or(bytes, min(total/8, maxReserve)) })
+}
+
+// NewReserveFile is like NewReserve, but takes the path of the ballast file, and a function from the
+// size of the file system to that of the reserve.
+func NewReserveFile(path string, size func(total int64) int64) *Reserve {
+	return &Reserve{file: path, size: size, measure: freeSpace}
+}
+
+// Measure is like Space, but never uses an earlier measurement. It is for a caller that does not write
+// through Wrap.
+func (r *Reserve) Measure() replica.Space {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.refresh()
 }
 
 // Space returns the disk's free space, for use as replica.Config.Space. A file system that does not
@@ -65,11 +79,11 @@ func (r *Reserve) Space() replica.Space {
 }
 
 func (r *Reserve) refresh() replica.Space {
-	free, total, err := r.measure(r.dir)
+	free, total, err := r.measure(filepath.Dir(r.file))
 	if err != nil || total == 0 {
 		return replica.Space{Spare: math.MaxInt64 / 2}
 	}
-	s, ballast := replica.Space{Reserve: cmp.Or(r.bytes, min(total/8, maxReserve))}, r.ballast()
+	s, ballast := replica.Space{Reserve: r.size(total)}, r.ballast()
 	s.Spare = free + ballast - s.Reserve
 	if want := min(s.Reserve/2, maxBallast); s.Spare >= 0 && ballast < want {
 		// A quota limits the directory without showing in the free space.
@@ -80,10 +94,8 @@ func (r *Reserve) refresh() replica.Space {
 	return s
 }
 
-func (r *Reserve) path() string { return filepath.Join(r.dir, ballastFile) }
-
 func (r *Reserve) ballast() int64 {
-	info, err := os.Stat(r.path())
+	info, err := os.Stat(r.file)
 	if err != nil {
 		return 0
 	}
@@ -91,7 +103,7 @@ func (r *Reserve) ballast() int64 {
 }
 
 func (r *Reserve) growBallast(from, to int64) error {
-	f, err := os.OpenFile(r.path(), os.O_WRONLY|os.O_CREATE, 0o644)
+	f, err := os.OpenFile(r.file, os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {
 		return err
 	}
@@ -105,21 +117,21 @@ func (r *Reserve) growBallast(from, to int64) error {
 	return nil
 }
 
-// release shrinks the ballast file, which holds reserved disk space, and reports whether that freed
+// Release shrinks the ballast file, which holds reserved disk space, and reports whether that freed
 // anything.
-func (r *Reserve) release() bool {
+func (r *Reserve) Release() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.space.Spare = min(r.space.Spare, -1)
 	ballast := r.ballast()
-	return ballast > 0 && os.Truncate(r.path(), max(0, ballast-ballastStep)) == nil
+	return ballast > 0 && os.Truncate(r.file, max(0, ballast-ballastStep)) == nil
 }
 
 // retry runs call. While call fails for lack of disk space, retry frees some of the reserved space
 // and runs it again.
 func (r *Reserve) retry(call func() error) error {
 	for {
-		if err := call(); !errors.Is(err, vfs.ErrNoSpace) || !r.release() {
+		if err := call(); !errors.Is(err, vfs.ErrNoSpace) || !r.Release() {
 			return err
 		}
 	}

@@ -24,6 +24,7 @@
 //	node                      the node record
 //	node-stamp                the stamp, if the messages are in a store
 //	reserve                   space for a full disk; see node.Reserve
+//	overflow/                 commits that wait for room in a full store
 //	meta/                     the metadata replica
 //	partitions/<n>/p<n>/      the replica of partition n; p<n>-i<k> in incarnation k
 //	partitions/<n>/*.kept/    an incarnation that an operator ended by force
@@ -43,6 +44,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"purgelab/cmd/purgelabd/internal/peer"
+	"purgelab/impl/engine/store/overflow"
 	"purgelab/impl/node"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
@@ -53,6 +55,7 @@ import (
 const (
 	metaDir       = "meta"
 	partitionsDir = "partitions"
+	overflowDir   = "overflow"
 )
 
 // ErrClosed means that the broker stopped before it had an answer.
@@ -66,6 +69,7 @@ type Broker struct {
 	reserve  *node.Reserve
 	identity *identity
 	pairing  *pairing
+	overflow *overflow.Store // nil without a durable store
 	peers    *peer.Transport
 	plane    *plane
 	trace    *tracer
@@ -122,6 +126,9 @@ func Open(c Config) (*Broker, error) {
 		b.running.Go(b.sweepStore)
 		b.running.Go(b.pairing.followChanges)
 	}
+	if b.overflow != nil {
+		b.running.Go(b.drainOverflow)
+	}
 	go b.shutDown()
 	return b, nil
 }
@@ -161,6 +168,9 @@ func (b *Broker) load() (err error) {
 		return err
 	}
 	if err := b.openStore(); err != nil {
+		return err
+	}
+	if err := b.openOverflow(); err != nil {
 		return err
 	}
 	b.remote.init()

@@ -20,11 +20,13 @@ func (b *Broker) wrapDisk(fs vfs.FS) vfs.FS {
 // space reports the disk space available to the partition's replica; it implements
 // replica.Config.Space. The node keeps some space in reserve for when the disk is full. An internal
 // topic, such as that of committed offsets, may use a quarter of it, so that consumer groups keep
-// working.
+// working. For other topics, a full database counts as a full disk.
 func (p *partition) space() replica.Space {
 	s := p.b.reserve.Space()
 	if p.topic.internal {
 		s.Spare += s.Reserve / 4
+	} else if p.b.overflow != nil && p.b.overflow.Full() {
+		s.Spare = min(s.Spare, -1)
 	}
 	return s
 }

@@ -107,7 +107,7 @@ func (b *Broker) Leftovers(ctx context.Context) ([]Leftover, error) {
 	var logs []store.Name
 	var err error
 	if b.cfg.Store != nil {
-		if logs, err = b.ownLogs(ctx, b.cfg.Store); err != nil {
+		if logs, err = b.ownLogs(ctx, b.store()); err != nil {
 			return nil, fmt.Errorf("%w: list the store's logs: %w", ErrNotReady, err)
 		}
 	}

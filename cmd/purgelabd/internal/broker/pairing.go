@@ -128,8 +128,10 @@ func (p *pairing) save(r pairingRecord) error {
 // tolerated. Both sides keep the old value, and the next change to the database tries again.
 var errNotRecorded = errors.New("record the store's stamp")
 
+// tolerable reports whether the stamp was not raised only because the directory or the database cannot
+// take the write.
 func tolerable(err error) bool {
-	return errors.Is(err, errNotRecorded) && !errors.Is(err, record.ErrNotSynced)
+	return errors.Is(err, errNotRecorded) && !errors.Is(err, record.ErrNotSynced) || errors.Is(err, store.ErrFull)
 }
 
 // adopt accepts the configured database as the one that belongs to this data directory. It copies

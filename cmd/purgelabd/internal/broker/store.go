@@ -4,13 +4,19 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"purgelab/impl/engine"
 	"purgelab/impl/engine/store"
+	"purgelab/impl/engine/store/overflow"
 	"purgelab/impl/engine/tagged"
+	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
+
+// drainEvery is the interval between attempts to move commits to a database that was full.
+const drainEvery = 500 * time.Millisecond
 
 // engine returns the factory of every partition's storage engine, or nil for the default, which
 // uses segment files.
@@ -27,7 +33,47 @@ func (b *Broker) store() store.Store {
 	if !b.pairing.durable() {
 		return b.cfg.Store
 	}
-	return checkedStore{b.cfg.Store, b.pairing}
+	return checkedStore{b.overflow, b.pairing}
+}
+
+// openOverflow opens the commits that wait in the data directory for room in the database.
+func (b *Broker) openOverflow() (err error) {
+	if b.pairing.durable() {
+		b.overflow, err = overflow.Open(overflow.Options{
+			Store: b.cfg.Store, FS: b.disk, Dir: overflowDir, NewLock: func() overflow.Lock { return new(sync.Mutex) },
+			Room: func() int64 { s := b.reserve.Space(); return s.Spare + s.Reserve/2 },
+		})
+	}
+	return err
+}
+
+// drainOverflow moves those commits to the database as soon as they fit, until the broker stops.
+func (b *Broker) drainOverflow() {
+	for full := false; ; {
+		if _, err := await(b.ctx, b, time.After(drainEvery)); err != nil {
+			return
+		}
+		if b.overflow.Full() != full {
+			if full = !full; full {
+				b.log.Warn("the database is full, refusing appends")
+			} else {
+				b.log.Info("the database has room again")
+			}
+		}
+		// Nothing is written to a database that another data directory has taken over.
+		if full && (checkedStore{pairing: b.pairing}).mayChange(b.ctx) != nil {
+			continue
+		}
+		moved, err := b.overflow.Drain(b.ctx)
+		if errors.Is(err, vfs.ErrUnsure) {
+			b.fail(err)
+		} else if err != nil {
+			b.log.Debug("failed to move commits to the database, will retry", "error", err)
+		}
+		if moved {
+			signal(b.pairing.changed)
+		}
+	}
 }
 
 // checkedStore wraps the message database. Before it reports that something is missing, and before

@@ -23,7 +23,7 @@ func OpenLibSQL(ctx context.Context, path string) (*Store, error) {
 		return nil, fmt.Errorf("libsql: %w", err)
 	}
 	// The driver's errors have no codes, so match the texts of SQLITE_CORRUPT and SQLITE_NOTADB.
-	return openSQLite(ctx, "libsql", connector, func(err error) bool {
+	return openSQLite(ctx, "libsql", sqliteConnector{Connector: connector, incremental: true, path: path}, func(err error) bool {
 		return strings.Contains(err.Error(), "database disk image is malformed") || strings.Contains(err.Error(), "file is not a database")
 	})
 }

@@ -37,6 +37,7 @@ var postgres = dialect{
 const (
 	genericWarning      = "01000"
 	readOnlyTransaction = "25006"
+	diskFull            = "53100"
 	adminShutdown       = "57P01"
 	dataCorrupted       = "XX001"
 	indexCorrupted      = "XX002"
@@ -84,5 +85,5 @@ func OpenPostgres(ctx context.Context, url string) (*Store, error) {
 		_, err := conn.Exec(ctx, postgresSession)
 		return err
 	}))
-	return open(ctx, db, postgres, 16)
+	return open(ctx, db, postgres, 16, func(s *Store) housekeeper { return &postgresKeeper{Store: s} })
 }

@@ -30,16 +30,19 @@ type dialect struct {
 
 // open checks the schema version, or creates the tables in a database without them.
 // It closes db if it fails.
-func open(ctx context.Context, db *sql.DB, d dialect, connections int) (*Store, error) {
+func open(ctx context.Context, db *sql.DB, d dialect, connections int, keeper func(*Store) housekeeper) (*Store, error) {
 	db.SetMaxOpenConns(connections)
 	db.SetMaxIdleConns(connections)
 	s := &Store{db: db, dialect: d, connections: connections}
 	if d.singleWriter {
 		s.turn = make(chan struct{}, 1)
 	}
-	if err := s.prepare(ctx); err != nil {
+	s.keeper, s.reclaimer.wanted = keeper(s), make(chan struct{}, 1)
+	// Even a read may have to create files.
+	if err := s.withRoom(ctx, func() error { return s.prepare(ctx) }); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
+	s.reclaimer.start(s.keeper)
 	return s, nil
 }
 

@@ -6,13 +6,15 @@ import (
 	"database/sql/driver"
 	"errors"
 	"io"
+	"os"
 	"runtime"
+	"slices"
 )
 
 // openSQLite opens a store on a SQLite-compatible database (libSQL or Turso). corrupt reports
 // whether an error of its driver means corruption.
-func openSQLite(ctx context.Context, name string, c driver.Connector, corrupt func(error) bool) (*Store, error) {
-	return open(ctx, sql.OpenDB(sqliteConnector{c}), dialect{
+func openSQLite(ctx context.Context, name string, c sqliteConnector, corrupt func(error) bool) (*Store, error) {
+	return open(ctx, sql.OpenDB(c), dialect{
 		name:         name,
 		parameter:    "?",
 		begin:        "BEGIN IMMEDIATE",
@@ -21,11 +23,16 @@ func openSQLite(ctx context.Context, name string, c driver.Connector, corrupt fu
 		hasSchema:    `SELECT 1 FROM sqlite_master WHERE name = 'purgelab_schema'`,
 		singleWriter: true,
 		corrupt:      corrupt,
-	}, 4)
+	}, 4, func(s *Store) housekeeper { return newFileKeeper(s, c.path) })
 }
 
 // sqliteConnector configures each new connection.
-type sqliteConnector struct{ driver.Connector }
+type sqliteConnector struct {
+	driver.Connector
+	// incremental asks for a file that can shrink in steps.
+	incremental bool
+	path        string
+}
 
 func (c sqliteConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	conn, err := c.Connector.Connect(ctx)
@@ -34,6 +41,9 @@ func (c sqliteConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	}
 	// The busy timeout is short, because a context cannot interrupt that wait.
 	pragmas := []string{"busy_timeout = 2000", "journal_mode = WAL", "synchronous = FULL"}
+	if c.incremental && isEmpty(c.path) {
+		pragmas = slices.Insert(pragmas, 1, "auto_vacuum = INCREMENTAL")
+	}
 	if runtime.GOOS == "darwin" { // its fsync does not flush the drive's cache
 		pragmas = append(pragmas, "fullfsync = ON")
 	}
@@ -68,4 +78,10 @@ func runPragma(ctx context.Context, conn driver.Conn, pragma string) error {
 		return nil
 	}
 	return err
+}
+
+// isEmpty reports whether a database file has no pages yet.
+func isEmpty(path string) bool {
+	info, err := os.Stat(path)
+	return err != nil || info.Size() == 0
 }

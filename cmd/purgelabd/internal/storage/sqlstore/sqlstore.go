@@ -3,6 +3,7 @@
 //	purgelab_schema   one row with the schema version
 //	purgelab_logs     one row per log: its watermarks, version and writer
 //	purgelab_batches  one row per batch, keyed by log and end offset
+//	purgelab_reserve  in Postgres, filler that shrinks when a vacuum needs the space
 //
 // A transaction touches one log. Names and data are always bound as parameters.
 package sqlstore
@@ -26,6 +27,7 @@ const (
 	rowsPerDelete  = 48       // bounds how long removal holds the write lock of a single-writer database
 	bytesPerDelete = 16 << 20 // bounds the duration of a removal's transaction
 	rowsPerRead    = 1024     // bounds one call of Read
+	rowOverhead    = 256      // bytes that a batch takes besides its data, with its key in the table and the index
 )
 
 // Store implements store.Store. It keeps message logs in the tables of Postgres, libSQL or Turso.
@@ -39,10 +41,17 @@ type Store struct {
 	// unconfirmed maps a log to the version of its last commit, if that commit's outcome is
 	// unknown.
 	unconfirmed sync.Map
+
+	keeper    housekeeper
+	reclaimer reclaimer
+	queries   sync.RWMutex // a query shares it; a statement that needs the whole file locks it
 }
 
 // Close closes the connections.
-func (s *Store) Close() error { return s.db.Close() }
+func (s *Store) Close() error {
+	s.reclaimer.stop()
+	return s.db.Close()
+}
 
 // Load implements store.Store. It reads a log's state, such as its version and its start and end offsets.
 //
@@ -79,7 +88,7 @@ func (s *Store) Commit(ctx context.Context, log string, next store.State, batche
 	if next.Version == 1 {
 		swap = `INSERT INTO purgelab_logs VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (log) DO NOTHING`
 	}
-	err := s.write(ctx, s.begin, func(exec executor) error {
+	err := s.writeBatches(ctx, batches, func(exec executor) error {
 		changed, err := exec(swap, log, next.Version, next.Writer, int64(next.Applied), int64(next.Start), int64(next.End), int64(next.Timestamp))
 		if err != nil {
 			return err
@@ -182,6 +191,9 @@ func (s *Store) remove(ctx context.Context, log string, after, upTo op.Offset, l
 	}
 	if err != nil {
 		return after, err
+	}
+	if count > 0 {
+		s.reclaimer.wake()
 	}
 	return next, nil
 }

@@ -19,11 +19,36 @@ type executor func(statement string, args ...any) (int64, error)
 // errEnough ends a query early without an error.
 var errEnough = errors.New("enough rows")
 
-// write runs a transaction. Only an error of COMMIT leaves the outcome unknown.
-//
-// It avoids sql.Tx, which after a failed COMMIT can return a connection to the
-// pool with its transaction still open.
+// write runs a transaction that adds no batches, and so may use the reserved space.
 func (s *Store) write(ctx context.Context, begin string, body func(executor) error) error {
+	return s.withTurn(ctx, func() error {
+		return s.withRoom(ctx, func() error { return s.transact(ctx, begin, body) })
+	})
+}
+
+// writeBatches runs a transaction that adds the batches.
+func (s *Store) writeBatches(ctx context.Context, batches []store.Batch, body func(executor) error) error {
+	if len(batches) == 0 {
+		return s.write(ctx, s.begin, body)
+	}
+	var bytes int64
+	for _, b := range batches {
+		bytes += int64(len(b.Data)) + rowOverhead
+	}
+	return s.withTurn(ctx, func() error {
+		commit := func() error { return s.transact(ctx, s.begin, body) }
+		switch borrows, err := s.keeper.admit(ctx, bytes); {
+		case err != nil:
+			return err
+		case borrows:
+			return s.withRoom(ctx, commit)
+		}
+		return commit()
+	})
+}
+
+// withTurn calls write when it is the caller's turn to write to a single-writer database.
+func (s *Store) withTurn(ctx context.Context, write func() error) error {
 	if s.turn != nil {
 		select {
 		case s.turn <- struct{}{}:
@@ -32,6 +57,23 @@ func (s *Store) write(ctx context.Context, begin string, body func(executor) err
 			return s.failedEarly(ctx.Err())
 		}
 	}
+	return write()
+}
+
+// withRoom repeats a call that fails for lack of space, while the housekeeper can give up some.
+func (s *Store) withRoom(ctx context.Context, call func() error) error {
+	for first := true; ; first = false {
+		if err := call(); !errors.Is(err, store.ErrFull) || ctx.Err() != nil || !s.keeper.makeRoom(ctx, first) {
+			return err
+		}
+	}
+}
+
+// transact runs a transaction. Only an error of COMMIT leaves the outcome unknown.
+//
+// It avoids sql.Tx, which after a failed COMMIT can return a connection to the
+// pool with its transaction still open.
+func (s *Store) transact(ctx context.Context, begin string, body func(executor) error) error {
 	conn, err := s.db.Conn(ctx)
 	if err != nil {
 		return s.failedEarly(err)
@@ -88,6 +130,8 @@ func (s *Store) commit(conn *sql.Conn, exec executor) error {
 
 // query calls scan for each row, until it returns an error.
 func (s *Store) query(ctx context.Context, scan func(*sql.Rows) error, statement string, args ...any) error {
+	s.queries.RLock()
+	defer s.queries.RUnlock()
 	rows, err := s.db.QueryContext(ctx, s.bind(statement), args...)
 	if err != nil {
 		return s.failedEarly(err)
@@ -117,6 +161,10 @@ func (s *Store) failedEarly(err error) error {
 func (s *Store) describe(err error) error {
 	if s.corrupt(err) {
 		return &corrupt.Error{File: s.name, What: "database", Want: "intact pages", Got: err}
+	}
+	if s.keeper.isFull(err) {
+		s.reclaimer.wake()
+		return fmt.Errorf("%s: %w: %w", s.name, store.ErrFull, err)
 	}
 	if strings.HasPrefix(err.Error(), s.name+": ") {
 		return err

@@ -21,11 +21,11 @@ func OpenTurso(ctx context.Context, path string) (*Store, error) {
 	if err := loadTurso(); err != nil {
 		return nil, fmt.Errorf("turso: %w", err)
 	}
-	connector, err := turso.NewConnector(path)
+	connector, err := turso.NewConnector(path + "?experimental=vacuum")
 	if err != nil {
 		return nil, err
 	}
-	return openSQLite(ctx, "turso", connector, func(err error) bool {
+	return openSQLite(ctx, "turso", sqliteConnector{Connector: connector, path: path}, func(err error) bool {
 		return errors.Is(err, turso.ErrTursoCorrupt) || errors.Is(err, turso.ErrTursoNotADb)
 	})
 }

@@ -111,3 +111,16 @@ func OwnPostgres(t testing.TB) (url string, admin *pgx.Conn) {
 	t.Cleanup(func() { admin.Close(context.Background()) })
 	return url, admin
 }
+
+// AddTablespace creates a tablespace on the server of OwnPostgres. disk is a
+// directory from t.TempDir.
+func AddTablespace(t testing.TB, admin *pgx.Conn, name, disk string) {
+	var data string
+	require.NoError(t, admin.QueryRow(t.Context(), "SHOW data_directory").Scan(&data))
+	info, err := os.Stat(data)
+	require.NoError(t, err)
+	owner, dir := info.Sys().(*syscall.Stat_t), filepath.Join(disk, name)
+	require.NoError(t, errors.Join(os.Chmod(filepath.Dir(disk), 0o755), os.Mkdir(dir, 0o700), os.Chown(dir, int(owner.Uid), int(owner.Gid))))
+	_, err = admin.Exec(t.Context(), fmt.Sprintf("CREATE TABLESPACE %s LOCATION '%s'", name, dir))
+	require.NoError(t, err)
+}
