@@ -160,7 +160,8 @@ planted: ## plant violations in passing probes of the PLANTED brokers, and requi
 	$(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run TestPlantedViolations \
 	  -plant "$(PLANTED)" -out "$(abspath $(OUT))/planted"
 
-server-probe-quick: build server ## probe three purgelabd nodes for 30 s under partitions and pauses
+server-probe-quick: build server ## run the shortest scripts on purgelabd, and probe three nodes under partitions and pauses
+	$(BIN) probe purgelabd --exhaustive --steps 2 --force --out $(OUT)/server-probe/exhaustive
 	$(BIN) probe purgelabd --nodes 3 --faults partition,pause --fault-interval 500ms --rate 1000 \
 	  --duration 30s --force --out $(OUT)/server-probe/quick
 

@@ -32,6 +32,10 @@ type probeCommand struct {
 	seeds     string
 	jobs      int
 	timeLimit time.Duration
+	known     []string
+	// Flags for an exhaustive probe.
+	exhaustive bool
+	steps      int
 }
 
 // defaultShrinkTimeout limits the shrinking of a failing workload if --shrink-timeout is not given.
@@ -57,8 +61,9 @@ Targets:
   purgelabd this project's server, found beside this program or on PATH
   exec      any other broker, through an adapter program (docs/adapters.md)
 
-To look for bugs, run many short probes with --vary and --seeds. Each seed draws the
-settings, requests and faults that no flag fixes, and equal violations are grouped.
+To look for bugs, begin with --exhaustive, which runs every short script. For races,
+run many short probes with --vary and --seeds. Each seed draws the settings, requests
+and faults that no flag fixes. Both group the violations that have one cause.
 After a violation the probe shrinks its workload to a script, which --replay runs,
 and writes a bug report in the broker's own terms.
 
@@ -71,7 +76,8 @@ PURGELAB_USER and PURGELAB_PASSWORD, PURGELAB_TOKEN or PURGELAB_NATS_CREDS.
 Exit code: 0 pass, 1 violation, 2 undecided, 3 usage error. A probe is undecided if
 the broker is unreachable, meets none of the faults, returns no message, or shows
 no purge taking effect.`,
-		Example: `  purgelab probe nats --vary --seeds 1..20 --out out/nats --junit out/nats.xml
+		Example: `  purgelab probe nats --exhaustive --time-limit 2m
+  purgelab probe nats --vary --seeds 1..20 --out out/nats --junit out/nats.xml
   purgelab probe nats --replay out/nats/seed-7/script.txt
   purgelab probe nats --nodes 3 --clients 8 --duration 15s --faults kill --out out/nats
   purgelab probe kafka --faults kill,power
@@ -89,10 +95,13 @@ no purge taking effect.`,
 	fs.IntVar(&f.Rate, "rate", f.Rate, "most requests per second, of all clients together; 0: no limit")
 	fs.DurationVar(&f.Timeout, "timeout", f.Timeout, "how long a client waits for an answer")
 	fs.Uint64Var(&f.Seed, "seed", f.Seed, "selects the requests and faults; timing still differs between probes")
+	fs.BoolVar(&f.exhaustive, "exhaustive", false, "run every short script, the shortest first, in place of a random workload")
+	fs.IntVar(&f.steps, "steps", 0, "with --exhaustive: most requests of a script (default: as many as --time-limit allows, or 2m)")
+	fs.StringArrayVar(&f.known, "known", nil, "`directory` of scripts whose failures are listed apart and do not fail the run; may be repeated")
 	fs.BoolVar(&f.Vary, "vary", false, "let the seed also draw the requests, the settings, the faults and the size of the probe, unless a flag fixes them")
 	fs.StringVar(&f.seeds, "seeds", "", "A..B: run a probe for each of these seeds, and group their violations")
 	fs.DurationVar(&f.timeLimit, "time-limit", 0, "begin no probe after this time; without --seeds, the seeds count up from 1")
-	fs.IntVar(&f.jobs, "jobs", 0, "probes at a time with --seeds (default: eight per core; one for kafka, pulsar, rabbitmq and --addr)")
+	fs.IntVar(&f.jobs, "jobs", 0, "probes at a time with --seeds (default: eight per core), or batches with --exhaustive (one per core); one for kafka, pulsar, rabbitmq and --addr")
 	fs.StringVar(&f.Replay, "replay", "", "run the steps of this script `file` in place of a workload")
 	fs.DurationVar(&f.ShrinkTimeout, "shrink-timeout", 0, "how long to shrink a failing workload to a script; 0s: not at all (default: 3m; 0s with --replay, and with --addr but no --seeds)")
 	fs.StringToStringVar(&f.Settings, "set", nil, "NAME=VALUE: a setting of the broker or its topic; may be repeated")
@@ -123,7 +132,7 @@ no purge taking effect.`,
 	f.junit.add(cmd)
 	fs.BoolVar(&f.Force, "force", false, "replace an earlier probe in the output directory")
 	markSecret(fs, "storage", "fault-command", "heal-command")
-	markNotReplayed(fs, "out", "force", "seeds", "time-limit", "jobs", "shrink-timeout")
+	markNotReplayed(fs, "out", "force", "seeds", "time-limit", "jobs", "shrink-timeout", "exhaustive", "steps", "known")
 	// The script of a replay holds these, or its steps take their place.
 	markNotReplayed(fs, "nodes", "set", "design", "without", "vary", "clients", "duration", "rate", "faults", "fault-interval", "settle-interval")
 	return cmd
@@ -144,9 +153,14 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 	f.Login.User, f.Login.Password = os.Getenv("PURGELAB_USER"), os.Getenv("PURGELAB_PASSWORD")
 	f.Login.Token, f.Login.CredentialsFile = os.Getenv("PURGELAB_TOKEN"), os.Getenv("PURGELAB_NATS_CREDS")
 
-	many := cmd.Flags().Changed("seeds") || cmd.Flags().Changed("time-limit")
-	if !many && cmd.Flags().Changed("jobs") {
-		return usageError("--jobs needs --seeds or --time-limit")
+	many := f.exhaustive || cmd.Flags().Changed("seeds") || cmd.Flags().Changed("time-limit")
+	for _, name := range []string{"jobs", "known"} {
+		if !many && cmd.Flags().Changed(name) {
+			return usageError("--%s needs --seeds or --time-limit, or --exhaustive", name)
+		}
+	}
+	if !f.exhaustive && cmd.Flags().Changed("steps") {
+		return usageError("--steps needs --exhaustive")
 	}
 	if running := len(f.Addrs) > 0 || f.Target == "exec" && f.NodeCommand == ""; !cmd.Flags().Changed("shrink-timeout") && f.Replay == "" && (many || !running) {
 		f.ShrinkTimeout = defaultShrinkTimeout
@@ -155,7 +169,9 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 	// Unlike other commands, probe survives a second interrupt, because it must stop its child processes.
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	if many {
+	if f.exhaustive {
+		return f.explore(ctx, cmd)
+	} else if many {
 		return f.sweep(ctx, cmd)
 	}
 	begin := time.Now()

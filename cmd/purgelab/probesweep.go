@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,9 +22,12 @@ import (
 // the most undecided probes that are printed.
 const shownSeeds, shownUndecided = 8, 10
 
+// shownSteps is the length of the longest script that is printed.
+const shownSteps = 12
+
 // sweep runs one probe per seed, for "purgelab probe" with --seeds or --time-limit.
 func (f *probeCommand) sweep(ctx context.Context, cmd *cobra.Command) (err error) {
-	w := probe.Sweep{Options: f.Options, From: 1, To: math.MaxUint64, Jobs: f.jobs, TimeLimit: f.timeLimit}
+	w := probe.Sweep{Options: f.Options, From: 1, To: math.MaxUint64, Jobs: f.jobs, TimeLimit: f.timeLimit, Known: f.known}
 	if cmd.Flags().Changed("seed") {
 		return usageError("--seed cannot be combined with --seeds or --time-limit")
 	}
@@ -34,24 +38,46 @@ func (f *probeCommand) sweep(ctx context.Context, cmd *cobra.Command) (err error
 	}
 	w.Finished = func(r *probe.Result) { fmt.Fprintln(cmd.ErrOrStderr(), probeLine(r)) }
 	r, err := w.Run(ctx)
+	return f.finishSweep(cmd, &sweepOutput{r, "probe", probe.SeedDir}, err)
+}
+
+// sweepOutput prints the result of a sweep or of an exhaustive probe.
+type sweepOutput struct {
+	*probe.SweepResult
+	// unit names what the result counts, and dir returns the directory of one of those.
+	unit string
+	dir  func(out string, number uint64) string
+}
+
+// finishSweep prints a result and records it for JUnit. The argument err is that of the run.
+func (f *probeCommand) finishSweep(cmd *cobra.Command, r *sweepOutput, err error) error {
 	switch {
 	case errors.Is(err, probe.ErrUsage):
 		return &exitError{exitUsage, err}
 	case err != nil:
 		return err
 	case jsonWanted(cmd):
-		err = writeJSON(cmd.OutOrStdout(), r)
+		err = writeJSON(cmd.OutOrStdout(), r.SweepResult)
 	default:
-		err = printProbes(cmd.OutOrStdout(), r)
+		err = r.print(cmd.OutOrStdout())
 	}
 	for _, g := range r.Groups {
-		f.junit.record(junit.Case{Name: g.Title(), Verdict: verdict.Fail, Reason: g.Reason, Output: groupText(g, r.Out)})
+		f.junit.record(junit.Case{Name: g.Title(), Verdict: verdict.Fail, Reason: g.Reason, Output: r.groupText(g)})
+	}
+	for _, g := range r.Known {
+		f.junit.record(junit.Case{Name: "known: " + g.Title(), Verdict: verdict.Fail, Known: true, Reason: g.Reason, Output: r.groupText(g)})
 	}
 	for _, u := range r.Undecided {
-		f.junit.record(junit.Case{Name: fmt.Sprintf("seed %d", u.Seed), Verdict: verdict.Undecided, Reason: u.Reason})
+		name := strings.Replace(filepath.Base(r.dir(r.Out, u.Seed)), "-", " ", 1)
+		f.junit.record(junit.Case{Name: name, Verdict: verdict.Undecided, Reason: u.Reason})
+	}
+	if r.Reason != "" {
+		f.junit.record(junit.Case{Name: "the whole run", Verdict: verdict.Undecided, Reason: r.Reason})
 	}
 	if r.Passed > 0 {
-		f.junit.record(junit.Case{Name: "probes that passed", Verdict: verdict.Pass, Output: plural(r.Passed, "probe")})
+		var b bytes.Buffer
+		r.printScopes(&b)
+		f.junit.record(junit.Case{Name: r.unit + "s that passed", Verdict: verdict.Pass, Output: strings.TrimSpace(plural(r.Passed, r.unit) + "\n" + b.String())})
 	}
 	return errors.Join(err, exitWith(r.Verdict.ExitCode()))
 }
@@ -68,19 +94,40 @@ func probeLine(r *probe.Result) string {
 	return line
 }
 
-func printProbes(out io.Writer, r *probe.SweepResult) error {
-	var b bytes.Buffer
-	failed := r.Probes - r.Passed - len(r.Undecided)
-	probeRow(&b, "broker", "%s", r.Version)
-	probeRow(&b, "probes", "%d: %d pass, %d fail in %s, %d undecided", r.Probes, r.Passed, failed, plural(len(r.Groups), "group"), len(r.Undecided))
-	for _, g := range r.Groups {
-		fmt.Fprintf(&b, "\n%s", groupText(g, r.Out))
+// tally counts the results in a line.
+func (r *sweepOutput) tally() string {
+	failures := func(groups []*probe.Group) (n int) {
+		for _, g := range groups {
+			n += g.Failures
+		}
+		return n
 	}
-	if len(r.Groups) > 0 {
+	failed, known := failures(r.Groups), failures(r.Known)
+	text := fmt.Sprintf("%d: %d pass, %d fail in %s", r.Probes, r.Passed, failed, plural(len(r.Groups), "group"))
+	if known > 0 {
+		text += fmt.Sprintf(", %d fail as known", known)
+	}
+	return text + fmt.Sprintf(", %d undecided", r.Probes-r.Passed-failed-known)
+}
+
+func (r *sweepOutput) print(out io.Writer) error {
+	var b bytes.Buffer
+	if r.Version != "" || r.Reason == "" {
+		probeRow(&b, "broker", "%s", r.Version)
+	}
+	probeRow(&b, r.unit+"s", "%s", r.tally())
+	r.printScopes(&b)
+	for _, g := range slices.Concat(r.Known, r.Groups) {
+		fmt.Fprintf(&b, "\n%s", r.groupText(g))
+	}
+	if len(r.Known)+len(r.Groups) > 0 {
 		b.WriteString("\n")
 	}
 	for _, u := range r.Undecided[:min(len(r.Undecided), shownUndecided)] {
-		probeRow(&b, "undecided", "%s: %s", probe.SeedDir(r.Out, u.Seed), u.Reason)
+		probeRow(&b, "undecided", "%s: %s", r.dir(r.Out, u.Seed), u.Reason)
+	}
+	if r.Reason != "" {
+		probeRow(&b, "undecided", "%s", r.Reason)
 	}
 	for _, w := range r.Warnings {
 		probeRow(&b, "warning", "%s", w)
@@ -95,21 +142,33 @@ func printProbes(out io.Writer, r *probe.SweepResult) error {
 	return err
 }
 
-func groupText(g *probe.Group, out string) string {
+func (r *sweepOutput) groupText(g *probe.Group) string {
 	var b bytes.Buffer
-	seeds := strings.Trim(fmt.Sprint(g.Seeds[:min(len(g.Seeds), shownSeeds)]), "[]")
-	if len(g.Seeds) > shownSeeds {
-		seeds += fmt.Sprintf(" and %d more", len(g.Seeds)-shownSeeds)
+	if len(g.KnownAs) > 0 {
+		probeRow(&b, "known", "%s", g.Title())
+		probeRow(&b, "as", "%s", strings.Join(g.KnownAs, ", "))
+	} else {
+		probeRow(&b, "group", "%s", g.Title())
 	}
-	probeRow(&b, "group", "%s", g.Title())
-	probeRow(&b, "seeds", "%s", seeds)
-	probeRow(&b, "example", "%s: %s", probe.SeedDir(out, g.Example), g.Reason)
-	for i, script := range g.Scripts {
-		if i == 0 {
-			printReproduction(&b, script)
-		} else {
-			probeRow(&b, "variant", "%s: %s with %s", script.Script, plural(script.Steps, "step"), strings.Join(script.Purges, ", "))
+	if r.Scopes != nil {
+		probeRow(&b, "failures", "%s", plural(g.Failures, "script"))
+	} else {
+		seeds := strings.Trim(fmt.Sprint(g.Seeds[:min(len(g.Seeds), shownSeeds)]), "[]")
+		if len(g.Seeds) > shownSeeds {
+			seeds += fmt.Sprintf(" and %d more", len(g.Seeds)-shownSeeds)
 		}
+		probeRow(&b, "seeds", "%s", seeds)
+	}
+	if len(g.KnownAs) > 0 {
+		return b.String()
+	}
+	probeRow(&b, "example", "%s: %s", r.dir(r.Out, g.Example), g.Reason)
+	for i, script := range g.Scripts {
+		if i > 0 {
+			probeRow(&b, "variant", "%s: %s with %s", script.Script, plural(script.Steps, "step"), strings.Join(script.Purges, ", "))
+			continue
+		}
+		printReproduction(&b, script)
 	}
 	return b.String()
 }
@@ -119,6 +178,11 @@ func printReproduction(b *bytes.Buffer, r *probe.Reproduction) {
 		probeRow(b, "script", "%s, not confirmed by a replay", plural(r.Steps, "step"))
 	} else {
 		probeRow(b, "script", "%s, reproduced in %d of %s", plural(r.Steps, "step"), r.Reproduced, plural(r.Replays, "replay"))
+	}
+	if steps := r.StepLines(); len(steps) <= shownSteps {
+		for _, step := range steps {
+			probeRow(b, "", "  %s", step)
+		}
 	}
 	if r.DiskReplay != nil {
 		probeRow(b, "real disk", "%s", r.DiskReplay)

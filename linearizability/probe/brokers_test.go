@@ -88,9 +88,9 @@ func startBroker(t *testing.T, o Options) Options {
 	t.Cleanup(func() { require.NoError(t, nodes.Close()) })
 	config := target.Config{Topic: "ready", Replicas: o.Nodes, Local: true, ServerBin: p.ServerBin, Progress: os.Stderr}
 	require.NoError(t, p.start(t.Context(), nodes, &config))
-	broker, err := p.target.Open(config)
+	p.broker, err = p.target.Open(config)
 	require.NoError(t, err)
-	_, err = p.createTopic(t.Context(), broker, nodes)
+	_, err = p.createTopic(t.Context(), nodes)
 	require.NoError(t, err)
 	o.Addrs, o.Login, o.ServerBin = config.Addrs, config.Login, ""
 	return o

@@ -36,10 +36,10 @@ type bugReport struct {
 	command string
 }
 
-// bugReport builds the report of a replayed script that showed a violation. It reads the node's
+// bugReport builds the report of a replayed script that showed violation v. It reads the node's
 // configuration from the log directory.
-func (p *probe) bugReport() *bugReport {
-	b := &bugReport{violation: p.result.firstViolation(), version: p.result.Version, configuration: p.describeConfiguration()}
+func (p *probe) bugReport(v check.Violation) *bugReport {
+	b := &bugReport{violation: v, version: p.result.Version, configuration: p.describeConfiguration()}
 	b.command = p.replayCommand(p.script, "FILE")
 	ops := map[int]*operation.Op{}
 	for i := range p.history.Foreign {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -35,26 +36,18 @@ type driver struct {
 // drive records the history: an initial read, a purge of unread messages, and then rounds of workload.
 // Each round ends with a settle phase, which lets the broker catch up without faults and reads
 // everything back.
-func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target.Profile, nodes *deployment) (err error) {
+func (p *probe) drive(ctx context.Context, profile *target.Profile, nodes *deployment) (err error) {
 	history, err := os.Create(p.path(HistoryFile))
 	if err != nil {
 		return err
 	}
-	recorder := traffic.NewRecorder(history, p.secrets)
-	recorder.Declare(p.contract.Declaration())
-	if b, ok := broker.(target.Fencing); ok && nodes != nil {
-		recorder.Fence(b)
-	}
+	recorder := p.newRecorder(history)
 	d := &driver{probe: p, nodes: nodes, patience: startTimeout}
-	d.clients = traffic.New(broker, profile, recorder, traffic.Options{
-		Clients: p.Clients, Rate: p.Rate, Timeout: p.Timeout, Seed: p.Seed, Elections: p.Nodes > 1,
-		Varied: p.Vary, PayloadBytes: target.Settings(p.Settings).Int(target.PayloadBytes.Name),
-		SettleTimeout: p.SettleTimeout, MaxPurgeDelay: p.MaxPurgeDelay,
-	})
+	d.clients = traffic.New(p.broker, profile, recorder, p.trafficOptions())
 	d.nemesis = &nemesis.Nemesis{
 		Faults: p.Faults, Interval: p.FaultInterval, AfterPurge: p.Vary && !profile.RefusesPurges,
 		FaultCommand: p.FaultCommand, HealCommand: p.HealCommand,
-		Logs: p.path(LogsDir), Cluster: nodes.nodes(), Broker: broker, Traffic: d.clients, Recorder: recorder,
+		Logs: p.path(LogsDir), Cluster: nodes.nodes(), Broker: p.broker, Traffic: d.clients, Recorder: recorder,
 		Rand: rand.New(rand.NewPCG(p.Seed, faultStream)), Record: p.recordFault,
 	}
 	defer func() {
@@ -96,6 +89,23 @@ func (p *probe) drive(ctx context.Context, broker target.Broker, profile *target
 		}
 	}
 	return nil
+}
+
+// newRecorder returns a recorder that has declared the topic's contract.
+func (p *probe) newRecorder(history io.Writer) *traffic.Recorder {
+	recorder := traffic.NewRecorder(history, p.secrets)
+	recorder.Declare(p.contract.Declaration())
+	if b, ok := p.broker.(target.Fencing); ok && p.local() {
+		recorder.Fence(b)
+	}
+	return recorder
+}
+
+func (o *Options) trafficOptions() traffic.Options {
+	return traffic.Options{
+		Clients: o.Clients, Rate: o.Rate, Timeout: o.Timeout, Seed: o.Seed, Elections: o.Nodes > 1, Varied: o.Vary,
+		PayloadBytes: o.payloadBytes(), SettleTimeout: o.SettleTimeout, MaxPurgeDelay: o.MaxPurgeDelay,
+	}
 }
 
 // extend doubles the probe's duration if --vary chose it and no fault has taken effect yet. It does
@@ -142,7 +152,7 @@ func (d *driver) settle(ctx context.Context) error {
 }
 
 func (d *driver) warnIfOverdue() {
-	if d.clients.Overdue() > 0 {
+	if d.overdue = d.clients.Overdue() > 0; d.overdue {
 		d.warnNow("the broker had not caught up after %s (--settle-timeout), so its reads were checked without waiting longer", d.SettleTimeout)
 	}
 }

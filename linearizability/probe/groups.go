@@ -12,9 +12,9 @@ import (
 	"purgelab/linearizability/probe/internal/nemesis"
 )
 
-// Group is a set of failed probes that probably hit the same bug. Their shrunk scripts show the
-// same class of violation, need the same broker settings, and have the same sequence of faults and
-// of requests other than appends and reads. Probes of one node and of a cluster are grouped
+// Group is a set of failed probes that probably hit the same bug. Their shrunk scripts do the same
+// harm, and have the same sequence of faults and of requests other than appends and reads. The first
+// script needs only settings that the others need too. Probes of one node and of a cluster are grouped
 // separately.
 type Group struct {
 	Class    string   `json:"class"`
@@ -28,9 +28,14 @@ type Group struct {
 	Example uint64 `json:"example"`
 	Reason  string `json:"reason"`
 	// Seeds lists the group's probes, including those without a script that resemble one with a script.
+	// In an exhaustive probe it lists the numbers of the scripts that have a directory.
 	Seeds []uint64 `json:"seeds"`
-	// Scripts holds the best script for each combination of purges, the best of all first.
+	// Failures counts the group's probes or, in an exhaustive probe, all its scripts.
+	Failures int `json:"failures"`
+	// Scripts holds the best script for each class and combination of purges, the best of all first.
 	Scripts []*Reproduction `json:"scripts"`
+	// KnownAs lists the files of Sweep.Known that describe the group's scripts.
+	KnownAs []string `json:"known_as,omitempty"`
 }
 
 // Title describes the group in a line.
@@ -54,7 +59,10 @@ func (g *Group) Title() string {
 const maxUnreproduced = 3
 
 // grouping decides which failed probes to shrink, and groups them.
-type grouping struct{ failures []*failure }
+type grouping struct {
+	failures []*failure
+	known    []knownScript
+}
 
 // failure is one probe run that found a violation, in a sweep over many seeds. It also tracks the
 // attempt to shrink that run to a short script that reproduces the violation.
@@ -72,11 +80,13 @@ type failure struct {
 	spent  time.Duration
 	done   bool
 	script *Reproduction // nil unless shrunk and done
+	// covered counts the later scripts of an exhaustive probe that failed because they contain this one.
+	covered int
 }
 
 // add records a failed probe, and decides whether to shrink it to a short script.
 func (g *grouping) add(p *probe, budget time.Duration) *failure {
-	v := p.result.firstViolation()
+	v := firstViolation(p.result.Violations)
 	f := &failure{seed: p.Seed, reason: v.Reason, met: Cause{Class: string(v.Class), Nodes: p.Nodes}, begin: time.Now()}
 	faults := map[string]bool{}
 	for _, e := range p.result.Faults {
@@ -139,10 +149,10 @@ func (f *failure) finish(r *Result) {
 
 func (f *failure) reproduced() bool { return f.script != nil && f.script.Reproduced > 0 }
 
-// list groups the failed probe runs by cause: the class of violation, and the settings and steps that
-// lead to it. It omits runs that are still being shrunk. Groups are in the order of their first failure.
-func (g *grouping) list() []*Group {
-	groups := []*Group{}
+// list groups the failed probe runs by cause, and separates the groups of the known scripts from the
+// others. It omits runs that are still being shrunk. Groups are in the order of their first failure.
+func (g *grouping) list() (unknown, known []*Group) {
+	var groups []*Group
 	for _, f := range g.failures {
 		if !f.done {
 			continue
@@ -151,41 +161,79 @@ func (g *grouping) list() []*Group {
 		if i := slices.IndexFunc(g.failures, func(o *failure) bool { return o.symptom == f.symptom && o.reproduced() }); !f.reproduced() && i >= 0 {
 			like = g.failures[i]
 		}
-		cause := f.met
-		if like.reproduced() {
-			cause = like.script.Cause
+		own := &Group{Reproduced: like.reproduced(), Example: f.seed, Reason: f.reason, Scripts: []*Reproduction{}}
+		if own.describe(f.met); like.reproduced() {
+			own.describe(like.script.Cause)
 		}
-		group := &Group{
-			Class: cause.Class, Cluster: cause.Nodes > 1, Settings: cause.Settings, Outline: cause.Outline,
-			Reproduced: like.reproduced(), Example: f.seed, Reason: f.reason, Scripts: []*Reproduction{},
+		if like.script != nil {
+			own.KnownAs = knownAs(g.known, like.script)
 		}
-		if i := slices.IndexFunc(groups, func(other *Group) bool { return other.Title() == group.Title() }); i >= 0 {
-			group = groups[i]
-		} else {
-			groups = append(groups, group)
+		i := slices.IndexFunc(groups, own.sameBug)
+		if i < 0 {
+			i, groups = len(groups), append(groups, own)
 		}
-		group.Seeds = append(group.Seeds, f.seed)
+		group := groups[i]
+		group.Seeds, group.Failures = append(group.Seeds, f.seed), group.Failures+1+f.covered
+		group.KnownAs = slices.Compact(slices.Sorted(slices.Values(slices.Concat(group.KnownAs, own.KnownAs))))
 		if f.script != nil && like == f {
 			group.Scripts = append(group.Scripts, f.script)
 		}
+		if len(own.Settings) < len(group.Settings) {
+			group.Settings = own.Settings
+		}
 	}
+	unknown = []*Group{}
 	for _, group := range groups {
 		slices.Sort(group.Seeds)
-		group.Scripts = bestScripts(group.Scripts)
+		if group.Scripts = bestScripts(group.Scripts); group.Reproduced && len(group.Scripts) > 0 {
+			group.describe(group.Scripts[0].Cause)
+		}
+		if len(group.KnownAs) > 0 {
+			known = append(known, group)
+		} else {
+			unknown = append(unknown, group)
+		}
 	}
-	return groups
+	return unknown, known
 }
 
-// bestScripts ranks the scripts that reproduce a violation: the most reliable first, and then the
-// shortest. It keeps only the best script for each combination of purge variants, such as purging
-// by subject.
+func (g *Group) describe(c Cause) {
+	g.Class, g.Cluster, g.Settings, g.Outline = c.Class, c.Nodes > 1, c.Settings, c.Outline
+}
+
+// sameBug reports whether two groups belong together. A bug of recovery usually shows after a kill as
+// well as after a restart, with or without a race, and more settings only make it easier to hit.
+func (g *Group) sameBug(other *Group) bool {
+	if (len(g.KnownAs) > 0) != (len(other.KnownAs) > 0) {
+		return false
+	}
+	if !g.Reproduced || !other.Reproduced {
+		return g.Title() == other.Title()
+	}
+	general := func(step string) string {
+		return strings.Replace(strings.TrimPrefix(step, "racing "), nemesis.Restart, nemesis.Kill, 1)
+	}
+	return harm(g.Class) == harm(other.Class) && g.Cluster == other.Cluster &&
+		slices.EqualFunc(g.Outline, other.Outline, func(a, b string) bool { return general(a) == general(b) }) &&
+		(includes(g.Settings, other.Settings) || includes(other.Settings, g.Settings))
+}
+
+func includes(all, some []string) bool {
+	return !slices.ContainsFunc(some, func(name string) bool { return !slices.Contains(all, name) })
+}
+
+// bestScripts ranks the scripts that reproduce a violation: the most reliable first, then those with
+// the fewest settings, and then the shortest. It keeps only the best script for each class and
+// combination of purge variants, such as purging by subject.
 func bestScripts(scripts []*Reproduction) []*Reproduction {
 	slices.SortStableFunc(scripts, func(a, b *Reproduction) int {
-		return cmp.Or(cmp.Compare(b.Reproduced*a.Replays, a.Reproduced*b.Replays), cmp.Compare(a.Steps, b.Steps))
+		return cmp.Or(
+			cmp.Compare(b.Reproduced*a.Replays, a.Reproduced*b.Replays), cmp.Compare(len(a.Settings), len(b.Settings)), cmp.Compare(a.Steps, b.Steps),
+		)
 	})
 	seen := map[string]bool{}
 	return slices.DeleteFunc(scripts, func(r *Reproduction) bool {
-		key := strings.Join(r.Purges, ",")
+		key := fmt.Sprint(r.Class, r.Purges)
 		repeated := seen[key]
 		seen[key] = true
 		return repeated

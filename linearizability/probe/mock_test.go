@@ -66,20 +66,23 @@ func (c mockClient) Do(_ context.Context, o *operation.Op) (operation.Answer, er
 	return c.do(c.id, o)
 }
 
+// newMockState returns the function that serves the requests to a new topic of m's contract.
+func newMockState(m mock) func(connection int, o *operation.Op) (operation.Answer, error) {
+	switch m.Semantics {
+	case "nats", "pulsar":
+		return (&livingStream{mockStream: mockStream{mock: m}}).do
+	case "rabbitmq":
+		return (&mockQueue{mock: m}).do
+	}
+	return (&livingLog{mockLog: mockLog{mock: m}}).do
+}
+
 // probeMock probes a mock broker with one client. quirks is a space-separated list of the
 // deviations from correct behaviour to enable.
 func probeMock(t *testing.T, profile target.Profile, quirks string, changes ...func(*Options)) *Result {
 	t.Helper()
 	profile.Version = "mock"
-	m, b := mock{Profile: profile, quirks: strings.Fields(quirks)}, &mockBroker{profile: profile}
-	switch profile.Semantics {
-	case "nats", "pulsar":
-		b.do = (&livingStream{mockStream: mockStream{mock: m}}).do
-	case "rabbitmq":
-		b.do = (&mockQueue{mock: m}).do
-	default:
-		b.do = (&livingLog{mockLog: mockLog{mock: m}}).do
-	}
+	b := &mockBroker{profile: profile, do: newMockState(mock{Profile: profile, quirks: strings.Fields(quirks)})}
 	o := Defaults("exec")
 	o.Command, o.Out, o.Clients = []string{"true"}, t.TempDir(), 1
 	o.Duration, o.Rate, o.SettleTimeout = 200*time.Millisecond, 400, 300*time.Millisecond

@@ -49,6 +49,7 @@ func (s *livingStream) do(connection int, o *operation.Op) (operation.Answer, er
 	if s.ages == nil {
 		s.ages, s.deleted, s.pending = ages{}, map[string]bool{}, map[pendingAck]time.Time{}
 	}
+	s.init()
 	for len(s.live) > 0 && s.expired(&s.mock, s.live[0]) {
 		s.live = s.live[1:]
 	}

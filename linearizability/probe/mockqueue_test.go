@@ -26,6 +26,9 @@ func (q *mockQueue) do(connection int, o *operation.Op) (operation.Answer, error
 		}
 	}
 	if connection != q.connection {
+		if q.is("loses-closed-deliveries") {
+			q.unsettled = nil
+		}
 		for q.connection = connection; len(q.unsettled) > 0; {
 			q.requeue(q.unsettled[0])
 		}

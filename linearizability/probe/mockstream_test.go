@@ -23,10 +23,14 @@ type mockStream struct {
 
 func (s *mockStream) end() int64 { return int64(len(s.all)) + 1 }
 
-func (s *mockStream) do(_ int, o *operation.Op) (operation.Answer, error) {
+func (s *mockStream) init() {
 	if s.cursors == nil {
 		s.cursors, s.returned = map[string]int64{}, map[string][]entry{}
 	}
+}
+
+func (s *mockStream) do(_ int, o *operation.Op) (operation.Answer, error) {
+	s.init()
 	defer func() { s.past.add(s.live) }()
 	switch ask := &o.Ask; {
 	case o.F == operation.Append:

@@ -5,12 +5,13 @@
 //
 // The parts are in internal packages:
 //
-//	target    the interface that each broker's adapter implements
-//	cluster   child processes, and the proxy that partitions them
-//	powerfs   data directories that can lose power
-//	traffic   the clients, their workload, settling, and the recorder with its fences
-//	nemesis   the faults
-//	script    the scripts that reproduce a violation: their format, shrinking and replay
+//	target      the interface that each broker's adapter implements
+//	cluster     child processes, and the proxy that partitions them
+//	powerfs     data directories that can lose power
+//	traffic     the clients, their workload, settling, and the recorder with its fences
+//	nemesis     the faults
+//	exhaustive  the order and the batches of an exhaustive probe's scripts
+//	script      the scripts that reproduce a violation: their format, shrinking and replay
 //
 // docs/brokers.md describes the adapters and what they have shown.
 package probe
@@ -177,7 +178,7 @@ func (p *probe) explainFailure(ctx context.Context) error {
 		return errors.Join(p.writeFiles(), p.reproduce(ctx))
 	case p.script != nil:
 		p.result.BugReport, p.result.DiskReplay = p.path(BugFile), p.replayOnRealDisk(ctx, p.script)
-		return os.WriteFile(p.result.BugReport, p.bugReport().markdown(p.script, nil, p.result.DiskReplay), 0o644)
+		return os.WriteFile(p.result.BugReport, p.bugReport(firstViolation(p.result.Violations)).markdown(p.script, nil, p.result.DiskReplay), 0o644)
 	}
 	return nil
 }
@@ -196,8 +197,12 @@ type probe struct {
 	partitions []check.Result
 	secrets    *strings.Replacer
 	broker     target.Broker
+	created    bool            // the topic exists
 	clusterDir string          // of a local broker, which is gone after the recording
 	played     []script.Played // of a replay
+
+	// overdue is set if the broker did not catch up in time.
+	overdue bool
 
 	// shared, if not nil, is a running deployment to use in place of a new one.
 	shared *deployment

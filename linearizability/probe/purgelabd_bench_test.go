@@ -54,11 +54,11 @@ func startBenchServer(b *testing.B, name, program, design string, nodes int) ben
 	require.NoError(b, err)
 	b.Cleanup(func() { require.NoError(b, c.Close()) })
 	require.NoError(b, p.start(b.Context(), c, &config))
-	broker, err := p.target.Open(config)
+	p.broker, err = p.target.Open(config)
 	require.NoError(b, err)
-	_, err = p.createTopic(b.Context(), broker, c)
+	_, err = p.createTopic(b.Context(), c)
 	require.NoError(b, err)
-	return benchServer{c, broker, config.Addrs}
+	return benchServer{c, p.broker, config.Addrs}
 }
 
 // leader waits for a leader and returns its client address.

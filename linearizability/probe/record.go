@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"time"
 
-	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/target"
@@ -31,34 +30,50 @@ const (
 
 // record runs the workload against the broker, which it starts if necessary, and writes the history. An
 // error says why the history is incomplete; the recorded part can still show a violation.
-func (p *probe) record(ctx context.Context) error {
-	config := p.config()
-	config.Topic, config.Logs, config.Progress, config.Warn = p.result.Topic, p.path(LogsDir), p.Log, p.warnNow
+func (p *probe) record(ctx context.Context) (err error) {
 	local := p.shared
 	if local == nil && p.local() {
-		var err error
-		if local, err = p.deploy(ctx, config); err != nil {
+		if local, err = p.deploy(ctx, p.topicConfig(nil, p.warnNow)); err != nil {
 			return err
 		}
 		defer p.undeploy(local)
 	}
 	if local != nil {
-		config.Addrs, config.Login, p.clusterDir = local.addrs, local.login, local.Dir()
+		p.clusterDir = local.Dir()
 	}
-	broker, err := p.target.Open(config)
-	if err != nil {
+	if p.broker, err = p.target.Open(p.topicConfig(local, p.warnNow)); err != nil {
 		return usageError{err}
 	}
-	p.broker = broker
-	profile, err := p.createTopic(ctx, broker, local.nodes())
+	profile, err := p.prepareTopic(ctx, local.nodes())
 	if !p.local() {
 		// A failed attempt may have created part of the topic.
-		defer p.deleteTopic(context.WithoutCancel(ctx), broker, err == nil)
-	}
-	if p.shared != nil && err == nil {
-		defer p.dropTopic(ctx, broker)
+		defer p.deleteTopic(context.WithoutCancel(ctx))
+	} else if p.shared != nil {
+		defer p.dropTopic(ctx)
 	}
 	if err == nil {
+		err = p.drive(ctx, &profile, local)
+	}
+	if errors.Is(err, target.ErrProtocol) {
+		return usageError{err}
+	}
+	return err
+}
+
+// topicConfig returns the configuration of the adapter. If nodes is not nil, the adapter connects to them.
+func (p *probe) topicConfig(nodes *deployment, warn func(string, ...any)) target.Config {
+	config := p.config()
+	config.Topic, config.Logs, config.Progress, config.Warn = p.result.Topic, p.path(LogsDir), p.Log, warn
+	if nodes != nil {
+		config.Addrs, config.Login = nodes.addrs, nodes.login
+	}
+	return config
+}
+
+// prepareTopic creates the topic, and selects its contract and requests.
+func (p *probe) prepareTopic(ctx context.Context, nodes *cluster.Cluster) (target.Profile, error) {
+	profile, err := p.createTopic(ctx, nodes)
+	if p.created = err == nil; err == nil {
 		err = p.selectContract(&profile)
 	}
 	if err == nil {
@@ -67,23 +82,18 @@ func (p *probe) record(ctx context.Context) error {
 	if err == nil && len(p.Command) > 0 {
 		err = p.checkDeclaration(&profile)
 	}
-	if err == nil {
-		err = p.drive(ctx, broker, &profile, local)
-	}
-	if errors.Is(err, target.ErrProtocol) {
-		return usageError{err}
-	}
-	return err
+	return profile, err
 }
 
 // createTopic creates the probe's topic. It retries until a broker that the probe launched has
-// started, but only a few times on a broker that was already running.
-func (p *probe) createTopic(ctx context.Context, broker target.Broker, nodes *cluster.Cluster) (target.Profile, error) {
+// started, but only a few times on a broker that was already running. It gives up if one of nodes exits,
+// unless that is nil.
+func (p *probe) createTopic(ctx context.Context, nodes *cluster.Cluster) (target.Profile, error) {
 	remind := p.reminder(startTimeout)
 	for attempt, begin := 1, time.Now(); ; attempt++ {
 		remind()
 		limited, cancel := context.WithTimeout(ctx, attemptTimeout)
-		profile, err := broker.Create(limited)
+		profile, err := p.broker.Create(limited)
 		if cancel(); err == nil {
 			return profile, nil
 		}
@@ -92,31 +102,34 @@ func (p *probe) createTopic(ctx context.Context, broker target.Broker, nodes *cl
 				return profile, err
 			}
 		}
-		final := errors.Is(err, target.ErrSetup) || errors.Is(err, target.ErrProtocol) || nodes == nil && attempt == remoteAttempts
+		final := errors.Is(err, target.ErrSetup) || errors.Is(err, target.ErrProtocol) || !p.local() && attempt == remoteAttempts
 		if final || time.Since(begin) > startTimeout || !traffic.Sleep(ctx, 100*time.Millisecond) {
 			return profile, fmt.Errorf("could not create a topic on the broker: %w", err)
 		}
 	}
 }
 
-func (p *probe) deleteTopic(ctx context.Context, broker target.Broker, created bool) {
+func (p *probe) deleteTopic(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	err := broker.Delete(ctx)
-	for err != nil && created && traffic.Sleep(ctx, 500*time.Millisecond) {
-		err = broker.Delete(ctx) // the broker may still be recovering from a fault
+	err := p.broker.Delete(ctx)
+	for err != nil && p.created && traffic.Sleep(ctx, 500*time.Millisecond) {
+		err = p.broker.Delete(ctx) // the broker may still be recovering from a fault
 	}
-	if err != nil && created {
+	if err != nil && p.created {
 		p.warnOfLeftover("could not delete the topic %s: %v", p.result.Topic, err)
 	}
 }
 
 // dropTopic tries once to delete the topic. Replays share a broker, and their leftover topics would
 // slow its restarts.
-func (p *probe) dropTopic(ctx context.Context, broker target.Broker) {
+func (p *probe) dropTopic(ctx context.Context) {
+	if !p.created {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()
-	_ = broker.Delete(ctx) // the topic is removed with the deployment in any case
+	_ = p.broker.Delete(ctx) // the topic is removed with the deployment in any case
 }
 
 func (p *probe) selectContract(profile *target.Profile) error {
@@ -125,12 +138,8 @@ func (p *probe) selectContract(profile *target.Profile) error {
 	r.Allow = slices.Compact(slices.Sorted(slices.Values(slices.Concat(profile.Allow, p.Allow))))
 	profile.Allow = r.Allow
 	var err error
-	p.contract, err = profile.FindContract()
-	p.contract.DeliveryLimit, p.refusesPurges = profile.DeliveryLimit, profile.RefusesPurges
-	p.contract.Limits = profile.DeclaredLimits(target.Settings(p.Settings).Int(target.PayloadBytes.Name))
-	if err == nil {
-		err = p.contract.Validate(&contract.History{})
-	}
+	p.contract, err = profile.TopicContract(p.payloadBytes())
+	p.refusesPurges = profile.RefusesPurges
 	if err == nil && p.MaxPurgeDelay > 0 {
 		p.contract.MaxPurgeDelay = strconv.FormatInt(p.MaxPurgeDelay.Microseconds(), 10)
 		if !p.contract.AllowsLatePurges() {

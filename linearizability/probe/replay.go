@@ -75,11 +75,11 @@ func (d *driver) play(ctx context.Context, profile *target.Profile) (err error) 
 	}
 	d.played, err = d.script.Play(ctx, stage)
 	d.warnIfOverdue()
-	if cause := d.script.Incomplete(d.played); err == nil && cause != nil {
-		return skippedError{cause}
+	if err == nil && d.nodes != nil {
+		err = errors.Join(d.nodes.Exited()...)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return d.script.Incomplete(d.played)
 }
-
-// skippedError says that a replay ran to its end although one of its steps did not run or failed.
-type skippedError struct{ error }

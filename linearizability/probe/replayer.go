@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/verdict"
@@ -84,17 +85,28 @@ func (r *replayer) check(ctx context.Context, p *probe) error {
 	return errors.Join(incomplete, p.decide(ctx, incomplete))
 }
 
-// fresh replays a script on a new broker. It returns nil if there was no violation.
-func (r *replayer) fresh(ctx context.Context, s *script.Script) *bugReport {
+// fresh replays a script on a new broker. It returns nil unless wanted accepts one of the violations.
+func (r *replayer) fresh(ctx context.Context, s *script.Script, wanted func(check.Violation) bool) *bugReport {
 	p := r.prepare(s)
 	if p == nil {
 		return nil
 	}
 	defer r.remove(p.Out)
-	if _ = r.check(ctx, p); p.result.Verdict != verdict.Fail {
+	_ = r.check(ctx, p) // p.result records any error
+	violations := slices.DeleteFunc(p.result.Violations, func(v check.Violation) bool { return !wanted(v) })
+	if len(violations) == 0 {
 		return nil
 	}
-	return p.bugReport()
+	return p.bugReport(firstViolation(violations))
+}
+
+// shrinker returns a shrinker for which a script fails if wanted accepts one of its violations.
+func (r *replayer) shrinker(wanted func(check.Violation) bool) *script.Shrinker {
+	fails := func(ctx context.Context, s *script.Script) bool {
+		replayed := r.shared(ctx, s)
+		return replayed != nil && slices.ContainsFunc(replayed.Violations, wanted)
+	}
+	return &script.Shrinker{Fails: fails, Jobs: r.jobs(), FixedNodes: !r.failed.local() || r.failed.external()}
 }
 
 // shared replays a script of requests and returns the checked result. To save startup time, it reuses
@@ -117,7 +129,7 @@ func (r *replayer) shared(ctx context.Context, s *script.Script) *Result {
 	}
 	p.shared = b.deployment
 	err = r.check(ctx, p)
-	_, skipped := errors.AsType[skippedError](err)
+	_, skipped := errors.AsType[script.IncompleteError](err)
 	// A wipe or a failing disk may have harmed more than the topic.
 	damaged := p.injects(nemesis.Wipe) || p.config().Power && p.result.Verdict != verdict.Pass
 	r.release(b, (err == nil || skipped) && !damaged)
@@ -128,7 +140,11 @@ func (r *replayer) shared(ctx context.Context, s *script.Script) *Result {
 // can therefore share a broker.
 func (o *Options) deploymentKey() string {
 	config := o.config()
-	key := fmt.Sprint(o.Nodes, config.Faults, config.Power, o.injects(nemesis.Partition))
+	key := fmt.Sprint(o.Nodes, config.Power, o.injects(nemesis.Partition))
+	if o.target.ServerKey != nil {
+		return key + " " + o.target.ServerKey(&config)
+	}
+	key += fmt.Sprint(" ", config.Faults)
 	for _, s := range o.settings() {
 		if s.Server {
 			key += " " + s.Name + "=" + o.Settings[s.Name]
@@ -151,12 +167,20 @@ func (r *replayer) acquire(ctx context.Context, p *probe) (b idleBroker, err err
 	if b.dir, err = os.MkdirTemp("", "purgelab-replay-"); err != nil {
 		return b, err
 	}
-	config := p.config()
-	config.Logs, config.Progress, config.Warn = b.dir, p.Log, p.warnNow
+	config := p.topicConfig(nil, p.warnNow)
+	config.Logs = b.dir
 	if b.deployment, err = p.deploy(ctx, config); err != nil {
+		b.copyLogs(p)
 		r.remove(b.dir)
 	}
 	return b, err
+}
+
+// copyLogs copies the nodes' logs and configurations to p's output directory.
+func (b *idleBroker) copyLogs(p *probe) {
+	if err := os.CopyFS(p.path(LogsDir), os.DirFS(b.dir)); err != nil {
+		p.warn("could not keep the logs: %v", err)
+	}
 }
 
 // release returns broker b to the pool of idle brokers that later replays reuse, or shuts it down if

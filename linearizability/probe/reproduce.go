@@ -3,16 +3,18 @@ package probe
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"os"
 	"slices"
-	"sync"
 	"time"
 
 	"purgelab/linearizability/batch"
 	"purgelab/linearizability/check"
+	"purgelab/linearizability/probe/internal/exhaustive"
+	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/model/operation"
 )
@@ -20,9 +22,8 @@ import (
 const (
 	// A script is confirmed by this many replays on new brokers, or by fewer if a start is slow.
 	confirmations, slowConfirmations = 5, 3
-	// The search for an initial failing script runs sameClassRounds rounds that require the class of
-	// the original violation, and then anyClassRounds rounds that accept any violation.
-	sameClassRounds, anyClassRounds = 3, 9
+	// searchRounds is how often the search for an initial failing script tries each candidate.
+	searchRounds = 12
 	// replayJobs is the number of replays at a time on a broker that starts quickly and then
 	// mostly waits for elections.
 	replayJobs = 4
@@ -45,6 +46,17 @@ type Reproduction struct {
 	// Command replays the script.
 	Command string `json:"command"`
 	Cause
+
+	script *script.Script
+}
+
+// StepLines returns the steps of the script as its file has them. It returns nil for a Reproduction that
+// was decoded from JSON.
+func (r *Reproduction) StepLines() (lines []string) {
+	for i := 0; r.script != nil && i < len(r.script.Steps); i++ {
+		lines = append(lines, r.script.Steps[i].String())
+	}
+	return lines
 }
 
 // Cause lists the nodes, settings and steps that a script needs to show a violation.
@@ -60,22 +72,9 @@ type Cause struct {
 	Purges []string `json:"purges,omitempty"`
 }
 
-// firstViolation returns the violation whose evidence ends earliest in the history. Later ones may
-// be mere consequences of it.
-func (r *Result) firstViolation() check.Violation {
-	line := func(v check.Violation) int {
-		if len(v.Shown) == 0 {
-			return math.MaxInt
-		}
-		return v.Shown[len(v.Shown)-1].Line
-	}
-	return slices.MinFunc(r.Violations, func(a, b check.Violation) int { return cmp.Compare(line(a), line(b)) })
-}
-
-// shows reports whether the result has a violation of the given class. An empty class matches any
-// violation.
-func (r *Result) shows(class string) bool {
-	return slices.ContainsFunc(r.Violations, func(v check.Violation) bool { return class == "" || string(v.Class) == class })
+// firstViolation is exhaustive.FirstViolation for a list that is not empty.
+func firstViolation(violations []check.Violation) check.Violation {
+	return *exhaustive.FirstViolation(violations)
 }
 
 // transcript converts the history up to violation v into a script. It also returns the numbers of
@@ -101,65 +100,60 @@ func (p *probe) transcript(v check.Violation) (_ *script.Script, cited []int) {
 	}, cited
 }
 
-// reproduce shrinks the failing workload by replaying it, and writes the script and the report.
+// reproduce shrinks the failing workload by replaying it, and writes the script and the report. Only a
+// violation of the same class counts, because a rare bug would otherwise shrink into a common one.
 func (p *probe) reproduce(ctx context.Context) error {
 	p.say("shrinking the workload by replaying it, for at most %s", p.ShrinkTimeout)
-	v, replays := p.result.firstViolation(), newReplayer(p)
+	v, replays := firstViolation(p.result.Violations), newReplayer(p)
 	defer replays.close()
-	var mu sync.Mutex
-	class, seen := string(v.Class), map[string]check.Violation{}
-	shrinker := script.Shrinker{Jobs: replays.jobs(), FixedNodes: !p.local() || p.external(), Fails: func(ctx context.Context, s *script.Script) bool {
-		replayed := replays.shared(ctx, s)
-		if replayed == nil || len(replayed.Violations) == 0 {
-			return false
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		seen[s.Key()] = replayed.firstViolation()
-		return replayed.shows(class)
-	}}
+	whole, cited := p.transcript(v)
+	alike := func(other check.Violation) bool { return other.Class == v.Class }
+	if slices.ContainsFunc(whole.Faults(), nemesis.NeedsDisk) {
+		alike = sameHarm(v) // the disk loses other data in each run
+	}
 	limited, cancel := context.WithTimeout(ctx, p.ShrinkTimeout)
 	defer cancel()
-	whole, cited := p.transcript(v)
-	s := shrinker.Reproduce(limited, whole, cited, sameClassRounds)
+	shrinker := replays.shrinker(alike)
+	s := shrinker.Reproduce(limited, whole, cited, searchRounds)
 	if s == nil {
-		// A fault may destroy different data in each run, which can change the violation's class.
-		class = ""
-		s = shrinker.Reproduce(limited, whole, cited, anyClassRounds)
-	}
-	if s == nil {
-		p.warn("no replay showed the violation again, so %s holds the whole workload", ScriptFile)
+		p.warn("%s, so %s holds the whole workload", p.whyNotReproduced(limited), ScriptFile)
 		return p.writeScript(whole, &Reproduction{Cause: causeOf(whole, v)})
 	}
 	s = shrinker.Shrink(limited, s)
-	// One bug can cause several classes of violation. Shrink again, accepting any class and allowing
-	// all reads, so that a longer script is not mistaken for a second bug.
-	class = ""
+	// A read that the workload left out may show the violation in fewer steps.
 	complete := *s
 	if complete.Without = nil; len(s.Without) > 0 && shrinker.Fails(ctx, &complete) {
-		s = &complete
+		s = shrinker.Shrink(limited, &complete)
 	}
-	s = shrinker.Shrink(limited, s)
 	replays.close()
-	return p.confirm(ctx, limited, replays, s.Renamed(), seen[s.Key()])
-}
-
-// confirm replays script s on freshly started brokers to measure how often it reproduces violation v.
-// It then writes the script and the bug report. If some replays miss the violation, it runs a few
-// more rounds. The second context is a time limit for starting those extra rounds.
-func (p *probe) confirm(ctx, limited context.Context, replays *replayer, s *script.Script, v check.Violation) error {
-	r, n := &Reproduction{Cause: causeOf(s, v)}, confirmations
+	n := confirmations
 	if p.target.SlowStart {
 		n = slowConfirmations
 	}
+	return p.confirm(ctx, limited, replays, s.Renamed(), alike, n)
+}
+
+// whyNotReproduced says why the search for a script has ended without one.
+func (p *probe) whyNotReproduced(limited context.Context) string {
+	if errors.Is(limited.Err(), context.DeadlineExceeded) {
+		return fmt.Sprintf("shrinking ran out of time after %s (--shrink-timeout) before a replay showed the violation", p.ShrinkTimeout)
+	}
+	return "no replay showed the violation again"
+}
+
+// confirm replays script s on n freshly started brokers to measure how often it shows a violation that
+// is alike to the probe's. It then writes the script and the bug report. If some replays miss the
+// violation, it runs a few more rounds. The second context is a time limit for starting those.
+func (p *probe) confirm(ctx, limited context.Context, replays *replayer, s *script.Script, alike func(check.Violation) bool, n int) error {
+	r := &Reproduction{Cause: causeOf(s, firstViolation(p.result.Violations))}
 	var report *bugReport
 	for round := 0; round == 0 || round < 4 && r.Reproduced < r.Replays && !p.target.SlowStart && limited.Err() == nil; round++ {
-		work := func(ctx context.Context, _ int) (*bugReport, error) { return replays.fresh(ctx, s), ctx.Err() }
+		work := func(ctx context.Context, _ int) (*bugReport, error) { return replays.fresh(ctx, s, alike), ctx.Err() }
 		_ = batch.Run(ctx, replays.jobs(), batch.Range(n), work, func(_ int, b *bugReport) { // an interrupt leaves the counts so far
 			if r.Replays++; b == nil {
 				return
 			}
-			if r.Reproduced++; report == nil || b.violation.Class == v.Class {
+			if r.Reproduced++; report == nil || string(b.violation.Class) == r.Class {
 				report = b
 			}
 		})
@@ -188,7 +182,7 @@ func causeOf(s *script.Script, v check.Violation) Cause {
 }
 
 func (p *probe) writeScript(s *script.Script, r *Reproduction) error {
-	r.Script, r.Steps = p.path(ScriptFile), len(s.Steps)
+	r.Script, r.Steps, r.script = p.path(ScriptFile), len(s.Steps), s
 	r.Command = p.replayCommand(s, r.Script)
 	p.result.Reproduction = r
 	comment := fmt.Sprintf("# %s on %s: %d of %d replays\n", cmp.Or(r.Class, "a violation"), oneLine(p.result.Version), r.Reproduced, r.Replays)

@@ -70,14 +70,19 @@ func (o *Options) completeSettings() error {
 	return o.target.Check(&config)
 }
 
+func (o *Options) payloadBytes() int {
+	return target.Settings(o.Settings).Int(target.PayloadBytes.Name)
+}
+
 // config converts the probe's options into the configuration of a broker's adapter.
 func (o *Options) config() target.Config {
 	return target.Config{
 		Addrs: o.Addrs, Replicas: o.Nodes, Local: o.local(),
-		Faults:    len(o.Faults) > 0,
-		Stops:     slices.ContainsFunc(o.Faults, nemesis.MayStop),
-		Power:     slices.ContainsFunc(o.Faults, nemesis.NeedsDisk),
-		ServerBin: o.ServerBin, Command: o.Command, NodeCommand: o.NodeCommand,
+		Faults:     len(o.Faults) > 0,
+		Stops:      slices.ContainsFunc(o.Faults, nemesis.MayStop),
+		Power:      slices.ContainsFunc(o.Faults, nemesis.NeedsDisk),
+		Sequential: o.script != nil && o.script.Sequential(),
+		ServerBin:  o.ServerBin, Command: o.Command, NodeCommand: o.NodeCommand,
 		Without: o.Without, Settings: o.Settings, Server: o.Server, TLS: o.TLS, Login: o.Login,
 	}
 }

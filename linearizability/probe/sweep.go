@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/batch"
+	"purgelab/linearizability/check"
 	"purgelab/linearizability/verdict"
 )
 
@@ -37,11 +38,15 @@ type Sweep struct {
 	Jobs int
 	// TimeLimit, if not 0, is the time after which no further probe begins.
 	TimeLimit time.Duration
+	// Known names script files, and directories that hold them. A failure that one of these scripts
+	// describes is listed apart, and does not fail the sweep.
+	Known []string
 	// Finished, if not nil, receives each probe's result. Its calls do not overlap.
 	Finished func(*Result)
 }
 
-// SweepResult is the outcome of a sweep.
+// SweepResult is the outcome of a sweep, or of an exhaustive probe. In the latter, each script counts as
+// a probe, and its number as the seed.
 type SweepResult struct {
 	Format  int    `json:"format"`
 	Target  string `json:"target"`
@@ -51,6 +56,13 @@ type SweepResult struct {
 	Passed    int         `json:"passed"`
 	Groups    []*Group    `json:"groups"`
 	Undecided []Undecided `json:"undecided"`
+	// Known holds the groups that do not count towards the verdict; see Sweep.Known.
+	Known []*Group `json:"known,omitempty"`
+	// Scopes says which scripts an exhaustive probe has decided, and Evidence what those that passed show.
+	Scopes   []Scope         `json:"scopes,omitempty"`
+	Evidence *check.Evidence `json:"evidence,omitempty"`
+	// Reason says why the verdict is undecided, if no element of Undecided does.
+	Reason string `json:"reason,omitempty"`
 	// Interrupted is set if the sweep ended before its last seed and before its time limit.
 	Interrupted bool            `json:"interrupted,omitempty"`
 	Verdict     verdict.Verdict `json:"verdict"`
@@ -62,15 +74,22 @@ type SweepResult struct {
 type Undecided struct {
 	Seed   uint64 `json:"seed"`
 	Reason string `json:"reason"`
+	// Similar counts the later undecided scripts of an exhaustive probe that contain this one.
+	Similar int `json:"similar,omitempty"`
 }
 
 // SeedDir is the directory of one probe of a sweep.
 func SeedDir(out string, seed uint64) string { return filepath.Join(out, fmt.Sprintf("seed-%d", seed)) }
 
+// ScriptDir is the directory of one script of an exhaustive probe.
+func ScriptDir(out string, number uint64) string {
+	return filepath.Join(out, fmt.Sprintf("script-%d", number))
+}
+
 // sweeping is the state of one call of Sweep.Run.
 type sweeping struct {
 	*Sweep
-	begin time.Time
+	began time.Time
 
 	mu     sync.Mutex
 	result SweepResult
@@ -83,22 +102,12 @@ func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
 	first, err := w.probe(w.From)
 	switch {
 	case err != nil:
-	case w.To < w.From:
-		err = fmt.Errorf("the seeds %d..%d are no range", w.From, w.To)
-	case w.Jobs < 0 || w.Jobs > MaxJobs:
-		err = fmt.Errorf("--jobs must be between 0 and %d, not %d", MaxJobs, w.Jobs)
-	case w.Jobs > 1 && w.FaultCommand != "" && !first.local():
-		err = errors.New("--fault-command needs --jobs 1, because each probe must know all the faults that it meets")
-	case w.TimeLimit < 0:
-		err = errors.New("--time-limit must not be negative")
-	default:
-		err = claimSweepDirectory(w.Out, w.Force)
-	}
-	if err != nil {
 		return nil, usageError{err}
+	case w.To < w.From:
+		return nil, usageError{fmt.Errorf("the seeds %d..%d are no range", w.From, w.To)}
 	}
-	s := &sweeping{Sweep: w, begin: time.Now(), result: SweepResult{Format: formatVersion, Target: w.Target, Out: w.Out, Undecided: []Undecided{}}}
-	if err := s.save(true); err != nil {
+	s, err := w.begin()
+	if err != nil {
 		return nil, err
 	}
 	jobs := w.Jobs
@@ -114,6 +123,33 @@ func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
 	return &s.result, errors.Join(err, s.save(ctx.Err() != nil || err != nil))
 }
 
+// begin validates the options that all sweeps have, reads the known scripts, and claims the directory.
+func (w *Sweep) begin() (*sweeping, error) {
+	known, err := loadKnown(w.Known)
+	switch {
+	case err != nil:
+	case w.Jobs < 0 || w.Jobs > MaxJobs:
+		err = fmt.Errorf("--jobs must be between 0 and %d, not %d", MaxJobs, w.Jobs)
+	case w.Jobs > 1 && w.FaultCommand != "" && !w.local():
+		err = errors.New("--fault-command needs --jobs 1, because each probe must know all the faults that it meets")
+	case w.TimeLimit < 0:
+		err = errors.New("--time-limit must not be negative")
+	case slices.ContainsFunc(known, func(k knownScript) bool { return within(w.Out, k.file) }):
+		err = fmt.Errorf("--out %s holds scripts of --known, which this run would replace; choose another directory", w.Out)
+	default:
+		err = claimSweepDirectory(w.Out, w.Force)
+	}
+	if err != nil {
+		return nil, usageError{err}
+	}
+	s := &sweeping{Sweep: w, began: time.Now(), groups: grouping{known: known}}
+	s.result = SweepResult{Format: formatVersion, Target: w.Target, Out: w.Out, Undecided: []Undecided{}}
+	return s, s.save(true)
+}
+
+// inTime reports whether the time limit allows more work to begin.
+func (s *sweeping) inTime() bool { return s.TimeLimit == 0 || time.Since(s.began) < s.TimeLimit }
+
 func (w *Sweep) probe(seed uint64) (*probe, error) {
 	o := w.Options
 	if o.Out != "" {
@@ -124,7 +160,7 @@ func (w *Sweep) probe(seed uint64) (*probe, error) {
 }
 
 func (s *sweeping) seeds(yield func(uint64) bool) {
-	for seed := s.From; yield(seed) && seed < s.To && (s.TimeLimit == 0 || time.Since(s.begin) < s.TimeLimit); seed++ {
+	for seed := s.From; yield(seed) && seed < s.To && s.inTime(); seed++ {
 	}
 }
 
@@ -137,7 +173,7 @@ func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err
 	p.wantsScript = func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		failure = s.groups.add(p, time.Since(s.begin)/shrinkShare)
+		failure = s.groups.add(p, time.Since(s.began)/shrinkShare)
 		return failure.shrunk
 	}
 	r, err := p.runOnce(ctx)
@@ -165,7 +201,7 @@ func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err
 	case verdict.Pass:
 		s.result.Passed++
 	case verdict.Undecided:
-		s.result.Undecided = append(s.result.Undecided, Undecided{seed, r.Reason})
+		s.result.Undecided = append(s.result.Undecided, Undecided{Seed: seed, Reason: r.Reason})
 	default:
 		failure.finish(r)
 	}
@@ -178,12 +214,13 @@ func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err
 // save computes the sweep's verdict and groups of violations, and writes them to SweepFile.
 func (s *sweeping) save(unfinished bool) error {
 	r := &s.result
-	r.Groups, r.Interrupted, r.Verdict = s.groups.list(), unfinished, verdict.Pass
+	r.Groups, r.Known = s.groups.list()
+	r.Interrupted, r.Verdict = unfinished, verdict.Pass
 	slices.SortFunc(r.Undecided, func(a, b Undecided) int { return cmp.Compare(a.Seed, b.Seed) })
 	switch {
 	case len(r.Groups) > 0:
 		r.Verdict = verdict.Fail
-	case len(r.Undecided) > 0 || unfinished:
+	case len(r.Undecided) > 0 || r.Reason != "" || unfinished:
 		r.Verdict = verdict.Undecided
 	}
 	text, err := json.MarshalIndent(r, "", "  ")
@@ -193,7 +230,7 @@ func (s *sweeping) save(unfinished bool) error {
 	return os.WriteFile(filepath.Join(s.Out, SweepFile), append(text, '\n'), 0o644)
 }
 
-var seedDirName = regexp.MustCompile(`^seed-[0-9]+$`)
+var probeDirName = regexp.MustCompile(`^(seed|script)-[0-9]+$`)
 
 // claimSweepDirectory creates the output directory. It removes only the probes of an earlier
 // sweep, and only if force is set.
@@ -209,7 +246,7 @@ func claimSweepDirectory(dir string, force bool) error {
 	if swept && !force {
 		return fmt.Errorf("--out %s holds earlier probes; choose another directory, or replace them with --force", dir)
 	}
-	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !seedDirName.MatchString(e.Name()) })
+	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !probeDirName.MatchString(e.Name()) })
 	for _, e := range entries {
 		if _, err := os.Stat(filepath.Join(dir, e.Name(), FaultsFile)); !swept || err != nil {
 			return fmt.Errorf("--out %s already holds %s, which no sweep of probes wrote; choose another directory", dir, e.Name())

@@ -66,9 +66,9 @@ func TestSweepSeparatesTwoBugs(t *testing.T) {
 	kept, err := filepath.Glob(filepath.Join(o.Out, "seed-*"))
 	require.NoError(t, err)
 	require.Len(t, kept, r.Probes-r.Passed)
-	var stored SweepResult
-	require.NoError(t, json.Unmarshal(readFile(t, o.Out, SweepFile), &stored))
-	require.Equal(t, *r, stored)
+	returned, err := json.Marshal(r)
+	require.NoError(t, err)
+	require.JSONEq(t, string(returned), string(readFile(t, o.Out, SweepFile)))
 
 	found := causes["blocks"]
 	require.LessOrEqual(t, found.Steps, 3)
@@ -125,11 +125,13 @@ func TestSweepSeparatesBugsOfOneClass(t *testing.T) {
 	require.Subset(t, titles, []string{"nak ignored (one node) after pull, nak, purge", "nak ignored (one node) after pull, purge, nak"})
 }
 
-func TestScriptMayShowAnotherClass(t *testing.T) {
-	r := run(t, streamTarget(t, func(n int64) string { return []string{"ignores-naks", "keeps-nothing"}[min(n, 1)] }))
+func TestShrinkingKeepsTheClass(t *testing.T) {
+	// Only the first topic has the rare bug. The later ones have a bug that any script shows.
+	o := streamTarget(t, func(n int64) string { return []string{"ignores-naks", "keeps-nothing"}[min(n, 1)] })
+	o.ShrinkTimeout = 2 * time.Second
+	r := run(t, o)
 	require.Equal(t, verdict.Fail, r.Verdict)
-	require.Positive(t, r.Reproduction.Reproduced)
-	require.False(t, r.shows(r.Reproduction.Class))
+	require.Equal(t, []any{"nak ignored", 0}, []any{r.Reproduction.Class, r.Reproduction.Reproduced})
 }
 
 func TestReplay(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/powerfs"
 	"purgelab/linearizability/probe/internal/script"
@@ -49,7 +50,7 @@ func TestBrokersShowTheirBugs(t *testing.T) {
 			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 			require.Equal(t, version, r.Version)
 			if s.Attempts == 1 { // what a fault of random timing breaks may vary
-				require.True(t, r.shows(class), r.Reason)
+				require.True(t, slices.ContainsFunc(r.Violations, func(v check.Violation) bool { return string(v.Class) == class }), r.Reason)
 			}
 			require.Contains(t, string(readFile(t, r.BugReport)), "In step ")
 		})

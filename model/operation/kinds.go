@@ -131,12 +131,12 @@ var Kinds = []Kind{
 		Options: []Option{{Field: FieldWhich, Need: Need{Feature: FeatureCreateAtEnd}}},
 	}, {
 		F: DeleteConsumer, Required: FieldKey, Writes: true, NamesFault: true, Contracts: NATS,
-		Need: Need{Feature: FeatureDeleteConsumer, Omittable: true},
+		Need: declared(FeatureDeleteConsumer),
 	}, {
 		F: SeekConsumer, Required: FieldKey | FieldAt, Writes: true, NamesFault: true, Contracts: NATS,
-		Need: Need{Feature: FeatureSeekConsumer, Omittable: true},
+		Need: declared(FeatureSeekConsumer),
 	}, {
 		F: RecreateTopic, Writes: true, NamesFault: true, Contracts: contracts &^ Pulsar,
-		Need: Need{Feature: FeatureRecreateTopic},
+		Need: Need{Feature: FeatureRecreateTopic, Declared: true},
 	},
 }

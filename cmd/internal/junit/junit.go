@@ -14,8 +14,10 @@ type Case struct {
 	Name    string
 	Verdict verdict.Verdict
 	Reason  string // why the verdict is not a pass
-	Output  string
-	Time    time.Duration
+	// Known marks a failure that the user expects. It is written as a skipped case.
+	Known  bool
+	Output string
+	Time   time.Duration
 }
 
 type suite struct {
@@ -24,6 +26,7 @@ type suite struct {
 	Tests    int        `xml:"tests,attr"`
 	Failures int        `xml:"failures,attr"`
 	Errors   int        `xml:"errors,attr"`
+	Skipped  int        `xml:"skipped,attr,omitempty"`
 	Cases    []testCase `xml:"testcase"`
 }
 
@@ -33,6 +36,7 @@ type testCase struct {
 	Seconds float64  `xml:"time,attr"`
 	Failure *problem `xml:"failure"`
 	Error   *problem `xml:"error"`
+	Skipped *problem `xml:"skipped"`
 	Output  string   `xml:"system-out,omitempty"`
 }
 
@@ -47,9 +51,12 @@ func Write(w io.Writer, name string, cases ...Case) error {
 	s := suite{Name: name, Tests: len(cases)}
 	for _, c := range cases {
 		t := testCase{Class: name, Name: c.Name, Seconds: float64(c.Time.Milliseconds()) / 1000, Output: c.Output}
-		switch c.Verdict {
-		case verdict.Pass:
-		case verdict.Fail:
+		switch {
+		case c.Verdict == verdict.Pass:
+		case c.Verdict == verdict.Fail && c.Known:
+			t.Skipped = &problem{"known violation", c.Reason}
+			s.Skipped++
+		case c.Verdict == verdict.Fail:
 			t.Failure = &problem{"violation", c.Reason}
 			s.Failures++
 		default:

@@ -2,7 +2,7 @@
 """An adapter of `purgelab probe exec` for Redis or Valkey Streams. It needs no library.
 
     purgelab adapter redis >adapter.py
-    purgelab probe exec --faults kill --node-command \\
+    purgelab probe exec --exhaustive --node-command \\
       'redis-server --bind 127.0.0.1 --port {port} --dir {data} --appendonly yes --appendfsync always' \\
       -- python3 adapter.py
 
@@ -13,7 +13,6 @@ import os
 import socket
 import sys
 
-STREAM = os.environ["PURGELAB_TOPIC"]
 GROUPS = ["consumer-1", "consumer-2", "consumer-3"]
 
 host, _, port = os.environ["PURGELAB_ADDR"].rpartition(":")
@@ -58,10 +57,10 @@ def call(*words):
     return receive()
 
 
-def create():
+def create(stream):
     for group in GROUPS:
         try:
-            call("XGROUP", "CREATE", STREAM, group, 0, "MKSTREAM")
+            call("XGROUP", "CREATE", stream, group, 0, "MKSTREAM")
         except Refused as error:
             if not str(error).startswith("BUSYGROUP"):  # an earlier attempt created it
                 raise
@@ -69,44 +68,50 @@ def create():
     return {
         "version": "Redis " + info["redis_version"],
         "semantics": "redis",
-        "features": ["poll-first", "poll-last", "poll-offset", "poll-next", "purge", "purge-below", "purge-keep"],
+        "features": [
+            "poll-first", "poll-last", "poll-offset", "poll-next", "purge", "purge-below", "purge-keep", "recreate-topic",
+        ],
+        "many_topics": True,
         "max_append": 1,
         "fences": True,  # the server replays its whole append-only file before it accepts a write
     }
 
 
-def poll(request):
+def poll(stream, request):
     """Returns the entries, oldest first."""
     strategy, count = request["strategy"], request["max"]
     if strategy == "next":
-        streams = call("XREADGROUP", "GROUP", request["key"], "probe", "COUNT", count, "STREAMS", STREAM, ">")
+        streams = call("XREADGROUP", "GROUP", request["key"], "probe", "COUNT", count, "STREAMS", stream, ">")
         return streams[0][1] if streams else []
     if strategy == "last":
-        return call("XREVRANGE", STREAM, "+", "-", "COUNT", count)[::-1]
-    return call("XRANGE", STREAM, request.get("at", "-"), "+", "COUNT", count)
+        return call("XREVRANGE", stream, "+", "-", "COUNT", count)[::-1]
+    return call("XRANGE", stream, request.get("at", "-"), "+", "COUNT", count)
 
 
-def handle(f, request):
+def handle(stream, f, request):
     if f == "create":
-        return create()
+        return create(stream)
     if f == "append":
-        return {"position": call("XADD", STREAM, "*", "payload", request["payloads"][0])}
+        return {"position": call("XADD", stream, "*", "payload", request["payloads"][0])}
     if f == "poll":
-        return {"records": [{"at": id, "p": fields[1]} for id, fields in poll(request)]}
+        return {"records": [{"at": id, "p": fields[1]} for id, fields in poll(stream, request)]}
     if f == "purge" and "at" in request:
-        return {"count": call("XTRIM", STREAM, "MINID", request["at"])}
+        return {"count": call("XTRIM", stream, "MINID", request["at"])}
     if f == "purge":
-        return {"count": call("XTRIM", STREAM, "MAXLEN", request.get("keep", 0))}
-    if f == "delete":
-        call("DEL", STREAM)
+        return {"count": call("XTRIM", stream, "MAXLEN", request.get("keep", 0))}
+    if f in ("delete", "recreate-topic"):
+        call("DEL", stream)
+        if f == "recreate-topic":
+            create(stream)
         return {}
     raise NotImplementedError(f)
 
 
 for line in sys.stdin:
     request = json.loads(line)
+    topic = request.get("topic", os.environ["PURGELAB_TOPIC"])
     try:
-        response = {"type": "ok", "value": handle(request["f"], request["value"])}
+        response = {"type": "ok", "value": handle(topic, request["f"], request["value"])}
     except Refused as error:
         response = {"type": "fail", "value": {"note": str(error)}}
     except OSError as error:  # the server may have run the command

@@ -2,9 +2,9 @@
 """An adapter for `purgelab probe exec`. Its broker is a SQLite database.
 
     purgelab adapter sqlite >adapter.py
-    purgelab probe exec -- python3 adapter.py
+    purgelab probe exec --exhaustive -- python3 adapter.py
 
-The probe starts one process per client, and sends one request per line.
+The probe starts several processes, and sends each one request per line.
 Replace the SQL with calls to your broker's client.
 """
 import json
@@ -13,11 +13,10 @@ import sqlite3
 import sys
 import tempfile
 
-path = os.path.join(tempfile.gettempdir(), os.environ["PURGELAB_TOPIC"] + ".db")
-db = sqlite3.connect(path, isolation_level=None, timeout=3)
+databases = {}  # one file for each topic
 
 
-def handle(f, request):
+def handle(db, f, request):
     if f == "create":
         db.execute("CREATE TABLE IF NOT EXISTS log (at INTEGER PRIMARY KEY, payload TEXT)")
         db.execute("CREATE TABLE IF NOT EXISTS bounds AS SELECT 0 AS low, 0 AS high")
@@ -25,6 +24,7 @@ def handle(f, request):
             "version": "SQLite " + sqlite3.sqlite_version,
             "semantics": "continue",
             "features": ["poll-offset", "list-offsets", "delete-records"],
+            "many_topics": True,
         }
     start, end = db.execute("SELECT low, high FROM bounds").fetchone()
     if f == "append":
@@ -48,13 +48,19 @@ def handle(f, request):
 for line in sys.stdin:
     request = json.loads(line)
     response = {"type": "ok"}
+    topic = request.get("topic", os.environ["PURGELAB_TOPIC"])
+    path = os.path.join(tempfile.gettempdir(), topic + ".db")
+    if topic not in databases:
+        databases[topic] = sqlite3.connect(path, isolation_level=None, timeout=3)
+    db = databases[topic]
     if request["f"] == "delete":
+        databases.pop(topic).close()
         os.remove(path)
     else:
         try:
             with db:  # commits, or rolls back after an error
                 db.execute("BEGIN IMMEDIATE")
-                response["value"] = handle(request["f"], request["value"])
+                response["value"] = handle(db, request["f"], request["value"])
         except sqlite3.OperationalError as error:
             # "fail" promises that the request had no effect. If in doubt, answer "info".
             response = {"type": "fail", "value": {"note": str(error)}}

@@ -59,7 +59,7 @@ func Check(ctx context.Context, history io.Reader, semantics string, allowances 
 	if c, err = c.Weaken(allowances); err != nil {
 		return nil, err
 	}
-	h, err := readStream("history", history)
+	h, err := LoadStream("history", history)
 	if err != nil {
 		return nil, err
 	}

@@ -42,8 +42,8 @@ func Load(format foreign.Format, paths ...string) (*History, error) {
 	return newHistory(strings.Join(paths, " + "), r), nil
 }
 
-// readStream reads an uncompressed history of any format. The name appears in errors.
-func readStream(name string, in io.Reader) (*History, error) {
+// LoadStream reads an uncompressed history of any format. The name appears in errors.
+func LoadStream(name string, in io.Reader) (*History, error) {
 	reader := foreign.Reader{Protocol: true}
 	if err := reader.Add(name, foreign.Auto, in); err != nil {
 		return nil, err

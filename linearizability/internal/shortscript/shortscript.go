@@ -80,6 +80,8 @@ type Step struct {
 	Distance int64
 	// Place says how the position or the number to keep relates to the stored messages.
 	Place Place
+	// Delivered is the number of messages that a pull gets from a broker that does not lag.
+	Delivered int
 }
 
 // Place classifies an argument by the state in which it is used.
@@ -169,6 +171,9 @@ func (s *Space) extensions(script *Script) (longer []*Script) {
 	at, seen := s.stateAfter(script), map[effect]bool{}
 	for _, step := range s.candidates(at) {
 		reply, after := at.execute(step)
+		if reply != nil {
+			step.Delivered = len(reply.Records)
+		}
 		next := &Script{previous: script, step: step, reply: reply, idle: !after.Changed && at.observable(step)}
 		e := effect{step.F, step.Ask.Subject, step.Ask.Arguments(), step.Place, after.Hash}
 		if seen[e] && step.F != operation.Append && !isAck(step) || !s.permits(at, next) {

@@ -98,8 +98,13 @@ func New(o Options) (_ *Cluster, err error) {
 // Dir returns the temporary directory that contains the nodes' directories.
 func (c *Cluster) Dir() string { return c.dir }
 
-// PID returns the process ID of a node that is up.
-func (n *Node) PID() int { return n.process.cmd.Process.Pid }
+// PID returns the process ID of a node, or 0 if it is down.
+func (n *Node) PID() int {
+	if n.process == nil {
+		return 0
+	}
+	return n.process.cmd.Process.Pid
+}
 
 func (n *Node) boot() error {
 	return os.WriteFile(n.BootIDFile, fmt.Appendf(nil, "%x\n", rand.Uint64()), 0o644)

@@ -34,6 +34,8 @@ type exits struct {
 	kinds map[string]*exitCount
 }
 
+func newExits() *exits { return &exits{kinds: map[string]*exitCount{}} }
+
 type exitCount struct {
 	responded bool
 	n         int

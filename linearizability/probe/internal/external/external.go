@@ -1,12 +1,11 @@
 // Package external probes any broker through an adapter program that speaks JSON lines.
 // docs/adapters.md describes the protocol.
 //
-// Each connection is one process of the program. A request is the f and value of a
+// Each connection is one process of the program, unless many topics share a pool. A request is the f and value of a
 // history's invoke event, and its response is the type and value of the completion.
 package external
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -14,8 +13,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -23,7 +20,6 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/internal/jsonl"
-	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/excerpt"
 	"purgelab/model/op"
@@ -31,10 +27,7 @@ import (
 )
 
 // Target probes any broker through an adapter program that the user supplies.
-var Target = target.Target{Name: "exec", Nodes: []int{1, 2, 3, 4, 5}, Launch: launch, Open: open}
-
-// maxLine limits the length of one response line from the adapter program, in bytes.
-const maxLine = 16 << 20
+var Target = target.Target{Name: "exec", Nodes: []int{1, 2, 3, 4, 5}, Search: target.Search{Topics: 300}, Launch: launch, Open: open, Pool: newPool}
 
 // silenceHint is how long the adapter program may take to answer the request "create" before the
 // probe prints a hint about the usual cause.
@@ -46,7 +39,9 @@ type broker struct {
 	contract contract.Contract // declared by the adapter
 	// needsPositions is set if requests take opaque positions, which only append replies provide.
 	needsPositions bool
-	exits          exits
+	exits          *exits
+	// worker is the process that the topic shares with others, or nil.
+	worker *worker
 }
 
 // declaration is the adapter program's response to the request "create", in which it describes its
@@ -65,80 +60,40 @@ func (b *broker) Resolver(*operation.Op) func(*operation.Op) bool {
 }
 
 func open(config target.Config) (target.Broker, error) {
-	return &broker{Config: config, exits: exits{kinds: map[string]*exitCount{}}}, nil
+	return &broker{Config: config, exits: newExits()}, nil
 }
 
 type client struct {
-	process       *cluster.Process
-	stdin, stdout *os.File
-	lines         *bufio.Scanner
-	broker        *broker
+	broker  *broker
+	program program
 }
 
-func (b *broker) Connect(_ context.Context, node int) (target.Client, error) { return b.start(node) }
+func (b *broker) Connect(_ context.Context, node int) (target.Client, error) { return b.connect(node) }
 
-func (b *broker) start(node int) (*client, error) {
-	childIn, stdin, err := os.Pipe()
-	if err != nil {
-		return nil, err
+func (b *broker) connect(node int) (*client, error) {
+	if b.worker != nil {
+		return &client{broker: b, program: b.worker}, nil
 	}
-	defer childIn.Close()
-	stdout, childOut, err := os.Pipe()
-	if err != nil {
-		return nil, errors.Join(err, stdin.Close())
-	}
-	defer childOut.Close()
-	command := cluster.Command{Args: b.Command, Env: []string{"PURGELAB_TOPIC=" + b.Topic}}
-	if len(b.Addrs) > 0 {
-		command.Env = append(command.Env, "PURGELAB_ADDR="+b.Addrs[node%len(b.Addrs)])
-	}
-	p, err := cluster.StartPiped(command, "", filepath.Join(b.Logs, logFile), childIn, childOut)
-	if err != nil {
-		return nil, target.Setup(errors.Join(err, stdin.Close(), stdout.Close()))
-	}
-	lines := bufio.NewScanner(stdout)
-	lines.Buffer(nil, maxLine)
-	return &client{p, stdin, stdout, lines, b}, nil
+	p, err := b.start(node)
+	return &client{broker: b, program: p}, err
 }
 
-// Close ends the program's input, and kills the program if it does not exit.
-func (c *client) Close() {
-	c.stdin.Close()
-	select {
-	case <-c.process.Done():
-	case <-time.After(time.Second):
-	}
-	c.process.Kill()
-	c.stdout.Close()
-}
+func (c *client) Close() { c.program.close() }
 
 func invalid(f string, err error) error {
 	return fmt.Errorf("%w to %s: %w", target.ErrProtocol, f, err)
 }
 
-// call sends one request to the adapter program and, if the response has the type "ok", returns its
-// value.
-func (c *client) call(ctx context.Context, f, kind string, value []byte) (json.RawMessage, error) {
-	defer context.AfterFunc(ctx, func() { c.stdout.Close() })()
-	if _, err := fmt.Fprintf(c.stdin, "{\"f\":%q,\"value\":%s}\n", f, value); err != nil || !c.lines.Scan() {
-		if ctx.Err() != nil {
-			c.process.Kill() // it must not send the request after the client has given up
-			return nil, ctx.Err()
-		}
-		if errors.Is(c.lines.Err(), bufio.ErrTooLong) {
-			return nil, invalid(f, fmt.Errorf("the line exceeds %d MiB", maxLine>>20))
-		}
-		return nil, c.broker.exited(ctx, kind)
-	}
-	c.broker.exits.note(kind, true)
+// parse returns the value of a response line of the type "ok", and an error for any other.
+func (b *broker) parse(f string, line []byte) (json.RawMessage, error) {
 	var response struct {
 		Type  string
 		Value json.RawMessage
 	}
-	if err := json.Unmarshal(c.lines.Bytes(), &response); err != nil || !slices.Contains([]string{"ok", "fail", "info"}, response.Type) {
-		return nil, invalid(f, fmt.Errorf(`%q is not a JSON object with the type "ok", "fail" or "info"`, excerpt.Value(c.lines.Text())))
+	if err := json.Unmarshal(line, &response); err != nil || !slices.Contains([]string{"ok", "fail", "info"}, response.Type) {
+		return nil, invalid(f, fmt.Errorf(`%q is not a JSON object with the type "ok", "fail" or "info"`, excerpt.Value(string(line))))
 	}
-	c.checkEnvelope(f)
+	b.checkEnvelope(f, line)
 	if response.Type == "ok" {
 		return json.RawMessage(cmp.Or(string(response.Value), "{}")), nil
 	}
@@ -158,19 +113,19 @@ func (c *client) call(ctx context.Context, f, kind string, value []byte) (json.R
 	return nil, err
 }
 
-// checkEnvelope warns of unknown top-level fields in the adapter program's latest response.
-func (c *client) checkEnvelope(f string) {
+// checkEnvelope warns of unknown top-level fields in a response.
+func (b *broker) checkEnvelope(f string, line []byte) {
 	var fields map[string]json.RawMessage
-	_ = json.Unmarshal(c.lines.Bytes(), &fields) // call has parsed the line
+	_ = json.Unmarshal(line, &fields) // parse has parsed the line
 	for name := range fields {
 		if !slices.Contains([]string{"type", "value", "f"}, strings.ToLower(name)) {
-			c.broker.Warn("the adapter's response to %s has the unknown field %q beside its value", f, excerpt.Value(name))
+			b.Warn("the adapter's response to %s has the unknown field %q beside its value", f, excerpt.Value(name))
 		}
 	}
 }
 
 func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, error) {
-	response, err := c.call(ctx, o.F, kindOf(o), jsonl.AppendRequest(nil, o))
+	response, err := c.program.call(ctx, c.broker, o.F, kindOf(o), jsonl.AppendRequest(nil, o))
 	if err != nil {
 		return operation.Answer{}, err
 	}
@@ -212,14 +167,14 @@ func (b *broker) checkAnswer(o *operation.Op) error {
 	return b.contract.Accepts(o)
 }
 
-// manage sends the request "create" or "delete" for the topic to a new process of the adapter.
+// manage sends the request "create" or "delete" for the topic on a new connection.
 func (b *broker) manage(ctx context.Context, f string) (json.RawMessage, error) {
-	c, err := b.start(0)
+	c, err := b.connect(0)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	return c.call(ctx, f, f, []byte("{}"))
+	return c.program.call(ctx, b, f, f, []byte("{}"))
 }
 
 func (b *broker) Create(ctx context.Context) (target.Profile, error) {
@@ -244,6 +199,9 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 		return target.Profile{}, invalid("create", err)
 	}
 	b.fences, b.needsPositions = d.Fences, b.contract.HasOpaquePositions() && (d.Has(operation.FeaturePollOffset) || d.Has(operation.FeaturePurgeBelow))
+	if !b.Sequential { // nothing shows that a delayed request for the old topic cannot reach the new one
+		d.Omitted = append(d.Omitted, string(operation.FeatureRecreateTopic))
+	}
 	return d.Profile, nil
 }
 

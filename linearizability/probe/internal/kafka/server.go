@@ -19,7 +19,10 @@ import (
 )
 
 // Target is Apache Kafka in KRaft mode, with each node both broker and controller.
-var Target = target.Target{Name: "kafka", Nodes: []int{1, 3}, SlowStart: true, Settings: settings, Check: check, Launch: launch, Open: open}
+var Target = target.Target{
+	Name: "kafka", Nodes: []int{1, 3}, SlowStart: true, Settings: settings, Check: check, Search: search, Launch: launch, Open: open,
+	ServerKey: func(c *target.Config) string { return fmt.Sprint(c.SyncsAlways(), needsCleanup(c.Settings)) },
+}
 
 const version = "4.4.0"
 

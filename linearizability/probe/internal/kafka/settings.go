@@ -32,6 +32,18 @@ var settings = []target.Setting{
 	target.RecreateSetting,
 }
 
+// search has a shape with about two batches in a segment, and one for each other way of cleaning up.
+var search = target.Search{
+	Topics: 450, ClusterTopics: 300,
+	Shapes: []target.Settings{
+		{"timestamps": "unordered"},
+		{"segment-bytes": "25000", "payload-bytes": "10000"},
+		{"cleanup": "compact+delete"},
+		{"retention-bytes": "300"},
+	},
+	Lifecycle: target.Settings{"topic": "recreated"},
+}
+
 // promptCleanup holds Kafka settings that make it delete and compact segments within a short probe.
 const promptCleanup = `log.initial.task.delay.ms=0
 log.retention.check.interval.ms=100

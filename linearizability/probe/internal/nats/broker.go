@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -91,13 +92,16 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 	defer cancel()
 	err := b.with(ctx, func(c *client) error {
 		p.Version = "nats-server " + c.conn.ConnectedServerVersion()
+		if !atLeast(c.conn.ConnectedServerVersion(), 2, 14) { // the release that added CONSUMER.RESET
+			p.Omitted = []string{string(operation.FeatureSeekConsumer)}
+		}
 		for _, r := range b.streamRequests() {
 			// An earlier attempt may have created and updated the stream.
 			if _, err := c.api(ctx, r.api, r.config); err != nil && !hasCode(err, streamNameInUse) {
 				return fmt.Errorf("creating the stream: %w", err)
 			}
 		}
-		for _, key := range target.Keys {
+		for _, key := range b.consumers() {
 			if _, err := c.manage(ctx, &operation.Op{F: operation.CreateConsumer, Ask: operation.Ask{Key: key}}); err != nil {
 				return fmt.Errorf("creating %s: %w", key, err)
 			}
@@ -105,6 +109,21 @@ func (b *broker) Create(ctx context.Context) (target.Profile, error) {
 		return nil
 	})
 	return p, err
+}
+
+// consumers lists the consumers that Create creates. There are none if no request would use them.
+func (b *broker) consumers() []string {
+	if slices.Contains(b.Without, string(operation.FeaturePollNext)) && b.Settings["consumers"] == "" {
+		return nil
+	}
+	return target.Keys
+}
+
+// atLeast reports whether a version is no older than a minor release, or has an unknown form.
+func atLeast(version string, major, minor int) bool {
+	var a, b int
+	_, err := fmt.Sscanf(version, "%d.%d", &a, &b)
+	return err != nil || a > major || a == major && b >= minor
 }
 
 // Resolver implements target.Fencing. It returns a predicate on the writes acknowledged after a restart.

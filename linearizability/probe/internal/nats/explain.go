@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -15,7 +14,7 @@ func (b *broker) Setup() (lines []string) {
 	for _, r := range b.streamRequests() {
 		lines = append(lines, explainAPI(r.api, r.config))
 	}
-	for _, key := range target.Keys {
+	for _, key := range b.consumers() {
 		lines = append(lines, b.Explain(&operation.Op{F: operation.CreateConsumer, Ask: operation.Ask{Key: key}}))
 	}
 	return lines

@@ -23,6 +23,21 @@ var settings = []target.Setting{
 	target.RecreateSetting,
 }
 
+// search has shapes with two messages in a block and with one, and one for each kind of limit.
+var search = target.Search{
+	Topics: 400, ClusterTopics: 150,
+	Shapes: []target.Settings{
+		{"blocks": "small", "payload-bytes": "12000"},
+		{"blocks": "small", "payload-bytes": "20000"},
+		{"max-msgs-per-subject": "1"},
+		{"max-msgs": "2", "blocks": "small", "payload-bytes": "12000"},
+		{"max-bytes": "1000", "payload-bytes": "300"},
+		{"max-age-ms": "500"},
+		{"storage": "memory"},
+	},
+	Lifecycle: target.Settings{"consumers": "changing", "topic": "recreated"},
+}
+
 // These are the bytes that JetStream's file store and memory store count for each message, on top
 // of its subject and payload. See fileStoreMsgSize and memStoreMsgSize in the NATS server.
 const fileOverhead, memoryOverhead = 30, 16

@@ -84,10 +84,8 @@ func (n *Nemesis) leader(ctx context.Context) (node int, ok bool) {
 // not wait for a node to shut down.
 func (n *Nemesis) Begin(ctx context.Context, action string, nodes []int, e Event) error {
 	a := &active{Event: e, nodes: nodes}
-	for _, i := range nodes {
-		a.Nodes = append(a.Nodes, cluster.NodeName(i))
-	}
-	a.From = n.Recorder.Fault(a.Fault, strings.Join(a.Nodes, " "))
+	a.Nodes = nodeNames(nodes)
+	a.From = n.Recorder.Fault(a.Fault, a.victims())
 	n.active, n.victims = a, nodes
 	a.heal = func(context.Context) error { return n.startAgain(nodes) }
 	switch action {
@@ -122,6 +120,15 @@ func (n *Nemesis) Begin(ctx context.Context, action string, nodes []int, e Event
 	}
 	return nil
 }
+
+func nodeNames(nodes []int) (names []string) {
+	for _, i := range nodes {
+		names = append(names, cluster.NodeName(i))
+	}
+	return names
+}
+
+func (e *Event) victims() string { return strings.Join(e.Nodes, " ") }
 
 // Heal ends the active fault, if there is one. It does not wait for the broker to recover.
 func (n *Nemesis) Heal(ctx context.Context) error {

@@ -18,7 +18,10 @@ import (
 )
 
 // Target probes a single Apache Pulsar server in standalone mode.
-var Target = target.Target{Name: "pulsar", Nodes: []int{1}, SlowStart: true, Settings: []target.Setting{ledgerEntries, acks}, Launch: launch, Open: open}
+var Target = target.Target{
+	Name: "pulsar", Nodes: []int{1}, SlowStart: true, Settings: []target.Setting{ledgerEntries, acks}, Launch: launch, Open: open,
+	Search: target.Search{Topics: 240, Shapes: []target.Settings{{ledgerEntries.Name: "2"}}},
+}
 
 var ledgerEntries = target.Setting{
 	Name: "ledger-entries", Help: "messages after which a ledger is closed; by default 20",

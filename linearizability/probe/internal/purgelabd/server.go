@@ -18,7 +18,16 @@ import (
 )
 
 // Target probes purgelabd, on one node or on a cluster.
-var Target = target.Target{Name: "purgelabd", Nodes: []int{1, 3, 5}, Settings: settings, Launch: launch, Open: open}
+var Target = target.Target{Name: "purgelabd", Nodes: []int{1, 3, 5}, Settings: settings, Search: search, Launch: launch, Open: open}
+
+var search = target.Search{
+	Topics: 240, ClusterTopics: 120,
+	Shapes: []target.Settings{
+		{"design": "advance"},
+		{"file-kib": "1", "compact-ops": "4", "payload-bytes": "300"},
+		{"design": "reset-record"},
+	},
+}
 
 var settings = []target.Setting{
 	{Name: "design", Help: "purge design of the topic, as --design", Values: []string{"default", "advance"}, Undrawn: []string{"ordered", "reset-record"}},

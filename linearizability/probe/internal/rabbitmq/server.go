@@ -15,7 +15,9 @@ import (
 )
 
 // Target probes a quorum queue on a single RabbitMQ server.
-var Target = target.Target{Name: "rabbitmq", Nodes: []int{1}, SlowStart: true, Settings: settings, Launch: launch, Open: open}
+var Target = target.Target{Name: "rabbitmq", Nodes: []int{1}, SlowStart: true, Settings: settings, Search: search, Launch: launch, Open: open}
+
+var search = target.Search{Topics: 240, Shapes: []target.Settings{{"segment-entries": "8", "wal-bytes": "20000", "payload-bytes": "3000"}}}
 
 var settings = []target.Setting{
 	{Name: "segment-entries", Help: "entries of a segment of the Raft log", Values: []string{"0", "8", "64"}, Min: 1, Max: 65_535, Server: true},

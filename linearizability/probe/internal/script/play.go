@@ -55,7 +55,10 @@ type Played struct {
 	Failed string
 }
 
-// Incomplete returns an error if a step of the script did not run, or failed without a fault. A
+// IncompleteError says that a script ran to its end, although one of its steps did not run or failed.
+type IncompleteError struct{ error }
+
+// Incomplete returns an IncompleteError if a step of the script did not run, or failed without a fault. A
 // history without a violation then does not show that the broker passes the script.
 func (s *Script) Incomplete(played []Played) error {
 	for i, step := range s.Steps {
@@ -65,9 +68,9 @@ func (s *Script) Incomplete(played []Played) error {
 		}
 		switch {
 		case played[i].Skipped != "":
-			return fmt.Errorf("%s could not run: %s", name, played[i].Skipped)
+			return IncompleteError{fmt.Errorf("%s could not run: %s", name, played[i].Skipped)}
 		case played[i].Failed != "":
-			return fmt.Errorf("%s failed without a fault: %s", name, played[i].Failed)
+			return IncompleteError{fmt.Errorf("%s failed without a fault: %s", name, played[i].Failed)}
 		}
 	}
 	return nil

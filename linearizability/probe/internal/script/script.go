@@ -75,6 +75,8 @@ type Step struct {
 	Ask   operation.Ask // of a request
 	// At and Time, if they name a message, replace Ask.At and Ask.Timestamp.
 	At, Time Reference
+	// Place classifies the position or count of a generated request. A script file does not hold it.
+	Place string
 	// Line is the step's line in the script file, or its request's line in the source history.
 	Line int
 }
@@ -237,10 +239,12 @@ func (s *Script) Purges() (kinds []string) {
 	return slices.Compact(slices.Sorted(slices.Values(kinds)))
 }
 
-// Outline summarizes the script by the names of its faults and state-changing requests, in order of
-// first occurrence. It omits appends. A consumer's poll is named "pull". A step that overlaps the
-// previous one gets the prefix "racing", as in "racing kill".
-func (s *Script) Outline() (names []string) {
+// Outline summarizes the script by the names of its faults and state-changing requests, in order. It
+// omits appends and, if it would be long, repeated names. A consumer's poll is named "pull". A step that
+// overlaps the previous one gets the prefix "racing", as in "racing kill".
+func (s *Script) Outline() []string {
+	const short = 8
+	var names, distinct []string
 	for i := range s.Steps {
 		step, name := &s.Steps[i], s.Steps[i].name()
 		if step.isPull() {
@@ -249,10 +253,15 @@ func (s *Script) Outline() (names []string) {
 		if step.Races {
 			name = "racing " + name
 		}
-		changes := step.IsFault() || step.Verb == Close || step.IsRequest() && !step.isRead() && step.Verb != operation.Append
-		if changes && !slices.Contains(names, name) {
-			names = append(names, name)
+		if !step.changes() || step.Verb == operation.Append {
+			continue
 		}
+		if names = append(names, name); !slices.Contains(distinct, name) {
+			distinct = append(distinct, name)
+		}
+	}
+	if len(names) > short {
+		return distinct
 	}
 	return names
 }

@@ -14,5 +14,5 @@ func TestReleasedFeatures(t *testing.T) {
 		"delete-records purge purge-subject purge-below purge-keep purge-key sessions topic-purge recreate delete-consumer seek-consumer]",
 		fmt.Sprint(Omittable))
 	require.Equal(t, "[subjects poll-offset poll-first poll-last poll-next auto-commit acks bookmarks delete-bookmark list-offsets timestamps "+
-		"delete-records purge purge-below purge-keep purge-key channels]", fmt.Sprint(Declarable))
+		"delete-records purge purge-below purge-keep purge-key delete-consumer seek-consumer recreate-topic channels]", fmt.Sprint(Declarable))
 }

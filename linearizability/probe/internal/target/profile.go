@@ -23,6 +23,8 @@ type Profile struct {
 	MaxAppend int `json:"max_append"`
 	MaxRead   int `json:"max_read"`
 	MaxPull   int `json:"max_pull"`
+	// ManyTopics is set if a user's adapter program serves any topic that a request names.
+	ManyTopics bool `json:"many_topics"`
 	// DeliveryLimit, if not nil, overrides the default limit of the delivery-limit allowance.
 	DeliveryLimit *int `json:"delivery_limit"`
 	// Limits are the topic's limits, except for the durations, which are MaxAge and AckWait.
@@ -57,9 +59,9 @@ func (p *Profile) Select(without []string) {
 	p.Features = slices.DeleteFunc(selected, func(f operation.Feature) bool { return slices.Contains(without, string(f)) })
 }
 
-// DeclaredLimits returns the topic's limits as a history file declares them, with times in
+// declaredLimits returns the topic's limits as a history file declares them, with times in
 // microseconds. paddedTo is the size to which the clients pad each payload.
-func (p *Profile) DeclaredLimits(paddedTo int) history.Limits {
+func (p *Profile) declaredLimits(paddedTo int) history.Limits {
 	micros := func(d time.Duration) string {
 		if d == 0 {
 			return ""
@@ -92,6 +94,17 @@ func (p *Profile) FindContract() (contract.Contract, error) {
 		return c, err
 	}
 	return c.Weaken(p.Allow)
+}
+
+// TopicContract returns the contract with the topic's limits. The clients pad each payload to
+// paddedTo bytes.
+func (p *Profile) TopicContract(paddedTo int) (contract.Contract, error) {
+	c, err := p.FindContract()
+	if err != nil {
+		return c, err
+	}
+	c.DeliveryLimit, c.Limits = p.DeliveryLimit, p.declaredLimits(paddedTo)
+	return c, c.Validate(&contract.History{})
 }
 
 // Keys lists the names of the consumers that the workload uses.

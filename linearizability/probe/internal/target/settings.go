@@ -84,10 +84,10 @@ var RecreateSetting = Setting{
 func (c *Config) RecreatesTopic() bool { return c.Settings[RecreateSetting.Name] != "" }
 
 // CheckRecreation refuses to re-create the topic in a cluster under faults, where a delayed request
-// for the old topic could reach the new one unnoticed.
+// for the old topic could reach the new one unnoticed. A sequential script has no delayed request.
 func (c *Config) CheckRecreation() error {
-	if c.RecreatesTopic() && c.Faults && c.Replicas > 1 {
-		return errors.New("topic=recreated takes faults only with one node, because a peer could hold a deletion until the topic exists again")
+	if c.RecreatesTopic() && c.Faults && c.Replicas > 1 && !c.Sequential {
+		return errors.New("topic=recreated takes faults only with one node, or in a script without races, pauses and partitions, because a peer could hold a deletion until the topic exists again")
 	}
 	return nil
 }

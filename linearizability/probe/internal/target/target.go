@@ -24,11 +24,31 @@ type Target struct {
 	// each other or with the faults.
 	Settings []Setting
 	Check    func(*Config) error
+	// ServerKey, if not nil, returns equal strings for configurations whose nodes are equal. By
+	// default, nodes differ with the presence of faults and with each setting of the server.
+	ServerKey func(*Config) string
+	// Search configures the exhaustive probe.
+	Search Search
 	// Launch defines the nodes of a local cluster without starting them. It sets
 	// Config.Addrs, and the login if the server needs one.
 	Launch func(context.Context, *cluster.Cluster, *Config) error
 	// Open returns the adapter. It does not contact the broker.
 	Open func(Config) (Broker, error)
+	// Pool, if not nil, replaces Open for the topics of a broker whose profile has ManyTopics. Their
+	// adapters may share resources, which release frees.
+	Pool func() (open func(Config) (Broker, error), release func())
+}
+
+// Search says how an exhaustive probe uses a broker.
+type Search struct {
+	// Topics is the number of topics without consumers that one node serves at a time, and
+	// ClusterTopics that number for a cluster.
+	Topics, ClusterTopics int
+	// Shapes lists the settings besides the defaults under which a purge meets other storage code,
+	// such as small segments or a retention limit. The more general come first.
+	Shapes []Settings
+	// Lifecycle holds the settings that enable the requests which create or delete something.
+	Lifecycle Settings
 }
 
 // Config says how to start or reach a broker.
@@ -44,6 +64,8 @@ type Config struct {
 	// Faults is set if faults are injected, Stops if they may end a process, and Power if they
 	// include a failing disk. An adapter then configures the broker to fsync before it acknowledges.
 	Faults, Stops, Power bool
+	// Sequential is set if no request races another or a fault, and no fault holds a request back.
+	Sequential bool
 	// Without names the features that the user has left out.
 	Without  []string
 	Settings Settings

@@ -27,7 +27,14 @@ type Player struct {
 	// incomplete if uncertain is set, because a write has failed or raced.
 	writes    []operation.Op
 	uncertain bool
+	// times holds the first few timestamps that the broker has given to the script's messages.
+	times []op.Timestamp
+	// returning holds the pending returns of the messages that closed channels held.
+	returning []operation.Op
 }
+
+// maxLookups bounds the timestamps of its own messages that a Player looks up when it reads the log.
+const maxLookups = 4
 
 // Player returns a Player, which sends a fixed script of requests to the broker. The script's own
 // messages may use the numbers 1 to reserved in their payloads. Any extra messages that the Player
@@ -126,6 +133,7 @@ func (p *Player) sent(o *operation.Op, failure error) {
 		p.unsettle()
 	}
 	p.remember(o, failure)
+	p.trackReturns(o)
 	switch {
 	case o.F == operation.Append && failure == nil && o.Answer.Code == op.OK && (o.Ask.Subject == "" || o.Ask.Subject == target.AllSubjects[0]):
 		p.newest = message{payload: o.Ask.Payloads[len(o.Ask.Payloads)-1]}
@@ -138,7 +146,7 @@ func (p *Player) sent(o *operation.Op, failure error) {
 func (p *Player) remember(o *operation.Op, failure error) {
 	switch {
 	case o.F == operation.RecreateTopic:
-		p.writes, p.uncertain = nil, failure != nil
+		p.writes, p.times, p.uncertain = nil, nil, failure != nil
 	case o.F != operation.Append && !o.Removes():
 	case failure != nil || o.Process != 0:
 		p.uncertain = true
@@ -146,6 +154,9 @@ func (p *Player) remember(o *operation.Op, failure error) {
 		write := operation.Op{F: o.F, Ask: o.Ask, Outcome: operation.Answered}
 		if o.F == operation.Append && o.Answer.Position != nil {
 			write.Answer.Position = plain(o.Answer.Position)
+		}
+		if t := o.Answer.Timestamp; o.F == operation.Append && t != nil && len(p.times) < maxLookups && !slices.Contains(p.times, *t) {
+			p.times = append(p.times, *t)
 		}
 		p.writes = append(p.writes, write)
 	}
@@ -174,9 +185,6 @@ func (p *Player) removed() (messages []message) {
 	}
 	return messages
 }
-
-// CloseConnection closes the connection of the client that polls the consumers.
-func (p *Player) CloseConnection() { p.clients[0].disconnect() }
 
 func (p *Player) unsettle() {
 	if p.period.settled {
@@ -260,7 +268,7 @@ func (p *Player) readAround(ctx context.Context, removed []message) error {
 	if len(removed) > 0 {
 		purged = removed[len(removed)-1].at
 	}
-	return p.period.readAround(ctx, purged)
+	return p.period.readAround(ctx, purged, p.times...)
 }
 
 // ReadBack performs the final reads after a script of requests. It first reads the state that the
@@ -269,9 +277,8 @@ func (p *Player) readAround(ctx context.Context, removed []message) error {
 // and drains every consumer.
 func (p *Player) ReadBack(ctx context.Context) error {
 	return p.retry(ctx, func() error {
-		var err error
-		removed := p.removed()
-		if p.newest.payload == "" { // otherwise the script has ended with an append
+		err, removed := p.awaitReturns(ctx), p.removed()
+		if err == nil && p.newest.payload == "" { // otherwise the script has ended with an append
 			var payloads []op.Payload
 			for _, m := range removed {
 				payloads = append(payloads, m.payload)

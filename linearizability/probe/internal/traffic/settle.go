@@ -231,8 +231,8 @@ func (s *settling) purge(ctx context.Context, bookmark *operation.Position) (mes
 }
 
 // readAround tries the other reads that could still return a purged message: a poll at its offset,
-// a poll of the last messages of each subject, and a look-up by timestamp.
-func (s *settling) readAround(ctx context.Context, purged *operation.Position) error {
+// a poll of the last messages of each subject, and a look-up of time 0 and of the given times.
+func (s *settling) readAround(ctx context.Context, purged *operation.Position, times ...op.Timestamp) error {
 	var reads []operation.Op
 	if s.profile.Has(operation.FeaturePollOffset) && purged != nil {
 		reads = append(reads, pollRequest(s.profile, op.AtOffset, "", plain(purged), readSize))
@@ -246,8 +246,10 @@ func (s *settling) readAround(ctx context.Context, purged *operation.Position) e
 			}
 		}
 	}
-	if s.profile.Has(operation.FeatureTimestamps) {
-		reads = append(reads, operation.Op{F: operation.ListOffsets, Ask: operation.Ask{Which: op.OffsetForTimestamp, Timestamp: new(op.Timestamp(0))}})
+	for _, t := range append([]op.Timestamp{0}, times...) {
+		if s.profile.Has(operation.FeatureTimestamps) {
+			reads = append(reads, operation.Op{F: operation.ListOffsets, Ask: operation.Ask{Which: op.OffsetForTimestamp, Timestamp: &t}})
+		}
 	}
 	for i := range reads {
 		if err := s.do(ctx, &reads[i]); err != nil {

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"purgelab/linearizability/probe"
+)
+
+// exhaustiveInterval is the shortest time between two lines of progress of an exhaustive probe.
+const exhaustiveInterval = 5 * time.Second
+
+// explore runs "purgelab probe --exhaustive".
+func (f *probeCommand) explore(ctx context.Context, cmd *cobra.Command) error {
+	for _, name := range []string{"seeds", "clients", "duration", "rate", "fault-interval", "settle-interval"} {
+		if cmd.Flags().Changed(name) {
+			return usageError("--%s describes a random workload, which --exhaustive does not have", name)
+		}
+	}
+	if cmd.Flags().Changed("steps") && f.steps < 1 {
+		return usageError("--steps must be between 1 and %d, not %d", probe.MaxSteps, f.steps)
+	}
+	x := probe.Exhaustive{Options: f.Options, Steps: f.steps, TimeLimit: f.timeLimit, Jobs: f.jobs, Known: f.known}
+	begin := time.Now()
+	last := begin
+	x.Log, x.Updated = cmd.ErrOrStderr(), func(r *probe.SweepResult) {
+		if time.Since(last) < exhaustiveInterval || !r.Interrupted {
+			return
+		}
+		last = time.Now()
+		var reached []string
+		for _, s := range r.Scopes {
+			reached = append(reached, fmt.Sprintf("%s %d+%s", s.Theme, s.Steps, percentOf(s.NextShare)))
+		}
+		out := sweepOutput{SweepResult: r}
+		fmt.Fprintf(x.Log, "%-6s %s; steps: %s\n", last.Sub(begin).Round(time.Second), out.tally(), strings.Join(reached, ", "))
+	}
+	r, err := x.Run(ctx)
+	return f.finishSweep(cmd, &sweepOutput{r, "script", probe.ScriptDir}, err)
+}
+
+// percentOf rounds a share down, so that it never claims more than was done.
+func percentOf(share float64) string { return fmt.Sprintf("%.0f%%", math.Floor(100*share)) }
+
+// printScopes prints which scripts an exhaustive probe has decided, and what those that passed show.
+func (r *sweepOutput) printScopes(b *bytes.Buffer) {
+	for _, s := range r.Scopes {
+		var parts []string
+		if s.Steps > 0 {
+			parts = append(parts, "all scripts of up to "+plural(s.Steps, "step"))
+		}
+		if s.NextShare > 0 || s.Steps == 0 {
+			parts = append(parts, percentOf(s.NextShare)+" of those with "+plural(s.Steps+1, "step"))
+		}
+		probeRow(b, s.Theme, "%s (%s)", strings.Join(parts, ", and "), plural(s.Scripts, "script"))
+	}
+	if r.Evidence != nil && r.Passed > 0 {
+		probeRow(b, "evidence", "%s", r.Evidence)
+	}
+}

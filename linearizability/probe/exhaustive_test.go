@@ -1,0 +1,227 @@
+package probe
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/verdict"
+	"purgelab/model/operation"
+)
+
+func withFeatures(p target.Profile, features ...operation.Feature) target.Profile {
+	p.Features = slices.Concat(p.Features, features)
+	return p
+}
+
+// exhaustiveMock returns an exhaustive probe of a mock, without faults. See addClusteredTarget.
+func exhaustiveMock(t *testing.T, profile target.Profile, quirks string, steps int) *Exhaustive {
+	before := idleTime
+	t.Cleanup(func() { idleTime = before })
+	idleTime = mockIdle
+	name := fmt.Sprint("mock-", len(targets))
+	addClusteredTarget(t, name, profile, quirks)
+	o := Defaults(name)
+	o.Out, o.Fixed, o.ShrinkTimeout, o.SettleTimeout = t.TempDir(), []string{"faults"}, time.Minute, 500*time.Millisecond
+	return &Exhaustive{Options: o, Steps: steps}
+}
+
+func explore(t *testing.T, x *Exhaustive) *SweepResult {
+	t.Helper()
+	r, err := x.Run(t.Context())
+	require.NoError(t, err)
+	return r
+}
+
+func titles(groups []*Group) (all []string) {
+	for _, g := range groups {
+		all = append(all, g.Title())
+	}
+	return all
+}
+
+func TestExhaustivePassesCorrectMocks(t *testing.T) {
+	lifecycle := withFeatures(likeNATS, operation.FeatureDeleteConsumer, operation.FeatureSeekConsumer, operation.FeatureRecreateTopic)
+	var probes []*Exhaustive
+	for _, p := range []target.Profile{lifecycle, likeKafka, likePulsar, logProfile("restart"), logProfile("continue", "holes"), queueProfile()} {
+		probes = append(probes, exhaustiveMock(t, p, "", 3))
+	}
+	probes[0].Nodes, probes[0].Steps = 3, 2
+	var group sync.WaitGroup
+	defer group.Wait()
+	for _, x := range probes {
+		x.Fixed = nil // selects the default faults
+		group.Go(func() {
+			t.Run(x.Target, func(t *testing.T) {
+				r := explore(t, x)
+				require.Equal(t, verdict.Pass, r.Verdict, "%v %v %s", titles(r.Groups), r.Undecided, r.Reason)
+				require.Positive(t, r.Evidence.PurgesSeen)
+				total := 0
+				for _, s := range r.Scopes {
+					require.Equal(t, x.Steps, s.Steps)
+					total += s.Scripts
+				}
+				require.Equal(t, r.Passed, total)
+				left, err := os.ReadDir(x.Out)
+				require.NoError(t, err)
+				require.Len(t, left, 1, "a pass leaves only "+SweepFile)
+			})
+		})
+	}
+}
+
+func TestExhaustiveFindsTheShortestScript(t *testing.T) {
+	stream, confirmedAcks, kill := streamProfile(), queueProfile(), []string{"kill"}
+	confirmedAcks.SilentAcks = false
+	cases := []struct {
+		profile target.Profile
+		quirks  string
+		steps   int
+		nodes   int
+		faults  []string
+		want    string // the settings and steps of the first group's script
+	}{
+		// Storage
+		{subjectProfile(), "blocks:ignores-keep", 2, 1, nil, "blocks=small; append m1 subject=a; purge keep=1"},
+		{stream, "limit:keeps-one-less", 3, 1, nil, "limit=two; append m1; append m2; purge"},
+		{stream, "purges-at-most-256", 3, 1, nil, "append m1..m259; purge"},
+		{logProfile("restart"), "purges-at-the-next-append", 2, 1, nil, "append m1; purge"},
+		// Consumers
+		{stream, "starts-at-purged-messages", 2, 1, nil, "append m1; purge"},
+		{logProfile("restart"), "keeps-bookmarks", 3, 1, nil, "append m1; store-bookmark at=m1 key=consumer-1; purge"},
+		{confirmedAcks, "keeps-returned-messages", 4, 1, nil, "append m1; poll key=consumer-1 max=1 strategy=next; nak m1 key=consumer-1; purge"},
+		{queueProfile(), "loses-closed-deliveries", 3, 1, nil, "append m1; poll key=consumer-1 max=1 strategy=next; close"},
+		// Lifecycle
+		{withFeatures(logProfile("restart"), operation.FeatureRecreateTopic), "recreation-keeps-messages", 2, 1, nil, "append m1; recreate-topic"},
+		{
+			withFeatures(stream, operation.FeatureDeleteConsumer), "remembers-deleted-consumers", 3, 1, nil,
+			"append m1; poll key=consumer-1 max=100 strategy=next; delete-consumer key=consumer-1",
+		},
+		{
+			withFeatures(stream, operation.FeatureRecreateTopic), "replica-misses-recreations", 2, 3, kill,
+			"kill follower; read; append m1; recreate-topic; elect",
+		},
+		// Faults
+		{stream, "forgets-purges", 2, 1, kill, "append m1; purge; kill all"},
+		{stream, "repeats-purges", 2, 1, kill, "purge; append m1; kill all"},
+		{subjectProfile(), "ignores-keep-after-a-restart", 2, 1, kill, "append m1 subject=a; kill all; heal; purge keep=1"},
+		{stream, "forgets-purges-at-the-second-restart", 2, 1, kill, "append m1; purge; kill all; kill all"},
+		{stream, "forgets-purges-when-idle", 2, 1, nil, "append m1; purge; wait 60ms"},
+	}
+	probes := make([]*Exhaustive, len(cases))
+	for i, c := range cases {
+		probes[i] = exhaustiveMock(t, c.profile, c.quirks, c.steps)
+		probes[i].Nodes, probes[i].Faults = c.nodes, c.faults
+	}
+	var group sync.WaitGroup
+	defer group.Wait()
+	for i, c := range cases {
+		group.Go(func() {
+			t.Run(c.quirks, func(t *testing.T) {
+				r := explore(t, probes[i])
+				require.Equal(t, verdict.Fail, r.Verdict, "%v %s", r.Undecided, r.Reason)
+				require.LessOrEqual(t, len(r.Groups), 2, titles(r.Groups))
+				require.Empty(t, r.Undecided)
+				require.LessOrEqual(t, len(r.Groups[0].Seeds), 8, "longer scripts are only counted")
+				best := r.Groups[0].Scripts[0]
+				var parts []string
+				for name, value := range best.script.Settings {
+					parts = append(parts, name+"="+value)
+				}
+				require.Equal(t, c.want, strings.Join(append(parts, best.StepLines()...), "; "), titles(r.Groups))
+				require.FileExists(t, best.Report)
+			})
+		})
+	}
+}
+
+func TestKnownScriptsDoNotFailTheRun(t *testing.T) {
+	first := exhaustiveMock(t, subjectProfile(), "blocks:ignores-keep", 2)
+	r := explore(t, first)
+	require.Len(t, r.Groups, 1, titles(r.Groups))
+	require.Equal(t, r.Probes, r.Passed+r.Groups[0].Failures)
+	var stored SweepResult
+	require.NoError(t, json.Unmarshal(readFile(t, first.Out, SweepFile), &stored))
+	require.Equal(t, r.Scopes, stored.Scopes)
+
+	again := *first
+	again.Known, again.Force = []string{first.Out}, true
+	_, err := again.Run(t.Context())
+	require.ErrorContains(t, err, "holds scripts of --known")
+	again.Out = t.TempDir()
+	r = explore(t, &again)
+	require.Equal(t, verdict.Pass, r.Verdict, titles(r.Groups))
+	require.Len(t, r.Known, 1)
+	require.Contains(t, r.Known[0].KnownAs[0], first.Out)
+
+	// A known script excuses neither another bug, nor the same one under other settings.
+	for _, quirks := range []string{"blocks:ignores-keep starts-at-purged-messages", "ignores-keep"} {
+		worse := exhaustiveMock(t, subjectProfile(), quirks, 2)
+		known := t.TempDir()
+		for _, file := range r.Known[0].KnownAs {
+			text := strings.Replace(string(readFile(t, file)), "target "+first.Target+"\n", "", 1)
+			require.NoError(t, os.WriteFile(filepath.Join(known, filepath.Base(filepath.Dir(file))+".txt"), []byte(text), 0o644))
+		}
+		worse.Known = []string{known}
+		r := explore(t, worse)
+		require.Equal(t, verdict.Fail, r.Verdict, quirks)
+		require.Equal(t, quirks != "ignores-keep", len(r.Known) > 0, quirks)
+	}
+}
+
+func TestExhaustiveIsUndecidedWithoutAnAnswer(t *testing.T) {
+	for quirk, reason := range map[string]string{"hangs-at-an-empty-purge": "failed without a fault", crashes: "exited by itself"} {
+		x := exhaustiveMock(t, streamProfile(), quirk, 2)
+		r := explore(t, x)
+		require.Equal(t, verdict.Undecided, r.Verdict, quirk)
+		require.Len(t, r.Undecided, 1)
+		require.Contains(t, r.Undecided[0].Reason, reason)
+		require.Positive(t, r.Undecided[0].Similar)
+		require.Zero(t, r.Scopes[0].Steps, "an undecided script is outside the scope")
+		require.Contains(t, string(readFile(t, ScriptDir(x.Out, r.Undecided[0].Seed), ScriptFile)), "\npurge\n")
+	}
+}
+
+func TestExhaustiveNeedsEvidence(t *testing.T) {
+	silent := target.Profile{Semantics: "continue", Features: []operation.Feature{operation.FeaturePurge}}
+	r := explore(t, exhaustiveMock(t, silent, "stores-nothing", 2))
+	require.Equal(t, []any{verdict.Undecided, "no message was read back"}, []any{r.Verdict, r.Reason})
+
+	x := exhaustiveMock(t, streamProfile(), "", 0)
+	x.TimeLimit = time.Nanosecond
+	r = explore(t, x)
+	require.Equal(t, verdict.Pass, r.Verdict)
+	require.Equal(t, []any{r.Passed, Scope{Theme: "consumers"}}, []any{r.Scopes[0].Scripts, r.Scopes[1]}, "only the first batch runs")
+
+	ctx, cancel := context.WithCancel(t.Context())
+	x.TimeLimit, x.Force, x.Updated = time.Hour, true, func(*SweepResult) { cancel() }
+	r, err := x.Run(ctx)
+	require.NoError(t, err)
+	require.Equal(t, []any{verdict.Undecided, true}, []any{r.Verdict, r.Interrupted})
+}
+
+func TestExhaustiveRefusesBadOptions(t *testing.T) {
+	for message, change := range map[string]func(*Exhaustive){
+		"neither --vary nor --replay": func(x *Exhaustive) { x.Vary = true },
+		"--steps must be between":     func(x *Exhaustive) { x.Steps = MaxSteps + 1 },
+		"rules out kill-purge":        func(x *Exhaustive) { x.Faults = []string{"kill-purge"} },
+		"takes no purge":              func(x *Exhaustive) { x.Without = []string{"purge"} },
+		"--known: stat":               func(x *Exhaustive) { x.Known = []string{filepath.Join(x.Out, "missing")} },
+	} {
+		x := exhaustiveMock(t, streamProfile(), "", 1)
+		change(x)
+		_, err := x.Run(t.Context())
+		require.ErrorIs(t, err, ErrUsage)
+		require.ErrorContains(t, err, message)
+	}
+}

@@ -1,0 +1,98 @@
+package script
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/model/operation"
+)
+
+// sharedDelay is about the longest time by which a fault follows the last request of a script, if that
+// script shares its broker with others.
+const sharedDelay = 3 * time.Second
+
+// Trim takes a short script that failed while it shared its broker with others, and removes the nodes,
+// faults, settings and steps that its failure does not need. It needs far fewer replays than Shrink,
+// because it changes no request. It returns nil if the script does not fail in rounds replays alone.
+func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
+	faultless := s.filter(func(_ int, step *Step) bool { return !step.ofFault() })
+	starts := []*Script{faultless.hurried(), s.hurried(), s, s.delayed()}
+	if !k.FixedNodes && s.Nodes > 1 {
+		starts = slices.Insert(starts, 0, faultless.hurried().onOneNode())
+	}
+	search := k.search(s, 1)
+	for round := 1; search.First(ctx, len(starts), func(i int) *Script { return starts[i] }) < 0; round++ {
+		if round == rounds || ctx.Err() != nil {
+			return nil
+		}
+		search = k.search(s, round+1) // the failure depends on timing
+	}
+	if !k.FixedNodes && search.Best.Nodes > 1 {
+		search.Try(ctx, (*Script).onOneNode)
+	}
+	if len(search.Best.Settings) > 0 {
+		search.Try(ctx, func(s *Script) *Script { return s.withoutSettings(slices.Collect(maps.Keys(s.Settings))...) })
+	}
+	search.TryEach(ctx, func(s *Script) int { return len(s.Steps) }, (*Script).withoutStep)
+	for _, name := range slices.Sorted(maps.Keys(search.Best.Settings)) {
+		search.Try(ctx, func(s *Script) *Script { return s.withoutSettings(name) })
+	}
+	// A script that has lost its pause may now fail only by chance.
+	best := search.Best
+	if s.pauses() && !best.pauses() && len(best.Faults()) > 0 && !k.failsTwice(ctx, best) {
+		search.Try(ctx, (*Script).delayed)
+	}
+	return search.Best
+}
+
+func (k *Shrinker) failsTwice(ctx context.Context, s *Script) bool {
+	for range 2 {
+		if !k.Fails(ctx, s) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *Script) pauses() bool {
+	return slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Verb == Wait })
+}
+
+// hurried returns the script without its pauses and reads, and without a heal as its last step.
+func (s *Script) hurried() *Script {
+	return s.filter(func(i int, step *Step) bool {
+		awaitsLeader := i > 0 && s.Steps[i-1].IsFault()
+		return step.Verb != Wait && (step.Verb != Read || awaitsLeader) && (step.Verb != Heal || i < len(s.Steps)-1)
+	})
+}
+
+// delayed returns the script with a pause of sharedDelay before its first fault, in place of its other
+// pauses. A script without a fault ends with that pause.
+func (s *Script) delayed() *Script {
+	c := s.filter(func(_ int, step *Step) bool { return step.Verb != Wait })
+	at := slices.IndexFunc(s.Steps, func(step Step) bool { return step.IsFault() || step.Verb == Wait })
+	if at < 0 {
+		at = len(c.Steps)
+	}
+	c.Steps = slices.Insert(c.Steps, at, Step{Verb: Wait, Delay: sharedDelay})
+	return c
+}
+
+// withoutStep returns the script without one step. It returns nil if the result would have no message,
+// or would send requests to a broker that is not ready.
+func (s *Script) withoutStep(i int) *Script {
+	step := &s.Steps[i]
+	others := slices.Delete(slices.Clone(s.Steps), i, i+1)
+	switch {
+	case step.Verb == Heal && i < len(others) && !others[i].IsFault() && others[i].Verb != Elect:
+		return nil
+	case step.Verb == Read && i > 0 && s.Steps[i-1].IsFault() && s.Steps[i-1].Role != nemesis.All:
+		return nil
+	case step.Verb == operation.Append && !slices.ContainsFunc(others, func(o Step) bool { return o.Verb == step.Verb }):
+		return nil
+	}
+	return s.filter(func(k int, _ *Step) bool { return k != i })
+}

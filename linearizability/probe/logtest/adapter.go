@@ -1,0 +1,144 @@
+package logtest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"time"
+
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/probe/internal/traffic"
+	"purgelab/model/op"
+	"purgelab/model/operation"
+)
+
+// profileOf returns the contract and the features of a log, according to the interfaces that it implements.
+func profileOf(log Log, restarts bool) *target.Profile {
+	p := &target.Profile{Semantics: "continue", Features: []operation.Feature{operation.FeaturePollOffset, operation.FeatureListOffsets}}
+	if restarts {
+		p.Semantics = "restart"
+	}
+	if _, ok := log.(Truncater); ok {
+		p.Features = append(p.Features, operation.FeatureDeleteRecords)
+	}
+	if _, ok := log.(Purger); ok {
+		p.Features = append(p.Features, operation.FeaturePurge)
+	}
+	if _, ok := log.(Bookmarker); ok {
+		p.Features = append(p.Features, operation.FeatureBookmarks)
+	}
+	return p
+}
+
+// adapter is both the broker and the connection through which scripts reach a Log.
+type adapter struct{ log Log }
+
+func (a adapter) Create(context.Context) (target.Profile, error) {
+	return target.Profile{}, errors.ErrUnsupported // the test creates each log
+}
+
+func (a adapter) Delete(context.Context) error                        { return nil }
+func (a adapter) Connect(context.Context, int) (target.Client, error) { return a, nil }
+func (a adapter) Close()                                              {}
+
+// Do ends the script at an unexpected error or a panic, because an in-process log has no reason for one.
+func (a adapter) Do(_ context.Context, o *operation.Op) (answer operation.Answer, err error) {
+	err = guarded(func() (err error) {
+		answer, err = a.call(o)
+		return err
+	})
+	switch refusable := o.F == operation.Poll || o.F == operation.DeleteRecords; {
+	case err == nil:
+		return answer, nil
+	case errors.Is(err, ErrOutOfRange) && refusable:
+		return operation.Answer{Code: op.OffsetOutOfRange}, nil
+	case errors.Is(err, ErrOutOfRange) && o.F == operation.StoreBookmark:
+		return operation.Answer{Code: op.InvalidOffset}, nil
+	}
+	return operation.Answer{}, &target.Violation{Promise: "a request succeeds, or is refused with ErrOutOfRange", Reason: fmt.Sprintf("%s: %v", o.DescribeRequest(), err)}
+}
+
+func (a adapter) call(o *operation.Op) (answer operation.Answer, err error) {
+	var offset int64
+	switch ask := &o.Ask; o.F {
+	case operation.Append:
+		var messages [][]byte
+		for _, p := range ask.Payloads {
+			messages = append(messages, []byte(p))
+		}
+		offset, err = a.log.Append(messages)
+		return operation.Answer{Position: operation.At(offset)}, err
+	case operation.Poll:
+		messages, err := a.log.Read(ask.At.Offset, int(*ask.Max))
+		answer.Records = []operation.Record{}
+		for _, m := range messages {
+			answer.Records = append(answer.Records, operation.Record{Payload: op.Payload(m)})
+		}
+		return answer, err
+	case operation.ListOffsets:
+		start, end, err := a.log.Bounds()
+		if offset = end; ask.Which == op.EarliestOffset {
+			offset = start
+		}
+		return operation.Answer{Position: operation.At(offset)}, err
+	case operation.DeleteRecords:
+		if offset = ask.At.Offset; offset < 0 { // the end
+			_, offset, err = a.log.Bounds()
+		}
+		if err == nil {
+			err = a.log.(Truncater).DeleteBefore(offset)
+		}
+		return answer, err
+	case operation.Purge:
+		return answer, a.log.(Purger).Purge()
+	case operation.StoreBookmark:
+		return answer, a.log.(Bookmarker).StoreBookmark(ask.Key, ask.At.Offset)
+	}
+	offset, found, err := a.log.(Bookmarker).Bookmark(o.Ask.Key)
+	if !found {
+		return operation.Answer{Found: new(false)}, err
+	}
+	return operation.Answer{Position: operation.At(offset)}, err
+}
+
+// guarded calls f, and turns a panic into an error, so that the test can name the script.
+func guarded(f func() error) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
+		}
+	}()
+	return f()
+}
+
+// reopening implements script.Injector. Its only fault reopens the log.
+type reopening struct {
+	log      Log
+	recorder *traffic.Recorder
+	active   bool
+}
+
+func (r *reopening) Approach(context.Context) error             { return nil }
+func (r *reopening) Choose(context.Context, nemesis.Role) []int { return nil }
+func (r *reopening) Elect(context.Context) error                { return nil }
+func (r *reopening) Idle(ctx context.Context, d time.Duration)  { traffic.Sleep(ctx, d) }
+func (r *reopening) Active() bool                               { return r.active }
+
+func (r *reopening) Begin(_ context.Context, action string, _ []int, _ nemesis.Event) error {
+	r.recorder.Fault(action, "")
+	r.active = true
+	return nil
+}
+
+func (r *reopening) Heal(context.Context) error {
+	if !r.active {
+		return nil
+	}
+	r.active = false
+	if err := guarded(r.log.(Reopener).Reopen); err != nil {
+		return fmt.Errorf("reopen: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,172 @@
+// Package logtest tests the purge of a log that runs inside a Go test, as testing/fstest does for a file
+// system. It runs the short scripts of "purgelab probe --exhaustive", and links no broker or client.
+//
+// Implement Log, at least one of Truncater and Purger, and optionally Bookmarker and Reopener:
+//
+//	func TestPurge(t *testing.T) {
+//		logtest.Test(t, func(t *testing.T) logtest.Log { return openLog(t.TempDir()) })
+//	}
+//
+// The file example_test.go has a complete log. Each script gets a new log and its own subtest. The test
+// calls one method at a time, so it finds no races.
+package logtest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"purgelab/linearizability/probe/internal/exhaustive"
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/probe/internal/traffic"
+	"purgelab/linearizability/verdict"
+)
+
+// ErrOutOfRange is the error with which a log refuses an offset. A method may wrap it. Any other error
+// fails the test.
+var ErrOutOfRange = errors.New("offset out of range")
+
+// Log stores messages at consecutive offsets, beginning at 0.
+type Log interface {
+	// Append stores the messages in order, and returns the offset of the first.
+	Append(messages [][]byte) (offset int64, err error)
+	// Read returns the messages from an offset on, up to the limit. It returns none for the end, and
+	// ErrOutOfRange for an offset below the start or beyond the end.
+	Read(offset int64, limit int) ([][]byte, error)
+	// Bounds returns the offset of the oldest message, and the offset that the next message will get.
+	// They are equal if the log is empty.
+	Bounds() (start, end int64, err error)
+}
+
+// Truncater is a Log that can delete its oldest messages.
+type Truncater interface {
+	// DeleteBefore deletes the messages below an offset. It does nothing for an offset at or below the
+	// start, and returns ErrOutOfRange for one beyond the end.
+	DeleteBefore(offset int64) error
+}
+
+// Purger is a Log that can delete all its messages; see Config.RestartsOffsets.
+type Purger interface {
+	Purge() error
+}
+
+// Bookmarker is a Log that stores, for each consumer, the offset of the last message that it has read.
+type Bookmarker interface {
+	// StoreBookmark returns ErrOutOfRange for an offset at or beyond the end.
+	StoreBookmark(consumer string, offset int64) error
+	Bookmark(consumer string) (offset int64, found bool, err error)
+}
+
+// Reopener is a Log that recovers its state from storage.
+type Reopener interface {
+	// Reopen drops what the log holds in memory, and opens it again. It tests more if it skips the log's
+	// clean shutdown, as a crash would.
+	Reopen() error
+}
+
+// Config adjusts a test. Its zero value is valid.
+type Config struct {
+	// Steps bounds the requests of a script. Each further step makes about seven times as many scripts.
+	// 0 selects 4, or 3 with the flag -short.
+	Steps int
+	// RestartsOffsets is set if Purge deletes the bookmarks too, and the next message gets the offset 0.
+	// Otherwise both the offsets and the bookmarks continue.
+	RestartsOffsets bool
+	// MessageBytes is the size to which messages are padded. Choose it so that a segment holds one or two.
+	MessageBytes int
+}
+
+// Test runs Config.Test with the default configuration.
+func Test(t *testing.T, newLog func(*testing.T) Log) {
+	t.Helper()
+	Config{}.Test(t, newLog)
+}
+
+// Test runs every short script as a subtest, the shortest first. The function newLog must return an empty
+// log, and may register a cleanup. Once a script has failed, those that contain it do not run.
+func (c Config) Test(t *testing.T, newLog func(*testing.T) Log) {
+	t.Helper()
+	plan, profile, err := c.plan(newLog(t))
+	if err != nil {
+		t.Fatal("logtest: ", err)
+	}
+	var failed []*script.Script
+	for batch := plan.Next(); batch != nil; batch = plan.Next() {
+		s := batch[0].Script
+		if slices.ContainsFunc(failed, func(part *script.Script) bool { return s.Contains(part, false) }) {
+			continue
+		}
+		t.Run(fmt.Sprintf("%s-%d", batch[0].Theme, batch[0].Number), func(t *testing.T) {
+			if shown, err := c.play(t.Context(), s, profile, newLog(t)); err != nil {
+				failed = append(failed, shown)
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// plan returns the scripts for logs of the sample's type, one in each batch.
+func (c Config) plan(sample Log) (*exhaustive.Plan, *target.Profile, error) {
+	o := exhaustive.Options{Nodes: 1, Topics: 1, Steps: cmp.Or(c.Steps, 4)}
+	if c.Steps == 0 && testing.Short() {
+		o.Steps = 3
+	}
+	if _, ok := sample.(Reopener); ok {
+		o.Faults = []string{nemesis.Restart}
+	}
+	profile := profileOf(sample, c.RestartsOffsets)
+	o.Default.Profile, o.Lifecycle.Profile = *profile, *profile
+	if o.Steps < 1 || o.Steps > exhaustive.MaxSteps {
+		return nil, nil, fmt.Errorf("the number of steps must be between 1 and %d, not %d", exhaustive.MaxSteps, o.Steps)
+	}
+	plan := exhaustive.New(o)
+	if len(plan.Scopes()) == 0 {
+		return nil, nil, fmt.Errorf("%T implements neither Truncater nor Purger", sample)
+	}
+	return plan, profile, nil
+}
+
+// play runs one script. If it fails, play also returns the script up to the step that showed the failure.
+func (c Config) play(ctx context.Context, s *script.Script, profile *target.Profile, log Log) (*script.Script, error) {
+	const never = time.Hour // the test's own timeout ends a call that hangs
+	contract := profile.Contract()
+	var history bytes.Buffer
+	recorder := traffic.NewRecorder(&history, strings.NewReplacer())
+	recorder.Declare(contract.Declaration())
+	stage := script.Stage{
+		Traffic: traffic.New(adapter{log}, profile, recorder, traffic.Options{Clients: 1, Timeout: never, PayloadBytes: c.MessageBytes}),
+		Nemesis: &reopening{log: log, recorder: recorder},
+		Await:   func(ctx context.Context, f func(context.Context) error) error { return f(ctx) },
+	}
+	o := exhaustive.Play(ctx, s, stage, &contract, recorder, &history)
+	if o.Verdict == verdict.Pass {
+		return nil, nil
+	}
+	var text strings.Builder
+	if v := exhaustive.FirstViolation(o.Violations); v == nil {
+		fmt.Fprintf(&text, "%v\n", o.Err)
+	} else {
+		fmt.Fprintf(&text, "%s\nguarantee: %s\n", v.Reason, v.Promise)
+		for _, shown := range v.Shown {
+			fmt.Fprintf(&text, "    %s → %s\n", shown.Request, shown.Answer)
+		}
+		s = s.Until(o.Played, *v)
+	}
+	text.WriteString("script, after which the test reads everything back:")
+	for _, step := range s.Steps {
+		if step.IsFault() {
+			text.WriteString("\n    reopen")
+		} else if step.Verb != script.Heal {
+			text.WriteString("\n    " + step.String())
+		}
+	}
+	return s, errors.New(text.String())
+}
