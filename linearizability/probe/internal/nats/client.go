@@ -176,32 +176,6 @@ func (c *client) get(ctx context.Context, ask *operation.Ask) (operation.Answer,
 	return operation.Answer{Records: []operation.Record{{At: operation.At(r.Message.Seq), Payload: op.Payload(r.Message.Data)}}}, err
 }
 
-// pull takes the messages that a consumer has ready. The status 404 or 408 ends a batch
-// that is not full.
-func (c *client) pull(ctx context.Context, ask *operation.Ask) (operation.Answer, error) {
-	answer := operation.Answer{Records: []operation.Record{}}
-	request := fmt.Appendf(nil, `{"batch":%d,"no_wait":true}`, *ask.Max)
-	inbox, err := c.send("$JS.API.CONSUMER.MSG.NEXT."+c.stream+"."+ask.Key, request)
-	for err == nil && len(answer.Records) < int(*ask.Max) {
-		var m *nats.Msg
-		if m, err = c.receive(ctx, inbox); err != nil {
-			break
-		}
-		if status := m.Header.Get("Status"); status == "404" || status == "408" {
-			break
-		} else if status != "" {
-			return answer, fmt.Errorf("status %s %s", status, m.Header.Get("Description"))
-		}
-		meta, err := m.Metadata()
-		if err != nil {
-			return answer, err
-		}
-		c.acks[delivery{ask.Key, op.Payload(m.Data)}] = m.Reply
-		answer.Records = append(answer.Records, operation.Record{At: operation.At(int64(meta.Sequence.Stream)), Payload: op.Payload(m.Data)})
-	}
-	return answer, err
-}
-
 // CaughtUp implements target.Lagging. It reports whether every consumer has seen all appends and
 // purges: its count of pending messages, on which a no-wait pull relies, must equal the number of
 // messages that the stream's leader holds beyond the consumer's position.
@@ -271,11 +245,14 @@ func (c *client) request(ctx context.Context, subject string, body []byte) (*nat
 	if err != nil {
 		return nil, err
 	}
-	return c.receive(ctx, inbox)
+	return c.receive(ctx, inbox, "")
 }
 
 // send publishes a request and returns the subject of its replies.
 func (c *client) send(subject string, body []byte) (inbox string, err error) {
+	for len(c.replies) > 0 {
+		c.discard(<-c.replies)
+	}
 	c.sent++
 	inbox = c.inbox + "." + strconv.Itoa(c.sent)
 	if err = c.conn.PublishRequest(subject, inbox, body); errors.Is(err, nats.ErrConnectionClosed) {
@@ -284,14 +261,16 @@ func (c *client) send(subject string, body []byte) (inbox string, err error) {
 	return inbox, err
 }
 
-// receive returns the next reply. The status 503 means that no subscriber got the request.
-func (c *client) receive(ctx context.Context, inbox string) (*nats.Msg, error) {
+// receive returns the next reply to the request with the given inbox. If that request is a pull, the
+// consumer is its key, and otherwise "". The status 503 means that no subscriber got the request.
+func (c *client) receive(ctx context.Context, inbox, consumer string) (*nats.Msg, error) {
 	for {
 		select {
 		case m := <-c.replies:
-			switch delivered := m.Reply != ""; {
-			case !delivered && m.Subject != inbox:
-				continue // a late status of an earlier pull
+			switch {
+			case !answers(m, inbox, consumer):
+				c.discard(m)
+				continue
 			case m.Header.Get("Status") == "503":
 				return nil, target.NoEffect(nats.ErrNoResponders)
 			}
