@@ -43,7 +43,7 @@ type benchServer struct {
 // startBenchServer starts a target. Only purgelabd takes a program and a design.
 func startBenchServer(b *testing.B, name, program, design string, nodes int) benchServer {
 	o := Defaults(name)
-	config := target.Config{Topic: benchTopic, Replicas: nodes, Local: true, Power: true, ServerBin: program}
+	config := target.Config{Topic: benchTopic, Replicas: nodes, Local: true, Power: true, ServerBin: program, Progress: os.Stderr, Warn: b.Logf}
 	if program != "" {
 		config.Server = Server{Design: design, Args: []string{"--kafka=127.0.0.1:0"}}
 	}
