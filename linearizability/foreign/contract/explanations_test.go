@@ -20,7 +20,7 @@ func loadCase(t *testing.T, name string) *History {
 
 // loadScript reads a history in the notation of sequentialTable.
 func loadScript(t *testing.T, script string) *History {
-	h, err := readStream("script", strings.NewReader(sequentialTable(strings.TrimSpace(script))))
+	h, err := LoadStream("script", strings.NewReader(sequentialTable(strings.TrimSpace(script))))
 	require.NoError(t, err)
 	return h
 }

@@ -93,7 +93,7 @@ func fuzzed(t *testing.T, w kept, r *rand.Rand) (*History, string) {
 		fmt.Fprintf(&text, `{"process":"nemesis","type":"info","f":%q,"time":%d}`+"\n", event, r.IntN(2*len(ops)))
 	}
 	file := text.String()
-	h, _ := readStream("fuzzed", &text)
+	h, _ := LoadStream("fuzzed", &text)
 	return h, file
 }
 

@@ -12,7 +12,7 @@ import (
 
 // declaring reads a history that has only a contract event with the given fields.
 func declaring(fields string) (c Contract, err error) {
-	h, err := readStream("h", strings.NewReader(`{"process":"nemesis","type":"info","f":"contract","value":{`+fields+`},"time":0}`))
+	h, err := LoadStream("h", strings.NewReader(`{"process":"nemesis","type":"info","f":"contract","value":{`+fields+`},"time":0}`))
 	if err == nil {
 		c, err = Declared(h.Declared)
 	}
@@ -29,7 +29,7 @@ func TestLimitsAreWrittenAsTheyAreRead(t *testing.T) {
 	require.Equal(t, want, c.Limits)
 	var text bytes.Buffer
 	require.NoError(t, c.Declaration().Write(&text))
-	h, err := readStream("h", &text)
+	h, err := LoadStream("h", &text)
 	require.NoError(t, err)
 	require.Equal(t, want, h.Declared.Limits)
 }
@@ -57,7 +57,7 @@ func TestNemesisMayRecreateATopic(t *testing.T) {
 		`{"process":"nemesis","type":"info","f":"recreate-topic","time":1}` + "\n" + `{"process":0,"type":"invoke","f":"purge","time":2}`,
 		"process,call,return,f\nnemesis,1,,delete-consumer\n0,2,3,purge\n",
 	} {
-		h, err := readStream("h", strings.NewReader(text))
+		h, err := LoadStream("h", strings.NewReader(text))
 		require.NoError(t, err)
 		require.Equal(t, 1, h.Len())
 	}
