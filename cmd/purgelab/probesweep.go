@@ -162,10 +162,13 @@ func (r *sweepOutput) groupText(g *probe.Group) string {
 	if len(g.KnownAs) > 0 {
 		return b.String()
 	}
+	if g.Resembles != "" {
+		probeRow(&b, "resembles", "%s; if it is that bug, add these scripts to --known", g.Resembles)
+	}
 	probeRow(&b, "example", "%s: %s", r.dir(r.Out, g.Example), g.Reason)
 	for i, script := range g.Scripts {
 		if i > 0 {
-			probeRow(&b, "variant", "%s: %s with %s", script.Script, plural(script.Steps, "step"), strings.Join(script.Purges, ", "))
+			probeRow(&b, "variant", "%s: %s with %s", script.Script, plural(script.Steps, "step"), strings.Join(slices.Concat(script.Purges, script.Settings), ", "))
 			continue
 		}
 		printReproduction(&b, script)

@@ -93,3 +93,32 @@ func replayBare(b *testing.B, broker target.Broker, clients int, ops []operation
 	group.Wait()
 	return time.Since(begin)
 }
+
+// BenchmarkExhaustive measures the scripts per second of an exhaustive probe of one node, with its kills and
+// restarts. Its peer replays one short script alone, on a new broker each time.
+func BenchmarkExhaustive(b *testing.B) {
+	const limit = 30 * time.Second
+	for _, name := range append([]string{"nats"}, strings.Fields(*brokers)...) {
+		b.Run(name, func(b *testing.B) {
+			o := Defaults(name)
+			o.Out, o.Force = b.TempDir(), true
+			scripts := 0
+			for b.Loop() {
+				r, err := (&Exhaustive{Options: o, TimeLimit: limit}).Run(b.Context())
+				require.NoError(b, err)
+				scripts += r.Probes
+			}
+			shared := float64(scripts) / b.Elapsed().Seconds()
+
+			o.Out, o.Replay = b.TempDir(), filepath.Join(b.TempDir(), ScriptFile)
+			require.NoError(b, os.WriteFile(o.Replay, []byte("purgelab script 1\nappend m1\nkill all\nrestart all\n"), 0o644))
+			replays, begin := 0, time.Now()
+			for ; time.Since(begin) < limit/10; replays++ {
+				_, err := Run(b.Context(), o)
+				require.NoError(b, err)
+			}
+			b.ReportMetric(shared, "scripts/s")
+			b.ReportMetric(shared*time.Since(begin).Seconds()/float64(replays), "x-alone")
+		})
+	}
+}

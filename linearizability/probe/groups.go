@@ -10,6 +10,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/target"
 )
 
 // Group is a set of failed probes that probably hit the same bug. Their shrunk scripts do the same
@@ -32,10 +33,12 @@ type Group struct {
 	Seeds []uint64 `json:"seeds"`
 	// Failures counts the group's probes or, in an exhaustive probe, all its scripts.
 	Failures int `json:"failures"`
-	// Scripts holds the best script for each class and combination of purges, the best of all first.
+	// Scripts holds the best script for each combination of class, settings and purges, the best of all first.
 	Scripts []*Reproduction `json:"scripts"`
 	// KnownAs lists the files of Sweep.Known that describe the group's scripts.
 	KnownAs []string `json:"known_as,omitempty"`
+	// Resembles names a known script whose group this one would join if it were known too.
+	Resembles string `json:"resembles,omitempty"`
 }
 
 // Title describes the group in a line.
@@ -168,7 +171,7 @@ func (g *grouping) list() (unknown, known []*Group) {
 		if like.script != nil {
 			own.KnownAs = knownAs(g.known, like.script)
 		}
-		i := slices.IndexFunc(groups, own.sameBug)
+		i := slices.IndexFunc(groups, own.joins)
 		if i < 0 {
 			i, groups = len(groups), append(groups, own)
 		}
@@ -194,6 +197,11 @@ func (g *grouping) list() (unknown, known []*Group) {
 			unknown = append(unknown, group)
 		}
 	}
+	for _, group := range unknown {
+		if i := slices.IndexFunc(known, group.resembles); i >= 0 {
+			group.Resembles = known[i].KnownAs[0]
+		}
+	}
 	return unknown, known
 }
 
@@ -201,12 +209,14 @@ func (g *Group) describe(c Cause) {
 	g.Class, g.Cluster, g.Settings, g.Outline = c.Class, c.Nodes > 1, c.Settings, c.Outline
 }
 
-// sameBug reports whether two groups belong together. A bug of recovery usually shows after a kill as
-// well as after a restart, with or without a race, and more settings only make it easier to hit.
-func (g *Group) sameBug(other *Group) bool {
-	if (len(g.KnownAs) > 0) != (len(other.KnownAs) > 0) {
-		return false
-	}
+// joins reports whether two groups belong together. A known group never joins another.
+func (g *Group) joins(other *Group) bool {
+	return (len(g.KnownAs) > 0) == (len(other.KnownAs) > 0) && g.resembles(other)
+}
+
+// resembles reports whether two groups probably have the same cause. A bug of recovery usually shows after
+// a kill as well as after a restart, with or without a race, and more settings only make it easier to hit.
+func (g *Group) resembles(other *Group) bool {
 	if !g.Reproduced || !other.Reproduced {
 		return g.Title() == other.Title()
 	}
@@ -215,16 +225,25 @@ func (g *Group) sameBug(other *Group) bool {
 	}
 	return harm(g.Class) == harm(other.Class) && g.Cluster == other.Cluster &&
 		slices.EqualFunc(g.Outline, other.Outline, func(a, b string) bool { return general(a) == general(b) }) &&
-		(includes(g.Settings, other.Settings) || includes(other.Settings, g.Settings))
+		(includesSettings(g.Settings, other.Settings) || includesSettings(other.Settings, g.Settings))
 }
 
-func includes(all, some []string) bool {
-	return !slices.ContainsFunc(some, func(name string) bool { return !slices.Contains(all, name) })
+// includesSettings reports whether all has each of some settings. Any limit can stand for any other.
+func includesSettings(all, some []string) bool {
+	return !slices.ContainsFunc(some, func(name string) bool {
+		return !slices.Contains(all, name) && !(isLimit(name) && slices.ContainsFunc(all, isLimit))
+	})
+}
+
+func isLimit(setting string) bool {
+	return slices.ContainsFunc(targets, func(t target.Target) bool {
+		return slices.ContainsFunc(t.Settings, func(s Setting) bool { return s.Name == setting && s.Limit })
+	})
 }
 
 // bestScripts ranks the scripts that reproduce a violation: the most reliable first, then those with
-// the fewest settings, and then the shortest. It keeps only the best script for each class and
-// combination of purge variants, such as purging by subject.
+// the fewest settings, and then the shortest. It keeps only the best script for each combination of
+// class, settings and purge variants, such as purging by subject.
 func bestScripts(scripts []*Reproduction) []*Reproduction {
 	slices.SortStableFunc(scripts, func(a, b *Reproduction) int {
 		return cmp.Or(
@@ -233,7 +252,7 @@ func bestScripts(scripts []*Reproduction) []*Reproduction {
 	})
 	seen := map[string]bool{}
 	return slices.DeleteFunc(scripts, func(r *Reproduction) bool {
-		key := fmt.Sprint(r.Class, r.Purges)
+		key := fmt.Sprint(r.Class, r.Settings, r.Purges)
 		repeated := seen[key]
 		seen[key] = true
 		return repeated

@@ -21,6 +21,8 @@ type state struct {
 	held []op.Payload
 	// deleted is set while the consumer does not exist.
 	deleted bool
+	// anchored is set if the consumer was created at a position. A broker may then refuse to move it.
+	anchored bool
 	// The numbers of steps, of messages, of purges, of lifecycle requests, and of the other steps
 	// that changed nothing.
 	steps, appended, purges, lifecycle, idle int
@@ -78,9 +80,9 @@ func (at *state) remember(script *Script) {
 	case Close, operation.SeekConsumer:
 		at.held = nil
 	case operation.CreateConsumer, operation.DeleteConsumer:
-		at.held, at.deleted = nil, step.F == operation.DeleteConsumer
+		at.held, at.deleted, at.anchored = nil, step.F == operation.DeleteConsumer, step.Place != ""
 	case operation.RecreateTopic:
-		at.ops, at.messages, at.held, at.deleted = nil, nil, nil, false
+		at.ops, at.messages, at.held, at.deleted, at.anchored = nil, nil, nil, false, false
 	}
 }
 

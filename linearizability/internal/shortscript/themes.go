@@ -53,6 +53,9 @@ func (s *Space) offers(at *state, step Step) bool {
 	case isLifecycle(step):
 		creates := step.F == operation.CreateConsumer
 		plain := step.Place != Zero && step.Place != Beyond && step.Place != Gap
+		if step.F == operation.SeekConsumer && at.anchored {
+			return false
+		}
 		return s.theme == Lifecycle && at.lifecycle < maxLifecycle && plain && (creates == at.deleted || step.F == operation.RecreateTopic)
 	case s.theme == Storage || at.deleted:
 		return false

@@ -18,11 +18,11 @@ var settings = []target.Setting{
 	},
 	{
 		Name: "retention-bytes", Help: "bytes that the log keeps",
-		Values: []string{"0", "300", "2000", "50000"}, Min: 1, Max: 1 << 30, Server: true, Rare: true,
+		Values: []string{"0", "300", "2000", "50000"}, Min: 1, Max: 1 << 30, Server: true, Rare: true, Limit: true,
 	},
 	{
 		Name: "retention-ms", Help: "age at which a segment expires",
-		Values: []string{"0", "150", "500"}, Min: 1, Max: 1 << 30, Server: true, Rare: true,
+		Values: []string{"0", "150", "500"}, Min: 1, Max: 1 << 30, Server: true, Rare: true, Limit: true,
 	},
 	{
 		Name: "cleanup", Help: "the cleanup policy; compact alone must refuse DeleteRecords",

@@ -24,6 +24,8 @@ type Setting struct {
 	// Fills is set if the setting has an effect only when the log holds many kilobytes. A varied
 	// probe then pads its messages.
 	Fills bool
+	// Limit is set if the setting limits what the topic keeps. Such settings often share their bugs.
+	Limit bool
 	// Server is set if the setting changes the nodes' configuration and not only the topic.
 	Server bool
 }
