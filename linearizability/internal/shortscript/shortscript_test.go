@@ -67,7 +67,7 @@ func TestCounts(t *testing.T) {
 	}
 	require.Equal(t, `nats storage 5 24 174 1137
 nats consumers 2 16 117 961
-nats lifecycle 3 34 310 2345
+nats lifecycle 3 34 308 2299
 nats faults 2 12 68 278
 kafka storage 3 15 77 374
 kafka consumers 1 12 109 929

@@ -15,6 +15,9 @@ import (
 // MaxSteps is the length of the longest scripts. It counts only their requests.
 const MaxSteps = 12
 
+// maxLead is the number of steps by which a theme may be ahead of another. Beyond that it passes its turn on.
+const maxLead = 2
+
 // consumerWeight is how many topics without consumers load a broker as much as one with consumers.
 const consumerWeight = 3
 
@@ -114,11 +117,9 @@ func (p *Plan) Next() (batch []*Case) {
 	for range turns {
 		theme := turns[p.turn%len(turns)]
 		p.turn++
-		var shortest *lane
-		for _, l := range p.lanes {
-			if l.theme == theme && l.fill() && (shortest == nil || l.length < shortest.length) {
-				shortest = l
-			}
+		shortest := p.shortest(func(l *lane) bool { return l.theme == theme })
+		if behind := p.shortest(func(*lane) bool { return true }); shortest != nil && shortest.length > behind.length+maxLead {
+			shortest = behind
 		}
 		for weight := 0; shortest != nil && weight < p.Topics && shortest.fill(); {
 			c, topic := shortest.take()
@@ -133,6 +134,16 @@ func (p *Plan) Next() (batch []*Case) {
 		}
 	}
 	return batch
+}
+
+// shortest returns the first of the eligible lanes whose next script is the shortest, or nil.
+func (p *Plan) shortest(eligible func(*lane) bool) (shortest *lane) {
+	for _, l := range p.lanes {
+		if eligible(l) && l.fill() && (shortest == nil || l.length < shortest.length) {
+			shortest = l
+		}
+	}
+	return shortest
 }
 
 // Decided records that a script has passed or failed. Only such scripts count towards Scopes.
