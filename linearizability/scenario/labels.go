@@ -22,6 +22,7 @@ var labelGroups = []struct{ suffixes, stems []string }{
 			"journal.open.prove", "journal.open.prove-sync", "journal.open.sync", "journal.reclaim",
 			"journal.roll.create", "journal.roll.dirsync", "journal.roll.room", "journal.roll.sync",
 			"journal.roll.sync-old", "journal.roll.trim", "journal.roll.write", "journal.sync",
+			"overflow.discard", "overflow.open.dirsync", "overflow.reclaim",
 			"purge.bookmark.dirsync", "purge.bookmark.unlink", "purge.reclaim.file",
 			"purge.reclaim.folder", "purge.segment.dirsync", "purge.segment.unlink",
 			"purge.switch.clear", "purge.switch.clear-sync", "purge.switch.dirsync",
@@ -41,7 +42,8 @@ var labelGroups = []struct{ suffixes, stems []string }{
 		stems: []string{
 			"checkpoint.record", "engine.open.forget", "engine.store", "engine.store.checkpoint",
 			"journal.begin", "journal.clear",
-			"journal.compact", "purge.begin", "purge.complete", "purge.frontier", "purge.gen",
+			"journal.compact", "overflow.commit",
+			"purge.begin", "purge.complete", "purge.frontier", "purge.gen",
 			"purge.reset", "purge.switch.checkpoint", "replica.base", "replica.boot",
 			"replica.doubt", "replica.member", "replica.seal", "replica.stop",
 			"transfer.checkpoint", "transfer.gen", "transfer.marker", "transfer.offer",
