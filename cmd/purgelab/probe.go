@@ -28,6 +28,8 @@ type probeCommand struct {
 	probe.Options
 	tls   tlsFlags
 	junit junitFlag
+	// scripts holds the values of --replay.
+	scripts []string
 	// Flags for a sweep over several seeds.
 	seeds     string
 	jobs      int
@@ -79,6 +81,7 @@ no purge taking effect.`,
 		Example: `  purgelab probe nats --exhaustive --time-limit 2m
   purgelab probe nats --vary --seeds 1..20 --out out/nats --junit out/nats.xml
   purgelab probe nats --replay out/nats/seed-7/script.txt
+  purgelab probe nats --replay track-record --junit out/record.xml
   purgelab probe nats --nodes 3 --clients 8 --duration 15s --faults kill --out out/nats
   purgelab probe kafka --faults kill,power
   purgelab probe kafka --addr localhost:9092 --fault-command 'systemctl restart kafka'
@@ -97,12 +100,12 @@ no purge taking effect.`,
 	fs.Uint64Var(&f.Seed, "seed", f.Seed, "selects the requests and faults; timing still differs between probes")
 	fs.BoolVar(&f.exhaustive, "exhaustive", false, "run every short script, the shortest first, in place of a random workload")
 	fs.IntVar(&f.steps, "steps", 0, "with --exhaustive: most requests of a script (default: as many as --time-limit allows, or 2m)")
-	fs.StringArrayVar(&f.known, "known", nil, "`directory` of scripts whose failures are listed apart and do not fail the run; may be repeated")
+	fs.StringArrayVar(&f.known, "known", nil, "`scripts`, named as for --replay, whose failures are listed apart and do not fail the run; may be repeated")
 	fs.BoolVar(&f.Vary, "vary", false, "let the seed also draw the requests, the settings, the faults and the size of the probe, unless a flag fixes them")
 	fs.StringVar(&f.seeds, "seeds", "", "A..B: run a probe for each of these seeds, and group their violations")
 	fs.DurationVar(&f.timeLimit, "time-limit", 0, "begin no probe after this time; without --seeds, the seeds count up from 1")
 	fs.IntVar(&f.jobs, "jobs", 0, "probes at a time with --seeds (default: eight per core), or batches with --exhaustive (one per core); one for kafka, pulsar, rabbitmq and --addr")
-	fs.StringVar(&f.Replay, "replay", "", "run the steps of this script `file` in place of a workload")
+	fs.StringArrayVar(&f.scripts, "replay", nil, "run this `script` in place of a workload: a file, a directory, a name in the track record, or "+probe.TrackRecord+" for all of it; may be repeated")
 	fs.DurationVar(&f.ShrinkTimeout, "shrink-timeout", 0, "how long to shrink a failing workload to a script; 0s: not at all (default: 3m; 0s with --replay, and with --addr but no --seeds)")
 	fs.StringToStringVar(&f.Settings, "set", nil, "NAME=VALUE: a setting of the broker or its topic; may be repeated")
 	fs.StringSliceVar(&f.Faults, "faults", nil, "faults to inject in turn: "+strings.Join(probe.Faults(), ", "))
@@ -139,7 +142,7 @@ no purge taking effect.`,
 }
 
 func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
-	f.Target, f.Command = args[0], args[1:]
+	f.takeArguments(args, cmd.ArgsLenAtDash())
 	cmd.Flags().Visit(func(flag *pflag.Flag) { f.Fixed = append(f.Fixed, flag.Name) })
 	if f.Out == "" {
 		f.Out = filepath.Join("out", f.Target+time.Now().Format("-20060102-150405"))
@@ -159,10 +162,15 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 			return usageError("--%s needs --seeds or --time-limit, or --exhaustive", name)
 		}
 	}
+	if len(f.scripts) == 1 && probe.NamesOneScript(f.scripts[0]) {
+		f.Replay = f.scripts[0]
+	} else if len(f.scripts) > 0 && many {
+		return usageError("several scripts of --replay cannot be combined with --seeds, --time-limit or --exhaustive")
+	}
 	if !f.exhaustive && cmd.Flags().Changed("steps") {
 		return usageError("--steps needs --exhaustive")
 	}
-	if running := len(f.Addrs) > 0 || f.Target == "exec" && f.NodeCommand == ""; !cmd.Flags().Changed("shrink-timeout") && f.Replay == "" && (many || !running) {
+	if running := len(f.Addrs) > 0 || f.Target == "exec" && f.NodeCommand == ""; !cmd.Flags().Changed("shrink-timeout") && len(f.scripts) == 0 && (many || !running) {
 		f.ShrinkTimeout = defaultShrinkTimeout
 	}
 
@@ -173,6 +181,8 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 		return f.explore(ctx, cmd)
 	} else if many {
 		return f.sweep(ctx, cmd)
+	} else if len(f.scripts) > 0 && f.Replay == "" {
+		return f.replayAll(ctx, cmd)
 	}
 	begin := time.Now()
 	progress := &probeProgress{out: cmd.ErrOrStderr(), duration: f.Duration}
@@ -297,7 +307,9 @@ func printProbe(out io.Writer, r *probe.Result) error {
 	if r.Check != "" {
 		row("recheck", "%s", r.Check)
 	}
-	row("report", "%s", filepath.Join(r.Out, probe.ReportFile))
+	if r.Out != "" {
+		row("report", "%s", filepath.Join(r.Out, probe.ReportFile))
+	}
 	if r.Verdict == verdict.Undecided {
 		row("verdict", "%s: %s", r.Verdict, r.Reason)
 	} else {

@@ -1,9 +1,7 @@
 package probe
 
 import (
-	"bytes"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -11,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/internal/textfile"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/broker"
@@ -31,46 +28,25 @@ var classComment = regexp.MustCompile(`\A# ([a-z -]+?) on `)
 // undecidedComment is the first line of an undecided script, which describes no failure.
 const undecidedComment = "# undecided\n"
 
-// loadKnown reads the scripts in the given files and directories.
-func loadKnown(paths []string) (known []knownScript, err error) {
-	for _, path := range paths {
-		files, err := scriptFiles(path)
+// loadKnown reads the scripts that findScripts finds for each name.
+func loadKnown(names []string) (known []knownScript, err error) {
+	for _, name := range names {
+		sources, _, err := findScripts(name)
 		if err != nil {
 			return nil, fmt.Errorf("--known: %w", err)
 		}
-		for _, file := range files {
-			text, err := textfile.ReadFile(file, maxScriptMiB)
-			if err != nil {
-				return nil, fmt.Errorf("--known: %w", err)
-			}
-			if bytes.HasPrefix(text, []byte(undecidedComment)) {
+		for _, s := range sources {
+			if strings.HasPrefix(s.text, undecidedComment) {
 				continue
 			}
-			k := knownScript{file: file}
-			if k.Script, err = script.Parse(file, string(text)); err != nil {
-				return nil, fmt.Errorf("--known: %w", err)
-			}
-			if match := classComment.FindSubmatch(text); match != nil && (&broker.Violation{Class: broker.Class(match[1])}).Promise() != "" {
-				k.class = string(match[1])
+			k := knownScript{Script: s.Script, file: s.file}
+			if match := classComment.FindStringSubmatch(s.text); match != nil && (&broker.Violation{Class: broker.Class(match[1])}).Promise() != "" {
+				k.class = match[1]
 			}
 			known = append(known, k)
 		}
 	}
 	return known, nil
-}
-
-// scriptFiles returns path itself if it is a file, and otherwise the files below it whose names end in .txt.
-func scriptFiles(path string) (files []string, err error) {
-	if info, err := os.Stat(path); err != nil || !info.IsDir() {
-		return []string{path}, err
-	}
-	err = fs.WalkDir(os.DirFS(path), ".", func(name string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() && strings.HasSuffix(name, ".txt") {
-			files = append(files, filepath.Join(path, name))
-		}
-		return err
-	})
-	return files, err
 }
 
 // knownAs returns the files of the known scripts that describe a failure. Such a script has

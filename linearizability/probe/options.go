@@ -123,8 +123,8 @@ type Options struct {
 	// supports Faults. docs/adapters.md lists its placeholders.
 	NodeCommand string
 
-	// Replay is the path of a script whose steps replace the workload and Faults. Settings overrides
-	// the script's settings, and Nodes its node count if Fixed contains "nodes".
+	// Replay is the path of a script, or its name in the track record. Its steps replace the workload and
+	// Faults. Settings overrides the script's settings, and Nodes its node count if Fixed contains "nodes".
 	Replay string
 	// ShrinkTimeout bounds the replays that shrink the workload to a script after a violation.
 	// 0 means that there are none.
@@ -138,6 +138,7 @@ type Options struct {
 	Progress func(elapsed time.Duration, counts Counts)
 
 	target   target.Target
+	source   *scriptSource  // what Replay names, once it is read
 	script   *script.Script // nil unless the probe is a replay
 	repeated bool           // the script has been replayed before
 }

@@ -7,27 +7,27 @@ import (
 	"maps"
 	"slices"
 
-	"purgelab/linearizability/internal/textfile"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/target"
 )
 
-const maxScriptMiB = 4
-
-// loadScript reads the script file that Options.Replay names, and takes from it the options that
+// loadScript reads the script that Options.Replay names, and takes from it the options that
 // the user has not set.
 func (o *Options) loadScript() error {
-	text, err := textfile.ReadFile(o.Replay, maxScriptMiB)
-	if err != nil {
-		return fmt.Errorf("--replay: %w", err)
+	if o.source == nil {
+		sources, several, err := findScripts(o.Replay)
+		if err != nil {
+			return fmt.Errorf("--replay: %w", err)
+		} else if several {
+			return fmt.Errorf("--replay %s: this probe takes one script, not a directory of them", o.Replay)
+		}
+		o.source = &sources[0]
 	}
-	s, err := script.Parse(o.Replay, string(text))
-	switch {
+	s := o.source.Script
+	switch err := o.source.checkTarget(o.Target); {
 	case err != nil:
 		return err
-	case s.Target != "" && s.Target != o.Target:
-		return fmt.Errorf("%s is a script for the target %q; remove its line \"target\" to replay it on %s", o.Replay, s.Target, o.Target)
 	case o.Vary || len(o.Faults) > 0:
 		return errors.New("--replay takes neither --vary nor --faults, because the script has the requests and the faults")
 	case !o.local() && slices.ContainsFunc(s.Faults(), func(f string) bool { return f != nemesis.Command }):
@@ -44,6 +44,13 @@ func (o *Options) loadScript() error {
 	}
 	s.Target, s.Without = o.Target, slices.Concat(s.Without, o.Without)
 	o.useScript(s)
+	return nil
+}
+
+func (s *scriptSource) checkTarget(name string) error {
+	if s.Target != "" && s.Target != name {
+		return fmt.Errorf("%s is a script for the target %q; remove its line \"target\" to replay it on %s", s.file, s.Target, name)
+	}
 	return nil
 }
 

@@ -38,7 +38,7 @@ type Sweep struct {
 	Jobs int
 	// TimeLimit, if not 0, is the time after which no further probe begins.
 	TimeLimit time.Duration
-	// Known names script files, and directories that hold them. A failure that one of these scripts
+	// Known names scripts as Replays.Scripts does. A failure that one of these scripts
 	// describes is listed apart, and does not fail the sweep.
 	Known []string
 	// Finished, if not nil, receives each probe's result. Its calls do not overlap.
