@@ -215,8 +215,10 @@ func (m *queueModel) releasedBlindly(named *message) bool {
 //
 // The first must be a poll whose reply is missing from the history, and the second must be valid without
 // it. The second must not be a purge, because a message survives a purge only if it is delivered first.
+// Nor may it be a nack, whose message goes ahead of those that the poll could have taken.
 func (m *queueModel) canWait(s search.State, optional, required int32) bool {
-	return m.parts[optional].phase == blind && !m.blindPurges && m.Ops[m.Steps[required].Op].F != operation.Purge &&
+	f := m.Ops[m.Steps[required].Op].F
+	return m.parts[optional].phase == blind && !m.blindPurges && f != operation.Purge && f != operation.Return &&
 		len(m.apply(s, m.execution(required), nil)) > 0
 }
 

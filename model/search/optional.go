@@ -62,7 +62,7 @@ func (s *supply) chains(at *site, x int32) []move {
 	if s.Steps[x].Is(Observes) && slices.Contains(direct, at.state) {
 		return nil
 	}
-	candidates := s.candidates(at, &s.Steps[x], len(direct) > 0)
+	candidates := s.candidates(at, &s.Steps[x], direct)
 	if len(candidates) == 0 {
 		return nil
 	}
@@ -100,8 +100,10 @@ func (s *supply) chains(at *site, x int32) []move {
 // If x belongs to one consumer, the operations of other consumers can be tried later, so they are left
 // out. There are two exceptions. If x has the flag Barrier, nothing can be postponed past it. And a
 // consumer is kept if its operation depends on shared state (the flag Timed) that may change here.
-func (s *supply) candidates(at *site, x *Step, fits bool) []int32 {
-	clock := at.state.Clock()
+// A step with a key can change it too, by narrowing what is known of it. The argument direct holds the
+// results of x without a chain.
+func (s *supply) candidates(at *site, x *Step, direct []State) []int32 {
+	clock, fits := at.state.Clock(), len(direct) > 0
 	var out []int32
 	var timed []Key
 	sharedChanges := x.Key == Shared
@@ -122,6 +124,9 @@ func (s *supply) candidates(at *site, x *Step, fits bool) []int32 {
 		if u.Is(Timed) && !slices.Contains(timed, u.Key) {
 			timed = append(timed, u.Key)
 		}
+	}
+	if !sharedChanges && len(timed) > 0 {
+		sharedChanges = !fits || slices.ContainsFunc(direct, func(next State) bool { return next.Hash(Shared) != at.state.Hash(Shared) })
 	}
 	return slices.DeleteFunc(out, func(class int32) bool {
 		key := s.sample(class).Key

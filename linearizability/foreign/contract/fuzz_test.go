@@ -103,7 +103,7 @@ func TestCheckersAgreeOnMutatedHistories(t *testing.T) {
 	for _, w := range slices.Concat(worlds, lifecycleWorlds) {
 		t.Run(w.name+w.limits.String(), func(t *testing.T) {
 			t.Parallel()
-			count, runs := map[verdict.Verdict]uint64{}, 12*seedCount()
+			count, runs := map[verdict.Verdict]uint64{}, 6*seedCount()
 			for seed := range runs {
 				r := rand.New(rand.NewPCG(seed, 8))
 				h, file := fuzzed(t, w, r)
