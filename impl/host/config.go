@@ -6,6 +6,8 @@
 //	node.go        one replica: boot, step, and following the metadata plane
 //	supervisor.go  when to replace or seal a replica, pass intents to it, or rejoin
 //	config.go      the identity, directory and default timeouts of a replica
+//	server.go      the configuration with which the server runs a replica
+//	idle.go        what an idle replica must have finished
 //	machine.go     a simulated machine: format, crash, power loss
 //	status.go      what a driver reads from running replicas and their messages
 //	plane.go       a fault-free metadata plane with in-order message delivery

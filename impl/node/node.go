@@ -29,8 +29,6 @@ import (
 	"errors"
 	"fmt"
 	mathrand "math/rand/v2"
-	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -40,11 +38,7 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/durable"
-	"purgelab/impl/vfs/gatherfs"
 )
-
-// gatherBytes is how much of each segment or bookmark file is buffered before it is written.
-const gatherBytes = 64 << 10
 
 // DefaultTick is the time between two ticks of the replica.
 const DefaultTick = 10 * time.Millisecond
@@ -180,13 +174,18 @@ func recoverInTurn(c replica.Config) (*replica.Replica, error) {
 // locked disk, and the replica's configuration with the defaults filled in.
 func (o *Options) prepare() (*Disk, replica.Config, error) {
 	c := o.Replica
-	fill(&c)
+	if c.BootID == 0 {
+		c.BootID = BootID()
+	}
+	if c.Logger == nil {
+		c.Logger = hclog.NewNullLogger()
+	}
 	disk, err := OpenDisk(o.Root, c.BootID, o.Disk)
 	if err != nil {
 		return nil, c, err
 	}
-	c.FS, c.Dir = gatherfs.New(disk, gatherBytes, stored), cmp.Or(o.Dir, defaultDir)
-	c.Rand, c.SyncBeside, c.JournalRoom = NewRand(), true, true
+	c.FS, c.Dir, c.Rand = disk, cmp.Or(o.Dir, defaultDir), NewRand()
+	c = host.OnRealFiles(c)
 	if err = replica.CheckVersions(disk, c.Dir); err == nil || errors.Is(err, vfs.ErrNotExist) {
 		err = durable.Mkdir(disk, "node", c.Dir)
 	}
@@ -194,33 +193,6 @@ func (o *Options) prepare() (*Disk, replica.Config, error) {
 		return nil, c, disk.Close(err)
 	}
 	return disk, c, nil
-}
-
-// fill replaces unset values with defaults that suit a broker. At the default tick an
-// election begins after about half a second.
-func fill(c *replica.Config) {
-	host.SetTimeouts(c)
-	if c.BootID == 0 {
-		c.BootID = BootID()
-	}
-	if c.Logger == nil {
-		c.Logger = hclog.NewNullLogger()
-	}
-	c.CheckpointOps = cmp.Or(c.CheckpointOps, 10_000)
-	c.CheckpointBytes = cmp.Or(c.CheckpointBytes, c.Compact.Bytes/8)
-	c.Sessions = cmp.Or(c.Sessions, 1024)
-	c.Transfer.Budget = cmp.Or(c.Transfer.Budget, tickBudget)
-}
-
-// tickBudget is the most bytes of snapshots that a leader sends per tick (400 MB/s at the default
-// tick), so that a lagging replica cannot monopolize the leader's disk and network.
-const tickBudget = 4 << 20
-
-// stored reports whether path names a file of applied state: a segment file or a bookmark log. The
-// journal can rebuild such files after a crash, so appends to them may be buffered in memory.
-func stored(path string) bool {
-	name := filepath.Base(path)
-	return strings.HasPrefix(name, "seg-") || strings.HasPrefix(name, "bookmarks-")
 }
 
 // View returns a summary of the replica's state, taken between two of its steps.

@@ -1,12 +1,9 @@
 package sim
 
 import (
-	"path"
-	"strings"
-
+	"purgelab/impl/host"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
-	"purgelab/impl/vfs/gatherfs"
 )
 
 // syncBeside simulates an fsync that runs in the background while the replica keeps working
@@ -29,8 +26,5 @@ func (c *Cluster) buffered(fs vfs.FS) vfs.FS {
 	if c.o.WriteBuffer == 0 {
 		return fs
 	}
-	return gatherfs.New(fs, c.o.WriteBuffer, func(file string) bool {
-		name := path.Base(file)
-		return strings.HasPrefix(name, "seg-") || strings.HasPrefix(name, "bookmarks-")
-	})
+	return host.Buffered(fs, c.o.WriteBuffer)
 }

@@ -1,6 +1,10 @@
 package sim
 
-import "fmt"
+import (
+	"fmt"
+
+	"purgelab/impl/host"
+)
 
 // AtRest reports whether the cluster has converged. All machines must be up, except those that were
 // crashed permanently. All replicas must serve the same committed state, with every committed purge
@@ -53,8 +57,10 @@ func (c *Cluster) AtRest() (bool, string) {
 			case f.Settled < intended:
 				return false, fmt.Sprintf("replica %d of partition %d has completed purge intents only up to generation %d of %d", id, p, f.Settled, intended)
 			}
-			if why := c.storeAtRest(id, c.shards[p].partition, &v); why != "" {
-				return false, fmt.Sprintf("the store of replica %d of partition %d has not caught up: %s", id, p, why)
+			if s := c.machines[id].store; s != nil {
+				if why := host.StoreAtRest(&s.Store, c.shards[p].partition, &v); why != "" {
+					return false, fmt.Sprintf("the store of replica %d of partition %d has not caught up: %s", id, p, why)
+				}
 			}
 		}
 	}

@@ -119,35 +119,6 @@ func (c *Cluster) sweepStore(m *machine) error {
 	})
 }
 
-// storeAtRest describes what is wrong with the message store of an idle replica, if anything. The
-// store must hold the replica's start and end offsets, and no batch that a deletion or a purge has
-// made unnecessary.
-func (c *Cluster) storeAtRest(id int, p op.Partition, v *replica.View) string {
-	s, f := c.machines[id].store, &v.Facts
-	if s == nil {
-		return ""
-	}
-	ctx := context.Background()
-	logs, _ := s.Logs(ctx, store.Name{Identity: host.Identity(id, p, v.Incarnation)}.Prefix()) // no fault is injected here
-	current := 0
-	for _, log := range logs {
-		state, _ := s.Load(ctx, log)
-		name, _ := store.ParseName(log)
-		switch batches := s.Batches(log); {
-		case name.Generation == f.Generation && state.Start == f.Start && state.End == f.End:
-			if current++; len(batches) > 0 && batches[0].End <= f.Start {
-				return fmt.Sprintf("log %s has a batch that ends at offset %d, below the start %d", log, batches[0].End, f.Start)
-			}
-		case len(batches) > 0: // a delayed request may create a dropped log again, but empty
-			return fmt.Sprintf("log %s has offsets %d..%d, but the replica has generation %d, offsets %d..%d", log, state.Start, state.End, f.Generation, f.Start, f.End)
-		}
-	}
-	if current == 0 {
-		return fmt.Sprintf("no log has generation %d, offsets %d..%d", f.Generation, f.Start, f.End)
-	}
-	return ""
-}
-
 // refused reports whether a client resends its request after a reply with this code. A store's
 // outage ends eventually, so StorageError is retried too.
 func refused(code op.Code) bool { return code.Retriable() || code == op.StorageError }

@@ -16,7 +16,7 @@ import (
 // call Unfinished only on a cluster that has converged and receives no requests.
 func (c *Cluster) Unfinished() string {
 	for id := 1; id <= c.o.Replicas; id++ {
-		dirs := slices.DeleteFunc(c.machines[id].list(metaDir, ""), func(name string) bool { return !strings.HasSuffix(name, "/") })
+		dirs := slices.DeleteFunc(c.machines[id].List(metaDir, ""), func(name string) bool { return !strings.HasSuffix(name, "/") })
 		if len(dirs) > 1 {
 			return fmt.Sprintf("replica %d of the metadata plane has not removed the files of an earlier member", id)
 		}
@@ -29,7 +29,7 @@ func (c *Cluster) Unfinished() string {
 		}
 		for id := 1; id <= c.o.Replicas; id++ {
 			if m := &c.machines[id]; m.members[h].Replica != nil && !c.Lost(h) {
-				if why := c.unfinishedBy(m, h); why != "" {
+				if why := m.Unfinished(c.runningShard(m, h).dir(), new(m.members[h].Replica.View()), c.o.PromptRemoval); why != "" {
 					return fmt.Sprintf("replica %d of partition %d %s", id, h, why)
 				}
 			}
@@ -38,56 +38,9 @@ func (c *Cluster) Unfinished() string {
 	return ""
 }
 
-func (c *Cluster) unfinishedBy(m *machine, h int) string {
-	s := &m.members[h]
-	switch v := s.Replica.View(); {
-	case !v.Idle:
-		return "does not become idle"
-	case v.Offers != 0:
-		return fmt.Sprintf("still offers the snapshot of op %d", v.Offers)
-	case v.Staging != "":
-		return "keeps a snapshot that it no longer needs"
-	case c.o.PromptRemoval && v.Removal.Bytes > 0:
-		return fmt.Sprintf("has not freed %d bytes of deleted messages", v.Removal.Bytes)
-	default:
-		if name := c.leftover(m, c.runningShard(m, h).dir(), &v); name != "" {
-			return "has not removed " + name
-		}
-		return ""
-	}
-}
-
-// leftover returns a file or directory that a replica no longer needs, or "".
-func (c *Cluster) leftover(m *machine, dir string, v *replica.View) string {
-	for _, name := range slices.Concat(m.list(dir, "h"), m.list(dir, "m"), m.list(dir, "journal")) {
-		if isDir := strings.HasSuffix(name, "/"); isDir && name != v.Home+"/" && (name != "journal/" || v.Home != ".") {
-			return path.Join(dir, name)
-		}
-	}
-	dataDir, current := path.Join(dir, v.Home), fmt.Sprintf("gen-%d/", v.Facts.Generation)
-	for _, name := range m.list(dataDir, "gen-") {
-		if name != current {
-			return path.Join(dataDir, name)
-		}
-	}
-	if files := m.list(path.Join(dataDir, "journal"), "0"); len(files) > 0 && files[0] < fmt.Sprintf("%08d.log", v.JournalFile) {
-		return path.Join(dataDir, "journal", files[0])
-	}
-	generation := path.Join(dataDir, current)
-	if logs := m.list(generation, "bookmarks-"); len(logs) > 1 {
-		return path.Join(generation, logs[0])
-	}
-	// A segment ends where the next one begins.
-	segments, start := m.list(generation, "seg-"), fmt.Sprintf("seg-%020d.log", v.Facts.Start)
-	if c.o.PromptRemoval && (len(segments) > 1 && segments[1] <= start || len(segments) == 1 && v.Facts.Start == v.Facts.End) {
-		return path.Join(generation, segments[0])
-	}
-	return ""
-}
-
 // checkStaging returns an error if cleanup has removed a snapshot that the replica is receiving.
 func (c *Cluster) checkStaging(m *machine, h int, v *replica.View) error {
-	if v.Staging != "" && !slices.Contains(m.list(path.Join(c.runningShard(m, h).dir(), v.Staging), "offer"), "offer") {
+	if v.Staging != "" && !slices.Contains(m.List(path.Join(c.runningShard(m, h).dir(), v.Staging), "offer"), "offer") {
 		return errors.New("the snapshot that it is receiving was removed from " + v.Staging)
 	}
 	return nil
@@ -118,10 +71,4 @@ func (c *Cluster) checkReadable(m *machine, h int, v *replica.View) error {
 		return nil
 	}
 	return fmt.Errorf("it cannot read its messages during a purge: %w", err)
-}
-
-// list returns the entries of a directory that have a prefix, bypassing injected faults.
-func (m *machine) list(dir, prefix string) []string {
-	names, _ := m.Disk.FS().List(dir) // a missing directory counts as empty
-	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) })
 }

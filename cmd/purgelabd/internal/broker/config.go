@@ -54,7 +54,7 @@ type Config struct {
 	AcceptStore string
 
 	// Compact says when a partition's journal is compacted. A replica that needs
-	// compacted entries receives a snapshot. The zero value selects DefaultCompaction.
+	// compacted entries receives a snapshot. The zero value selects host.ServerCompaction.
 	Compact replica.Compaction
 	// CheckpointOps is the number of ops between checkpoints. The journal is compacted
 	// only up to a checkpoint. 0 means 10,000, or Compact.Ops if that is lower.
@@ -82,19 +82,12 @@ type Config struct {
 	WrapDisk func(vfs.FS) vfs.FS
 }
 
-// DefaultCompaction says when a partition's journal is compacted if Config.Compact is zero.
-var DefaultCompaction = replica.Compaction{Ops: 200_000, Bytes: 256 << 20, Keep: 20_000}
-
 // defaultSegmentBytes is larger than the simulator's, so that a large partition has fewer files.
 const defaultSegmentBytes = 8 << 20
 
 // complete fills in the defaults of the node's configuration, and validates it.
 func (c *Config) complete() error {
 	c.ID, c.Tick, c.SegmentBytes = cmp.Or(c.ID, 1), cmp.Or(c.Tick, node.DefaultTick), cmp.Or(c.SegmentBytes, defaultSegmentBytes)
-	c.Compact = cmp.Or(c.Compact, DefaultCompaction)
-	if c.CheckpointOps == 0 {
-		c.CheckpointOps = min(10_000, cmp.Or(c.Compact.Ops, 10_000))
-	}
 	if c.BootID == 0 {
 		c.BootID = node.BootID()
 	}

@@ -174,13 +174,12 @@ func (p *partition) open(t *target) error {
 	b, c := p.b, &p.b.cfg
 	o := node.Options{
 		Root: p.root(), Dir: host.Dir(p.id, t.Incarnation), Tick: c.Tick, Send: b.replicaSender(), Disk: b.wrapDisk,
-		Replica: replica.Config{
+		Replica: host.InServer(replica.Config{
 			ID: c.ID, Members: host.Members(c.nodes()), Cluster: b.identity.get().Cluster, Partition: p.id, Incarnation: t.Incarnation,
-			Design: p.topic.design, Policy: p.topic.policy, Base: host.Base(&t.Partition), Plane: true,
-			Engine: b.engine(), PromptRemoval: true, StorageErrors: true, Space: p.space,
-			BootID: c.BootID, Damaged: p.damaged, Defects: c.Defects, Sink: p, Logger: p.log,
+			Design: p.topic.design, Policy: p.topic.policy, Base: host.Base(&t.Partition),
+			Engine: b.engine(), BootID: c.BootID, Damaged: p.damaged, Defects: c.Defects, Sink: p, Logger: p.log,
 			Compact: c.Compact, CheckpointOps: c.CheckpointOps, SegmentBytes: c.SegmentBytes, JournalBytes: c.JournalBytes,
-		},
+		}, p.space),
 	}
 	if b.identity.get().Formatted[p.id] < t.Incarnation {
 		if err := node.Format(o); err != nil {

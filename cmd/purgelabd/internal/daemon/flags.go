@@ -16,6 +16,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/listen"
 	"purgelab/impl/defect"
+	"purgelab/impl/host"
 	"purgelab/impl/replica"
 )
 
@@ -90,7 +91,7 @@ func NewFlags(fs *pflag.FlagSet) *Flags {
 	fs.StringVar(&f.messages, "messages", replica.Persisted.String(), "default durability of messages: persisted or replicated")
 	fs.StringVar(&f.bookmarks, "bookmarks", replica.Persisted.String(), "default durability of bookmarks: persisted or replicated")
 
-	c := broker.DefaultCompaction
+	c := host.ServerCompaction
 	fs.IntVar(&f.compactOps, "compact-ops", c.Ops, "compact a journal that holds more ops than this")
 	fs.IntVar(&f.compactMiB, "compact-mib", int(c.Bytes>>20), "compact a journal that is larger than this")
 	fs.IntVar(&f.compactKeep, "compact-keep", -1, "ops that compaction keeps for slow replicas, within half of --compact-mib; -1: a tenth of --compact-ops")
