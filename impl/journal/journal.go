@@ -282,7 +282,7 @@ func (j *Journal) sync(label vfs.Label) error {
 func (j *Journal) noteSync(err error) error {
 	if err != nil {
 		j.failed = fmt.Errorf("%w: %w", ErrFailed, err)
-		return fmt.Errorf("journal: sync: %w", err)
+		return j.failed
 	}
 	j.syncedSeq = j.seq
 	j.syncedOp = j.Last()
@@ -295,11 +295,10 @@ func (j *Journal) Roll() error {
 	if j.failed != nil {
 		return j.failed
 	}
-	err := j.roll()
-	if err != nil {
+	if err := j.roll(); err != nil && j.failed == nil {
 		j.failed = fmt.Errorf("%w: %w", ErrFailed, err)
 	}
-	return err
+	return j.failed
 }
 
 // roll fsyncs the file being written and creates the next one. It makes the new file's header and

@@ -124,7 +124,7 @@ func Retryable(err error) bool {
 	if errors.Is(err, engine.ErrUnavailable) {
 		return true
 	}
-	return vfs.Failed(err) && !errors.Is(err, vfs.ErrUnsure) && !errors.Is(err, corrupt.ErrCorrupt)
+	return vfs.Failed(err) && !errors.Is(err, vfs.ErrUnsure) && !errors.Is(err, journal.ErrFailed) && !errors.Is(err, corrupt.ErrCorrupt)
 }
 
 // IOError separates a failure to read data from a finding that the data is bad. It returns err if
