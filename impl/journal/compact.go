@@ -144,22 +144,12 @@ func (j *Journal) Compact(n op.Number) (dropped bool, err error) {
 	if j.failed != nil {
 		return false, j.failed
 	}
-	k := 0 // index in j.files of the first file to keep
-	for i := len(j.files) - 1; i > 0 && k == 0; i-- {
-		s := &j.files[i].start
-		if s.op = j.lastBefore(s.number); s.op > n {
-			continue
-		}
-		// If s.last > s.op, a later entry overwrote the ops between them. That entry could be torn
-		// by a crash until it is fsynced, so the earlier files must stay until then.
-		if s.last == s.op || j.syncedSeq == j.seq {
-			k = i
-		}
-	}
+	k := j.firstKept(n)
 	if k == 0 {
 		return false, nil
 	}
 	s := &j.files[k].start
+	s.op = j.lastBefore(s.number)
 	if s.term, err = j.Term(s.op); err != nil {
 		return false, err
 	}
@@ -180,6 +170,22 @@ func (j *Journal) Compact(n op.Number) (dropped bool, err error) {
 		j.old, j.oldNumber = nil, 0
 	}
 	return true, nil
+}
+
+// CanCompact reports whether Compact(n) would drop a file now.
+func (j *Journal) CanCompact(n op.Number) bool { return j.firstKept(n) > 0 }
+
+// firstKept returns the index in j.files of the first file that a compaction up to op n keeps.
+func (j *Journal) firstKept(n op.Number) int {
+	for i := len(j.files) - 1; i > 0; i-- {
+		// If s.last > before, a later entry overwrote the ops between them. That entry could be torn
+		// by a crash until it is fsynced, so the earlier files must stay until then.
+		s := &j.files[i].start
+		if before := j.lastBefore(s.number); before <= n && (s.last == before || j.syncedSeq == j.seq) {
+			return i
+		}
+	}
+	return 0
 }
 
 // Clear drops all ops, and leaves an empty log that continues after the last one. The caller must

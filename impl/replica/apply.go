@@ -198,7 +198,7 @@ func (r *Replica) materialize(n op.Number, eff engine.Effect, action observe.Act
 	r.applied = n
 	r.upkeep.opsSinceCheckpoint++
 	if eff.Kind == engine.Advance {
-		r.noteDeletion(false)
+		r.noteDeletion()
 	}
 	if r.cfg.Sink != nil {
 		r.emit(effectEvent(action, n, &eff, end))

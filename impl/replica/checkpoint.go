@@ -20,6 +20,7 @@ type upkeep struct {
 	opsSinceCheckpoint   int         // ops applied since the last checkpoint began
 	bytesSinceCheckpoint int64       // total size of those ops
 	durable              op.Number   // last op that a durable checkpoint covers
+	excess               op.Number   // Replica.excess at the last compaction
 
 	// Each flag says that there may be work of one kind.
 	reclaim bool // remove purged or deleted data
@@ -41,7 +42,7 @@ func (r *Replica) beginCheckpoint() error {
 		return err
 	}
 	u := &r.upkeep
-	r.removal.delay, u.bytesSinceCheckpoint = 0, 0
+	u.bytesSinceCheckpoint = 0
 	r.findObsolete()
 	u.checkpoint, u.checkpointOp, u.opsSinceCheckpoint = r.eng.Checkpoint(r.encodeExtra()), r.applied, 0
 	return nil

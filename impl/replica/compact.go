@@ -12,8 +12,17 @@ import (
 // The base log is compacted too, all at once, when a checkpoint covers its last op. A
 // machine therefore holds at most one base log, however many incarnations there were.
 
-func (r *Replica) scheduleCompaction() {
-	r.upkeep.compact, r.offers.heldAt = r.cfg.Compact.On(), 0
+// scheduleCompaction has the limits of Config.Compact checked, and the journal compacted as far as possible.
+func (r *Replica) scheduleCompaction() { r.upkeep.compact = r.cfg.Compact.On() }
+
+// resumeCompaction schedules a compaction if one would now achieve something. A snapshot on offer, a
+// follower that catches up, a running fsync or a kept log can each hold a compaction back. It runs at
+// every tick and looks only at the state, so none of them has to restart it.
+func (r *Replica) resumeCompaction() {
+	if u := &r.upkeep; !u.compact && r.cfg.Compact.On() {
+		n, due := r.compactionPoint()
+		u.compact = due && r.jr.CanCompact(n) || r.baseCovered() || r.rollDue()
+	}
 }
 
 // compactStep takes one step of log compaction. It compacts the journal, drops this replica's copy
@@ -33,6 +42,7 @@ func (r *Replica) compactStep() error {
 		r.out.Synced = true
 		return r.jr.Roll()
 	}
+	u.excess = r.excess()
 	if n, due := r.compactionPoint(); due {
 		first := r.jr.First()
 		dropped, err := r.jr.Compact(n)
@@ -47,30 +57,32 @@ func (r *Replica) compactStep() error {
 	if m := &r.removal; u.durable >= m.deletion {
 		m.released = m.deletion
 	}
-	r.offers.heldAt, _ = r.offers.lowest()
 	u.compact = false
 	return nil
+}
+
+// excess returns the raft index up to which the limits of Config.Compact ask to drop ops, or 0.
+func (r *Replica) excess() (n op.Number) {
+	c, durable := &r.cfg.Compact, r.lineage.indexOf(r.upkeep.durable)
+	if c.Ops > 0 && int(r.jr.Last()-r.jr.First())+1 > c.Ops || c.Bytes > 0 && r.jr.Bytes() > c.Bytes {
+		if n = durable - min(durable, op.Number(c.Keep)); c.Bytes > 0 {
+			n = max(n, r.jr.Below(c.Bytes/2))
+		}
+	}
+	return n
 }
 
 // compactionPoint returns the raft index up to which the journal may be compacted, and
 // whether there is anything to drop. Entries that a state transfer needs are kept.
 func (r *Replica) compactionPoint() (n op.Number, due bool) {
-	c, first, durable := &r.cfg.Compact, r.jr.First(), r.lineage.indexOf(r.upkeep.durable)
-	n = r.lineage.indexOf(r.removal.obsolete)
-	if c.Ops > 0 && int(r.jr.Last()-first)+1 > c.Ops || c.Bytes > 0 && r.jr.Bytes() > c.Bytes {
-		n = max(n, durable-min(durable, op.Number(c.Keep)))
-		if c.Bytes > 0 {
-			n = max(n, r.jr.Below(c.Bytes/2))
-		}
-	}
-	n = min(n, durable)
+	n = min(max(r.upkeep.excess, r.lineage.indexOf(r.removal.obsolete)), r.lineage.indexOf(r.upkeep.durable))
 	if low, ok := r.offers.lowest(); ok {
 		n = min(n, r.lineage.indexOf(low))
 	}
 	for _, x := range r.offers.catchingUp {
 		n = min(n, x.has)
 	}
-	return n, n >= first
+	return n, n >= r.jr.First()
 }
 
 func (r *Replica) unlinkStep() error {

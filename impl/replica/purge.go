@@ -73,7 +73,7 @@ func (r *Replica) purgeStep() error {
 		r.checkpointed(progress.Boundary)
 	}
 	r.removal.marks = nil // their offsets are of the purged generation
-	r.noteDeletion(r.design.LogsPurges)
+	r.noteDeletion()
 	r.advanceLineage()
 	r.checkServing()
 	r.purger.AnswerSettled(purgeHost{r}, progress.Boundary)

@@ -62,20 +62,12 @@ func (r *Replica) noteApplied(bytes int) {
 	m.marks, m.unmarked = append(m.marks, endMark{r.applied, r.eng.Facts().End}), 0
 }
 
-// noteDeletion is called after a deletion of records or a purge, and schedules the freeing of disk
-// space. checkpointed is true if the deletion or purge has already written a checkpoint.
-func (r *Replica) noteDeletion(checkpointed bool) {
-	m := &r.removal
-	m.deletion = r.applied
-	r.findObsolete()
-	if m.delay > 0 && !checkpointed {
-		return
-	}
-	if m.delay = 0; !checkpointed && (r.cfg.PromptRemoval || r.store.remote != nil) {
-		m.delay = removalTicks
-	}
-	if r.dropsObsolete() {
-		r.scheduleCompaction() // roll the journal, so that new messages go to another file
+// noteDeletion is called after a deletion of records or a purge. The next tick derives from it what is to
+// be removed.
+func (r *Replica) noteDeletion() {
+	r.removal.deletion = r.applied
+	if r.findObsolete(); r.keepsDeleted() {
+		r.scheduleCompaction() // roll the journal at once, so that new messages go to another file
 	}
 }
 
@@ -99,11 +91,43 @@ func (r *Replica) findObsolete() {
 // removing, and no batch is being written.
 func (r *Replica) rollDue() bool {
 	return r.dropsObsolete() && r.raft.stage == idle && r.lineage.indexOf(r.removal.obsolete) >= r.jr.Last() &&
-		r.jr.First() <= r.jr.Last() && r.jr.LastFileBytes() > int64(r.journalFileBytes()/64)
+		r.jr.First() <= r.jr.Last() && r.jr.LastFileBytes() > r.leastRemoval()
 }
+
+// keepsDeleted reports whether the partition is empty, while a journal still holds messages that are worth
+// removing. Ops without messages, such as that of a new leader, may have followed the deletion.
+func (r *Replica) keepsDeleted() bool {
+	if !r.dropsObsolete() {
+		return false
+	}
+	n, base := r.removal.deletion, r.lineage.base
+	held := r.lineage.opOf(r.jr.First()) <= n && r.jr.Bytes() > r.leastRemoval() || base != nil && base.First() <= min(n, base.Last())
+	return held && r.eng.Facts().Start == r.eng.Facts().End
+}
+
+// awaitsCheckpoint reports whether prompt removal, or that from a store, needs a checkpoint that has not begun.
+func (r *Replica) awaitsCheckpoint() bool {
+	m, u := &r.removal, &r.upkeep
+	covered := u.durable
+	if u.checkpoint != nil {
+		covered = u.checkpointOp
+	}
+	return (r.cfg.PromptRemoval || r.store.remote != nil) && covered < max(m.deletion, m.obsolete)
+}
+
+// leastRemoval is the size of a journal file up to which it is not worth removing.
+func (r *Replica) leastRemoval() int64 { return int64(r.journalFileBytes() / 64) }
 
 func (r *Replica) tickRemoval() {
 	m, u := &r.removal, &r.upkeep
+	if r.keepsDeleted() {
+		r.findObsolete()
+	}
+	if !r.awaitsCheckpoint() {
+		m.delay = 0
+	} else if m.delay == 0 {
+		m.delay = removalTicks
+	}
 	if m.delay == 1 {
 		u.opsSinceCheckpoint = max(u.opsSinceCheckpoint, r.cfg.CheckpointOps)
 	}

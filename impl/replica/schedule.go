@@ -192,6 +192,9 @@ const (
 
 // do does one piece of the disk work of kind j, if any is ready.
 func (r *Replica) do(j Job) error {
+	if j == Trim {
+		r.resumeCompaction()
+	}
 	u := &r.upkeep
 	switch {
 	case j == Agree && r.hasConsensusWork():

@@ -26,8 +26,7 @@ const idleTicks = 2 * fetchTicks * fetchTries
 type offers struct {
 	sender       *transfer.Sender // nil before the first request
 	catchingUp   []catchUp
-	heldAt       op.Number // lowest() at the last compaction; 0 while a compaction is scheduled
-	warnedTooBig bool      // "too large" was logged since the last successful offer
+	warnedTooBig bool // "too large" was logged since the last successful offer
 }
 
 // catchUp tracks a follower that has installed a snapshot and now needs the log entries after it,
@@ -169,13 +168,10 @@ func (r *Replica) offerInstalled(member uint64) {
 		o.catchingUp = append(o.catchingUp, catchUp{member: member, has: has, behind: r.jr.Last() - has, left: idleTicks})
 	}
 	o.sender.Drop(member)
-	r.scheduleCompaction()
 	r.node.Fetched(member, true)
 }
 
-// tickOffers runs on each tick, and drops the offered snapshots that no follower is fetching. An offered
-// snapshot holds back log compaction, so tickOffers schedules a compaction whenever one is gone. That
-// includes snapshots dropped elsewhere, because their messages were deleted or unreadable.
+// tickOffers runs on each tick, and drops the offered snapshots that no follower is fetching.
 func (r *Replica) tickOffers() {
 	if r.offers.sender == nil {
 		return
@@ -183,10 +179,6 @@ func (r *Replica) tickOffers() {
 	r.tickCatchUp()
 	for _, to := range r.offers.sender.Tick() {
 		r.node.Fetched(to, false)
-		r.scheduleCompaction()
-	}
-	if low, _ := r.offers.lowest(); r.offers.heldAt != 0 && low != r.offers.heldAt {
-		r.scheduleCompaction()
 	}
 }
 
@@ -205,7 +197,6 @@ func (r *Replica) tickCatchUp() {
 		if x.left--; !caughtUp && x.left > 0 {
 			rest = append(rest, x)
 		}
-		r.scheduleCompaction()
 	}
 	r.offers.catchingUp = rest
 }
@@ -215,6 +206,5 @@ func (r *Replica) withdrawOffers() {
 	if o := &r.offers; o.sender != nil {
 		o.sender.Close()
 		o.sender, o.catchingUp = nil, nil
-		r.scheduleCompaction()
 	}
 }

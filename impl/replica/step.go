@@ -186,6 +186,7 @@ func (r *Replica) tick() {
 	r.tickSpace()
 	r.tickFetch()
 	r.tickOffers()
+	r.resumeCompaction()
 }
 
 // send addresses m to a machine and adds it to the output.

@@ -239,6 +239,11 @@ func TestRegressions(t *testing.T) {
 			Tune: "async-fsync=1,fsync-ms=20,clean-shutdown=1,clock-skew-ms=2000,checkpoint-ops=1,stores=2,store-failures=5,keys=20," +
 				"prompt-removal=1,full-disks=30,producers=100,stray-requests=5,topic-commands=1,plane-sessions=2,plane-commands=50,repairs=3",
 		},
+		"a running fsync holds back the last compaction": {
+			Seed: 9000335, Replicas: 5, Partitions: 2, Ops: 200, Faults: "transfer", CompactOps: 4,
+			Tune: "async-fsync=1,write-buffer=100,preallocate=1,fsync-ms=20,clean-shutdown=1,clock-skew-ms=2000,clock-drift=30," +
+				"checkpoint-ops=1000,bookmark-weight=20,prompt-removal=1,transfer-crashes=3,producers=30,stray-requests=30,plane-sessions=2",
+		},
 		"a purge is accepted for an incarnation that never begins": {
 			Seed: 1205189, Replicas: 1, Partitions: 2, Messages: "replicated", Clients: 1, Ops: 200, Faults: "swarm", PurgeAck: "accepted", CompactOps: 16,
 			Tune: "write-buffer=65536,preallocate=1,disk-work-ms=1,power-probes=1,clock-skew-ms=3600000,sessions=8,segment-bytes=65536," +
