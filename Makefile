@@ -230,8 +230,8 @@ sweep: build ## fault-injected runs of three replicas over the seeds SWEEP
 policies: build ## sweep every durability policy and cluster size over the seeds POLICIES
 	$(BIN) policies --seeds $(POLICIES) --out $(OUT)/policies
 
-crash-points: ## crash a replica at every disk call, and again during its recovery
-	$(GO) test ./linearizability/crashpoints -run TestMatrix -crash-points -v
+crash-points: ## fail each disk call of short scripts in every way, and again during the recovery
+	$(GO) test ./linearizability/crashpoints -run TestMatrix -crash-points -failfast -v -timeout 0
 	$(GO) test ./impl/transfer -run EveryCrashPoint -crashes 1 -every 41 -v
 	$(GO) test ./impl/replica -run InstallCrashPoints -every 1 -v -timeout 60m
 

@@ -15,6 +15,8 @@ type View struct {
 	Joining     bool   // the member is not a voter yet
 	Home        string // name of the active data directory; an install changes it
 	Incarnation op.Incarnation
+	// BaseCopied is the last op of its base that a replica has while Copying is true.
+	BaseCopied op.Number
 	// Sealed is true if the replica has stopped for good, and Copying if it has no base yet.
 	// In both cases Home and the fields below are zero.
 	Sealed, Copying bool
@@ -56,6 +58,9 @@ type View struct {
 // View returns a summary of the replica.
 func (r *Replica) View() View {
 	v := View{ID: r.cfg.ID, Member: r.dir.Member.ID, Incarnation: r.cfg.Incarnation, Joining: r.group.joining, Sealed: r.sealed != nil, Copying: r.copy != nil}
+	if r.copy != nil && r.copy.log != nil {
+		v.BaseCopied = r.copy.log.Last()
+	}
 	if !r.running() {
 		return v
 	}

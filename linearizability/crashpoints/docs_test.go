@@ -13,10 +13,12 @@ import (
 
 // steps returns the distinct labels of a purge's disk calls, in order. The calls that
 // write one record count as one step.
-func steps(d replica.Design) (out []string) {
-	m := play(Options{Design: d}, nil)
+func steps(t *testing.T, d replica.Design) (out []string) {
+	m := newCluster(&Options{}, find(t, d.String()+", 1 replicas, small files: append m1; store-bookmark consumer-1 at 0; purge"), nil)
+	m.recording = true
+	m.run()
 	seen := map[string]bool{}
-	for _, c := range m.Disk.Calls()[:m.ended] {
+	for _, c := range m.log {
 		name := string(c.Label)
 		for _, part := range []string{".create", ".write", ".sync", ".rename", ".dirsync"} {
 			if whole := strings.TrimSuffix(name, part); seen[whole] || part == ".create" {
@@ -48,7 +50,7 @@ func TestDocumentedSteps(t *testing.T) {
 		for _, row := range regexp.MustCompile("(?m)^\\| `([a-z.-]+)` \\|").FindAllStringSubmatch(section, -1) {
 			shown = append(shown, row[1])
 		}
-		require.Equal(t, steps(d), shown, d)
+		require.Equal(t, steps(t, d), shown, d)
 	}
 }
 

@@ -3,289 +3,321 @@ package crashpoints
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 
+	"github.com/hashicorp/go-hclog"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine"
+	"purgelab/impl/engine/store"
+	"purgelab/impl/engine/store/memstore"
+	"purgelab/impl/engine/store/overflow"
+	"purgelab/impl/engine/tagged"
 	"purgelab/impl/host"
+	"purgelab/impl/meta"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
-	"purgelab/impl/vfs/crashfs"
-	"purgelab/impl/vfs/faultfs"
-	"purgelab/linearizability/check"
-	"purgelab/linearizability/history"
-	"purgelab/linearizability/invariant"
-	"purgelab/linearizability/verdict"
-	"purgelab/model"
 	"purgelab/model/op"
 )
 
-// machine runs one crash-point test case: a single replica, its client and the checkers.
+const (
+	heartbeatTicks, electionTicks = 2, 6
+	metaDir, overflowDir          = "meta", "overflow"
+	// reserveBytes is the disk reserve, half of which holds any snapshot of a script.
+	reserveBytes = 1 << 20
+)
+
+// machine is one server: a replica of the metadata plane and one of the partition, on one disk. It
+// treats them as purgelabd does, except that any failure restarts the whole process.
 type machine struct {
 	*host.Node[*replica.Replica]
-	cluster *host.Cluster[*replica.Replica]
-	o       Options
-	now     int64
-	token   uint64
-	reply   *op.Reply // the reply to the request with this token
-	steps   int
+	faults
+	cluster *cluster
+	store   *memstore.Store // nil for segment files
+	// isolated and diskFull are set by situations.
+	isolated, diskFull bool
+	floor              op.Number // metadata before this op is not used
+	corruption         error     // what the next replica is told; see replica.Config.Damaged
+	restartAt          int       // the tick before which it stays down
+	starts             uint64
 
-	rec     history.Recorder
-	process int
-	watch   *invariant.Checker
-
-	points  []*Point // faults that have not fired; the first is armed
-	struck  int
-	broken  error // a failure that needs no checker
-	calls   [][]crashfs.Call
-	images  [2]imageList // disk images of the first and the second power loss
-	ended   int          // the number of logged calls at the end of the workload
-	settled bool         // the recovery from the first fault is complete
+	process
 }
 
-type imageList struct {
-	list []crashfs.Image
-	all  bool
+// process is what a crash ends.
+type process struct {
+	plane     *meta.Machine // nil while the process is down
+	planeBusy bool
+	overflow  *overflow.Store
+	sync      func() error // the fsync that the replica has asked for
+	calls     []storeCall
+	view      replica.View // before the current step, if calls are recorded
+	eventful  bool         // the current step has changed what the invariants look at
 }
 
-// stepLimit is the number of steps after which a test case fails for making no progress.
-const stepLimit = 20_000
-
-func newMachine(o Options, points []*Point) *machine {
-	m := &machine{cluster: host.NewCluster(1, "machine", replica.Open), o: o, points: points, watch: invariant.New(1, 1, 1), calls: make([][]crashfs.Call, 1)}
-	m.Node = m.cluster.AddGroup(0, host.Driver{
-		Config: m.config,
-		Step:   func(_ int, in replica.Input) error { m.step(in); return nil },
-	}).Nodes[1]
-	m.watch.Design(o.Design)
-	m.Faults = faultfs.NewSet()
-	m.Faults.Hit = func(*faultfs.Error) { m.strike() }
-	m.broken = m.Prepare(1)
-	m.Disk.LogCalls(true)
-	m.arm(0)
-	return m
+type storeCall struct {
+	*engine.Call
+	due int // tick
 }
 
-// arm schedules the next fault of the test case. skip is the number of disk calls to let pass first.
-func (m *machine) arm(skip int) {
-	m.Disk.Arm(nil)
-	m.Faults.Clear()
-	if len(m.points) == 0 {
+// random returns a source whose election timeouts differ between machines, restarts and purposes.
+func (m *machine) random(purpose uint64) *rand.Rand {
+	return rand.New(rand.NewPCG(m.starts<<8|uint64(m.ID), purpose))
+}
+
+func (m *machine) tapped() vfs.FS { return tap{m.FS(), m} }
+
+func (m *machine) planeConfig(fs vfs.FS) meta.Config {
+	return meta.Config{
+		ID: m.ID, Members: host.Members(len(m.cluster.machines)), Cluster: host.ClusterID, FS: fs, Dir: metaDir,
+		Initial: []meta.Placement{{}}, Sessions: 16, HeartbeatTicks: heartbeatTicks, ElectionTicks: electionTicks,
+		Rand: m.random(0), Logger: discard, Defects: m.cluster.o.Defects,
+	}
+}
+
+var discard = hclog.NewNullLogger()
+
+// start starts the process, whose replica is opened once the metadata is recent enough.
+func (m *machine) start() {
+	m.starts++
+	err := host.MakeDir(m.Disk.FS(), "mkdir", metaDir)
+	if err == nil && m.store != nil && !m.cluster.profile.volatile {
+		m.overflow, err = overflow.Open(overflow.Options{Store: m.store, FS: m.tapped(), Dir: overflowDir})
+	}
+	if err == nil {
+		err = func() (err error) {
+			defer host.Recover(&err)
+			m.plane, err = meta.Open(m.planeConfig(m.tapped()))
+			return err
+		}()
+	}
+	if m.survived(err) {
+		m.planeBusy = true
+		m.expectLoss(m.plane.Suspect())
+		m.follow()
+	}
+}
+
+// config returns the replica's configuration on the given disk and store.
+func (m *machine) config(fs vfs.FS, stored *overflow.Store) replica.Config {
+	s, p := m.cluster.setup, m.cluster.profile
+	c := m.Config(replica.Config{
+		Design: s.design, Variants: m.cluster.o.Variants, Defects: m.cluster.o.Defects, Policy: s.situation.policy,
+		HeartbeatTicks: heartbeatTicks, ElectionTicks: electionTicks, Rand: m.random(uint64(m.Boots)), Logger: discard,
+		Compact: p.compact, SegmentBytes: p.fileBytes, JournalBytes: 2 * p.fileBytes, BookmarkSlack: 1, Transfer: p.transfer,
+		Base: host.Base(m.planned()),
+	})
+	if c.FS = fs; p.volatile {
+		c.Engine = tagged.Factory{Store: volatileStore{m.store}, Kind: "memory"}
+	} else if stored != nil {
+		c.Engine = tagged.Factory{Store: stored, Kind: "memstore"}
+	}
+	return host.OnRealFiles(host.InServer(c, m.space))
+}
+
+type volatileStore struct{ *memstore.Store }
+
+func (volatileStore) Volatile() bool { return true }
+
+func (m *machine) full() bool { return m.diskFull || m.overflow != nil && m.overflow.Full() }
+
+func (m *machine) space() replica.Space {
+	if m.full() {
+		return replica.Space{Spare: -1, Reserve: reserveBytes}
+	}
+	return replica.Space{Spare: 1 << 40, Reserve: reserveBytes}
+}
+
+func (m *machine) planned() *meta.Partition { return m.plane.State().Partition(0) }
+
+// follow brings the replica in line with the machine's copy of the metadata.
+func (m *machine) follow() {
+	if m.plane.Joining() || m.plane.View().Applied < m.floor {
 		return
 	}
-	p := m.points[0]
-	if r, ok := p.rule(); ok {
-		m.Faults.Add(r)
-		return
-	}
-	host.Trigger{Nth: p.Call + 1 + skip, After: p.Kind.after()}.Arm(m.Disk)
-}
-
-// strike records that the first of the test case's pending faults has fired, and sets up the
-// following one, if any.
-func (m *machine) strike() {
-	p := m.points[0]
-	m.points = m.points[1:]
-	skip := 0
-	if p.Kind == FailAfter {
-		skip = 1 // the failed call still reaches the disk
-	}
-	m.keepCalls()
-	m.struck++
-	m.arm(skip)
-}
-
-// keepCalls saves the disk calls that preceded a fault in m.calls, and starts a new log of calls.
-// Later test cases use the saved calls as places to inject faults.
-func (m *machine) keepCalls() {
-	m.calls[m.struck] = m.Disk.Calls()
-	m.calls = append(m.calls, nil)
-	m.Disk.LogCalls(true)
-}
-
-// Observe implements observe.Sink. It passes the replica's event to the invariant checker.
-func (m *machine) Observe(e observe.Event) {
-	e.Time, e.Replica = m.now, 1
-	m.watch.Observe(e)
-}
-
-// down handles an error that stopped the replica. For an injected crash, it simulates the process
-// crash or power loss that the test case asks for. For a disk error, it simulates a power loss. Any
-// other error fails the test case.
-func (m *machine) down(err error) {
-	m.Stop()
-	failure := host.ProcessCrash()
-	var disk *replica.DiskError
-	_, panicked := errors.AsType[*host.PanicError](err)
-	switch {
-	case !panicked && (errors.Is(err, vfs.ErrCrashed) || m.Disk.Crashed()) && len(m.points) > 0:
-		if p := m.points[0]; p.Kind.power() {
-			if p.Image == nil {
-				l := &m.images[m.struck]
-				l.list, l.all = m.Disk.Images(m.o.Images, rand.New(rand.NewPCG(uint64(p.Call), 1)))
-				p.Image = l.list[0]
-			}
-			failure = host.PowerLoss(p.Image)
+	p := m.planned()
+	m.floor = m.plane.View().Applied
+	m.cluster.recordEnds(p)
+	if !m.Up() || m.Outdated(p) {
+		if m.Outdated(p) && m.Incarnation != 0 {
+			m.corruption = nil
 		}
-		m.strike()
-	case errors.As(err, &disk):
-		failure = host.RandomPowerLoss(rand.New(rand.NewPCG(uint64(m.Boots), 2)))
-	default:
-		m.broken = fmt.Errorf("the replica stopped: %w", err)
-		return
-	}
-	m.crash(failure)
-}
-
-// crash takes the replica down and reports that to the invariant checker.
-func (m *machine) crash(f host.Failure) {
-	m.Observe(observe.Event{Action: m.cluster.Crash(m.ID, f)})
-}
-
-// boot opens the replica, and retries until no injected fault stops it.
-func (m *machine) boot() {
-	for !m.Up() && m.broken == nil {
-		if m.steps++; m.steps > stepLimit {
-			m.broken = errors.New("stuck: the replica keeps failing at startup")
+		m.sync, m.calls = nil, nil
+		err := m.Boot(p.Incarnation)
+		if m.corruption = nil; !m.survived(err) {
 			return
 		}
-		if err := m.Boot(1); err != nil {
-			m.down(err)
-			continue
-		}
-		m.watch.Booted(m.now, 1, 0, m.Replica)
+		m.opened()
+		m.checkDurable()
 	}
+	_, _ = m.FollowSeal(p), m.FollowIntents(p) // step handles their errors
 }
 
-func (m *machine) config(int) replica.Config {
-	return m.Config(replica.Config{
-		HeartbeatTicks: 1, ElectionTicks: 2, CheckpointOps: 5, Sessions: 16, SegmentBytes: 260, JournalBytes: 900,
-		Rand: rand.New(rand.NewPCG(uint64(m.Boots), 3)), Sink: m, Defects: m.o.Defects, Design: m.o.Design, Variants: m.o.Variants,
-	})
-}
-
-// step passes one input to the replica, which an injected fault may stop.
-func (m *machine) step(in replica.Input) {
-	if m.steps++; m.steps > stepLimit && m.broken == nil {
-		m.broken = errors.New("stuck: the workload did not finish within the step limit")
-	}
-	in.Now = m.now
-	out, err := m.Step(in)
-	if err != nil {
-		m.down(err)
+// opened shows a replica that has begun to run to the invariant checker, and removes the directories and
+// logs of earlier incarnations.
+func (m *machine) opened() {
+	if !m.Inspect() {
 		return
 	}
+	c := m.cluster
+	m.expectLoss(m.Replica.Report().Suspect)
+	c.inspect(func() {
+		if c.watch.Booted(c.now(), m.ID, 0, m.Replica); m.overflow != nil && m.Incarnation > 1 {
+			c.fail(store.Sweep(context.Background(), m.overflow, host.ClusterID, m.ID, func(_ op.Partition, i op.Incarnation) bool { return i >= m.Incarnation }))
+		}
+	})
+	for i := op.Incarnation(1); i < m.Incarnation; i++ {
+		c.fail(errors.Join(host.RemoveAll(m.Disk.FS(), "retire", host.Dir(0, i)), m.Disk.FS().SyncDir("retire", ".")))
+	}
+}
+
+// Observe implements observe.Sink.
+func (m *machine) Observe(e observe.Event) {
+	c := m.cluster
+	e.Time, e.Replica = c.now(), m.ID
+	switch e.Action {
+	case "PurgeComplete", "PurgeDuplicate", "Serve", "Checkpoint", "CommitInstall":
+		m.eventful = true
+	case "NewIncarnation":
+		if c.lineage.Begin(&e) {
+			c.succession.Begin(&c.history, e.Time, 0, host.IncarnationReply(&e))
+		}
+	}
+	c.watch.Observe(e)
+}
+
+// step gives the replica one input, and routes its output.
+func (m *machine) step(in replica.Input) {
+	c := m.cluster
+	var member uint64
+	if in.Now = c.now(); in.Message != nil && in.Message.Join != 0 {
+		member = m.Replica.View().Member
+	}
+	if c.recording && !in.Tick {
+		m.view = m.Replica.View()
+	}
+	out, err := m.Step(in)
+	if !m.survived(err) {
+		return
+	}
+	if m.Copying || member != 0 && member != m.Replica.View().Member {
+		m.opened()
+	}
+	for _, message := range out.Messages {
+		c.watch.Sent(0, &message, m.Shift)
+		if index, ok := host.Acknowledges(message.Raft); ok {
+			c.watch.Acknowledged(m.ID, 0, index+m.Shift)
+		}
+		c.network = append(c.network, packet{from: m.ID, to: message.To, replica: &message})
+	}
 	for i := range out.Answers {
-		if a := &out.Answers[i]; a.Token == m.token {
-			reply := a.Reply
-			m.reply = &reply
-		}
+		c.client.answered(&out.Answers[i])
 	}
-	v := m.Replica.View()
-	m.watch.Acknowledged(1, 0, v.Committed)
-	m.watch.Stepped(m.now, 1, 0, m.Replica)
-}
-
-// settle lets the replica do all pending work, and reports whether it is still up.
-func (m *machine) settle() bool {
-	if _, err := m.cluster.Drain(stepLimit, func() bool { return m.broken != nil }); err != nil {
-		m.broken = err
+	if len(out.Answers) > 0 && len(c.machines) == 1 {
+		c.watch.Acknowledged(m.ID, 0, m.Replica.View().Committed)
 	}
-	return m.Up() && m.broken == nil
-}
-
-func (m *machine) tick() bool {
-	m.now += 10
-	m.step(replica.Input{Tick: true})
-	return m.Up() && m.settle()
-}
-
-// do sends a request until it gets a reply that is not retriable. A session registration cannot be
-// retried, because it has no sequence number. If its reply is lost, do records an unknown outcome
-// and sends a new registration.
-func (m *machine) do(req *op.Request) op.Reply {
-	if m.broken != nil {
-		return op.Reply{}
+	if out.Sync != nil {
+		m.sync = out.Sync
 	}
-	m.rec.Invoke(m.process, m.now, req)
-	m.watch.Invoked(0, req)
-	for m.broken == nil {
-		m.boot()
-		if m.broken != nil {
-			break
-		}
-		m.token++
-		m.reply = nil
-		m.step(replica.Input{Request: &replica.Request{Token: m.token, Op: req}})
-		up := m.Up() && m.settle()
-		for up && m.reply == nil && m.broken == nil {
-			up = m.tick()
-		}
-		if m.reply == nil {
-			if req.Kind == op.Register && m.broken == nil {
-				m.rec.Unknown(m.process, m.now, 0, "the replica stopped")
-				m.process++
-				m.rec.Invoke(m.process, m.now, req)
-			}
-			continue
-		}
-		if m.reply.Code.Retriable() {
-			if up {
-				m.tick()
-			}
-			continue
-		}
-		m.rec.Answer(m.process, m.now, m.reply)
-		m.watch.Returned(m.now, 0, req, m.reply)
-		reply := *m.reply
-		m.rest()
-		return reply
+	for _, call := range out.Calls {
+		m.calls = append(m.calls, storeCall{call, c.ticks + c.profile.storeTicks})
 	}
-	return op.Reply{}
-}
-
-// rest runs the replica until it is idle. If the replica has just recovered from the test case's
-// first fault, rest also saves the disk calls of that recovery. Later test cases inject a second
-// fault at each of those calls.
-func (m *machine) rest() {
-	for m.broken == nil {
-		m.boot()
-		if m.broken == nil && m.settle() {
-			if v := m.Replica.View(); v.Serving && v.Idle && !v.Purging && v.Facts.Applied == v.Committed {
-				break
-			}
-			m.tick()
-		}
-	}
-	if m.struck == 1 && !m.settled {
-		m.settled = true
-		m.calls[1] = m.Disk.Calls()
+	if m.eventful {
+		m.eventful = false
+		c.inspect(func() { c.watch.Stepped(c.now(), m.ID, 0, m.Replica) })
 	}
 }
 
-// judge returns the reason why the test case fails, or "" if it passes.
-func (m *machine) judge() (failure string) {
-	if m.broken == nil {
-		m.watch.Rest(m.now, 0, []invariant.Subject{m.Replica})
+// stepPlane gives the metadata replica one input, and routes its output.
+func (m *machine) stepPlane(in meta.Input) {
+	c := m.cluster
+	var out meta.Output
+	err := func() (err error) {
+		defer host.Recover(&err)
+		out, err = m.plane.Step(in)
+		return err
+	}()
+	if !m.survived(err) {
+		return
 	}
-	// An invariant violation is usually the cause of any other failure, so it comes first.
-	if vs := m.watch.Violations(); len(vs) > 0 {
-		return vs[0].String()
+	m.planeBusy = out.Work
+	for _, message := range out.Messages {
+		c.network = append(c.network, packet{from: m.ID, to: message.To, plane: &message})
 	}
-	if m.broken != nil {
-		return m.broken.Error()
+	for i := range out.Answers {
+		c.client.planeAnswered(&out.Answers[i])
 	}
-	ops, err := m.rec.Operations()
-	if err != nil {
-		return err.Error()
+	if out.Changed || !m.Up() {
+		m.follow()
 	}
-	var how check.Options
-	if m.o.Design == replica.Advance {
-		how.Semantics.Numbering = model.Continue
+}
+
+// tick advances the machine's clock, and starts its process if that is due.
+func (m *machine) tick() {
+	c := m.cluster
+	if m.store != nil && c.ticks == m.lateAt {
+		m.store.Deliver()
 	}
-	r, _, err := check.History(context.Background(), ops, how)
-	if err != nil || r.Verdict != verdict.Pass {
-		return fmt.Sprintf("%s: %s %v", r.Property, r.Reason, err)
+	if m.plane == nil {
+		if c.ticks >= m.restartAt && (m.lasting == nil || m.lasting.Kind != LastingCrash) {
+			m.start()
+		}
+		return
 	}
-	return ""
+	m.Report(m.plane)
+	if m.stepPlane(meta.Input{Tick: true}); m.Up() {
+		m.step(replica.Input{Tick: true})
+	}
+	if m.overflow != nil {
+		_, err := m.overflow.Drain(context.Background())
+		if !errors.Is(err, vfs.ErrUnsure) {
+			err = nil // the next tick tries again
+		}
+		m.survived(err)
+	}
+}
+
+// survived reports whether the process goes on after a step that returned err. Otherwise it takes the
+// machine down, and fails the case unless a fault explains the error.
+func (m *machine) survived(err error) bool {
+	if err == nil && m.crash == nil {
+		return true
+	}
+	c, failure := m.cluster, host.ProcessCrash()
+	_, panicked := errors.AsType[*host.PanicError](err)
+	switch {
+	case panicked:
+		c.failf("machine %d: %v", m.ID, err)
+	case m.crash != nil && m.crash.Kind.power():
+		if c.struck == len(c.points) && c.images > 0 {
+			c.found.images, c.found.all = m.Disk.Images(c.images, rand.New(rand.NewPCG(uint64(c.calls), 1)))
+		}
+		failure = host.PowerLoss(m.crash.Image)
+	case m.crash != nil:
+	case errors.Is(err, corrupt.ErrCorrupt) && m.damaged && !m.syncFailed:
+		if m.Up() && host.RejoinsAfterCorruption(c.design, c.situation.policy, len(c.machines)) {
+			m.corruption = err
+		}
+	case errors.Is(err, engine.ErrFenced) && m.fenced:
+	case !vfs.Failed(err) && !errors.Is(err, engine.ErrUnavailable) && !(errors.Is(err, corrupt.ErrCorrupt) && m.damaged):
+		c.failf("machine %d stopped: %v", m.ID, err)
+	case m.syncFailed: // the server refuses the directory until a reboot
+		failure = host.RandomPowerLoss(m.random(uint64(c.calls)))
+	}
+	m.stop(failure)
+	return false
+}
+
+// stop ends the process. It starts again at the next tick.
+func (m *machine) stop(f host.Failure) {
+	action := m.cluster.hosts.Crash(m.ID, f)
+	m.Observe(observe.Event{Action: action})
+	m.process, m.crash, m.restartAt = process{}, nil, m.cluster.ticks+1
+	if action == "PowerLoss" {
+		m.syncFailed, m.unclean = false, true
+	}
+	if m.cluster.profile.volatile {
+		m.store.Restore(new(memstore.Store))
+	}
 }

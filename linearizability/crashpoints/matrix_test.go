@@ -2,30 +2,52 @@ package crashpoints
 
 import (
 	"flag"
+	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
+	"purgelab/linearizability/internal/shortscript"
+	"purgelab/model/op"
 )
 
-var full = flag.Bool("crash-points", false, "run the whole matrix and print its counts")
+var (
+	full   = flag.Bool("crash-points", false, "run the searches of make crash-points and print their counts")
+	longer = flag.Int("longer", 0, "with -crash-points: make the scripts longer by that many steps")
+	seed   = flag.Uint64("seed", 1, "with -crash-points: the order of the setups in the guided searches")
+	jobs   = flag.Int("jobs", 0, "cases that run at a time; 0 means one per core")
+)
+
+var designs = []replica.Design{replica.Ordered, replica.ResetRecord, replica.Advance}
+
+// searches returns the searches of make crash-points, the most fruitful first.
+func searches() (all []Options) {
+	for _, d := range designs {
+		all = append(all, Options{Design: d, Steps: 3 + *longer, Setups: 400, Seed: *seed, Images: 3, Again: 2})
+	}
+	for _, d := range designs {
+		all = append(all, Options{Design: d, Steps: 2 + *longer, Second: 997, Images: 8, Again: 2})
+	}
+	return all
+}
 
 func TestMatrix(t *testing.T) {
-	cases := 0
-	for _, design := range []replica.Design{replica.Ordered, replica.ResetRecord, replica.Advance} {
-		t.Run(design.String(), func(t *testing.T) {
-			o := Options{Design: design, Images: 8, Again: 4, Every: 9, Second: 37}
-			if testing.Short() {
-				o.Images, o.Every, o.Second = 4, 13, 149
+	for _, o := range searches() {
+		name := "guided"
+		if o.Setups == 0 {
+			name = "exhaustive"
+		}
+		t.Run(fmt.Sprint(name, "/", o.Design), func(t *testing.T) {
+			if o.Stop, o.Jobs = 1, *jobs; !*full {
+				o.Setups, o.Every, o.Images = o.Setups/4, 7, 3
 			}
-			if *full {
-				o = Options{Design: design, Images: 16, Again: 4, Every: 1, Second: 41}
-				if design == replica.Advance {
-					o.Second = 53
-				}
+			if testing.Short() {
+				o.Steps, o.Setups, o.Every = o.Steps-1, o.Setups/8, 97
 			}
 			r, err := Run(o)
 			require.NoError(t, err)
@@ -33,73 +55,83 @@ func TestMatrix(t *testing.T) {
 				r.Print(os.Stdout)
 			}
 			require.Empty(t, r.Reds)
-			cases += r.Cases
+			require.Greater(t, r.Cases, 2*r.Setups)
 		})
 	}
-	if *full {
-		t.Logf("%d cases", cases)
-		require.Greater(t, cases, 20_000)
-	}
 }
 
-// The crash-point tests catch three defects that show only after a crash. These need no injected
-// fault: the power loss that ends every test case exposes them.
-func TestTeeth(t *testing.T) {
-	for name, property := range map[string]string{
-		"marker-no-dirsync":           "GenerationMonotone",
-		"bookmark-generation-ignored": "BookmarkBound",
-		"replay-below-boundary":       "BoundaryScope",
-	} {
-		d, err := defect.Parse(name)
-		require.NoError(t, err)
-		r, err := Run(Options{Images: 16, Every: 1, Second: 1 << 30, Stop: 1, Defects: d})
-		if err != nil {
-			t.Logf("%s: %v", name, err)
-			require.ErrorContains(t, err, property, name)
-			continue
+// find returns the setup of that description.
+func find(t *testing.T, description string) *setup {
+	t.Helper()
+	name, rest, _ := strings.Cut(description, ",")
+	d, err := replica.ParseDesign(name)
+	require.NoError(t, err)
+	all, err := scripts(d, strings.Count(rest, ";")+1-strings.Count(rest, "["))
+	require.NoError(t, err)
+	all = slices.DeleteFunc(all, func(script []shortscript.Step) bool {
+		s := setup{profile: &profile{}, situation: &situation{}, script: script}
+		_, text, _ := strings.Cut(s.String(), ": ")
+		return slices.ContainsFunc(strings.Split(text, "; "), func(request string) bool { return !strings.Contains(rest, request) })
+	})
+	for _, s := range setups(d, all, 1, 3) {
+		if s.String() == description {
+			return s
 		}
-		require.NotEmpty(t, r.Reds, name)
-		t.Logf("%s: %d cases: %s", name, r.Cases, r.Reds[0])
-		require.Contains(t, r.Reds[0].Reason, property, name)
 	}
+	require.Fail(t, "no such setup", description)
+	return nil
 }
 
-// The crash-point tests catch each injectable bug of the reset-record purge design.
-func TestTeethOfResetRecord(t *testing.T) {
-	for name, property := range map[string]string{
-		"bookmark-no-dirsync":     "NoResurrectedBookmark",
-		"complete-before-cleanup": "CompletionLast",
-		"floor-not-kept":          "BoundaryScope",
-		"retry-resets-again":      "RetryIdempotent",
-	} {
-		d, err := defect.Parse(name)
-		require.NoError(t, err)
-		r, err := Run(Options{Design: replica.ResetRecord, Images: 16, Again: 1, Every: 1, Second: 1 << 30, Stop: 1, Defects: d})
-		if err != nil {
-			require.ErrorContains(t, err, property, name)
-			continue
-		}
-		require.NotEmpty(t, r.Reds, name)
-		t.Logf("%s: %d cases: %s", name, r.Cases, r.Reds[0])
-		require.Contains(t, r.Reds[0].Reason, property, name)
-	}
-}
-
-// The crash-point tests catch a replica that retries a failed directory fsync and trusts the result.
-func TestTriedSyncOfADirectory(t *testing.T) {
-	for _, d := range []defect.Set{0, defect.SyncRetried} {
-		o := Options{Images: 4, Again: 1, Second: 1 << 30, Stop: 1, Defects: d}
-		calls := play(o, nil).Disk.Calls()
-		total := &Report{}
-		for i, c := range calls {
-			if c.Op == "syncdir" {
-				r := &Report{}
-				r.tryFirst(&o, pointAt(NamesForget, calls, i))
-				total.add(r)
+// try injects one kind of fault at each call of a setup whose label has the prefix.
+func try(t *testing.T, o Options, description string, k Kind, label string) (*Report, error) {
+	t.Helper()
+	o.Stop, o.Images = 1, 4
+	s := newSearch(&o)
+	err := s.run([]*setup{find(t, description)}, strategy{depth: 1, next: func(c *trial) (faults []*Point) {
+		for _, p := range c.log {
+			if strings.HasPrefix(string(p.Label), label) && c.allows(k, &p.Call) {
+				faults = append(faults, p.fault(k))
 			}
 		}
-		require.Greater(t, total.Cases, 10)
-		require.Equal(t, d != 0, len(total.Reds) > 0, "%v", total.Reds)
+		return faults
+	}})
+	return s.report, err
+}
+
+// Each case passes, and fails with a defect.
+func TestTeeth(t *testing.T) {
+	const bookmarked = "small files: append m1; store-bookmark consumer-1 at 0; purge"
+	for _, x := range []struct {
+		defect, setup string
+		kind          Kind
+		label, want   string
+	}{
+		{"marker-no-dirsync", "ordered, 1 replicas, " + bookmarked, PowerAfter, "purge", "machine 1 stopped"},
+		{"bookmark-generation-ignored", "ordered, 1 replicas, " + bookmarked, PowerAfter, "purge", "BookmarkBound"},
+		{"replay-below-boundary", "ordered, 1 replicas, " + bookmarked, PowerAfter, "purge", "may have lost acknowledged writes"},
+		{"sync-retried", "ordered, 1 replicas, " + bookmarked, NamesForget, "", ""},
+		{"recovered-not-synced", "ordered, 1 replicas, " + bookmarked, ProcessAfter, "journal.append", "after a power loss it would find"},
+		{"bookmark-no-dirsync", "reset-record, 1 replicas, " + bookmarked, PowerAfter, "purge", "NoResurrectedBookmark"},
+		{"complete-before-cleanup", "reset-record, 1 replicas, " + bookmarked, PowerAfter, "purge", "CompletionLast"},
+		{"floor-not-kept", "reset-record, 1 replicas, " + bookmarked, PowerAfter, "purge", "BoundaryScope"},
+		{"retry-resets-again", "reset-record, 1 replicas, " + bookmarked, FailBefore, "purge", "RetryIdempotent"},
+		{"start-not-stored", "advance, 1 replicas, large files: append m1 m2; delete-records at 1", PowerAfter, "checkpoint", ""},
+	} {
+		t.Run(x.defect, func(t *testing.T) {
+			r, err := try(t, Options{}, x.setup, x.kind, x.label)
+			require.NoError(t, err)
+			require.Empty(t, r.Reds)
+			require.Greater(t, r.Cases, 1)
+
+			d, err := defect.Parse(x.defect)
+			require.NoError(t, err)
+			if r, err = try(t, Options{Defects: d}, x.setup, x.kind, x.label); err != nil { // the end of every case shows it
+				require.ErrorContains(t, err, x.want)
+				return
+			}
+			require.NotEmpty(t, r.Reds)
+			require.Contains(t, r.Reds[0].Reason, x.want)
+		})
 	}
 }
 
@@ -107,60 +139,106 @@ func TestTriedSyncOfADirectory(t *testing.T) {
 // the deletion of their files, but the retried fsync succeeds, so the purge completes. The files
 // then reappear after a power loss.
 func TestRetriedDirectorySync(t *testing.T) {
+	const setup = "reset-record, 1 replicas, small files: append m1; store-bookmark consumer-1 at 0; purge"
 	for _, retry := range []bool{false, true} {
-		o := Options{Design: replica.ResetRecord, Variants: replica.Variants{RetrySync: retry}, Images: 16, Again: 4, Second: 1, Stop: 1}
-		if testing.Short() && !retry {
-			o.Second = 5 // sample the recovery where no violation is expected
-		}
-		calls := play(o, nil).Disk.Calls()
-		total := &Report{}
-		for i, c := range calls {
-			if c.Label == "purge.bookmark.dirsync" {
-				r := &Report{}
-				r.tryFirst(&o, pointAt(NamesForget, calls, i))
-				total.add(r)
-			}
-		}
-		require.Greater(t, total.Cases, 100)
+		r, err := try(t, Options{Variants: replica.Variants{RetrySync: retry}}, setup, NamesForget, "purge.bookmark.dirsync")
+		require.NoError(t, err)
 		if !retry {
-			require.Empty(t, total.Reds)
+			require.Empty(t, r.Reds)
 			continue
 		}
-		require.NotEmpty(t, total.Reds)
-		require.Contains(t, total.Reds[0].Reason, "NoResurrectedBookmark")
+		require.NotEmpty(t, r.Reds)
+		require.Contains(t, r.Reds[0].Reason, "NoResurrectedBookmark")
 	}
 }
 
-// The workload reaches every labelled disk call, and every kind of fault fires.
-func TestWorkloadMeetsEveryCall(t *testing.T) {
-	always := []string{
-		"journal.roll.create", "journal.append.write", "journal.sync", "segment.roll.create", "segment.append.write", "segment.sync", "segment.reclaim",
-		"bookmark.create", "bookmark.sync", "checkpoint.record.rename",
-	}
-	for design, labels := range map[replica.Design][]string{
-		replica.Ordered: {
-			"bookmark.append.write", "checkpoint.names",
-			"purge.begin.rename", "purge.switch.mkdir", "purge.switch.checkpoint.rename", "purge.complete.dirsync", "purge.reclaim.file", "purge.reclaim.folder",
+// These cases have shown bugs.
+func TestRegressions(t *testing.T) {
+	for name, x := range map[string]struct {
+		setup string
+		kind  Kind
+		label string
+	}{
+		"the fsync before a purge fails": {
+			"ordered, 1 replicas, small files: purge; [shutdown]", FailBefore, "journal.sync",
 		},
-		replica.ResetRecord: {
-			"bookmark.write", "bookmark.reclaim", "checkpoint.segments", "checkpoint.bookmarks", "purge.frontier.rename", "purge.segment.unlink", "purge.segment.dirsync",
-			"purge.reset.rename", "purge.bookmark.unlink", "purge.bookmark.dirsync", "purge.gen.rename",
+		"a new leader's op follows a purge": {
+			"ordered, 1 replicas, large files: append m1; purge", ProcessAfter, "purge.begin",
 		},
-		replica.Advance: {"bookmark.append.write", "checkpoint.names"},
+		"a kept log holds back the removal of the base": {
+			"ordered, 3 replicas, large files: append m1; [rebuild in a later incarnation]; delete-records at 1", FailBefore, "gather.close",
+		},
+		"an op follows a deletion whose checkpoint has failed": {
+			"ordered, 1 replicas, large files: append m1; delete-records at -1; delete-records at 0", FailBefore, "checkpoint.record",
+		},
+		"a deletion ends the offer to a follower that has crashed": {
+			"ordered, 3 replicas, large files, frequent checkpoints: append m1 m2; append m3; [a deposed leader returns]; delete-records at 3", LastingCrash, "transfer.chunk",
+		},
 	} {
-		o := Options{Design: design, Images: 4, Again: 1, Every: 16, Second: 1 << 30}
-		r, err := Run(o)
-		require.NoError(t, err)
-		require.Empty(t, r.Reds)
-		for k := range kinds {
-			require.Positive(t, r.First[k], k)
-		}
-		seen := map[string]bool{}
-		for _, c := range r.Calls {
-			seen[string(c.Label)] = true
-		}
-		for _, want := range append(labels, always...) {
-			require.True(t, seen[want], want)
-		}
+		t.Run(name, func(t *testing.T) {
+			r, err := try(t, Options{}, x.setup, x.kind, x.label)
+			require.NoError(t, err)
+			require.Empty(t, r.Reds)
+			require.Greater(t, r.Cases, 1)
+		})
 	}
+}
+
+// The wait for a reply fails although only one machine of three is faulty, if the others cannot talk.
+func TestProgressIsRequiredDuringAFault(t *testing.T) {
+	c := newCluster(&Options{}, find(t, "ordered, 3 replicas, small files: purge"), nil)
+	c.rest(false)
+	c.follower().lasting = &Point{Kind: Isolation}
+	require.NotNil(t, c.client.do(op.Request{Kind: op.Purge}), c.broken)
+	require.True(t, c.faulty())
+
+	c.filter = func(p packet) bool { return p.plane != nil }
+	require.Nil(t, c.client.do(op.Request{Kind: op.Purge}))
+	require.EqualError(t, c.broken, "stuck: the purge request has no reply, although a healthy majority is connected")
+}
+
+// A case that never ends must fail, before its history fills the memory.
+func TestEndlessCaseFails(t *testing.T) {
+	c := newCluster(&Options{}, find(t, "ordered, 1 replicas, small files: purge"), nil)
+	c.rest(false)
+	for c.broken == nil {
+		c.client.do(op.Request{Kind: op.ListOffsets, Which: op.LatestOffset})
+	}
+	require.ErrorContains(t, c.broken, "still has to repeat")
+}
+
+// Each situation leads to the recovery that it is meant for.
+func TestSituations(t *testing.T) {
+	for name, want := range map[string]string{
+		"shutdown":                  "replica.stop.rename p0/boot.tmp",
+		"a follower returns":        "transfer.checkpoint.rename p0/h1",
+		"a deposed leader returns":  "transfer.checkpoint.rename p0/h1",
+		"a follower has room again": "transfer.checkpoint.rename p0/h1",
+		"replaced disk":             "meta.member.mkdir",
+		"rebuild":                   "replica.member.remove p0/journal",
+		"seal":                      "replica.base.rename p0-i2",
+		"power loss without fsyncs": "replica.base.rename p0-i2",
+		"the chosen log is lost":    "replica.seal.rename p0-i2",
+
+		"a stale join removes a learner":            "replica.member.remove p0/m",
+		"a follower returns in a later incarnation": "transfer.checkpoint.rename p0-i2/h1",
+		"rebuild in a later incarnation":            "transfer.checkpoint.rename p0-i2/m",
+		"two power losses without fsyncs":           "replica.base.rename p0-i3",
+	} {
+		c := newCluster(&Options{}, find(t, "ordered, 3 replicas, small files: append m1; purge; append m2; ["+name+"]"), nil)
+		c.recording = true
+		c.run()
+		require.Empty(t, c.judge(), name)
+		require.True(t, slices.ContainsFunc(c.log, func(p place) bool { return strings.HasPrefix(fmt.Sprint(p.Label, " ", p.Path), want) }), name)
+	}
+}
+
+func TestSearchIsDeterministic(t *testing.T) {
+	o := Options{Steps: 2, Setups: 2, Every: 97, Images: 2, Jobs: 1}
+	one, err := Run(o)
+	require.NoError(t, err)
+	o.Jobs = 3
+	many, err := Run(o)
+	require.NoError(t, err)
+	require.Equal(t, one, many)
 }

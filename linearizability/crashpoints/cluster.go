@@ -1,0 +1,201 @@
+package crashpoints
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"purgelab/impl/consensus"
+	"purgelab/impl/engine/store/memstore"
+	"purgelab/impl/host"
+	"purgelab/impl/meta"
+	"purgelab/impl/replica"
+	"purgelab/impl/vfs/faultfs"
+	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/succession"
+	"purgelab/linearizability/invariant"
+)
+
+const (
+	tickMillis = 10
+	// drainLimit is the number of steps at one instant that count as a livelock.
+	drainLimit = 20_000
+)
+
+// cluster runs one case. Nothing in it takes time but ticks: messages arrive in order, and an fsync
+// returns once nothing else is left to do, so that it overlaps with as much work as possible.
+type cluster struct {
+	*setup
+	o         *Options
+	hosts     *host.Cluster[*replica.Replica]
+	machines  []*machine
+	network   []packet
+	ticks     int
+	outage    int // ticks for which a lasting fault has left no majority
+	busyUntil int // the tick by which the checkpoint after the last deletion has begun
+	client    client
+	// filter, if not nil, sees each message, and reports whether it is delivered.
+	filter func(packet) bool
+
+	points     []*Point // the faults, in order
+	struck     int      // how many of them have struck
+	calls      int
+	hurry      bool // a fault has struck since the client sent its last request
+	inspecting bool
+	recorder
+
+	history    history.Recorder
+	succession succession.Recorder
+	lineage    host.Lineage
+	watch      *invariant.Checker
+	broken     error // a failure that needs no checker
+}
+
+// packet is a message of a replica or of the metadata plane.
+type packet struct {
+	from, to int
+	replica  *replica.Message
+	plane    *meta.Message
+}
+
+func newCluster(o *Options, s *setup, points []*Point) *cluster {
+	c := &cluster{setup: s, o: o, points: points, hosts: host.NewCluster(s.replicas, "mkdir", replica.Open), watch: invariant.New(s.replicas, 1, 1)}
+	c.client.cluster, c.lineage.Begun = c, 1
+	c.watch.Design(s.design)
+	c.watch.Policy(s.situation.policy)
+	group := c.hosts.AddGroup(0, host.Driver{
+		Config: func(id int) replica.Config {
+			m := c.machine(id)
+			config := m.config(m.tapped(), m.overflow)
+			config.Sink, config.Damaged = m, m.corruption
+			return config
+		},
+		Step: func(id int, in replica.Input) error { c.machine(id).step(in); return nil },
+	})
+	for _, node := range group.Nodes[1:] {
+		m := &machine{Node: node, cluster: c}
+		if m.Faults = faultfs.NewSet(); s.profile.store {
+			m.store = &memstore.Store{Inject: m.interceptStore}
+		}
+		c.machines = append(c.machines, m)
+	}
+	for _, m := range c.machines {
+		c.fail(errors.Join(host.MakeDir(m.Disk.FS(), "mkdir", metaDir), meta.Format(m.planeConfig(m.Disk.FS())), m.Prepare(1)))
+	}
+	return c
+}
+
+func (c *cluster) machine(id int) *machine { return c.machines[id-1] }
+
+func (c *cluster) now() int64 { return int64(c.ticks) * tickMillis }
+
+// fail ends the case with err, unless that is nil.
+func (c *cluster) fail(err error) {
+	if c.broken == nil {
+		c.broken = err
+	}
+}
+
+func (c *cluster) failf(format string, args ...any) { c.fail(fmt.Errorf(format, args...)) }
+
+// tick advances all clocks, and lets the machines do what follows from that.
+func (c *cluster) tick() {
+	c.ticks++
+	for _, m := range c.machines {
+		m.tick()
+	}
+	c.drain()
+}
+
+func (c *cluster) drain() {
+	for steps := 0; c.broken == nil && c.stepOnce(); steps++ {
+		if steps == drainLimit {
+			c.fail(host.ErrLivelock)
+		}
+	}
+}
+
+// stepOnce takes the most urgent step, and reports whether there was one.
+func (c *cluster) stepOnce() bool {
+	if len(c.network) > 0 {
+		p := c.network[0]
+		c.network = c.network[1:]
+		c.deliver(p)
+		return true
+	}
+	worked := false
+	for _, m := range c.machines {
+		if m.planeBusy {
+			worked = true
+			m.stepPlane(meta.Input{Work: true})
+		}
+		if m.Busy {
+			worked = true
+			m.step(replica.Input{Work: true})
+		}
+	}
+	for _, m := range c.machines {
+		switch {
+		case worked:
+		case len(m.calls) > 0 && m.calls[0].due <= c.ticks:
+			call := m.calls[0].Call
+			m.calls, worked = m.calls[1:], true
+			if call.Run(context.Background()); m.survived(nil) {
+				m.step(replica.Input{Call: call})
+			}
+		case m.sync != nil:
+			sync := m.sync
+			m.sync, worked = nil, true
+			if err := sync(); m.survived(nil) {
+				m.step(replica.Input{Sync: &replica.SyncResult{Err: err}})
+			}
+		}
+	}
+	return worked
+}
+
+func (c *cluster) deliver(p packet) {
+	from, to := c.machine(p.from), c.machine(p.to)
+	switch {
+	case from.cutOff() || to.cutOff() || to.plane == nil || c.filter != nil && !c.filter(p):
+	case p.plane != nil:
+		to.stepPlane(meta.Input{Message: p.plane})
+	case to.Up():
+		to.step(replica.Input{Message: p.replica})
+	}
+}
+
+// leader returns the machine that leads the partition in the latest term, or nil. It ignores isolated
+// machines, which clients do not reach either.
+func (c *cluster) leader() *machine {
+	id := host.Leader(len(c.machines), func(id int) (v replica.View) {
+		if m := c.machine(id); m.Up() && !m.cutOff() {
+			v = m.Replica.View()
+		}
+		return v
+	})
+	if id == 0 {
+		return nil
+	}
+	return c.machine(id)
+}
+
+// planeLeader is like leader, for the metadata plane.
+func (c *cluster) planeLeader() (leader *machine) {
+	for _, m := range c.machines {
+		if m.plane == nil || m.cutOff() {
+			continue
+		}
+		if v := m.plane.View(); v.Role == consensus.Leader && (leader == nil || v.Term > leader.plane.View().Term) {
+			leader = m
+		}
+	}
+	return leader
+}
+
+// recordEnds records in the history the incarnations that have newly ended.
+func (c *cluster) recordEnds(p *meta.Partition) {
+	for range c.lineage.NewlyEnded(p) {
+		c.succession.End(&c.history, c.now(), 0, host.MayLose(c.situation.policy))
+	}
+}

@@ -1,0 +1,183 @@
+package crashpoints
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"path"
+
+	"purgelab/impl/engine/store/memstore"
+	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/crashfs"
+	"purgelab/impl/vfs/faultfs"
+)
+
+const (
+	// flippedByte is the byte of a read that is wrong. It lies in the header of a file that is read
+	// whole, and so never in the last frame of a journal, whose corruption looks like a torn write.
+	flippedByte = 30
+	// lateTicks is how long after its failure a call of the store takes effect.
+	lateTicks = 15
+)
+
+// faults is the state of the faults of one machine.
+type faults struct {
+	crash      *Point          // the process has crashed at a call, and every later one fails
+	lasting    *Point          // nil once the fault has ended
+	syncFailed bool            // since the machine last lost power
+	damaged    bool            // a fault has corrupted its data, or a read of it
+	lost       bool            // the situation has taken its data
+	unclean    bool            // it has lost power without a shutdown
+	fenced     bool            // another writer has taken over a log of its store
+	lateAt     int             // the tick at which the store executes a delayed call
+	lastCommit *memstore.Store // the store before its last commit; only for LostCommit
+}
+
+// strike counts a call, and returns the fault that is due at it, or nil.
+func (m *machine) strike(at *crashfs.Call) *Point {
+	c := m.cluster
+	c.record(m, at)
+	c.calls++
+	if c.struck < len(c.points) && c.points[c.struck].Call == c.calls-1 {
+		p := c.points[c.struck]
+		c.struck, c.hurry, c.log = c.struck+1, true, nil
+		m.damaged = m.damaged || p.Kind.damages()
+		switch {
+		case p.Kind.lasts():
+			m.lasting = p
+		case p.Kind == NoSpace && at.Op == storeOp:
+			m.store.Capacity = max(m.store.Bytes(), 1)
+		}
+		return p
+	}
+	if p := m.lasting; p != nil && p.Kind == LastingError && p.At.Op == at.Op && p.At.Label == at.Label &&
+		(at.Label != "" || path.Dir(p.At.Path) == path.Dir(at.Path)) {
+		return p
+	}
+	return nil
+}
+
+// intercept makes a disk call, with the fault that is due.
+func (m *machine) intercept(at crashfs.Call, call func() error) error {
+	switch {
+	case m.cluster.inspecting:
+		return call()
+	case m.crash != nil:
+		return vfs.ErrCrashed
+	}
+	p := m.strike(&at)
+	if p == nil {
+		return call()
+	}
+	action := faultfs.Action(p.Kind.String())
+	switch p.Kind {
+	case Isolation:
+		return call()
+	case ProcessAfter, PowerAfter, LastingCrash:
+		_ = call() // its caller is gone
+		fallthrough
+	case ProcessBefore, PowerBefore:
+		m.crash = p
+		return vfs.ErrCrashed
+	case Rot:
+		_ = m.Disk.Rot(at.Path, at.Offset+int64(flippedByte%at.Bytes), 1) // the byte may not be durable
+		return call()
+	case FlippedRead:
+		action = faultfs.BitFlip
+	case LastingError:
+		action = faultfs.FailBefore
+	}
+	if at.Op == "size" || at.Op == "close" { // faultfs has no rules for these
+		return fmt.Errorf("%s %s: %w", at.Op, at.Path, vfs.ErrFailed)
+	}
+	m.syncFailed = m.syncFailed || at.Op == "sync" || at.Op == "syncdir"
+	rule := faultfs.New(action)
+	if p.Kind == FlippedRead {
+		rule.Arg = flippedByte
+	}
+	m.Faults.Add(rule)
+	defer m.Faults.Clear()
+	return call()
+}
+
+// interceptStore chooses the fault of a call of the store; see memstore.Store.Inject.
+func (m *machine) interceptStore(method, log string) memstore.Fault {
+	c := m.cluster
+	switch {
+	case c.inspecting:
+		return memstore.None
+	case m.crash != nil:
+		return memstore.Refused
+	}
+	p := m.strike(&crashfs.Call{Op: storeOp, Label: vfs.Label(method), Path: log})
+	if p == nil {
+		if method == "Commit" && c.struck < len(c.points) && c.points[c.struck].Kind == LostCommit {
+			m.lastCommit = m.store.Clone()
+		}
+		return memstore.None
+	}
+	switch p.Kind {
+	case FailBefore, LastingError:
+		return memstore.RequestLost
+	case FailAfter:
+		return memstore.ReplyLost
+	case ProcessBefore, PowerBefore:
+		m.crash = p
+		return memstore.Refused
+	case ProcessAfter, PowerAfter, LastingCrash:
+		m.crash = p
+		return memstore.ReplyLost
+	case LateEffect:
+		m.lateAt = c.ticks + lateTicks
+		return memstore.Delayed
+	case Takeover:
+		c.inspect(func() { m.takeOver(log) })
+	case LostCommit:
+		if m.lastCommit != nil {
+			m.store.Restore(m.lastCommit)
+		}
+	}
+	return memstore.None
+}
+
+// takeOver fences the writer of a log, as a second server does. Such a server would lack the commits that
+// wait for room in the store, and it is the stamp of the data directory that stops the first one then.
+func (m *machine) takeOver(log string) {
+	if m.overflow.Full() {
+		return
+	}
+	ctx := context.Background()
+	if state, _ := m.store.Load(ctx, log); state.Version > 0 { // no fault is injected here
+		state.Version, state.Writer = state.Version+1, math.MaxInt64
+		m.fenced = m.store.Commit(ctx, log, state, nil) == nil
+	}
+}
+
+// cutOff reports whether neither machines nor clients reach the machine.
+func (m *machine) cutOff() bool { return m.isolated || m.lasting != nil && m.lasting.Kind == Isolation }
+
+// inspect runs a check, whose calls are neither counted nor failed.
+func (c *cluster) inspect(check func()) {
+	defer func(was bool) { c.inspecting = was }(c.inspecting)
+	c.inspecting = true
+	check()
+}
+
+// heal ends the lasting faults, and reports whether there were any.
+func (c *cluster) heal() (any bool) {
+	for _, m := range c.machines {
+		any, m.lasting = any || m.lasting != nil, nil
+	}
+	return any
+}
+
+// free gives every disk and store room again, and reports whether any lacked it.
+func (c *cluster) free() (any bool) {
+	for _, m := range c.machines {
+		any, m.diskFull = any || m.diskFull, false
+		if m.store != nil {
+			any, m.store.Capacity = any || m.store.Capacity != 0, 0
+		}
+	}
+	return any
+}

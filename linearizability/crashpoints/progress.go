@@ -1,0 +1,179 @@
+package crashpoints
+
+import (
+	"bytes"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"purgelab/impl/framed"
+	"purgelab/impl/host"
+	"purgelab/impl/replica"
+)
+
+const (
+	// patienceTicks bounds every wait. It exceeds the time for which a leader keeps a snapshot on offer.
+	patienceTicks = 1000
+	// removalTicks exceeds the delay from a deletion to its checkpoint, during which a replica counts as idle.
+	removalTicks = 12
+	// caseTicks bounds a whole case.
+	caseTicks = 10 * patienceTicks
+	// outageTicks is how long a lasting fault goes on although it keeps the partition from working. That
+	// is enough for a leader to give up.
+	outageTicks = 40
+)
+
+// await runs the cluster until pending returns "". Otherwise pending says what is missing.
+//
+// This is the check of progress. A lasting fault ends early only if no majority has what it needs
+// without the faulty machine. In every other case the wait must succeed while the fault goes on.
+func (c *cluster) await(pending func() string) {
+	for waited := 0; c.broken == nil; waited++ {
+		why := pending()
+		switch {
+		case why == "":
+			return
+		case c.outage >= outageTicks && c.heal():
+			waited = 0
+		case waited == patienceTicks || c.ticks >= caseTicks:
+			if c.faulty() {
+				why += ", although a healthy majority is connected"
+			}
+			c.failf("stuck: %s", why)
+		}
+		if c.tick(); c.faulty() && !c.hasMajority() {
+			c.outage++
+		} else {
+			c.outage = 0
+		}
+	}
+}
+
+// faulty reports whether a lasting fault goes on.
+func (c *cluster) faulty() bool {
+	return slices.ContainsFunc(c.machines, func(m *machine) bool { return m.lasting != nil })
+}
+
+func (m *machine) failing() bool { return m.lasting != nil && m.lasting.Kind == LastingError }
+
+// healthy reports whether the machine is connected and has no lasting fault.
+func (m *machine) healthy() bool { return !m.isolated && m.lasting == nil }
+
+// hasMajority reports whether the healthy machines have all that the partition needs: they are a majority
+// of the voters of both groups, and one has the log of the current incarnation. A sealed partition
+// needs a report from every machine.
+func (c *cluster) hasMajority() bool {
+	voters, hasLog := 0, false
+	for _, m := range c.machines {
+		if !m.healthy() || !m.Up() {
+			continue
+		}
+		v := m.Replica.View()
+		if v.Sealed {
+			return false
+		}
+		if hasLog = hasLog || !v.Copying; !v.Joining && !m.plane.Joining() {
+			voters++
+		}
+	}
+	return hasLog && 2*voters > len(c.machines)
+}
+
+// rest waits until the healthy machines have nothing left to do. If a fault strikes meanwhile and hurry
+// is set, it returns at once, so that the next request meets the recovery.
+func (c *cluster) rest(hurry bool) {
+	rested, began := false, c.ticks
+	c.await(func() string {
+		// A machine whose calls keep failing stays in the group, and may keep the others busy.
+		if hurry && c.hurry || c.ticks > began+outageTicks && slices.ContainsFunc(c.machines, (*machine).failing) {
+			return ""
+		}
+		why := c.unrest()
+		rested = why == ""
+		return why
+	})
+	if rested && c.struck > 0 && c.struck == len(c.points) && !c.faulty() {
+		c.recording = false // the recovery is complete
+	}
+}
+
+// unrest says what a healthy machine has left to do, or returns "".
+func (c *cluster) unrest() string {
+	planeLeader, leader := c.planeLeader(), c.leader()
+	switch {
+	case c.ticks < c.busyUntil:
+		return "a checkpoint is due"
+	case planeLeader == nil:
+		return "the metadata plane has no leader"
+	case leader == nil:
+		return "the partition has no leader"
+	case !c.hasMajority():
+		return "no majority serves the partition"
+	}
+	lead, planned := leader.Replica.View(), planeLeader.planned()
+	var views []replica.View
+	for _, m := range c.machines {
+		switch {
+		case !m.healthy() || m != leader && (m.diskFull || m.full() && m.store.Capacity != 0): // a follower without room gets no appends
+			continue
+		case !m.Up() || m.plane.Joining() || m.plane.View().Applied < max(m.floor, planeLeader.plane.View().Applied) || planned.Sealed:
+			return fmt.Sprintf("machine %d has not caught up with the metadata plane", m.ID)
+		}
+		v := m.Replica.View()
+		if err := host.CaughtUp(v, lead); err != nil {
+			return err.Error()
+		}
+		if v.Facts.Applied != v.Last || v.Facts.Settled < planned.Highest() || !v.Idle || len(m.calls) > 0 {
+			return fmt.Sprintf("replica %d has work left: it has applied op %d of %d, and settled intent %d of %d", m.ID, v.Facts.Applied, v.Last, v.Facts.Settled, planned.Highest())
+		}
+		views = append(views, v)
+	}
+	var why string
+	c.inspect(func() {
+		for i := 0; i < len(views) && why == ""; i++ {
+			if why = c.machine(views[i].ID).unfinished(&views[i]); why != "" {
+				why = fmt.Sprintf("replica %d %s", views[i].ID, why)
+			}
+		}
+	})
+	return why
+}
+
+// unfinished describes the deleted data that an idle replica has not removed, or returns "".
+func (m *machine) unfinished(v *replica.View) string {
+	dir := host.Dir(0, v.Incarnation)
+	if why := m.Unfinished(dir, v, true); why != "" {
+		return why
+	}
+	if m.store != nil && !m.full() {
+		if why := host.StoreAtRest(m.store, 0, v); why != "" {
+			return "has a store whose " + why
+		}
+	}
+	if v.Facts.Start == v.Facts.End && m.overflow != nil && m.overflow.Full() {
+		return "has no messages, but its store is still full"
+	}
+	// The journal is the only copy beside a volatile store, and is never compacted.
+	if v.Facts.Start == v.Facts.End && !m.cluster.profile.volatile {
+		if file := m.findMessage(dir); file != "" {
+			return "has no messages, but keeps deleted ones in " + file
+		}
+	}
+	return ""
+}
+
+// findMessage returns a file below dir that holds a message, or "". It asks the disk, not the replica.
+func (m *machine) findMessage(dir string) string {
+	for _, name := range m.List(dir, "") {
+		file := path.Join(dir, name)
+		if strings.HasSuffix(name, "/") {
+			if file = m.findMessage(file); file != "" {
+				return file
+			}
+		} else if h, data, err := framed.ReadFile(m.Disk.FS(), file); err == nil && h.Close() == nil && bytes.Contains(data, []byte(payloadMark)) {
+			return file
+		}
+	}
+	return ""
+}
