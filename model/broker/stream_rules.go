@@ -47,7 +47,8 @@ func (p *Partition) lastReader(m *message) int32 {
 
 // checkSurvivors reports a message that a read found missing while an older message of the same
 // subject remained. No purge can explain that, because a purge removes a subject's oldest messages
-// first.
+// first. If the missing message may have been removed rightly, the fault may be that the older one
+// returned, and only the search can tell.
 func (m *streamModel) checkSurvivors() {
 	missed := map[int64]int32{} // position → the first get that found nothing there
 	for i := range int32(len(m.Ops)) {
@@ -71,7 +72,7 @@ func (m *streamModel) checkSurvivors() {
 			continue
 		}
 		older := survivors[lost.subject]
-		if get, ok := missed[lost.at]; ok && older != nil && m.Ops[get].Return < older.needed {
+		if get, ok := missed[lost.at]; ok && older != nil && m.Ops[get].Return < older.needed && !m.mayHaveRemoved(lost, get, purges) {
 			m.report(LostAppend, m.lastReader(older), by(older.append, lost.append, get, m.purgeBetween(lost.append, get)),
 				"%s at %d is missing, although %s, an older message of its subject, is read afterwards", lost, lost.at, older)
 			return
@@ -80,6 +81,17 @@ func (m *streamModel) checkSurvivors() {
 			survivors[lost.subject] = lost
 		}
 	}
+}
+
+// mayHaveRemoved reports whether a limit or one of the given purges may have removed a message before
+// the operation get returned.
+func (m *streamModel) mayHaveRemoved(lost *message, get int32, purges []int32) bool {
+	return m.Limits.isSet() || slices.ContainsFunc(purges, func(i int32) bool {
+		o := &m.Ops[i]
+		below := offsetOf(o.Ask.At)
+		between := o.Return > m.Ops[lost.append].Call && o.Call < m.Ops[get].Return
+		return between && matches(o.Ask.Subject, lost.subject) && (below <= 0 || lost.at < below)
+	})
 }
 
 // purgeBetween returns the index of the latest purge that was called after the call of operation
