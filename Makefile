@@ -92,7 +92,7 @@ apidiff: ## fail if the Go API is incompatible with that of the last release
 	git archive $(RELEASE) | tar -x -C "$$release"; \
 	$(GO) test ./cmd/lint -count 1 -run TestReleasedAPI -release "$$release"
 
-prove: tools ## prove the one-page modules with Z3, and test the prover against TLC and planted bugs
+prove: tools ## prove the self-contained modules with Z3, and test the prover against TLC and planted bugs
 	$(BIN) spec prove
 	$(GO) test -timeout 30m ./traces/proof ./traces/internal/...
 
@@ -249,7 +249,7 @@ matrix: tools ## recompute the guarantee matrix and its embedded data (about 45 
 	$(GO) run ./cmd/purgelab matrix --embedded --out $(OUT)/matrix.md >/dev/null
 
 benchmarks: ## measure the checker beside porcupine, and update docs/benchmarks.md
-	$(GO) test ./linearizability/foreign/contract -run TestFigures -timeout 0 -v -figures $(abspath docs/benchmarks.md) -figures-dir $(abspath $(OUT)/benchmarks)
+	$(GO) test ./linearizability/foreign/contract -run TestFigures -timeout 0 -v -figures $(abspath docs/benchmarks.md)
 
 bench: benchmarks ## all benchmarks: checker, simulator, storage and the replica on real files
 	$(GO) test -run '^$$' -bench AgainstBare -cpu 1 -benchtime 3x ./linearizability/run

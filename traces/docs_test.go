@@ -37,7 +37,7 @@ func TestSchema(t *testing.T) {
 
 // The manual has a table row for every action, which names its required fields.
 func TestManualDescribesEveryAction(t *testing.T) {
-	page := manualPage(t)
+	page := manualPage(t, "traces.md")
 	for _, d := range designs {
 		for _, r := range d.rules {
 			rows := strings.Join(regexp.MustCompile("(?m)^\\| [^|]*`"+string(r.Action)+"`.*$").FindAllString(page, -1), "\n")

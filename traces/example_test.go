@@ -12,12 +12,12 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// appendAfterPurge continues the example of docs/traces.md.
+// appendAfterPurge continues the example of docs/verify.md.
 const appendAfterPurge = `{"t":5,"replica":1,"partition":0,"action":"Commit","op":3,"term":1,"kind":"append","count":2,"gen":1,"offset":0,"applied":2,"start":0,"end":0}
 {"t":6,"replica":1,"partition":0,"action":"Materialize","op":3,"kind":"append","count":2,"gen":1,"offset":0,"applied":3,"start":0,"end":2}
 `
 
-// mistakes lists typical errors in a hand-written trace, as edits of the example in docs/traces.md.
+// mistakes lists typical errors in a hand-written trace, as edits of the example in docs/verify.md.
 // Each entry also gives the text with which the reason for the rejection must begin.
 var mistakes = []struct{ pattern, replacement, reason string }{
 	{`"op":2`, `"op":1`, "op 1 is out of order: the next op to commit is 2 (op numbers start at 1"},
@@ -33,16 +33,16 @@ var mistakes = []struct{ pattern, replacement, reason string }{
 	{`("PurgeSwitch".*"applied"):1`, `$1:2`, "the event reports applied 2, but the value after PurgeSwitch must be 1"},
 }
 
-func manualPage(t *testing.T) string {
-	page, err := os.ReadFile("../docs/traces.md")
+func manualPage(t *testing.T, name string) string {
+	page, err := os.ReadFile("../docs/" + name)
 	require.NoError(t, err)
 	return string(page)
 }
 
-// firstAttempts holds the example trace of docs/traces.md, that trace with more events appended, and
+// firstAttempts holds the example trace of docs/verify.md, that trace with more events appended, and
 // one faulty copy for each entry of mistakes.
 var firstAttempts = NewTraceSet(func(t *testing.T) (list []*Trace) {
-	_, example, _ := strings.Cut(manualPage(t), "```json\n")
+	_, example, _ := strings.Cut(manualPage(t, "verify.md"), "```json\n")
 	example, _, _ = strings.Cut(example, "```")
 	texts := []string{example, example + appendAfterPurge}
 	for _, m := range mistakes {
@@ -67,5 +67,5 @@ func TestWorkedExample(t *testing.T) {
 		assert.Regexp(t, "^"+regexp.QuoteMeta(mistakes[i].reason), r.Rejections[0].Reason)
 	}
 	message := strings.SplitAfter(reports[2].Rejections[0].Explain(reports[2].Trace), "\n")
-	require.Contains(t, manualPage(t), message[0]+message[1])
+	require.Contains(t, manualPage(t, "verify.md"), message[0]+message[1])
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // The memory and disk space, in bytes, that a simulated run with three replicas needs per million
-// operations; see docs/benchmarks.md.
+// operations, as measured with "purgelab run --seed 1 --clients 16 --ops 1000000".
 const (
 	memoryPerMillion = 1536 << 20
 	diskPerMillion   = 1 << 30

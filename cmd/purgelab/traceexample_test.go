@@ -13,15 +13,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTraceExample follows the worked example of docs/traces.md command by command, outside
+// TestTraceExample follows the worked example of docs/verify.md command by command, outside
 // a checkout. Each command must print the lines that the page shows before "…".
 func TestTraceExample(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts TLC six times; TestWorkedExample in package traces validates the same example in one batch")
 	}
-	page, err := os.ReadFile("../../docs/traces.md")
+	page, err := os.ReadFile("../../docs/verify.md")
 	require.NoError(t, err)
-	page, _, _ = bytes.Cut(page, []byte("\n## Trace format\n"))
+	_, page, _ = bytes.Cut(page, []byte("\n## Write your own trace\n"))
+	page, _, _ = bytes.Cut(page, []byte("\n## "))
 	t.Chdir(t.TempDir())
 	file := regexp.MustCompile("(?s)Save this as `(.*?)`:\n\n```json\n(.*?)```").FindSubmatch(page)
 	require.NotNil(t, file)

@@ -22,7 +22,7 @@ func newTraceReplayCmd() *cobra.Command {
 including their crashes and the exact unsynced writes that survive them. After every
 action, the state of the replica and its disk must equal the specification's state,
 field by field. Replay of a file stops at the first difference. In the manual,
-docs/traces.md#replay describes the method and its limits.
+docs/verify.md#replay-the-specification has an example.
 
 Exit codes: 0 the states agree, 1 they differ, 2 undecided, 3 bad usage or a
 malformed file.`,

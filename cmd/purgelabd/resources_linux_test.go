@@ -21,7 +21,7 @@ import (
 )
 
 // These benchmarks measure bytes, which do not depend on the machine's load, so each also fails if
-// it misses its target. docs/benchmarks.md has their results. Run them with -benchtime 1x.
+// it misses its target. Run them with -benchtime 1x.
 
 const mebibyte = 1 << 20
 

@@ -45,6 +45,11 @@
 // successor; otherwise it is a torn tail. Open finishes by writing an empty frame whose synced
 // field covers all recovered frames, so later damage to them counts as corruption.
 //
+// Corruption of the last frame cannot be told from a torn write. The replica then forgets an entry,
+// a term or a vote, and two such losses, or one during an election, can lose a committed op. Closing
+// that window needs a second fsync per batch, or a leader that remembers acknowledgements (Alagappan
+// et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018).
+//
 // The layout follows hashicorp/raft-wal. The synced field follows TigerBeetle's rule that only an
 // unacknowledged suffix may be repaired.
 package journal

@@ -12,7 +12,7 @@ import (
 )
 
 // Open detects a lost, misdirected or altered write if a later frame records that the write was
-// fsynced. If the write was the last frame, its contents are silently lost; see docs/recovery.md.
+// fsynced. If the write was the last frame, its contents are silently lost; see docs/purge.md#disk-assumptions.
 func TestDiskThatLies(t *testing.T) {
 	const frames = 6
 	for _, rule := range []string{"drop-write", "misdirect by=4096", "misdirect by=-7", "bit-flip op=write at=70 bit=2", "bit-flip op=write at=3", "bit-flip op=write at=20 bit=7"} {

@@ -11,7 +11,7 @@ import (
 
 // TestDamageToWhatIsProved checks that Open detects corruption of each byte that the function Proved
 // lists as durable. Damage to the last frame is not detected: Open takes it for a torn write and
-// drops the frame (docs/recovery.md). For the term, the vote and the newest entries, the journal
+// drops the frame (see the package comment). For the term, the vote and the newest entries, the journal
 // therefore trusts the disk to keep fsynced data.
 func TestDamageToWhatIsProved(t *testing.T) {
 	d := crashfs.New()

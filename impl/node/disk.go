@@ -22,7 +22,7 @@ const lockFile = "lock"
 var ErrSyncFailed = errors.New("an fsync has failed since the machine booted")
 
 // Disk is a locked directory that cannot be reused after a failed fsync until the machine reboots
-// (docs/recovery.md). After such a failure, Close creates the empty file sync-failed-<boot ID>, and
+// (docs/purge.md). After such a failure, Close creates the empty file sync-failed-<boot ID>, and
 // OpenDisk refuses the directory while the machine has that boot ID. The file needs no fsync: only a
 // reboot can lose it, and a reboot also clears the unreliable page cache.
 type Disk struct {

@@ -32,7 +32,7 @@ import (
 // DiskError is the error with which a replica stops when a disk failure leaves it unknown which
 // data is durable. The machine must reboot before the replica is opened again. After a mere process
 // restart, the page cache could still show data that a failed fsync lost, and the replica would
-// acknowledge that data.
+// acknowledge that data (Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020).
 type DiskError struct{ Err error }
 
 func (e *DiskError) Error() string { return fmt.Sprintf("disk failed: %v", e.Err) }

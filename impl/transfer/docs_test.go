@@ -10,7 +10,7 @@ import (
 	"purgelab/impl/vfs"
 )
 
-// documented returns the name that docs/recovery.md uses for a disk call. The calls that
+// documented returns the name that the package comment uses for a disk call. The calls that
 // write one record share the record's name.
 func documented(label vfs.Label) string {
 	parts := strings.Split(strings.TrimSuffix(string(label), "-sync"), ".")
@@ -20,14 +20,15 @@ func documented(label vfs.Label) string {
 	return strings.Join(parts, ".")
 }
 
-// TestDocumentedSteps checks that docs/recovery.md lists every disk call of an install, in
+// TestDocumentedSteps checks that the package comment lists every disk call of an install, in
 // order. It skips the commit, which a real replica makes under the label replica.member.
 func TestDocumentedSteps(t *testing.T) {
-	raw, err := os.ReadFile("../../docs/recovery.md")
+	raw, err := os.ReadFile("transfer.go")
 	require.NoError(t, err)
-	_, table, ok := strings.Cut(string(raw), "| Disk calls | Action |")
+	_, table, ok := strings.Cut(string(raw), "# Disk calls")
 	require.True(t, ok)
-	table, _, _ = strings.Cut(table, "\n\n")
+	table, _, _ = strings.Cut(table, "// # ")
+	table = strings.ReplaceAll(table, "\n", " \n")
 	each(t, func(t *testing.T, l layout) {
 		from := source(t, l, 0)
 		s, m := offered(t, from, SenderOptions{})
@@ -41,10 +42,10 @@ func TestDocumentedSteps(t *testing.T) {
 				continue
 			}
 			seen[name] = true
-			at := strings.Index(table, "`"+name+"`")
-			require.GreaterOrEqual(t, at, 0, "docs/recovery.md lacks %s", name)
+			at := strings.Index(table, name+" ")
+			require.GreaterOrEqual(t, at, 0, "the package comment lacks %s", name)
 			row := strings.Count(table[:at], "\n")
-			require.GreaterOrEqual(t, row, step, "docs/recovery.md has %s before what precedes it", name)
+			require.GreaterOrEqual(t, row, step, "the package comment has %s before what precedes it", name)
 			step = row
 		}
 		require.Greater(t, len(seen), 8)

@@ -32,6 +32,36 @@
 // Until the record is written, the receiver keeps applying ops to its old state, which the
 // install discards. That is safe because the offer is checked again at the end, and refused
 // unless it is above the receiver's commit index.
+//
+// # Disk calls
+//
+// An install makes these calls, in this order. A crash leaves the old state up to replica.member.
+//
+//	transfer.home transfer.discard transfer.offer   any sender of the same snapshot can resume
+//	transfer.chunk.create transfer.chunk.write      missing bytes are requested again
+//	transfer.chunk.sync                             this segment is not requested again
+//	transfer.bookmarks transfer.bookmark transfer.names transfer.checkpoint transfer.marker transfer.reset transfer.gen
+//	                                                these files are written again
+//	journal.begin                                   the new directory is complete
+//	replica.member                                  the new state
+//	transfer.reclaim                                the new state, with fewer old files
+//
+// A transfer into a store does not resume, but starts again. Manifests, chunks and batches have
+// checksums; protecting the messages around them is left to the transport.
+//
+// # A purge during a transfer
+//
+// The boundary arrives with the snapshot, so an install completes any purge before the snapshot's
+// op. For a later purge:
+//
+//   - If the receiver completes it from the log, the offer is no longer newer and is dropped.
+//   - If the receiver has not seen it, it installs the old generation, and the purge follows.
+//   - If the sender completes it, the sender offers the new generation instead. The receiver keeps
+//     the segments that an offer after delete-records leaves unchanged.
+//
+// In reset-record the receiver must replace its floor with the sender's, because its own may count
+// lost ops and would hide acknowledged messages. Op numbers do not order those purges, so an offer
+// with a higher op can have a lower generation, and is refused.
 package transfer
 
 import (

@@ -13,7 +13,7 @@ import (
 
 // Generated plans round-trip and include every kind of storage fault. Silent faults affect
 // only files that the journal or a checkpoint can verify, never the journal itself
-// (docs/recovery.md).
+// (docs/purge.md#disk-assumptions).
 func TestDrawnStoragePlans(t *testing.T) {
 	actions := map[Kind]map[faultfs.Action]bool{DiskFault: {}, Lie: {}}
 	live := map[Kind][2]int{}

@@ -1,5 +1,5 @@
 // Package judge reads and writes certificates. A certificate lists an order of operations
-// that proves a history linearizable; docs/checking.md describes it.
+// that proves a history linearizable; certificate.go describes its format.
 //
 // The package also declares Class, the type with which package check names a kind of violation. Its
 // other names are deprecated wrappers around the checker.

@@ -13,7 +13,7 @@
 //	exhaustive  the order and the batches of an exhaustive probe's scripts
 //	script      the scripts that reproduce a violation: their format, shrinking and replay
 //
-// docs/brokers.md describes the adapters and what they have shown.
+// docs/brokers.md is the guide, and docs/probe.md lists the targets, faults and limits.
 package probe
 
 import (

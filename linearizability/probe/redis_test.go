@@ -27,6 +27,9 @@ func redisOptions(t *testing.T, settings string, edits ...string) Options {
 }
 
 // TestRedisExample shows that the faults reach a broker that a user's command starts.
+//
+// Redis writes its commands to the append-only file before it replies (beforeSleep in server.c), so a
+// kill loses nothing that a client has seen. Only "always" also syncs the file first.
 func TestRedisExample(t *testing.T) {
 	needRedis(t)
 	for _, c := range []struct {

@@ -12,7 +12,7 @@ import (
 )
 
 // These bound how long the cluster may take to recover after the last fault, in ticks of simulated
-// time (see docs/simulation.md). Recovery must be possible, because all machines are up by then:
+// time (see docs/verify.md). Recovery must be possible, because all machines are up by then:
 // each partition has either a quorum of replicas that lost no writes, or all the members that it
 // needs to start a new incarnation. Partitions that are unavailable because of damaged disks are
 // exempt.

@@ -107,7 +107,7 @@ func TestMinorityLeaves(t *testing.T) {
 
 // The documentation states the current time limits of the liveness checks.
 func TestBoundsAreDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/simulation.md")
+	text, err := os.ReadFile("../../docs/verify.md")
 	require.NoError(t, err)
 	require.Contains(t, string(text), fmt.Sprintf("within %d ticks", RestTicks))
 	require.Contains(t, string(text), fmt.Sprintf("within %d ticks more", ServeTicks))

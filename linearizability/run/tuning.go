@@ -21,8 +21,47 @@ type parameter struct {
 	varied   []int // what a varied run draws from; repeats add weight
 }
 
-// parameters lists the low-level settings that Settings.Tune accepts. docs/simulation.md describes
-// them.
+// parameters lists the low-level settings that Settings.Tune accepts. The value 0 selects the
+// default, which is given in parentheses unless it is "off".
+//
+//	async-fsync       1: a replica keeps working during a journal fsync, as in purgelabd
+//	write-buffer      bytes of a segment or bookmark log that a process crash loses
+//	preallocate       1: journal files are preallocated
+//	fsync-ms          the longest fsync (2)
+//	disk-work-ms      the longest step of other disk work (0.08)
+//	clean-shutdown    1: replicas shut down in order before a third of the planned crashes
+//	power-probes      1: replicas must also recover from copies of their disks that lose power, except
+//	                  with stores, corrupted disks, or reset-record under a replicated policy
+//	clock-skew-ms     the largest offset of a wall clock; each boot draws a new one
+//	clock-drift       the largest error of a machine's tick rate, in percent
+//	election-ticks    the election timeout, a multiple of the heartbeat interval (30)
+//	sessions          the size of a partition's session table (65,536)
+//	checkpoint-ops    ops between checkpoints (drawn by the seed)
+//	segment-bytes     the size at which segment files roll (drawn by the seed)
+//	journal-bytes     the same for journal files
+//	compact-bytes     the journal size that triggers compaction, in place of --compact-ops
+//	payload-bytes     the limit on the padding of a message (40)
+//	bookmark-weight   a factor on the frequency of bookmark stores (1)
+//	bookmark-slack    obsolete frames in a bookmark log, beyond one per bookmark, before a rewrite (64)
+//	stores            1: every machine keeps its messages in a store; 2: machines 1, 3 and 5 do
+//	store-failures    the percentage of store calls that fail or begin an outage; as many are slow
+//	keys              consumers and groups that have bookmarks (5)
+//	prompt-removal    1: a deletion frees the journal and the last segment at once, as in purgelabd
+//	full-disks        the percentage of the time for which a disk counts as full
+//	failing-steps     retryable steps that get I/O errors throughout a plan that has disk errors
+//	stalls            how often a replica's disk work hangs for longer than an election
+//	transfer-crashes  how often the receiver of a snapshot crashes before an fsync, and resumes
+//
+// The rest add traffic that a history cannot describe, and switch on invariant.Audit. The design
+// reset-record ignores them, and stores.
+//
+//	audit             1: the audit without further traffic
+//	producers         the percentage of appends that are Kafka batches
+//	stray-requests    the percentage of operations that follow a request which must have no effect
+//	topic-commands    1: --recreate deletes and creates the whole topic, as purgelabd does
+//	plane-sessions    the size of the metadata plane's session table (65,536)
+//	plane-commands    commands on topics that no machine runs; implies topic-commands
+//	repairs           an operator's seals, forced incarnations and rebuilds
 var parameters = []parameter{
 	{"async-fsync", 1, 1, []int{0, 1, 1}},
 	{"write-buffer", 1, 1 << 30, []int{0, 0, 100, 1000, 1 << 16}},

@@ -157,14 +157,16 @@ func TestMistakes(t *testing.T) {
 	}
 }
 
-// TestDocumented: docs/simulation.md explains every step, and its example plays.
+// TestDocumented: docs/simulation.md explains every step, and the example of docs/verify.md plays.
 func TestDocumented(t *testing.T) {
 	doc, err := os.ReadFile("../../docs/simulation.md")
 	require.NoError(t, err)
 	for _, name := range verbNames() {
 		require.Regexp(t, "(?m)^\\| (`[^|]*`, )*`"+name+"[ `]", string(doc))
 	}
-	_, example, _ := strings.Cut(string(doc), "```scenario\n")
+	guide, err := os.ReadFile("../../docs/verify.md")
+	require.NoError(t, err)
+	_, example, _ := strings.Cut(string(guide), "```scenario\n")
 	example, _, _ = strings.Cut(example, "```")
 	s, err := Parse("example.txt", example)
 	require.NoError(t, err)

@@ -34,7 +34,7 @@ func (v *Violation) SameFinding(w *Violation) bool {
 // Class names a kind of violation.
 type Class string
 
-// The classes of violation, which docs/checking.md describes.
+// The classes of violation. promise.go gives the guarantee that each one breaks.
 const (
 	LostAppend       Class = "lost append"
 	Duplicate        Class = "duplicate"

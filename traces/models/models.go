@@ -7,6 +7,10 @@
 // and a fingerprint of the files that gave this size. The size is compared only while
 // the fingerprint matches: an edited model is checked on its properties alone.
 //
+// In a model with both SYMMETRY and VIEW, adding definitions can change the count although the
+// behaviours are the same, because TLC's reduction depends on its internal order of variables.
+// Compare such models without SYMMETRY.
+//
 // Each tier includes those before it: demo, smoke, full, nightly.
 package models
 

@@ -1,7 +1,8 @@
 // Package proof proves the theorems of a TLA+ module by induction, for every size.
 //
 // SANY parses the module, package smt turns its theorems into obligations, and Z3 decides
-// them. docs/spec.md describes the form that a module must have, and what a proof assumes.
+// them. docs/spec.md describes the form that a module must have, and docs/verify.md what a
+// proof assumes.
 //
 // An obligation is proved only if Z3 answers "unsat" to its negation. A contradictory premise
 // would prove anything, so each step must also be shown to be possible.

@@ -1,6 +1,6 @@
 // Package replay drives replicas through behaviours of the specification. After every
 // action, the state read from the replica and its disk must equal the specification's,
-// field by field. Table and Groups say how each action is taken; docs/traces.md is the
+// field by field. Table and Groups say how each action is taken; docs/verify.md is the
 // user's guide.
 //
 // A single replica (type driver) is a follower. The driver simulates the replica's machine and its

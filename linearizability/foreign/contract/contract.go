@@ -1,9 +1,3 @@
-// Package contract lists what each broker promises, and checks histories against that.
-// docs/checking.md describes the contracts.
-//
-// A contract selects a sequential model and its rules. An allowance waives one guarantee by
-// changing one of those rules. All contracts use the same checkers. If a history does not record
-// the data needed to check a promise, the report lists that promise as not checked.
 package contract
 
 import (

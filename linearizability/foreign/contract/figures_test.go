@@ -24,10 +24,7 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-var (
-	figuresFile = flag.String("figures", "", "measure both checkers, and replace the checker table in this page")
-	figuresDir  = flag.String("figures-dir", "", "directory that keeps the simulated histories between measurements")
-)
+var figuresFile = flag.String("figures", "", "measure both checkers, and replace the checker table in this page")
 
 // The generated checker table is between these markers in docs/benchmarks.md.
 const (
@@ -54,7 +51,7 @@ func aroundTable(t *testing.T, file string) (before, after string) {
 func TestFiguresKeepTheRestOfThePage(t *testing.T) {
 	before, after := aroundTable(t, "../../../docs/benchmarks.md")
 	require.Contains(t, before, "## Checker")
-	require.Contains(t, after, "## Replica")
+	require.Contains(t, after, "## Server")
 	require.NotContains(t, before+after, "| history |")
 }
 
@@ -74,7 +71,6 @@ func TestFigures(t *testing.T) {
 		{"simulator, 4 clients", simulated(t, 4, 5000), ""},
 		{"simulator, 16 clients", simulated(t, 16, 5000), ""},
 		{"simulator, 64 clients", simulated(t, 64, 2000), ""},
-		{"simulator, 16 clients", simulated(t, 16, 1_000_000), ""},
 		{"Kafka, 3 nodes, 16 clients", cases + "kafka/k3-c16.jsonl.zst", "--semantics kafka"},
 		{"Kafka, kill -9, 4 clients", cases + "kafka/k1-kill-c4.jsonl.zst", "--semantics kafka"},
 		{"NATS, 16 clients", cases + "nats/r1-c16-5000.jsonl.zst", "--semantics nats --allow lagging-consumers"},
@@ -102,18 +98,12 @@ func TestFigures(t *testing.T) {
 
 // simulated generates a history with the simulator and returns the path of its file.
 func simulated(t *testing.T, clients, ops int) string {
-	file := filepath.Join(cmp.Or(*figuresDir, t.TempDir()), fmt.Sprintf("%d-clients-%d.jsonl", clients, ops))
-	if _, err := os.Stat(file); err == nil {
-		return file
-	}
-	t.Log("generating", file)
+	file := filepath.Join(t.TempDir(), fmt.Sprintf("%d-clients-%d.jsonl", clients, ops))
 	r, err := run.Run(t.Context(), run.Settings{Seed: 1, Faults: "all", Clients: clients, Ops: ops, CompactOps: 1000, NoTrace: true})
 	require.NoError(t, err)
-	require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
-	f, err := os.Create(file + ".new")
+	f, err := os.Create(file)
 	require.NoError(t, err)
 	require.NoError(t, errors.Join(history.Write(f, r.History), f.Close()))
-	require.NoError(t, os.Rename(f.Name(), file))
 	return file
 }
 

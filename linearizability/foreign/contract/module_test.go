@@ -13,7 +13,7 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// The example and the go.mod lines in docs/history.md work in a separate module.
+// The example works in a separate module with the go.mod lines of docs/brokers.md.
 func TestExampleInAnotherModule(t *testing.T) {
 	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
@@ -22,18 +22,14 @@ func TestExampleInAnotherModule(t *testing.T) {
 		require.NoError(t, err)
 		return string(text)
 	}
-	block := func(language string) string {
-		m := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(read(filepath.Join(root, "docs/history.md")))
-		require.NotNil(t, m, "docs/history.md has no %s block", language)
-		return m[1]
-	}
-	require.Equal(t, read("example_test.go"), block("go"))
+	gomod := regexp.MustCompile("(?s)```gomod\n(.*?)```").FindStringSubmatch(read(filepath.Join(root, "docs/brokers.md")))
+	require.NotNil(t, gomod, "docs/brokers.md has no gomod block")
 
 	dir, version := t.TempDir(), regexp.MustCompile(`(?m)^go .*\n`).FindString(read(filepath.Join(root, "go.mod")))
 	for name, text := range map[string]string{
-		"go.mod":          "module example.com/broker\n" + version + strings.Replace(block("gomod"), "../purgelab", `"`+root+`"`, 1),
+		"go.mod":          "module example.com/broker\n" + version + strings.Replace(gomod[1], "../purgelab", `"`+root+`"`, 1),
 		"go.sum":          read(filepath.Join(root, "go.sum")),
-		"example_test.go": block("go"),
+		"example_test.go": read("example_test.go"),
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}

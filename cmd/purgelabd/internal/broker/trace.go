@@ -21,7 +21,7 @@ const (
 )
 
 // tracer records the steps of this node's replicas of one topic, for validation against the TLA+
-// specification; see docs/traces.md. A trace must begin at a replica's creation, so the tracer picks the
+// specification; see docs/operations.md. A trace must begin at a replica's creation, so the tracer picks the
 // first topic that the node creates. It sees only this node, so it stops recording when validating a step
 // would need another node's events. That is safe, because any prefix of a valid trace is valid.
 type tracer struct {

@@ -1,5 +1,5 @@
 // Package kafkaapi serves the topics of the advance design over the Kafka protocol.
-// docs/server.md lists the supported APIs and the differences from Kafka.
+// docs/server.md lists its limits and its differences from Kafka.
 //
 // The package keeps no durable state of its own. Each Kafka record is one payload (package
 // envelope), the replicas remember the sequence numbers of idempotent producers (op.Batch),

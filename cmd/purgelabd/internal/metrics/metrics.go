@@ -1,5 +1,5 @@
-// Package metrics exports the state of a node to Prometheus. docs/operations.md lists the
-// metrics.
+// Package metrics exports the state of a node to Prometheus. Each metric's help text is its
+// documentation.
 //
 // Requests are counted as they end. Everything else is read from the broker's status during a
 // scrape, so the series of a deleted topic disappear with it.

@@ -34,7 +34,7 @@ func TestStatusIsExported(t *testing.T) {
 	for line := range strings.Lines(w.Body.String()) {
 		if sample, ok := strings.CutPrefix(strings.TrimSpace(line), "purgelabd_"); ok {
 			got = append(got, strings.Replace(sample, `{partition="7",topic="t"}`, "", 1))
-			require.Contains(t, string(page), "`"+sample[:strings.IndexAny(sample, "{ ")]+"`")
+			require.Regexp(t, "(?m)^# HELP purgelabd_"+sample[:strings.IndexAny(sample, "{ ")]+` \w.*\.$`, w.Body.String())
 		}
 	}
 	for _, state := range broker.ReplicaStates {

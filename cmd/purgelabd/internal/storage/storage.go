@@ -1,5 +1,5 @@
 // Package storage opens the database that a --storage URL names, as a store.Store.
-// docs/operations.md describes the URLs and what each engine promises.
+// docs/storage.md describes the URLs and what each engine promises.
 //
 // No driver connects, or loads a native library, before its URL is opened.
 // Errors never repeat a URL, because it may hold a password.

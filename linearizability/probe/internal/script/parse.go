@@ -125,7 +125,7 @@ func (p *parser) step(number int, words []string) (err error) {
 	case s.Verb == Wait:
 		err = errors.New("wait takes one time, such as 2s")
 	case !slices.Contains([]string{Heal, Elect, CatchUp, Read, Close}, s.Verb):
-		err = fmt.Errorf("unknown step %q; docs/brokers.md lists the steps", s.Verb)
+		err = fmt.Errorf("unknown step %q; docs/probe.md lists the steps", s.Verb)
 	case len(args) > 0:
 		err = fmt.Errorf("%s takes no arguments", s.Verb)
 	}

@@ -3,7 +3,7 @@
 // plays it against a broker.
 //
 // A script names a position by the message that was stored there, so it keeps its meaning when
-// steps are removed and on a broker that numbers its messages differently. docs/brokers.md
+// steps are removed and on a broker that numbers its messages differently. docs/probe.md
 // describes the format.
 package script
 

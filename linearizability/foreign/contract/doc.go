@@ -1,0 +1,143 @@
+// Package contract lists what each broker promises, and checks histories against that.
+// docs/checking.md lists the contracts and their allowances.
+//
+// A contract selects a sequential model and its rules. An allowance waives one guarantee by
+// changing one of those rules. All contracts use the same checkers. If a history does not record
+// the data needed to check a promise, the report lists that promise as not checked.
+//
+// A rule or an allowance must rest on the broker's source or documentation. The sections below
+// give the rules, and name in parentheses the functions from which they come.
+//
+// # Kafka
+//
+// The contract kafka differs from continue as follows (apache/kafka at 1eb7644):
+//
+//   - DeleteRecords at -1 reads the high watermark, then moves the start
+//     (Partition.deleteRecordsOnLeader). It returns the low watermark
+//     (DelayedDeleteRecords.tryComplete). It must remove what was acknowledged before its call, which
+//     Kafka gives only with acks=all and a leader whose high watermark has caught up.
+//   - A fetch between the high watermark and the leader's log end is empty (LocalLog.read).
+//   - OffsetCommit accepts any offset, and OffsetDelete an absent one (OffsetMetadataManager).
+//   - Timestamps may decrease. A query by time finds the first match in offset order
+//     (FileRecords.searchForTimestamp).
+//   - A message may go once the later appends, counted from their calls, reach the size limit
+//     (deleteRetentionSizeBreachedSegments), or at its age (deleteRetentionMsBreachedSegments).
+//     Compaction leaves the start. Under undone-cuts, a new leader may show such a message again.
+//
+// Its allowances come from:
+//
+//	short-polls       A fetch has byte limits, reads one segment, and stops at a new leader's lagging
+//	                  high watermark (LocalLog.read).
+//	undone-cuts       Followers copy the start later (DelayedDeleteRecords.tryComplete).
+//	stale-reads       Followers serve fetches (FetchParams.fetchOnlyLeader). A new leader refuses
+//	                  ListOffsets until it has caught up (Partition.fetchOffsetForTimestamp).
+//	empty-beyond-end  nisshi departs from Kafka on purpose (service/fetch.rs of nisshi-storage 0.8.1).
+//	holes             the Javadoc of KafkaConsumer
+//	retention         UnifiedLog.deleteOldSegments
+//
+// If all in-sync replicas crash before the next checkpoint, Kafka undoes an acknowledged
+// DeleteRecords, and a comment in UnifiedLog.maybeIncrementLogStartOffset accepts that. No allowance
+// covers it, because deleted records return.
+//
+// # Iggy
+//
+// The contract iggy differs from restart as follows (apache/iggy at cc269ef):
+//
+//   - A purge is acknowledged at the metadata commit and applied later (reconcile_partition_purges).
+//     So is DeleteSegments (handle_delete_segments_request).
+//   - An auto-commit is a second step after the read, and only raises the bookmark
+//     (apply_auto_commit). Iggy then queues it as a write (submit_auto_commit), which raises the
+//     bookmark again before any write called after the reply. It can therefore undo an overlapping
+//     store or delete. With an unknown outcome, it may raise the bookmark up to max beyond its highest
+//     value since the last purge.
+//   - A purge must cancel the remaining steps of an auto-commit. Iggy does so for queued writes
+//     (purge_floor_op); for a poll that is still reading, this is purgelab's requirement.
+//   - A poll beyond the end is empty (build_poll_plan).
+//
+// Its allowances come from PollPlan::execute (short-polls), submit_auto_commit (stale-reads, because
+// backups serve polls) and clean_expired_segments (retention).
+//
+// # NATS JetStream
+//
+// The sources are in nats-io/nats-server 2.15.3.
+//
+//   - Sequences are consecutive. A purge removes up to the end at some instant of its call, so a
+//     concurrent publish may survive. Its count is exact (jsClusteredStreamPurgeRequest).
+//   - In a partial purge, 0 means unset and ">" means no filter. Without a filter, a sequence beyond
+//     the end makes the stream's sequence jump (PurgeEx). Every purge removes the oldest messages of a
+//     subject, also one of unknown outcome.
+//   - A poll by offset with a subject finds the next match. Without one and with max 1 it may be a
+//     get, which finds nothing at a removed sequence (jsMsgGetRequest).
+//   - Concurrent pulls of one consumer are served one message at a time (waitQueue.pop).
+//     Unacknowledged messages may come again (checkPending).
+//   - After a confirmed nak, the message precedes all new ones (getNextMsg). A recorded fault ends that
+//     priority, because the queue of naks is only in the leader's memory (processNak).
+//   - A consumer exists from the beginning, unless its first request creates it. Creating one that
+//     exists, or deleting one that does not, changes nothing. A seek forgets all deliveries and naks
+//     (resetLocalStartingSeq). An ack or a nak of a delivery from before a seek or a deletion may apply
+//     to a later delivery, or to none.
+//   - An append enforces the size limits before it is acknowledged (enforceMsgLimit,
+//     enforceBytesLimit, storeRawMsg). Messages expire later (expireMsgs). Under lagging-consumers, a
+//     consumer may skip or get an expired message, whatever other replies show.
+//
+// Its allowances come from:
+//
+//	lagging-consumers  A publish is acknowledged before consumers are signalled
+//	                   (processJetStreamMsgWithBatch). A purged message can be delivered only with
+//	                   replicas, where the consumer's leader reads its own copy (getNextMsg).
+//	short-polls        processNextMsgRequest
+//	stale-reads        ADR-31
+//	redelivery         A single replica confirms an ack before it writes it
+//	                   (consumerFileStore.flushLoop); see also replicateDeliveries.
+//
+// # Pulsar
+//
+// The contract follows ManagedCursorImpl and ManagedLedgerImpl.asyncTruncate of releases before 4.2,
+// and is tested on recordings of 4.2.4. Its rules on naks rest on the source alone.
+//
+//   - A subscription has a read position apart from its acknowledgements. Acks and naks work as for
+//     NATS, but new messages may overtake a nak (NegativeAcksTracker).
+//   - A skip-all moves one subscription to the end, even before its first read (asyncClearBacklog).
+//   - A truncation moves each subscription at its own instant, and a failed one may have moved some.
+//     Closed ledgers may then disappear. A ledger counts as closed unless a later message is in it.
+//   - A reader that is open during a truncation may skip messages that stay readable
+//     (newNonDurableCursor).
+//
+// Its allowances come from BatchReceivePolicy (short-polls), ManagedCursorImpl.asyncMarkDelete
+// (redelivery, because an ack may succeed before it is stored) and internalTrimLedgers (retention).
+//
+// # Redis Streams
+//
+//   - Positions rise, also after a purge. An append's position is that of its first message only.
+//   - A poll by offset returns the messages at and after any position (XRANGE). No poll or purge is
+//     refused.
+//   - A purge is atomic, and its count is exact. It removes everything, all below a position (MINID),
+//     or all but the newest (MAXLEN). It moves neither the end nor a consumer.
+//   - A consumer gets each message once (XREADGROUP with ">").
+//
+// # RabbitMQ quorum queues
+//
+// Messages are delivered in publish order; returned messages come first, in return order. A purge
+// leaves unsettled deliveries, and its count is exact (rabbit_fifo.erl of 4.2.5). A message that a
+// poll of unknown outcome took may return by itself. A passive declare does not wait for acks, but a
+// get, a purge or a confirmed publish is a later entry of the queue's log, and so confirms them.
+//
+// Its allowances come from checkout_one (prefetch and short-polls, because consumers need credit),
+// #requeue and return_all (any-return-order), return_one (delivery-limit; from 4.3.0, nacks do not
+// count), and drop_head and expire_msgs (retention). Two are wider than RabbitMQ, which returns a
+// message only to the front or the back, and drops messages only at the head.
+//
+// # Jepsen
+//
+// These checks follow jepsen.tests.kafka:
+//
+//   - After assign, each poll continues where the previous one ended, as long as the key stays
+//     assigned. :seek-to-beginning? restarts at the first message.
+//   - After subscribe or crash, only polls within one operation must be contiguous, except for keys in
+//     :rebalance-log.
+//   - Sends of one operation to one key are stored in order.
+//   - Records polled by a fail or info operation are checked, unless they include a failed send, but
+//     do not advance the consumer.
+//   - An acknowledged send that no poll returned is lost if a later offset was polled, and otherwise
+//     unseen. Lost writes fail the check, except under retention; unseen writes are counted.
+package contract
