@@ -37,10 +37,21 @@ RELEASE     := 76bc3b25
 # Compilers and tests are short-lived, so less garbage collection saves time.
 test test-full check: export GOGC ?= 400
 
-help: ## this list
-	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
+# make help prints these groups, and then every other target that has a description.
+EVERYDAY     := build install demo test spec prove linearizability traces sweep clean
+CONTRIBUTING := check apidiff test-full test-browser server tools dist spec-full spec-nightly bench benchmarks bench-engines
+SERVERS      := brokers redis planted server-probe-quick server-probe kafka-clients engines
 
-build: ## bin/purgelab
+help:
+	@described() { sed -n 's/^\([a-z-]*\):.*## /  \1\t/p' $(MAKEFILE_LIST); }; \
+	group() { echo "$$1"; for target in $$2; do described | grep "^  $$target"$$'\t'; done; echo; }; \
+	{ group 'Everyday:' '$(EVERYDAY)'; \
+	  group 'Working on purgelab:' '$(CONTRIBUTING)'; \
+	  group 'Tests with real servers:' '$(SERVERS)'; \
+	  echo 'Self-checks:'; described | grep -v $(foreach t,$(EVERYDAY) $(CONTRIBUTING) $(SERVERS),-e '^  $(t)[[:space:]]'); \
+	} | expand -t 22
+
+build: ## build bin/purgelab
 	@command -v $(GO) >/dev/null || { echo "make: Go is missing: install Go (the version is in go.mod) and put it on PATH" >&2; exit 3; }
 	$(GO) build -buildvcs=auto -o $(BIN) ./cmd/purgelab
 
