@@ -76,7 +76,7 @@ name, touches nothing else, and deletes that topic. It reads the login from
 PURGELAB_USER and PURGELAB_PASSWORD, PURGELAB_TOKEN or PURGELAB_NATS_CREDS.
 
 Exit code: 0 pass, 1 violation, 2 undecided, 3 usage error. A probe is undecided if
-the broker is unreachable, meets none of the faults, returns no message, or shows
+the broker is unreachable, misses one of the faults, returns no message, or shows
 no purge taking effect.`,
 		Example: `  purgelab probe nats --exhaustive --time-limit 2m
   purgelab probe nats --vary --seeds 1..20 --out out/nats --junit out/nats.xml
@@ -122,6 +122,7 @@ no purge taking effect.`,
 	fs.DurationVar(&f.SettleInterval, "settle-interval", 0, "workload time between two settles (default: a quarter of --duration, at most 10s)")
 	fs.DurationVar(&f.SettleTimeout, "settle-timeout", f.SettleTimeout, "how long the broker may take to catch up when the probe settles")
 	fs.DurationVar(&f.MaxPurgeDelay, "max-purge-delay", 0, "how long after its acknowledgement a late purge, such as Iggy's, may apply (default: until the probe settles)")
+	fs.DurationVar(&f.MaxFreeDelay, "max-free-delay", 0, "fail unless a final purge frees disk space within this time (default: only report the sizes)")
 	fs.StringVar(&f.ServerBin, "server-bin", "", "another build of the server: a program, or for kafka and pulsar a directory of jars")
 	fs.StringVar(&f.NodeCommand, "node-command", "", "exec: shell command that runs one node, with {data}, {port} and other placeholders (docs/adapters.md)")
 	fs.StringVar(&f.Server.Design, "design", "", "purgelabd: purge design of the topic: ordered (default), advance or reset-record")
@@ -135,7 +136,7 @@ no purge taking effect.`,
 	f.junit.add(cmd)
 	fs.BoolVar(&f.Force, "force", false, "replace an earlier probe in the output directory")
 	markSecret(fs, "storage", "fault-command", "heal-command")
-	markNotReplayed(fs, "out", "force", "seeds", "time-limit", "jobs", "shrink-timeout", "exhaustive", "steps", "known")
+	markNotReplayed(fs, "out", "force", "seeds", "time-limit", "jobs", "shrink-timeout", "exhaustive", "steps", "known", "max-free-delay")
 	// The script of a replay holds these, or its steps take their place.
 	markNotReplayed(fs, "nodes", "set", "design", "without", "vary", "clients", "duration", "rate", "faults", "fault-interval", "settle-interval")
 	return cmd
@@ -275,7 +276,7 @@ func printProbe(out io.Writer, r *probe.Result) error {
 		}
 	}
 	if r.Evidence != nil {
-		row("evidence", "%s", r.Evidence)
+		row("evidence", "%s", r.DescribeEvidence())
 	}
 	for _, n := range r.NotJudged {
 		row("unchecked", "%s", n)

@@ -18,7 +18,7 @@ const exhaustiveInterval = 5 * time.Second
 
 // explore runs "purgelab probe --exhaustive".
 func (f *probeCommand) explore(ctx context.Context, cmd *cobra.Command) error {
-	for _, name := range []string{"seeds", "clients", "duration", "rate", "fault-interval", "settle-interval"} {
+	for _, name := range []string{"seeds", "clients", "duration", "rate", "fault-interval", "settle-interval", "max-free-delay"} {
 		if cmd.Flags().Changed(name) {
 			return usageError("--%s describes a random workload, which --exhaustive does not have", name)
 		}

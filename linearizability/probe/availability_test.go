@@ -3,6 +3,9 @@ package probe
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -15,7 +18,9 @@ import (
 )
 
 // probeChangedMock probes a correct log whose requests pass through change.
-func probeChangedMock(t *testing.T, change func(o *operation.Op, answer func() (operation.Answer, error)) (operation.Answer, error)) *Result {
+func probeChangedMock(
+	t *testing.T, change func(o *operation.Op, answer func() (operation.Answer, error)) (operation.Answer, error), options ...func(*Options),
+) *Result {
 	profile := logProfile("continue", "short-polls")
 	profile.Version = "mock"
 	log := &livingLog{mockLog: mockLog{mock: mock{Profile: profile}}}
@@ -25,6 +30,9 @@ func probeChangedMock(t *testing.T, change func(o *operation.Op, answer func() (
 	o := Defaults("exec")
 	o.Command, o.Out, o.Clients, o.ShrinkTimeout = []string{"true"}, t.TempDir(), 1, 0
 	o.Duration, o.Rate, o.SettleInterval = 400*time.Millisecond, 400, 100*time.Millisecond
+	for _, set := range options {
+		set(&o)
+	}
 	p, err := newProbe(o)
 	require.NoError(t, err)
 	p.Command, p.target.Open = nil, func(target.Config) (target.Broker, error) { return b, nil }
@@ -72,4 +80,58 @@ func TestBrokerWithShortPollsPasses(t *testing.T) {
 		return answer()
 	})
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+}
+
+// refusingAdapter is the SQLite adapter, which answers a kind of request with an error once a condition holds.
+func refusingAdapter(t *testing.T, f, condition string) Options {
+	return exampleAdapter(t, `    if f == "append":`, fmt.Sprintf(`    if f == %q and %s:
+        raise sqlite3.OperationalError("broken")
+    if f == "append":`, f, condition))
+}
+
+func TestAdapterOfBrokerThatStopsWorkingFails(t *testing.T) {
+	for f, condition := range map[string]string{"append": "end > 20", "delete-records": "start > 10"} {
+		t.Run(f, func(t *testing.T) {
+			if testing.Short() && f != "append" {
+				t.Skip("restarts the adapter after each refusal")
+			}
+			o := refusingAdapter(t, f, condition)
+			o.Clients, o.Duration, o.SettleTimeout = 1, 200*time.Millisecond, 200*time.Millisecond
+			begin := time.Now()
+			r := run(t, o)
+			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+			require.Contains(t, r.Reason, "valid request keeps failing")
+			require.Less(t, time.Since(begin), startTimeout, "the probe waited for a recovery, although there was no fault")
+		})
+	}
+}
+
+func TestReplayRepeatsRequestWithErrorReply(t *testing.T) {
+	const steps = "append m1 m2\ndelete-records at=m2\nappend m3\ndelete-records at=m3\n"
+	for _, c := range []struct {
+		name, f, later string
+		errors         int
+		want           verdict.Verdict
+	}{
+		{"purge", operation.DeleteRecords, "", 100, verdict.Fail},
+		{"purge before a fault", operation.DeleteRecords, "command\n", 100, verdict.Fail},
+		{"append", operation.Append, "", 100, verdict.Fail},
+		{"passing error", operation.DeleteRecords, "", 2, verdict.Undecided},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			file, sent := filepath.Join(t.TempDir(), "script.txt"), 0
+			require.NoError(t, os.WriteFile(file, []byte("purgelab script 1\n"+steps+c.later), 0o644))
+			r := probeChangedMock(t, func(o *operation.Op, answer func() (operation.Answer, error)) (operation.Answer, error) {
+				if o.F == c.f {
+					if sent++; sent > 1 && sent <= 1+c.errors {
+						return operation.Answer{}, target.Reply(errors.New("broken"))
+					}
+				}
+				return answer()
+			}, func(o *Options) { o.Replay, o.FaultCommand, o.SettleTimeout = file, "true", 100*time.Millisecond })
+			require.Equal(t, c.want, r.Verdict, r.Reason)
+			require.Contains(t, r.Reason, "broken")
+		})
+	}
 }

@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"purgelab/linearizability/check"
@@ -58,7 +60,7 @@ func (p *probe) decide(ctx context.Context, incomplete error) error {
 
 // whyUndecided says why a history without a violation proves nothing, or returns "".
 func (p *probe) whyUndecided(ctx context.Context, incomplete error) string {
-	faults, evidence := p.result.Faults, p.result.Evidence
+	faults, evidence, missing := p.result.Faults, p.result.Evidence, p.missingFaults()
 	exit := slices.IndexFunc(faults, func(f Fault) bool { return f.Fault == nemesis.Exit })
 	// The purges of a script may be meant to remove nothing, or be refused.
 	purges := !p.refusesPurges && p.script == nil
@@ -71,8 +73,10 @@ func (p *probe) whyUndecided(ctx context.Context, incomplete error) string {
 		return faults[exit].Detail
 	case p.result.Purges == 0 && purges:
 		return "the broker acknowledged no purge; the notes in " + HistoryFile + " have its errors"
-	case len(p.Faults) > 0 && !slices.ContainsFunc(faults, func(f Fault) bool { return f.Effect }):
-		return "no fault took effect; raise --duration or lower --fault-interval"
+	case len(missing) > 0 && p.script != nil:
+		return "these faults of the script had no effect: " + strings.Join(missing, ", ")
+	case len(missing) > 0:
+		return fmt.Sprintf("these faults never took effect, although the workload ran up to %s beyond --duration: %s", p.overtime.Round(time.Second), strings.Join(missing, ", "))
 	// A history file may pass without this evidence. A probe may not, because it reads the live
 	// messages after a purge each time that it lets the broker settle.
 	case evidence != nil && evidence.Messages == 0:

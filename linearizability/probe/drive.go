@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -27,10 +28,9 @@ type driver struct {
 	clients *traffic.Traffic
 	nodes   *deployment // nil for a broker that the probe did not start
 	// patience bounds the wait for a broker that does not answer.
-	patience time.Duration
+	patience timeLimit
 	// elapsed is the time that the workload has run. Settling does not count.
-	elapsed    time.Duration
-	extensions int
+	elapsed time.Duration
 }
 
 // drive records the history: an initial read, a purge of unread messages, and then rounds of workload.
@@ -42,7 +42,7 @@ func (p *probe) drive(ctx context.Context, profile *target.Profile, nodes *deplo
 		return err
 	}
 	recorder := p.newRecorder(history)
-	d := &driver{probe: p, nodes: nodes, patience: startTimeout}
+	d := &driver{probe: p, nodes: nodes, patience: startLimit}
 	d.clients = traffic.New(p.broker, profile, recorder, p.trafficOptions())
 	d.nemesis = &nemesis.Nemesis{
 		Faults: p.Faults, Interval: p.FaultInterval, AfterPurge: p.Vary && !profile.RefusesPurges,
@@ -54,6 +54,9 @@ func (p *probe) drive(ctx context.Context, profile *target.Profile, nodes *deplo
 		d.clients.Close()
 		if ctx.Err() != nil { // the broker had no time to recover from its latest errors
 			recorder.Fault("interrupted", "")
+		}
+		if h := d.clients.Health(); h.Crashes > 0 && !errors.Is(err, target.ErrCrashed) {
+			p.warn("with no fault active, %v", h.LastCrash)
 		}
 		p.result.Counts = recorder.Counts()
 		err = errors.Join(err, recorder.Flush(), history.Close())
@@ -75,20 +78,20 @@ func (p *probe) drive(ctx context.Context, profile *target.Profile, nodes *deplo
 	}
 	d.warnIfOverdue()
 	p.say("running the workload on %s for %s", profile.Version, p.Duration)
-	for round := 0; d.elapsed < p.Duration || d.extend(); round++ {
+	for round := 0; d.elapsed < p.Duration; round++ {
 		if round%2 == 1 && profile.Has(target.Recreate) {
 			if err := d.await(ctx, d.clients.Recreate); err != nil {
 				return fmt.Errorf("could not delete and create the topic: %w", err)
 			}
 		}
-		if err := errors.Join(d.runWorkload(ctx), d.clients.Err()); err != nil || ctx.Err() != nil {
-			return err
-		}
-		if err := d.settle(ctx); err != nil {
+		if err := d.runRound(ctx); err != nil || ctx.Err() != nil {
 			return err
 		}
 	}
-	return nil
+	if err := d.runMissingFaults(ctx); err != nil || ctx.Err() != nil {
+		return err
+	}
+	return d.checkSpace(ctx, profile)
 }
 
 // newRecorder returns a recorder that has declared the topic's contract.
@@ -108,17 +111,39 @@ func (o *Options) trafficOptions() traffic.Options {
 	}
 }
 
-// extend doubles the probe's duration if --vary chose it and no fault has taken effect yet. It does
-// so at most four times, and reports whether it did.
-func (d *driver) extend() bool {
-	const maxExtensions = 4
-	if !d.Vary || slices.Contains(d.Fixed, "duration") || len(d.Faults) == 0 || len(d.result.Effective()) > 0 || d.extensions == maxExtensions {
-		return false
+// runMissingFaults prolongs the workload until each requested fault has taken effect, or a limit has passed.
+func (d *driver) runMissingFaults(ctx context.Context) error {
+	missing := d.missingFaults()
+	if len(missing) == 0 {
+		return nil
 	}
-	d.extensions++
-	d.Duration = 2 * d.elapsed
-	d.SettleInterval = d.Duration
-	return true
+	d.nemesis.Pending, d.nemesis.Interval = d.missingFaults, min(d.FaultInterval, Defaults("").FaultInterval)
+	each := d.nemesis.LongestHold() + d.SettleTimeout
+	if d.nodes != nil {
+		each += 3 * d.nodes.startup
+	}
+	d.overtime = time.Duration(len(missing)) * each
+	d.say("running on for at most %s, until these faults have taken effect: %s", d.overtime.Round(time.Second), strings.Join(missing, ", "))
+	d.Duration, d.SettleInterval, d.Progress = d.elapsed+d.overtime, d.overtime, nil
+	return d.runRound(ctx)
+}
+
+// missingFaults lists the requested faults that have not taken effect. Of those that --vary has drawn,
+// any one is enough.
+func (p *probe) missingFaults() []string {
+	missing := nemesis.Missing(p.Faults, p.result.Faults)
+	if drawn := p.Vary && !slices.Contains(p.Fixed, "faults"); drawn && len(missing) < len(p.Faults) {
+		return nil
+	}
+	return missing
+}
+
+// runRound runs the workload until the next settle is due, and then settles.
+func (d *driver) runRound(ctx context.Context) error {
+	if err := errors.Join(d.runWorkload(ctx), d.clients.Err()); err != nil || ctx.Err() != nil {
+		return err
+	}
+	return d.settle(ctx)
 }
 
 // begin waits until the clients can read the probe's new topic. It then syncs the nodes' disks, so
@@ -129,23 +154,23 @@ func (d *driver) begin(ctx context.Context) error {
 	}
 	if d.nodes != nil {
 		d.nodes.startup = cmp.Or(d.nodes.startup, time.Since(d.nodes.started))
-		d.patience = recoveryTimeout + 3*d.nodes.startup
+		d.patience.Duration = recoveryTimeout + 3*d.nodes.startup
 		// Sync the disks, so that the first power loss cannot undo the creation of the topic.
 		if err := d.nodes.SyncDisks(); err != nil {
 			return err
 		}
 	}
-	d.patience += 2 * d.SettleTimeout
+	d.patience = timeLimit{d.patience.Duration + d.Timeout + 2*d.SettleTimeout, "the limit for a recovery, which --settle-timeout raises"}
 	d.nemesis.Recorder.FaultFree()
 	return nil
 }
 
 func (d *driver) settle(ctx context.Context) error {
-	if d.elapsed >= d.Duration {
+	if d.elapsed >= d.Duration || d.overtime > 0 {
 		d.say("reading everything back")
 	}
 	if err := d.await(ctx, d.clients.Settle); err != nil {
-		return fmt.Errorf("could not settle after the faults were healed: %w", err)
+		return fmt.Errorf("could not read everything back with no fault active: %w", err)
 	}
 	d.warnIfOverdue()
 	return nil
@@ -187,37 +212,13 @@ func (d *driver) runWorkload(ctx context.Context) error {
 		}
 	})
 	if b, ok := d.nemesis.Broker.(target.Transferring); ok && d.local() && d.Nodes > 1 {
-		group.Go(func() {
+		watch := func() {
 			for more := true; more; {
 				more = traffic.Sleep(stop, progressInterval)
 				d.result.Transfers = new(b.Transfers(ctx))
 			}
-		})
+		}
+		group.Go(func() { d.clients.Guard(watch) })
 	}
 	return d.nemesis.Run(ctx, stop, due)
-}
-
-// await runs f, an attempt that retries until its context is done, and returns its error. It
-// cancels f when the time limit d.patience has passed or a node of the broker exits.
-func (d *driver) await(ctx context.Context, f func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, d.patience)
-	defer cancel()
-	done := make(chan error, 1)
-	go func() { done <- f(ctx) }()
-	for remind := d.reminder(d.patience); ; remind() {
-		select {
-		case err := <-done:
-			return err
-		case <-time.After(progressInterval):
-		}
-		if d.nodes == nil {
-			continue
-		}
-		if err := errors.Join(d.nodes.Exited()...); err != nil {
-			cancel()
-			<-done
-			d.nemesis.Recorder.Fault(nemesis.Exit, err.Error())
-			return err
-		}
-	}
 }

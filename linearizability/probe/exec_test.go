@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/verdict"
 )
 
@@ -155,4 +157,67 @@ func TestNodeCommandStartsNodesForFaults(t *testing.T) {
 	words := strings.Fields(starts[0])
 	require.Equal(t, []string{"2", "127.0.0.1:" + words[2], words[2], "127.0.0.1:" + words[4], words[4]}, words[:5])
 	require.Regexp(t, `^127.0.0.1:\d+,`+words[3]+"$", words[5])
+}
+
+func TestAdapterThatKeepsCrashingIsUndecided(t *testing.T) {
+	o := exampleAdapter(t, "for line in sys.stdin:\n", "for n, line in enumerate(sys.stdin):\n    if n == 40:\n        sys.exit('out of luck')\n")
+	r := run(t, o)
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Regexp(t, "keeps crashing.*out of luck", r.Reason)
+}
+
+func TestSecondResponseIsNotBookedOnTheNextRequest(t *testing.T) {
+	o := exampleAdapter(t, "print(json.dumps(response), flush=True)", `os.write(1, (json.dumps(response) + "\n").encode() * (2 if request["f"] == "append" else 1))`)
+	_, err := Run(t.Context(), o)
+	require.ErrorIs(t, err, ErrUsage)
+	require.ErrorContains(t, err, "write exactly one line for each request")
+}
+
+func TestStartOfAdapterIsNotPartOfTimeout(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a slow adapter three times")
+	}
+	o := exampleAdapter(t, "databases = {}", "import time\ntime.sleep(1.5)\ndatabases = {}")
+	o.Timeout, o.Clients, o.Duration = time.Second, 1, time.Millisecond
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	r, err := Run(ctx, o)
+	require.NoError(t, err)
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+	require.Zero(t, r.Failed+r.Unknown)
+}
+
+// Each node logs its view of the cluster, and keeps sending to its peers from a child process.
+func TestPartitionWithAdvertisedAddresses(t *testing.T) {
+	if !cluster.CanFindDialers() {
+		t.Skip("needs /proc")
+	}
+	o := exampleAdapter(t)
+	t.Setenv("TMPDIR", t.TempDir()) // for the database, which no request deletes
+	node := filepath.Join(t.TempDir(), "node.py")
+	require.NoError(t, os.WriteFile(node, []byte(`
+import os, socket, sys, time
+port, own, peers = sys.argv[1:]
+print(own, peers, flush=True)
+listener = socket.create_server(("127.0.0.1", int(port)))
+if os.fork():
+    os.wait()
+sockets = {}
+while True:
+    for peer in set(peers.split(",")) - {own}:
+        try:
+            sockets[peer] = sockets.get(peer) or socket.create_connection(peer.split(":"))
+            sockets[peer].send(b".")
+        except OSError:
+            sockets[peer] = None
+    time.sleep(0.005)
+`), 0o644))
+	o.NodeCommand = o.Command[0] + " " + node + " {peer-port} {advertise-addr} {peers}"
+	o.Nodes, o.Faults, o.Clients, o.Rate, o.Duration = 3, []string{"partition"}, 1, 100, time.Millisecond
+	r := run(t, o)
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+	_, peers, _ := strings.Cut(string(readFile(t, o.Out, LogsDir, "node-1.log")), " ")
+	for i, own := range strings.Split(strings.TrimSpace(peers), ",") {
+		require.Equal(t, own+" "+peers, string(readFile(t, o.Out, LogsDir, cluster.NodeName(i)+".log")))
+	}
 }

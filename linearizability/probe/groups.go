@@ -99,7 +99,9 @@ func (g *grouping) add(p *probe, budget time.Duration) *failure {
 			faults[nemesis.ActionOf(e.Fault)] = true
 		}
 	}
-	f.met.Outline = slices.Sorted(maps.Keys(faults))
+	// The failure is listed first, so that an internal error below cannot lose it.
+	f.met.Outline, g.failures = slices.Sorted(maps.Keys(faults)), append(g.failures, f)
+	p.failure = f
 	switch {
 	case len(faults) == 0: // such a probe shrinks quickly, so finer distinctions cost little
 		f.symptom = fmt.Sprint(f.met.Class, p.lastWrites(v))
@@ -109,7 +111,6 @@ func (g *grouping) add(p *probe, budget time.Duration) *failure {
 		f.symptom = fmt.Sprint(f.met.Class, f.met.Outline, p.Nodes > 1)
 	}
 	f.shrunk = p.ShrinkTimeout > 0 && g.deservesScript(f.symptom, p.Clients, budget)
-	g.failures = append(g.failures, f)
 	return f
 }
 

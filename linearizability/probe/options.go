@@ -18,6 +18,7 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
 	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/linearizability/probe/internal/external"
 	"purgelab/linearizability/probe/internal/iggy"
 	"purgelab/linearizability/probe/internal/kafka"
@@ -94,6 +95,8 @@ type Options struct {
 	// MaxPurgeDelay bounds how long after its acknowledgement a purge may apply, under a
 	// contract that lets it apply late. 0 means that only settling bounds it.
 	MaxPurgeDelay time.Duration
+	// MaxFreeDelay, if not 0, requires a purge to free the disk space of its messages within that time; see Space.
+	MaxFreeDelay time.Duration
 	// SettleInterval is the time that the workload runs between two settles. 0 selects a
 	// quarter of Duration, up to 10 seconds.
 	SettleInterval time.Duration
@@ -190,7 +193,7 @@ func (o *Options) complete() error {
 	}
 	o.SettleTimeout = cmp.Or(o.SettleTimeout, defaultSettleTimeout)
 	o.SettleInterval = cmp.Or(o.SettleInterval, min(o.Duration/4, maxDefaultSettleInterval))
-	if err := cmp.Or(o.checkNodeCommand(), o.checkDisk()); err != nil {
+	if err := cmp.Or(o.checkNodeCommand(), o.checkDisk(), o.checkFreeDelay()); err != nil {
 		return err
 	}
 	switch {
@@ -230,6 +233,8 @@ func (o *Options) complete() error {
 // of the form ${name}.
 var placeholder = regexp.MustCompile(`(?:^|[^$])\{([a-z][a-z_-]*)\}`)
 
+func (o *Options) hasDataDirectory() bool { return strings.Contains(o.NodeCommand, "{data}") }
+
 func (o *Options) checkNodeCommand() error {
 	for _, match := range placeholder.FindAllStringSubmatch(o.NodeCommand, -1) {
 		if !slices.Contains(external.Placeholders, match[1]) {
@@ -242,12 +247,14 @@ func (o *Options) checkNodeCommand() error {
 		return errors.New("--node-command applies only to the target exec")
 	case len(o.Addrs) > 0 || o.ServerBin != "":
 		return errors.New("--node-command starts the broker, so it takes neither --addr nor --server-bin")
-	case slices.ContainsFunc(o.Faults, nemesis.NeedsDisk) && !strings.Contains(o.NodeCommand, "{data}"):
+	case slices.ContainsFunc(o.Faults, nemesis.NeedsDisk) && !o.hasDataDirectory():
 		return errors.New("a failing fsync or a loss of power needs {data} in --node-command, because only that directory is affected")
-	case o.injects(nemesis.Wipe) && !strings.Contains(o.NodeCommand, "{data}"):
+	case o.injects(nemesis.Wipe) && !o.hasDataDirectory():
 		return errors.New("the fault wipe needs {data} in --node-command, because only that directory is emptied")
 	case o.injects(nemesis.Partition) && !strings.Contains(o.NodeCommand, "{peers}"):
 		return errors.New("the fault partition needs {peers} in --node-command, because it cuts only those addresses")
+	case o.injects(nemesis.Partition) && external.Advertises(o.NodeCommand) && !cluster.CanFindDialers():
+		return errors.New("the fault partition with {advertise-addr} needs Linux's /proc, to tell which node has dialed an address that all nodes share")
 	}
 	return nil
 }

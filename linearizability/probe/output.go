@@ -3,6 +3,7 @@ package probe
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -14,13 +15,15 @@ import (
 
 // writeFiles writes the probe's result as JSON, and its HTML report.
 func (p *probe) writeFiles() error {
+	reportErr := unlessInternal(p.guard(p.writeReport)) // first, so that the result has its warning
 	text, err := json.MarshalIndent(p.result, "", "  ")
-	if err != nil {
-		return err
+	if err == nil {
+		err = os.WriteFile(p.path(ResultFile), append(text, '\n'), 0o644)
 	}
-	if err := os.WriteFile(p.path(ResultFile), append(text, '\n'), 0o644); err != nil {
-		return err
-	}
+	return errors.Join(err, reportErr)
+}
+
+func (p *probe) writeReport() error {
 	var html bytes.Buffer
 	if err := report.Write(&html, p.page()); err != nil {
 		return err
@@ -52,7 +55,7 @@ func (p *probe) page() report.Page {
 	}
 	line := report.Check{Layer: "history", Name: "contract " + r.Contract, Verdict: page.Verdict, Detail: r.Reason, Replay: r.Check}
 	if r.Evidence != nil {
-		line.Detail = r.Evidence.String()
+		line.Detail = r.DescribeEvidence()
 	}
 	if len(r.Violations) == 0 {
 		page.Checks = append(page.Checks, line)

@@ -28,6 +28,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
@@ -102,6 +103,8 @@ type Result struct {
 	Evidence  *check.Evidence      `json:"evidence,omitempty"`
 	NotJudged []contract.NotJudged `json:"not_judged,omitempty"`
 	contract.Findings
+	// Space is set if the probe has measured the data directories around a purge.
+	Space *Space `json:"space,omitempty"`
 	// Reduced is the number of operations in ReducedFile.
 	Reduced int `json:"reduced,omitempty"`
 	// Reproduction is set after a violation if the workload was shrunk.
@@ -150,15 +153,15 @@ func (p *probe) runOnce(ctx context.Context) (*Result, error) {
 	if err := claimDirectory(p.Out, p.Force); err != nil {
 		return nil, usageError{err}
 	}
-	incomplete := p.record(ctx)
+	incomplete := p.guard(func() error { return p.record(ctx) })
 	if errors.Is(incomplete, ErrUsage) {
 		return nil, usageError{errors.New(p.redact(incomplete))}
 	}
-	if err := p.decide(ctx, incomplete); err != nil {
-		return nil, err
+	if err := p.guard(func() error { return p.decide(ctx, incomplete) }); err != nil {
+		p.recordInternalError(err)
 	}
 	if p.result.Verdict == verdict.Fail {
-		if err := p.explainFailure(ctx); err != nil {
+		if err := unlessInternal(p.guard(func() error { return p.explainFailure(ctx) })); err != nil {
 			return nil, err
 		}
 	}
@@ -173,7 +176,7 @@ func (p *probe) explainFailure(ctx context.Context) error {
 		p.reduce(ctx)
 	}
 	switch {
-	case p.history == nil:
+	case p.history == nil || p.result.Violations[0].Promise == freedPromise: // no script measures the disk
 	case wanted && p.ShrinkTimeout > 0:
 		return errors.Join(p.writeFiles(), p.reproduce(ctx))
 	case p.script != nil:
@@ -203,11 +206,15 @@ type probe struct {
 
 	// overdue is set if the broker did not catch up in time.
 	overdue bool
+	// overtime is the limit of the workload that followed Duration, for faults that were missing.
+	overtime time.Duration
 
 	// shared, if not nil, is a running deployment to use in place of a new one.
 	shared *deployment
 	// wantsScript, if not nil, is asked after a violation whether to shrink the workload.
 	wantsScript func() bool
+	// failure is the entry of the probe's violation in a sweep, or nil.
+	failure *failure
 	// leftovers are the warnings that name something to clean up.
 	leftovers     []string
 	refusesPurges bool // see target.Profile
@@ -215,6 +222,8 @@ type probe struct {
 	// output guards Log, Progress and the warnings, which several goroutines use.
 	output sync.Mutex
 	logged atomic.Int32 // number of warnings logged
+	// panicked is set after an internal error.
+	panicked atomic.Bool
 }
 
 func newProbe(o Options) (*probe, error) {

@@ -147,12 +147,21 @@ func TestInterruptCleansUp(t *testing.T) {
 	requireServersEnded(t, o.Out)
 }
 
-func TestFaultThatNeverFiresIsUndecided(t *testing.T) {
+func TestEveryRequestedFaultRuns(t *testing.T) {
 	o := testOptions(t, "nats")
-	o.Faults, o.FaultInterval = []string{"kill"}, 1000*time.Hour
+	o.Faults, o.FaultInterval, o.Duration = []string{"restart", "kill-all"}, 1000*time.Hour, time.Millisecond
+	r := run(t, o)
+	require.Equal(t, map[string]int{"restart": 1, "kill-all": 1}, r.Effective(), r.Reason)
+	require.NotEqual(t, verdict.Undecided, r.Verdict, r.Reason)
+}
+
+func TestFaultThatNeverFiresIsUndecided(t *testing.T) {
+	o := testOptions(t, "nats") // which has no bookmarks
+	o.Faults, o.Duration, o.SettleTimeout, o.Rate = []string{"pause", "kill-bookmark"}, 100*time.Millisecond, time.Second, 100
 	r := run(t, o)
 	require.Equal(t, verdict.Undecided, r.Verdict)
-	require.Contains(t, r.Reason, "no fault took effect")
+	require.Regexp(t, "never took effect.*: kill-bookmark$", r.Reason)
+	require.Positive(t, r.Effective()["pause"])
 }
 
 func TestServerThatExitsIsUndecided(t *testing.T) {

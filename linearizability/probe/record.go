@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/cluster"
+	"purgelab/linearizability/probe/internal/external"
 	"purgelab/linearizability/probe/internal/nemesis"
 	"purgelab/linearizability/probe/internal/target"
 	"purgelab/linearizability/probe/internal/traffic"
@@ -44,20 +45,33 @@ func (p *probe) record(ctx context.Context) (err error) {
 	if p.broker, err = p.target.Open(p.topicConfig(local, p.warnNow)); err != nil {
 		return usageError{err}
 	}
-	profile, err := p.prepareTopic(ctx, local.nodes())
 	if !p.local() {
 		// A failed attempt may have created part of the topic.
 		defer p.deleteTopic(context.WithoutCancel(ctx))
 	} else if p.shared != nil {
 		defer p.dropTopic(ctx)
 	}
+	profile, err := p.prepareTopic(ctx, local.nodes())
 	if err == nil {
 		err = p.drive(ctx, &profile, local)
+	} else if hint := p.peersHint(); hint != "" && !p.created {
+		p.warn("%s", hint)
 	}
 	if errors.Is(err, target.ErrProtocol) {
 		return usageError{err}
 	}
 	return err
+}
+
+// peersHint returns the likely reason why the nodes of a --node-command form no cluster, or "".
+func (o *Options) peersHint() string {
+	switch {
+	case !o.external() || !o.injects(nemesis.Partition):
+		return ""
+	case external.Advertises(o.NodeCommand):
+		return "under partition, {advertise-addr} accepts connections only from a node's command and its child processes, not from a container or a daemon"
+	}
+	return "under partition, {peers} differs between the nodes; if they must agree on it, as in etcd, let each advertise {advertise-addr} (docs/adapters.md)"
 }
 
 // topicConfig returns the configuration of the adapter. If nodes is not nil, the adapter connects to them.
@@ -89,9 +103,8 @@ func (p *probe) prepareTopic(ctx context.Context, nodes *cluster.Cluster) (targe
 // started, but only a few times on a broker that was already running. It gives up if one of nodes exits,
 // unless that is nil.
 func (p *probe) createTopic(ctx context.Context, nodes *cluster.Cluster) (target.Profile, error) {
-	remind := p.reminder(startTimeout)
+	remind := p.reminder(startLimit)
 	for attempt, begin := 1, time.Now(); ; attempt++ {
-		remind()
 		limited, cancel := context.WithTimeout(ctx, attemptTimeout)
 		profile, err := p.broker.Create(limited)
 		if cancel(); err == nil {
@@ -102,10 +115,19 @@ func (p *probe) createTopic(ctx context.Context, nodes *cluster.Cluster) (target
 				return profile, err
 			}
 		}
-		final := errors.Is(err, target.ErrSetup) || errors.Is(err, target.ErrProtocol) || !p.local() && attempt == remoteAttempts
-		if final || time.Since(begin) > startTimeout || !traffic.Sleep(ctx, 100*time.Millisecond) {
+		switch {
+		case errors.Is(err, target.ErrSetup) || errors.Is(err, target.ErrProtocol) || ctx.Err() != nil:
 			return profile, fmt.Errorf("could not create a topic on the broker: %w", err)
+		case !p.local() && attempt == remoteAttempts:
+			return profile, fmt.Errorf("could not create a topic on the broker: %w (the last of %d attempts, each limited to %s)", err, attempt, attemptTimeout)
+		case time.Since(begin) > startTimeout:
+			return profile, fmt.Errorf("could not create a topic on the broker within %s: %w", startLimit, err)
 		}
+		if hint := p.peersHint(); hint != "" && time.Since(begin) > reminderInterval {
+			p.warnNow("%s", hint)
+		}
+		remind(err)
+		traffic.Sleep(ctx, 100*time.Millisecond)
 	}
 }
 
@@ -164,19 +186,6 @@ func (p *probe) selectRequests(profile *target.Profile) {
 	profile.Select(p.result.Without)
 	if p.Vary && !profile.Has(operation.FeatureBookmarks) && !slices.Contains(p.Fixed, "faults") {
 		p.Faults = slices.DeleteFunc(p.Faults, func(fault string) bool { return fault == nemesis.KillBookmark })
-	}
-}
-
-// reminder returns a function to call while waiting for the broker. That function prints the time
-// waited so far, at most once every 15 seconds.
-func (p *probe) reminder(patience time.Duration) func() {
-	begin := time.Now()
-	last := begin
-	return func() {
-		if time.Since(last) > 15*time.Second {
-			last = time.Now()
-			p.say("waiting for the broker: %.0f s of at most %.0f s", last.Sub(begin).Seconds(), patience.Seconds())
-		}
 	}
 }
 

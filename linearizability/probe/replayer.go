@@ -46,7 +46,7 @@ func (r *replayer) jobs() int {
 // not possible. The caller must remove the new probe's temporary output directory.
 func (r *replayer) prepare(s *script.Script) *probe {
 	o := r.failed.Options
-	o.Log, o.Progress, o.Force, o.Server.Design = nil, nil, false, ""
+	o.Log, o.Progress, o.Force, o.Server.Design, o.MaxFreeDelay = nil, nil, false, "", 0
 	o.useScript(s)
 	r.mu.Lock()
 	o.repeat(r.replays[s.Key()])
@@ -78,11 +78,15 @@ func (r *replayer) check(ctx context.Context, p *probe) error {
 	if err := claimDirectory(p.Out, false); err != nil {
 		return err
 	}
-	incomplete := p.record(ctx)
+	incomplete := r.failed.guard(func() error { return p.record(ctx) })
 	for _, leftover := range p.leftovers {
 		r.failed.warnOfLeftover("%s", leftover)
 	}
-	return errors.Join(incomplete, p.decide(ctx, incomplete))
+	err := r.failed.guard(func() error { return p.decide(ctx, incomplete) })
+	if err != nil {
+		p.recordInternalError(err)
+	}
+	return errors.Join(incomplete, err)
 }
 
 // fresh replays a script on a new broker. It returns nil unless wanted accepts one of the violations.
@@ -97,7 +101,9 @@ func (r *replayer) fresh(ctx context.Context, s *script.Script, wanted func(chec
 	if len(violations) == 0 {
 		return nil
 	}
-	return p.bugReport(firstViolation(violations))
+	var report *bugReport
+	_ = r.failed.guard(func() error { report = p.bugReport(firstViolation(violations)); return nil }) // guard warns
+	return report
 }
 
 // shrinker returns a shrinker for which a script fails if wanted accepts one of its violations.

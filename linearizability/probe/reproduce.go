@@ -92,6 +92,11 @@ func (p *probe) transcript(v check.Violation) (_ *script.Script, cited []int) {
 			first-- // the deleted topic may have left something behind
 		}
 		ops = slices.DeleteFunc(slices.Clone(ops), func(o operation.Op) bool { return o.Partition < first || o.Partition > decisive.Partition })
+		for i := range ops {
+			if o := &ops[i]; o.Outcome == operation.NoEffect && slices.Contains(cited, o.Line) {
+				o.Outcome = operation.Unknown // keeps its step, because the violation is that it fails
+			}
+		}
 	}
 	faults := slices.DeleteFunc(slices.Clone(p.result.Faults), func(f Fault) bool { return f.From < ops[0].Call })
 	return &script.Script{

@@ -169,19 +169,17 @@ func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err
 	if err != nil {
 		return none, usageError{err}
 	}
-	var failure *failure
 	p.wantsScript = func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		failure = s.groups.add(p, time.Since(s.began)/shrinkShare)
-		return failure.shrunk
+		return s.groups.add(p, time.Since(s.began)/shrinkShare).shrunk
 	}
 	r, err := p.runOnce(ctx)
 	if err != nil {
 		return none, err
 	}
 	interrupted := r.Verdict == verdict.Undecided && ctx.Err() != nil
-	if r.Verdict == verdict.Pass || interrupted {
+	if r.Verdict == verdict.Pass && !p.panicked.Load() || interrupted {
 		if err := removeProbe(p.Out); err != nil {
 			return none, err
 		}
@@ -203,7 +201,7 @@ func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err
 	case verdict.Undecided:
 		s.result.Undecided = append(s.result.Undecided, Undecided{Seed: seed, Reason: r.Reason})
 	default:
-		failure.finish(r)
+		p.failure.finish(r)
 	}
 	if s.Finished != nil {
 		s.Finished(r)

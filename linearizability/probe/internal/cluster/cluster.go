@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -45,6 +46,8 @@ type Node struct {
 	log     string
 	process *Process // nil while the node is down
 	disk    powerfs.Volume
+	// latestPID is the ID of the latest process. Unlike the other fields, the proxies may read it.
+	latestPID atomic.Int64
 }
 
 // Cluster is a set of nodes. It is not safe for concurrent use.
@@ -175,6 +178,7 @@ func (c *Cluster) StartAll() (err error) {
 		if n.process, err = StartProcess(n.Command, n.Dir, n.log); err != nil {
 			return fmt.Errorf("%s: %w", n.Name, err)
 		}
+		n.latestPID.Store(int64(n.PID()))
 	}
 	return nil
 }

@@ -22,11 +22,13 @@ type Network struct {
 }
 
 // Source tells which node opened a connection. It may peek at the first bytes.
-type Source func(*bufio.Reader) (node int, err error)
+type Source func(net.Conn, *bufio.Reader) (node int, err error)
 
 // From returns a Source that attributes every connection to the given node. It is for a proxy that
 // only that node dials.
-func From(node int) Source { return func(*bufio.Reader) (int, error) { return node, nil } }
+func From(node int) Source {
+	return func(net.Conn, *bufio.Reader) (int, error) { return node, nil }
+}
 
 func newNetwork() *Network {
 	n := &Network{}
@@ -74,7 +76,7 @@ func (n *Network) Peers(node int, listeners []string) (addrs []string, err error
 // DeadEnd returns the address of a listener that closes every connection. A node can advertise it
 // to keep its peers from bypassing the proxies.
 func (n *Network) DeadEnd() (string, error) {
-	return n.Proxy(func(*bufio.Reader) (int, error) { return 0, net.ErrClosed }, 0, "")
+	return n.Proxy(func(net.Conn, *bufio.Reader) (int, error) { return 0, net.ErrClosed }, 0, "")
 }
 
 // Isolate cuts one node off from the others. Clients still reach it.
@@ -98,7 +100,7 @@ func (n *Network) serve(in net.Conn, source Source, to int, addr string) {
 	defer cancel()
 	context.AfterFunc(ctx, func() { in.Close() })
 	requests := bufio.NewReader(in)
-	from, err := source(requests)
+	from, err := source(in, requests)
 	if err != nil {
 		return
 	}

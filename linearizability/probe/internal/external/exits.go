@@ -56,6 +56,12 @@ func (e *exits) note(kind string, responded bool) bool {
 	return !c.responded && c.n >= maxExits && time.Since(c.first) >= exitPatience
 }
 
+func (e *exits) hasResponded(kind string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.kinds[kind] != nil && e.kinds[kind].responded
+}
+
 // kindOf names a request without its arguments, such as "poll offset" or "purge keep".
 func kindOf(o *operation.Op) string {
 	switch ask := &o.Ask; {
@@ -79,6 +85,9 @@ func (b *broker) exited(ctx context.Context, kind string) error {
 	starting := kind == "create" && !(b.Local && b.listens(ctx))
 	if !starting && kind != "delete" && b.exits.note(kind, false) {
 		return invalid(kind, fmt.Errorf(`it exits every time; respond with "fail" or "info" if the broker is not ready; see logs/%s%s`, logFile, b.lastLogLine()))
+	}
+	if b.exits.hasResponded(kind) {
+		return target.Crashed(err)
 	}
 	return err
 }

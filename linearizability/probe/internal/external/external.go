@@ -15,6 +15,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"purgelab/linearizability/foreign"
@@ -40,6 +41,8 @@ type broker struct {
 	// needsPositions is set if requests take opaque positions, which only append replies provide.
 	needsPositions bool
 	exits          *exits
+	// startup is how long a new process has taken to respond to "create", in nanoseconds.
+	startup *atomic.Int64
 	// worker is the process that the topic shares with others, or nil.
 	worker *worker
 }
@@ -60,7 +63,7 @@ func (b *broker) Resolver(*operation.Op) func(*operation.Op) bool {
 }
 
 func open(config target.Config) (target.Broker, error) {
-	return &broker{Config: config, exits: newExits()}, nil
+	return &broker{Config: config, exits: newExits(), startup: new(atomic.Int64)}, nil
 }
 
 type client struct {
@@ -79,6 +82,14 @@ func (b *broker) connect(node int) (*client, error) {
 }
 
 func (c *client) Close() { c.program.close() }
+
+// Startup implements target.Starting.
+func (c *client) Startup() time.Duration {
+	if c.program.started() {
+		return 0
+	}
+	return time.Duration(c.broker.startup.Load())
+}
 
 func invalid(f string, err error) error {
 	return fmt.Errorf("%w to %s: %w", target.ErrProtocol, f, err)

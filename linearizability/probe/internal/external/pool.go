@@ -17,17 +17,19 @@ type worker struct {
 	turn    chan struct{} // holds a token during a request, and guards the other fields
 	process *process      // nil until the first request, and after an error
 	node    int
+	// responded is set while the process has started, and needs no token.
+	responded atomic.Bool
 }
 
 // newPool implements Target.Pool.
 func newPool() (open func(target.Config) (target.Broker, error), release func()) {
-	workers, exits := make([]worker, poolSize), newExits()
+	workers, exits, startup := make([]worker, poolSize), newExits(), new(atomic.Int64)
 	for i := range workers {
 		workers[i] = worker{turn: make(chan struct{}, 1), node: i}
 	}
 	var opened atomic.Int64
 	open = func(config target.Config) (target.Broker, error) {
-		return &broker{Config: config, exits: exits, worker: &workers[opened.Add(1)%poolSize]}, nil
+		return &broker{Config: config, exits: exits, startup: startup, worker: &workers[opened.Add(1)%poolSize]}, nil
 	}
 	return open, func() {
 		for i := range workers {
@@ -52,8 +54,11 @@ func (w *worker) call(ctx context.Context, b *broker, f, kind string, value []by
 	if response, err = w.process.call(ctx, b, f, kind, value); err != nil || ctx.Err() != nil {
 		w.retire()
 	}
+	w.responded.Store(w.process != nil)
 	return response, err
 }
+
+func (w *worker) started() bool { return w.responded.Load() }
 
 // retire ends the worker's process. The next one connects to another node.
 func (w *worker) retire() {

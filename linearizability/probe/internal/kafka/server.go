@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"net"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -119,7 +120,7 @@ var firstNumber = regexp.MustCompile(`\d+`)
 
 // sourceNode finds the sender of a connection's first request. All peers use one advertised
 // address, but each puts its node id in the client id: 1, raft-client-1, broker-1-fetcher-0.
-func sourceNode(r *bufio.Reader) (int, error) {
+func sourceNode(_ net.Conn, r *bufio.Reader) (int, error) {
 	const header = 14 // size, API key, version, correlation id, length of the client id
 	b, err := r.Peek(header)
 	if err != nil {

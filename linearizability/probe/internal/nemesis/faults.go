@@ -3,6 +3,7 @@ package nemesis
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -35,6 +36,25 @@ const Elect = "elect"
 
 // Names lists the faults of a local cluster.
 var Names = []string{Kill, KillOne, KillLeader, KillAll, KillPurge, KillBookmark, Restart, Pause, Partition, Power, PowerOne, FsyncError, Lag, Wipe}
+
+// kills lists the faults among which Kill chooses.
+var kills = []string{KillOne, KillLeader, KillAll, KillPurge}
+
+// Missing returns the requested faults of which no event has taken effect.
+func Missing(requested []string, events []Event) (missing []string) {
+	for _, name := range requested {
+		ran := func(e Event) bool {
+			return e.Effect && (e.Fault == name || name == Kill && slices.Contains(kills, e.Fault))
+		}
+		if !slices.ContainsFunc(events, ran) && !slices.Contains(missing, name) {
+			missing = append(missing, name)
+		}
+	}
+	return missing
+}
+
+// LongestHold bounds the time for which a fault stays active, unless it waits for the clients.
+func (n *Nemesis) LongestHold() time.Duration { return longFault * n.Interval }
 
 // MayStop reports whether a fault may end a node's process.
 func MayStop(fault string) bool { return fault != Pause && fault != Partition }
@@ -72,7 +92,7 @@ const (
 func (n *Nemesis) inject(ctx, stop context.Context, name string) error {
 	switch {
 	case name == Kill:
-		name = []string{KillOne, KillLeader, KillAll, KillPurge}[n.Rand.IntN(4)]
+		name = kills[n.Rand.IntN(len(kills))]
 	case name == Wipe && n.wiped:
 		name = Lag // there is no way to tell when the node wiped earlier has caught up
 	}
@@ -141,7 +161,7 @@ func (n *Nemesis) aim(stop context.Context, e *Event) bool {
 func (n *Nemesis) holdFault(stop context.Context, fault string, nodes []int) {
 	switch fault {
 	case Pause, Partition:
-		n.hold(stop, longFault*n.Interval)
+		n.hold(stop, n.LongestHold())
 	case Lag, Wipe:
 		before := n.Recorder.Counts().Purges
 		for n.Recorder.Counts().Purges < before+missedPurges && traffic.Sleep(stop, 5*time.Millisecond) {

@@ -45,6 +45,10 @@ type Nemesis struct {
 	// Record receives each event when it has ended.
 	Record func(Event)
 
+	// Pending, if not nil, replaces the turn of Faults. Run then injects the first fault that it returns,
+	// without a pause after the recovery, and ends when it returns none.
+	Pending func() []string
+
 	active  *active // nil while no fault is active
 	victims []int   // the nodes of the latest fault
 	wiped   bool
@@ -60,11 +64,16 @@ type Nemesis struct {
 //   - stop: that fault is healed at once.
 //   - ctx: Run does not even wait for a node to shut down.
 func (n *Nemesis) Run(ctx, stop, due context.Context) error {
-	for ; n.awaitRecovery(due) && n.awaitPurge(due) && n.awaitTurn(due); n.turn++ {
+	for ; n.Pending == nil && n.awaitRecovery(due) && n.awaitPurge(due) && n.awaitTurn(due); n.turn++ {
 		if len(n.Faults) == 0 {
 			continue
 		}
 		if err := n.inject(ctx, stop, n.Faults[n.turn%len(n.Faults)]); err != nil {
+			return err
+		}
+	}
+	for n.Pending != nil && len(n.Pending()) > 0 && n.awaitRecovery(due) && n.awaitPurge(due) {
+		if err := n.inject(ctx, stop, n.Pending()[0]); err != nil {
 			return err
 		}
 	}

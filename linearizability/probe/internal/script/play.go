@@ -238,15 +238,13 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 			nemesis.SleepUntil(at)
 			err = p.Nemesis.Begin(ctx, s.Verb, victims, nemesis.Event{Fault: s.Verb, Role: s.Role})
 		} else if p.played[i].Skipped == "" {
-			group.Go(func() {
+			send := func() {
 				nemesis.SleepUntil(at)
-				if err := p.send(ctx, clients[i-from], s, &p.played[i]); err != nil {
+				if err := p.send(ctx, clients[i-from], i, mayFail); err != nil {
 					p.played[i].Skipped = err.Error()
 				}
-				if mayFail {
-					p.played[i].Failed = ""
-				}
-			})
+			}
+			group.Go(func() { p.Traffic.Guard(send) })
 		}
 	}
 	return err
@@ -276,9 +274,11 @@ func (p *play) connect(ctx context.Context, from, to int) (clients []int) {
 	return clients
 }
 
-// send sends the request of a step. It splits an append that exceeds the broker's batch limit.
-func (p *play) send(ctx context.Context, client int, s *Step, played *Played) error {
-	o, err := p.resolve(s)
+// send sends the request of a step. It splits an append that exceeds the broker's batch limit. Unless
+// mayFail is set, it repeats a request that gets an error reply, because only repeated errors are a violation.
+func (p *play) send(ctx context.Context, client, step int, mayFail bool) error {
+	played := &p.played[step]
+	o, err := p.resolve(&p.Steps[step])
 	if err != nil {
 		return err
 	}
@@ -292,10 +292,13 @@ func (p *play) send(ctx context.Context, client int, s *Step, played *Played) er
 		failure, err := p.player.Send(ctx, client, &sent)
 		if err != nil {
 			return err
-		} else if failure != nil {
-			played.Failed = failure.Error()
 		}
 		played.Lines = append(played.Lines, sent.Line)
+		if failure != nil && !mayFail {
+			played.Failed = failure.Error()
+			disturbed := slices.ContainsFunc(p.Steps[step+1:], func(s Step) bool { return s.ofFault() || s.isPurge() })
+			return p.note(step, func() error { p.player.Repeat(ctx, sent, failure, disturbed); return nil })
+		}
 		p.mu.Lock()
 		for _, m := range storedBy(&sent) {
 			p.stored[m.name] = m

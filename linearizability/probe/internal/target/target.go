@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
+	"time"
 
 	"purgelab/linearizability/probe/internal/cluster"
 	"purgelab/model/op"
@@ -181,6 +182,12 @@ type Streaming interface {
 	Expect(newest op.Payload)
 }
 
+// Starting is a Client that runs a program of its own.
+type Starting interface {
+	// Startup is how long such a program has taken to start, or 0 if this one has started.
+	Startup() time.Duration
+}
+
 // Client runs one operation at a time. It is closed after its first error.
 type Client interface {
 	// Do sends the request once. A refusal that depends on the state of the log is an
@@ -198,6 +205,8 @@ var (
 	ErrProtocol = errors.New("invalid response from the adapter")
 	// ErrExited marks a request during which the adapter program exited.
 	ErrExited = errors.New("the adapter exited without a response")
+	// ErrCrashed also marks such a request if the program has served that kind of request before.
+	ErrCrashed = errors.New("the adapter crashed")
 )
 
 // Violation is an error for a broken guarantee that a history cannot express. It ends the
@@ -213,6 +222,9 @@ func NoEffect(err error) error { return marked{err, ErrNoEffect} }
 // Setup marks err with ErrSetup, which means that waiting cannot cure it, as with a refused login.
 // The error's text is unchanged.
 func Setup(err error) error { return marked{err, ErrSetup} }
+
+// Crashed marks err with ErrCrashed. The error's text is unchanged.
+func Crashed(err error) error { return marked{err, ErrCrashed} }
 
 type marked struct {
 	error

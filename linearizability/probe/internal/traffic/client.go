@@ -29,6 +29,8 @@ type client struct {
 	conn        target.Client // nil after an error
 	connections int
 	connectedTo op.Partition // the history partition that conn was opened for; see succession
+	// healthyAfter is the number of faults before the latest fault-free period in which conn got an answer.
+	healthyAfter int
 	// held are the deliveries that the client acknowledges next, and parked those that it
 	// keeps for a later step of Settle.
 	held, parked []delivery
@@ -67,11 +69,12 @@ func (c *client) retry(ctx, stop context.Context, eager bool, f func() error) er
 		if err == nil {
 			err = f()
 		}
-		if err == nil {
-			return nil
-		}
 		if ctx.Err() == nil {
 			last = err
+			c.noteAttempt(err)
+		}
+		if err == nil {
+			return nil
 		}
 		if eager && time.Since(begin) < eagerPeriod {
 			pause = eagerPause
@@ -92,7 +95,7 @@ func (c *client) connect(ctx context.Context) error {
 	c.connectedTo = c.topics.connectsTo()
 	conn, err := c.broker.Connect(ctx, c.id+c.connections)
 	if err == nil {
-		c.conn = conn
+		c.conn, c.healthyAfter = conn, 0
 	}
 	return err
 }
@@ -115,7 +118,7 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 	if err := c.enter(ctx, o); err != nil {
 		return fmt.Errorf("%s: %w", o.F, err)
 	}
-	limited, cancel := context.WithTimeout(ctx, c.options.Timeout)
+	limited, cancel := c.limit(ctx)
 	defer cancel()
 	begin := time.Now()
 	c.announce(o, begin)
@@ -123,22 +126,26 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 		c.announceAppend()
 	}
 	var answer operation.Answer
-	if o.F == operation.RecreateTopic {
-		answer, err = c.sendRecreation(ctx, o)
-	} else {
-		answer, err = c.send(limited, o)
-	}
+	err = target.Guard(func() (err error) {
+		if o.F == operation.RecreateTopic {
+			answer, err = c.sendRecreation(ctx, o)
+		} else {
+			answer, err = c.send(limited, o)
+		}
+		return err
+	})
+	c.noteResult(err)
 	if err = c.leave(o, answer, err); err == nil {
 		c.confirmAcks()
 	} else {
 		c.disconnect()
 		if v, ok := errors.AsType[*target.Violation](err); ok {
 			v.Reason += fmt.Sprintf(" (line %d)", o.Line)
-			c.fatal.CompareAndSwap(nil, &err)
-		} else if errors.Is(err, target.ErrProtocol) {
-			c.fatal.CompareAndSwap(nil, &err)
+			c.Stop(err)
+		} else if _, internal := errors.AsType[*target.InternalError](err); internal || errors.Is(err, target.ErrProtocol) {
+			c.Stop(err)
 		}
-		return fmt.Errorf("%s: %w", o.F, err)
+		return c.describe(o.F, err)
 	}
 	if o.Writes() && o.Answer.Code == op.OK {
 		c.latency[c.aimOf(o)].Store(int64(time.Since(begin)))

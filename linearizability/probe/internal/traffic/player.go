@@ -189,7 +189,7 @@ func (p *Player) removed() (messages []message) {
 func (p *Player) unsettle() {
 	if p.period.settled {
 		p.period.settled = false
-		p.recorder.Fault("unsettled", "a request failed")
+		p.recorder.Fault(unsettled, "a request failed")
 	}
 }
 

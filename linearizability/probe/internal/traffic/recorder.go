@@ -21,6 +21,9 @@ import (
 // nodes are down.
 const failureDelay = 100 * time.Millisecond
 
+// unsettled names the event that ends a settled period without a fault.
+const unsettled = "unsettled"
+
 // Counts holds the numbers of operations and other events in a recorded history.
 type Counts struct {
 	Operations int `json:"operations"`
@@ -47,6 +50,9 @@ type Recorder struct {
 	counts Counts
 	fencer *fencer // nil if the history gets no fences
 	err    error
+	// faults counts the faults so far. faultFree is set if a fault-free period has begun since the latest.
+	faults    int
+	faultFree bool
 }
 
 // NewRecorder returns a recorder that passes the text of errors through redact.
@@ -85,6 +91,9 @@ func (r *Recorder) Declare(d *history.Declaration) {
 func (r *Recorder) Fault(name, note string) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if name != unsettled {
+		r.faults, r.faultFree = r.faults+1, false
+	}
 	r.nemesis(name, jsonl.NoteValue(r.note(note)))
 	return r.last
 }
@@ -93,13 +102,21 @@ func (r *Recorder) Fault(name, note string) int64 {
 func (r *Recorder) FaultFree() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.faultFree = true
 	r.nemesis("fault-free", nil)
+}
+
+// Faults returns the number of faults so far, and whether the history is in a fault-free period.
+func (r *Recorder) Faults() (n int, faultFree bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.faults, r.faultFree
 }
 
 func (r *Recorder) settled() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.counts.Settled++
+	r.counts.Settled, r.faultFree = r.counts.Settled+1, true
 	r.nemesis("settled", nil)
 }
 

@@ -74,7 +74,7 @@ func (t *Traffic) settle(ctx context.Context, steps func(*settling, context.Cont
 		err := steps(s, ctx)
 		if s.settled { // after an error the broker may be changing its leader
 			s.settled = false
-			s.recorder.Fault("unsettled", "a request failed")
+			s.recorder.Fault(unsettled, "a request failed")
 		}
 		return err
 	})

@@ -55,7 +55,9 @@ type Traffic struct {
 	purgeDelay                   time.Duration
 	canary, firstReader, overdue int
 
-	fatal atomic.Pointer[error]
+	fatal    atomic.Pointer[error]
+	healthMu sync.Mutex
+	health   Health
 
 	appending chan struct{} // see announceAppend
 	waiter    atomic.Pointer[waiter]
@@ -87,7 +89,7 @@ func New(b target.Broker, p *target.Profile, r *Recorder, o Options) *Traffic {
 func (t *Traffic) Run(ctx, stop context.Context) {
 	var group sync.WaitGroup
 	for _, c := range t.clients {
-		group.Go(func() { c.run(ctx, stop) })
+		group.Go(func() { t.Guard(func() { c.run(ctx, stop) }) })
 	}
 	group.Wait()
 }
@@ -123,7 +125,8 @@ func (t *Traffic) Close() {
 	}
 }
 
-// Err returns the first target.ErrProtocol or target.Violation, after which the clients stop.
+// Err returns the error after which the clients have stopped, or nil. Such errors are
+// target.ErrProtocol, target.Violation, target.InternalError and repeated crashes of an adapter.
 func (t *Traffic) Err() error {
 	if err := t.fatal.Load(); err != nil {
 		return *err

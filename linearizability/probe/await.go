@@ -1,0 +1,121 @@
+package probe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/linearizability/probe/internal/traffic"
+)
+
+const (
+	// minFailedAttempts is how often the probe's own requests fail, at least, before it gives up on a
+	// broker that answers some of them.
+	minFailedAttempts = 5
+	// reminderInterval is the time between two lines about a broker for which the probe waits.
+	reminderInterval = 10 * time.Second
+)
+
+// timeLimit is a limit on a wait. Its origin tells the user where it comes from.
+type timeLimit struct {
+	time.Duration
+	origin string
+}
+
+func (l timeLimit) String() string {
+	return fmt.Sprintf("%s (%s)", l.Round(100*time.Millisecond), l.origin)
+}
+
+var startLimit = timeLimit{startTimeout, "the limit for a broker to start"}
+
+// watchdog decides when to give up on a broker. Time alone is no reason, because reading everything back
+// from a slow broker takes long.
+type watchdog struct {
+	// patience bounds the time without an answer, and the time for which attempts may keep failing.
+	// refusals replaces it while the broker itself refuses a request with no fault active.
+	patience, refusals timeLimit
+
+	seen                   traffic.Health
+	failures               int
+	answered, firstFailure time.Time
+}
+
+// expired takes the clients' current health, and returns the reason to give up, or "".
+func (w *watchdog) expired(now time.Time, h traffic.Health, faultFree bool) string {
+	if h.Answers > w.seen.Answers {
+		w.answered = now
+	}
+	failed := h.FailedAttempts - w.seen.FailedAttempts
+	if w.seen, w.failures = h, w.failures+failed; w.failures == failed {
+		w.firstFailure = now
+	}
+	limit := w.patience
+	if faultFree && errors.Is(h.LastError, target.ErrReply) {
+		limit = w.refusals
+	}
+	switch {
+	case now.Sub(w.answered) > w.patience.Duration:
+		return fmt.Sprintf("no request succeeded for %s", w.patience)
+	case failed > 0 && w.failures >= minFailedAttempts && now.Sub(w.firstFailure) > limit.Duration:
+		return fmt.Sprintf("requests kept failing for %s", limit)
+	}
+	return ""
+}
+
+// await runs f, which retries until its context is done, and returns its error. It cancels f when the
+// watchdog expires or a node of the broker exits.
+func (d *driver) await(ctx context.Context, f func(context.Context) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- target.Guard(func() error { return f(ctx) }) }()
+	w := watchdog{patience: d.patience, refusals: timeLimit{d.SettleTimeout, "--settle-timeout"}, seen: d.clients.Health(), answered: time.Now()}
+	for remind := d.reminder(d.patience); ; {
+		select {
+		case err := <-done:
+			if fatal := d.clients.Err(); err != nil && fatal != nil {
+				return fatal
+			}
+			return err
+		case <-time.After(progressInterval):
+		}
+		if d.nodes != nil {
+			if err := errors.Join(d.nodes.Exited()...); err != nil {
+				cancel()
+				<-done
+				d.nemesis.Recorder.Fault(nemesis.Exit, err.Error())
+				return err
+			}
+		}
+		_, faultFree := d.nemesis.Recorder.Faults()
+		if reason := w.expired(time.Now(), d.clients.Health(), faultFree); reason != "" {
+			cancel()
+			if err := <-done; err != nil {
+				return fmt.Errorf("%s; the last error: %w", reason, err)
+			}
+			return nil
+		}
+		remind(w.seen.LastError)
+	}
+}
+
+// reminder returns a function to call with the last error, or nil, while waiting for the broker. That
+// function prints it, and the time waited so far, once in each reminderInterval.
+func (p *probe) reminder(limit timeLimit) func(lastError error) {
+	begin := time.Now()
+	last := begin
+	return func(lastError error) {
+		if time.Since(last) < reminderInterval {
+			return
+		}
+		last = time.Now()
+		if waited := last.Sub(begin).Round(time.Second); lastError == nil {
+			p.say("waiting for the broker: %s so far, without an error", waited)
+		} else {
+			p.say("waiting for the broker: %s of at most %s; the last error: %s", waited, limit, oneLine(p.redact(lastError)))
+		}
+	}
+}

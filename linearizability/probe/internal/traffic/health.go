@@ -1,0 +1,91 @@
+package traffic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"purgelab/linearizability/probe/internal/target"
+)
+
+const (
+	// maxCrashes is the number of crashes of the adapter program, with no fault to explain them, that ends a probe.
+	maxCrashes = 3
+	// maxStartup bounds the time that a request gets for the start of its adapter program.
+	maxStartup = 30 * time.Second
+)
+
+// Health counts what the clients have met so far. It shows whether a broker makes progress.
+type Health struct {
+	Answers int
+	// FailedAttempts counts the attempts that a retry loop has given up and begun again. LastError is the
+	// error of the latest, or nil if an attempt has succeeded since.
+	FailedAttempts int
+	LastError      error
+	// Crashes counts the exits of the adapter program that no fault explains, and LastCrash describes the latest.
+	Crashes   int
+	LastCrash error
+}
+
+// Health may be called at any time.
+func (t *Traffic) Health() Health {
+	t.healthMu.Lock()
+	defer t.healthMu.Unlock()
+	return t.health
+}
+
+func (t *Traffic) noteAttempt(err error) {
+	t.healthMu.Lock()
+	defer t.healthMu.Unlock()
+	if t.health.LastError = err; err != nil {
+		t.health.FailedAttempts++
+	}
+}
+
+// noteResult updates the Health after a request. An adapter program may exit when it loses its broker,
+// and a connection can notice a fault long after its end. After the first fault, an exit therefore
+// counts only if the same process has had an answer in the current fault-free period.
+func (c *client) noteResult(err error) {
+	faults, faultFree := c.recorder.Faults()
+	c.healthMu.Lock()
+	defer c.healthMu.Unlock()
+	switch h := &c.health; {
+	case err == nil:
+		if h.Answers++; faultFree {
+			c.healthyAfter = faults
+		}
+	case errors.Is(err, target.ErrCrashed) && c.healthyAfter == faults:
+		if h.Crashes, h.LastCrash = h.Crashes+1, err; h.Crashes == maxCrashes {
+			c.Stop(fmt.Errorf("the adapter keeps crashing with no fault active: %w", err))
+		}
+	}
+}
+
+// Stop makes err the result of Err, unless there is one already.
+func (t *Traffic) Stop(err error) { t.fatal.CompareAndSwap(nil, &err) }
+
+// Guard calls f, and stops the traffic if f panics.
+func (t *Traffic) Guard(f func()) {
+	if err := target.Guard(func() error { f(); return nil }); err != nil {
+		t.Stop(err)
+	}
+}
+
+// limit returns the context of one request. It ends after Options.Timeout, which does not include the
+// start of an adapter program. The programs of all clients may be starting, and competing for the CPU.
+func (c *client) limit(ctx context.Context) (context.Context, context.CancelFunc) {
+	timeout := c.options.Timeout
+	if s, ok := c.conn.(target.Starting); ok {
+		timeout += min(s.Startup()*time.Duration(1+len(c.clients)), maxStartup)
+	}
+	return context.WithTimeout(ctx, timeout)
+}
+
+// describe adds the kind of request to its error, and the limit to a timeout.
+func (c *client) describe(f string, err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("%s: no answer within %s (--timeout): %w", f, c.options.Timeout, err)
+	}
+	return fmt.Errorf("%s: %w", f, err)
+}
