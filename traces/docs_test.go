@@ -98,7 +98,8 @@ func TestRulesNameActionsOfTheSpecification(t *testing.T) {
 				}
 				text, err := os.ReadFile("tla/" + module + ".tla")
 				require.NoError(t, err)
-				require.True(t, strings.Contains(string(text), `IsEvent("`+action+`")`), "%s takes no %s", j.root, action)
+				takes := regexp.MustCompile(`IsEvent\("` + action + `"\)|"` + action + `".*\} : IsEvent\(a\)`)
+				require.True(t, takes.Match(text), "%s takes no %s", j.root, action)
 			}
 		}
 	}

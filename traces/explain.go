@@ -128,7 +128,7 @@ var stateFields = map[string]string{"applied": "ap", "gen": "g", "start": "st", 
 func (s *step) compares(name string) bool {
 	if name == "gen" {
 		switch s.Action {
-		case PurgeBegin, PurgeSwitch, PurgeDuplicate, Reclaim, ResetFrontier, Commit:
+		case PurgeBegin, PurgeSwitch, PurgeDuplicate, Reclaim, ResetFrontier, RecordNotSynced, RetryPurge, Commit, OfferTransfer:
 			return false
 		}
 	}

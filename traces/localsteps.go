@@ -60,7 +60,9 @@ func (b *builder) addLocal(r *replicaState, i int, l Line) {
 		return
 	}
 	if !b.design.resets && l.Incarnation < b.piece.Incarnation {
-		b.add(step{Line: l, ended: true})
+		if l.Action != Answer { // the group level decides
+			b.add(step{Line: l, ended: true})
+		}
 		return
 	}
 	switch l.Action {
@@ -91,9 +93,13 @@ func (b *builder) addLocal(r *replicaState, i int, l Line) {
 		r.hasState = true
 	case StageManifest:
 		if r.running || b.design.resets { // otherwise the event is part of a CopyState
-			b.addManifest(l)
+			b.addManifest(r, l)
 		}
 		return
+	case RefuseTransfer:
+		if !r.hasState && l.Incarnation > 0 { // the replica is still fetching the state that it starts from
+			return
+		}
 	case StageState:
 		disk.staged.complete = true
 	case DropTransfer:
@@ -224,7 +230,7 @@ func (b *builder) supplyOps(n op.Number, at Line) {
 // addManifest handles the trace event StageManifest, with which a replica begins to receive a
 // snapshot. It appends the event to the steps that TLC will validate. If a snapshot is already partly
 // received, it first appends a step that drops it, so that a resumed transfer counts as a new one.
-func (b *builder) addManifest(l Line) {
+func (b *builder) addManifest(r *replicaState, l Line) {
 	s, disk := step{Line: l}, &b.local
 	disk.manifests++
 	if b.design.resets {
@@ -236,7 +242,7 @@ func (b *builder) addManifest(l Line) {
 		b.supplyOps(l.Op, l)
 	}
 	if disk.staged.op != 0 {
-		b.add(inferredAt(l, observe.Event{Action: DropTransfer, Op: disk.staged.op}))
+		b.add(inferredAt(l, r.event(DropTransfer, disk.staged.op, r.generation)))
 	}
 	disk.staged = stagedSnapshot{op: l.Op, generation: l.Generation}
 	b.add(s)

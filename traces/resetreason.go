@@ -11,6 +11,9 @@ func resetReason(s step, f specState) string {
 		}
 		return resetBootReason(s, f)
 	}
+	if (isReport(s.Action) || s.Action == RecordNotSynced || s.Action == RetryPurge) && s.misreports(f) {
+		return stateReason(s, f)
+	}
 	stage, next := f.text("purge", "step"), f.number("now", "applied")+1
 	floor, journal := f.number("now", "boundary"), f.number("journal")
 	switch want, ok := findResetStep(s.Action); {

@@ -153,7 +153,7 @@ func (b *builder) journalSteps(i int, l Line) []step {
 	elections := sort.SearchInts(b.log.elections, l.Number)
 	for n := l.Op; n <= l.Last; n++ {
 		e := observe.Event{Time: l.Time, Replica: l.Replica, Partition: l.Partition, Action: Journal, Op: n, Last: l.Last, Count: elections,
-			Applied: l.Applied, Start: l.Start, End: l.End}
+			Generation: l.Generation, Applied: l.Applied, Start: l.Start, End: l.End}
 		effect, _ := b.nextMaterialize(n, i)
 		steps = append(steps, step{Line: Line{Number: l.Number, Event: e}, does: opRecord(effect)})
 	}

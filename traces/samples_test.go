@@ -74,6 +74,11 @@ func changed(edit func(*observe.Event), conditions ...func(observe.Event) bool) 
 	}
 }
 
+// report returns an event of action a from the replica of e, with the state of e.
+func report(a observe.Action, e observe.Event) observe.Event {
+	return observe.Event{Time: e.Time, Replica: e.Replica, Action: a, Generation: e.Generation, Applied: e.Applied, Start: e.Start, End: e.End}
+}
+
 var corruptions = []corruption{
 	{"purge-begin-dropped", "one-replica", dropped(PurgeBegin, PurgeSwitch)},
 	{"purge-switch-dropped", "one-replica", dropped(PurgeSwitch, PurgeComplete)},
@@ -181,6 +186,26 @@ var corruptions = []corruption{
 		return slices.Insert(ev, i+1, e), i + 1
 	}},
 	{"answer-past-the-end", "three-replicas", changed(func(e *observe.Event) { e.Count += 9 }, is(Answer), of("poll"), func(e observe.Event) bool { return e.Count > 0 })},
+	{"live-file-reclaimed", "one-replica", func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
+		i := first(t, ev, 0, is(Materialize), of("append"))
+		return slices.Insert(ev, i+1, report(Reclaim, ev[i])), i + 1
+	}},
+	{"reclaimed-before-complete", "one-replica", func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
+		i := first(t, ev, 0, is(PurgeSwitch))
+		e := report(Reclaim, ev[i])
+		e.Generation = 0
+		return slices.Insert(ev, i+1, e), i + 1
+	}},
+	{"reclaimed-what-never-was", "one-replica", changed(func(e *observe.Event) { e.Generation = 2 }, is(Reclaim), func(e observe.Event) bool { return e.Generation == 1 })},
+	{"completed-at-another-boundary", "three-replicas", changed(func(e *observe.Event) { e.Boundary = e.Op - 1 }, is(PurgeComplete))},
+	{"answered-before-replay", "interrupted-purge", func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
+		ev = slices.DeleteFunc(ev, is(BecomeLeader)) // so that any replica may answer
+		i := first(t, ev, 0, is(Boot), of("begun"))
+		e := report(Answer, ev[i])
+		e.Kind, e.Offset = "list-offsets", e.End
+		return slices.Insert(ev, i+1, e), i + 1
+	}},
+	{"old-directories-removed-in-another-state", "state-taken", changed(func(e *observe.Event) { e.Applied++ }, is(ReclaimOld))},
 	{"reclaimed-while-down", "one-replica", func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(PowerLoss))
 		e := ev[i]

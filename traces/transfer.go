@@ -22,18 +22,19 @@ const (
 	CommitElsewhere observe.Action = "CommitElsewhere"
 )
 
-// transferRules holds the schemas of the trace events of a snapshot transfer. TLC does not check two
-// of them, because they change no state that the specification models: RefuseTransfer (declining a
-// snapshot) and ReclaimOld (deleting an unused data directory).
+// transferRules holds the schemas of the trace events of a snapshot transfer. Two of them change no
+// state that the specification models: RefuseTransfer (declining a snapshot) and ReclaimOld (deleting an
+// unused data directory).
 var transferRules = []Rule{
 	{Action: Compact, Needs: words("op"),
 		Local: words("op g ap st en"),
 		Spec:  "Transfer!Compact", Code: "impl/replica: compactStep"},
 	{Action: OfferTransfer, Needs: words("op term"), May: words("last boundary"),
-		Group: words("r op l g b ap st en"),
-		Spec:  "TransferGroup!OfferTransfer", Code: "impl/replica: serveSnapshot"},
+		Local: words("g ap st en"), Group: words("r op l g b ap st en"),
+		Spec: "TransferGroup!OfferTransfer", Code: "impl/replica: serveSnapshot"},
 	{Action: RefuseTransfer, Needs: words("kind"),
-		Code: "impl/replica: fetchFailed"},
+		Local: words("g ap st en"),
+		Code:  "impl/replica: fetchFailed"},
 	{Action: StageManifest, Needs: words("op term kind"), May: words("count last key boundary"), Kinds: words("begun resumed"),
 		Local: words("op l g b ap st en"), Group: words("r op l g b"),
 		Spec: "Transfer!StageManifest", Code: "impl/replica: beginPull"},
@@ -44,10 +45,11 @@ var transferRules = []Rule{
 		Local: words("op l o"), Group: words("r op l g ap st en"),
 		Spec: "Transfer!CommitInstall", Code: "impl/replica: install"},
 	{Action: DropTransfer, Needs: words("op"),
-		Local: words("op"), Group: words("r"),
+		Local: words("op g ap st en"), Group: words("r"),
 		Spec: "Transfer!DropTransfer", Code: "impl/replica: abandonFetch"},
 	{Action: ReclaimOld,
-		Code: "impl/replica: removeOldDirStep"},
+		Local: words("g ap st en"),
+		Code:  "impl/replica: removeOldDirStep"},
 	{Action: CopyState, Needs: words("op"),
 		Local: words("op o g ap st en"), Group: words("r op g ap st en"),
 		Code: "impl/replica: traceStartup"},

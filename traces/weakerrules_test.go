@@ -49,4 +49,4 @@ func TestTraceModulesTakeTheActions(t *testing.T) {
 
 var comment = regexp.MustCompile(`(?s)\(\*.*?\*\)`)
 
-var taken = regexp.MustCompile(`(?:IsEvent\(|E\.a = )"(\w+)"`)
+var taken = regexp.MustCompile(`(?:IsEvent\(|/\\ E\.a = )"(\w+)"`)

@@ -60,6 +60,9 @@ TraceInit ==
     /\ IF TraceCarried[piece] = <<>> THEN InitFirstPart
        ELSE \E i \in DOMAIN TraceCarried[piece] : InitFromState(TraceCarried[piece][i])
 
+(* The current event is the successful reply to a read. *)
+IsRead == E.a = "Answer" /\ E.k \in {"poll", "get-bookmark", "list-offsets"}
+
 (* The current event has action a, and the step consumes it. *)
 IsEvent(a) ==
     /\ cursor <= Len(Events)
@@ -125,7 +128,7 @@ TakeReclaim ==
 TakeReclaimDone ==
     /\ IsEvent("Reclaim")
     /\ Running
-    /\ There # <<>> => E.o = LowestBase
+    /\ IF There = <<>> THEN E.o <= mem.end ELSE E.o = LowestBase
     /\ UNCHANGED vars
     /\ StateAndGenMatch
     /\ UnchangedTransfer
@@ -257,6 +260,7 @@ TakeDropTransfer ==
     /\ stage.n = E.op
     /\ stage' = NoStage
     /\ UNCHANGED <<vars, compacted>>
+    /\ StateAndGenMatch
 
 (* A new incarnation may start from a copied snapshot; see TraceOrdered. *)
 TakeCopyState ==
@@ -270,7 +274,18 @@ TakeCopyState ==
     /\ UNCHANGED <<log, up, mem, last, ghosts>>
     /\ UnchangedTransfer
 
+(* These events change nothing on this replica's disk. They must still come from a
+   running replica, and report its state. A read must not be answered from a
+   state that is older than the disk. *)
+TakeReport ==
+    /\ \E a \in {"Answer", "Shutdown", "OfferTransfer", "RefuseTransfer", "ReclaimOld"} : IsEvent(a)
+    /\ Running
+    /\ UNCHANGED <<vars, stage, compacted>>
+    /\ StateAndGenMatch
+    /\ IsRead => up = "serve" \/ mem.applied >= Front
+
 TraceNext ==
+    \/ TakeReport
     \/ TakeMaterialize
     \/ TakeCheckpoint
     \/ TakeReclaim

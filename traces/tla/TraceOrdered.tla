@@ -81,6 +81,9 @@ TraceInit ==
     /\ IF TraceCarried[piece] = <<>> THEN InitFirstPart
        ELSE \E i \in DOMAIN TraceCarried[piece] : InitFromState(TraceCarried[piece][i])
 
+(* The current event is the successful reply to a read. *)
+IsRead == E.a = "Answer" /\ E.k \in {"poll", "get-bookmark", "list-offsets"}
+
 (* The current event has action a, and the step consumes it. *)
 IsEvent(a) ==
     /\ cursor <= Len(Events)
@@ -138,6 +141,7 @@ TakePurgeSwitch ==
 TakePurgeComplete ==
     /\ IsEvent("PurgeComplete")
     /\ PurgeComplete(E.op, E.g)
+    /\ E.b \in {0, E.op}
     /\ StateAndGenMatch
     /\ Beside
 
@@ -146,7 +150,7 @@ TakePurgeComplete ==
 TakePurgeDuplicate ==
     /\ IsEvent("PurgeDuplicate")
     /\ Running
-    /\ IF E.q <= mem.settled THEN PurgeDuplicate(E.op, E.q)
+    /\ IF E.q <= mem.settled THEN E.g \in {mem.gen, E.q} /\ PurgeDuplicate(E.op, E.q)
        ELSE E.g = E.q /\ Materialize(E.op, SettleOp(E.q))
     /\ StateMatches
     /\ Beside
@@ -158,15 +162,15 @@ TakeCheckpoint ==
     /\ Beside
 
 (* The event gives the generation of a removed file. The first removal in an old
-   generation counts as the removal of its whole directory. Other removals, such
-   as those of segments below the start offset, are stuttering steps of
-   Ordered. *)
+   generation counts as the removal of its whole directory, and later ones are
+   stuttering steps of Ordered. So is the removal of a segment of the current
+   generation, which must lie below the checkpoint's start offset. *)
 TakeReclaim ==
     /\ IsEvent("Reclaim")
     /\ Running
-    /\ IF disk.marker.st = "complete" /\ E.g \in Folders(disk) /\ E.g < disk.marker.g
-       THEN Reclaim(E.g)
-       ELSE E.g <= mem.gen /\ UNCHANGED vars
+    /\ IF E.g = mem.gen THEN 0 < Using.ckpt.start /\ E.o <= Using.ckpt.start /\ UNCHANGED vars
+       ELSE IF E.g \in Folders(disk) /\ disk.marker.st = "complete" THEN Reclaim(E.g)
+       ELSE E.g < mem.gen /\ E.g \in DOMAIN disk.dirs /\ UNCHANGED vars
     /\ StateMatches
     /\ UNCHANGED <<peers, transfer, ghost_installs>>
 
@@ -248,6 +252,7 @@ TakeDropTransfer ==
     /\ IsEvent("DropTransfer")
     /\ stage.n = E.op
     /\ DropTransfer
+    /\ StateAndGenMatch
 
 (* A new incarnation may start from a copied snapshot, which is in place before
    the replica's first boot. *)
@@ -262,7 +267,19 @@ TakeCopyState ==
     /\ journal' = [journal EXCEPT !.held = E.op]
     /\ UNCHANGED <<log, up, mem, last, ghosts, peers, stage, root, ghost_installs>>
 
+(* These events change nothing on this replica's disk. They must still come from a
+   running replica, and report its state. A read must not be answered from a
+   state that is older than the disk. *)
+TakeReport ==
+    /\ \E a \in {"Answer", "Shutdown", "OfferTransfer", "RefuseTransfer", "ReclaimOld"} : IsEvent(a)
+    /\ Running
+    /\ UNCHANGED all
+    /\ StateMatches
+    /\ E.g = mem.gen \/ E.a = "OfferTransfer"    \* an offer has the snapshot's generation
+    /\ IsRead => up = "serve" \/ mem.applied >= Front(disk)
+
 TraceNext ==
+    \/ TakeReport
     \/ TakeMaterialize
     \/ TakePurgeBegin
     \/ TakePurgeSwitch
@@ -333,6 +350,7 @@ Told ==
     PrintT(<<"AT", piece, cursor,
              [up |-> up, now |-> mem, disk |-> Facts(disk), marker |-> disk.marker, front |-> Front(disk),
               held |-> journal.held, dropped |-> journal.first, agreed |-> Len(log), stage |-> stage,
+              dirs |-> DOMAIN disk.dirs,
               next |-> IF Running /\ mem.applied < Len(log) THEN log[mem.applied + 1] ELSE [k |-> "any"]],
              Enabled>>)
 =============================================================================

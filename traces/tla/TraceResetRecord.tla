@@ -138,7 +138,7 @@ TakeJournal ==
     /\ IsEvent("Journal")
     /\ E.op = Len(log) + 1
     /\ Journal(E.does)
-    /\ E.u = 0 => StateMatches    \* a write inferred from the next Boot reports no state
+    /\ E.u = 0 => StateAndGenMatch    \* a write inferred from the next Boot reports no state
 
 TakeFiltered ==
     /\ IsEvent("Filtered")
@@ -217,19 +217,23 @@ TakePurgeComplete ==
 TakeStepFails ==
     /\ IsEvent("StepFails")
     /\ StepFails
+    /\ StateAndGenMatch
 
 TakeSyncFails ==
     /\ IsEvent("SyncFails")
     /\ RetrySync
     /\ SyncFails
+    /\ StateAndGenMatch
 
 TakeRecordNotSynced ==
     /\ IsEvent("RecordNotSynced")
     /\ RecordNotSynced(E.g)
+    /\ StateMatches
 
 TakeRetryPurge ==
     /\ IsEvent("RetryPurge")
     /\ RetryPurge(E.g)
+    /\ StateMatches
 
 TakeHold ==
     /\ IsEvent("Hold")
@@ -344,6 +348,7 @@ TakeDropTransfer ==
     /\ IsEvent("DropTransfer")
     /\ stage.x.n = E.op
     /\ DropTransfer
+    /\ StateAndGenMatch
 
 (* The steps of ResetRecord, which leave TransferReset's variables unchanged. *)
 TakeBaseStep ==
@@ -372,7 +377,17 @@ TakeBaseStep ==
     \/ TakeBoot
     \/ TakeServe
 
+(* These events change nothing on this replica's disk. They must still come from a
+   running replica, and report its state. *)
+TakeReport ==
+    /\ \E a \in {"OfferTransfer", "RefuseTransfer", "ReclaimOld"} : IsEvent(a)
+    /\ Running
+    /\ UNCHANGED all
+    /\ StateMatches
+    /\ E.g = mem.gen \/ E.a = "OfferTransfer"    \* an offer has the snapshot's generation
+
 TraceNext ==
+    \/ TakeReport
     \/ TakeBaseStep /\ UnchangedTransfer
     \/ TakeCompact
     \/ TakeStageManifest
