@@ -31,11 +31,14 @@ VARIABLES
     wants,      \* the row that each server is waiting to lock
     cache,      \* each server's copy of the watermarks
     doomed,     \* the newest topic that a client has asked to delete
-    seen        \* the positions of the records that the consumer has received
+    seen,       \* the positions of the records that the consumer has received
+    written,    \* history: the batches acknowledged since the topic was created
+    cut         \* history: the highest cutoff acknowledged for each partition
 
 db    == <<topic, row, batches, bookmark>>
 locks == <<lock, wants>>
-vars  == <<db, locks, cache, doomed, seen>>
+acks  == <<written, cut>>
+vars  == <<db, locks, cache, doomed, seen, acks>>
 
 Marks(start, end)   == [start |-> start, end |-> end]
 Position(id, p, o)  == [id |-> id, p |-> p, o |-> o]
@@ -46,7 +49,8 @@ NewRows             == [p \in Parts |-> [marks |-> Marks(0, 0), owner |-> None]]
 Earliest(p) == row[p].marks.start
 Latest(p)   == row[p].marks.end
 
-Holds(b, p, o) == b.id = topic.id /\ b.p = p /\ b.base <= o /\ o < b.end
+Covers(b, p, o) == b.p = p /\ b.base <= o /\ o < b.end
+Holds(b, p, o)  == b.id = topic.id /\ Covers(b, p, o)
 
 (* A fetch returns offset o only at or above the start, which hides batches that
    await removal and the first part of a batch that straddles the start. *)
@@ -57,6 +61,7 @@ Init ==
     /\ lock = [p \in Parts |-> None] /\ wants = [s \in Servers |-> None]
     /\ cache = [s \in Servers |-> [p \in Parts |-> Marks(0, 0)]]
     /\ bookmark = [p \in Parts |-> None] /\ doomed = None /\ seen = {}
+    /\ written = {} /\ cut = [p \in Parts |-> 0]
 
 ------------------------------------------------------------------------------
 Unblocked(s, p) == topic.exists /\ wants[s] = None /\ lock[p] \in {None, s}
@@ -67,7 +72,7 @@ Fence(s, p) ==
     /\ Unblocked(s, p)
     /\ row' = [row EXCEPT ![p].owner = s]
     /\ cache' = [cache EXCEPT ![s][p] = row[p].marks]
-    /\ UNCHANGED <<topic, batches, bookmark, locks, doomed, seen>>
+    /\ UNCHANGED <<topic, batches, bookmark, locks, doomed, seen, acks>>
 
 (* A server computes new watermarks from its cache. The write is conditional on
    the owner, so a fenced server cannot move them back. *)
@@ -78,10 +83,11 @@ Write(s, p, marks) ==
 
 (* One transaction inserts a batch and raises the end. *)
 Produce(s, p, end) ==
+    LET b == [id |-> topic.id, p |-> p, base |-> cache[s][p].end, end |-> end] IN
     /\ end > cache[s][p].end
     /\ Write(s, p, Marks(cache[s][p].start, end))
-    /\ batches' = batches \cup {[id |-> topic.id, p |-> p, base |-> cache[s][p].end, end |-> end]}
-    /\ UNCHANGED <<topic, bookmark, locks, doomed, seen>>
+    /\ batches' = batches \cup {b} /\ written' = written \cup {b}
+    /\ UNCHANGED <<topic, bookmark, locks, doomed, seen, cut>>
 
 (* A DeleteRecords request may list partitions in any order. Each gets its own
    transaction, which begins only after the previous one has ended. One
@@ -89,13 +95,13 @@ Produce(s, p, end) ==
 Begin(s, p) ==
     /\ wants[s] = None /\ \A q \in Parts : lock[q] # s
     /\ wants' = [wants EXCEPT ![s] = p]
-    /\ UNCHANGED <<db, lock, cache, doomed, seen>>
+    /\ UNCHANGED <<db, lock, cache, doomed, seen, acks>>
 
 (* The database grants the row lock when it is free. *)
 Lock(s, p) ==
     /\ wants[s] = p /\ lock[p] = None
     /\ lock' = [lock EXCEPT ![p] = s] /\ wants' = [wants EXCEPT ![s] = None]
-    /\ UNCHANGED <<db, cache, doomed, seen>>
+    /\ UNCHANGED <<db, cache, doomed, seen, acks>>
 
 Unlock(s) == lock' = [p \in Parts |-> IF lock[p] = s THEN None ELSE lock[p]] /\ UNCHANGED wants
 
@@ -105,13 +111,14 @@ Unlock(s) == lock' = [p \in Parts |-> IF lock[p] = s THEN None ELSE lock[p]] /\ 
 MoveStart(s, p, cutoff) ==
     /\ lock[p] = s /\ cutoff > cache[s][p].start /\ cutoff <= cache[s][p].end
     /\ Write(s, p, Marks(cutoff, cache[s][p].end)) /\ Unlock(s)
-    /\ UNCHANGED <<topic, batches, bookmark, doomed, seen>>
+    /\ cut' = [cut EXCEPT ![p] = IF cutoff > @ THEN cutoff ELSE @]
+    /\ UNCHANGED <<topic, batches, bookmark, doomed, seen, written>>
 
 (* The transaction ends without effect: the cutoff is out of range or already
    reached, the server is fenced, or it has crashed. *)
 Rollback(s, p) ==
     /\ lock[p] = s /\ wants[s] = None /\ Unlock(s)
-    /\ UNCHANGED <<db, cache, doomed, seen>>
+    /\ UNCHANGED <<db, cache, doomed, seen, acks>>
 
 (* A background sweep removes a batch that ends at or below the start, or belongs
    to a deleted topic. A removal that fails is a step that does not happen. The
@@ -119,20 +126,20 @@ Rollback(s, p) ==
 Sweep(b) ==
     /\ b.id < topic.id \/ ~topic.exists \/ b.end <= Earliest(b.p)
     /\ batches' = batches \ {b}
-    /\ UNCHANGED <<topic, row, bookmark, locks, cache, doomed, seen>>
+    /\ UNCHANGED <<topic, row, bookmark, locks, cache, doomed, seen, acks>>
 
 ------------------------------------------------------------------------------
 (* A client that wants an empty topic looks up its ID and asks to delete it. *)
 RequestDelete ==
     /\ doomed < topic.id /\ doomed' = topic.id
-    /\ UNCHANGED <<db, locks, cache, seen>>
+    /\ UNCHANGED <<db, locks, cache, seen, acks>>
 
 (* The request may arrive late or twice. It names the ID, so a retry cannot
    delete the topic that has been created since. *)
 DeleteTopic(id) ==
     /\ id <= doomed /\ topic.exists /\ id = topic.id
     /\ topic' = [topic EXCEPT !.exists = FALSE]
-    /\ UNCHANGED <<row, batches, bookmark, locks, cache, doomed, seen>>
+    /\ UNCHANGED <<row, batches, bookmark, locks, cache, doomed, seen, acks>>
 
 (* The new topic has a new ID, so old batches need not be gone yet. In the same
    step offsets restart at 0, bookmarks are dropped and all servers are fenced. *)
@@ -140,12 +147,13 @@ CreateTopic(id) ==
     /\ ~topic.exists /\ id > topic.id
     /\ topic' = [id |-> id, exists |-> TRUE]
     /\ row' = NewRows /\ bookmark' = [p \in Parts |-> None]
+    /\ written' = {} /\ cut' = [p \in Parts |-> 0]
     /\ UNCHANGED <<batches, locks, cache, doomed, seen>>
 
 Receive(p, o) ==
     /\ topic.exists /\ Fetchable(p, o) /\ Position(topic.id, p, o) \notin seen
     /\ seen' = seen \cup {Position(topic.id, p, o)}
-    /\ UNCHANGED <<db, locks, cache, doomed>>
+    /\ UNCHANGED <<db, locks, cache, doomed, acks>>
 
 (* The consumer resumes after its bookmark, or at the start if that is higher. *)
 Resume(p) == Receive(p, IF bookmark[p] < Earliest(p) THEN Earliest(p) ELSE bookmark[p] + 1)
@@ -157,7 +165,7 @@ Fetch(at) == at.id = topic.id /\ Receive(at.p, at.o + 1)
 CommitOffset(at) ==
     /\ topic.exists /\ at.id = topic.id
     /\ bookmark' = [bookmark EXCEPT ![at.p] = at.o]
-    /\ UNCHANGED <<topic, row, batches, locks, cache, doomed, seen>>
+    /\ UNCHANGED <<topic, row, batches, locks, cache, doomed, seen, acks>>
 
 Next ==
     \/ \E s \in Servers, p \in Parts :
@@ -178,6 +186,14 @@ Spec == Init /\ [][Next]_vars
 Exact == topic.exists => \A p \in Parts, o \in Offsets :
     Fetchable(p, o) <=> Earliest(p) <= o /\ o < Latest(p)
 
+(* A deletion removes exactly what was asked: a fetch finds the acknowledged
+   records from the highest acknowledged cutoff on. *)
+DeletesExactly == topic.exists => \A p \in Parts, o \in Offsets :
+    Fetchable(p, o) <=> o >= cut[p] /\ \E b \in written : Covers(b, p, o)
+
+(* A fetch never returns a record of an earlier topic. *)
+NoOldRecord == \A b \in batches : Holds(b, b.p, b.base) => b \in written
+
 (* No offset of a topic is in two batches. *)
 OffsetUnique == \A a, b \in batches :
     a.id = b.id /\ a.p = b.p /\ a.base < b.end /\ b.base < a.end => a = b
@@ -196,36 +212,55 @@ NoSkippedMessage ==
 (* A server that waits for a lock holds none, so waits cannot form a cycle. *)
 NoHoldAndWait == \A s \in Servers, p \in Parts : lock[p] = s => wants[s] = None
 
-Safety == Exact /\ OffsetUnique /\ NoFreshLoss /\ NoSkippedMessage /\ NoHoldAndWait
+Safety == /\ Exact /\ DeletesExactly /\ NoOldRecord /\ OffsetUnique /\ NoFreshLoss
+          /\ NoSkippedMessage /\ NoHoldAndWait
 
 (* Within one topic, Earliest and Latest never fall. *)
 Forward == topic'.id = topic.id =>
     \A p \in Parts : Earliest(p) <= Earliest(p)' /\ Latest(p) <= Latest(p)'
 
+Exists(p, o) == topic.exists /\ Fetchable(p, o)
+
+(* A record disappears only below an acknowledged cutoff, or with a topic that a
+   client has asked to delete. *)
+OnlyDeletionRemoves == \A p \in Parts, o \in Offsets :
+    Exists(p, o) /\ ~Exists(p, o)' => o < cut'[p] \/ topic.id <= doomed
+
+(* The consumer receives no record that is deleted, or was never written. *)
+NoDeletedRecord == \A at \in seen' \ seen : at.id = topic.id /\ Exists(at.p, at.o)
+
 ------------------------------------------------------------------------------
 (* THE PROOF. Inv holds initially, every step preserves it, and it implies the
    guarantees. *)
+Batches == [id : Ids, p : Parts, base : Nat, end : Nat]
+
 TypeOK ==
     /\ topic \in [id : Ids, exists : BOOLEAN] /\ doomed \in Int
     /\ row \in [Parts -> [marks : [start : Nat, end : Nat], owner : Servers \cup {None}]]
-    /\ batches \subseteq [id : Ids, p : Parts, base : Nat, end : Nat]
+    /\ batches \subseteq Batches /\ written \subseteq Batches /\ cut \in [Parts -> Nat]
     /\ bookmark \in [Parts -> Int] /\ seen \subseteq [id : Ids, p : Parts, o : Nat]
     /\ lock \in [Parts -> Servers \cup {None}] /\ wants \in [Servers -> Parts \cup {None}]
     /\ cache \in [Servers -> [Parts -> [start : Nat, end : Nat]]]
 
 RowsOK == \A p \in Parts :
-    /\ Earliest(p) <= Latest(p)
+    /\ Earliest(p) = cut[p] /\ Earliest(p) <= Latest(p)
     /\ row[p].owner # None => cache[row[p].owner][p] = row[p].marks
 
-BatchesOK == \A b \in batches : b.id <= topic.id /\ (b.id = topic.id => b.end <= Latest(b.p))
+BatchesOK == \A b \in batches :
+    b.base < b.end /\ b.id <= topic.id /\ (b.id = topic.id => b.end <= Latest(b.p))
+
+WrittenOK == \A b \in written :
+    b.id = topic.id /\ (topic.exists /\ b.end > cut[b.p] => b \in batches)
 
 NoGaps == topic.exists => \A p \in Parts : \A o \in Earliest(p) .. Latest(p) - 1 : Fetchable(p, o)
 
 SeenOK == \A at \in seen : at.id <= topic.id
 
-Inv == /\ TypeOK /\ RowsOK /\ BatchesOK /\ NoGaps /\ SeenOK
-       /\ OffsetUnique /\ NoFreshLoss /\ NoSkippedMessage /\ NoHoldAndWait
+Inv == /\ TypeOK /\ RowsOK /\ BatchesOK /\ WrittenOK /\ NoGaps /\ SeenOK
+       /\ NoOldRecord /\ OffsetUnique /\ NoFreshLoss /\ NoSkippedMessage /\ NoHoldAndWait
 
 THEOREM Spec => []Safety
 THEOREM Spec => [][Forward]_vars
+THEOREM Spec => [][OnlyDeletionRemoves]_vars
+THEOREM Spec => [][NoDeletedRecord]_vars
 ==============================================================================

@@ -4,5 +4,5 @@ EXTENDS MCAdvance, AdvanceIsDeleteRecords
 
 MCAllOffsets == 0 .. 2 * MaxOps
 
-MappedView == <<store, ghost_crashes, shown, removed, phase>>
+MappedView == <<store, ghost_crashes, shown, written, removed, phase>>
 =============================================================================

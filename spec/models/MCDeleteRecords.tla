@@ -4,12 +4,12 @@
    the model. These models do not switch off TLC's deadlock check. *)
 EXTENDS DeleteRecords
 
-AlwaysForward == [][Forward]_vars
+AlwaysForward == [][Forward /\ OnlyDeletionRemoves /\ NoDeletedRecord]_vars
 
 (* Replaces Begin in a mutant: the transaction that holds one partition of a
    request goes on to lock the next, so two requests can wait for each other. *)
 ContinueTransaction(s, p) ==
     /\ wants[s] = None /\ lock[p] # s
     /\ wants' = [wants EXCEPT ![s] = p]
-    /\ UNCHANGED <<db, lock, cache, doomed, seen>>
+    /\ UNCHANGED <<db, lock, cache, doomed, seen, acks>>
 ==============================================================================

@@ -6,7 +6,7 @@ EXTENDS MCDeleteRecords
 SweepStraddling(b) ==
     /\ b.base < Earliest(b.p)
     /\ batches' = batches \ {b}
-    /\ UNCHANGED <<topic, row, bookmark, locks, cache, doomed, seen>>
+    /\ UNCHANGED <<topic, row, bookmark, locks, cache, doomed, seen, acks>>
 
 (* For Write: the write does not depend on the owner. *)
 WriteUnfenced(s, p, marks) ==
