@@ -19,7 +19,8 @@ func newSpecProveCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "prove [FILE.tla]...",
 		Short: "Prove the theorems of the specification for every size, with Z3",
-		Long: `Prove the theorems of Purge.tla and DeleteRecords.tla, or of the named modules.
+		Long: `Prove the theorems of Purge.tla, PurgeInPlace.tla and DeleteRecords.tla, or of the
+named modules.
 
 The proof is by induction, so it has no bounds: the module's invariant Inv holds
 initially, every action preserves it, and it implies the theorems. A step that is

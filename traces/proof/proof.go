@@ -26,7 +26,7 @@ import (
 )
 
 // Files returns the names of the modules of the specification that have theorems.
-func Files() []string { return []string{"Purge.tla", "DeleteRecords.tla"} }
+func Files() []string { return []string{"Purge.tla", "PurgeInPlace.tla", "DeleteRecords.tla"} }
 
 // ErrInput marks a file that is unreadable, is not TLA+, or uses what the prover does not support.
 var ErrInput = errors.New("cannot prove")
