@@ -127,13 +127,14 @@ replay: tools ## replay behaviours of the specification on the implementation
 	$(BIN) trace replay $(OUT)/replay/*.ndjson
 	$(GO) test ./traces/behaviours -run TestCoversAreShort -states 50000
 
-traces-all: tools ## validate 2,160 traces of all designs, policies, cluster sizes and fault profiles, and 500 of varied runs
+traces-all: tools ## validate 2,160 traces of all designs, policies, cluster sizes and fault profiles, and 700 of varied runs
 	rm -rf $(OUT)/traces-all
 	seed=1; for d in ordered reset-record advance; do for m in replicated persisted; do for b in replicated persisted; do for n in 1 3 5; do for f in network process power storage all; do for c in 0 6; do \
 	  $(BIN) trace generate --design $$d --messages $$m --bookmarks $$b --replicas $$n --faults $$f --compact-ops $$c --seed $$seed --ops 60 --count 6 --out $(OUT)/traces-all/$$d-$$m-$$b-$$n-$$f-$$c >/dev/null; seed=$$((seed + 6)); \
 	done; done; done; done; done; done
 	$(BIN) trace validate $(OUT)/traces-all/*/*.ndjson
 	$(BIN) sweep --vary --seeds 1..500 --traces --out $(OUT)/traces-all/varied
+	$(BIN) sweep --vary --variant in-place --seeds 1..200 --traces --out $(OUT)/traces-all/in-place
 
 coverage: tools ## require traces and models to exercise every action: out/coverage.md
 	$(BIN) trace coverage --out $(OUT)/coverage.md
@@ -142,8 +143,9 @@ mutations: tools ## corrupt valid traces and count the rejections: out/mutations
 	$(GO) test ./traces -timeout 60m -v -run 'TestMutations|TestDefectsAreRejected' -mutations 1000 \
 	  -mutations-page $(abspath $(OUT))/mutations.md -defects-page $(abspath $(OUT))/trace-defects.md
 
-spec-mutations: tools ## mutate guards of the specification and require a check to notice (GUARDS=all: every guard)
+spec-mutations: tools ## mutate guards and proved actions of the specification and require a check to notice (GUARDS=all: every guard)
 	$(GO) test ./traces/guards -timeout 12h -run TestGuards -guards $(GUARDS) -guards-kept ../../$(OUT)/spec-mutations -guards-page testdata/mutations.md -v
+	$(GO) test ./traces/proof -timeout 2h -run TestMutants -mutants -v
 
 linearizability: ## linearizability tests over SEEDS seeds
 	$(GO) test ./linearizability/... -seeds $(SEEDS)
@@ -273,6 +275,7 @@ bench: benchmarks ## all benchmarks: checker, simulator, storage and the replica
 	$(GO) test -run '^$$' -bench . -benchmem -cpu 1 -benchtime 200ms $$($(GO) list ./impl/... | grep -v /impl/node)
 	$(GO) test ./impl/transfer -run '^$$' -bench Transfer -benchtime 1x -transfer-mib 1024
 	$(GO) test -run '^$$' -bench Append -benchmem -benchtime 40000x ./impl/node
+	$(GO) test -run '^$$' -bench PurgeWait -benchtime 9x ./impl/node
 	$(GO) test -run '^$$' -bench Recovery -benchtime 1x ./impl/node
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./cmd/purgelabd
 

@@ -173,6 +173,8 @@ func (s *step) action(j *traceModule) (string, bool) {
 	switch {
 	case s.ended, s.Action == NewIncarnation && !s.inferred:
 		return "", false
+	case j.level == Local && (s.Action == Answer || s.Action == RefuseTransfer || s.Action == OfferTransfer):
+		return "", false // only the reported state is checked here
 	case j == &ordered.local && s.Action == Reclaim && s.Generation == 0 && s.Offset > 0:
 		return "", false // Ordered does not model the removal of segments below the start
 	}

@@ -32,7 +32,7 @@ var shown = []shownDefect{
 	{"ordered", "suspect-votes", "AckDurable", "Boot", "may have lost acknowledged writes"},
 	{"ordered", "suspect-acks", "AckDurable", "Boot", "may have lost acknowledged writes"},
 	{"advance", "commit-clamped", "AckDurable", "Boot", "may have lost acknowledged writes"},
-	{"ordered", "local-boundary", "HistoryAgreement", "", "the value after Materialize must be"},
+	{"ordered", "local-boundary", "HistoryAgreement", "PurgeComplete", "as the boundary, but the purge is op"},
 	{"ordered", "apply-past-purge", "HistoryAgreement", "", `does not match the agreed log, which has a purge of generation 1`},
 	{"ordered", "replay-below-boundary", "BoundaryScope", "", "recovery from the disk yields"},
 	{"ordered", "marker-no-dirsync", "GenerationMonotone", "", "the purge marker on disk is \"complete\""},

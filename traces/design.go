@@ -123,7 +123,7 @@ func (d *design) job(p Piece, h Header, a *partitionLog) *job {
 		j.module = &d.local
 		j.stores = slices.DeleteFunc(slices.Clone(h.Stores), func(r int) bool { return r != p.Replica })
 	}
-	j.steps = buildSteps(d, p, a)
+	j.steps = buildSteps(d, p, a, j.hasVariant(inPlace))
 	j.log = j.module.log(p, a)
 	if j.module.starts != nil {
 		j.starts = j.module.starts(p, restarted)

@@ -222,8 +222,8 @@ func (t *toy) step() {
 			return
 		}
 		t.emit(p, observe.Event{Action: Checkpoint, Op: p.applied})
-	case k == 14:
-		t.emit(p, observe.Event{Action: Reclaim})
+	case k == 14 && p.saved.start > 0:
+		t.emit(p, observe.Event{Action: Reclaim, Generation: p.gen, Offset: p.saved.start})
 	case k == 15 && p.serving && !p.leads:
 		t.lead(p)
 	case k == 15 && p.serving && p.end > p.start:

@@ -118,7 +118,7 @@ func (b *builder) inferGroupSteps(r *replicaState, boot Line, i op.Incarnation) 
 		r.applied = boot.Applied
 	case b.design.resets && boot.Generation > r.generation:
 		b.inferBeforeCrash(r, observe.Event{Action: ResetRecord, Op: boot.Op, Generation: boot.Generation, Applied: r.applied})
-	case !b.design.resets && boot.Kind == "complete" && boot.Generation != r.generation:
+	case !b.design.resets && (boot.Kind == "complete" || b.inPlace && boot.Applied == boot.Op) && boot.Generation != r.generation:
 		b.inferBeforeCrash(r, observe.Event{Action: PurgeComplete, Op: boot.Op, Generation: boot.Generation, Applied: boot.Op})
 	}
 }

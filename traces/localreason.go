@@ -23,6 +23,8 @@ func localReason(s step, f specState) string {
 		return notRunning
 	case isReport(s.Action) && s.misreports(f):
 		return stateReason(s, f)
+	case f.text("dirs") == "one" && f.text("marker", "st") == "begun" && needsFiles(s.Action):
+		return fmt.Sprintf("the purge at op %d is deleting the replica's files, and must complete first", f.number("marker", "p"))
 	case s.Action == Answer:
 		return fmt.Sprintf("the replica answers before replay is complete: it has applied op %d, but its disk has evidence of op %d", next-1, f.number("front"))
 	case s.Action == Reclaim && f.text("dirs") != "":
@@ -121,11 +123,17 @@ func purgeReason(s step, f specState) string {
 	if p != int64(s.Op) || g != int64(s.Generation) {
 		return fmt.Sprintf("the purge in progress has op %d and generation %d, but the event has op %d and generation %d", p, g, s.Op, s.Generation)
 	}
+	if applied := f.number("now", "applied"); applied < p-1 && f.text("dirs") != "one" {
+		return fmt.Sprintf("the purge at op %d continues before replay has reached it: the last applied op is %d (only the variant in-place resumes a purge at boot)", p, applied)
+	}
 	if s.Action == PurgeComplete && (s.Applied != s.Op || s.Start != 0 || s.End != 0) {
 		return fmt.Sprintf("the event reports %s, but a completed purge leaves applied=%d start=0 end=0", stateText(s), s.Op)
 	}
 	if s.Action == PurgeComplete && s.Boundary != 0 && s.Boundary != s.Op {
 		return fmt.Sprintf("the replica recorded op %d as the boundary, but the purge is op %d", s.Boundary, s.Op)
+	}
+	if s.Action == PurgeComplete && f.text("dirs") == "one" {
+		return "the cleanup is not durable: PurgeComplete needs a PurgeSwitch first"
 	}
 	if s.Action == PurgeComplete {
 		return "the new generation's directory does not exist: PurgeComplete needs a PurgeSwitch first"
@@ -139,6 +147,11 @@ func isReport(a observe.Action) bool {
 	return slices.Contains([]observe.Action{
 		Answer, Shutdown, OfferTransfer, RefuseTransfer, ReclaimOld, DropTransfer, StepFails, SyncFails,
 	}, a)
+}
+
+// needsFiles reports whether action a uses the replica's messages or bookmarks.
+func needsFiles(a observe.Action) bool {
+	return slices.Contains([]observe.Action{Materialize, PurgeBegin, PurgeDuplicate, Checkpoint, Reclaim, Serve, OfferTransfer, Answer}, a)
 }
 
 // misreports reports whether the state in step s, which changes none, differs from f.
@@ -155,6 +168,8 @@ func reclaimReason(s step, f specState) string {
 		return stateReason(s, f)
 	case g > current:
 		return fmt.Sprintf("generation %d is not obsolete: the replica is at generation %d", g, current)
+	case g < current && f.text("dirs") == "one":
+		return fmt.Sprintf("a purge in place leaves no file of generation %d", g)
 	case g < current:
 		return fmt.Sprintf("the replica never had a directory of generation %d", g)
 	case start == 0:

@@ -194,10 +194,19 @@ func (b *builder) inferDurableSteps(r *replicaState, i int, boot *Line) {
 // in the trace. In the design "ordered", a purge keeps its progress on disk, and the replica reports
 // that progress at restart. inferMarker uses the report to insert the missing step before the crash.
 func (b *builder) inferMarker(r *replicaState, boot Line) {
-	switch begun := b.local.marker == (purgeMarker{"begun", boot.Op}); {
-	case boot.Kind == "begun" && !begun && boot.Op == r.applied+1:
-		b.inferBeforeCrash(r, r.event(PurgeBegin, boot.Op, b.ownLog().commits[boot.Op].Generation))
-	case boot.Kind == "complete" && begun:
+	begun := b.local.marker == purgeMarker{"begun", boot.Op}
+	g := b.ownLog().commits[boot.Op].Generation
+	// A boot that resumes a purge in place may take its remaining steps and crash before it reports any.
+	switched := b.inPlace && boot.Kind != "none" && boot.Applied == boot.Op
+	if !begun && boot.Op == r.applied+1 && (boot.Kind == "begun" || switched) {
+		b.inferBeforeCrash(r, r.event(PurgeBegin, boot.Op, g))
+		begun = switched
+	}
+	if begun && switched {
+		b.inferBeforeCrash(r, r.event(PurgeSwitch, boot.Op, g))
+		b.local.checkpoint = boot.Op
+	}
+	if begun && boot.Kind == "complete" {
 		b.inferBeforeCrash(r, observe.Event{Action: PurgeComplete, Op: boot.Op, Generation: boot.Generation, Applied: boot.Op})
 		b.local.checkpoint = boot.Op
 	}

@@ -4,9 +4,10 @@ package traces
 // op and offsets restart. Each replica's disk writes are checked against Ordered.tla. The events of
 // the whole replica group are checked against OrderedGroup.tla.
 var ordered = design{
-	name:  "ordered",
-	local: traceModule{level: Local, transfer: "Transfer", root: "TraceOrdered", spec: "Ordered", log: localLogs, reason: localReason},
-	group: traceModule{level: Group, transfer: "TransferGroup", root: "TraceOrderedGroup", spec: "OrderedGroup", log: groupLogs, reason: groupReason},
+	name:     "ordered",
+	variants: []string{inPlace},
+	local:    traceModule{level: Local, transfer: "Transfer", root: "TraceOrdered", spec: "Ordered", log: localLogs, reason: localReason, constants: orderedConstants},
+	group:    traceModule{level: Group, transfer: "TransferGroup", root: "TraceOrderedGroup", spec: "OrderedGroup", log: groupLogs, reason: groupReason, constants: orderedConstants},
 	rules: append([]Rule{
 		{Action: Commit, Needs: words("op term kind"), May: words("count key offset"), Kinds: opKinds,
 			Group: words("r op t k key o n g u ap st en"),
@@ -47,6 +48,11 @@ var ordered = design{
 			Spec:  "Ordered!Serve", Code: "impl/replica: checkServing"},
 	}, append(groupRules, transferRules...)...),
 }
+
+// inPlace is the variant of ordered that deletes the files of one directory, and resumes that at boot.
+const inPlace = "in-place"
+
+var orderedConstants = []constant{{"TraceInPlace", inPlace}}
 
 // materializeFailsRule lists the fields of the trace event MaterializeFails, for all purge designs. A
 // replica records that event when a disk error keeps it from applying an op. Its state does not change.

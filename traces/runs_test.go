@@ -22,6 +22,8 @@ var judged = []run.Settings{
 	{Design: "ordered", Replicas: 3, Faults: "power-all", Bookmarks: "replicated", Seed: 33},
 	{Design: "ordered", Replicas: 3, Faults: "storage", Messages: "replicated", Bookmarks: "replicated", Seed: 1980},
 	{Design: "ordered", Replicas: 5, Faults: "all", Messages: "replicated", Bookmarks: "replicated", Partitions: 2, Seed: 90},
+	{Design: "ordered", Variant: "in-place", Replicas: 3, Faults: "all", CompactOps: 4, Seed: 10},
+	{Design: "ordered", Variant: "in-place", Replicas: 3, Faults: "second-crash", Seed: 1, Ops: 100},
 	{Design: "advance", Replicas: 1, Faults: "storage", Messages: "replicated", Seed: 1790},
 	{Design: "advance", Replicas: 1, Faults: "power", Bookmarks: "replicated", Seed: 14, Ops: 60}, // an incarnation inherits ops that were never reported
 	{Design: "advance", Replicas: 3, Faults: "all", Messages: "replicated", Seed: 104},

@@ -205,7 +205,7 @@ var corruptions = []corruption{
 		e.Kind, e.Offset = "list-offsets", e.End
 		return slices.Insert(ev, i+1, e), i + 1
 	}},
-	{"old-directories-removed-in-another-state", "state-taken", changed(func(e *observe.Event) { e.Applied++ }, is(ReclaimOld))},
+	{"old-directories-removed-in-another-state", "state-taken", changed(func(e *observe.Event) { e.Applied++ }, is(ReclaimOld), func(e observe.Event) bool { return e.Applied > 1 })},
 	{"reclaimed-while-down", "one-replica", func(t *testing.T, ev []observe.Event) ([]observe.Event, int) {
 		i := first(t, ev, 0, is(PowerLoss))
 		e := ev[i]
@@ -250,7 +250,7 @@ func (tr *Trace) write(t *testing.T) {
 // testedCorruptions returns the edits that make a sample trace invalid: all of them, or under -short
 // every fourth.
 func testedCorruptions() (out []corruption) {
-	for i, c := range slices.Concat(corruptions, resetCorruptions, advanceCorruptions, memberCorruptions, transferCorruptions, leaderCorruptions) {
+	for i, c := range slices.Concat(corruptions, resetCorruptions, advanceCorruptions, memberCorruptions, transferCorruptions, leaderCorruptions, inPlaceCorruptions) {
 		if i%4 == 0 || !testing.Short() {
 			out = append(out, c)
 		}
@@ -264,7 +264,7 @@ var rewrite = os.Getenv("REWRITE") != ""
 var samples = NewTraceSet(func(t *testing.T) (list []*Trace) {
 	accepted, err := filepath.Glob("testdata/accepted/*.ndjson")
 	require.NoError(t, err)
-	require.Len(t, accepted, 14)
+	require.Len(t, accepted, 15)
 	for _, path := range accepted {
 		list = append(list, readSample(t, path))
 	}

@@ -50,6 +50,7 @@ func inferredAt(at Line, e observe.Event) step {
 // never decides whether a step is allowed.
 type builder struct {
 	design   *design
+	inPlace  bool // the variant of ordered
 	piece    Piece
 	log      *partitionLog
 	replicas []replicaState // by ID, from 1
@@ -77,8 +78,8 @@ const noCrash = -1
 // buildSteps prepares p, the trace events of one replica or replica group, for TLC. It returns the
 // sequence to validate: the recorded events, plus deduced ones such as writes that a crash left
 // unreported.
-func buildSteps(d *design, p Piece, log *partitionLog) []step {
-	b := &builder{design: d, piece: p, log: log, replicas: make([]replicaState, p.Replicas+1)}
+func buildSteps(d *design, p Piece, log *partitionLog, inPlace bool) []step {
+	b := &builder{design: d, inPlace: inPlace, piece: p, log: log, replicas: make([]replicaState, p.Replicas+1)}
 	b.forgetReplicas()
 	if p.Level == Local {
 		b.addLocalEvents()

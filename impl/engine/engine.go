@@ -134,7 +134,9 @@ type Options struct {
 type Report struct {
 	Marker Marker // the purge marker on disk; its state is None if there is no marker
 	// Did lists the steps with which Open finished an interrupted purge.
-	Did       []observe.Action
+	Did []observe.Action
+	// Resumed is set if those steps have changed Facts: it holds the state of the checkpoint before them.
+	Resumed   *Facts
 	Segments  segment.Report
 	Bookmarks bookmark.Report
 	Front     op.Number

@@ -47,6 +47,9 @@ func (d Design) with(v Variants) design.Design {
 	case Advance:
 		return design.Advance()
 	}
+	if v.InPlace {
+		return design.InPlace()
+	}
 	return design.Ordered()
 }
 
@@ -58,8 +61,8 @@ func (c *Config) design() design.Design {
 	return d
 }
 
-// Variants are optional changes to the reset-record design, in which each replica purges on its own
-// instead of at an op in the log. The zero value is the unmodified design.
+// Variants are optional changes to a design: InPlace to Ordered, and the others to ResetRecord. The
+// zero value is the unmodified design.
 type Variants struct {
 	// TaggedBookmarks stores each bookmark together with its generation.
 	TaggedBookmarks bool
@@ -69,34 +72,55 @@ type Variants struct {
 	// RetrySync retries a step of a purge after a failed fsync, although that fsync may
 	// have dropped the dirty data. Without it the replica stops and its machine reboots.
 	RetrySync bool
+	// InPlace keeps one directory instead of one per generation. A purge deletes its files under a
+	// marker, and a restart resumes that instead of replaying the ops before the purge.
+	InPlace bool
 }
 
-// VariantNames lists the names of the optional changes to the reset-record purge design, one for
-// each field of Variants, in the order in which Variants.String prints them.
+// VariantNames lists the names of the variants of the reset-record design, in the order in which
+// Variants.String prints them.
 var VariantNames = []string{"tagged-bookmarks", "keep-floor", "retry-sync"}
 
-func (v *Variants) flags() []*bool { return []*bool{&v.TaggedBookmarks, &v.KeepFloor, &v.RetrySync} }
+// VariantInPlace is the name of the variant of the ordered design.
+const VariantInPlace = "in-place"
 
-// String returns the names of the enabled options of the reset-record purge design, separated by commas.
+// allVariantNames has the name of each element of Variants.flags.
+var allVariantNames = append(slices.Clone(VariantNames), VariantInPlace)
+
+func (v *Variants) flags() []*bool {
+	return []*bool{&v.TaggedBookmarks, &v.KeepFloor, &v.RetrySync, &v.InPlace}
+}
+
+// Check returns an error unless design d has every variant in v.
+func (v Variants) Check(d Design) error {
+	if v.InPlace && d != Ordered {
+		return fmt.Errorf("variant in-place requires design ordered, not %s", d)
+	}
+	if v.InPlace = false; v != (Variants{}) && d != ResetRecord {
+		return fmt.Errorf("variant %s requires design reset-record, not %s", v, d)
+	}
+	return nil
+}
+
+// String returns the names of the enabled variants, separated by commas.
 func (v Variants) String() string {
 	var out []string
 	for i, on := range v.flags() {
 		if *on {
-			out = append(out, VariantNames[i])
+			out = append(out, allVariantNames[i])
 		}
 	}
 	return strings.Join(out, ",")
 }
 
-// ParseVariants parses a comma-separated list of variants of the reset-record design (see
-// VariantNames), in any order.
+// ParseVariants parses a comma-separated list of variants (see VariantNames and VariantInPlace), in any order.
 func ParseVariants(list string) (Variants, error) {
 	var v Variants
 	if list == "" {
 		return v, nil
 	}
 	for _, name := range strings.Split(list, ",") {
-		i, err := parseName("variant", name, VariantNames)
+		i, err := parseName("variant", name, allVariantNames)
 		if err != nil {
 			return v, err
 		}

@@ -60,5 +60,5 @@ func TestVariantsPrintAsTheyAreRead(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, Variants{TaggedBookmarks: true, RetrySync: true}, v)
 	_, err = ParseVariants("keep-floor,")
-	require.EqualError(t, err, `variant "": must be one of tagged-bookmarks, keep-floor, retry-sync`)
+	require.EqualError(t, err, `variant "": must be one of tagged-bookmarks, keep-floor, retry-sync, in-place`)
 }

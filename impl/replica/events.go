@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"cmp"
+
 	"purgelab/impl/engine"
 	"purgelab/impl/journal"
 	"purgelab/impl/observe"
@@ -14,10 +16,14 @@ import (
 
 // emit adds the replica's identity and state to a trace event, and passes it to Config.Sink.
 func (r *Replica) emit(e observe.Event) {
-	if r.cfg.Sink == nil {
-		return
+	if r.cfg.Sink != nil {
+		f := r.eng.Facts()
+		r.emitIn(&f, e)
 	}
-	f := r.eng.Facts()
+}
+
+// emitIn is emit for an event after which the replica's state was f.
+func (r *Replica) emitIn(f *engine.Facts, e observe.Event) {
 	e.Time, e.Replica, e.Partition = r.now, r.cfg.ID, r.cfg.Partition
 	if r.cfg.Base != nil {
 		e.Incarnation = r.cfg.Incarnation
@@ -63,9 +69,13 @@ func (r *Replica) traceStartup() {
 		e.Key = name
 	}
 	r.purger.DescribeBoot(&e, found, r.jr.Last())
-	r.emit(e)
+	before := cmp.Or(found.Resumed, &f)
+	r.emitIn(before, e)
 	for _, action := range found.Did {
-		r.emit(observe.Event{Action: action, Op: f.Boundary})
+		if action == "PurgeComplete" {
+			before = &f
+		}
+		r.emitIn(before, observe.Event{Action: action, Op: f.Boundary, Generation: f.Generation})
 	}
 	if r.cause.baseSnapshot {
 		r.traceStartsAtSnapshot()

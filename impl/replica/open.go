@@ -51,6 +51,9 @@ func Open(cfg Config) (*Replica, error) {
 	if cfg.Engine != nil && !cfg.Design.Agrees() {
 		return nil, fmt.Errorf("replica %d: the %v design supports only its own segment files", cfg.ID, cfg.Design)
 	}
+	if cfg.Engine != nil && cfg.design().Erases {
+		return nil, fmt.Errorf("replica %d: the in-place variant supports only its own segment files", cfg.ID)
+	}
 	if f, ok := cfg.Engine.(interface{ Volatile() bool }); ok && f.Volatile() {
 		cfg.Compact = Compaction{} // the journal is the only durable copy of the messages
 	}

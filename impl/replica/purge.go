@@ -97,28 +97,35 @@ func (e *UnmatchedError) Error() string {
 // its op number and generation on disk when it began. The log entry with that number must be a
 // purge to that generation.
 func (r *Replica) checkMarker(f *engine.Facts) error {
-	if f.Pending == nil || !r.design.LogsPurges {
+	switch found := &r.report.Engine; {
+	case found.Resumed != nil:
+		return r.matchMarker(found.Marker)
+	case f.Pending == nil || !r.design.LogsPurges:
 		return nil
-	}
-	if f.Pending.Boundary <= f.Applied {
+	case f.Pending.Boundary <= f.Applied:
 		return &UnmatchedError{*f.Pending, fmt.Sprintf("a checkpoint of op %d", f.Applied)}
 	}
-	es, err := r.entries(f.Pending.Boundary, f.Pending.Boundary+1)
+	return r.matchMarker(*f.Pending)
+}
+
+// matchMarker returns an error unless the log has the purge that m names.
+func (r *Replica) matchMarker(m engine.Marker) error {
+	es, err := r.entries(m.Boundary, m.Boundary+1)
 	if err != nil {
 		return err
 	}
 	e := &es[0]
 	if e.Type != raftlog.Normal || len(e.Data) == 0 {
-		return &UnmatchedError{*f.Pending, "an entry without a request"}
+		return &UnmatchedError{m, "an entry without a request"}
 	}
 	c, err := decodeCommand(e.Op, e.Data)
 	switch {
 	case err != nil:
 		return err
 	case c.Request.Kind != op.Purge:
-		return &UnmatchedError{*f.Pending, c.Request.Kind.String()}
-	case c.Request.Intent != f.Pending.Generation:
-		return &UnmatchedError{*f.Pending, fmt.Sprintf("a purge to generation %d", c.Request.Intent)}
+		return &UnmatchedError{m, c.Request.Kind.String()}
+	case c.Request.Intent != m.Generation:
+		return &UnmatchedError{m, fmt.Sprintf("a purge to generation %d", c.Request.Intent)}
 	}
 	return nil
 }

@@ -139,23 +139,30 @@ func (r *Replica) failReads() {
 	q.fresh, q.rounds, q.active = nil, nil, kept
 }
 
+// canAdvance reports whether a read waits for nothing: not for an op to be applied, for the store, or
+// for a purge that is deleting the messages.
+func (r *Replica) canAdvance(rd *read) bool {
+	return rd.index <= r.applied && !rd.pending && !r.erasing()
+}
+
+func (r *Replica) erasing() bool { return r.design.Erases && r.purger.Started() }
+
 // hasReadWork reports whether any client read in progress can advance to its next phase.
 func (r *Replica) hasReadWork() bool {
 	for _, rd := range r.reads.active {
-		if rd.index <= r.applied && !rd.pending {
+		if r.canAdvance(rd) {
 			return true
 		}
 	}
 	return len(r.reads.fresh) > 0
 }
 
-// readStep advances each client read by one phase, unless the read waits for an op to be applied or
-// for the message database.
+// readStep advances each client read by one phase, unless it has to wait.
 func (r *Replica) readStep() error {
 	kept := r.reads.active[:0]
 	for i, rd := range r.reads.active {
 		done := false
-		if rd.index <= r.applied && !rd.pending {
+		if r.canAdvance(rd) {
 			var err error
 			if done, err = r.advanceRead(rd); errors.Is(err, engine.ErrPending) {
 				rd.pending = true

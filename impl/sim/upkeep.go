@@ -61,9 +61,10 @@ func (c *Cluster) checkVerified(m *machine, h int, v *replica.View) error {
 
 // checkReadable returns an error if a replica cannot read its messages between the steps of a purge,
 // for a reason other than an injected fault. The simulator checks this directly because clients
-// would rarely notice: they seldom poll at that moment, and poll only the leader.
+// would rarely notice: they seldom poll at that moment, and poll only the leader. A
+// replica that purges in place reads nothing meanwhile.
 func (c *Cluster) checkReadable(m *machine, h int, v *replica.View) error {
-	if !v.Purging || m.store != nil || m.mayBeCorrupt() {
+	if !v.Purging || c.o.Variants.InPlace || m.store != nil || m.mayBeCorrupt() {
 		return nil
 	}
 	_, err := m.members[h].Replica.Records(v.Facts.Start, 1)

@@ -62,6 +62,7 @@ func newCluster(o *Options, s *setup, points []*Point) *cluster {
 	c := &cluster{setup: s, o: o, points: points, hosts: host.NewCluster(s.replicas, "mkdir", replica.Open), watch: invariant.New(s.replicas, 1, 1)}
 	c.client.cluster, c.lineage.Begun = c, 1
 	c.watch.Design(s.design)
+	c.watch.Variants(o.Variants)
 	c.watch.Policy(s.situation.policy)
 	group := c.hosts.AddGroup(0, host.Driver{
 		Config: func(id int) replica.Config {

@@ -64,6 +64,11 @@ func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 	if f.Generation < r.gen {
 		c.report(p, id, "GenerationMonotone", "restarted in generation %d after completing the purge to generation %d", f.Generation, r.gen)
 	}
+	// A boot that resumes a purge in place may switch, and crash before it reports that. The purge must
+	// have been the replica's next op.
+	if c.inPlace && f.Boundary <= max(r.applied, 1)+1 {
+		r.switched = max(r.switched, f.Generation)
+	}
 	if f.Generation > r.switched {
 		c.report(p, id, "NoErrorNoAdvance", "restarted in generation %d, but no purge had switched to that generation", f.Generation)
 	}

@@ -63,6 +63,7 @@ type Checker struct {
 	parts []*reference
 	// resets is nil unless the design is reset-record.
 	resets  []*resetPart
+	inPlace bool                     // see Variants
 	planned map[uint64][]meta.Result // the metadata plane's first reply, by token
 	intents map[intent]uint64        // the token that received each intent
 	last    map[op.Partition]intent  // highest acknowledged intent of the latest incarnation
@@ -214,6 +215,9 @@ func newReference(id op.Partition, replicas, clients int) *reference {
 	}
 	return p
 }
+
+// Variants tells the checker which variants of the design the replicas run.
+func (c *Checker) Variants(v replica.Variants) { c.inPlace = v.InPlace }
 
 // Violations returns the violations in the order in which they were found.
 func (c *Checker) Violations() []Violation { return c.list }

@@ -171,6 +171,7 @@ func simulateTo(ctx context.Context, s *Settings, open func(replica.Config) (sim
 		m.preallocate(min(s.Ops, LongOps), s.Replicas)
 	}
 	m.watch.Design(design)
+	m.watch.Variants(variants)
 	m.watch.Policy(policy)
 	if design == replica.ResetRecord {
 		m.script.work.WithoutConditions()

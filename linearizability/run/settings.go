@@ -55,7 +55,7 @@ type Settings struct {
 	// Faults is a fault class or the path of a plan. The default is none.
 	Faults string `json:"faults"`
 	Defect string `json:"defect,omitempty"`
-	// Variant is a comma-separated list of variants of the reset-record design.
+	// Variant is a comma-separated list of variants of the design; see replica.Variants.
 	Variant string `json:"variant,omitempty"`
 
 	// Workload is the path of a fixed workload, which also determines Ops and Clients. If
@@ -154,15 +154,23 @@ func (s *Settings) Complete() error {
 	if err != nil {
 		return err
 	}
-	if s.Variant = variants.String(); s.Variant != "" && s.Design != "reset-record" {
-		return fmt.Errorf("variant %q: design %s has no variants; only reset-record does", s.Variant, s.Design)
+	design, err := replica.ParseDesign(s.Design)
+	if err != nil {
+		return err
 	}
+	if err := variants.Check(design); err != nil {
+		return err
+	}
+	s.Variant = variants.String()
 	tune, err := parseTuning(s.Tune)
 	if err != nil {
 		return err
 	}
 	if s.Tune = tune.String(); tune["compact-bytes"] > 0 && s.CompactOps == 0 {
 		return errors.New("tune compact-bytes: requires compact-ops, which switches compaction on")
+	}
+	if s.inPlace() && tune["stores"] > 0 {
+		return errors.New("tune stores: the in-place variant keeps its messages in segment files")
 	}
 	if _, err := defect.Parse(s.Defect); err != nil {
 		return err
@@ -191,6 +199,9 @@ func (s *Settings) Complete() error {
 func (s *Settings) volatile() bool {
 	return s.Design == "reset-record" && (s.Messages == "replicated" || s.Bookmarks == "replicated")
 }
+
+// inPlace reports whether the run uses the in-place variant of the ordered design.
+func (s *Settings) inPlace() bool { return s.Variant == replica.VariantInPlace }
 
 // rejoins reports whether a replica that lost its state can rejoin.
 func (s *Settings) rejoins() bool { return s.Design != "reset-record" }

@@ -203,6 +203,8 @@ func (s *Settings) mayDraw(name string) bool {
 		return faulty
 	case "transfer-crashes":
 		return faulty && s.CompactOps > 0
+	case "stores", "store-failures":
+		return !s.inPlace()
 	case "repairs":
 		return faulty && s.Clients <= maxClientsWithIncarnations
 	}

@@ -72,7 +72,7 @@ func choose[T comparable](s *Settings, flag string, v *T, values ...T) {
 // offsets without a generation in a design whose purge restarts the offsets.
 func (s *Settings) drawn() Settings {
 	d := *s
-	if d.PurgeAck == "" || d.PurgeAck == "applied" {
+	if !d.inPlace() && (d.PurgeAck == "" || d.PurgeAck == "applied") {
 		choose(s, "design", &d.Design, "ordered", "advance")
 	}
 	if d.Design = cmp.Or(d.Design, "ordered"); d.Design != "advance" {

@@ -90,6 +90,7 @@ func newCluster(s *Scenario, way Way, defects defect.Set) *partition {
 		s:       s, design: way.Design, policy: way.Policy, defects: defects, fired: map[int]bool{},
 	}
 	c.watch = way.checker(s.Replicas, s.Partitions+len(s.Steps), len(s.clients)+1, !s.damages && !s.replaces)
+	c.watch.Variants(s.Variants)
 	if s.mayLoseWrites(way) {
 		var err error
 		c.Plane, err = host.NewPlane(s.Replicas, s.Partitions, host.HeartbeatTicks, defects, func(id int) *rand.Rand { return longestTimer(uint64(id)) })

@@ -76,8 +76,10 @@ func Parse(file, text string) (*Scenario, error) {
 		return nil, end.bad(1, "recreate requires persisted messages and bookmarks, and no replace-disk step")
 	case s.replaces && slices.Contains(s.Designs, replica.ResetRecord):
 		return nil, end.bad(1, "replace-disk is not supported by design reset-record")
-	case s.Variants != (replica.Variants{}) && (len(s.Designs) != 1 || s.Designs[0] != replica.ResetRecord):
-		return nil, end.bad(1, "variant %s requires reset-record as the only design", s.Variants)
+	case s.Variants != (replica.Variants{}) && (len(s.Designs) != 1 || s.Variants.Check(s.Designs[0]) != nil):
+		return nil, end.bad(1, "variant %s requires a single design: ordered for in-place, and reset-record for the others", s.Variants)
+	case s.driven && s.Variants.InPlace:
+		return nil, end.bad(1, "take is not supported by variant in-place")
 	case slices.ContainsFunc(s.Refuses, func(id int) bool { return id > s.Replicas }):
 		return nil, end.bad(1, "refuses: replicas must be r1 to r%d", s.Replicas)
 	case s.driven && (slices.ContainsFunc(s.Steps, func(x Step) bool { return x.act == nil }) || s.Replicas == 5 || s.Partitions != 1 || len(s.Ways()) != 1 || s.Replicas == 1 && s.Policies[0] != replica.Policy{} && s.Designs[0] != replica.ResetRecord || s.Variants != replica.Variants{} && s.Replicas > 1):

@@ -84,10 +84,34 @@ TraceInit ==
 (* The current event is the successful reply to a read. *)
 IsRead == E.a = "Answer" /\ E.k \in {"poll", "get-bookmark", "list-offsets"}
 
+(* The variant in-place follows the rules of PurgeInPlace, restated here for the
+   disk of Ordered. PurgeSwitch then stands for the whole cleanup, which a boot
+   resumes without replay. Until the purge is complete, the replica may take no
+   step that needs its messages or bookmarks. *)
+Cleaning == TraceInPlace /\ disk.marker.st = "begun"
+
+NeedsFiles == {"Materialize", "PurgeBegin", "PurgeDuplicate", "Checkpoint", "Reclaim", "Serve", "OfferTransfer"}
+
+TracePending(n, g) == disk.marker = MarkerOf("begun", g, n) /\ (TraceInPlace \/ mem.applied >= n - 1)
+
+(* The state that a boot reports. During a cleanup it reads only the checkpoint. *)
+Recovered ==
+    LET m == disk.marker
+    IN IF ~Cleaning THEN Facts(disk)
+       ELSE IF Switched(m.p, m.g) THEN FreshFacts(m.p, m.g, m.g)
+       ELSE [Facts(disk) EXCEPT !.bm = [k \in Keys |-> NoBookmark]]
+
+BootInCleanup ==
+    /\ ~Running
+    /\ up' = "replay"
+    /\ mem' = Recovered
+    /\ UNCHANGED <<log, disk, last, ghosts, peers, transfer, ghost_installs>>
+
 (* The current event has action a, and the step consumes it. *)
 IsEvent(a) ==
     /\ cursor <= Len(Events)
     /\ E.a = a
+    /\ Cleaning => a \notin NeedsFiles /\ ~IsRead
     /\ cursor' = cursor + 1
     /\ UNCHANGED piece
 
@@ -169,6 +193,7 @@ TakeReclaim ==
     /\ IsEvent("Reclaim")
     /\ Running
     /\ IF E.g = mem.gen THEN 0 < Using.ckpt.start /\ E.o <= Using.ckpt.start /\ UNCHANGED vars
+       ELSE IF TraceInPlace THEN FALSE
        ELSE IF E.g \in Folders(disk) /\ disk.marker.st = "complete" THEN Reclaim(E.g)
        ELSE E.g < mem.gen /\ E.g \in DOMAIN disk.dirs /\ UNCHANGED vars
     /\ StateMatches
@@ -201,9 +226,9 @@ TakePowerLoss ==
 
 TakeBoot ==
     /\ IsEvent("Boot")
-    /\ OpenHome(E.ap, E.g)
+    /\ IF Cleaning THEN BootInCleanup ELSE OpenHome(E.ap, E.g)
     /\ E.k = disk.marker.st
-    /\ E.k # "none" => E.op = disk.marker.p
+    /\ E.op = disk.marker.p
     /\ E.f \in {0, Front(disk)}
     /\ E.n = Cardinality({k \in Keys : mem'.bm[k].o # -1})
     /\ StateAndGenMatch
@@ -348,9 +373,9 @@ Enabled ==
 Told ==
     cursor < TraceFrom[piece] \/
     PrintT(<<"AT", piece, cursor,
-             [up |-> up, now |-> mem, disk |-> Facts(disk), marker |-> disk.marker, front |-> Front(disk),
+             [up |-> up, now |-> mem, disk |-> Recovered, marker |-> disk.marker, front |-> Front(disk),
               held |-> journal.held, dropped |-> journal.first, agreed |-> Len(log), stage |-> stage,
-              dirs |-> DOMAIN disk.dirs,
+              dirs |-> IF TraceInPlace THEN "one" ELSE DOMAIN disk.dirs,
               next |-> IF Running /\ mem.applied < Len(log) THEN log[mem.applied + 1] ELSE [k |-> "any"]],
-             Enabled>>)
+             Enabled \ IF Cleaning THEN NeedsFiles ELSE {}>>)
 =============================================================================

@@ -324,9 +324,18 @@ TakeMaterializeFails ==
     /\ StateAndGenMatch
     /\ UnchangedTermAndGroup /\ UnchangedTransfer
 
+(* Under the variant in-place, a boot completes a begun purge without replaying the
+   ops before it. The replica's own piece shows that the purge had begun. *)
+ResumePurge ==
+    /\ rep[E.r].up
+    /\ E.op \in rep[E.r].applied .. commit
+    /\ Op(E.op) = PurgeOp(E.g)
+    /\ rep' = [rep EXCEPT ![E.r] = EraStart(E.op, E.g, @.seen)]
+    /\ UNCHANGED <<log, commit, intent, last, ghosts>>
+
 TakePurgeComplete ==
     /\ IsEvent("PurgeComplete")
-    /\ PurgeComplete(E.r, E.op, E.g)
+    /\ IF TraceInPlace /\ E.op # rep[E.r].applied + 1 THEN ResumePurge ELSE PurgeComplete(E.r, E.op, E.g)
     /\ StateAndGenMatch
     /\ UnchangedTermAndGroup
     /\ TrackApplied

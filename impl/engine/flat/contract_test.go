@@ -20,3 +20,11 @@ func TestContract(t *testing.T) {
 		})
 	}
 }
+
+func TestContractInPlace(t *testing.T) {
+	open := func(o engine.Options) (engine.Engine, engine.Report, error) {
+		return Open(Options{Options: o, InPlace: true})
+	}
+	enginetest.Run(t, open)
+	enginetest.RunTransfer(t, open, Options{InPlace: true}.Import)
+}

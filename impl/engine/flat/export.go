@@ -27,6 +27,9 @@ type export struct {
 // to apply them.
 func (e *Engine) Export() (engine.Export, error) {
 	cp, f := &e.cp, &e.facts
+	if e.o.InPlace && e.wiping { // Pieces would look for files that are gone
+		return nil, fmt.Errorf("%w: the purge at op %d is in progress", engine.ErrNoPoint, f.Pending.Boundary)
+	}
 	pieces, known, err := e.segs.Pieces(cp.start, e.mark)
 	switch {
 	case err != nil:
@@ -44,7 +47,9 @@ func (e *Engine) Export() (engine.Export, error) {
 		Incarnation: f.Incarnation, Generation: f.Generation, Settled: f.Generation, Boundary: f.Boundary,
 		Applied: cp.applied, Start: cp.start, End: cp.end, Timestamp: cp.timestamp, Extra: slices.Clone(cp.extra), Pieces: segment.Travelling(pieces),
 	}}
-	if cp.applied < f.Boundary {
+	if e.o.InPlace {
+		x.point.Settled = cp.settled()
+	} else if cp.applied < f.Boundary {
 		x.point.Previous = cp.previous
 	}
 	for _, m := range e.marks.list {

@@ -1,6 +1,7 @@
 // Package flat is the storage engine of the reset-record design. It keeps one directory of
 // segments and one file per bookmark, and a purge deletes them. The last op that a purge covers
-// is called the floor; ops up to it are never applied again.
+// is called the floor; ops up to it are never applied again. With Options.InPlace it serves the
+// ordered design instead, and purges as inplace.go describes.
 //
 //	<dir>/checkpoint                offsets and other state as of an applied op
 //	<dir>/segments/seg-<base>.log   messages (package segment)
@@ -32,13 +33,10 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/engine"
-	"purgelab/impl/observe"
 	"purgelab/impl/purge"
 	"purgelab/impl/segment"
 	"purgelab/impl/vfs"
-	"purgelab/impl/vfs/durable"
 	"purgelab/model/op"
 )
 
@@ -50,6 +48,9 @@ type Options struct {
 	// RetrySync allows a purge step to be retried after a failed fsync. Otherwise the engine must
 	// be reopened, as it always must after a checkpoint's fsync fails.
 	RetrySync bool
+	// InPlace makes a purge an op of the log that deletes all files under a marker. The other two
+	// options must then be false.
+	InPlace bool
 }
 
 // Engine implements engine.Engine. It is not safe for concurrent use.
@@ -71,79 +72,6 @@ type Engine struct {
 var _ engine.Engine = (*Engine)(nil)
 
 func (o *Options) segments() string { return o.Dir + "/segments" }
-
-// Open recovers the engine of a partition from disk. Corrupt or inconsistent data gives a typed
-// error.
-func Open(o Options) (*Engine, engine.Report, error) {
-	var r engine.Report
-	fail := func(err error) (*Engine, engine.Report, error) { return nil, r, fmt.Errorf("flat: open: %w", err) }
-	if err := engine.RefuseLayout(o.FS, "tagged", purge.File(o.Dir)); err != nil {
-		return fail(err)
-	}
-	for _, d := range []string{o.segments(), o.bookmarks(op.Consumer), o.bookmarks(op.Group)} {
-		if err := durable.Mkdir(o.FS, "flat.open", d); err != nil {
-			return fail(err)
-		}
-	}
-	cp, err := readCheckpoint(&o)
-	if err != nil {
-		return fail(err)
-	}
-	reset, err := readReset(&o)
-	if err != nil {
-		return fail(err)
-	}
-	done, err := readGen(&o)
-	if err != nil {
-		return fail(err)
-	}
-	if done > reset.generation && !o.defectIgnoreCorruptRecord() {
-		return fail(&corrupt.Error{File: o.genFile(), What: "last completed generation", Want: fmt.Sprintf("at most %d, the last reset generation", reset.generation), Got: done})
-	}
-	// A process crash may have left directory entries that were never fsynced.
-	for _, d := range []string{o.Dir, o.segments(), o.bookmarks(op.Consumer), o.bookmarks(op.Group)} {
-		if err := o.FS.SyncDir("flat.open.dirsync", d); err != nil {
-			return fail(err)
-		}
-	}
-	e := &Engine{o: o, cp: cp, unclaimed: true}
-	f := &e.facts
-	*f = engine.Facts{
-		Incarnation: o.Identity.Incarnation, Generation: reset.generation, Boundary: reset.floor, Settled: done,
-		Applied: cp.applied, Start: cp.start, End: cp.end, LastTimestamp: cp.timestamp, Previous: cp.previous,
-	}
-	e.defectWrongFloor()
-	if cp.resetting > reset.generation {
-		f.Resetting = cp.resetting
-	}
-	if e.segs, r.Segments, err = e.openSegments(cp); err != nil {
-		return fail(err)
-	}
-	e.mark = e.segs.Found()
-	f.Front = max(cp.applied, e.segs.LastOp())
-	if reset.generation > done {
-		e.pending()
-		r.Marker = *f.Pending
-		t := e.Purge(o.HighestOp(), reset.generation, cp.extra)
-		for done := false; !done; {
-			var did observe.Action
-			if done, did, err = t.Step(); err != nil {
-				return fail(err)
-			}
-			if did != "" {
-				r.Did = append(r.Did, did)
-			}
-		}
-	} else if done > 0 {
-		r.Marker = engine.Marker{State: purge.Complete, Generation: done, Incarnation: f.Incarnation, Boundary: reset.floor}
-	}
-	if err := e.marks.load(&e.o, f, cp.applied, cp.marks); err != nil {
-		return fail(err)
-	}
-	f.Front = max(f.Front, e.marks.lastOp())
-	r.Front = f.Front
-	return e, r, nil
-}
 
 func (e *Engine) openSegments(cp checkpoint) (*segment.Log, segment.Report, error) {
 	return segment.Open(e.o.segmentOptions(cp))
@@ -311,7 +239,12 @@ func (e *Engine) Backlog() int64 { return e.segs.BytesBelow(e.facts.Start) }
 
 // Check implements engine.Engine. Open skips checkpointed messages to start quickly, and each call
 // of Check verifies the checksums of some of them. It reports whether more remain.
-func (e *Engine) Check() (more bool, err error) { return e.segs.Check() }
+func (e *Engine) Check() (more bool, err error) {
+	if e.o.InPlace && e.wiping {
+		return false, nil // the messages are being removed
+	}
+	return e.segs.Check()
+}
 
 // Close implements engine.Engine. It closes all files without an fsync.
 func (e *Engine) Close() {

@@ -6,6 +6,7 @@ import (
 
 	"purgelab/impl/engine"
 	"purgelab/impl/observe"
+	"purgelab/impl/purge"
 	"purgelab/impl/segment"
 	"purgelab/impl/vfs/durable"
 	"purgelab/model/op"
@@ -35,14 +36,22 @@ type imported struct {
 // The receiver adopts the sender's purge boundary (the last purged op), because the snapshot was
 // built with that boundary.
 func Importer(tagged bool) func(engine.ImportOptions, *engine.Point) engine.Import {
-	return func(o engine.ImportOptions, p *engine.Point) engine.Import {
-		m := &imported{o: Options{Options: o.Options, Tagged: tagged}, own: o.Own, p: p, floor: p.Boundary, cp: checkpoint{
-			applied: p.Applied, start: p.Start, end: p.End, timestamp: p.Timestamp, marks: uint32(len(p.Bookmarks)), extra: p.Extra, previous: p.Previous,
-		}}
-		m.defectKeepOwnFloor()
-		m.defectSkipDirSyncs()
-		return m
+	return Options{Tagged: tagged}.Import
+}
+
+// Import starts installing a received snapshot, as Importer describes, for an engine with the options
+// Tagged and InPlace of o. In place, a complete marker replaces the last two files.
+func (o Options) Import(to engine.ImportOptions, p *engine.Point) engine.Import {
+	o.Options = to.Options
+	m := &imported{o: o, own: to.Own, p: p, floor: p.Boundary, cp: checkpoint{
+		applied: p.Applied, start: p.Start, end: p.End, timestamp: p.Timestamp, marks: uint32(len(p.Bookmarks)), extra: p.Extra, previous: p.Previous,
+	}}
+	if o.InPlace {
+		m.cp.setSettled(p.Settled)
 	}
+	m.defectKeepOwnFloor()
+	m.defectSkipDirSyncs()
+	return m
 }
 
 // Begin implements engine.Import. It prepares the directory that will receive the snapshot.
@@ -87,7 +96,10 @@ func (m *imported) Seal() engine.Task {
 		m.steps = append(m.steps, func(m *imported) error { return m.o.FS.SyncDir("transfer.names", d) })
 	}
 	m.steps = append(m.steps, func(m *imported) error { return m.o.write("transfer.checkpoint", m.o.checkpointFile(), m.cp.encode()) })
-	if g := m.p.Generation; g > 0 {
+	if g := m.p.Generation; g > 0 && m.o.InPlace {
+		done := marker{Marker: engine.Marker{State: purge.Complete, Generation: g, Incarnation: m.p.Incarnation, Boundary: m.floor}}
+		m.steps = append(m.steps, func(m *imported) error { return m.o.write("transfer.gen", m.o.genFile(), done.encode()) })
+	} else if g > 0 {
 		m.steps = append(m.steps,
 			func(m *imported) error {
 				return m.o.write("transfer.reset", m.o.resetFile(), reset{g, m.floor}.encode(m.p.Incarnation))

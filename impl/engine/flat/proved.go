@@ -2,6 +2,7 @@ package flat
 
 import (
 	"purgelab/impl/corrupt"
+	"purgelab/impl/purge"
 	"purgelab/impl/record"
 	"purgelab/impl/segment"
 )
@@ -14,13 +15,16 @@ func Proved(o Options) ([]corrupt.Span, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := readReset(&o); err != nil {
-		return nil, err
+	var m marker
+	if o.InPlace {
+		m, err = readMarker(&o)
+	} else if _, err = readReset(&o); err == nil {
+		_, err = readGen(&o)
 	}
-	if _, err := readGen(&o); err != nil {
-		return nil, err
+	var out []corrupt.Span
+	if err == nil && m.State != purge.Begun { // otherwise the messages are being removed
+		out, err = segment.Proved(o.segmentOptions(cp))
 	}
-	out, err := segment.Proved(o.segmentOptions(cp))
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ import (
 //	+16  end        i64
 //	+24  timestamp  i64   of the last message ever appended
 //	+32  marks      u32   number of bookmarks that are durable as of applied
-//	+36  previous   u32   the generation before the last purge
+//	+36  previous   u32   the generation before the last purge; in place, the highest settled one
 //	+40  its start  i64
 //	+48  its end    i64
 //	+56  resetting  u32   generation whose reset was begun; 0: none
@@ -50,6 +50,11 @@ type checkpoint struct {
 	resetting  op.Generation
 	extra      []byte
 }
+
+// settled returns the highest settled purge of an in-place engine, which has no other use for previous.
+func (c *checkpoint) settled() op.Generation { return c.previous.Generation }
+
+func (c *checkpoint) setSettled(g op.Generation) { c.previous = engine.Era{Generation: g} }
 
 type reset struct {
 	generation op.Generation
@@ -172,6 +177,9 @@ func readGen(o *Options) (op.Generation, error) {
 	b, err := o.read(o.genFile(), genBytes)
 	if b == nil {
 		return 0, err
+	}
+	if len(b) >= markerBytes {
+		return 0, &engine.LayoutError{File: o.genFile(), Layout: "in-place"}
 	}
 	return op.Generation(binary.LittleEndian.Uint32(b)), nil
 }

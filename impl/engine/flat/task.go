@@ -26,6 +26,9 @@ func (e *Engine) Checkpoint(extra []byte) engine.Task {
 	t := &save{e: e, o: e.o.fenced(), next: (*save).segments, cp: checkpoint{
 		applied: f.Applied, start: f.Start, end: f.End, timestamp: f.LastTimestamp, previous: f.Previous, resetting: f.Resetting, extra: extra,
 	}}
+	if e.o.InPlace {
+		t.cp.setSettled(f.Settled)
+	}
 	for _, m := range e.marks.list {
 		if m.now.set {
 			t.cp.marks++
@@ -117,8 +120,11 @@ type wipe struct {
 // Purge implements engine.Engine. It returns a task that purges the partition and starts generation
 // g. Op n is the purge boundary: ops up to n belong to the purged data. Some of them may not be
 // applied yet, and will have no effect on g when they are. A retry of the same purge keeps the
-// boundary of the first attempt.
+// boundary of the first attempt. With Options.InPlace, n is the purge's own op and must be the next.
 func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
+	if e.o.InPlace {
+		return e.purgeInPlace(n, g, extra)
+	}
 	f := &e.facts
 	o := e.o.fenced()
 	if o.RetrySync {

@@ -3,6 +3,7 @@
 //
 //	ordered.go      A purge is an op of the log, so every replica purges at the
 //	                same op. Offsets restart at 0.
+//	inplace.go      A variant of ordered that deletes the files of one directory.
 //	resetrecord.go  Each replica purges on its own when it learns of the intent, up
 //	                to the end of its own journal. Offsets restart at 0.
 //	advance.go      A purge deletes all records, like any other deletion. Offsets
@@ -49,6 +50,9 @@ type Traits struct {
 	// TracesPending is true if the specification of the design models ops before
 	// they commit, so that journal writes and held requests are trace events.
 	TracesPending bool
+	// Erases is true if a purge deletes the messages before its op counts as applied,
+	// so that reads must wait for it.
+	Erases bool
 }
 
 // rules are the methods in which the purge designs differ. Each is documented at the Purger method

@@ -30,7 +30,7 @@ import (
 func ResetRecord(taggedBookmarks, retrySync bool) Design {
 	return Design{
 		Traits:  Traits{UsesIntents: true, FencesSyncs: true, TracesPending: true},
-		Storage: flatStorage{taggedBookmarks, retrySync},
+		Storage: flatStorage{flat.Options{Tagged: taggedBookmarks, RetrySync: retrySync}},
 		rules:   resetRecord{},
 	}
 }
@@ -196,10 +196,11 @@ func (g purgedGeneration) FirstAt(op.Timestamp) (op.Offset, op.Timestamp, bool, 
 
 // flatStorage is the factory for the flat storage engine, which keeps one directory of segments and
 // one file per bookmark.
-type flatStorage struct{ tagged, retrySync bool }
+type flatStorage struct{ options flat.Options }
 
 func (s flatStorage) Open(o engine.Options) (engine.Engine, engine.Report, error) {
-	e, report, err := flat.Open(flat.Options{Options: o, Tagged: s.tagged, RetrySync: s.retrySync})
+	s.options.Options = o
+	e, report, err := flat.Open(s.options)
 	if err != nil {
 		return nil, report, err // e would be a non-nil interface that holds a nil pointer
 	}
@@ -207,11 +208,12 @@ func (s flatStorage) Open(o engine.Options) (engine.Engine, engine.Report, error
 }
 
 func (s flatStorage) Import(o engine.ImportOptions, p *engine.Point) engine.Import {
-	return flat.Importer(s.tagged)(o, p)
+	return s.options.Import(o, p)
 }
 
 func (s flatStorage) Proved(o engine.Options) ([]corrupt.Span, error) {
-	return flat.Proved(flat.Options{Options: o, Tagged: s.tagged})
+	s.options.Options = o
+	return flat.Proved(s.options)
 }
 
 // ResetFiles names the files in which the reset-record design records its purges. They are kept
