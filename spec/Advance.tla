@@ -18,7 +18,7 @@ CONSTANT Ops   \* the ops that may be committed
 VARIABLES
     log,
     up,             \* "down", "replay" (booted, not yet serving) or "serve"
-    mem,            \* the state in memory (see Effects); NoFacts while down
+    mem,            \* the state in memory (see Effects); NoState while down
     disk,           \* [ckpt, segs, synced, gone, bms, bmsSynced]: see Init
     last,
     ghost_hist,     \* the contract's state after each op, see Committed
@@ -29,7 +29,7 @@ store  == <<log, up, mem, disk>>
 ghosts == <<ghost_hist, ghost_shown, ghost_crashes>>
 vars   == <<store, last, ghosts>>
 
-NoFacts == [applied |-> 0]
+NoState == [applied |-> 0]
 
 (* A model replaces these operators to bound its state space. *)
 MayGrow(o)   == TRUE
@@ -43,7 +43,7 @@ MayLosePower == MayCrash
 Init ==
     /\ log = <<>>
     /\ up = "down"
-    /\ mem = NoFacts
+    /\ mem = NoState
     /\ disk = [ckpt |-> [applied |-> 0, start |-> 0, end |-> 0], segs |-> <<>>, synced |-> 0,
                gone |-> {}, bms |-> <<>>, bmsSynced |-> 0]
     /\ last = [a |-> "Init"]
@@ -71,7 +71,7 @@ Loaded(n) ==
 
 (* The state that a boot loads. *)
 Booted ==
-    [FreshFacts(disk.ckpt.applied, 0, 0) EXCEPT !.start = disk.ckpt.start, !.end = disk.ckpt.end,
+    [FreshState(disk.ckpt.applied, 0, 0) EXCEPT !.start = disk.ckpt.start, !.end = disk.ckpt.end,
         !.bm = Loaded(disk.ckpt.applied)]
 
 (* The effect of op o in state m. It does not depend on the segments, so the new
@@ -84,7 +84,7 @@ Replayed(m, n) ==
     IF m.applied >= n THEN m
     ELSE Replayed(After(m, m.applied + 1, Effect(m, log[m.applied + 1])), n)
 
-FactsAt(n) == IF n = mem.applied THEN mem ELSE Replayed(Booted, n)
+StateAsOf(n) == IF n = mem.applied THEN mem ELSE Replayed(Booted, n)
 
 (* The disk after op n has written its effect e, without fsync. *)
 Stored(n, e) ==
@@ -131,7 +131,7 @@ Checkpoint(n) ==
     /\ n <= mem.applied
     /\ disk' = [disk EXCEPT !.synced = Max(@, Covered(disk.segs, n)),
                             !.bmsSynced = Max(@, Covered(disk.bms, n)),
-                            !.ckpt = CheckpointAt(n, FactsAt(n))]
+                            !.ckpt = CheckpointAt(n, StateAsOf(n))]
     /\ last' = [a |-> "Checkpoint", n |-> n]
     /\ UNCHANGED <<log, up, mem, ghosts>>
 
@@ -163,7 +163,7 @@ ListOffsets ==
 
 Stops ==
     /\ up' = "down"
-    /\ mem' = NoFacts
+    /\ mem' = NoState
     /\ ghost_crashes' = ghost_crashes + 1
     /\ UNCHANGED <<log, ghost_hist, ghost_shown>>
 

@@ -19,10 +19,10 @@ NoMarker         == [st |-> "none", g |-> 0, p |-> 0]
 MarkerOf(st, g, p) == [st |-> st, g |-> g, p |-> p]
 
 (* An empty directory with a durable checkpoint. *)
-Folder(ckpt) == [ckpt |-> ckpt, segs |-> <<>>, segsSynced |-> 0, bms |-> <<>>, bmsSynced |-> 0]
+EmptyDir(ckpt) == [ckpt |-> ckpt, segs |-> <<>>, segsSynced |-> 0, bms |-> <<>>, bmsSynced |-> 0]
 
 BlankDisk(ckpt) ==
-    [marker |-> NoMarker, stable |-> NoMarker, dirs |-> (0 :> Folder(ckpt)), gone |-> {}]
+    [marker |-> NoMarker, stable |-> NoMarker, dirs |-> (0 :> EmptyDir(ckpt)), gone |-> {}]
 
 LastOp(entries) == IF entries = <<>> THEN 0 ELSE entries[Len(entries)].op
 
@@ -32,12 +32,12 @@ Keep(entries, e) == IF e.op <= LastOp(entries) THEN entries ELSE Append(entries,
 (* The write ends with an fsync of the directory, so no power loss undoes it. *)
 WriteMarker(d, m) == [d EXCEPT !.marker = m, !.stable = m]
 
-MakeFolder(d, g, ckpt) ==
-    [d EXCEPT !.dirs = (g :> Folder(ckpt)) @@ @, !.gone = @ \ {g}]
+MakeDir(d, g, ckpt) ==
+    [d EXCEPT !.dirs = (g :> EmptyDir(ckpt)) @@ @, !.gone = @ \ {g}]
 
-RemoveFolder(d, g) == [d EXCEPT !.gone = @ \cup {g}]
+RemoveDir(d, g) == [d EXCEPT !.gone = @ \cup {g}]
 
-Folders(d) == DOMAIN d.dirs \ d.gone
+Directories(d) == DOMAIN d.dirs \ d.gone
 
 (* The generation that a boot opens. If a purge has only begun, that is the
    previous one, from which replay reaches the purge again and finishes it. *)
@@ -45,7 +45,7 @@ OpenedAtBoot(d) ==
     CASE d.marker.st = "none"     -> 0
       [] d.marker.st = "complete" -> d.marker.g
       [] d.marker.st = "begun"    ->
-            LET older == {g \in Folders(d) : g < d.marker.g}
+            LET older == {g \in Directories(d) : g < d.marker.g}
             IN CHOOSE g \in older : \A h \in older : h <= g
 
 (* The highest op of which the disk holds any trace. *)

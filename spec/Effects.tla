@@ -13,7 +13,7 @@ EXTENDS Committed
 
 NoBookmark == [op |-> 0, o |-> -1]
 
-FreshFacts(n, g, s) ==
+FreshState(n, g, s) ==
     [applied |-> n, gen |-> g, boundary |-> n, start |-> 0, end |-> 0, settled |-> s,
      bm |-> [k \in Keys |-> NoBookmark]]
 

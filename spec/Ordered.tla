@@ -21,7 +21,7 @@ CONSTANTS
 VARIABLES
     log,            \* the committed ops that this replica has received
     up,             \* "down", "replay" (booted, not yet serving) or "serve"
-    mem,            \* the state in memory (see Effects); NoFacts while down
+    mem,            \* the state in memory (see Effects); NoState while down
     disk,           \* see Disk
     last,           \* the last action with its parameters
     ghost_hist,     \* the contract's state after each op, see Committed
@@ -34,7 +34,7 @@ store  == <<log, up, mem, disk>>
 ghosts == <<ghost_hist, ghost_last, ghost_top, ghost_found, ghost_crashes>>
 vars   == <<store, last, ghosts>>
 
-NoFacts == [applied |-> 0]
+NoState == [applied |-> 0]
 
 Checkpointed(m) ==
     [applied |-> m.applied, boundary |-> m.boundary, start |-> m.start, end |-> m.end,
@@ -48,8 +48,8 @@ MayLosePower == MayCrash
 Init ==
     /\ log = [n \in 1 .. FirstOp |-> OtherOp]
     /\ up = "down"
-    /\ mem = NoFacts
-    /\ disk = BlankDisk([Checkpointed(FreshFacts(FirstOp, 0, 0)) EXCEPT !.boundary = 0])
+    /\ mem = NoState
+    /\ disk = BlankDisk([Checkpointed(FreshState(FirstOp, 0, 0)) EXCEPT !.boundary = 0])
     /\ last = [a |-> "Init"]
     /\ ghost_hist = [n \in 1 .. FirstOp + 1 |-> Fresh(<<>>)]
     /\ ghost_last = [a |-> "Init", s |-> NoSession, q |-> [f |-> "none"], r |-> NoReply]
@@ -90,7 +90,7 @@ BookmarkLog(d, g) == d.dirs[g].bms
 ReplayAfter(ckpt) == ckpt.applied
 
 (* The state that a boot loads from disk d. *)
-Facts(d) ==
+BootState(d) ==
     LET g == OpenedAtBoot(d)
         c == d.dirs[g].ckpt
     IN [applied |-> ReplayAfter(c), gen |-> g, boundary |-> c.boundary,
@@ -105,7 +105,7 @@ Replayed(m, n) ==
 
 (* The state as of op n, which lies between the checkpoint and the last applied
    op. *)
-FactsAt(n) == IF n = mem.applied THEN mem ELSE Replayed(Facts(disk), n)
+StateAsOf(n) == IF n = mem.applied THEN mem ELSE Replayed(BootState(disk), n)
 
 (* The disk after op n has written its effect e, without fsync. *)
 Stored(n, e) ==
@@ -168,12 +168,12 @@ Pending(n, g) ==
 PurgeSwitch(n, g) ==
     /\ Running
     /\ Pending(n, g)
-    /\ disk' = MakeFolder(disk, g, Checkpointed(FreshFacts(n, g, g)))
+    /\ disk' = MakeDir(disk, g, Checkpointed(FreshState(n, g, g)))
     /\ last' = [a |-> "PurgeSwitch", n |-> n, g |-> g]
     /\ UNCHANGED <<log, up, mem, ghosts>>
 
 (* PurgeSwitch has created the directory for the purge at op n. *)
-Switched(n, g) == g \in Folders(disk) /\ disk.dirs[g].ckpt.applied = n
+Switched(n, g) == g \in Directories(disk) /\ disk.dirs[g].ckpt.applied = n
 
 (* ACTION PurgeComplete
    The replica makes the marker "complete" durable and switches to the new
@@ -185,7 +185,7 @@ PurgeComplete(n, g) ==
     /\ Pending(n, g)
     /\ Switched(n, g)
     /\ disk' = WriteMarker(disk, MarkerOf("complete", g, n))
-    /\ mem' = FreshFacts(Max(n, mem.applied), g, g)
+    /\ mem' = FreshState(Max(n, mem.applied), g, g)
     /\ ghost_top' = Max(g, ghost_top)
     /\ ghost_found' = "none"
     /\ last' = [a |-> "PurgeComplete", n |-> n, g |-> g]
@@ -221,7 +221,7 @@ Checkpoint(n) ==
     /\ n > Using.ckpt.applied
     /\ n <= mem.applied
     /\ disk' = [disk EXCEPT
-            !.dirs[mem.gen].ckpt = Checkpointed(FactsAt(n)),
+            !.dirs[mem.gen].ckpt = Checkpointed(StateAsOf(n)),
             !.dirs[mem.gen].segsSynced = SegsSyncedFor(n),
             !.dirs[mem.gen].bmsSynced = Max(@, Covered(Using.bms, n))]
     /\ last' = [a |-> "Checkpoint", n |-> n]
@@ -235,9 +235,9 @@ Checkpoint(n) ==
 Reclaim(g) ==
     /\ Running
     /\ disk.marker.st = "complete"
-    /\ g \in Folders(disk)
+    /\ g \in Directories(disk)
     /\ g < disk.marker.g
-    /\ disk' = RemoveFolder(disk, g)
+    /\ disk' = RemoveDir(disk, g)
     /\ last' = [a |-> "Reclaim", g |-> g]
     /\ UNCHANGED <<log, up, mem, ghosts>>
 
@@ -250,7 +250,7 @@ CrashLeaving(d) ==
     /\ Running
     /\ MayCrash
     /\ up' = "down"
-    /\ mem' = NoFacts
+    /\ mem' = NoState
     /\ disk' = d
     /\ ghost_crashes' = ghost_crashes + 1
     /\ ghost_found' = "none"
@@ -272,7 +272,7 @@ PowerLossLeaving(m, s, b, back) ==
     /\ MayLosePower
     /\ disk' = AfterPowerLoss(disk, m, s, b, back)
     /\ up' = "down"
-    /\ mem' = NoFacts
+    /\ mem' = NoState
     /\ ghost_crashes' = ghost_crashes + 1
     /\ ghost_found' = "none"
     /\ last' = [a |-> "PowerLoss", m |-> m, s |-> s, b |-> b, back |-> back]
@@ -293,11 +293,11 @@ PowerLoss ==
 Boot(n, g) ==
     /\ ~Running
     /\ g = OpenedAtBoot(disk)
-    /\ n = Facts(disk).applied
+    /\ n = BootState(disk).applied
     /\ up' = "replay"
-    /\ mem' = Facts(disk)
+    /\ mem' = BootState(disk)
     /\ ghost_found' = IF disk.marker.st # "begun" THEN "none"
-                      ELSE IF disk.marker.g \in Folders(disk) THEN "switched" ELSE "begun"
+                      ELSE IF disk.marker.g \in Directories(disk) THEN "switched" ELSE "begun"
     /\ last' = [a |-> "Boot", n |-> n, g |-> g, m |-> disk.marker]
     /\ UNCHANGED <<log, disk, ghost_hist, ghost_last, ghost_top, ghost_crashes>>
 
@@ -343,7 +343,7 @@ Next ==
     \/ \E g \in Generations \cup {0} : Reclaim(g)
     \/ ProcessCrash
     \/ PowerLoss
-    \/ Boot(Facts(disk).applied, OpenedAtBoot(disk))
+    \/ Boot(BootState(disk).applied, OpenedAtBoot(disk))
     \/ Serve
     \/ \E q \in Reads : Answer(q)
 

@@ -32,12 +32,12 @@ vars   == <<store, last, ghosts>>
 NotSeen == [op |-> 0, o |-> -1]
 
 (* A replica's state just after the purge at op n. *)
-EraStart(n, g, seen) ==
+GenerationStart(n, g, seen) ==
     [applied |-> n, gen |-> g, boundary |-> n, start |-> 0, end |-> 0, settled |-> g,
      bm |-> [k \in Keys |-> NoBookmark], segs |-> <<>>, seen |-> seen, up |-> TRUE]
 
 (* A replica that has applied nothing. *)
-Newborn == EraStart(0, 0, [s \in Sessions |-> NotSeen])
+Newborn == GenerationStart(0, 0, [s \in Sessions |-> NotSeen])
 
 (* Whether new incarnations can start. *)
 Begins == FALSE
@@ -81,8 +81,8 @@ Replayed(f, n) ==
 
 (* The state in a checkpoint at op n of the replica's generation. *)
 Booted(f, n) ==
-    Replayed(EraStart(f.boundary, f.gen,
-                      [s \in Sessions |-> IF f.seen[s].op <= f.boundary THEN f.seen[s] ELSE NotSeen]),
+    Replayed(GenerationStart(f.boundary, f.gen,
+                             [s \in Sessions |-> IF f.seen[s].op <= f.boundary THEN f.seen[s] ELSE NotSeen]),
              n)
 
 (* The contract's state after the last committed op. *)
@@ -194,7 +194,7 @@ BoundaryOf(n) == n
 PurgeComplete(r, n, g) ==
     /\ Comes(r, n, PurgeOp(g))
     /\ Unsettled(r, g)
-    /\ rep' = [rep EXCEPT ![r] = [EraStart(n, g, KeptSessions(r)) EXCEPT !.boundary = BoundaryOf(n)]]
+    /\ rep' = [rep EXCEPT ![r] = [GenerationStart(n, g, KeptSessions(r)) EXCEPT !.boundary = BoundaryOf(n)]]
     /\ last' = [a |-> "PurgeComplete", r |-> r, n |-> n, g |-> g]
     /\ UNCHANGED <<log, commit, intent, ghosts>>
 
@@ -272,7 +272,7 @@ Carried(f, ops) ==
     IF ops = <<>> THEN f
     ELSE LET n == f.applied + 1
              o == Head(ops)
-         IN Carried(IF o.k = "purge" /\ o.g > f.settled THEN EraStart(n, o.g, f.seen)
+         IN Carried(IF o.k = "purge" /\ o.g > f.settled THEN GenerationStart(n, o.g, f.seen)
                     ELSE Step(f, n, o),
                     Tail(ops))
 

@@ -21,7 +21,7 @@ VARIABLES
     msgs,        \* the readable messages, as pairs <<offset, payload>>
     seen,        \* for each session, the offset in its first reply, or -1
     marker,      \* [st, g, p]
-    folders,     \* the directories on its disk: [g, applied]
+    dirs,        \* the directories on its disk: [g, applied]
     safe,        \* the messages that no crash can remove
     safeAt,      \* the op through which `safe` must be complete
     marks        \* bookmark entries on its disk: [op, key, o]
@@ -29,16 +29,16 @@ VARIABLES
 At(n)       == truth[n + 1]
 Known       == Len(truth) - 1
 Latest      == truth[Len(truth)]
-Era(n)      == At(n).gen
+GenAfter(n) == At(n).gen
 Shown(c)    == {<<c.start + j - 1, c.msgs[j].p>> : j \in DOMAIN c.msgs}
 EndOf(c)    == c.start + Len(c.msgs)
 Serving     == {r \in Replicas : serving[r]}
 Up          == {r \in Replicas : running[r]}
-InTruth(r)  == gen[r] = Era(applied[r])
+InTruth(r)  == gen[r] = GenAfter(applied[r])
 
 (* The op that started the generation of op n, or 0 for the first generation. *)
 BoundaryAt(n) ==
-    LET begun == {x \in 1 .. n : Era(x) = Era(n) /\ Era(x - 1) # Era(x)}
+    LET begun == {x \in 1 .. n : GenAfter(x) = GenAfter(n) /\ GenAfter(x - 1) # GenAfter(x)}
     IN IF begun = {} THEN 0 ELSE CHOOSE x \in begun : TRUE
 
 -----------------------------------------------------------------------------
@@ -47,21 +47,21 @@ BoundaryAt(n) ==
 HistoryAgreement ==
     \A r \in Serving :
         /\ marker[r].st # "begun" => marker[r].g = gen[r]
-        /\ \A x \in msgs[r] : Era(x[2]) = gen[r]
-        /\ \A k \in Owners : bm[r][k].o # -1 => Era(bm[r][k].op) = gen[r]
+        /\ \A x \in msgs[r] : GenAfter(x[2]) = gen[r]
+        /\ \A k \in Owners : bm[r][k].o # -1 => GenAfter(bm[r][k].op) = gen[r]
 
 (* A replica that has completed a purge never shows an older message. *)
 NoResurrectedMessage ==
-    \A r \in Serving : \A x \in msgs[r] : Era(x[2]) >= top[r]
+    \A r \in Serving : \A x \in msgs[r] : GenAfter(x[2]) >= top[r]
 
 (* A bookmark is never visible outside the generation in which it was stored. *)
 NoResurrectedBookmark ==
-    \A r \in Up, k \in Owners : bm[r][k].o # -1 => Era(bm[r][k].op) = gen[r]
+    \A r \in Up, k \in Owners : bm[r][k].o # -1 => GenAfter(bm[r][k].op) = gen[r]
 
 (* Neither a retry nor recovery removes a message that was appended after the
    boundary. *)
 NoFreshLoss ==
-    \A r \in Up : gen[r] = Era(safeAt[r]) => Shown(At(safeAt[r])) \subseteq safe[r]
+    \A r \in Up : gen[r] = GenAfter(safeAt[r]) => Shown(At(safeAt[r])) \subseteq safe[r]
 
 (* A serving replica shows every message of its generation that it has applied. *)
 NoHiddenFresh ==
@@ -74,12 +74,12 @@ RetryIdempotent ==
 
 (* The applied generation never falls, and never exceeds the committed one. *)
 GenerationMonotone ==
-    \A r \in Up : top[r] <= gen[r] /\ gen[r] <= Era(Known)
+    \A r \in Up : top[r] <= gen[r] /\ gen[r] <= GenAfter(Known)
 
 (* If the marker is complete, the new directory and its checkpoint are durable. *)
 CompletionLast ==
     \A r \in Replicas : marker[r].st = "complete" =>
-        \E f \in folders[r] : f.g = marker[r].g /\ f.applied >= marker[r].p
+        \E f \in dirs[r] : f.g = marker[r].g /\ f.applied >= marker[r].p
 
 (* Until a purge is complete, neither the applied op nor the generation passes
    it. *)
@@ -129,7 +129,7 @@ EarliestIsStart ==
         start[r] = At(applied[r]).start /\ end[r] = EndOf(At(applied[r]))
 
 (* The step keeps the incarnation and the generation. *)
-SameEra == Latest'.inc = Latest.inc /\ Latest'.gen = Latest.gen
+SameGeneration == Latest'.inc = Latest.inc /\ Latest'.gen = Latest.gen
 
 (* Committed ops are never dropped or replaced within an incarnation. *)
 CommittedPrefixSafe ==
@@ -137,10 +137,10 @@ CommittedPrefixSafe ==
             Len(truth) <= Len(truth') /\ \A n \in DOMAIN truth : truth'[n] = truth[n] ]_truth
 
 (* Within a generation the start offset never falls. *)
-StartMonotone == [][ SameEra => Latest.start <= Latest'.start ]_truth
+StartMonotone == [][ SameGeneration => Latest.start <= Latest'.start ]_truth
 
 (* Within a generation the end offset never falls. *)
-LatestMonotone == [][ SameEra => EndOf(Latest) <= EndOf(Latest)' ]_truth
+LatestMonotone == [][ SameGeneration => EndOf(Latest) <= EndOf(Latest)' ]_truth
 
 (* An auto-commit never lowers a bookmark. *)
 AutoCommitMonotone ==

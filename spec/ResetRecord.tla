@@ -101,7 +101,7 @@ Checkpoint(n) ==
     /\ \/ n > disk.ckpt.applied
        \/ n = disk.ckpt.applied /\ disk.ckpt.resetting > 0   \* the reset is over
     /\ n <= mem.applied
-    /\ LET m == FactsAt(n)
+    /\ LET m == StateAsOf(n)
            named == {k \in Keys : disk.files[k].es # <<>>}   \* their new names are durable
        IN disk' = [Durable(disk) EXCEPT
             !.ckpt = [applied |-> n, start |-> m.start, end |-> m.end, resetting |-> 0],
@@ -175,7 +175,7 @@ ResetRecord(g, n) ==
     /\ work' = [work EXCEPT !.step = "clean"]
     /\ disk' = [Durable(disk) EXCEPT !.reset = [g |-> g, floor |-> n]]
     /\ mem' = [mem EXCEPT !.gen = g, !.boundary = n, !.start = 0, !.end = 0, !.bm = NoMarks]
-    /\ ghost_era' = IF g > ghost_era.g THEN [g |-> g, floor |-> n] ELSE ghost_era
+    /\ ghost_reset' = IF g > ghost_reset.g THEN [g |-> g, floor |-> n] ELSE ghost_reset
     /\ last' = [a |-> "ResetRecord", g |-> g, n |-> n]
     /\ UNCHANGED <<log, up, held, ghost_top, ghost_owed, ghost_seqs, ghost_crashes>>
 
@@ -232,7 +232,7 @@ PurgeComplete(g) ==
     /\ held' = StillHeld
     /\ ghost_top' = g
     /\ last' = [a |-> "PurgeComplete", g |-> g]
-    /\ UNCHANGED <<log, up, ghost_era, ghost_owed, ghost_seqs, ghost_crashes>>
+    /\ UNCHANGED <<log, up, ghost_reset, ghost_owed, ghost_seqs, ghost_crashes>>
 
 (* A failure ends the attempt, and memory never gets ahead of the records. *)
 WorkAfterFailure == NoWork
@@ -296,7 +296,7 @@ Hold(o) ==
     /\ held' = Append(held, o)
     /\ ghost_owed' = Append(ghost_owed, o)
     /\ last' = [a |-> "Hold", o |-> o]
-    /\ UNCHANGED <<log, up, mem, work, disk, ghost_era, ghost_top, ghost_seqs, ghost_crashes>>
+    /\ UNCHANGED <<log, up, mem, work, disk, ghost_reset, ghost_top, ghost_seqs, ghost_crashes>>
 
 (* The journal with o proposed. Trace validation replaces this, because a
    Journal event reports the result. *)
@@ -317,7 +317,7 @@ Release ==
     /\ held' = [j \in 1 .. Len(held) - 1 |-> held[IF j < NextHeld THEN j ELSE j + 1]]
     /\ last' = [a |-> "Release", n |-> Len(log) + 1, o |-> held[NextHeld]]
     /\ ghost_owed' = Tail(ghost_owed)
-    /\ UNCHANGED <<up, mem, work, disk, ghost_era, ghost_top, ghost_seqs, ghost_crashes>>
+    /\ UNCHANGED <<up, mem, work, disk, ghost_reset, ghost_top, ghost_seqs, ghost_crashes>>
 
 (* ACTION Refuse
    The replica no longer leads. It tells the client of the oldest held change
@@ -329,7 +329,7 @@ Refuse ==
     /\ held' = Tail(held)
     /\ ghost_owed' = Tail(ghost_owed)
     /\ last' = [a |-> "Refuse", o |-> Head(held)]
-    /\ UNCHANGED <<log, up, mem, work, disk, ghost_era, ghost_top, ghost_seqs, ghost_crashes>>
+    /\ UNCHANGED <<log, up, mem, work, disk, ghost_reset, ghost_top, ghost_seqs, ghost_crashes>>
 
 -----------------------------------------------------------------------------
 (* ACTION ProcessCrash
@@ -355,7 +355,7 @@ PowerLoss ==
     /\ MayLosePower
     /\ LosesCache("PowerLoss")
     /\ Stops
-    /\ UNCHANGED <<log, ghost_era, ghost_top, ghost_seqs>>
+    /\ UNCHANGED <<log, ghost_reset, ghost_top, ghost_seqs>>
 
 (* A power loss with a given result, for trace validation. *)
 PowerLossLeaving(d, s, f) ==
@@ -363,7 +363,7 @@ PowerLossLeaving(d, s, f) ==
     /\ MayCrash
     /\ Leaving("PowerLoss", d, s, f)
     /\ Stops
-    /\ UNCHANGED <<log, ghost_era, ghost_top, ghost_seqs>>
+    /\ UNCHANGED <<log, ghost_reset, ghost_top, ghost_seqs>>
 
 (* The replica is about to fsync a file or a directory. *)
 Syncs ==
@@ -388,7 +388,7 @@ SyncFails ==
             /\ last' = [a |-> "SyncFails", step |-> work.step]
             /\ UNCHANGED <<up, mem, held, ghost_owed, ghost_crashes>>
        ELSE LosesCache("SyncFails") /\ Stops
-    /\ UNCHANGED <<log, ghost_era, ghost_top, ghost_seqs>>
+    /\ UNCHANGED <<log, ghost_reset, ghost_top, ghost_seqs>>
 
 (* ACTION BeginSequence
    All replicas lose power with unsynced journals, so op numbers restart at 1.
@@ -399,7 +399,7 @@ BeginSequence ==
     /\ log' = <<>>
     /\ disk' = [BlankDisk EXCEPT !.reset = disk.reset, !.done = disk.done]
     /\ Stops
-    /\ ghost_era' = [g |-> disk.reset.g, floor |-> 0]
+    /\ ghost_reset' = [g |-> disk.reset.g, floor |-> 0]
     /\ ghost_seqs' = ghost_seqs + 1
     /\ last' = [a |-> "BeginSequence"]
     /\ UNCHANGED ghost_top
@@ -416,7 +416,7 @@ Recreate ==
     /\ log' = <<>>
     /\ disk' = RecreatedDisk
     /\ Stops
-    /\ ghost_era' = [g |-> 0, floor |-> 0]
+    /\ ghost_reset' = [g |-> 0, floor |-> 0]
     /\ ghost_top' = 0
     /\ ghost_seqs' = ghost_seqs + 1
     /\ last' = [a |-> "Recreate"]
@@ -429,11 +429,11 @@ Boot(n) ==
     /\ ~Running
     /\ n = disk.ckpt.applied
     /\ up' = "replay"
-    /\ mem' = FactsOf(disk)
+    /\ mem' = BootStateOf(disk)
     /\ disk' = [Durable(disk) EXCEPT !.segs = Fitting(disk)]
     /\ work' = IF PendingOnDisk THEN [step |-> "clean", g |-> disk.reset.g, floor |-> disk.reset.floor]
                ELSE NoWork
-    /\ ghost_era' = IF disk.reset.g > ghost_era.g THEN disk.reset ELSE ghost_era
+    /\ ghost_reset' = IF disk.reset.g > ghost_reset.g THEN disk.reset ELSE ghost_reset
     /\ last' = [a |-> "Boot", n |-> n, g |-> disk.reset.g]
     /\ UNCHANGED <<log, held, ghost_top, ghost_owed, ghost_seqs, ghost_crashes>>
 

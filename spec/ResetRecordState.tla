@@ -13,22 +13,22 @@ CONSTANTS
 VARIABLES
     log,            \* the journal
     up,             \* "down", "replay" (booted, not yet serving) or "serve"
-    mem,            \* the state in memory (see Effects); NoFacts while down
+    mem,            \* the state in memory (see Effects); NoState while down
     work,           \* the purge in progress: its step, generation and floor
     held,           \* the bookmark changes that wait for the cleanup, in order
     disk,           \* see BlankDisk
     last,           \* the last action with its parameters
-    ghost_era,      \* [g, floor]: the floor of generation g at its first reset
+    ghost_reset,    \* [g, floor]: the floor of generation g at its first reset
     ghost_top,      \* highest generation that this replica completed
     ghost_owed,     \* the held changes whose clients wait for a reply
     ghost_seqs,     \* how often op numbers have restarted
     ghost_crashes
 
 store  == <<log, up, mem, work, held, disk>>
-ghosts == <<ghost_era, ghost_top, ghost_owed, ghost_seqs, ghost_crashes>>
+ghosts == <<ghost_reset, ghost_top, ghost_owed, ghost_seqs, ghost_crashes>>
 vars   == <<store, last, ghosts>>
 
-NoFacts == [applied |-> 0]
+NoState == [applied |-> 0]
 NoWork  == [step |-> "none", g |-> 0, floor |-> 0]
 NoMarks == [k \in Keys |-> NoBookmark]
 NoFile  == [es |-> <<>>, synced |-> 0]
@@ -62,12 +62,12 @@ MayCut        == FALSE   \* Foreign would mistake a truncated journal for restar
 Init ==
     /\ log = <<>>
     /\ up = "down"
-    /\ mem = NoFacts
+    /\ mem = NoState
     /\ work = NoWork
     /\ held = <<>>
     /\ disk = BlankDisk
     /\ last = [a |-> "Init"]
-    /\ ghost_era = [g |-> 0, floor |-> 0]
+    /\ ghost_reset = [g |-> 0, floor |-> 0]
     /\ ghost_top = 0
     /\ ghost_owed = <<>>
     /\ ghost_seqs = 0
@@ -123,7 +123,7 @@ Foreign(d) == Len(log) < d.reset.floor
 StoredFloor(d) == d.reset.floor
 
 (* The state that a boot loads from disk d. *)
-FactsOf(d) ==
+BootStateOf(d) ==
     [applied |-> d.ckpt.applied, gen |-> d.reset.g, boundary |-> StoredFloor(d),
      start |-> d.ckpt.start, end |-> d.ckpt.end, settled |-> d.done,
      bm |-> IF d.reset.g > d.done THEN NoMarks ELSE Loaded(d, d.ckpt.applied),
@@ -137,7 +137,7 @@ Replayed(m, n) ==
          IN Replayed(IF x <= m.boundary THEN [m EXCEPT !.applied = x]
                      ELSE After(m, x, EffectOf(m, log[x])), n)
 
-FactsAt(n) == IF n = mem.applied THEN mem ELSE Replayed(FactsOf(disk), n)
+StateAsOf(n) == IF n = mem.applied THEN mem ELSE Replayed(BootStateOf(disk), n)
 
 -----------------------------------------------------------------------------
 (* Writing a record fsyncs the records' directory, and so any earlier record. *)
@@ -166,7 +166,7 @@ Leaving(a, d, s, f) ==
 (* Memory is lost. The clients of held changes get no reply. *)
 Stops ==
     /\ up' = "down"
-    /\ mem' = NoFacts
+    /\ mem' = NoState
     /\ work' = NoWork
     /\ held' = <<>>
     /\ ghost_owed' = <<>>
@@ -183,5 +183,5 @@ CrashLeaving(s) ==
     /\ Stops
     /\ disk' = [disk EXCEPT !.segs.es = SubSeq(@, 1, s)]
     /\ last' = [a |-> "ProcessCrash"]
-    /\ UNCHANGED <<log, ghost_era, ghost_top, ghost_seqs>>
+    /\ UNCHANGED <<log, ghost_reset, ghost_top, ghost_seqs>>
 =============================================================================

@@ -41,7 +41,7 @@ Numbers    == {1}      \* the ops at which snapshots may be offered
 
 TransferInit ==
     /\ Init
-    /\ peers = [n \in 1 .. FirstOp + 1 |-> [m |-> FreshFacts(n - 1, 0, 0), segs |-> <<>>, bms |-> <<>>]]
+    /\ peers = [n \in 1 .. FirstOp + 1 |-> [m |-> FreshState(n - 1, 0, 0), segs |-> <<>>, bms |-> <<>>]]
     /\ journal = [first |-> 0, held |-> FirstOp]
     /\ stage = NoStage
     /\ root = [n |-> 0, there |-> "yes"]
@@ -49,7 +49,7 @@ TransferInit ==
 
 (* A peer's snapshot after the purge to generation g at op n. It keeps nothing
    of the snapshot p before it. *)
-PeerPurged(p, n, g) == [m |-> FreshFacts(n, g, g), segs |-> <<>>, bms |-> <<>>]
+PeerPurged(p, n, g) == [m |-> FreshState(n, g, g), segs |-> <<>>, bms |-> <<>>]
 
 (* A peer's snapshot after op n, which is o, given its snapshot p before it. *)
 PeerAfter(p, n, o) ==
@@ -77,15 +77,15 @@ Chunks(n)  == Len(Offered(n).segs)
 InstalledBoundary(p) == p.m.boundary
 
 (* The data directory that results from installing the snapshot at op n. *)
-Home(n) ==
+DataDir(n) ==
     LET p == Offered(n)
         b == InstalledBoundary(p)
         c == [Checkpointed(p.m) EXCEPT !.boundary = b]
         m == IF p.m.gen = 0 THEN NoMarker ELSE MarkerOf("complete", p.m.gen, b)
         synced == IF stage.synced THEN Len(p.segs) ELSE 0
     IN [marker |-> m, stable |-> m, gone |-> {},
-        dirs |-> (p.m.gen :> [Folder(c) EXCEPT !.segs = p.segs, !.segsSynced = synced,
-                                               !.bms = p.bms, !.bmsSynced = Len(p.bms)])]
+        dirs |-> (p.m.gen :> [EmptyDir(c) EXCEPT !.segs = p.segs, !.segsSynced = synced,
+                                                 !.bms = p.bms, !.bmsSynced = Len(p.bms)])]
 
 (* The snapshot at op n is above every op of the log that this replica has
    journaled, so discarding the journal loses nothing that it acknowledged. If
@@ -210,12 +210,12 @@ CommitInstall(n) ==
     /\ stage.state # "no"
     /\ n = stage.n
     /\ StillNewer(n)
-    /\ disk' = Home(n)
+    /\ disk' = DataDir(n)
     /\ root' = [n |-> n, there |-> stage.state]
     /\ journal' = [journal EXCEPT !.held = n]
     /\ stage' = NoStage
     /\ up' = "down"
-    /\ mem' = NoFacts
+    /\ mem' = NoState
     /\ ghost_top' = Max(ghost_top, Offered(n).m.gen)
     /\ ghost_found' = "none"
     /\ ghost_installs' = ghost_installs + 1
@@ -236,16 +236,16 @@ DropTransfer ==
 -----------------------------------------------------------------------------
 (* The op after which a boot replays. Journal files from before an install hold
    only ops that the snapshot covers. *)
-ReplayFrom == Facts(disk).applied
+ReplayFrom == BootState(disk).applied
 
 (* Ordered's Boot, in the current data directory. *)
-OpenHome(n, g) ==
+OpenDataDir(n, g) ==
     /\ ~Running
     /\ root.there # "gone"
     /\ n = ReplayFrom
     /\ g = OpenedAtBoot(disk)
     /\ up' = "replay"
-    /\ mem' = [Facts(disk) EXCEPT !.applied = n]
+    /\ mem' = [BootState(disk) EXCEPT !.applied = n]
     /\ ghost_found' = IF disk.marker.st = "begun" THEN "begun" ELSE "none"
     /\ last' = [a |-> "Boot", n |-> n, g |-> g, m |-> disk.marker]
     /\ UNCHANGED <<log, disk, ghost_hist, ghost_last, ghost_top, ghost_crashes>>
@@ -293,7 +293,7 @@ TransferNext ==
     \/ DropTransfer
     \/ Crash
     \/ LosePower
-    \/ OpenHome(ReplayFrom, OpenedAtBoot(disk))
+    \/ OpenDataDir(ReplayFrom, OpenedAtBoot(disk))
 
 TransferSpec == TransferInit /\ [][TransferNext]_all
 =============================================================================

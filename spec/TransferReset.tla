@@ -80,7 +80,7 @@ PeerUpTo(p, ops, n, m) ==
 
 (* The contents of snapshot x, given the committed ops. *)
 Made(x, ops) ==
-    PeerUpTo([m |-> FreshFacts(x.floor, x.g, x.g), segs |-> <<>>, files |-> [k \in Keys |-> <<>>]],
+    PeerUpTo([m |-> FreshState(x.floor, x.g, x.g), segs |-> <<>>, files |-> [k \in Keys |-> <<>>]],
              ops, x.floor + 1, x.n)
 
 Offered(x) == Made(x, common)
@@ -91,7 +91,7 @@ Chunks(x) == Len(Offered(x).segs)
 InstalledFloor(x) == x.floor
 
 (* The data directory that results from installing snapshot x. *)
-Home(x) ==
+DataDir(x) ==
     LET p == Offered(x)
         File(es) == [es |-> es, synced |-> Len(es)]
     IN [BlankDisk EXCEPT
@@ -225,15 +225,15 @@ CommitInstall(x) ==
     /\ x = stage.x
     /\ held = <<>>
     /\ StillNewer(x)
-    /\ disk' = Home(x)
+    /\ disk' = DataDir(x)
     /\ root' = [n |-> x.n, there |-> stage.state]
     /\ log' = Agreed(x.n)
     /\ first' = x.n
     /\ stage' = NoStage
     /\ up' = "down"
-    /\ mem' = NoFacts
+    /\ mem' = NoState
     /\ work' = NoWork
-    /\ ghost_era' = [g |-> x.g, floor |-> x.floor]
+    /\ ghost_reset' = [g |-> x.g, floor |-> x.floor]
     /\ ghost_top' = Max(ghost_top, x.g)
     /\ ghost_installs' = ghost_installs + 1
     /\ last' = [a |-> "CommitInstall", x |-> x]
@@ -251,7 +251,7 @@ DropTransfer ==
 
 -----------------------------------------------------------------------------
 (* ResetRecord's Boot, in the current data directory. *)
-OpenHome(n) ==
+OpenDataDir(n) ==
     /\ root.there # "gone"
     /\ Boot(n)
     /\ UNCHANGED transfer
@@ -279,7 +279,7 @@ LosesInstalled ==
     /\ MayLosePower
     /\ LosesCache("PowerLoss")
     /\ ghost_crashes' = ghost_crashes + 1
-    /\ UNCHANGED <<log, up, mem, work, held, ghost_era, ghost_top, ghost_owed, ghost_seqs>>
+    /\ UNCHANGED <<log, up, mem, work, held, ghost_reset, ghost_top, ghost_owed, ghost_seqs>>
 
 LosePower == (PowerLoss \/ SyncFails \/ LosesInstalled) /\ LosesStaged /\ UNCHANGED <<common, first, ghost_installs>>
 
@@ -334,7 +334,7 @@ TransferNext ==
     \/ Crash
     \/ LosePower
     \/ BeginAnew
-    \/ OpenHome(disk.ckpt.applied)
+    \/ OpenDataDir(disk.ckpt.applied)
 
 TransferSpec == TransferInit /\ [][TransferNext]_all
 =============================================================================

@@ -15,7 +15,7 @@ import (
 // under maps an action of the specification to the operator through which a trace module performs
 // it, if their names differ.
 var under = map[observe.Action]string{
-	Boot: "Boot|OpenHome", ProcessCrash: "ProcessCrash|CrashLeaving", PowerLoss: "PowerLoss|PowerLossLeaving",
+	Boot: "Boot|OpenDataDir", ProcessCrash: "ProcessCrash|CrashLeaving", PowerLoss: "PowerLoss|PowerLossLeaving",
 	Materialize: "Materialize|Apply", Filtered: "Filtered|Apply", ResetRecord: "ResetRecord|PurgeLocally",
 }
 

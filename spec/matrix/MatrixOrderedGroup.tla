@@ -13,7 +13,7 @@ CONSTANTS
              \* "commit", "advance"
 
 (* A store of offset 0, which the consumer read in generation e. *)
-Progress(e) == [k |-> "store", key |-> k1, g |-> IF Untagged THEN -1 ELSE e, o |-> 0, era |-> e]
+Progress(e) == [k |-> "store", key |-> k1, g |-> IF Untagged THEN -1 ELSE e, o |-> 0, readIn |-> e]
 
 MatrixOps ==
     (IF "append" \in Kinds THEN {AppendOp(NoSession, 1)} ELSE {})
@@ -39,7 +39,7 @@ May(fault) ==
 
 MatrixMayPropose(o) ==
     /\ Len(log) < MaxOps
-    /\ o.k = "store" => WasRead(o.era)
+    /\ o.k = "store" => WasRead(o.readIn)
     /\ o.k = "purge" \/ (o.k = "append" /\ o.id # NoSession) => "Retry" \in Faults \/ ~InLog(o)
 MatrixMayLead(r)      == "BecomeLeader" \in Faults
 MatrixMayCrash(r)     == May("ProcessCrash")
@@ -51,7 +51,7 @@ Stored(r, k) == rep[r].bm[k].o # -1 /\ log[rep[r].bm[k].op].k = "store"
 (* An offset that was read in one generation is never committed in another. *)
 NoLateProgressOfConsumer ==
     /\ NoLateProgress
-    /\ \A r \in Replicas, k \in Keys : rep[r].up /\ Stored(r, k) => log[rep[r].bm[k].op].era = rep[r].gen
+    /\ \A r \in Replicas, k \in Keys : rep[r].up /\ Stored(r, k) => log[rep[r].bm[k].op].readIn = rep[r].gen
 
 (* A poll skips only messages that the consumer has committed in this
    generation. *)
@@ -60,7 +60,7 @@ NextContractOfConsumer ==
     /\ \A r \in Replicas, k \in Keys :
         rep[r].up /\ Stored(r, k) =>
             \E n \in rep[r].boundary + 1 .. rep[r].bm[k].op :
-                \/ log[n].k = "store" /\ log[n].era = rep[r].gen
+                \/ log[n].k = "store" /\ log[n].readIn = rep[r].gen
                 \/ log[n].k = "commit"
 
 (* Within a generation, the start and end offsets of the committed log never

@@ -21,7 +21,7 @@ MarkerNoDirSync_WriteMarker(d, m) == [d EXCEPT !.marker = m]
    bookmarks. *)
 ASSUME IsSwitch(BookmarkGenerationIgnored, "BookmarkGenerationIgnored")
 BookmarkGenerationIgnored_BookmarkLog(d, g) ==
-    LET older == {h \in Folders(d) : h < g}
+    LET older == {h \in Directories(d) : h < g}
     IN IF older = {} THEN d.dirs[g].bms
        ELSE d.dirs[CHOOSE h \in older : \A x \in older : x <= h].bms \o d.dirs[g].bms
 

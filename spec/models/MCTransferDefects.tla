@@ -26,7 +26,7 @@ StagedRenameWithoutSync_StateWritten == "unsynced"
    bookmarks. *)
 ASSUME IsSwitch(OldGenerationBookmarksTransferred, "OldGenerationBookmarksTransferred")
 OldGenerationBookmarksTransferred_PeerPurged(p, n, g) ==
-    [m |-> FreshFacts(n, g, g), segs |-> <<>>, bms |-> p.bms]
+    [m |-> FreshState(n, g, g), segs |-> <<>>, bms |-> p.bms]
 
 (* The wrong version of Newer for the next two switches. *)
 TooEager(n) == OlderOfferAccepted \/ n > Min(journal.held, mem.applied)
@@ -52,7 +52,7 @@ BoundaryNotRebased_InstalledBoundary(p) == mem.boundary
    replayed. *)
 ASSUME IsSwitch(ReplayCoveredOps, "ReplayCoveredOps")
 ReplayCoveredOps_ReplayFrom ==
-    IF journal.first < root.n THEN journal.first ELSE Facts(disk).applied
+    IF journal.first < root.n THEN journal.first ELSE BootState(disk).applied
 
 (* DEFECT CompactPastCheckpoint: applied ops are dropped before they are
    durable. *)

@@ -28,7 +28,7 @@ P == INSTANCE Properties WITH
     msgs     <- One(Visible),
     seen     <- One([s \in Sessions |-> -1]),
     marker   <- One([st |-> "none", g |-> 0, p |-> 0]),
-    folders  <- One({}),
+    dirs     <- One({}),
     safe     <- One(Readable(SubSeq(disk.segs, 1, disk.synced), Len(log), 0)),
     safeAt   <- One(disk.ckpt.applied),
     marks    <- One(Entries(disk.bms))

@@ -16,7 +16,7 @@ MarksOf(f)   == f.bm
 ReadOf(f)    == Readable(f.segs, f.applied, f.start)
 SeenOf(f)    == [s \in Sessions |-> f.seen[s].o]
 MarkerFact(f) == [st |-> "complete", g |-> f.gen, p |-> f.boundary]
-FoldersOf(f) == {[g |-> f.gen, applied |-> f.boundary]}
+DirectoriesOf(f) == {[g |-> f.gen, applied |-> f.boundary]}
 NoneOf(f)    == {}
 
 P == INSTANCE Properties WITH
@@ -36,7 +36,7 @@ P == INSTANCE Properties WITH
     msgs     <- Each(ReadOf),
     seen     <- Each(SeenOf),
     marker   <- Each(MarkerFact),
-    folders  <- Each(FoldersOf),
+    dirs     <- Each(DirectoriesOf),
     safe     <- Each(ReadOf),
     safeAt   <- Each(AppliedOf),
     marks    <- Each(NoneOf)

@@ -55,7 +55,7 @@ CONSTANT AllMessages   \* a set that contains every op number of the model
 Abstract == INSTANCE Purge WITH
     Gens <- Generations \cup {0},
     log <- mapped.log, view <- mapped.view, up <- Running, mem <- mapped.mem,
-    marker <- mapped.marker, dir <- mapped.dir, dirs <- Folders(disk), gone <- disk.gone,
+    marker <- mapped.marker, dir <- mapped.dir, dirs <- Directories(disk), gone <- disk.gone,
     seen <- AllMessages, top <- ghost_top
 
 RefinesPurge == Abstract!ReplicaInit /\ [][Abstract!Next]_(Abstract!vars)

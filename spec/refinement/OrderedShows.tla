@@ -27,7 +27,7 @@ P == INSTANCE Properties WITH
     msgs     <- One(Readable(Using.segs, mem.applied, mem.start)),
     seen     <- One([s \in Sessions |-> -1]),
     marker   <- One(disk.marker),
-    folders  <- One({[g |-> g, applied |-> disk.dirs[g].ckpt.applied] : g \in Folders(disk)}),
+    dirs     <- One({[g |-> g, applied |-> disk.dirs[g].ckpt.applied] : g \in Directories(disk)}),
     safe     <- One(Readable(SubSeq(Opened.segs, 1, Opened.segsSynced), Len(log), 0)),
     safeAt   <- One(Opened.ckpt.applied),
     marks    <- One(Entries(Opened.bms))

@@ -7,7 +7,7 @@ P == INSTANCE Properties WITH
     truth <- <<core>>, did <- last.a,
     running <- <<>>, serving <- <<>>, applied <- <<>>, gen <- <<>>, boundary <- <<>>,
     start <- <<>>, end <- <<>>, top <- <<>>, bm <- <<>>, msgs <- <<>>, seen <- <<>>,
-    marker <- <<>>, folders <- <<>>, safe <- <<>>, safeAt <- <<>>, marks <- <<>>
+    marker <- <<>>, dirs <- <<>>, safe <- <<>>, safeAt <- <<>>, marks <- <<>>
 
 StartMonotone      == P!StartMonotone
 LatestMonotone     == P!LatestMonotone

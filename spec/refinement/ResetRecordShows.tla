@@ -11,14 +11,14 @@ Carried(m, n) ==
     IF m.applied >= n THEN m
     ELSE Carried(After(m, m.applied + 1, EffectOf(m, log[m.applied + 1])), n)
 
-Truth(n) == Carried(FreshFacts(ghost_era.floor, ghost_era.g, ghost_era.g), n)
+Truth(n) == Carried(FreshState(ghost_reset.floor, ghost_reset.g, ghost_reset.g), n)
 
 (* The messages of the ops above a floor and up to n, with their offsets. *)
 Above(floor, n) ==
-    {<<Carried(FreshFacts(floor, ghost_era.g, ghost_era.g), x - 1).end, x>> :
+    {<<Carried(FreshState(floor, ghost_reset.g, ghost_reset.g), x - 1).end, x>> :
         x \in {y \in floor + 1 .. n : log[y].k = "append"}}
 
-Fresh1(n) == Above(ghost_era.floor, n)
+Fresh1(n) == Above(ghost_reset.floor, n)
 
 Shown  == Readable(disk.segs.es, mem.applied, mem.start)
 Stable == Readable(SubSeq(disk.segs.es, 1, disk.segs.synced), Len(log), 0)
@@ -30,21 +30,21 @@ Used == {k \in Keys : mem.bm[k].o # -1}
    generation. NoResurrectedBookmark covers the bookmarks. *)
 HistoryAgreement ==
     up = "serve" /\ ~Resetting =>
-        /\ mem.gen = ghost_era.g
-        /\ \A x \in Shown : x[2] > ghost_era.floor
+        /\ mem.gen = ghost_reset.g
+        /\ \A x \in Shown : x[2] > ghost_reset.floor
 
 (* A replica that has applied a purge never shows an older message. *)
-NoResurrectedMessage == up = "serve" /\ ~Resetting => \A x \in Shown : x[2] > ghost_era.floor
+NoResurrectedMessage == up = "serve" /\ ~Resetting => \A x \in Shown : x[2] > ghost_reset.floor
 
 (* A bookmark is never visible outside the generation in which it was stored. *)
 NoResurrectedBookmark ==
-    Running /\ ~Resetting => \A k \in Used : mem.bm[k].op > ghost_era.floor
+    Running /\ ~Resetting => \A k \in Used : mem.bm[k].op > ghost_reset.floor
 
 (* Neither a retry nor recovery removes a message above the floor. NoHiddenFresh
    covers messages that a stale floor hides from the start. *)
 NoFreshLoss ==
-    disk.ckpt.resetting <= disk.reset.g /\ disk.reset.g = ghost_era.g =>
-        Above(IF KeepFloor THEN Max(ghost_era.floor, disk.reset.floor) ELSE ghost_era.floor,
+    disk.ckpt.resetting <= disk.reset.g /\ disk.reset.g = ghost_reset.g =>
+        Above(IF KeepFloor THEN Max(ghost_reset.floor, disk.reset.floor) ELSE ghost_reset.floor,
               disk.ckpt.applied) \subseteq Stable
 
 (* The replica shows every message above its floor that it has applied. *)
@@ -82,11 +82,11 @@ NoErrorNoAdvance ==
 
 (* Ops are filtered by the floor that the purge chose, or by its later value in
    the record. *)
-BoundaryScope == Running /\ ~mem.orphan => mem.boundary \in {ghost_era.floor, disk.reset.floor}
+BoundaryScope == Running /\ ~mem.orphan => mem.boundary \in {ghost_reset.floor, disk.reset.floor}
 
 (* Records of an older incarnation have no effect: there is no generation or
    floor before this one's first reset. *)
-IncarnationIsolation == Running /\ ~mem.orphan /\ ghost_era.g = 0 => mem.gen = 0 /\ mem.boundary = 0
+IncarnationIsolation == Running /\ ~mem.orphan /\ ghost_reset.g = 0 => mem.gen = 0 /\ mem.boundary = 0
 
 (* Bookmark changes that are held during a cleanup wait in order until each is
    proposed. *)
@@ -95,13 +95,13 @@ HeldCommits == held = ghost_owed
 (* A bookmark of the current generation lies below the end offset. *)
 BookmarkBound ==
     up = "serve" /\ ~Resetting =>
-        \A k \in Used : mem.bm[k].op > ghost_era.floor => mem.bm[k].o < mem.end
+        \A k \in Used : mem.bm[k].op > ghost_reset.floor => mem.bm[k].o < mem.end
 
 (* The bookmark is the result of this generation's stores, except the filtered
    ones. *)
 NextContract ==
     up = "serve" /\ ~Resetting =>
-        LET floor == Max(ghost_era.floor, mem.boundary)
-            truth == Carried(FreshFacts(floor, ghost_era.g, ghost_era.g), mem.applied)
+        LET floor == Max(ghost_reset.floor, mem.boundary)
+            truth == Carried(FreshState(floor, ghost_reset.g, ghost_reset.g), mem.applied)
         IN \A k \in Keys : mem.bm[k].o = truth.bm[k].o
 =============================================================================

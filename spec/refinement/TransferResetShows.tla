@@ -17,7 +17,7 @@ InstallAtomic ==
            /\ disk.reset.g = x.g /\ disk.done = x.g
            /\ disk.segs.es = p.segs
            /\ \A k \in Keys : Loaded(disk, x.n)[k].o = p.m.bm[k].o
-    /\ disk.ckpt.resetting <= disk.reset.g /\ disk.reset.g = ghost_era.g =>
+    /\ disk.ckpt.resetting <= disk.reset.g /\ disk.reset.g = ghost_reset.g =>
         Fresh1(first) \subseteq Readable(disk.segs.es, Len(log), 0)
 
 (* No install of an op that the replica holds, or of a generation before its own. *)

@@ -11,7 +11,7 @@ InstallAtomic ==
     /\ LET f == Opened
            n == f.ckpt.applied
        IN /\ n >= root.n
-          /\ OpenedAtBoot(disk) = P!Era(n)
+          /\ OpenedAtBoot(disk) = P!GenAfter(n)
           /\ Readable(f.segs, n, f.ckpt.start) = P!Shown(P!At(n))
           /\ \A k \in Keys : Loaded(f.bms, n)[k].o = P!At(n).bm[k]
 

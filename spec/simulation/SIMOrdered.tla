@@ -19,7 +19,7 @@ SimInit == Init /\ undoable = {}
 
 Drivable ==
     /\ (up = "replay" /\ mem.applied >= Front(disk)) => last'.a \in {"Serve", "ProcessCrash", "PowerLoss"}
-    /\ last'.a = "Reclaim" => \A g \in Folders(disk) : last'.g <= g
+    /\ last'.a = "Reclaim" => \A g \in Directories(disk) : last'.g <= g
     /\ last'.a = "PowerLoss" => last'.back \subseteq undoable
 
 (* The request for the implementation, and the state that it must show. *)

@@ -44,7 +44,7 @@ SimInit == TransferInit /\ undoable = {} /\ kept = 0
 
 Drivable ==
     /\ (Apart /\ up = "replay" /\ mem.applied >= Front(disk)) => last'.a \in {"Serve", "ProcessCrash", "PowerLoss"}
-    /\ last'.a = "Reclaim" => \A g \in Folders(disk) : last'.g <= g
+    /\ last'.a = "Reclaim" => \A g \in Directories(disk) : last'.g <= g
     /\ last'.a = "PowerLoss" => last'.back \subseteq undoable /\ stage'.got >= kept
     /\ last'.a = "RefuseTransfer" => stage = NoStage
 

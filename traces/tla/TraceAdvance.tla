@@ -26,7 +26,7 @@ E      == Events[cursor]
 InitFirstPart ==
     /\ log = [n \in 1 .. TraceFirst |-> OtherOp]
     /\ up = "down"
-    /\ mem = NoFacts
+    /\ mem = NoState
     /\ disk = [ckpt |-> [applied |-> TraceFirst, start |-> 0, end |-> 0], segs |-> <<>>, synced |-> 0,
                gone |-> {}, bms |-> <<>>, bmsSynced |-> 0]
     /\ last = [a |-> "Init"]
@@ -193,7 +193,7 @@ PeerUpTo(p, n, m) ==
     ELSE LET half == (n + m) \div 2
          IN CHOOSE r \in {PeerUpTo(q, half + 1, m) : q \in {PeerUpTo(p, n, half)}} : TRUE
 
-Offered(n) == PeerUpTo([m |-> FreshFacts(TraceFirst, 0, 0), segs |-> <<>>, bms |-> <<>>], TraceFirst + 1, n)
+Offered(n) == PeerUpTo([m |-> FreshState(TraceFirst, 0, 0), segs |-> <<>>, bms |-> <<>>], TraceFirst + 1, n)
 
 (* The disk after installing the snapshot of op n. It holds the messages from
    offset o on, which may cut the batch that straddles the start. *)
@@ -250,7 +250,7 @@ TakeCommitInstall ==
     /\ CoversStart(E.op, E.o)
     /\ disk' = InstalledDisk(E.op, E.o)
     /\ up' = "down"
-    /\ mem' = NoFacts
+    /\ mem' = NoState
     /\ stage' = NoStage
     /\ UNCHANGED <<log, last, ghosts, compacted>>
 

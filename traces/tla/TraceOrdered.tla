@@ -45,7 +45,7 @@ PeerUpTo(p, n, m) ==
          IN CHOOSE r \in {PeerUpTo(q, half + 1, m) : q \in {PeerUpTo(p, n, half)}} : TRUE
 
 TraceOffered(n) ==
-    PeerUpTo([m |-> FreshFacts(TraceFirst, 0, 0), segs |-> <<>>, bms |-> <<>>], TraceFirst + 1, n)
+    PeerUpTo([m |-> FreshState(TraceFirst, 0, 0), segs |-> <<>>, bms |-> <<>>], TraceFirst + 1, n)
 
 InitFirstPart ==
     /\ TransferInit
@@ -97,9 +97,9 @@ TracePending(n, g) == disk.marker = MarkerOf("begun", g, n) /\ (TraceInPlace \/ 
 (* The state that a boot reports. During a cleanup it reads only the checkpoint. *)
 Recovered ==
     LET m == disk.marker
-    IN IF ~Cleaning THEN Facts(disk)
-       ELSE IF Switched(m.p, m.g) THEN FreshFacts(m.p, m.g, m.g)
-       ELSE [Facts(disk) EXCEPT !.bm = [k \in Keys |-> NoBookmark]]
+    IN IF ~Cleaning THEN BootState(disk)
+       ELSE IF Switched(m.p, m.g) THEN FreshState(m.p, m.g, m.g)
+       ELSE [BootState(disk) EXCEPT !.bm = [k \in Keys |-> NoBookmark]]
 
 BootInCleanup ==
     /\ ~Running
@@ -194,7 +194,7 @@ TakeReclaim ==
     /\ Running
     /\ IF E.g = mem.gen THEN 0 < Using.ckpt.start /\ E.o <= Using.ckpt.start /\ UNCHANGED vars
        ELSE IF TraceInPlace THEN FALSE
-       ELSE IF E.g \in Folders(disk) /\ disk.marker.st = "complete" THEN Reclaim(E.g)
+       ELSE IF E.g \in Directories(disk) /\ disk.marker.st = "complete" THEN Reclaim(E.g)
        ELSE E.g < mem.gen /\ E.g \in DOMAIN disk.dirs /\ UNCHANGED vars
     /\ StateMatches
     /\ UNCHANGED <<peers, transfer, ghost_installs>>
@@ -226,7 +226,7 @@ TakePowerLoss ==
 
 TakeBoot ==
     /\ IsEvent("Boot")
-    /\ IF Cleaning THEN BootInCleanup ELSE OpenHome(E.ap, E.g)
+    /\ IF Cleaning THEN BootInCleanup ELSE OpenDataDir(E.ap, E.g)
     /\ E.k = disk.marker.st
     /\ E.op = disk.marker.p
     /\ E.f \in {0, Front(disk)}
@@ -285,10 +285,10 @@ TakeCopyState ==
     /\ IsEvent("CopyState")
     /\ ~Running
     /\ E.op \in 1 .. Len(log)
-    /\ disk' = LET h == Home(E.op)
+    /\ disk' = LET h == DataDir(E.op)
                IN [h EXCEPT !.dirs = [g \in DOMAIN h.dirs |->
                                          [h.dirs[g] EXCEPT !.segsSynced = Len(h.dirs[g].segs)]]]
-    /\ LET m == Facts(disk') IN m.applied = E.ap /\ m.start = E.st /\ m.end = E.en /\ m.gen = E.g
+    /\ LET m == BootState(disk') IN m.applied = E.ap /\ m.start = E.st /\ m.end = E.en /\ m.gen = E.g
     /\ journal' = [journal EXCEPT !.held = E.op]
     /\ UNCHANGED <<log, up, mem, last, ghosts, peers, stage, root, ghost_installs>>
 
@@ -348,7 +348,7 @@ Enabled ==
         inLog == Running /\ n <= Len(log)
         op    == IF inLog THEN log[n] ELSE OtherOp
         g     == IF inLog /\ op.k \in {"purge", "settle"} THEN op.g ELSE mem.settled
-    IN If(ENABLED OpenHome(ReplayFrom, OpenedAtBoot(disk)), "Boot")
+    IN If(ENABLED OpenDataDir(ReplayFrom, OpenedAtBoot(disk)), "Boot")
        \cup If(ENABLED ProcessCrash, "ProcessCrash")
        \cup If(ENABLED PowerLossLeaving(disk.stable, 0, 0, {}), "PowerLoss")
        \cup IF ~Running THEN {} ELSE
@@ -358,7 +358,7 @@ Enabled ==
             \cup If(ENABLED PurgeComplete(disk.marker.p, disk.marker.g), "PurgeComplete")
             \cup If(ENABLED PurgeDuplicate(n, g) \/ ENABLED Materialize(n, SettleOp(g)), "PurgeDuplicate")
             \cup If(ENABLED Checkpoint(mem.applied), "Checkpoint")
-            \cup If(\E h \in Folders(disk) : ENABLED Reclaim(h), "Reclaim")
+            \cup If(\E h \in Directories(disk) : ENABLED Reclaim(h), "Reclaim")
             \cup If(ENABLED Serve, "Serve")
             \cup If(ENABLED Compact(CompactTo), "Compact")
             \cup If(ENABLED StageManifest(Len(log)), "StageManifest")

@@ -33,7 +33,7 @@ TraceOpen         == <<>>
 TraceMayRejoin(r) == TRUE
 
 (* An empty replica, which has applied only the op that creates the partition. *)
-TraceNewborn == [EraStart(TraceFirst, 0, <<>>) EXCEPT !.settled = 0]
+TraceNewborn == [GenerationStart(TraceFirst, 0, <<>>) EXCEPT !.settled = 0]
 
 (* The events of this piece, and the current event. *)
 Events == TracePieces[piece]
@@ -125,7 +125,7 @@ StateAfter(f, n, m) ==
     IF n > m THEN f
     ELSE IF n = m
     THEN LET o == log[n]
-         IN IF o.k = "purge" /\ o.g > f.settled THEN EraStart(n, o.g, f.seen) ELSE Step(f, n, o)
+         IN IF o.k = "purge" /\ o.g > f.settled THEN GenerationStart(n, o.g, f.seen) ELSE Step(f, n, o)
     ELSE LET half == (n + m) \div 2
          IN CHOOSE r \in {StateAfter(g, half + 1, m) : g \in {StateAfter(f, n, half)}} : TRUE
 
@@ -330,7 +330,7 @@ ResumePurge ==
     /\ rep[E.r].up
     /\ E.op \in rep[E.r].applied .. commit
     /\ Op(E.op) = PurgeOp(E.g)
-    /\ rep' = [rep EXCEPT ![E.r] = EraStart(E.op, E.g, @.seen)]
+    /\ rep' = [rep EXCEPT ![E.r] = GenerationStart(E.op, E.g, @.seen)]
     /\ UNCHANGED <<log, commit, intent, last, ghosts>>
 
 TakePurgeComplete ==

@@ -40,14 +40,14 @@ InitialRecords == TraceStarts[piece][1]
 InitFirstPart ==
     /\ log = [n \in 1 .. TraceFirst |-> OtherOp]
     /\ up = "down"
-    /\ mem = NoFacts
+    /\ mem = NoState
     /\ work = NoWork
     /\ held = <<>>
     /\ disk = [BlankDisk EXCEPT !.ckpt.applied = TraceFirst, !.done = InitialRecords.done,
                                 !.reset = [g |-> InitialRecords.g,
                                            floor |-> IF KeepFloor THEN InitialRecords.floor ELSE 0]]
     /\ last = [a |-> "Init"]
-    /\ ghost_era = disk.reset
+    /\ ghost_reset = disk.reset
     /\ ghost_top = InitialRecords.done
     /\ ghost_owed = <<>>
     /\ ghost_seqs = 0
@@ -61,7 +61,7 @@ InitFirstPart ==
 (* A long piece is validated in parts, one per TLC run. TLC prints this state at
    the end of a part, and the next part reads it from TraceCarried. *)
 TraceState == [log |-> log, up |-> up, mem |-> mem, disk |-> disk, work |-> work,
-               held |-> held, last |-> last, ghost_era |-> ghost_era,
+               held |-> held, last |-> last, ghost_reset |-> ghost_reset,
                ghost_top |-> ghost_top, ghost_owed |-> ghost_owed,
                ghost_seqs |-> ghost_seqs, ghost_crashes |-> ghost_crashes,
                common |-> common, first |-> first, stage |-> stage, root |-> root,
@@ -75,7 +75,7 @@ InitFromState(s) ==
     /\ work = s.work
     /\ held = s.held
     /\ last = s.last
-    /\ ghost_era = s.ghost_era
+    /\ ghost_reset = s.ghost_reset
     /\ ghost_top = s.ghost_top
     /\ ghost_owed = s.ghost_owed
     /\ ghost_seqs = s.ghost_seqs
