@@ -152,6 +152,13 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 	return res, nil
 }
 
+// shortRunFlags tune the JVM for a run of a few seconds. Most of such a run is start-up, and the largest
+// part of that is the JIT compiler.
+var shortRunFlags = []string{
+	"-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
+	"-Xmn24m", // reusing a small young generation saves page faults and cache misses
+}
+
 func (o Options) arguments(tool Tool, meta string) []string {
 	heap := o.Heap
 	if heap == "" {
@@ -170,13 +177,15 @@ func (o Options) arguments(tool Tool, meta string) []string {
 		args = append(args, "-XX:SharedArchiveFile="+tool.Archive, "-Xlog:disable")
 	}
 	if o.Short {
-		// Halves the work of a run of a few seconds, most of which is start-up.
-		args = append(args, "-XX:TieredStopAtLevel=1")
+		args = append(args, shortRunFlags...)
 	}
 	if len(o.Library) > 0 {
 		args = append(args, "-DTLA-Library="+strings.Join(o.Library, string(os.PathListSeparator)))
 	}
 	args = append(args, "-cp", tool.path(), "tlc2.TLC", "-tool", "-workers", strconv.Itoa(workers), "-metadir", meta, "-fp", "0")
+	if o.Short {
+		args = append(args, "-fpbits", "0") // one fingerprint set instead of two
+	}
 	if o.Deadlock {
 		args = append(args, "-deadlock")
 	}
