@@ -102,11 +102,12 @@ func Run(o Options) (*Report, error) {
 		return nil, fmt.Errorf("crashpoints: %w", err)
 	}
 	s := newSearch(&o)
+	unsupported := func(x *setup) bool { return o.Variants.InPlace && x.profile.store }
 	if o.Setups == 0 {
-		err = s.run(slices.DeleteFunc(setups(o.Design, all, 1), func(x *setup) bool { return x.situation.event != nil }), s.exhaustive())
+		err = s.run(slices.DeleteFunc(setups(o.Design, all, 1), func(x *setup) bool { return x.situation.event != nil || unsupported(x) }), s.exhaustive())
 		return s.report, err
 	}
-	return s.report, s.runGuided(setups(o.Design, all, 1, 3))
+	return s.report, s.runGuided(slices.DeleteFunc(setups(o.Design, all, 1, 3), unsupported))
 }
 
 func (r *Report) count(points []*Point) {

@@ -1,6 +1,7 @@
 package crashpoints
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -23,15 +24,18 @@ var (
 	jobs   = flag.Int("jobs", 0, "cases that run at a time; 0 means one per core")
 )
 
-var designs = []replica.Design{replica.Ordered, replica.ResetRecord, replica.Advance}
+var designs = []Options{
+	{Design: replica.Ordered}, {Design: replica.ResetRecord}, {Design: replica.Advance},
+	{Design: replica.Ordered, Variants: replica.Variants{InPlace: true}},
+}
 
 // searches returns the searches of make crash-points, the most fruitful first.
 func searches() (all []Options) {
 	for _, d := range designs {
-		all = append(all, Options{Design: d, Steps: 3 + *longer, Setups: 400, Seed: *seed, Images: 3, Again: 2})
+		all = append(all, Options{Design: d.Design, Variants: d.Variants, Steps: 3 + *longer, Setups: 400, Seed: *seed, Images: 3, Again: 2})
 	}
 	for _, d := range designs {
-		all = append(all, Options{Design: d, Steps: 2 + *longer, Second: 997, Images: 8, Again: 2})
+		all = append(all, Options{Design: d.Design, Variants: d.Variants, Steps: 2 + *longer, Second: 997, Images: 8, Again: 2})
 	}
 	return all
 }
@@ -42,7 +46,7 @@ func TestMatrix(t *testing.T) {
 		if o.Setups == 0 {
 			name = "exhaustive"
 		}
-		t.Run(fmt.Sprint(name, "/", o.Design), func(t *testing.T) {
+		t.Run(name+"/"+cmp.Or(o.Variants.String(), o.Design.String()), func(t *testing.T) {
 			if o.Stop, o.Jobs = 1, *jobs; !*full {
 				o.Setups, o.Every, o.Images = o.Setups/4, 7, 3
 			}
