@@ -51,7 +51,7 @@ var bugs = map[string][]bug{
 		{"a deletion removes everything", "MoveStart", `Marks(cutoff, cache[s][p].end)`, `Marks(cache[s][p].end, cache[s][p].end)`, topicModel},
 		{"the new start is not stored", "MoveStart", `Write(s, p, Marks(cutoff, cache[s][p].end))`, `Write(s, p, cache[s][p])`, topicModel},
 		{"an append wipes the log", "Produce", `Marks(cache[s][p].start, end)`, `Marks(cache[s][p].end, end)`, topicModel},
-		{"batches are not keyed by the ID", "Inv", `b.id = topic.id /\ Covers`, `Covers`, topicModel},
+		{"batches are not keyed by the ID", "CreateTopic", `b.id = topic.id /\ Covers`, `Covers`, topicModel},
 		{"a cutoff beyond the end", "MoveStart", ` /\ cutoff <= cache[s][p].end`, ``, ""},
 		{"a straddling batch is removed", "Sweep", `b.end <= Earliest(b.p)`, `b.base < Earliest(b.p)`, topicModel},
 		{"a fetch ignores the start", "Inv", `o >= Earliest(p) /\ \E b`, `\E b`, topicModel},
