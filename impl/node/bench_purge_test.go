@@ -8,41 +8,48 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/replica"
+	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
 
 // BenchmarkPurgeWait measures how long an append waits for a purge on one replica, with a directory
 // per generation and in place. Each round fills a partition of each kind, and then appends without a
 // pause from the purge request until the old files are gone. It reports the median over the rounds of
-// the longest wait, and the median ratio of the two.
+// the longest wait, and the median ratio of the two. It also reports the unlinks and fsyncs of the
+// purge that appends wait for, which do not depend on the machine.
 func BenchmarkPurgeWait(b *testing.B) {
 	for _, size := range []struct{ messages, bookmarks int }{{10_000, 10}, {1_000_000, 10}, {10_000, 1000}} {
 		b.Run(fmt.Sprintf("messages=%d/bookmarks=%d", size.messages, size.bookmarks), func(b *testing.B) {
 			var directories, inPlace, ratios []float64
+			var apartCalls, withinCalls purgeCalls
 			for b.Loop() {
-				apart := longestWait(b, replica.Variants{}, size.messages, size.bookmarks)
-				within := longestWait(b, replica.Variants{InPlace: true}, size.messages, size.bookmarks)
+				apart := longestWait(b, replica.Variants{}, size.messages, size.bookmarks, &apartCalls)
+				within := longestWait(b, replica.Variants{InPlace: true}, size.messages, size.bookmarks, &withinCalls)
 				directories, inPlace, ratios = append(directories, apart), append(inPlace, within), append(ratios, within/apart)
 			}
 			b.ReportMetric(median(directories), "ms-directories")
 			b.ReportMetric(median(inPlace), "ms-in-place")
 			b.ReportMetric(median(ratios), "ratio")
+			apartCalls.report(b, "directories")
+			withinCalls.report(b, "in-place")
 			b.ReportMetric(0, "ns/op")
 		})
 	}
 }
 
-// longestWait returns the milliseconds of the slowest append during one purge.
-func longestWait(b *testing.B, v replica.Variants, messages, bookmarks int) float64 {
+// longestWait returns the milliseconds of the slowest append during one purge, and adds to calls.
+func longestWait(b *testing.B, v replica.Variants, messages, bookmarks int, calls *purgeCalls) float64 {
 	const batch = 1000
 	o := benchOptions(b)
-	o.Replica.Variants = v
+	o.Replica.Variants, o.Replica.SegmentBytes = v, 8<<20 // the server's default
+	o.Disk = func(fs vfs.FS) vfs.FS { return purgeCallsFS{fs, calls} }
 	p, err := OpenPartition(o, 1)
 	require.NoError(b, err)
 	defer p.Close()
@@ -92,4 +99,51 @@ func longestWait(b *testing.B, v replica.Variants, messages, bookmarks int) floa
 		default:
 		}
 	}
+}
+
+// purgeCalls counts the disk calls of purges, except those that remove old directories afterwards.
+type purgeCalls struct{ unlinks, fsyncs atomic.Int64 }
+
+func (c *purgeCalls) report(b *testing.B, layout string) {
+	b.ReportMetric(float64(c.unlinks.Load())/float64(b.N), "unlinks-"+layout)
+	b.ReportMetric(float64(c.fsyncs.Load())/float64(b.N), "fsyncs-"+layout)
+}
+
+func countIfPurge(n *atomic.Int64, l vfs.Label) {
+	if strings.HasPrefix(string(l), "purge.") && !strings.HasPrefix(string(l), "purge.reclaim") {
+		n.Add(1)
+	}
+}
+
+type purgeCallsFS struct {
+	vfs.FS
+	calls *purgeCalls
+}
+
+func (c purgeCallsFS) Create(l vfs.Label, path string) (vfs.File, error) {
+	f, err := c.FS.Create(l, path)
+	if err != nil {
+		return nil, err
+	}
+	return purgeCallsFile{f, c.calls}, nil
+}
+
+func (c purgeCallsFS) Remove(l vfs.Label, path string) error {
+	countIfPurge(&c.calls.unlinks, l)
+	return c.FS.Remove(l, path)
+}
+
+func (c purgeCallsFS) SyncDir(l vfs.Label, path string) error {
+	countIfPurge(&c.calls.fsyncs, l)
+	return c.FS.SyncDir(l, path)
+}
+
+type purgeCallsFile struct {
+	vfs.File
+	calls *purgeCalls
+}
+
+func (c purgeCallsFile) Sync(l vfs.Label) error {
+	countIfPurge(&c.calls.fsyncs, l)
+	return c.File.Sync(l)
 }
