@@ -36,6 +36,7 @@ type instance struct {
 var instances = []instance{
 	{"testdata/Operators.tla", map[string]string{"Keys": "{1, 2}"}, "steps <= 1", false, 1},
 	{"../../../spec/Purge.tla", map[string]string{"Gens": "{0, 1}"}, "Len(log) <= 2", false, 2},
+	{"../../../spec/PurgeInPlace.tla", map[string]string{"Numbers": "{1}"}, "Len(log) <= 2", false, 1},
 	{"../../../spec/DeleteRecords.tla", map[string]string{"Ids": "{0, 1}", "Parts": "{0}", "Servers": "{1}", "Offsets": "{0, 2}"}, "TRUE", false, 2},
 	{"../../../spec/DeleteRecords.tla", map[string]string{"Ids": "{0}", "Parts": "{0, 1}", "Servers": "{1, 2}", "Offsets": "{0}"}, "TRUE", true, 2},
 }
