@@ -1,6 +1,7 @@
 package crashpoints
 
 import (
+	"cmp"
 	"os"
 	"regexp"
 	"strings"
@@ -13,8 +14,9 @@ import (
 
 // steps returns the distinct labels of a purge's disk calls, in order. The calls that
 // write one record count as one step.
-func steps(t *testing.T, d replica.Design) (out []string) {
-	m := newCluster(&Options{}, find(t, d.String()+", 1 replicas, small files: append m1; store-bookmark consumer-1 at 0; purge"), nil)
+func steps(t *testing.T, o Options) (out []string) {
+	d := o.Design
+	m := newCluster(&o, find(t, d.String()+", 1 replicas, small files: append m1; store-bookmark consumer-1 at 0; purge"), nil)
 	m.recording = true
 	m.run()
 	seen := map[string]bool{}
@@ -41,16 +43,17 @@ func steps(t *testing.T, d replica.Design) (out []string) {
 func TestDocumentedSteps(t *testing.T) {
 	raw, err := os.ReadFile("../../docs/purge.md")
 	require.NoError(t, err)
-	for _, d := range []replica.Design{replica.Ordered, replica.ResetRecord, replica.Advance} {
-		_, section, ok := strings.Cut(string(raw), "\n## "+d.String()+"\n")
-		require.True(t, ok, d)
+	for _, o := range designs {
+		name := cmp.Or(o.Variants.String(), o.Design.String())
+		_, section, ok := strings.Cut(string(raw), "## "+name+"\n")
+		require.True(t, ok, name)
 		section, _, _ = strings.Cut(section, "\n## ")
 		section, _, _ = strings.Cut(section, "\n### ")
 		var shown []string
 		for _, row := range regexp.MustCompile("(?m)^\\| `([a-z.-]+)` \\|").FindAllStringSubmatch(section, -1) {
 			shown = append(shown, row[1])
 		}
-		require.Equal(t, steps(t, d), shown, d)
+		require.Equal(t, steps(t, o), shown, name)
 	}
 }
 
