@@ -27,7 +27,13 @@ import (
 // again. Under a replicated policy (reset-record only) the only power loss is BeginSequence.
 
 // readTake parses the rest of a "take" step: an action of the TLA+ specification, with its
-// arguments, for a replica to perform.
+// arguments, for a replica to perform:
+//
+//	take ACTION [r=r2] [NAME=VALUE...] [OP or READ]
+//
+// OP is "append N", "store KEY OFFSET GENERATION [bare]", "commit KEY MAX", "delete KEY",
+// "advance OFFSET", "purge GENERATION" or "other". READ is "poll KEY STRATEGY MAX RESET", "get KEY" or
+// "list WHICH". The keys are k1, k2 and so on.
 func readTake(r *reader, s *Scenario) (*behaviours.Act, error) {
 	from := r.at
 	var words []string
