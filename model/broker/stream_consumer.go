@@ -52,6 +52,22 @@ func (x *streamStep) reposition() bool {
 	return true
 }
 
+// rejectDeleted rejects a delivery to a deleted consumer. If a creation raced with the deletion, the
+// delivery suggests that the creation came last, so the explanation is the one of that order.
+func (x *streamStep) rejectDeleted() bool {
+	deletion := x.cursor.by
+	for i := int32(0); x.violation != nil && deletion != noOp && i < int32(len(x.model.Ops)); i++ {
+		o := &x.model.Ops[i]
+		creates := o.F == operation.CreateConsumer && o.Ask.Key == x.Ask.Key && o.Ask.Which != op.LatestOffset && answered(o) && !refused(o)
+		if creates && o.Return >= x.model.Ops[deletion].Call && o.Call <= x.Return {
+			created := *x
+			created.cursor = cursor{next: max(offsetOf(o.Ask.At), 0), existence: present, by: i, clearedBy: noOp}
+			created.deliver()
+		}
+	}
+	return x.reject(DeletedConsumer, by(deletion), "%s got %s after it had been deleted", operation.Printable(x.Ask.Key), x.model.of[x.index][x.nth])
+}
+
 // mayBeStale reports whether operation i, an ack or a nak, may refer to an outdated delivery. That
 // happens if the consumer's position was reset, or the consumer was re-created, after it received
 // the message. The server may then apply the request to a different message, or ignore it.

@@ -68,8 +68,7 @@ func (x *streamStep) run() bool {
 	case x.Repositions():
 		return x.reposition()
 	case consumes(x.Op) && x.cursor.existence == deleted:
-		return x.phase != primary || len(x.Answer.Records) == 0 || x.reject(DeletedConsumer, by(x.cursor.by),
-			"%s got %s after it had been deleted", operation.Printable(x.Ask.Key), x.model.of[x.index][x.nth])
+		return x.phase != primary || len(x.Answer.Records) == 0 || x.rejectDeleted()
 	case x.F != operation.Poll:
 		x.acknowledge()
 	case x.phase == blind:
