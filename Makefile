@@ -158,7 +158,7 @@ brokers: ## install and start the BROKERS, and require PROBES fault-free probes 
 	  command -v micromamba >/dev/null || { echo "make: install RabbitMQ 4, or micromamba to fetch it" >&2; exit 3; }; \
 	  micromamba create --yes --quiet --prefix "$(RABBITMQ)" --channel conda-forge rabbitmq-server=4.2.5; \
 	fi
-	PATH="$$PATH:$(RABBITMQ)/bin" $(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run TestBrokers \
+	PATH="$$PATH:$(RABBITMQ)/bin" $(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run 'TestBrokers|TestProgramOfKafka' \
 	  -brokers "$(BROKERS)" -runs $(PROBES) -rate $(RATE) -out "$(abspath $(OUT))/brokers"
 
 REDIS := $(abspath .tools/redis)

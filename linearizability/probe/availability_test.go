@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -133,5 +134,36 @@ func TestReplayRepeatsRequestWithErrorReply(t *testing.T) {
 			require.Equal(t, c.want, r.Verdict, r.Reason)
 			require.Contains(t, r.Reason, "broken")
 		})
+	}
+}
+
+func TestIncompleteAttemptIsRepeated(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		lost, attempts int // the first appends get no answer
+		want           verdict.Verdict
+	}{{3, 5, verdict.Pass}, {1000, 10, verdict.Undecided}} {
+		file, sent := filepath.Join(t.TempDir(), "script.txt"), 0
+		require.NoError(t, os.WriteFile(file, []byte("purgelab script 1\nattempts 2\nappend first\n"), 0o644))
+		o := Defaults("exec")
+		o.Command, o.Out, o.Replay = []string{"true"}, t.TempDir(), file
+		p, err := newProbe(o)
+		require.NoError(t, err)
+		p.Command, p.target.Open = nil, func(target.Config) (target.Broker, error) {
+			profile := logProfile("continue")
+			do := newMockState(mock{Profile: profile})
+			return &mockBroker{profile: profile, do: func(connection int, o *operation.Op) (operation.Answer, error) {
+				if slices.Contains(o.Ask.Payloads, "first") {
+					if sent++; sent <= c.lost {
+						return operation.Answer{}, context.DeadlineExceeded
+					}
+				}
+				return do(connection, o)
+			}}, nil
+		}
+		r, err := p.run(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, c.want, r.Verdict, r.Reason)
+		require.Equal(t, c.attempts, r.Attempts)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
-	"slices"
 	"strings"
 
 	"purgelab/linearizability/check"
@@ -27,60 +27,47 @@ const reportTopic = "test"
 type bugReport struct {
 	violation check.Violation
 	version   string
-	// configuration and steps are Markdown.
-	configuration, steps string
-	// decisive is the number of the step that shows the violation, and request its request.
-	decisive int
-	request  string
+	// configuration, steps, observed and program are Markdown. Only some brokers have a program.
+	configuration, steps, observed, program string
 	// command replays the script from a file named FILE.
 	command string
 }
 
-// bugReport builds the report of a replayed script that showed violation v. It reads the node's
-// configuration from the log directory.
+// historyLine matches the mention of a line of the history in a violation's reason.
+var historyLine = regexp.MustCompile(`\bline (\d+)\b`)
+
+// bugReport builds the report of a replayed script that showed violation v. It reads the nodes'
+// configurations from the log directory.
 func (p *probe) bugReport(v check.Violation) *bugReport {
-	b := &bugReport{violation: v, version: p.result.Version, configuration: p.describeConfiguration()}
+	r := p.reportSteps(v)
+	b := &bugReport{violation: v, version: p.result.Version, configuration: p.describeConfiguration(r.Consumers)}
 	b.command = p.replayCommand(p.script, "FILE")
-	ops := map[int]*operation.Op{}
-	for i := range p.history.Foreign {
-		ops[p.history.Foreign[i].Line] = &p.history.Foreign[i]
-	}
-	var cited []int
-	for _, s := range b.violation.Shown {
-		cited = append(cited, s.Line)
-	}
 	var steps strings.Builder
-	for i, played := range p.played {
-		step := &script.Step{}
-		if i < len(p.script.Steps) {
-			step = &p.script.Steps[i]
-		}
+	stepOf := map[string]string{} // by the mention of a line
+	for _, s := range r.Steps {
 		var requests []string
-		for _, line := range played.Lines {
-			// Of the probe's own requests, only the writes and the cited reads matter.
-			if o := ops[line]; o != nil && (step.IsRequest() || o.F == operation.Append || slices.Contains(cited, line)) {
-				requests = append(requests, fmt.Sprintf("%s → %s", p.explain(o), code(o.DescribeAnswer())))
-				if len(cited) > 0 && line == cited[len(cited)-1] {
-					b.decisive, b.request = i+1, requests[len(requests)-1]
-				}
+		for _, q := range s.Requests {
+			requests, stepOf[fmt.Sprint("line ", q.Line)] = append(requests, p.explain(q.Op)+" → "+describeReply(q)), fmt.Sprint("step ", s.Number)
+			if len(v.Shown) > 0 && q.Line == v.Shown[len(v.Shown)-1].Line {
+				b.observed = fmt.Sprintf("In step %d: %s\n\n", s.Number, requests[len(requests)-1])
 			}
 		}
-		text := describeStep(step, p.Nodes)
-		switch {
-		case played.Skipped != "":
-			text += "Skipped: " + code(step.String())
-		case step.IsRequest() && len(requests) == 1:
-			text, requests = text+requests[0], nil
-		case step.IsRequest():
-			text += "One after the other:"
-		}
-		fmt.Fprintf(&steps, "%d. %s\n", i+1, text)
-		for _, request := range requests {
-			fmt.Fprintf(&steps, "    - %s\n", request)
+		steps.WriteString(describeStep(s, requests, r.Jitter))
+	}
+	b.steps = steps.String()
+	b.observed += code(historyLine.ReplaceAllStringFunc(v.Reason, func(line string) string { return cmp.Or(stepOf[line], line) }))
+	for _, note := range p.adapterNotes {
+		b.observed += "\n\nDuring the run, the client also noted: " + code(p.withoutClusterDir(note))
+	}
+	if programming, ok := p.broker.(target.Programming); ok {
+		var err error
+		if b.program, err = programming.Program(r); err != nil {
+			p.warn("could not write the program of %s: %v", BugFile, err)
 		}
 	}
-	anonymous := strings.NewReplacer(p.result.Topic, reportTopic)
-	b.steps, b.request, b.configuration = anonymous.Replace(steps.String()), anonymous.Replace(b.request), anonymous.Replace(b.configuration)
+	for _, text := range []*string{&b.configuration, &b.steps, &b.observed, &b.program} {
+		*text = strings.ReplaceAll(*text, p.result.Topic, reportTopic)
+	}
 	return b
 }
 
@@ -93,38 +80,21 @@ func (p *probe) explain(o *operation.Op) string {
 	return code(o.DescribeRequest())
 }
 
-// describeStep returns the English description of a script step, for a bug report. If the step
-// overlaps the previous one, the text starts by saying when it begins. Requests get no other text,
-// because the caller describes them.
-func describeStep(s *script.Step, nodes int) (text string) {
-	if s.Races {
-		text = fmt.Sprintf("%s after the previous step began, without waiting for its reply: ", s.Delay)
+// describeStep returns a step as an item of a Markdown list, given the descriptions of its requests.
+func describeStep(s target.ReportStep, requests []string, jitter bool) string {
+	text := fmt.Sprintf("%d. ", s.Number)
+	if s.Races && jitter {
+		text += fmt.Sprintf("At a random time up to %s after the previous step began, without waiting for its reply: ", 2*s.Delay)
+	} else if s.Races {
+		text += fmt.Sprintf("%s after the previous step began, without waiting for its reply: ", s.Delay)
 	}
-	who := map[nemesis.Role]string{nemesis.All: "all nodes", nemesis.Leader: "the leader", nemesis.Follower: "a follower"}[s.Role]
-	if nodes == 1 {
-		who = "the server"
+	if len(requests) > 1 {
+		return text + "One after the other:\n    - " + strings.Join(requests, "\n    - ") + "\n"
 	}
-	sentence := map[string]string{
-		nemesis.Kill:       "Kill {} with SIGKILL.",
-		nemesis.Restart:    "Stop {} with SIGTERM.",
-		nemesis.Pause:      "Pause {} with SIGSTOP.",
-		nemesis.Partition:  "Hold back the traffic between {} and the other nodes.",
-		nemesis.Power:      "Cut the power of {}.",
-		nemesis.Wipe:       "Kill {} with SIGKILL, and delete its copy of the data.",
-		nemesis.FsyncError: "Make every fsync of {} fail with EIO. When the fault ends, cut its power.",
-		nemesis.Command:    "Run the fault command.",
-		script.Heal:        "End the fault, start what is down, and wait until the broker answers.",
-		script.Elect:       "Make that node the leader.",
-		script.CatchUp:     "Wait until readers and consumers have caught up.",
-		script.Read:        "Read the log and the bookmarks.",
-		script.Close:       "Close the consumer's connection.",
-		script.Wait:        fmt.Sprintf("Wait %s.", s.Delay),
-		"":                 "End any fault, and read everything back, before and after the broker has caught up.",
-	}[s.Verb]
-	return text + strings.ReplaceAll(sentence, "{}", who)
+	return text + s.Text + strings.Join(requests, "") + "\n"
 }
 
-func (p *probe) describeConfiguration() string {
+func (p *probe) describeConfiguration(consumers []string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "- Version: %s\n- Nodes: %d\n", code(p.result.Version), p.Nodes)
 	if p.local() {
@@ -138,16 +108,36 @@ func (p *probe) describeConfiguration() string {
 		fmt.Fprintf(&b, "- Each message is padded with dots to %s bytes.\n", size)
 	}
 	if e, ok := p.broker.(target.Explaining); ok {
-		for _, line := range e.Setup() {
+		for _, line := range e.Setup(consumers) {
 			fmt.Fprintf(&b, "- %s\n", line)
 		}
+	} else {
+		for _, s := range p.settings() {
+			if value := p.Settings[s.Name]; value != "" && s.Name != target.PayloadBytes.Name {
+				fmt.Fprintf(&b, "- Setting %s (%s)\n", code(s.Name+"="+value), s.Help)
+			}
+		}
 	}
-	for _, extension := range []string{".conf", ".properties"} {
-		if text, err := os.ReadFile(filepath.Join(p.path(LogsDir), cluster.NodeName(0)+extension)); err == nil {
-			fmt.Fprintf(&b, "\nThe configuration of the first node:\n\n```\n%s```\n", strings.ReplaceAll(string(text), p.clusterDir, "."))
+	if p.injects(nemesis.Partition) {
+		b.WriteString("- The nodes reach each other through proxies, which hold the traffic back. Replace their addresses with those of the nodes.\n")
+	}
+	for node := range p.Nodes {
+		for _, extension := range []string{".conf", ".properties"} {
+			name := cluster.NodeName(node) + extension
+			if text, err := os.ReadFile(filepath.Join(p.path(LogsDir), name)); err == nil {
+				fmt.Fprintf(&b, "\n`%s`:\n\n```\n%s```\n", name, p.withoutClusterDir(string(text)))
+			}
 		}
 	}
 	return b.String()
+}
+
+// withoutClusterDir makes the paths in a text relative to the temporary directory of the nodes.
+func (p *probe) withoutClusterDir(text string) string {
+	if p.clusterDir == "" {
+		return text
+	}
+	return strings.ReplaceAll(text, p.clusterDir, ".")
 }
 
 // markdown renders the bug report. r is nil if the user supplied the script, and disk unless it
@@ -158,10 +148,10 @@ func (b *bugReport) markdown(s *script.Script, r *Reproduction, disk *DiskReplay
 	fmt.Fprintf(&out, "# %s: %s\n\n", code(b.version), cmp.Or(string(v.Class), "a reply that no order of the requests explains"))
 	fmt.Fprintf(&out, "## Configuration\n\n%s\n## Steps\n\nEach request is followed by its reply. A read shows each message as position=payload.\n\n%s\n", b.configuration, b.steps)
 	fmt.Fprintf(&out, "## Expected\n\n%s%s.\n\n## Observed\n\n", strings.ToUpper(v.Promise[:1]), v.Promise[1:])
-	if b.decisive > 0 {
-		fmt.Fprintf(&out, "In step %d: %s\n\n", b.decisive, b.request)
+	fmt.Fprintf(&out, "%s\n\n", b.observed)
+	if s.Attempts > 1 {
+		fmt.Fprintf(&out, "The violation depends on timing, and may need %d runs or more.\n\n", s.Attempts)
 	}
-	fmt.Fprintf(&out, "%s\n\n", code(v.Reason))
 	if r != nil {
 		fmt.Fprintf(&out, "These steps showed a violation in %d of %d runs, each with a new topic", r.Reproduced, r.Replays)
 		fmt.Fprint(&out, " and, unless the broker was already running, new servers.\n\n")
@@ -169,7 +159,11 @@ func (b *bugReport) markdown(s *script.Script, r *Reproduction, disk *DiskReplay
 	if disk != nil {
 		fmt.Fprintf(&out, "The violation occurred on the simulated disk, and was %s.\n\n", oneLine(disk.String()))
 	}
-	fmt.Fprintf(&out, "## Script\n\n%s runs the same steps from this file:\n\n```\n%s```\n", verbatim(b.command), s)
+	if b.program != "" {
+		fmt.Fprintf(&out, "## Program\n\n%s\n", b.program)
+	}
+	fmt.Fprintf(&out, "## Script\n\n%s runs these steps from the file below. It also makes further reads, with further consumers, "+
+		"which this report leaves out.\n\n```\n%s```\n", verbatim(b.command), s)
 	return out.Bytes()
 }
 

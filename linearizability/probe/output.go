@@ -2,6 +2,7 @@ package probe
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -67,7 +68,7 @@ func (p *probe) page() report.Page {
 	if r.DiskReplay != nil {
 		page.Lead += fmt.Sprintf(" The violation occurred on the FUSE disk, and was %s.", r.DiskReplay)
 	}
-	if p.history == nil {
+	if page.Script = p.pageScript(); p.history == nil {
 		return page
 	}
 	run := report.Checked(p.history, p.partitions, report.Microseconds)
@@ -81,4 +82,18 @@ func (p *probe) page() report.Page {
 	}
 	page.Runs = append(page.Runs, run)
 	return page
+}
+
+// pageScript returns the script that reproduces the violation, or else the replayed one, or nil.
+func (p *probe) pageScript() *report.Script {
+	switch r := p.result.Reproduction; {
+	case r != nil && r.Replays == 0:
+		return &report.Script{Text: r.script.String(), Command: r.Command, Note: "No replay has confirmed this script."}
+	case r != nil:
+		note := fmt.Sprintf("This script showed a violation in %d of %d replays.", r.Reproduced, r.Replays)
+		return &report.Script{Text: r.script.String(), Command: r.Command, Note: note}
+	case p.script != nil:
+		return &report.Script{Text: p.script.String(), Command: p.replayCommand(p.script, cmp.Or(p.Replay, p.path(ScriptFile))), Note: "The probe ran this script."}
+	}
+	return nil
 }

@@ -131,16 +131,26 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	return p.run(ctx)
 }
 
-// run runs the probe. If it replays a script, it repeats the replay while it passes, up to the
-// script's number of attempts.
+// run runs the probe. If it replays a script, it repeats the replay until one fails, or as many have passed
+// as the script has attempts. A race may end so that a later step cannot run, and such replays do not count.
 func (p *probe) run(ctx context.Context) (*Result, error) {
-	for attempt := 1; ; attempt++ {
+	// Replays may be incomplete this many times for each that passes, and before the first.
+	const maxIncomplete = 10
+	for attempt, passed := 1, 0; ; attempt++ {
 		if p.script != nil {
 			p.result.Attempts = attempt
 		}
 		r, err := p.runOnce(ctx)
-		if err != nil || r.Verdict != verdict.Pass || p.script == nil || attempt == p.script.Attempts {
+		if err != nil || p.script == nil || p.script.Attempts == 1 {
 			return r, err
+		}
+		if r.Verdict == verdict.Pass {
+			passed++
+		} else if r.Verdict == verdict.Fail || !p.stepFailed || ctx.Err() != nil || attempt-passed == maxIncomplete*(passed+1) {
+			return r, nil
+		}
+		if passed == p.script.Attempts {
+			return r, nil
 		}
 		next := p.Options
 		next.Force = true
@@ -157,6 +167,7 @@ func (p *probe) runOnce(ctx context.Context) (*Result, error) {
 	if errors.Is(incomplete, ErrUsage) {
 		return nil, usageError{errors.New(p.redact(incomplete))}
 	}
+	_, p.stepFailed = errors.AsType[script.IncompleteError](incomplete)
 	if err := p.guard(func() error { return p.decide(ctx, incomplete) }); err != nil {
 		p.recordInternalError(err)
 	}
@@ -206,6 +217,8 @@ type probe struct {
 
 	// overdue is set if the broker did not catch up in time.
 	overdue bool
+	// stepFailed is set if a step of the script could not run, or failed without a fault.
+	stepFailed bool
 	// overtime is the limit of the workload that followed Duration, for faults that were missing.
 	overtime time.Duration
 
@@ -218,6 +231,8 @@ type probe struct {
 	// leftovers are the warnings that name something to clean up.
 	leftovers     []string
 	refusesPurges bool // see target.Profile
+	// adapterNotes are the warnings about replies that the history does not show as they came.
+	adapterNotes []string
 
 	// output guards Log, Progress and the warnings, which several goroutines use.
 	output sync.Mutex

@@ -42,7 +42,7 @@ func (p *probe) record(ctx context.Context) (err error) {
 	if local != nil {
 		p.clusterDir = local.Dir()
 	}
-	if p.broker, err = p.target.Open(p.topicConfig(local, p.warnNow)); err != nil {
+	if p.broker, err = p.target.Open(p.topicConfig(local, p.noteOfAdapter)); err != nil {
 		return usageError{err}
 	}
 	if !p.local() {
@@ -61,6 +61,18 @@ func (p *probe) record(ctx context.Context) (err error) {
 		return usageError{err}
 	}
 	return err
+}
+
+// noteOfAdapter passes on an adapter's warning, and keeps the first few for a bug report.
+func (p *probe) noteOfAdapter(format string, args ...any) {
+	const maxNotes = 5
+	p.warnNow(format, args...)
+	text := p.secrets.Replace(fmt.Sprintf(format, args...))
+	p.output.Lock()
+	defer p.output.Unlock()
+	if len(p.adapterNotes) < maxNotes && !slices.Contains(p.adapterNotes, text) {
+		p.adapterNotes = append(p.adapterNotes, text)
+	}
 }
 
 // peersHint returns the likely reason why the nodes of a --node-command form no cluster, or "".

@@ -43,7 +43,12 @@ type Page struct {
 	Footer string
 	// Comparison, if not nil, comes before everything else.
 	Comparison *Comparison
+	// Script, if not nil, precedes the runs.
+	Script *Script
 }
+
+// Script is a script of a probe, with the command that replays it and a sentence about it.
+type Script struct{ Text, Command, Note string }
 
 // Check is one row of the verdict table.
 type Check struct {

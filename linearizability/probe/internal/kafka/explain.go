@@ -10,13 +10,19 @@ import (
 )
 
 // Setup describes, for a bug report, how to create the Kafka topic.
-func (b *broker) Setup() []string {
+func (b *broker) Setup([]string) (lines []string) {
+	if b.Local {
+		lines = append(lines, "Prepare each node with `kafka-storage.sh format --cluster-id "+clusterID+" --config FILE`, and start it with `kafka-server-start.sh FILE`.")
+	}
+	if b.Settings["segment-bytes"] != "" {
+		lines = append(lines, "The topic gets small segments from `internal.segment.bytes`, because `segment.bytes` must be at least 1 MiB.")
+	}
 	text := fmt.Sprintf("Create the topic `%s` with one partition and replication factor %d", b.Topic, b.Replicas)
 	config := b.topicConfig()
 	for _, name := range slices.Sorted(maps.Keys(config)) {
 		text += fmt.Sprintf(", `%s=%s`", name, config[name])
 	}
-	return []string{text + ". Each request goes once to the leader or the group's coordinator."}
+	return append(lines, text+". Each request goes once to the leader or the group's coordinator.")
 }
 
 // Explain describes request o in Kafka's terms, for a bug report. It converts the probe's consumer

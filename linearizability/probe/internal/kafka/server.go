@@ -27,6 +27,8 @@ var Target = target.Target{
 
 const version = "4.4.0"
 
+const clusterID = "cHVyZ2VsYWItY2x1c3Rlcg"
+
 var distribution = maven.Server{
 	Name:      "kafka-" + version,
 	Artifacts: []string{"org.apache.kafka:kafka_2.13:" + version, "org.slf4j:slf4j-simple:1.7.36"},
@@ -97,7 +99,6 @@ func launch(ctx context.Context, c *cluster.Cluster, config *target.Config) erro
 
 // format prepares the data directory of a node.
 func format(ctx context.Context, java []string, n *cluster.Node, config string) error {
-	const clusterID = "cHVyZ2VsYWItY2x1c3Rlcg"
 	log := strings.TrimSuffix(config, filepath.Ext(config)) + ".log"
 	args := slices.Concat(java, []string{"kafka.tools.StorageTool", "format", "--cluster-id", clusterID, "--config", config})
 	p, err := cluster.StartProcess(cluster.Command{Args: args}, n.Dir, log)

@@ -10,14 +10,26 @@ import (
 )
 
 // Setup lists, for a bug report, the JetStream API calls that create the stream and its consumers.
-func (b *broker) Setup() (lines []string) {
-	for _, r := range b.streamRequests() {
+func (b *broker) Setup(consumers []string) (lines []string) {
+	if b.Local {
+		lines = append(lines, "Start each node with `nats-server -c FILE`.")
+	}
+	if b.Settings["blocks"] == "small" {
+		lines = append(lines, "The stream gets storage blocks of 32 KB in place of 8 MB: the server derives their size from `max_bytes` when it "+
+			"creates the stream, and keeps it after the update that lifts the limit, until it restarts.")
+	}
+	for _, r := range b.setupRequests(consumers) {
 		lines = append(lines, explainAPI(r.api, r.config))
 	}
-	for _, key := range b.consumers() {
-		lines = append(lines, b.Explain(&operation.Op{F: operation.CreateConsumer, Ask: operation.Ask{Key: key}}))
-	}
 	return lines
+}
+
+func (b *broker) setupRequests(consumers []string) []streamRequest {
+	requests := b.streamRequests()
+	for _, key := range consumers {
+		requests = append(requests, b.consumerRequest(&operation.Op{F: operation.CreateConsumer, Ask: operation.Ask{Key: key}}))
+	}
+	return requests
 }
 
 // Explain describes request o as NATS publishes and JetStream API calls, for a bug report.
@@ -55,9 +67,17 @@ func explainAPI(path string, request map[string]any) string {
 	if len(request) == 0 {
 		return text
 	}
+	return text + " with `" + encode(request) + "`"
+}
+
+// encode returns the body of an API request, which is empty if the request has no fields.
+func encode(request map[string]any) string {
+	if len(request) == 0 {
+		return ""
+	}
 	var body strings.Builder
 	encoder := json.NewEncoder(&body)
 	encoder.SetEscapeHTML(false)
 	_ = encoder.Encode(request) // cannot fail: the client has already encoded it
-	return text + " with `" + strings.TrimSpace(body.String()) + "`"
+	return strings.TrimSpace(body.String())
 }

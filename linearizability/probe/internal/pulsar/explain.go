@@ -2,17 +2,21 @@ package pulsar
 
 import (
 	"fmt"
-	"strings"
 
-	"purgelab/linearizability/probe/internal/target"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
 // Setup describes, for a bug report, how to create the Pulsar topic and its subscriptions.
-func (b *broker) Setup() []string {
-	return []string{fmt.Sprintf("Create the topic `%s` without partitions, and the subscriptions `%s` at its earliest position.",
-		b.path, strings.Join(target.Keys, "`, `"))}
+func (b *broker) Setup(consumers []string) []string {
+	lines := []string{fmt.Sprintf("Create the topic `%s` without partitions.", b.path)}
+	for _, key := range consumers {
+		lines = append(lines, fmt.Sprintf("Create the subscription `%s` at its earliest position.", key))
+	}
+	if len(consumers) == 0 { // Pulsar need not keep messages that no subscription waits for
+		lines = append(lines, "Create a subscription at its earliest position, and leave it idle, so that the topic keeps its messages.")
+	}
+	return lines
 }
 
 // Explain describes request o in Pulsar's terms, for a bug report.

@@ -7,7 +7,7 @@ import (
 )
 
 // Setup describes, for a bug report, how to declare the quorum queue.
-func (b *broker) Setup() []string {
+func (b *broker) Setup([]string) []string {
 	return []string{fmt.Sprintf("Declare the durable quorum queue `%s`. Each connection has one channel, in confirm mode.", b.Topic)}
 }
 

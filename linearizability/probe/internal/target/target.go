@@ -134,8 +134,8 @@ type Wiping interface {
 
 // Explaining is a Broker that can put a bug report in its own terms. Both methods return Markdown.
 type Explaining interface {
-	// Setup lists what Create does.
-	Setup() []string
+	// Setup lists how to start the broker, and what Create does for the topic and the given consumers.
+	Setup(consumers []string) []string
 	// Explain describes how a client sends a request, or returns "" to use the history's wording.
 	Explain(*operation.Op) string
 }

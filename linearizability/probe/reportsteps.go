@@ -1,0 +1,218 @@
+package probe
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/probe/internal/nemesis"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/target"
+	"purgelab/model/operation"
+)
+
+// catchUpPause is how long a report's reader waits where the probe waited for the broker to catch up.
+const catchUpPause = time.Second
+
+// faultTexts holds the sentences that begin and end each fault, and how a program begins it. {} stands for the nodes.
+var faultTexts = map[string]struct {
+	begin, end string
+	action     target.Action
+}{
+	nemesis.Kill:       {"Kill {} with SIGKILL.", startAgain, target.Kill},
+	nemesis.Restart:    {"Stop {} with SIGTERM.", startAgain, target.Terminate},
+	nemesis.Pause:      {"Pause {} with SIGSTOP.", "Resume {} with SIGCONT", target.Suspend},
+	nemesis.Partition:  {"Hold back the traffic between {} and the other nodes.", "Let that traffic pass again", target.Manual},
+	nemesis.Power:      {"Cut the power of {}.", startAgain, target.Manual},
+	nemesis.Wipe:       {"Kill {} with SIGKILL, and delete its copy of the data.", "Start {} again", target.Manual},
+	nemesis.FsyncError: {"Make every fsync of {} fail with EIO.", "Cut the power of {}, let fsyncs succeed, start it again on the same data", target.Manual},
+	nemesis.Command:    {"Run the fault command.", "Run the heal command, if there is one", target.Manual},
+}
+
+const startAgain = "Start {} again on the same data"
+
+// stepList turns a replay into the steps of a bug report. It spells out what the script leaves to the
+// probe: the end of each fault, and those of the probe's own requests that the violation may need.
+type stepList struct {
+	target.Reproducer
+	*probe
+	ops map[int]*operation.Op // by line
+	// cited holds the lines of the violation's evidence. The steps end with the line last.
+	cited []int
+	last  int
+	// fault is the step of the active fault, or nil. settled identifies the latest settled period.
+	fault   *script.Step
+	settled int64
+}
+
+// reportSteps returns the steps of the probe's replay, up to the one that shows violation v.
+func (p *probe) reportSteps(v check.Violation) *target.Reproducer {
+	l := &stepList{probe: p, ops: map[int]*operation.Op{}, last: math.MaxInt}
+	l.PayloadBytes, l.Jitter = p.payloadBytes(), p.repeated
+	for i := range p.history.Foreign {
+		l.ops[p.history.Foreign[i].Line] = &p.history.Foreign[i]
+	}
+	for _, s := range v.Shown {
+		l.cited = append(l.cited, s.Line)
+	}
+	if len(l.cited) > 0 {
+		l.last = slices.Max(l.cited)
+	}
+	played := p.played
+	for i := range played {
+		racing := i+1 < len(p.script.Steps) && p.script.Steps[i+1].Races
+		if !racing && slices.ContainsFunc(played[:i+1], func(s script.Played) bool { return slices.Contains(s.Lines, l.last) }) {
+			played = played[:i+1]
+			break
+		}
+	}
+	l.findConsumers(len(played))
+	for i := range played {
+		l.addStep(i)
+	}
+	return &l.Reproducer
+}
+
+// findConsumers sets the consumers that the evidence or the first n steps of the script name.
+func (l *stepList) findConsumers(n int) {
+	steps := l.script.Steps[:min(n, len(l.script.Steps))]
+	for _, key := range target.Keys {
+		if slices.ContainsFunc(steps, func(s script.Step) bool { return s.Ask.Key == key }) ||
+			slices.ContainsFunc(l.cited, func(line int) bool { return l.ops[line] != nil && l.ops[line].Ask.Key == key }) {
+			l.Consumers = append(l.Consumers, key)
+		}
+	}
+}
+
+func (l *stepList) add(s target.ReportStep) {
+	if s.Number = len(l.Steps) + 1; s.Races && len(l.Steps) > 0 {
+		l.Steps[len(l.Steps)-1].Raced = true
+	}
+	l.Steps = append(l.Steps, s)
+}
+
+// addStep adds the script's step i or, after the last, the probe's final reads.
+func (l *stepList) addStep(i int) {
+	played := l.played[i]
+	if i == len(l.script.Steps) {
+		l.endFault()
+		l.addOwnRequests(played.Lines)
+		return
+	}
+	// A fault ends the previous one before the requests that it races begin.
+	s := &l.script.Steps[i]
+	for k := i; !s.Races && k < len(l.script.Steps) && (k == i || l.script.Steps[k].Races); k++ {
+		if l.script.Steps[k].IsFault() {
+			l.endFault()
+			l.addOwnRequests(l.played[k].Lines)
+		}
+	}
+	step := target.ReportStep{Races: s.Races, Delay: s.Delay}
+	switch {
+	case s.IsFault():
+		l.fault = s
+		step.Text, step.Action = strings.ReplaceAll(faultTexts[s.Verb].begin, "{}", l.victims(s.Role)), faultTexts[s.Verb].action
+		if step.Role = string(s.Role); l.Nodes == 1 {
+			step.Role = string(nemesis.All)
+		}
+		l.add(step)
+	case s.IsRequest():
+		if step.Requests = l.requests(played.Lines, func(*operation.Op) bool { return true }); len(step.Requests) == 0 {
+			step.Text = code(s.String())
+		}
+		if played.Skipped == "" || len(step.Requests) > 0 {
+			l.add(step)
+		}
+	default:
+		l.addControl(s)
+		l.addOwnRequests(played.Lines)
+	}
+}
+
+func (l *stepList) addControl(s *script.Step) {
+	switch s.Verb {
+	case script.Wait:
+		l.add(target.ReportStep{Text: fmt.Sprintf("Wait %s.", s.Delay), Action: target.Sleep, Pause: s.Delay})
+	case script.Close:
+		l.add(target.ReportStep{Text: "Close the consumer's connection."})
+	case script.Heal, script.CatchUp: // the next request that needs it shows the wait
+		l.endFault()
+	case script.Elect:
+		l.endFault()
+		l.add(target.ReportStep{Text: "Make that node the leader."})
+	}
+}
+
+func (l *stepList) victims(role nemesis.Role) string {
+	if l.Nodes == 1 {
+		return "the server"
+	}
+	return map[nemesis.Role]string{nemesis.All: "all nodes", nemesis.Leader: "the leader", nemesis.Follower: "a follower"}[role]
+}
+
+func (l *stepList) endFault() {
+	if l.fault == nil {
+		return
+	}
+	texts, who := faultTexts[l.fault.Verb], l.victims(l.fault.Role)
+	if l.Nodes > 1 && l.fault.Role != nemesis.All {
+		who = "that node"
+	}
+	step := target.ReportStep{Text: strings.ReplaceAll(texts.end, "{}", who) + ", and wait until the broker answers."}
+	if texts.action != target.Manual {
+		step.Action = target.Resume
+	}
+	l.fault = nil
+	l.add(step)
+}
+
+// addOwnRequests adds, each as a step, the probe's own requests that are evidence or may have led to it.
+func (l *stepList) addOwnRequests(lines []int) {
+	for _, line := range lines {
+		requests := l.requests([]int{line}, func(o *operation.Op) bool {
+			unused := slices.Contains(target.Keys, o.Ask.Key) && !slices.Contains(l.Consumers, o.Ask.Key)
+			idle := o.Outcome == operation.NoEffect || o.F == operation.Poll && o.HasAnswer() && len(o.Answer.Records) == 0
+			// The probe creates each consumer again before it reads, in case the script has deleted it.
+			idle = idle || o.F == operation.CreateConsumer && !l.Sends(operation.DeleteConsumer)
+			return slices.Contains(l.cited, line) || line < l.last && o.Writes() && !unused && !idle
+		})
+		if len(requests) > 0 {
+			l.add(target.ReportStep{Requests: requests})
+		}
+	}
+}
+
+// requests returns the selected operations of some lines. If they rely on the broker having caught up,
+// it first adds a step that waits for that.
+func (l *stepList) requests(lines []int, selected func(*operation.Op) bool) (requests []target.Request) {
+	for _, line := range lines {
+		o := l.ops[line]
+		if o == nil || !selected(o) {
+			continue
+		}
+		lags := l.contract.AllowsLateReads() || l.contract.AllowsLatePurges()
+		if o.Settled() && o.Under().Settled != l.settled && len(requests) == 0 && lags && (o.F == operation.Poll || !o.Writes()) {
+			l.settled = o.Under().Settled
+			l.addCatchUp()
+		}
+		requests = append(requests, target.Request{Op: o, ErrorReply: l.history.Availability.ErrorReplies[line].Text})
+	}
+	return requests
+}
+
+func (l *stepList) addCatchUp() {
+	text := fmt.Sprintf("Wait until the broker has caught up; %s is usually enough.", catchUpPause)
+	l.add(target.ReportStep{Text: text, Action: target.Sleep, Pause: catchUpPause})
+}
+
+// describeReply returns the outcome of a request as Markdown.
+func describeReply(r target.Request) string {
+	if r.ErrorReply == "" && !r.HasAnswer() {
+		return "no reply"
+	}
+	return code(cmp.Or(r.ErrorReply, r.DescribeAnswer()))
+}
