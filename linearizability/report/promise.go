@@ -9,6 +9,7 @@ import (
 // report. It covers the properties of docs/guarantees.md, and whatever else TLC can report.
 var promises = map[string]string{
 	"AckDurable":             "An acknowledged write survives every fault that its durability policy covers.",
+	"AtMostOnce":             "A request is not executed again, even if a purge has removed its first result.",
 	"AutoCommitMonotone":     "An auto-commit never moves a consumer's bookmark backwards.",
 	"BookmarkBound":          "A bookmark never points at or beyond the end of the log.",
 	"BoundaryAgreement":      "Every replica cuts the log at the same op when it purges.",
@@ -17,6 +18,7 @@ var promises = map[string]string{
 	"CommittedPrefixSafe":    "A committed op is never dropped or replaced within an incarnation.",
 	"CompletionLast":         "A purge is recorded as complete only after its effects are durable.",
 	"EarliestIsStart":        "The earliest offset reported to a client is the start offset, even in an empty log.",
+	"Exact":                  "Reads and snapshots show exactly the state of the contract.",
 	"GenerationMonotone":     "A completed purge is never undone: the generation does not decrease.",
 	"HeldCommits":            "Bookmark changes that wait for a purge are executed afterwards, once and in order.",
 	"HistoryAgreement":       "A serving replica's messages, bookmarks and purge record belong to the same generation of the agreed log.",
@@ -31,6 +33,7 @@ var promises = map[string]string{
 	"NoLateProgress":         "An offset that a consumer read before a purge is never committed after it.",
 	"NoPhantomEmpty":         "A lagging replica never passes off its stale or empty log as the current one.",
 	"NoResurrectedBookmark":  "A purged bookmark never returns.",
+	"NoResurrectedFile":      "No message or bookmark from before the last purge is readable again.",
 	"NoResurrectedMessage":   "A purged message never returns.",
 	"NoRewindInstall":        "Installing a snapshot lowers the end offset only if the snapshot contains a purge.",
 	"NoStuckReplica":         "After the faults stop, every replica catches up.",
