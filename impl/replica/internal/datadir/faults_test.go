@@ -1,0 +1,211 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/impl/raftlog"
+	"purgelab/impl/vfs/crashfs"
+	"purgelab/impl/vfs/faultfs"
+)
+
+const firstSegment = "i1/gen-0/seg-00000000000000000000.log"
+
+// log5 is the log that each state begins with.
+var log5 = Evidence{Intact: true, Term: 2, Last: 5}
+
+// states change a disk whose first incarnation has log5, compacted up to op 4. want is what a replica of the
+// second incarnation, which has no base yet, must then report to the metadata plane.
+var states = map[string]struct {
+	change func(*testing.T, *crashfs.Disk, *Dir) error
+	want   Holdings
+}{
+	"intact": {func(*testing.T, *crashfs.Disk, *Dir) error { return nil }, Holdings{Evidence: log5, Of: 1}},
+	"corrupt member record": {
+		func(_ *testing.T, disk *crashfs.Disk, d *Dir) error { return disk.Rot(d.memberFile(), 33, 1) },
+		Holdings{Evidence: log5, Of: 1, Copied: true},
+	},
+	"missing member record": {func(_ *testing.T, _ *crashfs.Disk, d *Dir) error { return d.FS.Remove("test", d.memberFile()) }, Holdings{}},
+	"corrupt message":       {func(_ *testing.T, disk *crashfs.Disk, _ *Dir) error { return disk.Rot(firstSegment, 70, 1) }, Holdings{}},
+	"kept log": {
+		func(_ *testing.T, _ *crashfs.Disk, d *Dir) error { return d.Renounce(d.Rand, log5, Root) },
+		Holdings{Evidence: log5, Of: 1},
+	},
+	"kept log that has changed": {
+		func(_ *testing.T, _ *crashfs.Disk, d *Dir) error {
+			return d.Renounce(d.Rand, Evidence{Intact: true, Term: 2, Last: 6}, Root)
+		},
+		Holdings{},
+	},
+	"kept log whose corruption was a wrong read": {
+		func(_ *testing.T, _ *crashfs.Disk, d *Dir) error {
+			return errors.Join(d.FlagCorruption(), d.Renounce(d.Rand, Evidence{}, Root))
+		},
+		Holdings{Evidence: log5, Of: 1},
+	},
+	"kept log that was given up for another reason": {
+		func(_ *testing.T, _ *crashfs.Disk, d *Dir) error { return d.Renounce(d.Rand, Evidence{}, Root) }, Holdings{},
+	},
+	"log of a member that is joining": {
+		func(t *testing.T, _ *crashfs.Disk, d *Dir) error {
+			err := d.Renounce(d.Rand, Evidence{}, Root)
+			writeLog(t, d, d.JournalPath(), 5)
+			return err
+		},
+		Holdings{Evidence: log5, Of: 1, Copied: true},
+	},
+}
+
+func diskIn(t *testing.T, state string) *crashfs.Disk {
+	t.Helper()
+	disk := crashfs.New()
+	d := format(t, disk, 1)
+	require.Equal(t, log5, writeLog(t, d, d.JournalPath(), 5))
+	compact(t, d, 4)
+	format(t, disk, 2)
+	require.NoError(t, states[state].change(t, disk, d))
+	return disk
+}
+
+// loaded runs f on the first incarnation, unless the disk fails while its member record is read.
+func loaded(d *Dir, f func(*Dir) (string, error)) (string, error) {
+	was := d.Past(Past{1, "i1"})
+	if err := IOError(was.Load()); err != nil {
+		return "", err
+	}
+	return f(&was)
+}
+
+func survey(d *Dir) (Holdings, error) {
+	err := d.Load()
+	if IOError(err) != nil {
+		return Holdings{}, err
+	}
+	return d.SurveyWithPast(err, []Past{{1, "i1"}})
+}
+
+func describe(s *Source, err error) (string, error) {
+	if s == nil {
+		return "", err
+	}
+	return fmt.Sprint(s.Spans, s.Term, s.first(), s.Snapshot != nil), s.Close()
+}
+
+func TestSurvey(t *testing.T) {
+	for name, state := range states {
+		got, err := survey(dirOn(diskIn(t, name).FS(), 2))
+		require.NoError(t, err, name)
+		require.Equal(t, state.want, got, name)
+	}
+}
+
+// A replica that took a disk error for a missing or corrupt log would let a new incarnation start from an
+// older one. So a query that meets an error must return it, or else give the right answer.
+func TestDiskErrorIsNoFinding(t *testing.T) {
+	queries := map[string]func(*Dir) (string, error){
+		"SurveyWithPast": func(d *Dir) (string, error) { h, err := survey(d); return fmt.Sprint(h), err },
+		"BestLog": func(d *Dir) (string, error) {
+			return loaded(d, func(d *Dir) (string, error) { e, name, err := d.BestLog(); return fmt.Sprint(e, name), err })
+		},
+		"OpenSource": func(d *Dir) (string, error) {
+			return loaded(d, func(d *Dir) (string, error) { return describe(d.OpenSource(log5)) })
+		},
+		"OpenKept": func(d *Dir) (string, error) {
+			return loaded(d, func(d *Dir) (string, error) { return describe(d.OpenKept(nil)) })
+		},
+	}
+	for state := range states {
+		disk := diskIn(t, state)
+		for name, query := range queries {
+			want, wantErr := query(dirOn(disk.Clone().FS(), 2))
+			require.NoError(t, IOError(wantErr))
+			for rule := faultfs.New(faultfs.FailBefore); ; rule.Nth++ {
+				faults := faultfs.NewSet(rule)
+				got, err := query(dirOn(faults.Wrap(disk.Clone().FS()), 2))
+				if faults.Hits() == 0 {
+					require.Greater(t, rule.Nth, 1)
+					break
+				}
+				if IOError(err) == nil {
+					require.Equal(t, fmt.Sprint(want, wantErr), fmt.Sprint(got, err), "%s, %s, %v", state, name, rule)
+				}
+			}
+		}
+	}
+}
+
+// Whichever call of a switch fails, and whatever a power loss then preserves, the member record is the old
+// or the new one, and the directories that it names exist. After a success it is the new one.
+func TestSwitchIsAtomic(t *testing.T) {
+	for name, change := range map[string]func(*Dir) error{
+		"Renounce":   func(d *Dir) error { return d.Renounce(d.Rand, Evidence{Intact: true, Term: 3}, d.Member.DataDir) },
+		"MarkJoined": (*Dir).MarkJoined,
+		"SwitchToStaged": func(d *Dir) (err error) {
+			d.Staging = "h1"
+			*d, err = d.SwitchToStaged()
+			return err
+		},
+	} {
+		before := diskIn(t, "kept log")
+		old := dirOn(before.FS(), 1)
+		require.NoError(t, old.Load())
+		old.Staging = "h1"
+		mkdir(t, old, "h1")
+		require.NoError(t, old.BeginStagedJournal(9, 2, raftlog.State{Term: 2}))
+		for _, action := range []faultfs.Action{faultfs.FailBefore, faultfs.FailAfter} {
+			for rule, done := faultfs.New(action), false; !done; rule.Nth++ {
+				disk, faults := before.Clone(), faultfs.NewSet(rule)
+				d := dirOn(faults.Wrap(disk.FS()), 1)
+				d.Member = old.Member
+				err := change(d)
+				allowed := []Member{d.Member}
+				if done = faults.Hits() == 0; done {
+					require.NoError(t, err, name)
+				} else if err != nil {
+					allowed = append(allowed, old.Member)
+				}
+				images, _ := disk.Images(8, rand.New(rand.NewPCG(1, 1)))
+				for _, image := range append(images, nil) {
+					after := disk.Clone()
+					after.PowerLossAs(image)
+					found := dirOn(after.FS(), 1)
+					require.NoError(t, found.Load(), "%s, %v", name, rule)
+					require.Contains(t, allowed, found.Member, "%s, %v", name, rule)
+					_, err := found.FS.List(found.ActivePath())
+					require.NoError(t, err, "%s, %v", name, rule)
+					if found.Member.Kept == Root {
+						e, err := found.inspect(Root)
+						require.NoError(t, err)
+						require.Equal(t, log5, e, "%s, %v", name, rule)
+					}
+				}
+			}
+		}
+	}
+}
+
+// An interrupted wipe must leave the evidence of the power loss, so that the next startup repeats it.
+func TestWipeRemovesTheBootRecordLast(t *testing.T) {
+	before := diskIn(t, "intact")
+	d := dirOn(before.FS(), 1)
+	require.NoError(t, errors.Join(d.Load(), d.RecordBoot(1, false)))
+	for rule, done := faultfs.New(faultfs.FailAfter), false; !done; rule.Nth++ {
+		disk, faults := before.Clone(), faultfs.NewSet(rule)
+		d.FS = faults.Wrap(disk.FS())
+		err := d.Wipe(nil, func() error { return nil })
+		done = faults.Hits() == 0
+		require.Equal(t, done, err == nil, rule)
+		images, _ := disk.Images(8, rand.New(rand.NewPCG(1, 1)))
+		for _, image := range append(images, nil) {
+			after := disk.Clone()
+			after.PowerLossAs(image)
+			if d.FS = after.FS(); done || d.CheckShutdown(2) == nil {
+				require.Equal(t, []string{"member"}, list(t, d), rule)
+			}
+		}
+	}
+}
