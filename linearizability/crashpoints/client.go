@@ -94,9 +94,7 @@ func (cl *client) exchange(req *op.Request) {
 	cl.token, cl.unanswered, cl.reply, c.hurry = cl.token+1, 0, nil, false
 	began, resendAt, copies := c.ticks, 0, 0
 	c.await(func() string {
-		// An append needs room, and a read needs the leader's own disk or store.
-		reads := req.Kind == op.Poll || req.Kind == op.ListOffsets
-		if c.ticks > began+outageTicks && (req.Kind == op.Append && c.free() || reads && slices.ContainsFunc(c.machines, (*machine).failing) && c.heal()) {
+		if c.ticks > began+outageTicks && c.unblock(req.Kind) {
 			began = c.ticks
 		}
 		if leader := c.leader(); leader != nil && cl.reply == nil && (cl.refused || c.ticks >= resendAt) {

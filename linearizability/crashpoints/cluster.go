@@ -130,8 +130,9 @@ func (c *cluster) stepOnce() bool {
 			worked = true
 			m.stepPlane(meta.Input{Work: true})
 		}
-		if m.Busy {
+		if limit := c.profile.workPerTick; m.Busy && (limit == 0 || m.worked < limit) {
 			worked = true
+			m.worked++
 			m.step(replica.Input{Work: true})
 		}
 	}

@@ -49,7 +49,7 @@ type Options struct {
 	Stop int
 	// Steps is the length of the longest script; 0 means 2.
 	Steps int
-	// Setups, if not 0, selects the guided search, and is the number of setups that it visits.
+	// Setups, if not 0, selects the guided search, and is the number of setups that each of its passes visits.
 	Setups int
 	// Seed selects the order in which it visits them.
 	Seed uint64

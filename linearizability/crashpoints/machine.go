@@ -52,6 +52,7 @@ type process struct {
 	overflow  *overflow.Store
 	sync      func() error // the fsync that the replica has asked for
 	calls     []storeCall
+	worked    int          // the steps of disk work in this tick
 	view      replica.View // before the current step, if calls are recorded
 	eventful  bool         // the current step has changed what the invariants look at
 }
@@ -256,6 +257,7 @@ func (m *machine) stepPlane(in meta.Input) {
 // tick advances the machine's clock, and starts its process if that is due.
 func (m *machine) tick() {
 	c := m.cluster
+	m.worked = 0
 	if m.store != nil && c.ticks == m.lateAt {
 		m.store.Deliver()
 	}

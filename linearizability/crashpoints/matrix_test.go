@@ -32,7 +32,7 @@ var designs = []Options{
 // searches returns the searches of make crash-points, the most fruitful first.
 func searches() (all []Options) {
 	for _, d := range designs {
-		all = append(all, Options{Design: d.Design, Variants: d.Variants, Steps: 3 + *longer, Setups: 400, Seed: *seed, Images: 3, Again: 2})
+		all = append(all, Options{Design: d.Design, Variants: d.Variants, Steps: 3 + *longer, Setups: 640, Seed: *seed, Images: 3, Again: 2})
 	}
 	for _, d := range designs {
 		all = append(all, Options{Design: d.Design, Variants: d.Variants, Steps: 2 + *longer, Second: 997, Images: 8, Again: 2})
@@ -51,7 +51,7 @@ func TestMatrix(t *testing.T) {
 				o.Setups, o.Every, o.Images = o.Setups/4, 7, 3
 			}
 			if testing.Short() {
-				o.Steps, o.Setups, o.Every = o.Steps-1, o.Setups/8, 97
+				o.Steps, o.Setups, o.Every = o.Steps-1, o.Setups/32, 199
 			}
 			r, err := Run(o)
 			require.NoError(t, err)
@@ -224,6 +224,7 @@ func TestSituations(t *testing.T) {
 		"power loss without fsyncs": "replica.base.rename p0-i2",
 		"the chosen log is lost":    "replica.seal.rename p0-i2",
 
+		"a corrupt member record after a seal":      "replica.base.rename p0-i2",
 		"a stale join removes a learner":            "replica.member.remove p0/m",
 		"a follower returns in a later incarnation": "transfer.checkpoint.rename p0-i2/h1",
 		"rebuild in a later incarnation":            "transfer.checkpoint.rename p0-i2/m",

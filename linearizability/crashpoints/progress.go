@@ -10,6 +10,7 @@ import (
 	"purgelab/impl/framed"
 	"purgelab/impl/host"
 	"purgelab/impl/replica"
+	"purgelab/model/op"
 )
 
 const (
@@ -48,6 +49,19 @@ func (c *cluster) await(pending func() string) {
 			c.outage = 0
 		}
 	}
+}
+
+// unblock ends the faults that keep a leader from serving a request whatever the others have, and reports
+// whether there were any. An append needs room, which a lasting error can keep a machine from regaining.
+// A read needs the leader's own disk or store.
+func (c *cluster) unblock(request op.Kind) bool {
+	switch request {
+	case op.Append:
+		return c.free() || slices.ContainsFunc(c.machines, func(m *machine) bool { return m.failing() && m.full() }) && c.heal()
+	case op.Poll, op.ListOffsets:
+		return slices.ContainsFunc(c.machines, (*machine).failing) && c.heal()
+	}
+	return false
 }
 
 // faulty reports whether a lasting fault goes on.

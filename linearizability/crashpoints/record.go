@@ -48,6 +48,9 @@ type circumstances struct {
 	duringEvent bool
 	starting    bool // the process or its replica is not running yet
 	leading     bool
+	full        bool // the disk has only its reserve left
+	joining     bool
+	copying     bool
 	empty       bool // the replica has no messages
 	repeats     bool // the machine makes a call with this label again before the next request
 }
@@ -66,7 +69,10 @@ func (c *cluster) record(m *machine, at *crashfs.Call) {
 	}
 	v := &m.view
 	p := place{Call: *at, index: c.calls, machine: m.ID, request: c.client.token, file: strings.Map(dropDigit, path.Base(at.Path))}
-	p.circumstances = circumstances{next: c.next, duringEvent: c.event, starting: !m.Up(), leading: v.Role == consensus.Leader, empty: v.Facts.Start == v.Facts.End}
+	p.circumstances = circumstances{
+		next: c.next, duringEvent: c.event, starting: !m.Up(), full: m.diskFull,
+		leading: v.Role == consensus.Leader, joining: v.Joining, copying: v.Copying, empty: v.Facts.Start == v.Facts.End,
+	}
 	if at.Op == storeOp || strings.HasPrefix(p.file, "m") && strings.Trim(p.file[1:], "abcdef") == "" {
 		p.file = "" // the name has a random ID
 	}

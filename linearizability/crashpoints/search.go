@@ -29,7 +29,8 @@ type strategy struct {
 	depth  int  // the most faults of a case
 	stacks bool // next needs the stacks of calls
 	// next returns the faults of which each, added to those of t, makes another case.
-	next func(t *trial) []*Point
+	next   func(t *trial) []*Point
+	urgent func(*Point) bool // see guide
 }
 
 type search struct {
@@ -44,8 +45,11 @@ func newSearch(o *Options) *search {
 
 // run runs each setup without faults, and the cases that follow from it.
 func (s *search) run(setups []*setup, how strategy) error {
-	var queue []*trial
-	for len(queue)+len(setups) > 0 && len(s.report.Reds) < s.o.Stop {
+	var queue, postponed []*trial
+	for len(queue)+len(postponed)+len(setups) > 0 && len(s.report.Reds) < s.o.Stop {
+		if len(queue)+len(setups) == 0 {
+			queue, postponed = postponed, nil
+		}
 		// Setups come a few at a time, so that each is chosen by what the earlier ones have covered.
 		for n := 0; len(queue) < wave && len(setups) > 0 && n < wave/8; n++ {
 			queue, setups = append(queue, &trial{setup: setups[0]}), setups[1:]
@@ -63,7 +67,13 @@ func (s *search) run(setups []*setup, how strategy) error {
 			if t.failure != "" && len(t.points) == 0 {
 				return fmt.Errorf("crashpoints: a case fails without any fault: %v: %s", t.setup, t.failure)
 			}
-			queue = append(queue, s.follow(t, &how)...)
+			for _, next := range s.follow(t, &how) {
+				if how.urgent == nil || how.urgent(next.points[len(next.points)-1]) {
+					queue = append(queue, next)
+				} else {
+					postponed = append(postponed, next)
+				}
+			}
 		}
 	}
 	return nil

@@ -38,17 +38,32 @@ func (s *setup) String() string {
 	return fmt.Sprintf("%v, %d replicas, %s: %s", s.design, s.replicas, s.profile.name, strings.Join(steps, "; "))
 }
 
+// appends returns the number of appends before the event.
+func (s *setup) appends() (n int) {
+	for _, step := range s.script[:s.at] {
+		if step.F == operation.Append {
+			n++
+		}
+	}
+	return n
+}
+
 // profile holds the sizes and the storage of a server. Its other options are those of host.InServer.
 type profile struct {
 	name      string
 	fileBytes int // of a segment; a journal file has twice as many
 	compact   replica.Compaction
 	transfer  replica.TransferOptions
-	// store keeps the messages in a database, whose calls take storeTicks. If that is not 0, the client
-	// does not wait for the cluster to rest, and so the store has a backlog.
+	// store keeps the messages in a database, whose calls take storeTicks.
 	store, volatile bool
 	storeTicks      int
+	workPerTick     int // the most steps of disk work that a replica takes in a tick; 0 is no limit
+	padding         int // bytes added to each message
 }
+
+// slow reports whether work takes time. The client then does not wait for the cluster to rest, so that
+// its requests overtake checkpoints, removals and the commits of a store.
+func (p *profile) slow() bool { return p.storeTicks > 0 || p.workPerTick > 0 }
 
 // slowTransfer sends one batch per tick, so that requests can overtake a transfer.
 var slowTransfer = replica.TransferOptions{ChunkBytes: 1, Budget: 1}
@@ -60,6 +75,9 @@ var profiles = []profile{
 	{name: "store", fileBytes: 128, compact: replica.Compaction{Ops: 2}, transfer: slowTransfer, store: true},
 	{name: "store with a backlog", fileBytes: 128, compact: replica.Compaction{Ops: 4}, store: true, storeTicks: 2},
 	{name: "volatile store", fileBytes: 128, compact: replica.Compaction{Ops: 2}, store: true, volatile: true},
+	{name: "slow disk", fileBytes: 128, compact: replica.Compaction{Ops: 2}, workPerTick: 3},
+	// The journal reads such entries one by one, and two of them overflow the buffer of a segment.
+	{name: "large messages", fileBytes: 96 << 10, compact: replica.Compaction{Ops: 4}, padding: 33 << 10},
 }
 
 var consumer, _ = op.ParseKey(shortscript.Consumer)
@@ -115,18 +133,36 @@ func setups(d replica.Design, scripts [][]shortscript.Step, replicas ...int) (al
 }
 
 // shuffle puts setups in a random order. Most short scripts append little, but a recovery has more to do
-// if there are messages, so each append before the event makes a setup much likelier to come early.
+// if there are messages and bookmarks, so each that precedes the event makes a setup likelier to come early.
+// Each combination of a profile, a situation and a class of next request comes once before any comes again.
 func shuffle(all []*setup, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 1))
 	for _, s := range all {
 		s.rank = random.ExpFloat64()
 		for _, step := range s.script[:s.at] {
-			if step.F == operation.Append {
+			switch step.F {
+			case operation.Append:
 				s.rank /= 8
+			case operation.StoreBookmark:
+				s.rank /= 2
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b *setup) int { return cmp.Compare(a.rank, b.rank) })
+	byRank := func(a, b *setup) int { return cmp.Compare(a.rank, b.rank) }
+	slices.SortFunc(all, byRank)
+	type class struct {
+		replicas  int
+		profile   *profile
+		situation *situation
+		next      string
+	}
+	earlier := map[class]int{}
+	for i, s := range all {
+		x := class{s.replicas, s.profile, s.situation, classOf(s.script[s.at:])}
+		s.rank = float64(earlier[x]*len(all) + i)
+		earlier[x]++
+	}
+	slices.SortFunc(all, byRank)
 }
 
 // possible reports whether the design claims to survive the setup.
@@ -152,7 +188,7 @@ func (c *cluster) run() {
 	last := shortscript.Step{F: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{"last"}}}
 	for i, step := range append(slices.Clip(c.script), last) {
 		if event := c.situation.event; event != nil && i == c.at && c.broken == nil {
-			c.event = true
+			c.event, c.next = true, classOf(c.script[i:])
 			event(c)
 			c.rest(true)
 			c.event = false
@@ -160,15 +196,20 @@ func (c *cluster) run() {
 		req := (&operation.Op{F: step.F, Ask: step.Ask}).ReplicaRequest()
 		req.Payloads = nil
 		for _, p := range step.Ask.Payloads {
-			req.Payloads = append(req.Payloads, p+payloadMark)
+			req.Payloads = append(req.Payloads, p+payloadMark+op.Payload(strings.Repeat(".", c.profile.padding)))
 		}
-		if c.next = "none"; i < len(c.script) {
+		switch {
+		case i == len(c.script):
+			c.next = "none"
+		case i+1 == c.at && c.situation.event != nil:
+			c.next = "event"
+		default:
 			c.next = classOf(c.script[i+1:])
 		}
 		if c.client.do(req); req.Kind == op.Purge || req.Kind == op.DeleteRecords {
 			c.busyUntil = c.ticks + removalTicks
 		}
-		if c.profile.storeTicks == 0 {
+		if !c.profile.slow() {
 			c.rest(true)
 		}
 	}
@@ -182,6 +223,9 @@ func classOf(rest []shortscript.Step) string {
 	removes := func(step shortscript.Step) bool { return (&operation.Op{F: step.F}).Removes() }
 	switch {
 	case len(rest) > 0 && removes(rest[0]):
+		if rest[0].F == operation.Purge || rest[0].Place == shortscript.End || rest[0].Place == shortscript.Latest {
+			return "removal of all"
+		}
 		return "removal"
 	case len(rest) > 0 && rest[0].F != operation.Append:
 		return "bookmark"

@@ -29,6 +29,7 @@ var situations = []situation{
 	{name: "shutdown", policy: replicated, damages: true, event: (*cluster).shutDown},
 	{name: "crash", event: func(c *cluster) { c.stopAll(host.ProcessCrash()) }},
 	{name: "power loss", event: func(c *cluster) { c.stopAll(host.PowerLoss(nil)) }},
+	{name: "power loss and a read", event: func(c *cluster) { c.blackOut(); c.client.readAll() }},
 	{name: "full disks", event: (*cluster).fillDisks},
 	{name: "a follower returns", group: true, begin: (*cluster).isolateFollower, event: (*cluster).reconnect},
 	{name: "a deposed leader returns", group: true, begin: (*cluster).deposeLeader, event: (*cluster).reconnect},
@@ -38,6 +39,7 @@ var situations = []situation{
 	{name: "a stale join removes a learner", group: true, damages: true, event: (*cluster).displaceLearner},
 	{name: "seal", damages: true, event: (*cluster).seal},
 	{name: "power loss without fsyncs", policy: replicated, damages: true, event: (*cluster).blackOut},
+	{name: "a corrupt member record after a seal", group: true, damages: true, event: (*cluster).corruptSealed},
 	{name: "the chosen log is lost", group: true, damages: true, event: (*cluster).loseBase},
 	{
 		name: "a follower returns in a later incarnation", group: true, damages: true,
@@ -163,6 +165,26 @@ func (c *cluster) displaceLearner() {
 
 func (c *cluster) seal() {
 	c.client.command(meta.Request{Kind: meta.SealPartition, Incarnation: max(c.lineage.Begun, c.lineage.Ended+1)})
+}
+
+// corruptSealed makes a machine report its log without knowing which data directory it has used.
+func (c *cluster) corruptSealed() {
+	c.calm()
+	m, late := c.leader(), c.follower() // no log is chosen until the late machine reports
+	late.isolated = true
+	c.seal()
+	c.await(func() string {
+		if m.Up() && m.Replica.View().Sealed {
+			return ""
+		}
+		return "the leader is not sealed"
+	})
+	if c.broken == nil {
+		m.stop(host.PowerLoss(nil))
+		m.damaged = true
+		c.fail(m.Disk.Rot(host.Dir(0, 1)+"/member", flippedByte, 1))
+	}
+	c.reconnect()
 }
 
 // loseBase seals the partition, and replaces the disk whose log is chosen before any other has a copy.
