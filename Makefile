@@ -266,6 +266,7 @@ benchmarks: ## measure the checker beside porcupine, and update docs/benchmarks.
 
 bench: benchmarks ## all benchmarks: checker, simulator, storage and the replica on real files
 	$(GO) test -run '^$$' -bench AgainstBare -cpu 1 -benchtime 3x ./linearizability/run
+	$(GO) test -run '^$$' -bench ErrorBranches -benchtime 1x -timeout 0 ./linearizability/crashpoints
 	$(GO) test -run '^$$' -bench Coordinator -benchtime 2x ./cmd/internal/queue
 	$(GO) test -run '^$$' -bench Workers -benchtime 2x ./cmd/purgelab
 	$(GO) test -run '^$$' -bench ServerAppend -benchtime 20x ./linearizability/probe
