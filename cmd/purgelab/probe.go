@@ -49,35 +49,7 @@ func newProbeCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "probe TARGET [-- ADAPTER ARG...]",
 		Short: "Test the purge of a real broker under faults",
-		Long: `Start a broker on loopback, run a purge-heavy workload under faults, and check the
-history against the broker's contract. Several times, and at the end, the probe
-settles: it heals the faults, waits for the broker to catch up, and reads everything
-back. The allowances for delays do not apply to those reads.
-
-Targets:
-  nats      NATS JetStream; the server is part of this program
-  kafka     Apache Kafka, fetched with Maven; with --addr also compatible brokers
-  iggy      Apache Iggy, with --server-bin or --addr
-  rabbitmq  a quorum queue of the rabbitmq-server on PATH
-  pulsar    Apache Pulsar standalone, fetched with Maven
-  purgelabd this project's server, found beside this program or on PATH
-  exec      any other broker, through an adapter program (docs/adapters.md)
-
-To look for bugs, begin with --exhaustive, which runs every short script. For races,
-run many short probes with --vary and --seeds. Each seed draws the settings, requests
-and faults that no flag fixes. Both group the violations that have one cause.
-After a violation the probe shrinks its workload to a script, which --replay runs,
-and writes a bug report in the broker's own terms.
-
-Settings for --set:
-` + settingsHelp() + `
-With --addr the probe uses a running broker. It creates one topic with a random
-name, touches nothing else, and deletes that topic. It reads the login from
-PURGELAB_USER and PURGELAB_PASSWORD, PURGELAB_TOKEN or PURGELAB_NATS_CREDS.
-
-Exit code: 0 pass, 1 violation, 2 undecided, 3 usage error. A probe is undecided if
-the broker is unreachable, misses one of the faults, returns no message, or shows
-no purge taking effect.`,
+		Long:  probeOverview(),
 		Example: `  purgelab probe nats --exhaustive --time-limit 2m
   purgelab probe nats --vary --seeds 1..20 --out out/nats --junit out/nats.xml
   purgelab probe nats --replay out/nats/seed-7/script.txt
@@ -86,49 +58,50 @@ no purge taking effect.`,
   purgelab probe kafka --faults kill,power
   purgelab probe kafka --addr localhost:9092 --fault-command 'systemctl restart kafka'
   purgelab probe purgelabd --nodes 3 --design advance --faults kill,pause,partition,power
-  purgelab probe exec -- python3 docs/sqlite-adapter.py`,
+  purgelab probe exec -- python3 adapter.py`,
 		Args:      someOf("TARGET"),
 		ValidArgs: probe.Targets(),
 		RunE:      f.run,
 	}
+	cmd.SetHelpFunc(printProbeHelp)
 	fs := cmd.Flags()
-	fs.IntVar(&f.Nodes, "nodes", f.Nodes, "nodes of the cluster; with --addr, the replication factor of the topic")
+	fs.IntVar(&f.Nodes, "nodes", f.Nodes, "nodes of the cluster; with --addr, the replication factor")
 	fs.IntVar(&f.Clients, "clients", f.Clients, "concurrent clients")
 	fs.DurationVar(&f.Duration, "duration", f.Duration, "how long the workload runs")
-	fs.IntVar(&f.Rate, "rate", f.Rate, "most requests per second, of all clients together; 0: no limit")
+	fs.IntVar(&f.Rate, "rate", f.Rate, "most requests per second in all; 0: no limit")
 	fs.DurationVar(&f.Timeout, "timeout", f.Timeout, "how long a client waits for an answer")
-	fs.Uint64Var(&f.Seed, "seed", f.Seed, "selects the requests and faults; timing still differs between probes")
-	fs.BoolVar(&f.exhaustive, "exhaustive", false, "run every short script, the shortest first, in place of a random workload")
-	fs.IntVar(&f.steps, "steps", 0, "with --exhaustive: most requests of a script (default: as many as --time-limit allows, or 2m)")
-	fs.StringArrayVar(&f.known, "known", nil, "`scripts`, named as for --replay, whose failures are listed apart and do not fail the run; may be repeated")
-	fs.BoolVar(&f.Vary, "vary", false, "let the seed also draw the requests, the settings, the faults and the size of the probe, unless a flag fixes them")
-	fs.StringVar(&f.seeds, "seeds", "", "A..B: run a probe for each of these seeds, and group their violations")
-	fs.DurationVar(&f.timeLimit, "time-limit", 0, "begin no probe after this time; without --seeds, the seeds count up from 1")
-	fs.IntVar(&f.jobs, "jobs", 0, "probes at a time with --seeds (default: eight per core), or batches with --exhaustive (one per core); one for kafka, pulsar, rabbitmq and --addr")
-	fs.StringArrayVar(&f.scripts, "replay", nil, "run this `script` in place of a workload: a file, a directory, a name in the track record, or "+probe.TrackRecord+" for all of it; may be repeated")
-	fs.DurationVar(&f.ShrinkTimeout, "shrink-timeout", 0, "how long to shrink a failing workload to a script; 0s: not at all (default: 3m; 0s with --replay, and with --addr but no --seeds)")
-	fs.StringToStringVar(&f.Settings, "set", nil, "NAME=VALUE: a setting of the broker or its topic; may be repeated")
+	fs.Uint64Var(&f.Seed, "seed", f.Seed, "selects the requests and faults, but not their timing")
+	fs.BoolVar(&f.exhaustive, "exhaustive", false, "run every short script, the shortest first; for 2m unless bounded")
+	fs.IntVar(&f.steps, "steps", 0, "with --exhaustive: most requests of a script")
+	fs.StringArrayVar(&f.known, "known", nil, "`scripts`, as for --replay, whose failures do not fail the run")
+	fs.BoolVar(&f.Vary, "vary", false, "let the seed also draw the settings and faults that no flag fixes")
+	fs.StringVar(&f.seeds, "seeds", "", "run a probe for each seed of `A..B`, and group their violations")
+	fs.DurationVar(&f.timeLimit, "time-limit", 0, "run probes or scripts until this time has passed")
+	fs.IntVar(&f.jobs, "jobs", 0, "probes or batches of scripts at a time (default: suits the broker)")
+	fs.StringArrayVar(&f.scripts, "replay", nil, "run `scripts`: a file, a directory, a name in the track record, or "+probe.TrackRecord+" for all of it; may be repeated")
+	fs.DurationVar(&f.ShrinkTimeout, "shrink-timeout", 0, "how long to shrink a failure to a script (default: 3m; 0s for a replay, or one probe of a running broker)")
+	fs.StringToStringVar(&f.Settings, "set", nil, "one of the settings below, as `NAME=VALUE`; may be repeated")
 	fs.StringSliceVar(&f.Faults, "faults", nil, "faults to inject in turn: "+strings.Join(probe.Faults(), ", "))
 	completeList(cmd, "faults", probe.Faults())
-	fs.StringVar(&f.Disk, "disk", probe.Disks()[0], "file system that loses power: "+strings.Join(probe.Disks(), ", ")+"; all but fuse need root")
+	fs.StringVar(&f.Disk, "disk", probe.Disks()[0], "loses power: fuse, or as root "+strings.Join(probe.Disks()[1:], ", "))
 	completeList(cmd, "disk", probe.Disks())
 	fs.DurationVar(&f.FaultInterval, "fault-interval", f.FaultInterval, "mean time from a recovery to the next fault")
-	fs.StringVar(&f.FaultCommand, "fault-command", "", "shell command that injects a fault into a running broker; with --faults, the fault command")
+	fs.StringVar(&f.FaultCommand, "fault-command", "", "shell command that injects a fault into a running broker")
 	fs.StringVar(&f.HealCommand, "heal-command", "", "shell command that heals the fault of --fault-command")
 	fs.StringSliceVar(&f.Allow, "allow", nil, "allowances in addition to the target's own (docs/checking.md)")
 	completeList(cmd, "allow", contract.OptionNames())
 	fs.StringSliceVar(&f.Without, "without", nil, "requests to leave out of the workload: "+strings.Join(probe.Optional(), ", "))
 	completeList(cmd, "without", probe.Optional())
-	fs.DurationVar(&f.SettleInterval, "settle-interval", 0, "workload time between two settles (default: a quarter of --duration, at most 10s)")
-	fs.DurationVar(&f.SettleTimeout, "settle-timeout", f.SettleTimeout, "how long the broker may take to catch up when the probe settles")
-	fs.DurationVar(&f.MaxPurgeDelay, "max-purge-delay", 0, "how long after its acknowledgement a late purge, such as Iggy's, may apply (default: until the probe settles)")
-	fs.DurationVar(&f.MaxFreeDelay, "max-free-delay", 0, "fail unless a final purge frees disk space within this time (default: only report the sizes)")
-	fs.StringVar(&f.ServerBin, "server-bin", "", "another build of the server: a program, or for kafka and pulsar a directory of jars")
-	fs.StringVar(&f.NodeCommand, "node-command", "", "exec: shell command that runs one node, with {data}, {port} and other placeholders (docs/adapters.md)")
-	fs.StringVar(&f.Server.Design, "design", "", "purgelabd: purge design of the topic: ordered (default), advance or reset-record")
-	fs.StringVar(&f.Server.Defect, "defect", "", "purgelabd: bug to switch on in every node")
-	fs.StringVar(&f.Server.Storage, "storage", "", "purgelabd: storage URL; {node}, {data} and {run} become the node's number, its data directory and a random word")
-	fs.StringArrayVar(&f.Server.Args, "server-arg", nil, "purgelabd: a further flag of every node, such as --messages=replicated; may be repeated")
+	fs.DurationVar(&f.SettleInterval, "settle-interval", 0, "time between full reads (default: --duration/4, at most 10s)")
+	fs.DurationVar(&f.SettleTimeout, "settle-timeout", f.SettleTimeout, "how long the broker may take to catch up")
+	fs.DurationVar(&f.MaxPurgeDelay, "max-purge-delay", 0, "time for an acknowledged purge to apply (default: no limit before the next full read)")
+	fs.DurationVar(&f.MaxFreeDelay, "max-free-delay", 0, "fail unless a final purge frees disk space within this time")
+	fs.StringVar(&f.ServerBin, "server-bin", "", "another build of the server: a program, or a directory of jars")
+	fs.StringVar(&f.NodeCommand, "node-command", "", "shell command that runs one node, with {data}, {port} and so on")
+	fs.StringVar(&f.Server.Design, "design", "", "purge design: ordered (default), advance or reset-record")
+	fs.StringVar(&f.Server.Defect, "defect", "", "bug to switch on in every node")
+	fs.StringVar(&f.Server.Storage, "storage", "", "storage URL; {node}, {data} and {run} become the node's number, its data directory and a random word")
+	fs.StringArrayVar(&f.Server.Args, "server-arg", nil, "a further `flag` of every node; may be repeated")
 	fs.StringSliceVar(&f.Addrs, "addr", nil, "host:port of a running broker, or of several of its nodes")
 	f.tls.add(fs)
 	fs.StringVar(&f.Login.Mechanism, "sasl", probe.Mechanisms()[0], "Kafka's SASL mechanism: "+strings.Join(probe.Mechanisms(), ", "))
@@ -337,25 +310,4 @@ func settingsText(settings map[string]string) string {
 		parts = append(parts, name+"="+settings[name])
 	}
 	return strings.Join(parts, ", ")
-}
-
-// settingsHelp returns the help text on a probe's settings: first those that apply to every broker,
-// then each broker's own.
-func settingsHelp() string {
-	var b strings.Builder
-	common := probe.Settings("exec")
-	for _, target := range append([]string{"all"}, probe.Targets()...) {
-		settings := common
-		if target != "all" {
-			settings = probe.Settings(target)[len(common):]
-		}
-		for _, s := range settings {
-			values := "N"
-			if s.Max == 0 {
-				values = strings.Join(slices.Concat(s.Values, s.Undrawn), "|")
-			}
-			fmt.Fprintf(&b, "  %-9s %s=%s\n            %s\n", target, s.Name, values, s.Help)
-		}
-	}
-	return b.String()
 }

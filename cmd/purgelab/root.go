@@ -40,6 +40,9 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return codeOf(err)
 }
 
+// helpWidth is the column at which the descriptions of flags wrap.
+const helpWidth = 100
+
 func newRootCmd() *cobra.Command {
 	var showVersion, asJSON bool
 	logLevel := newChoice("warn", "trace", "debug", "info", "warn", "error", "off")
@@ -89,7 +92,7 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 	root.SetHelpCommandGroupID("setup")
 	root.SetCompletionCommandGroupID("setup")
 	exemplifyCompletion(root)
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", ".FlagUsagesWrapped 100 "))
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", helpWidth)))
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usageError("%w\nSee '%s --help'", flagError(err), cmd.CommandPath())
 	})

@@ -1,0 +1,130 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"purgelab/linearizability/probe"
+)
+
+// probeTarget is the help text of one target.
+type probeTarget struct {
+	name, broker string
+	// example holds the flags of a first run.
+	example string
+	// login says where the probe finds the credentials of a running broker.
+	login string
+}
+
+const passwordLogin = "PURGELAB_USER and PURGELAB_PASSWORD"
+
+var probeTargets = []probeTarget{
+	{"nats", "NATS JetStream, whose server is part of this program", "--exhaustive", passwordLogin + ", PURGELAB_TOKEN or PURGELAB_NATS_CREDS"},
+	{"kafka", "Apache Kafka, fetched with Maven, or with --addr a compatible broker", "--exhaustive", passwordLogin},
+	{"iggy", "Apache Iggy, from --server-bin or at --addr", "--exhaustive --server-bin ./iggy-server", passwordLogin + ", or PURGELAB_TOKEN"},
+	{"rabbitmq", "a quorum queue of the rabbitmq-server on PATH", "--exhaustive", passwordLogin},
+	{"pulsar", "Apache Pulsar standalone, fetched with Maven", "--exhaustive", "PURGELAB_TOKEN"},
+	{"purgelabd", "this project's server, found beside this program or on PATH", "--exhaustive --design advance", ""},
+	{"exec", "any broker, through an adapter program (docs/adapters.md)", "--exhaustive -- python3 adapter.py", ""},
+}
+
+// probeFlagGroups lists every flag of the probe command in the order of its help.
+var probeFlagGroups = []struct {
+	title string
+	flags []string
+}{
+	{"What to run (default: one random workload)", []string{"exhaustive", "steps", "replay", "vary", "seeds", "time-limit", "jobs", "known"}},
+	{"Random workload", []string{"seed", "clients", "duration", "rate", "without"}},
+	{"Faults", []string{"faults", "fault-interval", "disk", "fault-command", "heal-command"}},
+	{"Broker", []string{
+		"nodes", "set", "server-bin", "node-command", "design", "defect", "storage", "server-arg",
+		"addr", "sasl", "tls", "tls-ca", "tls-cert", "tls-key",
+	}},
+	{"Verdict", []string{"allow", "timeout", "settle-interval", "settle-timeout", "max-purge-delay", "max-free-delay"}},
+	{"Output", []string{"out", "force", "junit", "shrink-timeout", "json", "log-level"}},
+}
+
+// targetFlags maps each flag that concerns only some targets to those targets.
+var targetFlags = map[string][]string{
+	"design": {"purgelabd"}, "defect": {"purgelabd"}, "storage": {"purgelabd"}, "server-arg": {"purgelabd"},
+	"node-command": {"exec"}, "sasl": {"kafka"}, "max-purge-delay": {"iggy", "exec"},
+}
+
+// probeOverview returns the description of the probe command, for the help that names no target.
+func probeOverview() string {
+	var b strings.Builder
+	b.WriteString(`Start a broker on loopback, send it appends, reads and purges under faults, and check
+the history against the broker's contract. After a violation the probe writes a short
+script that reproduces it, and a bug report in the broker's own terms.
+
+Begin with --exhaustive, which runs every short script. For races, run many short
+random workloads with --vary and --seeds. With --addr the probe uses a running broker.
+It creates topics with random names, touches nothing else, and deletes those topics.
+
+Targets:
+`)
+	for _, t := range probeTargets {
+		fmt.Fprintf(&b, "  %-10s %s\n", t.name, t.broker)
+	}
+	b.WriteString(`
+Exit code: 0 pass, 1 violation, 2 undecided, 3 usage error. A probe is undecided if
+the broker is unreachable, misses one of the faults, returns no message, or shows
+no purge taking effect.`)
+	return b.String()
+}
+
+// printProbeHelp prints the flags and settings of the target on the command line, or else the overview.
+func printProbeHelp(cmd *cobra.Command, _ []string) {
+	out := cmd.OutOrStdout()
+	i := slices.IndexFunc(probeTargets, func(t probeTarget) bool { return t.name == cmd.Flags().Arg(0) })
+	if i < 0 {
+		fmt.Fprintf(out, "%s\n\nUsage:\n  %s\n\nExamples:\n%s\n\n", cmd.Long, cmd.UseLine(), cmd.Example)
+		fmt.Fprintf(out, "Use \"%s TARGET --help\" for the flags and settings of a target.\n", cmd.CommandPath())
+		return
+	}
+	t := probeTargets[i]
+	fmt.Fprintf(out, "Test the purge of %s. Begin with:\n  %s %s %s\n", t.broker, cmd.CommandPath(), t.name, t.example)
+	for _, group := range probeFlagGroups {
+		fmt.Fprintf(out, "\n%s:\n%s", group.title, flagUsages(cmd, t.name, group.flags))
+	}
+	fmt.Fprintf(out, "\nSettings for --set:\n%s", settingsHelp(t.name))
+	if t.login != "" {
+		fmt.Fprintf(out, "\nLogin for --addr: %s.\n", t.login)
+	}
+}
+
+// flagUsages describes those of the named flags that concern a target.
+func flagUsages(cmd *cobra.Command, target string, names []string) string {
+	shown := pflag.NewFlagSet(target, pflag.ContinueOnError)
+	shown.SortFlags = false
+	for _, name := range names {
+		if only, restricted := targetFlags[name]; !restricted || slices.Contains(only, target) {
+			shown.AddFlag(cmd.Flag(name))
+		}
+	}
+	const shorthands = "    " // an empty column, because no flag has one
+	var b strings.Builder
+	for line := range strings.Lines(shown.FlagUsagesWrapped(helpWidth + len(shorthands))) {
+		b.WriteString(strings.Replace(strings.TrimPrefix(line, shorthands), " (default [])", "", 1))
+	}
+	return b.String()
+}
+
+func settingsHelp(target string) string {
+	var b strings.Builder
+	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	for _, s := range probe.Settings(target) {
+		values := "N"
+		if s.Max == 0 {
+			values = strings.Join(slices.Concat(s.Values, s.Undrawn), "|")
+		}
+		fmt.Fprintf(table, "  %s=%s\t%s\n", s.Name, values, s.Help)
+	}
+	_ = table.Flush() // a strings.Builder does not fail
+	return b.String()
+}
