@@ -76,7 +76,8 @@ func (c *Contract) missing(s survey, excerpt broker.Excerpt) []NotJudged {
 	add(!s.records, "order and loss", "no poll returned a message")
 	add(s.pollsWithoutMax, "complete polls", "a poll has no max")
 	add(s.purgesWithoutCount && !log && !c.base.Cursors, "count of a purge", "a purge has no count")
-	add(s.unchecked > 0, "single answers", fmt.Sprintf("the contract and its allowances can check nothing in %d of the replies", s.unchecked))
+	add(s.unchecked > 0, "some replies",
+		fmt.Sprintf("%d would pass in any state of the broker; record their results, or remove an allowance, to check them", s.unchecked))
 	add(excerpt != broker.Whole, "omitted operations", "the file declares itself an excerpt of a longer history")
 	add(s.initialEnd != nil, "earlier messages", fmt.Sprintf("the recording begins on a log that ends at %s", s.initialEnd))
 	return out
