@@ -16,17 +16,17 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// TestBrokersShowTheirBugs replays the scripts of the known broker bugs that docs/brokers.md lists.
+// TestBrokersShowTheirBugs replays the scripts of the known broker bugs that docs/bugs/README.md lists.
 // The first line of each is "# CLASS on VERSION". If a newer broker passes a script, record that
-// broker's version in docs/brokers.md.
+// broker's version in docs/bugs/README.md.
 func TestBrokersShowTheirBugs(t *testing.T) {
 	files, err := filepath.Glob("../../docs/bugs/*.txt")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
-	manual := string(readFile(t, "../../docs/brokers.md"))
+	manual := string(readFile(t, "../../docs/bugs/README.md"))
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			require.True(t, strings.Contains(manual, "(bugs/"+filepath.Base(file)+")"), "docs/brokers.md does not list the script")
+			require.True(t, strings.Contains(manual, "("+filepath.Base(file)+")"), "docs/bugs/README.md does not list the script")
 			text := string(readFile(t, file))
 			s, err := script.Parse(file, text)
 			require.NoError(t, err)
