@@ -146,6 +146,7 @@ func TestDocs(t *testing.T) {
 	require.NoError(t, err)
 	files, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
 	require.NoError(t, err)
+	files = append(files, filepath.Join(root, "docs", "bugs", "README.md"))
 	for _, name := range append(files, filepath.Join(root, "README.md"), filepath.Join(root, "ARCHITECTURE.md"), filepath.Join(root, "spec", "README.md")) {
 		t.Run(filepath.Base(name), func(t *testing.T) { testDoc(t, root, name) })
 	}
