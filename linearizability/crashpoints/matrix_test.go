@@ -51,7 +51,7 @@ func TestMatrix(t *testing.T) {
 				o.Setups, o.Every, o.Images = o.Setups/4, 7, 3
 			}
 			if testing.Short() {
-				o.Steps, o.Setups, o.Every = o.Steps-1, o.Setups/32, 199
+				o.Steps, o.Setups, o.Every = o.Steps-1, o.Setups/32, 97
 			}
 			r, err := Run(o)
 			require.NoError(t, err)
