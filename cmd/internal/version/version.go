@@ -3,4 +3,4 @@ package version
 
 // Number is the version of purgelab and purgelabd, and follows semantic versioning.
 // docs/operations.md lists the earlier releases.
-const Number = "0.3.0"
+const Number = "0.4.0"
