@@ -71,6 +71,21 @@ func TestBrokerThatStopsPurgingDoesNotPass(t *testing.T) {
 	}
 }
 
+func TestBrokerThatStopsAppendingBeforeTheWorkloadFails(t *testing.T) {
+	t.Parallel()
+	appends := 0
+	r := probeChangedMock(t, func(o *operation.Op, answer func() (operation.Answer, error)) (operation.Answer, error) {
+		if o.F == operation.Append {
+			if appends++; appends > 2 {
+				return operation.Answer{}, target.Reply(errors.New("broken"))
+			}
+		}
+		return answer()
+	}, func(o *Options) { o.SettleTimeout = 100 * time.Millisecond })
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+	require.Contains(t, r.Warnings, "could not purge and read the new topic: requests kept failing for 100ms (--settle-timeout); the last error: append: broken")
+}
+
 func TestBrokerWithShortPollsPasses(t *testing.T) {
 	t.Parallel()
 	r := probeChangedMock(t, func(o *operation.Op, answer func() (operation.Answer, error)) (operation.Answer, error) {

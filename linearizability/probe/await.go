@@ -52,17 +52,21 @@ func (w *watchdog) expired(now time.Time, h traffic.Health, faultFree bool) stri
 	if w.seen, w.failures = h, w.failures+failed; w.failures == failed {
 		w.firstFailure = now
 	}
-	limit := w.patience
-	if faultFree && errors.Is(h.LastError, target.ErrReply) {
-		limit = w.refusals
-	}
-	switch {
+	switch limit := w.limit(faultFree); {
 	case now.Sub(w.answered) > w.patience.Duration:
 		return fmt.Sprintf("no request succeeded for %s", w.patience)
 	case failed > 0 && w.failures >= minFailedAttempts && now.Sub(w.firstFailure) > limit.Duration:
 		return fmt.Sprintf("requests kept failing for %s", limit)
 	}
 	return ""
+}
+
+// limit returns the time for which attempts may keep failing with the last error.
+func (w *watchdog) limit(faultFree bool) timeLimit {
+	if faultFree && errors.Is(w.seen.LastError, target.ErrReply) {
+		return w.refusals
+	}
+	return w.patience
 }
 
 // await runs f, which retries until its context is done, and returns its error. It cancels f when the
@@ -73,7 +77,7 @@ func (d *driver) await(ctx context.Context, f func(context.Context) error) error
 	done := make(chan error, 1)
 	go func() { done <- target.Guard(func() error { return f(ctx) }) }()
 	w := watchdog{patience: d.patience, refusals: timeLimit{d.SettleTimeout, "--settle-timeout"}, seen: d.clients.Health(), answered: time.Now()}
-	for remind := d.reminder(d.patience); ; {
+	for remind := d.reminder(); ; {
 		select {
 		case err := <-done:
 			if fatal := d.clients.Err(); err != nil && fatal != nil {
@@ -98,16 +102,16 @@ func (d *driver) await(ctx context.Context, f func(context.Context) error) error
 			}
 			return nil
 		}
-		remind(w.seen.LastError)
+		remind(w.limit(faultFree), w.seen.LastError)
 	}
 }
 
 // reminder returns a function to call with the last error, or nil, while waiting for the broker. That
 // function prints it, and the time waited so far, once in each reminderInterval.
-func (p *probe) reminder(limit timeLimit) func(lastError error) {
+func (p *probe) reminder() func(limit timeLimit, lastError error) {
 	begin := time.Now()
 	last := begin
-	return func(lastError error) {
+	return func(limit timeLimit, lastError error) {
 		if time.Since(last) < reminderInterval {
 			return
 		}

@@ -47,10 +47,10 @@ func TestWatchdog(t *testing.T) {
 func TestReminderShowsTheLastError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		remind := Options{Log: &log, Login: Login{Password: "hunter2"}}.probe().reminder(startLimit)
+		remind := Options{Log: &log, Login: Login{Password: "hunter2"}}.probe().reminder()
 		for range 15 {
 			time.Sleep(time.Second)
-			remind(errors.New("hunter2 is\nwrong"))
+			remind(startLimit, errors.New("hunter2 is\nwrong"))
 		}
 		require.Equal(t, `waiting for the broker: 10s of at most 3m0s (the limit for a broker to start); the last error: [secret] is\nwrong`+"\n", log.String())
 	})

@@ -115,7 +115,7 @@ func (p *probe) prepareTopic(ctx context.Context, nodes *cluster.Cluster) (targe
 // started, but only a few times on a broker that was already running. It gives up if one of nodes exits,
 // unless that is nil.
 func (p *probe) createTopic(ctx context.Context, nodes *cluster.Cluster) (target.Profile, error) {
-	remind := p.reminder(startLimit)
+	remind := p.reminder()
 	for attempt, begin := 1, time.Now(); ; attempt++ {
 		limited, cancel := context.WithTimeout(ctx, attemptTimeout)
 		profile, err := p.broker.Create(limited)
@@ -138,7 +138,7 @@ func (p *probe) createTopic(ctx context.Context, nodes *cluster.Cluster) (target
 		if hint := p.peersHint(); hint != "" && time.Since(begin) > reminderInterval {
 			p.warnNow("%s", hint)
 		}
-		remind(err)
+		remind(startLimit, err)
 		traffic.Sleep(ctx, 100*time.Millisecond)
 	}
 }

@@ -57,7 +57,14 @@ func (t *Traffic) Settle(ctx context.Context) error {
 // PurgeUnread appends messages, purges them before any consumer has read, and then reads everything
 // back. It shows a consumer that starts wrongly, and must precede Run.
 func (t *Traffic) PurgeUnread(ctx context.Context) error {
+	attempts := 0
 	return t.settle(ctx, func(s *settling, ctx context.Context) error {
+		// Errors are a violation only if the broker serves other requests between them.
+		if attempts++; attempts > 1 {
+			if err := s.inspect(ctx, false); err != nil {
+				return err
+			}
+		}
 		if s.profile.Has(target.Channels) { // only a poll shows whether a new queue is empty
 			if _, err := s.drain(ctx, target.Keys[0], 0); err != nil {
 				return err
