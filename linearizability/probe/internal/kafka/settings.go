@@ -80,6 +80,7 @@ func (b *broker) describeSettings(p *target.Profile) {
 	if p.MaxAge = s.Millis("retention-ms"); s["retention-bytes"] != "" {
 		p.Limits.Bytes, p.Limits.AppendOverhead, p.Limits.MessageOverhead = uint32(s.Int("retention-bytes")), batchOverhead, recordOverhead
 	}
+	p.MaxMessageBytes = max(b.segmentBytes()-batchOverhead-recordOverhead, 0)
 	if s["cleanup"] != "" {
 		p.Limits.PerSubject, p.RefusesPurges = 1, s["cleanup"] == "compact"
 		p.Features = append(p.Features, target.MessageKeys)
@@ -93,17 +94,24 @@ func (b *broker) describeSettings(p *target.Profile) {
 	}
 }
 
+// segmentBytes returns the size of a segment, or 0 for the default. It holds the workload's largest batch,
+// because Kafka refuses a batch that is larger than a segment.
+func (b *broker) segmentBytes() int {
+	const batchMessages, overhead = 16, 100
+	if size := b.Settings.Int("segment-bytes"); size > 0 {
+		return max(size, batchMessages*(b.Settings.Int(target.PayloadBytes.Name)+overhead))
+	}
+	return 0
+}
+
 // topicConfig returns the configuration of the topic.
 func (b *broker) topicConfig() map[string]string {
 	config := map[string]string{}
 	if b.Replicas > 1 {
 		config["min.insync.replicas"] = strconv.Itoa(b.Replicas/2 + 1)
 	}
-	if size := b.Settings.Int("segment-bytes"); size > 0 {
-		// Kafka refuses a batch that is larger than a segment, and a segment.bytes below 1 MiB.
-		const batchMessages, overhead = 16, 100
-		size = max(size, batchMessages*(b.Settings.Int(target.PayloadBytes.Name)+overhead))
-		config["internal.segment.bytes"] = strconv.Itoa(size)
+	if size := b.segmentBytes(); size > 0 {
+		config["internal.segment.bytes"] = strconv.Itoa(size) // segment.bytes must be at least 1 MiB
 	}
 	for _, name := range []string{"retention-bytes", "retention-ms"} {
 		if limit := b.Settings[name]; limit != "" {

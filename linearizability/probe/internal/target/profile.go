@@ -30,6 +30,8 @@ type Profile struct {
 	// Limits are the topic's limits, except for the durations, which are MaxAge and AckWait.
 	Limits          history.Limits `json:"-"`
 	MaxAge, AckWait time.Duration  `json:"-"`
+	// MaxMessageBytes, if not 0, is the largest payload that the topic's settings allow.
+	MaxMessageBytes int `json:"-"`
 	// RefusesPurges means that the topic's settings forbid every purge.
 	RefusesPurges bool `json:"-"`
 	// SilentAcks means that an ack or a nak has no reply. It counts as confirmed when the

@@ -13,7 +13,7 @@ import (
 	"purgelab/model/operation"
 )
 
-// fillMessages is the number of messages that Fill appends, and minFillBytes the least size of each.
+// Fill appends as many bytes as fillMessages messages of minFillBytes have, or of Options.PayloadBytes if that is more.
 const fillMessages, minFillBytes = 64, 32 << 10
 
 // ErrNoFullPurge means that no request of the workload removes a topic's messages for all its readers.
@@ -30,7 +30,11 @@ func (t *Traffic) Fill(ctx context.Context) (bytes int64, purge func() error, er
 	}
 	var last *operation.Position
 	size := max(t.options.PayloadBytes, minFillBytes)
-	for range fillMessages {
+	total := int64(fillMessages * size)
+	if limit := t.profile.MaxMessageBytes; limit > 0 {
+		size = min(size, limit)
+	}
+	for ; bytes < total; bytes += int64(size) {
 		o, noise := t.generator.single(target.AllSubjects[0]), make([]byte, size)
 		_, _ = rand.Read(noise) // never fails
 		o.Ask.Payloads[0] = op.Payload(base64.RawURLEncoding.EncodeToString(noise)[:size])
@@ -44,7 +48,7 @@ func (t *Traffic) Fill(ctx context.Context) (bytes int64, purge func() error, er
 	if len(kinds) == 0 {
 		return 0, nil, ErrNoFullPurge
 	}
-	return int64(fillMessages * size), func() error {
+	return bytes, func() error {
 		_, err := t.clients[0].sendUnrecorded(ctx, &kinds[0])
 		return err
 	}, nil
