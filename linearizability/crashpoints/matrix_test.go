@@ -188,6 +188,15 @@ func TestRegressions(t *testing.T) {
 	}
 }
 
+// A new member imports its snapshot into the directory that it opens after a crash.
+func TestInterruptedInPlaceImport(t *testing.T) {
+	const setup = "ordered, 1 replicas, small files: append m1; purge; [two power losses without fsyncs]"
+	r, err := try(t, Options{Variants: replica.Variants{InPlace: true}}, setup, ProcessAfter, "transfer.")
+	require.NoError(t, err)
+	require.Empty(t, r.Reds)
+	require.Greater(t, r.Cases, 1)
+}
+
 // The wait for a reply fails although only one machine of three is faulty, if the others cannot talk.
 func TestProgressIsRequiredDuringAFault(t *testing.T) {
 	c := newCluster(&Options{}, find(t, "ordered, 3 replicas, small files: purge"), nil)

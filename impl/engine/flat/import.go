@@ -40,7 +40,8 @@ func Importer(tagged bool) func(engine.ImportOptions, *engine.Point) engine.Impo
 }
 
 // Import starts installing a received snapshot, as Importer describes, for an engine with the options
-// Tagged and InPlace of o. In place, a complete marker replaces the last two files.
+// Tagged and InPlace of o. In place, a complete marker replaces the last two files. It precedes the
+// checkpoint, which without it would open as a whole snapshot of generation 0.
 func (o Options) Import(to engine.ImportOptions, p *engine.Point) engine.Import {
 	o.Options = to.Options
 	m := &imported{o: o, own: to.Own, p: p, floor: p.Boundary, cp: checkpoint{
@@ -95,11 +96,12 @@ func (m *imported) Seal() engine.Task {
 	for _, d := range []string{m.o.segments(), m.o.bookmarks(op.Consumer), m.o.bookmarks(op.Group)} {
 		m.steps = append(m.steps, func(m *imported) error { return m.o.FS.SyncDir("transfer.names", d) })
 	}
-	m.steps = append(m.steps, func(m *imported) error { return m.o.write("transfer.checkpoint", m.o.checkpointFile(), m.cp.encode()) })
 	if g := m.p.Generation; g > 0 && m.o.InPlace {
 		done := marker{Marker: engine.Marker{State: purge.Complete, Generation: g, Incarnation: m.p.Incarnation, Boundary: m.floor}}
 		m.steps = append(m.steps, func(m *imported) error { return m.o.write("transfer.gen", m.o.genFile(), done.encode()) })
-	} else if g > 0 {
+	}
+	m.steps = append(m.steps, func(m *imported) error { return m.o.write("transfer.checkpoint", m.o.checkpointFile(), m.cp.encode()) })
+	if g := m.p.Generation; g > 0 && !m.o.InPlace {
 		m.steps = append(m.steps,
 			func(m *imported) error {
 				return m.o.write("transfer.reset", m.o.resetFile(), reset{g, m.floor}.encode(m.p.Incarnation))
