@@ -60,6 +60,8 @@ type mark struct {
 	disk  []version
 	h     vfs.File // nil if the next write must create the file
 	dirty bool
+	// stale is set if the file may lack a value of disk, for example after a failed write.
+	stale bool
 }
 
 // marks holds all bookmarks, sorted by key.
@@ -128,15 +130,31 @@ func (m *marks) write(o *Options, k op.Key, v version, needed [2]op.Number) erro
 			x.h = h
 		}
 		if _, err := x.h.WriteAt("bookmark.write", twice(encodeMark(o, disk)), 0); err != nil {
+			x.stale, x.dirty = true, true
 			return err
 		}
-		x.disk, x.dirty = disk, true
+		x.disk, x.dirty, x.stale = disk, true, false
 	}
 	x.now = v
 	if !ok {
 		m.list = slices.Insert(m.list, i, x)
 	}
 	return nil
+}
+
+// keepCurrent prepares a checkpoint of the current values, which follows the durable one at op
+// checkpoint. During replay a file may hold a later value and lack the current one; sync then adds it.
+func (m *marks) keepCurrent(checkpoint op.Number) {
+	for _, x := range m.list {
+		if x.now.op == 0 || slices.ContainsFunc(x.disk, func(v version) bool { return v.op == x.now.op }) {
+			continue
+		}
+		disk := []version{latest(x.disk, checkpoint), x.now, x.disk[len(x.disk)-1]}
+		if disk[0].op == 0 {
+			disk = disk[1:]
+		}
+		x.disk, x.stale, x.dirty = disk, true, true
+	}
 }
 
 // latest returns the newest bookmark version in list that was written at or before op n.
@@ -150,14 +168,20 @@ func latest(list []version, n op.Number) version {
 	return out
 }
 
-// sync fsyncs all bookmark files. After one failure it always fails.
-func (m *marks) sync() error {
+// sync makes the values in mark.disk durable in all bookmark files. After a failed fsync it always fails.
+func (m *marks) sync(o *Options) error {
 	if m.failed != nil {
 		return m.failed
 	}
 	for _, x := range m.list {
 		if !x.dirty {
 			continue
+		}
+		if x.stale {
+			if _, err := x.h.WriteAt("bookmark.write", twice(encodeMark(o, x.disk)), 0); err != nil {
+				return err
+			}
+			x.stale = false
 		}
 		if err := x.h.Sync("bookmark.sync"); err != nil {
 			m.failed = fmt.Errorf("%w: %w", errFailed, err)

@@ -226,3 +226,36 @@ func TestStoreAfterAFailedRemovalOfTheBookmarkFile(t *testing.T) {
 		require.True(t, found, "failure %v", failure)
 	}
 }
+
+// A bookmark write that reports a failure may have replaced the value that the next checkpoint needs.
+func TestCheckpointAfterFailedBookmarkWrite(t *testing.T) {
+	d, key := crashfs.New(), op.Key{ID: 1}
+	store := func(offset op.Offset) engine.Effect {
+		return engine.Effect{Kind: engine.Store, Key: key, Position: op.Position{Incarnation: 1, Offset: offset}}
+	}
+	rule := faultfs.New(faultfs.FailAfter)
+	rule.Label, rule.Nth = "bookmark.write", 2
+	o := options(d)
+	o.FS = faultfs.NewSet(rule).Wrap(d.FS())
+	e := mustOpen(t, o)
+	require.NoError(t, e.Apply(2, engine.Effect{Kind: engine.Append, Payloads: []op.Payload{"a", "b"}}))
+	require.NoError(t, e.Apply(3, store(0)))
+	require.ErrorIs(t, e.Apply(4, store(1)), faultfs.ErrInjected)
+	finish(t, e.Checkpoint(nil))
+	require.Equal(t, e.Bookmarks(), mustOpen(t, options(d)).Bookmarks())
+}
+
+// A checkpoint during replay keeps the bookmark's value at that op, which its file had already lost.
+func TestCheckpointDuringReplay(t *testing.T) {
+	d, e := filled(t)
+	store := func(n op.Number) error {
+		return e.Apply(n, engine.Effect{Kind: engine.Store, Key: op.Key{ID: 1}, Position: op.Position{Incarnation: 1, Offset: op.Offset(n)}})
+	}
+	require.NoError(t, store(5))
+	require.NoError(t, store(6))
+	d.ProcessCrash()
+	e = mustOpen(t, options(d))
+	require.NoError(t, store(5))
+	finish(t, e.Checkpoint(nil))
+	require.Equal(t, e.Bookmarks(), mustOpen(t, options(d)).Bookmarks())
+}

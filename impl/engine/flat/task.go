@@ -34,6 +34,7 @@ func (e *Engine) Checkpoint(extra []byte) engine.Task {
 			t.cp.marks++
 		}
 	}
+	e.marks.keepCurrent(e.cp.applied)
 	t.mark = e.segs.Mark()
 	e.task = t
 	return t
@@ -66,7 +67,7 @@ func (t *save) segments() (bool, error) {
 }
 
 func (t *save) bookmarks() (bool, error) {
-	if err := t.e.marks.sync(); err != nil {
+	if err := t.e.marks.sync(t.o); err != nil {
 		return false, err
 	}
 	t.next = (*save).names
