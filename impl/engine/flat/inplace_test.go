@@ -13,6 +13,7 @@ import (
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
+	"purgelab/model/op"
 )
 
 func inPlaceOptions(d *crashfs.Disk) Options {
@@ -112,4 +113,27 @@ func TestLayoutsInPlace(t *testing.T) {
 	finish(t, e.Purge(9, 1, nil))
 	_, _, err = Open(inPlaceOptions(d))
 	require.ErrorAs(t, err, &layout)
+}
+
+// An interrupted import never opens as the snapshot's op in another generation.
+func TestInterruptedImportInPlace(t *testing.T) {
+	point := &engine.Point{Incarnation: 1, Generation: 2, Settled: 2, Boundary: 6, Applied: 7}
+	for steps, done := 1, false; !done; steps++ {
+		o := inPlaceOptions(crashfs.New())
+		m := o.Import(engine.ImportOptions{Options: o.Options}, point)
+		require.NoError(t, m.Begin())
+		task := m.Seal()
+		for range steps {
+			var err error
+			done, _, err = task.Step()
+			require.NoError(t, err)
+		}
+		e, _, err := Open(o)
+		if done {
+			require.NoError(t, err)
+		}
+		if err == nil && (done || e.Facts().Applied == point.Applied) {
+			require.Equal(t, op.Generation(2), e.Facts().Generation)
+		}
+	}
 }
