@@ -200,7 +200,7 @@ func (b *builder) inferMarker(r *replicaState, boot Line) {
 	switched := b.inPlace && boot.Kind != "none" && boot.Applied == boot.Op
 	if !begun && boot.Op == r.applied+1 && (boot.Kind == "begun" || switched) {
 		b.inferBeforeCrash(r, r.event(PurgeBegin, boot.Op, g))
-		begun = switched
+		begun, b.local.known = switched, max(b.local.known, boot.Op)
 	}
 	if begun && switched {
 		b.inferBeforeCrash(r, r.event(PurgeSwitch, boot.Op, g))

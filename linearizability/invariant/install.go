@@ -36,13 +36,22 @@ func (c *Checker) installed(p *reference, r *replicaState, e *observe.Event) {
 func (c *Checker) copied(p *reference, r *replicaState, e *observe.Event) {
 	if p.before != nil && len(p.ops) <= 2 {
 		from := p.before
-		if a := p.aside; a != nil && int(e.Op) < len(a.ops) && a.ops[e.Op].did.kind != "" && a.ops[e.Op].after == (state{e.Generation, e.Start, e.End}) {
+		if a := p.aside; a != nil && a.reached(e.Op, state{e.Generation, e.Start, e.End}) {
 			from = a // the source replica applied ops beyond the previous log's commit point
 		}
 		p.inherit(from, e.Op)
 	}
 	*r = replicaState{copied: true}
 	c.adoptState(p, r, e)
+}
+
+// reached reports whether some replica had state s after op n. A purge that a boot has completed is
+// known only by its boundary.
+func (p *reference) reached(n op.Number, s state) bool {
+	if int(n) < len(p.ops) && p.ops[n].did.kind != "" {
+		return p.ops[n].after == s
+	}
+	return s.gen > 0 && p.boundary(s.gen) == n && s == state{gen: s.gen}
 }
 
 // booting checks the state of a restarting replica in one special case. After a partition loses
