@@ -59,6 +59,21 @@ func TestPanicInOneProbeDoesNotEndTheSweep(t *testing.T) {
 	require.Contains(t, string(readFile(t, SeedDir(w.Out, 1), LogsDir, panicLog)), "TestPanicInOneProbe")
 }
 
+func TestPanicInOneScriptDoesNotEndTheSearch(t *testing.T) {
+	x := exhaustiveMock(t, logProfile("continue"), "", 2)
+	mock, opened := &targets[len(targets)-1], new(atomic.Int32)
+	open := mock.Open
+	mock.Open = func(c target.Config) (target.Broker, error) {
+		if opened.Add(1) == 10 { // after the inspection of the topics
+			panic("planted in Open")
+		}
+		return open(c)
+	}
+	r := explore(t, x)
+	require.Equal(t, verdict.Pass, r.Verdict, "the script should have run again: %v", r.Undecided)
+	require.Greater(t, int(opened.Load()), 10)
+}
+
 func TestPanicAfterTheRecording(t *testing.T) {
 	for phase, want := range map[panicOn]verdict.Verdict{
 		"running the workload": verdict.Fail, "checking": verdict.Undecided, "reducing": verdict.Fail, "shrinking": verdict.Fail,

@@ -93,7 +93,13 @@ func (e *exploring) playShared(ctx context.Context, run *sharedRun) (err error) 
 	}()
 	var members sync.WaitGroup
 	for i, c := range run.cases {
-		members.Go(func() { run.outcomes[i] = e.playMember(playing, lead, c.Script, nodes, group, open) })
+		members.Go(func() {
+			o := &run.outcomes[i]
+			play := func() error { *o = e.playMember(playing, lead, c.Script, nodes, group, open); return nil }
+			if err := target.Guard(play); err != nil { // the script's run alone keeps the history and the stack
+				o.Verdict, o.Err = verdict.Undecided, err
+			}
+		})
 	}
 	members.Wait()
 	stop()

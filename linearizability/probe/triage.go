@@ -202,7 +202,7 @@ func (e *exploring) followUp(ctx context.Context, f *failure, s *script.Script, 
 	if err := os.WriteFile(p.path(HistoryFile), o.history, 0o644); err != nil {
 		return err
 	}
-	if err := p.decide(context.WithoutCancel(ctx), nil); err != nil {
+	if err := p.guard(func() error { return p.decide(context.WithoutCancel(ctx), nil) }); unlessInternal(err) != nil {
 		return err
 	}
 	p.result.Verdict, p.result.Reason, p.result.Violations, p.result.Evidence = verdict.Fail, v.Reason, o.Violations, nil
