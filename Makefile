@@ -243,10 +243,11 @@ sweep: build ## fault-injected runs of three replicas over the seeds SWEEP
 policies: build ## sweep every durability policy and cluster size over the seeds POLICIES
 	$(BIN) policies --seeds $(POLICIES) --out $(OUT)/policies
 
-crash-points: ## fail each disk call of short scripts in every way, and again during the recovery
-	$(GO) test ./linearizability/crashpoints -run TestMatrix -crash-points -failfast -v -timeout 0
+crash-points: ## fail the disk calls of short scripts in every way: the last, exhaustive search takes about two CPU-hours
+	$(GO) test ./linearizability/crashpoints -run TestMatrix/guided -crash-points -failfast -v -timeout 0
 	$(GO) test ./impl/transfer -run EveryCrashPoint -crashes 1 -every 41 -v
 	$(GO) test ./impl/replica -run InstallCrashPoints -every 1 -v -timeout 60m
+	$(GO) test ./linearizability/crashpoints -run TestMatrix/exhaustive -crash-points -failfast -v -timeout 0
 
 teeth-reasons: build ## show how the history checker classifies each defect: out/teeth-reasons.md
 	$(BIN) teeth --reasons $(OUT)/teeth-reasons.md
