@@ -66,8 +66,8 @@ func TestRedisExampleWithBugsFails(t *testing.T) {
 		"a trim is approximate":       {`"MINID", request`, `"MINID", "~", request`},
 		"a trim removes its id":       {`"MINID", request["at"]`, `"MINID", request["at"] + "1"`},
 		"a trim keeps one more":       {`request.get("keep", 0)`, `request.get("keep", -1) + 1`},
-		"a trim rewinds a group":      {`    if f == "purge":`, `    if f == "purge":` + "\n" + `        call("XGROUP", "SETID", STREAM, GROUPS[1], 0)`},
-		"a trim makes a group skip":   {`    if f == "purge":`, `    if f == "purge":` + "\n" + `        call("XGROUP", "SETID", STREAM, GROUPS[1], "$")`},
+		"a trim rewinds a group":      {`    if f == "purge":`, `    if f == "purge":` + "\n" + `        call("XGROUP", "SETID", stream, GROUPS[1], 0)`},
+		"a trim makes a group skip":   {`    if f == "purge":`, `    if f == "purge":` + "\n" + `        call("XGROUP", "SETID", stream, GROUPS[1], "$")`},
 		"the groups share a position": {`"GROUP", request["key"]`, `"GROUP", GROUPS[0]`},
 		"ids lose their sequence":     {`{"at": id,`, `{"at": id.split("-")[0],`},
 	} {
