@@ -90,7 +90,8 @@ func (m *streamModel) mayHaveRemoved(lost *message, get int32, purges []int32) b
 		o := &m.Ops[i]
 		below := offsetOf(o.Ask.At)
 		between := o.Return > m.Ops[lost.append].Call && o.Call < m.Ops[get].Return
-		return between && matches(o.Ask.Subject, lost.subject) && (below <= 0 || lost.at < below)
+		removed := o.Answer.Count == nil || *o.Answer.Count > 0
+		return between && removed && matches(o.Ask.Subject, lost.subject) && (below <= 0 || lost.at < below)
 	})
 }
 
