@@ -3,6 +3,7 @@ package consensus
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -28,8 +29,8 @@ type Batch struct {
 	// MustSync requires an fsync before Late is sent and before Advance. Otherwise Late may be
 	// sent after the write.
 	MustSync bool
-	// Early messages may be sent before the fsync. Late ones, acknowledgements and votes, may
-	// not.
+	// Early messages may be sent before the fsync. Late ones may not: acknowledgements, votes, and
+	// the messages of a leader whose term this batch writes.
 	Early, Late []*raftpb.Message
 	// Committed entries in op order, without gaps from batch to batch.
 	Committed []raftlog.Entry
@@ -89,6 +90,7 @@ func (n *Node) batch(rd raft.Ready) (b Batch, some bool) {
 		n.noteChanges(b.Committed)
 	}
 	promises := n.hard.Term != n.saved.Term || n.hard.Vote != n.saved.Vote || len(n.changes) > 0
+	leadsEarly := n.leadsUnsavedTerm(rd.Messages)
 	b.State, b.After = n.save(rd.Entries)
 	if len(rd.Entries) > 0 {
 		n.log.extend(rd.Entries)
@@ -102,6 +104,8 @@ func (n *Node) batch(rd raft.Ready) (b Batch, some bool) {
 	n.defectNoteCarried(rd.Entries)
 	if b.Early, b.Late = n.split(n.defectMute(rd.Messages)); n.silent() {
 		b.Early = nil
+	} else if leadsEarly {
+		b.Early, b.Late = nil, slices.Concat(b.Early, b.Late)
 	}
 	for _, r := range rd.ReadStates {
 		// In a single-member group, raft returns its current commit index, which after a restart
@@ -183,6 +187,15 @@ func (n *Node) noteOwnTerm(es []raftlog.Entry) {
 			return
 		}
 	}
+}
+
+// leadsUnsavedTerm reports whether ms has entries that this member sends as the leader of a term that
+// it has not written yet. Delayed votes can elect it that early, if it asked for them before a power loss
+// undid the term. Another power loss would let it send different entries with the same index and term.
+func (n *Node) leadsUnsavedTerm(ms []*raftpb.Message) bool {
+	return n.hard.Term > n.saved.Term && slices.ContainsFunc(ms, func(m *raftpb.Message) bool {
+		return m.GetType() == raftpb.MsgApp && m.GetTerm() > n.saved.Term
+	})
 }
 
 // split separates a batch's messages into those that may be sent before the batch's fsync and those
