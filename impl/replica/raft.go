@@ -18,6 +18,9 @@ type raftState struct {
 	// The term and the role as of the end of the previous step.
 	term    uint64
 	leading bool
+	// durableTerm is the term of the last finished batch that wrote one, and tracedTerm that of the last
+	// BecomeLeader event.
+	durableTerm, tracedTerm uint64
 	// announced is the highest commit index that a leader has sent with entries or with a snapshot.
 	announced op.Number
 }
@@ -144,6 +147,9 @@ func (r *Replica) synced(err error) error {
 func (r *Replica) endBatch() error {
 	b := r.raft.batch
 	r.raft.stage, r.raft.batch = idle, consensus.Batch{}
+	if b.State != nil {
+		r.raft.durableTerm = b.State.Term
+	}
 	r.sendRaft(b.Late)
 	if n := len(b.Committed); n > 0 {
 		r.committed = r.lineage.opOf(b.Committed[n-1].Op)
@@ -159,12 +165,17 @@ func (r *Replica) endBatch() error {
 func (r *Replica) followRole() {
 	st := r.node.Status()
 	leading := st.Role == consensus.Leader
+	// Peers can elect a candidate before it has fsynced its term. Until then it sends nothing as leader,
+	// and a power loss lets it win the same term again, so the trace must not show the election yet.
+	if leading && st.Term == r.raft.durableTerm && st.Term != r.raft.tracedTerm {
+		r.raft.tracedTerm = st.Term
+		r.emit(observe.Event{Action: "BecomeLeader", Term: st.Term})
+	}
 	if st.Term == r.raft.term && leading == r.raft.leading {
 		return
 	}
 	if leading {
 		r.purger.BecomeLeader()
-		r.emit(observe.Event{Action: "BecomeLeader", Term: st.Term})
 	}
 	if r.raft.leading {
 		r.proposer.forget()

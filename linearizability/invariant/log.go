@@ -29,7 +29,7 @@ func (c *Checker) Observe(e observe.Event) {
 	}
 	switch e.Action {
 	case "BecomeLeader":
-		if who, ok := p.leaders[e.Term]; ok && (who != e.Replica || !c.promised[p.id][who].wonUnheard(e.Term)) {
+		if who, ok := p.leaders[e.Term]; ok {
 			c.report(p, e.Replica, "CommittedPrefixSafe", "became leader in term %d, in which replica %d was already leader", e.Term, who)
 		}
 		p.leaders[e.Term] = e.Replica

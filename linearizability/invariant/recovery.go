@@ -28,13 +28,12 @@ type promises struct {
 	// recovering is set from a restart or an install until the replica serves again.
 	recovering bool
 
-	incarnation           op.Incarnation
-	member                uint64
-	term                  uint64 // highest term in which it voted or acknowledged
-	voteTerm, vote        uint64
-	campaignTerm, ledTerm uint64 // last terms in which it requested votes and sent as leader
-	ackTerm               uint64
-	acked                 op.Number // highest op that it acknowledged in ackTerm
+	incarnation    op.Incarnation
+	member         uint64
+	term           uint64 // highest term in which it voted or acknowledged
+	voteTerm, vote uint64
+	ackTerm        uint64
+	acked          op.Number // highest op that it acknowledged in ackTerm
 }
 
 // sessionUse is an acknowledged use of a client session: a write request, or the registration.
@@ -61,11 +60,10 @@ func (c *Checker) Sent(part op.Partition, m *replica.Message, shift op.Number) {
 		*r = promises{subject: r.subject, recovering: r.recovering, incarnation: m.Incarnation}
 	}
 	if r.member != x.GetFrom() {
-		*r = promises{subject: r.subject, recovering: r.recovering, incarnation: m.Incarnation, member: x.GetFrom(), ledTerm: r.ledTerm}
+		*r = promises{subject: r.subject, recovering: r.recovering, incarnation: m.Incarnation, member: x.GetFrom()}
 	}
 	switch kind {
 	case raftpb.MsgVote: // promises nothing: a candidate asks before its own vote is durable
-		r.campaignTerm = term
 		return
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgAppResp, raftpb.MsgVoteResp:
 	default:
@@ -83,15 +81,9 @@ func (c *Checker) Sent(part op.Partition, m *replica.Message, shift op.Number) {
 	case raftpb.MsgVoteResp:
 		r.voteTerm, r.vote = term, x.GetTo()
 	default: // only a leader sends these, so it voted for itself
-		r.voteTerm, r.vote, r.ledTerm = term, r.member, max(r.ledTerm, term)
+		r.voteTerm, r.vote = term, r.member
 	}
 }
-
-// wonUnheard reports whether a replica was a candidate in the given term, but never sent a message
-// as that term's leader. Such a replica may legally win the term twice. It can be elected before it
-// has fsynced the term, lose power, forget the term and be elected again. That is safe, because a
-// leader sends nothing until it has fsynced its term.
-func (r *promises) wonUnheard(term uint64) bool { return r.campaignTerm == term && r.ledTerm < term }
 
 // recovered checks a replica that has restarted or installed a snapshot, and has not served
 // requests since.

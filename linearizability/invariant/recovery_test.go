@@ -98,24 +98,16 @@ func TestPromisesOutliveRecovery(t *testing.T) {
 	}
 }
 
+// A replica reports an election only when its term is durable, so even a leader that has sent nothing
+// cannot win that term again.
 func TestWinningATermTwice(t *testing.T) {
-	for _, x := range []struct {
-		sent   []raftpb.MessageType // by replica 1, before another election in the same term
-		second int
-		safe   bool
-	}{
-		{[]raftpb.MessageType{raftpb.MsgVote}, 1, true},
-		{[]raftpb.MessageType{raftpb.MsgVote}, 2, false},
-		{[]raftpb.MessageType{raftpb.MsgVote, raftpb.MsgApp, raftpb.MsgVote}, 1, false},
-		{nil, 1, false}, // a lone replica leads without messages
-	} {
+	for _, second := range []int{1, 2} {
 		c := watched(nil)
 		c.Observe(observe.Event{Action: "BecomeLeader", Replica: 1, Term: 4})
-		for _, kind := range x.sent {
-			c.Sent(0, &replica.Message{From: 1, Raft: &raftpb.Message{Type: kind.Enum(), Term: new(uint64(4))}}, 0)
-		}
-		c.Observe(observe.Event{Action: "BecomeLeader", Replica: x.second, Term: 4})
-		require.Equal(t, x.safe, len(c.Violations()) == 0, x)
+		c.Sent(0, &replica.Message{From: 1, Raft: &raftpb.Message{Type: raftpb.MsgVote.Enum(), Term: new(uint64(4))}}, 0)
+		require.Empty(t, c.Violations())
+		c.Observe(observe.Event{Action: "BecomeLeader", Replica: second, Term: 4})
+		require.Len(t, c.Violations(), 1)
 	}
 }
 
