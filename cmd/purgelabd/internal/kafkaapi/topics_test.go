@@ -43,8 +43,7 @@ func TestSuccessorStartsAfresh(t *testing.T) {
 	require.EqualValues(t, 1, w.listOffset("t", 0, -1).Offset)
 }
 
-// A group member that has committed offset 3 of a deleted topic still reads all five records of
-// the re-created one.
+// After losing its membership, aiokafka commits its position in the deleted topic without a generation.
 func TestRemovedMemberCannotCommitWithoutAGeneration(t *testing.T) {
 	addr := servertest.Start(t, servertest.Options{}).Nodes[0].Kafka
 	consumer, admin := dial(t, addr), dial(t, addr)
@@ -59,6 +58,8 @@ func TestRemovedMemberCannotCommitWithoutAGeneration(t *testing.T) {
 	require.Equal(t, "ok", errorName(admin.commit(commitRequest("g", "t", 0, 3, ""))))
 }
 
+// A group member that has committed offset 3 of a deleted topic still reads all five records of
+// the re-created one.
 func TestGroupReadsAllOfTheSuccessor(t *testing.T) {
 	addrs := servertest.Start(t, servertest.Options{}).KafkaAddrs()
 	w := dial(t, addrs[0])
