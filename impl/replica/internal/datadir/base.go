@@ -1,8 +1,6 @@
 package datadir
 
 import (
-	"errors"
-
 	"purgelab/impl/journal"
 	"purgelab/impl/raftlog"
 	"purgelab/impl/record"
@@ -91,6 +89,15 @@ func (d *Dir) CheckBase() (sufficient bool, err error) {
 	if IOError(err) != nil {
 		return false, err
 	}
-	// No fsync is needed: if the files reappear, they are found to be corrupt again.
-	return false, errors.Join(RemoveAll(d.FS, d.baseFile()), RemoveAll(d.FS, d.baseLogPath()))
+	if err := RemoveAll(d.FS, d.baseFile()); err != nil {
+		return false, err
+	}
+	// The record must be gone for good first, or it would declare an emptied log complete. The log's
+	// removal needs no fsync: if its files reappear, they are found to be corrupt again.
+	if err != nil {
+		if err := d.FS.SyncDir("replica.base.dirsync", d.Path); err != nil {
+			return false, err
+		}
+	}
+	return false, RemoveAll(d.FS, d.baseLogPath())
 }

@@ -128,10 +128,12 @@ func Retryable(err error) bool {
 }
 
 // IOError separates a failure to read data from a finding that the data is bad. It returns err if
-// the disk or the message database is unreadable, or has an unsupported format. For all other
-// errors, such as a missing or corrupt file, it returns nil.
+// the disk or the message database is unreadable, has an unsupported format, or belongs to another
+// replica or writer. For all other errors, such as a missing or corrupt file, it returns nil.
 func IOError(err error) error {
-	if _, other := errors.AsType[*engine.StorageError](err); other || errors.Is(err, framed.ErrVersion) || errors.Is(err, engine.ErrUnavailable) {
+	_, otherStorage := errors.AsType[*engine.StorageError](err)
+	_, foreign := errors.AsType[*record.ForeignError](err)
+	if otherStorage || foreign || errors.Is(err, framed.ErrVersion) || errors.Is(err, engine.ErrUnavailable) || errors.Is(err, engine.ErrFenced) {
 		return err
 	}
 	if errors.Is(err, vfs.ErrCrashed) || vfs.Failed(err) && !errors.Is(err, corrupt.ErrCorrupt) {

@@ -96,6 +96,8 @@ func TestErrorClasses(t *testing.T) {
 		{errors.Join(vfs.ErrFailed, journal.ErrFailed), false, true},
 		{vfs.ErrCrashed, false, true},
 		{framed.ErrVersion, false, true},
+		{engine.ErrFenced, false, true},
+		{&record.ForeignError{}, false, true},
 		{errors.Join(vfs.ErrFailed, corrupt.ErrCorrupt), false, false},
 		{vfs.ErrNotExist, false, false},
 		{nil, false, false},

@@ -47,6 +47,14 @@ var states = map[string]struct {
 		},
 		Holdings{Evidence: log5, Of: 1},
 	},
+	"kept log that ends before its commit index": {
+		func(t *testing.T, _ *crashfs.Disk, d *Dir) error {
+			jr, err := d.openJournal(d.JournalPath())
+			require.NoError(t, err)
+			return errors.Join(jr.Append(&raftlog.State{Term: 2, Commit: 6}, nil), jr.Sync(), jr.Close(), d.FlagCorruption(), d.Renounce(d.Rand, Evidence{}, Root))
+		},
+		Holdings{Evidence: log5, Of: 1, Copied: true},
+	},
 	"kept log that was given up for another reason": {
 		func(_ *testing.T, _ *crashfs.Disk, d *Dir) error { return d.Renounce(d.Rand, Evidence{}, Root) }, Holdings{},
 	},
@@ -206,6 +214,31 @@ func TestWipeRemovesTheBootRecordLast(t *testing.T) {
 			if d.FS = after.FS(); done || d.CheckShutdown(2) == nil {
 				require.Equal(t, []string{"member"}, list(t, d), rule)
 			}
+		}
+	}
+}
+
+// However the removal of a corrupt base is interrupted, what is left must not pass for a complete copy.
+func TestInterruptedRemovalOfACorruptBase(t *testing.T) {
+	before := crashfs.New()
+	d := format(t, before, 2)
+	writeLog(t, d, d.baseLogPath(), 5)
+	require.NoError(t, d.CompleteBase([]Span{{Incarnation: 1, Last: 5, Agreed: 5}}))
+	require.NoError(t, before.Rot(d.baseLogPath()+"/00000001.log", 30, 1))
+	for rule, done := faultfs.New(faultfs.FailBefore), false; !done; rule.Nth++ {
+		disk, faults := before.Clone(), faultfs.NewSet(rule)
+		sufficient, err := dirOn(faults.Wrap(disk.FS()), 2).CheckBase()
+		require.False(t, sufficient)
+		if done = faults.Hits() == 0; done {
+			require.NoError(t, err)
+		}
+		images, _ := disk.Images(8, rand.New(rand.NewPCG(1, 1)))
+		for _, image := range images {
+			after := disk.Clone()
+			after.PowerLossAs(image)
+			sufficient, err = dirOn(after.FS(), 2).CheckBase()
+			require.NoError(t, err, rule)
+			require.False(t, sufficient, rule)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 
@@ -83,10 +82,6 @@ func (d *Dir) CheckOwner() error {
 	jr, err := d.openJournal(d.JournalPath())
 	if err == nil {
 		return jr.Close()
-	}
-	var foreign *record.ForeignError
-	if errors.As(err, &foreign) {
-		return err
 	}
 	return IOError(err)
 }
