@@ -11,6 +11,7 @@ import (
 
 	"purgelab/impl/corrupt"
 	"purgelab/impl/engine/store"
+	"purgelab/impl/framed"
 	"purgelab/impl/internal/codec"
 	"purgelab/impl/record"
 	"purgelab/impl/vfs"
@@ -103,7 +104,9 @@ func (s *Store) read(f file) (c contents, _ error) {
 	if err != nil {
 		return c, err
 	}
-	if err := codec.Decode(value, &c); answer == record.Absent || err != nil || c.Next.Version != f.Next.Version {
+	if err := codec.Decode(value, &c); errors.Is(err, framed.ErrVersion) {
+		return c, fmt.Errorf("%s: %w", s.path(f), err)
+	} else if answer == record.Absent || err != nil || c.Next.Version != f.Next.Version {
 		return c, &corrupt.Error{File: s.path(f), What: "commit", Want: fmt.Sprint("version ", f.Next.Version), Got: fmt.Sprintf("%d bytes", len(value))}
 	}
 	return c, nil

@@ -11,6 +11,8 @@ import (
 	"purgelab/impl/engine/store"
 	"purgelab/impl/engine/store/memstore"
 	"purgelab/impl/engine/store/storetest"
+	"purgelab/impl/framed"
+	"purgelab/impl/record"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
@@ -223,4 +225,14 @@ func TestFullDataDirectoryTakesNoBatches(t *testing.T) {
 	r.state.Version, r.state.Start = r.state.Version+1, 1
 	require.NoError(t, r.Commit(t.Context(), "a", r.state, nil))
 	r.requireLog(0)
+}
+
+// A commit of a later release is not corrupt. Ignoring it would lose acknowledged messages.
+func TestFileOfALaterReleaseIsRefused(t *testing.T) {
+	r := newRig(t)
+	names := r.names()
+	require.NoError(t, record.Write(r.disk.FS(), "test", "overflow/"+names[0], record.Identity{}, []byte("\xd9\x50\x09\x00")))
+	_, err := Open(Options{Store: r.db, FS: r.disk.FS(), Dir: "overflow"})
+	require.ErrorIs(t, err, framed.ErrVersion)
+	require.Equal(t, names, r.names())
 }
