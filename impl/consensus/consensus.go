@@ -158,7 +158,8 @@ func New(c Config) (n *Node, err error) {
 			n, err = nil, n.Recovered(v)
 		}
 	}()
-	n.raw, err = raft.NewRawNode(&raft.Config{
+	// NewRawNode reports every failure by a panic.
+	n.raw, _ = raft.NewRawNode(&raft.Config{
 		ID:      c.ID,
 		Storage: n.log,
 		Applied: uint64(applied),
@@ -176,9 +177,6 @@ func New(c Config) (n *Node, err error) {
 		MaxCommittedSizePerReady:  maxCommittedBytes,
 		Logger:                    newLogger(c.Logger),
 	})
-	if err != nil {
-		return nil, fmt.Errorf("consensus: start: %w", err)
-	}
 	n.refresh()
 	n.redraw()
 	n.dirty = true

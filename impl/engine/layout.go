@@ -29,9 +29,7 @@ func RefuseLayout(fs vfs.FS, layout string, files ...string) error {
 		if err != nil {
 			return err
 		}
-		if err := f.Close(); err != nil {
-			return err
-		}
+		f.Close()
 		return &LayoutError{name, layout}
 	}
 	return nil

@@ -150,9 +150,7 @@ func (j *Journal) Compact(n op.Number) (dropped bool, err error) {
 	}
 	s := &j.files[k].start
 	s.op = j.lastBefore(s.number)
-	if s.term, err = j.Term(s.op); err != nil {
-		return false, err
-	}
+	s.term = j.term(s.op)
 	if err := record.Write(j.o.FS, "journal.compact", startFile(j.o.Dir), j.o.Identity, s.encode()); err != nil {
 		return false, fmt.Errorf("journal: compact up to op %d: %w", s.op, err)
 	}
@@ -195,18 +193,14 @@ func (j *Journal) Clear() error {
 	if j.failed != nil {
 		return j.failed
 	}
-	s := start{number: j.number + 1, op: j.Last(), last: j.Last(), state: j.state}
-	var err error
-	if s.term, err = j.Term(s.op); err != nil {
-		return err
-	}
+	s := start{number: j.number + 1, op: j.Last(), term: j.term(j.Last()), last: j.Last(), state: j.state}
 	if err := record.Write(j.o.FS, "journal.clear", startFile(j.o.Dir), j.o.Identity, s.encode()); err != nil {
 		return fmt.Errorf("journal: clear up to op %d: %w", s.op, err)
 	}
 	for _, f := range j.files {
 		j.below = append(j.below, f.number)
 	}
-	err = j.Close()
+	err := j.Close()
 	j.old, j.oldNumber, j.file, j.size, j.room = nil, 0, nil, 0, false
 	j.files, j.index, j.tail, j.tailBytes = nil, nil, nil, 0
 	j.base, j.baseTerm, j.seq, j.syncedSeq, j.syncedOp = s.op, s.term, 0, 0, s.op

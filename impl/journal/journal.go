@@ -160,13 +160,18 @@ func (j *Journal) State() raftlog.State { return j.state }
 
 // Term implements raftlog.Log. It returns the Raft term of op n.
 func (j *Journal) Term(n op.Number) (uint64, error) {
-	if n == j.base {
-		return j.baseTerm, nil
-	}
 	if n < j.base || n > j.Last() {
 		return 0, fmt.Errorf("journal: term of op %d: outside the stored range %d to %d", n, j.base, j.Last())
 	}
-	return j.index[n-j.base-1].term, nil
+	return j.term(n), nil
+}
+
+// term is Term for an op that is known to be in range.
+func (j *Journal) term(n op.Number) uint64 {
+	if n == j.base {
+		return j.baseTerm
+	}
+	return j.index[n-j.base-1].term
 }
 
 // Append writes the hard state, if not nil, and the entries in one frame, without an fsync. The

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/corrupt"
+	"purgelab/impl/defect"
 	"purgelab/impl/framed"
 	"purgelab/impl/raftlog"
 	"purgelab/impl/vfs"
@@ -171,5 +172,27 @@ func TestBodiesWithoutShape(t *testing.T) {
 		_, err := decodeFrame("f", 0, f, 0, 1)
 		require.ErrorIs(t, err, corrupt.ErrCorrupt, want)
 		require.ErrorContains(t, err, want)
+	}
+}
+
+// After a failed fsync the journal changes no file. Only the defect tries the fsync again.
+func TestNoChangeAfterAFailedSync(t *testing.T) {
+	for _, defects := range []defect.Set{0, defect.SyncRetried} {
+		d, faults := filledDisk(t), faultfs.NewSet()
+		j, _, err := Open(Options{FS: faults.Wrap(d.FS()), Dir: "p0/journal", Identity: me, Defects: defects})
+		require.NoError(t, err)
+		require.NoError(t, j.Append(nil, []raftlog.Entry{entry(12, 1)}))
+		faults.Add(faultfs.New(faultfs.FailBefore))
+		if err := j.Sync(); defects != 0 {
+			require.NoError(t, err)
+			require.Equal(t, 1, faults.Hits())
+			continue
+		}
+		before := d.Digest()
+		_, compactErr := j.Compact(11)
+		for _, err := range []error{compactErr, j.Clear(), j.Roll()} {
+			require.ErrorIs(t, err, ErrFailed)
+		}
+		require.Equal(t, before, d.Digest())
 	}
 }

@@ -69,4 +69,6 @@ func TestMemberRecord(t *testing.T) {
 	_, err = Open(cfg)
 	require.ErrorIs(t, err, corrupt.ErrCorrupt)
 	require.ErrorContains(t, err, cfg.Dir+"/member: ")
+	_, err = Proved(cfg)
+	require.ErrorIs(t, err, corrupt.ErrCorrupt)
 }

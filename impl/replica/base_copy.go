@@ -293,9 +293,7 @@ func (r *Replica) receiveBasePart(from int, p *BasePart) error {
 func (r *Replica) restartCopy() (err error) {
 	c := r.copy
 	c.abandonPull()
-	if err := c.log.Close(); err != nil {
-		return err
-	}
+	_ = c.log.Close() // its contents are discarded
 	if c.log, err = r.dir.ResetBaseLog(); err != nil {
 		return fmt.Errorf("base: restart the copy: %w", err)
 	}

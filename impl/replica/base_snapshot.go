@@ -104,9 +104,7 @@ func (r *Replica) baseSnapshotStep() error {
 	if c.snapshotOnly {
 		return nil
 	}
-	if err := c.log.Close(); err != nil {
-		return err
-	}
+	_ = c.log.Close() // it has no ops; see needsSnapshot
 	if err := r.dir.BeginBaseLog(min(n, last), m.Term); err != nil {
 		return err
 	}
@@ -154,6 +152,9 @@ func (r *Replica) receiveBaseSnapshot(m *Message) error {
 	case t.Offer != nil && c.pull == nil && c.snapshotOnly && t.Offer.Point.Applied < c.log.First()-1:
 		c.abandonPull() // the ops between the snapshot and the base log are missing
 	case t.Offer != nil && c.pull == nil && c.needsSnapshot():
+		if err := r.checkExtra(t.Offer); err != nil {
+			return r.basePullFailed(err)
+		}
 		if err := r.beginBasePull(t.Offer); err != nil {
 			return r.basePullFailed(err)
 		}

@@ -80,9 +80,7 @@ func (r *Replica) beginReadRound() {
 	ctx := q.base + q.round
 	q.rounds = append(q.rounds, readRound{ctx: ctx, reads: q.fresh})
 	q.fresh = nil
-	if err := r.node.ReadIndex(ctx); err != nil {
-		r.log.Debug("read index request rejected, will retry", "error", err)
-	}
+	_ = r.node.ReadIndex(ctx) // only a follower refuses, and failReads has left it no reads
 }
 
 // readRoundDone handles the answer to the ReadIndex request ctx. The reads that waited for it may

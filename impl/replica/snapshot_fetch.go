@@ -223,8 +223,8 @@ func (r *Replica) beginPull(m *transfer.Manifest) error {
 	if err := r.checkFresh(m); err != nil {
 		return err
 	}
-	if _, _, err := r.cfg.decodeExtra(m.Point.Extra); err != nil {
-		return &transfer.Refusal{Reason: transfer.Contradiction, What: "metadata of the snapshot", Want: "sessions and members", Got: err}
+	if err := r.checkExtra(m); err != nil {
+		return err
 	}
 	resume := r.staged != nil
 	r.staged = &staged{m.Point.Applied, m.Point.Generation}
@@ -245,6 +245,15 @@ func (r *Replica) beginPull(m *transfer.Manifest) error {
 		Kind: kind, Count: int(p.Left()), Last: r.heldUpTo(m), Key: r.dir.Staging, Peer: peer,
 	})
 	r.requestNext(peer)
+	return nil
+}
+
+// checkExtra refuses a snapshot whose sessions and members this replica cannot decode. It could not
+// start from such a snapshot.
+func (r *Replica) checkExtra(m *transfer.Manifest) error {
+	if _, _, err := r.cfg.decodeExtra(m.Point.Extra); err != nil {
+		return &transfer.Refusal{Reason: transfer.Contradiction, What: "metadata of the snapshot", Want: "sessions and members", Got: err}
+	}
 	return nil
 }
 

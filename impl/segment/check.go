@@ -57,10 +57,7 @@ func (c *checking) part(f *file, every int) (whole bool, err error) {
 		return false, err
 	}
 	for len(b) > 0 {
-		x, err := travelling(f.name, c.size, b)
-		if err != nil {
-			return false, err
-		}
+		x, _ := travelling(f.name, c.size, b) // read has decoded each of these batches
 		if x.base != c.end {
 			return false, &corrupt.Error{File: f.name, Offset: c.size + 24, What: "batch base", Want: c.end, Got: x.base}
 		}

@@ -161,3 +161,51 @@ func TestFilesThatFail(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, did)
 }
+
+// A file that Open did not read is compared with the next file's summary of it, by the first read too.
+func TestReadOfAFileWithOtherBatches(t *testing.T) {
+	o := long(t, 40)
+	l, _, err := Open(o)
+	require.NoError(t, err)
+	f, err := o.FS.Open(l.name(0))
+	require.NoError(t, err)
+	_, err = f.WriteAt("t", appendBatch(nil, l.sum, 2, 0, 2, []op.Payload{"massage"}), fileHeader)
+	require.NoError(t, err)
+	_, err = l.Read(0, 1, 1)
+	require.ErrorIs(t, err, corrupt.ErrCorrupt)
+	require.ErrorContains(t, err, "file checksum")
+}
+
+type sizeless struct{ vfs.File }
+
+func (sizeless) Size() (int64, error) { return 0, vfs.ErrFailed }
+
+// A short read is no evidence of corruption if the disk then fails to tell the size of the file.
+func TestShortReadOfAFailingDisk(t *testing.T) {
+	d, o := sample(t)
+	l := &Log{o: o}
+	h, err := d.FS().Open(l.name(0))
+	require.NoError(t, err)
+	_, err = l.read(&file{name: l.name(0), h: sizeless{h}}, 1<<10)
+	require.ErrorIs(t, err, vfs.ErrFailed)
+	require.NotErrorIs(t, err, corrupt.ErrCorrupt)
+}
+
+type failingSink struct{}
+
+func (failingSink) Append(op.Number, op.Offset, op.Timestamp, []op.Payload) error {
+	return vfs.ErrFailed
+}
+func (failingSink) Full() bool { return false }
+
+func TestChunkThatCannotBeUsed(t *testing.T) {
+	chunk := appendBatch(nil, 0, 2, 0, 1, payloads(2, 1))
+	copy(chunk[8:], noSum[:])
+	piece := EmptyPiece(0)
+	piece.Add(chunk)
+	in := NewIntakeTo(failingSink{}, Options{End: 1, Applied: 2, Timestamp: 1}, 1, []Piece{piece})
+	require.ErrorIs(t, in.Take(chunk), vfs.ErrFailed)
+
+	_, err := Messages(chunk[:len(chunk)-1])
+	require.ErrorIs(t, err, corrupt.ErrCorrupt)
+}

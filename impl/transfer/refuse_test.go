@@ -12,6 +12,7 @@ import (
 	"purgelab/impl/engine"
 	"purgelab/impl/segment"
 	"purgelab/impl/vfs/crashfs"
+	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
 )
 
@@ -358,4 +359,22 @@ func TestTooLarge(t *testing.T) {
 	_, err := NewSender(SenderOptions{}).Offer(other, e, termOf)
 	why, _ := Refused(err)
 	require.Equal(t, TooLarge, why)
+}
+
+// A download that has met a disk error stays failed, although the disk works again.
+func TestNothingAfterADiskError(t *testing.T) {
+	each(t, func(t *testing.T, l layout) {
+		s, m := offered(t, source(t, l, 0), SenderOptions{ChunkBytes: 150})
+		rule := faultfs.New(faultfs.FailBefore)
+		rule.Label = "transfer.chunk.write"
+		fs := faultfs.NewSet(rule).Wrap(newDisk(t).FS())
+		p, err := Begin(PullOptions{Engine: on(fs, other, dir+"/h1", 0), Import: l.imp}, m, Own{Incarnation: 1})
+		require.NoError(t, err)
+		for range 2 {
+			_, err = move(s, p, 100)
+			require.ErrorIs(t, err, faultfs.ErrInjected)
+		}
+		_, _, err = p.Step()
+		require.ErrorIs(t, err, faultfs.ErrInjected)
+	})
 }

@@ -134,3 +134,31 @@ func TestCheckpointThatFails(t *testing.T) {
 	e.Close()
 	require.EqualValues(t, 5, mustOpen(t, options(d)).Facts().Applied)
 }
+
+// A checkpoint first rewrites a bookmark file whose write has failed. It can try that again, but not an fsync.
+func TestCheckpointThatCannotSaveABookmark(t *testing.T) {
+	for label, final := range map[string]bool{"bookmark.write": false, "bookmark.sync": true} {
+		d, e := filled(t)
+		e.Close()
+		faults, o := faultfs.NewSet(), options(d)
+		o.FS = faults.Wrap(d.FS())
+		e = mustOpen(t, o)
+		fail := func(label string) {
+			r := faultfs.New(faultfs.FailBefore)
+			r.Label = label
+			faults.Add(r)
+		}
+		checkpoint := func() (err error) {
+			for w, done := e.Checkpoint(nil), false; err == nil && !done; {
+				done, _, err = w.Step()
+			}
+			return err
+		}
+		fail("bookmark.write")
+		require.Error(t, e.Apply(5, engine.Effect{Kind: engine.Delete, Key: op.Key{ID: 1}}))
+		fail(label)
+		require.ErrorIs(t, checkpoint(), faultfs.ErrInjected)
+		require.Equal(t, final, checkpoint() != nil, label)
+		require.Len(t, mustOpen(t, options(d)).Bookmarks(), 2)
+	}
+}

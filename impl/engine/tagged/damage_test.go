@@ -136,6 +136,8 @@ func TestReadOutsideOfTheRange(t *testing.T) {
 		var r *RangeError
 		require.ErrorAs(t, err, &r, "before any reclaim too")
 		require.Equal(t, RangeError{From: from, Start: 2, End: 3}, *r)
+		_, now := remote{v.e}.ReadNow(from, 1)
+		require.Equal(t, err, now)
 	}
 	recs, err := v.e.Read(3, 1)
 	require.NoError(t, err)

@@ -9,6 +9,7 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
+	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
 )
 
@@ -167,4 +168,15 @@ func TestReplayBelowBoundaryResurrects(t *testing.T) {
 		require.NoError(t, e.Apply(6, Effect{Kind: Append, Payloads: []op.Payload{"fresh"}, Timestamp: 3}))
 		require.Equal(t, want, messages(t, e))
 	}
+}
+
+// A disk error must not switch the defect off unnoticed.
+func TestBookmarkGenerationIgnoredReportsDiskErrors(t *testing.T) {
+	d := crashfs.New()
+	purged(t, d, 0)
+	r := faultfs.New(faultfs.FailBefore)
+	r.Op, r.Path = "open", "p0/gen-0/checkpoint"
+	fs := faultfs.NewSet(r).Wrap(d.FS())
+	_, _, err := Open(Options{FS: fs, Dir: "p0", Identity: me, Defects: defect.BookmarkGenerationIgnored, HighestOp: func() op.Number { return 7 }})
+	require.ErrorIs(t, err, faultfs.ErrInjected)
 }

@@ -21,31 +21,26 @@ import (
 
 const versionTag = "\xd9\x50"
 
-var encMode, decMode = func() (cbor.EncMode, cbor.DecMode) {
-	e, err := cbor.CoreDetEncOptions().EncMode()
-	if err != nil {
-		panic(err)
-	}
-	d, err := cbor.DecOptions{
+var (
+	encMode = must(cbor.CoreDetEncOptions().EncMode())
+	decMode = must(cbor.DecOptions{
 		UTF8:             cbor.UTF8DecodeInvalid, // payloads are arbitrary bytes
 		DupMapKey:        cbor.DupMapKeyEnforcedAPF,
 		MaxArrayElements: math.MaxInt32,
 		MaxMapPairs:      math.MaxInt32,
-	}.DecMode()
+	}.DecMode())
+)
+
+// must panics on an error that only a mistake in the program can cause.
+func must[T any](v T, err error) T {
 	if err != nil {
-		panic(err)
+		panic(fmt.Errorf("codec: %w", err))
 	}
-	return e, d
-}()
+	return v
+}
 
 // Encode returns the encoding of v. It panics if CBOR cannot represent the type of v.
-func Encode(v any) []byte {
-	b, err := encMode.Marshal(v)
-	if err != nil {
-		panic(fmt.Sprintf("codec: cannot encode %T: %v", v, err))
-	}
-	return b
-}
+func Encode(v any) []byte { return must(encMode.Marshal(v)) }
 
 // Decode parses b into v. A value of a later version gives a *framed.VersionError.
 func Decode(b []byte, v any) error {

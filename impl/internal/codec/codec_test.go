@@ -35,3 +35,7 @@ func TestLaterVersionIsRefused(t *testing.T) {
 	require.ErrorIs(t, err, framed.ErrVersion)
 	require.ErrorContains(t, err, "version 2; this build reads version 1")
 }
+
+func TestEncodePanicsOnAnUnsupportedType(t *testing.T) {
+	require.PanicsWithError(t, "codec: cbor: unsupported type: func()", func() { Encode(func() {}) })
+}

@@ -29,6 +29,8 @@ const (
 	ReplyLost
 	// Delayed fails with an unknown outcome, and takes effect at a later call of Deliver.
 	Delayed
+	// Fenced fails with store.ErrConflict, like a store that another process has opened.
+	Fenced
 )
 
 // ErrTimeout is the error of an injected failure with an unknown outcome.
@@ -209,6 +211,8 @@ func call[T any](ctx context.Context, s *Store, method, log string, effect func(
 		return effect()
 	case Refused:
 		return none, fmt.Errorf("%w: injected refusal of %s", store.ErrNoEffect, method)
+	case Fenced:
+		return none, fmt.Errorf("%w: injected fence of %s", store.ErrConflict, method)
 	case ReplyLost:
 		_, _ = effect() // the caller does not learn the result
 	case Delayed:
