@@ -41,7 +41,7 @@ func findingOf(r *replica.Replica) finding {
 // crash the page cache shows changes that are not durable, so a startup must fsync those that it uses.
 func (m *machine) checkDurable() {
 	c := m.cluster
-	if !m.Up() || m.Disk.Decisions() == 0 || m.damaged || c.profile.volatile {
+	if !m.Up() || m.Disk.Decisions() == 0 || m.damaged || m.altered != nil || c.profile.volatile {
 		return
 	}
 	disk := m.Disk.Clone()
@@ -78,7 +78,7 @@ func (c *cluster) compareReplicas() {
 			})
 		}
 	}
-	c.inspect(func() { c.watch.Rest(c.now(), 0, all) })
+	c.inspect(func() { c.watch.Rest(c.now(), c.shard, all) })
 }
 
 // judge returns the reason why the case fails, or "" if it passes.

@@ -65,14 +65,16 @@ func (cl *client) do(req op.Request) *op.Reply {
 		return nil
 	}
 	req.Incarnation = cl.incarnation
-	c.history.Invoke(cl.process, c.now(), &req)
-	c.watch.Invoked(0, &req)
+	seen := req // as the checkers see it
+	seen.Partition = c.shard
+	c.history.Invoke(cl.process, c.now(), &seen)
+	c.watch.Invoked(0, &seen)
 	if byIntent {
 		if results := cl.command(meta.Request{Kind: meta.PurgePartition}).Results; c.broken == nil && results[0].Generation != req.Intent {
 			c.failf("the metadata plane answered %+v to the purge of intent %d", results[0], req.Intent)
 		}
 	}
-	cl.exchange(&req)
+	cl.exchange(&req, seen.Partition)
 	stale := cl.reply != nil && cl.reply.Code == op.StaleIncarnation
 	if stale {
 		cl.incarnation, cl.session = cl.reply.Position.Incarnation, 0
@@ -83,17 +85,20 @@ func (cl *client) do(req op.Request) *op.Reply {
 		return nil
 	}
 	c.history.Answer(cl.process, c.now(), cl.reply)
-	c.watch.Returned(c.now(), 0, &req, cl.reply)
+	c.watch.Returned(c.now(), 0, &seen, cl.reply)
 	return cl.reply
 }
 
 // exchange sends a request to the leader until it has a reply. It gives up a registration after one
-// lost reply, because that has no sequence number.
-func (cl *client) exchange(req *op.Request) {
+// lost reply, because that has no sequence number, and any request once the log of the given shard is lost.
+func (cl *client) exchange(req *op.Request, shard op.Partition) {
 	c := cl.cluster
 	cl.token, cl.unanswered, cl.reply, c.hurry = cl.token+1, 0, nil, false
 	began, resendAt, copies := c.ticks, 0, 0
 	c.await(func() string {
+		if c.shard != shard {
+			return ""
+		}
 		if c.ticks > began+outageTicks && c.unblock(req.Kind) {
 			began = c.ticks
 		}

@@ -2,7 +2,6 @@ package crashpoints
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"purgelab/impl/consensus"
@@ -14,6 +13,7 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/succession"
 	"purgelab/linearizability/invariant"
+	"purgelab/model/op"
 )
 
 const (
@@ -47,6 +47,7 @@ type cluster struct {
 	history    history.Recorder
 	succession succession.Recorder
 	lineage    host.Lineage
+	shard      op.Partition // the number of the partition in the history and the invariants; see restartSequence
 	watch      *invariant.Checker
 	broken     error // a failure that needs no checker
 }
@@ -59,7 +60,7 @@ type packet struct {
 }
 
 func newCluster(o *Options, s *setup, points []*Point) *cluster {
-	c := &cluster{setup: s, o: o, points: points, hosts: host.NewCluster(s.replicas, "mkdir", replica.Open), watch: invariant.New(s.replicas, 1, 1)}
+	c := &cluster{setup: s, o: o, points: points, hosts: host.NewCluster(s.replicas, "mkdir", replica.Open), watch: invariant.New(s.replicas, s.shards(), 1)}
 	c.client.cluster, c.lineage.Begun = c, 1
 	c.watch.Design(s.design)
 	c.watch.Variants(o.Variants)
@@ -81,7 +82,11 @@ func newCluster(o *Options, s *setup, points []*Point) *cluster {
 		c.machines = append(c.machines, m)
 	}
 	for _, m := range c.machines {
-		c.fail(errors.Join(host.MakeDir(m.Disk.FS(), "mkdir", metaDir), meta.Format(m.planeConfig(m.Disk.FS())), m.Prepare(1)))
+		c.fail(host.MakeDir(m.Disk.FS(), "mkdir", metaDir))
+		if m.formatted = !s.rare; m.formatted {
+			c.fail(meta.Format(m.planeConfig(m.Disk.FS())))
+		}
+		c.fail(m.Prepare(1))
 	}
 	return c
 }

@@ -19,7 +19,8 @@
 // There are far more cases than can be run, so Run has two searches (search.go). The exhaustive one
 // tries every call of the shortest scripts on one machine. The guided one visits setups in a fixed
 // pseudo-random order, and tries the faults that are new in some way, such as the first of their kind
-// below a line of code.
+// below a line of code. A second guided search adds rare faults: files that are of a later release or
+// of another machine, or are malformed under a valid checksum, and invalid snapshots (rare.go, alter.go).
 package crashpoints
 
 import (
@@ -51,6 +52,8 @@ type Options struct {
 	Steps int
 	// Setups, if not 0, selects the guided search, and is the number of setups that each of its passes visits.
 	Setups int
+	// Rare makes the guided search try the rare faults and situations, such as files of a later release.
+	Rare bool
 	// Seed selects the order in which it visits them.
 	Seed uint64
 	// Jobs is the number of cases that run at a time; 0 means one per core.
@@ -104,10 +107,10 @@ func Run(o Options) (*Report, error) {
 	s := newSearch(&o)
 	unsupported := func(x *setup) bool { return o.Variants.InPlace && x.profile.store }
 	if o.Setups == 0 {
-		err = s.run(slices.DeleteFunc(setups(o.Design, all, 1), func(x *setup) bool { return x.situation.event != nil || unsupported(x) }), s.exhaustive())
+		err = s.run(slices.DeleteFunc(setups(o.Design, all, false, 1), func(x *setup) bool { return x.situation.event != nil || unsupported(x) }), s.exhaustive())
 		return s.report, err
 	}
-	return s.report, s.runGuided(slices.DeleteFunc(setups(o.Design, all, 1, 3), unsupported))
+	return s.report, s.runGuided(slices.DeleteFunc(setups(o.Design, all, o.Rare, 1, 3), unsupported))
 }
 
 func (r *Report) count(points []*Point) {
@@ -133,7 +136,9 @@ func (r *Report) Print(w io.Writer) {
 	fmt.Fprintf(w, "%d setups, with %d kinds of call\n", r.Setups, len(r.Calls))
 	table := batch.Table{Header: []string{"fault", "as the first", "second", "third"}}
 	for k := range allKinds {
-		table.Add(k, r.Last[k][0], r.Last[k][1], r.Last[k][2])
+		if n, tried := r.Last[k]; tried {
+			table.Add(k, n[0], n[1], n[2])
+		}
 	}
 	fmt.Fprint(w, table.Text())
 	fmt.Fprintf(w, "power losses: %d crash points, %d tried with every possible disk image, at most %d images each\n", r.Losses, r.Whole, r.Most)

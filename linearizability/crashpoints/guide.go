@@ -79,12 +79,12 @@ func lineTraits(p *place, k Kind, lines []uintptr) (traits []trait) {
 	switch {
 	case k == ProcessBefore || k == PowerBefore && p.Op != "sync" && p.Op != "syncdir":
 		return nil // it leaves the same disk as a crash after the previous call
-	case k.lasts():
+	case k.lasts() && !k.alters():
 		return []trait{{kind: k, label: p.Label, file: p.file, circumstances: circumstances{leading: p.leading}}}
 	}
 	for _, line := range lines {
 		x := trait{kind: k, line: line}
-		if k == ProcessAfter { // a line that loops over files leaves a different disk after each
+		if k == ProcessAfter || k.alters() { // a line that loops over files meets a different one each time
 			x.file = p.file
 		}
 		traits = append(traits, x)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"path"
+	"strings"
 
 	"purgelab/impl/engine/store/memstore"
 	"purgelab/impl/vfs"
@@ -24,6 +25,8 @@ const (
 type faults struct {
 	crash      *Point          // the process has crashed at a call, and every later one fails
 	lasting    *Point          // nil once the fault has ended
+	altered    *alteration     // nil once the file is restored
+	misreads   bool            // the next read of a segment returns a wrong byte
 	syncFailed bool            // since the machine last lost power
 	damaged    bool            // a fault has corrupted its data, or a read of it
 	lost       bool            // the situation has taken its data
@@ -66,7 +69,14 @@ func (m *machine) intercept(at crashfs.Call, call func() error) error {
 		return vfs.ErrCrashed
 	}
 	p := m.strike(&at)
+	if p == nil && m.misreads && at.Op == "read" && strings.HasPrefix(path.Base(at.Path), "seg-") {
+		p, m.misreads = &Point{Kind: FlippedRead}, false
+	}
 	if p == nil {
+		return call()
+	}
+	if p.Kind.alters() {
+		m.alter(p.Kind, &at)
 		return call()
 	}
 	action := faultfs.Action(p.Kind.String())
@@ -81,6 +91,9 @@ func (m *machine) intercept(at crashfs.Call, call func() error) error {
 		return vfs.ErrCrashed
 	case Rot:
 		_ = m.Disk.Rot(at.Path, at.Offset+int64(flippedByte%at.Bytes), 1) // the byte may not be durable
+		return call()
+	case Truncation:
+		_ = m.Disk.Tear(at.Path, int64(len(m.contents(at.Path)))-1) // the file may not be durable
 		return call()
 	case FlippedRead:
 		action = faultfs.BitFlip
@@ -108,6 +121,8 @@ func (m *machine) interceptStore(method, log string) memstore.Fault {
 		return memstore.None
 	case m.crash != nil:
 		return memstore.Refused
+	case m.shutOutAt > 0 && (method == "Load" || method == "Commit"):
+		return memstore.Fenced
 	}
 	p := m.strike(&crashfs.Call{Op: storeOp, Label: vfs.Label(method), Path: log})
 	if p == nil {
@@ -132,6 +147,13 @@ func (m *machine) interceptStore(method, log string) memstore.Fault {
 		return memstore.Delayed
 	case Takeover:
 		c.inspect(func() { m.takeOver(log) })
+	case StoreFence:
+		m.shutOutAt, m.fenced = c.ticks, true
+		return memstore.Fenced
+	case StoreRot:
+		if batches := m.store.Batches(log); len(batches) > 0 {
+			batches[0].Data[flippedByte] ^= 1
+		}
 	case LostCommit:
 		if m.lastCommit != nil {
 			m.store.Restore(m.lastCommit)
@@ -167,6 +189,9 @@ func (c *cluster) inspect(check func()) {
 func (c *cluster) heal() (any bool) {
 	for _, m := range c.machines {
 		any, m.lasting = any || m.lasting != nil, nil
+		if m.altered != nil {
+			m.restore()
+		}
 	}
 	return any
 }

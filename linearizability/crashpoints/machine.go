@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"path"
 
 	"github.com/hashicorp/go-hclog"
 
 	"purgelab/impl/corrupt"
 	"purgelab/impl/engine"
-	"purgelab/impl/engine/store"
 	"purgelab/impl/engine/store/memstore"
 	"purgelab/impl/engine/store/overflow"
 	"purgelab/impl/engine/tagged"
@@ -41,6 +41,7 @@ type machine struct {
 	corruption         error     // what the next replica is told; see replica.Config.Damaged
 	restartAt          int       // the tick before which it stays down
 	starts             uint64
+	formatted          bool // its metadata replica
 
 	process
 }
@@ -52,6 +53,8 @@ type process struct {
 	overflow  *overflow.Store
 	sync      func() error // the fsync that the replica has asked for
 	calls     []storeCall
+	unswept   bool         // the store may have logs of earlier incarnations
+	shutOutAt int          // the tick of a StoreFence, or 0
 	worked    int          // the steps of disk work in this tick
 	view      replica.View // before the current step, if calls are recorded
 	eventful  bool         // the current step has changed what the invariants look at
@@ -83,6 +86,9 @@ var discard = hclog.NewNullLogger()
 func (m *machine) start() {
 	m.starts++
 	err := host.MakeDir(m.Disk.FS(), "mkdir", metaDir)
+	if err == nil && m.cluster.rare {
+		err = m.prepareDisk()
+	}
 	if err == nil && m.store != nil && !m.cluster.profile.volatile {
 		m.overflow, err = overflow.Open(overflow.Options{Store: m.store, FS: m.tapped(), Dir: overflowDir})
 	}
@@ -100,6 +106,24 @@ func (m *machine) start() {
 	}
 }
 
+// prepareDisk does what the server does before it opens anything.
+func (m *machine) prepareDisk() error {
+	for _, dir := range m.List(".", "") {
+		if dir == overflowDir+"/" {
+			continue
+		}
+		if err := replica.CheckVersions(m.tapped(), path.Clean(dir)); err != nil {
+			return err
+		}
+	}
+	if m.formatted {
+		return nil
+	}
+	err := meta.Format(m.planeConfig(m.tapped()))
+	m.formatted = err == nil
+	return err
+}
+
 // config returns the replica's configuration on the given disk and store.
 func (m *machine) config(fs vfs.FS, stored *overflow.Store) replica.Config {
 	s, p := m.cluster.setup, m.cluster.profile
@@ -114,7 +138,11 @@ func (m *machine) config(fs vfs.FS, stored *overflow.Store) replica.Config {
 	} else if stored != nil {
 		c.Engine = tagged.Factory{Store: stored, Kind: "memstore"}
 	}
-	return host.OnRealFiles(host.InServer(c, m.space))
+	c.Variants.RetrySync = c.Variants.RetrySync || s.situation.retrySync
+	if c = host.OnRealFiles(host.InServer(c, m.space)); p.unbuffered {
+		c.FS = fs
+	}
+	return c
 }
 
 type volatileStore struct{ *memstore.Store }
@@ -164,8 +192,9 @@ func (m *machine) opened() {
 	c := m.cluster
 	m.expectLoss(m.Replica.Report().Suspect)
 	c.inspect(func() {
-		if c.watch.Booted(c.now(), m.ID, 0, m.Replica); m.overflow != nil && m.Incarnation > 1 {
-			c.fail(store.Sweep(context.Background(), m.overflow, host.ClusterID, m.ID, func(_ op.Partition, i op.Incarnation) bool { return i >= m.Incarnation }))
+		c.watch.Booted(c.now(), m.ID, c.shard, m.Replica)
+		if m.unswept = m.overflow != nil && m.Incarnation > 1; m.unswept && !c.rare {
+			c.fail(m.sweep())
 		}
 	})
 	for i := op.Incarnation(1); i < m.Incarnation; i++ {
@@ -176,7 +205,7 @@ func (m *machine) opened() {
 // Observe implements observe.Sink.
 func (m *machine) Observe(e observe.Event) {
 	c := m.cluster
-	e.Time, e.Replica = c.now(), m.ID
+	e.Time, e.Replica, e.Partition = c.now(), m.ID, c.shard
 	switch e.Action {
 	case "PurgeComplete", "PurgeDuplicate", "Serve", "Checkpoint", "CommitInstall":
 		m.eventful = true
@@ -206,9 +235,9 @@ func (m *machine) step(in replica.Input) {
 		m.opened()
 	}
 	for _, message := range out.Messages {
-		c.watch.Sent(0, &message, m.Shift)
+		c.watch.Sent(c.shard, &message, m.Shift)
 		if index, ok := host.Acknowledges(message.Raft); ok {
-			c.watch.Acknowledged(m.ID, 0, index+m.Shift)
+			c.watch.Acknowledged(m.ID, c.shard, index+m.Shift)
 		}
 		c.network = append(c.network, packet{from: m.ID, to: message.To, replica: &message})
 	}
@@ -216,7 +245,7 @@ func (m *machine) step(in replica.Input) {
 		c.client.answered(&out.Answers[i])
 	}
 	if len(out.Answers) > 0 && len(c.machines) == 1 {
-		c.watch.Acknowledged(m.ID, 0, m.Replica.View().Committed)
+		c.watch.Acknowledged(m.ID, c.shard, m.Replica.View().Committed)
 	}
 	if out.Sync != nil {
 		m.sync = out.Sync
@@ -226,7 +255,7 @@ func (m *machine) step(in replica.Input) {
 	}
 	if m.eventful {
 		m.eventful = false
-		c.inspect(func() { c.watch.Stepped(c.now(), m.ID, 0, m.Replica) })
+		c.inspect(func() { c.watch.Stepped(c.now(), m.ID, c.shard, m.Replica) })
 	}
 }
 
@@ -261,6 +290,9 @@ func (m *machine) tick() {
 	if m.store != nil && c.ticks == m.lateAt {
 		m.store.Deliver()
 	}
+	if m.shutOutAt > 0 && c.ticks > m.shutOutAt+outageTicks { // a process that only reads does not notice
+		m.stop(host.ProcessCrash())
+	}
 	if m.plane == nil {
 		if c.ticks >= m.restartAt && (m.lasting == nil || m.lasting.Kind != LastingCrash) {
 			m.start()
@@ -270,6 +302,10 @@ func (m *machine) tick() {
 	m.Report(m.plane)
 	if m.stepPlane(meta.Input{Tick: true}); m.Up() {
 		m.step(replica.Input{Tick: true})
+	}
+	if m.unswept {
+		_ = m.sweep() // the next tick tries again
+		m.survived(nil)
 	}
 	if m.overflow != nil {
 		_, err := m.overflow.Drain(context.Background())
@@ -302,6 +338,7 @@ func (m *machine) survived(err error) bool {
 			m.corruption = err
 		}
 	case errors.Is(err, engine.ErrFenced) && m.fenced:
+	case m.altered.explains(err) && !m.syncFailed:
 	case !vfs.Failed(err) && !errors.Is(err, engine.ErrUnavailable) && !(errors.Is(err, corrupt.ErrCorrupt) && m.damaged):
 		c.failf("machine %d stopped: %v", m.ID, err)
 	case m.syncFailed: // the server refuses the directory until a reboot
@@ -318,6 +355,9 @@ func (m *machine) stop(f host.Failure) {
 	m.process, m.crash, m.restartAt = process{}, nil, m.cluster.ticks+1
 	if action == "PowerLoss" {
 		m.syncFailed, m.unclean = false, true
+		if m.cluster.restartsSequence() {
+			m.restartSequence()
+		}
 	}
 	if m.cluster.profile.volatile {
 		m.store.Restore(new(memstore.Store))

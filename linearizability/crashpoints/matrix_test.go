@@ -35,6 +35,9 @@ func searches() (all []Options) {
 		all = append(all, Options{Design: d.Design, Variants: d.Variants, Steps: 3 + *longer, Setups: 640, Seed: *seed, Images: 3, Again: 2})
 	}
 	for _, d := range designs {
+		all = append(all, Options{Design: d.Design, Variants: d.Variants, Steps: 2 + *longer, Setups: 320, Seed: *seed, Rare: true})
+	}
+	for _, d := range designs {
 		all = append(all, Options{Design: d.Design, Variants: d.Variants, Steps: 2 + *longer, Second: 997, Images: 8, Again: 2})
 	}
 	return all
@@ -45,6 +48,8 @@ func TestMatrix(t *testing.T) {
 		name := "guided"
 		if o.Setups == 0 {
 			name = "exhaustive"
+		} else if o.Rare {
+			name = "guided/rare"
 		}
 		t.Run(name+"/"+cmp.Or(o.Variants.String(), o.Design.String()), func(t *testing.T) {
 			if o.Stop, o.Jobs = 1, *jobs; !*full {
@@ -67,6 +72,7 @@ func TestMatrix(t *testing.T) {
 // find returns the setup of that description.
 func find(t *testing.T, description string) *setup {
 	t.Helper()
+	description, rare := strings.CutSuffix(description, " (rare)")
 	name, rest, _ := strings.Cut(description, ",")
 	d, err := replica.ParseDesign(name)
 	require.NoError(t, err)
@@ -77,7 +83,7 @@ func find(t *testing.T, description string) *setup {
 		_, text, _ := strings.Cut(s.String(), ": ")
 		return slices.ContainsFunc(strings.Split(text, "; "), func(request string) bool { return !strings.Contains(rest, request) })
 	})
-	for _, s := range setups(d, all, 1, 3) {
+	for _, s := range setups(d, all, rare, 1, 3) {
 		if s.String() == description {
 			return s
 		}
@@ -177,6 +183,12 @@ func TestRegressions(t *testing.T) {
 		},
 		"a deletion ends the offer to a follower that has crashed": {
 			"ordered, 3 replicas, large files, frequent checkpoints: append m1 m2; append m3; [a deposed leader returns]; delete-records at 3", LastingCrash, "transfer.chunk",
+		},
+		"a sealed replica finds its store fenced": {
+			"ordered, 1 replicas, store: append m1; [seal] (rare)", StoreFence, "Load",
+		},
+		"an offered base cannot be decoded": {
+			"ordered, 3 replicas, large files, frequent checkpoints: append m1; purge; [invalid offers of a base] (rare)", FailBefore, "replica.base.rename",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

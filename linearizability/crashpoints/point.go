@@ -35,6 +35,22 @@ const (
 	LastingError // every call with this label fails
 	LastingCrash // the process crashes after the call, and stays down
 	Isolation    // the machine is cut off from the others
+
+	// Only the search for rare faults has the remaining kinds.
+
+	Truncation // a segment that is about to be opened has lost its last byte
+	StoreRot   // the first batch of a log is corrupt in the store
+	StoreFence // the store refuses the process from now on, because another one has opened it
+
+	// These alter the file that is about to be read, and last until it is restored (alter.go).
+
+	LaterFormat    // its header is of a later release
+	LaterValue     // the value of a record, or the commands of a journal, are of a later release
+	ForeignFile    // it belongs to another machine
+	MalformedValue // like LaterValue, but no release can decode them
+	WrongOp        // the frames of a journal do not continue its log
+	WrongCommit    // they have a commit index beyond its end
+	LastingRot     // the last byte of the read is corrupt
 	allKinds
 
 	// kinds is the number of the kinds that Report.First and Report.Second count.
@@ -44,17 +60,22 @@ const (
 var kindNames = [allKinds]string{
 	"fail-before", "fail-after", "sync-forget", "sync-evict", "names-forget", "process-crash-before", "process-crash-after",
 	"power-loss-before", "power-loss-after", "no-space", "short-write", "flipped-read", "rot", "late-effect", "takeover",
-	"lost-commit", "lasting-error", "lasting-crash", "isolation",
+	"lost-commit", "lasting-error", "lasting-crash", "isolation", "truncation", "store-rot", "store-fence",
+	"later-format", "later-value", "foreign-file", "malformed-value", "wrong-op", "wrong-commit", "lasting-rot",
 }
 
 func (k Kind) String() string { return kindNames[k] }
 
 func (k Kind) power() bool { return k == PowerBefore || k == PowerAfter }
 
-func (k Kind) lasts() bool { return k >= LastingError }
+func (k Kind) lasts() bool { return k >= LastingError && k <= Isolation || k.alters() }
+
+func (k Kind) alters() bool { return k >= LaterFormat }
 
 // damages reports whether a replica may conclude from the fault that it has lost data.
-func (k Kind) damages() bool { return k == FlippedRead || k == Rot || k == LostCommit }
+func (k Kind) damages() bool {
+	return k == FlippedRead || k == Rot || k == LostCommit || k == Truncation || k == StoreRot || k >= MalformedValue
+}
 
 // storeOp is the Op of a call of the store. Its Label is the method, and its Path the log.
 const storeOp = "store"
@@ -72,6 +93,18 @@ func changes(c *crashfs.Call) bool {
 
 // fits reports whether a fault of kind k can strike call c in setup s.
 func (s *setup) fits(k Kind, c *crashfs.Call) bool {
+	if s.rare {
+		return s.rareFits(k, c)
+	}
+	return k <= Isolation && s.commonFits(k, c)
+}
+
+// survivesDamage reports whether the other replicas can restore one that has lost its data.
+func (s *setup) survivesDamage() bool {
+	return s.replicas > 1 && s.design.Agrees() && !s.situation.damages
+}
+
+func (s *setup) commonFits(k Kind, c *crashfs.Call) bool {
 	commit := c.Op == storeOp && c.Label == "Commit"
 	// A group survives one damaged replica, and a sole replica only a wrong read.
 	if k.damages() && (s.situation.damages || !s.design.Agrees() || s.replicas == 1 && k != FlippedRead) {

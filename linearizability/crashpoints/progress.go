@@ -138,7 +138,7 @@ func (c *cluster) unrest() string {
 		if err := host.CaughtUp(v, lead); err != nil {
 			return err.Error()
 		}
-		if v.Facts.Applied != v.Last || v.Facts.Settled < planned.Highest() || !v.Idle || len(m.calls) > 0 {
+		if v.Facts.Applied != v.Last || v.Facts.Settled < planned.Highest() || !v.Idle || len(m.calls) > 0 || m.unswept {
 			return fmt.Sprintf("replica %d has work left: it has applied op %d of %d, and settled intent %d of %d", m.ID, v.Facts.Applied, v.Last, v.Facts.Settled, planned.Highest())
 		}
 		views = append(views, v)

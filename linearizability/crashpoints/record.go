@@ -49,6 +49,7 @@ type circumstances struct {
 	starting    bool // the process or its replica is not running yet
 	leading     bool
 	full        bool // the disk has only its reserve left
+	overflowing bool // commits wait for room in the store
 	joining     bool
 	copying     bool
 	empty       bool // the replica has no messages
@@ -70,7 +71,7 @@ func (c *cluster) record(m *machine, at *crashfs.Call) {
 	v := &m.view
 	p := place{Call: *at, index: c.calls, machine: m.ID, request: c.client.token, file: strings.Map(dropDigit, path.Base(at.Path))}
 	p.circumstances = circumstances{
-		next: c.next, duringEvent: c.event, starting: !m.Up(), full: m.diskFull,
+		next: c.next, duringEvent: c.event, starting: !m.Up(), full: m.diskFull, overflowing: c.rare && m.overflow != nil && m.overflow.Full(),
 		leading: v.Role == consensus.Leader, joining: v.Joining, copying: v.Copying, empty: v.Facts.Start == v.Facts.End,
 	}
 	if at.Op == storeOp || strings.HasPrefix(p.file, "m") && strings.Trim(p.file[1:], "abcdef") == "" {

@@ -83,6 +83,10 @@ func (s *search) run(setups []*setup, how strategy) error {
 func (s *search) runGuided(all []*setup) error {
 	shuffle(all, s.o.Seed)
 	covered := novelty{every: max(1, s.o.Every), seen: map[trait]bool{}, ours: map[uintptr]bool{}}
+	guides := guides
+	if s.o.Rare {
+		guides = rareGuides
+	}
 	for i := range guides {
 		g := &guides[i]
 		sample := slices.DeleteFunc(slices.Clone(all), func(x *setup) bool { return x.replicas != g.replicas })
@@ -137,9 +141,12 @@ func (s *search) follow(t *trial, how *strategy) (more []*trial) {
 	return more
 }
 
-// allows reports whether a fault of kind k can follow those of t at a call. At most one damages data.
+// allows reports whether a fault of kind k can follow those of t at a call. At most one damages data,
+// and at most one alters a file.
 func (t *trial) allows(k Kind, at *crashfs.Call) bool {
-	return t.setup.fits(k, at) && !(k.damages() && slices.ContainsFunc(t.points, func(p *Point) bool { return p.Kind.damages() }))
+	return t.setup.fits(k, at) && !slices.ContainsFunc(t.points, func(p *Point) bool {
+		return k.damages() && p.Kind.damages() || k.alters() && p.Kind.alters()
+	})
 }
 
 func (p *place) fault(k Kind) *Point {

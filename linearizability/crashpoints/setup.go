@@ -24,6 +24,7 @@ type setup struct {
 	situation *situation
 	// at is the number of steps before the situation's event.
 	at   int
+	rare bool    // see Options.Rare
 	rank float64 // see shuffle
 }
 
@@ -57,8 +58,9 @@ type profile struct {
 	// store keeps the messages in a database, whose calls take storeTicks.
 	store, volatile bool
 	storeTicks      int
-	workPerTick     int // the most steps of disk work that a replica takes in a tick; 0 is no limit
-	padding         int // bytes added to each message
+	workPerTick     int  // the most steps of disk work that a replica takes in a tick; 0 is no limit
+	padding         int  // bytes added to each message
+	unbuffered      bool // appends to files are written at once
 }
 
 // slow reports whether work takes time. The client then does not wait for the cluster to rest, so that
@@ -114,12 +116,16 @@ func scripts(d replica.Design, steps int) (all [][]shortscript.Step, _ error) {
 }
 
 // setups returns every combination of a script with a profile, a situation and the place of its event.
-func setups(d replica.Design, scripts [][]shortscript.Step, replicas ...int) (all []*setup) {
+func setups(d replica.Design, scripts [][]shortscript.Step, rare bool, replicas ...int) (all []*setup) {
+	situations, profiles := situations, profiles
+	if rare {
+		situations, profiles = slices.Concat(situations, rareSituations), slices.Concat(profiles, rareProfiles)
+	}
 	for _, script := range scripts {
 		for i := range situations {
 			for j := range profiles {
 				for _, n := range replicas {
-					s := setup{design: d, replicas: n, profile: &profiles[j], script: script, situation: &situations[i]}
+					s := setup{design: d, replicas: n, profile: &profiles[j], script: script, situation: &situations[i], rare: rare}
 					for s.at = len(script); s.possible() && s.at > 0; s.at-- {
 						if all = append(all, new(s)); s.situation.event == nil {
 							break
@@ -170,6 +176,8 @@ func (s *setup) possible() bool {
 	switch x := s.situation; {
 	case s.replicas == 1 && x.group:
 		return false
+	case x.resets:
+		return !s.design.Agrees() && s.replicas == 1 && !s.profile.store
 	case s.profile.volatile: // it sends no snapshots, and the invariants forbid replaying a purge
 		return s.replicas == 1 && !x.damages && !s.design.Intents()
 	case !s.design.Agrees(): // its replicas diverge, and it has no stores, rejoins or incarnations

@@ -17,7 +17,10 @@ type situation struct {
 	name    string
 	group   bool // it needs three replicas
 	damages bool // it takes a replica's data or ends an incarnation, so no fault may take more
+	intact  bool // but every replica keeps its data
 	policy  replica.Policy
+	// resets limits it to the reset-record design, and retrySync selects that design's variant.
+	resets, retrySync bool
 	// begin runs before the script, and event between two of its steps. Both may be nil.
 	begin, event func(*cluster)
 }
@@ -27,7 +30,7 @@ var replicated = replica.Policy{Messages: replica.Replicated, Bookmarks: replica
 var situations = []situation{
 	{name: "steady"},
 	{name: "shutdown", policy: replicated, damages: true, event: (*cluster).shutDown},
-	{name: "crash", event: func(c *cluster) { c.stopAll(host.ProcessCrash()) }},
+	{name: "crash", event: (*cluster).crashAll},
 	{name: "power loss", event: func(c *cluster) { c.stopAll(host.PowerLoss(nil)) }},
 	{name: "power loss and a read", event: func(c *cluster) { c.blackOut(); c.client.readAll() }},
 	{name: "full disks", event: (*cluster).fillDisks},
@@ -37,7 +40,7 @@ var situations = []situation{
 	{name: "replaced disk", group: true, damages: true, event: func(c *cluster) { c.replaceDisk(c.follower()) }},
 	{name: "rebuild", group: true, damages: true, event: (*cluster).rebuild},
 	{name: "a stale join removes a learner", group: true, damages: true, event: (*cluster).displaceLearner},
-	{name: "seal", damages: true, event: (*cluster).seal},
+	{name: "seal", damages: true, intact: true, event: (*cluster).seal},
 	{name: "power loss without fsyncs", policy: replicated, damages: true, event: (*cluster).blackOut},
 	{name: "a corrupt member record after a seal", group: true, damages: true, event: (*cluster).corruptSealed},
 	{name: "the chosen log is lost", group: true, damages: true, event: (*cluster).loseBase},
@@ -71,6 +74,8 @@ func (c *cluster) stopAll(f host.Failure) {
 		m.stop(f)
 	}
 }
+
+func (c *cluster) crashAll() { c.stopAll(host.ProcessCrash()) }
 
 func (c *cluster) blackOut() { c.stopAll(host.PowerLoss(nil)) }
 
