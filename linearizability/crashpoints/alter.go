@@ -84,7 +84,7 @@ func (m *machine) alter(k Kind, at *crashfs.Call) {
 		sealHeader(magic, is)
 	case magic == "PLJ1":
 		alterFrames(k, is)
-	case magic == "PLR1":
+	case magic == "PLR1" && valueAt(at.Path, is)+len(laterValue) <= len(is):
 		copy(is[valueAt(at.Path, is):], valueOf(k))
 		sealHeader(magic, is)
 	}

@@ -185,7 +185,7 @@ func TestRegressions(t *testing.T) {
 			"ordered, 3 replicas, large files, frequent checkpoints: append m1 m2; append m3; [a deposed leader returns]; delete-records at 3", LastingCrash, "transfer.chunk",
 		},
 		"a sealed replica finds its store fenced": {
-			"ordered, 1 replicas, store: append m1; [seal] (rare)", StoreFence, "Load",
+			"ordered, 1 replicas, store: append m1 m2; delete-records at 1; [seal] (rare)", StoreFence, "Load",
 		},
 		"an offered base cannot be decoded": {
 			"ordered, 3 replicas, large files, frequent checkpoints: append m1; purge; [invalid offers of a base] (rare)", FailBefore, "replica.base.rename",

@@ -131,6 +131,9 @@ func (c *cluster) crashAndSearch() {
 // leaveStrayFiles restarts the machines with names that no replica writes, in the directories whose names
 // are parsed. A startup must ignore them.
 func (c *cluster) leaveStrayFiles() {
+	if c.profile.volatile {
+		return // its startup removes all generations
+	}
 	strays := make([][]string, len(c.machines))
 	c.crashAll()
 	for i, m := range c.machines {
