@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/corrupt"
+	"purgelab/impl/vfs/faultfs"
 )
 
 // Under the replicated policy, a sole replica continues from its disk after a power loss. If the
@@ -41,6 +42,21 @@ func TestAloneWithADamagedState(t *testing.T) {
 			require.ErrorAs(t, c.replicas[0].report.Suspect, &unclean)
 		}
 	}
+}
+
+// After a wrong read, a sole replica inspects its log again. If the disk fails then, it keeps the log.
+func TestAloneWithAWrongReadAndADiskError(t *testing.T) {
+	c := newClusterOf(t, 1, func(cfg *Config) { compacting(cfg); cfg.Policy = allReplicated })
+	c.elect()
+	c.history(30, 3)
+	c.crash(1, true)
+	flip, fail := faultfs.New(faultfs.BitFlip), faultfs.New(faultfs.FailBefore)
+	flip.Op, flip.Path, flip.Nth = "read", "p0/journal/start", 2
+	fail.Op, fail.Path, fail.Nth = "open", "p0/journal/start", 4
+	c.faults[0] = faultfs.NewSet(flip, fail)
+	require.ErrorIs(t, c.boot(1), faultfs.ErrInjected)
+	require.NoError(t, c.boot(1))
+	require.True(t, c.replicas[0].Standing().Evidence.Intact)
 }
 
 // copyingAlone returns a sole replica that lost power in an incarnation which began from a

@@ -37,6 +37,8 @@ func Shift(spans []Span) op.Number {
 	return spans[len(spans)-1].Last - journal.Bootstrap
 }
 
+const baseLabel = "replica.base"
+
 func (d *Dir) baseFile() string    { return d.Path + "/base" }
 func (d *Dir) baseLogPath() string { return d.Path + "/base-log" }
 
@@ -51,7 +53,7 @@ func (d *Dir) ReadBase() (spans []Span, complete bool, err error) {
 // CompleteBase writes the file "base", which records that the log inherited from the previous
 // incarnation is fully copied. That copy must already be fsynced.
 func (d *Dir) CompleteBase(spans []Span) error {
-	return d.writeRecord("replica.base", d.baseFile(), spans)
+	return d.writeRecord(baseLabel, d.baseFile(), spans)
 }
 
 // OpenBaseLog opens the journal that holds the ops of earlier incarnations, from which this
@@ -95,7 +97,7 @@ func (d *Dir) CheckBase() (sufficient bool, err error) {
 	// The record must be gone for good first, or it would declare an emptied log complete. The log's
 	// removal needs no fsync: if its files reappear, they are found to be corrupt again.
 	if err != nil {
-		if err := d.FS.SyncDir("replica.base.dirsync", d.Path); err != nil {
+		if err := d.FS.SyncDir(baseLabel+".dirsync", d.Path); err != nil {
 			return false, err
 		}
 	}
