@@ -170,6 +170,9 @@ func (x *streamStep) startIsRemoved(at int64) bool {
 		return x.reject(PurgedReturned, by(appended, purge),
 			"the reply shows the start at %s, but other replies need a purge that removes that message", x.model.position(at))
 	}
+	if shown == noOp && (appended == noOp || purge == noOp) {
+		return x.reject(IgnoredDeletion, by(appended, x.latestPurge()), "the reply shows the start at %s, but the earlier requests moved it beyond that", x.model.position(at))
+	}
 	if shown == noOp {
 		return x.reject(IgnoredDeletion, by(appended, purge), "the reply shows the start at %s, but a purge had to remove that message", x.model.position(at))
 	}

@@ -80,6 +80,9 @@ func runRules(t *testing.T, file string) {
 				lines = append(lines, s.Line-1)
 			}
 			out += fmt.Sprintf("\n%s %v", v.Class, lines)
+			if d.HasArg("reason") {
+				out += "\n" + v.Reason
+			}
 		}
 		if rep.LateErasures != nil {
 			out += fmt.Sprintf("\n%d erased late", *rep.LateErasures)
