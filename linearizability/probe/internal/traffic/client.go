@@ -144,6 +144,8 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 			c.Stop(err)
 		} else if _, internal := errors.AsType[*target.InternalError](err); internal || errors.Is(err, target.ErrProtocol) {
 			c.Stop(err)
+		} else if o.F == operation.RecreateTopic {
+			c.Stop(fmt.Errorf("%w; the last error: %w", errNotRecreated, err))
 		}
 		return c.describe(o.F, err)
 	}

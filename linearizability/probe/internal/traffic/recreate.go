@@ -17,6 +17,8 @@ const recreateTimeout = time.Minute
 var (
 	errOverlap  = errors.New("the request overlapped the re-creation of the topic, and may have reached either topic")
 	errOldTopic = errors.New("the message was delivered from a deleted topic")
+	// errNotRecreated stops the clients, because their next requests could reach either topic.
+	errNotRecreated = fmt.Errorf("the topic could not be deleted and created again within %s", recreateTimeout)
 )
 
 // succession tracks which life of the topic each request belongs to, when the workload deletes and
