@@ -165,6 +165,11 @@ func TestNewIncarnations(t *testing.T) {
 		"a stale reply with an outdated end":         {ab + "begin i2:g0 0 2 i1:g0:2\nappend c@i2:g0:2\nin 1\nstale i1:g0:0 → i2:g0 0 2", verdict.Fail},
 		"nothing but requests names it":              {"in 3\nget 1 none", verdict.Pass},
 		"twice, and what was lost comes back":        {ab + "begin i2:g0 0 1 i1:g0:1 messages\nbegin i3:g0 0 2 i2:g0:1 messages\nfirst i3:g0:0 a b", verdict.Fail},
+
+		"forced, with what was inherited":   {ab + "begin i2:g0 0 1 i1:g0:1 messages\nappend c@i2:g0:1\nbegin i3:g0 0 1 i2:g0:1 synced\nfirst i3:g0:0 a", verdict.Pass},
+		"forced, without any log":           {ab + "begin i2:g0 0 2 i1:g0:2\nbegin i3:g0 0 0 i2:g0:0 synced\nfirst i3:g0:0", verdict.Undecided},
+		"forced, from an older incarnation": {ab + "begin i2:g0 0 2 i1:g0:2\nbegin i3:g0 0 2 i1:g0:2 synced\nfirst i3:g0:0 a b", verdict.Undecided},
+		"not forced, without any log":       {ab + "begin i2:g0 0 2 i1:g0:2\nbegin i3:g0 0 0 i2:g0:0 messages\nfirst i3:g0:0", verdict.Fail},
 	} {
 		text := script(t, c.text)
 		v, _, err := Check(context.Background(), parse(t, text), Options{})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -148,6 +149,9 @@ func agreeWithNaive(t *testing.T, begins bool) {
 			require.NoError(t, err)
 			if want == verdict.Undecided {
 				continue
+			}
+			if want == verdict.Fail && strings.Contains(got.Reason, "the checker cannot roll back that far") {
+				continue // nor can the naive search, so its verdict may be wrong
 			}
 			count[want]++
 			for _, o := range ops {

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 
@@ -57,6 +58,27 @@ func (m *logModel) findIncarnations() {
 	if len(m.successions) > 0 {
 		m.born, m.bornBy = m.successions[0].Answer.Agreed.Incarnation, m.successions[0].index
 	}
+	for n := 1; n < len(m.successions); n++ {
+		if s := &m.successions[n]; s.Ask.MayLose&op.LosesSynced != 0 && s.undoes(&m.successions[n-1]) {
+			m.Unsupported = fmt.Sprintf("incarnation %d was forced to begin before the point at which its predecessor began, and the checker cannot roll back that far",
+				s.Answer.Position.Incarnation)
+		}
+	}
+}
+
+// undoes reports whether s continues from a state before the one in which the previous incarnation
+// began. An operator can force that if no machine that reports has the previous incarnation's log.
+func (s *succession) undoes(previous *succession) bool {
+	a, b := &s.Answer, &previous.Answer
+	switch {
+	case *a.Start < 0 || *a.Start > *a.End:
+		return false // no log has these bounds
+	case a.Agreed.Incarnation < b.Position.Incarnation:
+		return true
+	case a.Position.Generation != b.Position.Generation:
+		return a.Position.Generation < b.Position.Generation
+	}
+	return *a.End < *b.End || *a.Start < *b.Start
 }
 
 // eraOf returns the number of the period in which incarnation i serves clients, and whether the
