@@ -37,7 +37,7 @@ func (f *runFlags) add(cmd *cobra.Command) {
 	f.bookmarks = newChoice("persisted", "persisted", "replicated")
 	f.positions = newChoice("tagged", "tagged", "bare")
 	f.purgeAck = newChoice("applied", "applied", "accepted", "mixed")
-	f.faults = newChoice("none", append([]string{"none", "network", "process", "power", "storage", "all", "cleanup", "memory", "swarm", "mixed", "dense"}, matrixClasses()...)...)
+	f.faults = newChoice("none", classNames(faults.Classes)...)
 	f.faults.other, f.faults.hint = fileExists, "or a fault plan FILE.json"
 	f.defect = addDefect(cmd)
 	f.checker = addChecker(cmd)
@@ -80,9 +80,11 @@ func (f *runFlags) addSeed(cmd *cobra.Command) {
 }
 
 // matrixClasses returns the fault classes of the guarantee matrix, except none.
-func matrixClasses() []string {
+func matrixClasses() []string { return classNames(faults.Matrix[1:]) }
+
+func classNames(classes []faults.Class) []string {
 	var out []string
-	for _, c := range faults.Matrix[1:] {
+	for _, c := range classes {
 		out = append(out, string(c))
 	}
 	return out
