@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -94,4 +95,16 @@ func startBroker(t *testing.T, o Options) Options {
 	require.NoError(t, err)
 	o.Addrs, o.Login, o.ServerBin = config.Addrs, config.Login, ""
 	return o
+}
+
+func TestBrokersRecreateAKafkaTopicWhileANodeIsDown(t *testing.T) {
+	if !slices.Contains(strings.Fields(*brokers), "kafka:3") {
+		t.Skip("needs -brokers kafka:3; make brokers runs it")
+	}
+	o := Defaults("kafka")
+	o.Out, o.Replay = t.TempDir(), filepath.Join(t.TempDir(), "script.txt")
+	const text = "purgelab script 1\nnodes 3\nset topic=recreated\n\nappend m1\nkill follower\nread\nrecreate-topic\nheal\nelect\n"
+	require.NoError(t, os.WriteFile(o.Replay, []byte(text), 0o644))
+	r := run(t, o)
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
 }
