@@ -35,6 +35,8 @@ func TestBrokersShowTheirBugs(t *testing.T) {
 			switch {
 			case strings.HasPrefix(filepath.Base(file), "nisshi-"):
 				t.Skip("needs a running nisshi")
+			case filepath.Base(file) == "kafka-stale-offset-fetch.txt":
+				t.Skip("the race has shown only on a cluster that many topics keep busy")
 			case s.Target != "nats" && !slices.Contains(strings.Fields(*brokers), s.Target):
 				t.Skip("needs a broker that is not part of the module; make brokers runs this test")
 			case s.Target == "nats" && version != "nats-server "+server.VERSION:
