@@ -10,6 +10,7 @@ import (
 // prefix ends at the predecessor's last known commit point, given as a generation and an end offset.
 type incarnationStart struct {
 	incarnation op.Incarnation
+	predecessor op.Incarnation // any incarnation between the two was skipped, and none of its log survives
 	generation  op.Generation
 	end         op.Offset
 }
@@ -21,7 +22,7 @@ func (s *State) Begin(i op.Incarnation, agreed op.Position) *State {
 	agreed = s.agreed(agreed)
 	n := *s
 	n.incarnation = max(i, s.incarnation+1)
-	n.began = append(slices.Clip(s.began), incarnationStart{n.incarnation, agreed.Generation, agreed.Offset})
+	n.began = append(slices.Clip(s.began), incarnationStart{n.incarnation, s.incarnation, agreed.Generation, agreed.Offset})
 	return &n
 }
 
@@ -41,7 +42,7 @@ func (s *State) isValid(p op.Position) bool {
 		return false
 	}
 	for _, b := range s.began {
-		if b.incarnation > p.Incarnation && (b.generation != p.Generation || b.end <= p.Offset) {
+		if b.incarnation > p.Incarnation && (b.predecessor < p.Incarnation || b.generation != p.Generation || b.end <= p.Offset) {
 			return false
 		}
 	}

@@ -87,7 +87,7 @@ func stateOf(c tlc.Value) *State {
 	s.incarnation, s.generation = op.Incarnation(number(c, "inc")), op.Generation(number(c, "gen"))
 	s.settled, s.start, s.latest = op.Generation(number(c, "settled")), op.Offset(number(c, "start")), op.Timestamp(number(c, "clock"))
 	for i, b := range field(c, "began").Items {
-		s.began = append(s.began, incarnationStart{op.Incarnation(i + 2), op.Generation(number(b, "g")), op.Offset(number(b, "o"))})
+		s.began = append(s.began, incarnationStart{op.Incarnation(i + 2), op.Incarnation(i + 1), op.Generation(number(b, "g")), op.Offset(number(b, "o"))})
 	}
 	for range s.start {
 		s.log = s.log.append([]op.Payload{"deleted"}, 0)

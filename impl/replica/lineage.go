@@ -72,7 +72,8 @@ func (l *lineage) restore(starts []incarnationStart, agreed *op.Position) {
 
 // stillValid reports whether position p, possibly from an earlier incarnation, still names the same
 // message. g is the current generation. The message must have survived every change of incarnation
-// since p, with no purge in between.
+// since p, with no purge in between. No message survives of an incarnation that was skipped, because its
+// successor continued from an older log.
 func (l *lineage) stillValid(p op.Position, g op.Generation) bool {
 	first := l.current
 	if len(l.spans) > 0 {
@@ -82,7 +83,8 @@ func (l *lineage) stillValid(p op.Position, g op.Generation) bool {
 		return false
 	}
 	for _, s := range l.starts {
-		if s.Incarnation > p.Incarnation && (s.Agreed.Generation != p.Generation || s.Agreed.Offset <= p.Offset) {
+		skipped := s.Agreed.Incarnation < p.Incarnation
+		if s.Incarnation > p.Incarnation && (skipped || s.Agreed.Generation != p.Generation || s.Agreed.Offset <= p.Offset) {
 			return false
 		}
 	}

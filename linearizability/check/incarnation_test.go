@@ -166,6 +166,8 @@ func TestNewIncarnations(t *testing.T) {
 		"nothing but requests names it":              {"in 3\nget 1 none", verdict.Pass},
 		"twice, and what was lost comes back":        {ab + "begin i2:g0 0 1 i1:g0:1 messages\nbegin i3:g0 0 2 i2:g0:1 messages\nfirst i3:g0:0 a b", verdict.Fail},
 
+		"a skipped incarnation's position":  {ab + "begin i3:g0 0 2 i1:g0:2\nstale i2:g0:1 → i3:g0 0 2\nat i1:g0:1 → i3:g0:1 b", verdict.Pass},
+		"the same position, accepted":       {ab + "begin i3:g0 0 2 i1:g0:2\nat i2:g0:1 → i3:g0:1 b", verdict.Fail},
 		"forced, with what was inherited":   {ab + "begin i2:g0 0 1 i1:g0:1 messages\nappend c@i2:g0:1\nbegin i3:g0 0 1 i2:g0:1 synced\nfirst i3:g0:0 a", verdict.Pass},
 		"forced, without any log":           {ab + "begin i2:g0 0 2 i1:g0:2\nbegin i3:g0 0 0 i2:g0:0 synced\nfirst i3:g0:0", verdict.Undecided},
 		"forced, from an older incarnation": {ab + "begin i2:g0 0 2 i1:g0:2\nbegin i3:g0 0 2 i1:g0:2 synced\nfirst i3:g0:0 a b", verdict.Undecided},

@@ -117,7 +117,8 @@ func (s *logState) survives(at *operation.Position) bool {
 	}
 	return !slices.ContainsFunc(s.model.successions[:s.era/2], func(later succession) bool {
 		agreed := later.Answer.Agreed
-		return later.Answer.Position.Incarnation > at.Incarnation && (agreed.Generation != at.Generation || agreed.Offset <= at.Offset)
+		skipped := agreed.Incarnation < at.Incarnation
+		return later.Answer.Position.Incarnation > at.Incarnation && (skipped || agreed.Generation != at.Generation || agreed.Offset <= at.Offset)
 	})
 }
 
