@@ -38,12 +38,14 @@ func await(t testing.TB, what string, done func() bool) {
 // ask sends a request to partition 0 until a leader that is ready has answered it.
 func ask(t testing.TB, nodes []*servertest.Node, topic string, req op.Request) (reply op.Reply) {
 	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), servertest.Patience)
+	defer cancel()
 	await(t, "an answer", func() bool {
 		return slices.ContainsFunc(nodes, func(n *servertest.Node) bool {
 			if n.Broker == nil {
 				return false
 			}
-			answer, err := n.Broker.Do(t.Context(), topic, 0, new(req))
+			answer, err := n.Broker.Do(ctx, topic, 0, new(req))
 			reply = answer.Reply
 			return err == nil && !reply.Code.Retriable()
 		})

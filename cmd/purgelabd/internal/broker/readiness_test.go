@@ -29,6 +29,17 @@ func TestCatchUp(t *testing.T) {
 	}
 }
 
+func TestFollowerServesOnceItHasCaughtUp(t *testing.T) {
+	var p partition
+	v := replica.View{Member: 1, Leader: 2, LeaderCommitted: 90, Serving: true}
+	p.catchUp.look(&v)
+	require.Equal(t, CatchingUp, p.stateOf(&v))
+
+	v.Facts.Applied = 90
+	p.catchUp.look(&v)
+	require.Equal(t, Serving, p.stateOf(&v))
+}
+
 func TestOnlyServingReplicasAreReady(t *testing.T) {
 	for _, state := range ReplicaStates {
 		s := Status{Topics: []Topic{{Name: "t", Partitions: []Partition{{State: Serving}, {Index: 1, State: state}}}}}

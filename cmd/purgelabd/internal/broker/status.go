@@ -189,18 +189,26 @@ func (p *partition) status() Partition {
 	switch {
 	case p.failure != nil:
 		s.State, s.Error = Failed, p.failure.Error()
-	case n == nil || v.Incarnation != s.Incarnation:
-	case v.Sealed:
-		s.State = Sealed
-	case v.Copying:
-		s.State = Copying
-	case v.Joining:
-		s.State = Joining
-	case v.Serving && (p.founding || p.catchUp.reached(&v)):
-		s.State = Serving
-	case v.Serving:
-		s.State = CatchingUp
+	case n != nil && v.Incarnation == s.Incarnation:
+		s.State = p.stateOf(&v)
 	}
 	s.Founding = p.founding && s.State == Starting
 	return s
+}
+
+// stateOf returns the state of a running replica. The caller must hold p.mu.
+func (p *partition) stateOf(v *replica.View) string {
+	switch {
+	case v.Sealed:
+		return Sealed
+	case v.Copying:
+		return Copying
+	case v.Joining:
+		return Joining
+	case v.Serving && (p.founding || p.catchUp.reached(v)):
+		return Serving
+	case v.Serving:
+		return CatchingUp
+	}
+	return Starting
 }
