@@ -55,6 +55,9 @@ func TestMatrix(t *testing.T) {
 			if o.Stop, o.Jobs = 1, *jobs; !*full {
 				o.Setups, o.Every, o.Images = o.Setups/4, 7, 3
 			}
+			if !*full && o.Rare { // a setup has few cases
+				o.Every = 3
+			}
 			if testing.Short() {
 				o.Steps, o.Setups, o.Every = o.Steps-1, o.Setups/32, 97
 			}
