@@ -19,7 +19,7 @@ import (
 
 // traceOnly lists the events that only the trace modules handle, and that correspond to no enabled
 // action of the specification.
-var traceOnly = map[observe.Action]bool{ChangeMembers: true, Joined: true, CopyState: true, MaterializeFails: true}
+var traceOnly = map[observe.Action]bool{ChangeMembers: true, Joined: true, CopyState: true, MaterializeFails: true, ReclaimOld: true}
 
 // In every state of an accepted trace, the actions that TLC lists as enabled include the one that the
 // trace takes next. To rule out a list that always names every action, the test also requires each

@@ -519,7 +519,9 @@ Enabled ==
        \cup If(IsVoter(Replica) /\ ENABLED BecomeLeader(Replica, Len(log) - commit), "BecomeLeader")
        \cup If(rep[Replica].up /\ (TracePolicies[piece].elects => Replica \in leaders), "Answer")
        \cup If(ENABLED Materialize(Replica, n, o), "Materialize")
-       \cup If(o.k = "purge" /\ ENABLED PurgeComplete(Replica, n, o.g), "PurgeComplete")
+       \cup If(\/ o.k = "purge" /\ ENABLED PurgeComplete(Replica, n, o.g)
+               \/ /\ TraceInPlace /\ rep[Replica].up    \* the guard of ResumePurge
+                  /\ \E p \in ((n - 1) .. commit) \ {n} : Op(p).k = "purge", "PurgeComplete")
        \cup If(\/ o.k = "purge" /\ ENABLED PurgeDuplicate(Replica, n, o.g)
                \/ o.k = "settle" /\ ENABLED Materialize(Replica, n, o), "PurgeDuplicate")
        \cup If(pin[Replica].n = rep[Replica].applied
