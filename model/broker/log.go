@@ -78,6 +78,9 @@ type logBounds struct {
 }
 
 func (s *logState) Hash(key search.Key) uint64 {
+	if len(s.model.sessions.sequenced) > 0 {
+		key = search.All // the steps of all consumers are Shared, so their bookmarks are too; see keyOf
+	}
 	h := mix(s.content, s.generation.lo, s.generation.hi, s.start.lo, s.start.hi, s.end, s.unsure, s.expirable, s.timestamp)
 	for _, b := range selected(s.bookmarks, key) {
 		h = mix(h, b.lo, b.hi, b.peak)
