@@ -202,7 +202,7 @@ func (p *Proof) Kept(entries int) *State {
 	if p.incarnations == nil || entries < p.incarnations.minKept {
 		return nil
 	}
-	return p.incarnations.states[entries]
+	return p.incarnations.saved[entries].state
 }
 
 // Since returns the 1-based index of the latest execution of operation i in the linearization, or 0
@@ -211,5 +211,8 @@ func (p *Proof) Kept(entries int) *State {
 //
 // Deprecated: Only a search needs this method. Use search.Fast and Verify.
 func (p *Proof) Since(i int32) (place int, lost bool) {
-	return int(p.incarnations.lastEntry[i]), p.incarnations.lost(i)
+	if entries := p.incarnations.entries[i]; len(entries) > 0 {
+		place = int(entries[len(entries)-1]) + 1
+	}
+	return place, p.incarnations.lost(i)
 }

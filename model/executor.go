@@ -40,7 +40,7 @@ func newExecutor(sem Semantics, ops []*operation.Op) *executor {
 	return e
 }
 
-func (e *executor) initial() *State { return e.usage.withPreexisting(create(e.firstIncarnation)) }
+func (e *executor) initial() *State { return e.usage.withPreexisting(Create(e.firstIncarnation)) }
 
 // execute runs r, the request of o, on the sequential model in state s, and returns the next state and the reply. To
 // keep the state small, it omits the client sessions whose deduplication never matters in this history.

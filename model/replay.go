@@ -28,7 +28,8 @@ const (
 	Again
 	// Cut rolls the partition back to its state after the first Open entries, in preparation
 	// for a new incarnation. It is followed by the operations in the uncommitted tail of the
-	// surviving replica's log, and then by the new-incarnation operation itself.
+	// surviving replica's log, and then by the new-incarnation operation itself. A forced
+	// incarnation may return to a state of any earlier one, or keep no entry and begin empty.
 	Cut
 )
 
@@ -109,6 +110,8 @@ func (p *Proof) Place(x Placed) error {
 		reason = "the history has no new incarnation, so no operation can take effect twice"
 	case x.As == Cut:
 		reason = p.cut(o, x.Open)
+	case p.incarnations != nil && p.incarnations.logless && o != p.incarnations.pending:
+		reason = "an incarnation that begins without a log cannot inherit an operation"
 	case x.As == Again:
 		reason = p.checkRepeat(x.Index)
 	default:
@@ -140,6 +143,8 @@ func (p *Proof) admit(i int32) string {
 		return "the operation is in the order twice"
 	case !answered(o) && o.F == operation.NewIncarnation:
 		return "the new-incarnation has no reply, so its initial state is unknown"
+	case o.F == operation.NewIncarnation && o != p.incarnations.successor():
+		return fmt.Sprintf("the operation does not begin the incarnation that follows incarnation %d", p.state.incarnation)
 	case answered(o) && o.Return < p.latestCall:
 		return fmt.Sprintf("the operation returned at %d, but is ordered after one that was called at %d", o.Return, p.latestCall)
 	case p.incarnations != nil && p.incarnations.pending != nil && p.incarnations.pending != o && answered(o):

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -29,6 +30,15 @@ func TestReplayOfNewIncarnations(t *testing.T) {
 	}
 	began := func(end, agreed op.Offset, l op.Losses) Operation {
 		return operation(0, op.Request{Kind: op.NewIncarnation, MayLose: l}, &op.Reply{Position: at(2, -1), End: end, Agreed: at(1, agreed)})
+	}
+	forced := func(i, from op.Incarnation, end op.Offset) Operation {
+		return operation(0, op.Request{Kind: op.NewIncarnation, MayLose: op.LosesSynced}, &op.Reply{Position: at(i, -1), End: end, Agreed: at(from, 0)})
+	}
+	// Incarnation 2 loses b and appends c. The order has five entries up to there.
+	prefix := []Operation{appended(1, 0, "a"), appended(1, 1, "b"), began(1, 1, op.LosesMessages), appended(2, 1, "c")}
+	diverged := func(more ...Operation) []Operation { return slices.Concat(prefix, more) }
+	after := func(more ...Placed) []Placed {
+		return append([]Placed{{}, {Index: 1}, {Index: 2, As: Cut, Open: 1}, {Index: 2}, {Index: 3}}, more...)
 	}
 	purged := func(g op.Generation) Operation {
 		return operation(1, op.Request{Kind: op.Purge, Intent: g}, &op.Reply{Position: op.Position{Incarnation: 1, Generation: g}})
@@ -67,6 +77,12 @@ func TestReplayOfNewIncarnations(t *testing.T) {
 		"an intent before its answer": {[]Operation{across(purged(1), 1<<20), operation(1, op.Request{Kind: op.Poll, Max: 9, Strategy: op.First}, &op.Reply{Position: op.Position{Incarnation: 1, Generation: 1}}),
 			operation(0, op.Request{Kind: op.NewIncarnation}, &op.Reply{Position: op.Position{Incarnation: 2, Generation: 1, Offset: -1}, Agreed: op.Position{Incarnation: 1, Generation: 1}})},
 			places{copied(0), {Index: 1}, {Index: 2}, {}}, ""},
+
+		"forced from an older log":    {diverged(forced(3, 1, 2)), after(cut(4, 2), Placed{Index: 4}), ""},
+		"forced from the wrong log":   {diverged(forced(3, 1, 2)), after(cut(4, 5), Placed{Index: 4}), "keep= must name a state of incarnation 1, but is 5"},
+		"forced without a log":        {diverged(forced(3, 2, 0)), after(cut(4, 0), Placed{Index: 4}), ""},
+		"forced from part of the log": {diverged(forced(3, 2, 1)), after(cut(4, 1), Placed{Index: 4}), "keep= must be between 4 and 5 here, but is 1"},
+		"no log, but an unknown one":  {diverged(lost(2, "x"), forced(3, 2, 1)), after(cut(5, 0), Placed{Index: 4}, Placed{Index: 5}), "cannot inherit an operation"},
 	} {
 		err := Replay(Semantics{}, c.ops, c.order)
 		if c.want == "" {

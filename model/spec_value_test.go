@@ -83,7 +83,7 @@ func sessionNamed(name string) op.Session {
 
 // stateOf converts a state of the TLA+ specification into a State.
 func stateOf(c tlc.Value) *State {
-	s := create(1)
+	s := Create(1)
 	s.incarnation, s.generation = op.Incarnation(number(c, "inc")), op.Generation(number(c, "gen"))
 	s.settled, s.start, s.latest = op.Generation(number(c, "settled")), op.Offset(number(c, "start")), op.Timestamp(number(c, "clock"))
 	for i, b := range field(c, "began").Items {

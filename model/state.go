@@ -79,10 +79,10 @@ type session struct {
 }
 
 // Init returns the state of a newly created partition.
-func Init() *State { return create(1) }
+func Init() *State { return Create(1) }
 
-// create returns the state of a partition newly created as incarnation i.
-func create(i op.Incarnation) *State { return &State{incarnation: i, firstIncarnation: i} }
+// Create returns the state of a partition newly created as incarnation i.
+func Create(i op.Incarnation) *State { return &State{incarnation: i, firstIncarnation: i} }
 
 // Incarnation returns the partition's incarnation. The accessors below return its generation, the
 // highest generation of a purge that was applied or refused (Settled), the log's start and end

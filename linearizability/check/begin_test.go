@@ -13,7 +13,7 @@ func (g *generator) remember(before *model.State, r *op.Request) {
 	if g.state == before || g.shape.begins == 0 {
 		return
 	}
-	if r.Kind == op.Purge {
+	if r.Kind == op.Purge && g.semantics.Numbering == model.Restart {
 		g.purges = append(g.purges, r)
 	}
 	if !loses(g.loses, r.Kind) {
@@ -54,17 +54,26 @@ func (g *generator) named(x *client, r *op.Request) *op.Request {
 // after applying some of the delayed requests to that state.
 func (g *generator) begin() {
 	g.begins--
-	cut := len(g.log) - 1 - min(g.r.IntN(len(g.log)), g.r.IntN(len(g.log)))
-	s := g.log[cut]
-	known := g.log[g.r.IntN(cut+1)]
+	log, latest := g.log, g.state.Incarnation()
+	g.older = append(g.older, g.log)
+	logless := g.forced && g.r.IntN(3) == 0
+	if logless {
+		latest += op.Incarnation(g.r.IntN(2)) // the predecessor may never have begun
+		log = []*model.State{model.Create(latest)}
+	} else if g.forced {
+		log = g.older[g.r.IntN(len(g.older))]
+	}
+	cut := len(log) - 1 - min(g.r.IntN(len(log)), g.r.IntN(len(log)))
+	s := log[cut]
+	known := log[g.r.IntN(cut+1)]
 	agreed := op.Position{Incarnation: known.Incarnation(), Generation: known.Generation(), Offset: known.End()}
-	for len(g.late) > 0 && g.r.IntN(3) == 0 {
+	for !logless && len(g.late) > 0 && g.r.IntN(3) == 0 {
 		i := g.r.IntN(len(g.late))
 		s, _ = g.semantics.Step(s, g.late[i], model.Choice{Timestamp: op.Timestamp(g.now / 3)})
 		g.late = slices.Delete(g.late, i, i+1)
 	}
 	g.rec.Invoke(-1, g.now, &op.Request{Kind: op.NewIncarnation, MayLose: g.loses})
-	next, reply := g.semantics.Step(s, &op.Request{Kind: op.NewIncarnation}, model.Choice{Agreed: agreed})
+	next, reply := g.semantics.Step(s, &op.Request{Kind: op.NewIncarnation}, model.Choice{Incarnation: latest + 1, Agreed: agreed})
 	g.rec.Answer(-1, g.now, &reply)
 	g.state, g.log = next, []*model.State{next}
 	g.late = append(g.late, g.purges...) // a purge intent is retried until it is settled

@@ -23,6 +23,7 @@ type shape struct {
 	// begins is the maximum number of new incarnations, and loses is what they may lose.
 	begins int
 	loses  op.Losses
+	forced bool // an incarnation may continue from an older one than its predecessor, or from no log
 }
 
 // generate runs concurrent clients against the model. Each request executes atomically
@@ -60,7 +61,7 @@ func generateWith(seed uint64, s shape) (*history.Recorder, *model.State, bool) 
 			}
 			x.reply = g.execute(x.req)
 			if x.req.Kind == op.Poll && x.req.AutoCommit && x.reply.Count > 0 {
-				x.readable = g.era()
+				x.readable, x.readIn = g.era(), g.state.Incarnation()
 			}
 		default:
 			if g.r.Float64() < s.unknown/2 {
@@ -122,7 +123,8 @@ type generator struct {
 	old     *model.State // the state before the latest purge
 	twin    *model.State // the state without a delete-records; see movedBackStart
 	fired   bool
-	log     []*model.State // the states from which a new incarnation may start
+	log     []*model.State   // the states from which a new incarnation may start
+	older   [][]*model.State // the final value of log in each earlier incarnation
 	purges  []*op.Request
 }
 
@@ -130,6 +132,7 @@ type client struct {
 	req      *op.Request
 	reply    *op.Reply
 	readable op.Generation
+	readIn   op.Incarnation
 	session  op.Session
 	sequence op.Sequence
 	last     *op.Request // the session request that a retry repeats
@@ -147,8 +150,10 @@ func (g *generator) busy() bool {
 
 func (g *generator) era() op.Generation { return g.state.Generation() }
 
+// readable reports whether the records of x's poll still exist. A replica of an incarnation that has
+// ended keeps its records.
 func (g *generator) readable(x *client) bool {
-	return x.readable == g.era() && x.reply.Position.Offset >= g.state.Start()
+	return x.readIn != g.state.Incarnation() || x.readable == g.era() && x.reply.Position.Offset >= g.state.Start()
 }
 
 func (g *generator) giveUp(c int) { g.rec.Unknown(c, g.now, 0, "no answer") }
@@ -162,7 +167,7 @@ func (g *generator) forget(x *client) {
 }
 
 func (g *generator) execute(r *op.Request) *op.Reply {
-	c := model.Choice{Timestamp: op.Timestamp(g.now / 3)}
+	c := model.Choice{Timestamp: op.Timestamp(g.now / 3), Session: op.Session(g.state.Incarnation()-1) << 32}
 	before := g.state
 	next, reply := g.semantics.Step(g.state, r, c)
 	g.state = next

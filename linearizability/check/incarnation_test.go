@@ -107,6 +107,9 @@ func script(t *testing.T, text string) string {
 // loss (a new incarnation).
 func TestNewIncarnations(t *testing.T) {
 	const ab = "append a@i1:g0:0\nappend b@i1:g0:1\n"
+	// After lostB the log is a, c. After withTail it is a, x, and the append of x was never committed.
+	const lostB = ab + "begin i2:g0 0 1 i1:g0:1 messages\nappend c@i2:g0:1\n"
+	const withTail = "append a@i1:g0:0\nlost append x\nappend b@i1:g0:1\nbegin i2:g0 0 2 i1:g0:1 messages\nfirst i2:g0:0 a x\n"
 	for name, c := range map[string]struct {
 		text string
 		want verdict.Verdict
@@ -166,12 +169,29 @@ func TestNewIncarnations(t *testing.T) {
 		"nothing but requests names it":              {"in 3\nget 1 none", verdict.Pass},
 		"twice, and what was lost comes back":        {ab + "begin i2:g0 0 1 i1:g0:1 messages\nbegin i3:g0 0 2 i2:g0:1 messages\nfirst i3:g0:0 a b", verdict.Fail},
 
-		"a skipped incarnation's position":  {ab + "begin i3:g0 0 2 i1:g0:2\nstale i2:g0:1 → i3:g0 0 2\nat i1:g0:1 → i3:g0:1 b", verdict.Pass},
-		"the same position, accepted":       {ab + "begin i3:g0 0 2 i1:g0:2\nat i2:g0:1 → i3:g0:1 b", verdict.Fail},
-		"forced, with what was inherited":   {ab + "begin i2:g0 0 1 i1:g0:1 messages\nappend c@i2:g0:1\nbegin i3:g0 0 1 i2:g0:1 synced\nfirst i3:g0:0 a", verdict.Pass},
-		"forced, without any log":           {ab + "begin i2:g0 0 2 i1:g0:2\nbegin i3:g0 0 0 i2:g0:0 synced\nfirst i3:g0:0", verdict.Undecided},
-		"forced, from an older incarnation": {ab + "begin i2:g0 0 2 i1:g0:2\nbegin i3:g0 0 2 i1:g0:2 synced\nfirst i3:g0:0 a b", verdict.Undecided},
-		"not forced, without any log":       {ab + "begin i2:g0 0 2 i1:g0:2\nbegin i3:g0 0 0 i2:g0:0 messages\nfirst i3:g0:0", verdict.Fail},
+		"a skipped incarnation's position": {ab + "begin i3:g0 0 2 i1:g0:2\nstale i2:g0:1 → i3:g0 0 2\nat i1:g0:1 → i3:g0:1 b", verdict.Pass},
+		"the same position, accepted":      {ab + "begin i3:g0 0 2 i1:g0:2\nat i2:g0:1 → i3:g0:1 b", verdict.Fail},
+		"forced, with what was inherited":  {ab + "begin i2:g0 0 1 i1:g0:1 messages\nappend c@i2:g0:1\nbegin i3:g0 0 1 i2:g0:1 synced\nfirst i3:g0:0 a", verdict.Pass},
+
+		"no log":                        {lostB + "begin i3:g0 0 0 i2:g0:0 synced\nfirst i3:g0:0\nappend d@i3:g0:0\nstale i1:g0:0 → i3:g0 0 1", verdict.Pass},
+		"no log, not forced":            {lostB + "begin i3:g0 0 0 i2:g0:0 messages\nfirst i3:g0:0", verdict.Fail},
+		"no log, and an old message":    {lostB + "begin i3:g0 0 0 i2:g0:0 synced\nfirst i3:g0:0 a", verdict.Fail},
+		"no log, and an old bookmark":   {ab + "store 1 0\nbegin i2:g0 0 2 i1:g0:2\nbegin i3:g0 0 0 i2:g0:0 synced\nappend d@i3:g0:0\nget 1 i3:g0:0", verdict.Fail},
+		"no log, and an old position":   {lostB + "begin i3:g0 0 0 i2:g0:0 synced\nappend d@i3:g0:0\nat i1:g0:0 → i3:g0:0 d", verdict.Fail},
+		"no log, and an unknown one":    {lostB + "lost append x\nbegin i3:g0 0 1 i2:g0:0 synced\nfirst i3:g0:0 x", verdict.Fail},
+		"no log, after a purge":         {ab + "purge 1 → i1:g1:0\nbegin i2:g1 0 0 i1:g1:0\nbegin i3:g0 0 0 i2:g0:0 synced\nfirst i3:g0:0\nfirst i3:g1:0", verdict.Pass},
+		"no log, and no predecessor":    {ab + "begin i3:g0 0 0 i2:g0:0 synced\nfirst i3:g0:0", verdict.Pass},
+		"no log, after a violation":     {ab + "first i1:g0:0 a\nbegin i2:g0 0 2 i1:g0:2\nbegin i3:g0 0 0 i2:g0:0 synced", verdict.Fail},
+		"part of what was inherited":    {ab + "begin i2:g0 0 2 i1:g0:2\nbegin i3:g0 0 1 i2:g0:1 synced\nfirst i3:g0:0 a", verdict.Fail},
+		"an older log":                  {lostB + "begin i3:g0 0 2 i1:g0:2 synced\nfirst i3:g0:0 a b\nat i1:g0:1 → i3:g0:1 b\nstale i2:g0:1 → i3:g0 0 2", verdict.Pass},
+		"an older log, not forced":      {lostB + "begin i3:g0 0 2 i1:g0:2 messages\nfirst i3:g0:0 a b", verdict.Fail},
+		"an older log, a newer message": {lostB + "begin i3:g0 0 2 i1:g0:1 synced\nfirst i3:g0:0 a c", verdict.Fail},
+		"an older log that is too long": {lostB + "begin i3:g0 0 3 i1:g0:1 synced", verdict.Fail},
+		"an older log, and back":        {lostB + "begin i3:g0 0 2 i1:g0:2 synced\nbegin i4:g0 0 2 i2:g0:2 synced\nfirst i4:g0:0 a c\nstale i1:g0:1 → i4:g0 0 2", verdict.Pass},
+		"an older log of the same tail": {withTail + "begin i3:g0 0 2 i1:g0:1 synced\nfirst i3:g0:0 a x", verdict.Pass},
+		"the same tail, agreed on":      {withTail + "begin i3:g0 0 2 i1:g0:2 synced\nfirst i3:g0:0 a x", verdict.Fail},
+		"the same tail, at two offsets": {withTail + "begin i3:g0 0 3 i1:g0:2 synced\nfirst i3:g0:0 a b x", verdict.Fail},
+		"an older log that never began": {ab + "begin i3:g0 0 2 i1:g0:2 synced\nbegin i4:g0 0 2 i2:g0:2 synced", verdict.Undecided},
 	} {
 		text := script(t, c.text)
 		v, _, err := Check(context.Background(), parse(t, text), Options{})

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -135,6 +134,9 @@ func agreeWithNaive(t *testing.T, begins bool) {
 		}
 		if begins {
 			s.begins, s.loses = 1+r.IntN(2), op.Losses(r.IntN(8))
+			if s.forced = seed%3 == 0; s.forced {
+				s.begins, s.loses, s.ops = 3, op.LosesSynced, min(s.ops, 10)
+			}
 		}
 		rec, _ := generate(seed, s)
 		for kind := 0; kind < 3; kind++ {
@@ -149,9 +151,6 @@ func agreeWithNaive(t *testing.T, begins bool) {
 			require.NoError(t, err)
 			if want == verdict.Undecided {
 				continue
-			}
-			if want == verdict.Fail && strings.Contains(got.Reason, "the checker cannot roll back that far") {
-				continue // nor can the naive search, so its verdict may be wrong
 			}
 			count[want]++
 			for _, o := range ops {

@@ -18,10 +18,12 @@ type worlds struct {
 }
 
 // world is one possible state of the partition. past holds the states from which the partition may
-// restart after data loss, ending with the current one.
+// restart after data loss, ending with the current one. older holds those of earlier incarnations,
+// from which only a forced restart may continue.
 type world struct {
 	state *model.State
 	past  []moment
+	older []moment
 }
 
 type moment struct {
@@ -31,11 +33,12 @@ type moment struct {
 
 func (w *worlds) first() world {
 	s := model.Init()
-	return world{s, []moment{{s, 0}}}
+	return world{s, []moment{{s, 0}}, nil}
 }
 
 func (a world) equal(b world) bool {
-	return a.state.Equal(b.state) && slices.EqualFunc(a.past, b.past, func(x, y moment) bool { return x.done == y.done && x.state.Equal(y.state) })
+	same := func(x, y moment) bool { return x.done == y.done && x.state.Equal(y.state) }
+	return a.state.Equal(b.state) && slices.EqualFunc(a.past, b.past, same) && slices.EqualFunc(a.older, b.older, same)
 }
 
 func (a world) done() uint64 { return a.past[len(a.past)-1].done }
@@ -70,18 +73,19 @@ func (w *worlds) after(a world, i int, s *model.State) world {
 	if s == a.state {
 		past = slices.Clone(past)
 		past[len(past)-1].done = done
-		return world{s, past}
+		return world{s, past, a.older}
 	}
-	return world{s, append(slices.Clip(past), moment{s, done})}
+	return world{s, append(slices.Clip(past), moment{s, done}), a.older}
 }
 
 func keyed(r *op.Request) bool {
 	return r.Kind == op.StoreBookmark || r.Kind == op.DeleteBookmark || r.Kind == op.Poll
 }
 
+// mayLose returns what the successor of incarnation i may lose.
 func (w *worlds) mayLose(i op.Incarnation) op.Losses {
 	for _, o := range w.ops {
-		if o.Request.Kind == op.NewIncarnation && o.Reply.Agreed.Incarnation == i {
+		if o.Request.Kind == op.NewIncarnation && o.Reply.Position.Incarnation > i {
 			return o.Request.MayLose
 		}
 	}
@@ -138,18 +142,28 @@ func (w *worlds) step(a world, i int) []world {
 	return []world{w.after(a, i, next)}
 }
 
+// maxTail is the most uncommitted operations that a restart after data loss inherits.
+const maxTail = 4
+
 // begin returns the worlds that o, a restart after data loss, can lead to. It tries every state in
-// a.past, followed by every sequence of up to four operations that another replica's log may hold.
+// a.past, followed by every sequence of up to maxTail operations that another replica's log may hold.
 func (w *worlds) begin(a world, o *model.Operation) []world {
 	var out []world
 	in := o.Reply.Agreed.Incarnation
-	var fill func(m moment, depth int)
-	fill = func(m moment, depth int) {
+	revisited := slices.ContainsFunc(w.ops, func(x model.Operation) bool {
+		return x.Request.Kind == op.NewIncarnation && x.Call > o.Call && x.Reply.Agreed.Incarnation < o.Reply.Position.Incarnation
+	})
+	var fill func(m moment, tail []moment, depth int)
+	fill = func(m moment, tail []moment, depth int) {
 		next, want := w.sem.Step(m.state, o.Request, model.ChoiceOf(o.Request, o.Reply))
 		if model.Differs(o.Request, &want, o.Reply) == "" && w.agrees(m.state, o) {
-			out = append(out, world{next, []moment{{next, m.done}}})
+			b := world{state: next, past: []moment{{next, m.done}}}
+			if revisited {
+				b.older = slices.Concat(a.older, a.past, tail)
+			}
+			out = append(out, b)
 		}
-		if depth == 4 {
+		if depth == maxTail {
 			return
 		}
 		for i := range w.ops {
@@ -158,12 +172,21 @@ func (w *worlds) begin(a world, o *model.Operation) []world {
 				continue
 			}
 			for _, s := range w.outcomes(m.state, i) {
-				fill(moment{s, m.done | 1<<i}, depth+1)
+				next := moment{s, m.done | 1<<i}
+				fill(next, append(slices.Clip(tail), next), depth+1)
 			}
 		}
 	}
-	for _, m := range a.past {
-		fill(m, 0)
+	from := a.past
+	if o.Request.MayLose&op.LosesSynced != 0 {
+		if from = slices.Concat(a.older, from); in >= a.state.Incarnation() {
+			fill(moment{model.Create(in), 0}, nil, maxTail)
+		}
+	}
+	for _, m := range from {
+		if m.state.Incarnation() == in {
+			fill(m, nil, 0)
+		}
 	}
 	return out
 }

@@ -35,7 +35,8 @@ import (
 //
 // A restart that loses data (a new incarnation) takes two entries, like operation 9 above. The
 // first, with keep=, rolls the state back. The second, without attributes, ends the restart.
-// Between them come the operations that were uncommitted in the surviving replica's log.
+// Between them come the operations that were uncommitted in the surviving replica's log. A forced
+// restart may name a state of any earlier incarnation, or keep=0 if it begins without a log.
 const partitionWord = "partition"
 
 // Write writes a linearization of one partition's history as text, so that it can be verified

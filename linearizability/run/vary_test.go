@@ -253,6 +253,17 @@ func TestRegressions(t *testing.T) {
 			Seed: 25, Replicas: 1, Bookmarks: "replicated", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 8,
 			Tune: "async-fsync=1,clean-shutdown=1,clock-skew-ms=2000,clock-drift=5,election-ticks=10,journal-bytes=256",
 		},
+		"an operator forces an incarnation from an older log than that of its predecessor": {
+			Seed: 46001971, Design: "advance", Ops: 150, Faults: "swarm", Recreate: 1,
+			Tune: "async-fsync=1,write-buffer=65536,preallocate=1,power-probes=1,clock-drift=5,election-ticks=10,sessions=5,segment-bytes=128," +
+				"bookmark-slack=1,store-failures=5,keys=20,prompt-removal=1,full-disks=10,failing-steps=3,stalls=3,audit=1,producers=100," +
+				"stray-requests=30,repairs=3",
+		},
+		"an operator forces a second incarnation, which has no log": {
+			Seed: 46040792, Replicas: 5, Design: "advance", Positions: "bare", Clients: 1, Ops: 300, Faults: "mixed", CompactOps: 40,
+			Tune: "write-buffer=1000,preallocate=1,disk-work-ms=3,election-ticks=10,sessions=8,store-failures=5,keys=1,failing-steps=3," +
+				"stalls=3,audit=1,producers=30,stray-requests=15,topic-commands=1,plane-sessions=2,repairs=3",
+		},
 	} {
 		t.Run(name, func(t *testing.T) { requirePass(t, s) })
 	}

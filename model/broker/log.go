@@ -50,11 +50,11 @@ type logState struct {
 	entries   []entry
 	bookmarks []bookmark // by key
 	sessions  []session
-	// kept is the state to which the next incarnation rolls back, or nil before the diverge step.
-	// lost lists the operations since that step that may be retried.
-	kept  *logState
-	lost  []int32
-	model *logModel
+	// branches are the states from which later incarnations will continue. During a recovery,
+	// resumed is the branch to which the partition has returned.
+	branches []branch
+	resumed  *branch
+	model    *logModel
 	// The operations that last moved the start and the end, restarted the offsets, settled
 	// an intent and opened a session.
 	startBy, endBy, purgeBy, settledBy, registerBy int32
@@ -75,6 +75,8 @@ type logBounds struct {
 	settled     int64  // the highest intent that was applied or refused
 	lastSession op.Session
 	era         era
+	// oldest is the lowest incarnation whose positions may be valid.
+	oldest op.Incarnation
 }
 
 func (s *logState) Hash(key search.Key) uint64 {
@@ -88,19 +90,11 @@ func (s *logState) Hash(key search.Key) uint64 {
 	if !s.model.Protocol {
 		return h
 	}
-	h = mix(h, s.settled, int64(s.lastSession), int64(s.era))
+	h = mix(h, s.settled, int64(s.lastSession), int64(s.era), int64(s.oldest))
 	for _, x := range s.sessions {
 		h = mix(h, int64(x.id), int64(x.last), int64(x.reply))
 	}
-	if s.kept != nil {
-		h = search.Mix(h, s.kept.Hash(key))
-	}
-	for _, i := range s.lost {
-		if key.Covers(s.model.keyOf(&s.model.Ops[i])) {
-			h += search.Mix(1, uint64(i))
-		}
-	}
-	return h
+	return s.mixRollbacks(h, key)
 }
 
 // selected takes a slice that is indexed by consumer, and returns the one-element subslice for
@@ -158,7 +152,7 @@ func (m *logModel) initialState(end int64) *logState {
 	s := &logState{model: m, sessions: m.sessions.early, startBy: noOp, endBy: m.creation, purgeBy: noOp, settledBy: noOp, registerBy: noOp}
 	s.generation, s.start, s.end = atLeast(0), span{0, end}, end
 	if m.BeginsEmpty {
-		s.generation.hi = 0
+		s.generation.hi, s.oldest = 0, m.born
 	}
 	if s.expirable = m.expiry.at(0); m.Retention {
 		s.expirable = infinite

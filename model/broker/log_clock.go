@@ -181,10 +181,7 @@ func (m *logModel) boundRequest(s *search.Step) {
 	if !known || o.F == operation.Purge && len(m.successions) > 0 {
 		return
 	}
-	last, at := e, o.Ask.At
-	if int(e/2) < len(m.successions) {
-		last++
-	}
+	last, at := m.lastRecovery(e, math.MaxUint32), o.Ask.At
 	switch {
 	case m.hasIntent(o):
 		m.between(s, e.first(), last.through(int64(o.Ask.Intent)-1))
@@ -192,7 +189,7 @@ func (m *logModel) boundRequest(s *search.Step) {
 	case at == nil || !isTagged(at) && !m.monotone || m.sequenced(o) || m.late(o):
 		m.between(s, e.first(), last.last())
 		return
-	case last > e && at.Generation < m.successions[e/2].Answer.Agreed.Generation:
+	case last == e+1 && at.Generation < m.successions[e/2].Answer.Agreed.Generation:
 		last = e // the recovery cannot roll back to that generation
 	}
 	lo, hi := e.first(), last.through(int64(at.Generation))

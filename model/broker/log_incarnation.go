@@ -18,6 +18,10 @@ import (
 //	rewind   The partition returns to the saved state. Requests of unknown outcome, and
 //	         retries of lost requests, may follow, because that replica's log may hold them.
 //	primary  The incarnation begins with the recorded bounds.
+//
+// That log is normally one of the previous incarnation. An operator can force an incarnation
+// when no such log is left. It then continues from the log of an older incarnation, so that
+// incarnations form a tree, or from no log at all. log_rollback.go executes the steps.
 
 // era numbers the phases of a history. An even era is an incarnation, in which the partition serves
 // clients. An odd era is the recovery from possible data loss between two incarnations.
@@ -31,6 +35,36 @@ type succession struct {
 	*operation.Op
 	index   int32
 	diverge search.Step
+	// source is the era of the incarnation whose log this one continues.
+	source era
+	// logless says that the incarnation may have begun without any log.
+	logless bool
+	// shared says that a later incarnation has the same source, and so may have inherited some of
+	// the same uncommitted operations.
+	shared bool
+}
+
+func (s *succession) forced() bool { return s.Ask.MayLose&op.LosesSynced != 0 }
+
+// beginsEmpty reports whether s was forced, and has the bounds of a partition that was just created.
+func (s *succession) beginsEmpty() bool {
+	a := &s.Answer
+	return s.forced() && a.Position.Generation == 0 && *a.End == 0 && a.Agreed.Generation == 0 && a.Agreed.Offset == 0
+}
+
+// shownIncarnation returns the incarnation on whose log o took effect, or 0 if the history does not say.
+func (m *logModel) shownIncarnation(o *operation.Op) op.Incarnation {
+	switch {
+	case !answered(o):
+		return 0
+	case o.F == operation.NewIncarnation && granted(o):
+		return o.Answer.Agreed.Incarnation
+	case showsPosition(o) && isTagged(o.Answer.Position):
+		return o.Answer.Position.Incarnation
+	case o.Answer.Code == op.StaleIncarnation || o.F == operation.Purge && m.Restarts:
+		return 0
+	}
+	return o.Ask.Incarnation
 }
 
 // findIncarnations scans the history for the operations that successfully started a new incarnation
@@ -42,43 +76,59 @@ func (m *logModel) findIncarnations() {
 		if o.F == operation.NewIncarnation && granted(o) {
 			m.successions = append(m.successions, succession{Op: o, index: i})
 		}
-		shown := o.Ask.Incarnation
-		if showsPosition(o) && isTagged(o.Answer.Position) {
-			shown = o.Answer.Position.Incarnation
-		} else if o.Answer.Code == op.StaleIncarnation || o.F == operation.Purge && m.Restarts {
-			shown = 0
-		}
-		if answered(o) && shown != 0 && (m.bornBy == noOp || o.Return < m.Ops[m.bornBy].Return) {
+		if shown := m.shownIncarnation(o); shown != 0 && (m.bornBy == noOp || o.Return < m.Ops[m.bornBy].Return) {
 			m.born, m.bornBy = shown, i
 		}
 	}
 	slices.SortStableFunc(m.successions, func(a, b succession) int {
 		return cmp.Compare(a.Answer.Position.Incarnation, b.Answer.Position.Incarnation)
 	})
-	if len(m.successions) > 0 {
-		m.born, m.bornBy = m.successions[0].Answer.Agreed.Incarnation, m.successions[0].index
+	if len(m.successions) == 0 {
+		return
 	}
-	for n := 1; n < len(m.successions); n++ {
-		if s := &m.successions[n]; s.Ask.MayLose&op.LosesSynced != 0 && s.undoes(&m.successions[n-1]) {
-			m.Unsupported = fmt.Sprintf("incarnation %d was forced to begin before the point at which its predecessor began, and the checker cannot roll back that far",
-				s.Answer.Position.Incarnation)
+	first := &m.successions[0]
+	m.born, m.bornBy = first.Answer.Agreed.Incarnation, first.index
+	// An incarnation without a log names its predecessor even if that one never began.
+	for i := int32(0); first.beginsEmpty() && int(i) < len(m.Ops); i++ {
+		if shown := m.shownIncarnation(&m.Ops[i]); shown != 0 && shown < m.born {
+			m.born, m.bornBy = shown, i
+		}
+	}
+	m.findSources()
+}
+
+// findSources determines the log from which each new incarnation continues.
+func (m *logModel) findSources() {
+	for n := range m.successions {
+		s, previous := &m.successions[n], era(2*n)
+		if s.source = previous; !s.forced() {
+			continue
+		}
+		from := s.Answer.Agreed.Incarnation
+		if e, known := m.eraOf(from); known {
+			s.source = min(e, previous)
+		} else if m.born < from && from < m.incarnationOf(previous) {
+			m.Unsupported = fmt.Sprintf("incarnation %d was forced to continue from incarnation %d, whose start the history does not record",
+				s.Answer.Position.Incarnation, from)
+		}
+		// A rollback to the beginning of the history has the same result as the loss of all logs.
+		s.logless = s.beginsEmpty() && from >= m.incarnationOf(previous) && (from != m.born || !m.BeginsEmpty)
+		for k := range m.successions[:n] {
+			m.successions[k].shared = m.successions[k].shared || m.successions[k].source == s.source
+		}
+		if !m.BeginsEmpty && m.omitsIncarnation() {
+			m.Unsupported = "a part of a history must include the start of every incarnation that a forced one discards"
 		}
 	}
 }
 
-// undoes reports whether s continues from a state before the one in which the previous incarnation
-// began. An operator can force that if no machine that reports has the previous incarnation's log.
-func (s *succession) undoes(previous *succession) bool {
-	a, b := &s.Answer, &previous.Answer
-	switch {
-	case *a.Start < 0 || *a.Start > *a.End:
-		return false // no log has these bounds
-	case a.Agreed.Incarnation < b.Position.Incarnation:
-		return true
-	case a.Position.Generation != b.Position.Generation:
-		return a.Position.Generation < b.Position.Generation
-	}
-	return *a.End < *b.End || *a.Start < *b.Start
+// omitsIncarnation reports whether a reply names an incarnation whose start the history lacks.
+func (m *logModel) omitsIncarnation() bool {
+	return m.any(func(o *operation.Op) bool {
+		shown := m.shownIncarnation(o)
+		_, known := m.eraOf(shown)
+		return shown != 0 && !known
+	})
 }
 
 // eraOf returns the number of the period in which incarnation i serves clients, and whether the
@@ -92,34 +142,64 @@ func (m *logModel) eraOf(i op.Incarnation) (era, bool) {
 	return era(2*n + 2), n >= 0
 }
 
-func (s *logState) incarnation() op.Incarnation {
-	if s.era < 2 {
-		return s.model.born
+// incarnationOf returns the incarnation whose log the partition has in era e.
+func (m *logModel) incarnationOf(e era) op.Incarnation {
+	switch {
+	case e.recovering():
+		return m.successions[e/2].Answer.Agreed.Incarnation
+	case e == 0:
+		return m.born
 	}
-	return s.model.successions[s.era/2-1].Answer.Position.Incarnation
+	return m.successions[e/2-1].Answer.Position.Incarnation
+}
+
+func (s *logState) incarnation() op.Incarnation { return s.model.incarnationOf(s.era) }
+
+// serving returns the era in which the incarnation of s served clients.
+func (s *logState) serving() era {
+	if s.era.recovering() {
+		return s.model.successions[s.era/2].source
+	}
+	return s.era
+}
+
+// lastRecovery returns the last era before limit in which the partition continues from a log of
+// era e. That is e itself if no incarnation does.
+func (m *logModel) lastRecovery(e, limit era) era {
+	for n, s := range slices.Backward(m.successions) {
+		if recovery := era(2*n + 1); s.source == e && recovery < limit {
+			return recovery
+		}
+	}
+	return e
 }
 
 // incarnationBy returns the index of the operation that started the partition's current incarnation.
 // For the first incarnation, it returns an operation whose reply shows its number, or noOp if there
 // is none. Violation reports cite that operation.
 func (s *logState) incarnationBy() int32 {
-	if s.era < 2 {
-		return s.model.bornBy
+	if e := s.serving(); e > 0 {
+		return s.model.successions[e/2-1].index
 	}
-	return s.model.successions[s.era/2-1].index
+	return s.model.bornBy
 }
 
-// survives reports whether a log position from an earlier incarnation is still valid. Each later
-// incarnation must have kept the log up to and including that position, with no purge in between.
+// survives reports whether a log position from an earlier incarnation is still valid. Each
+// incarnation through which the log has passed since must have kept it up to and including that
+// position, with no purge in between.
 func (s *logState) survives(at *operation.Position) bool {
-	if at.Incarnation > s.incarnation() || at.Incarnation < s.model.born && s.model.BeginsEmpty {
+	if at.Incarnation > s.incarnation() || at.Incarnation < s.oldest {
 		return false
 	}
-	return !slices.ContainsFunc(s.model.successions[:s.era/2], func(later succession) bool {
-		agreed := later.Answer.Agreed
+	for e := s.serving(); e > 0; e = s.model.successions[e/2-1].source {
+		later := &s.model.successions[e/2-1].Answer
+		agreed := later.Agreed
 		skipped := agreed.Incarnation < at.Incarnation
-		return later.Answer.Position.Incarnation > at.Incarnation && (skipped || agreed.Generation != at.Generation || agreed.Offset <= at.Offset)
-	})
+		if later.Position.Incarnation > at.Incarnation && (skipped || agreed.Generation != at.Generation || agreed.Offset <= at.Offset) {
+			return false
+		}
+	}
+	return true
 }
 
 func (m *logModel) addSuccessions() {
@@ -127,13 +207,20 @@ func (m *logModel) addSuccessions() {
 		s, e := &m.successions[n], era(2*n)
 		a := &s.Answer
 		g := int64(a.Position.Generation)
+		agreed, latest := s.source.at(int64(a.Agreed.Generation), a.Agreed.Offset, 0), m.lastRecovery(s.source, e).at(g, *a.End, *a.Start)
+		if s.logless {
+			latest = e.last()
+		}
 		step := search.Step{Op: s.index, Call: m.earliestDivergence(s), Return: s.Return, Flags: search.Barrier}
-		m.between(&step, e.at(int64(a.Agreed.Generation), a.Agreed.Offset, 0), e.at(g, *a.End, *a.Start))
+		m.between(&step, agreed, latest)
 		s.diverge = step
 		step.After = m.push(step, part{phase: diverge})
 
 		step.Call, step.Flags = s.Call, 0
-		m.between(&step, e.at(int64(a.Agreed.Generation), a.Agreed.Offset, 0), e.last())
+		if s.source < e {
+			agreed = e.first()
+		}
+		m.between(&step, agreed, e.last())
 		step.After = m.push(step, part{phase: rewind})
 
 		step.Flags = search.Barrier
@@ -154,7 +241,8 @@ func (m *logModel) earliestDivergence(s *succession) int64 {
 			continue
 		}
 		changes := o.F == operation.Append || o.F == operation.StoreBookmark || o.F == operation.DeleteBookmark
-		if o.F == operation.NewIncarnation || changes && !mayLose(s.Ask.MayLose, o.F) {
+		inherited := o.F == operation.NewIncarnation && (!s.forced() || o.Answer.Position.Incarnation <= s.Answer.Agreed.Incarnation)
+		if inherited || changes && !mayLose(s.Ask.MayLose, o.F) {
 			kept = max(kept, o.Call)
 		}
 	}
@@ -213,52 +301,4 @@ func (m *logModel) addRetries(original *search.Step) (added bool) {
 		added = true
 	}
 	return added
-}
-
-// mayBeLost reports whether the durability policy allows the partition's next incarnation to lose
-// the current operation. If the client retried the request, mayBeLost also marks it as lost, so that
-// the retry may be executed again.
-func (x *logStep) mayBeLost() bool {
-	next := &x.model.successions[x.era/2]
-	narrowed := !x.model.concrete && (isRead(x.Op) || refused(x.Op))
-	if x.differs() && !narrowed && !mayLose(next.Ask.MayLose, x.F) {
-		return x.reject(LostAppend, by(next.index), "the next incarnation lacks this change, which its durability policy must keep")
-	}
-	if x.role == resent {
-		x.lost, x.changed = append(slices.Clip(x.lost), x.index), true
-	}
-	return true
-}
-
-// newIncarnation models the restart of the partition's log after possible data loss. A restart has
-// three phases: save the state that survives, roll back to it, and resume service. Each call applies
-// one phase, and reports whether it is consistent with the recorded reply.
-func (x *logStep) newIncarnation() bool {
-	a := &x.Answer
-	g := int64(a.Position.Generation)
-	x.changed = true
-	if x.phase == rewind {
-		kept := *x.kept
-		kept.era, kept.lost, kept.time = x.era+1, x.lost, x.time
-		x.logState, x.mark = kept, kept.bookmarks[x.key]
-		return true
-	}
-	due := int(x.era/2) < len(x.model.successions) && x.model.successions[x.era/2].index == x.index && a.Position.Incarnation > x.incarnation()
-	agreed := int64(a.Agreed.Generation)
-	holdsAgreed := a.Agreed.Incarnation == x.incarnation() && (agreed < x.generation.hi || agreed == x.generation.hi && x.reaches(a.Agreed.Offset))
-	var fits bool
-	if x.phase == diverge {
-		beyond := x.generation.lo > g || x.generation.lo == g && (x.end > *a.End || x.start.lo > *a.Start)
-		fits, x.kept = !x.era.recovering() && !beyond, x.from
-	} else {
-		fits = x.generation.narrow(exactly(g)) && x.reaches(*a.End) && x.end == *a.End && x.start.narrow(exactly(*a.Start))
-		x.era, x.lost = x.era+1, nil
-	}
-	class := LostAppend
-	if g > x.generation.hi || g == x.generation.hi && *a.End > x.end {
-		class = Gap
-	}
-	return due && holdsAgreed && fits || x.reject(class, by(x.endBy, x.startBy, x.purgeBy),
-		"incarnation %d begins with generation %d, start %d and end %d, but no state that the durability policy permits has them",
-		a.Position.Incarnation, g, *a.Start, *a.End)
 }

@@ -136,6 +136,8 @@ func (m *logModel) wellFormed(o *operation.Op) bool {
 	case o.F == operation.Purge && a.Code == op.Mismatch:
 	case o.F == operation.NewIncarnation && refused(o), m.tagged && showsPosition(o) && !isTagged(a.Position):
 		return false
+	case o.F == operation.NewIncarnation && a.Position.Incarnation <= a.Agreed.Incarnation:
+		return false
 	case a.Code.HasBounds(), o.F == operation.NewIncarnation:
 		return at == -1 || !m.tagged
 	case a.Code == op.Gone:

@@ -48,6 +48,8 @@ func (m *logModel) apply(from search.State, e execution, out []search.State) []s
 	case e.F == operation.Append && m.Complete && !refused(e.Op) && m.batchTime(&e) == unknown:
 		timestamps = m.timestampsOf(s, &e)
 		variants = len(timestamps)
+	case e.phase == diverge && m.successions[m.successionOf(e.index)].logless:
+		variants = 2
 	case e.F == operation.Purge && m.Restarts && m.Complete && m.tagged && !answered(e.Op) && generationOf(e.Op) == 0:
 		variants += len(m.generationsAbove(s.settled))
 	}
@@ -97,10 +99,10 @@ func (x *logStep) run() bool {
 		return x.execute()
 	case x.F == operation.NewIncarnation:
 		return x.newIncarnation()
-	case x.era.recovering() && answered(x.Op), x.role == retry && !(x.era.recovering() && slices.Contains(x.lost, x.index)):
+	case x.era.recovering() && !x.mayBeInherited(), x.role == retry && !x.era.recovering():
 		return false
 	}
-	return x.admit() && (x.kept == nil || x.mayBeLost())
+	return x.admit() && (len(x.branches) == 0 || x.mayBeLost())
 }
 
 // execute applies a request to the state and checks its recorded reply. The caller has already

@@ -52,18 +52,21 @@ func (p *Partition) entryLister(visit func(Entry)) func(step int32, after search
 	for n, i := range p.effective() {
 		index[i] = int32(n)
 	}
-	var count, kept int64
+	var count int64
+	kept := map[int32]int64{} // by new-incarnation operation
 	return func(step int32, after search.State) {
 		x := p.execution(step)
 		e, s := Entry{Index: index[x.index]}, unfenced(after).(*logState)
 		switch {
 		case x.phase == diverge:
-			kept = count
+			kept[x.index] = count
 			return
-		case x.phase == secondary, x.isInstant(), x.phase == rewind && kept == count:
+		case x.phase == rewind && s.resumed.state == nil:
+			e.Kind = cut // keeps no entry
+		case x.phase == secondary, x.isInstant(), x.phase == rewind && kept[x.index] == count:
 			return
 		case x.phase == rewind:
-			e.Kind, e.Open = cut, kept
+			e.Kind, e.Open = cut, kept[x.index]
 		case answered(x.Op):
 		case x.F == operation.Append:
 			e.Open = s.timestamp
