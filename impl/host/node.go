@@ -60,6 +60,10 @@ func (n *Node[R]) Prepare(i op.Incarnation) error {
 	return nil
 }
 
+// Superseded reports whether this node has been prepared for a later incarnation than i. After a
+// restart, the machine's copy of the metadata may be too old to show that incarnation.
+func (n *Node[R]) Superseded(i op.Incarnation) bool { return i < n.formatted }
+
 // Boot drops the running replica, if any, and opens one of the given incarnation. It returns
 // a panic of the replica as a *PanicError.
 func (n *Node[R]) Boot(i op.Incarnation) error {

@@ -213,6 +213,9 @@ func (c *Cluster) placeReplicas(m *machine) {
 		if p.Deleted || m.tombs[p.ID] >= p.Incarnation || m.current[p.ID] == h && !m.members[h].Outdated(p) {
 			continue
 		}
+		if m.members[h].Superseded(p.Incarnation) {
+			continue // like the server, the machine waits until its metadata has caught up
+		}
 		m.current[p.ID] = h
 		if c.openShard(m, h, p); !m.up {
 			return

@@ -75,7 +75,7 @@ func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 	if f.Generation > 0 {
 		// The completion may have become durable just before the crash, without being
 		// reported.
-		r.gen = max(r.gen, f.Generation)
+		r.gen, r.applied = max(r.gen, f.Generation), max(r.applied, f.Boundary)
 		if p.boundary(f.Generation) == 0 {
 			if asked := p.opRecord(f.Boundary).asked; asked.kind != "purge" || asked.gen != f.Generation {
 				c.report(p, id, "GenerationMonotone", "restarted in generation %d, whose purge is not committed", f.Generation)

@@ -264,6 +264,16 @@ func TestRegressions(t *testing.T) {
 			Tune: "write-buffer=1000,preallocate=1,disk-work-ms=3,election-ticks=10,sessions=8,store-failures=5,keys=1,failing-steps=3," +
 				"stalls=3,audit=1,producers=30,stray-requests=15,topic-commands=1,plane-sessions=2,repairs=3",
 		},
+		"a purge completes just before a crash, and a power loss interrupts the next one": {
+			Seed: 86, Clients: 2, Faults: "all", PurgeAck: "accepted",
+			Tune: "async-fsync=1,fsync-ms=20,clock-skew-ms=30,election-ticks=10,sessions=8,store-failures=5,stalls=3,topic-commands=1,repairs=60",
+		},
+		"a machine restarts with metadata that names an incarnation which it has skipped": {
+			Seed: 5965, Design: "advance", Clients: 2, Faults: "dense", Recreate: 1, CompactOps: 16,
+			Tune: "async-fsync=1,write-buffer=100,preallocate=1,clock-skew-ms=3600000,clock-drift=5,election-ticks=10,checkpoint-ops=1," +
+				"segment-bytes=128,compact-bytes=1000,stores=2,prompt-removal=1,failing-steps=3,stalls=3,transfer-crashes=3,audit=1," +
+				"producers=100,stray-requests=15,topic-commands=1,plane-sessions=2,plane-commands=50,repairs=60",
+		},
 	} {
 		t.Run(name, func(t *testing.T) { requirePass(t, s) })
 	}
