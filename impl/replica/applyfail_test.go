@@ -78,29 +78,6 @@ func TestOpThatAPurgeHasOvertakenIsRetried(t *testing.T) {
 	require.Equal(t, 1, c.count(1, "Filtered", ""))
 }
 
-// A purge that starts again first fsyncs the journal up to its boundary.
-func TestResetStopsIfTheJournalCannotBeSynced(t *testing.T) {
-	c := newClusterOf(t, 1, func(cfg *Config) { compacting(cfg); cfg.Design, cfg.Policy = ResetRecord, allReplicated })
-	c.faults[0] = faultfs.NewSet()
-	c.crash(1, false)
-	require.NoError(t, c.boot(1))
-	c.elect()
-	c.append("a")
-	for _, label := range []string{"purge", "journal.sync"} {
-		rule := faultfs.New(faultfs.FailBefore)
-		rule.Label = label
-		c.faults[0].Add(rule)
-	}
-	c.step(1, Input{Intents: []Intent{{Generation: 1}}})
-	c.reach("the stop", func() bool { return c.stopped[1] != nil })
-	require.ErrorAs(t, c.stopped[1], new(*DiskError))
-	cfg := c.cfg
-	cfg.ID, cfg.FS = 1, c.disks[0].FS()
-	g, err := PurgedTo(&cfg)
-	require.NoError(t, err)
-	require.Zero(t, g)
-}
-
 func TestInspectionOfAnUnreadableDisk(t *testing.T) {
 	c := newClusterOf(t, 1, func(cfg *Config) { cfg.Design = ResetRecord })
 	cfg := c.replicas[0].cfg

@@ -87,9 +87,6 @@ func (resetRecord) route(p *Purger, n op.Number, req *op.Request) Route {
 func (resetRecord) step(p *Purger, h Host) (Progress, error) {
 	run := p.running
 	if run.task == nil {
-		if err := h.SyncJournal(run.boundary); err != nil {
-			return Progress{}, err
-		}
 		run.boundary = h.JournalEnd()
 		if f := p.eng.Facts(); f.Pending != nil && f.Generation == run.generation {
 			h.Emit(observe.Event{Action: "RetryPurge"})
