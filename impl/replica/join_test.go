@@ -250,6 +250,37 @@ func TestLateJoin(t *testing.T) {
 	}
 }
 
+// A learner is cut off just as the leader proposes to make it a voter. The leader then compacts that
+// change away, so only a snapshot can tell the member that it has joined.
+func TestPromotionInsideASnapshot(t *testing.T) {
+	c := newClusterOf(t, 3, func(cfg *Config) { compacting(cfg); cfg.Policy = allReplicated })
+	c.elect()
+	c.append("a")
+	leader := c.replicas[c.leader()-1]
+	id := c.leader()%3 + 1
+	c.crash(id, true)
+	require.NoError(t, c.boot(id))
+	member := c.replicas[id-1].dir.Member.ID
+	cutOff := func(m *Message) bool {
+		now := leader.node.Members()
+		return m.To == id && (now.Voter(member) || now.Has(member) && leader.group.changeTicks > 0)
+	}
+	for range 300 {
+		c.turn(never, cutOff)
+	}
+	require.Contains(t, leader.node.Members().Voters, member)
+	require.True(t, c.replicas[id-1].View().Joining)
+
+	c.crash(id, false)
+	for range 40 {
+		c.append("b")
+	}
+	require.NoError(t, c.boot(id))
+	c.reach("rejoined", c.rejoined)
+	require.True(t, datadir.FromTransfer(c.replicas[id-1].dir.Member.DataDir))
+	require.False(t, c.replicas[id-1].dir.Member.Joining)
+}
+
 // A member that was down while another one rejoined later receives the membership change and its
 // commit index at the same time. It must store both, so that after a process crash it knows the new
 // membership from its own disk.
