@@ -274,6 +274,11 @@ func TestRegressions(t *testing.T) {
 				"segment-bytes=128,compact-bytes=1000,stores=2,prompt-removal=1,failing-steps=3,stalls=3,transfer-crashes=3,audit=1," +
 				"producers=100,stray-requests=15,topic-commands=1,plane-sessions=2,plane-commands=50,repairs=60",
 		},
+		"a crash interrupts the creation of a replica, and its member record becomes corrupt": {
+			Seed: 47018484, Bookmarks: "replicated", Clients: 3, Ops: 200, Faults: "mixed", PurgeAck: "mixed", Recreate: 2, Hold: true,
+			Tune: "async-fsync=1,fsync-ms=20,clean-shutdown=1,power-probes=1,clock-skew-ms=3600000,election-ticks=15,bookmark-weight=20," +
+				"store-failures=5,prompt-removal=1,failing-steps=3,audit=1,stray-requests=15,topic-commands=1,plane-sessions=4,repairs=1",
+		},
 	} {
 		t.Run(name, func(t *testing.T) { requirePass(t, s) })
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/corrupt"
 	"purgelab/impl/raftlog"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
@@ -240,5 +241,24 @@ func TestInterruptedRemovalOfACorruptBase(t *testing.T) {
 			require.NoError(t, err, rule)
 			require.False(t, sufficient, rule)
 		}
+	}
+}
+
+// A replica is formatted again if a failure kept its owner from recording the first call. The second
+// call must leave a durable member record, and must not hide or fail on a corrupt one.
+func TestRepeatedFormat(t *testing.T) {
+	for rule, done := faultfs.New(faultfs.FailBefore), false; !done; rule.Nth++ {
+		disk, faults := crashfs.New(), faultfs.NewSet(rule)
+		d := dirOn(disk.FS(), 1)
+		mkdir(t, d, Root)
+		done = dirOn(faults.Wrap(disk.FS()), 1).Format() == nil
+		require.NoError(t, d.Format(), rule)
+		disk.PowerLossAs(nil)
+		d = dirOn(disk.FS(), 1)
+		require.NoError(t, d.Load(), rule)
+
+		require.NoError(t, disk.Rot(d.memberFile(), 30, 1))
+		require.NoError(t, d.Format(), rule)
+		require.ErrorIs(t, d.Load(), corrupt.ErrCorrupt, rule)
 	}
 }

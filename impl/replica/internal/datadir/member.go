@@ -47,13 +47,19 @@ func (d *Dir) writeMember() error { return d.writeRecord("replica.member", d.mem
 // Format writes the file "member" with the replica's first member ID, unless the file exists. Only
 // the creation of a replica calls Format, so if the file is missing later, the disk must have been
 // replaced.
+//
+// A file that exists was left by an interrupted call, so its name may not be durable yet. If it has
+// become corrupt since, Load reports that, and the replica recovers as from any other corruption.
 func (d *Dir) Format() error {
-	_, answer, err := record.Read(d.FS, d.memberFile(), d.Identity)
-	if answer != record.Absent {
+	switch _, answer, err := record.Read(d.FS, d.memberFile(), d.Identity); answer {
+	case record.Absent:
+		d.Member = d.firstMember()
+		return d.writeMember()
+	case record.Value, record.Damaged:
+		return d.FS.SyncDir("replica.member.dirsync", d.Path)
+	default:
 		return err
 	}
-	d.Member = d.firstMember()
-	return d.writeMember()
 }
 
 // Load reads the replica's Raft ID and the name of its data directory from disk into d.Member. If that
