@@ -64,7 +64,7 @@ type slot struct {
 	working    bool            // a work event is scheduled
 	syncing    Member          // the replica that awaits an fsync; it may be of an earlier boot
 	exists     bool
-	unsettled  bool           // it was joining, sealed or copying when it was last inspected
+	unsettled  bool           // it was joining, sealed or copying when it was last inspected, or may be now
 	damaged    error          // the corruption that stopped it
 	verified   bool           // see checkVerified
 	sealProbed op.Incarnation // see probeSeal

@@ -288,6 +288,8 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 	err = s.Boot(at.incarnation)
 	s.damaged = nil
 	if err != nil {
+		// The replica may have renounced its member before a crash cut the startup short.
+		s.unsettled = s.unsettled || c.mayLoseWrites() && errors.Is(err, vfs.ErrCrashed)
 		c.stopped(m, h, err)
 		return
 	}

@@ -279,6 +279,12 @@ func TestRegressions(t *testing.T) {
 			Tune: "async-fsync=1,fsync-ms=20,clean-shutdown=1,power-probes=1,clock-skew-ms=3600000,election-ticks=15,bookmark-weight=20," +
 				"store-failures=5,prompt-removal=1,failing-steps=3,audit=1,stray-requests=15,topic-commands=1,plane-sessions=4,repairs=1",
 		},
+		"the only replica renounces its member, and loses power before it has started": {
+			Seed: 48016830, Replicas: 1, Design: "advance", Bookmarks: "replicated", Positions: "bare", Clients: 2, Ops: 200, Faults: "mixed", CompactOps: 40,
+			Tune: "write-buffer=100,preallocate=1,clean-shutdown=1,clock-skew-ms=30,election-ticks=10,sessions=8,checkpoint-ops=1000," +
+				"bookmark-slack=1,stores=1,store-failures=1,keys=20,prompt-removal=1,failing-steps=3,stalls=3,transfer-crashes=3,audit=1," +
+				"producers=70,stray-requests=30,topic-commands=1,plane-sessions=4,repairs=3",
+		},
 	} {
 		t.Run(name, func(t *testing.T) { requirePass(t, s) })
 	}
