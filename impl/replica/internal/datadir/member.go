@@ -42,21 +42,21 @@ func (d *Dir) memberFile() string { return d.Path + "/member" }
 
 func (d *Dir) firstMember() Member { return Member{ID: uint64(d.Identity.Replica), DataDir: Root} }
 
-func (d *Dir) writeMember() error { return d.writeRecord("replica.member", d.memberFile(), &d.Member) }
+func (d *Dir) writeMember() error { return d.writeRecord(memberLabel, d.memberFile(), &d.Member) }
 
-// Format writes the file "member" with the replica's first member ID, unless the file exists. Only
-// the creation of a replica calls Format, so if the file is missing later, the disk must have been
-// replaced.
-//
-// A file that exists was left by an interrupted call, so its name may not be durable yet. If it has
-// become corrupt since, Load reports that, and the replica recovers as from any other corruption.
+const memberLabel = "replica.member"
+
+// Format writes the file "member" with the replica's first member ID. Only the creation of a replica
+// calls Format, so if the file is missing later, the disk must have been replaced. A file that exists
+// was left by an interrupted call, and Format only makes its name durable. If it has become corrupt
+// since, Load reports that, and the replica recovers as from any other corruption.
 func (d *Dir) Format() error {
 	switch _, answer, err := record.Read(d.FS, d.memberFile(), d.Identity); answer {
 	case record.Absent:
 		d.Member = d.firstMember()
 		return d.writeMember()
 	case record.Value, record.Damaged:
-		return d.FS.SyncDir("replica.member.dirsync", d.Path)
+		return d.FS.SyncDir(memberLabel+".dirsync", d.Path)
 	default:
 		return err
 	}
