@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/verdict"
+	"purgelab/model"
+	"purgelab/model/broker"
 )
 
 // script converts a short notation into a history. Requests target the incarnation of the
@@ -179,6 +181,7 @@ func TestNewIncarnations(t *testing.T) {
 		"no log, and an old bookmark":   {ab + "store 1 0\nbegin i2:g0 0 2 i1:g0:2\nbegin i3:g0 0 0 i2:g0:0 synced\nappend d@i3:g0:0\nget 1 i3:g0:0", verdict.Fail},
 		"no log, and an old position":   {lostB + "begin i3:g0 0 0 i2:g0:0 synced\nappend d@i3:g0:0\nat i1:g0:0 → i3:g0:0 d", verdict.Fail},
 		"no log, and an unknown one":    {lostB + "lost append x\nbegin i3:g0 0 1 i2:g0:0 synced\nfirst i3:g0:0 x", verdict.Fail},
+		"no log, and an old start":      {lostB + "begin i3:g0 0 0 i2:g0:0 synced\nstale i1:g0:-1 → i3:g0 0 0", verdict.Pass},
 		"no log, after a purge":         {ab + "purge 1 → i1:g1:0\nbegin i2:g1 0 0 i1:g1:0\nbegin i3:g0 0 0 i2:g0:0 synced\nfirst i3:g0:0\nfirst i3:g1:0", verdict.Pass},
 		"no log, and no predecessor":    {ab + "begin i3:g0 0 0 i2:g0:0 synced\nfirst i3:g0:0", verdict.Pass},
 		"no log, after a violation":     {ab + "first i1:g0:0 a\nbegin i2:g0 0 2 i1:g0:2\nbegin i3:g0 0 0 i2:g0:0 synced", verdict.Fail},
@@ -201,4 +204,13 @@ func TestNewIncarnations(t *testing.T) {
 			t.Logf("%s: %s", name, v.Reason)
 		}
 	}
+}
+
+// An excerpt of a correct history may lack the start of an incarnation that a forced one discards.
+// It must not then serve as evidence of a violation.
+func TestExcerptWithoutADiscardedIncarnation(t *testing.T) {
+	text := script(t, "in 2\nappend c@i2:g0:1\nbegin i3:g0 0 2 i1:g0:2 synced")
+	ops := model.Convert(Operations(parse(t, text), 0))
+	rules := model.PartitionOf(model.Semantics{}, ops).Rules
+	require.Contains(t, broker.New(broker.Contiguous.Weaken(rules, ops)).Unsupported, "that a forced one discards")
 }
