@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"purgelab/model/internal/sessions"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -17,7 +18,7 @@ type sessionUsage struct {
 	// tracked holds the sessions that the state must contain. A session is not tracked if
 	// the table is unbounded, the session is never reported expired or stale, and its client
 	// sends one request at a time, with increasing sequence numbers and none after an
-	// unknown outcome.
+	// unknown outcome or a new incarnation.
 	tracked map[op.Session]bool
 	// sequenced holds the tracked sessions whose sequence numbers can affect a reply. For
 	// the other tracked sessions, only their existence can.
@@ -32,7 +33,7 @@ func sessionUsageOf(sem Semantics, ops []*operation.Op) sessionUsage {
 		last  op.Sequence
 		until int64
 	}
-	t := sessionUsage{sem: sem, tracked: map[op.Session]bool{}, sequenced: map[op.Session]bool{}}
+	t := sessionUsage{sem: sem, tracked: sessions.AcrossIncarnations(slices.Values(ops)), sequenced: map[op.Session]bool{}}
 	uses, opened := map[op.Session]use{}, map[op.Session]bool{}
 	for _, i := range byCall(ops, func(o *operation.Op) bool { return o.F == operation.Register || t.usesSession(o) }) {
 		o := ops[i]

@@ -28,6 +28,9 @@ import (
 //	store 1 → 0                        consumer 1 stores a bookmark
 //	get 1 → i1:g0:0                    consumer 1 reads its bookmark, or none
 //	purge 1 → i1:g1:0                  a purge with intent 1
+//	register 7                         opens session 7; also lost register
+//	session 7                          the next append is in session 7
+//	expired                            an append answered with session-expired
 func script(t *testing.T, text string) string {
 	var b strings.Builder
 	now := 0
@@ -35,7 +38,7 @@ func script(t *testing.T, text string) string {
 		now++
 		fmt.Fprintf(&b, `{"process":%d,"type":"%s","f":"%s","value":{%s},"time":%d}`+"\n", process, kind, f, value, now)
 	}
-	means := "1"
+	means, session := "1", ""
 	for _, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
 		if line == "" {
@@ -57,16 +60,27 @@ func script(t *testing.T, text string) string {
 		switch w[0] {
 		case "in":
 			means = w[1]
+		case "session":
+			session = fmt.Sprintf(`,"session":%s,"sequence":%d`, w[1], now)
+		case "register":
+			event(0, "invoke", "register", `"incarnation":`+means)
+			event(0, "ok", "register", `"session":`+w[1]+end)
+		case "expired":
+			event(0, "invoke", "append", `"payloads":["e"],"incarnation":`+means+session)
+			event(0, "ok", "append", `"code":"session-expired"`)
 		case "lost":
-			what := fmt.Sprintf(`"payloads":["%s"]`, w[2])
-			if w[1] == "purge" {
-				what = `"intent":` + w[2]
+			what := ""
+			switch w[1] {
+			case "append":
+				what = fmt.Sprintf(`"payloads":["%s"],`, w[2])
+			case "purge":
+				what = `"intent":` + w[2] + ","
 			}
-			event(9, "invoke", w[1], fmt.Sprintf(`%s,"incarnation":%s`, what, means))
+			event(9, "invoke", w[1], what+`"incarnation":`+means+session)
 			event(9, "info", w[1], strings.TrimPrefix(end, ","))
 		case "append":
 			p, at, _ := strings.Cut(w[1], "@")
-			event(0, "invoke", "append", fmt.Sprintf(`"payloads":["%s"],"incarnation":%s`, p, means))
+			event(0, "invoke", "append", fmt.Sprintf(`"payloads":["%s"],"incarnation":%s`, p, means+session))
 			event(0, "ok", "append", fmt.Sprintf(`"position":"%s","timestamp":5%s`, at, end))
 		case "begin":
 			may := ""
@@ -101,6 +115,9 @@ func script(t *testing.T, text string) string {
 		default:
 			require.Fail(t, "unknown line", line)
 		}
+		if w[0] != "session" {
+			session = ""
+		}
 	}
 	return b.String()
 }
@@ -112,6 +129,10 @@ func TestNewIncarnations(t *testing.T) {
 	// After lostB the log is a, c. After withTail it is a, x, and the append of x was never committed.
 	const lostB = ab + "begin i2:g0 0 1 i1:g0:1 messages\nappend c@i2:g0:1\n"
 	const withTail = "append a@i1:g0:0\nlost append x\nappend b@i1:g0:1\nbegin i2:g0 0 2 i1:g0:1 messages\nfirst i2:g0:0 a x\n"
+	// After retriedTail the log is a, c, and that c is an uncommitted copy of the acknowledged request.
+	const retriedTail = ab + "again append c@i1:g0:2\nbegin i2:g0 0 2 i1:g0:1 messages\nfirst i2:g0:0 a c\n"
+	const lostSession = ab + "register 7\nbegin i2:g0 0 1 i1:g0:1 messages\nsession 7\n"
+	const keptSession = "register 7\n" + ab + "begin i2:g0 0 1 i1:g0:1 messages\nsession 7\n"
 	for name, c := range map[string]struct {
 		text string
 		want verdict.Verdict
@@ -175,6 +196,14 @@ func TestNewIncarnations(t *testing.T) {
 		"the same position, accepted":      {ab + "begin i3:g0 0 2 i1:g0:2\nat i2:g0:1 → i3:g0:1 b", verdict.Fail},
 		"forced, with what was inherited":  {ab + "begin i2:g0 0 1 i1:g0:1 messages\nappend c@i2:g0:1\nbegin i3:g0 0 1 i2:g0:1 synced\nfirst i3:g0:0 a", verdict.Pass},
 
+		"a lost session has expired":          {lostSession + "expired", verdict.Pass},
+		"a lost session is accepted":          {lostSession + "append c@i2:g0:1", verdict.Fail},
+		"a lost session's unknown one":        {lostSession + "lost append x\nfirst i2:g0:0 a x", verdict.Fail},
+		"a kept session is accepted":          {keptSession + "append c@i2:g0:1", verdict.Pass},
+		"a kept session has expired":          {keptSession + "expired", verdict.Fail},
+		"a lost session of another log":       {"lost register\n" + lostSession + "append c@i2:g0:1", verdict.Pass},
+		"a session without a log is accepted": {"register 7\n" + lostB + "begin i3:g0 0 0 i2:g0:0 synced\nsession 7\nappend d@i3:g0:0", verdict.Fail},
+
 		"no log":                        {lostB + "begin i3:g0 0 0 i2:g0:0 synced\nfirst i3:g0:0\nappend d@i3:g0:0\nstale i1:g0:0 → i3:g0 0 1", verdict.Pass},
 		"no log, not forced":            {lostB + "begin i3:g0 0 0 i2:g0:0 messages\nfirst i3:g0:0", verdict.Fail},
 		"no log, and an old message":    {lostB + "begin i3:g0 0 0 i2:g0:0 synced\nfirst i3:g0:0 a", verdict.Fail},
@@ -194,6 +223,8 @@ func TestNewIncarnations(t *testing.T) {
 		"an older log of the same tail": {withTail + "begin i3:g0 0 2 i1:g0:1 synced\nfirst i3:g0:0 a x", verdict.Pass},
 		"the same tail, agreed on":      {withTail + "begin i3:g0 0 2 i1:g0:2 synced\nfirst i3:g0:0 a x", verdict.Fail},
 		"the same tail, at two offsets": {withTail + "begin i3:g0 0 3 i1:g0:2 synced\nfirst i3:g0:0 a b x", verdict.Fail},
+		"the same retry in both":        {retriedTail + "begin i3:g0 0 2 i1:g0:1 synced\nfirst i3:g0:0 a c", verdict.Pass},
+		"the same retry, twice in one":  {"register 7\nsession 7\nagain append a@i1:g0:0\nbegin i2:g0 0 1 i1:g0:0 messages\nbegin i3:g0 0 2 i1:g0:0 synced", verdict.Fail},
 		"an older log that never began": {ab + "begin i3:g0 0 2 i1:g0:2 synced\nbegin i4:g0 0 2 i2:g0:2 synced", verdict.Undecided},
 	} {
 		text := script(t, c.text)

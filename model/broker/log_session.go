@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"purgelab/model/internal/sessions"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
@@ -13,7 +14,8 @@ import (
 // only those, which keeps its state small.
 //
 // A session is safe to ignore if the broker never evicts sessions and the client is sequential: it
-// sends one request at a time, with rising sequence numbers, and stops after an unknown outcome.
+// sends one request at a time, with rising sequence numbers, and stops after an unknown outcome or
+// a new incarnation.
 type sessionUse struct {
 	// kept holds the sessions that the state tracks. sequenced holds those whose sequence numbers can
 	// affect a reply; for the others, only their existence can.
@@ -81,6 +83,9 @@ func (m *logModel) findSessions() {
 		until int64
 	}
 	t := sessionUse{kept: map[op.Session]bool{}, sequenced: map[op.Session]bool{}, copies: map[requestNumber]int{}}
+	if m.rollsBack && m.excerpt == Whole { // an excerpt may omit the register that explains a session
+		t.kept = sessions.AcrossIncarnations(m.operations)
+	}
 	uses, opened := map[op.Session]use{}, map[op.Session]bool{}
 	requests := m.effectiveByCall(func(o *operation.Op) bool { return o.F == operation.Register || m.numbered(o) })
 	for _, i := range requests {

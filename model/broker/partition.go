@@ -400,6 +400,15 @@ func (p *Partition) effectiveByCall(selects func(*operation.Op) bool) (ops []int
 	return ops
 }
 
+// operations yields the operations of the history.
+func (p *Partition) operations(yield func(*operation.Op) bool) {
+	for i := range p.Ops {
+		if !yield(&p.Ops[i]) {
+			return
+		}
+	}
+}
+
 // reusesOffsets reports whether two messages may have had the same offset.
 func (p *Partition) reusesOffsets() bool { return p.rollsBack || p.Restarts && p.has(operation.Purge) }
 
