@@ -49,12 +49,7 @@ func TestBugReportHasEveryStep(t *testing.T) {
 	r, report := reportOf(t, "nats", secondPurge)
 	require.Regexp(t, `5\. Kill the server with SIGKILL\.\n6\. Start the server again on the same data`, report)
 	require.Contains(t, report, "derives their size from `max_bytes`")
-	// A consumer's poll may be the first read to show the purged message. The report needs no other consumer.
-	observed := regexp.MustCompile(`In step \d+: .*`).FindString(report)
-	require.NotEmpty(t, observed)
-	for _, consumer := range regexp.MustCompile(`consumer-\d+`).FindAllString(report, -1) {
-		require.Contains(t, observed, consumer)
-	}
+	require.NotContains(t, report, "consumer-")
 	require.NotRegexp(t, `line \d`, report)
 	require.Regexp(t, `(?s)<h2>Script</h2>.*--replay .*purge at=m2\npurge subject=b\nkill all`, string(readFile(t, r.Out, ReportFile)))
 

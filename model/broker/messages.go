@@ -222,7 +222,7 @@ func (p *Partition) indexPoll(i int32) {
 			continue
 		}
 		m.readers, m.stored = append(m.readers, i), min(m.stored, o.Return)
-		if !p.stale(o) && !p.lagging(o) && !p.expiresApart(o) && !p.repeat[i] && !p.rollsBack {
+		if p.showsStored(i) {
 			m.needed = max(m.needed, o.Call)
 		}
 		if m.append != noOp && o.Return < p.Ops[m.append].Call {
@@ -247,6 +247,12 @@ func (p *Partition) indexPoll(i int32) {
 			p.report(WrongTimestamp, i, by(m.stampedBy), "%s has the timestamps %d and %d", m, m.timestamp, ts)
 		}
 	}
+}
+
+// showsStored reports whether the messages that poll i returned cannot have been removed before its call.
+func (p *Partition) showsStored(i int32) bool {
+	o := &p.Ops[i]
+	return !p.stale(o) && !p.lagging(o) && !p.expiresApart(o) && !p.repeat[i] && !p.rollsBack
 }
 
 // reportMoved reports a message that a poll shows at a second position.

@@ -15,7 +15,7 @@ func (m *streamModel) checkPurges() {
 	purges := m.grantedPurges()
 	for _, got := range m.all {
 		if purge := m.purgeBeforeRead(got, purges); purge != noOp {
-			m.report(PurgedReturned, m.lastReader(got), by(got.append, purge), "%s was read after it had been removed", got)
+			m.report(PurgedReturned, m.readerAfter(got, purge), by(got.append, purge), "%s was read after it had been removed", got)
 			return
 		}
 	}
@@ -43,6 +43,17 @@ func (m *streamModel) purgeBeforeRead(got *message, purges []int32) int32 {
 // have read stale data do not count.
 func (p *Partition) lastReader(m *message) int32 {
 	return m.readers[slices.IndexFunc(m.readers, func(i int32) bool { return p.Ops[i].Call == m.needed })]
+}
+
+// readerAfter returns the index of a poll that read message m after a purge had finished. It prefers
+// a read of the stream to a consumer's, because the violation can then be reproduced without consumers.
+func (p *Partition) readerAfter(m *message, purge int32) int32 {
+	for _, i := range slices.Backward(m.readers) {
+		if o := &p.Ops[i]; !consumes(o) && p.showsStored(i) && o.Call > p.Ops[purge].Return {
+			return i
+		}
+	}
+	return p.lastReader(m)
 }
 
 // checkSurvivors reports a message that a read found missing while an older message of the same

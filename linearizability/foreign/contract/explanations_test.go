@@ -86,6 +86,19 @@ poll strategy=last max=7 records=0=a return=41`)))
 	require.Equal(t, "lost append: b at offset 1 is missing, but no request removed it", all[0].Reason)
 }
 
+// Whether a consumer also gets a purged message may depend on timing, and must not change the report.
+func TestExplanationPrefersAReadOfTheStream(t *testing.T) {
+	const (
+		read    = "poll strategy=first max=1 records=1=a\n"
+		purged  = "append payloads=a position=1\n" + read + "purge count=1\nsettled process=nemesis\n"
+		consume = "poll strategy=next key=c max=1 records=1=a\n"
+	)
+	for script, want := range map[string]int{purged + read + consume: 6, purged + consume + read: 7, purged + consume: 6} {
+		lines := citedLines(violationsOf(reportOf(t, find(t, "nats"), loadScript(t, script)))[0])
+		require.Equal(t, want, lines[len(lines)-1], script)
+	}
+}
+
 func TestEvidenceDoesNotDependOnTheChecker(t *testing.T) {
 	c, h := find(t, "restart"), loadCase(t, "verdicts/checkers-disagree.jsonl.zst")
 	for _, checker := range check.Checkers {
