@@ -23,7 +23,7 @@ UnchangedTransfer == UNCHANGED <<stage, compacted>>
 Events == TracePieces[piece]
 E      == Events[cursor]
 
-InitFirstPart ==
+FirstPartInit ==
     /\ log = [n \in 1 .. TraceFirst |-> OtherOp]
     /\ up = "down"
     /\ mem = NoState
@@ -42,7 +42,7 @@ TraceState == [log |-> log, up |-> up, mem |-> mem, disk |-> disk, last |-> last
                ghost_hist |-> ghost_hist, ghost_shown |-> ghost_shown,
                ghost_crashes |-> ghost_crashes, stage |-> stage, compacted |-> compacted]
 
-InitFromState(s) ==
+CarriedInit(s) ==
     /\ log = s.log
     /\ up = s.up
     /\ mem = s.mem
@@ -57,8 +57,8 @@ InitFromState(s) ==
 TraceInit ==
     /\ piece \in DOMAIN TracePieces
     /\ cursor = 1
-    /\ IF TraceCarried[piece] = <<>> THEN InitFirstPart
-       ELSE \E i \in DOMAIN TraceCarried[piece] : InitFromState(TraceCarried[piece][i])
+    /\ IF TraceCarried[piece] = <<>> THEN FirstPartInit
+       ELSE \E i \in DOMAIN TraceCarried[piece] : CarriedInit(TraceCarried[piece][i])
 
 (* The current event is the successful reply to a read. *)
 IsRead == E.a = "Answer" /\ E.k \in {"poll", "get-bookmark", "list-offsets"}

@@ -47,7 +47,7 @@ PeerUpTo(p, n, m) ==
 TraceOffered(n) ==
     PeerUpTo([m |-> FreshState(TraceFirst, 0, 0), segs |-> <<>>, bms |-> <<>>], TraceFirst + 1, n)
 
-InitFirstPart ==
+FirstPartInit ==
     /\ TransferInit
 
 (* A long piece is validated in parts, one per TLC run. TLC prints this state at
@@ -58,7 +58,7 @@ TraceState == [log |-> log, up |-> up, mem |-> mem, disk |-> disk, last |-> last
                ghost_crashes |-> ghost_crashes, peers |-> peers, journal |-> journal,
                stage |-> stage, root |-> root, ghost_installs |-> ghost_installs]
 
-InitFromState(s) ==
+CarriedInit(s) ==
     /\ log = s.log
     /\ up = s.up
     /\ mem = s.mem
@@ -78,8 +78,8 @@ InitFromState(s) ==
 TraceInit ==
     /\ piece \in DOMAIN TracePieces
     /\ cursor = 1
-    /\ IF TraceCarried[piece] = <<>> THEN InitFirstPart
-       ELSE \E i \in DOMAIN TraceCarried[piece] : InitFromState(TraceCarried[piece][i])
+    /\ IF TraceCarried[piece] = <<>> THEN FirstPartInit
+       ELSE \E i \in DOMAIN TraceCarried[piece] : CarriedInit(TraceCarried[piece][i])
 
 (* The current event is the successful reply to a read. *)
 IsRead == E.a = "Answer" /\ E.k \in {"poll", "get-bookmark", "list-offsets"}

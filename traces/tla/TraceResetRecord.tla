@@ -37,7 +37,7 @@ AtEnd == cursor = Len(Events) /\ ~TraceGoesOn[piece]
    KeepFloor; otherwise it was dropped before the first boot. *)
 InitialRecords == TraceStarts[piece][1]
 
-InitFirstPart ==
+FirstPartInit ==
     /\ log = [n \in 1 .. TraceFirst |-> OtherOp]
     /\ up = "down"
     /\ mem = NoState
@@ -67,7 +67,7 @@ TraceState == [log |-> log, up |-> up, mem |-> mem, disk |-> disk, work |-> work
                common |-> common, first |-> first, stage |-> stage, root |-> root,
                ghost_installs |-> ghost_installs]
 
-InitFromState(s) ==
+CarriedInit(s) ==
     /\ log = s.log
     /\ up = s.up
     /\ mem = s.mem
@@ -89,8 +89,8 @@ InitFromState(s) ==
 TraceInit ==
     /\ piece \in DOMAIN TracePieces
     /\ cursor = 1
-    /\ IF TraceCarried[piece] = <<>> THEN InitFirstPart
-       ELSE \E i \in DOMAIN TraceCarried[piece] : InitFromState(TraceCarried[piece][i])
+    /\ IF TraceCarried[piece] = <<>> THEN FirstPartInit
+       ELSE \E i \in DOMAIN TraceCarried[piece] : CarriedInit(TraceCarried[piece][i])
 
 AtEvent(a)      == cursor <= Len(Events) /\ E.a = a
 UnchangedCursor == UNCHANGED <<piece, cursor>>

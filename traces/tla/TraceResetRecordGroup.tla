@@ -58,7 +58,7 @@ TraceJournalAfter(n) == Len(log)
 (* TraceResetRecord checks the ops that a replica has journaled but not applied. *)
 TraceNewer(r, x) == x.n > rep[r].applied /\ x.g >= rep[r].gen
 
-InitFirstPart ==
+FirstPartInit ==
     /\ GroupRulesInit
     /\ log = TraceLogs[piece][1]
     /\ commit = TraceFirst
@@ -92,7 +92,7 @@ TraceState == [log |-> log, commit |-> commit, leader |-> leader, intent |-> int
                electedTerms |-> electedTerms, leaders |-> leaders, mustApply |-> mustApply,
                pastStates |-> pastStates, offers |-> offers]
 
-InitFromState(s) ==
+CarriedInit(s) ==
     /\ log = s.log
     /\ commit = s.commit
     /\ leader = s.leader
@@ -119,8 +119,8 @@ InitFromState(s) ==
 TraceInit ==
     /\ piece \in DOMAIN TracePieces
     /\ cursor = 1
-    /\ IF TraceCarried[piece] = <<>> THEN InitFirstPart
-       ELSE \E i \in DOMAIN TraceCarried[piece] : InitFromState(TraceCarried[piece][i])
+    /\ IF TraceCarried[piece] = <<>> THEN FirstPartInit
+       ELSE \E i \in DOMAIN TraceCarried[piece] : CarriedInit(TraceCarried[piece][i])
 
 (* The current event has action a, obeys TraceGroupRules, and is consumed by the
    step. Any committed op but an append or an advance may wait, because a purge
