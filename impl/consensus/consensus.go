@@ -45,7 +45,7 @@
 //
 // Op 1 of term 1 is the bootstrap, which is treated like a snapshot; the first real entry is op
 // 2. A joining member starts there too. A compacted log begins later, and the caller must keep
-// the effects of the dropped ops.
+// the effects of the dropped ops. It must not drop the committed entries of a batch before Advance.
 //
 // The text form of raft's messages differs between builds, so nothing stores or hashes it. The
 // binary encoding is stable.

@@ -22,10 +22,15 @@ type beside struct {
 	lie   bool              // the call is not made, only said to have been
 }
 
-func newBeside(t testing.TB, n int, seed uint64, lie bool) *beside {
+func newBeside(t testing.TB, n int, seed uint64, lie bool, changes ...func(*Config)) *beside {
 	b := &beside{
-		cluster: newClusterOf(t, n, func(c *Config) { c.SyncBeside, c.CheckpointOps, c.Sink = true, 20, nil }),
-		rand:    rand.New(rand.NewPCG(seed, 5)), syncs: make([]func() error, n),
+		cluster: newClusterOf(t, n, func(c *Config) {
+			c.SyncBeside, c.CheckpointOps, c.Sink = true, 20, nil
+			for _, change := range changes {
+				change(c)
+			}
+		}),
+		rand: rand.New(rand.NewPCG(seed, 5)), syncs: make([]func() error, n),
 		acked: map[op.Offset]string{}, asked: map[uint64]string{}, lie: lie,
 	}
 	return b
@@ -179,4 +184,32 @@ func TestSyncBesideNotMade(t *testing.T) {
 		}
 	}
 	require.Greater(t, found, 10)
+}
+
+// A follower may campaign during an fsync, after it has applied and checkpointed committed entries of
+// that batch. Raft reads those entries, so compaction must keep them.
+func TestCampaignDuringFsync(t *testing.T) {
+	campaigns := 0
+	for seed := range uint64(20) {
+		b := newBeside(t, 3, seed, false, func(c *Config) { c.CheckpointOps, c.JournalBytes, c.Compact = 1, 64, Compaction{Ops: 1} })
+		b.rest()
+		for range 1500 {
+			b.step(false)
+			for i, r := range b.replicas {
+				if es := r.raft.batch.Committed; r.raft.leading || len(es) == 0 || r.committed < es[0].Op {
+					continue
+				}
+				for range 2 * r.cfg.ElectionTicks {
+					b.input(i+1, Input{Work: true})
+					b.input(i+1, Input{Tick: true})
+				}
+				if r.upkeep.durable >= r.raft.batch.Committed[0].Op {
+					campaigns++
+				}
+				b.rest()
+			}
+		}
+		require.NoError(t, b.check(), "seed %d", seed)
+	}
+	require.Greater(t, campaigns, 5)
 }

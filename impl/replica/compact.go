@@ -73,9 +73,14 @@ func (r *Replica) excess() (n op.Number) {
 }
 
 // compactionPoint returns the raft index up to which the journal may be compacted, and
-// whether there is anything to drop. Entries that a state transfer needs are kept.
+// whether there is anything to drop. Entries that raft or a state transfer needs are kept.
 func (r *Replica) compactionPoint() (n op.Number, due bool) {
 	n = min(max(r.upkeep.excess, r.lineage.indexOf(r.removal.obsolete)), r.lineage.indexOf(r.upkeep.durable))
+	// The replica may apply and checkpoint a batch's committed entries during its fsync. Raft counts them
+	// as unapplied until the batch ends, and reads them before it campaigns.
+	if es := r.raft.batch.Committed; len(es) > 0 {
+		n = min(n, es[0].Op-1)
+	}
 	if low, ok := r.offers.lowest(); ok {
 		n = min(n, r.lineage.indexOf(low))
 	}
