@@ -78,6 +78,12 @@ func (c *Cluster) began(h int, e *observe.Event) {
 	}
 	c.Effects.LostAcked += len(l.acked) - len(kept)
 	l.acked = kept
+	// A call that is still in progress cannot be required to see the ops that were lost.
+	for i := range c.clients {
+		if call := c.clients[i].call; call != nil && int(call.Request.Partition) == h {
+			call.Asked = min(call.Asked, e.Op)
+		}
+	}
 	if s, ok := c.script.(Incarnations); ok {
 		s.Began(c.now, op.Partition(h), host.IncarnationReply(e))
 	}

@@ -55,7 +55,8 @@ type Call struct {
 	Client  int
 	Process int
 	Request *op.Request
-	// Asked is the highest op known to be committed when the call began.
+	// Asked is the highest op known to be committed when the call began. It is lowered if a new
+	// incarnation loses that op.
 	Asked op.Number
 	// MetaSession and MetaSequence identify the command with which a purge requested its
 	// intent, or are zero if none was sent.

@@ -285,6 +285,17 @@ func TestRegressions(t *testing.T) {
 				"bookmark-slack=1,stores=1,store-failures=1,keys=20,prompt-removal=1,failing-steps=3,stalls=3,transfer-crashes=3,audit=1," +
 				"producers=70,stray-requests=30,topic-commands=1,plane-sessions=4,repairs=3",
 		},
+		"a follower compacts ops of a batch that awaits its fsync, and then campaigns": {
+			Seed: 49018910, Clients: 6, Ops: 150, Faults: "transfer", PurgeAck: "mixed", CompactOps: 16,
+			Tune: "async-fsync=1,write-buffer=100,preallocate=1,fsync-ms=8,power-probes=1,clock-skew-ms=3600000,election-ticks=15,sessions=5," +
+				"checkpoint-ops=1,journal-bytes=256,keys=20,prompt-removal=1,full-disks=30,failing-steps=3,stalls=3,transfer-crashes=3," +
+				"producers=100,stray-requests=30,plane-sessions=4",
+		},
+		"a read is sent before its incarnation begins and loses committed ops": {
+			Seed: 49020451, Messages: "replicated", Bookmarks: "replicated", Clients: 3, Ops: 500, Faults: "elections", Recreate: 2,
+			Tune: "async-fsync=1,write-buffer=100,fsync-ms=20,power-probes=1,clock-skew-ms=3600000,sessions=8,store-failures=1,failing-steps=3," +
+				"audit=1,producers=70,repairs=1",
+		},
 	} {
 		t.Run(name, func(t *testing.T) { requirePass(t, s) })
 	}
