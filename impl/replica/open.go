@@ -60,7 +60,7 @@ func Open(cfg Config) (*Replica, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
 	}
-	if !cfg.design().FencesSyncs && !cfg.defectTrustSyncRetry() {
+	if !cfg.defectTrustSyncRetry() {
 		cfg.FS = durable.Fence(cfg.FS)
 	}
 	s := startup{cfg: cfg, dir: cfg.directory()}

@@ -6,6 +6,7 @@ import (
 	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/segment"
+	"purgelab/impl/vfs/durable"
 	"purgelab/model/op"
 )
 
@@ -129,7 +130,7 @@ func (e *Engine) Purge(n op.Number, g op.Generation, extra []byte) engine.Task {
 	f := &e.facts
 	o := e.o.fenced()
 	if o.RetrySync {
-		o = &e.o
+		o.FS = durable.Unfence(e.o.FS)
 	}
 	t := &wipe{e: e, o: o, reset: reset{g, n}}
 	t.cp = checkpoint{

@@ -10,6 +10,14 @@ import (
 // power loss may drop entries that the directory still lists, even if a later fsync succeeds.
 func Fence(fs vfs.FS) vfs.FS { return fence{fs} }
 
+// Unfence returns the file system that Fence has wrapped, or fs if it is not such a wrapper.
+func Unfence(fs vfs.FS) vfs.FS {
+	if f, ok := fs.(fence); ok {
+		return f.FS
+	}
+	return fs
+}
+
 type fence struct{ vfs.FS }
 
 // SyncDir implements vfs.FS. If the fsync fails, the error matches vfs.ErrUnsure.

@@ -44,9 +44,6 @@ type Traits struct {
 	// the group as a new member. Otherwise it refuses to start, or, after a power
 	// loss under a policy that does not fsync, it restarts its op numbers.
 	Rejoins bool
-	// FencesSyncs is true if the engine itself decides whether a failed fsync of a
-	// directory stops the replica.
-	FencesSyncs bool
 	// TracesPending is true if the specification of the design models ops before
 	// they commit, so that journal writes and held requests are trace events.
 	TracesPending bool

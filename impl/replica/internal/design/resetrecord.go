@@ -29,7 +29,7 @@ import (
 // taggedBookmarks and retrySync select the variants of flat.Options.
 func ResetRecord(taggedBookmarks, retrySync bool) Design {
 	return Design{
-		Traits:  Traits{UsesIntents: true, FencesSyncs: true, TracesPending: true},
+		Traits:  Traits{UsesIntents: true, TracesPending: true},
 		Storage: flatStorage{flat.Options{Tagged: taggedBookmarks, RetrySync: retrySync}},
 		rules:   resetRecord{},
 	}
