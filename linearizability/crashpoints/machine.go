@@ -360,6 +360,6 @@ func (m *machine) stop(f host.Failure) {
 		}
 	}
 	if m.cluster.profile.volatile {
-		m.store.Restore(new(memstore.Store))
+		*m.store = memstore.Store{Inject: m.store.Inject, Capacity: m.store.Capacity} // its delayed calls end too
 	}
 }

@@ -95,15 +95,23 @@ func find(t *testing.T, description string) *setup {
 	return nil
 }
 
-// try injects one kind of fault at each call of a setup whose label has the prefix.
-func try(t *testing.T, o Options, description string, k Kind, label string) (*Report, error) {
+// site is one kind of fault at the calls whose label has a prefix.
+type site struct {
+	kind  Kind
+	label string
+}
+
+// try injects one kind of fault at each call of a setup whose label has the prefix. Each such case
+// continues with a fault at each call of the later sites.
+func try(t *testing.T, o Options, description string, k Kind, label string, later ...site) (*Report, error) {
 	t.Helper()
 	o.Stop, o.Images = 1, 4
+	sites := append([]site{{k, label}}, later...)
 	s := newSearch(&o)
-	err := s.run([]*setup{find(t, description)}, strategy{depth: 1, next: func(c *trial) (faults []*Point) {
+	err := s.run([]*setup{find(t, description)}, strategy{depth: len(sites), next: func(c *trial) (faults []*Point) {
 		for _, p := range c.log {
-			if strings.HasPrefix(string(p.Label), label) && c.allows(k, &p.Call) {
-				faults = append(faults, p.fault(k))
+			if at := sites[len(c.points)]; strings.HasPrefix(string(p.Label), at.label) && c.allows(at.kind, &p.Call) {
+				faults = append(faults, p.fault(at.kind))
 			}
 		}
 		return faults
@@ -199,6 +207,30 @@ func TestRegressions(t *testing.T) {
 			require.NoError(t, err)
 			require.Empty(t, r.Reds)
 			require.Greater(t, r.Cases, 1)
+		})
+	}
+}
+
+// These cases have failed after their second fault.
+func TestRegressionsWithTwoFaults(t *testing.T) {
+	for name, x := range map[string]struct {
+		setup         string
+		first, second site
+	}{
+		"a crash comes before a compaction repeats its failed directory fsync": {
+			"reset-record, 1 replicas, large files, frequent checkpoints: delete-records at -1; poll consumer-1 next max 1 auto-commit",
+			site{NamesForget, "journal.compact.dirsync"}, site{ProcessBefore, "checkpoint.record.dirsync"},
+		},
+		"a delayed commit ends with the process of a volatile store": {
+			"advance, 1 replicas, volatile store: append m1; delete-records at -1",
+			site{PowerBefore, "checkpoint.record.dirsync"}, site{LateEffect, "Commit"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, err := try(t, Options{}, x.setup, x.first.kind, x.first.label, x.second)
+			require.NoError(t, err)
+			require.Empty(t, r.Reds)
+			require.Positive(t, r.Last[x.second.kind][1])
 		})
 	}
 }
