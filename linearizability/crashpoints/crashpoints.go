@@ -12,6 +12,7 @@
 //
 //   - an invariant is violated, or the client's history is not linearizable;
 //   - a replica stops or gives up its data without a fault that explains it;
+//   - a replica goes on after a failed directory fsync, unless the variant is retry-sync;
 //   - a power loss would change what a replica has found at startup (checks.go);
 //   - a request gets no reply, or deleted data stays on a disk, although a healthy majority is
 //     connected. This holds also while a lasting fault goes on (progress.go).

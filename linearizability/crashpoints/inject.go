@@ -104,6 +104,8 @@ func (m *machine) intercept(at crashfs.Call, call func() error) error {
 		return fmt.Errorf("%s %s: %w", at.Op, at.Path, vfs.ErrFailed)
 	}
 	m.syncFailed = m.syncFailed || at.Op == "sync" || at.Op == "syncdir"
+	// The overflow store refuses further writes, and reports the failure at the next tick.
+	m.unsure = m.unsure || at.Op == "syncdir" && !strings.HasPrefix(string(at.Label), "overflow.")
 	rule := faultfs.New(action)
 	if p.Kind == FlippedRead {
 		rule.Arg = flippedByte

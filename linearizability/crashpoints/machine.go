@@ -58,6 +58,7 @@ type process struct {
 	worked    int          // the steps of disk work in this tick
 	view      replica.View // before the current step, if calls are recorded
 	eventful  bool         // the current step has changed what the invariants look at
+	unsure    bool         // a directory fsync of either replica has failed
 }
 
 type storeCall struct {
@@ -320,6 +321,9 @@ func (m *machine) tick() {
 // machine down, and fails the case unless a fault explains the error.
 func (m *machine) survived(err error) bool {
 	if err == nil && m.crash == nil {
+		if m.unsure && !m.cluster.o.Variants.RetrySync {
+			m.cluster.failf("machine %d goes on after a failed directory fsync", m.ID)
+		}
 		return true
 	}
 	c, failure := m.cluster, host.ProcessCrash()

@@ -130,7 +130,7 @@ func TestTeeth(t *testing.T) {
 		{"marker-no-dirsync", "ordered, 1 replicas, " + bookmarked, PowerAfter, "purge", "machine 1 stopped"},
 		{"bookmark-generation-ignored", "ordered, 1 replicas, " + bookmarked, PowerAfter, "purge", "BookmarkBound"},
 		{"replay-below-boundary", "ordered, 1 replicas, " + bookmarked, PowerAfter, "purge", "may have lost acknowledged writes"},
-		{"sync-retried", "ordered, 1 replicas, " + bookmarked, NamesForget, "", ""},
+		{"sync-retried", "ordered, 1 replicas, " + bookmarked, NamesForget, "", "goes on after a failed directory fsync"},
 		{"recovered-not-synced", "ordered, 1 replicas, " + bookmarked, ProcessAfter, "journal.append", "after a power loss it would find"},
 		{"bookmark-no-dirsync", "reset-record, 1 replicas, " + bookmarked, PowerAfter, "purge", "NoResurrectedBookmark"},
 		{"complete-before-cleanup", "reset-record, 1 replicas, " + bookmarked, PowerAfter, "purge", "CompletionLast"},
@@ -194,6 +194,9 @@ func TestRegressions(t *testing.T) {
 		},
 		"a deletion ends the offer to a follower that has crashed": {
 			"ordered, 3 replicas, large files, frequent checkpoints: append m1 m2; append m3; [a deposed leader returns]; delete-records at 3", LastingCrash, "transfer.chunk",
+		},
+		"a compaction's directory fsync fails": {
+			"reset-record, 1 replicas, small files: append m1; purge", FailBefore, "journal.compact.dirsync",
 		},
 		"a sealed replica finds its store fenced": {
 			"ordered, 1 replicas, store: append m1 m2; delete-records at 1; [seal] (rare)", StoreFence, "Load",
