@@ -310,7 +310,7 @@ func (m *machine) tick() {
 	}
 	if m.overflow != nil {
 		_, err := m.overflow.Drain(context.Background())
-		if !errors.Is(err, vfs.ErrUnsure) {
+		if !overflow.Fatal(err) {
 			err = nil // the next tick tries again
 		}
 		m.survived(err)

@@ -228,6 +228,14 @@ func TestRegressionsWithTwoFaults(t *testing.T) {
 			"advance, 1 replicas, volatile store: append m1; delete-records at -1",
 			site{PowerBefore, "checkpoint.record.dirsync"}, site{LateEffect, "Commit"},
 		},
+		"a commit that waits for room in the store is read wrongly": {
+			"advance, 1 replicas, store with a backlog: delete-records at -1; append m1 m2",
+			site{NoSpace, "Commit"}, site{FlippedRead, ""},
+		},
+		"the failed removal of such a commit takes effect": {
+			"ordered, 1 replicas, store with a backlog: append m1; purge",
+			site{NoSpace, "Commit"}, site{FailAfter, "overflow.reclaim"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, err := try(t, Options{}, x.setup, x.first.kind, x.first.label, x.second)

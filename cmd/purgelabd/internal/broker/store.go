@@ -11,7 +11,6 @@ import (
 	"purgelab/impl/engine/store"
 	"purgelab/impl/engine/store/overflow"
 	"purgelab/impl/engine/tagged"
-	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
 
@@ -65,7 +64,7 @@ func (b *Broker) drainOverflow() {
 			continue
 		}
 		moved, err := b.overflow.Drain(b.ctx)
-		if errors.Is(err, vfs.ErrUnsure) {
+		if overflow.Fatal(err) {
 			b.fail(err)
 		} else if err != nil {
 			b.log.Debug("failed to move commits to the database, will retry", "error", err)

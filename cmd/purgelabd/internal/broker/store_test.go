@@ -2,13 +2,16 @@ package broker
 
 import (
 	"context"
+	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"purgelab/cmd/purgelabd/internal/storage/objectstore"
 	"purgelab/impl/engine"
+	"purgelab/impl/engine/store"
 	"purgelab/impl/replica"
 )
 
@@ -44,4 +47,37 @@ func TestStoreHoldsTheMessages(t *testing.T) {
 	<-b.Done()
 	var mismatch *engine.StorageError
 	require.ErrorAs(t, b.Close(), &mismatch, "a node does not run on another kind of storage")
+}
+
+// fillable is a database that a test can declare full.
+type fillable struct {
+	store.Store
+	full *atomic.Bool
+}
+
+func (f fillable) Commit(ctx context.Context, log string, next store.State, batches []store.Batch) error {
+	if f.full.Load() && len(batches) > 0 {
+		return store.ErrFull
+	}
+	return f.Store.Commit(ctx, log, next, batches)
+}
+
+func TestCorruptWaitingCommitStopsTheNode(t *testing.T) {
+	var full atomic.Bool
+	d := newDatabase(t)
+	c := startCluster(t, 1, func(c *Config) { c.Store, c.StoreKind = fillable{d.open(), &full}, "test" })
+	c.create(1, TopicConfig{Name: "a"})
+	full.Store(true)
+	c.put("a", 0, numbered(1)...)
+	b := c.node(1)
+	c.eventually("the commit waits in a file", b.overflow.Full)
+	file := filepath.Join(overflowDir, c.entries(1, overflowDir)[0])
+	require.NoError(t, os.Truncate(filepath.Join(c.configs[0].Dir, file), 40))
+	c.eventually("the node stops", func() bool { return b.ctx.Err() != nil })
+	c.brokers[0] = nil
+	require.ErrorContains(t, b.Close(), file)
+
+	full.Store(false)
+	c.start(1)
+	require.Equal(t, numbered(1), c.read("a", 0), "the journal still has the message")
 }

@@ -28,8 +28,9 @@ type header struct{ Prev, Next store.State }
 type file struct {
 	log string
 	header
-	// damaged is true if the file is corrupt. The log then ends before it, as if the database had
-	// lost commits, and the replica decides what follows.
+	// damaged is true if the last read found the file corrupt, or a failed removal may have deleted it.
+	// It is read again when its log is loaded. If it is not intact, the log ends before it, as if the
+	// database had lost commits, and the replica decides what follows.
 	damaged bool
 	ignored bool      // it did not continue the log when that was last loaded
 	removed op.Offset // Remove has deleted the batches that end here or below
@@ -86,17 +87,24 @@ func (s *Store) scan() error {
 			}
 			continue
 		}
-		f := file{log: log, header: header{Next: store.State{Version: version}}}
-		c, err := s.read(f)
-		if f.damaged = errors.Is(err, corrupt.ErrCorrupt); err == nil {
-			f.header = header{c.Prev, c.Next}
-		} else if !f.damaged {
+		if err := s.readHeader(file{log: log, header: header{Next: store.State{Version: version}}}); err != nil {
 			return err
 		}
-		s.put(f)
 	}
 	// A crash may have come between the rename of a file and the fsync of the directory.
 	return s.o.FS.SyncDir("overflow.open.dirsync", s.o.Dir)
+}
+
+// readHeader puts a file into s.files with the header that it has on disk, or as damaged.
+func (s *Store) readHeader(f file) error {
+	c, err := s.read(f)
+	if f.damaged = errors.Is(err, corrupt.ErrCorrupt); err == nil {
+		f.header = header{c.Prev, c.Next}
+	} else if !f.damaged {
+		return err
+	}
+	s.put(f)
+	return nil
 }
 
 func (s *Store) read(f file) (c contents, _ error) {
@@ -149,6 +157,8 @@ func (s *Store) discard(log string, upTo int64) error {
 	for files := s.filesOf(log); len(files) > 0 && files[0].Next.Version <= upTo; files = s.filesOf(log) {
 		f := files[0]
 		if err := s.o.FS.Remove("overflow.reclaim", s.path(f)); err != nil && !errors.Is(err, vfs.ErrNotExist) {
+			f.damaged = true
+			s.put(f)
 			return fmt.Errorf("overflow: %w", err)
 		}
 		s.index.Lock()

@@ -26,6 +26,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/impl/corrupt"
 	"purgelab/impl/engine/store"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/durable"
@@ -87,8 +88,16 @@ func (s *Store) Full() bool {
 	return slices.ContainsFunc(s.files, func(f file) bool { return !f.ignored })
 }
 
+// errLostCommit marks a corrupt file that Drain has found. The writer of its log was told that the commit
+// is durable, and would learn otherwise only from its next call.
+var errLostCommit = errors.New("overflow: a commit that waits for room in the database is corrupt")
+
+// Fatal reports whether the process must stop after an error of Drain. After a restart, each replica
+// compares its log with its checkpoint. If the error matches vfs.ErrUnsure, the machine must reboot first.
+func Fatal(err error) bool { return errors.Is(err, vfs.ErrUnsure) || errors.Is(err, errLostCommit) }
+
 // Drain moves as many commits to the database as fit, and reports whether any did. The driver calls it
-// regularly. After an error that matches vfs.ErrUnsure, the machine must reboot.
+// regularly, also after an error that is not Fatal.
 func (s *Store) Drain(ctx context.Context) (moved bool, failed error) {
 	for _, log := range s.logs("") {
 		for more := true; more; {
@@ -123,7 +132,9 @@ func (s *Store) moveOne(ctx context.Context, log string) (moved bool, _ error) {
 	}
 	first := t.files[0]
 	batches, err := s.batchesOf(first)
-	if err == nil {
+	if errors.Is(err, corrupt.ErrCorrupt) {
+		return false, fmt.Errorf("%w: %w", errLostCommit, err)
+	} else if err == nil {
 		err = s.o.Store.Commit(ctx, log, first.Next, batches)
 	}
 	return err == nil, err
@@ -146,6 +157,13 @@ func (t *tail) state() store.State {
 func (s *Store) tailOf(ctx context.Context, log string) (t tail, err error) {
 	if t.stored, err = s.o.Store.Load(ctx, log); err != nil {
 		return t, err
+	}
+	for _, f := range s.filesOf(log) {
+		if f.damaged && f.Next.Version > t.stored.Version { // a wrong read must not lose a commit
+			if err := s.readHeader(f); err != nil {
+				return t, err
+			}
+		}
 	}
 	s.index.Lock()
 	defer s.index.Unlock()

@@ -207,6 +207,38 @@ func TestCorruptFileEndsTheLog(t *testing.T) {
 	r.requireLog(0)
 }
 
+func TestDrainReportsACorruptFile(t *testing.T) {
+	r := newRig(t)
+	require.NoError(t, r.disk.Rot("overflow/a.4", 40, 1))
+	_, err := r.Drain(t.Context())
+	require.True(t, Fatal(err), err)
+	require.ErrorContains(t, err, "overflow/a.4")
+
+	r.reopen()
+	r.drain()
+	r.state = store.State{Version: 3, End: 2, Timestamp: 2}
+	r.requireLog(0)
+}
+
+func TestWrongReadLosesNoCommit(t *testing.T) {
+	for name, read := range map[string]func(*rig){
+		"open": (*rig).reopen,
+		"read": func(r *rig) {
+			_, err := r.Read(r.Context(), "a", 2, 5, 1)
+			require.ErrorIs(r, err, corrupt.ErrCorrupt)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			rule := faultfs.New(faultfs.BitFlip)
+			rule.Nth, rule.Arg = 1, 30
+			r.faults.Add(rule)
+			read(r)
+			r.requireLog(0)
+		})
+	}
+}
+
 func TestFailedDirectorySyncIsFinal(t *testing.T) {
 	r := newRig(t)
 	rule := faultfs.New(faultfs.NamesForget)
