@@ -243,7 +243,7 @@ sweep: build ## fault-injected runs of three replicas over the seeds SWEEP
 policies: build ## sweep every durability policy and cluster size over the seeds POLICIES
 	$(BIN) policies --seeds $(POLICIES) --out $(OUT)/policies
 
-crash-points: ## fail the disk calls of short scripts in every way: the last, exhaustive search takes about one CPU-hour
+crash-points: ## fail the disk calls of short scripts in every way: about two CPU-hours, most of them in the last search
 	$(GO) test ./linearizability/crashpoints -run TestMatrix/guided -crash-points -failfast -v -timeout 0
 	$(GO) test ./impl/transfer -run EveryCrashPoint -crashes 1 -every 41 -v
 	$(GO) test ./impl/replica -run InstallCrashPoints -every 1 -v -timeout 60m
