@@ -28,9 +28,15 @@ func fileEngines() []string {
 	return []string{"turso"}
 }
 
-// incompressible returns an append of one message of 250 kB.
+const (
+	messageBytes = 250_000
+	// smallDiskMessages is an upper bound on the messages in a database on a smallDisk.
+	smallDiskMessages = smallDiskBytes / messageBytes
+)
+
+// incompressible returns an append of one message of messageBytes.
 func incompressible() op.Request {
-	data := make([]byte, 250_000)
+	data := make([]byte, messageBytes)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
 	return op.Request{Kind: op.Append, Payloads: []op.Payload{op.Payload(data)}}
 }
@@ -43,21 +49,22 @@ func fill(t *testing.T, nodes []*servertest.Node) (stored int) {
 	return stored
 }
 
-// deletions are the ways to free the space of the topic t, which holds that many messages.
+// deletions are the ways to free the space of the topic t, which holds stored messages. Each leaves
+// at most the newest keep of them.
 var deletions = []struct {
 	name   string
 	design replica.Design
-	free   func(t *testing.T, nodes []*servertest.Node, stored int)
+	free   func(t *testing.T, nodes []*servertest.Node, stored, keep int)
 }{
-	{"delete-records", replica.Advance, func(t *testing.T, nodes []*servertest.Node, stored int) {
-		cut := op.Position{Offset: op.Offset(stored * 3 / 4)}
+	{"delete-records", replica.Advance, func(t *testing.T, nodes []*servertest.Node, stored, keep int) {
+		cut := op.Position{Offset: op.Offset(stored - keep)}
 		require.Equal(t, op.OK, ask(t, nodes, "t", op.Request{Kind: op.DeleteRecords, At: cut, Bare: true}).Code)
-		requireMessages(t, nodes, stored*3/4, stored)
+		requireMessages(t, nodes, stored-keep, stored)
 	}},
-	{"purge", replica.Ordered, func(t *testing.T, nodes []*servertest.Node, _ int) {
+	{"purge", replica.Ordered, func(t *testing.T, nodes []*servertest.Node, _, _ int) {
 		require.Equal(t, op.OK, ask(t, nodes, "t", op.Request{Kind: op.Purge}).Code)
 	}},
-	{"delete topic", replica.Advance, func(t *testing.T, nodes []*servertest.Node, _ int) {
+	{"delete topic", replica.Advance, func(t *testing.T, nodes []*servertest.Node, _, _ int) {
 		require.NoError(t, nodes[0].Broker.DeleteTopic(t.Context(), "t"))
 	}},
 }
@@ -71,9 +78,10 @@ func requireMessages(t *testing.T, nodes []*servertest.Node, from, to int) {
 	}
 }
 
-// testFullDatabase fills a database and restarts the nodes. They must serve every acknowledged message,
-// and take appends again after a deletion. whileDown runs while the nodes are stopped.
-func testFullDatabase(t *testing.T, deletion int, o servertest.Options, whileDown func()) {
+// testFullDatabase fills a database that has room for at most capacity messages, and restarts the nodes.
+// They must serve every acknowledged message, and take appends again after a deletion. whileDown runs
+// while the nodes are stopped.
+func testFullDatabase(t *testing.T, deletion, capacity int, o servertest.Options, whileDown func()) {
 	c := servertest.Start(t, o)
 	createTopic(t, c.Nodes[0], "t", deletions[deletion].design, 1)
 	createTopic(t, c.Nodes[0], "other", replica.Advance, 1)
@@ -90,8 +98,10 @@ func testFullDatabase(t *testing.T, deletion int, o servertest.Options, whileDow
 	c.AwaitReady()
 	requireMessages(t, c.Nodes, 0, stored)
 
-	deletions[deletion].free(t, c.Nodes, stored)
-	for range stored / 3 {
+	// A node acknowledges appends before the database has them, so stored may exceed the capacity.
+	fit := min(stored, capacity)
+	deletions[deletion].free(t, c.Nodes, stored, fit/4)
+	for range fit / 3 {
 		await(t, "an append", func() bool { return ask(t, c.Nodes, "other", incompressible()).Code == op.OK })
 	}
 	require.Equal(t, op.OK, ask(t, c.Nodes, "other", op.Request{Kind: op.ListOffsets}).Code) // waits for the commit
@@ -117,7 +127,7 @@ func TestFullDatabaseFileComesBack(t *testing.T) {
 						disks = append(disks, smallDisk(t))
 					}
 					args := func(id int) []string { return []string{"--storage", engine + ":" + disks[id-1] + "/log.db"} }
-					testFullDatabase(t, deletion, servertest.Options{Nodes: nodes, Args: args}, func() {
+					testFullDatabase(t, deletion, smallDiskMessages, servertest.Options{Nodes: nodes, Args: args}, func() {
 						for _, disk := range disks {
 							takeAllSpace(t, disk)
 						}
@@ -136,7 +146,7 @@ func TestFullPostgresComesBack(t *testing.T) {
 			url, admin := storagetest.OwnPostgres(t)
 			storagetest.AddTablespace(t, admin, "small", disk)
 			args := withArgs("--storage", url+"&default_tablespace=small")
-			testFullDatabase(t, deletion, servertest.Options{Args: args}, func() { takeAllSpace(t, disk) })
+			testFullDatabase(t, deletion, smallDiskMessages, servertest.Options{Args: args}, func() { takeAllSpace(t, disk) })
 		})
 	}
 }
@@ -167,7 +177,7 @@ func TestDatabaseQuota(t *testing.T) {
 	t.Parallel()
 	var room atomic.Int64
 	room.Store(quotaBatches)
-	testFullDatabase(t, 0, servertest.Options{
+	testFullDatabase(t, 0, quotaBatches, servertest.Options{
 		Args:      withArgs("--storage", "turso:"+t.TempDir()+"/log.db"),
 		Configure: func(c *broker.Config) { c.Store = quota{c.Store, &room} },
 	}, func() {})

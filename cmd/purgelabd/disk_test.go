@@ -156,10 +156,12 @@ func TestReserveRefusesOnlyAppends(t *testing.T) {
 	require.Equal(t, op.OK, ask(t, c.Nodes, "t", op.Request{Kind: op.Purge}).Code)
 }
 
-// smallDisk mounts a file system of 32 MiB.
+const smallDiskBytes = 32 << 20
+
+// smallDisk mounts a file system of smallDiskBytes.
 func smallDisk(t *testing.T) string {
 	dir := t.TempDir()
-	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=32m", "tmpfs", dir).CombinedOutput(); err != nil {
+	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", fmt.Sprint("size=", smallDiskBytes), "tmpfs", dir).CombinedOutput(); err != nil {
 		t.Skipf("needs the privilege to mount a tmpfs: %s", out)
 	}
 	t.Cleanup(func() { require.NoError(t, exec.Command("umount", "-l", dir).Run()) })
