@@ -195,6 +195,10 @@ func TestRegressions(t *testing.T) {
 		"a deletion ends the offer to a follower that has crashed": {
 			"ordered, 3 replicas, large files, frequent checkpoints: append m1 m2; append m3; [a deposed leader returns]; delete-records at 3", LastingCrash, "transfer.chunk",
 		},
+		"a bookmark is stored again after the failed removal of its file": {
+			"reset-record, 1 replicas, large files, frequent checkpoints: append m1; store-bookmark consumer-1 at 0; delete-bookmark consumer-1; store-bookmark consumer-1 at 0",
+			FailAfter, "bookmark.reclaim",
+		},
 		"a compaction's directory fsync fails": {
 			"reset-record, 1 replicas, small files: append m1; purge", FailBefore, "journal.compact.dirsync",
 		},

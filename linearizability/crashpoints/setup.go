@@ -84,7 +84,8 @@ var profiles = []profile{
 
 var consumer, _ = op.ParseKey(shortscript.Consumer)
 
-// scripts returns the generated scripts of up to that many steps, shortest first.
+// scripts returns the generated scripts of up to that many steps, shortest first. A script that deletes a
+// stored bookmark has one more, because it needs two steps to store one.
 func scripts(d replica.Design, steps int) (all [][]shortscript.Step, _ error) {
 	name := "continue"
 	if d.Intents() {
@@ -102,11 +103,9 @@ func scripts(d replica.Design, steps int) (all [][]shortscript.Step, _ error) {
 	seen := map[string]bool{}
 	for n := 1; n <= steps; n++ {
 		for _, space := range spaces {
-			for _, script := range space.Scripts(n) {
+			for _, script := range slices.Concat(space.Scripts(n), space.BookmarkDeletions(n+1)) {
 				s := setup{profile: &profile{}, situation: &situation{}, script: script.Steps()}
-				// A poll that commits nothing changes no file, and every case ends with reads.
-				reads := slices.ContainsFunc(s.script, func(step shortscript.Step) bool { return !(&operation.Op{F: step.F, Ask: step.Ask}).Writes() })
-				if text := s.String(); !seen[text] && !reads {
+				if text := s.String(); !seen[text] {
 					seen[text], all = true, append(all, s.script)
 				}
 			}

@@ -135,3 +135,24 @@ func TestBacklogs(t *testing.T) {
 	require.Equal(t, Step{F: operation.DeleteRecords, Ask: operation.Ask{At: operation.At(1025)}, Near: "m1026", Place: Inside}, steps[1])
 	require.EqualValues(t, "m1028", steps[2].Ask.Payloads[0])
 }
+
+func TestBookmarkDeletions(t *testing.T) {
+	s := space(t, "restart", Consumers)
+	require.Empty(t, s.BookmarkDeletions(2))
+	require.Empty(t, space(t, "restart", Storage).BookmarkDeletions(3))
+	shortest := []string{
+		"append m1; poll next max 1 auto-commit; delete-bookmark",
+		"append m1; store-bookmark at 0; delete-bookmark",
+	}
+	require.Equal(t, shortest, texts(s.BookmarkDeletions(3)))
+
+	var longer []string
+	for _, script := range shortest {
+		for _, step := range []string{
+			"append m2", "poll next max 1 auto-commit", "store-bookmark at 0", "delete-records at -1", "delete-records at 1", "purge",
+		} {
+			longer = append(longer, script+"; "+step)
+		}
+	}
+	require.Equal(t, longer, texts(s.BookmarkDeletions(4)))
+}
