@@ -35,7 +35,7 @@ STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 RELEASE     := 76bc3b25
 
 # Compilers and tests are short-lived, so less garbage collection saves time.
-test test-full check: export GOGC ?= 400
+test test-full check crash-points: export GOGC ?= 400
 
 # make help prints these groups, and then every other target that has a description.
 EVERYDAY     := build install demo test spec prove linearizability traces sweep clean
