@@ -33,19 +33,27 @@ func TestRandomSpecifications(t *testing.T) {
 	if testing.Short() {
 		count = 40
 	}
+	results := make([]string, count)
+	t.Run("batches", func(t *testing.T) {
+		for first := 0; first < count; first += batchSize {
+			t.Run(strconv.Itoa(first), func(t *testing.T) {
+				t.Parallel()
+				b := newBatch(t, *randomSeed+uint64(first), min(batchSize, count-first))
+				var proved []int
+				for i := range b.texts {
+					if results[first+i] = b.prove(i); results[first+i] == "proved" {
+						proved = append(proved, i)
+					}
+				}
+				if i, problem := b.violation(proved); problem != "" {
+					t.Fatalf("Z3 proves a specification that TLC rejects (-random 1 -random-seed %d): %s\n%s", b.seed+uint64(i), problem, b.texts[i])
+				}
+			})
+		}
+	})
 	outcomes := map[string]int{}
-	for first := 0; first < count; first += batchSize {
-		b := newBatch(t, *randomSeed+uint64(first), min(batchSize, count-first))
-		var proved []int
-		for i := range b.texts {
-			outcome := b.prove(i)
-			if outcomes[outcome]++; outcome == "proved" {
-				proved = append(proved, i)
-			}
-		}
-		if i, problem := b.violation(proved); problem != "" {
-			t.Fatalf("Z3 proves a specification that TLC rejects (-random 1 -random-seed %d): %s\n%s", b.seed+uint64(i), problem, b.texts[i])
-		}
+	for _, outcome := range results {
+		outcomes[outcome]++
 	}
 	t.Log(outcomes)
 	for _, outcome := range []string{"proved", "not proved", "refused"} {
