@@ -1,6 +1,6 @@
 package foreign
 
-const blockLen = 256
+const blockLen = 32
 
 // blocks is a list that grows without moving its elements. Growing a slice of a
 // million operations by append would cost more than parsing them.

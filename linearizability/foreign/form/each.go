@@ -16,8 +16,24 @@ const (
 )
 
 // Each calls visit for every remaining top-level value, until visit or the stream returns an error. A
-// value is valid only during its visit. Another goroutine reads ahead, and has ended when Each returns.
-func (r *Reader) Each(visit func(*Value) error) error {
+// value is valid only during its visit. In a long stream another goroutine reads ahead, and has ended
+// when Each returns.
+func (r *Reader) Each(visit func(*Value) error) (err error) {
+	var v Value
+	for r.offset() < windowSize { // the batches would cost a short stream more than its parsing
+		if v, err = r.Next(); err == io.EOF {
+			return nil
+		} else if err == nil {
+			err = visit(&v)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return r.eachReadingAhead(visit)
+}
+
+func (r *Reader) eachReadingAhead(visit func(*Value) error) error {
 	free, full := make(chan *batch, batches), make(chan *batch, batches)
 	for range batches {
 		free <- &batch{levels: new([maxDepth + 1][]Value)}

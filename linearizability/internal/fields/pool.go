@@ -51,14 +51,21 @@ func (p *Pool[T]) Fill(to **T) *T {
 type texts struct {
 	recent []string // by hash
 	block  strings.Builder
+	cloned int
 }
 
 const (
 	recentTexts = 1 << 12
 	textBlock   = 16 << 10 // bytes
+	// fewTexts are copied singly, because the table and a block would cost a short history more than they save.
+	fewTexts = 256
 )
 
 func (t *texts) of(s string) string {
+	if t.cloned < fewTexts {
+		t.cloned++
+		return strings.Clone(s)
+	}
 	if t.recent == nil {
 		t.recent = make([]string, recentTexts)
 	}
