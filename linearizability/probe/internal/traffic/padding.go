@@ -30,12 +30,23 @@ func (c *client) send(ctx context.Context, o *operation.Op) (operation.Answer, e
 
 func (t *Traffic) unpad(records []operation.Record) {
 	for i, r := range records {
-		if name := op.Payload(strings.TrimRight(string(r.Payload), filler)); t.pad(name) == r.Payload {
-			records[i].Payload = op.Payload(strings.Clone(string(name)))
-		} else if name == r.Payload {
+		name := trimFiller(string(r.Payload))
+		if len(r.Payload) == max(t.options.PayloadBytes, len(name)) {
+			records[i].Payload = op.Payload(strings.Clone(name))
+		} else if len(name) == len(r.Payload) {
 			records[i].Payload += " without its padding"
 		}
 	}
+}
+
+var fillerBlock = strings.Repeat(filler, 256)
+
+// trimFiller removes the filler from the end of a payload, in blocks as far as it can.
+func trimFiller(payload string) string {
+	for found := true; found; {
+		payload, found = strings.CutSuffix(payload, fillerBlock)
+	}
+	return strings.TrimRight(payload, filler)
 }
 
 func (t *Traffic) pad(p op.Payload) op.Payload {

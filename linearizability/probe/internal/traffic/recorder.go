@@ -57,7 +57,7 @@ type Recorder struct {
 
 // NewRecorder returns a recorder that passes the text of errors through redact.
 func NewRecorder(w io.Writer, redact *strings.Replacer) *Recorder {
-	return &Recorder{start: time.Now(), redact: redact, out: bufio.NewWriterSize(w, 64<<10)}
+	return &Recorder{start: time.Now(), redact: redact, out: bufio.NewWriterSize(w, 8<<10)}
 }
 
 // Micros converts a time to the clock of the history.

@@ -2,7 +2,6 @@ package nats
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -19,6 +18,8 @@ type broker struct {
 	adapter.Config
 	// getsByTime is set if MSG.GET takes a time. Otherwise only a new consumer can look one up.
 	getsByTime atomic.Bool
+	// shared is nil if each client has a connection of its own.
+	shared *sharedConnection
 }
 
 func open(config adapter.Config) (adapter.Broker, error) { return &broker{Config: config}, nil }
@@ -27,33 +28,17 @@ func (b *broker) Connect(ctx context.Context, node int) (adapter.Client, error) 
 	return b.connect(ctx, node)
 }
 
-func (b *broker) connect(_ context.Context, node int) (*client, error) {
-	c := &client{broker: b, stream: b.Topic, closed: make(chan struct{}), acks: map[delivery]string{}}
-	options := []nats.Option{
-		nats.Name("purgelab"), nats.NoReconnect(),
-		nats.ClosedHandler(func(*nats.Conn) { close(c.closed) }),
-		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}),
-	}
-	if b.TLS != nil {
-		options = append(options, nats.Secure(b.TLS))
-	}
-	switch login := b.Login; {
-	case login.CredentialsFile != "":
-		options = append(options, nats.UserCredentials(login.CredentialsFile))
-	case login.Token != "":
-		options = append(options, nats.Token(login.Token))
-	case login.User != "":
-		options = append(options, nats.UserInfo(login.User, login.Password))
-	}
-	var err error
-	c.conn, err = nats.Connect("nats://"+b.Addrs[node%len(b.Addrs)], options...)
-	if errors.Is(err, nats.ErrAuthorization) {
-		err = adapter.Setup(err)
+func (b *broker) connect(_ context.Context, node int) (_ *client, err error) {
+	c := &client{broker: b, stream: b.Topic, acks: map[delivery]string{}}
+	if b.shared != nil {
+		c.conn, err = b.shared.get(b)
+	} else {
+		c.conn, err = b.dial(node)
 	}
 	if err == nil {
 		c.inbox = c.conn.NewInbox()
 		c.replies = make(chan *nats.Msg, maxReplies)
-		if _, err = c.conn.ChanSubscribe(c.inbox+".*", c.replies); err != nil {
+		if c.subscription, err = c.conn.ChanSubscribe(c.inbox+".*", c.replies); err != nil {
 			c.Close()
 		}
 	}
@@ -83,7 +68,7 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 			operation.FeaturePurge, operation.FeatureSubjects, operation.FeatureAcks,
 			operation.FeatureDeleteMessage, operation.FeatureEraseMessage, operation.FeatureCount, operation.FeatureCountPending,
 		},
-		MaxAppend: 1, MaxRead: 1,
+		MaxAppend: 1, MaxRead: 1, ManyTopics: true,
 	}
 	b.describeSettings(&p)
 	if b.Replicas == 1 { // in a cluster, a new consumer may read from a replica that is behind

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	jsonv2 "github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/nats-io/nats.go"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -22,14 +23,14 @@ const maxReplies = 4096
 var errNoLeader = errors.New("the stream has no leader")
 
 type client struct {
-	broker  *broker
-	stream  string
-	conn    *nats.Conn
-	closed  chan struct{}
-	inbox   string
-	replies chan *nats.Msg
-	sent    int
-	acks    map[delivery]string // the reply subject of each unsettled delivery
+	broker       *broker
+	stream       string
+	conn         *connection
+	subscription *nats.Subscription // of the inbox
+	inbox        string
+	replies      chan *nats.Msg
+	sent         int
+	acks         map[delivery]string // the reply subject of each unsettled delivery
 }
 
 type delivery struct {
@@ -39,30 +40,39 @@ type delivery struct {
 
 // response holds the fields that the probe reads from any API response.
 type response struct {
-	Error   *apiError
-	Seq     int64
-	Purged  uint32
+	Error   *apiError `json:"error"`
+	Seq     int64     `json:"seq"`
+	Purged  uint32    `json:"purged"`
 	Message struct {
-		Seq  int64
-		Data []byte
-		Time time.Time
-	}
+		Seq  int64     `json:"seq"`
+		Data []byte    `json:"data"`
+		Time time.Time `json:"time"`
+	} `json:"message"`
 	State struct {
-		First    int64 `json:"first_seq"`
-		Last     int64 `json:"last_seq"`
-		Messages uint32
-		Subjects map[string]uint32
-	}
-	Cluster *struct{ Name, Leader string }
+		First    int64             `json:"first_seq"`
+		Last     int64             `json:"last_seq"`
+		Messages uint32            `json:"messages"`
+		Subjects map[string]uint32 `json:"subjects"`
+	} `json:"state"`
+	Cluster *struct {
+		Name   string `json:"name"`
+		Leader string `json:"leader"`
+	} `json:"cluster"`
 	// Fields of a response about a consumer.
-	Name      string
-	Pending   int `json:"num_pending"`
+	Name      string `json:"name"`
+	Pending   int    `json:"num_pending"`
 	Delivered struct {
 		Seq int64 `json:"stream_seq"`
-	}
+	} `json:"delivered"`
 }
 
-func (c *client) Close() { c.conn.Close() }
+func (c *client) Close() {
+	if c.broker.shared == nil {
+		c.conn.Close()
+	} else {
+		_ = c.subscription.Unsubscribe() // fails only if the connection is closed
+	}
+}
 
 // subject returns the NATS subject for the workload's subject s, or a wildcard for all the stream's
 // subjects if s is empty.
@@ -221,7 +231,7 @@ func (c *client) api(ctx context.Context, path string, request map[string]any) (
 func (c *client) call(ctx context.Context, request *nats.Msg) (r response, err error) {
 	m, err := c.request(ctx, request)
 	if err == nil {
-		err = jsonv2.Unmarshal(m.Data, &r, jsonv2.MatchCaseInsensitiveNames(true))
+		err = jsonv2.Unmarshal(m.Data, &r, jsontext.AllowDuplicateNames(true)) // the check for them is slow
 	}
 	if err == nil && r.Error != nil {
 		err = r.Error
@@ -267,7 +277,7 @@ func (c *client) receive(ctx context.Context, inbox, consumer string) (*nats.Msg
 				return nil, adapter.NoEffect(nats.ErrNoResponders)
 			}
 			return m, nil
-		case <-c.closed:
+		case <-c.conn.closed:
 			return nil, nats.ErrConnectionClosed
 		case <-ctx.Done():
 			return nil, ctx.Err()

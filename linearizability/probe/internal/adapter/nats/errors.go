@@ -55,8 +55,8 @@ var limitTexts = []string{
 }
 
 type apiError struct {
-	Code        int `json:"err_code"`
-	Description string
+	Code        int    `json:"err_code"`
+	Description string `json:"description"`
 }
 
 func (e *apiError) Error() string {

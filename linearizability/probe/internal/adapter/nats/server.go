@@ -15,7 +15,7 @@ import (
 )
 
 // Target probes NATS JetStream, on one node or on a cluster.
-var Target = adapter.Target{Name: "nats", Nodes: []int{1, 3, 5}, Settings: settings, Check: check, Search: search, Launch: launch, Open: open}
+var Target = adapter.Target{Name: "nats", Nodes: []int{1, 3, 5}, Settings: settings, Check: check, Search: search, Launch: launch, Open: open, Pool: newPool}
 
 // configVariable names the configuration file of a child process that is to be a server.
 const configVariable = "PURGELAB_NATS_SERVER_CONFIG"
