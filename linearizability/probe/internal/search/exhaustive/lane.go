@@ -18,6 +18,8 @@ type lane struct {
 	topics  []Topic
 	// index is the lane's place among those of the plan.
 	index int
+	// delay is added to the rank of its scripts that have more than one step.
+	delay int
 
 	// The next script is pending[0], on topics[topic-1]. It belongs to the given stage, counted from 1.
 	stage, topic int
@@ -59,13 +61,12 @@ func stagesUpTo(steps int) (stages []stage) {
 
 func (l *lane) current() stage { return l.plan.stages[l.stage-1] }
 
-// rank orders the lanes by their next scripts. Large messages are slow, so their longer scripts come later.
+// rank orders the lanes by their next scripts.
 func (l *lane) rank() int {
-	rank := l.current().rank()
-	if l.topics[0].large() && l.stage > 1 {
-		rank += maxLead + 1
+	if l.stage == 1 {
+		return 1
 	}
-	return rank
+	return l.current().rank() + l.delay
 }
 
 // placed is a sequence of requests with the place of the pattern's faults.

@@ -19,6 +19,11 @@ const MaxSteps = 12
 // maxLead is the rank by which a theme may be ahead of another. Beyond that it passes its turn on.
 const maxLead = 2
 
+// leadOf extends maxLead for a theme whose novel scripts are longer than those of the others.
+func leadOf(theme shortscript.Theme) int {
+	return maxLead + shortscript.NovelSteps(theme) - shortscript.NovelSteps(shortscript.Faults)
+}
+
 // Options describe the scripts of a plan.
 type Options struct {
 	Target string
@@ -89,8 +94,8 @@ func New(o Options) *Plan {
 	}
 	shapes := append([]Topic{o.Default}, o.Shapes...)
 	p.addLanes(shortscript.Storage, p.aftermath, p.storageTopics())
-	p.addLanes(shortscript.Consumers, always(undisturbed), shapes)
-	p.addLanes(shortscript.Lifecycle, always(undisturbed), append([]Topic{o.Lifecycle}, o.LifecycleShapes...))
+	p.addUndisturbed(shortscript.Consumers, o.Default, o.Shapes)
+	p.addUndisturbed(shortscript.Lifecycle, o.Lifecycle, o.LifecycleShapes)
 	// The shapes meet each single fault. Their combinations with longer patterns would be too many.
 	faulty := slices.DeleteFunc(slices.Clone(shapes), func(t Topic) bool { return t.Faultless })
 	for _, pattern := range p.faultPatterns() {
@@ -123,6 +128,17 @@ func (p *Plan) storageTopics() (topics []Topic) {
 
 func always(p pattern) func(bool) pattern { return func(bool) pattern { return p } }
 
+// addUndisturbed adds the lanes of a theme that is not about storage. A longer script on its plain topic runs
+// more new code than the same script on one more shape, so the shapes follow at a distance.
+func (p *Plan) addUndisturbed(theme shortscript.Theme, plain Topic, shapes []Topic) {
+	p.addLane(theme, undisturbed, plain)
+	first := len(p.lanes)
+	p.addLanes(theme, always(undisturbed), shapes)
+	for _, l := range p.lanes[first:] {
+		l.delay += maxLead
+	}
+}
+
 // addLanes adds a lane for each set of topics that can share a batch.
 func (p *Plan) addLanes(theme shortscript.Theme, patternFor func(faultless bool) pattern, topics []Topic) {
 	for topics = slices.Clone(topics); len(topics) > 0; {
@@ -137,7 +153,11 @@ func (p *Plan) addLanes(theme shortscript.Theme, patternFor func(faultless bool)
 
 func (p *Plan) addLane(theme shortscript.Theme, pattern pattern, topics ...Topic) {
 	if topics = slices.DeleteFunc(topics, func(t Topic) bool { return p.space(theme, &t).Empty() }); len(topics) > 0 {
-		p.lanes = append(p.lanes, &lane{plan: p, theme: theme, pattern: pattern, topics: topics, index: len(p.lanes), total: map[int]int{}})
+		l := &lane{plan: p, theme: theme, pattern: pattern, topics: topics, index: len(p.lanes), total: map[int]int{}}
+		if topics[0].large() { // large messages are slow
+			l.delay = maxLead + 1
+		}
+		p.lanes = append(p.lanes, l)
 	}
 }
 
@@ -155,7 +175,7 @@ func (p *Plan) Next() (batch []*Case) {
 		l, opening := behind, p.CheapBatches && behind.stage == 1
 		if !opening {
 			p.turn++
-			if l = p.first(func(l *lane) bool { return l.theme == theme }); l != nil && l.rank() > behind.rank()+maxLead {
+			if l = p.first(func(l *lane) bool { return l.theme == theme }); l != nil && l.rank() > behind.rank()+leadOf(theme) {
 				l = behind
 			}
 		}

@@ -138,3 +138,18 @@ func TestScriptsOfOneStepAndNovelOnesComeFirst(t *testing.T) {
 	longest := slices.IndexFunc(cases, func(c *Case) bool { return c.Length == 3 })
 	require.True(t, slices.ContainsFunc(cases[longest:], func(c *Case) bool { return c.Length == 2 && c.lane == cases[longest].lane }))
 }
+
+func TestLongerScriptsOfConsumersPrecedeTheirShapes(t *testing.T) {
+	o := streamOptions(4)
+	o.CheapBatches = true
+	for p := New(o); ; {
+		batch := p.Next()
+		require.NotEmpty(t, batch)
+		for _, c := range batch {
+			if c.Theme == "consumers" && c.Length == 4 {
+				return
+			}
+			require.False(t, c.Theme == "consumers" && c.Length > 1 && len(c.Settings) > 0, c.String())
+		}
+	}
+}
