@@ -174,7 +174,11 @@ func (r *sweepOutput) groupText(g *probe.Group) string {
 	probeRow(&b, "example", "%s: %s", r.dir(r.Out, g.Example), g.Reason)
 	for i, script := range g.Scripts {
 		if i > 0 {
-			probeRow(&b, "variant", "%s: %s with %s", script.Script, plural(script.Steps, "step"), strings.Join(slices.Concat(script.Purges, script.Settings), ", "))
+			summary := plural(script.Steps, "step")
+			if parts := slices.Concat(script.Purges, script.Settings); len(parts) > 0 {
+				summary += " with " + strings.Join(parts, ", ")
+			}
+			probeRow(&b, "variant", "%s: %s", script.Script, summary)
 			continue
 		}
 		printReproduction(&b, script)

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,8 +24,10 @@ func exampleAdapter(t *testing.T, edits ...string) Options {
 	return editedAdapter(t, "sqlite", edits...)
 }
 
+var findPython = sync.OnceValues(exec.Command("python3", "-c", "import sqlite3, sys; print(sys.executable, end='')").Output)
+
 func editedAdapter(t *testing.T, name string, edits ...string) Options {
-	python, err := exec.Command("python3", "-c", "import sqlite3, sys; print(sys.executable, end='')").Output()
+	python, err := findPython()
 	if err != nil {
 		t.Skip("the example adapter needs python3 with sqlite3")
 	}

@@ -220,3 +220,24 @@ func TestExhaustiveRefusesBadOptions(t *testing.T) {
 		require.ErrorContains(t, err, message)
 	}
 }
+
+func TestProcessThatCreatesATopicServesItIfItCan(t *testing.T) {
+	const parse = "    request = json.loads(line)\n"
+	for reaction, kept := range map[string]bool{"pass": true, "sys.exit()": false, `request["value"]["payloads"] = ["wrong"]`: false} {
+		t.Run(reaction, func(t *testing.T) {
+			o := exampleAdapter(t, `"many_topics": True,`, "", "databases = {}", "created, databases = False, {}", parse, parse+`
+    if created and request["f"] == "append":
+        print(os.getpid(), file=open(__file__ + ".kept", "a"))
+        `+reaction+`
+    created = created or request["f"] == "create"
+`)
+			r := explore(t, &Exhaustive{Options: o, Steps: 1})
+			require.Equal(t, verdict.Pass, r.Verdict, "%v %v %s", titles(r.Groups), r.Undecided, r.Reason)
+			want := 1 // the trial
+			if kept {
+				want += r.Passed
+			}
+			require.Len(t, slices.Compact(strings.Fields(string(readFile(t, o.Command[1]+".kept")))), want)
+		})
+	}
+}

@@ -226,6 +226,13 @@ type Streaming interface {
 	Expect(newest op.Payload)
 }
 
+// ProcessKeeping is a Broker whose clients are processes.
+type ProcessKeeping interface {
+	// KeepProcess lets the process that creates the topic serve its first client. It must precede Create, and
+	// release must follow the last request.
+	KeepProcess() (release func())
+}
+
 // Starting is a Client that runs a program of its own.
 type Starting interface {
 	// Startup is how long such a program has taken to start, or 0 if this one has started.

@@ -21,7 +21,7 @@ import (
 
 const (
 	// replayJobs is the number of replays at a time on a broker that starts quickly and then
-	// mostly waits for elections, or for its disk to be quiet.
+	// mostly waits for elections, for its disk to be quiet, or for a processor.
 	replayJobs = 4
 	// replaySettleTimeout bounds the settling of the many replays that only guide the search.
 	replaySettleTimeout = 2 * time.Second
@@ -32,6 +32,8 @@ const (
 type Replayer struct {
 	run.Pool
 	owner *run.Probe
+	// besideBatches is set by RunBesideBatches.
+	besideBatches bool
 	// blamesNodes is set while a confirmed failure of a node is being shrunk.
 	blamesNodes atomic.Bool
 
@@ -46,9 +48,16 @@ func NewReplayer(owner *run.Probe) *Replayer {
 	return r
 }
 
+// RunBesideBatches says that batches of scripts keep the processors busy, and so delay each request of a
+// replay. It must precede the first replay.
+func (r *Replayer) RunBesideBatches() {
+	r.besideBatches = true
+	r.Size = 1 + r.jobs()
+}
+
 // jobs is the number of replays that may run at a time.
 func (r *Replayer) jobs() int {
-	if o := r.owner; o.Local() && !o.Adapter.SlowStart && (o.Nodes > 1 && len(o.Faults) > 0 || o.Needs(fault.Script)) {
+	if o := r.owner; o.Local() && !o.Adapter.SlowStart && (r.besideBatches || o.Nodes > 1 && len(o.Faults) > 0 || o.Needs(fault.Script)) {
 		return replayJobs
 	}
 	return 1

@@ -30,7 +30,12 @@ func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
 		starts = []*Script{faultless, killed, s.WithSimplerFaults().hurried(), s.hurried(), s.WithSimplerFaults(), s}
 	}
 	search := k.search(s, 1)
-	for round := 1; search.First(ctx, len(starts), func(i int) *Script { return starts[i] }) < 0; round++ {
+	anyFails := func(scripts []*Script) bool {
+		return search.First(ctx, len(scripts), func(i int) *Script { return scripts[i] }) >= 0
+	}
+	// The last two keep their pauses, and would hold up the replays that ran in parallel with them.
+	quick, slow := starts[:len(starts)-2], starts[len(starts)-2:]
+	for round := 1; !anyFails(quick) && !anyFails(slow); round++ {
 		if round == rounds || ctx.Err() != nil {
 			return nil
 		}

@@ -1,7 +1,6 @@
 package search
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,11 +30,22 @@ const (
 // failedScript is a script of the plan that has failed.
 type failedScript struct {
 	*exhaustive.Case
-	*sharedOutcome
+	sharedOutcome
+	// batch is the run in which the script failed, or nil if it ran alone.
+	batch    *sharedRun
+	priority priority
+	// pending holds its violations that are not attributed yet.
+	pending []*suspect
 	// unconfirmed is set if failing calls stood in for the script's kill; see fault.Group.ShareCalls.
 	unconfirmed bool
 	// finding is the one under which the script counts: the first that is new, or else a known one.
 	finding *triage.Finding
+}
+
+func newFailure(c *exhaustive.Case, o sharedOutcome, b *sharedRun) *failedScript {
+	f := &failedScript{Case: c, sharedOutcome: o, batch: b}
+	f.pending = suspects(f, c.Script, o.Violations, o.Played)
+	return f
 }
 
 // suspect is a violation that is not attributed yet.
@@ -71,71 +81,100 @@ type control struct {
 //
 // If the broker was overdue, the other topics may have kept it busy, so a script with a new harm first runs
 // alone. Once such a script has passed, attribute returns the others for another batch.
-func (e *exploring) attribute(ctx context.Context, failures []*failedScript) (again []*exhaustive.Case) {
-	var pending []*suspect
-	for _, f := range failures {
-		pending = append(pending, suspects(f, f.Script, f.Violations, f.Played)...)
-	}
-	for overloaded := false; len(pending) > 0 && e.err == nil; {
-		var waiting, unexplained []*suspect
-		var due []*control
-		for i := 0; i < len(pending); i++ {
-			switch finding, hidden, needed := e.explain(pending[i]); {
-			case finding != nil:
-				if f := pending[i].of; f.finding == nil || f.finding.KnownAs != nil {
-					f.finding = finding
-				}
-				e.sightings[pending[i].circumstances()]++
-				pending = append(pending, hidden...)
-			case needed != nil:
-				waiting, due = append(waiting, pending[i]), append(due, needed...)
-			default:
-				unexplained = append(unexplained, pending[i])
-			}
+func (e *exploring) attribute(ctx context.Context, failures []*failedScript) (again []*failedScript) {
+	for overloaded := false; e.err == nil; {
+		unexplained, waiting, due := e.explainAll(failures)
+		failures = slices.DeleteFunc(failures, func(f *failedScript) bool { return len(f.pending) == 0 && e.count(f) })
+		if len(failures) > 0 && e.givesWay(failures[0]) && !overloaded {
+			e.queue.putBack(failures)
+			return again
 		}
-		slices.SortStableFunc(unexplained, func(a, b *suspect) int {
-			return cmp.Compare(e.sightings[a.circumstances()], e.sightings[b.circumstances()])
-		})
-		if pending = append(unexplained, waiting...); e.mayPostpone(pending) {
-			failures = e.postpone(failures, pending)
-			break
-		} else if len(unexplained) > 0 && unexplained[0].of.Overdue {
-			f := unexplained[0].of
-			if overloaded {
-				again = append(again, f.Case)
-			} else {
-				overloaded = e.examineAlone(ctx, f.Case, fmt.Errorf("%w: %s", errOverdue, unexplained[0].violation.Reason))
-				if overloaded {
-					e.root.Warn("the broker was too slow for a script that shared it with others, and passed that script alone")
-				}
-			}
-			failures = slices.DeleteFunc(failures, func(other *failedScript) bool { return other == f })
-			pending = slices.DeleteFunc(pending, func(s *suspect) bool { return s.of == f })
-		} else if len(unexplained) > 0 && (len(e.summary.Groups) == 0 && e.summary.Reason == "" || !e.stopping(ctx)) {
-			e.sightings[unexplained[0].circumstances()]++
-			err := e.followUp(ctx, unexplained[0])
-			e.err = errors.Join(e.err, err, e.update(true))
-		} else if len(waiting) > 0 && !e.stopping(ctx) {
+		if controlsFirst(unexplained, waiting) && !e.stopping(ctx) {
 			e.runControls(ctx, due)
+		} else if len(unexplained) == 0 {
+			break
+		} else if s := unexplained[0]; s.of.Overdue {
+			if overloaded {
+				again = append(again, s.of)
+			} else {
+				overloaded = e.examineOverdue(ctx, s)
+			}
+			failures = slices.DeleteFunc(failures, func(f *failedScript) bool { return f == s.of })
+		} else if len(e.summary.Groups) == 0 && e.summary.Reason == "" || !e.stopping(ctx) {
+			err := e.followUp(ctx, s)
+			e.err = errors.Join(e.err, err, e.update(true))
 		} else {
-			break // the probe is stopping
-		}
-	}
-	for _, s := range pending { // a script that has led to a new finding has failed, whatever its controls would show
-		if s.cause != nil && s.cause.KnownAs == nil {
-			s.of.finding = s.cause
+			break
 		}
 	}
 	for _, f := range failures {
-		if f.finding != nil && (f.finding.KnownAs == nil || !slices.ContainsFunc(pending, func(s *suspect) bool { return s.of == f })) {
-			e.plan.Decided(f.Case)
-			e.summary.Probes++
-			f.finding.Count++
-		} else {
+		if !e.count(f) {
 			e.unexamined++
 		}
 	}
 	return again
+}
+
+// explainAll removes the pending suspects that a finding explains. It returns the others in the order of their
+// scripts: those that no cause can explain, and those that wait for the given controls.
+func (e *exploring) explainAll(failures []*failedScript) (unexplained, waiting []*suspect, due []*control) {
+	for _, f := range failures {
+		all := f.pending
+		f.pending = nil
+		for i := 0; i < len(all); i++ {
+			switch finding, hidden, needed := e.explain(all[i]); {
+			case finding != nil:
+				if all = append(all, hidden...); f.finding == nil || f.finding.KnownAs != nil {
+					f.finding = finding
+				}
+				continue
+			case needed != nil:
+				waiting, due = append(waiting, all[i]), append(due, needed...)
+			default:
+				unexplained = append(unexplained, all[i])
+			}
+			f.pending = append(f.pending, all[i])
+		}
+	}
+	return unexplained, waiting, due
+}
+
+// controlsFirst reports whether the controls of the waiting suspects precede the trimming of the next
+// unexplained one. Controls share their batches, so they are left to accumulate.
+func controlsFirst(unexplained, waiting []*suspect) bool {
+	if len(unexplained) == 0 || len(waiting) == 0 {
+		return len(waiting) > 0
+	}
+	next := unexplained[0].of.priority
+	return next >= repetition && (len(waiting) > len(unexplained) || waiting[0].of.priority < next)
+}
+
+// examineOverdue runs the script of a suspect alone, and reports whether it then passes.
+func (e *exploring) examineOverdue(ctx context.Context, s *suspect) (passed bool) {
+	// The script waits for the broker when it runs alone, when it is trimmed, and when that result is confirmed.
+	if s.of.priority == slowRepetition && e.outOfTime(3*e.root.SettleTimeout) {
+		e.unexamined++
+	} else if passed = e.examineAlone(ctx, s.of.Case, fmt.Errorf("%w: %s", errOverdue, s.violation.Reason)); passed {
+		e.root.Warn("the broker was too slow for a script that shared it with others, and passed that script alone")
+	}
+	return passed
+}
+
+// count counts a failed script under its finding. It returns false if it has none, or if that is known and a
+// pending suspect may be new.
+func (e *exploring) count(f *failedScript) bool {
+	for _, s := range f.pending { // a script that has led to a new finding has failed, whatever its controls would show
+		if s.cause != nil && s.cause.KnownAs == nil {
+			f.finding = s.cause
+		}
+	}
+	if f.finding == nil || f.finding.KnownAs != nil && len(f.pending) > 0 {
+		return false
+	}
+	e.plan.Decided(f.Case)
+	e.summary.Probes++
+	f.finding.Count++
+	return true
 }
 
 func suspects(f *failedScript, s *script.Script, violations []check.Violation, played []script.Played) (all []*suspect) {

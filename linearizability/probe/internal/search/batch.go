@@ -50,6 +50,8 @@ type sharedOutcome struct {
 	// probe has the script's options, topic, contract and faults. It and history may be nil after a pass.
 	probe   *run.Probe
 	history []byte
+	// errorFree is set if every request of a shared run got its reply.
+	errorFree bool
 }
 
 // runBatch plays the scripts of a batch at the same time, each on its own topic.
@@ -145,6 +147,9 @@ func (e *exploring) playMember(
 	if o.Err = err; err != nil {
 		return o
 	}
+	if b, ok := p.Topic.Broker.(adapter.ProcessKeeping); ok && e.keepsProcesses {
+		defer b.KeepProcess()()
+	}
 	o.Err = member.Await(ctx, run.StartTimeout, run.AttemptTimeout, func(ctx context.Context) error { return p.Topic.Create(ctx, nil) })
 	defer e.discardTopic(ctx, p)
 	if o.Err != nil {
@@ -171,8 +176,10 @@ func (e *exploring) playMember(
 	}
 	recorder.FaultFree()
 	o.Outcome = exhaustive.Play(ctx, s, script.Stage{Traffic: clients, Nemesis: member, Await: await}, &p.Topic.Contract, recorder, &history)
+	counts := recorder.Counts()
+	o.errorFree = counts.Failed+counts.Unknown == 0
 	if o.Verdict != verdict.Pass || e.atCalls() {
-		p.Result.Counts, p.Result.Faults, p.Played = recorder.Counts(), append(p.Result.Faults, member.Events...), o.Played
+		p.Result.Counts, p.Result.Faults, p.Played = counts, append(p.Result.Faults, member.Events...), o.Played
 		o.probe, o.history = p, history.Bytes()
 	}
 	return o

@@ -101,7 +101,9 @@ func (e *exploring) collectCalls(b *sharedRun) bool {
 		case o.Verdict == verdict.Pass:
 			e.pass(c, &o.Evidence)
 		case o.Verdict == verdict.Fail:
-			e.trials.add(&failedScript{Case: c, sharedOutcome: new(*o), unconfirmed: shared && fault.First(c.Faults(), (*fault.Fault).KillsAtCall) != nil})
+			f := newFailure(c, *o, b)
+			f.unconfirmed = shared && fault.First(c.Faults(), (*fault.Fault).KillsAtCall) != nil
+			e.queue.add(f)
 		case missed && b.repeated:
 			e.plan.Missed(c)
 		case missed || shared:

@@ -60,6 +60,8 @@ type exploring struct {
 	plan    *exhaustive.Plan
 	// pooled is set if the adapters of a batch come from Target.Pool.
 	pooled bool
+	// keepsProcesses is set if a batch uses adapter.ProcessKeeping.
+	keepsProcesses bool
 	// recovery bounds the wait for a broker that does not answer after a fault.
 	recovery time.Duration
 
@@ -71,10 +73,7 @@ type exploring struct {
 	causes    []cause
 	controls  map[string]*control
 	undecided []*exhaustive.Case // those of result.Undecided
-	trials    failedTrials
-	// sightings counts the examined suspects by their circumstances.
-	sightings map[string]int
-	postponed []*failedScript
+	queue     failureQueue
 	// neverCatchesUp is set once a script has failed alone after the whole wait for the broker. The
 	// first run of later scripts then waits less, because many would fail in the same way.
 	neverCatchesUp bool
@@ -95,7 +94,7 @@ func (x *Exhaustive) Run(ctx context.Context) (*SweepResult, error) {
 	}
 	e := &exploring{
 		Exhaustive: x, root: root, replays: reproduce.NewReplayer(root), schedule: schedule{done: make(chan *sharedRun)},
-		controls: map[string]*control{}, sightings: map[string]int{},
+		controls: map[string]*control{},
 	}
 	if e.search, err = begin(&root.Config, x.Jobs, limit, x.Known); err != nil {
 		return nil, err
@@ -104,6 +103,9 @@ func (x *Exhaustive) Run(ctx context.Context) (*SweepResult, error) {
 		e.summary.Shard = fmt.Sprintf("%d/%d", x.Shard, x.Shards)
 	}
 	if err = e.makePlan(ctx); err == nil {
+		if e.tryKeepingProcesses(ctx); e.jobs() > 1 {
+			e.replays.RunBesideBatches()
+		}
 		e.began = time.Now()
 		e.explore(ctx)
 	} else if errors.Is(err, run.ErrUsage) {

@@ -25,15 +25,14 @@ import (
 // maxUndecided is the number of different undecided scripts after which an exhaustive probe stops.
 const maxUndecided = 5
 
-// examine counts the failures of a batch, and arranges another run for the scripts that it has not decided.
+// examine queues the failures of a batch, and arranges another run for the scripts that it has not decided.
 func (e *exploring) examine(ctx context.Context, b *sharedRun) {
 	var again []*exhaustive.Case
-	var failures []*failedScript
 	for i, c := range b.cases {
 		switch o := &b.outcomes[i]; {
 		case o.Verdict == verdict.Pass:
 		case o.Verdict == verdict.Fail:
-			failures = append(failures, &failedScript{Case: c, sharedOutcome: o})
+			e.queue.add(newFailure(c, *o, b))
 		case errors.Is(o.Err, run.ErrUsage) || errors.Is(o.Err, adapter.ErrProtocol):
 			e.err = run.Usage(o.Err)
 			return
@@ -41,7 +40,44 @@ func (e *exploring) examine(ctx context.Context, b *sharedRun) {
 			again = append(again, c)
 		}
 	}
-	again = append(again, e.attribute(ctx, failures)...)
+	e.runAgain(ctx, b, again)
+}
+
+// examineFailures examines the failures that are due. Those with a fault at a call share no replays, so it
+// takes only the first of them.
+func (e *exploring) examineFailures(ctx context.Context) {
+	n := 1
+	if !e.atCalls() {
+		n = len(e.dueFailures())
+	}
+	failures := e.queue.take(n)
+	if failures[0].unconfirmed {
+		e.examineAlone(ctx, failures[0].Case, errUnconfirmed)
+		return
+	}
+	again := e.attribute(ctx, failures)
+	for _, b := range batchesOf(again) {
+		var cases []*exhaustive.Case
+		for _, f := range again {
+			if f.batch == b {
+				cases = append(cases, f.Case)
+			}
+		}
+		e.runAgain(ctx, b, cases)
+	}
+}
+
+func batchesOf(failures []*failedScript) (batches []*sharedRun) {
+	for _, f := range failures {
+		if !slices.Contains(batches, f.batch) {
+			batches = append(batches, f.batch)
+		}
+	}
+	return batches
+}
+
+// runAgain arranges another run for scripts that batch b has not decided.
+func (e *exploring) runAgain(ctx context.Context, b *sharedRun, again []*exhaustive.Case) {
 	switch {
 	case len(again) == 0 || ctx.Err() != nil:
 	case b.crashed && len(again) > 1: // the halves show which script crashes the broker
@@ -144,7 +180,7 @@ func (e *exploring) runAlone(ctx context.Context, c *exhaustive.Case, p *run.Pro
 	case r.Verdict == verdict.Fail:
 		e.neverCatchesUp = e.neverCatchesUp || p.Overdue
 		o := exhaustive.Outcome{Verdict: verdict.Fail, Violations: r.Violations, Played: p.Played}
-		e.attribute(ctx, []*failedScript{{Case: c, sharedOutcome: &sharedOutcome{Outcome: o, probe: p}}})
+		e.attribute(ctx, []*failedScript{newFailure(c, sharedOutcome{Outcome: o, probe: p}, nil)})
 		if r.Reproduction == nil {
 			return errors.Join(e.err, result.Remove(p.Out))
 		}

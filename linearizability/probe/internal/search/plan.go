@@ -14,6 +14,7 @@ import (
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/search/exhaustive"
+	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -75,6 +76,19 @@ func (e *exploring) makePlan(ctx context.Context) (err error) {
 		return run.Usage(errors.New("--exhaustive has no scripts for a topic that takes no purge"))
 	}
 	return result.Remove(lead.Out)
+}
+
+// tryKeepingProcesses sets keepsProcesses if a trivial script passes with it. An adapter program may
+// expect its topic to exist when it starts, or exit once it has created the topic.
+func (e *exploring) tryKeepingProcesses(ctx context.Context) {
+	if e.keepsProcesses = e.root.External() && !e.pooled && !e.atCalls() && e.root.Nodes == 1; !e.keepsProcesses {
+		return
+	}
+	s := e.emptyScript(e.root.Settings, false)
+	s.Steps = []script.Step{{Verb: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{"m1"}}}}
+	b := &sharedRun{cases: []*exhaustive.Case{{Script: s}}, impatient: true}
+	e.runBatch(ctx, b)
+	e.keepsProcesses = b.outcomes[0].Verdict == verdict.Pass && b.outcomes[0].errorFree
 }
 
 // batchTopics returns the number of topics without consumers in a batch.

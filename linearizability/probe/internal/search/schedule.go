@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"purgelab/linearizability/batch"
-	"purgelab/linearizability/probe/internal/search/exhaustive"
 )
 
 // backlogPerJob is the number of finished batches, for each job, that may wait for the examination of their
@@ -28,20 +27,14 @@ type schedule struct {
 // explore runs batches until the plan or the time is used up. It examines them in the order of their start,
 // so that the same scripts lead the groups in every probe.
 func (e *exploring) explore(ctx context.Context) {
-	for e.startBatches(ctx); len(e.open)+e.dueTrials()+len(e.postponed) > 0; e.startBatches(ctx) {
+	for e.startBatches(ctx); len(e.open)+len(e.queue.waiting) > 0; e.startBatches(ctx) {
 		switch {
 		case e.batchIsDue():
 			b := e.open[0]
 			e.open = slices.Delete(e.open, 0, 1)
 			e.examine(ctx, b)
-		case e.dueTrials() > 0:
-			e.examineTrial(ctx)
-		case len(e.postponed) > 0:
-			failures := e.postponed
-			e.postponed = nil
-			for _, c := range e.attribute(ctx, failures) { // their faults may differ
-				e.retries = append(e.retries, &sharedRun{cases: []*exhaustive.Case{c}, repeated: true})
-			}
+		case len(e.dueFailures()) > 0:
+			e.examineFailures(ctx)
 		default:
 			e.collect(<-e.done)
 		}
@@ -56,6 +49,21 @@ func (e *exploring) explore(ctx context.Context) {
 }
 
 func (s *schedule) batchIsDue() bool { return len(s.open) > 0 && s.open[0].finished }
+
+// dueFailures returns the failures to examine now. Once the verdict is fail, slow repetitions wait for the end
+// of the search.
+func (e *exploring) dueFailures() []*failedScript {
+	if len(e.summary.Groups) > 0 && len(e.open) > 0 {
+		return e.queue.upTo(repetition)
+	}
+	return e.queue.waiting
+}
+
+// givesWay reports whether the examination of f should pause, because more urgent failures may have come.
+// That of a script which ran alone never does.
+func (e *exploring) givesWay(f *failedScript) bool {
+	return f.batch != nil && len(e.summary.Groups) > 0 && (e.batchIsDue() || len(e.queue.upTo(f.priority-1)) > 0)
+}
 
 // whileSearching calls f, which replays scripts and mostly waits, and keeps the batches running meanwhile.
 // f must not use the state of the search.
@@ -100,20 +108,29 @@ func (e *exploring) startBatches(ctx context.Context) {
 	}
 }
 
-// freeJobs is the number of batches at a time that leaves most of the processors to an examination, if one is due.
+// freeJobs is the number of batches at a time that leaves processors to an examination, if one is due. The
+// replays of a cluster or of a fault at a call need most of them.
 func (e *exploring) freeJobs() int {
-	if e.replaying || e.batchIsDue() || len(e.open) > 0 && e.dueTrials() > 0 {
+	switch {
+	case !e.replaying && !e.batchIsDue() && len(e.queue.upTo(repetition)) == 0:
+		return e.jobs()
+	case e.atCalls() || e.root.Nodes > 1:
 		return max(e.jobs()/4, 1)
 	}
-	return e.jobs()
+	return max(e.jobs()/2, 1)
 }
 
-// behind reports whether too much awaits its examination. With one job, that is anything. Failed trials count
-// only while the verdict depends on them, because the most promising go first.
+// behind reports whether too much awaits its examination. With one job, that is anything that is due. With
+// more, queued failures count only while the verdict depends on them, because the most promising go first.
 func (e *exploring) behind() bool {
 	waiting := len(e.open) - e.running
-	if len(e.summary.Groups) == 0 {
-		waiting += e.dueTrials()
+	switch failed := len(e.summary.Groups) > 0; {
+	case failed && e.jobs() == 1:
+		waiting += len(e.queue.upTo(repetition))
+	case !failed && e.atCalls():
+		waiting += len(e.queue.waiting)
+	case !failed:
+		waiting += len(batchesOf(e.queue.waiting))
 	}
 	return waiting > backlogPerJob*(e.jobs()-1)
 }
@@ -144,11 +161,15 @@ func (e *exploring) nextBatch() *sharedRun {
 	}
 }
 
-// stopping reports whether no further batch or replay may begin. The examination of failures may exceed the
-// time limit by a quarter, and beyond that only while the verdict depends on it.
+// stopping reports whether no further batch or replay may begin.
 func (e *exploring) stopping(ctx context.Context) bool {
-	late := e.timeLimit > 0 && time.Since(e.began) > e.timeLimit+e.timeLimit/4
-	return ctx.Err() != nil || e.err != nil || e.summary.Reason != "" || late && len(e.summary.Groups) > 0
+	return ctx.Err() != nil || e.err != nil || e.summary.Reason != "" || e.outOfTime(0)
+}
+
+// outOfTime reports whether work of a given length would end too late. The examination of failures may exceed
+// the time limit by a quarter, and beyond that only while the verdict depends on it.
+func (e *exploring) outOfTime(work time.Duration) bool {
+	return e.timeLimit > 0 && time.Since(e.began)+work > e.timeLimit+e.timeLimit/4 && len(e.summary.Groups) > 0
 }
 
 // jobs is the number of batches at a time. One batch uses the time in which another waits.

@@ -50,6 +50,8 @@ type broker struct {
 	startup *atomic.Int64
 	// worker is the process that the topic shares with others, or nil.
 	worker *worker
+	// creator, if not nil, passes the process that has created the topic on to its first client.
+	creator chan program
 }
 
 // declaration is the adapter program's response to the request "create", in which it describes its
@@ -82,8 +84,23 @@ func (b *broker) connect(node int) (*client, error) {
 	if b.worker != nil {
 		return &client{broker: b, program: b.worker}, nil
 	}
+	select {
+	case p := <-b.creator:
+		return &client{broker: b, program: p}, nil
+	default:
+	}
 	p, err := b.start(node)
 	return &client{broker: b, program: p}, err
+}
+
+// KeepProcess implements adapter.ProcessKeeping.
+func (b *broker) KeepProcess() (release func()) {
+	b.creator = make(chan program, 1)
+	return func() {
+		if len(b.creator) > 0 {
+			(<-b.creator).close()
+		}
+	}
 }
 
 func (c *client) Close() { c.program.close() }
@@ -204,8 +221,14 @@ func (b *broker) request(ctx context.Context, node int, f string, value []byte) 
 	if err != nil {
 		return nil, err
 	}
-	defer c.Close()
-	return c.program.call(ctx, b, f, f, value)
+	response, err := c.program.call(ctx, b, f, f, value)
+	// A process is bound to its node, and the end of ctx closes its output.
+	if f == "create" && err == nil && ctx.Err() == nil && b.creator != nil && len(b.Addrs) <= 1 {
+		b.creator <- c.program
+	} else {
+		c.Close()
+	}
+	return response, err
 }
 
 func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {

@@ -8,8 +8,9 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 )
 
-// poolSize is the number of processes that serve the topics of a pool.
-const poolSize = 4
+// Up to poolSize processes serve the topics of a pool. Each gets topicsInTurn before the next gets any,
+// so that a small batch starts few of them.
+const poolSize, topicsInTurn = 4, 12
 
 // worker is a process of the adapter program that serves many topics, one request at a time. A topic
 // keeps its worker, because only the process that received a message can acknowledge it.
@@ -29,7 +30,7 @@ func newPool() (open func(adapter.Config) (adapter.Broker, error), release func(
 	}
 	var opened atomic.Int64
 	open = func(config adapter.Config) (adapter.Broker, error) {
-		return &broker{Config: config, exits: exits, startup: startup, worker: &workers[opened.Add(1)%poolSize]}, nil
+		return &broker{Config: config, exits: exits, startup: startup, worker: &workers[(opened.Add(1)-1)/topicsInTurn%poolSize]}, nil
 	}
 	return open, func() {
 		for i := range workers {
