@@ -136,7 +136,8 @@ func (x *logStep) diverge(n int) bool {
 		// Both incarnations inherit the uncommitted operations that were executed so far.
 		b.lost = x.resumed.lost
 		var served logStep
-		if served.begin(x.lastServed(), x.execution); x.resumed.state == nil || !served.holdsAgreed() {
+		last := *x.lastServed() // a pointer into x would move every logStep to the heap
+		if served.begin(&last, x.execution); x.resumed.state == nil || !served.holdsAgreed() {
 			return false
 		}
 	}
