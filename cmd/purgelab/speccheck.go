@@ -62,7 +62,7 @@ Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
 	f.StringVar(&c.module, "module", "", "the `MODULE` that FILE.cfg configures (default: inferred from the file name)")
 	f.BoolVar(&c.update, "update", false, "record the state counts of passing models in the manifest")
 	f.IntVar(&c.options.Workers, "workers", 1, "TLC worker threads per model; a liveness check always has one")
-	f.IntVar(&c.options.Jobs, "jobs", 0, "models to check in parallel (default: processors / workers)")
+	f.IntVar(&c.options.Jobs, "jobs", 0, "models to check in parallel (default: enough to keep the processors busy)")
 	f.DurationVar(&c.options.Timeout, "timeout", 30*time.Minute, "time limit per model, after which it is undecided")
 	f.StringVar(&c.options.Keep, "keep", "", "save TLC's raw output in `DIR`")
 	f.StringVar(&c.html, "html", "", "write a page that steps through the counterexamples to this `file`")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"slices"
 	"sort"
 	"sync"
 	"time"
@@ -66,7 +67,7 @@ func (o Outcome) Got() string {
 func Check(ctx context.Context, tool tlc.Tool, list []Model, o Options, done func(Outcome)) []Outcome {
 	jobs := o.Jobs
 	if jobs <= 0 {
-		jobs = max(1, runtime.NumCPU()/max(1, o.Workers))
+		jobs = defaultJobs(list, o.Workers)
 	}
 	order := make([]int, len(list))
 	for i := range order {
@@ -105,6 +106,18 @@ func Check(ctx context.Context, tool tlc.Tool, list []Model, o Options, done fun
 	return out
 }
 
+// defaultJobs returns the number of models at a time that keeps the processors busy. Java idles for 300 ms
+// before it exits, which is a fifth of a short run.
+func defaultJobs(list []Model, workers int) int {
+	jobs := max(1, runtime.NumCPU()/max(1, workers))
+	if slices.ContainsFunc(list, func(m Model) bool { return !m.short() }) {
+		return jobs
+	}
+	return jobs + (jobs+3)/4
+}
+
+func (m Model) short() bool { return m.Seconds > 0 && m.Seconds <= shortSeconds }
+
 func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	if ctx.Err() != nil {
 		return Outcome{Model: m, Problem: "not started: " + context.Cause(ctx).Error()}
@@ -120,7 +133,7 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	}
 	opt := tlc.Options{
 		Dir: o.Dir, Module: m.Module, Config: m.Cfg, Name: m.Name, Keep: o.Keep,
-		Workers: o.Workers, Timeout: o.Timeout, Short: expected.Seconds > 0 && expected.Seconds <= shortSeconds,
+		Workers: o.Workers, Timeout: o.Timeout, Short: expected.short(),
 		Deadlock: m.Deadlock, Coverage: o.Coverage && m.Expect == ExpectPass,
 	}
 	if o.Observer != nil {

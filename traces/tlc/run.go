@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -156,7 +157,8 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 // part of that is the JIT compiler.
 var shortRunFlags = []string{
 	"-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
-	"-Xmn24m", // reusing a small young generation saves page faults and cache misses
+	"-Xmn24m",                    // reusing a small young generation saves page faults and cache misses
+	"-XX:MaxTenuringThreshold=0", // what survives one collection is the syntax tree or a queued state
 }
 
 func (o Options) arguments(tool Tool, meta string) []string {
@@ -178,6 +180,10 @@ func (o Options) arguments(tool Tool, meta string) []string {
 	}
 	if o.Short {
 		args = append(args, shortRunFlags...)
+	}
+	if o.Short && runtime.GOOS == "linux" {
+		// Java warns if the kernel has no huge pages.
+		args = append(args, "-XX:+UseTransparentHugePages", "-XX:-PrintWarnings", "-Xlog:disable")
 	}
 	if len(o.Library) > 0 {
 		args = append(args, "-DTLA-Library="+strings.Join(o.Library, string(os.PathListSeparator)))
