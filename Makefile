@@ -82,8 +82,10 @@ tools: build ## find Java and TLC, and fetch TLC if it is missing
 demo: tools ## proofs, models, fault-injected runs, traces and broker recordings, in under a minute
 	$(BIN) demo --out $(OUT)/demo
 
+# Many tests wait for servers, so two more packages run than there are cores, and the longest start first.
+# make check runs vet.
 test: tools ## the quick tests of every layer
-	$(GO) test -short -timeout 10m ./...
+	$(GO) test -short -timeout 15m -vet off -p $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 2)) ./linearizability/probe ./cmd/purgelab ./...
 
 test-full: tools ## all tests with their exhaustive cases, then teeth
 	$(GO) test -timeout 60m ./...

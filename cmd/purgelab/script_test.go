@@ -3,6 +3,7 @@ package main
 import (
 	"flag"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -27,6 +28,8 @@ func TestScripts(t *testing.T) {
 	require.NoError(t, err)
 	cache, err := tlc.CacheDir()
 	require.NoError(t, err)
+	// A version manager's python3 is a shell script that takes longer than an adapter does.
+	python, _ := exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output()
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
 		UpdateScripts:       *update,
@@ -34,6 +37,7 @@ func TestScripts(t *testing.T) {
 		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": cmdExits, "rerun": cmdRerun},
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("ROOT", root)
+			e.Setenv("PYTHON", string(python))
 			e.Setenv("PURGELAB_CACHE", cache)
 			// BIN holds the program alone, for scripts in which tools are missing.
 			e.Setenv("BIN", filepath.SplitList(e.Getenv("PATH"))[0])
