@@ -87,6 +87,7 @@ func commonFeatures(p *recordedCall, k Kind, lines []uintptr) (features []featur
 	case k.lasts() && !k.editsFile():
 		return []feature{{kind: k, label: p.Label, file: p.file, callContext: callContext{leading: p.leading}}}
 	}
+	features = make([]feature, 0, len(lines)+1)
 	for _, line := range lines {
 		x := feature{kind: k, line: line}
 		if k == ProcessAfter || k.editsFile() { // a line that loops over files meets a different one each time

@@ -127,7 +127,7 @@ func (c *cluster) pendingWork() string {
 		return "no majority serves the partition"
 	}
 	lead, planned := leader.Replica.View(), planeLeader.planned()
-	var views []replica.View
+	views := make([]replica.View, 0, 3)
 	for _, m := range c.machines {
 		switch {
 		case !m.healthy() || m != leader && (m.diskFull || m.full() && m.store.Capacity != 0): // a follower without room gets no appends

@@ -85,8 +85,7 @@ func TestGuards(t *testing.T) {
 
 // Every mutation that is listed as undetectable names an existing guard, and testdata/mutations.md
 // records a detected mutation for each module.
-func TestListed(t *testing.T) {
-	a, of := asker(t, t.TempDir())
+func testListed(t *testing.T, a *Asker, of map[string][]Guard) {
 	for m := range of {
 		assert.True(t, slices.ContainsFunc(of[m], func(g Guard) bool { return a.lastDetector(&g) != nil }), "%s: make spec-mutations", m)
 	}
@@ -97,8 +96,7 @@ func TestListed(t *testing.T) {
 
 // Each SIM*.tla module has a check that replays the module's behaviours on the implementation. That
 // check is a Go test, and the workspace in which mutations are tested has a directory to run it in.
-func TestReplays(t *testing.T) {
-	a, _ := asker(t, t.TempDir())
+func testReplays(t *testing.T, a *Asker) {
 	for _, c := range a.checks {
 		require.True(t, c.pkg == "" || slices.Contains(packages, filepath.FromSlash(c.pkg)), "%s: %s", c.name, c.pkg)
 	}
@@ -110,11 +108,17 @@ func TestReplays(t *testing.T) {
 }
 
 // Among the checks that read Contract.tla, the one that reads the fewest other modules runs first.
-func TestTiesThatReadTheLeastComeFirst(t *testing.T) {
-	a, _ := asker(t, t.TempDir())
+func testTiesThatReadTheLeastComeFirst(t *testing.T, a *Asker) {
 	i := slices.IndexFunc(a.checks, func(c check) bool { return c.reads["Contract"] })
 	require.Equal(t, "model ≡ specification", a.checks[i].name)
 	require.True(t, slices.IsSortedFunc(a.checks, func(x, y check) int { return strings.Compare(string(y.kind), string(x.kind)) }), "ties before models")
+}
+
+func TestAsker(t *testing.T) {
+	a, of := asker(t, t.TempDir()) // takes seconds
+	t.Run("listed", func(t *testing.T) { testListed(t, a, of) })
+	t.Run("replays", func(t *testing.T) { testReplays(t, a) })
+	t.Run("order", func(t *testing.T) { testTiesThatReadTheLeastComeFirst(t, a) })
 }
 
 const sample = `---- MODULE Sample ----
