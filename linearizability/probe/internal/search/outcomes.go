@@ -87,7 +87,7 @@ func (e *exploring) runAgain(ctx context.Context, b *sharedRun, again []*exhaust
 		e.retries = append(e.retries, &sharedRun{cases: again, repeated: true})
 	default:
 		for _, c := range again {
-			e.examineAlone(ctx, c, cmp.Or(b.outcomes[slices.Index(b.cases, c)].Err, errOverdue))
+			e.alone = append(e.alone, undecidedScript{c, cmp.Or(b.outcomes[slices.Index(b.cases, c)].Err, errOverdue)})
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func TestProbablyNewBugsAreExaminedFirst(t *testing.T) {
-	e := &exploring{}
+	e := &exploring{Exhaustive: &Exhaustive{Jobs: 2}}
 	for number, c := range []struct {
 		steps   string
 		class   broker.Class

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/batch"
+	"purgelab/linearizability/probe/internal/search/exhaustive"
 )
 
 // backlogPerJob is the number of finished batches, for each job, that may wait for the examination of their
@@ -17,6 +18,8 @@ const backlogPerJob = 3
 type schedule struct {
 	// retries holds batches of scripts that were undecided, which precede the rest of the plan.
 	retries []*sharedRun
+	// alone holds the undecided scripts that need a broker of their own.
+	alone []undecidedScript
 	// open holds the batches that are running or await their examination, in the order of their start.
 	open             []*sharedRun
 	started, running int
@@ -24,15 +27,24 @@ type schedule struct {
 	replaying        bool // during whileSearching
 }
 
+type undecidedScript struct {
+	*exhaustive.Case
+	reason error
+}
+
 // explore runs batches until the plan or the time is used up. It examines them in the order of their start,
 // so that the same scripts lead the groups in every probe.
 func (e *exploring) explore(ctx context.Context) {
-	for e.startBatches(ctx); len(e.open)+len(e.queue.waiting) > 0; e.startBatches(ctx) {
+	for e.startBatches(ctx); len(e.open)+len(e.alone)+len(e.queue.waiting) > 0; e.startBatches(ctx) {
 		switch {
 		case e.batchIsDue():
 			b := e.open[0]
 			e.open = slices.Delete(e.open, 0, 1)
 			e.examine(ctx, b)
+		case len(e.alone) > 0 && len(e.queue.upTo(newVariant)) == 0:
+			s := e.alone[0]
+			e.alone = e.alone[1:]
+			e.examineAlone(ctx, s.Case, s.reason)
 		case len(e.dueFailures()) > 0:
 			e.examineFailures(ctx)
 		default:
@@ -53,7 +65,7 @@ func (s *schedule) batchIsDue() bool { return len(s.open) > 0 && s.open[0].finis
 // dueFailures returns the failures to examine now. Once the verdict is fail, slow repetitions wait for the end
 // of the search.
 func (e *exploring) dueFailures() []*failedScript {
-	if len(e.summary.Groups) > 0 && len(e.open) > 0 {
+	if len(e.summary.Groups) > 0 && (len(e.open) > 0 || e.behind()) {
 		return e.queue.upTo(repetition)
 	}
 	return e.queue.waiting
@@ -62,7 +74,10 @@ func (e *exploring) dueFailures() []*failedScript {
 // givesWay reports whether the examination of f should pause, because more urgent failures may have come.
 // That of a script which ran alone never does.
 func (e *exploring) givesWay(f *failedScript) bool {
-	return f.batch != nil && len(e.summary.Groups) > 0 && (e.batchIsDue() || len(e.queue.upTo(f.priority-1)) > 0)
+	if f.batch == nil || len(e.summary.Groups) == 0 {
+		return false
+	}
+	return e.batchIsDue() || len(e.queue.upTo(f.priority-1)) > 0 || len(e.alone) > 0 && f.priority >= repetition
 }
 
 // whileSearching calls f, which replays scripts and mostly waits, and keeps the batches running meanwhile.
@@ -112,7 +127,7 @@ func (e *exploring) startBatches(ctx context.Context) {
 // replays of a cluster or of a fault at a call need most of them.
 func (e *exploring) freeJobs() int {
 	switch {
-	case !e.replaying && !e.batchIsDue() && len(e.queue.upTo(repetition)) == 0:
+	case !e.replaying && !e.batchIsDue() && len(e.alone)+len(e.queue.upTo(repetition)) == 0:
 		return e.jobs()
 	case e.atCalls() || e.root.Nodes > 1:
 		return max(e.jobs()/4, 1)
@@ -123,7 +138,7 @@ func (e *exploring) freeJobs() int {
 // behind reports whether too much awaits its examination. With one job, that is anything that is due. With
 // more, queued failures count only while the verdict depends on them, because the most promising go first.
 func (e *exploring) behind() bool {
-	waiting := len(e.open) - e.running
+	waiting := len(e.open) - e.running + len(e.alone)
 	switch failed := len(e.summary.Groups) > 0; {
 	case failed && e.jobs() == 1:
 		waiting += len(e.queue.upTo(repetition))
