@@ -85,7 +85,7 @@ func (e *exploring) attribute(ctx context.Context, failures []*failedScript) (ag
 	for overloaded := false; e.err == nil; {
 		unexplained, waiting, due := e.explainAll(failures)
 		failures = slices.DeleteFunc(failures, func(f *failedScript) bool { return len(f.pending) == 0 && e.count(f) })
-		if len(failures) > 0 && e.givesWay(failures[0]) && !overloaded {
+		if len(failures) > 0 && e.givesWay(ctx, failures[0]) && !overloaded {
 			e.queue.putBack(failures)
 			return again
 		}

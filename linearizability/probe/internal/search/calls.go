@@ -112,6 +112,7 @@ func (e *exploring) collectCalls(b *sharedRun) bool {
 			return false
 		}
 	}
+	b.outcomes = nil // a queued failure would keep all their histories
 	return true
 }
 

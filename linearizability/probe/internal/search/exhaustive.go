@@ -94,7 +94,7 @@ func (x *Exhaustive) Run(ctx context.Context) (*SweepResult, error) {
 	}
 	e := &exploring{
 		Exhaustive: x, root: root, replays: reproduce.NewReplayer(root), schedule: schedule{done: make(chan *sharedRun)},
-		controls: map[string]*control{},
+		controls: map[string]*control{}, queue: failureQueue{slowStart: root.Adapter.SlowStart && root.Local()},
 	}
 	if e.search, err = begin(&root.Config, x.Jobs, limit, x.Known); err != nil {
 		return nil, err

@@ -23,12 +23,14 @@ const (
 	// newVariant means that none has done it with the same kinds of request, or at the same call or its neighbour.
 	newVariant
 	repetition
-	// slowRepetition is a repetition that needs a broker of its own, or the whole wait for the broker.
+	// slowRepetition is a repetition that needs a broker of its own, slow restarts, or the whole wait for the broker.
 	slowRepetition
 )
 
 // failureQueue holds failed scripts until they are examined.
 type failureQueue struct {
+	// slowStart is set if the broker takes many seconds to start.
+	slowStart bool
 	// waiting is sorted by priority, and then by arrival.
 	waiting []*failedScript
 	// seen holds the descriptions of the earlier harms, and trials the earlier failures with a fault at a call.
@@ -44,8 +46,8 @@ type failedTrial struct {
 func (q *failureQueue) add(f *failedScript) {
 	if f.HasCallFault() {
 		f.priority = q.rankTrial(f)
-	} else {
-		f.priority = q.rankScript(f)
+	} else if f.priority = q.rankScript(f); f.priority == repetition && q.slowStart {
+		f.priority = slowRepetition
 	}
 	q.waiting = append(q.waiting, f)
 	q.sort()

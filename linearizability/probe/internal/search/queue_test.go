@@ -46,6 +46,11 @@ func TestProbablyNewBugsAreExaminedFirst(t *testing.T) {
 	e.queue.putBack(e.queue.take(2))
 	e.summary.Groups = []*triage.Group{{}}
 	require.Equal(t, all[:6], due())
+	slow := &failedScript{batch: &sharedRun{}, priority: slowRepetition}
+	idle := &exploring{search: e.search}
+	require.True(t, idle.givesWay(t.Context(), slow), "to the rest of the plan")
+	idle.drained = true
+	require.False(t, idle.givesWay(t.Context(), slow))
 	e.open = nil
 	require.Equal(t, all, due())
 }

@@ -25,6 +25,7 @@ type schedule struct {
 	started, running int
 	done             chan *sharedRun
 	replaying        bool // during whileSearching
+	drained          bool // the latest call of nextBatch has returned nil
 }
 
 type undecidedScript struct {
@@ -71,11 +72,14 @@ func (e *exploring) dueFailures() []*failedScript {
 	return e.queue.waiting
 }
 
-// givesWay reports whether the examination of f should pause, because more urgent failures may have come.
+// givesWay reports whether the examination of f should pause for more urgent work.
 // That of a script which ran alone never does.
-func (e *exploring) givesWay(f *failedScript) bool {
+func (e *exploring) givesWay(ctx context.Context, f *failedScript) bool {
 	if f.batch == nil || len(e.summary.Groups) == 0 {
 		return false
+	}
+	if f.priority == slowRepetition && !e.drained && !e.stopping(ctx) {
+		return true
 	}
 	return e.batchIsDue() || len(e.queue.upTo(f.priority-1)) > 0 || len(e.alone) > 0 && f.priority >= repetition
 }
@@ -110,7 +114,7 @@ func (e *exploring) whileSearching(ctx context.Context, f func()) {
 func (e *exploring) startBatches(ctx context.Context) {
 	for e.running < e.freeJobs() && !e.behind() && !e.stopping(ctx) {
 		b := e.nextBatch()
-		if b == nil {
+		if e.drained = b == nil; e.drained {
 			return
 		}
 		b.index, e.open = e.started, append(e.open, b)
