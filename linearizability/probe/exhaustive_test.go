@@ -236,8 +236,24 @@ func TestProcessThatCreatesATopicServesItIfItCan(t *testing.T) {
 			want := 1 // the trial
 			if kept {
 				want += r.Passed
+			} else if strings.Contains(reaction, "wrong") {
+				want++ // a violation repeats the trial
 			}
 			require.Len(t, slices.Compact(strings.Fields(string(readFile(t, o.Command[1]+".kept")))), want)
 		})
 	}
+}
+
+// The first append shows whether replies have positions, and the second is that of the trial.
+func TestLossDuringTheTrialOfAProcessFails(t *testing.T) {
+	const reply = `        return {"position": end}`
+	o := exampleAdapter(t, `"many_topics": True,`, "", reply, `        with open(__file__ + ".appends", "a") as appends:
+            appends.write(".")
+            if appends.tell() == 2:
+                db.execute("DELETE FROM log")
+`+reply)
+	o.ShrinkTimeout = 0
+	r := explore(t, &Exhaustive{Options: o, Steps: 1})
+	require.Equal(t, verdict.Fail, r.Verdict)
+	require.Equal(t, "lost append", r.Groups[0].Class)
 }

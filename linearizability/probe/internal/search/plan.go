@@ -86,9 +86,18 @@ func (e *exploring) tryKeepingProcesses(ctx context.Context) {
 	}
 	s := e.emptyScript(e.root.Settings, false)
 	s.Steps = []script.Step{{Verb: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{"m1"}}}}
-	b := &sharedRun{cases: []*exhaustive.Case{{Script: s}}, impatient: true}
-	e.runBatch(ctx, b)
-	e.keepsProcesses = b.outcomes[0].Verdict == verdict.Pass && b.outcomes[0].errorFree
+	try := func() *sharedRun {
+		b := &sharedRun{cases: []*exhaustive.Case{{Script: s}}, impatient: true}
+		e.runBatch(ctx, b)
+		return b
+	}
+	b := try()
+	o := b.outcomes[0]
+	// Such a program fails every time, so a violation that does not recur is the broker's.
+	if o.Verdict == verdict.Fail && try().outcomes[0].Verdict == verdict.Pass {
+		e.queue.add(newFailure(b.cases[0], o, b))
+	}
+	e.keepsProcesses = o.Verdict == verdict.Pass && o.errorFree
 }
 
 // batchTopics returns the number of topics without consumers in a batch.

@@ -203,6 +203,8 @@ func (p *Plan) first(eligible func(*lane) bool) (first *lane) {
 func (p *Plan) Decided(c *Case) {
 	if c.call != nil {
 		p.calls.decided(c.call)
+	} else if c.lane == nil {
+		return // the script is not from the plan
 	} else if c.lane.decided[c.Length]++; c.novel {
 		c.lane.undecidedNovel[c.Length]--
 	}
