@@ -8,8 +8,8 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 )
 
-// Up to poolSize processes serve the topics of a pool. Each gets topicsInTurn before the next gets any,
-// so that a small batch starts few of them.
+// Up to poolSize processes serve the topics of a pool. With one node, each gets topicsInTurn before the
+// next gets any, so that a small batch starts few of them.
 const poolSize, topicsInTurn = 4, 12
 
 // worker is a process of the adapter program that serves many topics, one request at a time. A topic
@@ -30,7 +30,11 @@ func newPool() (open func(adapter.Config) (adapter.Broker, error), release func(
 	}
 	var opened atomic.Int64
 	open = func(config adapter.Config) (adapter.Broker, error) {
-		return &broker{Config: config, exits: exits, startup: startup, worker: &workers[(opened.Add(1)-1)/topicsInTurn%poolSize]}, nil
+		n := opened.Add(1) - 1
+		if len(config.Addrs) <= 1 { // in a cluster, each process connects to another node
+			n /= topicsInTurn
+		}
+		return &broker{Config: config, exits: exits, startup: startup, worker: &workers[n%poolSize]}, nil
 	}
 	return open, func() {
 		for i := range workers {
