@@ -5,8 +5,8 @@ import "slices"
 // harms lists the classes of violation by the harm that they show, the worst harm first. The first class of
 // a row states the harm itself, and the others are ever weaker signs of it.
 var harms = [][]Class{
-	{LostAppend, LostWrite, FreshSkipped, UnrequestedPurge, Gap, PositionReused, LatestRegressed},
-	{PurgedReturned, StartBack, IgnoredDeletion, LimitExceeded},
+	{LostAppend, LostWrite, FreshSkipped, ConsumerStuck, WrongStart, UnrequestedPurge, Gap, PositionReused, LatestRegressed},
+	{PurgedReturned, NotPurged, StartBack, IgnoredDeletion, LimitExceeded},
 	{ReplicasDiverged, ReplicaStuck},
 }
 

@@ -79,8 +79,12 @@ func (x *logStep) bookmarkIn(shown span) bool {
 	case x.F == operation.Poll:
 		if i := seek(x.entries, max(x.mark.hi+1, x.start.hi)); i < len(x.entries) {
 			e := x.entries[i]
-			return x.reject(class, by(x.mark.by, e.append, x.startBy), "%s has %s, and its poll skipped %s at offset %d",
-				operation.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span), e.message, e.offset)
+			verb := "skipped"
+			if len(x.Answer.Records) == 0 && x.Answer.Position == nil {
+				verb = "did not return"
+			}
+			return x.reject(class, by(x.mark.by, e.append, x.startBy), "%s has %s, and its poll %s %s at offset %d",
+				operation.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span), verb, e.message, e.offset)
 		}
 	}
 	return x.reject(class, cited, "the reply shows %s for %s, which has %s",

@@ -18,10 +18,12 @@ func (m *streamModel) addCount(s search.Step) {
 
 // count checks the number of stored messages, or a consumer's position and pending messages.
 func (x *streamStep) count() bool {
-	if x.Ask.Key == "" {
+	switch {
+	case x.Ask.Key == "" && selectsAll(x.Ask.Subject):
 		return x.counts(0, 0, "the stream holds")
-	}
-	if x.model.Cursors {
+	case x.Ask.Key == "":
+		return x.counts(0, 0, "the subject "+operation.Printable(x.Ask.Subject)+" holds")
+	case x.model.Cursors:
 		return x.backlog()
 	}
 	// With Redelivery, a consumer may have fallen back to any earlier position.
@@ -29,7 +31,15 @@ func (x *streamStep) count() bool {
 	if x.model.Redelivery {
 		lowest = c.cleared
 	}
-	return c.existence == deleted || x.isAt(offsetOf(x.Answer.Position), lowest) && x.counts(lowest, c.next, operation.Printable(x.Ask.Key)+" has yet to get")
+	if c.existence == deleted {
+		return true
+	}
+	// The count is of the messages after the position that the same reply gives.
+	from, to, at := lowest, c.next, offsetOf(x.Answer.Position)
+	if at != unknown && x.model.Redelivery {
+		from, to = max(from, min(at+1, to)), max(from, min(at+1, to))
+	}
+	return x.isAt(at, lowest) && x.counts(from, to, operation.Printable(x.Ask.Key)+" has yet to get")
 }
 
 // counts checks that the reply counts the stored messages from some position between lowest and highest on.

@@ -30,9 +30,7 @@ func (m *streamModel) purgeBeforeRead(got *message, purges []int32) int32 {
 		if o.Call >= got.needed {
 			break
 		}
-		below := offsetOf(o.Ask.At)
-		selected := keep(o) == 0 && matches(o.Ask.Subject, got.subject) && (below <= 0 || got.at != unknown && got.at < below)
-		if selected && o.Return < got.needed {
+		if keep(o) == 0 && purgeSelects(o, got) && o.Return < got.needed {
 			return i
 		}
 	}

@@ -343,6 +343,8 @@ func (x *streamStep) get() bool {
 		switch {
 		case !ok:
 			return false
+		case at < from && at != unknown && m == x.model.of[x.index][0]:
+			return x.reject(WrongStart, by(m.append), "the poll from %s began at %s at %s", x.model.position(from), m, x.model.position(at))
 		case at < from && at != unknown:
 			return x.reject(WrongOrder, by(m.append), "the poll returned %s at %s, where it had reached %s", m, x.model.position(at), x.model.position(from))
 		case anchored && !stale && !skips && !x.noneIn(from, at, x.Ask.Subject), !anchored && at != unknown && !x.firstAtTime(at):

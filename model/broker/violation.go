@@ -68,6 +68,9 @@ const (
 	DeletedConsumer  Class = "deleted consumer served"
 	WrongCounter     Class = "wrong counter"
 	PartialPurge     Class = "partial purge"
+	ConsumerStuck    Class = "consumer stuck"
+	NotPurged        Class = "message not purged"
+	WrongStart       Class = "read began at the wrong message"
 	// These are no violations of linearizability. Package contract finds the first, and a probe the others.
 	KeepsFailing     Class = "valid request keeps failing"
 	NodeFailed       Class = "node failed"

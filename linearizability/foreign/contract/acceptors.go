@@ -32,9 +32,13 @@ func (c *Contract) Acceptors(ctx context.Context, h *History) []string {
 }
 
 // AcceptingAllowances lists the allowances of which any one makes a failing history pass. The report
-// is that of Judge for h.
+// is that of Judge for h. Wrong counters alone are no reason for an allowance, because no message has
+// then been lost, delayed or delivered twice.
 func (c *Contract) AcceptingAllowances(ctx context.Context, h *History, report *Report) []string {
-	if report.Total.Verdict != verdict.Fail {
+	affectsMessages := func(r check.Result) bool {
+		return slices.ContainsFunc(r.Violations, func(v check.Violation) bool { return broker.Class(v.Class) != broker.WrongCounter })
+	}
+	if report.Total.Verdict != verdict.Fail || !slices.ContainsFunc(report.Partitions, affectsMessages) {
 		return nil
 	}
 	var accepting []string

@@ -248,3 +248,44 @@ list-offsets {} {"position":2}`), Options{})
 		require.EqualValues(t, want, r.Partitions[0].Violations[0].Class)
 	}
 }
+
+func TestExplanationsClaimOnlyWhatTheHistoryShows(t *testing.T) {
+	const (
+		subjects = "append payloads=a subject=x position=1\nappend payloads=b subject=x position=2\nappend payloads=c subject=y position=3\n"
+		emptied  = "append payloads=a position=1\npoll key=c max=1\n"
+	)
+	for _, c := range []struct {
+		history  *History
+		contract Contract
+		reason   string
+	}{
+		{
+			loadCase(t, "verdicts/start-after-keep.jsonl.zst"), find(t, "nats", "redelivery", "lagging-consumers"),
+			"deletion had no effect: the reply shows the start at 3, but a purge had to remove that message; this also rests on 16 appends that are not shown",
+		},
+		{loadCase(t, "verdicts/stuck-consumer.csv"), find(t, "nats", "lagging-consumers", "short-polls"), "consumer stuck: worker did not get job2 at 2"},
+		{loadScript(t, emptied), find(t, "nats"), "consumer stuck: c did not get a at 1"},
+		{loadScript(t, emptied+"append payloads=b position=2\npoll key=c max=1 records=2=b"), find(t, "nats"), "fresh message skipped: c did not get a at 1"},
+		{loadScript(t, "append payloads=a position=0\npoll key=c max=1"), find(t, "continue"), "consumer stuck: c has no bookmark, and its poll did not return a"},
+		{loadCase(t, "verdicts/trim-spares-one.csv"), find(t, "redis"), "message not purged: y was read although the purge had to remove it; the purge counted only 1"},
+		{loadScript(t, subjects+"purge at=3 count=2\npoll strategy=first max=1 records=2=b"), find(t, "nats"), "purged message returned: b was read after it had been removed"},
+		{loadScript(t, subjects+"delete-message at=3\nsettled process=nemesis\ncount subject=y count=1"), find(t, "nats"), "wrong counter: the count is 1, but the subject y holds 0"},
+		{
+			loadScript(t, subjects+"poll strategy=last key=new subject=x max=1 records=1=a"), find(t, "nats"),
+			"read began at the wrong message: the poll for the newest messages began at a, and left out the newer message b",
+		},
+		{loadScript(t, subjects+"poll strategy=offset key=new at=2 max=1 records=1=a"), find(t, "nats"), "read began at the wrong message: the poll from 2 began at a at 1"},
+		{loadScript(t, subjects+"poll strategy=last subject=x max=1 records=1=a"), find(t, "nats"), "lost append: b at 2 is missing"},
+	} {
+		all := violationsOf(reportOf(t, c.contract, c.history))
+		require.NotEmpty(t, all, c.reason)
+		require.Contains(t, all[len(all)-1].Reason, c.reason)
+		require.LessOrEqual(t, len(all[len(all)-1].Shown), 16)
+	}
+}
+
+func TestWrongCounterSuggestsNoAllowance(t *testing.T) {
+	c, h := find(t, "redis"), loadCase(t, "verdicts/wrong-lag.csv")
+	require.Empty(t, c.AcceptingAllowances(t.Context(), h, reportOf(t, c, h)))
+	require.Equal(t, verdict.Fail, reportOf(t, find(t, "redis", "redelivery"), h).Total.Verdict)
+}

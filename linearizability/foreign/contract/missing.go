@@ -92,8 +92,8 @@ func (c *Contract) missing(s survey, excerpt broker.Excerpt) []NotJudged {
 var disproofs = map[string][]broker.Class{
 	"positions":      {broker.Gap, broker.PositionReused},
 	"timestamps":     {broker.WrongTimestamp, broker.WrongLookup},
-	"purge":          {broker.PurgedReturned, broker.IgnoredDeletion, broker.OldBookmark, broker.WrongCount},
-	"order and loss": {broker.LostAppend, broker.LostWrite, broker.FreshSkipped, broker.WrongOrder},
+	"purge":          {broker.PurgedReturned, broker.NotPurged, broker.IgnoredDeletion, broker.OldBookmark, broker.WrongCount},
+	"order and loss": {broker.LostAppend, broker.LostWrite, broker.FreshSkipped, broker.ConsumerStuck, broker.WrongOrder},
 }
 
 // withoutViolated removes the guarantees that a result reports as violated from a list of unchecked ones.

@@ -178,7 +178,8 @@ func (p *planted) requireExplains(t *testing.T, v check.Violation, where string)
 		return false
 	}
 	require.Contains(t, p.classes, broker.Class(v.Class), where)
-	require.True(t, strings.Contains(v.Reason+"$", p.says), "want %q in %s", p.says, where)
+	reason, _, _ := strings.Cut(v.Reason, "; this also rests on")
+	require.True(t, strings.Contains(reason+"$", p.says), "want %q in %s", p.says, where)
 	if p.remover != 0 {
 		require.Contains(t, lines, p.remover, where)
 		require.False(t, slices.ContainsFunc(lines, func(line int) bool { return line > p.remover && p.ops[line-1].Removes() }), where)

@@ -22,7 +22,22 @@ func (v *verifier) finish(f broker.Violation, kind broker.Excerpt) Violation {
 	if alone, _ := v.check(slices.Sorted(slices.Values(f.Ops)), broker.Contiguous, nil); alone != verdict.Fail {
 		f.Ops = citing(f.Ops, support...)
 	}
-	return Violation{v.refusedRemoval(f, kind), support, kind}
+	return Violation{v.abridged(v.refusedRemoval(f, kind)), support, kind}
+}
+
+// abridged shortens an explanation that cites too many operations. It leaves out the appends that only
+// make up a number, such as the messages that a purge keeps, and says so in the note.
+func (v *verifier) abridged(f broker.Violation) broker.Violation {
+	if len(f.Ops) <= maxCited {
+		return f
+	}
+	shown := slices.DeleteFunc(slices.Clone(f.Ops), func(i int32) bool {
+		return v.Ops[i].F == operation.Append && !v.Ops[i].Removes() && !slices.Contains(v.found.Ops, i)
+	})
+	if omitted := len(f.Ops) - len(shown); omitted > 0 {
+		f.Ops, f.Note = shown, fmt.Sprintf("%s; this also rests on %d appends that are not shown", f.Note, omitted)
+	}
+	return f
 }
 
 // citing merges two lists of operation indexes that are evidence of a violation. The result is

@@ -26,7 +26,7 @@ func furtherLimits(p *search.Problem) search.Limits {
 // After finding one, it erases the wrong reply and similar replies from the history, and searches again.
 // Erasing only removes constraints, so each violation found is also one of the full history.
 func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Violation, error) {
-	ops := p.Ops
+	whole, ops := p, p.Ops
 	var list []Violation
 	for _, rule := range p.Violations {
 		if v, ok := withFirstRemoval(ctx, p, rule); ok {
@@ -70,6 +70,9 @@ func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Viol
 		rules := p.Rules
 		rules.Complete = false
 		p = broker.New(rules, rest)
+	}
+	for i := range list {
+		whole.Reclassify(&list[i].Violation)
 	}
 	slices.SortStableFunc(list, func(a, b Violation) int {
 		return cmp.Compare(ops[decisive(&a.Violation)].Return, ops[decisive(&b.Violation)].Return)

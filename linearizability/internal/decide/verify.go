@@ -28,10 +28,12 @@ type Violation struct {
 func decisive(v *broker.Violation) int32 { return v.Ops[len(v.Ops)-1] }
 
 const (
-	// maxCited bounds the operations of an explanation.
+	// maxCited bounds the operations that an explanation shows. Its support may have further appends.
 	maxCited = 16
 	// maxContext limits the operations that are considered for adding to an explanation.
 	maxContext = 512
+	// maxKept limits the further appends that are considered because a cited purge keeps their messages.
+	maxKept = 2048
 	// excerptSteps bounds the check of one excerpt, and verifierSteps all checks for one violation.
 	excerptSteps  = 20_000
 	verifierSteps = 400_000
@@ -256,7 +258,13 @@ func (v *verifier) grow(kind broker.Excerpt, horizon int64, exact bool) (broker.
 		horizon = min(horizon, v.Ops[v.found.Ops[len(v.found.Ops)-2]].Return)
 	}
 	var latest []int32
-	for i := int32(len(v.Ops)) - 1; i >= 0 && len(latest) < maxContext; i-- {
+	wanted := maxContext
+	for _, i := range v.found.Ops {
+		if keep := v.Ops[i].Ask.Keep; keep != nil {
+			wanted = maxContext + int(min(*keep, maxKept))
+		}
+	}
+	for i := int32(len(v.Ops)) - 1; i >= 0 && len(latest) < wanted; i-- {
 		if o := &v.Ops[i]; o.Call <= horizon && o.Outcome != operation.NoEffect && !slices.Contains(v.found.Ops, i) && (!onlyAppends || o.F == operation.Append) {
 			latest = append(latest, i)
 		}
@@ -275,7 +283,7 @@ func (v *verifier) grow(kind broker.Excerpt, horizon int64, exact bool) (broker.
 		v.steps = 0
 		f, ok := v.shows(cited, kind)
 		f.Ops = cited
-		return f, ok && len(cited) <= maxCited
+		return f, ok && len(v.abridged(f).Ops) <= maxCited
 	}
 	return broker.Violation{}, false
 }

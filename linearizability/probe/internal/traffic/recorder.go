@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"math"
 	"strings"
 	"sync"
 	"time"
@@ -53,11 +54,13 @@ type Recorder struct {
 	// faults counts the faults so far. faultFree is set if a fault-free period has begun since the latest.
 	faults    int
 	faultFree bool
+	// unsureCuts holds, for each partition, the highest cutoff of the deletions of unknown outcome.
+	unsureCuts map[op.Partition]int64
 }
 
 // NewRecorder returns a recorder that passes the text of errors through redact.
 func NewRecorder(w io.Writer, redact *strings.Replacer) *Recorder {
-	return &Recorder{start: time.Now(), redact: redact, out: bufio.NewWriterSize(w, 8<<10)}
+	return &Recorder{start: time.Now(), redact: redact, out: bufio.NewWriterSize(w, 8<<10), unsureCuts: map[op.Partition]int64{}}
 }
 
 // Micros converts a time to the clock of the history.
@@ -171,7 +174,9 @@ func (r *Recorder) complete(o *operation.Op, failure error) {
 	case end.Type == jsonl.Fail:
 		r.counts.Failed++
 	case end.Type == jsonl.Info:
-		r.counts.Unknown++
+		if r.counts.Unknown++; o.Removes() {
+			r.unsureCuts[o.Partition] = max(r.unsureCuts[o.Partition], cutoffOf(o))
+		}
 	case o.Removes() && acknowledged:
 		r.counts.Purges++
 	}
@@ -183,6 +188,22 @@ func (r *Recorder) complete(o *operation.Op, failure error) {
 		r.counts.Fences++
 		r.nemesis("fence", jsonl.FenceValue(before))
 	}
+}
+
+// cutoffOf returns the offset below which a deletion may remove messages. A deletion of everything takes the
+// end of the log at the time when it applies, which may be any time if it got no reply.
+func cutoffOf(deletion *operation.Op) int64 {
+	if at := deletion.Ask.At; at != nil && at.Offset != -1 {
+		return at.Offset
+	}
+	return math.MaxInt64
+}
+
+// unsureCut returns the offset below which a deletion of unknown outcome may have removed messages, or 0.
+func (r *Recorder) unsureCut(p op.Partition) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.unsureCuts[p]
 }
 
 func (r *Recorder) note(text string) string { return excerpt.Message(r.redact.Replace(text)) }

@@ -42,7 +42,7 @@ func (s *settling) compareReplicas(ctx context.Context) error {
 			}
 		}
 		if slices.Contains(s.profile.Allow, "undone-cuts") {
-			dropUndoneCuts(logs, s.stored)
+			dropUndoneCuts(logs, s.stored, s.recorder.unsureCut(s.topics.connectsTo()))
 		}
 		return !slices.ContainsFunc(logs, func(l replicaLog) bool { return !l.equal(logs[0]) }), nil
 	}
@@ -111,8 +111,8 @@ func (s *settling) readReplica(ctx context.Context, reader adapter.ReplicaReadin
 }
 
 // dropUndoneCuts removes the oldest messages that the clients have read from all logs, if a replica lacks
-// them. That replica may have applied a deletion which the cluster then lost.
-func dropUndoneCuts(logs []replicaLog, read replicaLog) {
+// them and they lie below cutoff. That replica may have applied a deletion which the cluster then lost.
+func dropUndoneCuts(logs []replicaLog, read replicaLog, cutoff int64) {
 	cut := 0
 	for _, l := range logs {
 		if len(l) > 0 {
@@ -121,7 +121,8 @@ func dropUndoneCuts(logs []replicaLog, read replicaLog) {
 	}
 	for node, l := range logs {
 		logs[node] = slices.DeleteFunc(l, func(r operation.Record) bool {
-			return slices.ContainsFunc(read[:cut], func(removed operation.Record) bool { return sameRecord(r, removed) })
+			covered := cutoff > 0 && (r.At == nil || r.At.Offset < cutoff)
+			return covered && slices.ContainsFunc(read[:cut], func(removed operation.Record) bool { return sameRecord(r, removed) })
 		})
 	}
 }

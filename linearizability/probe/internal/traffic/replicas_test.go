@@ -1,12 +1,15 @@
 package traffic
 
 import (
+	"errors"
+	"io"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/broker"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -57,8 +60,25 @@ func TestLongLogsAreShownWhereTheyDiffer(t *testing.T) {
 		disagreement(logs, nil, false, false).Reason)
 }
 
-func TestUndoneCutsExcuseOnlyALaterStart(t *testing.T) {
-	logs := parseLogs("b1 c2 d3 | c2 d3 | a0 b1 c2 d3")
-	dropUndoneCuts(logs, parseLogs("b1 c2 d3")[0])
-	require.Equal(t, parseLogs("c2 d3 | c2 d3 | a0 c2 d3"), logs)
+func TestUndoneCutsExcuseOnlyWhatADeletionCovered(t *testing.T) {
+	const held = "b1 c2 d3 | d3 | a0 b1 c2 d3"
+	timeout := errors.New("timeout")
+	for _, c := range []struct {
+		why     string
+		cutoff  int64
+		failure error
+		want    string
+	}{
+		{"an acknowledged deletion cannot be undone", 3, nil, held},
+		{"a deletion without effect covers nothing", 3, adapter.NoEffect(timeout), held},
+		{"a deletion covers only what is below its cutoff", 2, timeout, "c2 d3 | d3 | a0 c2 d3"},
+		{"a message that the clients do not read stays", 3, timeout, "d3 | d3 | a0 d3"},
+		{"a deletion of everything covers any message", -1, timeout, "d3 | d3 | a0 d3"},
+	} {
+		r, logs := NewRecorder(io.Discard, strings.NewReplacer()), parseLogs(held)
+		r.complete(&operation.Op{F: operation.DeleteRecords, Ask: operation.Ask{At: operation.At(c.cutoff)}}, c.failure)
+		dropUndoneCuts(logs, parseLogs(held)[0], r.unsureCut(0))
+		require.Equal(t, parseLogs(c.want), logs, c.why)
+		require.Zero(t, r.unsureCut(1), "a topic that is created again has had no deletion")
+	}
 }
