@@ -63,6 +63,7 @@ type Disk struct {
 	watch   func(vfs.Label)
 	logging bool
 	calls   []Call
+	origin  any // see SetOrigin
 }
 
 // Call records one mutating disk call, whether it took effect or the crash hook stopped it.

@@ -64,11 +64,11 @@ func (f *files) Create(label vfs.Label, path string) (vfs.File, error) {
 	switch {
 	case n == nil:
 		n = f.d.node(false)
-		dir.change(nameOp{to: name, n: n})
+		dir.change(nameOp{to: name, n: n, origin: f.d.origin})
 	case n.dir:
 		return nil, f.d.fail(c, vfs.ErrExist)
 	default:
-		n.truncate(0)
+		n.truncate(0, f.d.origin)
 	}
 	if err := after(); err != nil {
 		return nil, err
@@ -116,7 +116,7 @@ func (f *files) Rename(label vfs.Label, from, to string) error {
 	} else if old == n {
 		return after() // two names of one file: POSIX leaves both
 	}
-	move(a, fromName, b, toName, n)
+	f.d.move(a, fromName, b, toName, n)
 	return after()
 }
 
@@ -138,7 +138,7 @@ func (f *files) Remove(label vfs.Label, path string) error {
 	if n.dir && len(n.cur) > 0 {
 		return f.d.fail(c, fmt.Errorf("directory not empty"))
 	}
-	dir.change(nameOp{from: name})
+	dir.change(nameOp{from: name, origin: f.d.origin})
 	return after()
 }
 
@@ -157,7 +157,7 @@ func (f *files) Mkdir(label vfs.Label, path string) error {
 		return f.d.fail(c, err)
 	}
 	if n := dir.lookup(name); n == nil {
-		dir.change(nameOp{to: name, n: f.d.node(true)})
+		dir.change(nameOp{to: name, n: f.d.node(true), origin: f.d.origin})
 	} else if !n.dir {
 		return f.d.fail(c, vfs.ErrExist)
 	}
@@ -185,7 +185,7 @@ func (f *files) Link(label vfs.Label, from, to string) error {
 	if dir.lookup(name) != nil {
 		return f.d.fail(c, vfs.ErrExist)
 	}
-	dir.change(nameOp{to: name, n: n})
+	dir.change(nameOp{to: name, n: n, origin: f.d.origin})
 	return after()
 }
 
@@ -286,7 +286,7 @@ func (f *file) WriteAt(label vfs.Label, p []byte, off int64) (int, error) {
 	if off < 0 {
 		return 0, f.d.fail(c, fmt.Errorf("invalid offset %d", off))
 	}
-	f.n.write(p, off)
+	f.n.write(p, off, f.d.origin)
 	if err := after(); err != nil {
 		return 0, err
 	}
@@ -313,7 +313,7 @@ func (f *file) Truncate(label vfs.Label, size int64) error {
 	if size < 0 {
 		return f.d.fail(c, fmt.Errorf("invalid size %d", size))
 	}
-	f.n.truncate(size)
+	f.n.truncate(size, f.d.origin)
 	return after()
 }
 

@@ -1,9 +1,7 @@
 package crashfs
 
 import (
-	"bytes"
 	"math/rand/v2"
-	"slices"
 )
 
 // Image is one possible outcome of a power loss: whether each unsynced change survives, in the
@@ -104,42 +102,4 @@ func (d *Disk) Images(limit int, r *rand.Rand) (list []Image, all bool) {
 		}
 	}
 	return list, all
-}
-
-// Clone returns an independent copy of the disk, without its open files, hook and call log.
-func (d *Disk) Clone() *Disk {
-	c := &Disk{nextID: d.nextID, boot: d.boot + 1, crashed: d.crashed}
-	all := d.reachable()
-	nodes, copies := make(map[*node]*node, len(all)), make([]node, len(all))
-	both := map[*decision]*decision{}
-	for i, n := range all {
-		copies[i] = *n
-		nodes[n] = &copies[i]
-	}
-	for _, n := range all {
-		m := nodes[n]
-		m.data, m.undo = bytes.Clone(n.data), slices.Clone(n.undo)
-		m.cur, m.stable, m.pending = slices.Clone(n.cur), slices.Clone(n.stable), slices.Clone(n.pending)
-		for _, list := range [][]entry{m.cur, m.stable} {
-			for i := range list {
-				list[i].n = nodes[list[i].n]
-			}
-		}
-		for i := range m.pending {
-			op := &m.pending[i]
-			if op.n != nil {
-				op.n = nodes[op.n]
-			}
-			if op.both != nil {
-				if both[op.both] == nil {
-					copied := *op.both
-					both[op.both] = &copied
-				}
-				op.both = both[op.both]
-			}
-		}
-	}
-	c.root = nodes[d.root]
-	c.visit = d.visit
-	return c
 }

@@ -13,6 +13,8 @@ type Change struct {
 	// In a write, Offset and End are the bounds of the whole write. In a truncation, Offset is
 	// the new length and End is 0.
 	Offset, End int64
+	// Origin is the argument of the latest call of SetOrigin before the change.
+	Origin any
 }
 
 // Names reports whether c changes a directory entry, as opposed to a file's data or length.
@@ -30,13 +32,13 @@ func (d *Disk) PowerLossKeeping(keep func(Change) bool) {
 		case n.dir:
 			pending := n.pending
 			n.keepNames(func(i int) bool {
-				c.Nth, c.From, c.To = i, pending[i].from, pending[i].to
+				c.Nth, c.From, c.To, c.Origin = i, pending[i].from, pending[i].to, pending[i].origin
 				return keep(c)
 			})
 		case len(n.undo) > 0:
 			undo := n.undo
 			n.keepBytes(func(i int) bool {
-				c.Nth, c.Offset, c.End = i, undo[i].off, undo[i].off+undo[i].n
+				c.Nth, c.Offset, c.End, c.Origin = i, undo[i].off, undo[i].off+undo[i].n, undo[i].origin
 				if undo[i].trunc {
 					c.End = 0
 				}

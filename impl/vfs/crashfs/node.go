@@ -15,7 +15,9 @@ type node struct {
 	// File state.
 	data []byte // what the cache shows
 	undo []undo // one entry per change since the last Sync, oldest first
-	lost bool   // some changes, of bytes or of names, never become stable; see Forget
+	// shared is set if a snapshot may use the same array as data; see unshare.
+	shared bool
+	lost   bool // some changes, of bytes or of names, never become stable; see Forget
 
 	// Directory state.
 	cur     []entry // names in the cache, sorted
@@ -34,6 +36,7 @@ type undo struct {
 	fate  fate
 	// dataLost is set if the bytes of a write never become stable, whatever its length does.
 	dataLost bool
+	origin   any // see Disk.SetOrigin
 }
 
 // entry is one name in a directory.
@@ -48,8 +51,9 @@ type nameOp struct {
 	from, to string
 	n        *node
 	// Shared by the two halves of a rename between directories; nil otherwise.
-	both *decision
-	fate fate
+	both   *decision
+	fate   fate
+	origin any // see Disk.SetOrigin
 }
 
 // decision records whether a rename between directories survives a power loss. The changes to both
@@ -57,12 +61,13 @@ type nameOp struct {
 type decision struct{ made, keep bool }
 
 // write changes the file's cached contents and records how to revert the change at a power loss.
-func (n *node) write(p []byte, off int64) {
+func (n *node) write(p []byte, off int64, origin any) {
 	if len(p) == 0 {
 		return
 	}
+	n.unshare()
 	end, prev := off+int64(len(p)), int64(len(n.data))
-	u := undo{off: off, n: int64(len(p)), prev: prev}
+	u := undo{off: off, n: int64(len(p)), prev: prev, origin: origin}
 	if off < prev {
 		u.old = bytes.Clone(n.data[off:min(end, prev)])
 	}
@@ -76,12 +81,13 @@ func (n *node) write(p []byte, off int64) {
 }
 
 // truncate changes the file's length in the simulated page cache.
-func (n *node) truncate(size int64) {
+func (n *node) truncate(size int64, origin any) {
 	prev := int64(len(n.data))
 	if size == prev {
 		return
 	}
-	u := undo{off: size, prev: prev, trunc: true}
+	n.unshare()
+	u := undo{off: size, prev: prev, trunc: true, origin: origin}
 	if size < prev {
 		u.old = bytes.Clone(n.data[size:])
 	}

@@ -109,6 +109,7 @@ func (n *node) keepBytes(draw func(i int) bool) {
 // rewind reverts all unsynced changes, newest first, so that n.data holds the durable contents. It
 // returns the bytes that each change had written.
 func (n *node) rewind() [][]byte {
+	n.unshare()
 	written := make([][]byte, len(n.undo))
 	for i := len(n.undo) - 1; i >= 0; i-- {
 		u := &n.undo[i]
@@ -152,27 +153,30 @@ func (n *node) keepNames(draw func(i int) bool) {
 
 // reachable returns, in order of creation, the files and directories (inodes) that can be reached
 // from the root. It includes those that are unlinked now but could reappear after a power loss.
-func (d *Disk) reachable() []*node {
+func (d *Disk) reachable() []*node { return d.reachableWithout(nil) }
+
+// reachableWithout is like reachable, but does not follow the names that omit accepts, unless that is nil.
+func (d *Disk) reachableWithout(omit func(name string) bool) []*node {
 	d.visit++
 	var out []*node
-	var walk func(n *node)
-	walk = func(n *node) {
-		if n == nil || n.mark == d.visit {
+	var walk func(name string, n *node)
+	walk = func(name string, n *node) {
+		if n == nil || n.mark == d.visit || omit != nil && omit(name) {
 			return
 		}
 		n.mark = d.visit
 		out = append(out, n)
 		for _, e := range n.cur {
-			walk(e.n)
+			walk(e.name, e.n)
 		}
 		for _, e := range n.stable {
-			walk(e.n)
+			walk(e.name, e.n)
 		}
 		for _, op := range n.pending {
-			walk(op.n)
+			walk(op.to, op.n)
 		}
 	}
-	walk(d.root)
+	walk(".", d.root)
 	slices.SortFunc(out, func(a, b *node) int { return cmp.Compare(a.id, b.id) })
 	return out
 }

@@ -10,6 +10,7 @@ func (d *Disk) Put(path string, off int64, p []byte) error {
 	if n == nil || n.dir || off < 0 || off+int64(len(p)) > int64(len(n.data)) {
 		return d.fail(Call{Op: "put", Path: path, Offset: off, Bytes: len(p)}, vfs.ErrNotExist)
 	}
+	n.unshare()
 	copy(n.data[off:], p)
 	for i := range n.undo {
 		u := &n.undo[i]

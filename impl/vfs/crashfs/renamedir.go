@@ -33,17 +33,17 @@ func (d *Disk) RenameDir(from, to string) error {
 	case strings.HasPrefix(to, from+"/"):
 		return d.fail(c, errors.New("a directory cannot move into itself"))
 	}
-	move(source, fromName, destination, toName, n)
+	d.move(source, fromName, destination, toName, n)
 	return after()
 }
 
 // move renames n. For a move between directories, a power loss keeps the changes to both or to neither.
-func move(source *node, from string, destination *node, to string, n *node) {
+func (d *Disk) move(source *node, from string, destination *node, to string, n *node) {
 	if source == destination {
-		source.change(nameOp{from: from, to: to, n: n})
+		source.change(nameOp{from: from, to: to, n: n, origin: d.origin})
 		return
 	}
 	both := &decision{}
-	source.change(nameOp{from: from, both: both})
-	destination.change(nameOp{to: to, n: n, both: both})
+	source.change(nameOp{from: from, both: both, origin: d.origin})
+	destination.change(nameOp{to: to, n: n, both: both, origin: d.origin})
 }

@@ -10,6 +10,7 @@ func (d *Disk) Rot(path string, off int64, mask byte) error {
 	if n == nil || n.dir || off < 0 || off >= int64(len(n.data)) {
 		return d.fail(Call{Op: "rot", Path: path, Offset: off}, vfs.ErrNotExist)
 	}
+	n.unshare()
 	n.data[off] ^= mask
 	for i := range n.undo {
 		if u := &n.undo[i]; off >= u.off && off < u.off+int64(len(u.old)) {
