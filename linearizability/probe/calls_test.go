@@ -76,6 +76,31 @@ func TestCallThatNeverComesIsUndecided(t *testing.T) {
 	require.Contains(t, r.Reason, "line 3 could not run: the broker did not make that file system call")
 }
 
+func TestFsyncErrorNeedsAFailedFsync(t *testing.T) {
+	r := replayOnFiles(t, "", "append m1\npurge\nfsync-error all\nheal\n")
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Contains(t, r.Reason, "had no effect: fsync-error")
+	r = replayOnFiles(t, "", "append m1\npurge\nfsync-error all\nappend m2\n")
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+}
+
+func TestNodeMustStartAfterAPlainPowerLoss(t *testing.T) {
+	r := replayOnFiles(t, needsUnsyncedLog, "append m1\npower all keep=none\n")
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+	require.Contains(t, r.Reason, string(broker.NodeFailed))
+	require.Regexp(t, `(?s)dropped:\n +the write of \d+ bytes at offset 0 of log.tmp\n.*an fsync of log after`, string(readFile(t, r.BugReport)))
+
+	r = replayOnFiles(t, needsUnsyncedLog, "append m1\npower all tear=write:log.tmp\n")
+	require.Equal(t, verdict.Undecided, r.Verdict, "a node may refuse a torn file")
+	require.Contains(t, r.Reason, "exited by itself")
+}
+
+func TestStateThatTheDiskLacksIsUndecided(t *testing.T) {
+	r := replayOnFiles(t, "", "append m1\npower all drop=write:log.tmp\n")
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Contains(t, r.Reason, powerfs.ErrNoChange.Error())
+}
+
 func TestFaultAtACallNeedsAScript(t *testing.T) {
 	o := fileOptions(t, "")
 	o.Faults = []string{"kill-call"}

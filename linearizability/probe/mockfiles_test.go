@@ -31,6 +31,7 @@ const (
 	retriesFsync        = "retries-a-failed-fsync"
 	writesNoMarker      = "purges-without-a-marker"
 	clearsMarkerAtBoot  = "clears-the-marker-before-it-recovers"
+	needsUnsyncedLog    = "does-not-fsync-the-log-that-it-needs-to-start"
 	keepsFilesElsewhere = "keeps-its-files-elsewhere"
 )
 
@@ -171,15 +172,20 @@ func (s *fileServer) finishPurge() {
 
 // read leaves v as it is if the file is missing or damaged.
 func (s *fileServer) read(name string, v any) {
-	text, _ := os.ReadFile(filepath.Join(s.dir, name))
-	_ = json.Unmarshal(text, v)
+	text, missing := os.ReadFile(filepath.Join(s.dir, name))
+	if err := json.Unmarshal(text, v); missing == nil && s.quirk == needsUnsyncedLog {
+		stopOn(err)
+	}
 }
 
 func (s *fileServer) write(name string, v any) {
 	text, _ := json.Marshal(v) // cannot fail
 	path := filepath.Join(s.dir, name)
 	stopOn(os.WriteFile(path+".tmp", text, 0o644))
-	err := s.sync(name + ".tmp")
+	var err error
+	if s.quirk != needsUnsyncedLog {
+		err = s.sync(name + ".tmp")
+	}
 	if err != nil && s.quirk == retriesFsync {
 		err = s.sync(name + ".tmp")
 	}

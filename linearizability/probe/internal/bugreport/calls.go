@@ -46,14 +46,10 @@ func (p probe) describeCalls() string {
 		if f.AtCall {
 			p.listCalls(&e, line)
 		}
-		if e.Dropped != nil {
-			line("The power loss dropped:")
-		}
-		for _, change := range e.Dropped[:min(len(e.Dropped), shownCalls)] {
-			line("     %s", change)
-		}
-		if more := len(e.Dropped) - shownCalls; more > 0 {
-			line("     and %d more changes", more)
+		if e.Loss != nil {
+			for text := range strings.Lines(strings.Join(e.Loss.Account(), "\n")) {
+				line("%s", strings.TrimSuffix(text, "\n"))
+			}
 		}
 	}
 	return b.String()

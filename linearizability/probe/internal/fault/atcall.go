@@ -19,6 +19,10 @@ const (
 	// A disk is quiet when it has had no call for quietAfterHit or, during a trace, for quietInTrace. A
 	// broker may never be quiet, so the wait ends after maxBusyDisk.
 	quietAfterHit, quietInTrace, maxBusyDisk = 30 * time.Millisecond, 400 * time.Millisecond, 2 * time.Second
+	// A broker may reply first and make its calls afterwards. The disk therefore holds a call back until the reply
+	// has had time to reach the client: for holdInTrace during the first maxHoldInTrace of a trace, and for
+	// holdAtKill before a kill. The order of the two then does not depend on timing.
+	holdInTrace, maxHoldInTrace, holdAtKill = 15 * time.Millisecond, 600 * time.Millisecond, 100 * time.Millisecond
 )
 
 // ErrNoCall is the error of a fault whose call did not come.
@@ -34,7 +38,7 @@ var (
 		begin:  watchCalls(true, nil),
 	}
 	PowerCall = &Fault{
-		Name: "power-call", Verb: "power-call", Needs: atCallNeeds, Roles: anyRole, Stops: true, AtCall: true, Simpler: KillCall,
+		Name: "power-call", Verb: "power-call", Needs: atCallNeeds, Roles: anyRole, Stops: true, AtCall: true, NamesState: true, Simpler: KillCall,
 		Report: Report{"Arrange to cut the power of {} just before {call}.", startAgain, adapter.Manual},
 		begin:  watchCalls(true, losePower),
 	}
@@ -55,19 +59,28 @@ var (
 // KillsAtCall reports whether the fault stops a node before a call.
 func (f *Fault) KillsAtCall() bool { return f.AtCall && !f.FailsCall && !f.Traces }
 
-// Target is the call that a fault hits.
+// Target is the call that a fault hits, and the state that its power loss leaves.
 type Target struct {
 	powerfs.Selector
 	// Failure is set if the fault fails the call.
 	Failure powerfs.Failure
 	// Recovery is set if the fault first kills the nodes and starts them again. It then hits a call of that start.
 	Recovery bool
+	State    powerfs.State
 }
 
 // Call is a file system call. At is its time on the clock of the history.
 type Call struct {
 	powerfs.Call
 	At int64 `json:"at"`
+}
+
+// DiskCalls returns the event's calls without their times in the history.
+func (e *Event) DiskCalls() (calls []powerfs.Call) {
+	for _, c := range e.Calls {
+		calls = append(calls, c.Call)
+	}
+	return calls
 }
 
 // watchCalls returns the function that begins a fault at a call. That call fails unless kills is set.
@@ -80,12 +93,12 @@ func watchCalls(kills bool, afterKill func(*Nemesis, *active) error) func(contex
 			n.Cluster.Stop(ctx.Done(), a.nodes, syscall.SIGKILL)
 			n.Recorder.AllDown()
 		}
-		trap := powerfs.Trap{Selector: a.Target.Selector, Failure: a.Target.Failure}
+		trap := n.trap(a)
 		if n.shared {
 			trap = powerfs.Trap{Covers: outsideTopics}
 		}
 		for _, node := range a.nodes {
-			a.watches = append(a.watches, n.Cluster.Watch(node, trap, kills))
+			a.watches = append(a.watches, n.Cluster.Watch(node, trap))
 		}
 		if a.Target.Recovery {
 			err = n.Cluster.StartAll()
@@ -116,12 +129,30 @@ func watchCalls(kills bool, afterKill func(*Nemesis, *active) error) func(contex
 	}
 }
 
+// trap returns the trap of a fault at a call.
+func (n *Nemesis) trap(a *active) powerfs.Trap {
+	t, begin, ended := powerfs.Trap{Selector: a.Target.Selector, Failure: a.Target.Failure}, time.Now(), make(chan struct{})
+	hold := func(limit time.Duration) {
+		select {
+		case <-ended:
+		case <-time.After(limit):
+		}
+	}
+	a.ended = ended
+	if f := Named(a.Fault); f.KillsAtCall() {
+		t.Kill = func() { hold(holdAtKill) }
+	} else if f.Traces && n.Snapshots {
+		t.Records, t.Delay = true, func() { hold(min(holdInTrace, maxHoldInTrace-time.Since(begin))) }
+	}
+	return t
+}
+
 // reboot writes the disks back, and empties the caches of nodes that are down. After a failed fsync a
 // cache may hold what the disk lacks, so a correct broker may refuse to start without a reboot.
 func (n *Nemesis) reboot(nodes []int) error {
 	err := n.Cluster.SyncDisks()
 	if err == nil {
-		_, err = n.Cluster.DropUnsynced(nodes)
+		_, err = n.Cluster.LosePower(nodes, powerfs.State{Rule: powerfs.KeepNone}, nil)
 	}
 	return err
 }
@@ -130,12 +161,12 @@ func (n *Nemesis) reboot(nodes []int) error {
 // the first node.
 func (n *Nemesis) collectCalls(a *active) {
 	for i, w := range a.watches {
-		calls := w.Close()
+		calls, after := w.Close()
 		hit := slices.ContainsFunc(calls, func(c powerfs.Call) bool { return c.Hit })
 		if i > 0 && (a.Effect || !hit) {
 			continue
 		}
-		a.Calls, a.Effect = nil, hit || Named(a.Fault).Traces || n.shared
+		a.Calls, a.After, a.Effect = nil, after, hit || Named(a.Fault).Traces || n.shared
 		for _, c := range calls {
 			a.Calls = append(a.Calls, Call{c, n.Recorder.Micros(c.Time)})
 		}
@@ -161,7 +192,7 @@ func (a *active) progress() (latest time.Time, hit bool) {
 // For a fault in a recovery, recovers must wait until the broker answers or its context is done.
 func (n *Nemesis) AwaitCall(ctx context.Context, recovers func(context.Context) error) error {
 	a := n.active
-	if a.Target.Recovery {
+	if close(a.ended); a.Target.Recovery {
 		if err := a.untilHit(ctx, recovers); err != nil {
 			return err
 		}

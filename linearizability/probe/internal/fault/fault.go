@@ -60,6 +60,8 @@ type Fault struct {
 	// AtCall is set if the step has a Target. FailsCall is set if the node lives on after that call, and Traces
 	// if the fault hits none.
 	AtCall, FailsCall, Traces bool
+	// NamesState is set if the step may say which unsynced changes its power loss keeps.
+	NamesState bool
 	// KeepsData is set if the fault needs a disk only to see its calls.
 	KeepsData bool
 	// OneTopic is set if the fault cannot be shared by the scripts of many topics.

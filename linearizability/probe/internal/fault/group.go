@@ -194,6 +194,9 @@ func (m *Member) Begin(ctx context.Context, nodes []int, e Event) error {
 		m.group.checkIsolation(ctx)
 		return m.group.nemesis.Begin(ctx, nodes, e)
 	})
+	if shared := m.group.nemesis.active; err == nil && shared != nil && Named(e.Fault).Crashes {
+		m.active.SetLoss(shared.Loss)
+	}
 	if err == nil && Named(e.Fault).AtCall {
 		m.setTrap()
 	}

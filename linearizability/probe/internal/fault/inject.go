@@ -27,6 +27,8 @@ type active struct {
 	// A fault at a call has a watch for each node until strike has completed it.
 	watches []*powerfs.Watch
 	strike  func(context.Context) error
+	// ended is closed when the request whose calls are watched has ended.
+	ended chan struct{}
 }
 
 // Choose returns the nodes that have the given role now. If no leader is known, it treats a random

@@ -10,6 +10,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/cluster"
+	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/traffic"
 )
 
@@ -33,11 +34,14 @@ type Event struct {
 	// Effect is false if the fault found nothing to break.
 	Effect bool   `json:"effect"`
 	Detail string `json:"detail,omitempty"`
-	// Target is that of a fault at a call, and Calls lists the calls that the node made meanwhile.
+	// Target is that of the fault's step, and Calls lists the calls that the node made meanwhile.
 	Target Target `json:"-"`
 	Calls  []Call `json:"calls,omitempty"`
-	// Dropped describes the changes that a power loss dropped, if a fault at a call has begun before it.
-	Dropped []string `json:"dropped,omitempty"`
+	// After is the disk after the last of those calls, if the Nemesis records snapshots.
+	After *powerfs.Snapshot `json:"-"`
+	// Dropped describes the changes that a power loss dropped on the FUSE disk, and Loss the rest of its outcome.
+	Dropped []string      `json:"dropped,omitempty"`
+	Loss    *powerfs.Loss `json:"loss,omitempty"`
 }
 
 // Nemesis injects faults. Cluster is nil for a broker that the probe did not start.
@@ -58,6 +62,9 @@ type Nemesis struct {
 	Rand     *rand.Rand
 	// Record receives each event when it has ended.
 	Record func(Event)
+
+	// Snapshots makes a trace take a snapshot of the disk before each call.
+	Snapshots bool
 
 	// Pending, if not nil, replaces the turn of Faults. Run then injects the first fault that it returns,
 	// without a pause after the recovery, and ends when it returns none.

@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/traffic"
 )
 
@@ -13,7 +14,7 @@ var oftenPurge = []traffic.Aim{traffic.AtPurge, traffic.AnyWrite}
 
 // Power kills nodes, whose disks then lose the changes that were not fsynced.
 var Power = &Fault{
-	Name: "power", Verb: "power", Needs: DataDirectory | Disk, Roles: anyRole, Stops: true, Crashes: true, Simpler: Kill,
+	Name: "power", Verb: "power", Needs: DataDirectory | Disk, Roles: anyRole, Stops: true, Crashes: true, NamesState: true, Simpler: Kill,
 	Report: Report{"Cut the power of {}.", startAgain, adapter.Manual},
 	random: schedule{roles: []Role{All}, aims: oftenPurge},
 	begin: func(ctx context.Context, n *Nemesis, a *active) error {
@@ -37,8 +38,9 @@ var FsyncError = &Fault{
 		n.Cluster.FailFsyncs(a.nodes, true)
 		a.heal = func(ctx context.Context) error {
 			n.Cluster.Stop(ctx.Done(), a.nodes, syscall.SIGKILL)
-			a.Effect = true
-			a.note("%d fsyncs failed", n.Cluster.FailFsyncs(a.nodes, false))
+			failed := n.Cluster.FailFsyncs(a.nodes, false)
+			a.Effect = failed > 0
+			a.note("%d fsyncs failed", failed)
 			if err := losePower(n, a); err != nil {
 				return err
 			}
@@ -48,15 +50,35 @@ var FsyncError = &Fault{
 	},
 }
 
-func losePower(n *Nemesis, a *active) (err error) {
-	if n.dropsAll {
-		a.Dropped, err = n.Cluster.DropUnsynced(a.nodes)
-		a.note("all unsynced changes dropped")
-		return err
+// losePower gives the disks of the fault's nodes, which are down, the state that its step names.
+func losePower(n *Nemesis, a *active) error {
+	state := a.Target.State
+	if n.dropsAll && state.Rule == powerfs.Unnamed {
+		state.Rule = powerfs.KeepNone
 	}
-	dropped, err := n.Cluster.LosePower(a.nodes, n.Rand)
-	if dropped >= 0 {
-		a.note("%d unsynced changes dropped", dropped)
+	loss, err := n.Cluster.LosePower(a.nodes, state, n.Rand)
+	if a.SetLoss(loss); loss != nil {
+		a.note("%d unsynced changes dropped", loss.DroppedCount)
 	}
 	return err
+}
+
+// SetLoss records what a power loss has done to the disks.
+func (e *Event) SetLoss(loss *powerfs.Loss) {
+	if e.Loss = loss; loss != nil {
+		e.Dropped = loss.Dropped
+	}
+}
+
+// ExcusesNode reports whether a correct node may refuse to run after the event. That is so if a call has failed,
+// a write was torn, the node's data was erased, or the user's command has run. A plain power loss is no excuse.
+func (e *Event) ExcusesNode() bool {
+	f := Named(e.Fault)
+	switch {
+	case f == nil:
+		return false
+	case e.Loss != nil && e.Loss.Torn:
+		return true
+	}
+	return f.ErasesNode || f.Needs&UserCommand != 0 || e.Effect && (f.FailsCall || f == FsyncError)
 }

@@ -41,7 +41,7 @@ func (m *Member) setTrap() {
 	if Named(a.Fault).KillsAtCall() {
 		trap.Kill = func() {}
 	}
-	a.watches = []*powerfs.Watch{m.own.Cluster.Watch(0, trap, false)}
+	a.watches = []*powerfs.Watch{m.own.Cluster.WatchOnly(0, trap)}
 }
 
 // AwaitCall is like Nemesis.AwaitCall for the call of a request. A kill waits for the other members.

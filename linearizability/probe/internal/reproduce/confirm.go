@@ -74,6 +74,10 @@ func (r *Replayer) onRealDisk(ctx context.Context, s *script.Script) *result.Dis
 		d.Skipped = "only the FUSE disk has the fault " + f.Name
 		return d
 	}
+	if step := s.NeedsFUSE(); step != "" {
+		d.Skipped = "only the FUSE disk has the step " + step
+		return d
+	}
 	if err := powerfs.Check(d.Disk); err != nil {
 		d.Skipped = err.Error()
 		return d

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -31,7 +32,7 @@ type Deployment struct {
 
 // Deploy starts the nodes that p needs, with their logs in a directory. The caller must Close them.
 func Deploy(ctx context.Context, p *Probe, logs string) (*Deployment, error) {
-	nodes, err := cluster.New(cluster.Options{Nodes: p.Nodes, Logs: logs, Proxy: p.Needs(fault.Proxy), Disk: p.DiskKind()})
+	nodes, err := cluster.New(cluster.Options{Nodes: p.Nodes, Logs: logs, Proxy: p.Needs(fault.Proxy), Disk: p.DiskKind(), AnyUser: p.External() && os.Geteuid() == 0})
 	if err != nil {
 		return nil, err
 	}

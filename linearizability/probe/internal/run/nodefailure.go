@@ -14,15 +14,12 @@ import (
 )
 
 // NodeFailure returns the violation for a node that exited by itself or did not come back, or nil if none
-// did. A broker may refuse to run after a fault of its disk or the user's command, so those rule it out.
+// did. Some faults excuse a node; see fault.Event.ExcusesNode.
 //
 // The machine or the node's command may be to blame. The violation therefore counts only once the failure
 // has repeated on new servers, on which a script without requests works; see Probe.BlamesNodes.
 func (p *Probe) NodeFailure() *check.Violation {
-	excuses := func(e fault.Event) bool {
-		f := fault.Named(e.Fault)
-		return f != nil && f.Needs&(fault.DataDirectory|fault.UserCommand) != 0 && !f.KeepsData
-	}
+	excuses := func(e fault.Event) bool { return e.ExcusesNode() }
 	if !p.Topic.created || p.History == nil || slices.ContainsFunc(p.Result.Faults, excuses) {
 		return nil
 	}

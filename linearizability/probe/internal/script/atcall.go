@@ -34,7 +34,7 @@ func (s *Step) Replaces(active *Step, nodes int) bool {
 	return active != nil && active.AtCall() && (s.Fault().Crashes || s.Target.Recovery) && (s.Role == fault.All || nodes == 1)
 }
 
-// targetWords returns the arguments of a fault at a call, after its role.
+// targetWords returns the arguments of a fault, after its role.
 func (s *Step) targetWords() (words []string) {
 	t := s.Target
 	if t.Kind != "" {
@@ -49,19 +49,23 @@ func (s *Step) targetWords() (words []string) {
 	if t.Recovery {
 		words = append(words, duringRecovery)
 	}
+	if t.State.Rule != powerfs.Unnamed && s.Fault().NamesState {
+		words = append(words, stateWord(t.State))
+	}
 	return words
 }
 
 // parseTarget reads what targetWords writes.
 func (s *Step) parseTarget(args []string) (err error) {
 	f, t := s.Fault(), &s.Target
-	if !f.Traces {
+	hitsCall := f.AtCall && !f.Traces
+	if hitsCall {
 		if len(args) < 2 || !slices.Contains(powerfs.CallKinds, args[0]) {
 			return fmt.Errorf("%s takes its nodes, one of the calls %v, and a path pattern", s.Verb, powerfs.CallKinds)
 		}
 		t.Selector, args = powerfs.Selector{Kind: args[0], Pattern: args[1], Nth: 1}, args[2:]
-		if _, err := path.Match(t.Pattern, ""); err != nil || path.IsAbs(t.Pattern) {
-			return fmt.Errorf("expected a pattern of a path within the data directory, such as log/*.seg, not %q", t.Pattern)
+		if err := checkPattern(t.Pattern); err != nil {
+			return err
 		}
 	}
 	if f.FailsCall {
@@ -73,13 +77,15 @@ func (s *Step) parseTarget(args []string) (err error) {
 		switch {
 		case seen[name]:
 			err = fmt.Errorf("expected %s only once", name)
-		case name == "nth" && !f.Traces:
+		case name == "nth" && hitsCall:
 			t.Nth, err = count(name, value, math.MaxInt32)
 		case name == "error" && f.FailsCall:
 			if t.Failure = powerfs.Failure(value); !slices.Contains(powerfs.Failures(t.Kind), t.Failure) {
 				err = fmt.Errorf("the errors of %s are %v, not %q", t.Kind, powerfs.Failures(t.Kind), value)
 			}
-		case arg == duringRecovery && !f.FailsCall:
+		case changeRules[name] != powerfs.Unnamed && f.NamesState:
+			err = s.parseState(name, value)
+		case arg == duringRecovery && f.AtCall && !f.FailsCall:
 			if t.Recovery = true; s.Role != fault.All {
 				err = fmt.Errorf("%s needs the nodes %s, because a broker that is down has no leader", arg, fault.All)
 			}
@@ -89,6 +95,13 @@ func (s *Step) parseTarget(args []string) (err error) {
 		if seen[name] = true; err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+func checkPattern(pattern string) error {
+	if _, err := path.Match(pattern, ""); err != nil || pattern == "" || path.IsAbs(pattern) {
+		return fmt.Errorf("expected a pattern of a path within the data directory, such as log/*.seg, not %q", pattern)
 	}
 	return nil
 }
@@ -103,12 +116,12 @@ var wildcards = regexp.MustCompile(`\*(?:[-_]?\*)+`)
 
 // Selectors returns a selector for each of the calls that a broker made on a topic. It selects that call
 // in another run too, which has another topic and other numbers in its paths.
-func Selectors(calls []fault.Call, topic string) (selectors []powerfs.Selector) {
+func Selectors(calls []powerfs.Call, topic string) (selectors []powerfs.Selector) {
 	for i, c := range calls {
 		pattern := variable.ReplaceAllString(strings.ReplaceAll(c.Path, topic, "*"), "*")
 		s := powerfs.Selector{Kind: c.Kind, Pattern: unwritable.ReplaceAllString(wildcards.ReplaceAllString(pattern, "*"), "?")}
 		for _, earlier := range calls[:i+1] {
-			if s.Matches(earlier.Call) {
+			if s.Matches(earlier) {
 				s.Nth++
 			}
 		}

@@ -5,17 +5,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
 func TestFaultsAtCallsPrintAsTheyParse(t *testing.T) {
 	text := header + "\ntarget nats\nnodes 3\n\nappend m1\nwrite-back\nerror-call leader write a/*.log nth=2 error=short\npurge\n" +
-		"power-call all rename a/* during=recovery\ntrace-calls follower\npurge\n"
+		"power-call all rename a/* during=recovery\ntrace-calls follower\npurge\n" +
+		"power-call all fsync a keep=unlink:a:b/*:2\npurge\npower all keep=none\npower leader keep=journaled\npower all tear=write:*.log\n"
 	s, err := Parse("s", text)
 	require.NoError(t, err)
 	require.Equal(t, text, s.String())
-	require.Len(t, s.Keep(func(i int) bool { return i != 3 }).Steps, 5, "a fault goes with its request")
+	require.Len(t, s.Keep(func(i int) bool { return i != 3 }).Steps, 10, "a fault goes with its request")
 }
 
 func TestMalformedFaultsAtCalls(t *testing.T) {
@@ -31,6 +31,16 @@ func TestMalformedFaultsAtCalls(t *testing.T) {
 		"error-call all fsync a error=short\npurge":         "the errors of fsync",
 		"error-call all fsync a during=recovery":            "no meaning",
 		"kill-call leader fsync a during=recovery":          "needs the nodes all",
+		"kill-call all fsync a keep=none\npurge":            "no meaning",
+		"power all nth=2":                                   "no meaning",
+		"power all during=recovery":                         "no meaning",
+		"power all keep=some":                               "expected keep=none",
+		"power all drop=none":                               "expected keep=none",
+		"power all drop=fsync:a":                            "a call that changes the disk",
+		"power all drop=write:":                             "expected a pattern",
+		"power all drop=write:a:0":                          "whole number",
+		"power all tear=unlink:a":                           "only a write",
+		"power all keep=none drop=write:a":                  "only one of",
 		"kill-call all fsync a":                             "a request must follow",
 		"kill-call all fsync a\nheal":                       "a request must follow",
 		"purge\n+1ms kill-call all fsync a during=recovery": "cannot race",
@@ -41,9 +51,9 @@ func TestMalformedFaultsAtCalls(t *testing.T) {
 }
 
 func TestSelectorsSurviveOtherNames(t *testing.T) {
-	var calls []fault.Call
+	var calls []powerfs.Call
 	for _, path := range []string{"t-x7/00012.log", "t-x7/00013.log", "t-x7-0.4f9a0c77be-delete/a b#[", "t-x7/meta"} {
-		calls = append(calls, fault.Call{Call: powerfs.Call{Kind: powerfs.Unlink, Path: path}})
+		calls = append(calls, powerfs.Call{Kind: powerfs.Unlink, Path: path})
 	}
 	require.Equal(t, []powerfs.Selector{
 		{Kind: "unlink", Pattern: "*/*.log", Nth: 1}, {Kind: "unlink", Pattern: "*/*.log", Nth: 2},

@@ -178,7 +178,7 @@ func (p *parser) fault(s *Step, args []string) error {
 	case len(f.Roles) == 0 && len(args) > 0:
 		return fmt.Errorf("%s takes no arguments", s.Verb)
 	case len(f.Roles) == 0:
-	case f.AtCall && len(args) > 0 && slices.Contains(f.Roles, fault.Role(args[0])):
+	case (f.AtCall || f.NamesState) && len(args) > 0 && slices.Contains(f.Roles, fault.Role(args[0])):
 		s.Role = fault.Role(args[0])
 		return s.parseTarget(args[1:])
 	case len(args) != 1 || !slices.Contains(f.Roles, fault.Role(args[0])):

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -33,6 +34,8 @@ type Options struct {
 	Proxy bool
 	// Disk, if not empty, is the kind of disk that can lose power on which each data directory lies.
 	Disk string
+	// AnyUser lets nodes that root starts change to another user. Every local user can then write to the data directories.
+	AnyUser bool
 }
 
 // Command is a program with its arguments, and additions to its environment.
@@ -91,12 +94,17 @@ func New(o Options) (_ *Cluster, err error) {
 		if err := os.MkdirAll(n.DataDir, 0o700); err != nil {
 			return nil, err
 		}
+		if o.AnyUser {
+			if err := errors.Join(os.Chmod(c.dir, 0o711), os.Chmod(n.Dir, 0o755), os.Chmod(n.DataDir, 0o777)); err != nil {
+				return nil, err
+			}
+		}
 		n.BootIDFile = filepath.Join(n.Dir, "boot-id")
 		if err := n.boot(); err != nil {
 			return nil, err
 		}
 		if o.Disk != "" {
-			if n.disk, err = powerfs.MountKind(o.Disk, n.DataDir); err != nil {
+			if n.disk, err = powerfs.MountKind(o.Disk, n.DataDir, o.AnyUser); err != nil {
 				return nil, err
 			}
 		}
@@ -258,17 +266,41 @@ func (c *Cluster) CutPower(nodes []int) (running int, err error) {
 	return running, err
 }
 
-// LosePower drops unsynced changes from the disks of nodes that are down, and returns how
-// many it dropped, or a negative number if the disks do not count them.
-func (c *Cluster) LosePower(nodes []int, r *rand.Rand) (dropped int, err error) {
+// LosePower drops unsynced changes from the disks of nodes that are down, and describes them unless only
+// the kernel knows them. It returns powerfs.ErrNoChange if no node has the change that the state names.
+func (c *Cluster) LosePower(nodes []int, state powerfs.State, r *rand.Rand) (total *powerfs.Loss, _ error) {
+	unchanged := 0
 	for _, i := range nodes {
-		n, err := c.Nodes[i].disk.LosePower(r)
-		if err = errors.Join(err, c.Nodes[i].boot()); err != nil {
-			return dropped, fmt.Errorf("%s: %w", c.Nodes[i].Name, err)
+		n := c.Nodes[i]
+		loss, err := n.disk.LosePower(state, r)
+		if errors.Is(err, powerfs.ErrNoChange) {
+			unchanged++
+			loss, err = n.disk.LosePower(powerfs.State{Rule: powerfs.KeepAll}, r)
 		}
-		dropped += n
+		switch err = errors.Join(err, n.boot()); {
+		case err != nil:
+			return total, fmt.Errorf("%s: %w", n.Name, err)
+		case loss != nil && len(nodes) > 1:
+			total = cmp.Or(total, &powerfs.Loss{})
+			total.Add(loss, n.Name+": ")
+		case loss != nil:
+			total = loss
+		}
 	}
-	return dropped, nil
+	if unchanged == len(nodes) {
+		return total, powerfs.ErrNoChange
+	}
+	return total, nil
+}
+
+// Restore gives a node that is down the files that a crash has left, as powerfs.Disk.Restore does. rebooted is set
+// if that crash was a power loss.
+func (c *Cluster) Restore(node int, files powerfs.Files, simulated, rebooted bool) error {
+	n := c.Nodes[node]
+	if err := n.disk.(*powerfs.Disk).Restore(files, simulated); err != nil || !rebooted {
+		return err
+	}
+	return n.boot()
 }
 
 // FailFsyncs makes every fsync on the disks of nodes fail, or succeed again. It returns how
@@ -280,12 +312,13 @@ func (c *Cluster) FailFsyncs(nodes []int, fail bool) (failed int) {
 	return failed
 }
 
-// Watch records the calls of a node's disk, which must be of the kind powerfs.FUSE. If kills is set, the
-// trap kills the node, and Stop must follow.
-func (c *Cluster) Watch(node int, t powerfs.Trap, kills bool) *powerfs.Watch {
+// Watch records the calls of a node's disk, which must be of the kind powerfs.FUSE. If the trap has a function
+// Kill, the node is killed when that has returned, and Stop must follow.
+func (c *Cluster) Watch(node int, t powerfs.Trap) *powerfs.Watch {
 	n := c.Nodes[node]
-	if kills {
+	if first := t.Kill; first != nil {
 		t.Kill = func() {
+			first()
 			n.starting.Lock()
 			defer n.starting.Unlock()
 			if p := n.latest; p != nil {
@@ -297,22 +330,9 @@ func (c *Cluster) Watch(node int, t powerfs.Trap, kills bool) *powerfs.Watch {
 	return n.disk.(*powerfs.Disk).Watch(t)
 }
 
-// DropUnsynced is like LosePower for disks of the kind powerfs.FUSE, but drops every unsynced change.
-func (c *Cluster) DropUnsynced(nodes []int) (dropped []string, err error) {
-	for _, i := range nodes {
-		n := c.Nodes[i]
-		changes, err := n.disk.(*powerfs.Disk).DropUnsynced()
-		if err = errors.Join(err, n.boot()); err != nil {
-			return dropped, fmt.Errorf("%s: %w", n.Name, err)
-		}
-		for _, change := range changes {
-			if len(nodes) > 1 {
-				change = n.Name + ": " + change
-			}
-			dropped = append(dropped, change)
-		}
-	}
-	return dropped, nil
+// WatchOnly is like Watch, but kills no node.
+func (c *Cluster) WatchOnly(node int, t powerfs.Trap) *powerfs.Watch {
+	return c.Nodes[node].disk.(*powerfs.Disk).Watch(t)
 }
 
 // Wipe removes what matches a pattern from the data directory of a node that is down.

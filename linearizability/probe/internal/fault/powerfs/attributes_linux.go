@@ -12,20 +12,6 @@ import (
 // permissionBits selects the part of a mode that chmod sets.
 const permissionBits = 0o7777
 
-// attributesOf returns the attributes of what a path names, or nil if it does not exist. The caller
-// holds the disk's lock.
-func (d *Disk) attributesOf(name string) *attributes {
-	id, ok := d.disk.Inode(name)
-	if !ok {
-		return nil
-	}
-	if d.attributes[id] == nil {
-		now := time.Now()
-		d.attributes[id] = &attributes{id: id, permissions: 0o755, accessed: now, modified: now, changed: now}
-	}
-	return d.attributes[id]
-}
-
 // touch records a change of the content.
 func (a *attributes) touch() {
 	a.modified = time.Now()
@@ -35,6 +21,12 @@ func (a *attributes) touch() {
 func (a *attributes) set(in *fuse.SetAttrIn) {
 	if mode, ok := in.GetMode(); ok {
 		a.permissions = mode & permissionBits
+	}
+	if user, ok := in.GetUID(); ok {
+		a.owner.user = user
+	}
+	if group, ok := in.GetGID(); ok {
+		a.owner.group = group
 	}
 	if t, ok := in.GetATime(); ok {
 		a.accessed = t
@@ -47,6 +39,7 @@ func (a *attributes) set(in *fuse.SetAttrIn) {
 
 func (a *attributes) fill(out *fuse.Attr, kind uint32, size int64) {
 	out.Mode, out.Size, out.Nlink = kind|a.permissions, uint64(size), 1
+	out.Uid, out.Gid = a.owner.user, a.owner.group
 	out.SetTimes(&a.accessed, &a.modified, &a.changed)
 }
 
@@ -63,9 +56,17 @@ func (n *directory) Symlink(ctx context.Context, target, name string, out *fuse.
 	return n.created(ctx, name, 0o777, out)
 }
 
-// created gives a new entry of the directory its permissions, and returns its inode.
+// initialize gives a new file or directory its permissions, and makes the caller its owner.
+func (a *attributes) initialize(ctx context.Context, mode uint32) {
+	a.permissions, a.resized = mode&permissionBits, true
+	if caller, ok := fuse.FromContext(ctx); ok {
+		a.owner = owner{caller.Uid, caller.Gid}
+	}
+}
+
+// created gives a new entry of the directory its attributes, and returns its inode.
 func (n *directory) created(ctx context.Context, name string, mode uint32, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
-	n.disk.attributesOf(n.join(name)).permissions = mode & permissionBits
+	n.disk.attributesOf(n.join(name)).initialize(ctx, mode)
 	n.touch()
 	return n.lookup(ctx, name, out)
 }

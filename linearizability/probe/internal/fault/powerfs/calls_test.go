@@ -35,7 +35,7 @@ func TestFailedFsyncLeavesPagesClean(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, f.Sync())
 	require.NoError(t, f.Close())
-	_, err = d.DropUnsynced()
+	_, err = d.LosePower(State{Rule: KeepNone}, nil)
 	require.NoError(t, err)
 	text, err := os.ReadFile(f.Name())
 	require.NoError(t, err)
@@ -57,7 +57,7 @@ func TestTrapFailsOnlyItsCall(t *testing.T) {
 				require.Equal(t, 4, n)
 			}
 		}
-		calls := w.Close()
+		calls, _ := w.Close()
 		require.Len(t, calls, 3)
 		require.True(t, calls[1].Hit)
 	}
@@ -69,7 +69,8 @@ func TestNothingChangesAfterAKill(t *testing.T) {
 	w := d.Watch(Trap{Selector: Selector{Rename, "f", 1}, Kill: func() { kills++ }})
 	require.Error(t, os.Rename(f.Name(), f.Name()+"2"))
 	require.Error(t, os.Remove(f.Name()))
-	require.Len(t, w.Close(), 1)
+	calls, _ := w.Close()
+	require.Len(t, calls, 1)
 	require.Equal(t, 1, kills)
 	require.FileExists(t, f.Name())
 }

@@ -48,9 +48,9 @@ func TestOnlySyncedChangesSurvive(t *testing.T) {
 	fsync("synced/log")
 	fsync("synced")
 
-	dropped, err := d.LosePower(rand.New(zeros{}))
+	loss, err := d.LosePower(State{}, rand.New(zeros{}))
 	require.NoError(t, err)
-	require.Positive(t, dropped)
+	require.Positive(t, loss.DroppedCount)
 	found := map[string]string{}
 	require.NoError(t, filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
@@ -87,7 +87,7 @@ func TestAFailedFsyncSavesNothing(t *testing.T) {
 		require.NoError(t, f.Close())
 	}
 	require.Equal(t, 2, d.FailFsyncs(false))
-	_, err = d.LosePower(rand.New(zeros{}))
+	_, err = d.LosePower(State{}, rand.New(zeros{}))
 	require.NoError(t, err)
 	text, err := os.ReadFile(name)
 	require.NoError(t, err)

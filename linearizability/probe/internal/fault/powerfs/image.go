@@ -26,17 +26,14 @@ type Volume interface {
 	// CutPower may precede LosePower as soon as the users have been sent SIGKILL. Without it, an fsync
 	// in progress completes before its process exits.
 	CutPower() error
-	// LosePower drops unsynced changes and mounts the file system again. Its users must have
-	// exited. The count of dropped changes is Uncounted if only the kernel knows it.
-	LosePower(*rand.Rand) (dropped int, err error)
+	// LosePower drops unsynced changes and mounts the file system again. Its users must have exited. The
+	// result is nil if only the kernel knows what was dropped.
+	LosePower(State, *rand.Rand) (*Loss, error)
 	// Sync makes every change durable.
 	Sync() error
 	// Unmount detaches the file system and frees its storage. Its users must have exited.
 	Unmount() error
 }
-
-// Uncounted is the number of changes that an Image reports as dropped.
-const Uncounted = -1
 
 // fileSystem says how to format and mount an Image.
 type fileSystem struct {
@@ -81,14 +78,15 @@ func Check(kind string) error {
 const loopControl = "/dev/loop-control"
 
 // MountKind mounts an empty disk of the given kind on dir. An Image keeps its file in the parent of dir.
-func MountKind(kind, dir string) (Volume, error) {
+// If anyUser is set, which needs root, every user who can reach dir can use the disk.
+func MountKind(kind, dir string, anyUser bool) (Volume, error) {
 	if err := Check(kind); err != nil {
 		return nil, err
 	}
 	if kind != FUSE {
-		return mountImage(kind, dir)
+		return mountImage(kind, dir, anyUser)
 	}
-	d, err := Mount(dir)
+	d, err := mountDisk(dir, anyUser)
 	if err != nil {
 		return nil, errors.Join(err, d.Unmount())
 	}

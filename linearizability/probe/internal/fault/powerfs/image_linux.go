@@ -39,7 +39,7 @@ type Image struct {
 	dev           uint64 // the device number of the mounted files
 }
 
-func mountImage(kind, dir string) (_ Volume, err error) {
+func mountImage(kind, dir string, anyUser bool) (_ Volume, err error) {
 	m := &Image{fileSystem: fileSystems[kind], kind: kind, dir: dir}
 	defer func() {
 		if err != nil {
@@ -58,6 +58,11 @@ func mountImage(kind, dir string) (_ Volume, err error) {
 	// A data directory begins empty, and Kafka refuses one with a foreign directory.
 	if err := os.RemoveAll(filepath.Join(dir, "lost+found")); err != nil {
 		return nil, err
+	}
+	if anyUser {
+		if err := os.Chmod(dir, 0o777); err != nil {
+			return nil, err
+		}
 	}
 	return m, m.Sync()
 }
@@ -188,17 +193,20 @@ func (m *Image) CutPower() error {
 }
 
 // LosePower implements Volume. The kernel decides what is lost.
-func (m *Image) LosePower(*rand.Rand) (dropped int, err error) {
+func (m *Image) LosePower(state State, _ *rand.Rand) (*Loss, error) {
+	if state.NeedsFUSE() {
+		return nil, fmt.Errorf("only the disk %s can keep, drop or tear a chosen change", FUSE)
+	}
 	if err := m.CutPower(); err != nil {
-		return 0, err
+		return nil, err
 	}
 	if !m.down {
-		return Uncounted, m.continueOnCopy()
+		return nil, m.continueOnCopy()
 	}
 	if err := m.unmount(); err != nil {
-		return 0, err
+		return nil, err
 	}
-	return Uncounted, m.mount()
+	return nil, m.mount()
 }
 
 // continueOnCopy mounts a copy of what has reached the device in place of the file system.

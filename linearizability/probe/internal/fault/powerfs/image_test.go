@@ -18,7 +18,7 @@ func mounted(t *testing.T, kind string) (Volume, string) {
 	}
 	dir := filepath.Join(t.TempDir(), "data")
 	require.NoError(t, os.Mkdir(dir, 0o700))
-	v, err := MountKind(kind, dir)
+	v, err := MountKind(kind, dir, false)
 	if errors.Is(err, ErrUnavailable) || errors.Is(err, os.ErrPermission) {
 		t.Skip(err)
 	}
@@ -42,7 +42,7 @@ func forEachKind(t *testing.T, test func(t *testing.T, v Volume, at func(string)
 }
 
 func losePower(t *testing.T, v Volume) {
-	_, err := v.LosePower(rand.New(zeros{}))
+	_, err := v.LosePower(State{}, rand.New(zeros{}))
 	require.NoError(t, err)
 }
 

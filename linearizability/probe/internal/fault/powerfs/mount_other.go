@@ -6,4 +6,4 @@ import "errors"
 
 func (d *Disk) mount() error { return ErrUnavailable }
 
-func mountImage(string, string) (Volume, error) { return nil, errors.ErrUnsupported }
+func mountImage(string, string, bool) (Volume, error) { return nil, errors.ErrUnsupported }

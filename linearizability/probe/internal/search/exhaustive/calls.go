@@ -269,7 +269,7 @@ func (p *Plan) Traced(c *Case, events []fault.Event, topic string, failed bool) 
 		return
 	}
 	s, previous := c.call.site, powerfs.Selector{}
-	calls := script.Selectors(events[i].Calls, topic)
+	calls := script.Selectors(events[i].DiskCalls(), topic)
 	s.expanded, s.hit = true, make([]bool, len(calls))
 	s.confined = len(calls) > 0 && !slices.ContainsFunc(events[i].Calls, func(c fault.Call) bool {
 		return !strings.Contains(c.Path, topic) || c.To != "" && !strings.Contains(c.To, topic)

@@ -1,0 +1,51 @@
+package powerfs
+
+import "slices"
+
+// This file models what ext4 can leave after a power loss in its default mode: data=ordered, with delayed
+// allocation and auto_da_alloc. It only ranks and explains failures, and decides no verdict.
+//
+//   - Changes of names and truncations reach the disk through the journal, in the order of their calls.
+//   - An fsync that changes any metadata commits the whole journal.
+//   - Data is written later, page by page in any order. An append then records its length in the journal.
+//   - The data of a file is written before a rename with which that file replaces another.
+
+// possibleOnExt4 reports whether ext4 can keep and drop the given changes. journaled is as in Disk.
+func possibleOnExt4(changes []change, journaled int) bool {
+	for i := range changes {
+		c := &changes[i]
+		switch {
+		case c.forgotten() || c.kept:
+			continue
+		case c.torn && c.extends() && c.tearAt()%page != 0, c.Kind != Write && c.number < journaled:
+			return false
+		}
+		for _, later := range changes[i+1:] {
+			if (later.kept || later.torn) && precedesOnExt4(c, &later) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// precedesOnExt4 reports whether ext4 makes a change durable no later than one that follows it.
+func precedesOnExt4(c, later *change) bool {
+	a, b := c.parts[0], later.parts[0]
+	switch {
+	case c.Kind != Write:
+		return later.Kind != Write || later.extends() || c.sameFile(later)
+	case later.Kind != Write:
+		return later.replacement == a.Inode
+	}
+	samePage := a.Offset/page <= (b.End-1)/page && b.Offset/page <= (a.End-1)/page
+	return c.sameFile(later) && (samePage || c.extends() && later.extends())
+}
+
+// keepReplacements keeps the writes to each file that a kept rename has put in the place of another.
+func keepReplacements(changes []change) {
+	for i := range changes {
+		c := &changes[i]
+		c.kept = c.kept || c.Kind == Write && slices.ContainsFunc(changes[i+1:], func(later change) bool { return later.kept && precedesOnExt4(c, &later) })
+	}
+}

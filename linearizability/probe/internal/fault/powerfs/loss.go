@@ -1,0 +1,130 @@
+package powerfs
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// maxListed bounds each list of a Loss.
+const maxListed = 200
+
+// Loss describes what a power loss did to the unsynced changes of a Disk.
+type Loss struct {
+	// Kept and Dropped describe the changes in the order of their calls. If a list is too long, its last
+	// element counts the rest. DroppedCount is the number of all dropped changes.
+	Kept         []string `json:"kept,omitempty"`
+	Dropped      []string `json:"-"`
+	DroppedCount int      `json:"-"`
+	// Fsyncs describes the calls that would have made the dropped changes durable in time.
+	Fsyncs []string `json:"missing_fsyncs,omitempty"`
+	// Torn is set if a file has kept only a part of a write, or has zeros in the place of an append.
+	Torn bool `json:"torn,omitempty"`
+	// OnlyPOSIX is set if ext4 cannot leave this state in its default mode, although POSIX allows it.
+	OnlyPOSIX bool `json:"only_posix,omitempty"`
+}
+
+func describeLoss(changes []change, journaled int) *Loss {
+	l := &Loss{OnlyPOSIX: !possibleOnExt4(changes, journaled)}
+	// shortened holds the files that have lost an append, and lastDropped the latest dropped change by the path to fsync.
+	shortened, lastDropped := map[uint64]bool{}, map[string]int{}
+	var paths []string
+	for i := range changes {
+		c := &changes[i]
+		switch file := c.parts[0].Inode; {
+		case c.forgotten():
+			l.Dropped = append(l.Dropped, c.String()+", whose fsync had failed")
+			continue
+		case c.kept:
+			l.Kept, l.Torn = append(l.Kept, c.String()), l.Torn || c.extends() && shortened[file]
+			continue
+		case c.torn:
+			l.Dropped, l.Torn = append(l.Dropped, "a part of "+c.String()), true
+			continue
+		default:
+			l.Dropped, shortened[file] = append(l.Dropped, c.String()), shortened[file] || c.extends()
+		}
+		for _, path := range c.syncPaths() {
+			if _, seen := lastDropped[path]; !seen {
+				paths = append(paths, path)
+			}
+			lastDropped[path] = i
+		}
+	}
+	for _, path := range paths {
+		l.Fsyncs = append(l.Fsyncs, describeFsync(path, changes[lastDropped[path]:]))
+	}
+	l.DroppedCount = len(l.Dropped)
+	l.Kept, l.Dropped, l.Fsyncs = bounded(l.Kept), bounded(l.Dropped), bounded(l.Fsyncs)
+	return l
+}
+
+// describeFsync describes the fsync of a path that would have saved the first of the changes, before any of the others survived.
+func describeFsync(path string, changes []change) string {
+	if path == "." {
+		path = "the data directory"
+	}
+	text := fmt.Sprintf("an fsync of %s after %s", path, &changes[0])
+	if i := slices.IndexFunc(changes, func(c change) bool { return c.kept }); i > 0 {
+		text += ", and before " + changes[i].String()
+	}
+	return text
+}
+
+func bounded(list []string) []string {
+	if len(list) <= maxListed {
+		return list
+	}
+	return append(slices.Clone(list[:maxListed]), fmt.Sprintf("and %d more", len(list)-maxListed))
+}
+
+func (c *change) String() string {
+	switch c.Kind {
+	case Write:
+		return fmt.Sprintf("the write of %d bytes at offset %d of %s", c.Bytes, c.parts[0].Offset, c.Path)
+	case Truncate, Allocate:
+		return fmt.Sprintf("the change of the length of %s to %d", c.Path, c.parts[0].Offset)
+	case Rename:
+		return fmt.Sprintf("the rename of %s to %s", c.Path, c.To)
+	case Link:
+		return "the name " + c.To
+	case Unlink, Rmdir:
+		return "the removal of " + c.Path
+	}
+	return "the name " + c.Path
+}
+
+// Add adds the loss of another node. Each of its descriptions gets a prefix.
+func (l *Loss) Add(other *Loss, prefix string) {
+	add := func(list *[]string, more []string) {
+		for _, text := range more {
+			*list = append(*list, prefix+text)
+		}
+	}
+	add(&l.Kept, other.Kept)
+	add(&l.Dropped, other.Dropped)
+	add(&l.Fsyncs, other.Fsyncs)
+	l.DroppedCount, l.Torn, l.OnlyPOSIX = l.DroppedCount+other.DroppedCount, l.Torn || other.Torn, l.OnlyPOSIX || other.OnlyPOSIX
+}
+
+// Account returns lines for a bug report: what was kept and dropped, which fsyncs were missing, and whether
+// ext4 can leave the same state.
+func (l *Loss) Account() (lines []string) {
+	list := func(title string, items []string) {
+		if len(items) > 0 {
+			lines = append(lines, title, "     "+strings.Join(items, "\n     "))
+		}
+	}
+	if len(l.Dropped) == 0 {
+		return []string{"The power loss dropped nothing."}
+	}
+	list("Of the changes that were not fsynced, the power loss kept:", l.Kept)
+	list("The power loss dropped:", l.Dropped)
+	list("These calls would have prevented that:", l.Fsyncs)
+	if l.OnlyPOSIX {
+		lines = append(lines, "POSIX allows this state. By its ordering rules, ext4 does not leave it in its default mode.")
+	} else {
+		lines = append(lines, "By its ordering rules, ext4 can leave this state in its default mode.")
+	}
+	return lines
+}

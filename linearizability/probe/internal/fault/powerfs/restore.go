@@ -1,0 +1,90 @@
+package powerfs
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"purgelab/impl/vfs/crashfs"
+)
+
+// Restore replaces the contents of the disk with durable files. Its users must have exited.
+//
+// Unless simulated is set, Restore unmounts the disk and writes the files to the directory below it. A program
+// runs faster there, but no fault reaches its calls.
+func (d *Disk) Restore(files Files, simulated bool) error {
+	if err := errors.Join(d.Unmount(), empty(d.dir)); err != nil {
+		return err
+	}
+	if !simulated {
+		return export(files, d.dir)
+	}
+	if err := d.load(files); err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.mount())
+}
+
+func empty(dir string) error {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
+	}
+	return err
+}
+
+func (d *Disk) load(files Files) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.reset(crashfs.New())
+	d.disk.SetOrigin(&Call{})
+	d.attributes = map[uint64]*attributes{}
+	names := map[uint64]string{} // of the files so far, by their earlier inode
+	for _, f := range files {
+		var err error
+		if first, linked := names[f.id]; f.Dir {
+			err = d.files.Mkdir(label, f.Path)
+		} else if linked {
+			err = d.files.Link(label, first, f.Path)
+		} else if content, refused := d.files.Create(label, f.Path); refused != nil {
+			err = refused
+		} else {
+			_, err = content.WriteAt(label, f.data, 0)
+		}
+		if err != nil {
+			return err
+		}
+		a := d.attributesOf(f.Path)
+		names[f.id], f.id, f.fsyncFailed = f.Path, a.id, false
+		*a = f.attributes
+	}
+	return nil
+}
+
+// export writes files to an empty directory.
+func export(files Files, dir string) error {
+	names, root := map[uint64]string{}, os.Geteuid() == 0
+	for _, f := range files {
+		var err error
+		path, mode := filepath.Join(dir, f.Path), fs.FileMode(f.permissions).Perm()
+		switch first, linked := names[f.id]; {
+		case f.Dir:
+			// The disk does not enforce permissions, so the owner must keep its access here too.
+			err = errors.Join(os.MkdirAll(path, 0o700), os.Chmod(path, mode|0o700))
+		case f.target != "":
+			err = os.Symlink(f.target, path)
+		case linked:
+			err = os.Link(first, path)
+		default:
+			err = errors.Join(os.WriteFile(path, f.data, mode), os.Chtimes(path, f.accessed, f.modified))
+		}
+		if names[f.id] = path; err == nil && root && f.owner != (owner{}) {
+			err = os.Lchown(path, int(f.owner.user), int(f.owner.group))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
