@@ -70,7 +70,7 @@ func (cl *client) do(req op.Request) *op.Reply {
 	c.history.Invoke(cl.process, c.now(), &seen)
 	c.invariants.Invoked(0, &seen)
 	if byIntent {
-		if results := cl.command(meta.Request{Kind: meta.PurgePartition}).Results; c.err == nil && results[0].Generation != req.Intent {
+		if results := cl.command(meta.Request{Kind: meta.PurgePartition, Expected: req.Expected}).Results; c.err == nil && results[0].Generation != req.Intent {
 			c.failf("the metadata plane answered %+v to the purge of intent %d", results[0], req.Intent)
 		}
 	}

@@ -3,6 +3,7 @@ package crashpoints
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"purgelab/impl/consensus"
 	"purgelab/impl/engine/store/memstore"
@@ -122,8 +123,11 @@ func (c *cluster) drain() {
 }
 
 // stepOnce delivers a message, or else runs background work, or else completes a store call or an fsync.
-// It reports whether there was anything to do.
+// A delayed store call that is due precedes all of these. It reports whether there was anything to do.
 func (c *cluster) stepOnce() bool {
+	if slices.ContainsFunc(c.machines, (*machine).returnHeldCall) {
+		return true
+	}
 	if len(c.network) > 0 {
 		p := c.network[0]
 		c.network = c.network[1:]

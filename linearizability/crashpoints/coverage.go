@@ -18,8 +18,9 @@ type feature struct {
 	profile   *profile
 	situation *situation
 	setup     *setup
-	ended     int // incarnations before the script
-	appends   int // before the event
+	ended     int    // incarnations before the script
+	appends   int    // before the event
+	stack     uint64 // the hash of the whole stack
 	callContext
 }
 
@@ -132,7 +133,7 @@ func (n *featureSet) guided(g *pass) strategy {
 		s, first := t.setup, len(t.points) == 0
 		for i := range t.log {
 			p := &t.log[i]
-			v := callKey{p.stackHash, s.replicas, first, feature{0, 0, p.Label, p.file, s.profile, s.situation, nil, s.ended, s.appends(), p.callContext}}
+			v := callKey{p.stackHash, s.replicas, first, feature{0, 0, p.Label, p.file, s.profile, s.situation, nil, s.ended, s.appends(), 0, p.callContext}}
 			if seenCalls[v] {
 				continue
 			}

@@ -26,7 +26,7 @@
 // that add coverage, such as the first fault of its kind at a call site (coverage.go). With Options.Rare
 // it injects unusual faults: invalid snapshots, and files that come from a later release, belong to
 // another machine, or are malformed under a valid checksum (rare.go, fileedit.go). The third
-// search combines all the conditions that a snapshot transfer depends on (transfers.go).
+// search combines all the conditions that a snapshot transfer depends on (transfers.go, interruptions.go).
 package crashpoints
 
 import (
@@ -113,7 +113,7 @@ func Run(o Options) (*Report, error) {
 	s := newSearch(&o)
 	unsupported := func(x *setup) bool { return o.Variants.InPlace && x.profile.store }
 	if o.Transfers > 0 {
-		return s.report, s.run(slices.DeleteFunc(transferSetups(&o), unsupported), transferStrategy(o.Every))
+		return s.report, s.run(slices.DeleteFunc(append(transferSetups(&o), interruptionSetups(o.Design)...), unsupported), transferStrategy(o.Every))
 	}
 	all, err := scripts(o.Design, o.Steps)
 	if err != nil {

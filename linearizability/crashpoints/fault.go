@@ -56,6 +56,8 @@ const (
 
 	LateAppends // it does not learn that they are committed
 	LateCommit  // it does
+
+	StoreReturns // the delayed store calls of a replica return during its download (interruptions.go)
 	allKinds
 
 	// kinds is the number of kinds that Report.First and Report.Second count.
@@ -67,7 +69,7 @@ var kindNames = [allKinds]string{
 	"power-loss-before", "power-loss-after", "no-space", "short-write", "flipped-read", "rot", "late-effect", "takeover",
 	"lost-commit", "lasting-error", "lasting-crash", "isolation", "truncation", "store-rot", "store-fence",
 	"later-format", "later-value", "foreign-file", "malformed-value", "wrong-op", "wrong-commit", "lasting-rot",
-	"late-appends", "late-commit",
+	"late-appends", "late-commit", "store-returns",
 }
 
 func (k Kind) String() string { return kindNames[k] }
@@ -105,6 +107,8 @@ func (s *setup) canInject(k Kind, c *crashfs.Call) bool {
 	switch {
 	case s.rare:
 		return s.canInjectRare(k, c)
+	case k == StoreReturns:
+		return s.interruption.delaysCalls() && (inTransfer(c.Label) || c.Op == storeOp && mutates(c))
 	case k.delivers():
 		return s.transfers && inTransfer(c.Label)
 	}

@@ -37,6 +37,7 @@ type faults struct {
 
 	delayed       []packet // the appends that it missed while it was cut off
 	acksLostUntil int      // a tick; see LateAppends
+	installed     bool     // it has installed a snapshot
 }
 
 // dueFault counts a call, and returns the fault that is due at it, or nil.
@@ -51,6 +52,8 @@ func (m *machine) dueFault(at *crashfs.Call) *Point {
 		switch {
 		case p.Kind.lasts():
 			m.lasting = p
+		case p.Kind == StoreReturns:
+			m.releaseHeldCalls()
 		case p.Kind == NoSpace && at.Op == storeOp:
 			m.store.Capacity = max(m.store.Bytes(), 1)
 		}
@@ -84,7 +87,7 @@ func (m *machine) intercept(at crashfs.Call, call func() error) error {
 	}
 	action := faultfs.Action(p.Kind.String())
 	switch p.Kind {
-	case Isolation:
+	case Isolation, StoreReturns:
 		return call()
 	case LateAppends, LateCommit:
 		m.deliverDelayed(p.Kind)

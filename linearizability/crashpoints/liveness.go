@@ -139,7 +139,7 @@ func (c *cluster) pendingWork() string {
 		if err := host.CaughtUp(v, lead); err != nil {
 			return err.Error()
 		}
-		if v.Facts.Applied != v.Last || v.Facts.Settled < planned.Highest() || !v.Idle || len(m.calls) > 0 || m.needsSweep {
+		if v.Facts.Applied != v.Last || v.Facts.Settled < planned.Highest() || !v.Idle || len(m.calls)+len(m.held) > 0 || m.needsSweep {
 			return fmt.Sprintf("replica %d has work left: it has applied op %d of %d, and settled intent %d of %d", m.ID, v.Facts.Applied, v.Last, v.Facts.Settled, planned.Highest())
 		}
 		views = append(views, v)

@@ -53,6 +53,7 @@ type process struct {
 	overflow      *overflow.Store
 	sync          func() error // the fsync that the replica has asked for
 	calls         []storeCall
+	held          []storeCall  // the store calls that a setup delays
 	needsSweep    bool         // the store may have logs of earlier incarnations
 	storeFencedAt int          // the tick of a StoreFence, or 0
 	worked        int          // the steps of disk work in this tick
@@ -173,7 +174,7 @@ func (m *machine) reconcile() {
 		if m.Outdated(p) && m.Incarnation != 0 {
 			m.corruption = nil
 		}
-		m.sync, m.calls = nil, nil
+		m.sync, m.calls, m.held = nil, nil, nil
 		err := m.Boot(p.Incarnation)
 		if m.corruption = nil; !m.keepsRunning(err) {
 			return
@@ -209,7 +210,7 @@ func (m *machine) Observe(e observe.Event) {
 	e.Time, e.Replica, e.Partition = c.now(), m.ID, c.partition
 	switch e.Action {
 	case "PurgeComplete", "PurgeDuplicate", "Serve", "Checkpoint", "CommitInstall":
-		m.stateChanged = true
+		m.stateChanged, m.installed = true, m.installed || e.Action == "CommitInstall"
 	case "NewIncarnation":
 		if c.lineage.Begin(&e) {
 			c.succession.Begin(&c.history, e.Time, 0, host.IncarnationReply(&e))
@@ -252,7 +253,11 @@ func (m *machine) step(in replica.Input) {
 		m.sync = out.Sync
 	}
 	for _, call := range out.Calls {
-		m.calls = append(m.calls, storeCall{call, c.ticks + c.profile.storeTicks})
+		if m.holdsCalls(&in) {
+			m.hold(call)
+		} else {
+			m.calls = append(m.calls, storeCall{call, c.ticks + c.profile.storeTicks})
+		}
 	}
 	if m.stateChanged {
 		m.stateChanged = false

@@ -54,6 +54,7 @@ type callContext struct {
 	joining     bool
 	copying     bool
 	delayed     bool // the network holds appends for the machine
+	holding     bool // some of its store calls are delayed
 	empty       bool // the replica has no messages
 	repeats     bool // the machine makes a call with this label again before the next request
 }
@@ -75,7 +76,7 @@ func (c *cluster) record(m *machine, at *crashfs.Call) {
 	p.callContext = callContext{
 		next: c.next, duringEvent: c.event, starting: !m.Up(), full: m.diskFull, overflowing: c.rare && m.overflow != nil && m.overflow.Full(),
 		leading: v.Role == consensus.Leader, joining: v.Joining, copying: v.Copying, empty: v.Facts.Start == v.Facts.End,
-		delayed: len(m.delayed) > 0,
+		delayed: len(m.delayed) > 0, holding: len(m.held) > 0,
 	}
 	if at.Op == storeOp || strings.HasPrefix(p.file, "m") && strings.Trim(p.file[1:], "abcdef") == "" {
 		p.file = "" // the name has a random ID

@@ -29,6 +29,8 @@ type setup struct {
 	// before the script.
 	transfers bool
 	ended     int
+	// interruption selects the faults of some setups of that search; see interruptions.go.
+	interruption interruption
 }
 
 func (s *setup) String() string {
@@ -39,7 +41,9 @@ func (s *setup) String() string {
 	if s.situation.event != nil {
 		steps = slices.Insert(steps, s.eventAt, "["+s.situation.name+"]")
 	}
-	if s.transfers {
+	if s.interruption != 0 {
+		steps = slices.Insert(steps, 0, "["+s.interruption.String()+"]")
+	} else if s.transfers {
 		steps = slices.Insert(steps, 0, fmt.Sprintf("[incarnation %d]", s.ended+1))
 	}
 	return fmt.Sprintf("%v, %d replicas, %s: %s", s.design, s.replicas, s.profile.name, strings.Join(steps, "; "))

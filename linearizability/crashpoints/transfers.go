@@ -25,6 +25,7 @@ import (
 // It injects faults at the calls of the recovery. Two of them exist only here: LateAppends and LateCommit
 // let the receiver catch up from the log in the middle of its download. A receiver also sweeps its store at
 // every tick, because the server's periodic sweep can fall on any step of a transfer.
+// interruptions.go adds further setups to this search.
 
 var transferSituations = []situation{
 	{name: "a follower returns", begin: (*cluster).isolateFollower, event: (*cluster).reconnect},
@@ -43,12 +44,17 @@ var transferProfiles = []profile{
 // transferScripts returns two scripts whose lengths differ by one op. The profiles take a checkpoint after
 // every second op, so exactly one of the scripts leaves an entry beyond the snapshot.
 func transferScripts() [][]shortscript.Step {
-	appendOf := func(p op.Payload) shortscript.Step {
-		return shortscript.Step{F: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{p}}}
-	}
-	commit := shortscript.Step{F: operation.Poll, Ask: operation.Ask{Strategy: op.Next, Key: shortscript.Consumer, Max: new(uint32(1)), AutoCommit: true}}
-	script := []shortscript.Step{{F: operation.Purge}, appendOf("m1"), commit, appendOf("m2"), appendOf("m3"), appendOf("m4")}
+	script := []shortscript.Step{{F: operation.Purge}, appendStep("m1"), commitStep(shortscript.Consumer), appendStep("m2"), appendStep("m3"), appendStep("m4")}
 	return [][]shortscript.Step{script, script[:len(script)-1]}
+}
+
+func appendStep(p op.Payload) shortscript.Step {
+	return shortscript.Step{F: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{p}}}
+}
+
+// commitStep returns a poll that reads one message and moves the bookmark of key to it.
+func commitStep(key string) shortscript.Step {
+	return shortscript.Step{F: operation.Poll, Ask: operation.Ask{Strategy: op.Next, Key: key, Max: new(uint32(1)), AutoCommit: true}}
 }
 
 // transferSetups returns the setups of the search, latest incarnation first.
@@ -91,7 +97,7 @@ func transferStrategy(every int) strategy {
 			}
 			lines := slices.DeleteFunc(p.stack, func(line uintptr) bool { return !inImplementation(covered.inImpl, line) })
 			for k := range allKinds {
-				if !t.allows(k, &p.Call) || k.delivers() && !p.delayed {
+				if !t.allows(k, &p.Call) || k.delivers() && !p.delayed || k == StoreReturns && !p.holding {
 					continue
 				}
 				if covered.count++; covered.add(transferFeatures(t.setup, p, k, lines), true) || every > 0 && covered.count%every == 0 {
@@ -107,6 +113,8 @@ func transferStrategy(every int) strategy {
 // below each call site. A read fails there once for each profile and incarnation.
 func transferFeatures(s *setup, p *recordedCall, k Kind, lines []uintptr) (features []feature) {
 	switch {
+	case s.interruption != 0:
+		return interruptionFeatures(s, p, k)
 	case k == LateAppends:
 		return []feature{{kind: k, label: stepOf(p.Label), setup: s}}
 	case k == LateCommit: // the end of the log makes no difference then
@@ -154,12 +162,14 @@ func (m *machine) losesAck(p packet) bool {
 		m.Up() && m.Replica.View().Staging != ""
 }
 
-// sweepDuringTransfer makes a replica sweep its store if it has a data directory beside the active one.
+// sweepDuringTransfer makes a replica sweep its store if it has a data directory beside the active one. If
+// its store calls are delayed, it starts to do so before the download. It does not while a call is delayed,
+// because the replica would then discard that call's result and list the store again.
 func (m *machine) sweepDuringTransfer() {
-	if !m.cluster.transfers || m.store == nil || !m.Up() {
+	if !m.cluster.transfers || m.store == nil || !m.Up() || len(m.held) > 0 {
 		return
 	}
-	if v := m.Replica.View(); v.Staging != "" || v.Joining {
+	if v := m.Replica.View(); v.Staging != "" || v.Joining || m.lagsBehind() {
 		m.step(replica.Input{Work: true, Job: replica.Sweep})
 	}
 }

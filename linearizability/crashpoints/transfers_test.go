@@ -9,12 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/engine"
 	"purgelab/impl/replica"
 )
 
 func TestTransfers(t *testing.T) {
 	for _, o := range designs {
-		if !o.Design.Agrees() || testing.Short() && o != designs[0] {
+		if !o.Design.Agrees() || testing.Short() && o.Design != replica.Ordered {
 			continue
 		}
 		t.Run(cmp.Or(o.Variants.String(), o.Design.String()), func(t *testing.T) {
@@ -26,9 +27,13 @@ func TestTransfers(t *testing.T) {
 			if *full {
 				r.Print(os.Stdout)
 			}
-			t.Logf("%d cases", r.Cases)
+			t.Logf("%d cases: %v", r.Cases, r.Last)
 			require.Empty(t, r.Reds)
-			for _, k := range []Kind{FailBefore, LateAppends, LateCommit} {
+			kinds := []Kind{FailBefore, LateAppends, LateCommit, LastingCrash, ProcessAfter, PowerAfter}
+			if !o.Variants.InPlace { // it has no store
+				kinds = append(kinds, StoreReturns)
+			}
+			for _, k := range kinds {
 				require.Positive(t, r.Last[k][0], k)
 			}
 		})
@@ -59,6 +64,39 @@ func TestTransferSetups(t *testing.T) {
 		require.True(t, slices.ContainsFunc(c.log, func(p recordedCall) bool { return p.duringEvent && p.Label == "transfer.checkpoint.rename" }), s)
 	}
 	require.Len(t, found, len(transferProfiles)*2*2)
+}
+
+// Each setup must reach the combination that it exists for.
+func TestInterruptionSetups(t *testing.T) {
+	for _, s := range interruptionSetups(replica.Ordered) {
+		c := newCluster(&Options{}, s, nil)
+		var offers []engine.Point
+		record := func(p packet) bool {
+			if p.replica != nil && p.replica.Transfer != nil && p.replica.Transfer.Offer != nil {
+				offers = append(offers, p.replica.Transfer.Offer.Point)
+			}
+			return true
+		}
+		c.filter, c.recording = record, true
+		c.run()
+		require.Empty(t, c.failureReason(), s)
+		first := offers[0]
+		require.Len(t, first.Bookmarks, 2, s)
+		require.Positive(t, first.Start, s)
+		require.Greater(t, first.Settled, first.Generation, s)
+
+		last := slices.IndexFunc(c.log, func(p recordedCall) bool {
+			return p.duringEvent && p.Label == "transfer.checkpoint.rename" && (!s.situation.keepsLogs || p.machine != c.machines[0].planned().Source.Machine)
+		})
+		require.Equal(t, s.interruption.delaysCalls(), c.log[last].holding, s)
+		if s.interruption == interruptDownload {
+			c = newCluster(&Options{}, s, []*Point{c.log[last].fault(LastingCrash)})
+			c.filter = record
+			c.run()
+			require.Empty(t, c.failureReason(), s)
+			require.Empty(t, offers[len(offers)-1].Bookmarks, "%v: the download must resume with a newer snapshot", s)
+		}
+	}
 }
 
 // The search must catch a replica that installs a snapshot over entries that it has acknowledged.
