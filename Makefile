@@ -243,8 +243,9 @@ agree: ## compare both checkers with exhaustive searches on small random histori
 	$(GO) test ./linearizability/foreign/contract -run 'Agree|FIFO|Allowance' -timeout 0 -seeds 400
 	$(GO) test ./linearizability/teeth -run TestCheckersAgreeOnDefects -v -timeout 0 -seeds 400
 
-sweep: build ## fault-injected runs of three replicas over the seeds SWEEP
+sweep: build ## fault-injected runs over the seeds SWEEP: of three replicas, and with varied settings and variants
 	$(BIN) sweep --seeds $(SWEEP) --replicas 3 --faults all --clients 4 --ops 300 --out $(OUT)/sweep
+	$(BIN) sweep --seeds $(SWEEP) --vary --variant any --out $(OUT)/sweep-varied
 
 policies: build ## sweep every durability policy and cluster size over the seeds POLICIES
 	$(BIN) policies --seeds $(POLICIES) --out $(OUT)/policies

@@ -30,7 +30,8 @@ the invariants while they run. The same seed and flags reproduce the run exactly
 
 With --vary, the seed also chooses every setting that no flag fixes: design, policies,
 sizes, faults, compaction, limits, clock skew and fsync mode. The run prints them as
-flags, which reproduce it without --vary.
+flags, which reproduce it without --vary. Add --variant any to include the variant
+in-place in that choice.
 
 With --out, the directory receives:
 

@@ -60,8 +60,9 @@ func (f *runFlags) add(cmd *cobra.Command) {
 			completeChoices(cmd, c.name, c.c)
 		}
 	}
-	fs.StringVar(&f.variant, "variant", "", replica.VariantInPlace+" for the ordered design; for reset-record, a comma-separated list of "+strings.Join(replica.VariantNames, ", "))
-	completeList(cmd, "variant", append([]string{replica.VariantInPlace}, replica.VariantNames...))
+	fs.StringVar(&f.variant, "variant", "", replica.VariantInPlace+" for the ordered design; for reset-record, a comma-separated list of "+strings.Join(replica.VariantNames, ", ")+
+		"; with --vary, "+run.AnyVariant+" lets the seed choose whether to purge in place")
+	completeList(cmd, "variant", append([]string{replica.VariantInPlace, run.AnyVariant}, replica.VariantNames...))
 	fs.StringVar(&f.workload, "workload", "", "replay the client requests in this `file` instead of generating them")
 	fs.IntVar(&f.partitions, "partitions", 1, "number of partitions")
 	fs.IntVar(&f.clients, "clients", 4, "number of concurrent clients")

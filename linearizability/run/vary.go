@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/impl/replica"
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
 )
@@ -18,6 +19,11 @@ var variedFaults = []faults.Class{
 	faults.Memory, faults.PowerOff, faults.PowerOff, faults.Process, faults.Network, faults.Elections,
 	faults.Cleanup, faults.PowerAll, faults.PowerMajority, faults.Transfer, faults.Transfer, faults.Second,
 }
+
+// AnyVariant is the value of Settings.Variant with which Vary also chooses whether a run of the design
+// "ordered" purges in place. Vary alone never does, so that a seed keeps naming the run that it named
+// in earlier releases.
+const AnyVariant = "any"
 
 // maxClientsWithIncarnations limits the clients of a run in which a partition may restart after
 // data loss. Such a restart leaves every client's request with an unknown outcome, and the
@@ -51,7 +57,9 @@ func (s *Settings) completeVaried() error {
 	if err := d.Complete(); err != nil {
 		return err
 	}
-	s.Plan, s.Variant, s.Timeout = d.Plan, d.Variant, d.Timeout
+	if s.Plan, s.Timeout = d.Plan, d.Timeout; s.Variant != AnyVariant {
+		s.Variant = d.Variant
+	}
 	return nil
 }
 
@@ -77,6 +85,11 @@ func (s *Settings) drawn() Settings {
 	}
 	if d.Design = cmp.Or(d.Design, "ordered"); d.Design != "advance" {
 		choose(s, "purge-ack", &d.PurgeAck, "applied", "applied", "mixed", "mixed", "accepted")
+	}
+	if s.Variant == AnyVariant {
+		if d.Variant = ""; d.Design == "ordered" && d.tuning()["stores"] == 0 { // in-place has no stores
+			choose(s, "variant", &d.Variant, "", replica.VariantInPlace)
+		}
 	}
 	// A plan file is written for one cluster size, and under reset-record for one policy.
 	planned := d.Plan != nil || d.Faults != "" && !slices.Contains(faults.Classes, faults.Class(d.Faults))

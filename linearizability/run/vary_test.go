@@ -28,7 +28,29 @@ func requirePass(t *testing.T, s Settings) *Result {
 
 func TestVariedRunsPass(t *testing.T) {
 	for seed := uint64(1); seed <= seeds.OrShort(seeds.Count(), 30); seed++ {
-		requirePass(t, Settings{Seed: seed, Vary: true, NoTrace: true})
+		requirePass(t, Settings{Seed: seed, Vary: true, Variant: AnyVariant, NoTrace: true})
+	}
+}
+
+// AnyVariant moves some seeds of the design "ordered" to the variant in-place, also among those of
+// TestVariedRunsPass, and changes no other seed. Without it, no seed purges in place.
+func TestAnyVariant(t *testing.T) {
+	inPlace := 0
+	for seed := uint64(1); seed <= 30; seed++ {
+		plain, mixed := Settings{Seed: seed, Vary: true}, Settings{Seed: seed, Vary: true, Variant: AnyVariant}
+		require.NoError(t, plain.Draw())
+		require.NoError(t, mixed.Draw())
+		require.Empty(t, plain.Variant)
+		if mixed.inPlace() {
+			inPlace++
+		} else {
+			require.Equal(t, plain, mixed)
+		}
+	}
+	require.GreaterOrEqual(t, inPlace, 5)
+	require.ErrorContains(t, (&Settings{Variant: AnyVariant}).Complete(), "requires --vary")
+	for seed := range uint64(30) {
+		require.NoError(t, (&Settings{Seed: seed, Vary: true, Variant: AnyVariant, Tune: "stores=1"}).Draw())
 	}
 }
 
