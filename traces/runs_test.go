@@ -24,6 +24,7 @@ var judged = []run.Settings{
 	{Design: "ordered", Replicas: 5, Faults: "all", Messages: "replicated", Bookmarks: "replicated", Partitions: 2, Seed: 90},
 	{Design: "ordered", Variant: "in-place", Replicas: 3, Faults: "all", CompactOps: 4, Seed: 10},
 	{Design: "ordered", Variant: "in-place", Replicas: 3, Faults: "second-crash", Seed: 1, Ops: 100},
+	joinerResumesCleanup,
 	{Design: "advance", Replicas: 1, Faults: "storage", Messages: "replicated", Seed: 1790},
 	{Design: "advance", Replicas: 1, Faults: "power", Bookmarks: "replicated", Seed: 14, Ops: 60}, // an incarnation inherits ops that were never reported
 	{Design: "advance", Replicas: 3, Faults: "all", Messages: "replicated", Seed: 104},
@@ -54,6 +55,30 @@ var judged = []run.Settings{
 		Tune: "async-fsync=1,fsync-ms=20,clean-shutdown=1,power-probes=1,election-ticks=10,segment-bytes=65536,compact-bytes=1000,bookmark-slack=1,stores=1,keys=1,full-disks=30"},
 	{Design: "advance", Replicas: 3, Faults: "process", Tune: "stores=2,write-buffer=1000", Seed: 2, Ops: 100},
 	{Design: "reset-record", Replicas: 3, Faults: "process", Tune: "write-buffer=1000,clean-shutdown=1", Seed: 1, Ops: 100},
+}
+
+// In this run a new member with an empty journal crashes during a cleanup that its inherited log causes.
+var joinerResumesCleanup = run.Settings{
+	Variant: "in-place", Seed: 880071, Partitions: 3, Messages: "replicated", Bookmarks: "replicated", Clients: 3, Ops: 500, Faults: "dense", CompactOps: 4,
+	Tune: "fsync-ms=20,election-ticks=15,segment-bytes=128,bookmark-slack=1,keys=20,full-disks=10,producers=30,stray-requests=5," +
+		"topic-commands=1,plane-commands=50,repairs=1",
+}
+
+// Rejoin says that a replica has discarded its disk, so a boot that resumes a cleanup must not report one.
+func TestResumedCleanupIsNoRejoin(t *testing.T) {
+	r, err := run.Run(t.Context(), joinerResumesCleanup)
+	require.NoError(t, err)
+	type key struct{ replica, partition int }
+	previous, joining, resumed := map[key]traces.Line{}, map[key]bool{}, 0
+	for _, l := range traceOf(t, r).Lines {
+		k := key{l.Replica, int(l.Partition)}
+		if l.Action == traces.Boot && l.Kind == "begun" && joining[k] {
+			require.NotEqual(t, traces.Rejoin, previous[k].Action)
+			resumed++
+		}
+		previous[k], joining[k] = l, l.Action == traces.Rejoin || joining[k] && l.Action != traces.Joined
+	}
+	require.Positive(t, resumed, "choose another seed")
 }
 
 // runTraces holds the traces of the simulated runs listed in the variable "judged". Under -short,
