@@ -129,7 +129,7 @@ func (n *featureSet) guided(g *pass) strategy {
 		feature
 	}
 	seenCalls := map[callKey]bool{}
-	return strategy{depth: maxFaults, stacks: true, priority: g.priority, next: func(t *testCase) (faults []*Point) {
+	return strategy{depth: maxFaults, stacks: true, priority: g.priority, furtherFaults: func(t *testCase) (faults []*Point) {
 		s, first := t.setup, len(t.points) == 0
 		for i := range t.log {
 			p := &t.log[i]

@@ -108,7 +108,7 @@ func try(t *testing.T, o Options, description string, k Kind, label string, late
 	o.Stop, o.Images = 1, 4
 	sites := append([]site{{k, label}}, later...)
 	s := newSearch(&o)
-	err := s.run([]*setup{find(t, description)}, strategy{depth: len(sites), next: func(c *testCase) (faults []*Point) {
+	err := s.run([]*setup{find(t, description)}, strategy{depth: len(sites), furtherFaults: func(c *testCase) (faults []*Point) {
 		for _, p := range c.log {
 			if at := sites[len(c.points)]; strings.HasPrefix(string(p.Label), at.label) && c.allows(at.kind, &p.Call) {
 				faults = append(faults, p.fault(at.kind))

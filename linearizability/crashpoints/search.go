@@ -26,11 +26,13 @@ type testCase struct {
 
 // strategy chooses the faults to add to a case that has passed.
 type strategy struct {
-	depth  int  // limits the number of faults in a case
-	stacks bool // next needs the stacks of calls
-	// next returns faults. Each of them, appended to the faults of t, makes a new case.
-	next     func(t *testCase) []*Point
-	priority func(*Point) bool // see pass
+	depth  int  // the largest number of faults in a case
+	stacks bool // whether cases must record the stack of each call
+	// furtherFaults chooses faults at the calls that case t has recorded. For each one, the search runs t
+	// again with that fault added.
+	furtherFaults func(t *testCase) []*Point
+	// priority, if not nil, selects the faults that run first. The others run after the last setup.
+	priority func(*Point) bool
 }
 
 type search struct {
@@ -136,7 +138,7 @@ func (s *search) expand(t *testCase, how *strategy) (more []*testCase) {
 			more = append(more, &testCase{setup: t.setup, points: append(slices.Clone(t.points[:n-1]), &last), image: true})
 		}
 	}
-	for _, p := range how.next(t) {
+	for _, p := range how.furtherFaults(t) {
 		more = append(more, &testCase{setup: t.setup, points: append(slices.Clone(t.points), p)})
 	}
 	return more
@@ -157,7 +159,7 @@ func (p *recordedCall) fault(k Kind) *Point {
 // exhaustive returns the strategy that tries every kind of fault at every call, within the sampling intervals.
 func (s *search) exhaustive() strategy {
 	var counts [2]int // of the calls so far, for a first and for a second fault
-	return strategy{depth: 2, next: func(t *testCase) (faults []*Point) {
+	return strategy{depth: 2, furtherFaults: func(t *testCase) (faults []*Point) {
 		for i := range t.log {
 			n := len(t.points)
 			if counts[n]++; counts[n]%max(1, [2]int{s.o.Every, s.o.Second}[n]) != 0 {

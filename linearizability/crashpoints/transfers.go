@@ -89,7 +89,7 @@ func (c *cluster) endIncarnations() {
 // event. It runs the faults that have a new feature, and one in every of the others unless every is 0.
 func transferStrategy(every int) strategy {
 	covered := featureSet{seen: map[feature]bool{}, inImpl: map[uintptr]bool{}}
-	return strategy{depth: 1, stacks: true, next: func(t *testCase) (faults []*Point) {
+	return strategy{depth: 1, stacks: true, furtherFaults: func(t *testCase) (faults []*Point) {
 		for i := range t.log {
 			p := &t.log[i]
 			if !p.duringEvent || strings.HasPrefix(p.Path, metaDir) {
