@@ -52,6 +52,7 @@ func newProbeCmd() *cobra.Command {
 		Short: "Test the purge of a real broker under faults",
 		Long:  probeOverview(),
 		Example: `  purgelab probe nats --exhaustive --time-limit 2m
+  purgelab probe nats --exhaustive --server-bin ./new/nats-server --baseline ./old/nats-server
   purgelab probe nats --vary --seeds 1..20 --out out/nats --junit out/nats.xml
   purgelab probe nats --replay out/nats/seed-7/script.txt
   purgelab probe nats --replay track-record --junit out/record.xml
@@ -72,7 +73,7 @@ func newProbeCmd() *cobra.Command {
 	fs.IntVar(&f.Rate, "rate", f.Rate, "most requests per second in all; 0: no limit")
 	fs.DurationVar(&f.Timeout, "timeout", f.Timeout, "how long a client waits for an answer")
 	fs.Uint64Var(&f.Seed, "seed", f.Seed, "selects the requests and faults, but not their timing")
-	fs.BoolVar(&f.exhaustive, "exhaustive", false, "run every short script, the shortest first; for 2m unless bounded")
+	fs.BoolVar(&f.exhaustive, "exhaustive", false, "run short scripts in a fixed order; for 2m unless bounded")
 	fs.IntVar(&f.steps, "steps", 0, "with --exhaustive: most requests of a script")
 	fs.StringVar(&f.shard, "shard", "", "with --exhaustive: run only part `K/N` of the scripts")
 	fs.StringArrayVar(&f.known, "known", nil, "`scripts`, as for --replay, whose failures do not fail the run")
@@ -99,6 +100,7 @@ func newProbeCmd() *cobra.Command {
 	fs.DurationVar(&f.MaxPurgeDelay, "max-purge-delay", 0, "time for an acknowledged purge to apply (default: no limit before the next full read)")
 	fs.DurationVar(&f.MaxFreeDelay, "max-free-delay", 0, "fail unless a final purge frees disk space within this time")
 	fs.StringVar(&f.ServerBin, "server-bin", "", "another build of the server: a program, or a directory of jars")
+	fs.StringVar(&f.Baseline, "baseline", "", "an older `build`, as for --server-bin or --node-command; the failures that it has too do not fail the run")
 	fs.StringVar(&f.NodeCommand, "node-command", "", "shell command that runs one node, with {data}, {port} and so on")
 	fs.StringVar(&f.Server.Design, "design", "", "purge design: ordered (default), advance or reset-record")
 	fs.StringVar(&f.Server.Defect, "defect", "", "bug to switch on in every node")
@@ -251,6 +253,14 @@ func printProbe(out io.Writer, r *probe.Result) error {
 		if err := printShown(&b, strings.Repeat(" ", 11), v.Shown); err != nil {
 			return err
 		}
+	}
+	if old := r.Baseline; old != nil && len(old.Shared) > 0 {
+		row("baseline", "%s fails at the same reads with the same replies, so these violations are not new", old.Version)
+		for _, v := range old.Shared {
+			row("old", "%s", v.Reason)
+		}
+	} else if old != nil {
+		row("baseline", "%s does not fail in that way", old.Version)
 	}
 	if r.Evidence != nil {
 		row("evidence", "%s", r.DescribeEvidence())

@@ -71,6 +71,8 @@ func printReplays(out io.Writer, r *probe.ReplaysResult) error {
 		}
 		if s.Verdict != verdict.Pass {
 			line += ": " + s.Reason
+		} else if s.Baseline != nil {
+			line += ": fails as on the baseline: " + s.Baseline.Shared[0].Reason
 		}
 		probeRow(&b, s.Verdict.String(), "%s", line)
 		if s.DiskReplay != nil {

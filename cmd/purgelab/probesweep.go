@@ -74,6 +74,10 @@ func (f *probeCommand) finishSweep(cmd *cobra.Command, r *sweepOutput, err error
 	if r.Reason != "" {
 		f.junit.record(junit.Case{Name: "the whole run", Verdict: verdict.Undecided, Reason: r.Reason})
 	}
+	if r.Old > 0 {
+		reason := plural(r.Old, r.unit) + " failed in the same way on " + r.Baseline
+		f.junit.record(junit.Case{Name: "failures that the baseline has too", Verdict: verdict.Fail, Known: true, Reason: reason})
+	}
 	if r.Passed > 0 {
 		var b bytes.Buffer
 		r.printScopes(&b)
@@ -107,13 +111,19 @@ func (r *sweepOutput) tally() string {
 	if known > 0 {
 		text += fmt.Sprintf(", %d fail as known", known)
 	}
-	return text + fmt.Sprintf(", %d undecided", r.Probes-r.Passed-failed-known)
+	if r.Old > 0 {
+		text += fmt.Sprintf(", %d fail as on the baseline", r.Old)
+	}
+	return text + fmt.Sprintf(", %d undecided", r.Probes-r.Passed-failed-known-r.Old)
 }
 
 func (r *sweepOutput) print(out io.Writer) error {
 	var b bytes.Buffer
 	if r.Version != "" || r.Reason == "" {
 		probeRow(&b, "broker", "%s", r.Version)
+	}
+	if r.Baseline != "" {
+		probeRow(&b, "baseline", "%s", r.Baseline)
 	}
 	probeRow(&b, r.unit+"s", "%s", r.tally())
 	r.printScopes(&b)
@@ -154,7 +164,9 @@ func (r *sweepOutput) groupText(g *probe.Group) string {
 		probeRow(&b, "also", "%s", strings.Join(g.Also, ", "))
 	}
 	if r.Scopes != nil {
-		probeRow(&b, "failures", "%s", plural(g.Failures, "script"))
+		if g.Failures > 0 { // a script with a known and a new bug counts under the new one
+			probeRow(&b, "failures", "%s", plural(g.Failures, "script"))
+		}
 		if g.Skipped > 0 {
 			probeRow(&b, "not run", "%s that would make the node fail too", plural(g.Skipped, "longer script"))
 		}
@@ -167,9 +179,6 @@ func (r *sweepOutput) groupText(g *probe.Group) string {
 	}
 	if len(g.KnownAs) > 0 {
 		return b.String()
-	}
-	if g.Resembles != "" {
-		probeRow(&b, "resembles", "%s; if it is that bug, add these scripts to --known", g.Resembles)
 	}
 	probeRow(&b, "example", "%s: %s", r.dir(r.Out, g.Example), g.Reason)
 	for i, script := range g.Scripts {

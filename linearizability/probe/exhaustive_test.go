@@ -16,6 +16,7 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/search"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
@@ -42,6 +43,22 @@ func explore(t *testing.T, x *Exhaustive) *SweepResult {
 	t.Helper()
 	r, err := x.Run(t.Context())
 	require.NoError(t, err)
+	return r
+}
+
+// exploreUntilFailure interrupts the probe at its first group.
+func exploreUntilFailure(t *testing.T, x *Exhaustive) *SweepResult {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	x.Updated = func(r *SweepResult) {
+		if len(r.Groups) > 0 {
+			cancel()
+		}
+	}
+	r, err := x.Run(ctx)
+	require.NoError(t, err)
+	require.Equal(t, verdict.Fail, r.Verdict, "%v %s", r.Undecided, r.Reason)
 	return r
 }
 
@@ -123,7 +140,7 @@ func TestExhaustiveFindsTheShortestScript(t *testing.T) {
 	probes := make([]*Exhaustive, len(cases))
 	for i, c := range cases {
 		probes[i] = exhaustiveMock(t, c.profile, c.quirks, c.steps)
-		probes[i].Nodes, probes[i].Faults = c.nodes, c.faults
+		probes[i].Nodes, probes[i].Faults, probes[i].Jobs = c.nodes, c.faults, 1
 	}
 	var group sync.WaitGroup
 	defer group.Wait()
@@ -147,7 +164,12 @@ func TestExhaustiveFindsTheShortestScript(t *testing.T) {
 				for name, value := range result.ScriptOf(best).Settings {
 					parts = append(parts, name+"="+value)
 				}
-				require.Equal(t, c.want, strings.Join(append(parts, best.StepLines()...), "; "), titles(r.Groups))
+				require.Equal(t, c.want, strings.Join(append(parts, result.ScriptOf(best).WithoutOwnSteps().Lines()...), "; "), titles(r.Groups))
+				last := result.ScriptOf(best).Steps[best.Steps-1]
+				if last.Verb == script.Close { // only the end of the probe's wait shows that a message has not come back
+					return
+				}
+				require.Equal(t, best.Read, script.ReadName(&operation.Op{F: last.Verb, Ask: last.Ask}), "the script ends with the read that fails: %v", best.StepLines())
 				require.FileExists(t, best.Report)
 			})
 		})
@@ -237,7 +259,7 @@ func TestProcessThatCreatesATopicServesItIfItCan(t *testing.T) {
 			if kept {
 				want += r.Passed
 			} else if strings.Contains(reaction, "wrong") {
-				want++ // a violation repeats the trial
+				want += 3 // a violation repeats the trial
 			}
 			require.Len(t, slices.Compact(strings.Fields(string(readFile(t, o.Command[1]+".kept")))), want)
 		})

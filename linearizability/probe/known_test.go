@@ -3,8 +3,10 @@ package probe
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,6 +17,7 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/operation"
 )
 
 func TestKnownScriptsDoNotFailTheRun(t *testing.T) {
@@ -64,7 +67,7 @@ func TestKnownMinorViolationHidesNoLoss(t *testing.T) {
 	x.Known = knownDirectory(t, "wrong purge count", "append m1\npurge keep=1")
 	r := explore(t, x)
 	require.Empty(t, r.Known)
-	require.Equal(t, []string{"lost append (one node) after purge"}, titles(r.Groups))
+	require.Equal(t, []string{"lost append in list-offsets earliest (one node) after purge"}, titles(r.Groups))
 	require.Contains(t, r.Groups[0].Also, "wrong purge count")
 	require.Contains(t, string(readFile(t, r.Groups[0].Scripts[0].Report)), "broke another guarantee (wrong purge count)")
 }
@@ -122,4 +125,24 @@ func TestReturnedMessageIsReportedAsSuch(t *testing.T) {
 		_, report := reportOf(t, "nats", "without poll-next\n"+steps)
 		require.Regexp(t, `^# .*: purged message returned\n`, report)
 	}
+}
+
+// Once the examination has begun, no script without a purge runs to its end.
+func TestKnownFailureWithoutADecidedControlIsUndecided(t *testing.T) {
+	x := exhaustiveMock(t, subjectProfile(), "ignores-keep", 2)
+	x.Known = knownDirectory(t, "lost append, wrong purge count", "append m1\npurge keep=1 # or: any removal")
+	require.Equal(t, verdict.Pass, explore(t, x).Verdict)
+
+	var examining atomic.Bool
+	x.Force, x.Jobs, x.Log = true, 1, interruptAtReplay(func() { examining.Store(true) })
+	changeMock(func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
+		purged := slices.ContainsFunc(topic.journal, func(o operation.Op) bool { return o.Removes() })
+		if examining.Load() && len(topic.journal) > 0 && !purged && o.F == operation.ListOffsets {
+			return operation.Answer{}, adapter.Crashed(io.EOF)
+		}
+		return topic.serve(connection, o)
+	})
+	r := explore(t, x)
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Contains(t, r.Undecided[0].Reason, "may hide another failure")
 }

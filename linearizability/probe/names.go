@@ -39,6 +39,8 @@ type (
 	Reproduction = result.Reproduction
 	// Cause lists the nodes, settings and steps that a script needs to show a violation.
 	Cause = result.Cause
+	// Baseline is the result of a failing script on Options.Baseline.
+	Baseline = result.Baseline
 	// DiskReplay is the result of replaying, on a real file system, a script that failed on the FUSE disk.
 	DiskReplay = result.DiskReplay
 

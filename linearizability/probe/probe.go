@@ -10,9 +10,12 @@
 //	fault      how is the broker broken, and healed?
 //	traffic    what do the clients send, and how is it recorded?
 //	script     how is a sequence of requests and faults written, played and shrunk?
-//	run        did this probe pass?
+//	judging    what is the verdict on this history?
+//	run        how does one probe or one batch run?
 //	result     what does a probe leave behind?
 //	search     which probes run, in a sweep or an exhaustive probe?
+//	examine    to which finding does this failure belong?
+//	baseline   does the older build fail in the same way?
 //	triage     which failures are one bug, and which are known?
 //	reproduce  which short script shows this failure?
 //	bugreport  what does the broker's maintainer read?
@@ -37,6 +40,9 @@ import (
 // processes, mounts and topic that it created are gone, or a warning names them.
 func Run(ctx context.Context, o Options) (*Result, error) {
 	c, err := config.New(o)
+	if err == nil && c.Baseline != "" && c.Script == nil {
+		err = config.ErrBaselineNeedsScripts
+	}
 	if err != nil {
 		return nil, run.Usage(err)
 	}
@@ -48,7 +54,13 @@ func runOnce(ctx context.Context, p *run.Probe) error {
 	if err := p.Check(ctx); err != nil {
 		return err
 	}
-	if reproduce.ConfirmNodeFailure(ctx, p); p.Result.Verdict == verdict.Fail {
+	if reproduce.ConfirmNodeFailure(ctx, p); p.Result.Verdict == verdict.Fail && p.Baseline != "" {
+		p.Say("the script failed; replaying it on the baseline")
+		r := reproduce.NewReplayer(p)
+		r.Compare(ctx, p, nil)
+		r.Close()
+	}
+	if p.Result.Verdict == verdict.Fail {
 		if err := run.UnlessInternal(p.Guard(func() error { return reproduce.Explain(ctx, p) })); err != nil {
 			return err
 		}

@@ -111,8 +111,8 @@ func TestExhaustiveComparesReplicas(t *testing.T) {
 }
 
 // The follower misbehaves only in the first batch, so every script passes alone.
-func TestOnlyADelayIsExcusedByLoad(t *testing.T) {
-	for follower, want := range map[string]verdict.Verdict{"stops at a purge": verdict.Pass, "purges late": verdict.Fail} {
+func TestPassAloneExcusesNothing(t *testing.T) {
+	for _, follower := range []string{"stops at a purge", "purges late"} {
 		x := followedMock(t, follower)
 		x.Steps, x.Jobs, x.TimeLimit = 3, 1, time.Nanosecond
 		target := &config.Targets[len(config.Targets)-1]
@@ -127,8 +127,8 @@ func TestOnlyADelayIsExcusedByLoad(t *testing.T) {
 			return b, err
 		}
 		r := explore(t, x)
-		require.Equal(t, want, r.Verdict, follower)
-		require.Contains(t, r.Warnings[0], "passed that script alone")
+		require.Equal(t, verdict.Fail, r.Verdict, follower)
+		require.False(t, r.Groups[0].Reproduced)
 	}
 }
 

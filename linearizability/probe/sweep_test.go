@@ -113,17 +113,15 @@ func streamTarget(t *testing.T, quirks func(n int64) string) Options {
 	return o
 }
 
-func TestSweepSeparatesBugsOfOneClass(t *testing.T) {
+func TestSweepListsTheVariantsOfAGroup(t *testing.T) {
 	o := streamTarget(t, func(int64) string { return "purges-forget-naks ignores-naks-after-purges" })
 	o.Vary = true
 	w := Sweep{Options: o, From: 1, To: 40, Jobs: 4}
 	r, err := w.Run(t.Context())
 	require.NoError(t, err)
-	var titles []string
-	for _, g := range r.Groups {
-		titles = append(titles, g.Title())
-	}
-	require.Subset(t, titles, []string{"nak ignored (one node) after pull, nak, purge", "nak ignored (one node) after pull, purge, nak"})
+	require.Len(t, r.Groups, 1, titles(r.Groups))
+	require.Contains(t, r.Groups[0].Title(), "nak ignored in a consumer's poll (one node) after pull, ")
+	require.Greater(t, len(r.Groups[0].Scripts), 1)
 }
 
 func TestShrinkingKeepsTheClass(t *testing.T) {

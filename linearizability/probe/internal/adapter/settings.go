@@ -26,6 +26,8 @@ type Setting struct {
 	Fills bool
 	// Limit is set if the setting limits what the topic keeps. Such settings often share their bugs.
 	Limit bool
+	// Enables is set if the setting only allows further requests. A failure's script shows those by its steps.
+	Enables bool
 	// Server is set if the setting changes the nodes' configuration and not only the topic.
 	Server bool
 }
@@ -78,7 +80,7 @@ func (s Settings) Millis(name string) time.Duration {
 // Brokers with the feature RecreateTopic offer it.
 var RecreateSetting = Setting{
 	Name: "topic", Help: "recreated: a client deletes and creates the topic under load, once between two settles",
-	Values: []string{"fixed", "recreated"}, Rare: true,
+	Values: []string{"fixed", "recreated"}, Rare: true, Enables: true,
 }
 
 // RecreatesTopic reports whether the user's settings make a client delete and re-create the topic

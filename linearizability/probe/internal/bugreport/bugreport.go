@@ -6,8 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -39,6 +37,8 @@ type Report struct {
 	version   string
 	// configuration, steps, observed and program are Markdown. Only some brokers have a program.
 	configuration, steps, observed, program string
+	// baseline is Markdown too, and empty unless the replay was compared with one.
+	baseline string
 	// calls is plain text, and empty unless a fault was at a file system call.
 	calls string
 	// command replays the script from a file named FILE.
@@ -64,14 +64,14 @@ func New(replay *run.Probe) *Report {
 	for _, s := range r.Steps {
 		var requests []string
 		for _, q := range s.Requests {
-			requests, stepOf[fmt.Sprint("line ", q.Line)] = append(requests, p.explain(q.Op)+describeTime(q)+" → "+describeReply(q)), fmt.Sprint("step ", s.Number)
+			requests, stepOf[fmt.Sprint("line ", q.Line)] = append(requests, p.explain(q.Op)+describeTime(q)+" → "+p.describeReply(q.Op)), fmt.Sprint("step ", s.Number)
 			if len(v.Shown) > 0 && q.Line == v.Shown[len(v.Shown)-1].Line {
 				b.observed = fmt.Sprintf("In step %d: %s\n\n", s.Number, requests[len(requests)-1])
 			}
 		}
 		steps.WriteString(describeStep(s, requests, r.Jitter))
 	}
-	b.steps = steps.String()
+	b.steps, b.baseline = steps.String()+p.describeOtherTopics(), p.describeBaseline(r)
 	b.observed += code(historyLine.ReplaceAllStringFunc(v.Reason, func(line string) string { return cmp.Or(stepOf[line], line) }))
 	if triage.ClassOf(v) == broker.NodeFailed {
 		b.observed += p.describeLogs()
@@ -79,13 +79,13 @@ func New(replay *run.Probe) *Report {
 	for _, note := range p.AdapterNotes {
 		b.observed += "\n\nDuring the run, the client also noted: " + code(p.withoutClusterDir(note))
 	}
-	if programming, ok := p.Topic.Broker.(adapter.Programming); ok {
+	if programming, ok := p.Topic.Broker.(adapter.Programming); ok && p.Script.Others == nil {
 		var err error
 		if b.program, err = programming.Program(r); err != nil {
 			p.Warn("could not write the program of %s: %v", result.BugFile, err)
 		}
 	}
-	for _, text := range []*string{&b.configuration, &b.steps, &b.observed, &b.program} {
+	for _, text := range []*string{&b.configuration, &b.steps, &b.observed, &b.baseline, &b.program} {
 		*text = strings.ReplaceAll(*text, p.Result.Topic, reportTopic)
 	}
 	return b
@@ -98,6 +98,15 @@ func (p probe) explain(o *operation.Op) string {
 		}
 	}
 	return code(o.DescribeRequest())
+}
+
+// describeOtherTopics says what a script's further topics do, or returns "" if it has none.
+func (p probe) describeOtherTopics() string {
+	if p.Script.Others == nil {
+		return ""
+	}
+	return fmt.Sprintf("\nThe failure needs %d topics on the broker, all created first. The others send their requests %s these steps; the script below lists them.\n",
+		1+len(p.Script.Others), p.Script.Order)
 }
 
 func describeTime(r adapter.Request) string {
@@ -151,7 +160,7 @@ func (p probe) describeConfiguration(consumers []string) string {
 	for node := range p.Nodes {
 		for _, extension := range []string{".conf", ".properties"} {
 			name := cluster.NodeName(node) + extension
-			if text, err := os.ReadFile(filepath.Join(p.Path(result.LogsDir), name)); err == nil {
+			if text, err := p.ReadLog(name); err == nil {
 				fmt.Fprintf(&b, "\n`%s`:\n\n```\n%s```\n", name, p.withoutClusterDir(string(text)))
 			}
 		}
@@ -164,7 +173,7 @@ func (p probe) describeLogs() (text string) {
 	const shownLines = 40
 	for node := range p.Nodes {
 		name := cluster.NodeName(node) + ".log"
-		log, _ := os.ReadFile(filepath.Join(p.Path(result.LogsDir), name)) // a missing log is shown as empty
+		log, _ := p.ReadLog(name) // a missing log is shown as empty
 		lines := slices.Collect(strings.Lines(p.withoutClusterDir(string(log))))
 		text += fmt.Sprintf("\n\n`%s` ends with:\n", name)
 		for _, line := range lines[max(len(lines)-shownLines, 0):] {
@@ -203,6 +212,9 @@ func (b *Report) Markdown(s *script.Script, r *result.Reproduction, disk *result
 	}
 	if disk != nil {
 		fmt.Fprintf(&out, "The violation occurred on the simulated disk, and was %s.\n\n", excerpt.Message(disk.String()))
+	}
+	if b.baseline != "" {
+		fmt.Fprintf(&out, "## Baseline\n\n%s\n", b.baseline)
 	}
 	if b.calls != "" {
 		fmt.Fprintf(&out, "## File system calls\n\n    %s\n\n", strings.ReplaceAll(strings.TrimSpace(b.calls), "\n", "\n    "))

@@ -207,9 +207,13 @@ func (l *stepList) addCatchUp() {
 }
 
 // describeReply returns the outcome of a request as Markdown.
-func describeReply(r adapter.Request) string {
-	if r.ErrorReply == "" && !r.HasAnswer() {
-		return "no reply"
+func (p probe) describeReply(o *operation.Op) string {
+	reply, note := p.History.Availability.ErrorReplies[o.Line].Text, p.Errors[o.Line]
+	switch {
+	case reply != "" || o.HasAnswer():
+		return code(cmp.Or(reply, o.DescribeAnswer()))
+	case note != "":
+		return "the error " + code(p.withoutClusterDir(note))
 	}
-	return code(cmp.Or(r.ErrorReply, r.DescribeAnswer()))
+	return "no reply"
 }

@@ -64,6 +64,11 @@ func (o *Config) addBroker(line *cmdline.Line) {
 	} else {
 		line.Optional("node-command", o.NodeCommand)
 	}
+	if o.HoldsLogin(o.Baseline) {
+		line.Withheld("baseline", "baseline")
+	} else {
+		line.Optional("baseline", o.Baseline)
+	}
 	if o.HasRealDisk() {
 		line.Flag("disk", o.Disk)
 	}

@@ -62,7 +62,10 @@ type Options struct {
 
 	// ServerBin is another build of the server: a program, or a directory of jars.
 	ServerBin string
-	Server    adapter.Server
+	// Baseline is an older build: a value for ServerBin or, with the target exec, for NodeCommand. A script of an
+	// exhaustive probe or a replay then fails only in a way in which it does not fail on the baseline.
+	Baseline string
+	Server   adapter.Server
 	// Addrs are the host:port addresses of a running broker. The probe then starts none.
 	Addrs []string
 	TLS   *tls.Config

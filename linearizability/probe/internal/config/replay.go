@@ -72,3 +72,17 @@ func (o *Config) useScript(s *script.Script) {
 // Repeat adjusts the options for the nth repetition of a script's replay. It changes the seed, so
 // that each repetition makes different random choices.
 func (o *Config) Repeat(n int) { o.Seed, o.Repeated = o.Seed+uint64(n), n > 0 }
+
+// ErrBaselineNeedsScripts refuses a baseline for a random workload.
+var ErrBaselineNeedsScripts = errors.New("--baseline needs --exhaustive or --replay, because a random workload does not repeat on another build")
+
+// OnBaseline returns the configuration that starts the baseline in place of the new build.
+func (o Config) OnBaseline() Config {
+	if o.External() {
+		o.NodeCommand = o.Baseline
+	} else {
+		o.ServerBin = o.Baseline
+	}
+	o.Baseline = ""
+	return o
+}

@@ -75,10 +75,25 @@ func (o *Config) complete() error {
 			return err
 		}
 	}
-	if o.Local() {
-		return o.completeLocal()
+	if !o.Local() {
+		return o.completeRemote()
 	}
-	return o.completeRemote()
+	return cmp.Or(o.completeLocal(), o.checkBaseline())
+}
+
+// checkBaseline applies the rules for the new build to the baseline.
+func (o *Config) checkBaseline() error {
+	if o.Baseline == "" {
+		return nil
+	}
+	old := o.OnBaseline()
+	if err := cmp.Or(old.checkNodeCommand(), old.completeLocal()); err != nil {
+		return errors.New(strings.NewReplacer("--server-bin", "--baseline", "--node-command", "--baseline").Replace(err.Error()))
+	}
+	if !o.External() {
+		o.Baseline = old.ServerBin
+	}
+	return nil
 }
 
 // placeholder matches a placeholder of the form {name} in --node-command, but not a shell variable
@@ -181,6 +196,10 @@ func (o *Config) completeRemote() error {
 		return errors.New("--faults applies to a broker that the probe starts; use --fault-command for a running one")
 	case o.ServerBin != "":
 		return errors.New("--server-bin applies to a broker that the probe starts")
+	case o.Baseline != "" && o.External() && len(o.Addrs) == 0:
+		return errors.New("--baseline is the node command of the old build, so the new build needs --node-command")
+	case o.Baseline != "":
+		return errors.New("--baseline applies to a broker that the probe starts")
 	case o.HealCommand != "" && o.FaultCommand == "":
 		return errors.New("--heal-command needs --fault-command")
 	case !slices.Contains(kafka.Mechanisms, cmp.Or(o.Login.Mechanism, kafka.Mechanisms[0])):

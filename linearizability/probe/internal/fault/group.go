@@ -24,13 +24,14 @@ const (
 // ends when every script has asked for that. A Group is safe for concurrent use.
 type Group struct {
 	busy chan struct{} // holds a token for each member that is not waiting
-	turn chan struct{} // holds a token while a member has its turn
 
 	mu      sync.Mutex
 	nemesis *Nemesis
 	// members counts those that have not left, and arrived those that wait for the meeting.
 	members, arrived int
 	meeting          *meeting
+	// turns holds the turns that members have asked for.
+	turns []*turn
 	// serves is the argument of ShareCalls, and interfered is set if one member's fault may have affected another.
 	serves     func(context.Context) bool
 	interfered bool
@@ -40,7 +41,6 @@ type Group struct {
 	first sync.Mutex
 	// recovering is set from the end of a fault until that member's wait has ended.
 	recovering bool
-	healed     time.Time
 }
 
 // meeting is a point that all members must reach before its action runs.
@@ -53,7 +53,7 @@ type meeting struct {
 
 // NewGroup returns a group whose faults n injects. Join must be called exactly members times.
 func NewGroup(n *Nemesis, members int) *Group {
-	return &Group{busy: make(chan struct{}, maxBusy), turn: make(chan struct{}, 1), nemesis: n, members: members, recovering: true, healed: time.Now()}
+	return &Group{busy: make(chan struct{}, maxBusy), nemesis: n, members: members, recovering: true}
 }
 
 // Watch returns an error as soon as a node has exited by itself, and nil when ctx is done.
@@ -92,8 +92,8 @@ type Member struct {
 	topic   string
 	// stopsAll is set if that fault has stopped every node.
 	stopsAll bool
-	// hasTurn is set from TakeTurn to the end of that turn.
-	hasTurn bool
+	// turn is set from TakeTurn to the end of that turn.
+	turn *turn
 	// Events lists the faults that have ended. Their roles are those that the nodes had for the
 	// member's topic, because all topics share the choice of a node.
 	Events []Event
@@ -115,8 +115,8 @@ func (m *Member) Attach(topic string, b adapter.Broker, r *traffic.Recorder) {
 // Leave lets the other members go on without this one.
 func (m *Member) Leave() {
 	g := m.group
-	if <-g.busy; m.hasTurn {
-		<-g.turn
+	if <-g.busy; m.turn != nil {
+		close(m.turn.ended)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -163,7 +163,7 @@ func (m *Member) WriteBack(ctx context.Context) error {
 // then follows those requests closely.
 func (m *Member) Approach(ctx context.Context) error {
 	m.endTurn(ctx)
-	return m.meet(ctx, func() error { return nil })
+	return m.Gather(ctx)
 }
 
 // Choose returns all nodes for the role All, and otherwise the last node.
@@ -228,7 +228,7 @@ func (m *Member) Heal(ctx context.Context) error {
 		err := g.nemesis.Heal(ctx)
 		g.first.Lock()
 		defer g.first.Unlock()
-		g.recovering, g.healed = true, time.Now()
+		g.recovering = true
 		return err
 	})
 	m.healing = false
@@ -250,27 +250,36 @@ func (m *Member) Idle(ctx context.Context, d time.Duration) {
 	m.pause(func() { traffic.Sleep(ctx, d) })
 }
 
-// pause lets another member send requests during f, which mostly waits.
-func (m *Member) pause(f func()) {
+// Yield lets another member send requests until the caller, which mostly waits, calls resume.
+func (m *Member) Yield() (resume func()) {
 	<-m.group.busy
-	defer func() { m.group.busy <- struct{}{} }()
+	return func() { m.group.busy <- struct{}{} }
+}
+
+// Quiet reports whether all members are waiting.
+func (m *Member) Quiet() bool { return m.group.Busy() == 0 }
+
+// Busy returns the number of members that are not waiting.
+func (g *Group) Busy() int { return len(g.busy) }
+
+func (m *Member) pause(f func()) {
+	defer m.Yield()()
 	f()
 }
 
-// Await calls f, which retries until its context is done. That context ends when the broker has had
-// the time recovery since the latest fault, but f gets at least the time least.
-func (m *Member) Await(ctx context.Context, recovery, least time.Duration, f func(context.Context) error) error {
+// Await calls f, which waits for the broker to answer. After a fault, the other members wait until the first
+// has its answer, so that they do not slow the recovery.
+func (m *Member) Await(ctx context.Context, f func(context.Context) error) error {
 	m.endTurn(ctx)
 	g := m.group
-	g.first.Lock()
-	limit := max(least, recovery-time.Since(g.healed))
+	if !g.first.TryLock() {
+		m.pause(g.first.Lock)
+	}
 	if g.recovering {
 		g.recovering = false
 		defer g.first.Unlock()
 	} else {
 		g.first.Unlock()
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
 	return f(ctx)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"purgelab/linearizability/batch"
@@ -24,10 +25,10 @@ import (
 // confirmation is the result of replaying a script on new brokers.
 type confirmation struct {
 	replays, reproduced int
-	// violations holds those of all replays that reproduced the failure, and report describes the worst.
-	violations []check.Violation
-	report     *bugreport.Report
-	disk       *result.DiskReplay
+	// failure has the violations of all replays that reproduced it, and report describes the worst.
+	failure *triage.Failure
+	report  *bugreport.Report
+	disk    *result.DiskReplay
 }
 
 // confirm replays script s on n new brokers, to measure how often it shows a class of violation. If some
@@ -35,21 +36,26 @@ type confirmation struct {
 func (r *Replayer) confirm(ctx, limited context.Context, s *script.Script, class broker.Class, n int) *confirmation {
 	c := &confirmation{}
 	work := func(ctx context.Context, _ int) (one confirmation, _ error) {
-		r.fresh(ctx, s, r.owner.Disk, func(p *run.Probe) {
-			if triage.Shows(triage.Classes(p.Result.Violations), class) {
-				one = confirmation{violations: p.Result.Violations, report: bugreport.New(p)}
-			}
-		})
+		if p, shows := r.replay(ctx, s, conditions{class: class}); shows {
+			_ = p.Guard(func() error { // Guard warns
+				one = confirmation{failure: FailureOf(p, s, p.Result.Violations...), report: bugreport.New(p)}
+				return nil
+			})
+		}
 		return one, ctx.Err()
 	}
 	collect := func(_ int, one confirmation) {
 		if c.replays++; one.report == nil {
 			return
 		}
-		if c.report == nil || triage.Classes(one.violations)[0].Rank() < triage.Classes(c.violations)[0].Rank() {
-			c.report = one.report
+		if c.reproduced++; c.report == nil {
+			c.failure, c.report = one.failure, one.report
+			return
 		}
-		c.reproduced, c.violations = c.reproduced+1, append(c.violations, one.violations...)
+		if one.failure.Classes[0].Rank() < c.failure.Classes[0].Rank() {
+			c.failure, one.failure, c.report = one.failure, c.failure, one.report
+		}
+		c.failure.Merge(one.failure)
 	}
 	for round := 0; round == 0 || round < 4 && c.reproduced < c.replays && !r.owner.Adapter.SlowStart && limited.Err() == nil; round++ {
 		_ = batch.Run(ctx, r.jobs(), batch.Range(n), work, collect) // an interrupt leaves the counts so far
@@ -88,16 +94,14 @@ func (r *Replayer) onRealDisk(ctx context.Context, s *script.Script) *result.Dis
 		n = slowConfirmations
 	}
 	for ; n > 0 && ctx.Err() == nil; n-- {
-		r.fresh(ctx, s, d.Disk, func(p *run.Probe) {
-			switch p.Result.Verdict {
-			case verdict.Fail:
-				d.Replays, d.Reproduced = d.Replays+1, d.Reproduced+1
-			case verdict.Pass:
-				d.Replays++
-			default:
-				d.Skipped = p.Result.Reason
-			}
-		})
+		switch p := r.alone(ctx, s, conditions{disk: d.Disk}); p.Result.Verdict {
+		case verdict.Fail:
+			d.Replays, d.Reproduced = d.Replays+1, d.Reproduced+1
+		case verdict.Pass:
+			d.Replays++
+		default:
+			d.Skipped = p.Result.Reason
+		}
 	}
 	if d.Skipped = cmp.Or(d.Skipped, "no replay could be started"); d.Replays > 0 {
 		d.Skipped = ""
@@ -118,11 +122,12 @@ func write(p *run.Probe, s *script.Script, v check.Violation, c *confirmation) (
 	r.Script = filepath.Join(dir, result.ScriptFile)
 	r.Command = p.ReplayCommand(s, r.Script)
 
-	f := &triage.Finding{Failure: *FailureOf(p, s, append(c.violations, v)...), Reproduction: r, Reason: v.Reason}
+	f := &triage.Finding{Failure: *cmp.Or(c.failure, FailureOf(p, s, v)), Reproduction: r, Reason: v.Reason}
 	if c.disk != nil && c.disk.Reproduced > 0 {
 		f.Disk = triage.RealDisk
 	}
 	r.Class, r.Also = triage.Names(f.Classes)
+	r.Read = f.Read()
 	err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(r.Script, []byte(triage.Comments(&f.Failure, r)+s.String()), 0o644))
 	if err != nil || c.report == nil {
 		return f, err
@@ -133,7 +138,12 @@ func write(p *run.Probe, s *script.Script, v check.Violation, c *confirmation) (
 
 // FailureOf describes violations of a script that ran with the broker and the disk of probe p.
 func FailureOf(p *run.Probe, s *script.Script, violations ...check.Violation) *triage.Failure {
-	f := &triage.Failure{Script: s, Classes: triage.Classes(violations), Version: p.Result.Version, KnownSettings: p.Adapter.Settings}
+	f := &triage.Failure{Script: s.WithoutOwnSteps(), Classes: triage.Classes(violations), Version: p.Result.Version, KnownSettings: p.Adapter.Settings}
+	for _, v := range slices.Concat(triage.Harms(violations), violations) {
+		if read := p.ReadOf(v); !slices.Contains(f.Reads, read) {
+			f.Reads = append(f.Reads, read)
+		}
+	}
 	if fault.HarmsDisk(s.Faults()) {
 		if f.Disk = triage.FUSEOnly; p.HasRealDisk() {
 			f.Disk = triage.RealDisk

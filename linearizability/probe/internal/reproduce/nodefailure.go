@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/script"
 )
 
 // failureReplays is how often a node's failure may miss on new servers before it counts as not repeated.
@@ -23,9 +24,11 @@ func ConfirmNodeFailure(ctx context.Context, p *run.Probe) {
 	}
 	r, works, repeats := NewReplayer(p), false, false
 	empty := s.Keep(func(i int) bool { return !s.Steps[i].IsRequest() })
-	r.fresh(ctx, empty, p.Disk, func(replay *run.Probe) { works = replay.Incomplete == nil && replay.NodeFailure() == nil })
+	empty.Others, empty.Order = nil, ""
+	control := r.Alone(ctx, empty)
+	works = control.Incomplete == nil && control.NodeFailure() == nil
 	for n := 0; works && !repeats && n < failureReplays; n++ {
-		r.fresh(ctx, s, p.Disk, func(replay *run.Probe) { repeats = replay.NodeFailure() != nil })
+		repeats = r.Alone(ctx, s).NodeFailure() != nil
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -36,4 +39,13 @@ func ConfirmNodeFailure(ctx context.Context, p *run.Probe) {
 	default:
 		p.Warn("the broker also fails without the script's requests, so its command or the machine may be to blame")
 	}
+}
+
+// LocateNodeFailure takes scripts during which a node has failed, and returns a script of as few of them as make
+// it fail again. It returns nil if the failure does not repeat.
+func (r *Replayer) LocateNodeFailure(ctx context.Context, scripts []*script.Script) *script.Script {
+	k := &script.Shrinker{Jobs: r.jobs(), Fails: func(ctx context.Context, s *script.Script) bool {
+		return r.alone(ctx, s, conditions{quick: true}).NodeFailure() != nil
+	}}
+	return k.FewestTopics(ctx, scripts, 0, batchRounds)
 }

@@ -1,5 +1,6 @@
-// Package reproduce turns a failure into a short script. It replays ever smaller scripts, confirms the
-// smallest that fails on new brokers, and writes that script and its bug report.
+// Package reproduce replays scripts, alone or in batches, and turns a failure into a short script. It replays
+// ever smaller scripts, confirms the smallest that fails on new brokers, and writes that script and its bug report.
+// With a baseline, only the violations that the baseline lacks count as a failure.
 package reproduce
 
 import (
@@ -7,10 +8,8 @@ import (
 	"errors"
 	"os"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
@@ -28,14 +27,18 @@ const (
 )
 
 // Replayer replays scripts with the options of a probe, in temporary directories. It keeps the brokers
-// of finished replays running for later ones. It is safe for concurrent use.
+// of finished replays running for later ones. Its methods are safe for concurrent use.
 type Replayer struct {
 	run.Pool
+	// Topics is the number of topics without consumers that a batch may have. If it is 0, every script runs alone.
+	Topics  int
+	Sharing run.Sharing
+
 	owner *run.Probe
+	// old replays scripts on the baseline. It is nil if there is none.
+	old *Replayer
 	// besideBatches is set by RunBesideBatches.
 	besideBatches bool
-	// blamesNodes is set while a confirmed failure of a node is being shrunk.
-	blamesNodes atomic.Bool
 
 	mu      sync.Mutex
 	replays map[string]int // number of replays so far, by script
@@ -45,7 +48,19 @@ type Replayer struct {
 func NewReplayer(owner *run.Probe) *Replayer {
 	r := &Replayer{owner: owner, replays: map[string]int{}}
 	r.Size, r.Output = 1+r.jobs(), owner.Output
+	if owner.Baseline != "" {
+		old := run.New(owner.OnBaseline())
+		old.Output = owner.Output
+		r.old = NewReplayer(old)
+	}
 	return r
+}
+
+// Close stops the idle brokers. No other call may be running.
+func (r *Replayer) Close() {
+	if r.Pool.Close(); r.old != nil {
+		r.old.Close()
+	}
 }
 
 // RunBesideBatches says that batches of scripts keep the processors busy, and so delay each request of a
@@ -63,80 +78,92 @@ func (r *Replayer) jobs() int {
 	return 1
 }
 
-// Prepare returns a probe that replays s, or nil if that is not possible. The caller must remove its
+// conditions are those of one replay.
+type conditions struct {
+	// class is the class of violation that the replay looks for.
+	class broker.Class
+	// quick lets the replay use the broker of an earlier one, and shortens its waits.
+	quick bool
+	// disk, if not empty, replaces the probe's kind of disk.
+	disk string
+}
+
+// prepare returns a probe that replays s. Unless it returns an error, the caller must remove the probe's
 // temporary output directory.
-func (r *Replayer) Prepare(s *script.Script) *run.Probe {
-	c, err := r.owner.ForScript(s)
+func (r *Replayer) prepare(s *script.Script) (*run.Probe, error) {
+	p, err := r.owner.Sibling(s)
 	if err != nil {
-		return nil
+		return p, err
 	}
 	r.mu.Lock()
-	c.Repeat(r.replays[s.Key()])
+	p.Repeat(r.replays[s.Key()])
 	r.replays[s.Key()]++
 	r.mu.Unlock()
-	if c.Out, err = os.MkdirTemp("", "purgelab-replay-"); err != nil {
-		r.owner.Warn("could not replay: %v", err)
-		return nil
+	dir, err := os.MkdirTemp("", "purgelab-replay-")
+	p.MoveTo(dir)
+	return p, err
+}
+
+// Alone replays a script on a new broker. The result keeps its history and logs in memory; see run.Probe.Store.
+func (r *Replayer) Alone(ctx context.Context, s *script.Script) *run.Probe {
+	return r.alone(ctx, s, conditions{})
+}
+
+func (r *Replayer) alone(ctx context.Context, s *script.Script, c conditions) *run.Probe {
+	p, err := r.prepare(s)
+	if err != nil {
+		return p.Abandon(err)
 	}
-	p := run.New(c)
-	p.Owner = r.owner.Output
+	defer r.owner.RemoveTemporary(p.Out)
+	p.BlamesNodes, p.FirstTopicOnly, p.InSearch = c.class == broker.NodeFailed, c.class != "", true
+	if c.disk != "" {
+		p.Disk = c.disk
+	}
+	if c.quick {
+		p.SettleTimeout = max(min(p.SettleTimeout, replaySettleTimeout), p.MaxPurgeDelay)
+	}
+	// A replay of several topics may depend on the topics that a broker has had.
+	if c.quick && p.Local() && (s.Others == nil || p.Adapter.SlowStart) {
+		if p.Shared, err = r.Acquire(ctx, p); err != nil {
+			return p.Abandon(err)
+		}
+		defer func() { r.Release(p.Shared, reusable(p)) }()
+	}
+	if err := p.Check(ctx); err != nil {
+		p.Abandon(run.Usage(err))
+	}
+	if !c.quick {
+		p.Retain(p.ReadLogs(nil))
+	}
 	return p
 }
 
-// fresh replays a script on a new broker, and passes the replay to examine. The script's faults hit the
-// given kind of disk.
-func (r *Replayer) fresh(ctx context.Context, s *script.Script, disk string, examine func(*run.Probe)) {
-	p := r.Prepare(s)
-	if p == nil {
-		return
-	}
-	defer r.owner.RemoveTemporary(p.Out)
-	p.Disk, p.BlamesNodes = disk, r.blamesNodes.Load()
-	if err := p.Check(ctx); err != nil {
-		p.Result.Verdict, p.Result.Reason = verdict.Undecided, err.Error()
-	}
-	_ = p.Guard(func() error { examine(p); return nil }) // Guard warns
-}
-
-// Violations replays a script, if possible on the broker of an earlier replay, and returns its violations.
-func (r *Replayer) Violations(ctx context.Context, s *script.Script) []check.Violation {
-	p := r.Prepare(s)
-	if p == nil {
-		return nil
-	}
-	defer r.owner.RemoveTemporary(p.Out)
-	p.BlamesNodes = r.blamesNodes.Load()
-	p.SettleTimeout = max(min(p.SettleTimeout, replaySettleTimeout), p.MaxPurgeDelay)
-	if p.Local() {
-		var err error
-		if p.Shared, err = r.Acquire(ctx, p); err != nil {
-			return nil
-		}
-		defer func() { r.Release(p.Shared, Reusable(p, p.Result.Verdict, p.Incomplete)) }()
-	}
-	_ = p.Check(ctx) // a script that the broker does not take shows no violation
-	return p.Result.Violations
-}
-
-// Reusable reports whether the broker of a replay can serve further ones. A wipe or a failing disk may
+// reusable reports whether the broker of a replay can serve further ones. A wipe or a failing disk may
 // have harmed more than the replay's topic.
-func Reusable(p *run.Probe, v verdict.Verdict, incomplete error) bool {
-	_, skipped := errors.AsType[script.IncompleteError](incomplete)
+func reusable(p *run.Probe) bool {
+	_, skipped := errors.AsType[script.IncompleteError](p.Incomplete)
 	erased := fault.First(p.Faults, func(f *fault.Fault) bool { return f.ErasesNode }) != nil
-	return (incomplete == nil || skipped) && !erased && (!p.Needs(fault.Disk) || v == verdict.Pass)
+	return (p.Incomplete == nil || skipped) && !erased && (!p.Needs(fault.Disk) || p.Result.Verdict == verdict.Pass)
 }
 
-// pursue prepares the replays for a class of violation, until the caller calls done.
-func (r *Replayer) pursue(class broker.Class) (done func()) {
-	r.blamesNodes.Store(class == broker.NodeFailed)
-	return func() { r.blamesNodes.Store(false) }
+// replay replays a script alone, and reports whether it shows the class of violation or a stronger sign of the
+// same harm. With any other violation, a rare bug would shrink into a common one. If there is a baseline,
+// the result has only the violations that the baseline lacks.
+func (r *Replayer) replay(ctx context.Context, s *script.Script, c conditions) (_ *run.Probe, shows bool) {
+	p := r.alone(ctx, s, c)
+	showsClass := func() bool { return triage.Shows(triage.Classes(p.Result.Violations), c.class) }
+	if r.old == nil || !showsClass() {
+		return p, showsClass()
+	}
+	subtract(ctx, p, r.old.alone(ctx, s, c))
+	return p, p.Old != nil && showsClass()
 }
 
-// shrinker returns a shrinker for which a script fails if it shows a class of violation, or a stronger sign
-// of the same harm. With any other violation, a rare bug would shrink into a common one.
+// shrinker returns a shrinker for which a script fails if it shows a class of violation.
 func (r *Replayer) shrinker(class broker.Class) *script.Shrinker {
 	fails := func(ctx context.Context, s *script.Script) bool {
-		return triage.Shows(triage.Classes(r.Violations(ctx, s)), class)
+		_, shows := r.replay(ctx, s, conditions{class: class, quick: true})
+		return shows
 	}
 	return &script.Shrinker{Fails: fails, Jobs: r.jobs(), FixedNodes: !r.owner.Local() || r.owner.External()}
 }

@@ -1,6 +1,7 @@
 package reproduce
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,8 @@ const (
 	// searchRounds is how often the search for a failing part of a workload tries each candidate, and
 	// trimRounds how often a script that failed among others is replayed alone.
 	searchRounds, trimRounds = 12, 3
+	// batchRounds is how often a batch is replayed in each order of its topics, if its script passes alone.
+	batchRounds = 2
 	// A script is confirmed by this many replays on new brokers, or by fewer if a start is slow. A trimmed
 	// script needs fewer, because it has no races.
 	confirmations, slowConfirmations = 5, 3
@@ -30,7 +33,7 @@ const (
 // Transcript converts a probe's history up to violation v into a script. It also returns the numbers of
 // the history lines that v cites.
 func Transcript(p *run.Probe, v check.Violation) (_ *script.Script, cited []int) {
-	if p.Script != nil && p.Script.HasCallFault() { // a history does not say which call a fault selects
+	if p.Script != nil && (p.Script.HasCallFault() || p.Script.Others != nil) { // a history shows neither
 		return p.Script, nil
 	}
 	ops, end := p.History.Foreign, int64(math.MaxInt64)
@@ -64,8 +67,10 @@ func (r *Replayer) Shrink(ctx context.Context, p *run.Probe, whole *script.Scrip
 	p.Say("shrinking the workload by replaying it, for at most %s", p.ShrinkTimeout)
 	limited, cancel := context.WithTimeout(ctx, p.ShrinkTimeout)
 	defer cancel()
-	defer r.pursue(triage.ClassOf(v))()
 	shrinker := r.shrinker(triage.ClassOf(v))
+	if whole.Others != nil {
+		return r.Trim(ctx, p, Suspect{Script: whole, Violation: v, Probe: p})
+	}
 	s := shrinker.Reproduce(limited, whole, cited, searchRounds)
 	if s == nil {
 		p.Warn("%s, so %s holds the whole workload", whyNotReproduced(limited, p), result.ScriptFile)
@@ -77,37 +82,56 @@ func (r *Replayer) Shrink(ctx context.Context, p *run.Probe, whole *script.Scrip
 	if complete.Without = nil; len(s.Without) > 0 && shrinker.Fails(ctx, &complete) {
 		s = shrinker.Shrink(limited, &complete)
 	}
+	s = r.endWithRead(limited, s.Renamed(), triage.ClassOf(v))
 	r.Close()
 	n := confirmations
 	if p.Adapter.SlowStart {
 		n = slowConfirmations
 	}
-	s = s.Renamed()
 	return write(p, s, v, r.confirm(ctx, limited, s, triage.ClassOf(v), n))
 }
 
-// Trim is like Shrink for a short script that failed while it shared its broker with others. The first of
-// the guesses that shows the violation counts as the trimmed script.
-func (r *Replayer) Trim(ctx context.Context, p *run.Probe, s *script.Script, v check.Violation, guesses ...*script.Script) (*triage.Finding, error) {
+// Suspect is a violation of a short script.
+type Suspect struct {
+	// Script is that of Probe, up to the step that showed the violation.
+	Script    *script.Script
+	Violation check.Violation
+	Probe     *run.Probe
+	// Others holds the scripts that shared the probe's broker.
+	Others []*script.Script
+	// Guesses holds scripts that may be the result of trimming. The first that shows the violation counts as that.
+	Guesses []*script.Script
+}
+
+// Trim is like Shrink for a short script. If the script passes alone, Trim replays it with the scripts that
+// shared its broker, and keeps as few of them as it needs. The files go to the directory of p.
+func (r *Replayer) Trim(ctx context.Context, p *run.Probe, s Suspect) (*triage.Finding, error) {
 	limited, cancel := context.WithTimeout(ctx, p.ShrinkTimeout)
 	defer cancel()
-	defer r.pursue(triage.ClassOf(v))()
-	trimmed, n := s, trimConfirmations
+	class, trimmed, n := triage.ClassOf(s.Violation), s.Script, trimConfirmations
 	if p.Adapter.SlowStart {
 		n = 1
 	}
-	shrinker := r.shrinker(triage.ClassOf(v))
-	if i := slices.IndexFunc(guesses, func(guess *script.Script) bool { return shrinker.Fails(limited, guess) }); i >= 0 {
-		trimmed = guesses[i]
-	} else if p.ShrinkTimeout > 0 {
-		trimmed = shrinker.Trim(limited, s, trimRounds)
+	shrinker := r.shrinker(class)
+	if i := slices.IndexFunc(s.Guesses, func(guess *script.Script) bool { return shrinker.Fails(limited, guess) }); i >= 0 {
+		trimmed = s.Guesses[i]
+	} else if p.ShrinkTimeout > 0 && trimmed.Others == nil {
+		trimmed = shrinker.Trim(limited, trimmed, trimRounds)
+	}
+	if trimmed == nil && len(s.Others) > 0 {
+		trimmed = shrinker.FewestTopics(limited, append([]*script.Script{s.Probe.Script}, s.Others...), 1, batchRounds)
 	}
 	if trimmed == nil {
-		p.Warn("%s; the script failed while it shared the broker with others", whyNotReproduced(limited, p))
-		return write(p, s, v, &confirmation{})
+		p.Warn("%s, neither alone nor with the scripts that shared its broker; %s and %s show the run that failed", whyNotReproduced(limited, p), result.HistoryFile, result.LogsDir)
+		return write(p, s.Script, s.Violation, &confirmation{failure: FailureOf(s.Probe, s.Script, s.Violation)})
 	}
-	s = trimmed.Renamed()
-	return write(p, s, v, r.confirm(ctx, limited, s, triage.ClassOf(v), n))
+	if trimmed.Others != nil {
+		trimmed = shrinker.TrimTopics(limited, trimmed)
+	}
+	trimmed = r.endWithRead(limited, trimmed.Renamed(), class)
+	c := r.confirm(ctx, limited, trimmed, class, n)
+	c.failure = cmp.Or(c.failure, FailureOf(s.Probe, trimmed, s.Violation))
+	return write(p, trimmed, s.Violation, c)
 }
 
 // whyNotReproduced says why the search for a script has ended without one.

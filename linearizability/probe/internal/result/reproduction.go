@@ -29,9 +29,13 @@ type Reproduction struct {
 
 // Reproducing returns the description of a script that no replay has confirmed yet.
 func Reproducing(s *script.Script) *Reproduction {
-	return &Reproduction{Steps: len(s.Steps), script: s, Cause: Cause{
+	r := &Reproduction{Steps: len(s.Steps), script: s, Cause: Cause{
 		Nodes: s.Nodes, Settings: slices.Sorted(maps.Keys(s.Settings)), Outline: s.Outline(), Purges: s.Purges(),
 	}}
+	for i, other := range s.Others {
+		r.Steps, r.Topics = r.Steps+len(other.Steps), i+2
+	}
+	return r
 }
 
 // ScriptOf returns the script of a Reproduction. It is no method, because other programs can use that type.
@@ -39,11 +43,11 @@ func ScriptOf(r *Reproduction) *script.Script { return r.script }
 
 // StepLines returns the steps of the script as its file has them. It returns nil for a Reproduction that
 // was decoded from JSON.
-func (r *Reproduction) StepLines() (lines []string) {
-	for i := 0; r.script != nil && i < len(r.script.Steps); i++ {
-		lines = append(lines, r.script.Steps[i].String())
+func (r *Reproduction) StepLines() []string {
+	if r.script == nil {
+		return nil
 	}
-	return lines
+	return r.script.Lines()
 }
 
 // Cause lists the nodes, settings and steps that a script needs to show a violation.
@@ -51,7 +55,11 @@ type Cause struct {
 	// Class is that of the worst violation, or empty if it has none. Also lists the classes of the others.
 	Class string   `json:"class"`
 	Also  []string `json:"also,omitempty"`
-	Nodes int      `json:"nodes"`
+	// Read names the request whose reply shows the worst violation. It is empty if no reply does.
+	Read  string `json:"read,omitempty"`
+	Nodes int    `json:"nodes"`
+	// Topics is set if the script has more than one.
+	Topics int `json:"topics,omitempty"`
 	// Settings names the settings that differ from their defaults.
 	Settings []string `json:"settings,omitempty"`
 	// Outline lists the faults and the requests other than appends and reads, in order.

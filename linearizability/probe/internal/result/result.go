@@ -57,6 +57,8 @@ type Result struct {
 	// violations that a search has followed up in the same history.
 	Reproduction *Reproduction   `json:"reproduction,omitempty"`
 	Further      []*Reproduction `json:"further_reproductions,omitempty"`
+	// Baseline is set if the script has failed, and has been replayed on Options.Baseline.
+	Baseline *Baseline `json:"baseline,omitempty"`
 	// Attempts is how often a replay ran its script. The other fields describe the last attempt.
 	Attempts int `json:"attempts,omitempty"`
 	// BugReport is the path of BugFile, if a replay has failed.
@@ -66,6 +68,14 @@ type Result struct {
 	// Check is the command that checks the history again.
 	Check string `json:"check,omitempty"`
 	Out   string `json:"out"`
+}
+
+// Baseline is the result of a failing script on the older build.
+type Baseline struct {
+	Version string          `json:"version,omitempty"`
+	Verdict verdict.Verdict `json:"verdict"`
+	// Shared holds the new build's violations if the baseline has them all. They then do not fail the probe.
+	Shared []check.Violation `json:"shared_violations,omitempty"`
 }
 
 // Effective counts the faults that took effect, by name.

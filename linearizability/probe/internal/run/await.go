@@ -79,6 +79,13 @@ func (w *watchdog) limit(faultFree bool) timeLimit {
 // await runs f, which retries until its context is done, and returns its error. It cancels f when the
 // watchdog expires or a node of the broker exits.
 func (d *driver) await(ctx context.Context, f func(context.Context) error) error {
+	if d.member != nil {
+		return d.member.Await(ctx, func(ctx context.Context) error { return d.watch(ctx, f) })
+	}
+	return d.watch(ctx, f)
+}
+
+func (d *driver) watch(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done := make(chan error, 1)
@@ -93,15 +100,13 @@ func (d *driver) await(ctx context.Context, f func(context.Context) error) error
 			return err
 		case <-time.After(progressInterval):
 		}
-		if d.nodes != nil {
-			if err := errors.Join(d.nodes.Exited()...); err != nil {
-				cancel()
-				<-done
-				d.nemesis.Recorder.Fault(fault.Exit, err.Error())
-				return err
-			}
+		if err := d.exited(); err != nil {
+			cancel()
+			<-done
+			d.recorder.Fault(fault.Exit, err.Error())
+			return err
 		}
-		_, faultFree := d.nemesis.Recorder.Faults()
+		_, faultFree := d.recorder.Faults()
 		if reason := w.expired(time.Now(), d.clients.Health(), faultFree); reason != "" {
 			cancel()
 			if err := <-done; err != nil {

@@ -1,7 +1,7 @@
 package run
 
 import (
-	"cmp"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,70 +13,82 @@ import (
 	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/judging"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/excerpt"
 )
 
-const checkTimeout = 2 * time.Minute
-
-// Decide checks the history file and sets the verdict. A violation counts even if the recording is
-// incomplete, but a pass needs a complete one.
+// Decide checks the history and sets the verdict.
 func (p *Probe) Decide(ctx context.Context) {
-	err := p.Guard(func() error { return p.decide(ctx, p.Incomplete) })
+	err := p.Guard(func() error { return p.decide(ctx) })
 	if r := p.Result; err != nil && (r.Verdict != verdict.Fail || len(r.Violations) == 0) {
 		r.Verdict, r.Reason, r.Evidence = verdict.Undecided, p.Redact(err), nil
 	}
 }
 
-func (p *Probe) decide(ctx context.Context, incomplete error) error {
-	r := p.Result
-	if r.Operations > 0 {
-		r.Check = cmdline.New("check").Args(p.Path(result.HistoryFile)).String()
-		var err error
-		if p.History, err = contract.Load(foreign.Purgelab, p.Path(result.HistoryFile)); err != nil {
-			return err
+func (p *Probe) decide(ctx context.Context) error {
+	if err := p.loadHistory(); err != nil {
+		return err
+	}
+	recording := judging.Recording{Contract: &p.Topic.Contract, History: p.History, Incomplete: p.Incomplete, Confirmed: p.elsewhere}
+	if v := p.NodeFailure(); v != nil && p.BlamesNodes && ctx.Err() == nil {
+		recording.Confirmed = append(recording.Confirmed, *v)
+	}
+	if p.History != nil && ctx.Err() == nil {
+		p.Say("checking %d operations", p.Result.Operations)
+	}
+	o, r := judging.Judge(ctx, recording), p.Result
+	p.Partitions = o.Report.Partitions
+	r.Verdict, r.Violations, r.Checker, r.Findings = o.Verdict, o.Violations, check.DecidedBy(p.Partitions), o.Report.Findings
+	if len(o.Report.NotJudged) > 0 {
+		r.NotJudged = o.Report.NotJudged
+	}
+	if o.Verdict == verdict.Fail {
+		for i := range r.Violations {
+			r.Violations[i].Reason = p.secrets.Replace(r.Violations[i].Reason)
 		}
-	}
-	if r.Operations > 0 && ctx.Err() == nil {
-		if err := p.checkHistory(ctx); err != nil {
-			return err
-		}
-	}
-	if v, ok := errors.AsType[*adapter.Violation](incomplete); ok {
-		checked := v.Checked()
-		checked.Reason = p.Redact(v)
-		p.Blame(checked)
-		incomplete = nil
-	} else if v := p.NodeFailure(); v != nil && p.BlamesNodes && ctx.Err() == nil {
-		p.Blame(*v)
-		incomplete = nil
-	}
-	if r.Verdict == verdict.Fail {
-		if incomplete != nil {
-			p.Warn("%v", incomplete)
+		if r.Reason = r.Violations[0].Reason; o.Err != nil {
+			p.Warn("%v", o.Err)
 		}
 		return nil
 	}
-	if cause := p.whyUndecided(ctx, incomplete); cause != "" {
-		r.Verdict, r.Reason, r.Evidence = verdict.Undecided, cause, nil
+	r.Evidence = o.Report.Evidence
+	switch cause := p.whyUndecided(); {
+	case cause != "" && p.Incomplete == nil && ctx.Err() == nil:
+		return errors.New(cause)
+	case o.Err != nil && p.Incomplete == nil && o.Report.Total.Property == contract.AvailabilityProperty && p.lastFaultFree != nil:
+		return fmt.Errorf("%w; the last error: %s", o.Err, excerpt.Message(p.Redact(p.lastFaultFree)))
 	}
-	return nil
+	return o.Err
 }
 
-// whyUndecided says why a history without a violation proves nothing, or returns "".
-func (p *Probe) whyUndecided(ctx context.Context, incomplete error) string {
+// loadHistory reads the history, unless nothing was recorded.
+func (p *Probe) loadHistory() (err error) {
+	switch {
+	case p.Result.Operations == 0:
+	case p.recorded != nil:
+		p.History, err = contract.LoadStream(result.HistoryFile, bytes.NewReader(p.recorded))
+	default:
+		p.Result.Check = p.checkCommand()
+		p.History, err = contract.Load(foreign.Purgelab, p.Path(result.HistoryFile))
+	}
+	return err
+}
+
+func (p *Probe) checkCommand() string {
+	return cmdline.New("check").Args(p.Path(result.HistoryFile)).String()
+}
+
+// whyUndecided says why a complete history without a violation proves nothing, or returns "".
+func (p *Probe) whyUndecided() string {
 	faults, evidence, missing := p.Result.Faults, p.Result.Evidence, p.missingFaults()
 	exit := slices.IndexFunc(faults, func(f fault.Event) bool { return f.Fault == fault.Exit })
 	// The purges of a script may be meant to remove nothing, or be refused.
 	purges := !p.Topic.Profile.RefusesPurges && p.Script == nil
 	switch {
-	case ctx.Err() != nil:
-		return "interrupted"
-	case incomplete != nil:
-		return p.Redact(incomplete)
 	case exit >= 0:
 		return faults[exit].Detail
 	case p.Result.Purges == 0 && purges:
@@ -87,7 +99,7 @@ func (p *Probe) whyUndecided(ctx context.Context, incomplete error) string {
 		return fmt.Sprintf("these faults never took effect, although the workload ran up to %s beyond --duration: %s", p.overtime.Round(time.Second), strings.Join(missing, ", "))
 	// A history file may pass without this evidence. A probe may not, because it reads the live
 	// messages after a purge each time that it lets the broker settle.
-	case evidence != nil && evidence.Messages == 0:
+	case evidence != nil && evidence.Messages == 0 && !p.InSearch:
 		return "no message was read back"
 	case evidence != nil && evidence.Expiries == 0 && p.Topic.Profile.RefusesPurges && p.Script == nil:
 		return "the topic takes no purge, and no reply shows that it was compacted; raise --duration"
@@ -98,28 +110,12 @@ func (p *Probe) whyUndecided(ctx context.Context, incomplete error) string {
 	return ""
 }
 
-func (p *Probe) checkHistory(ctx context.Context) error {
-	r := p.Result
-	p.Say("checking %d operations", r.Operations)
-	report, err := p.Topic.Contract.Judge(ctx, p.History, contract.Options{Timeout: checkTimeout})
-	if err != nil {
-		return err
-	}
-	r.Verdict, r.Reason = report.Total.Verdict, report.Total.Reason
-	r.Checker, r.Findings = check.DecidedBy(report.Partitions), report.Findings
-	r.Evidence = report.Evidence
-	if len(report.NotJudged) > 0 {
-		r.NotJudged = report.NotJudged
-	}
-	p.Partitions = report.Partitions // one for each creation of the topic
-	for _, partition := range slices.Backward(report.Partitions) {
-		if partition.Verdict == r.Verdict {
-			r.Reason = cmp.Or(partition.Reason, r.Reason)
+// ReadOf names the request whose reply shows one of the probe's violations. It returns "" if no reply does.
+func (p *Probe) ReadOf(v check.Violation) string {
+	for i := 0; len(v.Shown) > 0 && p.History != nil && i < len(p.History.Foreign); i++ {
+		if o := &p.History.Foreign[i]; o.Line == v.Shown[len(v.Shown)-1].Line {
+			return script.ReadName(o)
 		}
-		r.Violations = slices.Concat(partition.Violations, r.Violations)
 	}
-	if r.Verdict == verdict.Undecided && report.Total.Property == contract.AvailabilityProperty && p.lastFaultFree != nil {
-		r.Reason += "; the last error: " + excerpt.Message(p.Redact(p.lastFaultFree))
-	}
-	return nil
+	return ""
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -15,7 +16,6 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/traffic"
 )
 
@@ -25,13 +25,42 @@ const progressInterval = 200 * time.Millisecond
 // driver runs the clients and the nemesis against a broker whose topic exists.
 type driver struct {
 	*Probe
+	clients  *traffic.Traffic
+	recorder *traffic.Recorder
+	nodes    *Deployment // nil for a broker that the probe did not start
+	// A driver has either a nemesis of its own, or is a member of a batch.
 	nemesis *fault.Nemesis
-	clients *traffic.Traffic
-	nodes   *Deployment // nil for a broker that the probe did not start
+	member  *fault.Member
 	// patience bounds the wait for a broker that does not answer.
 	patience timeLimit
 	// elapsed is the time that the workload has run. Settling does not count.
 	elapsed time.Duration
+}
+
+// newDriver connects the clients of a probe whose topic exists. member is nil unless the probe is part of a
+// batch. The caller must call finish.
+func (p *Probe) newDriver(history io.Writer, nodes *Deployment, member *fault.Member) *driver {
+	d := &driver{Probe: p, nodes: nodes, member: member, patience: startLimit}
+	var neighbours traffic.Neighbours
+	if member != nil {
+		neighbours = member
+	}
+	d.clients, d.recorder = p.Topic.Connect(history, neighbours)
+	return d
+}
+
+// finish closes the clients and the history. It returns err together with any error of the recording.
+func (d *driver) finish(ctx context.Context, err error) error {
+	d.clients.Close()
+	if ctx.Err() != nil { // the broker had no time to recover from its latest errors
+		d.recorder.Fault("interrupted", "")
+	}
+	h := d.clients.Health()
+	if h.Crashes > 0 && !errors.Is(err, adapter.ErrCrashed) {
+		d.Warn("with no fault active, %v", h.LastCrash)
+	}
+	d.Result.Counts, d.Errors, d.lastFaultFree = d.recorder.Counts(), d.recorder.Failures(), h.LastFaultFree
+	return errors.Join(err, d.recorder.Flush())
 }
 
 // drive records the history: an initial read, a purge of unread messages, and then rounds of workload.
@@ -42,33 +71,22 @@ func (p *Probe) drive(ctx context.Context, profile *adapter.Profile, nodes *Depl
 	if err != nil {
 		return err
 	}
-	clients, recorder := p.Topic.Connect(history)
-	d := &driver{Probe: p, clients: clients, nodes: nodes, patience: startLimit}
+	d := p.newDriver(history, nodes, nil)
 	d.nemesis = &fault.Nemesis{
 		Faults: p.Faults, Interval: p.FaultInterval, AfterPurge: p.Vary && !profile.RefusesPurges,
 		FaultCommand: p.FaultCommand, HealCommand: p.HealCommand,
-		Logs: p.Path(result.LogsDir), Cluster: nodes.Processes(), Broker: p.Topic.Broker, Traffic: d.clients, Recorder: recorder,
+		Logs: p.Path(result.LogsDir), Cluster: nodes.Processes(), Broker: p.Topic.Broker, Traffic: d.clients, Recorder: d.recorder,
 		Rand: rand.New(rand.NewPCG(p.Seed, config.FaultStream)), Record: p.RecordFault,
 	}
-	defer func() {
-		d.clients.Close()
-		if ctx.Err() != nil { // the broker had no time to recover from its latest errors
-			recorder.Fault("interrupted", "")
-		}
-		if h := d.clients.Health(); h.Crashes > 0 && !errors.Is(err, adapter.ErrCrashed) {
-			p.Warn("with no fault active, %v", h.LastCrash)
-		}
-		p.Result.Counts, p.lastFaultFree = recorder.Counts(), d.clients.Health().LastFaultFree
-		err = errors.Join(err, recorder.Flush(), history.Close())
-	}()
+	defer func() { err = errors.Join(d.finish(ctx, err), history.Close()) }()
 	if err := d.begin(ctx); err != nil {
 		return err
 	}
 	if p.Script != nil {
-		return d.play(ctx, profile)
+		return d.play(ctx, d.nemesis)
 	}
 	if len(p.Command) > 0 {
-		if err := d.tryAdapter(ctx, recorder); err != nil {
+		if err := d.tryAdapter(ctx, d.recorder); err != nil {
 			return err
 		}
 	}
@@ -141,9 +159,14 @@ func (d *driver) begin(ctx context.Context) error {
 			return err
 		}
 	}
-	d.patience = timeLimit{d.patience.Duration + d.Timeout + 2*d.SettleTimeout, "the limit for a recovery, which --settle-timeout raises"}
-	d.nemesis.Recorder.FaultFree()
+	d.beginFaultFree()
 	return nil
+}
+
+// beginFaultFree records that the broker serves the topic. From then on it gets less patience.
+func (d *driver) beginFaultFree() {
+	d.patience = timeLimit{d.patience.Duration + d.Timeout + 2*d.SettleTimeout, "the limit for a recovery, which --settle-timeout raises"}
+	d.recorder.FaultFree()
 }
 
 func (d *driver) settle(ctx context.Context) error {
@@ -158,7 +181,7 @@ func (d *driver) settle(ctx context.Context) error {
 }
 
 func (d *driver) warnIfOverdue() {
-	if d.Overdue = d.clients.Overdue() > 0; d.Overdue {
+	if d.clients.Overdue() > 0 {
 		d.WarnNow("the broker had not caught up after %s (--settle-timeout), so its reads were checked without waiting longer", d.SettleTimeout)
 	}
 }
@@ -188,7 +211,7 @@ func (d *driver) runWorkload(ctx context.Context) error {
 	group.Go(func() {
 		for d.Progress != nil && traffic.Sleep(stop, progressInterval) {
 			d.mu.Lock()
-			d.Progress(d.elapsed+time.Since(begin), d.nemesis.Recorder.Counts())
+			d.Progress(d.elapsed+time.Since(begin), d.recorder.Counts())
 			d.mu.Unlock()
 		}
 	})
@@ -202,25 +225,4 @@ func (d *driver) runWorkload(ctx context.Context) error {
 		group.Go(func() { d.clients.Guard(watch) })
 	}
 	return d.nemesis.Run(ctx, stop, due)
-}
-
-// play runs the steps of the script in place of a workload.
-func (d *driver) play(ctx context.Context, profile *adapter.Profile) (err error) {
-	if err := d.Script.Check(profile); err != nil {
-		return Usage(fmt.Errorf("%s: %w", d.Replay, err))
-	}
-	d.Say("replaying %d steps on %s", len(d.Script.Steps), profile.Version)
-	stage := script.Stage{Traffic: d.clients, Nemesis: d.nemesis, Await: d.await}
-	if d.Repeated {
-		stage.Jitter = d.nemesis.Rand
-	}
-	d.Played, err = d.Script.Play(ctx, stage)
-	d.warnIfOverdue()
-	if err == nil && d.nodes != nil {
-		err = errors.Join(d.nodes.Exited()...)
-	}
-	if err != nil {
-		return err
-	}
-	return d.Script.Incomplete(d.Played)
 }

@@ -132,6 +132,7 @@ func (o *Output) Guard(f func() error) error {
 
 func (o *Output) logPanic(e *adapter.InternalError) {
 	name := filepath.Join(o.result.Out, result.LogsDir, PanicLog)
+	_ = os.MkdirAll(filepath.Dir(name), 0o755) // OpenFile reports the error
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err == nil {
 		_, err = o.secrets.WriteString(f, e.Error()+"\n"+string(e.Stack))

@@ -21,6 +21,7 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/verdict"
 )
 
 // ErrUsage marks an error in the options, or in the responses of an adapter program.
@@ -43,6 +44,12 @@ type Probe struct {
 	Shared *Deployment
 	// BlamesNodes makes a NodeFailure a violation. It is set for the replays that shrink a confirmed one.
 	BlamesNodes bool
+	// FirstTopicOnly leaves the further topics of a script unchecked.
+	FirstTopicOnly bool
+	// InSearch is set if the probe is one script of a search. The search as a whole must then read a message back.
+	InSearch bool
+	// Old is the replay of the same script on the baseline, if this one has been compared with it.
+	Old *Probe
 
 	History    *contract.History // nil if nothing was recorded
 	Partitions []check.Result
@@ -50,10 +57,17 @@ type Probe struct {
 	ClusterDir string          // of a local broker, which is gone after the recording
 	// Incomplete says why the history is incomplete, or is nil.
 	Incomplete error
+	// Errors holds the errors that requests have got in place of a reply, by their line in the history.
+	Errors map[int]string
+	// Unexplained is set if a script met an error that neither a fault nor a busy broker explains.
+	Unexplained bool
 	// lastFaultFree is the latest error of a request with no fault active.
 	lastFaultFree error
-	// Overdue is set if the broker did not catch up in time.
-	Overdue bool
+	// elsewhere holds the violations of a script's further topics.
+	elsewhere []check.Violation
+	// recorded and logs hold the history and the logs of a probe that has no output directory of its own.
+	recorded []byte
+	logs     Logs
 
 	// overtime is the limit of the workload that followed Duration, for faults that were missing.
 	overtime time.Duration
@@ -86,6 +100,13 @@ func (p *Probe) Check(ctx context.Context) error {
 	return nil
 }
 
+// Abandon leaves a probe that could not run undecided, and returns it.
+func (p *Probe) Abandon(err error) *Probe {
+	p.Incomplete, p.Result.Verdict, p.Result.Reason = err, verdict.Undecided, p.Redact(err)
+	p.Retain(Logs{})
+	return p
+}
+
 // MoveTo changes the output directory. It moves no file.
 func (p *Probe) MoveTo(dir string) { p.Out, p.Result.Out = dir, dir }
 
@@ -105,15 +126,13 @@ func (p *Probe) record(ctx context.Context) (err error) {
 	if local != nil {
 		p.ClusterDir = local.Dir()
 	}
+	if p.Script != nil && p.Script.Others != nil {
+		return p.recordTopics(ctx, local)
+	}
 	if err := p.Topic.Open(p.Adapter.Open, local, p.noteOfAdapter); err != nil {
 		return err
 	}
-	if !p.Local() {
-		// A failed attempt may have created part of the topic.
-		defer p.Topic.Delete(ctx)
-	} else if p.Shared != nil {
-		defer p.Topic.Drop(ctx)
-	}
+	defer p.Topic.Discard(ctx) // even a failed attempt may have created part of the topic
 	if err = p.Topic.Create(ctx, local.Processes()); err == nil {
 		err = p.drive(ctx, &p.Topic.Profile, local)
 	} else if hint := p.peersHint(); hint != "" && !p.Topic.created {

@@ -16,6 +16,8 @@ import (
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/traffic"
+	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 const (
@@ -70,8 +72,9 @@ func (t *Topic) Create(ctx context.Context, nodes *cluster.Cluster) (err error) 
 	return err
 }
 
-// Connect returns the topic's clients, and the recorder that writes their history.
-func (t *Topic) Connect(history io.Writer) (*traffic.Traffic, *traffic.Recorder) {
+// Connect returns the topic's clients, and the recorder that writes their history. neighbours is nil unless other
+// scripts share the broker.
+func (t *Topic) Connect(history io.Writer, neighbours traffic.Neighbours) (*traffic.Traffic, *traffic.Recorder) {
 	p, recorder := t.probe, traffic.NewRecorder(history, t.probe.secrets)
 	recorder.Declare(t.Contract.Declaration())
 	if b, ok := t.Broker.(adapter.Fencing); ok && p.Local() {
@@ -80,6 +83,7 @@ func (t *Topic) Connect(history io.Writer) (*traffic.Traffic, *traffic.Recorder)
 	return traffic.New(t.Broker, &t.Profile, recorder, traffic.Options{
 		Clients: p.Clients, Rate: p.Rate, Timeout: p.Timeout, Seed: p.Seed, Replicas: p.Nodes, Varied: p.Vary,
 		PayloadBytes: p.PayloadBytes(), SettleTimeout: p.SettleTimeout, MaxPurgeDelay: p.MaxPurgeDelay,
+		Contract: &t.Contract, Neighbours: neighbours,
 	}), recorder
 }
 
@@ -138,6 +142,32 @@ func (t *Topic) Drop(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, t.probe.Timeout)
 	defer cancel()
 	_ = t.Broker.Delete(ctx) // the topic is removed with the Deployment in any case
+}
+
+// Discard deletes the topic, unless its broker is about to be removed.
+func (t *Topic) Discard(ctx context.Context) {
+	if p := t.probe; !p.Local() {
+		t.Delete(ctx)
+	} else if p.Shared != nil {
+		t.Drop(ctx)
+	}
+}
+
+// TryAppend appends a message that no history records, and reports whether the broker acknowledged it.
+func (t *Topic) TryAppend(ctx context.Context) (_ *operation.Position, acknowledged bool) {
+	ctx, cancel := context.WithTimeout(ctx, AttemptTimeout)
+	defer cancel()
+	conn, err := t.Broker.Connect(ctx, 0)
+	if err != nil {
+		return nil, false
+	}
+	defer conn.Close()
+	o := operation.Op{F: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{"m1"}}}
+	if t.Profile.Has(operation.FeatureSubjects) {
+		o.Ask.Subject = adapter.AllSubjects[0]
+	}
+	answer, err := conn.Do(ctx, &o)
+	return answer.Position, err == nil && answer.Code == op.OK
 }
 
 func (t *Topic) selectContract(profile *adapter.Profile) error {

@@ -96,8 +96,10 @@ func (s *Script) Keep(keep func(i int) bool) *Script {
 
 // Until returns the script without the steps after the one that showed a violation.
 func (s *Script) Until(played []Played, v check.Violation) *Script {
-	n := len(v.Shown)
-	last := slices.IndexFunc(played, func(p Played) bool { return n > 0 && slices.Contains(p.Lines, v.Shown[n-1].Line) })
+	last := -1
+	if n := len(v.Shown); n > 0 && s.Others == nil { // the topics must keep the same faults
+		last = StepOf(played, v.Shown[n-1].Line)
+	}
 	if last < 0 {
 		return s
 	}

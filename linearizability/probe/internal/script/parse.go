@@ -31,13 +31,21 @@ type parser struct {
 	appended map[op.Payload]bool
 	racers   int  // steps that run together with the latest one, including it
 	erased   bool // a node has lost all its data
+	own      bool // see Step.Own
+	// ended holds the earlier topics of the script, and order is that of the further ones.
+	ended []*Script
+	order Order
+}
+
+func newParser() parser {
+	return parser{Script: Script{Nodes: 1, Attempts: 1, Settings: map[string]string{}}, appended: map[op.Payload]bool{}}
 }
 
 // Parse reads a script. Errors name the file and the line.
 func Parse(file, text string) (*Script, error) {
-	p := parser{Script: Script{Nodes: 1, Attempts: 1, Settings: map[string]string{}}, appended: map[op.Payload]bool{}}
-	lines := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
-	for i, line := range strings.Split(lines, "\n") {
+	p := newParser()
+	for i, line := range SplitLines(text) {
+		p.own = p.own || strings.TrimSpace(line) == ownSteps
 		line, _, _ = strings.Cut(line, "#")
 		if words := strings.Fields(line); len(words) > 0 {
 			if err := p.line(i+1, words); err != nil {
@@ -45,13 +53,28 @@ func Parse(file, text string) (*Script, error) {
 			}
 		}
 	}
-	if len(p.Steps) == 0 {
+	topics := append(p.ended, &p.Script)
+	if len(topics[0].Steps) == 0 {
 		return nil, fmt.Errorf("%s: the script has no steps", excerpt.Escape(file))
 	}
-	if last := p.Steps[len(p.Steps)-1]; last.hitsRequest() {
-		return nil, fmt.Errorf("%s:%d: a request must follow %s", excerpt.Escape(file), last.Line, last.Verb)
+	for _, t := range topics {
+		if n := len(t.Steps); n > 0 && t.Steps[n-1].hitsRequest() {
+			return nil, fmt.Errorf("%s:%d: a request must follow %s", excerpt.Escape(file), t.Steps[n-1].Line, t.Steps[n-1].Verb)
+		}
 	}
-	return &p.Script, nil
+	s := Together(p.order, topics...)
+	if s == nil {
+		return nil, fmt.Errorf("%s: the topics share their broker, so all must have the same faults, heals and elections", excerpt.Escape(file))
+	}
+	if f := fault.First(s.Faults(), func(f *fault.Fault) bool { return f.OneTopic || f.AtCall }); f != nil && len(topics) > 1 {
+		return nil, fmt.Errorf("%s: a script with the fault %s can have only one topic", excerpt.Escape(file), f.Verb)
+	}
+	return s, nil
+}
+
+// SplitLines returns the lines of a script's text, as Step.Line numbers them.
+func SplitLines(text string) []string {
+	return strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
 }
 
 func (p *parser) line(number int, words []string) (err error) {
@@ -62,11 +85,14 @@ func (p *parser) line(number int, words []string) (err error) {
 		return nil
 	}
 	verb, args := words[0], words[1:]
+	if verb == otherTopic {
+		return p.beginTopic(args)
+	}
 	if !slices.Contains([]string{"target", "nodes", "set", "without", "attempts"}, verb) {
 		return p.step(number, words)
 	}
 	switch {
-	case len(p.Steps) > 0:
+	case len(p.Steps) > 0 || len(p.ended) > 0 && verb != "set" && verb != "without":
 		return fmt.Errorf("%s must precede the steps", verb)
 	case verb == "without":
 		p.Without = append(p.Without, args...)
@@ -105,7 +131,7 @@ func parseDuration(text string) (time.Duration, error) {
 }
 
 func (p *parser) step(number int, words []string) (err error) {
-	s := Step{Line: number}
+	s := Step{Line: number, Own: p.own}
 	if delay, ok := strings.CutPrefix(words[0], "+"); ok && len(words) > 1 {
 		s.Races, words = true, words[1:]
 		if s.Delay, err = parseDuration(delay); err != nil {

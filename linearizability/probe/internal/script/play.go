@@ -56,7 +56,9 @@ type Played struct {
 	// Excused is set if an I/O error may have stopped the node, so that the script is complete without the step.
 	Excused bool
 	// Failed is the error that a request got although no fault was active or raced with it.
-	Failed string
+	Failed error
+	// Unanswered is the error of a purge that a fault kept from the broker, although it was not aimed at that purge.
+	Unanswered error
 }
 
 // IncompleteError says that a script ran to its end, although one of its steps did not run or failed.
@@ -73,8 +75,10 @@ func (s *Script) Incomplete(played []Played) error {
 		switch {
 		case played[i].Skipped != "" && !played[i].Excused:
 			return IncompleteError{fmt.Errorf("%s could not run: %s", name, played[i].Skipped)}
-		case played[i].Failed != "":
+		case played[i].Failed != nil:
 			return IncompleteError{fmt.Errorf("%s failed without a fault: %s", name, played[i].Failed)}
+		case played[i].Unanswered != nil:
+			return IncompleteError{fmt.Errorf("%s may never have taken effect, because the broker did not answer it during the fault: %s", name, played[i].Unanswered)}
 		}
 	}
 	return nil
@@ -211,6 +215,7 @@ func (p *play) heal(ctx context.Context) error {
 	if p.fault = nil; !p.Nemesis.Active() {
 		return nil
 	}
+	p.player.Avoid(nil)
 	if err := p.Nemesis.Heal(ctx); err != nil {
 		return err
 	}
@@ -238,10 +243,12 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 			}
 		}
 		victims = p.Nemesis.Choose(ctx, last.Role)
+		if f := last.Fault(); f.Stops && !f.Delays && f.Needs&fault.FUSE == 0 && len(victims) < p.Nodes {
+			defer p.player.Avoid(victims)
+		}
 	}
 	clients := p.connect(ctx, from, to)
-	// Requests that race may fail each other, as a poll does that races its consumer's deletion.
-	mayFail := to-from > 1 || p.Nemesis.Active()
+	races := to-from > 1
 	var group sync.WaitGroup
 	defer group.Wait()
 	begin := time.Now()
@@ -258,7 +265,7 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 		} else if p.played[i].Skipped == "" {
 			send := func() {
 				fault.SleepUntil(at)
-				if err := p.send(ctx, clients[i-from], i, mayFail); err != nil {
+				if err := p.send(ctx, clients[i-from], i, races); err != nil {
 					p.played[i].Skipped = err.Error()
 				}
 			}
@@ -293,9 +300,13 @@ func (p *play) connect(ctx context.Context, from, to int) (clients []int) {
 }
 
 // send sends the request of a step. It splits an append that exceeds the broker's batch limit. Unless
-// mayFail is set, it repeats a request that gets an error reply, because only repeated errors are a violation.
-func (p *play) send(ctx context.Context, client, step int, mayFail bool) error {
-	played := &p.played[step]
+// the request races or meets a fault, send repeats it after an error reply, because only repeated errors are a violation.
+func (p *play) send(ctx context.Context, client, step int, races bool) error {
+	// Requests that race may fail each other, as a poll does that races its consumer's deletion.
+	played, mayFail, send := &p.played[step], races || p.Nemesis.Active(), p.player.SendPatiently
+	if mayFail {
+		send = p.player.Send
+	}
 	o, err := p.resolve(&p.Steps[step])
 	if err != nil {
 		return err
@@ -307,13 +318,18 @@ func (p *play) send(ctx context.Context, client, step int, mayFail bool) error {
 	for _, batch := range batches {
 		sent := o
 		sent.Ask.Payloads = batch
-		failure, err := p.player.Send(ctx, client, &sent)
+		failure, err := send(ctx, client, &sent)
 		if err != nil {
 			return err
 		}
 		played.Lines = append(played.Lines, sent.Line)
-		if failure != nil && !mayFail && !errors.Is(failure, adapter.ErrUnmodelled) {
-			played.Failed = failure.Error()
+		if errors.Is(failure, adapter.ErrUnmodelled) {
+			failure = nil
+		}
+		if failure != nil && mayFail && !races && o.Removes() {
+			p.purgeDuringFault(ctx, played, o, failure)
+		} else if failure != nil && !mayFail {
+			played.Failed = failure
 			disturbed := slices.ContainsFunc(p.Steps[step+1:], func(s Step) bool { return s.ofFault() || s.isPurge() })
 			return p.note(step, func() error { p.player.Repeat(ctx, sent, failure, disturbed); return nil })
 		}
@@ -324,6 +340,22 @@ func (p *play) send(ctx context.Context, client, step int, mayFail bool) error {
 		p.mu.Unlock()
 	}
 	return nil
+}
+
+// purgeDuringFault follows up a purge that has failed while a fault is active. A failing disk call is meant to
+// interrupt it, and a fault that holds requests back may release it later. Otherwise the script tests
+// nothing unless the remaining nodes answer.
+func (p *play) purgeDuringFault(ctx context.Context, played *Played, purge operation.Op, failure error) {
+	f := p.fault.Fault()
+	if f.Needs&fault.FUSE != 0 || f.Delays && !errors.Is(failure, adapter.ErrNoEffect) {
+		return
+	}
+	if p.Nodes > 1 && p.fault.Role != fault.All && purge.F != operation.Append { // a rollup's message cannot be sent twice
+		var lines []int
+		lines, failure = p.player.Insist(ctx, purge, failure)
+		played.Lines = append(played.Lines, lines...)
+	}
+	played.Unanswered = failure
 }
 
 // resolve returns a step's request, with each reference to a message replaced by the position or

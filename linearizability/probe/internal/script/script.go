@@ -62,6 +62,9 @@ type Script struct {
 	// Attempts is how often a replay runs the steps before it accepts a pass.
 	Attempts int
 	Steps    []Step
+	// Others holds the settings and steps of further topics on the same broker, which have the same faults.
+	Others []*Script
+	Order  Order
 }
 
 // Step is one line of a script: a request, a fault, or a control step such as heal or wait.
@@ -77,6 +80,9 @@ type Step struct {
 	Ask    operation.Ask // of a request
 	// At and Time, if they name a message, replace Ask.At and Ask.Timestamp.
 	At, Time Reference
+	// Own is set for a step that only spells out what the probe does by itself after the script. It is no
+	// condition of the script's failure.
+	Own bool
 	// Line is the step's line in the script file, or its request's line in the source history.
 	Line int
 }
@@ -191,18 +197,14 @@ func duration(d time.Duration) string { return strings.Replace(d.String(), "µ",
 func (s *Script) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\ntarget %s\nnodes %d\n", header, s.Target, s.Nodes)
-	for _, name := range slices.Sorted(maps.Keys(s.Settings)) {
-		fmt.Fprintf(&b, "set %s=%s\n", name, s.Settings[name])
-	}
-	if len(s.Without) > 0 {
-		fmt.Fprintf(&b, "without %s\n", strings.Join(s.Without, " "))
-	}
+	attempts := ""
 	if s.Attempts > 1 {
-		fmt.Fprintf(&b, "attempts %d\n", s.Attempts)
+		attempts = fmt.Sprintf("attempts %d\n", s.Attempts)
 	}
-	b.WriteString("\n")
-	for i := range s.Steps {
-		b.WriteString(s.Steps[i].String() + "\n")
+	s.writeTopic(&b, attempts+"\n")
+	for _, other := range s.Others {
+		fmt.Fprintf(&b, "\n%s %s\n", otherTopic, s.Order)
+		other.writeTopic(&b, "")
 	}
 	return b.String()
 }
@@ -261,7 +263,7 @@ func (s *Script) Outline() []string {
 		if step.Races {
 			name = "racing " + name
 		}
-		if !step.changes() || step.isPlainAppend() {
+		if !step.changes() || step.isPlainAppend() || step.Own {
 			continue
 		}
 		if names = append(names, name); !slices.Contains(distinct, name) {
@@ -273,6 +275,12 @@ func (s *Script) Outline() []string {
 	}
 	return names
 }
+
+// Kind returns the step's name with the names of a removal's arguments, as in "purge keep".
+func (s *Step) Kind() string { return s.kind() }
+
+// Removes reports whether the step asks for the removal of messages.
+func (s *Step) Removes() bool { return s.isPurge() }
 
 // kind returns the step's name without its arguments. For a purge it adds the names of the
 // arguments, as in "purge keep".

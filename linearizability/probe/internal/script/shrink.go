@@ -132,7 +132,7 @@ func (k *Shrinker) Shrink(ctx context.Context, s *Script) *Script {
 		for _, kind := range search.Best.kinds() {
 			try(func(s *Script) *Script { return s.filter(func(_ int, step *Step) bool { return step.kind() != kind }) })
 		}
-		try((*Script).withWholePolls)
+		try((*Script).WithWholePolls)
 		search.RemoveChunks(ctx, steps, func(s *Script, from, to int) *Script {
 			return s.filter(func(i int, _ *Step) bool { return i < from || i >= to })
 		})
@@ -168,7 +168,8 @@ func (s *Script) withoutSettings(names ...string) *Script {
 	return c
 }
 
-func (s *Script) withWholePolls() *Script {
+// WithWholePolls returns the script with polls that take all that a consumer has yet to get.
+func (s *Script) WithWholePolls() *Script {
 	c := s.clone()
 	for i := range c.Steps {
 		if c.Steps[i].isPull() {

@@ -18,7 +18,7 @@ const sharedDelay = 3 * time.Second
 // faults, settings and steps that its failure does not need. It needs far fewer replays than Shrink,
 // because it changes no request. It returns nil if the script does not fail in rounds replays alone.
 func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
-	faultless := s.hurried().filter(func(_ int, step *Step) bool { return !step.ofFault() && step.Verb != Read })
+	faultless := s.faultless()
 	prompt := s.filter(func(i int, _ *Step) bool { return !s.idles(i) })
 	starts := []*Script{faultless, s.hurried(), prompt, s, s.delayed()}
 	if !k.FixedNodes && s.Nodes > 1 {
@@ -66,6 +66,11 @@ func (k *Shrinker) failsTwice(ctx context.Context, s *Script) bool {
 		}
 	}
 	return true
+}
+
+// faultless returns the script without its faults, pauses and reads.
+func (s *Script) faultless() *Script {
+	return s.hurried().filter(func(_ int, step *Step) bool { return !step.ofFault() && step.Verb != Read })
 }
 
 func (s *Script) pauses() bool {

@@ -37,8 +37,8 @@ type Exhaustive struct {
 	config.Options
 	// Steps bounds the requests of a script. 0 means that only the time limit ends the probe.
 	Steps int
-	// TimeLimit is the time after which no further batch begins, counted from the first. 0 means none
-	// if Steps is set, and otherwise DefaultTimeLimit.
+	// TimeLimit ends the search, counted from the first batch. The examination of failures may take a little
+	// longer. 0 means no limit if Steps is set, and otherwise DefaultTimeLimit.
 	TimeLimit time.Duration
 	// Jobs is the number of batches at a time. 0 selects a number that suits the broker.
 	Jobs int
@@ -50,7 +50,7 @@ type Exhaustive struct {
 	Updated func(*SweepResult)
 }
 
-// exploring is the state of one call of Exhaustive.Run. Only runBatch runs concurrently.
+// exploring is the state of one call of Exhaustive.Run.
 type exploring struct {
 	*search
 	*Exhaustive
@@ -58,25 +58,11 @@ type exploring struct {
 	root    *run.Probe
 	replays *reproduce.Replayer
 	plan    *exhaustive.Plan
-	// pooled is set if the adapters of a batch come from Target.Pool.
-	pooled bool
-	// keepsProcesses is set if a batch uses adapter.ProcessKeeping.
-	keepsProcesses bool
-	// recovery bounds the wait for a broker that does not answer after a fault.
-	recovery time.Duration
 
 	schedule
-	// unexamined counts the scripts that did not pass, and that the probe had no time for.
+	// unexamined counts the failing scripts that count in a group only because they resemble it.
 	unexamined int
-
-	// causes holds the patterns under which failures are counted, and controls the replays that test them, by script.
-	causes    []cause
-	controls  map[string]*control
-	undecided []*exhaustive.Case // those of result.Undecided
-	queue     failureQueue
-	// neverCatchesUp is set once a script has failed alone after the whole wait for the broker. The
-	// first run of later scripts then waits less, because many would fail in the same way.
-	neverCatchesUp bool
+	undecided  []*exhaustive.Case // those of SweepResult.Undecided
 	// err ends the probe.
 	err error
 }
@@ -92,10 +78,7 @@ func (x *Exhaustive) Run(ctx context.Context) (*SweepResult, error) {
 	if x.Steps == 0 && limit == 0 {
 		limit = DefaultTimeLimit
 	}
-	e := &exploring{
-		Exhaustive: x, root: root, replays: reproduce.NewReplayer(root), schedule: schedule{done: make(chan *sharedRun)},
-		controls: map[string]*control{}, queue: failureQueue{slowStart: root.Adapter.SlowStart && root.Local()},
-	}
+	e := &exploring{Exhaustive: x, root: root, replays: reproduce.NewReplayer(root), schedule: schedule{done: make(chan func())}}
 	if e.search, err = begin(&root.Config, x.Jobs, limit, x.Known); err != nil {
 		return nil, err
 	}
@@ -111,7 +94,9 @@ func (x *Exhaustive) Run(ctx context.Context) (*SweepResult, error) {
 	} else if errors.Is(err, run.ErrUsage) {
 		e.err = err
 	} else if ctx.Err() == nil {
-		e.summary.Reason = fmt.Sprintf("%s (in %s)", root.Redact(err), ScriptDir(x.Out, 0))
+		if e.summary.Reason = root.Redact(err); e.plan == nil {
+			e.summary.Reason += fmt.Sprintf(" (in %s)", ScriptDir(x.Out, 0))
+		}
 	}
 	e.replays.Close()
 	if errors.Is(e.err, run.ErrUsage) {
@@ -160,7 +145,9 @@ func (x *Exhaustive) rootProbe() (*run.Probe, error) {
 func (e *exploring) whyUndecided() string {
 	r, c := &e.summary, e.plan.Default.Profile.Contract()
 	switch {
-	case len(r.Undecided) > 0 || len(e.findings) > 0 && r.Passed == 0:
+	case len(r.Undecided) > 0 || len(r.Groups) > 0 || r.Probes > 0 && r.Passed == 0:
+	case e.finished+len(e.running) == 0 && e.Shards > 0:
+		return fmt.Sprintf("shard %s has no scripts; use fewer shards, or more steps", r.Shard)
 	case e.whyNoTrials() != "":
 		return e.whyNoTrials()
 	case r.Evidence.Messages == 0:

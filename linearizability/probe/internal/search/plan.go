@@ -26,6 +26,9 @@ var IdleTime = time.Second
 // adapter program needs a process for each.
 const remoteTopics = 48
 
+// adapterTrials is how often a violation must go with a kept process before the adapter program is blamed for it.
+const adapterTrials = 3
+
 // makePlan starts the broker, creates a topic of each shape to learn its features, and plans the scripts.
 // If the broker does not start, its logs remain in the directory of script 0.
 func (e *exploring) makePlan(ctx context.Context) (err error) {
@@ -58,46 +61,64 @@ func (e *exploring) makePlan(ctx context.Context) (err error) {
 	if o.Default, err = e.inspectTopic(ctx, lead, nodes); err != nil {
 		return err
 	}
-	if e.recovery = run.StartTimeout; nodes != nil {
-		e.recovery = 2 * nodes.RecoveryTime() // the broker has many topics to recover
-	}
 	if err := e.inspectShapes(ctx, &o, lead, nodes); err != nil {
 		return err
 	}
 	profile := &o.Default.Profile
 	o.CheapBatches = root.Nodes == 1 && !root.Adapter.SlowStart
 	_, o.Elects = adapter.AsElecting(lead.Topic.Broker)
-	e.summary.Version, e.pooled = profile.Version, profile.ManyTopics && !profile.Has(adapter.Channels)
+	e.summary.Version, e.replays.Sharing = profile.Version, run.SharingOf(profile)
 	if o.Topics = e.batchTopics(profile); root.External() && !profile.ManyTopics {
 		root.Say("the adapter does not declare many_topics, so each script needs a process and a broker of its own, which is about ten times slower (docs/adapters.md)")
 	}
-	e.pooled = e.pooled && o.Topics > 1
+	e.replays.Topics, e.replays.Sharing.Pooled = o.Topics, e.replays.Sharing.Pooled && o.Topics > 1
 	if e.plan = exhaustive.New(o); profile.RefusesPurges || len(e.plan.Scopes()) == 0 {
 		return run.Usage(errors.New("--exhaustive has no scripts for a topic that takes no purge"))
 	}
-	return result.Remove(lead.Out)
+	if e.replays.HasBaseline() {
+		e.summary.Baseline, err = e.replays.BaselineVersion(ctx, e.trialScript())
+	}
+	return errors.Join(err, result.Remove(lead.Out))
 }
 
-// tryKeepingProcesses sets keepsProcesses if a trivial script passes with it. An adapter program may
-// expect its topic to exist when it starts, or exit once it has created the topic.
-func (e *exploring) tryKeepingProcesses(ctx context.Context) {
-	if e.keepsProcesses = e.root.External() && !e.pooled && !e.atCalls() && e.root.Nodes == 1; !e.keepsProcesses {
-		return
-	}
+// trialScript returns a script that any broker passes.
+func (e *exploring) trialScript() *script.Script {
 	s := e.emptyScript(e.root.Settings, false)
 	s.Steps = []script.Step{{Verb: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{"m1"}}}}
-	try := func() *sharedRun {
-		b := &sharedRun{cases: []*exhaustive.Case{{Script: s}}, impatient: true}
-		e.runBatch(ctx, b)
+	return s
+}
+
+// tryKeepingProcesses lets the process that creates a topic serve it, if a trivial script passes that way. An adapter
+// program may expect its topic to exist when it starts, or exit once it has created the topic.
+//
+// Such a program fails in the same way each time that its process is kept, and never otherwise. Any other
+// violation in these trials is the broker's.
+func (e *exploring) tryKeepingProcesses(ctx context.Context) {
+	sharing := &e.replays.Sharing
+	if !e.root.External() || sharing.Pooled || e.atCalls() || e.root.Nodes > 1 {
+		return
+	}
+	try := func(keep bool) *sharedRun {
+		b := &sharedRun{cases: []*exhaustive.Case{{Script: e.trialScript()}}}
+		shared := e.replays.NewBatch(b.scripts())
+		shared.KeepsProcesses = keep
+		e.replays.Play(ctx, shared)
+		b.probes = shared.Probes
 		return b
 	}
-	b := try()
-	o := b.outcomes[0]
-	// Such a program fails every time, so a violation that does not recur is the broker's.
-	if o.Verdict == verdict.Fail && try().outcomes[0].Verdict == verdict.Pass {
-		e.queue.add(newFailure(b.cases[0], o, b))
+	first := try(true)
+	r := first.probes[0].Result
+	if sharing.KeepsProcesses = r.Verdict == verdict.Pass && r.Failed+r.Unknown == 0; r.Verdict != verdict.Fail {
+		return
 	}
-	e.keepsProcesses = o.Verdict == verdict.Pass && o.errorFree
+	for range adapterTrials {
+		if try(false).probes[0].Result.Verdict != verdict.Pass || try(true).probes[0].Result.Reason != r.Reason {
+			e.explain(ctx, first)
+			e.collect(first)
+			return
+		}
+	}
+	e.root.Warn("the adapter process that has created a topic cannot serve it (%s), so each script starts another", r.Reason)
 }
 
 // batchTopics returns the number of topics without consumers in a batch.
@@ -105,7 +126,7 @@ func (e *exploring) batchTopics(profile *adapter.Profile) int {
 	switch root, search := e.root, &e.root.Adapter.Search; {
 	case search.Topics == 0 || root.External() && !profile.ManyTopics:
 		return 1
-	case !root.Local() || root.External() && !e.pooled:
+	case !root.Local() || root.External() && !e.replays.Sharing.Pooled:
 		return min(search.Topics, remoteTopics)
 	case root.Nodes > 1:
 		return cmp.Or(search.ClusterTopics, search.Topics)
@@ -156,10 +177,10 @@ func (e *exploring) inspectTopics(
 		for _, layer := range []map[string]string{base, shape, e.Settings, e.root.Settings} {
 			maps.Copy(settings, layer)
 		}
-		p, err := sibling(lead, e.emptyScript(settings, true))
+		p, err := lead.Sibling(e.emptyScript(settings, true))
 		faultless := err != nil
 		if faultless {
-			p, err = sibling(lead, e.emptyScript(settings, false))
+			p, err = lead.Sibling(e.emptyScript(settings, false))
 		}
 		same := func(t exhaustive.Topic) bool { return maps.Equal(t.Settings, p.Settings) }
 		if err != nil || same(*plain) || slices.ContainsFunc(topics, same) {
@@ -180,31 +201,17 @@ func (e *exploring) inspectTopic(ctx context.Context, p *run.Probe, nodes *run.D
 	if err := p.Topic.Open(p.Adapter.Open, nodes, e.root.WarnNow); err != nil {
 		return t, err
 	}
-	defer e.discardTopic(ctx, p)
+	if p.Owner = e.root.Output; p.Adapter.SlowStart {
+		p.Shared = nodes
+	}
+	defer p.Topic.Discard(ctx)
 	if err = p.Topic.Create(ctx, nodes.Processes()); errors.Is(err, adapter.ErrProtocol) {
 		return t, run.Usage(err)
 	}
 	t.Profile, t.Settings, t.Without, t.Server = p.Topic.Profile, p.Settings, p.Without, p.DeploymentKey()
 	if err == nil && p.External() {
-		at, acknowledged := tryAppend(ctx, &p.Topic) // the scripts will show any error
+		at, acknowledged := p.Topic.TryAppend(ctx) // the scripts will show any error
 		t.Positionless = acknowledged && at == nil
 	}
 	return t, err
-}
-
-// tryAppend appends a message that no history records, and reports whether the broker acknowledged it.
-func tryAppend(ctx context.Context, topic *run.Topic) (_ *operation.Position, acknowledged bool) {
-	ctx, cancel := context.WithTimeout(ctx, run.AttemptTimeout)
-	defer cancel()
-	conn, err := topic.Broker.Connect(ctx, 0)
-	if err != nil {
-		return nil, false
-	}
-	defer conn.Close()
-	o := operation.Op{F: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{"m1"}}}
-	if topic.Profile.Has(operation.FeatureSubjects) {
-		o.Ask.Subject = adapter.AllSubjects[0]
-	}
-	answer, err := conn.Do(ctx, &o)
-	return answer.Position, err == nil && answer.Code == op.OK
 }

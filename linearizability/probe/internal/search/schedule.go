@@ -7,168 +7,152 @@ import (
 	"time"
 
 	"purgelab/linearizability/batch"
-	"purgelab/linearizability/probe/internal/search/exhaustive"
+	"purgelab/linearizability/probe/internal/examine"
 )
 
-// backlogPerJob is the number of finished batches, for each job, that may wait for the examination of their
-// failures. Beyond that no batch begins, so that the probe can examine them soon after its time limit.
-const backlogPerJob = 3
+const (
+	// While the verdict depends on them, the failures of backlogPerJob batches for each job may await their
+	// examination. Beyond that no batch begins, so that the probe can examine them soon after its time limit.
+	backlogPerJob = 2
+	// waitingPerJob is the number of further batches, for each job, that may be waiting for their broker.
+	waitingPerJob = 2
+	// The examination of failures may exceed the time limit by one part in overtimeShare. It goes on beyond that
+	// only while the verdict depends on it.
+	overtimeShare = 14
+	// tick is how often the schedule looks for batches that have begun to wait.
+	tick = 100 * time.Millisecond
+)
 
-// schedule tracks the batches of an exhaustive probe from their start to their examination.
+// schedule tracks the work of an exhaustive probe. Batches and one examination run concurrently. Each
+// ends by sending a function that takes its result, so that only one goroutine uses the probe's state.
 type schedule struct {
-	// retries holds batches of scripts that were undecided, which precede the rest of the plan.
-	retries []*sharedRun
-	// alone holds the undecided scripts that need a broker of their own.
-	alone []undecidedScript
-	// open holds the batches that are running or await their examination, in the order of their start.
-	open             []*sharedRun
-	started, running int
-	done             chan *sharedRun
-	replaying        bool // during whileSearching
-	drained          bool // the latest call of nextBatch has returned nil
+	done chan func()
+	// running holds the batches that are being played, and retries those that precede the rest of the plan.
+	running, retries []*sharedRun
+	// failures and crashes await their examination, or are being examined.
+	failures  []*failedScript
+	crashes   []*sharedRun
+	examining bool
+	// finished counts the batches of the plan that have ended, and spent is the sum of their times.
+	finished int
+	spent    time.Duration
 }
 
-type undecidedScript struct {
-	*exhaustive.Case
-	reason error
-}
-
-// explore runs batches until the plan or the time is used up. It examines them in the order of their start,
-// so that the same scripts lead the groups in every probe.
-func (e *exploring) explore(ctx context.Context) {
-	for e.startBatches(ctx); len(e.open)+len(e.alone)+len(e.queue.waiting) > 0; e.startBatches(ctx) {
-		switch {
-		case e.batchIsDue():
-			b := e.open[0]
-			e.open = slices.Delete(e.open, 0, 1)
-			e.examine(ctx, b)
-		case len(e.alone) > 0 && len(e.queue.upTo(newVariant)) == 0:
-			s := e.alone[0]
-			e.alone = e.alone[1:]
-			e.examineAlone(ctx, s.Case, s.reason)
-		case len(e.dueFailures()) > 0:
-			e.examineFailures(ctx)
-		default:
-			e.collect(<-e.done)
-		}
-		e.err = errors.Join(e.err, e.update(true))
-	}
-	for _, b := range e.retries {
-		e.unexamined += len(b.cases)
-	}
-	if e.unexamined > 0 && ctx.Err() == nil {
-		e.root.Warn("the probe ended before it examined %d more scripts that did not pass; they may show other bugs", e.unexamined)
-	}
-}
-
-func (s *schedule) batchIsDue() bool { return len(s.open) > 0 && s.open[0].finished }
-
-// dueFailures returns the failures to examine now. Once the verdict is fail, slow repetitions wait for the end
-// of the search.
-func (e *exploring) dueFailures() []*failedScript {
-	if len(e.summary.Groups) > 0 && (len(e.open) > 0 || e.behind()) {
-		return e.queue.upTo(repetition)
-	}
-	return e.queue.waiting
-}
-
-// givesWay reports whether the examination of f should pause for more urgent work.
-// That of a script which ran alone never does.
-func (e *exploring) givesWay(ctx context.Context, f *failedScript) bool {
-	if f.batch == nil || len(e.summary.Groups) == 0 {
-		return false
-	}
-	if f.priority == slowRepetition && !e.drained && !e.stopping(ctx) {
-		return true
-	}
-	return e.batchIsDue() || len(e.queue.upTo(f.priority-1)) > 0 || len(e.alone) > 0 && f.priority >= repetition
-}
-
-// whileSearching calls f, which replays scripts and mostly waits, and keeps the batches running meanwhile.
-// f must not use the state of the search.
-func (e *exploring) whileSearching(ctx context.Context, f func()) {
-	if e.jobs() == 1 {
-		f()
-		return
-	}
-	e.replaying = true
-	defer func() { e.replaying = false }()
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		f()
-	}()
+// explore runs batches until the plan or the time is used up, and examines their failures.
+func (e *exploring) explore(interrupt context.Context) {
+	// The end of searching cuts off the batches of the plan, and the end of ctx all work.
+	ctx, stopAll := context.WithCancel(interrupt)
+	defer stopAll()
+	searching, stopSearching := context.WithCancel(ctx)
+	defer stopSearching()
+	ticker := time.NewTicker(tick)
+	defer ticker.Stop()
 	for {
-		e.startBatches(ctx)
+		failed := len(e.summary.Groups) > 0
+		if e.err != nil || e.summary.Reason != "" || failed && e.isPast(e.timeLimit+e.timeLimit/overtimeShare) {
+			stopAll()
+		} else if e.isPast(e.timeLimit) && e.finished > 0 && (failed || e.whyUndecided() == "") {
+			stopSearching()
+		}
+		if ctx.Err() == nil {
+			e.startExamination(ctx)
+			e.startBatches(ctx, searching)
+		}
+		if len(e.running) == 0 && !e.examining {
+			break
+		}
 		select {
-		case b := <-e.done:
-			e.collect(b)
+		case take := <-e.done:
+			take()
 			e.err = errors.Join(e.err, e.update(true))
-		case <-ended:
-			return
+		case <-ticker.C:
 		}
 	}
+	e.leaveRest(interrupt)
 }
 
-// startBatches starts batches until all jobs are busy.
-func (e *exploring) startBatches(ctx context.Context) {
-	for e.running < e.freeJobs() && !e.behind() && !e.stopping(ctx) {
-		b := e.nextBatch()
-		if e.drained = b == nil; e.drained {
-			return
+func (e *exploring) isPast(limit time.Duration) bool {
+	return e.timeLimit > 0 && time.Since(e.began) > limit
+}
+
+// startExamination examines the next failure, unless one is being examined. With one job, that waits for the batch.
+func (e *exploring) startExamination(ctx context.Context) {
+	switch {
+	case e.examining || e.jobs() == 1 && len(e.running) > 0:
+	case len(e.crashes) > 0:
+		b := e.crashes[0]
+		e.crashes, e.examining = e.crashes[1:], true
+		go func() { e.done <- e.examineCrash(ctx, b) }()
+	case len(e.failures) > 0:
+		failures := make([]*examine.Failure, len(e.failures))
+		for i, f := range e.failures {
+			failures[i] = f.Failure
 		}
-		b.index, e.open = e.started, append(e.open, b)
-		e.started++
-		e.running++
+		e.examining = true
 		go func() {
-			e.runBatch(ctx, b)
-			e.done <- b
+			err := e.examiner.Next(ctx, failures)
+			e.done <- func() {
+				e.examining, e.err = false, errors.Join(e.err, err)
+				e.failures = slices.DeleteFunc(e.failures, e.countIfSettled)
+			}
 		}()
 	}
 }
 
-// freeJobs is the number of batches at a time that leaves processors to an examination, if one is due. The
-// replays of a cluster or of a fault at a call need most of them.
-func (e *exploring) freeJobs() int {
+// startBatches starts batches until all jobs are busy.
+func (e *exploring) startBatches(ctx, searching context.Context) {
+	for e.hasFreeJob() {
+		b := e.nextBatch()
+		if b == nil {
+			return
+		}
+		playing := searching
+		if b.attempt > 0 {
+			playing = ctx
+		}
+		e.running = append(e.running, b)
+		go func() {
+			begin := time.Now()
+			e.play(ctx, playing, b)
+			e.done <- func() {
+				if e.running = slices.DeleteFunc(e.running, func(other *sharedRun) bool { return other == b }); b.attempt == 0 {
+					e.finished, e.spent = e.finished+1, e.spent+time.Since(begin)
+				}
+				e.collect(b)
+			}
+		}()
+	}
+}
+
+// hasFreeJob reports whether another batch may begin. An examination gets a part of the processors, because its
+// replays are sequential. Unless the user has chosen the jobs, a batch that only waits leaves its job to another.
+func (e *exploring) hasFreeJob() bool {
+	jobs, busy := e.jobs(), len(e.running)
+	if e.Jobs == 0 && jobs > 1 && busy < jobs*(1+waitingPerJob) {
+		busy = len(slices.DeleteFunc(slices.Clone(e.running), (*sharedRun).waiting))
+	}
+	backlog := map[*sharedRun]bool{}
+	for _, f := range e.failures {
+		backlog[f.batch] = true
+	}
 	switch {
-	case !e.replaying && !e.batchIsDue() && len(e.alone)+len(e.queue.upTo(repetition)) == 0:
-		return e.jobs()
+	case len(e.crashes) > 0 || len(e.summary.Groups) == 0 && len(backlog) > backlogPerJob*jobs:
+		return false
+	case !e.examining:
+		return busy < jobs
 	case e.atCalls() || e.root.Nodes > 1:
-		return max(e.jobs()/4, 1)
+		return busy < max(jobs/4, min(jobs-1, 1))
 	}
-	return max(e.jobs()/2, 1)
+	return busy < jobs/2
 }
 
-// behind reports whether too much awaits its examination. With one job, that is anything that is due. With
-// more, queued failures count only while the verdict depends on them, because the most promising go first.
-func (e *exploring) behind() bool {
-	waiting := len(e.open) - e.running + len(e.alone)
-	switch failed := len(e.summary.Groups) > 0; {
-	case failed && e.jobs() == 1:
-		waiting += len(e.queue.upTo(repetition))
-	case !failed && e.atCalls():
-		waiting += len(e.queue.waiting)
-	case !failed:
-		waiting += len(batchesOf(e.queue.waiting))
-	}
-	return waiting > backlogPerJob*(e.jobs()-1)
-}
-
-// collect takes a batch that has ended, and counts the scripts that need no examination.
-func (e *exploring) collect(b *sharedRun) {
-	e.running--
-	if b.finished = true; e.atCalls() && e.collectCalls(b) || e.countPasses(b) {
-		e.open = slices.DeleteFunc(e.open, func(other *sharedRun) bool { return other == b })
-	}
-}
-
-// nextBatch returns nil if no batch is ready. The time limit does not stop the retry of undecided scripts.
+// nextBatch returns nil if no batch is ready. No batch of the plan begins that the time limit would probably cut off.
 func (e *exploring) nextBatch() *sharedRun {
 	for {
-		b := &sharedRun{impatient: e.neverCatchesUp}
+		b := &sharedRun{}
 		if len(e.retries) > 0 {
 			b, e.retries = e.retries[0], e.retries[1:]
-		} else if e.started == 0 || e.inTime() {
+		} else if e.finished+len(e.running) == 0 || !e.isPast(e.timeLimit-e.spent/time.Duration(2*e.finished+1)) {
 			b.cases = e.plan.Next()
 		}
 		if len(b.cases) == 0 {
@@ -180,18 +164,7 @@ func (e *exploring) nextBatch() *sharedRun {
 	}
 }
 
-// stopping reports whether no further batch or replay may begin.
-func (e *exploring) stopping(ctx context.Context) bool {
-	return ctx.Err() != nil || e.err != nil || e.summary.Reason != "" || e.outOfTime(0)
-}
-
-// outOfTime reports whether work of a given length would end too late. The examination of failures may exceed
-// the time limit by a quarter, and beyond that only while the verdict depends on it.
-func (e *exploring) outOfTime(work time.Duration) bool {
-	return e.timeLimit > 0 && time.Since(e.began)+work > e.timeLimit+e.timeLimit/4 && len(e.summary.Groups) > 0
-}
-
-// jobs is the number of batches at a time. One batch uses the time in which another waits.
+// jobs is the number of batches at a time.
 func (e *exploring) jobs() int {
 	switch o := e.root; {
 	case e.Jobs > 0:

@@ -15,6 +15,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/examine"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/triage"
@@ -34,8 +35,11 @@ type SweepResult struct {
 	Target  string `json:"target"`
 	Version string `json:"version,omitempty"`
 	// Probes counts the probes that reached a verdict, and Passed those that passed.
-	Probes    int             `json:"probes"`
-	Passed    int             `json:"passed"`
+	Probes int `json:"probes"`
+	Passed int `json:"passed"`
+	// Baseline is the version of Options.Baseline. Old counts the scripts that fail on it in the same way.
+	Baseline  string          `json:"baseline,omitempty"`
+	Old       int             `json:"old_failures,omitempty"`
 	Groups    []*triage.Group `json:"groups"`
 	Undecided []Undecided     `json:"undecided"`
 	// Known holds the groups that do not count towards the verdict; see Sweep.Known.
@@ -74,8 +78,7 @@ func ScriptDir(out string, number uint64) string {
 type search struct {
 	began     time.Time
 	timeLimit time.Duration
-	known     []*triage.Known
-	findings  []*triage.Finding
+	examiner  *examine.Examiner
 	summary   SweepResult
 }
 
@@ -98,18 +101,15 @@ func begin(o *config.Config, jobs int, timeLimit time.Duration, names []string) 
 	if err != nil {
 		return nil, run.Usage(err)
 	}
-	s := &search{began: time.Now(), timeLimit: timeLimit, known: known}
+	s := &search{began: time.Now(), timeLimit: timeLimit, examiner: examine.New(known)}
 	s.summary = SweepResult{Format: result.Format, Target: o.Target, Out: o.Out, Undecided: []Undecided{}}
 	return s, s.save(true)
 }
 
-// inTime reports whether the time limit allows more work to begin.
-func (s *search) inTime() bool { return s.timeLimit == 0 || time.Since(s.began) < s.timeLimit }
-
 // save computes the sweep's verdict and groups of violations, and writes them to SweepFile.
 func (s *search) save(unfinished bool) error {
 	r := &s.summary
-	r.Groups, r.Known = triage.Groups(s.findings, s.known)
+	r.Groups, r.Known = s.examiner.Groups()
 	r.Interrupted, r.Verdict = unfinished, verdict.Pass
 	slices.SortFunc(r.Undecided, func(a, b Undecided) int { return cmp.Compare(a.Seed, b.Seed) })
 	switch {

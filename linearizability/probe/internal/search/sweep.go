@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,10 +11,10 @@ import (
 	"purgelab/linearizability/batch"
 	"purgelab/linearizability/probe/internal/bugreport"
 	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/examine"
 	"purgelab/linearizability/probe/internal/reproduce"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/run"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 )
 
@@ -38,7 +39,6 @@ type sweeping struct {
 	*Sweep
 	mu sync.Mutex // guards the remaining fields
 	*search
-	attempts []*attempt
 }
 
 // Run runs the probes and groups their violations. It keeps SweepFile up to date, and returns
@@ -48,6 +48,8 @@ func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
 	switch {
 	case err != nil:
 		return nil, run.Usage(err)
+	case w.Baseline != "":
+		return nil, run.Usage(config.ErrBaselineNeedsScripts)
 	case w.To < w.From:
 		return nil, run.Usage(fmt.Errorf("the seeds %d..%d are no range", w.From, w.To))
 	}
@@ -79,7 +81,7 @@ func (w *Sweep) configure(seed uint64) (config.Config, error) {
 }
 
 func (s *sweeping) seeds(yield func(uint64) bool) {
-	for seed := s.From; yield(seed) && seed < s.To && s.inTime(); seed++ {
+	for seed := s.From; yield(seed) && seed < s.To && (s.timeLimit == 0 || time.Since(s.began) < s.timeLimit); seed++ {
 	}
 }
 
@@ -93,9 +95,10 @@ func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err
 		return none, err
 	}
 	r := p.Result
-	var findings []*triage.Finding
+	f := &examine.Failure{Probe: p, Number: seed, Dir: p.Out, Workload: true, Replays: reproduce.NewReplayer(p)}
+	defer f.Replays.Close()
 	if reproduce.ConfirmNodeFailure(ctx, p); r.Verdict == verdict.Fail {
-		findings, err = s.followUp(ctx, p)
+		err = s.examiner.FollowUp(ctx, f)
 	}
 	if err = errors.Join(err, bugreport.WriteFiles(p)); err != nil {
 		return none, err
@@ -117,13 +120,10 @@ func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err
 	if s.summary.Probes++; s.summary.Version == "" {
 		s.summary.Version = r.Version
 	}
-	switch r.Verdict {
-	case verdict.Pass:
+	if r.Verdict == verdict.Pass {
 		s.summary.Passed++
-	case verdict.Undecided:
-		s.summary.Undecided = append(s.summary.Undecided, Undecided{Seed: seed, Reason: r.Reason})
-	default:
-		s.findings = append(s.findings, findings...)
+	} else if f.Finding == nil {
+		s.summary.Undecided = append(s.summary.Undecided, Undecided{Seed: seed, Reason: cmp.Or(f.Unclear, r.Reason)})
 	}
 	if s.Finished != nil {
 		s.Finished(r)

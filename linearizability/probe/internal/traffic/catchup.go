@@ -13,13 +13,9 @@ import (
 	"purgelab/model/operation"
 )
 
-const (
-	// minReadMargin and minPurgeMargin are the shortest waits for the reads and the purges
-	// whose progress the probe cannot observe.
-	minReadMargin, minPurgeMargin = 20 * time.Millisecond, 200 * time.Millisecond
-	// The pause between two checks of a lagging broker doubles within these bounds.
-	minLookPause, maxLookPause = time.Millisecond, 500 * time.Millisecond
-)
+// minReadMargin and minPurgeMargin are the shortest waits for the reads and the purges
+// whose progress the probe cannot observe.
+const minReadMargin, minPurgeMargin = 20 * time.Millisecond, 200 * time.Millisecond
 
 // catchUp appends new messages and waits until the broker has applied all writes. It then records
 // an event in the history, after which the checker accepts no stale reads. It returns the last
@@ -28,7 +24,7 @@ const (
 // No wait is needed if the broker may neither serve stale reads nor delay purges. After
 // Options.SettleTimeout, the event is recorded even if the broker is still behind.
 func (s *settling) catchUp(ctx context.Context) (last message, err error) {
-	w := &wait{deadline: time.Now().Add(s.options.SettleTimeout)}
+	w := s.newWait(ctx)
 	if s.profile.Contract().AllowsLatePurges() {
 		if err := s.awaitPurges(ctx, w, nil); err != nil {
 			return last, err
@@ -157,33 +153,4 @@ func (s *settling) ask(ctx context.Context, c adapter.Lagging) (bool, error) {
 		s.disconnect()
 	}
 	return ok, err
-}
-
-// wait limits the total time that the probe waits for a lagging broker to catch up. Several
-// conditions are awaited in turn, all against the same deadline.
-type wait struct {
-	deadline time.Time
-	expired  bool // the deadline passed before a condition held
-}
-
-// until evaluates a condition until it holds or the deadline has passed.
-func (w *wait) until(ctx context.Context, condition func() (bool, error)) error {
-	for pause := minLookPause; ; pause = min(2*pause, maxLookPause) {
-		overdue := time.Now().After(w.deadline)
-		if ok, err := condition(); ok || err != nil {
-			return err
-		}
-		if overdue {
-			w.expired = true
-			return nil
-		}
-		if !w.sleep(ctx, pause) {
-			return ctx.Err()
-		}
-	}
-}
-
-// sleep waits for d, or until the deadline. It returns false if ctx is done.
-func (w *wait) sleep(ctx context.Context, d time.Duration) bool {
-	return Sleep(ctx, min(d, time.Until(w.deadline)))
 }

@@ -37,6 +37,8 @@ type client struct {
 	connectedTo op.Partition // the history partition that conn was opened for; see succession
 	// healthyAfter is the number of faults before the latest fault-free period in which conn got an answer.
 	healthyAfter int
+	// patient is set during a request whose timeout would leave a script undecided.
+	patient bool
 	// held are the deliveries that the client acknowledges next, and parked those that it
 	// keeps for a later step of Settle.
 	held, parked []delivery
@@ -99,13 +101,20 @@ func (c *client) connect(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.options.Timeout)
 	defer cancel()
-	c.connections++
+	for c.connections++; c.isAtStoppedNode(); {
+		c.connections++
+	}
 	c.connectedTo = c.topics.connectsTo()
 	conn, err := c.broker.Connect(ctx, c.id+c.connections)
 	if err == nil {
 		c.conn, c.healthyAfter = conn, 0
 	}
 	return err
+}
+
+// isAtStoppedNode reports whether the client's latest connection names a node that a script has stopped.
+func (c *client) isAtStoppedNode() bool {
+	return len(c.down) > 0 && slices.Contains(c.down, (c.id+c.connections)%c.options.Replicas)
 }
 
 func (c *client) disconnect() {

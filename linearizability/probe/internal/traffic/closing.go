@@ -3,7 +3,6 @@ package traffic
 import (
 	"context"
 	"slices"
-	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
@@ -55,7 +54,7 @@ func (p *Player) endReturns(failure error, ended func(op.Payload) bool) {
 // awaitReturns drains the queue until the messages of the closed channels have come again. After
 // Options.SettleTimeout it records the other returns as done, so that the checker demands their messages.
 func (p *Player) awaitReturns(ctx context.Context) error {
-	w := &wait{deadline: time.Now().Add(p.options.SettleTimeout)}
+	w := p.newWait(ctx)
 	err := w.until(ctx, func() (bool, error) {
 		if len(p.returning) == 0 {
 			return true, nil

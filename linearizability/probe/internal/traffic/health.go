@@ -14,6 +14,8 @@ const (
 	maxCrashes = 3
 	// maxStartup bounds the time that a request gets for the start of its adapter program.
 	maxStartup = 30 * time.Second
+	// sharedPatience multiplies the timeout of a script's request if other scripts share the broker.
+	sharedPatience = 6
 )
 
 // Health counts what the clients have met so far. It shows whether a broker makes progress.
@@ -25,6 +27,8 @@ type Health struct {
 	LastError      error
 	// LastFaultFree is the latest error of a request in a fault-free period.
 	LastFaultFree error
+	// Refusal is the first such error with which the broker itself answered, and that it does not document as temporary.
+	Refusal error
 	// Crashes counts the exits of the adapter program that no fault explains, and LastCrash describes the latest.
 	Crashes   int
 	LastCrash error
@@ -53,7 +57,9 @@ func (c *client) noteResult(err error) {
 	c.healthMu.Lock()
 	defer c.healthMu.Unlock()
 	if err != nil && faultFree {
-		c.health.LastFaultFree = err
+		if c.health.LastFaultFree = err; c.health.Refusal == nil && adapter.IsReply(err) {
+			c.health.Refusal = err
+		}
 	}
 	switch h := &c.health; {
 	case errors.Is(err, adapter.ErrLimit) && faults == 0:
@@ -83,6 +89,9 @@ func (t *Traffic) Guard(f func()) {
 // start of an adapter program. The programs of all clients may be starting, and competing for the CPU.
 func (c *client) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	timeout := c.options.Timeout
+	if c.patient && c.options.Neighbours != nil {
+		timeout *= sharedPatience
+	}
 	if s, ok := c.conn.(adapter.Starting); ok {
 		timeout += min(s.Startup()*time.Duration(1+len(c.clients)), maxStartup)
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/broker"
@@ -45,11 +44,7 @@ func (t *Traffic) Player(reserved int) *Player {
 func (p *Player) Profile() *adapter.Profile { return p.profile }
 
 // Lines is the number of lines in the history so far.
-func (p *Player) Lines() int {
-	p.recorder.mu.Lock()
-	defer p.recorder.mu.Unlock()
-	return p.recorder.lines
-}
+func (p *Player) Lines() int { return p.recorder.lineCount() }
 
 // Connect connects a client to any node that accepts it.
 func (p *Player) Connect(ctx context.Context, client, nodes int) (err error) {
@@ -85,6 +80,12 @@ func (p *Player) Send(ctx context.Context, client int, o *operation.Op) (failure
 			ask.Subject = plain.Subject
 		} else if plain.At != nil {
 			ask.At = plain.At
+		}
+	case operation.Count:
+		if request := *o; p.period.settled && len(p.clients) == 1 {
+			send = func() error {
+				return p.awaitCounts(ctx, func() error { *o = request; return c.do(ctx, o) })
+			}
 		}
 	case operation.RecreateTopic:
 		if !p.profile.Has(operation.FeatureRecreateTopic) {
@@ -235,7 +236,7 @@ func (p *Player) CatchUp(ctx context.Context) error {
 }
 
 func (p *Player) catchUp(ctx context.Context, needsMessage bool) error {
-	s, w := &p.period, &wait{deadline: time.Now().Add(p.options.SettleTimeout)}
+	s, w := &p.period, p.newWait(ctx)
 	if p.profile.Contract().AllowsLatePurges() {
 		p.newest = message{}
 		if err := s.awaitPurges(ctx, w, nil); err != nil {
@@ -264,7 +265,7 @@ func (p *Player) Read(ctx context.Context) error {
 	return p.retry(ctx, func() error {
 		err := p.settleIfQuiet(ctx)
 		if _, faultFree := p.recorder.Faults(); err == nil && faultFree && p.period.purgesApart() {
-			err = p.period.awaitPurges(ctx, &wait{deadline: time.Now().Add(p.options.SettleTimeout)}, nil)
+			err = p.period.awaitPurges(ctx, p.newWait(ctx), nil)
 		}
 		if err == nil {
 			err = p.period.inspectAndCount(ctx)
@@ -285,7 +286,7 @@ func (p *Player) TryRead(ctx context.Context) {
 
 // settleIfQuiet begins a settled period if no fault is active, and if that changes nothing in the broker.
 func (p *Player) settleIfQuiet(ctx context.Context) error {
-	s, w := &p.period, &wait{deadline: time.Now().Add(p.options.SettleTimeout)}
+	s, w := &p.period, p.newWait(ctx)
 	_, faultFree := p.recorder.Faults()
 	if s.settled = faultFree && s.settlesAtOnce() && !p.profile.Has(operation.FeatureDeleteConsumer); !s.settled {
 		return nil

@@ -98,7 +98,7 @@ func (s *settling) inspectAndCount(ctx context.Context) error {
 	for _, subject := range adapter.AllSubjects {
 		counts = append(counts, operation.Op{F: operation.Count, Ask: operation.Ask{Subject: subject}})
 	}
-	return s.sendAll(ctx, append(counts, s.pendingCounts()...))
+	return s.sendCounts(ctx, append(counts, s.pendingCounts()...))
 }
 
 // pendingCounts returns a count for each consumer, if the checker can judge it.
@@ -115,7 +115,7 @@ func (s *settling) pendingCounts() (counts []operation.Op) {
 // sendAll sends those of the reads that the broker supports.
 func (s *settling) sendAll(ctx context.Context, reads []operation.Op) error {
 	for i := range reads {
-		if slices.ContainsFunc(reads[i].Needs(), func(f operation.Feature) bool { return !s.profile.Has(f) }) {
+		if !s.supports(reads[i]) {
 			continue
 		}
 		if err := s.do(ctx, &reads[i]); err != nil {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"maps"
 	"math"
 	"strings"
 	"sync"
@@ -21,6 +22,9 @@ import (
 // failureDelay is how long the recorder waits for requests in flight to fail once all of the broker's
 // nodes are down.
 const failureDelay = 100 * time.Millisecond
+
+// maxFailures bounds the errors that the recorder keeps for a bug report.
+const maxFailures = 10_000
 
 // unsettled names the event that ends a settled period without a fault.
 const unsettled = "unsettled"
@@ -46,6 +50,7 @@ type Recorder struct {
 
 	mu     sync.Mutex
 	out    *bufio.Writer // keeps its first error for Flush
+	spool  *spool
 	last   int64
 	lines  int
 	counts Counts
@@ -54,13 +59,16 @@ type Recorder struct {
 	// faults counts the faults so far. faultFree is set if a fault-free period has begun since the latest.
 	faults    int
 	faultFree bool
+	// failures holds the errors of the first maxFailures failed operations, by their line.
+	failures map[int]string
 	// unsureCuts holds, for each partition, the highest cutoff of the deletions of unknown outcome.
 	unsureCuts map[op.Partition]int64
 }
 
 // NewRecorder returns a recorder that passes the text of errors through redact.
 func NewRecorder(w io.Writer, redact *strings.Replacer) *Recorder {
-	return &Recorder{start: time.Now(), redact: redact, out: bufio.NewWriterSize(w, 8<<10), unsureCuts: map[op.Partition]int64{}}
+	s := &spool{out: w}
+	return &Recorder{start: time.Now(), redact: redact, spool: s, out: bufio.NewWriterSize(s, 8<<10), failures: map[int]string{}, unsureCuts: map[op.Partition]int64{}}
 }
 
 // Micros converts a time to the clock of the history.
@@ -71,6 +79,13 @@ func (r *Recorder) Counts() Counts {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.counts
+}
+
+// Failures returns the errors that operations have got in place of a reply, by their line in the history.
+func (r *Recorder) Failures() map[int]string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.failures)
 }
 
 // Flush writes buffered events, and returns the first error of the recording.
@@ -169,6 +184,9 @@ func (r *Recorder) complete(o *operation.Op, failure error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if end.Note != "" && len(r.failures) < maxFailures {
+		r.failures[o.Line] = end.Note
+	}
 	acknowledged := end.Type == jsonl.OK && o.Answer.Code == op.OK
 	switch {
 	case end.Type == jsonl.Fail:

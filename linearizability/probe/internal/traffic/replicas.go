@@ -48,13 +48,13 @@ func (s *settling) compareReplicas(ctx context.Context) error {
 	}
 	// A node may still be starting. Its time to catch up begins when it answers.
 	agreed, limit := false, max(s.options.SettleTimeout, s.profile.ReplicaLag)
-	w := &wait{deadline: time.Now().Add(limit)}
+	w := s.waitOf(limit)
 	err := w.until(ctx, func() (_ bool, err error) {
 		agreed, err = agree()
 		return unread == nil, err
 	})
 	if err == nil && unread == nil && !agreed {
-		w = &wait{deadline: time.Now().Add(limit)}
+		w = s.waitOf(limit)
 		err = w.until(ctx, agree)
 	}
 	if err = cmp.Or(err, unread); err != nil || !w.expired {

@@ -172,7 +172,7 @@ func (s *settling) readEverything(ctx context.Context, park int) error {
 			s.parked, s.held = append(s.parked, s.held...), nil
 		}
 	}
-	return s.sendAll(ctx, s.pendingCounts())
+	return s.sendCounts(ctx, s.pendingCounts())
 }
 
 // redeliver tests redelivery of the client's unacknowledged messages. It naks them, or waits for the

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/operation"
 )
@@ -36,6 +37,10 @@ type Options struct {
 	SettleTimeout time.Duration
 	// MaxPurgeDelay is the stated delay of a late purge, or 0.
 	MaxPurgeDelay time.Duration
+	// Contract, if not nil, tells whether the broker's counters have caught up.
+	Contract *contract.Contract
+	// Neighbours is nil unless other scripts share the broker.
+	Neighbours Neighbours
 }
 
 // Traffic is the set of clients that send a probe's workload to the broker and record the history.
@@ -54,6 +59,12 @@ type Traffic struct {
 	// timed out.
 	purgeDelay                   time.Duration
 	canary, firstReader, overdue int
+	// countDelay is the longest time that the counters have lagged.
+	countDelay time.Duration
+	// violated is set once a wait has found a violation in the history so far.
+	violated bool
+	// down lists the nodes that a script has stopped while others keep running.
+	down []int
 
 	fatal    atomic.Pointer[error]
 	healthMu sync.Mutex

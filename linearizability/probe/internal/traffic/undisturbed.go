@@ -22,7 +22,7 @@ const lookShare = 10
 // they still do after Options.SettleTimeout, it reads everything in a settled period, in which the
 // checker rejects them.
 func (s *settling) readUndisturbed(ctx context.Context, removed []op.Payload, keys ...string) error {
-	c, w := s.profile.Contract(), &wait{deadline: time.Now().Add(s.options.SettleTimeout)}
+	c, w := s.profile.Contract(), s.newWait(ctx)
 	var err error
 	if c.AllowsLatePurges() {
 		err = s.awaitPurges(ctx, w, removed)

@@ -5,17 +5,26 @@ import (
 	"maps"
 	"slices"
 
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/script"
 )
 
 // Reduced returns the scripts that have f's messages, but only the cause's other steps, settings and nodes.
 // The cause accounts for the failure only if one of them fails too. f must contain the cause.
 func (f *Failure) Reduced(cause *Failure) (scripts []*script.Script) {
-	kinds := f.Kinds()
+	kinds, needed := f.Kinds(), cause.conditions(f)
+	for _, name := range cause.conditions(f) {
+		needed = append(needed, cause.covers.settings[name]...)
+	}
+	if len(needed) > 0 {
+		needed = append(needed, adapter.PayloadBytes.Name)
+	}
 	for _, latest := range []bool{true, false} {
 		matched := f.match(cause, latest)
-		s := f.Keep(func(i int) bool { return !isChange(kinds[i]) || slices.Contains(matched, i) })
-		maps.DeleteFunc(s.Settings, func(name, _ string) bool { return cause.Settings[name] == "" })
+		s := f.Keep(func(i int) bool {
+			return !isChange(kinds[i]) || slices.Contains(matched, i) || cause.absorbs(&f.Steps[i])
+		})
+		maps.DeleteFunc(s.Settings, func(name, _ string) bool { return !slices.Contains(needed, name) && !f.setting(name, cause).Enables })
 		if cause.Nodes == 1 {
 			s = cmp.Or(s.OnOneNode(), s)
 		}
@@ -41,10 +50,14 @@ func (f *Failure) Without(cause *Failure) *script.Script {
 	if last < 0 {
 		return nil
 	}
-	exact := slices.Contains(kinds, causes[last])
-	s := f.Keep(func(i int) bool {
-		return kinds[i] != causes[last] && (exact || !isChange(kinds[i]) || f.Steps[i].Verb != cause.Steps[last].Verb)
-	})
+	like := func(i int) bool { return kinds[i] == causes[last] }
+	if matched := f.match(cause, true); matched != nil && cause.covers.steps[cause.Steps[last].Line] != nil {
+		i := slices.IndexFunc(matched, func(i int) bool { return like(i) || cause.covers.replaces(&cause.Steps[last], &f.Steps[i], kinds[i]) })
+		like = func(k int) bool { return kinds[k] == kinds[matched[i]] }
+	} else if !slices.Contains(kinds, causes[last]) {
+		like = func(i int) bool { return isChange(kinds[i]) && f.Steps[i].Verb == cause.Steps[last].Verb }
+	}
+	s := f.Keep(func(i int) bool { return !like(i) })
 	if len(s.Steps) == 0 || len(s.Steps) == len(f.Steps) {
 		return nil
 	}

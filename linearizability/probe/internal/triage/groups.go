@@ -10,17 +10,21 @@ import (
 	"purgelab/model/broker"
 )
 
-// Group is a set of failed probes that probably hit the same bug, because their scripts are variants of
-// one another. Its title describes the best script.
+// Group is a set of failed probes that probably hit the same bug, because they do the same harm at the same read, and
+// need the same faults and settings. Their scripts may remove messages in different ways. Its title describes the best.
 type Group struct {
 	// Class is that of the worst violation of the group's scripts, and Also lists those of the others.
-	Class    string   `json:"class"`
-	Also     []string `json:"also,omitempty"`
-	Cluster  bool     `json:"cluster"`
+	Class string   `json:"class"`
+	Also  []string `json:"also,omitempty"`
+	// Read names the request whose reply shows the worst violation. It is empty if no reply does.
+	Read    string `json:"read,omitempty"`
+	Cluster bool   `json:"cluster"`
+	// Topics is set if the best script has more than one.
+	Topics   int      `json:"topics,omitempty"`
 	Settings []string `json:"settings,omitempty"`
 	Outline  []string `json:"outline,omitempty"` // see Cause
 	// Reproduced is false if the group's probes were not shrunk, or no replay repeated their
-	// violation. Outline then lists the faults that those probes encountered.
+	// violation. Outline then describes a whole probe.
 	Reproduced bool `json:"reproduced"`
 	// Example is the seed of the first probe, and Reason its violation.
 	Example uint64 `json:"example"`
@@ -36,7 +40,7 @@ type Group struct {
 	Scripts []*result.Reproduction `json:"scripts"`
 	// KnownAs lists the files of Sweep.Known that describe the group's scripts.
 	KnownAs []string `json:"known_as,omitempty"`
-	// Resembles names a known script whose group this one would join if it were known too.
+	// Resembles names a known script with the same harm, faults and settings. It does not excuse the group.
 	Resembles string `json:"resembles,omitempty"`
 }
 
@@ -46,10 +50,17 @@ func (g *Group) Title() string {
 	if g.Cluster {
 		parts[0] = "cluster"
 	}
+	if g.Topics > 1 {
+		parts = append(parts, fmt.Sprint(g.Topics, " topics"))
+	}
 	if parts = append(parts, g.Settings...); !g.Reproduced {
 		parts = append(parts, "not reproduced")
 	}
-	title := fmt.Sprintf("%s (%s)", cmp.Or(g.Class, "violation without a class"), strings.Join(parts, ", "))
+	title := cmp.Or(g.Class, "violation without a class")
+	if g.Read != "" {
+		title += " in " + g.Read
+	}
+	title += " (" + strings.Join(parts, ", ") + ")"
 	if len(g.Outline) > 0 {
 		title += " after " + strings.Join(g.Outline, ", ")
 	}
@@ -58,7 +69,7 @@ func (g *Group) Title() string {
 
 // Finding is a failure that a search has followed up.
 type Finding struct {
-	// Failure has the shrunk script. If Reproduction is nil, it has only the steps that the violation cites.
+	// Failure has the shrunk script. If Reproduction is nil, it has the steps of the whole probe.
 	Failure
 	Reproduction *result.Reproduction
 	// Number is the seed of the probe or the number of the script, and Reason its violation.
@@ -68,10 +79,10 @@ type Finding struct {
 	Count int
 	// Skipped is the number of scripts that were not run, because they contain this one and a node would fail.
 	Skipped int
-	// Sketch, if not nil, holds the steps that the violation cited before shrinking. A finding that no replay
-	// has reproduced is listed with a new one whose sketch is related, and which one has.
-	Sketch *Failure
-	like   *Finding
+	// Workload is set for a random workload. If no replay has reproduced it, it is listed with a new finding that
+	// it resembles, like.
+	Workload bool
+	like     *Finding
 	// KnownAs lists the files of the known scripts that are the same bug.
 	KnownAs []string
 }
@@ -79,35 +90,36 @@ type Finding struct {
 // Reproduced reports whether the finding's script has failed on a new broker.
 func (f *Finding) Reproduced() bool { return f.Reproduction != nil && f.Reproduction.Reproduced > 0 }
 
-// Recognize sets KnownAs. A finding without a script is new.
-func (f *Finding) Recognize(known []*Known) {
+// Recognize sets KnownAs, and returns those scripts.
+func (f *Finding) Recognize(known []*Known) (same []*Known) {
 	for _, k := range known {
-		if f.Reproduction != nil && Compare(&k.Failure, &f.Failure) == Same {
-			f.KnownAs = append(f.KnownAs, k.File)
+		if Compare(&k.Failure, &f.Failure) == Same {
+			same, f.KnownAs = append(same, k), append(f.KnownAs, k.File)
 		}
 	}
+	return same
 }
 
 // Groups groups findings, in the order of their first, and separates the known ones from the others.
 func Groups(findings []*Finding, scripts []*Known) (unknown, known []*Group) {
+	var members [][]*Finding
+	byKey := map[string]int{}
 	for _, f := range findings {
 		f.like = nil
 		for _, other := range findings {
-			if f.like == nil && f.Sketch != nil && other.Sketch != nil && other.Reproduced() && other.KnownAs == nil && Related(f.Sketch, other.Sketch) {
+			if f.like == nil && f.Workload && other.Reproduced() && other.KnownAs == nil && f.Resembles(&other.Failure) {
 				f.like = other
 			}
 		}
-	}
-	var members [][]*Finding
-	for _, f := range findings {
-		i := slices.IndexFunc(members, func(m []*Finding) bool {
-			a, b := m[0].shown(), f.shown()
-			return (a.KnownAs == nil) == (b.KnownAs == nil) && a.Reproduced() == b.Reproduced() && Related(&a.Failure, &b.Failure)
-		})
-		if i < 0 {
-			i, members = len(members), append(members, nil)
+		shown := f.shown()
+		key := fmt.Sprint(shown.KnownAs == nil, shown.Reproduced(), shown.Description())
+		if shown.Workload && !shown.Reproduced() { // nothing says what it needs
+			key = fmt.Sprint(shown.KnownAs == nil, shown.harm(), shown.Nodes > 1)
 		}
-		members[i] = append(members[i], f)
+		if _, ok := byKey[key]; !ok {
+			byKey[key], members = len(members), append(members, nil)
+		}
+		members[byKey[key]] = append(members[byKey[key]], f)
 	}
 	unknown = []*Group{}
 	for _, m := range members {
@@ -116,7 +128,7 @@ func Groups(findings []*Finding, scripts []*Known) (unknown, known []*Group) {
 			known = append(known, g)
 			continue
 		}
-		if i := slices.IndexFunc(scripts, func(k *Known) bool { return Related(&k.Failure, &m[0].shown().Failure) }); i >= 0 {
+		if i := slices.IndexFunc(scripts, func(k *Known) bool { return k.mayExplain(&m[0].Failure) && slices.Equal(k.needs(), m[0].needs()) }); i >= 0 {
 			g.Resembles = scripts[i].File
 		}
 		unknown = append(unknown, g)
@@ -155,8 +167,9 @@ func newGroup(members []*Finding) *Group {
 			g.Scripts = append(g.Scripts, f.Reproduction)
 		}
 	}
-	best := result.Reproducing(append(scripts, members[0].shown())[0].Script)
+	first := append(scripts, members[0].shown())[0]
+	best := result.Reproducing(first.Script)
 	g.Class, g.Also = Names(ranked(classes))
-	g.Cluster, g.Settings, g.Outline = best.Nodes > 1, best.Settings, best.Outline
+	g.Read, g.Cluster, g.Topics, g.Settings, g.Outline = first.Read(), best.Nodes > 1, best.Topics, best.Settings, best.Outline
 	return g
 }

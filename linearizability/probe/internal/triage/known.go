@@ -8,19 +8,24 @@ import (
 	"strings"
 
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/script/source"
 	"purgelab/model/broker"
 	"purgelab/model/excerpt"
 )
 
-// The comments at the top of a script file that say when its failure is known.
+// The comments of a script file that say when its failure is known.
 const (
 	// Undecided begins a script that describes no failure.
 	Undecided = "# undecided"
-	fixed     = "# fixed in "
 	breaks    = "# violations: "
+	reads     = "# reads: "
 	fuseOnly  = "# only on the FUSE disk"
 	onlyWith  = "# only with "
+	since     = "# since "
+	fixed     = "# fixed in "
+	// alternatives follows a step or a setting on its line.
+	alternatives = "# or: "
 )
 
 // title matches the first line of a script that the probe has written.
@@ -32,7 +37,7 @@ type Known struct {
 	File string
 }
 
-// LoadKnown reads the scripts that each name selects. It leaves out those that describe no open bug.
+// LoadKnown reads the scripts that each name selects. It leaves out those that describe no failure.
 func LoadKnown(names []string) (known []*Known, err error) {
 	for _, name := range names {
 		sources, _, err := source.Find(name)
@@ -49,27 +54,50 @@ func LoadKnown(names []string) (known []*Known, err error) {
 }
 
 func readComments(s *source.Script) *Known {
-	k := &Known{Failure: Failure{Script: s.Script}, File: s.File}
+	k := &Known{File: s.File}
+	k.Script, k.covers.steps, k.covers.settings = s.WithoutOwnSteps(), map[int][]string{}, map[string][]string{}
 	// A title alone may name only the first sign of the harm.
 	if match := title.FindStringSubmatch(s.Text); match != nil && (&broker.Violation{Class: broker.Class(match[1])}).Promise() != "" {
 		k.Classes = []broker.Class{broker.Class(match[1]).Harm()}
 	}
-	for line := range strings.Lines(s.Text) {
-		switch line = strings.TrimSpace(line); {
-		case line == Undecided || strings.HasPrefix(line, fixed):
+	for i, line := range script.SplitLines(s.Text) {
+		line = strings.TrimSpace(line)
+		rest := func(prefix string) string { return strings.TrimPrefix(line, prefix) }
+		switch statement, others, replaceable := strings.Cut(line, alternatives); {
+		case line == Undecided:
 			return nil
 		case line == fuseOnly:
 			k.Disk = FUSEOnly
 		case strings.HasPrefix(line, onlyWith):
-			k.Version = strings.TrimPrefix(line, onlyWith)
+			k.covers.onlyWith = rest(onlyWith)
+		case strings.HasPrefix(line, since) && release.MatchString(rest(since)):
+			k.covers.since = rest(since)
+		case strings.HasPrefix(line, fixed):
+			k.covers.fixed = rest(fixed)
+		case strings.HasPrefix(line, reads):
+			k.Reads = append(list(rest(reads)), "") // the line cannot name a violation that no reply shows
 		case strings.HasPrefix(line, breaks):
 			k.Classes = nil
-			for name := range strings.SplitSeq(strings.TrimPrefix(line, breaks), ",") {
-				k.Classes = append(k.Classes, broker.Class(strings.TrimPrefix(strings.TrimSpace(name), unclassified)))
+			for _, name := range list(rest(breaks)) {
+				k.Classes = append(k.Classes, broker.Class(strings.TrimPrefix(name, unclassified)))
 			}
+		case replaceable && strings.HasPrefix(statement, "set "):
+			name, _, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(statement, "set ")), "=")
+			k.covers.settings[name] = list(others)
+		case replaceable:
+			k.covers.steps[i+1] = list(others)
+			k.covers.furtherRemovals = k.covers.furtherRemovals || slices.Contains(list(others), anyRemovals)
 		}
 	}
 	return k
+}
+
+// list returns the items of a list with commas.
+func list(text string) (items []string) {
+	for item := range strings.SplitSeq(text, ",") {
+		items = append(items, strings.TrimSpace(item))
+	}
+	return items
 }
 
 // unclassified stands for the empty class in a comment.
@@ -82,6 +110,9 @@ func Comments(f *Failure, r *result.Reproduction) string {
 		names = append(names, cmp.Or(string(c), unclassified))
 	}
 	text := fmt.Sprintf("# %s on %s: %d of %d replays\n%s%s\n", names[0], excerpt.Message(f.Version), r.Reproduced, r.Replays, breaks, strings.Join(names, ", "))
+	if named := slices.DeleteFunc(slices.Clone(f.Reads), func(read string) bool { return read == "" }); len(named) > 0 {
+		text += reads + strings.Join(named, ", ") + "\n"
+	}
 	if f.Disk == FUSEOnly {
 		text += fuseOnly + "\n"
 	}
@@ -90,5 +121,5 @@ func Comments(f *Failure, r *result.Reproduction) string {
 
 // MayBeKnown reports whether shrinking a failure could lead to a known script.
 func MayBeKnown(known []*Known, f *Failure) bool {
-	return slices.ContainsFunc(known, func(k *Known) bool { return (k.Target == "" || k.Target == f.Target) && k.covers(f.Classes...) })
+	return slices.ContainsFunc(known, func(k *Known) bool { return k.mayExplain(f) })
 }

@@ -1,17 +1,15 @@
 // Package triage decides which failures are one bug, and which are known.
 //
-// Compare is the only rule. A broker's CI relies on --known, so a failure is new when in doubt: only the
-// relation Same lets a failure count under a cause without a replay.
+// Compare is the only rule that excuses a failure. A broker's CI relies on --known, so a failure is new when
+// in doubt: only the relation Same lets a failure count under a cause without a replay. Groups only arrange the report.
 package triage
 
 import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
@@ -25,12 +23,36 @@ type Failure struct {
 	*script.Script
 	// Classes lists the classes of the violations, the worst first. If it is empty, the harm is not stated.
 	Classes []broker.Class
-	// Version is that of the broker or, in a known script, a text that it must contain.
+	// Reads names the requests whose replies showed them, that of the worst first; see script.ReadName. If it is
+	// empty, they are not stated.
+	Reads []string
+	// Version is that of the broker.
 	Version string
 	// Disk says where a power loss did the harm.
 	Disk Disk
 	// KnownSettings lists the settings of the target.
 	KnownSettings []adapter.Setting
+
+	// covers is what the comments of a known script add or restrict.
+	covers coverage
+}
+
+// Read returns the first of Reads, or "".
+func (f *Failure) Read() string {
+	if len(f.Reads) == 0 {
+		return ""
+	}
+	return f.Reads[0]
+}
+
+// Merge adds the violations of another run of the same script, which has done no worse harm.
+func (f *Failure) Merge(other *Failure) {
+	f.Classes = ranked(slices.Concat(f.Classes, other.Classes))
+	for _, read := range other.Reads {
+		if !slices.Contains(f.Reads, read) {
+			f.Reads = append(f.Reads, read)
+		}
+	}
 }
 
 // Disk says which disks show a failure.
@@ -47,45 +69,39 @@ type Relation int
 
 const (
 	Different Relation = iota
-	// Variant means that the same kinds of request and fault did the same harm, but with other arguments
-	// or settings. Variants share a group in the report, and excuse nothing.
-	Variant
-	// Contains means that the failure has the cause's harm and conditions, but also other steps or
+	// Contains means that the failure has the cause's harm, failing read and conditions, but also other steps or
 	// settings. Only replays of the scripts that Reduced and Without return can tell whether the cause explains it.
 	Contains
-	// Same means that the failure has the cause's harm and conditions, and no others.
+	// Same means that the failure has the cause's harm, failing read and conditions, and no others.
 	Same
 )
 
 // Compare says how a failure relates to a cause. Appends, reads and pauses that only the failure has do not count.
 func Compare(cause, f *Failure) Relation {
-	if cause.Target != "" && cause.Target != f.Target {
+	if !cause.mayExplain(f) || cause.Disk == FUSEOnly && f.Disk == RealDisk || cause.Nodes > 1 && f.Nodes == 1 ||
+		len(cause.Reads) > 0 && len(f.Reads) > 0 && !slices.Contains(cause.Reads, f.Read()) || !f.hasSettings(cause) ||
+		cause.Messages() > max(f.Messages(), backlog) {
 		return Different
 	}
-	conditions := cause.covers(f.Classes...) && strings.Contains(f.Version, cause.Version) && (cause.Disk != FUSEOnly || f.Disk != RealDisk) &&
-		(cause.Nodes == 1 || f.Nodes > 1) && cause.Messages() <= max(f.Messages(), backlog) && f.hasSettings(cause)
+	matched := f.match(cause, false)
 	switch {
-	case conditions && f.match(cause, false) != nil:
-		if (cause.Nodes > 1) == (f.Nodes > 1) && len(cause.Settings) == len(f.Settings) && cause.changes() == f.changes() {
-			return Same
-		}
+	case matched == nil:
+		return Different
+	case (cause.Nodes > 1) != (f.Nodes > 1) || len(cause.Others) != len(f.Others) || len(cause.conditions(f)) != len(f.conditions(cause)):
 		return Contains
-	case cause.harm() == f.harm() && (cause.Nodes > 1) == (f.Nodes > 1) && slices.Equal(cause.outline(), f.outline()) &&
-		(f.hasSettingsLike(cause) || cause.hasSettingsLike(f)):
-		return Variant
 	}
-	return Different
+	for i, kind := range f.Kinds() {
+		if isChange(kind) && !slices.Contains(matched, i) && !cause.absorbs(&f.Steps[i]) {
+			return Contains
+		}
+	}
+	return Same
 }
 
-// Related reports whether two failures belong in one group.
-func Related(a, b *Failure) bool {
-	ab, ba := Compare(a, b), Compare(b, a)
-	return ab == Same || ab == Variant || ba == Same || ba == Variant
-}
-
-// covers reports whether each class is one of f's, or a weaker sign of the same harm.
-func (f *Failure) covers(classes ...broker.Class) bool {
-	return len(f.Classes) == 0 || !slices.ContainsFunc(classes, func(c broker.Class) bool { return !Shows(f.Classes, c) })
+// mayExplain reports whether a cause is one of f's broker, and does all of f's harm.
+func (f *Failure) mayExplain(other *Failure) bool {
+	worse := func(c broker.Class) bool { return !Shows(f.Classes, c) }
+	return (f.Target == "" || f.Target == other.Target) && f.covers.hasVersion(other.Version) && (len(f.Classes) == 0 || !slices.ContainsFunc(other.Classes, worse))
 }
 
 func (f *Failure) harm() broker.Class {
@@ -95,65 +111,59 @@ func (f *Failure) harm() broker.Class {
 	return f.Classes[0].Harm()
 }
 
-// hasSettings reports whether f has each setting of the cause. Numbers may differ.
-func (f *Failure) hasSettings(cause *Failure) bool {
-	for name, value := range cause.Settings {
-		own, ok := f.Settings[name]
-		if _, err := strconv.Atoi(own); !ok || own != value && err != nil {
-			return false
+// setting returns the description of a setting, which f or the other failure has.
+func (f *Failure) setting(name string, other *Failure) adapter.Setting {
+	for _, s := range slices.Concat(f.KnownSettings, other.KnownSettings) {
+		if s.Name == name {
+			return s
 		}
 	}
-	return true
+	return adapter.Setting{}
 }
 
-// hasSettingsLike reports whether f has each setting of another failure, with any value. Any limit on what
-// the topic keeps can stand for any other.
-func (f *Failure) hasSettingsLike(other *Failure) bool {
-	limits := func(name string) bool {
-		return slices.ContainsFunc(slices.Concat(f.KnownSettings, other.KnownSettings), func(s adapter.Setting) bool { return s.Name == name && s.Limit })
-	}
-	for name := range other.Settings {
-		if f.Settings[name] == "" && !(limits(name) && slices.ContainsFunc(slices.Collect(maps.Keys(f.Settings)), limits)) {
-			return false
-		}
-	}
-	return true
-}
-
-// outline is the script's outline without its races, and with one name for requests or faults that resemble
-// each other.
-func (f *Failure) outline() []string {
-	names := f.Outline()
-	for i, name := range names {
-		if names[i] = strings.TrimPrefix(name, "racing "); names[i] == operation.EraseMessage {
-			names[i] = operation.DeleteMessage
-		}
-		if step := fault.OfStep(names[i]); step != nil && step.Resembles != nil {
-			names[i] = step.Resembles.Verb
-		}
+// conditions names the settings that are conditions of the failure. A setting that only enables a request is
+// none, and neither is the size of the messages if it only makes another setting take effect.
+func (f *Failure) conditions(other *Failure) []string {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(f.Settings)), func(name string) bool { return f.setting(name, other).Enables })
+	if len(names) > 1 {
+		return slices.DeleteFunc(names, func(name string) bool { return name == adapter.PayloadBytes.Name })
 	}
 	return names
+}
+
+// hasSettings reports whether f has each setting of the cause, or one that may take its place. Numbers may differ.
+func (f *Failure) hasSettings(cause *Failure) bool {
+	for _, name := range cause.conditions(f) {
+		own, ok := f.Settings[name]
+		_, err := strconv.Atoi(own)
+		replaced := slices.ContainsFunc(cause.covers.settings[name], func(other string) bool { return f.Settings[other] != "" })
+		if !replaced && (!ok || own != cause.Settings[name] && err != nil) {
+			return false
+		}
+	}
+	return true
 }
 
 // isChange reports whether a kind of step changes the broker's state, and is no append.
 func isChange(kind string) bool { return kind != "" && kind != operation.Append }
 
-func (f *Failure) changes() int {
-	return len(slices.DeleteFunc(f.Kinds(), func(kind string) bool { return !isChange(kind) }))
-}
-
-// match returns the indexes of steps of f that have the kinds of the cause's steps, in their order. It takes
+// match returns the indexes of steps of f that stand for the cause's steps, in their order. It takes
 // the earliest such steps, or the latest. It returns nil if there are none.
 func (f *Failure) match(cause *Failure, latest bool) []int {
-	wanted := slices.DeleteFunc(cause.Kinds(), func(kind string) bool { return kind == "" })
-	wanted = slices.CompactFunc(wanted, func(a, b string) bool { return a == b && a == operation.Append })
+	var wanted []int
+	causes := cause.Kinds()
+	for i, kind := range causes {
+		if n := len(wanted); kind != "" && (kind != operation.Append || n == 0 || causes[wanted[n-1]] != kind) {
+			wanted = append(wanted, i)
+		}
+	}
 	steps, matched := slices.All(f.Kinds()), []int{}
 	if latest {
 		steps = slices.Backward(f.Kinds())
 		slices.Reverse(wanted)
 	}
 	for i, kind := range steps {
-		if len(matched) < len(wanted) && kind == wanted[len(matched)] {
+		if n := len(matched); n < len(wanted) && (kind == causes[wanted[n]] || cause.covers.replaces(&cause.Steps[wanted[n]], &f.Steps[i], kind)) {
 			matched = append(matched, i)
 		}
 	}
@@ -162,3 +172,6 @@ func (f *Failure) match(cause *Failure, latest bool) []int {
 	}
 	return matched
 }
+
+// absorbs reports whether a cause covers a further step, which matches none of its own.
+func (f *Failure) absorbs(step *script.Step) bool { return f.covers.furtherRemovals && step.Removes() }

@@ -47,21 +47,21 @@ func TestCompare(t *testing.T) {
 		{"a setting", lost + "append m1; purge", lost + "set blocks=small; append m1; purge", Contains},
 		{"a cluster", lost + "append m1; purge", lost + "nodes 3; append m1; purge", Contains},
 
-		{"a stronger sign", ignored + "append m1; purge", returned + "append m1; purge", Variant},
-		{"a further harm", lost + "append m1; purge", "lost append, duplicate: ; append m1; purge", Variant},
-		{"another cutoff", ignored + "append m1; delete-records at=-1", ignored + "append m1; delete-records at=m1+1", Variant},
-		{"a cutoff within the log", lost + "append m1 m2; purge at=m2+2", lost + "append m1 m2; purge at=m2", Variant},
-		{"another argument", lost + "append m1; purge subject=a", lost + "append m1; purge keep=1", Variant},
-		{"a keep that removes some", lost + "append m1; purge keep=1", lost + "append m1 m2; purge keep=1", Variant},
-		{"no append after the purge", lost + "append m1; purge; append m2; kill all", lost + "append m1; purge; kill all", Variant},
-		{"no backlog", returned + "append m1..m259; purge", returned + "append m1; purge", Variant},
-		{"no setting", lost + "set blocks=small; append m1; purge", lost + "append m1; purge", Variant},
-		{"another word", lost + "set design=ordered; append m1; purge", lost + "set design=advance; append m1; purge", Variant},
-		{"another limit", lost + "set max-msgs=2; append m1; purge", lost + "set max-bytes=900; append m1; purge", Variant},
-		{"a clean restart", lost + "append m1; purge; kill all", lost + "append m1; purge; restart all", Variant},
-		{"an erasure", lost + "append m1; delete-message at=m1", lost + "append m1; erase-message at=m1", Variant},
-		{"no race", lost + "append m1; purge; +1ms kill all", lost + "append m1; purge; kill all", Variant},
-		{"one node of the cluster", lost + "nodes 3; append m1; purge; kill all", lost + "nodes 3; append m1; purge; kill leader", Variant},
+		{"a stronger sign", ignored + "append m1; purge", returned + "append m1; purge", Different},
+		{"a further harm", lost + "append m1; purge", "lost append, duplicate: ; append m1; purge", Different},
+		{"another cutoff", ignored + "append m1; delete-records at=-1", ignored + "append m1; delete-records at=m1+1", Different},
+		{"a cutoff within the log", lost + "append m1 m2; purge at=m2+2", lost + "append m1 m2; purge at=m2", Different},
+		{"another argument", lost + "append m1; purge subject=a", lost + "append m1; purge keep=1", Different},
+		{"a keep that removes some", lost + "append m1; purge keep=1", lost + "append m1 m2; purge keep=1", Different},
+		{"no append after the purge", lost + "append m1; purge; append m2; kill all", lost + "append m1; purge; kill all", Different},
+		{"no backlog", returned + "append m1..m259; purge", returned + "append m1; purge", Different},
+		{"no setting", lost + "set blocks=small; append m1; purge", lost + "append m1; purge", Different},
+		{"another word", lost + "set design=ordered; append m1; purge", lost + "set design=advance; append m1; purge", Different},
+		{"another limit", lost + "set max-msgs=2; append m1; purge", lost + "set max-bytes=900; append m1; purge", Different},
+		{"a clean restart", lost + "append m1; purge; kill all", lost + "append m1; purge; restart all", Different},
+		{"an erasure", lost + "append m1; delete-message at=m1", lost + "append m1; erase-message at=m1", Different},
+		{"no race", lost + "append m1; purge; +1ms kill all", lost + "append m1; purge; kill all", Different},
+		{"one node of the cluster", lost + "nodes 3; append m1; purge; kill all", lost + "nodes 3; append m1; purge; kill leader", Different},
 
 		{"another harm", returned + "append m1; purge; power all", lost + "append m1; purge; power all", Different},
 		{"a minor cause", "wrong purge count: ; append m1; purge", returned + "append m1; purge", Different},
@@ -98,7 +98,8 @@ func TestTrackRecordExcusesOnlyOpenFindings(t *testing.T) {
 		disk          Disk
 		want          []string
 	}{
-		{"fresh message skipped: ; target nats; append m1 m2 subject=a; append m3 subject=b; purge subject=b; append m4 subject=a", "nats-server 2.14.6", AnyDisk, nil},
+		{"fresh message skipped: ; target nats; append m1 m2 subject=a; append m3 subject=b; purge subject=b; append m4 subject=a", "nats-server 2.14.7", AnyDisk, nil},
+		{"fresh message skipped: ; target nats; append m1 m2 subject=a; append m3 subject=b; purge subject=b; append m4 subject=a", "nats-server 2.14.6", AnyDisk, []string{"nats-8571"}},
 		{lost + "target nats; append m1 subject=a; purge subject=a", "nats-server 2.15.4", AnyDisk, nil},
 		{lost + pulsar, "Pulsar 4.2.4", FUSEOnly, []string{"pulsar-power"}},
 		{lost + pulsar, "Pulsar 4.2.4", RealDisk, nil},
@@ -116,11 +117,70 @@ func TestTrackRecordExcusesOnlyOpenFindings(t *testing.T) {
 
 // Earlier releases wrote only the class of the first violation, which may understate the harm.
 func TestTitleStandsForItsHarm(t *testing.T) {
-	k := readComments(&source.Script{Text: "# deletion had no effect on SQLite 3: 2 of 2 replays\n"})
+	k := readComments(&source.Script{Script: &script.Script{}, Text: "# deletion had no effect on SQLite 3: 2 of 2 replays\n"})
 	require.Equal(t, []broker.Class{broker.PurgedReturned}, k.Classes)
 
-	f := &Failure{Classes: []broker.Class{broker.IgnoredDeletion, ""}, Disk: FUSEOnly}
-	require.Equal(t, *f, readComments(&source.Script{Text: Comments(f, &result.Reproduction{})}).Failure)
+	f := &Failure{Classes: []broker.Class{broker.IgnoredDeletion, ""}, Reads: []string{"poll", "count", ""}, Disk: FUSEOnly}
+	k = readComments(&source.Script{Script: &script.Script{}, Text: Comments(f, &result.Reproduction{})})
+	require.Equal(t, []any{f.Classes, f.Reads, f.Disk}, []any{k.Classes, k.Reads, k.Disk})
+}
+
+func TestKnownScriptComparesTheReadAndTheRelease(t *testing.T) {
+	known := failure(t, "lost append; # reads: poll, count; # since nats-server 2.9.0; # fixed in nats-server 2.15.4: ; append m1; purge")
+	for _, c := range []struct {
+		read, version string
+		want          Relation
+	}{
+		{"poll", "nats-server 2.15.3", Same},
+		{"count", "nats-server 2.9.0", Same},
+		{"poll by time", "nats-server 2.15.3", Different},
+		{"poll", "nats-server 2.8.12", Different},
+		{"poll", "nats-server 2.15.4-RC.1", Different},
+		{"poll", "nats-server 2.15.10", Different},
+		{"poll", "another server 2.10.0", Different},
+		{"poll", "nats-server", Different},
+	} {
+		f := failure(t, lost+"append m1; purge")
+		f.Reads, f.Version = []string{c.read}, c.version
+		require.Equal(t, c.want, Compare(known, f), c)
+	}
+}
+
+func TestKnownScriptStatesWhatItCovers(t *testing.T) {
+	const two = "set max-msgs=2 # or: max-bytes; append m1 m2; purge at=m2 # or: purge keep; purge subject=b # or: any removal; kill all"
+	for _, c := range []struct {
+		known, failure string
+		want           Relation
+	}{
+		{two, "set max-msgs=2; append m1 m2; purge at=m2; purge subject=b; kill all", Same},
+		{two, "set max-bytes=900; set payload-bytes=300; append m1 m2; purge keep=1; erase-message at=m2; kill all", Same},
+		{two, "set max-msgs=2; append m1 m2; delete-message at=m1; purge subject=b; kill all", Different},
+		{two, "set max-msgs=2; append m1 m2; purge keep=1; kill all", Different},
+		{two, "set max-msgs=2; append m1 m2; purge keep=1; purge; purge; kill all", Contains},
+		{"append m1; purge # or: any removals", "append m1 m2; purge keep=1; delete-message at=m2", Same},
+		{"append m1; purge # or: any removals", "append m1 m2; purge keep=1; kill all", Contains},
+	} {
+		require.Equal(t, c.want, Compare(failure(t, lost+c.known), failure(t, lost+c.failure)), c)
+	}
+}
+
+func TestGroupsFollowTheReadAndTheConditions(t *testing.T) {
+	var findings []*Finding
+	for _, c := range [][2]string{
+		{"poll", "set max-msgs=2; append m1; purge; kill all"},
+		{"poll", "set max-bytes=900; set payload-bytes=300; append m1; erase-message at=m1; purge keep=1; restart all"},
+		{"count", "set max-msgs=2; append m1; purge; kill all"},
+		{"poll", "append m1; purge; kill all"},
+		{"poll", "set max-msgs=2; append m1; purge"},
+	} {
+		f := &Finding{Failure: *failure(t, lost+c[1]), Count: 1}
+		f.Reads, f.Reproduction = []string{c[0]}, result.Reproducing(f.Script)
+		f.Reproduction.Reproduced, findings = 1, append(findings, f)
+	}
+	groups, _ := Groups(findings, nil)
+	require.Len(t, groups, 4)
+	require.Equal(t, "lost append in poll (one node, max-msgs) after purge, kill", groups[0].Title())
+	require.Len(t, groups[0].Scripts, 2)
 }
 
 func TestGroupHasItsWorstHarmAsTitle(t *testing.T) {

@@ -15,13 +15,13 @@ var settings = []adapter.Setting{
 	{Name: "storage", Help: "where the stream keeps its messages", Values: []string{"file", "memory"}, Rare: true},
 	{Name: "blocks", Help: "small: storage blocks of 32 KB in place of 8 MB, until the server restarts", Values: []string{"default", "small"}, Fills: true},
 	{Name: "compression", Help: "s2: compress each storage block when it is full", Values: []string{"none", "s2"}, Fills: true, Rare: true},
-	{Name: "rollup", Help: "allowed: an append may purge its subject or the stream", Values: []string{"denied", "allowed"}, Rare: true},
+	{Name: "rollup", Help: "allowed: an append may purge its subject or the stream", Values: []string{"denied", "allowed"}, Rare: true, Enables: true},
 	{Name: "max-msgs", Help: "messages that the stream keeps", Values: []string{"0", "1", "5", "40"}, Min: 1, Max: 1 << 30, Rare: true, Limit: true},
 	{Name: "max-bytes", Help: "bytes that the stream keeps", Values: []string{"0", "500", "8000", "70000"}, Min: 200, Max: 1 << 30, Rare: true, Limit: true},
 	{Name: "max-msgs-per-subject", Help: "messages that each subject keeps", Values: []string{"0", "1", "3"}, Min: 1, Max: 1 << 30, Rare: true, Limit: true},
 	{Name: "max-age-ms", Help: "age at which a message expires", Values: []string{"0", "150", "500"}, Min: 100, Max: 1 << 30, Rare: true, Limit: true},
 	{Name: "ack-wait-ms", Help: "time after which an unacknowledged message comes again (default: a day)", Values: []string{"0", "20", "100"}, Min: 1, Max: 5000, Rare: true},
-	{Name: "consumers", Help: "changing: the clients delete, create and seek consumers", Values: []string{"fixed", "changing"}, Rare: true},
+	{Name: "consumers", Help: "changing: the clients delete, create and seek consumers", Values: []string{"fixed", "changing"}, Rare: true, Enables: true},
 	adapter.RecreateSetting,
 }
 

@@ -1,0 +1,112 @@
+package probe
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/verdict"
+)
+
+// twoBuilds returns an exhaustive probe that compares two mocks. Each function returns the quirks of a new topic.
+func twoBuilds(t *testing.T, steps int, newQuirks, oldQuirks func() string) *Exhaustive {
+	x := exhaustiveMock(t, indexedProfile(), "", steps)
+	x.ServerBin, x.Baseline = t.TempDir(), t.TempDir()
+	mock := &config.Targets[len(config.Targets)-1]
+	open := mock.Open
+	mock.Search = adapter.Search{Topics: 60}
+	mock.Open = func(c adapter.Config) (adapter.Broker, error) {
+		b, err := open(c)
+		topic, quirks := b.(*clusteredTopic), newQuirks
+		if c.ServerBin == x.Baseline {
+			quirks = oldQuirks
+		}
+		topic.mock.quirks = strings.Fields(quirks())
+		topic.state = newMockState(topic.mock)
+		return b, err
+	}
+	return x
+}
+
+func always(quirks string) func() string { return func() string { return quirks } }
+
+// oneIn returns the quirks for each nth topic, after skipping some.
+func oneIn(n, skipped int64, quirks string) func() string {
+	var topics atomic.Int64
+	return func() string {
+		if (topics.Add(1)-1)%n == skipped {
+			return quirks
+		}
+		return ""
+	}
+}
+
+func TestOldFailuresAreOnlyCounted(t *testing.T) {
+	for _, old := range []string{"stale-last ignores-erasures", "stale-last ignores-erasures times-need-the-newest"} { // a fix is no regression
+		x := twoBuilds(t, 2, always("stale-last ignores-erasures"), always(old))
+		r := explore(t, x)
+		require.Equal(t, verdict.Pass, r.Verdict, "%v %v", titles(r.Groups), r.Undecided)
+		require.Positive(t, r.Old)
+		require.Equal(t, []any{r.Probes, 2, "mock"}, []any{r.Passed + r.Old, r.Scopes[0].Steps, r.Baseline})
+		left, err := os.ReadDir(x.Out)
+		require.NoError(t, err)
+		require.Len(t, left, 1)
+	}
+}
+
+// Each script that shows one bug shows the other too, with the same harm, so the checker reports only one.
+func TestOldFailureHidesNoOtherRead(t *testing.T) {
+	for old, read := range map[string]string{"stale-last": "a new consumer's poll", "stale-new-consumers": "poll of the last message"} {
+		r := exploreUntilFailure(t, twoBuilds(t, 2, always("stale-last stale-new-consumers"), always(old)))
+		require.Contains(t, r.Groups[0].Read, read)
+		best := r.Groups[0].Scripts[0]
+		require.Contains(t, best.Command, " --baseline ")
+		require.Regexp(t, "\n\\| \\d \\| `poll .*` \\| `1=m1.*` \\| `(nothing|not-found|2=m2)` \\|\n", string(readFile(t, best.Report)))
+	}
+}
+
+func TestReplayIsComparedWithTheBaseline(t *testing.T) {
+	for name, c := range map[string]struct {
+		newQuirks, oldQuirks func() string
+		want                 verdict.Verdict
+	}{
+		"the same failure":          {always("ignores-keep"), always("ignores-keep"), verdict.Pass},
+		"a new failure":             {always("ignores-keep"), always(""), verdict.Fail},
+		"another wrong reply":       {always("ignores-keep"), always("never-purges"), verdict.Fail},
+		"sometimes on the baseline": {always("ignores-keep"), oneIn(3, 2, "ignores-keep"), verdict.Pass},
+		"seen once":                 {oneIn(1000, 0, "ignores-keep"), always(""), verdict.Undecided},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := twoBuilds(t, 0, c.newQuirks, c.oldQuirks).Options
+			o.Replay, o.ShrinkTimeout = workload(t, "append m1 m2\npurge keep=1"), 0
+			r := mustRun(t, o)
+			require.Equal(t, c.want, r.Verdict, r.Reason)
+			require.Equal(t, c.want == verdict.Pass, len(r.Baseline.Shared) > 0)
+		})
+	}
+}
+
+// The builds are equal, but fail on different topics.
+func TestFailureThatDependsOnChanceIsNoRegression(t *testing.T) {
+	r := explore(t, twoBuilds(t, 2, oneIn(2, 0, "ignores-keep"), oneIn(5, 0, "ignores-keep")))
+	require.Equal(t, verdict.Pass, r.Verdict, "%v %v", titles(r.Groups), r.Undecided)
+	require.Positive(t, r.Old)
+}
+
+func TestBaselineNeedsScriptsAndABuild(t *testing.T) {
+	o := twoBuilds(t, 0, always(""), always("")).Options
+	_, err := Run(t.Context(), o)
+	require.ErrorContains(t, err, "--baseline needs --exhaustive or --replay")
+	_, err = (&Sweep{Options: o}).Run(t.Context())
+	require.ErrorContains(t, err, "--baseline needs --exhaustive or --replay")
+	o.Baseline = filepath.Join(o.Baseline, "missing")
+	_, err = (&Exhaustive{Options: o}).Run(t.Context())
+	require.ErrorIs(t, err, ErrUsage)
+	require.ErrorContains(t, err, "--baseline: exec")
+}

@@ -1,0 +1,69 @@
+package reproduce
+
+import (
+	"context"
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/probe/internal/judging"
+	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
+	"purgelab/model/operation"
+)
+
+// endWithRead returns a failing script with the read that fails as its last step. It returns s if no reply shows
+// the violation, or if that read is right when a step sends it.
+func (r *Replayer) endWithRead(ctx context.Context, s *script.Script, class broker.Class) *script.Script {
+	c := conditions{class: class, quick: true}
+	p, shows := r.replay(ctx, s, c)
+	if !shows || failingLine(p, class) == 0 {
+		return s
+	}
+	for _, ended := range s.EndingWith(p.History.Foreign, p.Played, failingLine(p, class)) {
+		if ended.Key() == s.Key() || ctx.Err() != nil {
+			break
+		}
+		if p, shows := r.replay(ctx, ended, c); shows && failsAtLastStep(ctx, p, class) {
+			return ended
+		}
+	}
+	return s
+}
+
+// failingLine returns the history's line of the reply that shows a class of violation, or 0.
+func failingLine(p *run.Probe, class broker.Class) int {
+	for _, v := range triage.Harms(p.Result.Violations) {
+		if n := len(v.Shown); n > 0 && triage.ClassOf(v).Includes(class) {
+			return v.Shown[n-1].Line
+		}
+	}
+	return 0
+}
+
+// failsAtLastStep reports whether the reply to the last step of a replay shows a class of violation. The checker
+// cites only one of several wrong replies. If that is an earlier one, the step must have got the same. If it is a
+// later one, the history must fail without the probe's final reads, which says nothing if the baseline fails too.
+func failsAtLastStep(ctx context.Context, p *run.Probe, class broker.Class) bool {
+	line, last := failingLine(p, class), len(p.Script.Steps)-1
+	if line == 0 || len(p.Played[last].Lines) == 0 {
+		return false
+	}
+	describe := func(line int) string {
+		i := slices.IndexFunc(p.History.Foreign, func(o operation.Op) bool { return o.Line == line })
+		if i < 0 {
+			return ""
+		}
+		return p.History.Foreign[i].DescribeRequest() + p.History.Foreign[i].DescribeAnswer()
+	}
+	if script.StepOf(p.Played, line) <= last || p.Old != nil && p.Old.Result.Verdict != verdict.Pass {
+		return slices.Contains(p.Played[last].Lines, line) || describe(line) == describe(p.Played[last].Lines[0])
+	}
+	h := *p.History
+	h.Availability = foreign.Availability{}
+	h.Foreign = slices.DeleteFunc(slices.Clone(h.Foreign), func(o operation.Op) bool { return o.Line >= p.Played[last+1].Lines[0] })
+	o := judging.Judge(ctx, judging.Recording{Contract: &p.Topic.Contract, History: &h})
+	return triage.Shows(triage.Classes(o.Violations), class)
+}

@@ -1,0 +1,45 @@
+package traffic
+
+import (
+	"context"
+	"errors"
+
+	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/model/operation"
+)
+
+// Avoid keeps the clients away from the nodes that a fault has stopped, until the next call. At least one node must
+// be running.
+func (p *Player) Avoid(stopped []int) {
+	p.down = stopped
+	for _, c := range p.clients {
+		if c.isAtStoppedNode() {
+			c.disconnect()
+		}
+	}
+}
+
+// SendPatiently is like Send for a request that no fault disturbs. If other scripts share the broker, it waits
+// longer than Options.Timeout.
+func (p *Player) SendPatiently(ctx context.Context, client int, o *operation.Op) (failure, unsent error) {
+	c := p.clients[client]
+	c.patient = true
+	defer func() { c.patient = false }()
+	return p.Send(ctx, client, o)
+}
+
+// Insist sends a request again that has failed while some nodes are down, because the others may need time to
+// elect a leader. It gives up after Options.SettleTimeout. It returns the history's lines of its attempts, and
+// the last error.
+func (p *Player) Insist(ctx context.Context, request operation.Op, failure error) (lines []int, _ error) {
+	_ = p.newWait(ctx).until(ctx, func() (bool, error) { // only ctx fails it, which the caller notices
+		if p.Connect(ctx, 0, p.options.Replicas) != nil {
+			return false, p.Err()
+		}
+		o := request
+		failure, _ = p.Send(ctx, 0, &o) // the client is connected, and the request is no ack
+		lines = append(lines, o.Line)
+		return failure == nil || errors.Is(failure, adapter.ErrUnmodelled), p.Err()
+	})
+	return lines, failure
+}
