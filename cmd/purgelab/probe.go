@@ -281,7 +281,7 @@ func printProbe(out io.Writer, r *probe.Result) error {
 		printReproduction(&b, r.Reproduction)
 	}
 	if r.DiskReplay != nil && r.Reproduction == nil {
-		row("real disk", "%s", r.DiskReplay)
+		printDiskReplay(&b, "real disk", r.DiskReplay)
 	}
 	if r.BugReport != "" {
 		row("bug report", "%s", r.BugReport)

@@ -2,12 +2,9 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/linearizability/probe"
+	"purgelab/model/excerpt"
 )
 
 // exhaustiveInterval is the shortest time between two lines of progress of an exhaustive probe.
@@ -48,11 +46,16 @@ func (f *probeCommand) explore(ctx context.Context, cmd *cobra.Command) error {
 		}
 		last = time.Now()
 		var reached []string
+		label := "steps"
 		for _, s := range r.Scopes {
-			reached = append(reached, fmt.Sprintf("%s %d+%s", s.Theme, s.Steps, percentOf(s.NextShare)))
+			if s.Calls != nil {
+				label, reached = "calls with a trial", []string{fmt.Sprintf("%d of %d", s.Calls.Hit, s.Calls.Seen)}
+			} else {
+				reached = append(reached, fmt.Sprintf("%s %d+%s", s.Theme, s.Steps, percentOf(s.NextShare)))
+			}
 		}
 		out := sweepOutput{SweepResult: r}
-		fmt.Fprintf(x.Log, "%-6s %s; steps: %s\n", last.Sub(begin).Round(time.Second), out.tally(), strings.Join(reached, ", "))
+		fmt.Fprintf(x.Log, "%-6s %s; %s: %s\n", last.Sub(begin).Round(time.Second), out.tally(), label, strings.Join(reached, ", "))
 	}
 	r, err := x.Run(ctx)
 	return f.finishSweep(cmd, &sweepOutput{r, "script", probe.ScriptDir}, err)
@@ -67,6 +70,10 @@ func (r *sweepOutput) printScopes(b *bytes.Buffer) {
 		probeRow(b, "shard", "%s; the next lines describe only its part of the scripts", r.Shard)
 	}
 	for _, s := range r.Scopes {
+		if s.Calls != nil {
+			printCalls(b, s)
+			continue
+		}
 		var parts []string
 		if s.Steps > 0 {
 			parts = append(parts, "all scripts of up to "+plural(s.Steps, "step"))
@@ -78,15 +85,22 @@ func (r *sweepOutput) printScopes(b *bytes.Buffer) {
 			parts = append(parts, fmt.Sprintf("the novel ones of up to %d", s.NovelSteps))
 		}
 		probeRow(b, s.Theme, "%s (%s)", strings.Join(parts, ", and "), plural(s.Scripts, "script"))
-		if c := s.Calls; c != nil {
-			var trials []string
-			for _, name := range slices.Sorted(maps.Keys(c.Trials)) {
-				trials = append(trials, fmt.Sprint(c.Trials[name], " ", name))
-			}
-			probeRow(b, "trials", "%s, at %d of %s seen; %d more did not meet their call", cmp.Or(strings.Join(trials, ", "), "none"), c.Hit, plural(c.Seen, "call"), c.Missed)
-		}
 	}
 	if r.Evidence != nil && r.Passed > 0 {
 		probeRow(b, "evidence", "%s", r.Evidence)
+	}
+}
+
+// printCalls prints the scope of a search with faults at file system calls. Such a search tries new calls before it
+// completes any script, so a share of complete scripts would say little.
+func printCalls(b *bytes.Buffer, s probe.Scope) {
+	complete := ""
+	if s.Steps > 0 {
+		complete = "; all trials have run for those of up to " + plural(s.Steps, "step")
+	}
+	probeRow(b, s.Theme, "recorded for %s%s", plural(s.Scripts, "script"), complete)
+	probeRow(b, "trials", "%s", s.Calls)
+	for _, line := range s.Calls.Exceptions() {
+		probeRow(b, "", "%s", excerpt.Escape(line))
 	}
 }

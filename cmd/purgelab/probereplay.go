@@ -76,7 +76,7 @@ func printReplays(out io.Writer, r *probe.ReplaysResult) error {
 		}
 		probeRow(&b, s.Verdict.String(), "%s", line)
 		if s.DiskReplay != nil {
-			probeRow(&b, "", "%s", s.DiskReplay)
+			printDiskReplay(&b, "", s.DiskReplay)
 		}
 		for _, w := range s.Warnings {
 			probeRow(&b, "", "warning: %s", w)

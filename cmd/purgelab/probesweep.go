@@ -207,10 +207,18 @@ func printReproduction(b *bytes.Buffer, r *probe.Reproduction) {
 		}
 	}
 	if r.DiskReplay != nil {
-		probeRow(b, "real disk", "%s", r.DiskReplay)
+		printDiskReplay(b, "real disk", r.DiskReplay)
 	}
 	probeRow(b, "replay", "%s", r.Command)
 	if r.Report != "" {
 		probeRow(b, "bug report", "%s", r.Report)
+	}
+}
+
+// printDiskReplay prints whether a real file system shows a failure of the FUSE disk.
+func printDiskReplay(b *bytes.Buffer, label string, r *probe.DiskReplay) {
+	probeRow(b, label, "%s", r)
+	for _, caveat := range r.Caveats() {
+		probeRow(b, "", "%s", caveat)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -124,18 +125,9 @@ func TestSearchFindsTheFaultyCall(t *testing.T) {
 		isolatedTopics + writesNoMarker:    "kill-call all unlink */bookmarks/consumer-*",
 	} {
 		t.Run(quirk, func(t *testing.T) {
-			x := searchCalls(t, quirk, 3, strings.Fields(step)[0])
-			ctx, cancel := context.WithCancel(t.Context())
-			defer cancel()
-			x.Updated = func(r *SweepResult) {
-				if len(r.Groups) > 0 {
-					cancel()
-				}
-			}
-			r, err := x.Run(ctx)
-			require.NoError(t, err)
-			require.Len(t, r.Groups, 1)
-			require.True(t, r.Groups[0].Reproduced)
+			r := searchUntil(t, searchCalls(t, quirk, 3, strings.Fields(step)[0]), hasScript)
+			require.NotEmpty(t, r.Groups, r.Reason)
+			require.True(t, r.Groups[0].Reproduced, "%v %v", titles(r.Groups), r.Warnings)
 			require.Contains(t, r.Groups[0].Scripts[0].StepLines(), step)
 		})
 	}
@@ -147,10 +139,73 @@ func TestTrialsShareOnlyABrokerThatIsolatesItsTopics(t *testing.T) {
 		x := searchCalls(t, layout, 1, "error-call")
 		x.Jobs = 24 // some trials pause for seconds
 		r := explore(t, x)
-		require.Equal(t, verdict.Pass, r.Verdict, "%v %v %s", titles(r.Groups), r.Undecided, r.Reason)
+		require.Equal(t, r.Probes, r.Passed, "%v %v %s", titles(r.Groups), r.Undecided, r.Reason)
+		require.Equal(t, verdict.Undecided, r.Verdict, "the purge of an empty log shows nothing")
+		require.Contains(t, r.Reason, "no reply shows that a purge took effect")
 		require.Equal(t, r.Scopes[0].Calls.Seen, r.Scopes[0].Calls.Hit)
 		require.Equal(t, shares, fileServers.Load()-before < int64(r.Probes), layout)
 	}
+}
+
+// searchUntil ends a search as soon as its result satisfies a condition.
+func searchUntil(t *testing.T, x *Exhaustive, done func(*SweepResult) bool) *SweepResult {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	x.Updated = func(r *SweepResult) {
+		if done(r) {
+			cancel()
+		}
+	}
+	r, err := x.Run(ctx)
+	require.NoError(t, err)
+	return r
+}
+
+func hasScript(r *SweepResult) bool { return len(r.Groups) > 0 && r.Groups[0].Reproduced }
+
+func TestSearchFindsAMissingBarrier(t *testing.T) {
+	r := searchUntil(t, searchCalls(t, isolatedTopics+lacksBarrier, 3, "power-call"), hasScript)
+	require.NotEmpty(t, r.Groups, r.Reason)
+	found := r.Groups[0].Scripts[0]
+	require.Regexp(t, `power-call all \S+ \S+ .*(drop|keep)=`, strings.Join(found.StepLines(), "\n"), "neither keeping nor dropping everything shows it")
+	require.Equal(t, found.Replays, found.Reproduced)
+	require.Regexp(t, `(?s)kept:\n +the removal of test/bookmarks/consumer-1.*an fsync of test after the rename of test/log.tmp to test/log, and before the removal`, string(readFile(t, found.Report)))
+	require.True(t, found.DiskReplay.Unlikely(), "ext4 keeps changes of names in order")
+	require.Contains(t, found.DiskReplay.Caveats()[1], "syncfs")
+}
+
+// The reply is sent before the broker makes any call, and the recording must not miss that.
+func TestSearchFindsAnEarlyReply(t *testing.T) {
+	r := searchUntil(t, searchCalls(t, isolatedTopics+repliesFirst, 2, "kill-call"), hasScript)
+	require.NotEmpty(t, r.Groups, r.Reason)
+	require.Regexp(t, `kill-call all \S+ \S+\npurge`, strings.Join(r.Groups[0].Scripts[0].StepLines(), "\n"))
+}
+
+func TestSearchCutsThePowerRightAfterAFailedCall(t *testing.T) {
+	r := searchUntil(t, searchCalls(t, isolatedTopics+ignoresLastFsync, 2, "error-call"), hasScript)
+	require.NotEmpty(t, r.Groups, r.Reason)
+	steps := r.Groups[0].Scripts[0].StepLines()
+	require.Equal(t, "purge", steps[slices.IndexFunc(steps, func(s string) bool { return strings.HasPrefix(s, "power") })-1], steps)
+}
+
+func TestRefusalsAreCountedApart(t *testing.T) {
+	r := searchUntil(t, searchCalls(t, refusesDamage, 2, "error-call"), func(r *SweepResult) bool {
+		return len(r.Scopes[0].Calls.Refusals) > 0 && r.Scopes[0].Calls.Trials["error-call"] > 0
+	})
+	require.Empty(t, r.Groups)
+	require.Empty(t, r.Undecided)
+	require.Contains(t, strings.Join(r.Scopes[0].Calls.Exceptions(), "\n"), "refused to run after error-call all ")
+}
+
+func TestSearchReportsOnlyTheFaultsAskedFor(t *testing.T) {
+	r := searchUntil(t, searchCalls(t, isolatedTopics+neverSyncsNames, 2, "error-call"), func(r *SweepResult) bool { return len(r.Warnings) > 0 })
+	require.Empty(t, r.Groups)
+	require.Positive(t, r.Scopes[0].Calls.Hidden)
+	require.Contains(t, r.Warnings[0], "fails without a failed call")
+
+	r = searchUntil(t, searchCalls(t, isolatedTopics+neverSyncsNames, 2, "power-call"), hasScript)
+	require.NotEmpty(t, r.Groups, r.Reason)
+	require.Contains(t, r.Groups[0].Outline, "power", "the plainest fault that fails")
 }
 
 func TestSearchWithoutCallsIsUndecided(t *testing.T) {
@@ -163,10 +218,27 @@ func TestSearchOfCallsPassesACorrectBroker(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts hundreds of servers")
 	}
-	r := explore(t, searchCalls(t, "", 1, "error-call", "kill-call", "power-call"))
+	r := explore(t, searchCalls(t, isolatedTopics, 2, "error-call", "kill-call", "power-call"))
 	require.Equal(t, verdict.Pass, r.Verdict, "%v %v %s", titles(r.Groups), r.Undecided, r.Reason)
 	scope := r.Scopes[0]
-	require.Equal(t, 1, scope.Steps)
+	require.Equal(t, 2, scope.Steps)
 	require.Equal(t, scope.Calls.Seen, scope.Calls.Hit)
 	require.Len(t, scope.Calls.Trials, 3)
+}
+
+// BenchmarkCrashStates counts the crash states per second that a search decides on the linked NATS. Shrinking is
+// off, because NATS fails some of them.
+func BenchmarkCrashStates(b *testing.B) {
+	if !powerfs.Available() {
+		b.Skip(powerfs.ErrUnavailable)
+	}
+	states := 0
+	for b.Loop() {
+		o := Defaults("nats")
+		o.Out, o.Faults, o.ShrinkTimeout = b.TempDir(), []string{"power-call"}, 0
+		r, err := (&Exhaustive{Options: o, TimeLimit: time.Minute}).Run(b.Context())
+		require.NoError(b, err)
+		states += r.Scopes[0].Calls.Trials["power-call"]
+	}
+	b.ReportMetric(float64(states)/b.Elapsed().Seconds(), "states/s")
 }

@@ -32,6 +32,11 @@ const (
 	writesNoMarker      = "purges-without-a-marker"
 	clearsMarkerAtBoot  = "clears-the-marker-before-it-recovers"
 	needsUnsyncedLog    = "does-not-fsync-the-log-that-it-needs-to-start"
+	lacksBarrier        = "unlinks-before-the-marker-is-durable"
+	repliesFirst        = "replies-before-it-purges"
+	ignoresLastFsync    = "ignores-the-error-of-fsyncs-of-its-log's-name"
+	neverSyncsNames     = "never-fsyncs-a-directory"
+	refusesDamage       = "refuses-to-start-beside-a-temporary-file"
 	keepsFilesElsewhere = "keeps-its-files-elsewhere"
 )
 
@@ -52,8 +57,10 @@ type fileServer struct {
 	dir, quirk string
 
 	stopped bool
-	log     fileLog
-	state   mockLog
+	// deferred, if not nil, is the work that follows the reply.
+	deferred func()
+	log      fileLog
+	state    mockLog
 }
 
 type fileLog struct {
@@ -86,21 +93,25 @@ func serveFiles(addr, dir, quirks string) {
 		}
 		return topics[topic]
 	}
-	serve := func(r fileRequest) (_ operation.Answer, served bool) {
+	serve := func(r fileRequest, out *json.Encoder) (served bool) {
 		mu.Lock()
 		defer mu.Unlock()
 		if layout == "" {
-			return open("").serve(r), true
+			r.Topic = ""
+		} else {
+			defer func() {
+				if recover() != nil {
+					topics[r.Topic].stopped, readOnly = true, layout == coupledTopics
+				}
+			}()
 		}
-		defer func() {
-			if recover() != nil {
-				topics[r.Topic].stopped, readOnly = true, layout == coupledTopics
-			}
-		}()
-		if s := open(r.Topic); !s.stopped && !(readOnly && r.F == operation.Append) {
-			return s.serve(r), true
+		s := open(r.Topic)
+		served = !s.stopped && !(readOnly && r.F == operation.Append) && out.Encode(s.serve(r)) == nil
+		if work := s.deferred; work != nil {
+			s.deferred = nil
+			work()
 		}
-		return operation.Answer{}, false
+		return served
 	}
 	if layout == "" {
 		open("")
@@ -114,7 +125,7 @@ func serveFiles(addr, dir, quirks string) {
 			defer conn.Close()
 			in := json.NewDecoder(conn)
 			for r := (fileRequest{}); in.Decode(&r) == nil; r = (fileRequest{}) {
-				if answer, served := serve(r); !served || json.NewEncoder(conn).Encode(answer) != nil {
+				if !serve(r, json.NewEncoder(conn)) {
 					return
 				}
 			}
@@ -125,6 +136,9 @@ func serveFiles(addr, dir, quirks string) {
 func (s *fileServer) recover() {
 	stopOn(os.MkdirAll(filepath.Join(s.dir, "bookmarks"), 0o755))
 	stopOn(errors.Join(s.sync("."), s.sync("bookmarks")))
+	if _, err := os.Stat(filepath.Join(s.dir, "log.tmp")); err == nil && s.quirk == refusesDamage {
+		panic("log.tmp is left over")
+	}
 	if s.read("log", &s.log); s.log.Purging {
 		if s.quirk == clearsMarkerAtBoot {
 			s.write("log", fileLog{})
@@ -150,11 +164,22 @@ func (s *fileServer) serve(r fileRequest) operation.Answer {
 		s.write("log", s.log)
 	case r.F == operation.StoreBookmark:
 		s.write("bookmarks/"+r.Ask.Key, r.Ask.At.Offset)
+	case r.F == operation.Purge && s.quirk == repliesFirst:
+		s.deferred = s.purge
 	case r.F == operation.Purge:
-		s.write("log", fileLog{Purging: s.quirk != writesNoMarker})
-		s.finishPurge()
+		s.purge()
 	}
 	return answer
+}
+
+func (s *fileServer) purge() {
+	if s.quirk == ignoresLastFsync { // a second write would repair the first
+		s.log = fileLog{}
+		s.write("log", s.log)
+		return
+	}
+	s.write("log", fileLog{Purging: s.quirk != writesNoMarker})
+	s.finishPurge()
 }
 
 func (s *fileServer) finishPurge() {
@@ -162,6 +187,9 @@ func (s *fileServer) finishPurge() {
 	stopOn(err)
 	for _, f := range files {
 		stopOn(os.Remove(filepath.Join(s.dir, "bookmarks", f.Name())))
+	}
+	if s.quirk == lacksBarrier {
+		stopOn(s.sync("."))
 	}
 	if err := s.sync("bookmarks"); s.quirk != ignoresFsyncError {
 		stopOn(err)
@@ -191,7 +219,12 @@ func (s *fileServer) write(name string, v any) {
 	}
 	stopOn(err)
 	stopOn(os.Rename(path+".tmp", path))
-	stopOn(s.sync(filepath.Dir(name)))
+	if log, _ := v.(fileLog); s.quirk == neverSyncsNames || s.quirk == lacksBarrier && log.Purging {
+		return
+	}
+	if err := s.sync(filepath.Dir(name)); s.quirk != ignoresLastFsync {
+		stopOn(err)
+	}
 }
 
 func (s *fileServer) sync(name string) error {
@@ -209,8 +242,12 @@ var fileServers atomic.Int64
 func addFileTarget(t *testing.T, quirk string) string {
 	before, name := config.Targets, fmt.Sprint("files-", len(config.Targets))
 	t.Cleanup(func() { config.Targets = before })
+	topics := 1
+	if strings.Contains(quirk, ":") {
+		topics = 60
+	}
 	config.Targets = append(slices.Clip(before), adapter.Target{
-		Name: name, Nodes: []int{1}, Search: adapter.Search{Topics: 60},
+		Name: name, Nodes: []int{1}, Search: adapter.Search{Topics: topics},
 		Launch: func(_ context.Context, c *cluster.Cluster, config *adapter.Config) error {
 			fileServers.Add(1)
 			program, err := os.Executable()

@@ -16,6 +16,7 @@
 //	search     which probes run, in a sweep or an exhaustive probe?
 //	examine    to which finding does this failure belong?
 //	baseline   does the older build fail in the same way?
+//	crashstate which states can a crash leave, and does the broker recover from each?
 //	triage     which failures are one bug, and which are known?
 //	reproduce  which short script shows this failure?
 //	bugreport  what does the broker's maintainer read?

@@ -42,18 +42,26 @@ type logBroker struct {
 // newLogBroker asks a new log where it begins.
 func newLogBroker(log Log, timeout time.Duration) (logBroker, error) {
 	a := logBroker{log: log, guard: &guard{timeout: timeout}}
-	var start, end int64
+	var first int64
 	err := a.guard.do(func() (err error) {
-		start, end, err = log.Bounds()
+		first, err = firstOffset(log)
 		return err
 	})
+	if err == nil {
+		a.first = first
+	}
+	return a, err
+}
+
+// firstOffset returns the offset at which a new log begins.
+func firstOffset(log Log) (int64, error) {
+	start, end, err := log.Bounds()
 	if err != nil {
-		return a, fmt.Errorf("bounds of the new log: %w", err)
+		return 0, fmt.Errorf("bounds of the new log: %w", err)
+	} else if start != end {
+		return 0, nil
 	}
-	if start == end {
-		a.first = end
-	}
-	return a, nil
+	return end, nil
 }
 
 func (a logBroker) Create(context.Context) (adapter.Profile, error) {
@@ -69,18 +77,25 @@ func (a logBroker) Do(_ context.Context, o *operation.Op) (operation.Answer, err
 	var answer operation.Answer
 	request := *o // a call that blocks outlives o
 	err := a.guard.do(func() (err error) {
-		answer, err = a.call(&request)
+		answer, err = a.answer(&request)
 		return err
 	})
+	if err != nil {
+		return operation.Answer{}, &adapter.Violation{Promise: "a request succeeds, or is refused with ErrOutOfRange", Reason: fmt.Sprintf("%s: %v", o.DescribeRequest(), err)}
+	}
+	return answer, nil
+}
+
+// answer calls the log, and turns its refusal into an answer.
+func (a logBroker) answer(o *operation.Op) (operation.Answer, error) {
+	answer, err := a.call(o)
 	switch refusable := o.F == operation.Poll || o.F == operation.DeleteRecords; {
-	case err == nil:
-		return answer, nil
 	case errors.Is(err, ErrOutOfRange) && refusable:
 		return operation.Answer{Code: op.OffsetOutOfRange}, nil
 	case errors.Is(err, ErrOutOfRange) && o.F == operation.StoreBookmark:
 		return operation.Answer{Code: op.InvalidOffset}, nil
 	}
-	return operation.Answer{}, &adapter.Violation{Promise: "a request succeeds, or is refused with ErrOutOfRange", Reason: fmt.Sprintf("%s: %v", o.DescribeRequest(), err)}
+	return answer, err
 }
 
 func (a logBroker) call(o *operation.Op) (answer operation.Answer, err error) {

@@ -13,7 +13,8 @@ import (
 //
 //	go test -v -run Example purgelab/linearizability/probe/logtest
 //
-// To see a failure, remove the call of save from DeleteBefore.
+// To see a failure, remove the call of save from DeleteBefore. logtest.TestCrashes fails this log as it is,
+// because save overwrites its file in place, and does not fsync.
 func TestExample(t *testing.T) {
 	logtest.Test(t, func(t *testing.T) logtest.Log {
 		l := &fileLog{path: filepath.Join(t.TempDir(), "log.json")}

@@ -9,6 +9,12 @@
 //
 // The file example_test.go has a complete log. Each script gets a new log and its own subtest. The test
 // calls one method at a time, so it finds no races.
+//
+// TestCrashes takes a function that opens the log in a directory, and adds kills, power losses and I/O errors:
+//
+//	func TestCrashes(t *testing.T) {
+//		logtest.TestCrashes(t, func(t *testing.T, dir string) logtest.Log { return openLog(t, dir) })
+//	}
 package logtest
 
 import (
@@ -25,6 +31,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/judging"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/search/exhaustive"
 	"purgelab/linearizability/probe/internal/traffic"
@@ -78,7 +85,7 @@ type Reopener interface {
 // Config adjusts a test. Its zero value is valid.
 type Config struct {
 	// Steps bounds the requests of a script. Each further step makes about seven times as many scripts.
-	// 0 selects 4, or 3 with the flag -short.
+	// 0 selects 4, or 3 with the flag -short and in TestCrashes.
 	Steps int
 	// RestartsOffsets is set if Purge deletes the bookmarks too, and the next message gets the offset at
 	// which the log began. Otherwise both the offsets and the bookmarks continue.
@@ -88,6 +95,16 @@ type Config struct {
 	// CallTimeout bounds each call of the log. One that takes longer fails its script and ends the test.
 	// 0 selects 30 seconds.
 	CallTimeout time.Duration
+
+	// The remaining fields concern only TestCrashes.
+
+	// TimeLimit is the time after which no further script begins. The scripts most likely to fail come first.
+	// 0 selects 30 seconds.
+	TimeLimit time.Duration
+	// NoFsync is set if the log does not promise that what it has acknowledged survives a power loss. The test then only kills it.
+	NoFsync bool
+	// SkipWithoutFUSE skips the test on a machine that cannot mount the simulated disk. Otherwise the test fails there.
+	SkipWithoutFUSE bool
 }
 
 const defaultCallTimeout = 30 * time.Second
@@ -102,6 +119,9 @@ func Test(t *testing.T, newLog func(*testing.T) Log) {
 // log, and may register a cleanup. Once a script has failed, those that contain it do not run.
 func (c Config) Test(t *testing.T, newLog func(*testing.T) Log) {
 	t.Helper()
+	if isChild() { // the same test calls TestCrashes later
+		return
+	}
 	plan, profile, err := c.plan(newLog(t))
 	if err != nil {
 		t.Fatal("logtest: ", err)
@@ -140,14 +160,21 @@ func (c Config) plan(sample Log) (*exhaustive.Plan, *adapter.Profile, error) {
 	}
 	profile := profileOf(sample, c.RestartsOffsets)
 	o.Default.Profile, o.Lifecycle.Profile = *profile, *profile
-	if o.Steps < 1 || o.Steps > exhaustive.MaxSteps {
-		return nil, nil, fmt.Errorf("the number of steps must be between 1 and %d, not %d", exhaustive.MaxSteps, o.Steps)
+	if err := checkSteps(o.Steps); err != nil {
+		return nil, nil, err
 	}
 	plan := exhaustive.New(o)
 	if len(plan.Scopes()) == 0 {
 		return nil, nil, fmt.Errorf("%T implements neither Truncater nor Purger", sample)
 	}
 	return plan, profile, nil
+}
+
+func checkSteps(steps int) error {
+	if steps < 1 || steps > exhaustive.MaxSteps {
+		return fmt.Errorf("the number of steps must be between 1 and %d, not %d", exhaustive.MaxSteps, steps)
+	}
+	return nil
 }
 
 // play runs one script. If it fails, play also returns the script up to the step that showed the failure.
@@ -171,18 +198,8 @@ func (c Config) play(ctx context.Context, s *script.Script, profile *adapter.Pro
 		return nil, nil
 	}
 	var text strings.Builder
-	if len(o.Violations) == 0 {
-		fmt.Fprintf(&text, "%v\n", o.Err)
-	} else {
-		v := triage.Harms(o.Violations)[0]
-		fmt.Fprintf(&text, "%s\nguarantee: %s\n", v.Reason, v.Promise)
-		for _, shown := range v.Shown {
-			fmt.Fprintf(&text, "    %s → %s\n", shown.Request, shown.Answer)
-		}
-		s = s.Until(o.Played, v)
-	}
-	if broker.first != 0 {
-		fmt.Fprintf(&text, "offsets in this report count from 0, which is the log's offset %d\n", broker.first)
+	if describeVerdict(&text, o.Outcome, broker.first); len(o.Violations) > 0 {
+		s = s.Until(o.Played, triage.Harms(o.Violations)[0])
 	}
 	text.WriteString("script, after which the test reads everything back:")
 	for _, step := range s.Steps {
@@ -193,6 +210,22 @@ func (c Config) play(ctx context.Context, s *script.Script, profile *adapter.Pro
 		}
 	}
 	return s, &failure{text.String(), broker.guard.blocked}
+}
+
+// describeVerdict writes why a script did not pass on a log that begins at the offset first.
+func describeVerdict(text *strings.Builder, o judging.Outcome, first int64) {
+	if len(o.Violations) == 0 {
+		fmt.Fprintf(text, "%v\n", o.Err)
+	} else {
+		v := triage.Harms(o.Violations)[0]
+		fmt.Fprintf(text, "%s\nguarantee: %s\n", v.Reason, v.Promise)
+		for _, shown := range v.Shown {
+			fmt.Fprintf(text, "    %s → %s\n", shown.Request, shown.Answer)
+		}
+	}
+	if first != 0 {
+		fmt.Fprintf(text, "offsets in this report count from 0, which is the log's offset %d\n", first)
+	}
 }
 
 // failure is the report on a script. It wraps the error of a call that blocked, if one did.

@@ -203,6 +203,12 @@ type Recreating interface {
 	Recreate(context.Context) error
 }
 
+// Rewinding is a Broker that remembers what the broker has told it, such as the numbers of its sessions.
+type Rewinding interface {
+	// Rewind is called when the node has been given an earlier state of its disk. No client is connected.
+	Rewind()
+}
+
 // Applying is a Broker with late purges that can tell when it has applied them, even to an empty log.
 type Applying interface {
 	// AwaitPurges returns when all nodes have applied the purges that were acknowledged by that time.

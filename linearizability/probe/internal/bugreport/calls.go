@@ -11,9 +11,6 @@ import (
 	"purgelab/model/operation"
 )
 
-// shownCalls bounds each list of calls or dropped changes. The call that was hit is always shown.
-const shownCalls = 200
-
 // describeFault returns the sentence of a bug report that begins a fault on some nodes.
 func describeFault(s *script.Step, nodes string) string {
 	t, failure := s.Target, string(s.Target.Failure)
@@ -25,87 +22,44 @@ func describeFault(s *script.Step, nodes string) string {
 		failure = "a short write of half its bytes"
 	}
 	text := strings.NewReplacer("{}", nodes, "{call}", call, "{failure}", failure).Replace(s.Fault().Report.Begin)
+	if s.Fault().NamesState {
+		text += describeState(t.State)
+	}
 	if t.Recovery {
 		return fmt.Sprintf("Kill %s with SIGKILL. %s Start %[1]s again.", nodes, text)
 	}
 	return text
 }
 
-// describeCalls lists the file system calls that the probe's faults have seen, with the reply among them,
-// and what each power loss has dropped. It returns "" if no fault was at a call.
-func (p probe) describeCalls() string {
-	var b strings.Builder
-	line := func(format string, args ...any) {
-		b.WriteString(excerpt.Escape(strings.ReplaceAll(fmt.Sprintf(format, args...), p.Result.Topic, reportTopic)) + "\n")
+// describeState returns the sentence that says which unsynced changes a power loss keeps, or "".
+func describeState(s powerfs.State) string {
+	change := fmt.Sprintf("the %s of %s", s.Change.Kind, code(s.Change.Pattern))
+	if s.Change.Nth > 1 {
+		change = fmt.Sprintf("%s number %d of %s", s.Change.Kind, s.Change.Nth, code(s.Change.Pattern))
 	}
-	for _, e := range p.Result.Faults {
-		f := fault.Named(e.Fault)
-		if f == nil {
-			continue
-		}
-		if f.AtCall {
-			p.listCalls(&e, line)
-		}
-		if e.Loss != nil {
-			for text := range strings.Lines(strings.Join(e.Loss.Account(), "\n")) {
-				line("%s", strings.TrimSuffix(text, "\n"))
-			}
-		}
+	outcome, named := map[powerfs.Rule]string{
+		powerfs.KeepAll:       "all are kept",
+		powerfs.KeepNone:      "none is kept",
+		powerfs.KeepJournaled: "only those that ext4 has committed to its journal are kept",
+		powerfs.KeepOne:       "only " + change + " is kept",
+		powerfs.DropOne:       "only " + change + " is lost",
+		powerfs.TearOne:       "only the second half of " + change + " is lost",
+	}[s.Rule]
+	if !named {
+		return ""
+	}
+	return " Of the changes that were not fsynced, " + outcome + "."
+}
+
+// describeCalls returns the text of fault.Account for the probe.
+func (p probe) describeCalls() string {
+	var history []operation.Op
+	if p.History != nil {
+		history = p.History.Foreign
+	}
+	var b strings.Builder
+	for _, line := range fault.Account(p.Result.Faults, history) {
+		b.WriteString(excerpt.Escape(strings.ReplaceAll(line, p.Result.Topic, reportTopic)) + "\n")
 	}
 	return b.String()
-}
-
-func (p probe) listCalls(e *fault.Event, line func(string, ...any)) {
-	request := p.requestAfter(e)
-	if request == nil {
-		line("Calls of the recovery, under %s:", e.Fault)
-	} else {
-		line("Calls of %s, under %s:", request.DescribeRequest(), e.Fault)
-	}
-	replied := request == nil
-	reply := func() {
-		if !replied && request.HasAnswer() {
-			line("     the client has the reply: %s", request.DescribeAnswer())
-		} else if !replied {
-			line("     the request has failed")
-		}
-		replied = true
-	}
-	for i, c := range e.Calls {
-		if !replied && request.HasAnswer() && request.Return < c.At {
-			reply()
-		}
-		if i < shownCalls || c.Hit {
-			line("%3d  %s", i+1, describeCall(c, e))
-		} else if i == shownCalls {
-			line("     and further calls")
-		}
-	}
-	reply()
-}
-
-// requestAfter returns the request whose calls a fault has watched, or nil for a recovery.
-func (p probe) requestAfter(e *fault.Event) *operation.Op {
-	for i := 0; !e.Target.Recovery && p.History != nil && i < len(p.History.Foreign); i++ {
-		if o := &p.History.Foreign[i]; o.Call > e.From {
-			return o
-		}
-	}
-	return nil
-}
-
-func describeCall(c fault.Call, e *fault.Event) string {
-	text := fmt.Sprintf("%-9s %s", c.Kind, c.Path)
-	if c.To != "" {
-		text += " to " + c.To
-	} else if c.Kind == powerfs.Write {
-		text += fmt.Sprintf(", %d bytes", c.Bytes)
-	}
-	switch {
-	case !c.Hit:
-		return text
-	case e.Target.Failure != "":
-		return text + "   <== FAILED: " + string(e.Target.Failure)
-	}
-	return text + "   <== STOPPED before this call"
 }

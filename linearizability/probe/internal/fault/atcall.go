@@ -16,9 +16,9 @@ import (
 const (
 	// callTimeout is how long after the reply a fault waits for its call.
 	callTimeout = 3 * time.Second
-	// A disk is quiet when it has had no call for quietAfterHit or, during a trace, for quietInTrace. A
+	// A disk is quiet when it has had no call for quietAfterHit or, during a trace, for QuietInTrace. A
 	// broker may never be quiet, so the wait ends after maxBusyDisk.
-	quietAfterHit, quietInTrace, maxBusyDisk = 30 * time.Millisecond, 400 * time.Millisecond, 2 * time.Second
+	quietAfterHit, QuietInTrace, maxBusyDisk = 30 * time.Millisecond, 400 * time.Millisecond, 2 * time.Second
 	// A broker may reply first and make its calls afterwards. The disk therefore holds a call back until the reply
 	// has had time to reach the client: for holdInTrace during the first maxHoldInTrace of a trace, and for
 	// holdAtKill before a kill. The order of the two then does not depend on timing.
@@ -93,9 +93,9 @@ func watchCalls(kills bool, afterKill func(*Nemesis, *active) error) func(contex
 			n.Cluster.Stop(ctx.Done(), a.nodes, syscall.SIGKILL)
 			n.Recorder.AllDown()
 		}
-		trap := n.trap(a)
+		trap := newTrap(a)
 		if n.shared {
-			trap = powerfs.Trap{Covers: outsideTopics}
+			trap = powerfs.Trap{Covers: outsideTopics, Records: trap.Records}
 		}
 		for _, node := range a.nodes {
 			a.watches = append(a.watches, n.Cluster.Watch(node, trap))
@@ -129,8 +129,8 @@ func watchCalls(kills bool, afterKill func(*Nemesis, *active) error) func(contex
 	}
 }
 
-// trap returns the trap of a fault at a call.
-func (n *Nemesis) trap(a *active) powerfs.Trap {
+// newTrap returns the trap of a fault at a call.
+func newTrap(a *active) powerfs.Trap {
 	t, begin, ended := powerfs.Trap{Selector: a.Target.Selector, Failure: a.Target.Failure}, time.Now(), make(chan struct{})
 	hold := func(limit time.Duration) {
 		select {
@@ -141,7 +141,7 @@ func (n *Nemesis) trap(a *active) powerfs.Trap {
 	a.ended = ended
 	if f := Named(a.Fault); f.KillsAtCall() {
 		t.Kill = func() { hold(holdAtKill) }
-	} else if f.Traces && n.Snapshots {
+	} else if f.Traces {
 		t.Records, t.Delay = true, func() { hold(min(holdInTrace, maxHoldInTrace-time.Since(begin))) }
 	}
 	return t
@@ -166,7 +166,8 @@ func (n *Nemesis) collectCalls(a *active) {
 		if i > 0 && (a.Effect || !hit) {
 			continue
 		}
-		a.Calls, a.After, a.Effect = nil, after, hit || Named(a.Fault).Traces || n.shared
+		a.After, n.traced = after, after
+		a.Calls, a.Effect = nil, hit || Named(a.Fault).Traces || n.shared
 		for _, c := range calls {
 			a.Calls = append(a.Calls, Call{c, n.Recorder.Micros(c.Time)})
 		}
@@ -209,7 +210,7 @@ func (a *active) awaitQuiet(ctx context.Context) {
 	traces := Named(a.Fault).Traces
 	begin, quiet := time.Now(), quietAfterHit
 	if traces {
-		quiet = quietInTrace
+		quiet = QuietInTrace
 	} else {
 		_ = a.untilHit(ctx, func(ctx context.Context) error { traffic.Sleep(ctx, callTimeout); return nil }) // cannot fail
 		begin = time.Now()

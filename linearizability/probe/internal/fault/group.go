@@ -231,7 +231,9 @@ func (m *Member) Heal(ctx context.Context) error {
 		g.recovering = true
 		return err
 	})
-	m.healing = false
+	if m.healing = false; err == nil && m.active.After != nil {
+		m.active.Others = g.nemesis.traced
+	}
 	m.record()
 	return err
 }

@@ -37,8 +37,9 @@ type Event struct {
 	// Target is that of the fault's step, and Calls lists the calls that the node made meanwhile.
 	Target Target `json:"-"`
 	Calls  []Call `json:"calls,omitempty"`
-	// After is the disk after the last of those calls, if the Nemesis records snapshots.
-	After *powerfs.Snapshot `json:"-"`
+	// After is the disk after the last call of a trace. If other topics shared the node, it lacks their files, and Others
+	// is the whole disk after all their traces.
+	After, Others *powerfs.Snapshot `json:"-"`
 	// Dropped describes the changes that a power loss dropped on the FUSE disk, and Loss the rest of its outcome.
 	Dropped []string      `json:"dropped,omitempty"`
 	Loss    *powerfs.Loss `json:"loss,omitempty"`
@@ -63,9 +64,6 @@ type Nemesis struct {
 	// Record receives each event when it has ended.
 	Record func(Event)
 
-	// Snapshots makes a trace take a snapshot of the disk before each call.
-	Snapshots bool
-
 	// Pending, if not nil, replaces the turn of Faults. Run then injects the first fault that it returns,
 	// without a pause after the recovery, and ends when it returns none.
 	Pending func() []string
@@ -76,6 +74,8 @@ type Nemesis struct {
 	dropsAll bool    // a fault at a call has begun, so a power loss leaves nothing to chance
 	// shared is set if the members of a Group set the traps of a fault at a call.
 	shared bool
+	// traced is the disk at the end of the latest trace.
+	traced *powerfs.Snapshot
 	purges int // number of purges acknowledged before the latest heal
 	turn   int
 	// calm is what remains of the time before the next fault, or 0 if it is not drawn yet.

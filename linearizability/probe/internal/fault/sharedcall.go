@@ -8,14 +8,10 @@ import (
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
-// Faults at calls can share a node if the broker keeps each topic in paths that have its name. Each member
-// of the Group then has a trap on its own paths. In place of a kill, the trap fails its call and all later
-// ones, so the topic's files stay as the kill would have left them. One real kill follows for all members.
-//
-// The broker may still answer the interrupted request. That only adds a constraint to the history, so a
-// pass holds, and a failure must be repeated alone.
+// Traces and failed calls can share a node if the broker keeps each topic in paths that have its name. Each member
+// of the Group then has a trap on its own paths, and the group watches all other paths.
 
-// ShareCalls prepares a group on one node for faults at calls. serves must test a topic that has no fault.
+// ShareCalls prepares a group on one node for faults at calls that kill no node. serves must test a topic that has no fault.
 func (g *Group) ShareCalls(serves func(context.Context) bool) {
 	g.serves, g.nemesis.shared = serves, true
 }
@@ -36,29 +32,27 @@ func (g *Group) checkIsolation(ctx context.Context) {
 
 // setTrap begins the member's part of its active fault.
 func (m *Member) setTrap() {
-	a := m.active
-	trap := powerfs.Trap{Selector: a.Target.Selector, Failure: a.Target.Failure, Covers: func(path string) bool { return strings.Contains(path, m.topic) }}
-	if Named(a.Fault).KillsAtCall() {
-		trap.Kill = func() {}
-	}
-	a.watches = []*powerfs.Watch{m.own.Cluster.WatchOnly(0, trap)}
+	trap := newTrap(m.active)
+	trap.Covers = func(path string) bool { return strings.Contains(path, m.topic) }
+	trap.Omit = func(name string) bool { return !outsideTopics(name) && !trap.Covers(name) }
+	m.active.watches = []*powerfs.Watch{m.own.Cluster.Watch(0, trap)}
 }
 
-// AwaitCall is like Nemesis.AwaitCall for the call of a request. A kill waits for the other members.
+// AwaitCall is like Nemesis.AwaitCall for the call of a request.
 func (m *Member) AwaitCall(ctx context.Context, _ func(context.Context) error) error {
 	g, a := m.group, m.active
+	close(a.ended)
 	m.pause(func() { a.awaitQuiet(ctx) })
-	err := ctx.Err()
-	if Named(a.Fault).KillsAtCall() {
-		err = m.meet(ctx, func() error {
-			if g.checkIsolation(ctx); g.nemesis.active == nil { // healed out of turn
-				return nil
-			}
-			return g.nemesis.active.strike(ctx)
-		})
+	m.own.collectCalls(a)
+	for _, c := range a.Calls {
+		if c.To != "" && !strings.Contains(c.To, m.topic) {
+			g.mu.Lock()
+			g.interfered = true
+			g.mu.Unlock()
+		}
 	}
-	if m.own.collectCalls(a); err == nil && !a.Effect {
+	if ctx.Err() == nil && !a.Effect {
 		return ErrNoCall
 	}
-	return err
+	return ctx.Err()
 }

@@ -29,6 +29,8 @@ type confirmation struct {
 	failure *triage.Failure
 	report  *bugreport.Report
 	disk    *result.DiskReplay
+	// faults are those of the replay that report describes.
+	faults []fault.Event
 }
 
 // confirm replays script s on n new brokers, to measure how often it shows a class of violation. If some
@@ -38,7 +40,7 @@ func (r *Replayer) confirm(ctx, limited context.Context, s *script.Script, class
 	work := func(ctx context.Context, _ int) (one confirmation, _ error) {
 		if p, shows := r.replay(ctx, s, conditions{class: class}); shows {
 			_ = p.Guard(func() error { // Guard warns
-				one = confirmation{failure: FailureOf(p, s, p.Result.Violations...), report: bugreport.New(p)}
+				one = confirmation{failure: FailureOf(p, s, p.Result.Violations...), report: bugreport.New(p), faults: p.Result.Faults}
 				return nil
 			})
 		}
@@ -49,11 +51,11 @@ func (r *Replayer) confirm(ctx, limited context.Context, s *script.Script, class
 			return
 		}
 		if c.reproduced++; c.report == nil {
-			c.failure, c.report = one.failure, one.report
+			c.failure, c.report, c.faults = one.failure, one.report, one.faults
 			return
 		}
 		if one.failure.Classes[0].Rank() < c.failure.Classes[0].Rank() {
-			c.failure, one.failure, c.report = one.failure, c.failure, one.report
+			c.failure, one.failure, c.report, c.faults = one.failure, c.failure, one.report, one.faults
 		}
 		c.failure.Merge(one.failure)
 	}
@@ -65,17 +67,18 @@ func (r *Replayer) confirm(ctx, limited context.Context, s *script.Script, class
 		s.Attempts = 3 * c.replays / max(c.reproduced, 1)
 	}
 	if c.report != nil {
-		c.disk = r.onRealDisk(ctx, s)
+		c.disk = r.onRealDisk(ctx, s, c.faults)
 	}
 	return c
 }
 
 // onRealDisk replays a failing script on ext4 if it lost power on the FUSE disk. Otherwise it returns nil.
-func (r *Replayer) onRealDisk(ctx context.Context, s *script.Script) *result.DiskReplay {
+// faults are those of a run that has failed.
+func (r *Replayer) onRealDisk(ctx context.Context, s *script.Script, faults []fault.Event) *result.DiskReplay {
 	if r.owner.HasRealDisk() || !fault.HarmsDisk(s.Faults()) {
 		return nil
 	}
-	d := &result.DiskReplay{Disk: powerfs.Ext4}
+	d := &result.DiskReplay{Disk: powerfs.Ext4, OnlyPOSIX: fault.OnlyPOSIX(faults)}
 	if f := fault.Needing(s.Faults(), fault.FUSE); f != nil {
 		d.Skipped = "only the FUSE disk has the fault " + f.Name
 		return d

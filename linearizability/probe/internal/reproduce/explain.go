@@ -33,7 +33,7 @@ func Explain(ctx context.Context, p *run.Probe) error {
 		_, err := r.Shrink(ctx, p, whole, cited, v)
 		return err
 	case p.Script != nil:
-		p.Result.BugReport, p.Result.DiskReplay = p.Path(result.BugFile), r.onRealDisk(ctx, p.Script)
+		p.Result.BugReport, p.Result.DiskReplay = p.Path(result.BugFile), r.onRealDisk(ctx, p.Script, p.Result.Faults)
 		return os.WriteFile(p.Result.BugReport, bugreport.New(p).Markdown(p.Script, nil, p.Result.DiskReplay), 0o644)
 	}
 	return nil

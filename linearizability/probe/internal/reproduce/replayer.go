@@ -86,6 +86,8 @@ type conditions struct {
 	quick bool
 	// disk, if not empty, replaces the probe's kind of disk.
 	disk string
+	// then is the value of run.Probe.Then.
+	then func(*run.Deployment, ...*run.Probe)
 }
 
 // prepare returns a probe that replays s. Unless it returns an error, the caller must remove the probe's
@@ -116,7 +118,7 @@ func (r *Replayer) alone(ctx context.Context, s *script.Script, c conditions) *r
 	}
 	defer r.owner.RemoveTemporary(p.Out)
 	p.BlamesNodes, p.FirstTopicOnly, p.InSearch = c.class == broker.NodeFailed, c.class != "", true
-	if c.disk != "" {
+	if p.Then = c.then; c.disk != "" {
 		p.Disk = c.disk
 	}
 	if c.quick {

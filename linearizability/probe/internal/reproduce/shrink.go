@@ -128,7 +128,7 @@ func (r *Replayer) Trim(ctx context.Context, p *run.Probe, s Suspect) (*triage.F
 	if trimmed.Others != nil {
 		trimmed = shrinker.TrimTopics(limited, trimmed)
 	}
-	trimmed = r.endWithRead(limited, trimmed.Renamed(), class)
+	trimmed = r.endWithRead(limited, r.preferExt4(limited, trimmed.Renamed(), class), class)
 	c := r.confirm(ctx, limited, trimmed, class, n)
 	c.failure = cmp.Or(c.failure, FailureOf(s.Probe, trimmed, s.Violation))
 	return write(p, trimmed, s.Violation, c)

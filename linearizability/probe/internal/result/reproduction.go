@@ -77,6 +77,26 @@ type DiskReplay struct {
 	Replays    int `json:"replays"`
 	// Skipped says why there are no Replays.
 	Skipped string `json:"skipped,omitempty"`
+	// OnlyPOSIX says whether the state that the FUSE disk was left in is one that ext4's ordering rules exclude. It
+	// is nil if no power loss dropped anything.
+	OnlyPOSIX *bool `json:"only_posix,omitempty"`
+}
+
+// Unlikely reports whether nothing suggests that a real file system shows the failure. r may be nil.
+func (r *DiskReplay) Unlikely() bool {
+	return r != nil && r.Reproduced == 0 && r.OnlyPOSIX != nil && *r.OnlyPOSIX
+}
+
+// Caveats says what a reader must know unless the real file system has shown the failure too.
+func (r *DiskReplay) Caveats() []string {
+	if r.Reproduced > 0 || r.OnlyPOSIX == nil {
+		return nil
+	}
+	state := "by its ordering rules, ext4 can leave this state in its default mode"
+	if *r.OnlyPOSIX {
+		state = "POSIX allows this state; by its ordering rules, ext4 does not leave it in its default mode"
+	}
+	return []string{state, "the FUSE disk does not see syncfs or sync, so disregard this failure if the broker relies on them"}
 }
 
 func (r *DiskReplay) String() string {

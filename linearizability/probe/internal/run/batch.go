@@ -82,6 +82,9 @@ func (b *Batch) Play(ctx context.Context, nodes *Deployment) {
 		b.Isolated = err == nil && ctx.Err() == nil && group.Isolated()
 	}
 	err = errors.Join(err, group.Close(ctx))
+	if b.Isolated && err == nil && lead.Then != nil {
+		lead.Then(nodes, b.Probes...)
+	}
 	var discarding sync.WaitGroup
 	defer discarding.Wait()
 	for _, p := range b.Probes {

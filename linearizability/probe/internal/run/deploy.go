@@ -28,6 +28,8 @@ type Deployment struct {
 	// topic, or 0 if they do not serve one yet.
 	started time.Time
 	startup time.Duration
+	// spent is set once the disk has been replaced by a crash state, so that no other probe can use the broker.
+	spent bool
 }
 
 // Deploy starts the nodes that p needs, with their logs in a directory. The caller must Close them.

@@ -25,7 +25,6 @@ const progressInterval = 200 * time.Millisecond
 // driver runs the clients and the nemesis against a broker whose topic exists.
 type driver struct {
 	*Probe
-	clients  *traffic.Traffic
 	recorder *traffic.Recorder
 	nodes    *Deployment // nil for a broker that the probe did not start
 	// A driver has either a nemesis of its own, or is a member of a batch.

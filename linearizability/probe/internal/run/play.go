@@ -18,7 +18,7 @@ func (d *driver) play(ctx context.Context, injector script.Injector) (err error)
 		return Usage(fmt.Errorf("%s: %w", d.Replay, err))
 	}
 	d.Say("replaying %d steps on %s", len(s.Steps), d.Topic.Profile.Version)
-	stage := script.Stage{Traffic: d.clients, Nemesis: injector, Await: d.await}
+	stage := script.Stage{Traffic: d.clients, Nemesis: injector, Await: d.await, EndsWithTrace: d.Then != nil}
 	if d.Repeated && d.nemesis != nil {
 		stage.Jitter = d.nemesis.Rand
 	}

@@ -44,7 +44,7 @@ func (pool *Pool) Acquire(ctx context.Context, p *Probe) (d *Deployment, err err
 // Release keeps a broker if it is healthy, and otherwise shuts it down. If the pool overflows, the broker
 // that has been idle longest is shut down.
 func (pool *Pool) Release(d *Deployment, healthy bool) {
-	if healthy {
+	if healthy = healthy && !d.spent; healthy {
 		pool.mu.Lock()
 		pool.idle = append(pool.idle, d)
 		if healthy = len(pool.idle) <= pool.Size; !healthy {

@@ -21,6 +21,7 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/verdict"
 )
 
@@ -48,6 +49,10 @@ type Probe struct {
 	FirstTopicOnly bool
 	// InSearch is set if the probe is one script of a search. The search as a whole must then read a message back.
 	InSearch bool
+	// Then, if not nil, is called with the probe and the others of its batch when they have played their scripts, while
+	// their broker is still running. A batch calls that of its first probe, and only if it is isolated.
+	// The script then ends with its trace, if it has one.
+	Then func(nodes *Deployment, played ...*Probe)
 	// Old is the replay of the same script on the baseline, if this one has been compared with it.
 	Old *Probe
 
@@ -65,6 +70,8 @@ type Probe struct {
 	lastFaultFree error
 	// elsewhere holds the violations of a script's further topics.
 	elsewhere []check.Violation
+	// clients are those that have recorded the history.
+	clients *traffic.Traffic
 	// recorded and logs hold the history and the logs of a probe that has no output directory of its own.
 	recorded []byte
 	logs     Logs
@@ -134,7 +141,10 @@ func (p *Probe) record(ctx context.Context) (err error) {
 	}
 	defer p.Topic.Discard(ctx) // even a failed attempt may have created part of the topic
 	if err = p.Topic.Create(ctx, local.Processes()); err == nil {
-		err = p.drive(ctx, &p.Topic.Profile, local)
+		if err = p.drive(ctx, &p.Topic.Profile, local); p.Then != nil {
+			p.Incomplete = err
+			p.Then(local, p)
+		}
 	} else if hint := p.peersHint(); hint != "" && !p.Topic.created {
 		p.Warn("%s", hint)
 	}

@@ -159,6 +159,57 @@ func (s *Script) WithSimplerFaults() *Script {
 	return c
 }
 
+// Traced returns the script with a trace of the calls of its last purge. It returns nil if the script has no purge, or
+// has a fault at a call already.
+func (s *Script) Traced() *Script {
+	for i := range slices.Backward(s.Steps) {
+		if s.Steps[i].isPurge() && !s.HasCallFault() {
+			c := s.clone()
+			c.Steps = slices.Insert(c.Steps, i, Step{Verb: fault.TraceCalls.Verb, Role: fault.All})
+			return c
+		}
+	}
+	return nil
+}
+
+// withPlainFaults returns the script with a fault after each request in place of the fault at one of its calls. The
+// new fault is a power loss with the same state if the old one was, and otherwise a kill. It waits for the
+// request's last call, so that it does not fail by luck.
+func (s *Script) withPlainFaults() *Script {
+	c := s.clone()
+	c.Steps = nil
+	var due []Step // the fault that follows the next requests
+	for i, step := range s.Steps {
+		if step.ofFault() {
+			c.Steps, due = append(c.Steps, due...), nil
+		}
+		if !step.AtCall() {
+			c.Steps = append(c.Steps, step)
+			continue
+		}
+		due = []Step{{Verb: Wait, Delay: fault.QuietInTrace}, {Verb: fault.Kill.Verb, Role: step.Role}}
+		if step.Fault().NamesState {
+			due[1].Verb, due[1].Target.State = fault.Power.Verb, cmp.Or(step.Target.State, powerfs.State{Rule: powerfs.KeepNone})
+		}
+		if next := slices.IndexFunc(s.Steps[i+1:], func(later Step) bool { return later.ofFault() }); next >= 0 && s.Steps[i+1+next].IsFault() {
+			due = due[:1] // the next fault stops the node anyway
+		}
+	}
+	c.Steps = append(c.Steps, due...)
+	return c.repaired(s)
+}
+
+// namesFault reports whether a step names a call, or the state that a power loss leaves.
+func (s *Script) namesFault() bool {
+	return slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Target != fault.Target{} })
+}
+
+// plainerFaults returns the script with ever less plain faults, and last the script itself.
+func (s *Script) plainerFaults() []*Script {
+	plain := s.hurried().withPlainFaults()
+	return []*Script{plain.WithSimplerFaults(), plain, s.WithSimplerFaults().hurried(), s.hurried(), s.WithSimplerFaults(), s}
+}
+
 // awaitCall completes the fault at a call that a step has begun.
 func (p *play) awaitCall(ctx context.Context, step int) error {
 	err := p.Nemesis.AwaitCall(ctx, func(ctx context.Context) error { return p.Await(ctx, p.player.Recover) })

@@ -24,6 +24,10 @@ type Stage struct {
 	Nemesis Injector
 	// Jitter, if not nil, varies the delay of each racing step, between 0 and twice its value.
 	Jitter *rand.Rand
+	// EndsWithTrace ends the script when a trace has recorded its calls, without the final reads.
+	EndsWithTrace bool
+	// Brief shortens the final reads; see traffic.Player.ReadBriefly.
+	Brief bool
 	// Await calls a function that retries until its context is done, and ends that context after a
 	// timeout.
 	Await func(context.Context, func(context.Context) error) error
@@ -118,14 +122,21 @@ type play struct {
 // Play runs the script against a broker, ends any active fault, and then reads all of the broker's
 // state. The result has an element for each step and a last one for those reads. It is valid even
 // if Play returns an error.
-func (s *Script) Play(ctx context.Context, stage Stage) (_ []Played, err error) {
-	p := &play{
-		Stage: stage, Script: s, player: stage.Traffic.Player(s.highestNumber()),
-		played: make([]Played, len(s.Steps)+1), stored: map[op.Payload]stored{},
-	}
+func (s *Script) Play(ctx context.Context, stage Stage) ([]Played, error) {
+	p := s.newPlay(stage, stage.Traffic.Player(s.highestNumber()))
+	return p.played, p.run(ctx, 0)
+}
+
+func (s *Script) newPlay(stage Stage, player *traffic.Player) *play {
+	return &play{Stage: stage, Script: s, player: player, played: make([]Played, len(s.Steps)+1), stored: map[op.Payload]stored{}}
+}
+
+// run plays the steps from the first on, and then the final reads.
+func (p *play) run(ctx context.Context, first int) (err error) {
+	s, stage := p.Script, p.Stage
 	// Ends a fault that an error left active.
 	defer func() { err = errors.Join(err, stage.Nemesis.Heal(ctx)) }()
-	for from, to := 0, 0; from < len(s.Steps) && err == nil; from = to {
+	for from, to := first, 0; from < len(s.Steps) && err == nil; from = to {
 		for to = from + 1; to < len(s.Steps) && s.Steps[to].Races; to++ {
 		}
 		if s.approachesFault(from, to) {
@@ -144,11 +155,18 @@ func (s *Script) Play(ctx context.Context, stage Stage) (_ []Played, err error) 
 			err = p.note(from, func() error { return p.awaitCall(ctx, from) })
 		}
 		err = errors.Join(err, ctx.Err(), stage.Traffic.Err())
+		if stage.EndsWithTrace && p.fault != nil && p.fault.Fault().Traces && !s.Steps[from].hitsRequest() {
+			return err
+		}
+	}
+	readBack := p.player.ReadBack
+	if stage.Brief {
+		readBack = p.player.ReadBriefly
 	}
 	if err == nil {
-		err = p.note(len(s.Steps), func() error { return p.afterHeal(ctx, p.player.ReadBack) })
+		err = p.note(len(s.Steps), func() error { return p.afterHeal(ctx, readBack) })
 	}
-	return p.played, err
+	return err
 }
 
 // approachesFault reports whether the concurrent steps [from, to) are the requests that directly
@@ -219,10 +237,7 @@ func (p *play) heal(ctx context.Context) error {
 	if err := p.Nemesis.Heal(ctx); err != nil {
 		return err
 	}
-	if err := p.Await(ctx, p.player.Recover); err != nil {
-		return fmt.Errorf("the broker did not recover after the fault was healed: %w", err)
-	}
-	return nil
+	return p.awaitRecovery(ctx)
 }
 
 func (p *play) afterHeal(ctx context.Context, f func(context.Context) error) error {

@@ -12,13 +12,14 @@ import (
 
 // A step that cuts the power may name the state that the disk is left in:
 //
+//	keep=all              every unsynced change is kept
 //	keep=none             every unsynced change is dropped
 //	keep=journaled        only what ext4 has committed to its journal is kept
 //	keep=unlink:log/*:2   only the change of the second unsynced unlink in log is kept
 //	drop=write:start      only that change is dropped
 //	tear=write:log/*      only the second half of that write is dropped
 var (
-	wholeRules  = map[string]powerfs.Rule{"keep=none": powerfs.KeepNone, "keep=journaled": powerfs.KeepJournaled}
+	wholeRules  = map[string]powerfs.Rule{"keep=all": powerfs.KeepAll, "keep=none": powerfs.KeepNone, "keep=journaled": powerfs.KeepJournaled}
 	changeRules = map[string]powerfs.Rule{"keep": powerfs.KeepOne, "drop": powerfs.DropOne, "tear": powerfs.TearOne}
 	namedChange = regexp.MustCompile(`^([a-z]+):(.*?)(?::([0-9]+))?$`)
 )
@@ -50,7 +51,7 @@ func (s *Step) parseState(name, value string) (err error) {
 		state.Rule = whole
 		return nil
 	case match == nil || match[1] == powerfs.Fsync || !slices.Contains(powerfs.CallKinds, match[1]):
-		return fmt.Errorf("expected keep=none, keep=journaled, or a call that changes the disk, as in %s=write:log/*.seg:2, not %q", name, value)
+		return fmt.Errorf("expected keep=none, keep=all, keep=journaled, or a call that changes the disk, as in %s=write:log/*.seg:2, not %q", name, value)
 	case changeRules[name] == powerfs.TearOne && match[1] != powerfs.Write:
 		return fmt.Errorf("only a write can be torn, not %q", value)
 	}
@@ -71,4 +72,20 @@ func (s *Script) NeedsFUSE() string {
 		}
 	}
 	return ""
+}
+
+// Journaled returns the script in which each power loss that drops everything keeps what ext4 has committed. It
+// returns nil if there is none.
+func (s *Script) Journaled() *Script {
+	c := s.clone()
+	for i := range c.Steps {
+		step := &c.Steps[i]
+		if rule := &step.Target.State.Rule; step.IsFault() && step.Fault().NamesState && (*rule == powerfs.KeepNone || *rule == powerfs.Unnamed && s.HasCallFault()) {
+			*rule = powerfs.KeepJournaled
+		}
+	}
+	if c.Key() == s.Key() {
+		return nil
+	}
+	return c
 }

@@ -24,10 +24,8 @@ func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
 	if !k.FixedNodes && s.Nodes > 1 {
 		starts = slices.Insert(starts, 0, faultless.OnOneNode())
 	}
-	if s.HasCallFault() { // it ran alone
-		killed := faultless.clone() // healing a fault at a call kills the node, which may be all that the failure needs
-		killed.Steps = append(killed.Steps, Step{Verb: fault.Kill.Verb, Role: fault.All})
-		starts = []*Script{faultless, killed, s.WithSimplerFaults().hurried(), s.hurried(), s.WithSimplerFaults(), s}
+	if s.namesFault() {
+		starts = append([]*Script{faultless}, s.plainerFaults()...)
 	}
 	search := k.search(s, 1)
 	anyFails := func(scripts []*Script) bool {
@@ -53,8 +51,11 @@ func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
 	}
 	// A script that has lost its pause may now fail only by chance.
 	best := search.Best
-	if s.pauses() && !best.pauses() && !best.HasCallFault() && len(best.Faults()) > 0 && !k.failsTwice(ctx, best) {
+	if s.pauses() && !best.pauses() && !best.namesFault() && len(best.Faults()) > 0 && !k.failsTwice(ctx, best) {
 		search.Try(ctx, (*Script).delayed)
+	}
+	if last := len(search.Best.Steps) - 1; search.Best.namesFault() && search.Best.Steps[last].Verb == Heal { // every script ends so
+		return search.Best.withoutStep(last)
 	}
 	return search.Best
 }

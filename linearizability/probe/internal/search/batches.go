@@ -29,8 +29,8 @@ type sharedRun struct {
 	failures map[*run.Probe]*examine.Failure
 	// cutOff is set if the time limit or an interrupt has ended the batch.
 	cutOff bool
-	// isolated is set if the scripts had faults at calls, each of which affected only its own topic.
-	isolated bool
+	// trials is set if the scripts had faults at calls.
+	trials []reproduce.Trial
 }
 
 // failedScript is a script of the plan that has failed.
@@ -55,18 +55,18 @@ func (b *sharedRun) scripts() (scripts []*script.Script) {
 // play plays a batch until the context playing ends, and then looks for the causes of its failures.
 func (e *exploring) play(ctx, playing context.Context, b *sharedRun) {
 	scripts := b.scripts()
-	if b.alone || e.atCalls() && len(scripts) == 1 {
+	if e.atCalls() {
+		e.playCalls(playing, b)
+	} else if b.alone {
 		b.probes = []*run.Probe{e.replays.Alone(playing, scripts[0])}
 	} else {
 		shared := e.replays.NewBatch(scripts)
 		b.playing.Store(shared)
 		e.replays.Play(playing, shared)
-		b.probes, b.isolated = shared.Probes, shared.Isolated
+		b.probes = shared.Probes
 	}
 	b.cutOff = playing.Err() != nil
-	if !e.standsInForKill(b) {
-		e.explain(ctx, b)
-	}
+	e.explain(ctx, b)
 }
 
 // explain compares the failures of a batch with the baseline, and settles those that the findings so far explain.
@@ -90,7 +90,8 @@ func (e *exploring) explain(ctx context.Context, b *sharedRun) {
 
 // collect counts the scripts of a batch that has ended, and queues the others.
 func (e *exploring) collect(b *sharedRun) {
-	if e.atCalls() && !e.collectCalls(b) {
+	if b.trials != nil {
+		e.collectCalls(b)
 		return
 	}
 	open := &sharedRun{attempt: b.attempt}

@@ -1,12 +1,12 @@
 package search
 
 import (
+	"context"
 	"fmt"
 
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/search/exhaustive"
-	"purgelab/linearizability/verdict"
 )
 
 // callJobs is the number of trials at a time for each core. A trial mostly waits.
@@ -26,48 +26,21 @@ func checkCallFaults(names []string) error {
 // atCalls reports whether the probe puts its faults at file system calls.
 func (e *exploring) atCalls() bool { return e.root.Needs(fault.Script) }
 
-// standsInForKill reports whether failing calls have stood in for the kills of a batch; see fault.Group.ShareCalls.
-func (e *exploring) standsInForKill(b *sharedRun) bool {
-	return len(b.cases) > 1 && e.atCalls() && (!b.isolated || fault.First(b.cases[0].Faults(), (*fault.Fault).KillsAtCall) != nil)
+// playCalls plays a batch with faults at calls. Its cases are then the trials and crash states that it has run.
+func (e *exploring) playCalls(ctx context.Context, b *sharedRun) {
+	b.trials = e.replays.PlayCalls(ctx, e.calls, b.cases)
+	b.cases = nil
+	for _, t := range b.trials {
+		b.cases, b.probes = append(b.cases, t.Case), append(b.probes, t.Probe)
+	}
 }
 
-// collectCalls takes a batch with faults at calls, and passes the calls of its traces to the plan. It removes the
-// trials that must run again, and returns false if those are all.
-//
-// A trial whose call did not come runs once more, and is then only counted, because a broker's background
-// work differs between runs.
-func (e *exploring) collectCalls(b *sharedRun) bool {
-	shared, standIn := len(b.cases) > 1, e.standsInForKill(b)
-	if shared && !b.isolated {
-		e.plan.Separate(b.cases)
-		return false
+// collectCalls collects each trial of a batch separately, because no other is to blame for its result.
+func (e *exploring) collectCalls(b *sharedRun) {
+	for i, t := range b.trials {
+		e.collect(&sharedRun{cases: []*exhaustive.Case{t.Case}, probes: []*run.Probe{b.probes[i]}, failures: b.failures, alone: t.Alone, cutOff: b.cutOff})
 	}
-	cases, probes := b.cases, b.probes
-	b.cases, b.probes, b.alone = nil, nil, !shared
-	for i, c := range cases {
-		r := probes[i].Result
-		if !shared || r.Verdict != verdict.Undecided {
-			e.plan.Traced(c, r.Faults, r.Topic, r.Verdict != verdict.Pass)
-		}
-		switch missed := r.Verdict == verdict.Undecided && script.MissedCall(probes[i].Played); {
-		case missed && b.attempt > 0:
-			e.plan.Missed(c)
-		case missed || standIn && r.Verdict == verdict.Fail:
-			e.retries = append(e.retries, &sharedRun{cases: []*exhaustive.Case{c}, attempt: 1})
-		default:
-			b.cases, b.probes = append(b.cases, c), append(b.probes, probes[i])
-		}
+	if warning := e.calls.Warning(); warning != "" {
+		e.root.Warn("%s", warning)
 	}
-	return true
-}
-
-// whyNoTrials says why a search with faults at calls has tested nothing, or returns "".
-func (e *exploring) whyNoTrials() string {
-	switch calls := e.plan.Scopes()[0].Calls; {
-	case calls == nil || calls.Hit > 0:
-		return ""
-	case calls.Seen == 0:
-		return "no purge made a call in the data directory; the broker may keep its data elsewhere, or write it later"
-	}
-	return "no fault has hit its call"
 }

@@ -18,7 +18,7 @@ const maxUndecided = 5
 
 // countPass counts a script that has passed, or has failed as on the baseline.
 func (e *exploring) countPass(c *exhaustive.Case, p *run.Probe) {
-	e.plan.Decided(c)
+	e.cases.Decided(c)
 	if e.summary.Probes++; p.Old != nil {
 		e.summary.Old++
 		return
@@ -33,7 +33,7 @@ func (e *exploring) countIfSettled(f *failedScript) bool {
 	case !f.Settled():
 		return false
 	case f.Finding != nil:
-		e.plan.Decided(f.planned)
+		e.cases.Decided(f.planned)
 		if e.summary.Probes++; !f.Shrunk {
 			e.unexamined++
 		}
@@ -66,7 +66,7 @@ func (e *exploring) countUndecided(c *exhaustive.Case, p *run.Probe, reason stri
 // and then counts it there.
 func (e *exploring) containsUndecided(c *exhaustive.Case) bool {
 	for _, other := range e.undecided {
-		sameCall := e.atCalls() && c.SameFault(other) && c.Neighbours(other)
+		sameCall := e.atCalls() && e.calls.Neighbours(c, other)
 		if sameCall || triage.Compare(&triage.Failure{Script: other.Script}, &triage.Failure{Script: c.Script}) != triage.Different {
 			i := slices.IndexFunc(e.summary.Undecided, func(u Undecided) bool { return u.Seed == uint64(other.Number) })
 			e.summary.Undecided[i].Similar++

@@ -9,6 +9,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/crashstate"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/reproduce"
 	"purgelab/linearizability/probe/internal/run"
@@ -32,7 +33,7 @@ type Scope = exhaustive.Scope
 // Options.Fixed contains "faults". Options that describe a random workload are not used.
 //
 // Faults at a file system call replace those batches: each script then has one
-// fault at one call of its last purge. See calls.go.
+// fault at one call of its last purge. See package crashstate.
 type Exhaustive struct {
 	config.Options
 	// Steps bounds the requests of a script. 0 means that only the time limit ends the probe.
@@ -58,6 +59,13 @@ type exploring struct {
 	root    *run.Probe
 	replays *reproduce.Replayer
 	plan    *exhaustive.Plan
+	// cases hands out the scripts. It is calls if the faults are at file system calls, and otherwise plan.
+	cases interface {
+		Next() []*exhaustive.Case
+		Decided(*exhaustive.Case)
+		Scopes() []Scope
+	}
+	calls *crashstate.Plan
 
 	schedule
 	// unexamined counts the failing scripts that count in a group only because they resemble it.
@@ -148,11 +156,11 @@ func (e *exploring) whyUndecided() string {
 	case len(r.Undecided) > 0 || len(r.Groups) > 0 || r.Probes > 0 && r.Passed == 0:
 	case e.finished+len(e.running) == 0 && e.Shards > 0:
 		return fmt.Sprintf("shard %s has no scripts; use fewer shards, or more steps", r.Shard)
-	case e.whyNoTrials() != "":
-		return e.whyNoTrials()
+	case e.atCalls() && e.calls.WhyUntested() != "":
+		return e.calls.WhyUntested()
 	case r.Evidence.Messages == 0:
 		return "no message was read back"
-	case r.Evidence.PurgesSeen == 0 && e.plan.Steps > 1 && !c.AllowsRetention():
+	case r.Evidence.PurgesSeen == 0 && (e.plan.Steps > 1 || e.atCalls()) && !c.AllowsRetention():
 		return "no reply shows that a purge took effect"
 	}
 	return ""
@@ -160,8 +168,8 @@ func (e *exploring) whyUndecided() string {
 
 // update writes the result so far, and passes it on.
 func (e *exploring) update(unfinished bool) error {
-	if e.plan != nil {
-		e.summary.Scopes = e.plan.Scopes()
+	if e.cases != nil {
+		e.summary.Scopes = e.cases.Scopes()
 	}
 	e.summary.Warnings = e.root.Warnings()
 	err := e.save(unfinished)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/crashstate"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/run"
@@ -72,7 +73,12 @@ func (e *exploring) makePlan(ctx context.Context) (err error) {
 		root.Say("the adapter does not declare many_topics, so each script needs a process and a broker of its own, which is about ten times slower (docs/adapters.md)")
 	}
 	e.replays.Topics, e.replays.Sharing.Pooled = o.Topics, e.replays.Sharing.Pooled && o.Topics > 1
-	if e.plan = exhaustive.New(o); profile.RefusesPurges || len(e.plan.Scopes()) == 0 {
+	e.plan = exhaustive.New(o)
+	if e.cases = e.plan; e.atCalls() {
+		e.calls = crashstate.NewPlan(e.plan)
+		e.cases = e.calls
+	}
+	if profile.RefusesPurges || len(e.cases.Scopes()) == 0 {
 		return run.Usage(errors.New("--exhaustive has no scripts for a topic that takes no purge"))
 	}
 	if e.replays.HasBaseline() {

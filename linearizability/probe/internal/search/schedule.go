@@ -153,7 +153,7 @@ func (e *exploring) nextBatch() *sharedRun {
 		if len(e.retries) > 0 {
 			b, e.retries = e.retries[0], e.retries[1:]
 		} else if e.finished+len(e.running) == 0 || !e.isPast(e.timeLimit-e.spent/time.Duration(2*e.finished+1)) {
-			b.cases = e.plan.Next()
+			b.cases = e.cases.Next()
 		}
 		if len(b.cases) == 0 {
 			return nil

@@ -133,7 +133,17 @@ func Groups(findings []*Finding, scripts []*Known) (unknown, known []*Group) {
 		}
 		unknown = append(unknown, g)
 	}
+	// A state that only POSIX allows matters less than one that a common file system can leave.
+	slices.SortStableFunc(unknown, func(a, b *Group) int { return cmp.Compare(unlikely(a.Scripts...), unlikely(b.Scripts...)) })
 	return unknown, known
+}
+
+// unlikely returns 0 if one of the scripts needs no state of the disk that only POSIX allows, and otherwise 1.
+func unlikely(scripts ...*result.Reproduction) int {
+	if slices.ContainsFunc(scripts, func(r *result.Reproduction) bool { return !r.DiskReplay.Unlikely() }) {
+		return 0
+	}
+	return 1
 }
 
 // shown returns the finding whose script stands for f.
@@ -159,7 +169,7 @@ func newGroup(members []*Finding) *Group {
 	// The best script shows the worst harm, and does so reliably, with few settings and in few steps.
 	slices.SortStableFunc(scripts, func(f, h *Finding) int {
 		a, b := f.Reproduction, h.Reproduction
-		return cmp.Or(cmp.Compare(f.Classes[0].Rank(), h.Classes[0].Rank()), cmp.Compare(b.Reproduced*a.Replays, a.Reproduced*b.Replays),
+		return cmp.Or(cmp.Compare(f.Classes[0].Rank(), h.Classes[0].Rank()), cmp.Compare(unlikely(a), unlikely(b)), cmp.Compare(b.Reproduced*a.Replays, a.Reproduced*b.Replays),
 			cmp.Compare(len(a.Settings), len(b.Settings)), cmp.Compare(a.Steps, b.Steps))
 	})
 	for i, f := range scripts {

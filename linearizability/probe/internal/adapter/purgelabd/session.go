@@ -63,6 +63,14 @@ func (b *broker) acquire() *sessions {
 	}
 }
 
+// Rewind implements adapter.Rewinding. The server may have forgotten the sessions, and issue their numbers again.
+func (b *broker) Rewind() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.idle = nil
+	b.issued.Clear()
+}
+
 func (b *broker) release(s *sessions) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -330,11 +330,6 @@ func (c *Cluster) Watch(node int, t powerfs.Trap) *powerfs.Watch {
 	return n.disk.(*powerfs.Disk).Watch(t)
 }
 
-// WatchOnly is like Watch, but kills no node.
-func (c *Cluster) WatchOnly(node int, t powerfs.Trap) *powerfs.Watch {
-	return c.Nodes[node].disk.(*powerfs.Disk).Watch(t)
-}
-
 // Wipe removes what matches a pattern from the data directory of a node that is down.
 func (c *Cluster) Wipe(node int, pattern string) error {
 	n := c.Nodes[node]

@@ -36,8 +36,12 @@ type State struct {
 	Change Selector
 }
 
-// NeedsFUSE reports whether the state concerns one change. For the others, a real file system drops what it can.
-func (s State) NeedsFUSE() bool { return s.Rule >= KeepOne }
+// NeedsFUSE reports whether the state keeps something that a real file system would not. For the others, such
+// a file system drops what it can.
+func (s State) NeedsFUSE() bool { return s.Rule == KeepAll || s.NamesChange() }
+
+// NamesChange reports whether the state concerns one change.
+func (s State) NamesChange() bool { return s.Rule >= KeepOne }
 
 // change is what one call has changed and no fsync has made durable.
 type change struct {
@@ -150,7 +154,7 @@ func loseAs(disk *crashfs.Disk, state State, journaled int) (*Loss, error) {
 		}
 	}
 	switch {
-	case state.NeedsFUSE() && named < 0:
+	case state.NamesChange() && named < 0:
 		return nil, ErrNoChange
 	case state.Rule == KeepJournaled:
 		keepReplacements(changes)

@@ -62,9 +62,7 @@ type Case struct {
 	Length int
 
 	novel bool
-	// A case has either a lane, or a place in the plan of the faults at calls.
-	lane *lane
-	call *callCase
+	lane  *lane // nil unless Next has returned the case
 }
 
 // Plan hands out every script once, in an order that depends only on its options. The themes take
@@ -73,7 +71,6 @@ type Plan struct {
 	Options
 	lanes  []*lane
 	stages []stage
-	calls  *callPlan // replaces the lanes if the faults are at file system calls
 	spaces map[string]*shortscript.Space
 	// turn counts the turns of the themes, and issued the scripts handed out.
 	turn, issued int
@@ -84,12 +81,12 @@ var turns = []shortscript.Theme{
 	shortscript.Storage, shortscript.Consumers, shortscript.Storage, shortscript.Faults, shortscript.Storage, shortscript.Lifecycle,
 }
 
-// New returns the plan for a broker. It has no scripts if the broker has no purge.
+// New returns the plan for a broker. It has no scripts if the broker has no purge. If the faults are at
+// file system calls, only Purgings lists its scripts.
 func New(o Options) *Plan {
 	o.Steps, o.Shard = cmp.Or(o.Steps, MaxSteps), cmp.Or(o.Shard, Shard{1, 1})
 	p := &Plan{Options: o, stages: stagesUpTo(o.Steps), spaces: map[string]*shortscript.Space{}}
 	if len(o.Faults) > 0 && o.Faults[0].AtCall {
-		p.Topics, p.calls = 1, newCallPlan(p)
 		return p
 	}
 	shapes := append([]Topic{o.Default}, o.Shapes...)
@@ -164,9 +161,6 @@ func (p *Plan) addLane(theme shortscript.Theme, pattern pattern, topics ...Topic
 // Next returns the next batch, or nil if the plan has handed out all scripts. The scripts of a batch
 // have the same faults in the same order, and the same Topic.Server.
 func (p *Plan) Next() (batch []*Case) {
-	if p.calls != nil {
-		return p.calls.next()
-	}
 	for batch == nil {
 		theme, behind := turns[p.turn%len(turns)], p.first(func(*lane) bool { return true })
 		if behind == nil {
@@ -182,7 +176,7 @@ func (p *Plan) Next() (batch []*Case) {
 		for weight := 0; l != nil && weight < p.Topics && l.fill() && (!opening || l.stage == 1); {
 			p.issued++
 			if c, topic := l.take(); c != nil {
-				c.Number, batch, weight = p.issued, append(batch, c), weight+topic.weight(c)
+				c.Number, batch, weight = p.issued, append(batch, c), weight+topic.Weight(c)
 			}
 		}
 	}
@@ -201,9 +195,7 @@ func (p *Plan) first(eligible func(*lane) bool) (first *lane) {
 
 // Decided records that a script has passed or failed. Only such scripts count towards Scopes.
 func (p *Plan) Decided(c *Case) {
-	if c.call != nil {
-		p.calls.decided(c.call)
-	} else if c.lane == nil {
+	if c.lane == nil {
 		return // the script is not from the plan
 	} else if c.lane.decided[c.Length]++; c.novel {
 		c.lane.undecidedNovel[c.Length]--
@@ -229,9 +221,6 @@ type Scope struct {
 
 // Scopes returns the scope of each theme that has scripts for the broker.
 func (p *Plan) Scopes() (scopes []Scope) {
-	if p.calls != nil {
-		return p.calls.scopes()
-	}
 	for _, theme := range shortscript.Themes {
 		lanes := slices.DeleteFunc(slices.Clone(p.lanes), func(l *lane) bool { return l.theme != theme })
 		if len(lanes) > 0 {

@@ -37,8 +37,8 @@ const (
 	bytesPerWeight = 128 << 10
 )
 
-// weight returns the load of a script on the topic.
-func (t *Topic) weight(c *Case) int {
+// Weight returns the load of a script on the topic.
+func (t *Topic) Weight(c *Case) int {
 	weight := 1
 	if t.hasConsumers() {
 		weight = consumerWeight

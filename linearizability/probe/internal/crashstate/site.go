@@ -1,0 +1,220 @@
+package crashstate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"purgelab/linearizability/internal/shortscript"
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/search/exhaustive"
+	"purgelab/model/operation"
+)
+
+// recoverySteps is the length of the longest scripts whose recovery gets faults too.
+const recoverySteps = 2
+
+var (
+	heal      = script.Step{Verb: script.Heal}
+	read      = script.Step{Verb: script.Read}
+	writeBack = script.Step{Verb: script.WriteBack}
+	// quiet lasts as long as a trace waits for further calls.
+	quiet    = script.Step{Verb: script.Wait, Delay: fault.QuietInTrace}
+	killAll  = script.Step{Verb: fault.Kill.Verb, Role: fault.All}
+	dropAll  = power(fault.All, powerfs.State{Rule: powerfs.KeepNone})
+	keepsAll = power(fault.All, powerfs.State{Rule: powerfs.KeepAll})
+)
+
+func power(role fault.Role, state powerfs.State) script.Step {
+	return script.Step{Verb: fault.Power.Verb, Role: role, Target: fault.Target{State: state}}
+}
+
+// sequel says what follows the restart on a crash state. Each ends with an append and a second crash, because a
+// recovery may leave something behind that only the next one acts on.
+type sequel int
+
+const (
+	thenKill  sequel = iota // the cheapest: it needs no FUSE, and its final reads are brief
+	thenRetry               // the client also reads in every way, and sends its purge again
+	thenPower               // the power fails again, both before and after the append
+)
+
+// site is a request or a recovery whose calls a trace records.
+type site struct {
+	*subject
+	role fault.Role
+	rank int
+	// before holds the steps that precede the request. If recovery is set, the site is a restart after those steps.
+	before   []script.Step
+	request  script.Step
+	recovery bool
+	// variant names the site among those of its script. It is empty for the first.
+	variant string
+	// harmsDisk is set if the site gets power losses and failed calls, and not kills. An adapter configures the broker
+	// to fsync only under the former, so they need separate traces.
+	harmsDisk bool
+	// failsCalls is set if its calls are also made to fail.
+	failsCalls bool
+	sequel     sequel
+
+	// expanded is set once a trace has added the site's trials.
+	expanded bool
+	// confined is set if each call has the topic's name in its path. Before the first trace, that is a guess.
+	confined bool
+	// hit holds the site's calls, and says whether a trial has been decided for each.
+	hit map[powerfs.Selector]bool
+	// booted holds the keys of the crash states that have been handed out, and pending those of the others.
+	booted  map[string]bool
+	pending map[string]novelty
+}
+
+// kind is equal for the sites of different scripts whose calls run the same code of the broker.
+func (s *site) kind() string { return fmt.Sprint(s.Topic.Settings, s.role, s.variant, s.harmsDisk) }
+
+// crash returns the fault whose crash states the site gets, or nil.
+func (p *Plan) crash(s *site) *fault.Fault {
+	if !s.harmsDisk {
+		return fault.KillCall
+	} else if p.asked(fault.PowerCall) {
+		return fault.PowerCall
+	}
+	return nil
+}
+
+// firstSites returns the sites of a script's purge. The disks are written back before it, so that what its earlier
+// requests left unsynced hides no other bug.
+func (p *Plan) firstSites(s *subject, role fault.Role, rank int) (sites []*site) {
+	first := site{subject: s, role: role, rank: rank, before: append(slices.Clip(s.Before), writeBack), request: s.Purge, confined: true}
+	if p.asked(fault.PowerCall) || p.asked(fault.ErrorCall) {
+		harming := first
+		harming.harmsDisk, harming.failsCalls = true, p.asked(fault.ErrorCall)
+		sites = append(sites, &harming)
+	}
+	if p.asked(fault.KillCall) {
+		sites = append(sites, &first)
+	}
+	return sites
+}
+
+// newTrace returns the case that records a site's calls, and then boots its crash states up to a novelty. The
+// case is played only to the end of its trace. Its last step makes the adapter configure the broker as for the trials.
+func (p *Plan) newTrace(s *site, rank int, tier novelty) *exhaustive.Case {
+	end := killAll
+	if s.harmsDisk {
+		end = keepsAll
+	}
+	return p.newCase(&trial{site: s, rank: rank, tier: tier}, append(s.withFault(fault.TraceCalls, fault.Target{}), end))
+}
+
+// withFault returns the steps up to the site's request, with a fault at one of its calls.
+func (s *site) withFault(f *fault.Fault, target fault.Target) []script.Step {
+	target.Recovery = s.recovery
+	steps := append(slices.Clone(s.before), script.Step{Verb: f.Verb, Role: s.role, Target: target})
+	if s.recovery {
+		return steps
+	}
+	return append(steps, s.request)
+}
+
+// completed returns the steps up to the last call of the site. late is set if calls follow the reply.
+func (s *site) completed(late bool) []script.Step {
+	steps := slices.Clone(s.before)
+	switch {
+	case !s.recovery:
+		steps = append(steps, s.request)
+	case slices.ContainsFunc(steps, func(step script.Step) bool { return step.IsFault() }):
+		steps = append(steps, heal)
+	default:
+		steps = append(steps, killAll, heal)
+	}
+	if late {
+		steps = append(steps, quiet)
+	}
+	return steps
+}
+
+// retry returns the step that sends the purge again. A rollup cannot be, because its message needs a new name.
+func (s *site) retry() script.Step {
+	if s.Purge.Verb == operation.Append {
+		return read
+	}
+	return s.Purge
+}
+
+// afterCrash returns the steps of the site's sequel.
+func (s *site) afterCrash() []script.Step {
+	switch last := s.Appends[1]; s.sequel {
+	case thenRetry:
+		return []script.Step{heal, read, s.retry(), last, killAll}
+	case thenPower:
+		return []script.Step{heal, read, dropAll, heal, read, last, dropAll}
+	default:
+		return []script.Step{heal, last, killAll}
+	}
+}
+
+// expand takes the first recording of a site. It adds the trials that fail its calls, and the script's further sites.
+func (p *Plan) expand(s *site, r *recording) {
+	s.expanded, s.hit, s.booted = true, map[powerfs.Selector]bool{}, map[string]bool{}
+	s.confined = len(r.Calls) > 0 && !slices.ContainsFunc(r.Calls, func(c fault.Call) bool {
+		return !c.Within(func(path string) bool { return strings.Contains(path, r.topic) })
+	})
+	if r.redundant {
+		return
+	}
+	for _, call := range r.calls {
+		s.hit[call] = false
+	}
+	if p.scope.Seen += len(s.hit); len(r.calls) == 0 {
+		return
+	}
+	if s.failsCalls {
+		p.addFailedCalls(s, r)
+	}
+	if s.variant == "" {
+		p.addVariants(s, r)
+	}
+}
+
+const unsyncedVariant = "unsynced"
+
+// addVariants adds the sites that differ from the first of a script in one respect.
+func (p *Plan) addVariants(first *site, r *recording) {
+	// The variants of a purge whose calls are not new wait as its own crash states do.
+	rank := first.rank + p.novelty(first, map[string]bool{}, "variants", r.patterns()).delay()
+	add := func(name string, delay int, change func(*site)) {
+		s := &site{
+			subject: first.subject, role: first.role, rank: rank + delay, before: first.before, request: first.request,
+			variant: name, harmsDisk: first.harmsDisk, confined: first.confined,
+		}
+		change(s)
+		p.waiting.add(p.newTrace(s, s.rank, novel), s.rank)
+	}
+	if first.harmsDisk {
+		add(unsyncedVariant, delayVariation, func(s *site) { s.before, s.failsCalls = first.Before, first.failsCalls })
+	}
+	if p.crash(first) == nil {
+		return
+	}
+	add("append", delayAppend, func(s *site) { s.before, s.request = first.completed(r.late), first.Appends[0] })
+	add("retry", delayVariation, func(s *site) { s.sequel = thenRetry })
+	if first.harmsDisk {
+		add("power", delayVariation, func(s *site) { s.sequel = thenPower })
+	}
+	if p.scripts.Nodes > 1 || first.Length > recoverySteps || first.Theme != shortscript.Faults {
+		return
+	}
+	add("recovery", delayVariation, func(s *site) { s.before, s.recovery = first.completed(r.late), true })
+	// A kill leaves unsynced changes, which the recovery must make durable before it shows them.
+	interrupts, own := fault.PowerCall, map[string]bool{}
+	if p.asked(fault.KillCall) {
+		interrupts = fault.KillCall
+	}
+	for i, call := range r.calls {
+		add("recovery", delayVariation+p.novelty(first, own, "recovery", r.around(i)).delay(), func(s *site) {
+			s.before, s.recovery = first.withFault(interrupts, fault.Target{Selector: call}), true
+		})
+	}
+}

@@ -1,0 +1,81 @@
+package reproduce
+
+import (
+	"context"
+	"errors"
+
+	"purgelab/linearizability/probe/internal/crashstate"
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/cluster"
+	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/search/exhaustive"
+	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
+)
+
+// Trial is a script of a search with faults at calls that has been played.
+type Trial struct {
+	Case  *exhaustive.Case
+	Probe *run.Probe
+	// Alone is set if the script itself has run on a broker of its own.
+	Alone bool
+}
+
+// PlayCalls plays a batch of a plan, and then the crash states of its traces. It returns the trials that the
+// plan has not accounted for; see crashstate.Plan.Absorbs.
+func (r *Replayer) PlayCalls(ctx context.Context, plan *crashstate.Plan, cases []*exhaustive.Case) (trials []Trial) {
+	var probes, states []*run.Probe
+	var runs []*crashstate.Run
+	boot := func(nodes *run.Deployment, played ...*run.Probe) {
+		runs, states = nodes.BootCrashStates(ctx, plan, cases, played)
+	}
+	alone, isolated := len(cases) == 1, true
+	if alone {
+		probes = []*run.Probe{r.alone(ctx, cases[0].Script, conditions{then: boot})}
+	} else {
+		scripts := make([]*script.Script, len(cases))
+		for i, c := range cases {
+			scripts[i] = c.Script
+		}
+		b := r.NewBatch(scripts)
+		for _, p := range b.Probes {
+			p.Then = boot
+		}
+		r.Play(ctx, b)
+		probes, isolated = b.Probes, b.Isolated
+	}
+	take := func(played *crashstate.Run, p *run.Probe, alone bool) {
+		p.Then = nil // it holds the recordings
+		cutOff := ctx.Err() != nil && p.Result.Verdict == verdict.Undecided && !errors.Is(p.Incomplete, cluster.ErrExited)
+		if cutOff || !plan.Absorbs(played, p.Result.Verdict) {
+			trials = append(trials, Trial{played.Case, p, alone})
+		}
+	}
+	for i, p := range probes {
+		if isolated || p.Result.Verdict == verdict.Fail {
+			take(p.CallRun(cases[i]), p, alone)
+		} else {
+			plan.Separate(cases[i])
+		}
+	}
+	for i, p := range states {
+		take(runs[i], p, false)
+	}
+	return trials
+}
+
+// preferExt4 replaces a state that only POSIX allows by the one that ext4 would leave, if that does the same harm.
+func (r *Replayer) preferExt4(ctx context.Context, s *script.Script, class broker.Class) *script.Script {
+	journaled, c := s.Journaled(), conditions{class: class, quick: true}
+	if journaled == nil {
+		return s
+	}
+	p, _ := r.replay(ctx, s, c)
+	if only := fault.OnlyPOSIX(p.Result.Faults); only != nil && *only {
+		if _, shows := r.replay(ctx, journaled, c); shows {
+			return journaled
+		}
+	}
+	return s
+}

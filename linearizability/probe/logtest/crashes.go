@@ -1,0 +1,237 @@
+package logtest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"purgelab/linearizability/probe/internal/crashstate"
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/search/exhaustive"
+	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/linearizability/verdict"
+)
+
+const (
+	defaultTimeLimit = 30 * time.Second
+	// afterFailure is how long a test looks for other failures once it has reported one.
+	afterFailure = 5 * time.Second
+	// jobsPerCore is the number of scripts at a time for each core. A script mostly waits.
+	jobsPerCore = 4
+	// trimRounds is how often a script that has failed is replayed before it counts as not repeated.
+	trimRounds = 2
+)
+
+// fuseAvailable is a variable for the package's own test.
+var fuseAvailable = powerfs.Available
+
+// TestCrashes runs Config.TestCrashes with the default configuration.
+func TestCrashes(t *testing.T, open func(t *testing.T, dir string) Log) {
+	t.Helper()
+	Config{}.TestCrashes(t, open)
+}
+
+// TestCrashes tests what a log does about crashes and I/O errors. For each short script that ends with a
+// deletion, it kills the log's process before each file system call, opens the log on every state that a
+// power loss can leave there, and makes each call fail. The log must keep what it has acknowledged, and delete all or nothing.
+//
+// The function open must open the log in dir, which is empty at first, and must fail t if it cannot. A log may
+// refuse to open after a failed call or a torn write. The test counts such refusals, and does not fail.
+//
+// The directory lies on a simulated disk, which needs Linux with FUSE. The log runs in a child process, which is
+// the test program started again for this test alone. Whatever the test does before it calls TestCrashes
+// therefore runs in each child too, and no cleanup runs there.
+func (c Config) TestCrashes(t *testing.T, open func(t *testing.T, dir string) Log) {
+	t.Helper()
+	call := countCall(t)
+	if isChild() {
+		serve(t, call, open)
+		return
+	}
+	if !fuseAvailable() {
+		const reason = "logtest: TestCrashes needs FUSE on Linux: access to /dev/fuse, and root or fusermount3"
+		if c.SkipWithoutFUSE {
+			t.Skip(reason)
+		}
+		t.Fatal(reason + "; Config.SkipWithoutFUSE skips the test instead")
+	}
+	s, err := c.newCrashSearch(t.Context(), &child{Config: c, test: t.Name(), call: call})
+	if err != nil {
+		t.Fatal("logtest: ", err)
+	}
+	s.run(t.Context(), func(report string) { t.Helper(); t.Error(report) })
+	t.Log(s.summary())
+	if reason := s.whyUntested(t.Context()); reason != "" && len(s.reported) == 0 {
+		t.Error("logtest: the test has shown nothing: ", reason)
+	}
+}
+
+// crashSearch is the state of one call of TestCrashes.
+type crashSearch struct {
+	*child
+	plan     *crashstate.Plan
+	deadline time.Time
+	// reported holds the kinds of failure that have been printed, and similar counts the further failures.
+	reported   map[string]bool
+	similar    int
+	purgesSeen int
+}
+
+func (c Config) newCrashSearch(ctx context.Context, log *child) (*crashSearch, error) {
+	o := exhaustive.Options{Nodes: 1, Topics: 1, Steps: cmp.Or(c.Steps, 3), Faults: []*fault.Fault{fault.KillCall, fault.PowerCall, fault.ErrorCall}}
+	if err := checkSteps(o.Steps); err != nil {
+		return nil, err
+	}
+	if c.NoFsync {
+		o.Faults = []*fault.Fault{fault.KillCall}
+	}
+	if err := log.inspect(ctx); err != nil {
+		return nil, err
+	}
+	o.Default.Profile = log.profile
+	scripts := exhaustive.New(o)
+	if !scripts.HasPurges() {
+		return nil, errors.New("the log implements neither Truncater nor Purger")
+	}
+	return &crashSearch{
+		child: log, plan: crashstate.NewPlan(scripts), deadline: time.Now().Add(cmp.Or(c.TimeLimit, defaultTimeLimit)), reported: map[string]bool{},
+	}, nil
+}
+
+// run plays the plan's scripts until the deadline, and reports each kind of failure once.
+func (s *crashSearch) run(ctx context.Context, report func(string)) {
+	done := make(chan []*outcome)
+	for running := 0; ; running-- {
+		for ; running < jobsPerCore*runtime.GOMAXPROCS(0) && time.Now().Before(s.deadline) && ctx.Err() == nil; running++ {
+			batch := s.plan.Next()
+			if batch == nil {
+				break
+			}
+			go func() { done <- s.play(ctx, batch[0], s.plan) }()
+		}
+		if running == 0 {
+			return
+		}
+		for _, o := range <-done {
+			if text := s.examine(ctx, o); text != "" {
+				report(text)
+			}
+		}
+	}
+}
+
+// examine counts an outcome, and returns the report on it if it is a new kind of failure.
+func (s *crashSearch) examine(ctx context.Context, o *outcome) string {
+	if ctx.Err() != nil || s.plan.Absorbs(o.Run, o.Verdict) {
+		return ""
+	}
+	if s.plan.Decided(o.Case); o.Verdict == verdict.Pass {
+		if o.Report.Evidence != nil {
+			s.purgesSeen += o.Report.Evidence.PurgesSeen
+		}
+		return ""
+	}
+	kind := o.kind()
+	if s.reported[kind] {
+		s.similar++
+		return ""
+	}
+	shown, note := s.trim(ctx, o), ""
+	if shown == nil {
+		shown, note = o, "\nThe script did not fail again when it ran alone."
+	}
+	known := s.reported[shown.kind()]
+	if s.reported[kind], s.reported[shown.kind()] = true, true; known {
+		s.similar++
+		return ""
+	}
+	if time.Until(s.deadline) > afterFailure {
+		s.deadline = time.Now().Add(afterFailure)
+	}
+	return s.describe(shown) + note
+}
+
+// trim returns the outcome of the plainest script that does the same harm alone, or nil.
+func (s *crashSearch) trim(ctx context.Context, failed *outcome) *outcome {
+	replay := func(ctx context.Context, candidate *script.Script) *outcome {
+		o := s.play(ctx, &exhaustive.Case{Script: candidate}, nil)[0]
+		if o.Verdict == verdict.Pass || o.harm() != failed.harm() || o.excused() {
+			return nil
+		}
+		return o
+	}
+	shrinker := script.Shrinker{Jobs: jobsPerCore, FixedNodes: true, Fails: func(ctx context.Context, candidate *script.Script) bool { return replay(ctx, candidate) != nil }}
+	whole := failed.Script
+	if len(failed.Violations) > 0 {
+		whole = whole.Until(failed.Played, triage.Harms(failed.Violations)[0])
+	}
+	var best *outcome
+	if trimmed := shrinker.Trim(ctx, whole, trimRounds); trimmed != nil {
+		best = replay(ctx, trimmed.Renamed())
+	}
+	if best == nil {
+		return nil
+	}
+	if only := fault.OnlyPOSIX(best.Events); only != nil && *only && best.Journaled() != nil {
+		best = cmp.Or(replay(ctx, best.Journaled()), best)
+	}
+	if traced := best.Traced(); traced != nil { // a fault between the requests lists no calls
+		if o := replay(ctx, traced); o != nil {
+			o.Case = best.Case
+			return o
+		}
+	}
+	return best
+}
+
+// describe returns the report on a script that did not pass.
+func (s *crashSearch) describe(o *outcome) string {
+	var text strings.Builder
+	if describeVerdict(&text, o.Outcome, s.first); o.output != "" {
+		fmt.Fprintf(&text, "output of the log's process:\n%s\n", indent(o.output))
+	}
+	text.WriteString("script, after which the test opens the log and reads everything back:")
+	for _, step := range o.Steps {
+		text.WriteString("\n" + indent(step.String()))
+	}
+	if account := fault.Account(o.Events, o.ops); account != nil {
+		text.WriteString("\n" + strings.Join(account, "\n"))
+	}
+	return text.String()
+}
+
+func indent(text string) string { return "    " + strings.ReplaceAll(text, "\n", "\n    ") }
+
+func (s *crashSearch) summary() string {
+	scope := s.plan.Scopes()[0]
+	lines := append([]string{fmt.Sprintf("logtest: %d scripts recorded; trials: %s", scope.Scripts, scope.Calls)}, scope.Calls.Exceptions()...)
+	if scope.NextShare > 0 {
+		lines = append(lines, "the test ended before its last trial; Config.TimeLimit and Config.Steps bound it")
+	}
+	if s.similar > 0 {
+		lines = append(lines, fmt.Sprintf("%d more trials failed in the same ways", s.similar))
+	}
+	if warning := s.plan.Warning(); warning != "" {
+		lines = append(lines, warning)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// whyUntested says why the trials so far cannot make a pass, or returns "".
+func (s *crashSearch) whyUntested(ctx context.Context) string {
+	switch reason := s.plan.WhyUntested(); {
+	case ctx.Err() != nil:
+		return "it was interrupted"
+	case reason == "" && s.purgesSeen == 0:
+		return "no read shows that a deletion took effect"
+	default:
+		return reason
+	}
+}

@@ -1,0 +1,158 @@
+package logtest
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// savedLog replaces one file with each change. The flaw, if any, is a step of that which it gets wrong.
+type savedLog struct {
+	dir, flaw string
+	Start     int64
+	Messages  [][]byte
+	broken    error
+}
+
+const (
+	skipsDirectoryFsync = "skips-the-directory's-fsync-in-a-deletion"
+	swallowsFsyncError  = "swallows-the-error-of-an-fsync"
+	rewritesInPlace     = "rewrites-its-file-in-place"
+)
+
+func openSaved(flaw string) func(*testing.T, string) Log {
+	return func(t *testing.T, dir string) Log {
+		l := &savedLog{dir: dir, flaw: flaw}
+		require.NoError(t, fsync(dir), "a killed process may have left an unsynced rename")
+		if text, err := os.ReadFile(filepath.Join(dir, "log")); !errors.Is(err, os.ErrNotExist) {
+			require.NoError(t, errors.Join(err, json.Unmarshal(text, l)), "the log is damaged")
+		}
+		return l
+	}
+}
+
+func fsync(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// save makes the log refuse all requests after an error, because it cannot know what the disk has.
+func (l *savedLog) save(deletes bool) error {
+	text, _ := json.Marshal(l) // cannot fail
+	path, temporary := filepath.Join(l.dir, "log"), filepath.Join(l.dir, "log.tmp")
+	if l.flaw == rewritesInPlace {
+		temporary = path
+	}
+	steps := []func() error{
+		func() error { return os.WriteFile(temporary, text, 0o644) },
+		func() error { return fsync(temporary) },
+		func() error { return os.Rename(temporary, path) },
+		func() error { return fsync(l.dir) },
+	}
+	if l.flaw == skipsDirectoryFsync && deletes {
+		steps = steps[:3]
+	}
+	for i := 0; i < len(steps) && l.broken == nil; i++ {
+		if l.broken = steps[i](); i == 3 && l.flaw == swallowsFsyncError {
+			l.broken = nil
+		}
+	}
+	return l.broken
+}
+
+func (l *savedLog) Bounds() (start, end int64, err error) {
+	return l.Start, l.Start + int64(len(l.Messages)), l.broken
+}
+
+func (l *savedLog) Append(messages [][]byte) (int64, error) {
+	_, end, _ := l.Bounds()
+	l.Messages = append(l.Messages, messages...)
+	return end, l.save(false)
+}
+
+func (l *savedLog) Read(offset int64, limit int) ([][]byte, error) {
+	if start, end, err := l.Bounds(); err != nil {
+		return nil, err
+	} else if offset < start || offset > end {
+		return nil, ErrOutOfRange
+	}
+	rest := l.Messages[offset-l.Start:]
+	return rest[:min(limit, len(rest))], nil
+}
+
+func (l *savedLog) DeleteBefore(offset int64) error {
+	if start, end, err := l.Bounds(); err != nil || offset <= start {
+		return err
+	} else if offset > end {
+		return ErrOutOfRange
+	}
+	l.Messages, l.Start = l.Messages[offset-l.Start:], offset
+	return l.save(true)
+}
+
+func TestCrashesPassesACorrectLog(t *testing.T) {
+	c := Config{Steps: 2, SkipWithoutFUSE: true}
+	if testing.Short() {
+		c.TimeLimit = 3 * time.Second
+	}
+	c.TestCrashes(t, openSaved(""))
+}
+
+func TestCrashesReportsEachFlaw(t *testing.T) {
+	for flaw, report := range map[string]string{
+		skipsDirectoryFsync: `(?s)purged message returned.*\n    power all keep=journaled\n.*4  rename +log.tmp to log\n.*an fsync of the data directory after the rename.*ext4 can leave`,
+		swallowsFsyncError:  `(?s)purged message returned.*\n    error-call all fsync \.\n.*fsync +\.   <== FAILED: EIO`,
+		rewritesInPlace:     `(?s)did not recover.*the log is damaged.*\n    kill-call all write log\n`,
+	} {
+		t.Run(flaw, func(t *testing.T) {
+			call := countCall(t)
+			if isChild() {
+				serve(t, call, openSaved(flaw))
+			}
+			if !fuseAvailable() {
+				t.Skip("needs FUSE")
+			}
+			ctx, stop := context.WithCancel(t.Context())
+			defer stop()
+			c := Config{Steps: 2, NoFsync: flaw == rewritesInPlace, TimeLimit: time.Minute}
+			s, err := c.newCrashSearch(ctx, &child{Config: c, test: t.Name(), call: call})
+			require.NoError(t, err)
+			var reports []string
+			s.run(ctx, func(text string) {
+				if reports = append(reports, text); regexp.MustCompile(report).MatchString(text) {
+					stop()
+				}
+			})
+			require.Regexp(t, report, strings.Join(reports, "\n\n"))
+		})
+	}
+}
+
+// The test program runs itself, to see a test fail.
+func TestCrashesNeverPassesWithoutFUSE(t *testing.T) {
+	const variable = "LOGTEST_WITHOUT_FUSE"
+	if mode := os.Getenv(variable); mode != "" {
+		fuseAvailable = func() bool { return false }
+		Config{SkipWithoutFUSE: mode == "SKIP"}.TestCrashes(t, openSaved(""))
+		return
+	}
+	for _, mode := range []string{"SKIP", "FAIL"} {
+		cmd := exec.Command(os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
+		cmd.Env = append(os.Environ(), variable+"="+mode)
+		output, _ := cmd.CombinedOutput() // the output has the result
+		require.Contains(t, string(output), "--- "+mode)
+		require.Contains(t, string(output), "needs FUSE")
+	}
+}

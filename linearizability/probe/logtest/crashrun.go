@@ -1,0 +1,207 @@
+package logtest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/crashstate"
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/cluster"
+	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/judging"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/search/exhaustive"
+	"purgelab/linearizability/probe/internal/traffic"
+	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/model/broker"
+	"purgelab/model/operation"
+)
+
+// shownOutput bounds the lines of a child's output in a report.
+const shownOutput = 30
+
+// outcome is a script that has run on a child, with its verdict.
+type outcome struct {
+	*crashstate.Run
+	judging.Outcome
+	ops []operation.Op
+	// output is the end of what the child has printed, unless the history explains the failure.
+	output string
+}
+
+// harm returns the class of the worst violation. A log that exits or hangs has none of the checker's.
+func (o *outcome) harm() broker.Class {
+	switch {
+	case len(o.Violations) > 0:
+		return triage.Classes(o.Violations)[0].Harm()
+	case errors.Is(o.Err, cluster.ErrExited):
+		return broker.NodeFailed
+	}
+	return "undecided"
+}
+
+// kind is equal for the failures that a test reports only once: those with the same harm, and the same worst fault.
+func (o *outcome) kind() string {
+	faults := o.Faults()
+	return fmt.Sprint(o.harm(), slices.Contains(faults, fault.ErrorCall.Name), fault.HarmsDisk(faults))
+}
+
+// excused reports whether the script shows nothing, because a fault has missed its call or allows the log to refuse.
+func (o *outcome) excused() bool { return len(o.Violations) == 0 && (o.Missed() || o.Refused()) }
+
+// node is a child on a new disk.
+type node struct {
+	*cluster.Cluster
+	*remoteLog
+	logs string
+}
+
+func (c *child) start() (_ *node, err error) {
+	n := &node{remoteLog: &remoteLog{child: c}}
+	if n.logs, err = os.MkdirTemp("", "purgelab-logtest-"); err != nil {
+		return nil, err
+	}
+	if n.Cluster, err = cluster.New(cluster.Options{Nodes: 1, Logs: n.logs, Disk: powerfs.FUSE}); err != nil {
+		return nil, errors.Join(err, os.RemoveAll(n.logs))
+	}
+	if n.addr, err = n.Addr(); err == nil {
+		n.Nodes[0].Command, err = c.command(n.Cluster, n.addr)
+	}
+	if err == nil {
+		n.Nodes[0].Dir, err = os.Getwd() // the test may read files of its package
+	}
+	if err == nil {
+		err = n.StartAll()
+	}
+	if err != nil {
+		return nil, errors.Join(err, n.close())
+	}
+	return n, nil
+}
+
+func (n *node) close() error { return errors.Join(n.Cluster.Close(), os.RemoveAll(n.logs)) }
+
+func (n *node) exited() error { return errors.Join(n.Exited()...) }
+
+// output returns the last lines that the children have printed.
+func (n *node) output() string {
+	text, _ := os.ReadFile(filepath.Join(n.logs, cluster.NodeName(0)+".log")) // a missing log is shown as empty
+	lines := strings.Split(strings.ReplaceAll(strings.TrimSpace(string(text)), n.Nodes[0].DataDir, "DIR"), "\n")
+	return strings.Join(lines[max(len(lines)-shownOutput, 0):], "\n")
+}
+
+func (c *child) timeout() time.Duration { return cmp.Or(c.CallTimeout, defaultCallTimeout) }
+
+// inspect asks a new log for its features and its first offset.
+func (c *child) inspect(ctx context.Context) (err error) {
+	n, err := c.start()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, n.close()) }()
+	ctx, cancel := context.WithTimeout(ctx, c.timeout())
+	defer cancel()
+	for {
+		var r response
+		conn, err := n.dial(ctx)
+		if err == nil {
+			r, err = conn.send(ctx, request{Restarts: c.RestartsOffsets})
+			conn.Close()
+		}
+		if err == nil {
+			c.profile, c.first = adapter.Profile{Semantics: r.Semantics, Features: r.Features}, r.First
+			return nil
+		}
+		if n.exited() != nil || !traffic.Sleep(ctx, 10*time.Millisecond) {
+			return fmt.Errorf("could not open a new log in a child process: %w\n%s", err, indent(n.output()))
+		}
+	}
+}
+
+// play runs a script on a new log, and returns its outcome. If plan is not nil and the script is one of its traces,
+// the outcomes of the crash states follow.
+func (c *child) play(ctx context.Context, s *exhaustive.Case, plan *crashstate.Plan) (outcomes []*outcome) {
+	// The log's paths have no topic, and this name occurs in none.
+	runs := []*crashstate.Run{{Case: s, Topic: adapter.TopicPrefix + "log", Played: make([]script.Played, len(s.Steps)+1)}}
+	n, err := c.start()
+	if err != nil {
+		return []*outcome{{Run: runs[0], Outcome: judging.Judge(ctx, judging.Recording{Incomplete: err})}}
+	}
+	patience := crashstate.Patience{Recovery: c.timeout()}
+	if runs[0].Incomplete = n.play(ctx, runs[0], patience, plan != nil); plan != nil {
+		runs = append(runs, plan.Boot(ctx, crashstate.Machine{Cluster: n.Cluster, Patience: patience}, runs)...)
+	}
+	output, leftover, rules := n.output(), n.close(), c.profile.Contract()
+	for _, run := range runs {
+		o := &outcome{Run: run}
+		history, unread := contract.LoadStream("history", bytes.NewReader(run.History))
+		if unread == nil {
+			o.ops = history.Foreign
+		}
+		o.Outcome = judging.Judge(ctx, judging.Recording{Contract: &rules, History: history, Incomplete: errors.Join(cmp.Or(run.Incomplete, unread), leftover)})
+		if outcomes = append(outcomes, o); len(o.Violations) == 0 {
+			o.output = output
+		}
+	}
+	return outcomes
+}
+
+// play plays the script of a run, and fills the run in.
+func (n *node) play(ctx context.Context, run *crashstate.Run, patience crashstate.Patience, endsWithTrace bool) (err error) {
+	var history bytes.Buffer
+	rules, recorder := n.profile.Contract(), traffic.NewRecorder(&history, strings.NewReplacer())
+	recorder.Declare(rules.Declaration())
+	recorder.Fence(n.remoteLog)
+	run.Clients = traffic.New(n.remoteLog, &n.profile, recorder, traffic.Options{Clients: 1, Timeout: n.timeout(), PayloadBytes: n.MessageBytes})
+	defer func() {
+		run.Clients.Close()
+		err = errors.Join(err, recorder.Flush())
+		run.History, n.mayFail = history.Bytes(), false
+	}()
+	waits := &crashstate.Waits{Patience: patience}
+	await := func(ctx context.Context, f func(context.Context) error) error {
+		return waits.Await(ctx, run.Clients, n.exited, f)
+	}
+	if err := await(ctx, run.Clients.Inspect); err != nil {
+		return err
+	}
+	if err := n.SyncDisks(); err != nil { // a power loss must not undo the log's creation
+		return err
+	}
+	recorder.FaultFree()
+	nemesis := &failingCalls{log: n.remoteLog, Nemesis: &fault.Nemesis{
+		Cluster: n.Cluster, Recorder: recorder, Rand: rand.New(rand.NewPCG(1, 1)), Record: func(e fault.Event) { run.Events = append(run.Events, e) },
+	}}
+	run.Played, err = run.Play(ctx, script.Stage{Traffic: run.Clients, Nemesis: nemesis, Await: await, EndsWithTrace: endsWithTrace})
+	if err == nil {
+		err = cmp.Or(n.exited(), run.Script.Incomplete(run.Played))
+	}
+	return err
+}
+
+// failingCalls tells the log's adapter when an error of the log is allowed.
+type failingCalls struct {
+	*fault.Nemesis
+	log *remoteLog
+}
+
+func (f *failingCalls) Begin(ctx context.Context, nodes []int, e fault.Event) error {
+	f.log.mayFail = fault.Named(e.Fault).FailsCall
+	return f.Nemesis.Begin(ctx, nodes, e)
+}
+
+func (f *failingCalls) Heal(ctx context.Context) error {
+	f.log.mayFail = false
+	return f.Nemesis.Heal(ctx)
+}
