@@ -268,7 +268,7 @@ func (x *Examiner) Leave(f *Failure) error {
 	return f.writeFiles()
 }
 
-// settle counts a failure under its finding. A known finding does not excuse a failure that is also unclear.
+// settle ends the examination of a failure. A known finding does not excuse a failure that is also unclear.
 func (x *Examiner) settle(f *Failure) {
 	if f.settled {
 		return
@@ -276,9 +276,13 @@ func (x *Examiner) settle(f *Failure) {
 	if f.settled, f.pending = true, nil; f.Finding != nil && f.Finding.KnownAs != nil && f.Unclear != "" {
 		f.Finding = nil
 	}
-	if f.Finding != nil {
-		f.Finding.Count++
-	}
+}
+
+// Count counts a settled failure under its finding.
+func (x *Examiner) Count(f *Failure) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	f.Finding.Count++
 }
 
 // writeFiles completes the directory of a failure that has led to a finding, and removes that of any other script.

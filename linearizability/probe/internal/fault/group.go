@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -24,6 +25,8 @@ const (
 // ends when every script has asked for that. A Group is safe for concurrent use.
 type Group struct {
 	busy chan struct{} // holds a token for each member that is not waiting
+	// released is when a member last returned its token.
+	released atomic.Pointer[time.Time]
 
 	mu      sync.Mutex
 	nemesis *Nemesis
@@ -115,7 +118,7 @@ func (m *Member) Attach(topic string, b adapter.Broker, r *traffic.Recorder) {
 // Leave lets the other members go on without this one.
 func (m *Member) Leave() {
 	g := m.group
-	if <-g.busy; m.turn != nil {
+	if g.release(); m.turn != nil {
 		close(m.turn.ended)
 	}
 	g.mu.Lock()
@@ -130,8 +133,7 @@ func (m *Member) meet(ctx context.Context, action func() error) error {
 		return ctx.Err()
 	}
 	g := m.group
-	<-g.busy
-	defer func() { g.busy <- struct{}{} }()
+	defer m.Yield()()
 	g.mu.Lock()
 	if g.meeting == nil {
 		g.meeting = &meeting{heals: m.healing, done: make(chan struct{}), action: func() error {
@@ -254,15 +256,26 @@ func (m *Member) Idle(ctx context.Context, d time.Duration) {
 
 // Yield lets another member send requests until the caller, which mostly waits, calls resume.
 func (m *Member) Yield() (resume func()) {
-	<-m.group.busy
+	m.group.release()
 	return func() { m.group.busy <- struct{}{} }
 }
 
 // Quiet reports whether all members are waiting.
-func (m *Member) Quiet() bool { return m.group.Busy() == 0 }
+func (m *Member) Quiet() bool { return len(m.group.busy) == 0 }
 
-// Busy returns the number of members that are not waiting.
-func (g *Group) Busy() int { return len(g.busy) }
+// QuietFor returns the time for which all members have been waiting, or 0.
+func (g *Group) QuietFor() time.Duration {
+	if since := g.released.Load(); since != nil && len(g.busy) == 0 {
+		return time.Since(*since)
+	}
+	return 0
+}
+
+// release returns the token of a member that begins to wait.
+func (g *Group) release() {
+	g.released.Store(new(time.Now()))
+	<-g.busy
+}
 
 func (m *Member) pause(f func()) {
 	defer m.Yield()()

@@ -21,8 +21,8 @@ import (
 	"purgelab/linearizability/probe/internal/traffic"
 )
 
-// idleShare is the share of a batch's scripts that may still send requests while the batch counts as waiting.
-const idleShare = 16
+// longWait exceeds the pause of a generated script, and a quick restart.
+const longWait = 1500 * time.Millisecond
 
 // Sharing says how the topics of a batch use the adapter.
 type Sharing struct {
@@ -51,10 +51,11 @@ type Batch struct {
 	recovery func() time.Duration
 }
 
-// Waiting reports whether nearly all scripts are waiting, and so leave the processors idle. It may be called during Play.
+// Waiting reports whether all scripts have been waiting for some time, and so leave the processors idle. It may be
+// called during Play.
 func (b *Batch) Waiting() bool {
 	g := b.group.Load()
-	return g != nil && g.Busy() <= len(b.Probes)/idleShare
+	return g != nil && g.QuietFor() > longWait
 }
 
 // Play records a history for each probe, in memory. If a node exits, every history is incomplete, because

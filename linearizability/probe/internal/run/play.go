@@ -34,7 +34,7 @@ func (d *driver) play(ctx context.Context, injector script.Injector) (err error)
 	if !s.Sequential() { // requests that race may fail each other
 		refusal = nil
 	}
-	if d.Unexplained = ctx.Err() == nil && (refusal != nil || d.hasUnexplainedStep()); err == nil && refusal != nil {
+	if d.Unexplained = refusal != nil || ctx.Err() == nil && d.hasUnexplainedStep(); err == nil && refusal != nil {
 		return fmt.Errorf("with no fault active, the broker answered one of the probe's own requests with an error: %w", refusal)
 	}
 	return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/examine"
@@ -29,6 +30,8 @@ type sharedRun struct {
 	failures map[*run.Probe]*examine.Failure
 	// cutOff is set if the time limit or an interrupt has ended the batch.
 	cutOff bool
+	// explaining is the time that the replays of its failures have taken, on the baseline and as controls.
+	explaining time.Duration
 	// trials is set if the scripts had faults at calls.
 	trials []reproduce.Trial
 }
@@ -66,7 +69,9 @@ func (e *exploring) play(ctx, playing context.Context, b *sharedRun) {
 		b.probes = shared.Probes
 	}
 	b.cutOff = playing.Err() != nil
+	played := time.Now()
 	e.explain(ctx, b)
+	b.explaining = time.Since(played)
 }
 
 // explain compares the failures of a batch with the baseline, and settles those that the findings so far explain.
@@ -119,8 +124,9 @@ func (e *exploring) collect(b *sharedRun) {
 	}
 }
 
+// nodeFailed reports whether a node has exited or stayed down after a script had begun.
 func nodeFailed(p *run.Probe) bool {
-	return errors.Is(p.Incomplete, cluster.ErrExited) || p.NodeFailure() != nil
+	return p.History != nil && errors.Is(p.Incomplete, cluster.ErrExited) || p.NodeFailure() != nil
 }
 
 // runAgain arranges another run for undecided scripts, if a fault or a busy broker may have kept them from

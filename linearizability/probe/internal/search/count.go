@@ -34,6 +34,7 @@ func (e *exploring) countIfSettled(f *failedScript) bool {
 		return false
 	case f.Finding != nil:
 		e.cases.Decided(f.planned)
+		e.examiner.Count(f.Failure)
 		if e.summary.Probes++; !f.Shrunk {
 			e.unexamined++
 		}

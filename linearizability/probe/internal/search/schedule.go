@@ -36,6 +36,8 @@ type schedule struct {
 	// finished counts the batches of the plan that have ended, and spent is the sum of their times.
 	finished int
 	spent    time.Duration
+	// explaining is the longest time that the failures of a batch have taken to explain.
+	explaining time.Duration
 }
 
 // explore runs batches until the plan or the time is used up, and examines their failures.
@@ -51,7 +53,7 @@ func (e *exploring) explore(interrupt context.Context) {
 		failed := len(e.summary.Groups) > 0
 		if e.err != nil || e.summary.Reason != "" || failed && e.isPast(e.timeLimit+e.timeLimit/overtimeShare) {
 			stopAll()
-		} else if e.isPast(e.timeLimit) && e.finished > 0 && (failed || e.whyUndecided() == "") {
+		} else if e.isPast(e.searchTime()) && e.finished > 0 && (failed || e.whyUndecided() == "") {
 			stopSearching()
 		}
 		if ctx.Err() == nil {
@@ -69,6 +71,12 @@ func (e *exploring) explore(interrupt context.Context) {
 		}
 	}
 	e.leaveRest(interrupt)
+}
+
+// searchTime is the part of the time limit in which the scripts of the plan run. It leaves the failures of the
+// last batches the time that they probably need.
+func (e *exploring) searchTime() time.Duration {
+	return min(e.timeLimit, max(e.timeLimit*3/4, e.timeLimit+e.timeLimit/overtimeShare-e.explaining))
 }
 
 func (e *exploring) isPast(limit time.Duration) bool {
@@ -116,8 +124,9 @@ func (e *exploring) startBatches(ctx, searching context.Context) {
 			e.play(ctx, playing, b)
 			e.done <- func() {
 				if e.running = slices.DeleteFunc(e.running, func(other *sharedRun) bool { return other == b }); b.attempt == 0 {
-					e.finished, e.spent = e.finished+1, e.spent+time.Since(begin)
+					e.finished, e.spent = e.finished+1, e.spent+time.Since(begin)-b.explaining
 				}
+				e.explaining = max(e.explaining, b.explaining)
 				e.collect(b)
 			}
 		}()
@@ -152,7 +161,7 @@ func (e *exploring) nextBatch() *sharedRun {
 		b := &sharedRun{}
 		if len(e.retries) > 0 {
 			b, e.retries = e.retries[0], e.retries[1:]
-		} else if e.finished+len(e.running) == 0 || !e.isPast(e.timeLimit-e.spent/time.Duration(2*e.finished+1)) {
+		} else if e.finished+len(e.running) == 0 || !e.isPast(e.searchTime()-e.spent/time.Duration(2*e.finished+1)) {
 			b.cases = e.cases.Next()
 		}
 		if len(b.cases) == 0 {

@@ -122,7 +122,9 @@ func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err
 	}
 	if r.Verdict == verdict.Pass {
 		s.summary.Passed++
-	} else if f.Finding == nil {
+	} else if f.Finding != nil {
+		s.examiner.Count(f)
+	} else {
 		s.summary.Undecided = append(s.summary.Undecided, Undecided{Seed: seed, Reason: cmp.Or(f.Unclear, r.Reason)})
 	}
 	if s.Finished != nil {
