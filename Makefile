@@ -32,7 +32,7 @@ GROUPS      ?= 300
 GUARDS      ?= each
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
-RELEASE     := b1c6ae9d
+RELEASE     := 04ac97da
 
 # Compilers and tests are short-lived, so less garbage collection saves time.
 test test-full check crash-points: export GOGC ?= 400
@@ -167,13 +167,16 @@ brokers: ## install and start the BROKERS, and require PROBES fault-free probes 
 	PATH="$$PATH:$(RABBITMQ)/bin" $(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run 'TestBrokers|TestProgramOfKafka' \
 	  -brokers "$(BROKERS)" -runs $(PROBES) -rate $(RATE) -out "$(abspath $(OUT))/brokers"
 
-REDIS := $(abspath .tools/redis)
+REDIS  := $(abspath .tools/redis)
+VALKEY := $(abspath .tools/valkey)
 
-redis: ## install Redis, and probe it through the example adapter
-	@[ -x "$(REDIS)/bin/redis-server" ] || { \
+redis: ## install Redis and Valkey, and probe them through the example adapter
+	@[ -x "$(REDIS)/bin/redis-server" ] && [ -x "$(VALKEY)/bin/valkey-server" ] || { \
 	  command -v micromamba >/dev/null || { echo "make: install micromamba, which fetches Redis" >&2; exit 3; }; \
-	  micromamba create --yes --quiet --prefix "$(REDIS)" --channel conda-forge redis-server=8.8.0; }
-	$(GO) test ./linearizability/probe -count 1 -v -run TestRedisExample -redis "$(REDIS)/bin/redis-server"
+	  micromamba create --yes --quiet --prefix "$(REDIS)" --channel conda-forge redis-server=8.8.0; \
+	  micromamba create --yes --quiet --prefix "$(VALKEY)" --channel conda-forge valkey-server=9.1.0; }
+	$(GO) test ./linearizability/probe -count 1 -v -run 'TestRedisExample|TestBrokersShowTheirBugs/^(redis|valkey)' \
+	  -redis "$(REDIS)/bin/redis-server" -valkey "$(VALKEY)/bin/valkey-server"
 
 planted: ## plant violations in passing probes of the PLANTED brokers, and require the checker to find all
 	$(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run TestPlantedViolations \

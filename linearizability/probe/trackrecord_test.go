@@ -1,7 +1,9 @@
 package probe
 
 import (
+	"flag"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,70 +13,105 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/check"
+	"purgelab/docs/bugs"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
-	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/script/source"
+	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )
 
-// TestBrokersShowTheirBugs replays the scripts of the known broker bugs that docs/bugs/README.md lists.
-// The first line of each is "# CLASS on VERSION". If a newer broker passes a script, record that
-// broker's version in docs/bugs/README.md.
+var valkey = flag.String("valkey", "", "valkey-server, to replay its scripts of the track record")
+
+// redisSettings holds the flags of the server for the scripts of the example adapter.
+var redisSettings = map[string]string{"redis-unloadable-rdb": "--save '3600 1'", "redis-torn-entry": "--appendonly yes --appendfsync always"}
+
+// TestBrokersShowTheirBugs replays every script of the track record on the release that its first line names, as
+// in "# CLASS on VERSION". make brokers and make redis provide the servers that are not part of the module. If a
+// newer broker passes a script, record that broker's version in docs/bugs/README.md.
 func TestBrokersShowTheirBugs(t *testing.T) {
-	files, err := filepath.Glob("../../docs/bugs/*.txt")
+	scripts, _, err := source.Find(TrackRecord)
 	require.NoError(t, err)
-	require.NotEmpty(t, files)
 	manual := string(readFile(t, "../../docs/bugs/README.md"))
-	for _, file := range files {
-		t.Run(filepath.Base(file), func(t *testing.T) {
-			require.True(t, strings.Contains(manual, "("+filepath.Base(file)+")"), "docs/bugs/README.md does not list the script")
-			text := string(readFile(t, file))
-			before, _, _ := strings.Cut(manual, "("+filepath.Base(file)+")")
-			section := before[strings.LastIndex(before, "\n## "):]
-			if strings.HasPrefix(section, "\n## Fixed") {
-				require.Contains(t, text, "\n# fixed in ")
-			} else if strings.HasPrefix(section, "\n## Only on the FUSE disk") {
-				require.Contains(t, text, "\n# only on the FUSE disk\n")
+	for _, s := range scripts {
+		t.Run(s.File, func(t *testing.T) {
+			before, _, listed := strings.Cut(manual, "("+s.File+source.Extension+")")
+			require.True(t, listed || strings.HasPrefix(s.File, "variants/"), "docs/bugs/README.md does not list the script")
+			if section := before[strings.LastIndex(before, "\n## "):]; listed && strings.HasPrefix(section, "\n## Fixed") {
+				require.Contains(t, s.Text, "\n# fixed in ")
+			} else if listed && strings.HasPrefix(section, "\n## Only on the FUSE disk") {
+				require.Contains(t, s.Text, "\n# only on the FUSE disk\n")
 			}
-			s, err := script.Parse(file, text)
-			require.NoError(t, err)
-			first, _, _ := strings.Cut(strings.TrimPrefix(text, "# "), "\n")
+			first, _, _ := strings.Cut(strings.TrimPrefix(s.Text, "# "), "\n")
 			class, version, _ := strings.Cut(first, " on ")
 			switch {
-			case strings.HasPrefix(filepath.Base(file), "nisshi-"):
-				t.Skip("needs a running nisshi")
-			case filepath.Base(file) == "kafka-stale-offset-fetch.txt":
-				t.Skip("the race has shown only on a cluster that many topics keep busy")
-			case s.Target != "nats" && !slices.Contains(strings.Fields(*brokers), s.Target):
-				t.Skip("needs a broker that is not part of the module; make brokers runs this test")
-			case s.Target == "kafka" && s.Nodes > 1 && !strings.Contains(*brokers, "kafka:3"):
-				t.Skip("needs kafka:3 among the brokers")
-			case s.Target == "nats" && version != "nats-server "+server.VERSION:
-				t.Skip("needs " + version)
 			case fault.Needing(s.Faults(), fault.Disk) != nil && !powerfs.Available():
 				t.Skip(powerfs.ErrUnavailable)
 			case testing.Short() && (s.Nodes > 1 || s.Attempts > 1):
 				t.Skip("waits for an election or for luck; make test-full runs it")
 			}
-			o := Defaults(s.Target)
-			o.Out, o.Replay = t.TempDir(), file
-			if class == string(broker.WrongCounter) {
+			o := brokerOf(t, &s, version)
+			if o.Replay = s.File; class == string(broker.WrongCounter) {
 				o.SettleTimeout = time.Second // the probe waits so long for the counter to become right
 			}
-			if s.Target == "iggy" {
-				o.ServerBin = os.Getenv("PURGELAB_IGGY")
-			}
 			r := mustRun(t, o)
+			if s.File == "kafka-stale-offset-fetch" && r.Verdict == verdict.Pass {
+				t.Skip("the race has shown only on a cluster that many topics keep busy")
+			}
 			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 			require.Equal(t, version, r.Version)
 			if s.Attempts == 1 { // what a fault of random timing breaks may vary
-				require.True(t, slices.ContainsFunc(r.Violations, func(v check.Violation) bool { return string(v.Class) == class }), r.Reason)
+				require.True(t, triage.Shows(triage.Classes(r.Violations), broker.Class(class)), r.Reason)
 			}
 			if len(r.Violations[0].Shown) > 0 { // no reply shows that replicas differ
 				require.Contains(t, string(readFile(t, r.BugReport)), "In step ")
 			}
 		})
 	}
+}
+
+// brokerOf returns the options for the release of a script's broker, or skips the test.
+func brokerOf(t *testing.T, s *source.Script, version string) Options {
+	o, wanted := Defaults(s.Target), strings.Fields(*brokers)
+	o.Out = t.TempDir()
+	switch program := map[string]string{"Redis": *redis, "Valkey": *valkey}[strings.Fields(version)[0]]; {
+	case version == "nats-server "+server.VERSION:
+	case strings.HasPrefix(s.File, "nisshi-"):
+		if o.Addrs, o.Allow = strings.Fields(os.Getenv("PURGELAB_NISSHI")), []string{"empty-beyond-end"}; len(o.Addrs) == 0 {
+			t.Skip("needs the address of a running nisshi in PURGELAB_NISSHI")
+		}
+	case s.Target == "exec" && program == "":
+		t.Skip("needs " + version + "; make redis runs this test")
+	case s.Target == "exec":
+		o = editedAdapter(t, "redis")
+		o.NodeCommand = program + " --bind 127.0.0.1 --port {port} --dir {data} " + redisSettings[s.File]
+	case !slices.Contains(wanted, s.Target):
+		t.Skip("needs " + version + "; make brokers runs this test")
+	case s.Target == "kafka" && s.Nodes > 1 && !slices.Contains(wanted, "kafka:3"):
+		t.Skip("needs kafka:3 among the brokers")
+	case s.Target == "iggy":
+		o.ServerBin = os.Getenv("PURGELAB_IGGY")
+	case s.Target == "nats":
+		dir := t.TempDir()
+		install := exec.Command("go", "install", "github.com/nats-io/nats-server/v2@v"+strings.TrimPrefix(version, "nats-server "))
+		install.Env = append(os.Environ(), "GOBIN="+dir, "GOTOOLCHAIN=auto")
+		output, err := install.CombinedOutput()
+		require.NoError(t, err, "%s", output)
+		o.ServerBin = filepath.Join(dir, "nats-server")
+	}
+	return o
+}
+
+func TestEarlierNamesOfTheTrackRecordStillWork(t *testing.T) {
+	aliases := 0
+	for line := range strings.Lines(bugs.Aliases) {
+		if words := strings.Fields(line); words[0] != "#" {
+			found, _, err := source.Find(words[0])
+			require.NoError(t, err)
+			require.Equal(t, words[1], found[0].File)
+			aliases++
+		}
+	}
+	require.Equal(t, 74, aliases)
 }

@@ -66,7 +66,7 @@ def create(stream):
                 raise
     info = dict(line.split(":", 1) for line in call("INFO", "server").splitlines() if ":" in line)
     return {
-        "version": "Redis " + info["redis_version"],
+        "version": "Valkey " + info["valkey_version"] if "valkey_version" in info else "Redis " + info["redis_version"],
         "semantics": "redis",
         "features": [
             "poll-first", "poll-last", "poll-offset", "poll-next", "purge", "purge-below", "purge-keep", "recreate-topic",
