@@ -42,6 +42,8 @@ const (
 	maxLead = 2
 	// maxBatch bounds the weight of a batch. Several batches run at a time.
 	maxBatch = 96
+	// firstBatch replaces it until a trace has shown that the broker's topics can share a node.
+	firstBatch = 9
 )
 
 // Plan hands out the scripts of the search. It is safe for concurrent use.
@@ -61,6 +63,8 @@ type Plan struct {
 	scope    exhaustive.CallScope
 	// separate holds the batch keys of the cases that have affected other topics.
 	separate map[string]bool
+	// batch bounds the weight of a batch. It is firstBatch, maxBatch, or 1 if the first traces could not share a node.
+	batch int
 	// hiding is the first script that has failed after a power loss alone, if that fault was not asked for.
 	hiding *script.Script
 }
@@ -94,7 +98,7 @@ type trial struct {
 // NewPlan returns the plan for the scripts and faults of another, whose faults must all be at calls.
 func NewPlan(scripts *exhaustive.Plan) *Plan {
 	return &Plan{
-		scripts: scripts, trials: map[*exhaustive.Case]*trial{}, subjects: [][]*subject{nil},
+		scripts: scripts, trials: map[*exhaustive.Case]*trial{}, subjects: [][]*subject{nil}, batch: firstBatch,
 		seen: map[string]bool{}, separate: map[string]bool{}, scope: exhaustive.CallScope{Trials: map[string]int{}},
 	}
 }
@@ -141,7 +145,7 @@ func (p *Plan) Next() []*exhaustive.Case {
 	}
 	p.freshTurn = from != &p.fresh
 	var first *trial
-	weight, limit := 0, min(p.scripts.Topics, maxBatch)
+	weight, limit := 0, min(p.scripts.Topics, p.batch)
 	batch := from.take(func(c *exhaustive.Case) bool {
 		t := p.trials[c]
 		fits := first == nil || weight < limit && t.batchKey == first.batchKey && p.shares(first) && p.shares(t)

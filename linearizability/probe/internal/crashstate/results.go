@@ -20,7 +20,9 @@ func (p *Plan) Separate(c *exhaustive.Case) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	t := p.trials[c]
-	p.separate[t.batchKey] = true
+	if p.separate[t.batchKey] = true; p.batch == firstBatch {
+		p.batch = 1
+	}
 	p.waiting.add(c, t.rank)
 }
 

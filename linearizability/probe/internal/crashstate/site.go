@@ -161,6 +161,9 @@ func (p *Plan) expand(s *site, r *recording) {
 	s.confined = len(r.Calls) > 0 && !slices.ContainsFunc(r.Calls, func(c fault.Call) bool {
 		return !c.Within(func(path string) bool { return strings.Contains(path, r.topic) })
 	})
+	if s.confined && !s.recovery {
+		p.batch = maxBatch
+	}
 	if r.redundant {
 		return
 	}
