@@ -77,6 +77,7 @@ func (c Config) TestCrashes(t *testing.T, open func(t *testing.T, dir string) Lo
 type crashSearch struct {
 	*child
 	plan     *crashstate.Plan
+	steps    int
 	deadline time.Time
 	// reported holds the kinds of failure that have been printed, and similar counts the further failures.
 	reported   map[string]bool
@@ -101,7 +102,7 @@ func (c Config) newCrashSearch(ctx context.Context, log *child) (*crashSearch, e
 		return nil, errors.New("the log implements neither Truncater nor Purger")
 	}
 	return &crashSearch{
-		child: log, plan: crashstate.NewPlan(scripts), deadline: time.Now().Add(cmp.Or(c.TimeLimit, defaultTimeLimit)), reported: map[string]bool{},
+		child: log, steps: o.Steps, plan: crashstate.NewPlan(scripts), deadline: time.Now().Add(cmp.Or(c.TimeLimit, defaultTimeLimit)), reported: map[string]bool{},
 	}, nil
 }
 
@@ -212,7 +213,7 @@ func indent(text string) string { return "    " + strings.ReplaceAll(text, "\n",
 func (s *crashSearch) summary() string {
 	scope := s.plan.Scopes()[0]
 	lines := append([]string{fmt.Sprintf("logtest: %d scripts recorded; trials: %s", scope.Scripts, scope.Calls)}, scope.Calls.Exceptions()...)
-	if scope.NextShare > 0 {
+	if scope.Steps < s.steps {
 		lines = append(lines, "the test ended before its last trial; Config.TimeLimit and Config.Steps bound it")
 	}
 	if s.similar > 0 {

@@ -114,7 +114,7 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 	for flaw, report := range map[string]string{
 		skipsDirectoryFsync: `(?s)purged message returned.*\n    power all keep=journaled\n.*4  rename +log.tmp to log\n.*an fsync of the data directory after the rename.*ext4 can leave`,
 		swallowsFsyncError:  `(?s)purged message returned.*\n    error-call all fsync \.\n.*fsync +\.   <== FAILED: EIO`,
-		rewritesInPlace:     `(?s)did not recover.*the log is damaged.*\n    kill-call all write log\n`,
+		rewritesInPlace:     `(?s)could not be opened.*the log is damaged.*\n    kill-call all write log\n`,
 	} {
 		t.Run(flaw, func(t *testing.T) {
 			call := countCall(t)

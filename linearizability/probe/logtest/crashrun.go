@@ -153,6 +153,9 @@ func (c *child) play(ctx context.Context, s *exhaustive.Case, plan *crashstate.P
 		if outcomes = append(outcomes, o); len(o.Violations) == 0 {
 			o.output = output
 		}
+		if errors.Is(o.Err, cluster.ErrExited) { // the text of that error names a file that is gone
+			o.Err = fmt.Errorf("the log's process %w, because the log returned an error or could not be opened", cluster.ErrExited)
+		}
 	}
 	return outcomes
 }
