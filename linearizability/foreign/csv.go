@@ -124,6 +124,7 @@ func (t *table) checkHeader() error {
 		}
 		switch cell := &t.rows.cells[i]; {
 		case name == "": // an unnamed column is reported as ignored only if a row fills it
+		case operation.IsGauge(name): // only a count reads it
 		case !slices.Contains(knownColumns, name) && fields.MayMean(name) != 0:
 			t.synonyms = append(t.synonyms, synonymColumn{index: i, name: *cell, means: fields.MayMean(name)})
 		case !slices.Contains(knownColumns, name):

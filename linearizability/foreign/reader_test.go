@@ -37,8 +37,9 @@ func TestSpreadsheetExport(t *testing.T) {
 		r := record(t, strings.ReplaceAll(text, "|", string(separator)))
 		require.Equal(t, []operation.Op{{
 			F: operation.Poll, Outcome: operation.Answered, Call: 1, Return: 2, Line: 4, Column: 1,
-			Ask:    operation.Ask{Key: "a \"b\"\nc", AutoCommit: true, Max: new(uint32(5))},
-			Answer: operation.Answer{Records: []operation.Record{{At: operation.At(3), Payload: "YQ=="}, {Payload: "123="}, {Payload: "k=v"}}},
+			Conditions: &operation.Conditions{Settled: operation.Never, Fence: operation.Never, NextSettled: operation.Never, Fault: 2},
+			Ask:        operation.Ask{Key: "a \"b\"\nc", AutoCommit: true, Max: new(uint32(5))},
+			Answer:     operation.Answer{Records: []operation.Record{{At: operation.At(3), Payload: "YQ=="}, {Payload: "123="}, {Payload: "k=v"}}},
 		}}, r.Ops)
 		require.Equal(t, []Note{
 			{"ignored fields", "Node"}, {"title rows", "1 skipped above the header"}, {"repeated headers", "1 skipped"},

@@ -170,6 +170,8 @@ func (t *table) set(v *fields.Values, column string, cell *form.Value) (err erro
 	default:
 		if field := fields.Named(column); field != 0 {
 			err = t.decoder.Decode(field, cell, v)
+		} else if operation.IsGauge(column) && v.Op.F == operation.Count {
+			err = fields.Gauge(column, cell, &v.Op.Answer)
 		}
 	}
 	return err

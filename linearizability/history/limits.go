@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Limits are the settings of a topic under which the broker removes or redelivers messages
+// Limits are the settings of a topic under which the broker removes, redelivers or withholds messages
 // without a request. A field that is zero or empty sets no limit.
 type Limits struct {
 	Messages uint32 `json:"messages,omitempty"`
@@ -21,6 +21,8 @@ type Limits struct {
 	// Age and AckWait are numbers in the history's time unit, or durations for ISO-8601 times.
 	Age     string `json:"age,omitempty"`
 	AckWait string `json:"ack_wait,omitempty"`
+	// Unacked is the number of unacknowledged messages at which a consumer gets no new one.
+	Unacked uint32 `json:"unacked,omitempty"`
 }
 
 // limitField points to one field of Limits, which is a count or a duration.
@@ -40,6 +42,7 @@ func (l *Limits) fields() []limitField {
 		{name: "per_subject", count: &l.PerSubject},
 		{name: "age", time: &l.Age},
 		{name: "ack_wait", time: &l.AckWait},
+		{name: "unacked", count: &l.Unacked},
 	}
 }
 

@@ -46,7 +46,7 @@ func (e Excerpt) Weaken(rules Rules, ops []operation.Op) (Rules, []operation.Op)
 	for i := range ops {
 		switch o := &ops[i]; o.F {
 		case operation.Purge, operation.Count:
-			o.Answer.Count = nil
+			o.Answer.Count, o.Answer.Gauges = nil, nil
 		case operation.Poll:
 			dropRecords(o, rules.Kind, appended)
 		case operation.Settle, operation.Return:

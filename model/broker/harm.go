@@ -11,7 +11,15 @@ var harms = [][]Class{
 }
 
 // minor holds the classes that rank below all others, because no message is affected.
-var minor = []Class{WrongCount, WrongCounter}
+var minor = append([]Class{WrongCount, WrongCounter}, ofGauges...)
+
+var ofGauges = []Class{WrongAckState, WrongHoles, WrongSize, WrongBoundaryTime}
+
+// OfGauge reports whether c is a wrong gauge in a reply whose count is right.
+func (c Class) OfGauge() bool { return slices.Contains(ofGauges, c) }
+
+// OfCounter reports whether c is a wrong number in the reply to a count.
+func (c Class) OfCounter() bool { return c != WrongCount && slices.Contains(minor, c) }
 
 // Harm returns the class that states the harm of which c is a sign. That may be c itself.
 func (c Class) Harm() Class {
@@ -40,6 +48,7 @@ func (c Class) Rank() (rank int) {
 }
 
 // Understates reports whether other states a harm of which c is only a sign, or c is minor and other is not.
+// A gauge may only seem wrong because the count beside it is.
 func (c Class) Understates(other Class) bool {
-	return c != other && (c.Harm() == other || slices.Contains(minor, c) && other != "" && !slices.Contains(minor, other))
+	return c != other && (c.Harm() == other || c.OfGauge() && other == WrongCounter || slices.Contains(minor, c) && other != "" && !slices.Contains(minor, other))
 }

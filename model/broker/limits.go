@@ -27,6 +27,9 @@ type Limits struct {
 	// AckDeadline maps a delivery of a stream to the last instant of its ack wait. It removes
 	// nothing; see stream_ackwait.go.
 	AckDeadline func(delivered int64) int64
+	// Unacked is a consumer's window: with that many unacknowledged messages, it gets no new one. It removes
+	// nothing either; see stream_unacked.go.
+	Unacked int64
 }
 
 // bySize reports whether an append can cause the removal of other messages.

@@ -139,6 +139,8 @@ func newStream(p *Partition) *streamModel {
 	m.truncations = p.activityOf(func(o *operation.Op) bool { return p.Cursors && o.F == operation.Purge && o.Ask.Key == "" })
 	if p.Cursors {
 		m.findSubscriptions()
+	}
+	if p.Cursors && p.has(operation.Count) || m.tracksAcks() {
 		m.findAcks()
 	}
 	if p.any((*operation.Op).Repositions) {
@@ -163,6 +165,7 @@ func newStream(p *Partition) *streamModel {
 	}
 	if !p.Cursors {
 		m.checkPurges()
+		m.compareGauges()
 	}
 	if p.Limits.AckDeadline != nil {
 		m.checkAckWait()
@@ -193,7 +196,7 @@ func (m *streamModel) canWait(from search.State, optional, required int32) bool 
 	s, i := from.(*streamState), m.Steps[required].Op
 	o, need := &m.Ops[i], m.neededEnd(i)
 	switch {
-	case !m.Steps[optional].Is(search.Forced) || m.firstBlindPurge <= m.Steps[required].Return || m.Retention || m.Limits.isSet() || s.end < need.lo:
+	case !m.Steps[optional].Is(search.Forced) || m.firstBlindPurge <= m.Steps[required].Return || m.Retention || m.Limits.isSet() || m.Limits.Unacked > 0 || s.end < need.lo:
 		return false
 	case !m.onlyPurges || o.F == operation.Count:
 		return false

@@ -12,8 +12,9 @@ import (
 
 // consumerRequests are the requests of one consumer that bear on its redeliveries.
 type consumerRequests struct {
-	key        string
-	acks, naks map[*message]int64 // by message: the call time of its first ack or nak
+	key  string
+	acks map[*message]int64   // by message: the call time of its first ack
+	naks map[*message][]int64 // by message: the call times of its naks, in order
 	// acksAll is the first call of a cumulative ack.
 	acksAll int64
 	// blindUntil gives the last instant at which a poll may have received unrecorded messages.
@@ -39,25 +40,28 @@ func (m *streamModel) checkAckWait() {
 }
 
 func (m *streamModel) requestsOf(key string) *consumerRequests {
-	c := &consumerRequests{key: key, acks: map[*message]int64{}, naks: map[*message]int64{}, acksAll: operation.Never}
+	c := &consumerRequests{key: key, acks: map[*message]int64{}, naks: map[*message][]int64{}, acksAll: operation.Never}
 	c.blindUntil = highWater(m.activityOf(func(o *operation.Op) bool { return o.Ask.Key == key && isBlind(o) }))
 	c.cleared = m.activityOf(func(o *operation.Op) bool {
 		return m.Cursors && o.F == operation.Purge && (o.Ask.Key == "" || o.Ask.Key == key)
 	})
 	for _, i := range m.effectiveByCall(func(o *operation.Op) bool { return o.Ask.Key == key && !refused(o) }) {
-		o, first := &m.Ops[i], c.acks
+		o := &m.Ops[i]
 		switch {
 		case o.F == operation.StoreBookmark:
 			c.acksAll = min(c.acksAll, o.Call)
 			continue
 		case o.F == operation.Return:
-			first = c.naks
+			for _, named := range m.of[i] {
+				c.naks[named] = append(c.naks[named], o.Call)
+			}
+			continue
 		case o.F == operation.Poll && consumes(o) && granted(o) && o.Settled() && !isBlind(o) && m.exhausts(o):
 			c.drained = append(c.drained, i)
 		}
 		for _, named := range m.of[i] {
-			if _, seen := first[named]; !seen && (o.F != operation.Poll || o.Ask.AutoCommit) {
-				first[named] = o.Call
+			if _, seen := c.acks[named]; !seen && (o.F != operation.Poll || o.Ask.AutoCommit) {
+				c.acks[named] = o.Call
 			}
 		}
 	}
@@ -72,12 +76,17 @@ func calledBy(first map[*message]int64, m *message, instant int64) bool {
 }
 
 // checkEarlyRedelivery reports a message that was redelivered before its ack wait had passed,
-// without a nak. polls are the consumer's polls that got the message, in call order.
+// without a nak. Each nak explains one redelivery. polls are the consumer's polls that got the message, in call order.
 func (m *streamModel) checkEarlyRedelivery(c *consumerRequests, got *message, polls []int32) {
+	naks := c.naks[got]
 	for n := 1; n < len(polls) && !m.Redelivery; n++ { // with Redelivery, a crash may erase a delivery
 		both := operation.Op{Call: m.Ops[polls[n-1]].Call, Return: max(m.Ops[polls[n-1]].Return, m.Ops[polls[n]].Return)}
-		if both.Return < m.Limits.AckDeadline(both.Call) && !calledBy(c.naks, got, both.Return) && !m.repositions[c.key].overlaps(&both) {
-			m.report(Redelivered, polls[n], by(got.append, polls[n-1]), "%s got %s again before its ack wait had passed", operation.Printable(c.key), got)
+		switch {
+		case both.Return >= m.Limits.AckDeadline(both.Call) || m.repositions[c.key].overlaps(&both):
+		case len(naks) > 0 && naks[0] <= both.Return:
+			naks = naks[1:]
+		default:
+			m.report(Redelivered, polls[n], by(got.append, polls[0], polls[n-1]), "%s got %s again without a further nak, and before its ack wait had passed", operation.Printable(c.key), got)
 		}
 	}
 }

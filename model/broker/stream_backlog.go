@@ -6,11 +6,8 @@ import (
 	"purgelab/model/operation"
 )
 
-// findAcks fills m.acks, if the history asks for the backlog of a Pulsar subscription.
+// findAcks fills m.acks.
 func (m *streamModel) findAcks() {
-	if !m.any(func(o *operation.Op) bool { return o.F == operation.Count }) {
-		return
-	}
 	m.acks = map[delivery][]int32{}
 	for i := range int32(len(m.Ops)) {
 		o, named := &m.Ops[i], m.of[i]

@@ -20,7 +20,7 @@ func (m *streamModel) addCount(s search.Step) {
 func (x *streamStep) count() bool {
 	switch {
 	case x.Ask.Key == "" && selectsAll(x.Ask.Subject):
-		return x.counts(0, 0, "the stream holds")
+		return x.counts(0, 0, "the stream holds") && x.gauges()
 	case x.Ask.Key == "":
 		return x.counts(0, 0, "the subject "+operation.Printable(x.Ask.Subject)+" holds")
 	case x.model.Cursors:
@@ -39,7 +39,7 @@ func (x *streamStep) count() bool {
 	if at != unknown && x.model.Redelivery {
 		from, to = max(from, min(at+1, to)), max(from, min(at+1, to))
 	}
-	return x.isAt(at, lowest) && x.counts(from, to, operation.Printable(x.Ask.Key)+" has yet to get")
+	return x.isAt(at, lowest) && x.counts(from, to, operation.Printable(x.Ask.Key)+" has yet to get") && x.consumerGauges()
 }
 
 // counts checks that the reply counts the stored messages from some position between lowest and highest on.

@@ -64,7 +64,7 @@ func (x *streamStep) change() *cursor {
 func (x *streamStep) advance(to int64) {
 	c := x.change()
 	c.next, c.unacked, c.returned = max(c.next, to), notBelow(c.unacked, to), notBelow(c.returned, to)
-	if x.model.acks != nil {
+	if x.model.acks != nil && x.model.Cursors {
 		c.acked = max(c.acked, to)
 	}
 }
@@ -76,6 +76,9 @@ func (x *streamStep) nothingDue(before int64) bool {
 		if due := x.selectLive(at, at+1, "", 1); len(due) > 0 && x.bindingNak(due[0].message) != noOp && !x.noneIn(at, at+1, "") {
 			return false
 		}
+	}
+	if before == infinite && x.windowMayBeFull() {
+		return true
 	}
 	if !x.noneIn(x.cursor.next, before, x.Ask.Subject) {
 		return false
@@ -120,7 +123,7 @@ func (x *streamStep) deliver() bool {
 	_, unacked := slices.BinarySearch(x.cursor.unacked, at)
 	switch {
 	case at >= x.cursor.next:
-		if !x.nothingDue(at) {
+		if !x.nothingDue(at) || !x.windowHasRoom(m) {
 			return false
 		}
 	case unacked:

@@ -17,8 +17,8 @@ type Conditions struct {
 	// NextSettled is the first settled event after the reply or the fence of a purge or a
 	// deletion. A broker that applies such a request late has applied it by then.
 	NextSettled int64
-	// Fault is the first fault after the latest settled event before a nak. It may precede
-	// the nak.
+	// Fault is the first fault after the latest settled event before a nak or a consumer's
+	// poll. It may precede that request.
 	Fault int64
 }
 

@@ -72,9 +72,9 @@ func (o *Op) DescribeAnswer() string {
 	case o.F == Poll && a.Records != nil:
 		return "nothing"
 	case o.F == Count && a.Count != nil && a.Position != nil:
-		return fmt.Sprintf("%d after %s", *a.Count, a.Position)
+		return fmt.Sprintf("%d after %s", *a.Count, a.Position) + a.describeGauges()
 	case o.F == Count && a.Count != nil:
-		return fmt.Sprint(*a.Count)
+		return fmt.Sprint(*a.Count) + a.describeGauges()
 	case a.Count != nil:
 		return fmt.Sprintf("%d removed", *a.Count)
 	case a.Found != nil && !*a.Found:

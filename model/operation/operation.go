@@ -6,6 +6,7 @@
 //
 //	operation.go    an operation, its request and its reply
 //	position.go     the forms in which brokers identify a message
+//	gauge.go        the further numbers of a count
 //	rollup.go       an append that also purges
 //	conditions.go   the faults around an operation
 //	partitions.go   groups a history by partition
@@ -108,6 +109,8 @@ type Answer struct {
 	Start, End *int64
 	Session    op.Session // for register: the new session
 	Agreed     *Position  // for new-incarnation: the last committed end of the previous incarnation
+	// Gauges holds the further numbers of the reply to a count.
+	Gauges map[Gauge]int64
 }
 
 // Repositions reports whether the operation creates, deletes or seeks a consumer.

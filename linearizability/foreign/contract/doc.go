@@ -93,6 +93,12 @@
 //   - An append enforces the size limits before it is acknowledged (enforceMsgLimit,
 //     enforceBytesLimit, storeRawMsg). Messages expire later (expireMsgs). Under lagging-consumers, a
 //     consumer may skip or get an expired message, whatever other replies show.
+//   - A stream's information is exact (fileStore.State). Its last time stays that of the last sequence
+//     if that message is removed.
+//   - A consumer drops an unacknowledged message that is removed (decStreamPending, consumer.purge).
+//     If it has no leader at that time, it does so when the message is to be redelivered (getNextMsg).
+//     While it has MaxAckPending unacknowledged messages, it gets only redeliveries. Under redelivery,
+//     neither this window nor the consumer's gauges are checked.
 //
 // Its allowances come from:
 //
@@ -105,7 +111,7 @@
 //	                   (consumerFileStore.flushLoop); see also replicateDeliveries.
 //
 // Record unconfirmed acks and naks as info, an AckAll as store-bookmark, and a deduplicated publish as
-// part of the first. Not modelled: ack floors, MaxAckPending, MaxDeliver, DiscardNew, message TTLs,
+// part of the first. Not modelled: MaxDeliver, DiscardNew, message TTLs that differ within a stream,
 // work-queue and interest retention.
 //
 // # Pulsar

@@ -104,10 +104,12 @@ func (c *Contract) rules(h *History) (broker.Rules, error) {
 // clock of history h.
 func (c *Contract) limits(h *History) (l broker.Limits, err error) {
 	l = broker.Limits{
-		Messages: int64(c.Limits.Messages), Bytes: int64(c.Limits.Bytes), PerSubject: int(c.Limits.PerSubject),
+		Messages: int64(c.Limits.Messages), Bytes: int64(c.Limits.Bytes), PerSubject: int(c.Limits.PerSubject), Unacked: int64(c.Limits.Unacked),
 		PaddedTo: int64(c.Limits.PaddedTo), MessageOverhead: int64(c.Limits.MessageOverhead), AppendOverhead: int64(c.Limits.AppendOverhead),
 	}
-	switch removes := c.Limits != (history.Limits{AckWait: c.Limits.AckWait}); {
+	switch removes := c.Limits != (history.Limits{AckWait: c.Limits.AckWait, Unacked: c.Limits.Unacked}); {
+	case l.Unacked > 0 && c.id != operation.NATS:
+		err = fmt.Errorf("%s has no limit on unacknowledged messages", c.Name)
 	case c.Limits.AckWait != "" && c.base.Kind != broker.Stream:
 		err = fmt.Errorf("%s has no ack_wait", c.Name)
 	case removes && !c.limited:

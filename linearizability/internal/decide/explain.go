@@ -74,6 +74,10 @@ func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Viol
 	for i := range list {
 		whole.Reclassify(&list[i].Violation)
 	}
+	// A broker that holds the wrong messages is bound to have wrong gauges too.
+	if slices.ContainsFunc(list, func(v Violation) bool { return v.Class != "" && !v.Class.OfGauge() }) {
+		list = slices.DeleteFunc(list, func(v Violation) bool { return v.Class.OfGauge() })
+	}
 	slices.SortStableFunc(list, func(a, b Violation) int {
 		return cmp.Compare(ops[decisive(&a.Violation)].Return, ops[decisive(&b.Violation)].Return)
 	})

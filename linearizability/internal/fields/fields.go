@@ -3,6 +3,8 @@
 package fields
 
 import (
+	"slices"
+
 	"purgelab/linearizability/foreign/form"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -56,6 +58,21 @@ func (d *Decoder) Decode(field operation.Fields, x *form.Value, v *Values) error
 		return d.requestField(field, x, &v.Op)
 	}
 	return d.replyField(field, x, v)
+}
+
+// Gauge parses x as the value of a gauge, and stores it in the reply a.
+func Gauge(name string, x *form.Value, a *operation.Answer) error {
+	g := operation.AllGauges[slices.Index(operation.AllGauges, operation.Gauge(name))] // keeps no input buffer alive
+	if _, twice := a.Gauges[g]; twice {
+		return x.Errorf("field %s is given twice", g)
+	}
+	if a.Gauges == nil {
+		a.Gauges = map[operation.Gauge]int64{}
+	}
+	var n int64
+	err := Signed(x, &n)
+	a.Gauges[g] = n
+	return About(name, err)
 }
 
 func (d *Decoder) requestField(field operation.Fields, x *form.Value, o *operation.Op) error {

@@ -223,6 +223,10 @@ func (e *Event) decodeValue(d *fields.Decoder, v *form.Value) (err error) {
 			field = operation.FieldAtTime
 		}
 		switch {
+		case field == 0 && !invoke && e.Op.F == operation.Count && operation.IsGauge(name):
+			if x.Kind != form.Nil {
+				err = fields.Gauge(name, x, &e.Op.Answer)
+			}
 		case field == 0 && d.Renamed != nil && fields.MayMean(name) != 0:
 			if x.Kind != form.Nil {
 				extras = append(extras, fields.Extra{Name: key, Value: x})

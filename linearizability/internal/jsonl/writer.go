@@ -183,6 +183,11 @@ func (v *object) answer(a *operation.Answer) {
 		})
 	}
 	optional(v, "count", a.Count)
+	for _, g := range operation.AllGauges {
+		if n, ok := a.Gauges[g]; ok {
+			v.number(string(g), n)
+		}
+	}
 	optional(v, "start", a.Start)
 	optional(v, "end", a.End)
 	v.nonZero("session", uint64(a.Session))
