@@ -141,7 +141,7 @@ func (p probe) describeConfiguration(consumers []string) string {
 		fmt.Fprintf(&b, "- Command of a node: %s\n", code(p.NodeCommand))
 	}
 	if size := p.Settings[adapter.PayloadBytes.Name]; size != "" {
-		fmt.Fprintf(&b, "- Each message is padded with dots to %s bytes.\n", size)
+		fmt.Fprintf(&b, "- Each message is padded with random text to %s bytes.\n", size)
 	}
 	if e, ok := p.Topic.Broker.(adapter.Explaining); ok {
 		for _, line := range e.Setup(consumers) {

@@ -322,7 +322,7 @@ func (p *play) send(ctx context.Context, client, step int, races bool) error {
 	if mayFail {
 		send = p.player.Send
 	}
-	o, err := p.resolve(&p.Steps[step])
+	o, err := p.resolve(ctx, client, &p.Steps[step])
 	if err != nil {
 		return err
 	}
@@ -375,19 +375,23 @@ func (p *play) purgeDuringFault(ctx context.Context, played *Played, purge opera
 
 // resolve returns a step's request, with each reference to a message replaced by the position or
 // the timestamp that the broker gave that message.
-func (p *play) resolve(s *Step) (operation.Op, error) {
+func (p *play) resolve(ctx context.Context, client int, s *Step) (operation.Op, error) {
 	p.mu.Lock()
-	defer p.mu.Unlock()
+	positioned, timed := p.stored[s.At.Message], p.stored[s.Time.Message]
+	p.mu.Unlock()
 	o := s.request()
 	if r := s.At; r.Message != "" {
-		if o.Ask.At = moved(p.stored[r.Message].at, r.Offset); o.Ask.At == nil {
+		if o.Ask.At = moved(positioned.at, r.Offset); o.Ask.At == nil {
 			return o, fmt.Errorf("the broker has not reported the position of %s", r)
 		}
 	}
 	if r := s.Time; r.Message != "" {
-		t := p.stored[r.Message].time
+		t := timed.time
 		if t == nil {
-			return o, fmt.Errorf("the broker has not reported the timestamp of %s", r.Message)
+			t = p.player.TimeOf(ctx, client, r.Message, timed.at)
+		}
+		if t == nil {
+			return o, fmt.Errorf("the broker has not reported the timestamp of %s; if a step removes that message, read it before", r.Message)
 		}
 		o.Ask.Timestamp = new(max(*t+op.Timestamp(r.Offset), 0))
 	}

@@ -120,8 +120,21 @@ func requests(ops []operation.Op) (steps []timed) {
 			to = o.Call + unknownLatency.Microseconds()
 		}
 		steps, messages = append(steps, timed{s, o.Call, to}), append(messages, storedBy(o)...)
+		learnTimes(messages, o.Answer.Records)
 	}
 	return steps
+}
+
+// learnTimes gives the messages whose append reported no timestamp the one that a poll shows.
+func learnTimes(messages []stored, read []operation.Record) {
+	for _, r := range read {
+		for i := len(messages) - 1; i >= 0 && r.Timestamp != nil; i-- {
+			if m := &messages[i]; m.name == r.Payload {
+				m.time = cmp.Or(m.time, r.Timestamp)
+				break
+			}
+		}
+	}
 }
 
 // storedBy returns the messages of an acknowledged append. The reply has only the first message's

@@ -48,6 +48,8 @@ type generator struct {
 	stored map[string]bool
 	// returned holds the opaque positions of the acknowledged appends.
 	returned []*operation.Position
+	// times holds the timestamp that a reply has shown of each message. It is nil unless a script runs.
+	times map[op.Payload]op.Timestamp
 }
 
 func newGenerator(p *adapter.Profile, r *rand.Rand, v variation) *generator {
@@ -260,11 +262,11 @@ func bounded(n, limit int) int {
 // learn updates the generator's estimate of the log's start and end offsets from the completed
 // operation o, so that later requests use realistic offsets.
 func (g *generator) learn(o *operation.Op) {
-	if o.Answer.Code != op.OK || o.F == operation.Poll {
-		return
-	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if g.learnTimes(o); o.Answer.Code != op.OK || o.F == operation.Poll {
+		return
+	}
 	if o.Removes() {
 		g.purged = time.Now()
 	}
@@ -288,6 +290,31 @@ func (g *generator) learn(o *operation.Op) {
 		g.start = at.Offset
 	}
 	g.teachBounds()
+}
+
+// learnTimes records the timestamps in a reply. That of an append is the first message's.
+func (g *generator) learnTimes(o *operation.Op) {
+	if g.times == nil {
+		return
+	}
+	if t := o.Answer.Timestamp; o.F == operation.Append && t != nil {
+		g.times[o.Ask.Payloads[0]] = *t
+	}
+	for _, r := range o.Answer.Records {
+		if r.Timestamp != nil {
+			g.times[r.Payload] = *r.Timestamp
+		}
+	}
+}
+
+// timeOf returns the timestamp that a reply has shown of a message, or nil.
+func (g *generator) timeOf(m op.Payload) *op.Timestamp {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if t, ok := g.times[m]; ok {
+		return &t
+	}
+	return nil
 }
 
 // restart tells the generator that the topic has been deleted and created again.

@@ -26,8 +26,6 @@ type Player struct {
 	// incomplete if uncertain is set, because a write has failed or raced.
 	writes    []operation.Op
 	uncertain bool
-	// times holds the first few timestamps that the broker has given to the script's messages.
-	times []op.Timestamp
 	// returning holds the pending returns of the messages that closed channels held.
 	returning []operation.Op
 }
@@ -36,7 +34,7 @@ type Player struct {
 // messages may use the numbers 1 to reserved in their payloads. Any extra messages that the Player
 // appends get higher numbers, so that payloads stay unique.
 func (t *Traffic) Player(reserved int) *Player {
-	t.generator.payloads = reserved
+	t.generator.payloads, t.generator.times = reserved, map[op.Payload]op.Timestamp{}
 	return &Player{Traffic: t, period: settling{client: t.clients[0], canaries: adapter.Keys[1:]}}
 }
 
@@ -148,7 +146,7 @@ func (p *Player) sent(o *operation.Op, failure error) {
 func (p *Player) remember(o *operation.Op, failure error) {
 	switch {
 	case o.F == operation.RecreateTopic:
-		p.writes, p.times, p.uncertain = nil, nil, failure != nil
+		p.writes, p.uncertain = nil, failure != nil
 	case o.F != operation.Append && !o.Removes():
 	case failure != nil || o.Process != 0:
 		p.uncertain = true
@@ -156,9 +154,6 @@ func (p *Player) remember(o *operation.Op, failure error) {
 		write := operation.Op{F: o.F, Ask: o.Ask, Outcome: operation.Answered}
 		if o.F == operation.Append && o.Answer.Position != nil {
 			write.Answer.Position = plain(o.Answer.Position)
-		}
-		if t := o.Answer.Timestamp; o.F == operation.Append && t != nil && len(p.times) < maxLookups/2 && !slices.Contains(p.times, *t) {
-			p.times = append(p.times, *t)
 		}
 		p.writes = append(p.writes, write)
 	}
@@ -306,7 +301,24 @@ func (p *Player) readAround(ctx context.Context, removed []message) error {
 	if len(removed) > 0 {
 		purged = removed[len(removed)-1].at
 	}
-	return p.period.askAll(ctx, purged, p.times...)
+	var times []op.Timestamp
+	for _, write := range p.writes {
+		for _, m := range write.Ask.Payloads {
+			if t := p.generator.timeOf(m); t != nil {
+				times = append(times, *t)
+			}
+		}
+	}
+	return p.period.askAll(ctx, purged, times...)
+}
+
+// TimeOf returns the timestamp of a message, or nil if it is unknown. If no reply has shown it yet, a client
+// reads the message at its position.
+func (p *Player) TimeOf(ctx context.Context, client int, m op.Payload, at *operation.Position) *op.Timestamp {
+	if p.generator.timeOf(m) == nil && at != nil && p.profile.Has(operation.FeaturePollOffset) {
+		_, _ = p.Send(ctx, client, new(pollRequest(p.profile, op.AtOffset, "", plain(at), 1))) // the history records any error
+	}
+	return p.generator.timeOf(m)
 }
 
 // ReadBack performs the final reads after a script of requests. It first reads the state that the

@@ -21,21 +21,9 @@ const (
 )
 
 // askAll sends the reads that inspect leaves out. It must follow a read of the whole log. purged is the
-// position of a removed message, or nil, and times holds the timestamps of further messages.
+// position of a removed message, or nil, and times holds the timestamps of further messages, oldest first.
 func (s *settling) askAll(ctx context.Context, purged *operation.Position, times ...op.Timestamp) error {
-	sample := s.stored
-	if len(sample) > maxLookups {
-		sample = slices.Concat(sample[:maxLookups/2], sample[len(sample)-maxLookups/2:])
-	}
-	times = append([]op.Timestamp{0}, times...)
-	for _, r := range sample {
-		if r.Timestamp != nil && !slices.Contains(times, *r.Timestamp) {
-			times = append(times, *r.Timestamp)
-		}
-	}
-	if len(sample) > 0 && sample[0].Timestamp != nil && *sample[0].Timestamp > 1 {
-		times = append(times, *sample[0].Timestamp-1) // a broker may take the time 0 for none
-	}
+	sample := ends(s.stored, maxLookups)
 	var reads []operation.Op
 	if s.settled { // a new consumer may lag like any other
 		reads = s.newConsumerPolls(purged, sample)
@@ -56,12 +44,50 @@ func (s *settling) askAll(ctx context.Context, purged *operation.Position, times
 			reads = append(reads, poll)
 		}
 	}
-	for _, t := range times {
+	for _, t := range lookUpTimes(sample, times) {
 		poll := pollRequest(s.profile, op.AtTimestamp, "", nil, 1)
 		poll.Ask.Timestamp = &t
 		reads = append(reads, poll, operation.Op{F: operation.ListOffsets, Ask: operation.Ask{Which: op.OffsetForTimestamp, Timestamp: &t}})
 	}
 	return s.sendAll(ctx, reads)
+}
+
+// ends returns the first and the last elements of a list, at most n in all.
+func ends[T any](list []T, n int) []T {
+	if len(list) <= n {
+		return list
+	}
+	return slices.Concat(list[:n/2], list[len(list)-n/2:])
+}
+
+// lookUpTimes returns the times to look up: those of the stored messages, those of the further ones, which may
+// have been removed, and times before and after all of them. It also has the time just after each stored
+// message that precedes a hole, in case the time of the removed message is unknown.
+func lookUpTimes(stored []operation.Record, further []op.Timestamp) (times []op.Timestamp) {
+	add := func(t op.Timestamp) {
+		if t >= 0 && !slices.Contains(times, t) {
+			times = append(times, t)
+		}
+	}
+	add(0)
+	for _, t := range ends(further, maxLookups) {
+		add(t)
+	}
+	for i, r := range stored {
+		if r.Timestamp == nil {
+			continue
+		}
+		if add(*r.Timestamp); i == 0 {
+			add(*r.Timestamp - 1) // a broker may take the time 0 for none
+		}
+		if i == len(stored)-1 || r.At == nil || stored[i+1].At == nil || r.At.Next() != *stored[i+1].At {
+			add(*r.Timestamp + 1)
+		}
+	}
+	if len(times) > 1 {
+		add(slices.Max(times) + 1)
+	}
+	return times
 }
 
 // newConsumerPolls returns a poll of a new consumer from each kind of start.
