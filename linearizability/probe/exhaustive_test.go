@@ -112,7 +112,7 @@ func TestExhaustiveFindsTheShortestScript(t *testing.T) {
 	}{
 		// Storage
 		{subjectProfile(), "blocks:ignores-keep", 2, 1, nil, "blocks=small; append m1 subject=a; purge keep=1"},
-		{stream, "limit:keeps-one-less", 3, 1, nil, "limit=two; append m1; append m2; purge"},
+		{stream, "limit:keeps-one-less", 3, 1, nil, "limit=two; append m1; append m2"},
 		{stream, "purges-at-most-256", 3, 1, nil, "append m1..m259; purge"},
 		{logProfile("restart"), "purges-at-the-next-append", 2, 1, nil, "append m1; purge"},
 		// Consumers
@@ -124,7 +124,7 @@ func TestExhaustiveFindsTheShortestScript(t *testing.T) {
 		{withFeatures(logProfile("restart"), operation.FeatureRecreateTopic), "recreation-keeps-messages", 2, 1, nil, "append m1; recreate-topic"},
 		{
 			withFeatures(stream, operation.FeatureDeleteConsumer), "remembers-deleted-consumers", 3, 1, nil,
-			"append m1; poll key=consumer-1 max=100 strategy=next; delete-consumer key=consumer-1",
+			"append m1; delete-consumer key=consumer-1; create-consumer at=m1+1 key=consumer-1",
 		},
 		{
 			withFeatures(stream, operation.FeatureRecreateTopic), "replica-misses-recreations", 2, 3, kill,

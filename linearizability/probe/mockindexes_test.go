@@ -49,12 +49,23 @@ func (s *mockStream) doIndexed(o *operation.Op) (answer operation.Answer, served
 		answer.Count = count("subject-count", 0)
 	case o.F == operation.Count:
 		answer.Count = count("count", 0)
+		answer.Gauges = map[operation.Gauge]int64{operation.StoredBytes: 50 * int64(len(index("bytes"))), operation.OldestTime: 0}
+		if len(s.live) > 0 {
+			answer.Gauges[operation.OldestTime] = int64(*mockTime(index("oldest-time")[0].at))
+		}
 	case o.F != operation.Poll || ask.Strategy == op.Next:
 		return answer, false
 	case ask.Strategy == op.AtTimestamp:
 		found := slices.DeleteFunc(slices.Clone(s.live), func(e entry) bool { return *mockTime(e.at) < *ask.Timestamp })
 		if s.is("times-need-the-newest") && *ask.Timestamp > 0 && len(s.live) > 0 && s.live[len(s.live)-1].at != s.end()-1 {
 			found = nil
+		}
+		at := func(e entry) bool { return *mockTime(e.at) == *ask.Timestamp }
+		if s.is("misses-the-time-of-a-hole") && slices.ContainsFunc(s.all, at) && !slices.ContainsFunc(s.live, at) {
+			found = nil
+		}
+		if s.is("finds-the-newest-for-a-later-time") && len(found) == 0 {
+			found = s.live[max(len(s.live)-1, 0):]
 		}
 		return records(found, ask), true
 	case ask.Strategy == op.Last:

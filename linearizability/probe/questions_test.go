@@ -24,6 +24,10 @@ func TestExhaustiveAsksEveryQuestion(t *testing.T) {
 	}{
 		{indexedProfile(), "", ""},
 		{indexedProfile(), "times-need-the-newest", broker.WrongLookup},
+		{indexedProfile(), "misses-the-time-of-a-hole", broker.WrongLookup},
+		{indexedProfile(), "finds-the-newest-for-a-later-time", broker.WrongLookup},
+		{indexedProfile(), "stale-bytes", broker.WrongSize},
+		{indexedProfile(), "stale-oldest-time", broker.WrongBoundaryTime},
 		{indexedProfile(), "stale-last", broker.PurgedReturned},
 		{indexedProfile(), "stale-next", broker.PurgedReturned},
 		{indexedProfile(), "stale-new-consumers", broker.PurgedReturned},

@@ -112,9 +112,11 @@ type Script struct {
 	hash   uint64
 	// path holds, for each step, its index among the extensions of the steps before it.
 	path string
+	// traits describe the last step. Only Novel sets them.
+	traits []trait
 }
 
-// Key is equal for the equal scripts that Scripts and Novel return.
+// Key identifies a script among all that its Space returns.
 func (s *Script) Key() string { return s.path }
 
 // Steps returns the steps in order. They share memory with other scripts, and must not be changed.
@@ -123,6 +125,14 @@ func (s *Script) Steps() (steps []Step) {
 		steps = append(steps, prefix.step)
 	}
 	return steps
+}
+
+// Len returns the number of steps.
+func (s *Script) Len() (n int) {
+	for ; s.previous != nil; s = s.previous {
+		n++
+	}
+	return n
 }
 
 // prefixes returns the scripts of the first step, of the first two steps, and so on.
@@ -140,13 +150,16 @@ type Space struct {
 	theme Theme
 	rules broker.Rules
 	// levels[n] holds all sequences of n steps, including those that are only beginnings of scripts.
-	levels  [][]*Script
-	novelty *novelty // nil until the first call of Novel
+	levels [][]*Script
+	// walking lifts the theme's bound on the number of purges.
+	walking bool
+	novelty *novelty            // nil until the first call of Novel
+	tiers   map[int][][]*Script // the results of Tiers
 }
 
 // New returns the scripts of a theme. It generates them on demand.
 func New(theme Theme, b Broker) *Space {
-	return &Space{Broker: b, theme: theme, rules: b.Contract.SequentialRules(), levels: [][]*Script{{{}}}}
+	return &Space{Broker: b, theme: theme, rules: b.Contract.SequentialRules(), levels: [][]*Script{{{}}}, tiers: map[int][][]*Script{}}
 }
 
 // Scripts returns the scripts of exactly n steps, in an order that depends only on the arguments of

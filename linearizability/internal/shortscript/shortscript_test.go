@@ -2,6 +2,7 @@ package shortscript
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -169,5 +170,51 @@ func TestNovelScriptsAreFewOfAll(t *testing.T) {
 		for _, script := range s.Novel(4) {
 			require.Equal(t, all[script.Key()], script.Steps())
 		}
+	}
+}
+
+func TestTiersHoldEachNovelScriptOnce(t *testing.T) {
+	s := space(t, "nats", Consumers)
+	var novel, sorted []string
+	for n := 2; n <= 4; n++ {
+		novel = append(novel, texts(s.Novel(n))...)
+	}
+	tiers := s.Tiers(4)
+	for _, tier := range tiers {
+		sorted = append(sorted, texts(tier)...)
+	}
+	slices.Sort(novel)
+	slices.Sort(sorted)
+	require.Equal(t, novel, sorted)
+	require.Less(t, 5*len(tiers[0]), len(novel))
+
+	shown := map[trait]bool{}
+	for d, tier := range tiers {
+		for _, script := range tier {
+			adds := slices.DeleteFunc(script.visibleTraits(), func(t trait) bool { return shown[t] })
+			require.Equal(t, d < int(details), len(adds) > 0)
+			require.False(t, slices.ContainsFunc(adds, func(t trait) bool { return int(t.detail) < d }), "an earlier tier has the coarser traits")
+			addAll(shown, adds...)
+		}
+	}
+}
+
+func TestWalksAreLongVariedAndRepeatable(t *testing.T) {
+	walks := space(t, "kafka", Storage).Walks(8, 12)
+	require.Equal(t, texts(walks), texts(space(t, "kafka", Storage).Walks(8, 12)))
+	require.Len(t, slices.Compact(slices.Sorted(slices.Values(texts(walks)))), 8)
+	require.True(t, slices.ContainsFunc(texts(walks), func(text string) bool { return strings.Count(text, "delete-records") > 3 }))
+	for _, walk := range walks {
+		require.Equal(t, 12, walk.Len())
+	}
+}
+
+func TestReclaimsRemoveMoreThanHalf(t *testing.T) {
+	scripts := space(t, "kafka", Storage).Reclaims()
+	require.Len(t, scripts, 3)
+	for _, script := range scripts {
+		steps := script.Steps()
+		appended, removed := len(steps[0].Ask.Payloads), int(steps[1].Ask.At.Offset)
+		require.True(t, appended < 2*removed && removed < appended)
 	}
 }

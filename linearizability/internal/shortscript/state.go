@@ -19,6 +19,9 @@ type state struct {
 	messages []message
 	// held are the deliveries that the client has neither acknowledged nor returned.
 	held []op.Payload
+	// These are sets of messages; see setOf. passed holds the one that the consumer last acknowledged or
+	// committed, returned those that await their redelivery, and redelivered the held ones that have had it.
+	passed, returned, redelivered uint32
 	// deleted is set while the consumer does not exist.
 	deleted bool
 	// anchored is set if the consumer was created at a position. A broker may then refuse to move it.
@@ -71,20 +74,41 @@ func (at *state) remember(script *Script) {
 		}
 	case operation.Poll:
 		for _, r := range script.reply.Records {
-			if !step.Ask.AutoCommit {
+			m := setOf(r.Payload)
+			if at.redelivered, at.returned = at.redelivered|at.returned&m, at.returned&^m; step.Ask.AutoCommit {
+				at.passed = m
+			} else {
 				at.held = append(at.held, r.Payload)
 			}
 		}
 	case operation.Settle, operation.Return:
-		at.held = slices.DeleteFunc(at.held, func(m op.Payload) bool { return m == step.Ask.Payloads[0] })
-	case Close, operation.SeekConsumer:
-		at.held = nil
+		m := setOf(step.Ask.Payloads[0])
+		at.held = slices.DeleteFunc(at.held, func(held op.Payload) bool { return held == step.Ask.Payloads[0] })
+		if at.redelivered &^= m; step.F == operation.Settle {
+			at.passed = m
+		} else {
+			at.returned |= m
+		}
+	case operation.StoreBookmark:
+		if step.Near != "" && script.reply != nil {
+			at.passed = setOf(step.Near)
+		}
+	case operation.DeleteBookmark:
+		at.passed = 0
+	case Close:
+		at.held, at.returned, at.redelivered = nil, at.returned|setOf(at.held...), 0
+	case operation.SeekConsumer:
+		at.forgetDeliveries()
 	case operation.CreateConsumer, operation.DeleteConsumer:
-		at.held, at.deleted, at.anchored = nil, step.F == operation.DeleteConsumer, step.Place != ""
+		at.forgetDeliveries()
+		at.deleted, at.anchored = step.F == operation.DeleteConsumer, step.Place != ""
 	case operation.RecreateTopic:
-		at.ops, at.messages, at.held, at.deleted, at.anchored = nil, nil, nil, false, false
+		at.forgetDeliveries()
+		at.ops, at.messages, at.deleted, at.anchored = nil, nil, false, false
 	}
 }
+
+func (at *state) forgetDeliveries() { at.held, at.passed, at.returned, at.redelivered = nil, 0, 0, 0 }
 
 // operation returns the operation that the model executes for a step. Closing a connection returns
 // the messages that the client holds.

@@ -1,6 +1,7 @@
 package adapter
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -27,7 +28,7 @@ type Profile struct {
 	ManyTopics bool `json:"many_topics"`
 	// DeliveryLimit, if not nil, overrides the default limit of the delivery-limit allowance.
 	DeliveryLimit *int `json:"delivery_limit"`
-	// Limits are the topic's limits, except for the durations, which are MaxAge and AckWait.
+	// Limits are the topic's limits, except for the durations that a probe waits for, which are MaxAge and AckWait.
 	Limits          history.Limits `json:"-"`
 	MaxAge, AckWait time.Duration  `json:"-"`
 	// MaxMessageBytes, if not 0, is the largest payload that the topic's settings allow.
@@ -42,6 +43,8 @@ type Profile struct {
 	VolatileNaks bool `json:"-"`
 	// ReplicaLag is how far a healthy replica may be behind. No wait for the replicas is shorter.
 	ReplicaLag time.Duration `json:"-"`
+	// ReportsLag means that the clients implement Lagging.
+	ReportsLag bool `json:"-"`
 	// KeepsNewest means that the cutoff of a deletion must be the offset of a message.
 	KeepsNewest bool `json:"-"`
 }
@@ -73,7 +76,7 @@ func (p *Profile) declaredLimits(paddedTo int) history.Limits {
 		return strconv.FormatInt(d.Microseconds(), 10)
 	}
 	l := p.Limits
-	if l.Age, l.AckWait = micros(p.MaxAge), micros(p.AckWait); l.Bytes > 0 {
+	if l.Age, l.AckWait = micros(p.MaxAge), cmp.Or(micros(p.AckWait), l.AckWait); l.Bytes > 0 {
 		l.PaddedTo = uint32(paddedTo)
 	}
 	return l

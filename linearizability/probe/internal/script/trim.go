@@ -14,9 +14,12 @@ import (
 // script shares its broker with others.
 const sharedDelay = 3 * time.Second
 
+// trimmedMessages is the largest number of messages from which Trim tries to remove some.
+const trimmedMessages = 32
+
 // Trim takes a short script that failed while it shared its broker with others, and removes the nodes,
-// faults, settings and steps that its failure does not need. It needs far fewer replays than Shrink,
-// because it changes no request. It returns nil if the script does not fail in rounds replays alone.
+// faults, settings, steps and messages that its failure does not need. It needs far fewer replays than Shrink,
+// because it changes no argument. It returns nil if the script does not fail in rounds replays alone.
 func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
 	faultless := s.faultless()
 	prompt := s.filter(func(i int, _ *Step) bool { return !s.idles(i) })
@@ -46,6 +49,14 @@ func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
 		search.Try(ctx, func(s *Script) *Script { return s.withoutSettings(slices.Collect(maps.Keys(s.Settings))...) })
 	}
 	search.TryEach(ctx, func(s *Script) int { return len(s.Steps) }, (*Script).withoutStep)
+	if n := search.Best.Messages(); n <= trimmedMessages && slices.ContainsFunc(search.Best.Steps, func(step Step) bool { return len(step.Ask.Payloads) > 1 }) {
+		search.RemoveChunks(ctx, (*Script).Messages, func(s *Script, from, to int) *Script {
+			if to-from == s.Messages() {
+				return nil
+			}
+			return s.withoutMessages(from, to)
+		})
+	}
 	for _, name := range slices.Sorted(maps.Keys(search.Best.Settings)) {
 		search.Try(ctx, func(s *Script) *Script { return s.withoutSettings(name) })
 	}

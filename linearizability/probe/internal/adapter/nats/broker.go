@@ -18,6 +18,8 @@ type broker struct {
 	adapter.Config
 	// getsByTime is set if MSG.GET takes a time. Otherwise only a new consumer can look one up.
 	getsByTime atomic.Bool
+	// lowered is set while the stream may still have the limit that lowerLimit gave it.
+	lowered atomic.Bool
 	// shared is nil if each client has a connection of its own.
 	shared *sharedConnection
 }
@@ -68,7 +70,7 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 			operation.FeaturePurge, operation.FeatureSubjects, operation.FeatureAcks,
 			operation.FeatureDeleteMessage, operation.FeatureEraseMessage, operation.FeatureCount, operation.FeatureCountPending,
 		},
-		MaxAppend: 1, MaxRead: 1, ManyTopics: true,
+		MaxAppend: 1, MaxRead: 1, ManyTopics: true, ReportsLag: true,
 	}
 	b.describeSettings(&p)
 	if b.Replicas == 1 { // in a cluster, a new consumer may read from a replica that is behind
@@ -87,7 +89,7 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 	err := b.with(ctx, func(c *client) error {
 		p.Version = "nats-server " + c.conn.ConnectedServerVersion()
 		if !atLeast(c.conn.ConnectedServerVersion(), 2, 14) { // the release that added CONSUMER.RESET
-			p.Omitted = []string{string(operation.FeatureSeekConsumer)}
+			p.Omitted = append(p.Omitted, string(operation.FeatureSeekConsumer))
 		}
 		if b.getsByTime.Store(atLeast(c.conn.ConnectedServerVersion(), 2, 11)); b.getsByTime.Load() || b.Replicas == 1 {
 			p.Features = append(p.Features, operation.FeaturePollTimestamp)

@@ -53,6 +53,12 @@ type response struct {
 		Last     int64             `json:"last_seq"`
 		Messages uint32            `json:"messages"`
 		Subjects map[string]uint32 `json:"subjects"`
+
+		Bytes        int64     `json:"bytes"`
+		Holes        int64     `json:"num_deleted"`
+		SubjectCount int64     `json:"num_subjects"`
+		FirstTime    time.Time `json:"first_ts"`
+		LastTime     time.Time `json:"last_ts"`
 	} `json:"state"`
 	Cluster *struct {
 		Name   string `json:"name"`
@@ -64,6 +70,11 @@ type response struct {
 	Delivered struct {
 		Seq int64 `json:"stream_seq"`
 	} `json:"delivered"`
+	AckFloor struct {
+		Seq int64 `json:"stream_seq"`
+	} `json:"ack_floor"`
+	Unacked     int64 `json:"num_ack_pending"`
+	Redelivered int64 `json:"num_redelivered"`
 }
 
 func (c *client) Close() {
@@ -81,7 +92,10 @@ func (c *client) subject(s string) string { return c.stream + "." + cmp.Or(s, ">
 func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, error) {
 	switch ask := &o.Ask; {
 	case o.F == operation.Append:
-		r, err := c.call(ctx, &nats.Msg{Subject: c.subject(ask.Subject), Data: []byte(ask.Payloads[0]), Header: rollupHeader(ask.Rollup)})
+		if err := c.restoreLimit(ctx); err != nil {
+			return operation.Answer{}, adapter.NoEffect(err)
+		}
+		r, err := c.call(ctx, &nats.Msg{Subject: c.subject(ask.Subject), Data: []byte(ask.Payloads[0]), Header: c.broker.header(ask.Rollup)})
 		return operation.Answer{Position: operation.At(r.Seq)}, err
 	case o.Repositions():
 		return c.manage(ctx, o)
@@ -95,6 +109,8 @@ func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, err
 		return c.deleteMessage(ctx, o)
 	case o.F == operation.Count:
 		return c.count(ctx, ask)
+	case c.broker.lowersLimit(o):
+		return operation.Answer{}, c.lowerLimit(ctx, *ask.Keep)
 	case o.F == operation.Purge:
 		return c.purge(ctx, ask)
 	case o.F == operation.ListOffsets:
@@ -103,8 +119,10 @@ func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, err
 		return operation.Answer{}, c.acknowledge(ctx, ask, "+ACK")
 	case o.F == operation.Return:
 		return operation.Answer{}, c.acknowledge(ctx, ask, "-NAK")
+	case ask.Strategy == op.Next && c.broker.window() > 0:
+		return c.pullThroughWindow(ctx, ask)
 	case ask.Strategy == op.Next:
-		return c.pull(ctx, ask)
+		return c.pull(ctx, ask, 0)
 	case c.broker.needsConsumer(ask):
 		return c.readAsNewConsumer(ctx, ask)
 	default:

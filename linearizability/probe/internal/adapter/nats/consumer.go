@@ -11,6 +11,12 @@ import (
 	"purgelab/model/operation"
 )
 
+// longAckWait is the ack wait of a consumer that is to redeliver only after a nak.
+const longAckWait = 24 * time.Hour
+
+// window returns the number of unacknowledged messages that a consumer may have, or 0 for any.
+func (b *broker) window() int { return b.Settings.Int("max-ack-pending") }
+
 // manage creates, deletes or seeks a consumer. Creating one that exists and deleting one that
 // does not are successes that change nothing.
 func (c *client) manage(ctx context.Context, o *operation.Op) (operation.Answer, error) {
@@ -51,8 +57,8 @@ func (b *broker) consumerRequest(o *operation.Op) streamRequest {
 // has separate code for those cases.
 func (b *broker) consumerConfig(ask *operation.Ask) map[string]any {
 	config := map[string]any{
-		"durable_name": ask.Key, "ack_policy": "explicit", "max_ack_pending": -1,
-		"ack_wait": cmp.Or(b.Settings.Millis("ack-wait-ms"), 24*time.Hour),
+		"durable_name": ask.Key, "ack_policy": "explicit", "max_ack_pending": cmp.Or(b.window(), -1),
+		"ack_wait": cmp.Or(b.Settings.Millis("ack-wait-ms"), longAckWait),
 	}
 	if filter, ok := adapter.Filters[ask.Key]; ok {
 		config["filter_subject"] = b.Topic + "." + filter

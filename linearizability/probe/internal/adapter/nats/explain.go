@@ -14,9 +14,12 @@ func (b *broker) Setup(consumers []string) (lines []string) {
 	if b.Local {
 		lines = append(lines, "Start each node with `nats-server -c FILE`.")
 	}
-	if b.Settings["blocks"] == "small" {
-		lines = append(lines, "The stream gets storage blocks of 32 KB in place of 8 MB: the server derives their size from `max_bytes` when it "+
+	if size, ok := blockSizes[b.Settings["blocks"]]; ok {
+		lines = append(lines, "The stream gets storage blocks of "+size.name+" in place of 8 MB: the server derives their size from `max_bytes` when it "+
 			"creates the stream, and keeps it after the update that lifts the limit, until it restarts.")
+	}
+	if b.Settings["message-ttl-s"] != "" {
+		lines = append(lines, fmt.Sprintf("Publish every message with the header `%s: %s`.", ttlHeader, b.lifetime()))
 	}
 	for _, r := range b.setupRequests(consumers) {
 		lines = append(lines, explainAPI(r.api, r.config))
@@ -43,7 +46,9 @@ func (b *broker) Explain(o *operation.Op) string {
 	case o.DeletesMessage():
 		return explainAPI("STREAM.MSG.DELETE."+b.Topic, deleteRequest(o))
 	case o.F == operation.Count && ask.Key != "":
-		return explainAPI(c.countRequest(ask).api, nil) + ", and take `num_pending` and `delivered.stream_seq`"
+		return explainAPI(c.countRequest(ask).api, nil) + ", and take `num_pending`, `delivered.stream_seq`, `ack_floor.stream_seq`, `num_ack_pending` and `num_redelivered`"
+	case o.F == operation.Count && ask.Subject == "":
+		return explainAPI(c.countRequest(ask).api, c.countRequest(ask).config) + ", and take `messages`, `bytes`, `num_deleted`, `num_subjects`, `first_ts` and `last_ts`"
 	case o.F == operation.Count:
 		return explainAPI(c.countRequest(ask).api, c.countRequest(ask).config) + ", and take the number of messages"
 	case o.F == operation.Append:
@@ -53,6 +58,8 @@ func (b *broker) Explain(o *operation.Op) string {
 		return explainAPI(r.api, r.config)
 	case o.F == operation.RecreateTopic:
 		return explainAPI("STREAM.DELETE."+b.Topic, nil) + ", and repeat the setup"
+	case b.lowersLimit(o):
+		return explainAPI("STREAM.UPDATE."+b.Topic, b.limitedConfig(*ask.Keep)) + ", and then again with the earlier configuration"
 	case o.F == operation.Purge:
 		return explainAPI("STREAM.PURGE."+b.Topic, c.purgeRequest(ask))
 	case o.F == operation.ListOffsets && ask.Which == op.EarliestOffset:

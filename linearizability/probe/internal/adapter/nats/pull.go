@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -16,10 +17,13 @@ const pendingHeader = "Nats-Pending-Messages"
 
 // pull takes the messages that a consumer has ready. The status 404 or 408 ends a batch that is not
 // full. In some releases that status overtakes the deliveries of a replicated consumer, so pull waits
-// for as many as the status reports as sent.
-func (c *client) pull(ctx context.Context, ask *operation.Ask) (operation.Answer, error) {
+// for as many as the status reports as sent. If expiry is not 0, the server ends the batch after that time.
+func (c *client) pull(ctx context.Context, ask *operation.Ask, expiry time.Duration) (operation.Answer, error) {
 	answer, sent := operation.Answer{Records: []operation.Record{}}, int(*ask.Max)
 	request := fmt.Appendf(nil, `{"batch":%d,"no_wait":true}`, *ask.Max)
+	if expiry > 0 {
+		request = fmt.Appendf(nil, `{"batch":%d,"expires":%d}`, *ask.Max, expiry)
+	}
 	inbox, err := c.send(&nats.Msg{Subject: "$JS.API.CONSUMER.MSG.NEXT." + c.stream + "." + ask.Key, Data: request})
 	for ended := false; err == nil && len(answer.Records) < sent; {
 		var m *nats.Msg
@@ -42,6 +46,40 @@ func (c *client) pull(ctx context.Context, ask *operation.Ask) (operation.Answer
 		}
 	}
 	return answer, err
+}
+
+// windowExpiry ends a pull from a consumer that has a window, and redeliveryExpiry one that awaits a redelivery.
+const windowExpiry, redeliveryExpiry = 20 * time.Millisecond, 500 * time.Millisecond
+
+// pullThroughWindow is pull for a consumer with max_ack_pending. While its window is full, the server keeps
+// even a no-wait pull open, so the pull must expire. It may also expire on a slow server, and is therefore
+// repeated for as long as the server reports both pending messages and room for them. The server does not
+// report whether a redelivery is due, so a pull that may have missed one is repeated once, with more time.
+func (c *client) pullThroughWindow(ctx context.Context, ask *operation.Ask) (operation.Answer, error) {
+	answer := operation.Answer{Records: []operation.Record{}}
+	for batch, expiry := *ask.Max, windowExpiry; ; {
+		part, err := c.pull(ctx, &operation.Ask{Key: ask.Key, Max: &batch}, expiry)
+		answer.Records = append(answer.Records, part.Records...)
+		batch = *ask.Max - uint32(len(answer.Records))
+		var info response
+		if err == nil && batch > 0 {
+			info, err = c.info(ctx, "CONSUMER.INFO."+c.stream+"."+ask.Key, nil)
+		}
+		switch {
+		case err != nil && len(answer.Records) > 0:
+			return answer, fmt.Errorf("%v", err) // drops ErrNoEffect, because messages were delivered
+		case err != nil:
+			return answer, err
+		case info.Pending > 0 && info.Unacked < int64(c.broker.window()):
+			expiry = windowExpiry
+		case info.Unacked > 0 && len(answer.Records) == 0 && expiry == windowExpiry && c.broker.Settings["ack-wait-ms"] != "":
+			batch, expiry = 1, redeliveryExpiry
+		case expiry == redeliveryExpiry && len(part.Records) > 0: // further redeliveries may be due
+			expiry = windowExpiry
+		default:
+			return answer, nil
+		}
+	}
 }
 
 // take adds a delivery to the answer of a pull.

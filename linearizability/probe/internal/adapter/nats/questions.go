@@ -18,7 +18,8 @@ func (c *client) countRequest(ask *operation.Ask) streamRequest {
 	case ask.Subject != "":
 		return streamRequest{"STREAM.INFO." + c.stream, map[string]any{"subjects_filter": c.subject(ask.Subject)}}
 	}
-	return streamRequest{"STREAM.INFO." + c.stream, nil}
+	// Without the details, the server derives the number of holes from the count.
+	return streamRequest{"STREAM.INFO." + c.stream, map[string]any{"deleted_details": true}}
 }
 
 func (c *client) count(ctx context.Context, ask *operation.Ask) (operation.Answer, error) {
@@ -26,11 +27,26 @@ func (c *client) count(ctx context.Context, ask *operation.Ask) (operation.Answe
 	r, err := c.info(ctx, request.api, request.config)
 	switch {
 	case ask.Key != "":
-		return operation.Answer{Count: new(uint32(r.Pending)), Position: operation.At(r.Delivered.Seq)}, err
+		return operation.Answer{Count: new(uint32(r.Pending)), Position: operation.At(r.Delivered.Seq), Gauges: map[operation.Gauge]int64{
+			operation.AckFloor: r.AckFloor.Seq, operation.UnackedCount: r.Unacked, operation.RedeliveredCount: r.Redelivered,
+		}}, err
 	case ask.Subject != "":
 		return operation.Answer{Count: new(r.State.Subjects[c.subject(ask.Subject)])}, err
 	}
-	return operation.Answer{Count: &r.State.Messages}, err
+	s := &r.State
+	return operation.Answer{Count: &s.Messages, Gauges: map[operation.Gauge]int64{
+		operation.StoredBytes: s.Bytes, operation.HoleCount: s.Holes, operation.SubjectCount: s.SubjectCount,
+		operation.OldestTime: nanos(s.FirstTime), operation.NewestTime: nanos(s.LastTime),
+	}}, err
+}
+
+// nanos returns a timestamp of the API, or 0 if it is unset. The server writes an unset time in several
+// ways, all of which lie before 1971.
+func nanos(t time.Time) int64 {
+	if t.Year() <= 1970 {
+		return 0
+	}
+	return t.UnixNano()
 }
 
 func startTime(ask *operation.Ask) string {
@@ -68,7 +84,7 @@ func (c *client) readAsNewConsumer(ctx context.Context, ask *operation.Ask) (ope
 	if err != nil {
 		return operation.Answer{}, err
 	}
-	answer, err := c.pull(ctx, &operation.Ask{Key: created.Name, Max: ask.Max})
+	answer, err := c.pull(ctx, &operation.Ask{Key: created.Name, Max: ask.Max}, 0)
 	maps.DeleteFunc(c.acks, func(d delivery, _ string) bool { return d.key == created.Name })
 	if err == nil {
 		_, err = c.api(ctx, "CONSUMER.DELETE."+c.stream+"."+created.Name, nil)

@@ -2,7 +2,9 @@ package nats
 
 import (
 	"context"
+	"fmt"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -13,11 +15,57 @@ import (
 // rollupValues holds the values of the header Nats-Rollup.
 var rollupValues = map[operation.Rollup]string{operation.RollupSubject: nats.MsgRollupSubject, operation.RollupAll: nats.MsgRollupAll}
 
-func rollupHeader(r operation.Rollup) nats.Header {
-	if r == operation.NoRollup {
-		return nil
+// ttlHeader gives one message a lifetime.
+const ttlHeader = "Nats-TTL"
+
+// lifetime returns the value of that header, or 0.
+func (b *broker) lifetime() time.Duration {
+	return time.Duration(b.Settings.Int("message-ttl-s")) * time.Second
+}
+
+// header returns the headers of a message that the probe publishes.
+func (b *broker) header(r operation.Rollup) nats.Header {
+	h := nats.Header{}
+	if r != operation.NoRollup {
+		h.Set(nats.MsgRollup, rollupValues[r])
 	}
-	return nats.Header{nats.MsgRollup: {rollupValues[r]}}
+	if b.Settings["message-ttl-s"] != "" {
+		h.Set(ttlHeader, b.lifetime().String())
+	}
+	return h
+}
+
+// lowersLimit reports whether the adapter serves a purge with lowerLimit. That equals a purge only if no
+// append overlaps it.
+func (b *broker) lowersLimit(o *operation.Op) bool {
+	return b.Settings["keep"] != "" && b.Sequential && o.F == operation.Purge && o.Ask.Subject == "" && o.Ask.Keep != nil && *o.Ask.Keep > 0
+}
+
+func (b *broker) limitedConfig(messages uint32) map[string]any {
+	config := b.streamConfig()
+	config["max_msgs"] = messages
+	return config
+}
+
+// lowerLimit removes all but the newest messages, by limiting the stream to their number for a moment.
+func (c *client) lowerLimit(ctx context.Context, keep uint32) error {
+	c.broker.lowered.Store(true)
+	if _, err := c.api(ctx, "STREAM.UPDATE."+c.stream, c.broker.limitedConfig(keep)); err != nil {
+		return err
+	}
+	if err := c.restoreLimit(ctx); err != nil {
+		return fmt.Errorf("lifting the limit: %v", err) // drops ErrNoEffect, because the messages are gone
+	}
+	return nil
+}
+
+// restoreLimit undoes lowerLimit, unless that has been done.
+func (c *client) restoreLimit(ctx context.Context) (err error) {
+	if c.broker.lowered.Load() {
+		_, err = c.api(ctx, "STREAM.UPDATE."+c.stream, c.broker.streamConfig())
+		c.broker.lowered.Store(err != nil)
+	}
+	return err
 }
 
 func deleteRequest(o *operation.Op) map[string]any {

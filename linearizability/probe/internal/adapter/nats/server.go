@@ -20,6 +20,9 @@ var Target = adapter.Target{Name: "nats", Nodes: []int{1, 3, 5}, Settings: setti
 // configVariable names the configuration file of a child process that is to be a server.
 const configVariable = "PURGELAB_NATS_SERVER_CONFIG"
 
+// encryptionKey encrypts the files of a probe, which hold no secret.
+const encryptionKey = "purgelab"
+
 // init turns the process into the linked nats-server if the probe started it as a node.
 // This works in every program that imports the probe, tests included.
 func init() {
@@ -62,11 +65,14 @@ func launch(_ context.Context, c *cluster.Cluster, config *adapter.Config) (err 
 		return err
 	}
 	for i, n := range c.Nodes {
-		sync := ""
+		options := ""
 		if config.SyncsAlways() {
-			sync = ", sync_interval: always"
+			options = ", sync_interval: always"
 		}
-		text := fmt.Sprintf("server_name: %s\nlisten: %q\njetstream { store_dir: %q%s }\n", n.Name, config.Addrs[i], n.DataDir, sync)
+		if cipher := config.Settings["encryption"]; cipher != "" {
+			options += fmt.Sprintf(", cipher: %s, key: %q", cipher, encryptionKey)
+		}
+		text := fmt.Sprintf("server_name: %s\nlisten: %q\njetstream { store_dir: %q%s }\n", n.Name, config.Addrs[i], n.DataDir, options)
 		if len(c.Nodes) > 1 {
 			block, err := clusterBlock(c.Network, i, routes)
 			if err != nil {

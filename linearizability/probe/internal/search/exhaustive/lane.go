@@ -1,160 +1,78 @@
 package exhaustive
 
 import (
-	"cmp"
+	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/cespare/xxhash/v2"
 
 	"purgelab/linearizability/internal/shortscript"
 	"purgelab/linearizability/probe/internal/script"
 )
 
-// lane holds scripts that can share a batch: those of one theme and one pattern of faults, on topics
-// that need the same server. It orders them by stage, and then by topic.
+// lane holds the scripts of one theme on one topic, with one pattern of faults.
 type lane struct {
 	plan    *Plan
 	theme   shortscript.Theme
-	pattern pattern
-	topics  []Topic
+	space   *shortscript.Space
+	pattern *pattern
+	topic   Topic
 	// index is the lane's place among those of the plan.
-	index int
-	// delay is added to the rank of its scripts that have more than one step.
-	delay int
+	index  int
+	queues []*queue
 
-	// The next script is pending[0], on topics[topic-1]. It belongs to the given stage, counted from 1.
-	stage, topic int
-	pending      []placed
-	// These count the scripts by length: all of them, if known, those that any shard has taken, and those
-	// that are decided.
-	total          map[int]int
-	taken, decided [MaxSteps + 1]int
-	// undecidedNovel counts the novel scripts that are taken and not decided.
-	undecidedNovel [MaxSteps + 1]int
-}
-
-// stage holds the novel scripts of one length, or the others. Every script of one step counts as novel.
-type stage struct {
-	length int
-	novel  bool
-}
-
-// novelLead is the number of steps by which the novel scripts are ahead of the others.
-const novelLead = 2
-
-func (s stage) rank() int {
-	if s.novel {
-		return s.length
-	}
-	return s.length + novelLead
-}
-
-// stagesUpTo returns the stages of a lane, in order.
-func stagesUpTo(steps int) (stages []stage) {
-	for _, novel := range []bool{true, false} {
-		for length := 1; length <= steps; length++ {
-			stages = append(stages, stage{length, novel})
-		}
-	}
-	slices.SortStableFunc(stages, func(a, b stage) int { return cmp.Compare(a.rank(), b.rank()) })
-	return stages
-}
-
-func (l *lane) current() stage { return l.plan.stages[l.stage-1] }
-
-// rank orders the lanes by their next scripts.
-func (l *lane) rank() int {
-	if l.stage == 1 {
-		return 1
-	}
-	return l.current().rank() + l.delay
+	// These count the scripts by length: all of them, if known, and those that are decided. extras counts the
+	// decided scripts of the queues that are extra.
+	total   map[int]int
+	decided [MaxSteps + 1]int
+	extras  int
 }
 
 // placed is a sequence of requests with the place of the pattern's faults.
 type placed struct {
 	requests *shortscript.Script
 	span
+	// hash identifies the script. It selects its shard, and settles what the plan varies between scripts.
+	hash uint64
 }
 
-// sequences lists the requests of the scripts of one length on a topic: those of the first pass, or the others.
-func (l *lane) sequences(t *Topic, length int, novel bool) []*shortscript.Script {
-	space := l.plan.space(l.theme, t)
-	first := space.Novel(length)
-	if length == 1 {
-		first = space.Scripts(1)
-	}
-	if novel && t.backlogs && length == shortscript.BacklogSteps {
-		return slices.Concat(first, space.Backlogs())
-	} else if novel {
-		return first
-	}
-	done := map[string]bool{}
-	for _, s := range first {
-		done[s.Key()] = true
-	}
-	return slices.DeleteFunc(space.Scripts(length), func(s *shortscript.Script) bool { return done[s.Key()] })
-}
-
-func (l *lane) place(sequences []*shortscript.Script) (scripts []placed) {
+// place returns the scripts of the plan's shard that consist of the given requests. Each sequence has one main
+// place for its faults, which differs between lanes, and any number of further ones.
+func (l *lane) place(sequences []*shortscript.Script, main, further bool) (scripts []placed) {
 	for _, requests := range sequences {
-		for _, s := range l.pattern.spans(requests.Steps()) {
-			scripts = append(scripts, placed{requests, s})
+		spans, hash := l.pattern.spans(requests.Steps()), xxhash.Sum64String(fmt.Sprint(l.index, " ", requests.Key()))
+		for i, s := range spans {
+			isMain, own := uint64(i) == hash%uint64(len(spans)), hash>>8+uint64(i)
+			if (main && isMain || further && !isMain) && int(own%uint64(l.plan.Shard.Count)) == l.plan.Shard.Number-1 {
+				scripts = append(scripts, placed{requests, s, hash})
+			}
 		}
 	}
 	return scripts
 }
 
-// count returns the number of the lane's scripts of one length that belong to the plan's shard.
+// count returns the number of the lane's scripts of one length that belong to the plan's shard, without the extra ones.
 func (l *lane) count(length int) int {
-	if _, known := l.total[length]; !known {
-		all := 0
-		for i := range l.topics {
-			all += len(l.place(l.sequences(&l.topics[i], length, true))) + len(l.place(l.sequences(&l.topics[i], length, false)))
-		}
-		l.total[length] = 0
-		for n := range all {
-			if l.owns(length, n) {
-				l.total[length]++
-			}
-		}
+	if _, known := l.total[length]; !known && !l.pattern.sampled {
+		l.total[length] = len(l.place(l.space.Scripts(length), true, true))
 	}
 	return l.total[length]
 }
 
-// owns reports whether the nth script of a length belongs to the plan's shard.
-func (l *lane) owns(length, n int) bool {
-	return (l.index+length+n)%l.plan.Shard.Count == l.plan.Shard.Number-1
+// hasDecidedNovel reports whether all novel scripts of a length are decided.
+func (l *lane) hasDecidedNovel(length int) bool {
+	return !slices.ContainsFunc(l.queues, func(q *queue) bool {
+		return q.kind == novel && q.shortest <= length && length <= q.longest && (!q.listed || q.undecided[length] > 0)
+	})
 }
 
-// fill makes the next script available to take. It returns false if there is none.
-func (l *lane) fill() bool {
-	for len(l.pending) == 0 {
-		if l.stage == 0 || l.topic == len(l.topics) {
-			if l.stage == len(l.plan.stages) {
-				return false
-			}
-			l.stage, l.topic = l.stage+1, 0
-		}
-		l.pending = l.place(l.sequences(&l.topics[l.topic], l.current().length, l.current().novel))
-		l.topic++
-	}
-	return true
-}
-
-// take returns the next script and its topic, or nil if it belongs to another shard. The call must follow one
-// of fill that returned true.
-func (l *lane) take() (*Case, *Topic) {
-	next, t, length := l.pending[0], &l.topics[l.topic-1], l.current().length
-	l.pending = l.pending[1:]
-	if l.taken[length]++; !l.owns(length, l.taken[length]-1) {
-		return nil, nil
-	}
-	if l.current().novel {
-		l.undecidedNovel[length]++
-	}
-	c := &Case{Theme: l.theme, Length: length, novel: l.current().novel, lane: l, Script: &script.Script{
+// newCase returns the script for the requests of a queue.
+func (l *lane) newCase(q *queue, next placed) *Case {
+	t, requests := &l.topic, next.requests.Steps()
+	c := &Case{Theme: l.theme, Length: len(requests), queue: q, Script: &script.Script{
 		Target: l.plan.Target, Nodes: l.plan.Nodes, Settings: maps.Clone(t.Settings), Without: t.Without, Attempts: 1,
 	}}
-	requests := next.requests.Steps()
 	for i := 0; i <= len(requests); i++ {
 		if i == next.from {
 			c.Steps = append(c.Steps, l.pattern.begin...)
@@ -163,18 +81,34 @@ func (l *lane) take() (*Case, *Topic) {
 			c.Steps = append(c.Steps, l.pattern.end...)
 		}
 		if i < len(requests) {
-			c.Steps = append(c.Steps, t.steps(requests[i], requests[i+1:])...)
-		}
-		// If purges apply late, only the node with the fault is to meet the purge and the next request together.
-		if next.from <= i && i < min(next.to, len(requests)-1) && isRemoval(requests[i]) && l.plan.Idle > 0 && t.Profile.Contract().AllowsLatePurges() {
-			c.Steps = append(c.Steps, script.Step{Verb: script.Wait, Delay: max(l.plan.Idle, t.Profile.ReplicaLag)})
+			c.Steps = slices.Concat(c.Steps, l.requestSteps(requests, i), l.following(q, next, requests, i))
 		}
 	}
-	return c, t
+	return c
 }
 
-// hasDecidedNovel reports whether all novel scripts of a length are decided.
-func (l *lane) hasDecidedNovel(length int) bool {
-	own := slices.Index(l.plan.stages, stage{length, true}) + 1
-	return (l.stage > own || l.stage == own && l.topic == len(l.topics) && len(l.pending) == 0) && l.undecidedNovel[length] == 0
+func (l *lane) requestSteps(requests []shortscript.Step, i int) []script.Step {
+	steps := l.topic.steps(requests[i], requests[i+1:])
+	if l.theme == shortscript.Consumers {
+		steps = l.topic.forEachConsumer(steps, requests[:i])
+	}
+	return steps
+}
+
+// following returns the reads and pauses that follow the request with index i.
+func (l *lane) following(q *queue, next placed, requests []shortscript.Step, i int) []script.Step {
+	t, idle, last := &l.topic, l.plan.Idle, i == len(requests)-1
+	switch {
+	case last:
+	case next.from <= i && i < next.to && isRemoval(requests[i]) && idle > 0 && l.pattern.outage && t.Profile.Contract().AllowsLatePurges():
+		// Only the node with the fault is to meet the late purge and the next request together.
+		return []script.Step{{Verb: script.Wait, Delay: max(idle, t.Profile.ReplicaLag)}}
+	case q.pauses && i == 0 && idle > 0:
+		return []script.Step{{Verb: script.Wait, Delay: idle}}
+	case q.reads && isRemoval(requests[i]):
+		return []script.Step{read}
+	case l.theme == shortscript.Storage && next.hash&(1<<32) != 0 && slices.ContainsFunc(requests[i+1:], isRemoval):
+		return t.readsOf(requests[i])
+	}
+	return nil
 }

@@ -16,20 +16,24 @@ type pattern struct {
 	spans      func(requests []shortscript.Step) []span
 	// long is set if the pattern has two faults or a pause.
 	long bool
+	// interior is set if a script may have several spans, and outage if a node is down during one.
+	interior, outage bool
+	// sampled is set if only the novel scripts get the pattern, each in one place. No scope counts them.
+	sampled bool
 }
 
 // span is the range [from, to) of a script's requests.
 type span struct{ from, to int }
 
 var (
-	undisturbed = pattern{spans: atTheEnd}
+	undisturbed = &pattern{spans: atTheEnd}
 	read        = script.Step{Verb: script.Read}
 	heal        = script.Step{Verb: script.Heal}
 )
 
 // aftermath returns the pattern that follows each script of the theme Storage: a read, a pause, and
 // each fault in turn. The pause is left out if it would delay a single script.
-func (p *Plan) aftermath(faultless bool) pattern {
+func (p *Plan) aftermath(faultless bool) *pattern {
 	var steps []script.Step
 	if p.Idle > 0 && p.Topics > 1 {
 		steps = append(steps, script.Step{Verb: script.Wait, Delay: p.Idle})
@@ -42,32 +46,37 @@ func (p *Plan) aftermath(faultless bool) pattern {
 	if len(steps) == 0 {
 		return undisturbed
 	}
-	return pattern{begin: append([]script.Step{read}, steps...), spans: atTheEnd}
+	return &pattern{begin: append([]script.Step{read}, steps...), spans: atTheEnd}
 }
 
 // faultPatterns lists what can happen in the course of a script: a fault of one node that lasts for some
-// requests, which no other theme has; one fault of all nodes; a pause; or two faults in a row.
-func (p *Plan) faultPatterns() (patterns []pattern) {
+// requests, which no other theme has; one fault of all nodes; such a fault before a removal and another at
+// the end; a pause; or two faults in a row.
+func (p *Plan) faultPatterns() (patterns []*pattern) {
 	for _, f := range p.Faults {
 		// A node that is down for a while misses the same requests, whichever signal stopped it.
 		if p.Nodes == 1 || !slices.Contains(f.Roles, fault.Follower) || slices.Contains(p.Faults, f.Resembles) {
 			continue
 		}
-		outage := pattern{begin: []script.Step{{Verb: f.Verb, Role: fault.Follower}, read}, end: []script.Step{heal}, spans: aroundRemovals}
+		outage := &pattern{begin: []script.Step{{Verb: f.Verb, Role: fault.Follower}, read}, end: []script.Step{heal}, spans: aroundRemovals, interior: true, outage: true}
 		if p.Elects {
 			outage.end = append(outage.end, script.Step{Verb: script.Elect})
 		}
 		patterns = append(patterns, outage)
 	}
 	for _, f := range p.wholeFaults() {
-		patterns = append(patterns, pattern{begin: whole(f), spans: afterAnyStep})
+		patterns = append(patterns, &pattern{begin: whole(f), spans: afterAnyStep, interior: true})
+	}
+	for i, first := range p.wholeFaults() {
+		second := p.wholeFaults()[(i+1)%len(p.wholeFaults())]
+		patterns = append(patterns, &pattern{begin: whole(first), end: whole(second), spans: fromBeforeRemoval, interior: true, long: true, sampled: true})
 	}
 	if p.Idle > 0 {
-		patterns = append(patterns, pattern{begin: []script.Step{{Verb: script.Wait, Delay: p.Idle}}, spans: afterAnyStep, long: true})
+		patterns = append(patterns, &pattern{begin: []script.Step{{Verb: script.Wait, Delay: p.Idle}}, spans: afterAnyStep, interior: true, long: true})
 	}
 	for _, first := range p.wholeFaults() {
 		for _, second := range p.wholeFaults() {
-			patterns = append(patterns, pattern{begin: append(whole(first), whole(second)...), spans: afterAnyStep, long: true})
+			patterns = append(patterns, &pattern{begin: append(whole(first), whole(second)...), spans: afterAnyStep, interior: true, long: true})
 		}
 	}
 	return patterns
@@ -92,6 +101,16 @@ func atTheEnd(requests []shortscript.Step) []span { return []span{{len(requests)
 func afterAnyStep(requests []shortscript.Step) (spans []span) {
 	for i := max(afterLastAck(requests), 1); i <= len(requests); i++ {
 		spans = append(spans, span{i, i})
+	}
+	return spans
+}
+
+// fromBeforeRemoval returns each span that begins with a removal, other than the first request, and ends with the script.
+func fromBeforeRemoval(requests []shortscript.Step) (spans []span) {
+	for i := max(afterLastAck(requests), 1); i < len(requests); i++ {
+		if isRemoval(requests[i]) {
+			spans = append(spans, span{i, len(requests)})
+		}
 	}
 	return spans
 }

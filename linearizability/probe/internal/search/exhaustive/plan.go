@@ -16,14 +16,6 @@ import (
 // MaxSteps is the length of the longest scripts. It counts only their requests.
 const MaxSteps = 12
 
-// maxLead is the rank by which a theme may be ahead of another. Beyond that it passes its turn on.
-const maxLead = 2
-
-// leadOf extends maxLead for a theme whose novel scripts are longer than those of the others.
-func leadOf(theme shortscript.Theme) int {
-	return maxLead + shortscript.NovelSteps(theme) - shortscript.NovelSteps(shortscript.Faults)
-}
-
 // Options describe the scripts of a plan.
 type Options struct {
 	Target string
@@ -37,8 +29,8 @@ type Options struct {
 	Idle time.Duration
 	// Topics is the number of topics without consumers in a batch.
 	Topics int
-	// CheapBatches is set if the broker starts and recovers quickly. The scripts of one step then come before
-	// all others, in batches of their own.
+	// CheapBatches is set if the broker starts and recovers quickly. A batch then stays small rather than take
+	// scripts that are not yet due.
 	CheapBatches bool
 	// Shard selects a part of the scripts. The zero value selects all.
 	Shard Shard
@@ -61,133 +53,213 @@ type Case struct {
 	// Length is the number of steps that package shortscript has chosen.
 	Length int
 
-	novel bool
-	lane  *lane // nil unless Next has returned the case
+	queue *queue // nil unless Next has returned the case
 }
 
-// Plan hands out every script once, in an order that depends only on its options. The themes take
-// turns, and each has its novel scripts before others of the same length. A Plan is not safe for concurrent use.
+// Plan hands out every script once, in an order that depends only on its options. The scripts that
+// add most come first; queue.go describes that order. A Plan is not safe for concurrent use.
 type Plan struct {
 	Options
 	lanes  []*lane
-	stages []stage
 	spaces map[string]*shortscript.Space
-	// turn counts the turns of the themes, and issued the scripts handed out.
-	turn, issued int
+	issued int // the scripts handed out
 }
 
-// turns is the order in which the themes get a batch. Storage has the most scripts, and the cheapest.
-var turns = []shortscript.Theme{
-	shortscript.Storage, shortscript.Consumers, shortscript.Storage, shortscript.Faults, shortscript.Storage, shortscript.Lifecycle,
-}
+// The paces of the lanes. Storage has the cheapest scripts, and a shape changes mostly the code that stores
+// messages. A longer script of another theme runs more new code than the same script on one more shape.
+var (
+	plainPace      = pace{0, 1}
+	mainShapePace  = pace{0.2, 1}
+	shapePace      = pace{0.2, 2}
+	largePace      = pace{2, 3} // large messages are slow
+	faultPace      = pace{0, 1.5}
+	lifecyclePace  = pace{0.3, 1.5}
+	longFaultPace  = pace{0.5, 2.5}
+	otherThemePace = pace{1, 4} // of a theme other than Storage on a shape
+	remotePace     = pace{1.5, 6}
+)
+
+// mainShapes is the number of shapes that keep up with the default topic. An adapter lists them first.
+const mainShapes = 3
+
+// shapeBacklog bounds the backlogs on those shapes, whose messages may be padded.
+const shapeBacklog = 100
+
+// batchRanks bounds the range of ranks in a batch, if batches are cheap.
+const batchRanks = 0.6
 
 // New returns the plan for a broker. It has no scripts if the broker has no purge. If the faults are at
 // file system calls, only Purgings lists its scripts.
 func New(o Options) *Plan {
 	o.Steps, o.Shard = cmp.Or(o.Steps, MaxSteps), cmp.Or(o.Shard, Shard{1, 1})
-	p := &Plan{Options: o, stages: stagesUpTo(o.Steps), spaces: map[string]*shortscript.Space{}}
+	p := &Plan{Options: o, spaces: map[string]*shortscript.Space{}}
+	for _, shapes := range []*[]Topic{&p.Shapes, &p.LifecycleShapes} {
+		*shapes = slices.Clone(*shapes)
+		for i := range *shapes {
+			(*shapes)[i].shape = i + 1
+		}
+	}
 	if len(o.Faults) > 0 && o.Faults[0].AtCall {
 		return p
 	}
-	shapes := append([]Topic{o.Default}, o.Shapes...)
-	p.addLanes(shortscript.Storage, p.aftermath, p.storageTopics())
-	p.addUndisturbed(shortscript.Consumers, o.Default, o.Shapes)
-	p.addUndisturbed(shortscript.Lifecycle, o.Lifecycle, o.LifecycleShapes)
-	// The shapes meet each single fault. Their combinations with longer patterns would be too many.
-	faulty := slices.DeleteFunc(slices.Clone(shapes), func(t Topic) bool { return t.Faultless })
-	for _, pattern := range p.faultPatterns() {
-		if pattern.long {
-			p.addLane(shortscript.Faults, pattern, o.Default)
-			continue
+	p.addStorage()
+	p.addUndisturbed(shortscript.Consumers, plainPace, p.Default, p.Shapes)
+	p.addFaults()
+	p.addUndisturbed(shortscript.Lifecycle, lifecyclePace, p.Lifecycle, p.LifecycleShapes)
+	return p
+}
+
+func (p *Plan) addStorage() {
+	aftermaths := map[bool]*pattern{false: p.aftermath(false), true: p.aftermath(true)}
+	for i, t := range p.storageTopics() {
+		speed := shapePace
+		switch {
+		case i == 0:
+			speed = plainPace
+		case t.shape > 0 && t.shape <= mainShapes:
+			speed = mainShapePace
 		}
-		p.addLanes(shortscript.Faults, always(pattern), faulty)
-		if !o.Lifecycle.Faultless {
-			p.addLane(shortscript.Lifecycle, pattern, o.Lifecycle)
+		switch l := p.addLane(shortscript.Storage, shortscript.Storage, aftermaths[t.Faultless], t, speed); {
+		case l == nil:
+		case t.large():
+			l.add(extra, mainShapePace, 0, true, true, l.space.Reclaims).pauses = true // the broker may compress a full file
+		case i == 0:
+			l.add(extra, speed, 0.2, true, true, l.space.Backlogs)
+			l.addWalks(speed)
+		case t.shape > 0 && t.shape <= mainShapes:
+			l.add(extra, speed, 1, true, true, func() []*shortscript.Script {
+				return slices.DeleteFunc(l.space.Backlogs(), func(s *shortscript.Script) bool { return len(s.Steps()[0].Ask.Payloads) > shapeBacklog })
+			})
+			l.addWalks(speed)
 		}
 	}
-	return p
+}
+
+// addUndisturbed adds the lanes of a theme without faults.
+func (p *Plan) addUndisturbed(theme shortscript.Theme, speed pace, plain Topic, shapes []Topic) {
+	if l := p.addLane(theme, theme, undisturbed, plain, speed); l != nil {
+		l.addWalks(speed)
+	}
+	for _, t := range shapes {
+		switch {
+		case theme == shortscript.Lifecycle:
+			p.addLane(theme, theme, undisturbed, t, remotePace)
+		case t.onlyForConsumers() || t.shape <= mainShapes:
+			p.addLane(theme, theme, undisturbed, t, shapePace)
+		default:
+			p.addLane(theme, theme, undisturbed, t, otherThemePace)
+		}
+	}
+}
+
+func (p *Plan) addFaults() {
+	const theme = shortscript.Faults
+	shapes := slices.DeleteFunc(slices.Clone(p.Shapes), func(t Topic) bool { return t.Faultless })
+	for _, pattern := range p.faultPatterns() {
+		speed := faultPace
+		if pattern.long {
+			speed = longFaultPace
+		}
+		if l := p.addLane(theme, theme, pattern, p.Default, speed); l != nil && pattern.sampled {
+			l.addWalks(speed)
+		}
+		if !pattern.long && !p.Lifecycle.Faultless {
+			p.addLane(shortscript.Lifecycle, shortscript.Lifecycle, pattern, p.Lifecycle, otherThemePace)
+		}
+		// The shapes meet each single fault, and the pairs that are only sampled. Other pairs would be too many.
+		for _, t := range shapes {
+			switch {
+			case !pattern.long:
+				p.addLane(theme, theme, pattern, t, remotePace)
+			case pattern.sampled && t.shape <= mainShapes:
+				p.addLane(theme, shortscript.Storage, pattern, t.withoutConsumers(), longFaultPace)
+			case pattern.sampled && !t.onlyForConsumers():
+				p.addLane(theme, shortscript.Storage, pattern, t.withoutConsumers(), remotePace)
+			}
+		}
+	}
 }
 
 // storageTopics returns the topics of the theme Storage. They have no consumers if the log can be read
 // without them, so the default topic also comes last with consumers.
 func (p *Plan) storageTopics() (topics []Topic) {
 	for _, t := range append([]Topic{p.Default}, p.Shapes...) {
-		topics = append(topics, t.withoutConsumers())
+		if t.shape == 0 || !t.onlyForConsumers() || p.Default.onlyForConsumers() {
+			topics = append(topics, t.withoutConsumers())
+		}
 	}
 	if len(p.Shapes) == 0 {
 		topics[0] = p.Default
 	} else if !topics[0].hasConsumers() && p.Default.hasConsumers() {
 		topics = append(topics, p.Default)
 	}
-	topics[0].backlogs = true
 	return topics
 }
 
-func always(p pattern) func(bool) pattern { return func(bool) pattern { return p } }
-
-// addUndisturbed adds the lanes of a theme that is not about storage. A longer script on its plain topic runs
-// more new code than the same script on one more shape, so the shapes follow at a distance.
-func (p *Plan) addUndisturbed(theme shortscript.Theme, plain Topic, shapes []Topic) {
-	p.addLane(theme, undisturbed, plain)
-	first := len(p.lanes)
-	p.addLanes(theme, always(undisturbed), shapes)
-	for _, l := range p.lanes[first:] {
-		l.delay += maxLead
+// addLane adds a lane with the scripts of the theme requests, which count towards theme. It returns nil if the
+// topic has none.
+func (p *Plan) addLane(theme, requests shortscript.Theme, pattern *pattern, t Topic, speed pace) *lane {
+	l := &lane{plan: p, theme: theme, space: p.space(requests, &t), pattern: pattern, topic: t, index: len(p.lanes), total: map[int]int{}}
+	if l.space.Empty() {
+		return nil
 	}
-}
-
-// addLanes adds a lane for each set of topics that can share a batch.
-func (p *Plan) addLanes(theme shortscript.Theme, patternFor func(faultless bool) pattern, topics []Topic) {
-	for topics = slices.Clone(topics); len(topics) > 0; {
-		first := topics[0]
-		alike := func(t Topic) bool {
-			return t.Server == first.Server && t.Faultless == first.Faultless && t.large() == first.large()
-		}
-		p.addLane(theme, patternFor(first.Faultless), slices.DeleteFunc(slices.Clone(topics), func(t Topic) bool { return !alike(t) })...)
-		topics = slices.DeleteFunc(topics, alike)
+	if t.large() && !p.Default.large() {
+		speed = pace{speed.delay + largePace.delay, speed.stretch * largePace.stretch}
 	}
-}
-
-func (p *Plan) addLane(theme shortscript.Theme, pattern pattern, topics ...Topic) {
-	if topics = slices.DeleteFunc(topics, func(t Topic) bool { return p.space(theme, &t).Empty() }); len(topics) > 0 {
-		l := &lane{plan: p, theme: theme, pattern: pattern, topics: topics, index: len(p.lanes), total: map[int]int{}}
-		if topics[0].large() { // large messages are slow
-			l.delay = maxLead + 1
-		}
-		p.lanes = append(p.lanes, l)
-	}
+	l.addQueues(speed)
+	p.lanes = append(p.lanes, l)
+	return l
 }
 
 // Next returns the next batch, or nil if the plan has handed out all scripts. The scripts of a batch
 // have the same faults in the same order, and the same Topic.Server.
 func (p *Plan) Next() (batch []*Case) {
 	for batch == nil {
-		theme, behind := turns[p.turn%len(turns)], p.first(func(*lane) bool { return true })
-		if behind == nil {
+		first := lowest(p.queues(func(*lane) bool { return true }))
+		if first == nil {
 			return nil
 		}
-		l, opening := behind, p.CheapBatches && behind.stage == 1
-		if !opening {
-			p.turn++
-			if l = p.first(func(l *lane) bool { return l.theme == theme }); l != nil && l.rank() > behind.rank()+leadOf(theme) {
-				l = behind
+		limit, queues := first.rank()+batchRanks, p.queues(first.lane.sharesBatch)
+		for weight := 0; weight < p.Topics; {
+			q := lowest(queues)
+			if q == nil || q.rank() > limit && (p.CheapBatches || batch == nil) {
+				break
+			}
+			if c := q.take(); c != nil {
+				batch, weight = append(batch, c), weight+q.lane.topic.Weight(c)
 			}
 		}
-		for weight := 0; l != nil && weight < p.Topics && l.fill() && (!opening || l.stage == 1); {
-			p.issued++
-			if c, topic := l.take(); c != nil {
-				c.Number, batch, weight = p.issued, append(batch, c), weight+topic.Weight(c)
-			}
-		}
+	}
+	// The first script that fails leads its group, and should be short.
+	slices.SortStableFunc(batch, func(a, b *Case) int { return cmp.Or(a.Length-b.Length, a.queue.lane.index-b.queue.lane.index) })
+	for _, c := range batch {
+		p.issued++
+		c.Number = p.issued
 	}
 	return batch
 }
 
-// first returns the first of the eligible lanes with the lowest rank, or nil.
-func (p *Plan) first(eligible func(*lane) bool) (first *lane) {
+// sharesBatch reports whether the scripts of two lanes can be in one batch.
+func (l *lane) sharesBatch(other *lane) bool {
+	return l.theme == other.theme && l.pattern == other.pattern && l.topic.Server == other.topic.Server &&
+		l.topic.Faultless == other.topic.Faultless && l.topic.large() == other.topic.large()
+}
+
+// queues returns the queues of the eligible lanes.
+func (p *Plan) queues(eligible func(*lane) bool) (queues []*queue) {
 	for _, l := range p.lanes {
-		if eligible(l) && l.fill() && (first == nil || l.rank() < first.rank()) {
-			first = l
+		if eligible(l) {
+			queues = append(queues, l.queues...)
+		}
+	}
+	return queues
+}
+
+// lowest returns the first of the open queues with the lowest rank, or nil.
+func lowest(queues []*queue) (first *queue) {
+	for _, q := range queues {
+		if q.open() && (first == nil || q.rank() < first.rank()) {
+			first = q
 		}
 	}
 	return first
@@ -195,10 +267,13 @@ func (p *Plan) first(eligible func(*lane) bool) (first *lane) {
 
 // Decided records that a script has passed or failed. Only such scripts count towards Scopes.
 func (p *Plan) Decided(c *Case) {
-	if c.lane == nil {
-		return // the script is not from the plan
-	} else if c.lane.decided[c.Length]++; c.novel {
-		c.lane.undecidedNovel[c.Length]--
+	switch q := c.queue; {
+	case q == nil: // the script is not from the plan
+	case q.kind == extra:
+		q.lane.extras++
+	default:
+		q.lane.decided[c.Length]++
+		q.undecided[c.Length]--
 	}
 }
 
@@ -232,6 +307,9 @@ func (p *Plan) Scopes() (scopes []Scope) {
 
 func (p *Plan) scope(lanes []*lane) Scope {
 	s := Scope{Theme: string(lanes[0].theme)}
+	for _, l := range lanes {
+		s.Scripts += l.extras
+	}
 	for n, complete := 1, true; n <= p.Steps; n++ {
 		if open := func(l *lane) bool { return !l.hasDecidedNovel(n) }; s.NovelSteps == n-1 && !slices.ContainsFunc(lanes, open) && n <= shortscript.NovelSteps(lanes[0].theme) {
 			s.NovelSteps = n

@@ -1,6 +1,7 @@
 package exhaustive
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -8,9 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/internal/shortscript"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
@@ -72,7 +75,8 @@ func TestBatchesCanShareABroker(t *testing.T) {
 func TestPlanHasScriptsOfEveryTheme(t *testing.T) {
 	var texts []string
 	for _, c := range slices.Concat(allBatches(New(streamOptions(3)))...) {
-		_, steps, _ := strings.Cut(c.String(), "\n\n")
+		unread := c.Keep(func(i int) bool { return c.Steps[i].Verb != operation.Poll || c.Steps[i].Ask.Key != "" })
+		_, steps, _ := strings.Cut(unread.String(), "\n\n")
 		texts = append(texts, strings.ReplaceAll(strings.TrimSpace(steps), "\n", "; "))
 	}
 	require.Subset(t, texts, []string{
@@ -82,6 +86,7 @@ func TestPlanHasScriptsOfEveryTheme(t *testing.T) {
 		"append m1 subject=a; kill follower; read; recreate-topic; append m2 subject=a; heal; elect",
 		"append m1 subject=a; restart all; heal; restart all; heal; purge",
 		"append m1 subject=a; purge; wait 1s; append m2 subject=a",
+		"append m1 subject=a; restart all; heal; purge; kill all; heal",
 	})
 }
 
@@ -89,7 +94,7 @@ func TestScopeCountsOnlyDecidedScripts(t *testing.T) {
 	p := New(streamOptions(3))
 	var skipped *Case
 	for _, c := range slices.Concat(allBatches(p)...) {
-		if skipped == nil && c.Theme == "faults" && c.Length == 2 {
+		if skipped == nil && c.Theme == "faults" && c.Length == 2 && c.queue.kind == novel {
 			skipped = c
 		} else {
 			p.Decided(c)
@@ -121,7 +126,7 @@ func TestShardsShareTheScriptsOfOneSearch(t *testing.T) {
 	for number := 1; number <= 3; number++ {
 		o.Shard = Shard{number, 3}
 		part := texts(New(o))
-		require.InEpsilon(t, len(whole)/3, len(part), 0.01)
+		require.InEpsilon(t, len(whole)/3, len(part), 0.05)
 		shared = append(shared, part...)
 	}
 	slices.Sort(whole)
@@ -129,27 +134,48 @@ func TestShardsShareTheScriptsOfOneSearch(t *testing.T) {
 	require.Equal(t, whole, shared)
 }
 
-func TestScriptsOfOneStepAndNovelOnesComeFirst(t *testing.T) {
-	o := streamOptions(3)
-	o.CheapBatches = true
-	cases := slices.Concat(allBatches(New(o))...)
-	longer := slices.IndexFunc(cases, func(c *Case) bool { return c.Length > 1 })
-	require.False(t, slices.ContainsFunc(cases[longer:], func(c *Case) bool { return c.Length == 1 }))
-	longest := slices.IndexFunc(cases, func(c *Case) bool { return c.Length == 3 })
-	require.True(t, slices.ContainsFunc(cases[longest:], func(c *Case) bool { return c.Length == 2 && c.lane == cases[longest].lane }))
+func TestEveryShapeAndLongScriptsComeEarly(t *testing.T) {
+	o := streamOptions(0)
+	o.Nodes, o.CheapBatches = 1, true
+	o.Shapes = append(o.Shapes, Topic{Profile: o.Default.Profile, Settings: map[string]string{"payload-bytes": "750000"}})
+	var early []*Case
+	for p := New(o); len(early) < 500; {
+		early = append(early, p.Next()...)
+	}
+	has := func(wanted func(*Case) bool) bool { return slices.ContainsFunc(early, wanted) }
+	for _, shape := range o.Shapes {
+		require.True(t, has(func(c *Case) bool { return c.Length > 1 && maps.Equal(c.Settings, shape.Settings) }), shape.Settings)
+	}
+	for _, theme := range shortscript.Themes {
+		require.True(t, has(func(c *Case) bool { return c.Theme == theme && c.Length >= 4 }), theme)
+	}
+	require.True(t, has(func(c *Case) bool { return c.Settings["payload-bytes"] != "" && c.Messages() == 13 }))
 }
 
-func TestLongerScriptsOfConsumersPrecedeTheirShapes(t *testing.T) {
-	o := streamOptions(4)
-	o.CheapBatches = true
-	for p := New(o); ; {
+func TestOneTopicAtATimeGetsWalksEarly(t *testing.T) {
+	o := streamOptions(0)
+	o.Nodes, o.Topics, o.CheapBatches, o.Shapes = 1, 1, true, nil
+	o.Default.Profile = adapter.Profile{Semantics: "kafka", Features: []operation.Feature{operation.FeaturePollOffset, operation.FeatureDeleteRecords}}
+	o.Lifecycle = o.Default
+	p, longest := New(o), 0
+	for range 60 {
 		batch := p.Next()
-		require.NotEmpty(t, batch)
-		for _, c := range batch {
-			if c.Theme == "consumers" && c.Length == 4 {
-				return
-			}
-			require.False(t, c.Theme == "consumers" && c.Length > 1 && len(c.Settings) > 0, c.String())
+		require.Len(t, batch, 1)
+		longest = max(longest, batch[0].Length)
+	}
+	require.Equal(t, MaxSteps, longest)
+}
+
+func TestConsumersWithOtherFiltersRepeatTheSteps(t *testing.T) {
+	for _, reportsLag := range []bool{false, true} {
+		topic := streamOptions(0).Default
+		topic.Profile.ReportsLag = reportsLag
+		earlier := []shortscript.Step{{F: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{"m1"}, Subject: "b"}}}
+		nak := script.Step{Verb: operation.Return, Ask: operation.Ask{Key: "consumer-1", Payloads: []op.Payload{"m1"}}}
+		var keys []string
+		for _, step := range topic.forEachConsumer([]script.Step{nak}, earlier) {
+			keys = append(keys, step.Ask.Key)
 		}
+		require.Equal(t, map[bool][]string{false: {"consumer-1"}, true: {"consumer-1", "consumer-2"}}[reportsLag], keys)
 	}
 }

@@ -27,7 +27,7 @@ type Topic struct {
 	// Positionless is set if the reply to an append has no position.
 	Positionless bool
 
-	backlogs bool // the topic gets the scripts of Space.Backlogs
+	shape int // its place among the shapes, from 1, or 0 if it is none
 }
 
 const (
@@ -60,6 +60,9 @@ func (t *Topic) uses(f operation.Feature) bool {
 	return t.Profile.Has(f) && !slices.Contains(t.Without, string(f))
 }
 
+// onlyForConsumers reports whether the topic has a limit that only its consumers notice.
+func (t *Topic) onlyForConsumers() bool { return t.Profile.Limits.Unacked > 0 }
+
 // withoutConsumers returns a topic whose consumers are not read, unless only they show what a purge did.
 func (t Topic) withoutConsumers() Topic {
 	readable := t.uses(operation.FeaturePollOffset) || t.uses(operation.FeaturePollFirst)
@@ -86,6 +89,11 @@ func (p *Plan) space(theme shortscript.Theme, t *Topic) *shortscript.Space {
 	}
 	if profile.Has(adapter.Recreate) {
 		b.Features = append(slices.Clip(b.Features), operation.FeatureRecreateTopic)
+	}
+	if profile.Expires() || t.onlyForConsumers() { // the space knows no limits, and so not which messages a pull gets
+		b.Features = slices.DeleteFunc(slices.Clone(b.Features), func(f operation.Feature) bool {
+			return theme != shortscript.Storage && (f == operation.FeatureAcks || f == operation.FeatureNaks)
+		})
 	}
 	key := fmt.Sprint(theme, profile.Semantics, b.Features, b.Batches, b.KeepsNewest)
 	if p.spaces[key] == nil {
@@ -115,6 +123,43 @@ func (t *Topic) steps(request shortscript.Step, later []shortscript.Step) (steps
 		}
 	}
 	return append(steps, step)
+}
+
+// readsOf returns the polls that read the messages of an append, if it has only a few. They tell the probe the
+// timestamps that it looks up after a removal, and fill the caches that a removal must clear.
+func (t *Topic) readsOf(request shortscript.Step) (polls []script.Step) {
+	const few = 2
+	if !t.uses(operation.FeaturePollOffset) || t.Positionless || t.large() || len(request.Ask.Payloads) > few {
+		return nil
+	}
+	for _, m := range request.Ask.Payloads {
+		polls = append(polls, script.Step{Verb: operation.Poll, Ask: operation.Ask{Strategy: op.AtOffset, Max: new(uint32(1))}, At: script.Reference{Message: m}})
+	}
+	return polls
+}
+
+// forEachConsumer repeats a consumer's pulls, acks and naks for the other consumers, if those have other
+// filters. A broker has separate code for each kind of filter. earlier holds the script's previous requests.
+func (t *Topic) forEachConsumer(steps []script.Step, earlier []shortscript.Step) (all []script.Step) {
+	// Otherwise the probe drains one of the others to see whether the broker has caught up.
+	c := t.Profile.Contract()
+	undrained := !c.AllowsLateReads() || t.Profile.ReportsLag && !c.AllowsStaleReads() && !c.AllowsShortPolls()
+	for _, step := range steps {
+		all = append(all, step)
+		if !undrained || !t.uses(operation.FeatureSubjects) || step.Ask.Key == "" || step.Verb == operation.Purge {
+			continue
+		}
+		for _, step.Ask.Key = range adapter.Keys[1:] {
+			filter := adapter.Filters[step.Ask.Key]
+			filteredOut := filter != "" && len(step.Ask.Payloads) > 0 && slices.ContainsFunc(earlier, func(s shortscript.Step) bool {
+				return s.F == operation.Append && s.Ask.Subject != filter && slices.Contains(s.Ask.Payloads, step.Ask.Payloads[0])
+			})
+			if !filteredOut {
+				all = append(all, step)
+			}
+		}
+	}
+	return all
 }
 
 // unorderedTime returns the timestamp of message mN. The timestamps fall and rise in turn.
