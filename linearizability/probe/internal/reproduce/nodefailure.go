@@ -45,7 +45,8 @@ func ConfirmNodeFailure(ctx context.Context, p *run.Probe) {
 // it fail again. It returns nil if the failure does not repeat.
 func (r *Replayer) LocateNodeFailure(ctx context.Context, scripts []*script.Script) *script.Script {
 	k := &script.Shrinker{Jobs: r.jobs(), Fails: func(ctx context.Context, s *script.Script) bool {
-		return r.alone(ctx, s, conditions{quick: true}).NodeFailure() != nil
+		// On a used broker, one topic would seem enough for a failure that needs two.
+		return r.alone(ctx, s, conditions{quick: true, fresh: true}).NodeFailure() != nil
 	}}
 	return k.FewestTopics(ctx, scripts, 0, batchRounds)
 }

@@ -84,6 +84,8 @@ type conditions struct {
 	class broker.Class
 	// quick lets the replay use the broker of an earlier one, and shortens its waits.
 	quick bool
+	// fresh gives a quick replay a new broker all the same, unless that is slow to start.
+	fresh bool
 	// disk, if not empty, replaces the probe's kind of disk.
 	disk string
 	// then is the value of run.Probe.Then.
@@ -125,7 +127,7 @@ func (r *Replayer) alone(ctx context.Context, s *script.Script, c conditions) *r
 		p.SettleTimeout = max(min(p.SettleTimeout, replaySettleTimeout), p.MaxPurgeDelay)
 	}
 	// A replay of several topics may depend on the topics that a broker has had.
-	if c.quick && p.Local() && (s.Others == nil || p.Adapter.SlowStart) {
+	if c.quick && p.Local() && (s.Others == nil && !c.fresh || p.Adapter.SlowStart) {
 		if p.Shared, err = r.Acquire(ctx, p); err != nil {
 			return p.Abandon(err)
 		}

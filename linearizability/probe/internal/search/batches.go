@@ -172,8 +172,8 @@ func (e *exploring) examineCrash(ctx context.Context, b *sharedRun) func() {
 			p, culprit = again, slices.IndexFunc(b.cases, func(c *exhaustive.Case) bool { return c.Key() == s.Topics()[0].Key() })
 			reproduce.ConfirmNodeFailure(ctx, p)
 		}
-	} else {
-		reproduce.ConfirmNodeFailure(ctx, p)
+	} else if reproduce.ConfirmNodeFailure(ctx, p); p.Result.Verdict == verdict.Undecided && p.NodeFailure() != nil {
+		p.Result.Reason += "; that did not repeat on new servers, or needs none of the script's requests"
 	}
 	found := &sharedRun{cases: b.cases[culprit : culprit+1], probes: []*run.Probe{p}, alone: true}
 	if p.Result.Verdict == verdict.Fail {
