@@ -109,7 +109,7 @@ func TestCorrectLogsPass(t *testing.T) {
 func TestBrokenLogsFail(t *testing.T) {
 	for bug, want := range map[string]string{
 		"reads-deleted-messages":       "purged message returned",
-		"forgets-deletions":            "append m1\n    delete-records at=-1\n    reopen",
+		"forgets-deletions":            "delete-records at=-1\n    read\n    reopen",
 		"forgets-at-the-second-reopen": "reopen\n    reopen",
 		"keeps-bookmarks":              "store-bookmark at=m1 key=consumer-1\n    purge",
 		"refuses-the-end":              "the active segment cannot be deleted",
