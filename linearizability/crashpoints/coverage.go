@@ -18,9 +18,8 @@ type feature struct {
 	profile   *profile
 	situation *situation
 	setup     *setup
-	ended     int    // incarnations before the script
-	appends   int    // before the event
-	stack     uint64 // the hash of the whole stack
+	ended     int // incarnations before the script
+	appends   int // before the event
 	callContext
 }
 
@@ -133,7 +132,7 @@ func (n *featureSet) guided(g *pass) strategy {
 		s, first := t.setup, len(t.points) == 0
 		for i := range t.log {
 			p := &t.log[i]
-			v := callKey{p.stackHash, s.replicas, first, feature{0, 0, p.Label, p.file, s.profile, s.situation, nil, s.ended, s.appends(), 0, p.callContext}}
+			v := callKey{p.stackHash, s.replicas, first, feature{0, 0, p.Label, p.file, s.profile, s.situation, nil, s.ended, s.appends(), p.callContext}}
 			if seenCalls[v] {
 				continue
 			}

@@ -2,6 +2,7 @@ package crashpoints
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"purgelab/impl/engine"
@@ -100,7 +101,40 @@ func interruptionSetups(d replica.Design) (all []*setup) {
 			}
 		}
 	}
+	for i := range inheritances {
+		add(interruptInheritance, &inheritances[i], &transferProfiles[0], nil)
+	}
 	return all
+}
+
+// inheritances are the situations in which a machine begins an inherited log later than the others. Its
+// snapshot then includes ops of the new incarnation.
+var inheritances = []situation{
+	{name: "a machine copies the inherited log late", losesData: true, keepsLogs: true, event: (*cluster).copyLate},
+	{name: "rebuild in a later incarnation", losesData: true, event: func(c *cluster) { c.seal(); c.awaitIdle(false); c.rebuild() }},
+}
+
+// copyLate ends the incarnation, and lets one machine copy the inherited log only after the others have
+// written more ops.
+func (c *cluster) copyLate() {
+	passes, late := c.filter, 0
+	c.filter = func(p packet) bool {
+		if p.replica != nil && p.replica.Base != nil && late == 0 {
+			late = p.from // the first to ask, so it does not have the log itself
+		}
+		return p.replica == nil || p.from != late
+	}
+	c.seal()
+	c.await(func() string {
+		if c.lineage.Begun > 1 {
+			return ""
+		}
+		return "the next incarnation has not begun"
+	})
+	for i := range 3 {
+		c.client.do(op.Request{Kind: op.Append, Payloads: []op.Payload{op.Payload(fmt.Sprint("later", i, payloadMark))}})
+	}
+	c.filter = passes
 }
 
 // interruptionFeatures returns the features of a fault of kind k at call p, in one of these setups.
@@ -109,10 +143,24 @@ func interruptionFeatures(s *setup, p *recordedCall, k Kind) []feature {
 	switch {
 	case s.interruption == interruptDownload && k == LastingCrash && inTransfer(p.Label):
 	case s.interruption.delaysCalls() && k == StoreReturns && p.holding:
-	case s.interruption == interruptInheritance && (k == ProcessAfter || k == PowerAfter) && (p.copying || p.starting):
-		x = feature{kind: k, stack: p.stackHash, file: p.file}
+	case s.interruption == interruptInheritance && (p.copying || p.starting):
+		return inheritanceFeatures(s, p, k)
 	default:
 		return nil
+	}
+	return []feature{x}
+}
+
+// inheritanceFeatures crashes the process after each call that changes the disk. It cuts the power after
+// each fsync, because only an fsync changes what is sure to survive. A snapshot is written in the same way
+// in every situation, but the journals around it are not.
+func inheritanceFeatures(s *setup, p *recordedCall, k Kind) []feature {
+	if k != ProcessAfter && (k != PowerAfter || p.Op != "sync" && p.Op != "syncdir") {
+		return nil
+	}
+	x := feature{kind: k, label: p.Label, file: p.file, callContext: callContext{repeats: p.repeats, starting: p.starting}}
+	if !inTransfer(p.Label) && !p.starting {
+		x.situation = s.situation
 	}
 	return []feature{x}
 }

@@ -11,6 +11,7 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/replica"
+	"purgelab/model/op"
 )
 
 func TestTransfers(t *testing.T) {
@@ -80,6 +81,9 @@ func TestInterruptionSetups(t *testing.T) {
 		c.filter, c.recording = record, true
 		c.run()
 		require.Empty(t, c.failureReason(), s)
+		if s.situation == &inheritances[0] {
+			require.Greater(t, offers[0].End, op.Offset(4), "the snapshot must include ops of the new incarnation")
+		}
 		first := offers[0]
 		require.Len(t, first.Bookmarks, 2, s)
 		require.Positive(t, first.Start, s)
