@@ -15,6 +15,12 @@ EXTENDS Effects, TLC
 
 CONSTANT Ops   \* the ops that may be committed
 
+(* Offsets continue after a purge in this design. In Ordered they restart. *)
+ASSUME Numbering = "continue"
+
+(* This module has no table of sessions; OrderedGroup has one. *)
+ASSUME Sessions = {} /\ TableSize = 0
+
 VARIABLES
     log,
     up,             \* "down", "replay" (booted, not yet serving) or "serve"

@@ -22,11 +22,18 @@ CONSTANTS
     Ops,       \* the ops that may be committed
     Reads      \* the reads that clients may send
 
+(* A purge restarts the offsets in this design. In Advance they continue. *)
+ASSUME Numbering = "restart"
+
+(* This module has no table of sessions; OrderedGroup has one. *)
+ASSUME Sessions = {} /\ TableSize = 0
+
 VARIABLES
     log,            \* the committed ops that this replica has received
     up,             \* "down", "replay" (booted, not yet serving), "serve", or
                     \* "fenced" until the machine reboots
     mem,            \* the state in memory (see Effects); NoState while down
+    cleanup,        \* in memory, the progress of a purge in place; see NoCleanup
     disk,           \* see Disk
     last,           \* the last action with its parameters
     ghost_hist,     \* the contract's state after each op, see Committed
@@ -35,11 +42,16 @@ VARIABLES
     ghost_found,    \* the incomplete purge that the last boot found
     ghost_crashes   \* number of crashes
 
-store  == <<log, up, mem, disk>>
+store  == <<log, up, mem, cleanup, disk>>
 ghosts == <<ghost_hist, ghost_last, ghost_top, ghost_found, ghost_crashes>>
 vars   == <<store, last, ghosts>>
 
 NoState == [applied |-> 0]
+
+(* A cleanup is `active` from PurgeBegin, or from a boot that resumes it, until
+   PurgeComplete. `synced` holds the subdirectories that it has emptied and fsynced. *)
+NoCleanup  == [active |-> FALSE, synced |-> {}]
+NewCleanup == [active |-> TRUE, synced |-> {}]
 
 Checkpointed(m) ==
     [applied |-> m.applied, boundary |-> m.boundary, start |-> m.start, end |-> m.end,
@@ -54,6 +66,7 @@ Init ==
     /\ log = [n \in 1 .. FirstOp |-> OtherOp]
     /\ up = "down"
     /\ mem = NoState
+    /\ cleanup = NoCleanup
     /\ disk = BlankDisk([Checkpointed(FreshState(FirstOp, 0, 0)) EXCEPT !.boundary = 0])
     /\ last = [a |-> "Init"]
     /\ ghost_hist = [n \in 1 .. FirstOp + 1 |-> Fresh(<<>>)]
@@ -80,12 +93,8 @@ Generations == {o.g : o \in {x \in Ops : x.k = "purge"}}
 UsedDir == IF InPlace THEN OpenedAtBoot(disk) ELSE mem.gen
 Using   == disk.dirs[UsedDir]
 
-Running == up \in {"replay", "serve"}
-
-(* State m at the start of a cleanup in place. Only during one does the state have
-   the field `synced`: the subdirectories that it has emptied and fsynced. *)
-StartCleanup(m) == m @@ [synced |-> {}]
-Cleaning        == Running /\ "synced" \in DOMAIN mem
+Running  == up \in {"replay", "serve"}
+Cleaning == Running /\ cleanup.active
 
 (* During a cleanup the applied op is before the purge, but the files are not. The
    replica must neither change them nor show them to a client or a peer. *)
@@ -108,6 +117,10 @@ Loaded(entries, n) ==
 BookmarkLog(d, g) == d.dirs[g].bms
 ReplayAfter(ckpt) == ckpt.applied
 
+(* A boot from disk d finds a purge in place unfinished, and resumes its cleanup. *)
+ResumesCleanup(d) == InPlace /\ d.marker.st = "begun"
+BootCleanup(d)    == IF ResumesCleanup(d) THEN NewCleanup ELSE NoCleanup
+
 (* The state that a boot loads from disk d. If it resumes a cleanup, it reads only
    the checkpoint. *)
 BootState(d) ==
@@ -116,7 +129,7 @@ BootState(d) ==
         With(entries) == [applied |-> ReplayAfter(c), gen |-> g, boundary |-> c.boundary,
                           start |-> c.start, end |-> c.end, settled |-> c.settled,
                           bm |-> Loaded(entries, c.applied)]
-    IN IF InPlace /\ d.marker.st = "begun" THEN StartCleanup(With(<<>>)) ELSE With(BookmarkLog(d, g))
+    IN With(IF ResumesCleanup(d) THEN <<>> ELSE BookmarkLog(d, g))
 
 (* State m after replaying the log through op n. *)
 RECURSIVE Replayed(_, _)
@@ -153,7 +166,7 @@ Materialize(n, o) ==
        IN /\ mem' = After(mem, n, e)
           /\ disk' = Stored(n, e)
           /\ last' = [a |-> "Materialize", n |-> n, o |-> o, e |-> e]
-    /\ UNCHANGED <<up, ghost_top, ghost_found, ghost_crashes>>
+    /\ UNCHANGED <<up, cleanup, ghost_top, ghost_found, ghost_crashes>>
 
 (* The state in memory while purge n is under way. The op does not count as
    applied yet, so no later op can reach the old generation's directory. *)
@@ -170,7 +183,8 @@ PurgeBegin(n, g) ==
     /\ g > mem.settled
     /\ Given(n, PurgeOp(g))
     /\ disk' = WriteMarker(disk, MarkerOf("begun", g, n))
-    /\ mem' = IF InPlace THEN StartCleanup(WhilePurging(n)) ELSE WhilePurging(n)
+    /\ mem' = WhilePurging(n)
+    /\ cleanup' = IF InPlace THEN NewCleanup ELSE NoCleanup
     /\ last' = [a |-> "PurgeBegin", n |-> n, g |-> g]
     /\ UNCHANGED <<up, ghost_top, ghost_found, ghost_crashes>>
 
@@ -192,10 +206,10 @@ Unlink(k) ==
     /\ Using[k] # <<>>
     /\ \E size \in FileSizes(k) : disk' = [disk EXCEPT !.dirs[UsedDir] = Unlinked(@, k, size)]
     /\ last' = [a |-> "Unlink", k |-> k]
-    /\ UNCHANGED <<log, up, mem, ghosts>>
+    /\ UNCHANGED <<log, up, mem, cleanup, ghosts>>
 
 (* The cleanup has emptied subdirectory k, and has yet to fsync it. *)
-Emptied(k) == Cleaning /\ Using[k] = <<>> /\ k \notin mem.synced
+Emptied(k) == Cleaning /\ Using[k] = <<>> /\ k \notin cleanup.synced
 
 (* ACTION SyncDir
    In place, the replica fsyncs subdirectory k, so that no removed file can return.
@@ -203,13 +217,13 @@ Emptied(k) == Cleaning /\ Using[k] = <<>> /\ k \notin mem.synced
 SyncDir(k) ==
     /\ Emptied(k)
     /\ disk' = [disk EXCEPT !.dirs[UsedDir] = RemovalsSynced(@, k)]
-    /\ mem' = [mem EXCEPT !.synced = @ \cup {k}]
+    /\ cleanup' = [cleanup EXCEPT !.synced = @ \cup {k}]
     /\ last' = [a |-> "SyncDir", k |-> k]
-    /\ UNCHANGED <<log, up, ghosts>>
+    /\ UNCHANGED <<log, up, mem, ghosts>>
 
 (* A second fsync would succeed without writing anything, also in a restarted
    process. The replica therefore stops, and its applied op stays below the purge. *)
-AfterFailedSync == [up |-> "fenced", mem |-> mem]
+AfterFailedSync == [up |-> "fenced", mem |-> mem, cleanup |-> cleanup]
 
 (* ACTION SyncFails
    That fsync fails, and the operating system forgets the removals.
@@ -220,11 +234,12 @@ SyncFails(k) ==
     /\ disk' = [disk EXCEPT !.dirs[UsedDir].dropped = @ \cup OpsOf(Using.unlinked[k])]
     /\ up' = AfterFailedSync.up
     /\ mem' = AfterFailedSync.mem
+    /\ cleanup' = AfterFailedSync.cleanup
     /\ last' = [a |-> "SyncFails", k |-> k]
     /\ UNCHANGED <<log, ghosts>>
 
 (* The removal of all segments and bookmarks is durable. *)
-Cleaned == mem.synced = Subdirs
+Cleaned == cleanup.synced = Subdirs
 
 (* ACTION PurgeSwitch
    The replica durably creates the empty directory of generation g, with a
@@ -240,7 +255,7 @@ PurgeSwitch(n, g) ==
        IN disk' = IF InPlace THEN [disk EXCEPT !.dirs = g :> [Using EXCEPT !.ckpt = c]]
                   ELSE MakeDir(disk, g, c)
     /\ last' = [a |-> "PurgeSwitch", n |-> n, g |-> g]
-    /\ UNCHANGED <<log, up, mem, ghosts>>
+    /\ UNCHANGED <<log, up, mem, cleanup, ghosts>>
 
 (* PurgeSwitch has created the directory for the purge at op n. *)
 Switched(n, g) == g \in Directories(disk) /\ disk.dirs[g].ckpt.applied = n
@@ -256,6 +271,7 @@ PurgeComplete(n, g) ==
     /\ Switched(n, g)
     /\ disk' = WriteMarker(disk, MarkerOf("complete", g, n))
     /\ mem' = FreshState(Max(n, mem.applied), g, g)
+    /\ cleanup' = NoCleanup
     /\ ghost_top' = Max(g, ghost_top)
     /\ ghost_found' = "none"
     /\ last' = [a |-> "PurgeComplete", n |-> n, g |-> g]
@@ -272,7 +288,7 @@ PurgeDuplicate(n, g) ==
     /\ Given(n, PurgeOp(g))
     /\ mem' = [mem EXCEPT !.applied = n]
     /\ last' = [a |-> "PurgeDuplicate", n |-> n, g |-> g]
-    /\ UNCHANGED <<up, disk, ghost_top, ghost_found, ghost_crashes>>
+    /\ UNCHANGED <<up, cleanup, disk, ghost_top, ghost_found, ghost_crashes>>
 
 (* The number of entries that ops up to n wrote. An fsync for op n makes at
    least these durable. *)
@@ -295,7 +311,7 @@ Checkpoint(n) ==
             !.dirs[UsedDir].segsSynced = SegsSyncedFor(n),
             !.dirs[UsedDir].bmsSynced = Max(@, Covered(Using.bms, n))]
     /\ last' = [a |-> "Checkpoint", n |-> n]
-    /\ UNCHANGED <<log, up, mem, ghosts>>
+    /\ UNCHANGED <<log, up, mem, cleanup, ghosts>>
 
 (* ACTION Reclaim
    The replica removes the directory of an old generation, without fsync. Once
@@ -309,7 +325,7 @@ Reclaim(g) ==
     /\ g < disk.marker.g
     /\ disk' = RemoveDir(disk, g)
     /\ last' = [a |-> "Reclaim", g |-> g]
-    /\ UNCHANGED <<log, up, mem, ghosts>>
+    /\ UNCHANGED <<log, up, mem, cleanup, ghosts>>
 
 (* Whether appends wait in a buffer of the process, or for a database. A model
    may replace it. *)
@@ -321,6 +337,7 @@ CrashLeaving(d) ==
     /\ MayCrash
     /\ up' = "down"
     /\ mem' = NoState
+    /\ cleanup' = NoCleanup
     /\ disk' = d
     /\ ghost_crashes' = ghost_crashes + 1
     /\ ghost_found' = "none"
@@ -343,6 +360,7 @@ PowerLossLeaving(m, s, b, back) ==
     /\ disk' = AfterPowerLoss(disk, m, s, b, back)
     /\ up' = "down"
     /\ mem' = NoState
+    /\ cleanup' = NoCleanup
     /\ ghost_crashes' = ghost_crashes + 1
     /\ ghost_found' = "none"
     /\ last' = [a |-> "PowerLoss", m |-> m, s |-> s, b |-> b, back |-> back]
@@ -366,6 +384,7 @@ Boot(n, g) ==
     /\ n = BootState(disk).applied
     /\ up' = "replay"
     /\ mem' = BootState(disk)
+    /\ cleanup' = BootCleanup(disk)
     /\ ghost_found' = IF disk.marker.st # "begun" THEN "none"
                       ELSE IF disk.marker.g \in Directories(disk) THEN "switched" ELSE "begun"
     /\ last' = [a |-> "Boot", n |-> n, g |-> g, m |-> disk.marker]
@@ -381,7 +400,7 @@ Serve ==
     /\ mem.applied >= Front(disk)
     /\ up' = "serve"
     /\ last' = [a |-> "Serve"]
-    /\ UNCHANGED <<log, mem, disk, ghosts>>
+    /\ UNCHANGED <<log, mem, cleanup, disk, ghosts>>
 
 (* ACTION Answer
    The replica answers read q. It must have applied every committed op, so that

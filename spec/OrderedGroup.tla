@@ -11,7 +11,7 @@
    replicas.
 
    With InPlace a purge is two steps, because the replica cannot go back to the
-   old generation once it has begun. MCPrimary adds the rules for the leader. *)
+   old generation once it has begun. Primary adds the rules for the leader. *)
 EXTENDS Effects, Agreement, Intent, TLC
 
 CONSTANTS
@@ -20,10 +20,16 @@ CONSTANTS
     Reads,   \* the reads that clients may send
     Open     \* the sessions that are already registered
 
+(* A purge restarts the offsets in this design. In Advance they continue. *)
+ASSUME Numbering = "restart"
+
+(* No session is registered or evicted here; Partition covers both. *)
+ASSUME Sessions = {Open[j] : j \in DOMAIN Open} /\ TableSize = Len(Open)
+
 VARIABLES
     rep,            \* for each replica: its state (see Effects), its segment entries,
                     \* `up`, in `seen` the op and offset of each session's request,
-                    \* and during a purge in place the marker `begun`
+                    \* and its `cleanup` (see NoCleanup)
     last,           \* the last action with its parameters
     ghost_hist,     \* the contract's state after each committed op
     ghost_last,     \* the last request and reply, in the form of Partition's `last`
@@ -35,10 +41,16 @@ vars   == <<store, last, ghosts>>
 
 NotSeen == [op |-> 0, o |-> -1]
 
+(* A cleanup is `active` while the disk holds the begun marker of a purge in place.
+   Its other fields are then those of the marker: the purge's generation g, its op p,
+   the incarnation i that numbered that op, and in `seen` the sessions as of that op. *)
+NoCleanup == [active |-> FALSE]
+
 (* A replica's state just after the purge at op n. *)
 GenerationStart(n, g, seen) ==
     [applied |-> n, gen |-> g, boundary |-> n, start |-> 0, end |-> 0, settled |-> g,
-     bm |-> [k \in Keys |-> NoBookmark], segs |-> <<>>, seen |-> seen, up |-> TRUE]
+     bm |-> [k \in Keys |-> NoBookmark], segs |-> <<>>, seen |-> seen, up |-> TRUE,
+     cleanup |-> NoCleanup]
 
 (* A replica that has applied nothing. *)
 Newborn == GenerationStart(0, 0, [s \in Sessions |-> NotSeen])
@@ -70,6 +82,10 @@ Init ==
     /\ ghost_last = [a |-> "Init", s |-> NoSession, q |-> [f |-> "none"], r |-> NoReply]
     /\ ghost_crashes = 0
 
+(* The first offset of append o is computed when the op is applied, from state f.
+   Primary describes a leader that assigns it earlier. *)
+FirstOffset(f, o) == f.end
+
 (* State f after op n, which is o and is not an effective purge. An op at or
    below the boundary has no effect, nor has a request that was already
    executed. *)
@@ -78,9 +94,9 @@ Step(f, n, o) ==
         e == IF n <= f.boundary \/ again THEN NoEffect ELSE EffectOf(f, o)
         a == After(f, n, e)
     IN IF e.k # "append" THEN a
-       ELSE [a EXCEPT !.segs = Append(@, [op |-> n, base |-> e.base, n |-> e.n]),
+       ELSE [a EXCEPT !.segs = Append(@, [op |-> n, base |-> FirstOffset(f, o), n |-> e.n]),
                       !.seen = IF o.id = NoSession THEN @
-                               ELSE [@ EXCEPT ![o.id] = [op |-> n, o |-> e.base]]]
+                               ELSE [@ EXCEPT ![o.id] = [op |-> n, o |-> FirstOffset(f, o)]]]
 
 RECURSIVE Replayed(_, _)
 Replayed(f, n) ==
@@ -96,22 +112,40 @@ Booted(f, n) ==
 Current == ghost_hist[Len(ghost_hist)]
 
 (* Replica r has begun a purge in place, and has not completed it. *)
-Cleaning(r) == "begun" \in DOMAIN rep[r]
+Cleaning(r) == rep[r].cleanup.active
 
-(* State f under the begun marker m, which holds the purge's generation g, its op p
-   and the sessions as of that op. Any file may be gone, so all are. *)
-Erased(f, m) == [begun |-> m] @@ [f EXCEPT !.segs = <<>>, !.bm = [k \in Keys |-> NoBookmark]]
+(* State f under the begun marker m. Any file may be gone, so all are. *)
+Erased(f, m) == [f EXCEPT !.cleanup = m, !.segs = <<>>, !.bm = [k \in Keys |-> NoBookmark]]
+
+(* The cleanup that a boot resumes if it finds the begun marker m beside the
+   checkpoint f. It follows the marker alone, because the checkpoint may be older. *)
+Resumed(m, f) == m
+
+(* Marker m was written in incarnation i. One of an earlier incarnation names an op
+   that the log may have lost. *)
+WrittenIn(m, i) == m.i = i
+
+(* The state of a replica that boots in incarnation i from the checkpoint f, if its
+   disk holds the cleanup m. *)
+Reopened(f, m, i) == IF m.active /\ WrittenIn(m, i) THEN Erased(f, Resumed(m, f)) ELSE f
+
+(* The boundary of a legacy marker, which the design reset-record wrote. That marker
+   names a generation, but no op that the replicas agreed on. *)
+NoBoundary == -1
 
 (* The ops at which replica r may have its checkpoint. A purge in place writes its
-   own before it is complete. *)
-BootPoints(r) == (rep[r].boundary .. rep[r].applied) \cup IF Cleaning(r) THEN {rep[r].begun.p} ELSE {}
+   own before it is complete. With a legacy marker the replica refuses to boot, and
+   only Rejoin brings it back. *)
+BootPoints(r) ==
+    IF rep[r].boundary = NoBoundary THEN {}
+    ELSE (rep[r].boundary .. rep[r].applied) \cup IF Cleaning(r) THEN {rep[r].cleanup.p} ELSE {}
 
 (* The state of replica r after a boot from its checkpoint at op n. A begun marker
    makes it resume the cleanup. *)
 Recovered(r, n) ==
-    IF ~Cleaning(r) THEN Booted(rep[r], n)
-    ELSE LET m == rep[r].begun
-         IN Erased(IF n = m.p THEN GenerationStart(n, m.g, m.seen) ELSE Booted(rep[r], n), m)
+    LET m == rep[r].cleanup
+        f == IF m.active /\ n = m.p THEN GenerationStart(n, m.g, m.seen) ELSE Booted(rep[r], n)
+    IN Reopened(f, m, Current.inc)
 
 (* Replica r may answer a read now. *)
 MayAnswer(r) == rep[r].applied = commit
@@ -219,20 +253,21 @@ PurgeBegin(r, n, g) ==
     /\ InPlace
     /\ Comes(r, n, PurgeOp(g))
     /\ Unsettled(r, g)
-    /\ rep' = [rep EXCEPT ![r] = Erased(@, [g |-> g, p |-> n, seen |-> KeptSessions(r)])]
+    /\ LET m == [active |-> TRUE, g |-> g, p |-> n, i |-> Current.inc, seen |-> KeptSessions(r)]
+       IN rep' = [rep EXCEPT ![r] = Erased(@, m)]
     /\ last' = [a |-> "PurgeBegin", r |-> r, n |-> n, g |-> g]
     /\ UNCHANGED <<log, commit, intent, ghosts>>
 
 (* The sessions after a purge in place are the marker's, because a boot does not
    replay the ops before the purge. *)
-SavedSessions(r) == rep[r].begun.seen
+SavedSessions(r) == rep[r].cleanup.seen
 
 (* ACTION PurgeComplete
    Replica r applies the purge at op n and starts the empty generation g. Every
    replica does so at the same op, so all discard the same messages.
    Go: impl/replica.applyPurge *)
 PurgeComplete(r, n, g) ==
-    /\ InPlace => rep[r].up /\ Cleaning(r) /\ rep[r].begun.p = n /\ rep[r].begun.g = g
+    /\ InPlace => rep[r].up /\ Cleaning(r) /\ rep[r].cleanup.p = n /\ rep[r].cleanup.g = g
     /\ ~InPlace => Comes(r, n, PurgeOp(g)) /\ Unsettled(r, g)
     /\ LET seen == IF InPlace THEN SavedSessions(r) ELSE KeptSessions(r)
        IN rep' = [rep EXCEPT ![r] = [GenerationStart(n, g, seen) EXCEPT !.boundary = BoundaryOf(n)]]
@@ -321,9 +356,9 @@ Carried(f, ops) ==
 (* The state with which a replica starts an incarnation from the log `ops`. *)
 Inherited(ops) == Carried(Newborn, ops)
 
-(* Replica r starts an incarnation in state f. Its old marker names the previous
-   incarnation, so it resumes no cleanup. *)
-Succeeding(r, f) == f
+(* Replica r starts the next incarnation in state f. Its disk may still hold a begun
+   marker, also one that a crash has left. *)
+Succeeding(r, f) == Reopened(f, rep[r].cleanup, Current.inc + 1)
 
 (* ACTION NewIncarnation
    A majority of the replicas are suspect, so the metadata plane restarts all
@@ -347,11 +382,11 @@ NewIncarnation(n, rest, o) ==
     /\ last' = [a |-> "NewIncarnation", n |-> n, rest |-> rest, o |-> o]
     /\ UNCHANGED <<intent, ghost_crashes>>
 
-NextOf(r) == IF Cleaning(r) THEN rep[r].begun.p ELSE rep[r].applied + 1
+NextOf(r) == IF Cleaning(r) THEN rep[r].cleanup.p ELSE rep[r].applied + 1
 
 (* The op that r applies next, and its generation if it is a purge. *)
 Arriving(r) == IF NextOf(r) <= commit THEN log[NextOf(r)] ELSE OtherOp
-PurgeAt(r)  == IF Cleaning(r) THEN rep[r].begun.g ELSE IF Arriving(r).k = "purge" THEN Arriving(r).g ELSE 0
+PurgeAt(r)  == IF Cleaning(r) THEN rep[r].cleanup.g ELSE IF Arriving(r).k = "purge" THEN Arriving(r).g ELSE 0
 
 (* TLC reports an action by its name only if its quantifiers range over
    constants, so the other parameters are computed. An election therefore drops

@@ -10,6 +10,12 @@ CONSTANTS
     KeepFloor,     \* variant: the floor is kept when op numbers restart
     RetrySync      \* variant: a failed fsync is retried without a reboot
 
+(* A purge restarts the offsets in this design. In Advance they continue. *)
+ASSUME Numbering = "restart"
+
+(* This module has no table of sessions; OrderedGroup has one. *)
+ASSUME Sessions = {} /\ TableSize = 0
+
 VARIABLES
     log,            \* the journal
     up,             \* "down", "replay" (booted, not yet serving) or "serve"

@@ -36,10 +36,14 @@ var noSuchDefect = map[string]string{
 }
 
 // needsNoDefect reports whether a model has a counterexample without a defect: a
-// reachability check, or an inherent violation of a design. It omits the witness of the variant
+// reachability check, or an inherent violation of a design. It omits the witnesses of the variant
 // in-place, in which a scenario cannot drive a group; package replay does that with sim-in-place-group.
 func needsNoDefect(model string) bool {
-	return strings.HasPrefix(model, "witness-") && model != "witness-leads-in-cleanup" || strings.HasPrefix(model, "limit-")
+	return strings.HasPrefix(model, "witness-") && !slices.Contains(inPlaceWitnesses, model) || strings.HasPrefix(model, "limit-")
+}
+
+var inPlaceWitnesses = []string{
+	"witness-leads-in-cleanup", "witness-outlives-marker", "witness-two-purges-ahead", "witness-withdraws", "witness-replaces-legacy",
 }
 
 // generatedScenarios returns the scenarios that were made from counterexamples, by model.

@@ -3,14 +3,14 @@
    on. *)
 EXTENDS Ordered, MCDefects
 
-CONSTANTS
-    MarkerNoDirSync,
-    BookmarkGenerationIgnored,
-    ReplayBelowBoundary,
-    ApplyPastPurge,
-    CompleteEarly,
-    CheckpointBeforeSync,
-    FutureBookmarks
+(* The switches. A configuration lists only those that it sets. *)
+MarkerNoDirSync           == FALSE
+BookmarkGenerationIgnored == FALSE
+ReplayBelowBoundary       == FALSE
+ApplyPastPurge            == FALSE
+CompleteEarly             == FALSE
+CheckpointBeforeSync      == FALSE
+FutureBookmarks           == FALSE
 
 (* DEFECT MarkerNoDirSync: the marker is renamed into place without a directory
    fsync. *)

@@ -2,16 +2,14 @@
 (* The defects of OrderedGroup. MCDefects describes how they are switched on. *)
 EXTENDS OrderedGroup, MCDefects
 
-CONSTANTS
-    LocalBoundary,
-    DuplicatePurgeWipes,
-    SessionsLostAtPurge,
-    StaleAutoCommit,
-    StaleRead
-
-(* Switches, which a configuration may leave out. *)
-SettledAtProposal == FALSE
-BoundaryOutlives  == FALSE
+(* The switches. A configuration lists only those that it sets. *)
+LocalBoundary       == FALSE
+DuplicatePurgeWipes == FALSE
+SessionsLostAtPurge == FALSE
+StaleAutoCommit     == FALSE
+StaleRead           == FALSE
+SettledAtProposal   == FALSE
+BoundaryOutlives    == FALSE
 
 (* DEFECT LocalBoundary: the boundary is the end of the journal, not the purge's
    op. *)

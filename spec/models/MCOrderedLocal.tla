@@ -10,6 +10,9 @@ MCOps == {AppendOp(NoSession, 1), StoreOp(k1, -1, 0), CommitOp(k1, 1), DeleteOp(
 (* Enough for every step of a purge and of replay. *)
 FewOps == {AppendOp(NoSession, 1), CommitOp(k1, 1), PurgeOp(1)}
 
+(* A second cleanup must not profit from the first. *)
+TwoPurges == FewOps \cup {PurgeOp(2)}
+
 MCReads == {[f |-> "poll", key |-> k1, strategy |-> "next", max |-> 3, reset |-> "earliest", auto |-> "no"],
             [f |-> "poll", key |-> k1, strategy |-> "first", max |-> 3, reset |-> "earliest", auto |-> "no"],
             [f |-> "get", key |-> k1],

@@ -2,16 +2,16 @@
 (* The defects of Transfer. MCDefects describes how they are switched on. *)
 EXTENDS Transfer, MCOrderedDefects
 
-CONSTANTS
-    InstallBeforeSync,
-    StagedRenameWithoutSync,
-    OldGenerationBookmarksTransferred,
-    OlderOfferAccepted,
-    JournaledOpsDropped,
-    PurgeRacesInstall,
-    BoundaryNotRebased,
-    ReplayCoveredOps,
-    CompactPastCheckpoint
+(* The switches. A configuration lists only those that it sets. *)
+InstallBeforeSync                 == FALSE
+StagedRenameWithoutSync           == FALSE
+OldGenerationBookmarksTransferred == FALSE
+OlderOfferAccepted                == FALSE
+JournaledOpsDropped               == FALSE
+PurgeRacesInstall                 == FALSE
+BoundaryNotRebased                == FALSE
+ReplayCoveredOps                  == FALSE
+CompactPastCheckpoint             == FALSE
 
 (* DEFECT InstallBeforeSync: the install does not wait for the fsync of the
    chunks. *)

@@ -3,14 +3,12 @@
    on. *)
 EXTENDS TransferGroup, MCOrderedGroupDefects
 
-CONSTANTS
-    SessionsNotTransferred,
-    EmptyLeaderOverwrites,
-    ChunkOfAnotherOffer,
-    OlderIncarnationAccepted
-
-(* A switch, which a configuration may leave out. *)
-StalePullKept == FALSE
+(* The switches. A configuration lists only those that it sets. *)
+SessionsNotTransferred   == FALSE
+EmptyLeaderOverwrites    == FALSE
+ChunkOfAnotherOffer      == FALSE
+OlderIncarnationAccepted == FALSE
+StalePullKept            == FALSE
 
 (* DEFECT SessionsNotTransferred: the snapshot omits the session table. *)
 ASSUME IsSwitch(SessionsNotTransferred, "SessionsNotTransferred")

@@ -15,9 +15,12 @@ KeepNextOffset(entries, e) ==
 EvenInCleanup == Running
 
 (* For AfterFailedSync: the purge counts as applied although its cleanup failed. *)
-PurgeApplied == [up |-> up, mem |-> FreshState(disk.marker.p, disk.marker.g, disk.marker.g)]
+PurgeApplied ==
+    [up |-> up, mem |-> FreshState(disk.marker.p, disk.marker.g, disk.marker.g), cleanup |-> NoCleanup]
 
-(* For BootState: the marker lacks its state, so a boot takes it for complete. *)
+(* For ResumesCleanup and BootState: the marker lacks its state, so a boot takes it
+   for complete. *)
+ResumesNothing(d) == FALSE
 MarkerWithoutState(d) ==
     LET f == d.dirs[OpenedAtBoot(d)]
         c == IF f.ckpt.applied < d.marker.p THEN FreshState(d.marker.p, d.marker.g, d.marker.g) ELSE f.ckpt

@@ -1,13 +1,19 @@
 --------------------------- MODULE MCPrimaryMutants ---------------------------
-(* Wrong versions of operators of MCPrimary and of OrderedGroup in place. A
+(* Wrong versions of operators of Primary and of OrderedGroup in place. A
    configuration substitutes one. *)
 EXTENDS MCPrimary
 
 (* OrderedGroup without the rules for the primary, and with new incarnations. *)
 UnrestrictedSpec == PrimaryInit /\ [][Next /\ UNCHANGED roles]_everything
 
+(* For ReadyToPurge: the primary proposes each intent as soon as it learns of it. *)
+AlwaysReady(r) == TRUE
+
 (* For ProposedAfterElection: a dropped proposal still counts as outstanding. *)
 StillProposed == proposed
+
+(* For CanCommit: consensus pauses until every replica has finished its cleanup. *)
+AfterAllCleanups == primary # {} /\ HasQuorum /\ \A r \in Replicas : ~Cleaning(r)
 
 (* For Arriving and Comes: repair brings r3 an empty op in place of a purge. *)
 Repaired(r, o)   == IF r = r3 /\ o.k = "purge" THEN OtherOp ELSE o
@@ -18,14 +24,15 @@ ComesEmpty(r, n, o) ==
 (* For SavedSessions: the marker lacks the sessions. *)
 SessionsInMemory(r) == rep[r].seen
 
-(* For Recovered: the marker holds only its generation, and repair starts at the
-   first op. *)
-WithoutBoundary(r, n) == [Newborn EXCEPT !.gen = rep[r].gen, !.settled = rep[r].settled]
+(* Each of the next three removes one field of the begun marker. The checkpoint and
+   the other fields are intact. *)
 
-(* For Recovered: the marker lacks its generation, so a boot forgets which purges
-   are done. *)
-WithoutGeneration(r, n) == [Booted(rep[r], rep[r].boundary) EXCEPT !.settled = 0]
+(* For Resumed: without the purge's op, the boot goes on from its checkpoint's. *)
+WithoutBoundary(m, f) == [m EXCEPT !.p = f.applied]
 
-(* For Succeeding: the marker lacks its incarnation, so the next one resumes it. *)
-WithoutIncarnation(r, f) == IF Cleaning(r) THEN Erased(f, rep[r].begun) ELSE f
+(* For Resumed: without the generation, the boot keeps its checkpoint's. *)
+WithoutGeneration(m, f) == [m EXCEPT !.g = f.gen]
+
+(* For WrittenIn: without the incarnation, the boot takes any marker for its own. *)
+WithoutIncarnation(m, i) == TRUE
 ===============================================================================

@@ -20,8 +20,8 @@ DirectoriesOf(f) == {[g |-> f.gen, applied |-> f.boundary]}
 NoneOf(f)    == {}
 
 (* During a purge in place a replica shows nothing, and has to keep nothing. *)
-Serves(f)    == f.up /\ "begun" \notin DOMAIN f
-SafeAtOf(f)  == IF "begun" \in DOMAIN f THEN f.begun.p ELSE f.applied
+Serves(f)    == f.up /\ ~f.cleanup.active
+SafeAtOf(f)  == IF f.cleanup.active THEN f.cleanup.p ELSE f.applied
 
 P == INSTANCE Properties WITH
     Owners   <- Keys,
@@ -97,7 +97,13 @@ NeverLacksPurge ==
 (* A replica wins an election during its cleanup in place, after a later op has
    committed. *)
 NeverLeadsInCleanup ==
-    [][ ~(last'.a = "BecomeLeader" /\ Cleaning(last'.r) /\ commit > rep[last'.r].begun.p) ]_vars
+    [][ ~(last'.a = "BecomeLeader" /\ Cleaning(last'.r) /\ commit > rep[last'.r].cleanup.p) ]_vars
+
+(* A replica that crashed during its cleanup starts an incarnation that lacks the
+   purge, but has messages that the cleanup would delete. *)
+NeverOutlivesMarker ==
+    [][ ~(last'.a = "NewIncarnation" /\ \E r \in Replicas :
+              Cleaning(r) /\ ~rep[r].up /\ rep'[r].gen < rep[r].cleanup.g /\ rep'[r].segs # <<>>) ]_vars
 
 (* A change of leader drops a purge, which must then be proposed again. *)
 NeverDropsPurge ==

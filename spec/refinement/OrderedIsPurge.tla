@@ -8,6 +8,10 @@
    which lifts the only restriction that Purge puts on the log. *)
 EXTENDS Ordered
 
+(* OrderedIsPurgeInPlace maps the purge in place. *)
+ASSUME ~InPlace
+
+(* Purge has one consumer. *)
 ASSUME Cardinality(Keys) = 1
 Consumer == CHOOSE key \in Keys : TRUE
 

@@ -8,6 +8,9 @@
    mapping derives it from the log; OrderedGroup has a real one. *)
 EXTENDS Ordered
 
+(* OrderedIsPurge maps the purge that switches directories. *)
+ASSUME InPlace
+
 Truth(n) == ghost_hist[n + 1]
 
 (* The effect that op n has on the contract's state before it. *)
@@ -39,8 +42,7 @@ Mapped == TLCEval(
                         State(n, Truth(n).gen, Least({x \in 0 .. n : Truth(x).gen = Truth(n).gen}))],
         status |-> IF Running THEN "up" ELSE up,
         mem    |-> IF up = "down" THEN State(0, 0, 0) ELSE State(mem.applied, mem.gen, mem.boundary),
-        synced |-> IF "synced" \notin DOMAIN mem THEN {}
-                   ELSE {IF k = "segs" THEN "append" ELSE "store" : k \in mem.synced},
+        synced |-> {IF k = "segs" THEN "append" ELSE "store" : k \in cleanup.synced},
         ckpt   |-> State(f.ckpt.applied, g, f.ckpt.boundary),
         marker |-> [complete |-> m.st # "begun", after |-> State(m.p, m.g, m.p)],
         files  |-> OpsOf(f.segs) \cup OpsOf(f.bms),

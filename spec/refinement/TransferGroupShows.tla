@@ -38,6 +38,12 @@ NeverFromTwo ==
 NeverPurgedMeanwhile ==
     [][ ~(last'.a = "CommitInstall" /\ Current.gen > pull[last'.r].f.gen) ]_all
 
+(* A purge in place withdraws a snapshot with a message, which a peer has begun to
+   download. *)
+NeverWithdraws ==
+    [][ ~(last'.a = "PurgeBegin" /\ pin[last'.r] # NoOffer /\ pin[last'.r].f.segs # <<>>
+          /\ \E r \in Replicas : pull[r] # NoPull /\ pull[r].got = 0) ]_all
+
 (* A replica refuses a snapshot of the previous incarnation. *)
 NeverRefusesOlder ==
     [][ ~(last'.a = "RefuseTransfer" /\ pin[last'.s].i < Incarnation) ]_all

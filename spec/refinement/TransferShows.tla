@@ -28,6 +28,10 @@ OfferFreshness ==
 AckDurable ==
     [][ journal.held <= journal'.held /\ journal'.first <= Opened'.ckpt.applied ]_all
 
+(* The journal holds the op of a begun purge. A boot compares the marker with that op,
+   and refuses the disk without it. *)
+MarkerInJournal == disk.marker.st = "begun" => disk.marker.p \in journal.first + 1 .. journal.held
+
 -----------------------------------------------------------------------------
 (* Witnesses. Each says that the described situation never occurs, and its model
    must violate it. *)

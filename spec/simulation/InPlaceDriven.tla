@@ -17,7 +17,7 @@ Finishing == InPlace /\ ghost_found # "none"
 
 CleanupDrivable ==
     /\ Finishing => last'.a \in {"Unlink", "SyncDir", "PurgeSwitch", "PurgeComplete", "ProcessCrash", "PowerLoss"}
-    /\ last'.a \in {"Unlink", "SyncDir", "SyncFails"} => (last'.k = "bms" <=> "segs" \in mem.synced)
+    /\ last'.a \in {"Unlink", "SyncDir", "SyncFails"} => (last'.k = "bms" <=> "segs" \in cleanup.synced)
     /\ (last'.a = "Compact" /\ Cleaning) => ~Switched(disk.marker.p, disk.marker.g)
     /\ last'.a = "PowerLoss" =>
         \A k \in Subdirs : LET file == OpsOf(Using.unlinked[k]) IN last'.back \cap file \in {{}, file}

@@ -116,9 +116,17 @@ Brought(r, n) ==
     ELSE IF r \in stale THEN IF n >= floor THEN n ELSE held[r]
     ELSE Max(held[r], n)
 
+(* The replicas as behaviour files store them: only an active cleanup appears, as the
+   field `begun`. *)
+ShownRep ==
+    [r \in Replicas |->
+        LET f == [field \in DOMAIN rep[r] \ {"cleanup"} |-> rep[r][field]]
+            m == rep[r].cleanup
+        IN IF m.active THEN f @@ [begun |-> [g |-> m.g, p |-> m.p, seen |-> m.seen]] ELSE f]
+
 (* The request for the implementation, and the state that it must show. *)
 SimShown ==
-    LET shown == [log |-> log, commit |-> commit, intent |-> intent, rep |-> rep, leader |-> leader, floor |-> floor, due |-> Due]
+    LET shown == [log |-> log, commit |-> commit, intent |-> intent, rep |-> ShownRep, leader |-> leader, floor |-> floor, due |-> Due]
     IN IF InPlace THEN shown @@ [inPlace |-> TRUE] ELSE shown
 
 (* Updates the leader and the journals after a step. *)

@@ -240,7 +240,7 @@ LedForgets ==
     /\ last'.a = "PowerLoss" => \A r \in Running : rep[r].gen > 0
 
 MembersShown ==
-    [log |-> log, commit |-> commit, intent |-> intent, rep |-> rep, leader |-> leader, floor |-> floor,
+    [log |-> log, commit |-> commit, intent |-> intent, rep |-> ShownRep, leader |-> leader, floor |-> floor,
      due |-> Due \/ Ending, held |-> held, stale |-> stale, member |-> member, change |-> change, basis |-> basis,
      most |-> IF last.a # "NewIncarnation" THEN [g |-> 0, o |-> 0]
               ELSE [g |-> ghost_hist[last.n + 1].gen, o |-> End(ghost_hist[last.n + 1])],

@@ -174,7 +174,7 @@ Given(r) ==
     ELSE [n |-> pull[r].n, got |-> pull[r].got, batches |-> Batches(Carried(Newborn, SubSeq(log, 1, pull[r].n)))]
 
 TransferShown ==
-    [log |-> log, commit |-> commit, intent |-> intent, rep |-> rep, leader |-> leader, floor |-> floor, due |-> Due,
+    [log |-> log, commit |-> commit, intent |-> intent, rep |-> ShownRep, leader |-> leader, floor |-> floor, due |-> Due,
      lacking |-> {r \in Replicas : Lacks(r)}, known |-> known,
      offered |-> [s \in Replicas |-> pin[s].n], given |-> [r \in Replicas |-> Given(r)]]
 

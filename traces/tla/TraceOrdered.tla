@@ -52,7 +52,7 @@ FirstPartInit ==
 
 (* A long piece is validated in parts, one per TLC run. TLC prints this state at
    the end of a part, and the next part reads it from TraceCarried. *)
-TraceState == [log |-> log, up |-> up, mem |-> mem, disk |-> disk, last |-> last,
+TraceState == [log |-> log, up |-> up, mem |-> mem, cleanup |-> cleanup, disk |-> disk, last |-> last,
                ghost_hist |-> ghost_hist, ghost_last |-> ghost_last,
                ghost_top |-> ghost_top, ghost_found |-> ghost_found,
                ghost_crashes |-> ghost_crashes, peers |-> peers, journal |-> journal,
@@ -62,6 +62,7 @@ CarriedInit(s) ==
     /\ log = s.log
     /\ up = s.up
     /\ mem = s.mem
+    /\ cleanup = s.cleanup
     /\ disk = s.disk
     /\ last = s.last
     /\ ghost_hist = s.ghost_hist
@@ -141,7 +142,7 @@ TakeCleanup ==
     /\ Cleaning /\ ~Cleaned
     /\ cursor <= Len(Events)
     /\ E.a = "PurgeSwitch"
-    /\ LET k == CHOOSE x \in Subdirs \ mem.synced : TRUE IN Unlink(k) \/ SyncDir(k)
+    /\ LET k == CHOOSE x \in Subdirs \ cleanup.synced : TRUE IN Unlink(k) \/ SyncDir(k)
     /\ Beside
     /\ UNCHANGED <<piece, cursor>>
 
@@ -278,7 +279,7 @@ TakeCopyState ==
                                          [h.dirs[g] EXCEPT !.segsSynced = Len(h.dirs[g].segs)]]]
     /\ LET m == BootState(disk') IN m.applied = E.ap /\ m.start = E.st /\ m.end = E.en /\ m.gen = E.g
     /\ journal' = [journal EXCEPT !.held = E.op]
-    /\ UNCHANGED <<log, up, mem, last, ghosts, peers, stage, root, ghost_installs>>
+    /\ UNCHANGED <<log, up, mem, cleanup, last, ghosts, peers, stage, root, ghost_installs>>
 
 (* These events change nothing on this replica's disk. They must still come from a
    running replica, and report its state. A read must not be answered from a
@@ -316,7 +317,7 @@ TraceNext ==
 
 (* Each state has at most one successor, so the piece, the cursor and the progress
    of a cleanup identify it. *)
-TraceView == <<piece, cursor, IF Cleaning THEN <<mem.synced, Undoable(disk)>> ELSE <<>> >>
+TraceView == <<piece, cursor, IF Cleaning THEN <<cleanup.synced, Undoable(disk)>> ELSE <<>> >>
 
 TraceSpec == TraceInit /\ [][TraceNext]_<<all, piece, cursor>>
 
@@ -357,9 +358,6 @@ Enabled ==
             \cup If(stage.state = "yes" /\ Newer(stage.n), "CommitInstall")
             \cup If(ENABLED DropTransfer, "DropTransfer")
 
-(* State m without the progress of a cleanup, which no event reports. *)
-Shown(m) == [f \in DOMAIN m \ {"synced"} |-> m[f]]
-
 (* Replaces Consumed when a rejected piece is run again. It prints each state
    from step TraceFrom on, with its enabled actions; the last one is the state
    before the rejected event. The field names appear in the validation
@@ -367,7 +365,7 @@ Shown(m) == [f \in DOMAIN m \ {"synced"} |-> m[f]]
 Told ==
     cursor < TraceFrom[piece] \/
     PrintT(<<"AT", piece, cursor,
-             [up |-> up, now |-> Shown(mem), disk |-> Shown(BootState(disk)),
+             [up |-> up, now |-> mem, disk |-> BootState(disk),
               marker |-> disk.marker, front |-> Front(disk),
               held |-> journal.held, dropped |-> journal.first, agreed |-> Len(log), stage |-> stage,
               dirs |-> IF InPlace THEN "one" ELSE DOMAIN disk.dirs,

@@ -449,7 +449,7 @@ Told ==
                            b |-> IF x.f.gen = 0 THEN 0 ELSE x.f.boundary] : x \in offers},
               pull |-> pull[Replica].n,
               suspect |-> Replica \in suspect, joining |-> Replica \in joining,
-              now |-> [f \in DOMAIN rep[Replica] \ {"segs", "seen", "up", "begun"} |-> rep[Replica][f]] @@ Marker,
+              now |-> [f \in DOMAIN rep[Replica] \ {"segs", "seen", "up", "cleanup"} |-> rep[Replica][f]] @@ Marker,
               next |-> Op(rep[Replica].applied + 1),
               op |-> IF cursor <= Len(Events) /\ "op" \in DOMAIN E THEN Op(E.op) ELSE [k |-> "none"]],
              Enabled>>)
