@@ -58,7 +58,7 @@ Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
 	f := cmd.Flags()
 	f.Var(c.tier, "tier", "without arguments, check this tier and the smaller ones: "+c.tier.list())
 	completeChoices(cmd, "tier", c.tier)
-	f.StringArrayVar(&c.settings, "set", nil, "override a constant of the configuration, as `NAME=VALUE` (repeatable)")
+	f.StringArrayVar(&c.settings, "set", nil, "override a constant of the configuration or switch on a defect, as `NAME=VALUE` (repeatable)")
 	f.StringVar(&c.module, "module", "", "the `MODULE` that FILE.cfg configures (default: inferred from the file name)")
 	f.BoolVar(&c.update, "update", false, "record the state counts of passing models in the manifest")
 	f.IntVar(&c.options.Workers, "workers", 1, "TLC worker threads per model; a liveness check always has one")
@@ -114,7 +114,18 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 	p := newSpecPrinter(cmd, tool, list, len(args) > 0)
 	p.workers = c.options.Workers
 	c.options.Dir, c.options.Observer = dir, p
-	outcomes := models.Check(cmd.Context(), tool, list, c.options, p.print)
+	// A module that refuses the values of --set says nothing about the design, so that is no failure.
+	refused := func(o models.Outcome) bool {
+		return len(c.settings) > 0 && o.Verdict == tlc.Fail && o.Got() == tlc.Assumption
+	}
+	outcomes := models.Check(cmd.Context(), tool, list, c.options, func(o models.Outcome) {
+		if !refused(o) {
+			p.print(o)
+		}
+	})
+	if i := slices.IndexFunc(outcomes, refused); i >= 0 {
+		return usageError("--set %s: model %s: %s", strings.Join(c.settings, " "), outcomes[i].Model.Name, outcomes[i].Problem)
+	}
 	for _, o := range outcomes {
 		c.junit.record(modelCase(o))
 	}

@@ -150,6 +150,10 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 		return Outcome{Model: m, Problem: err.Error()}
 	}
 	verdict, problem := Compare(expected, res, res.Workers > 1)
+	if verdict == tlc.Fail && res.Property == tlc.Assumption {
+		dirs, _ := searchPath(o.Dir, m.Module)
+		problem = describeAssumption(dirs, res.Reason)
+	}
 	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, Modified: modified}
 }
 

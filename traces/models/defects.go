@@ -116,8 +116,7 @@ func runWithSwitches(ctx context.Context, tool tlc.Tool, o tlc.Options) (*tlc.Re
 	if err != nil {
 		return nil, err
 	}
-	path := tlc.Locate(o.Dir, o.Module)
-	dirs, root := []string{filepath.Dir(path), o.Dir}, strings.TrimSuffix(filepath.Base(path), ".tla")
+	dirs, root := searchPath(o.Dir, o.Module)
 	variants, err := variantsOf(dirs, root)
 	if err != nil {
 		return nil, err

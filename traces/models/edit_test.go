@@ -3,6 +3,7 @@ package models
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -110,7 +111,8 @@ func TestOverride(t *testing.T) {
 	const cfg = "\\* N = 7\nCONSTANTS\n  MaxN = 1 N = 2 \\* bound\n  On = FALSE\n  Mode = \"a = b\"\n  Set = {a,\n    {1, \"}\"}}\n  Ops <- Few\n  k = k\nINVARIANT I\n"
 	dir := t.TempDir()
 	writeFile(t, filepath.Join(dir, "models", "M.cfg"), cfg)
-	m := Model{Name: "m", Cfg: "M.cfg", Distinct: 5, Depth: 2, Fingerprint: "f"}
+	writeFile(t, filepath.Join(dir, "models", "M.tla"), "I == <<N, On, Mode, Set, Ops, k>>\n")
+	m := Model{Name: "m", Module: "M.tla", Cfg: "M.cfg", Distinct: 5, Depth: 2, Fingerprint: "f"}
 	for setting, change := range map[string][2]string{
 		"N=3":           {" N = 2", " N = 3"},
 		"On = true":     {"FALSE", "TRUE"},
@@ -134,6 +136,7 @@ func TestOverride(t *testing.T) {
 		"N":            "must have the form NAME=VALUE",
 		"N=":           "must have the form NAME=VALUE",
 		"a=1":          "no constant a; the constants are: MaxN, Mode, N, On, Ops, Set, k",
+		"MaxN=2":       "no action or property of this model depends on MaxN",
 		"N=1;N=3":      "N is set twice",
 		"N=many":       "N must be an integer from 0 to 2147483647 (it is 2 now)",
 		"N=-1":         "must be an integer",
@@ -221,4 +224,54 @@ func TestExportKeepsEdits(t *testing.T) {
 	require.ErrorContains(t, err, "models/B.cfg")
 	require.Equal(t, "edited", readFile(t, edited))
 	require.NoFileExists(t, filepath.Join(dir, "A.tla"))
+}
+
+// Override refuses only what a model ignores: each bound in the manifest's models can be changed.
+func TestOverrideAcceptsBoundsThatAreRead(t *testing.T) {
+	list, err := Load(specDir)
+	require.NoError(t, err)
+	set := func(name, setting string) (Model, error) {
+		chosen, err := Select(list, "full", []string{name})
+		require.NoError(t, err)
+		return Override(specDir, chosen[0], []string{setting}, t.TempDir())
+	}
+	for _, m := range list {
+		for _, a := range assignments(readFile(t, tlc.Locate(specDir, m.Cfg))) {
+			if m.Tier == "smoke" && m.counted() && slices.Contains([]string{"MaxOps", "MaxCrashes"}, a.name) {
+				_, err := set(m.Name, a.name+"=17")
+				require.NoError(t, err)
+			}
+		}
+	}
+	_, err = set("mutant-in-place-no-incarnation", "MaxElections=2")
+	require.ErrorContains(t, err, "no action or property of this model depends on MaxElections")
+
+	m, err := set("in-place-group-few", "LocalBoundary=TRUE")
+	require.NoError(t, err, "a configuration may omit a switch")
+	require.Contains(t, readFile(t, m.Cfg), "LocalBoundary = TRUE")
+	_, err = set("in-place-group-few", "CompleteEarly=TRUE")
+	require.ErrorContains(t, err, "no constant CompleteEarly", "it is a switch of another module")
+}
+
+// The constants that a model reads may be used only by definitions that namesRead cannot delimit.
+func TestNamesReadMissesNothing(t *testing.T) {
+	dir := t.TempDir()
+	writeFile(t, filepath.Join(dir, "M.tla"), `---- MODULE M ----
+CONSTANTS A, B, C, D, E, Assumed, Replaced
+ASSUME Assumed > 0
+a ++ b == A
+Unused == 1
+  Indented == B
+f[x \in {1}] == C
+INSTANCE Other WITH X <- D
+Bound == Replaced \* Assumed
+Wide == E
+Next == f[1] /\ Bound
+====`)
+	read, err := namesRead([]string{dir}, "M", "NEXT Next\nCONSTANTS Bound <- Wide Replaced = 1")
+	require.NoError(t, err)
+	for _, name := range []string{"A", "B", "C", "D", "E"} {
+		require.True(t, read[name], name)
+	}
+	require.False(t, read["Replaced"])
 }

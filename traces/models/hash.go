@@ -91,9 +91,16 @@ func moduleFiles(dirs []string) (map[string]string, error) {
 	return files, nil
 }
 
+// searchPath returns the directories in which a module of the specification in dir finds its imports, and
+// the name of that module.
+func searchPath(dir, module string) (dirs []string, name string) {
+	path := tlc.Locate(dir, module)
+	return []string{filepath.Dir(path), dir}, strings.TrimSuffix(filepath.Base(path), ".tla")
+}
+
 func (m Model) hashModules(h io.Writer, dir string, read reading) error {
-	path := tlc.Locate(dir, m.Module)
-	return hashModules(h, []string{filepath.Dir(path), dir}, strings.TrimSuffix(filepath.Base(path), ".tla"), read)
+	dirs, root := searchPath(dir, m.Module)
+	return hashModules(h, dirs, root, read)
 }
 
 // hash returns a hash of the TLC build and of every file that TLC reads for the model.

@@ -15,14 +15,26 @@ import (
 
 // Override returns model m of the specification in dir with other values for its
 // constants. Each setting has the form NAME=VALUE, and VALUE must be of the same kind as
-// the value that it replaces. The new configuration is written below the directory
-// scratch. Unless it equals the old one, the result has no recorded state count.
+// the value that it replaces. NAME may also be a defect switch that the configuration
+// omits. Override refuses to change a constant that the model never reads.
+//
+// The new configuration is written below the directory scratch. Unless it equals the old
+// one, the result has no recorded state count.
 func Override(dir string, m Model, settings []string, scratch string) (Model, error) {
 	raw, err := os.ReadFile(tlc.Locate(dir, m.Cfg))
 	if err != nil {
 		return m, err
 	}
+	if len(settings) == 0 {
+		return m, nil
+	}
+	dirs, root := searchPath(dir, m.Module)
+	variants, err := variantsOf(dirs, root)
+	if err != nil {
+		return m, err
+	}
 	text, seen := string(raw), map[string]bool{}
+	var changed []string
 	for _, s := range settings {
 		name, value, _ := strings.Cut(s, "=")
 		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
@@ -33,12 +45,20 @@ func Override(dir string, m Model, settings []string, scratch string) (Model, er
 			return m, fmt.Errorf("%s: %s is set twice", s, name)
 		}
 		seen[name] = true
-		if text, err = setConstant(text, name, value); err != nil {
+		before := withSwitch(text, name, variants)
+		after, err := setConstant(before, name, value)
+		if err != nil {
 			return m, fmt.Errorf("%s: model %s: %w", s, m.Name, err)
 		}
+		if after != before {
+			text, changed = after, append(changed, name)
+		}
 	}
-	if text == string(raw) {
+	if len(changed) == 0 {
 		return m, nil
+	}
+	if err := requireRead(dirs, root, text, changed, variants); err != nil {
+		return m, fmt.Errorf("%s: model %s: %w", strings.Join(settings, " "), m.Name, err)
 	}
 	into, err := os.MkdirTemp(scratch, "")
 	if err != nil {
@@ -50,6 +70,35 @@ func Override(dir string, m Model, settings []string, scratch string) (Model, er
 		return m, err
 	}
 	return m, os.WriteFile(m.Cfg, []byte(text), 0o666)
+}
+
+// withSwitch adds the defect switch name to the configuration cfg, switched off, if cfg omits it. For any
+// other name it returns cfg.
+func withSwitch(cfg, name string, variants []variant) string {
+	if !slices.ContainsFunc(variants, func(v variant) bool { return v.switchName == name }) ||
+		slices.ContainsFunc(assignments(cfg), func(a assignment) bool { return a.name == name }) {
+		return cfg
+	}
+	return fmt.Sprintf("%s\nCONSTANT %s = FALSE\n", cfg, name)
+}
+
+// requireRead returns an error if the model that cfg configures ignores one of the named constants. A
+// model ignores a defect switch if it uses none of the operators that the defect replaces.
+func requireRead(dirs []string, root, cfg string, names []string, variants []variant) error {
+	cfg, _ = matchSwitches(cfg, variants)
+	read, err := namesRead(dirs, root, cfg)
+	if err != nil {
+		return err
+	}
+	for _, v := range variants {
+		read[v.switchName] = read[v.switchName] || read[v.operator]
+	}
+	for _, name := range names {
+		if !read[name] {
+			return fmt.Errorf("no action or property of this model depends on %s, so changing it would check nothing new", name)
+		}
+	}
+	return nil
 }
 
 // reAssignment matches the start of "NAME = value" or "NAME <- Operator".

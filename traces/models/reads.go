@@ -1,0 +1,63 @@
+package models
+
+import (
+	"regexp"
+	"strings"
+)
+
+// TLC accepts a value for every constant that a module declares, even if the model never uses it. A
+// user who changes such a constant would take the result for a check of the new value. This file finds
+// the names that a model can use. It works on words and ignores scopes, so when in doubt it counts a name
+// as used.
+
+// reUnit matches the start of a declaration, an assumption or a theorem, and that of a definition, whose
+// name is the first group. Only definitions that start a line without indentation begin a unit.
+var reUnit = regexp.MustCompile(`(?m)^(?:(?:LOCAL\s+)?(\w+)\s*(?:\([^()=]*\)|\[[^=\n]*\])?\s*==|` +
+	`(?:CONSTANTS?|VARIABLES?|ASSUME|ASSUMPTION|THEOREM|EXTENDS|RECURSIVE)\b)`)
+
+// namesRead returns the names on which the formulas of a TLC configuration depend, after the
+// configuration's replacements. The modules are root and those that it imports from dirs.
+func namesRead(dirs []string, root, cfg string) (map[string]bool, error) {
+	uses := map[string][]string{} // the words of each definition
+	var pending []string
+	withoutComments := func(text string) (string, string) { return blankComments(text), imports(text) }
+	err := walkModules(dirs, root, withoutComments, func(_, text string) {
+		text, _, _ = strings.Cut(text, "\n====") // the end of the module
+		units := append(reUnit.FindAllStringSubmatchIndex(text, -1), []int{len(text)})
+		for i, u := range units[:len(units)-1] {
+			name, body := "", text[u[1]:units[i+1][0]]
+			if u[2] >= 0 {
+				name = text[u[2]:u[3]]
+				uses[name] = append(uses[name], reWord.FindAllString(body, -1)...)
+			}
+			// The body may end with definitions that reUnit misses, such as indented or infix ones, or
+			// with an unnamed INSTANCE. Their words count as read, unless a LET can explain them.
+			if strings.Count(body, "==") > 0 && !strings.Contains(body, "LET") || reUnnamedInstance.MatchString(body) {
+				pending = append(pending, reWord.FindAllString(body, -1)...)
+			}
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	formulas, from := "", 0
+	code := blankComments(cfg)
+	for _, a := range assignments(cfg) {
+		formulas, from = formulas+code[from:a.from], a.to
+		if uses[a.name] = nil; a.operator == "<-" {
+			uses[a.name] = []string{a.value}
+		}
+	}
+	pending = append(pending, reWord.FindAllString(formulas+code[from:], -1)...)
+	read := map[string]bool{}
+	for len(pending) > 0 {
+		name := pending[0]
+		if pending = pending[1:]; !read[name] {
+			read[name] = true
+			pending = append(pending, uses[name]...)
+		}
+	}
+	return read, nil
+}
+
+var reUnnamedInstance = regexp.MustCompile(`(?m)^(?:LOCAL\s+)?INSTANCE\b`)
