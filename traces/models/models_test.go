@@ -160,6 +160,28 @@ func TestModulesAreDocumented(t *testing.T) {
 	}
 }
 
+// Every model that the manual names exists, and each rule of the proposed purge in the findings names
+// one that must pass.
+func TestManualNamesModels(t *testing.T) {
+	list, err := Load(specDir)
+	require.NoError(t, err)
+	name := regexp.MustCompile("`((?:in-place|mutant|witness|limit)-[a-z-]+)`")
+	findings := readFile(t, filepath.Join(specDir, "..", "docs", "findings.md"))
+	for _, match := range name.FindAllStringSubmatch(findings+readFile(t, filepath.Join(specDir, "..", "docs", "verify.md")), -1) {
+		_, err := Select(list, "full", match[1:])
+		require.NoError(t, err)
+	}
+	_, table, found := strings.Cut(findings, "| Rule | Evidence | Without the rule |\n|---|---|---|\n")
+	require.True(t, found)
+	table, _, _ = strings.Cut(table, "\n\n")
+	for row := range strings.Lines(table) {
+		evidence := name.FindStringSubmatch(strings.Split(row, "|")[2])
+		require.NotNil(t, evidence, row)
+		chosen, _ := Select(list, "full", evidence[1:])
+		require.Equal(t, ExpectPass, chosen[0].Expect, row)
+	}
+}
+
 // The project's VS Code settings give TLC a search path that finds every module, although the editor
 // runs TLC in the directory of the open module.
 func TestEditorFindsEveryModule(t *testing.T) {
