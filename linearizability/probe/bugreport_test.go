@@ -35,6 +35,12 @@ nak m1 key=consumer-2
 purge keep=1
 `
 
+// wrongPending and missedTime are bugs of the linked NATS server that show in a count and in a look-up by time.
+const (
+	wrongPending = "append m1 subject=a\nappend m2 subject=b\npurge keep=1\n"
+	missedTime   = "set blocks=small\nset payload-bytes=20000\nappend m1 m2\ndelete-message at=m2\n"
+)
+
 // reportOf replays a script that must fail, and returns the result with its bug report.
 func reportOf(t *testing.T, target, steps string) (*Result, string) {
 	o := Defaults(target)
@@ -91,7 +97,7 @@ func TestProgramOfNATSReportShowsTheBug(t *testing.T) {
 	}
 	self, err := os.Executable()
 	require.NoError(t, err)
-	for _, steps := range []string{secondPurge, ignoredNak} {
+	for _, steps := range []string{secondPurge, ignoredNak, wrongPending, missedTime} {
 		_, report := reportOf(t, "nats", steps)
 		dir := unpack(t, report, map[string]string{"nats-server": `PURGELAB_NATS_SERVER_CONFIG="$2" exec ` + shellescape.Quote(self)})
 		out, err := exec.Command("go", "build", "-o", filepath.Join(dir, "repro"), filepath.Join(dir, "main.go")).CombinedOutput()

@@ -2,6 +2,7 @@ package adapter
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -58,7 +59,7 @@ type Request struct {
 	*operation.Op
 	// ErrorReply is the broker's own error, or empty.
 	ErrorReply string
-	// TimeOf, if not nil, is the stored message whose timestamp a look-up asks for.
+	// TimeOf, if not nil, is the message whose timestamp a look-up asks for, give or take one unit.
 	TimeOf *operation.Record
 }
 
@@ -72,7 +73,8 @@ func (r Request) Reply() string {
 		return ""
 	}
 	o := *r.Op
-	o.Answer.Timestamp = nil
+	o.Answer.Timestamp, o.Answer.Gauges = nil, maps.Clone(o.Answer.Gauges)
+	maps.DeleteFunc(o.Answer.Gauges, func(g operation.Gauge, _ int64) bool { return g.IsTime() })
 	var messages []string
 	for _, m := range o.Answer.Records {
 		messages = append(messages, fmt.Sprintf("%s=%s", m.At, m.Payload))

@@ -22,6 +22,7 @@ import (
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/model/broker"
 	"purgelab/model/excerpt"
+	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
@@ -79,7 +80,8 @@ func New(replay *run.Probe) *Report {
 	for _, note := range p.AdapterNotes {
 		b.observed += "\n\nDuring the run, the client also noted: " + code(p.withoutClusterDir(note))
 	}
-	if programming, ok := p.Topic.Broker.(adapter.Programming); ok && p.Script.Others == nil {
+	// A program compares no timestamps, because they differ in each run.
+	if programming, ok := p.Topic.Broker.(adapter.Programming); ok && p.Script.Others == nil && triage.ClassOf(v) != broker.WrongBoundaryTime {
 		var err error
 		if b.program, err = programming.Program(r); err != nil {
 			p.Warn("could not write the program of %s: %v", result.BugFile, err)
@@ -113,7 +115,8 @@ func describeTime(r adapter.Request) string {
 	if r.TimeOf == nil {
 		return ""
 	}
-	return " (the time is that of " + code(string(r.TimeOf.Payload)) + ")"
+	relation := map[op.Timestamp]string{-1: "1 less than ", 1: "1 more than "}[*r.Ask.Timestamp-*r.TimeOf.Timestamp]
+	return " (the time is " + relation + "that of " + code(string(r.TimeOf.Payload)) + ")"
 }
 
 // describeStep returns a step as an item of a Markdown list, given the descriptions of its requests.

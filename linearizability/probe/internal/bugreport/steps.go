@@ -189,16 +189,22 @@ func (l *stepList) requests(lines []int, selected func(*operation.Op) bool) (req
 	return requests
 }
 
-// timeOf returns the message that an earlier poll has read with the timestamp that o asks for, or nil.
-func (l *stepList) timeOf(o *operation.Op) *operation.Record {
+// timeOf returns the message that a poll has read with the timestamp that o asks for, or else with one next to it, or nil.
+func (l *stepList) timeOf(o *operation.Op) (near *operation.Record) {
 	for _, poll := range l.History.Foreign {
 		for i, r := range poll.Answer.Records {
-			if o.Ask.Timestamp != nil && r.Timestamp != nil && *r.Timestamp == *o.Ask.Timestamp && o.F != operation.Append {
+			if o.Ask.Timestamp == nil || r.Timestamp == nil || o.F == operation.Append {
+				continue
+			}
+			switch *o.Ask.Timestamp - *r.Timestamp {
+			case 0:
 				return &poll.Answer.Records[i]
+			case -1, 1:
+				near = &poll.Answer.Records[i]
 			}
 		}
 	}
-	return nil
+	return near
 }
 
 func (l *stepList) addCatchUp() {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -28,6 +29,8 @@ var errMalformed = errors.New("the response lacks the requested topic, partition
 type broker struct {
 	adapter.Config
 	options []kgo.Opt
+	// lowered holds the ID of the topic whose limit lowerRetention has set.
+	lowered atomic.Pointer[[16]byte]
 }
 
 func open(config adapter.Config) (adapter.Broker, error) {
@@ -45,7 +48,7 @@ func open(config adapter.Config) (adapter.Broker, error) {
 	default:
 		options = append(options, kgo.SASL(plain.Auth{User: login.User, Pass: login.Password}.AsMechanism()))
 	}
-	return &broker{config, options}, nil
+	return &broker{Config: config, options: options}, nil
 }
 
 // dial returns a Kafka client that uses the given node as its bootstrap broker.

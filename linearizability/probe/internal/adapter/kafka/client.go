@@ -65,6 +65,9 @@ func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, err
 	case operation.ListOffsets:
 		return c.listOffsets(ctx, consumerID, ask)
 	case operation.DeleteRecords:
+		if err := c.lowerRetention(ctx); err != nil {
+			return operation.Answer{}, adapter.NoEffect(err)
+		}
 		return c.deleteRecords(ctx, ask.At.Offset)
 	}
 	return c.bookmark(ctx, o)

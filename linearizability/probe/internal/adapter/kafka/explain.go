@@ -17,6 +17,9 @@ func (b *broker) Setup([]string) (lines []string) {
 	if b.Settings["segment-bytes"] != "" {
 		lines = append(lines, "The topic gets small segments from `internal.segment.bytes`, because `segment.bytes` must be at least 1 MiB.")
 	}
+	if b.Settings["retention"] != "" {
+		lines = append(lines, fmt.Sprintf("Just before the first DeleteRecords, set `%s=%s` on the topic with IncrementalAlterConfigs.", retentionBytes, b.Settings["retention-bytes"]))
+	}
 	text := fmt.Sprintf("Create the topic `%s` with one partition and replication factor %d", b.Topic, b.Replicas)
 	config := b.topicConfig()
 	for _, name := range slices.Sorted(maps.Keys(config)) {

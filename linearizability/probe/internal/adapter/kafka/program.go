@@ -17,6 +17,9 @@ var programText string
 // Program implements adapter.Programming with a Java program on kafka-clients.
 func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 	looksUp := r.HasRequest(func(o *operation.Op) bool { return o.Ask.Which == op.OffsetForTimestamp })
+	if b.Settings["retention"] != "" {
+		return "", nil // the program cannot change the topic's configuration
+	}
 	call := func(request adapter.Request) string { return programCall(request, looksUp) }
 	t, err := template.New("Repro.java").Funcs(template.FuncMap{"send": call}).Parse(programText)
 	if err != nil {

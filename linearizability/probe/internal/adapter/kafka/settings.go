@@ -30,6 +30,7 @@ var settings = []adapter.Setting{
 	},
 	{Name: "timestamps", Help: "unordered: the producers' timestamps may fall", Values: []string{"clock", "unordered"}, Rare: true},
 	adapter.RecreateSetting,
+	{Name: "retention", Help: "lowered: the topic gets its retention-bytes only just before its first DeleteRecords", Values: []string{"fixed", "lowered"}, Rare: true},
 }
 
 // search has a shape with about two batches in a segment, and one for each other way of cleaning up.
@@ -40,6 +41,7 @@ var search = adapter.Search{
 		{"segment-bytes": "25000", "payload-bytes": "10000"},
 		{"cleanup": "compact+delete"},
 		{"retention-bytes": "300"},
+		{"retention-bytes": "300", "retention": "lowered"},
 	},
 	Lifecycle: adapter.Settings{"topic": "recreated"},
 }
@@ -67,6 +69,8 @@ func check(c *adapter.Config) error {
 	switch s := c.Settings; {
 	case s["timestamps"] != "" && s["retention-ms"] != "":
 		return errors.New("timestamps=unordered takes no retention-ms, because its timestamps are not those of a clock")
+	case s["retention"] != "" && s["retention-bytes"] == "":
+		return errors.New("retention=lowered needs retention-bytes")
 	case s["cleanup"] == "compact" && (s["retention-ms"] != "" || s["retention-bytes"] != ""):
 		return errors.New("retention needs cleanup=delete or cleanup=compact+delete")
 	}
@@ -117,6 +121,9 @@ func (b *broker) topicConfig() map[string]string {
 		if limit := b.Settings[name]; limit != "" {
 			config[strings.ReplaceAll(name, "-", ".")], config["segment.ms"] = limit, segmentMillis
 		}
+	}
+	if b.Settings["retention"] != "" {
+		delete(config, retentionBytes)
 	}
 	if policy := b.Settings["cleanup"]; policy != "" {
 		config["cleanup.policy"], config["segment.ms"] = strings.ReplaceAll(policy, "+", ","), segmentMillis

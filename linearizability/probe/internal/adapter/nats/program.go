@@ -6,6 +6,7 @@ import (
 	"go/format"
 	"strings"
 	"text/template"
+	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
@@ -23,12 +24,15 @@ func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 	}
 	data := struct {
 		*adapter.Reproducer
-		Topic, URLs  string
-		Setup        []string
-		Nodes        int
-		Starts, Gets bool
-		Pulls, Times bool
+		Topic, URLs    string
+		Setup          []string
+		Nodes          int
+		Starts, Gets   bool
+		Pulls, Times   bool
+		Window, Lowers bool
+		Lifetime       time.Duration
 	}{Reproducer: r, Topic: b.Topic, URLs: strings.Join(b.Addrs, ","), Nodes: b.Replicas, Starts: b.Local && !r.Has(adapter.Manual)}
+	data.Window, data.Lowers, data.Lifetime = b.window() > 0, r.HasRequest(b.lowersLimit), b.lifetime()
 	data.Pulls = r.HasRequest(func(o *operation.Op) bool {
 		return o.F == operation.Poll && (o.Ask.Strategy == op.Next || b.needsConsumer(&o.Ask))
 	})
@@ -71,6 +75,8 @@ func (b *broker) programCall(r adapter.Request) string {
 		return fmt.Sprintf("api(%q, %#q).or(\"ok\")", request.api, encode(request.config))
 	case r.F == operation.RecreateTopic:
 		return "recreate()"
+	case b.lowersLimit(r.Op):
+		return fmt.Sprintf("lowerLimit(%#q, %#q)", encode(b.limitedConfig(*ask.Keep)), encode(b.streamConfig()))
 	case r.F == operation.Purge:
 		return fmt.Sprintf("purge(%#q)", encode(c.purgeRequest(ask)))
 	case r.F == operation.ListOffsets && ask.Which == op.EarliestOffset:
@@ -96,5 +102,5 @@ func withTime(r adapter.Request, body map[string]any) string {
 	if r.TimeOf == nil {
 		return fmt.Sprintf("%#q", encode(body))
 	}
-	return fmt.Sprintf("fmt.Sprintf(%#q, c.timeOf(%s))", strings.Replace(encode(body), startTime(&r.Ask), "%s", 1), r.TimeOf.At)
+	return fmt.Sprintf("fmt.Sprintf(%#q, timeOf(%s, %d))", strings.Replace(encode(body), startTime(&r.Ask), "%s", 1), r.TimeOf.At, *r.Ask.Timestamp-*r.TimeOf.Timestamp)
 }
