@@ -21,6 +21,7 @@ import (
 
 const (
 	defaultTimeLimit = 30 * time.Second
+	maxOvertime      = time.Minute
 	// afterFailure is how long a test looks for other failures once it has reported one.
 	afterFailure = 5 * time.Second
 	// jobsPerCore is the number of scripts at a time for each core. A script mostly waits.
@@ -110,7 +111,7 @@ func (c Config) newCrashSearch(ctx context.Context, log *child) (*crashSearch, e
 func (s *crashSearch) run(ctx context.Context, report func(string)) {
 	done := make(chan []*outcome)
 	for running := 0; ; running-- {
-		for ; running < jobsPerCore*runtime.GOMAXPROCS(0) && time.Now().Before(s.deadline) && ctx.Err() == nil; running++ {
+		for ; running < jobsPerCore*runtime.GOMAXPROCS(0) && s.goesOn(ctx); running++ {
 			batch := s.plan.Next()
 			if batch == nil {
 				break
@@ -126,6 +127,13 @@ func (s *crashSearch) run(ctx context.Context, report func(string)) {
 			}
 		}
 	}
+}
+
+// goesOn reports whether another script may begin. On a busy machine the time limit may pass before the test has
+// shown anything, so it then goes on for up to maxOvertime.
+func (s *crashSearch) goesOn(ctx context.Context) bool {
+	late := time.Since(s.deadline)
+	return ctx.Err() == nil && (late < 0 || late < maxOvertime && len(s.reported) == 0 && s.whyUntested(ctx) != "")
 }
 
 // examine counts an outcome, and returns the report on it if it is a new kind of failure.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -108,6 +109,42 @@ func TestCrashesPassesACorrectLog(t *testing.T) {
 		c.TimeLimit = 3 * time.Second
 	}
 	c.TestCrashes(t, openSaved(""))
+}
+
+// mappedLog keeps its start in a memory mapping, which survives a kill without any file system call.
+type mappedLog struct {
+	*savedLog
+	start []byte
+}
+
+func (l mappedLog) Bounds() (start, end int64, err error) {
+	return int64(l.start[0]), int64(len(l.Messages)), nil
+}
+
+func (l mappedLog) Read(offset int64, limit int) ([][]byte, error) {
+	if offset < int64(l.start[0]) {
+		return nil, ErrOutOfRange
+	}
+	return l.savedLog.Read(offset, limit)
+}
+
+func (l mappedLog) DeleteBefore(offset int64) error {
+	if offset > int64(len(l.Messages)) {
+		return ErrOutOfRange
+	}
+	l.start[0] = byte(max(offset, int64(l.start[0])))
+	return l.save(true)
+}
+
+func TestCrashesKeepsMappedWritesAtAKill(t *testing.T) {
+	Config{Steps: 2, NoFsync: true, TimeLimit: 2 * time.Second, SkipWithoutFUSE: true}.TestCrashes(t, func(t *testing.T, dir string) Log {
+		f, err := os.OpenFile(filepath.Join(dir, "start"), os.O_RDWR|os.O_CREATE, 0o644)
+		require.NoError(t, err)
+		require.NoError(t, f.Truncate(1))
+		start, err := syscall.Mmap(int(f.Fd()), 0, 1, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
+		require.NoError(t, err)
+		return mappedLog{openSaved("")(t, dir).(*savedLog), start}
+	})
 }
 
 func TestCrashesReportsEachFlaw(t *testing.T) {

@@ -59,9 +59,10 @@ type Machine struct {
 // from its traces. It then restarts the node on their crash states, and returns a run for each. Their adapters must
 // still be open, and the node is of no further use afterwards.
 func (p *Plan) Boot(ctx context.Context, m Machine, batch []*Run) (runs []*Run) {
+	m.Cluster.Stop(ctx.Done(), []int{0}, syscall.SIGKILL)
 	var due [][]*state
 	for _, run := range batch {
-		if states := p.traced(run); len(states) > 0 {
+		if states := p.traced(run, m.Cluster.WasMapped(0)); len(states) > 0 {
 			due = append(due, states)
 		}
 	}

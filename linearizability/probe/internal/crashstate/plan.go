@@ -5,7 +5,8 @@
 // OSDI 2014) and CrashMonkey (Mohan et al., OSDI 2018). Plan.Boot starts the broker on each state, and continues the
 // history with the replies that the client had by then. Topics whose paths differ share a boot.
 //
-// A failed call changes what the broker does next, and a cluster's other nodes live on after a crash. Neither can
+// A failed call changes what the broker does next, and a cluster's other nodes live on after a crash. A kill
+// keeps the writes to a memory mapping, which the disk has not seen yet. None of these can
 // be derived from a recording, so each such trial is a script that the caller plays.
 //
 // Every crash state has a script too, which names it and replays it alone.

@@ -152,9 +152,9 @@ func (s *state) steps(at *site, crash *fault.Fault) []script.Step {
 	return append(at.completed(s.late), power(at.role, s.State))
 }
 
-// traced takes the run of a trace, and returns the crash states to boot now. In a cluster it returns none, because
-// each state becomes a case that the caller plays.
-func (p *Plan) traced(run *Run) (due []*state) {
+// traced takes the run of a trace, and returns the crash states to boot now. Each state instead becomes a case that
+// the caller plays if the broker is a cluster, or if it is killed and has written through a memory mapping.
+func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 	t := p.trialOf(run.Case)
 	if t == nil || !t.isTrace() {
 		return nil
@@ -184,7 +184,7 @@ func (p *Plan) traced(run *Run) (due []*state) {
 		if s.trial = (&trial{site: t.site, rank: t.site.rank + n.delay(), fault: crash, calls: s.covers, place: s.place}); t.booted[s.key] {
 			continue
 		}
-		if cluster {
+		if cluster || mapped && crash == fault.KillCall {
 			p.waiting.add(p.handOut(s), s.trial.rank)
 		} else if t.pending[s.key] = n; n <= t.tier {
 			due = append(due, s)

@@ -33,7 +33,7 @@ const (
 // Transcript converts a probe's history up to violation v into a script. It also returns the numbers of
 // the history lines that v cites.
 func Transcript(p *run.Probe, v check.Violation) (_ *script.Script, cited []int) {
-	if p.Script != nil && (p.Script.HasCallFault() || p.Script.Others != nil) { // a history shows neither
+	if p.Script != nil && (p.Script.NamesFault() || p.Script.Others != nil) { // a history shows neither
 		return p.Script, nil
 	}
 	ops, end := p.History.Foreign, int64(math.MaxInt64)

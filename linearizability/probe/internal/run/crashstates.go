@@ -33,7 +33,7 @@ func (d *Deployment) BootCrashStates(ctx context.Context, plan *crashstate.Plan,
 	lead := probes[0]
 	patience := crashstate.Patience{Recovery: d.RecoveryTime() + lead.Timeout, Straggler: lead.Timeout}
 	runs = plan.Boot(ctx, crashstate.Machine{Cluster: d.Cluster, Patience: patience}, traces)
-	d.spent = d.spent || len(runs) > 0
+	d.spent = true
 	var logs Logs
 	for _, r := range runs {
 		trace := probes[slices.Index(traces, r.Trace)]

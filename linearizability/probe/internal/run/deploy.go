@@ -28,7 +28,7 @@ type Deployment struct {
 	// topic, or 0 if they do not serve one yet.
 	started time.Time
 	startup time.Duration
-	// spent is set once the disk has been replaced by a crash state, so that no other probe can use the broker.
+	// spent is set once the broker has been stopped for its crash states, so that no other probe can use it.
 	spent bool
 }
 

@@ -199,8 +199,8 @@ func (s *Script) withPlainFaults() *Script {
 	return c.repaired(s)
 }
 
-// namesFault reports whether a step names a call, or the state that a power loss leaves.
-func (s *Script) namesFault() bool {
+// NamesFault reports whether a step names a call, or the state that a power loss leaves.
+func (s *Script) NamesFault() bool {
 	return slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Target != fault.Target{} })
 }
 

@@ -27,7 +27,7 @@ func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
 	if !k.FixedNodes && s.Nodes > 1 {
 		starts = slices.Insert(starts, 0, faultless.OnOneNode())
 	}
-	if s.namesFault() {
+	if s.NamesFault() {
 		starts = append([]*Script{faultless}, s.plainerFaults()...)
 	}
 	search := k.search(s, 1)
@@ -62,10 +62,10 @@ func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
 	}
 	// A script that has lost its pause may now fail only by chance.
 	best := search.Best
-	if s.pauses() && !best.pauses() && !best.namesFault() && len(best.Faults()) > 0 && !k.failsTwice(ctx, best) {
+	if s.pauses() && !best.pauses() && !best.NamesFault() && len(best.Faults()) > 0 && !k.failsTwice(ctx, best) {
 		search.Try(ctx, (*Script).delayed)
 	}
-	if last := len(search.Best.Steps) - 1; search.Best.namesFault() && search.Best.Steps[last].Verb == Heal { // every script ends so
+	if last := len(search.Best.Steps) - 1; search.Best.NamesFault() && search.Best.Steps[last].Verb == Heal { // every script ends so
 		return search.Best.withoutStep(last)
 	}
 	return search.Best
