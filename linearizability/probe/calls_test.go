@@ -208,6 +208,15 @@ func TestSearchReportsOnlyTheFaultsAskedFor(t *testing.T) {
 	require.Contains(t, r.Groups[0].Outline, "power", "the plainest fault that fails")
 }
 
+func TestSearchWithoutATrialOfEachFaultIsUndecided(t *testing.T) {
+	x := searchCalls(t, isolatedTopics, 2, "power-call", "error-call")
+	x.Jobs, x.TimeLimit = 1, time.Millisecond // only the first traces and their crash states run
+	r := explore(t, x)
+	require.Positive(t, r.Scopes[0].Calls.Trials["power-call"])
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Equal(t, "no trial of these faults was decided: error-call", r.Reason)
+}
+
 func TestSearchWithoutCallsIsUndecided(t *testing.T) {
 	r := explore(t, searchCalls(t, keepsFilesElsewhere, 2, "kill-call"))
 	require.Equal(t, verdict.Undecided, r.Verdict)
