@@ -52,7 +52,12 @@ func (s *Space) traits(script *Script, client *state) (all []trait) {
 	if s.theme != Lifecycle {
 		oldest, newest := removed&lowest(before.stored) != 0, bits.Len32(removed) == bits.Len32(before.stored)
 		add(coarse, "removes", last, oldest, newest, left == 0, several)
-		add(medium, "removes", last, place, oldest, newest, left == 0, hasHoles(before.stored, client.appended), hasHoles(left, client.appended))
+		had, has := holes(before.stored, client.appended), holes(left, client.appended)
+		add(medium, "removes", last, place, oldest, newest, left == 0, had != 0, has != 0)
+		if had&^has != 0 && had&has != 0 && script.step.Ask.Subject == "" {
+			// A cut of the whole topic passes one hole and stops before another, so the broker must forget only some.
+			add(coarse, "between holes", last, place)
+		}
 	}
 	if s.theme == Storage {
 		return all
@@ -106,7 +111,10 @@ func storedSet(c broker.Contents) (set uint32) {
 
 func lowest(set uint32) uint32 { return set & -set }
 
-// hasHoles reports whether a message that is newer than the oldest of a set is missing from it.
-func hasHoles(stored uint32, appended int) bool {
-	return stored != 0 && bits.OnesCount32(stored) <= appended-bits.TrailingZeros32(stored)
+// holes returns the messages that are missing from a set although they are newer than its oldest.
+func holes(stored uint32, appended int) uint32 {
+	if stored == 0 {
+		return 0
+	}
+	return (1<<(appended+1) - lowest(stored)) &^ stored
 }
