@@ -10,13 +10,18 @@ import (
 	"purgelab/linearizability/probe/internal/traffic"
 )
 
-// pollInterval is how often a wait looks at the clients and the node.
-const pollInterval = 10 * time.Millisecond
+const (
+	// pollInterval is how often a wait looks at the clients and the node.
+	pollInterval = 10 * time.Millisecond
+	// refusalTime bounds the wait for a topic whose requests the running broker answers with a lasting error.
+	refusalTime = time.Second
+)
 
 // Patience bounds the waits for a node that has been started on a crash state.
 type Patience struct {
 	// Recovery is the time for which requests may keep failing. Straggler replaces it once the node has
-	// answered for another topic, because one topic that stays unavailable holds up all others.
+	// answered for another topic, because one topic that stays unavailable holds up all others. The caller plays
+	// a state that is undecided again, alone and with its usual patience.
 	Recovery, Straggler time.Duration
 }
 
@@ -44,12 +49,15 @@ func (w *Waits) Await(ctx context.Context, clients *traffic.Traffic, exited func
 			return err
 		case <-ticker.C:
 		}
-		limit := w.Recovery
-		if other := w.answered.Load(); other != nil && other != clients {
+		limit, h := w.Recovery, clients.Health()
+		switch other := w.answered.Load(); {
+		case other != nil && other != clients && adapter.IsReply(h.LastError):
+			limit = refusalTime
+		case other != nil && other != clients, adapter.IsReply(h.LastError):
 			limit = w.Straggler
 		}
 		var cause error
-		if h := clients.Health(); h.FailedAttempts > failures {
+		if h.FailedAttempts > failures {
 			if failures = h.FailedAttempts; firstFailure.IsZero() {
 				firstFailure = time.Now()
 			} else if h.LastError != nil && time.Since(firstFailure) > limit {

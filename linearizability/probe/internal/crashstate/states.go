@@ -84,7 +84,9 @@ type state struct {
 // nodes have gone on meanwhile, so only states at the same call are equal.
 func (r *recording) states(crash *fault.Fault, cluster bool) (distinct []*state) {
 	var all []*state
-	for place := len(r.Calls); place >= 0; place-- {
+	for i := range len(r.Calls) + 1 {
+		// A crash after the last call is the plainest. Otherwise an early call replays best, because less can overtake it.
+		place := (i + len(r.Calls)) % (len(r.Calls) + 1)
 		snapshot, at := r.After, r.To
 		if place < len(r.Calls) {
 			snapshot, at = r.Calls[place].Before, r.Calls[place].At

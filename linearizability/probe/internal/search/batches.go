@@ -23,7 +23,9 @@ type sharedRun struct {
 	// attempt counts the earlier runs that left the scripts undecided. alone gives the only script a new broker.
 	attempt int
 	alone   bool
-	playing atomic.Pointer[run.Batch]
+	// repeatsTrial is set if that script is a trial of faults at calls.
+	repeatsTrial bool
+	playing      atomic.Pointer[run.Batch]
 
 	// probes holds the result of each case, and failures has those that failed.
 	probes   []*run.Probe
@@ -43,9 +45,10 @@ type failedScript struct {
 	batch   *sharedRun
 }
 
+// waiting reports whether the batch leaves the processors idle. A crash state that runs again mostly waits for a recovery.
 func (b *sharedRun) waiting() bool {
 	playing := b.playing.Load()
-	return playing != nil && playing.Waiting()
+	return b.repeatsTrial || playing != nil && playing.Waiting()
 }
 
 func (b *sharedRun) scripts() (scripts []*script.Script) {
@@ -142,7 +145,7 @@ func (e *exploring) runAgain(b *sharedRun, wereAlone bool) {
 		case b.attempt < maxSharedAttempts && !e.atCalls():
 			again.cases = append(again.cases, c)
 		default:
-			e.retries = append(e.retries, &sharedRun{cases: []*exhaustive.Case{c}, attempt: again.attempt, alone: true})
+			e.retries = append(e.retries, &sharedRun{cases: []*exhaustive.Case{c}, attempt: again.attempt, alone: true, repeatsTrial: e.atCalls()})
 		}
 	}
 	if len(again.cases) > 0 {

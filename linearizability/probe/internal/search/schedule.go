@@ -149,7 +149,7 @@ func (e *exploring) hasFreeJob() bool {
 		return false
 	case !e.examining:
 		return busy < jobs
-	case e.atCalls() || e.root.Nodes > 1:
+	case e.root.Nodes > 1:
 		return busy < max(jobs/4, min(jobs-1, 1))
 	}
 	return busy < jobs/2
