@@ -36,6 +36,7 @@ const (
 	delayAppend    = 2  // the calls are those of the append after the purge
 	delayRepeat    = 3  // an earlier script has had the same fault between the same calls
 	delayVariation = 4  // another trial has the same fault at the same call
+	delayLarge     = 4  // the messages are large, which makes a trial slow, and their shape has had a script of this length
 	delayEmpty     = 6  // the log has no message to lose
 	delayNumber    = 10 // an earlier call of the same request differs only in a file's number
 
@@ -114,6 +115,7 @@ func (p *Plan) list() {
 	if p.scripts.Nodes > 1 {
 		roles = []fault.Role{fault.Leader, fault.Follower}
 	}
+	large := map[*exhaustive.Topic]bool{}
 	for _, purging := range p.scripts.Purgings(length) {
 		s, rank := &subject{Purging: purging}, rankPerStep*length
 		if s.Theme != shortscript.Faults {
@@ -121,6 +123,10 @@ func (p *Plan) list() {
 		}
 		if !slices.ContainsFunc(s.Before, func(step script.Step) bool { return step.Verb == operation.Append }) {
 			rank += delayEmpty
+		} else if large[s.Topic] {
+			rank += delayLarge
+		} else {
+			large[s.Topic] = s.Topic.Large()
 		}
 		p.subjects[length] = append(p.subjects[length], s)
 		for _, role := range roles {

@@ -303,8 +303,11 @@ func (c *Cluster) Restore(node int, files powerfs.Files, simulated, rebooted boo
 	return n.boot()
 }
 
-// WasMapped is powerfs.Disk.WasMapped for the disk of a node that is down.
-func (c *Cluster) WasMapped(node int) bool { return c.Nodes[node].disk.(*powerfs.Disk).WasMapped() }
+// WasMapped is powerfs.Disk.WasMapped for a node that is down. It is false unless the node has such a disk.
+func (c *Cluster) WasMapped(node int) bool {
+	d, simulated := c.Nodes[node].disk.(*powerfs.Disk)
+	return simulated && d.WasMapped()
+}
 
 // FailFsyncs makes every fsync on the disks of nodes fail, or succeed again. It returns how
 // many have failed since the previous call. The disks must be of the kind powerfs.FUSE.

@@ -121,7 +121,7 @@ func (p *Plan) addStorage() {
 		}
 		switch l := p.addLane(shortscript.Storage, shortscript.Storage, aftermaths[t.Faultless], t, speed); {
 		case l == nil:
-		case t.large():
+		case t.Large():
 			l.add(extra, mainShapePace, 0, true, true, l.space.Reclaims).pauses = true // the broker may compress a full file
 		case i == 0:
 			l.add(extra, speed, 0.2, true, true, l.space.Backlogs)
@@ -203,7 +203,7 @@ func (p *Plan) addLane(theme, requests shortscript.Theme, pattern *pattern, t To
 	if l.space.Empty() {
 		return nil
 	}
-	if t.large() && !p.Default.large() {
+	if t.Large() && !p.Default.Large() {
 		speed = pace{speed.delay + largePace.delay, speed.stretch * largePace.stretch}
 	}
 	l.addQueues(speed)
@@ -242,7 +242,7 @@ func (p *Plan) Next() (batch []*Case) {
 // sharesBatch reports whether the scripts of two lanes can be in one batch.
 func (l *lane) sharesBatch(other *lane) bool {
 	return l.theme == other.theme && l.pattern == other.pattern && l.topic.Server == other.topic.Server &&
-		l.topic.Faultless == other.topic.Faultless && l.topic.large() == other.topic.large()
+		l.topic.Faultless == other.topic.Faultless && l.topic.Large() == other.topic.Large()
 }
 
 // queues returns the queues of the eligible lanes.

@@ -50,7 +50,8 @@ func (t *Topic) payloadBytes() int {
 	return adapter.Settings(t.Settings).Int(adapter.PayloadBytes.Name)
 }
 
-func (t *Topic) large() bool { return t.payloadBytes() >= bytesPerWeight }
+// Large reports whether one of the topic's messages loads a broker as much as another topic.
+func (t *Topic) Large() bool { return t.payloadBytes() >= bytesPerWeight }
 
 var consumerFeatures = []operation.Feature{operation.FeaturePollNext, operation.FeatureBookmarks}
 
@@ -129,7 +130,7 @@ func (t *Topic) steps(request shortscript.Step, later []shortscript.Step) (steps
 // timestamps that it looks up after a removal, and fill the caches that a removal must clear.
 func (t *Topic) readsOf(request shortscript.Step) (polls []script.Step) {
 	const few = 2
-	if !t.uses(operation.FeaturePollOffset) || t.Positionless || t.large() || len(request.Ask.Payloads) > few {
+	if !t.uses(operation.FeaturePollOffset) || t.Positionless || t.Large() || len(request.Ask.Payloads) > few {
 		return nil
 	}
 	for _, m := range request.Ask.Payloads {
