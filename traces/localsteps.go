@@ -97,7 +97,9 @@ func (b *builder) addLocal(r *replicaState, i int, l Line) {
 		}
 		return
 	case RefuseTransfer:
-		if !r.hasState && l.Incarnation > 0 { // the replica is still fetching the state that it starts from
+		// The replica is still fetching the state that it starts from. If it has discarded an earlier
+		// state, it reports no applied op, and its Rejoin follows only after the fetch.
+		if l.Incarnation > 0 && (!r.hasState || !r.running && l.Applied == 0) {
 			return
 		}
 	case StageState:

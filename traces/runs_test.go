@@ -25,6 +25,8 @@ var judged = []run.Settings{
 	{Design: "ordered", Variant: "in-place", Replicas: 3, Faults: "all", CompactOps: 4, Seed: 10},
 	{Design: "ordered", Variant: "in-place", Replicas: 3, Faults: "second-crash", Seed: 1, Ops: 100},
 	joinerResumesCleanup,
+	{Variant: "in-place", Faults: "dense", Messages: "replicated", Bookmarks: "replicated", Clients: 3, CompactOps: 16, Seed: 458, Ops: 500, // a new member refuses a request before its Rejoin
+		Tune: "async-fsync=1,fsync-ms=20,clean-shutdown=1,power-probes=1,election-ticks=10,segment-bytes=65536,compact-bytes=1000,bookmark-slack=1,keys=1,full-disks=30,stalls=3,producers=100,repairs=1"},
 	{Design: "advance", Replicas: 1, Faults: "storage", Messages: "replicated", Seed: 1790},
 	{Design: "advance", Replicas: 1, Faults: "power", Bookmarks: "replicated", Seed: 14, Ops: 60}, // an incarnation inherits ops that were never reported
 	{Design: "advance", Replicas: 3, Faults: "all", Messages: "replicated", Seed: 104},
