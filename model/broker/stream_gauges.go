@@ -11,7 +11,13 @@ import (
 
 // gauges checks the gauges of a count whose number of messages is right.
 func (x *streamStep) gauges() bool {
-	if len(x.Answer.Gauges) == 0 || x.Answer.Count == nil || x.oldStart < x.oldEnd {
+	if len(x.Answer.Gauges) == 0 || x.Answer.Count == nil {
+		return true
+	}
+	if bytes, ok := x.Answer.Gauges[operation.StoredBytes]; ok && (bytes < 0 || (bytes == 0) != (*x.Answer.Count == 0)) {
+		return x.reject(WrongSize, by(), "%s is %d, but the count is %d", operation.StoredBytes, bytes, *x.Answer.Count)
+	}
+	if x.oldStart < x.oldEnd {
 		return true
 	}
 	stored := x.live[len(x.live)-int(*x.Answer.Count):] // the others have expired
@@ -85,11 +91,7 @@ func (m *streamModel) compareGauges() {
 			m.checkUnchanged(previous, i, operation.NewestTime, WrongBoundaryTime)
 		}
 		previous = i
-		switch bytes, ok := o.Answer.Gauges[operation.StoredBytes]; {
-		case !ok:
-		case bytes < 0 || (bytes == 0) != (*o.Answer.Count == 0):
-			m.report(WrongSize, i, by(), "%s is %d, but the count is %d", operation.StoredBytes, bytes, *o.Answer.Count)
-		case bytes > 0 && o.Return < equalUntil:
+		if o.Answer.Gauges[operation.StoredBytes] > 0 && *o.Answer.Count > 0 && o.Return < equalUntil {
 			if filled != noOp {
 				m.checkProportional(filled, i)
 			}

@@ -66,7 +66,7 @@ func (p *Player) awaitReturns(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if w.expired {
+	if w.expired && !p.violated {
 		p.overdue++
 	}
 	p.endReturns(nil, func(op.Payload) bool { return true })

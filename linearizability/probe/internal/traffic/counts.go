@@ -8,6 +8,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/internal/decide"
 	"purgelab/model/operation"
 )
 
@@ -41,7 +42,9 @@ func (t *Traffic) awaitCounts(ctx context.Context, send func() error) error {
 	if err != nil || kept {
 		return err
 	}
-	t.overdue++
+	if !t.violated {
+		t.overdue++
+	}
 	return send()
 }
 
@@ -58,17 +61,18 @@ func (t *Traffic) acceptsFrom(ctx context.Context, line int) bool {
 	return accepted
 }
 
-// violationsSoFar checks the history up to now. It returns nil if it cannot tell quickly.
+// violationsSoFar checks the history up to now. It returns nil if it cannot tell quickly, and before the first
+// append, when nothing can lag.
 func (t *Traffic) violationsSoFar(ctx context.Context) (violations []check.Violation) {
 	text := t.recorder.recorded()
 	if t.options.Contract == nil || text == nil {
 		return nil
 	}
 	h, err := contract.LoadStream("history", bytes.NewReader(text))
-	if err != nil {
+	if err != nil || !slices.ContainsFunc(h.Foreign, func(o operation.Op) bool { return o.F == operation.Append }) {
 		return nil // the final check reports it
 	}
-	report, err := t.options.Contract.Judge(ctx, h, contract.Options{Timeout: previewTimeout})
+	report, err := t.options.Contract.Judge(ctx, h, contract.Options{Timeout: previewTimeout, Checker: decide.Fast})
 	if err != nil {
 		return nil
 	}

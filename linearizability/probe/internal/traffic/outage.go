@@ -38,8 +38,10 @@ func (p *Player) Insist(ctx context.Context, request operation.Op, failure error
 		}
 		o := request
 		failure, _ = p.Send(ctx, 0, &o) // the client is connected, and the request is no ack
-		lines = append(lines, o.Line)
-		return failure == nil || errors.Is(failure, adapter.ErrUnmodelled), p.Err()
+		if lines = append(lines, o.Line); errors.Is(failure, adapter.ErrUnmodelled) {
+			failure = nil
+		}
+		return failure == nil, p.Err()
 	})
 	return lines, failure
 }

@@ -34,16 +34,10 @@ func (c *client) count(ctx context.Context, ask *operation.Ask) (operation.Answe
 		return operation.Answer{Count: new(r.State.Subjects[c.subject(ask.Subject)])}, err
 	}
 	s := &r.State
-	gauges := map[operation.Gauge]int64{
-		operation.StoredBytes: s.Bytes, operation.SubjectCount: s.SubjectCount,
+	return operation.Answer{Count: &s.Messages, Gauges: map[operation.Gauge]int64{
+		operation.StoredBytes: s.Bytes, operation.HoleCount: s.Holes, operation.SubjectCount: s.SubjectCount,
 		operation.OldestTime: nanos(s.FirstTime), operation.NewestTime: nanos(s.LastTime),
-	}
-	// A stream that never held a message has no positions. Releases up to 2.15.3 list sequence 0 as deleted
-	// there, which no removal causes, and which would fail every script that begins without an append.
-	if s.Last > 0 {
-		gauges[operation.HoleCount] = s.Holes
-	}
-	return operation.Answer{Count: &s.Messages, Gauges: gauges}, err
+	}}, err
 }
 
 // nanos returns a timestamp of the API, or 0 if it is unset. The server writes an unset time in several
