@@ -168,7 +168,7 @@ func (r *sweepOutput) groupText(g *probe.Group) string {
 			probeRow(&b, "failures", "%s", plural(g.Failures, "script"))
 		}
 		if g.Skipped > 0 {
-			probeRow(&b, "not run", "%s that would make the node fail too", plural(g.Skipped, "longer script"))
+			probeRow(&b, "not run", "%s that would make the node fail too, or shared it with one that did", plural(g.Skipped, "script"))
 		}
 	} else {
 		seeds := strings.Trim(fmt.Sprint(g.Seeds[:min(len(g.Seeds), shownSeeds)]), "[]")

@@ -36,21 +36,25 @@ func TestKnownScriptsDoNotFailTheRun(t *testing.T) {
 	again.Out = t.TempDir()
 	r = explore(t, &again)
 	require.Equal(t, verdict.Pass, r.Verdict, titles(r.Groups))
-	require.Len(t, r.Known, 1)
-	require.Contains(t, r.Known[0].KnownAs[0], first.Out)
+	require.NotEmpty(t, r.Known)
+	var files []string
+	for _, g := range r.Known {
+		require.Contains(t, g.KnownAs[0], first.Out)
+		files = append(files, g.KnownAs...)
+	}
 
 	// A known script excuses neither another bug, nor the same one under other settings.
 	for _, quirks := range []string{"blocks:ignores-keep starts-at-purged-messages", "ignores-keep"} {
 		worse := exhaustiveMock(t, subjectProfile(), quirks, 2)
 		known := t.TempDir()
-		for _, file := range r.Known[0].KnownAs {
+		for _, file := range files {
 			text := strings.Replace(string(readFile(t, file)), "target "+first.Target+"\n", "", 1)
 			require.NoError(t, os.WriteFile(filepath.Join(known, filepath.Base(filepath.Dir(file))+".txt"), []byte(text), 0o644))
 		}
 		worse.Known = []string{known}
 		r := explore(t, worse)
 		require.Equal(t, verdict.Fail, r.Verdict, quirks)
-		require.Equal(t, quirks != "ignores-keep", len(r.Known) > 0, quirks)
+		require.NotEmpty(t, r.Known, quirks)
 	}
 }
 
@@ -127,22 +131,21 @@ func TestReturnedMessageIsReportedAsSuch(t *testing.T) {
 	}
 }
 
-// Once the examination has begun, no script without a purge runs to its end.
+// In the second search, no script without a purge runs to its end.
 func TestKnownFailureWithoutADecidedControlIsUndecided(t *testing.T) {
 	x := exhaustiveMock(t, subjectProfile(), "ignores-keep", 2)
 	x.Known = knownDirectory(t, "lost append, wrong purge count", "append m1\npurge keep=1 # or: any removal")
 	require.Equal(t, verdict.Pass, explore(t, x).Verdict)
 
-	var examining atomic.Bool
-	x.Force, x.Jobs, x.Log = true, 1, interruptAtReplay(func() { examining.Store(true) })
+	x.Force = true
 	changeMock(func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
 		purged := slices.ContainsFunc(topic.journal, func(o operation.Op) bool { return o.Removes() })
-		if examining.Load() && len(topic.journal) > 0 && !purged && o.F == operation.ListOffsets {
+		if len(topic.journal) > 0 && !purged && o.F == operation.ListOffsets {
 			return operation.Answer{}, adapter.Crashed(io.EOF)
 		}
 		return topic.serve(connection, o)
 	})
 	r := explore(t, x)
 	require.Equal(t, verdict.Undecided, r.Verdict)
-	require.Contains(t, r.Undecided[0].Reason, "may hide another failure")
+	require.Contains(t, fmt.Sprint(r.Undecided), "may hide another failure")
 }

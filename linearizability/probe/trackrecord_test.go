@@ -52,7 +52,7 @@ func TestBrokersShowTheirBugs(t *testing.T) {
 				t.Skip("waits for an election or for luck; make test-full runs it")
 			}
 			o := brokerOf(t, &s, version)
-			if o.Replay = s.File; class == string(broker.WrongCounter) {
+			if o.Replay = s.File; broker.Class(class).OfCounter() {
 				o.SettleTimeout = time.Second // the probe waits so long for the counter to become right
 			}
 			r := mustRun(t, o)

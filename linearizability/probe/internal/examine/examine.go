@@ -12,7 +12,6 @@ package examine
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -31,6 +30,9 @@ import (
 // because similar violations may have different causes.
 const maxSimilar = 3
 
+// maxFindings is the number of findings beyond which no spare time is spent on their variants.
+const maxFindings = 100
+
 // Examiner holds the findings of a search. Its methods are safe for concurrent use, with different failures.
 type Examiner struct {
 	known []*triage.Known
@@ -38,14 +40,28 @@ type Examiner struct {
 	mu       sync.Mutex
 	findings []*triage.Finding
 	causes   []cause
+	unseen   []unseen
 	controls map[string]*control // by script
 	// followed counts the follow-ups by the result of similarity.
 	followed map[string]int
 }
 
+// unseen is the finding of a known script under which no failure counts yet.
+type unseen struct {
+	finding *triage.Finding
+	known   *triage.Known
+}
+
 // New returns an examiner that excuses the failures which the known scripts describe.
 func New(known []*triage.Known) *Examiner {
-	return &Examiner{known: known, controls: map[string]*control{}, followed: map[string]int{}}
+	x := &Examiner{known: known, controls: map[string]*control{}, followed: map[string]int{}}
+	for _, k := range known {
+		if k.Disk != triage.FUSEOnly { // only a follow-up tries a real file system
+			finding := &triage.Finding{Failure: k.Failure, KnownAs: []string{k.File}}
+			x.causes, x.unseen = append(x.causes, cause{&k.Failure, finding}), append(x.unseen, unseen{finding, k})
+		}
+	}
+	return x
 }
 
 // Groups returns the findings so far.
@@ -61,7 +77,7 @@ func (x *Examiner) StopsNode(s *script.Script, version string) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, c := range x.causes {
-		if slices.Contains(c.Classes, broker.NodeFailed) && triage.Compare(c.Failure, &triage.Failure{Script: s, Version: version}) != triage.Different {
+		if slices.Contains(c.Classes, broker.NodeFailed) && slices.Contains(x.findings, c.finding) && triage.Compare(c.Failure, &triage.Failure{Script: s, Version: version}) != triage.Different {
 			c.finding.Skipped++
 			return true
 		}
@@ -69,17 +85,55 @@ func (x *Examiner) StopsNode(s *script.Script, version string) bool {
 	return false
 }
 
+// SkipsCrash reports whether it is pointless to look for the cause of one more failure of a node, and then counts
+// the scripts of its batch as left out. That is so if the verdict is fail because of such failures, and they have
+// been many, or have needed several topics, as every batch has.
+func (x *Examiner) SkipsCrash(scripts int) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	seen := 0
+	for _, f := range x.findings {
+		if f.KnownAs == nil && slices.Contains(f.Classes, broker.NodeFailed) {
+			if seen++; seen > maxSimilar || f.Others != nil {
+				f.Skipped += scripts
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Next follows up the one of some failures that most probably shows another bug. That may settle others too.
-func (x *Examiner) Next(ctx context.Context, failures []*Failure) error {
+//
+// A failure that resembles many earlier ones is probably one more variant of their bug. Its script is only of
+// use to a later run's --known. Unless spare is set, Next does not shrink it, and returns false.
+func (x *Examiner) Next(ctx context.Context, failures []*Failure, spare bool) (progressed bool, _ error) {
 	f, hasCause := x.mostUrgent(failures)
 	if hasCause { // the controls of all failures share their batches
 		x.Explain(ctx, failures...)
 		f, _ = x.mostUrgent(failures)
 	}
 	if f == nil {
-		return nil
+		return true, nil
 	}
-	return x.FollowUp(ctx, f)
+	x.mu.Lock()
+	f.spare = spare && !f.Replays.HasBaseline() && len(x.findings) < maxFindings
+	postponed := !spare && !f.Replays.HasBaseline() && !x.isWorthShrinking(f)
+	x.mu.Unlock()
+	if postponed {
+		return false, nil
+	}
+	return true, x.FollowUp(ctx, f)
+}
+
+// isWorthShrinking reports whether a failure may show another bug, or the verdict may depend on it. A failure of
+// several topics takes many replays of a whole batch, so one of its kind is enough.
+func (x *Examiner) isWorthShrinking(f *Failure) bool {
+	key, like := x.similarity(f)
+	if like != nil && like.Others != nil {
+		return false
+	}
+	return x.followed[key] < maxSimilar || f.spare || like == nil && x.mayBeExcused(f)
 }
 
 // mostUrgent returns the first of the unsettled failures with the lowest rank, and whether a cause may explain it.
@@ -142,19 +196,21 @@ func (x *Examiner) FollowUp(ctx context.Context, f *Failure) error {
 	for x.Explain(ctx, f); !f.settled; x.Explain(ctx, f) {
 		s := f.pending[0]
 		x.mu.Lock()
-		key, like := x.similarity(f)
-		wanted := x.followed[key] < maxSimilar || like == nil && x.mayBeExcused(f)
-		if wanted = wanted && ctx.Err() == nil && s.cause == nil && (!f.Workload || f.ShrinkTimeout > 0 && reproduce.Possible(s.probe, s.violation)); wanted {
+		key, _ := x.similarity(f)
+		wanted := x.isWorthShrinking(f) && ctx.Err() == nil && s.cause == nil
+		if wanted = wanted && (!f.Workload || f.ShrinkTimeout > 0 && reproduce.Possible(s.probe, s.violation)); wanted {
 			x.followed[key]++
 		}
 		x.mu.Unlock()
 		if !wanted {
-			return x.Leave(f)
+			x.Leave(f)
+			return nil
 		}
 		var finding *triage.Finding
 		err := f.Guard(func() (err error) { finding, err = x.shrink(ctx, f, s); return err })
 		if err != nil || ctx.Err() != nil && (finding == nil || !finding.Reproduced()) {
-			return errors.Join(run.UnlessInternal(err), x.Leave(f))
+			x.Leave(f)
+			return run.UnlessInternal(err)
 		}
 		x.mu.Lock()
 		if finding != nil {
@@ -165,7 +221,7 @@ func (x *Examiner) FollowUp(ctx context.Context, f *Failure) error {
 		}
 		x.mu.Unlock()
 	}
-	return f.writeFiles()
+	return nil
 }
 
 // shrink returns the finding of a suspect. If the comparison with the baseline changes the failure's suspects
@@ -222,27 +278,25 @@ func (x *Examiner) compare(ctx context.Context, f *Failure, p *run.Probe) {
 // failure has led to. Each seed of a sweep is listed, so it keeps its own finding.
 func (x *Examiner) add(f *Failure, s *suspect, finding *triage.Finding) {
 	i := slices.IndexFunc(x.findings, func(other *triage.Finding) bool {
-		return other.Reproduced() == finding.Reproduced() && triage.Compare(&other.Failure, &finding.Failure) == triage.Same
+		return other.Reproduction != nil && other.Reproduced() == finding.Reproduced() && triage.Compare(&other.Failure, &finding.Failure) == triage.Same
 	})
 	if i >= 0 && !f.Workload {
 		s.cause, x.causes = x.findings[i], append(x.causes, cause{s.Failure, x.findings[i]})
 		return
 	}
 	finding.Number, finding.Workload, f.keepsItsOwnFiles = f.Number, f.Workload, true
-	for _, k := range finding.Recognize(x.known) {
-		x.causes = append(x.causes, cause{&k.Failure, finding})
-	}
+	finding.Recognize(x.known)
 	s.cause, x.findings = finding, append(x.findings, finding)
 	x.causes = append(x.causes, cause{&finding.Failure, finding}, cause{s.Failure, finding})
 }
 
 // Leave settles a failure without further replays. It counts under a new finding that it resembles. Otherwise it is
 // undecided if it might be excused, and becomes a finding of its own if not.
-func (x *Examiner) Leave(f *Failure) error {
+func (x *Examiner) Leave(f *Failure) {
 	x.mu.Lock()
 	if x.explainFailure(f); f.settled {
 		x.mu.Unlock()
-		return f.writeFiles()
+		return
 	}
 	s := f.pending[0]
 	_, like := x.similarity(f)
@@ -256,16 +310,15 @@ func (x *Examiner) Leave(f *Failure) error {
 	default:
 		f.Finding = &triage.Finding{Failure: *s.Failure, Number: f.Number, Reason: s.violation.Reason, Workload: f.Workload}
 		f.keepsItsOwnFiles, x.findings = true, append(x.findings, f.Finding)
+		if !f.Workload {
+			f.scriptFile = triage.Comments(s.Failure, &result.Reproduction{}) + s.probe.Script.String()
+		}
 	}
 	x.settle(f)
 	x.mu.Unlock()
-	if f.keepsItsOwnFiles && !f.Workload && f.Result.Reproduction == nil {
-		return f.Probe.StoreScript(f.Dir, triage.Comments(s.Failure, &result.Reproduction{}), bugreport.WriteFiles)
-	}
 	if f.Workload && f.ShrinkTimeout == 0 {
 		reproduce.ReduceHistory(context.Background(), f.Probe)
 	}
-	return f.writeFiles()
 }
 
 // settle ends the examination of a failure. A known finding does not excuse a failure that is also unclear.
@@ -276,6 +329,7 @@ func (x *Examiner) settle(f *Failure) {
 	if f.settled, f.pending = true, nil; f.Finding != nil && f.Finding.KnownAs != nil && f.Unclear != "" {
 		f.Finding = nil
 	}
+	x.see(f)
 }
 
 // Count counts a settled failure under its finding.
@@ -285,12 +339,12 @@ func (x *Examiner) Count(f *Failure) {
 	f.Finding.Count++
 }
 
-// writeFiles completes the directory of a failure that has led to a finding, and removes that of any other script.
-func (f *Failure) writeFiles() error {
+// WriteFiles completes the directory of a settled script that has led to a finding, and removes that of any other.
+func (f *Failure) WriteFiles() error {
 	switch {
 	case f.keepsItsOwnFiles:
-		return bugreport.WriteFiles(f.Probe)
-	case f.Workload || f.Out != f.Dir:
+		return f.StoreScript(f.Dir, f.scriptFile, bugreport.WriteFiles)
+	case f.Out != f.Dir:
 		return nil
 	}
 	f.Result.Reproduction, f.Result.Further = nil, nil

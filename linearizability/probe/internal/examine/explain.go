@@ -84,7 +84,9 @@ func (x *Examiner) explainFailure(f *Failure) (due []*control) {
 			f.pending, due = append(f.pending, all[i]), append(due, needed...)
 			continue
 		}
-		f.Finding, f.Shrunk = finding, true
+		if f.Shrunk = true; finding.KnownAs == nil || x.indexOfUnseen(f.Finding) < 0 {
+			f.Finding, f.explained = finding, all[i]
+		}
 		if finding.KnownAs == nil {
 			x.settle(f)
 			return nil
@@ -97,6 +99,26 @@ func (x *Examiner) explainFailure(f *Failure) (due []*control) {
 		x.settle(f)
 	}
 	return due
+}
+
+// see adds the finding of a known script to the report, when the first failure counts under it. That failure keeps
+// its files and a copy of the known script, so that the output can be the next run's --known.
+func (x *Examiner) see(f *Failure) {
+	i := x.indexOfUnseen(f.Finding)
+	if i < 0 {
+		return
+	}
+	finding, s := f.Finding, f.explained
+	finding.Classes, finding.Reads, finding.KnownSettings = s.Classes, s.Reads, s.KnownSettings
+	finding.Number, finding.Reason = f.Number, s.violation.Reason
+	if !f.keepsItsOwnFiles {
+		f.keepsItsOwnFiles, f.scriptFile = true, x.unseen[i].known.Text
+	}
+	x.findings, x.unseen = append(x.findings, finding), slices.Delete(x.unseen, i, i+1)
+}
+
+func (x *Examiner) indexOfUnseen(finding *triage.Finding) int {
+	return slices.IndexFunc(x.unseen, func(u unseen) bool { return u.finding == finding })
 }
 
 // explain returns the finding that explains a suspect. If that is known, hidden is the replay that fails without

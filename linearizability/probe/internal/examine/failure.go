@@ -32,6 +32,12 @@ type Failure struct {
 	pending          []*suspect
 	begun, settled   bool
 	keepsItsOwnFiles bool
+	// explained is the suspect that Finding explains, if controls have shown that.
+	explained *suspect
+	// spare is set if the search has time left to shrink even a probable variant.
+	spare bool
+	// scriptFile is the text for the script file of a failure that was not shrunk.
+	scriptFile string
 }
 
 // Settled reports whether the failure needs no further examination.
@@ -54,7 +60,11 @@ type suspect struct {
 
 // suspects returns a suspect for each harm that p shows, so that a known or minor one hides no other.
 func (f *Failure) suspects(p *run.Probe) (all []*suspect) {
-	for _, v := range triage.Harms(p.Result.Violations) {
+	harms := triage.Harms(p.Result.Violations)
+	for _, v := range harms {
+		if triage.FollowsFrom(triage.ClassOf(v), triage.ClassOf(harms[0])) {
+			continue // a replay without the cause shows whether it has another
+		}
 		s := &suspect{violation: v, probe: p}
 		steps := &script.Script{Target: p.Target, Nodes: p.Nodes}
 		if !f.Workload || p != f.Probe {

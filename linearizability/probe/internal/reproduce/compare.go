@@ -17,11 +17,13 @@ import (
 )
 
 // A failure that the baseline lacks is repeated on both builds, in rounds. It is a regression once the new build
-// has failed in each of the first steadyRounds, or in sureRounds of maxRounds, and the baseline never.
+// has failed in each of the first steadyRounds, or in sureRounds of maxRounds, and the baseline never. After
+// emptyRounds without that failure, more would not help.
 const (
-	steadyRounds, sureRounds, maxRounds = 3, 8, 16
-	// copies is the number of topics on which a round plays the script, if they can share a broker.
-	copies = 12
+	steadyRounds, sureRounds, emptyRounds, maxRounds = 3, 8, 5, 16
+	// A round plays the script on this many topics if they can share a broker. Otherwise it plays the script's
+	// attempts, up to maxAttempts.
+	copies, maxAttempts = 12, 100
 )
 
 // HasBaseline reports whether failures are compared with a baseline.
@@ -84,15 +86,16 @@ func (r *Replayer) Compare(ctx context.Context, p *run.Probe, others []*script.S
 	if p.Old != nil {
 		record.Add(p.Old)
 	}
-	c, scripts := conditions{}, []*script.Script{p.Script}
+	c, own, room := conditions{}, min(p.Script.Attempts, maxAttempts), r.Topics/scriptWeight
 	if slices.Contains(triage.Classes(p.Result.Violations), broker.NodeFailed) {
 		c.class, others = broker.NodeFailed, nil
-	} else if r.Topics > 1 && p.Script.CanShare() {
-		scripts = slices.Repeat(scripts, min(copies, max(r.Topics/scriptWeight, 1)))
+	} else if room > 1 && p.Script.CanShare() {
+		own = min(copies, room)
 	}
+	scripts := slices.Repeat([]*script.Script{p.Script}, own)
 	decided := func(p *run.Probe) bool { return p.Result.Verdict != verdict.Undecided }
 	compared, failed, obstacle := 0, 0, "interrupted"
-	for round, own := 0, len(scripts); round < maxRounds && failed+maxRounds-round >= sureRounds && ctx.Err() == nil; round++ {
+	for round := 0; failed+maxRounds-round >= sureRounds && (failed > 0 || round < emptyRounds) && ctx.Err() == nil; round++ {
 		olds := r.playAll(ctx, r.old, scripts, c)[:own]
 		for _, old := range olds {
 			record.Add(old)
@@ -106,23 +109,19 @@ func (r *Replayer) Compare(ctx context.Context, p *run.Probe, others []*script.S
 			return
 		}
 		class := triage.Classes(p.Result.Violations)[0]
-		compared++
-		if slices.ContainsFunc(r.playAll(ctx, r, scripts, c)[:own], func(again *run.Probe) bool {
-			return triage.Shows(triage.Classes(record.Regressions(ctx, again)), class)
-		}) {
+		repeats := func(again *run.Probe) bool { return triage.Shows(triage.Classes(record.Regressions(ctx, again)), class) }
+		if compared++; slices.ContainsFunc(r.playAll(ctx, r, scripts, c)[:own], repeats) {
 			failed++
-		} else if failed == 0 && len(scripts) == own { // the failure may need the other topics
-			scripts, compared = append(scripts, others...), 0
+		} else if failed == 0 && len(scripts) == own && len(others) > 0 { // the failure may need the other topics
+			scripts, compared = append(scripts, others[:min(len(others), max(room, 1))]...), 0
 		}
 		if failed == steadyRounds && compared == failed || failed == sureRounds {
 			return
 		}
 	}
-	result := p.Result
-	if result.Verdict = verdict.Undecided; p.Old == nil || ctx.Err() != nil {
-		result.Reason = fmt.Sprintf("%s; the script was not compared with the baseline: %s", result.Reason, obstacle)
-	} else {
-		result.Reason = fmt.Sprintf("%s; the baseline never failed in that way, but the failure repeated in only %d of %d further rounds, too few to tell the builds apart",
-			result.Reason, failed, compared)
+	why := fmt.Sprintf("the baseline never failed in that way, but the failure repeated in only %d of %d further rounds, too few to tell the builds apart", failed, compared)
+	if p.Old == nil || ctx.Err() != nil {
+		why = "the script was not compared with the baseline: " + obstacle
 	}
+	p.Result.Verdict, p.Result.Reason = verdict.Undecided, p.Result.Reason+"; "+why
 }

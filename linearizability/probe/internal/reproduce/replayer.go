@@ -164,9 +164,9 @@ func (r *Replayer) replay(ctx context.Context, s *script.Script, c conditions) (
 }
 
 // shrinker returns a shrinker for which a script fails if it shows a class of violation.
-func (r *Replayer) shrinker(class broker.Class) *script.Shrinker {
+func (r *Replayer) shrinker(class broker.Class, fresh bool) *script.Shrinker {
 	fails := func(ctx context.Context, s *script.Script) bool {
-		_, shows := r.replay(ctx, s, conditions{class: class, quick: true})
+		_, shows := r.replay(ctx, s, conditions{class: class, quick: true, fresh: fresh})
 		return shows
 	}
 	return &script.Shrinker{Fails: fails, Jobs: r.jobs(), FixedNodes: !r.owner.Local() || r.owner.External()}

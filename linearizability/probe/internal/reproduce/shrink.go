@@ -1,7 +1,6 @@
 package reproduce
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,7 +66,7 @@ func (r *Replayer) Shrink(ctx context.Context, p *run.Probe, whole *script.Scrip
 	p.Say("shrinking the workload by replaying it, for at most %s", p.ShrinkTimeout)
 	limited, cancel := context.WithTimeout(ctx, p.ShrinkTimeout)
 	defer cancel()
-	shrinker := r.shrinker(triage.ClassOf(v))
+	shrinker := r.shrinker(triage.ClassOf(v), false)
 	if whole.Others != nil {
 		return r.Trim(ctx, p, Suspect{Script: whole, Violation: v, Probe: p})
 	}
@@ -108,29 +107,35 @@ type Suspect struct {
 func (r *Replayer) Trim(ctx context.Context, p *run.Probe, s Suspect) (*triage.Finding, error) {
 	limited, cancel := context.WithTimeout(ctx, p.ShrinkTimeout)
 	defer cancel()
-	class, trimmed, n := triage.ClassOf(s.Violation), s.Script, trimConfirmations
+	class, n := triage.ClassOf(s.Violation), trimConfirmations
 	if p.Adapter.SlowStart {
 		n = 1
 	}
-	shrinker := r.shrinker(class)
+	trimmed, c := s.Script, &confirmation{}
+	finish := func(found *script.Script) {
+		if found != nil && found.Others != nil {
+			found = r.shrinker(class, true).TrimTopics(limited, found)
+		}
+		if found != nil {
+			trimmed = r.endWithRead(limited, r.preferExt4(limited, found.Renamed(), class), class)
+			c = r.confirm(ctx, limited, trimmed, class, n)
+		}
+	}
+	shrinker := r.shrinker(class, false)
 	if i := slices.IndexFunc(s.Guesses, func(guess *script.Script) bool { return shrinker.Fails(limited, guess) }); i >= 0 {
-		trimmed = s.Guesses[i]
+		finish(s.Guesses[i])
 	} else if p.ShrinkTimeout > 0 && trimmed.Others == nil {
-		trimmed = shrinker.Trim(limited, trimmed, trimRounds)
+		finish(shrinker.Trim(limited, trimmed, trimRounds))
+	} else {
+		finish(trimmed)
 	}
-	if trimmed == nil && len(s.Others) > 0 {
-		trimmed = shrinker.FewestTopics(limited, append([]*script.Script{s.Probe.Script}, s.Others...), 1, batchRounds)
+	if c.reproduced == 0 && len(s.Others) > 0 {
+		finish(r.shrinker(class, true).FewestTopics(limited, append([]*script.Script{s.Probe.Script}, s.Others...), 1, batchRounds))
 	}
-	if trimmed == nil {
+	if c.reproduced == 0 {
 		p.Warn("%s, neither alone nor with the scripts that shared its broker; %s and %s show the run that failed", whyNotReproduced(limited, p), result.HistoryFile, result.LogsDir)
-		return write(p, s.Script, s.Violation, &confirmation{failure: FailureOf(s.Probe, s.Script, s.Violation)})
+		trimmed, c.failure = s.Script, FailureOf(s.Probe, s.Script, s.Violation)
 	}
-	if trimmed.Others != nil {
-		trimmed = shrinker.TrimTopics(limited, trimmed)
-	}
-	trimmed = r.endWithRead(limited, r.preferExt4(limited, trimmed.Renamed(), class), class)
-	c := r.confirm(ctx, limited, trimmed, class, n)
-	c.failure = cmp.Or(c.failure, FailureOf(s.Probe, trimmed, s.Violation))
 	return write(p, trimmed, s.Violation, c)
 }
 

@@ -91,12 +91,12 @@ func (p *Probe) Store(dir string) error {
 	return err
 }
 
-// StoreScript is like Store. It also writes the probe's script after some comments, unless a shrunk one is
-// there, and calls describe for the remaining files.
-func (p *Probe) StoreScript(dir, comments string, describe func(*Probe) error) error {
+// StoreScript is like Store. It also writes the text of the script file, unless a shrunk script is there, and calls
+// describe for the remaining files.
+func (p *Probe) StoreScript(dir, text string, describe func(*Probe) error) error {
 	err := p.Store(dir)
 	if err == nil && p.Result.Reproduction == nil {
-		err = os.WriteFile(p.Path(result.ScriptFile), []byte(comments+p.Script.String()), 0o644)
+		err = os.WriteFile(p.Path(result.ScriptFile), []byte(text), 0o644)
 	}
 	return cmp.Or(err, describe(p))
 }

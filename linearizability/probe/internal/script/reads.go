@@ -52,7 +52,7 @@ func (s *Script) EndingWith(ops []operation.Op, played []Played, line int) (scri
 	if at < 0 {
 		return nil
 	}
-	start := s.filter(func(i int, step *Step) bool { return i < at || i == at && step.Verb != Read })
+	start := s.filter(func(i int, step *Step) bool { return i < at || i == at && (step.Verb != Read || i == 0) })
 	if at < len(s.Steps) && s.Steps[at].IsRequest() {
 		return []*Script{start}
 	}

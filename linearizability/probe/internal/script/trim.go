@@ -49,6 +49,13 @@ func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
 		search.Try(ctx, func(s *Script) *Script { return s.withoutSettings(slices.Collect(maps.Keys(s.Settings))...) })
 	}
 	search.TryEach(ctx, func(s *Script) int { return len(s.Steps) }, (*Script).withoutStep)
+	if search.Best.Messages() == 0 && search.Best.Steps[0].Verb != Read { // a new topic may fail without any step
+		search.Try(ctx, func(s *Script) *Script {
+			c := s.clone()
+			c.Steps = []Step{{Verb: Read}}
+			return c
+		})
+	}
 	if n := search.Best.Messages(); n <= trimmedMessages && slices.ContainsFunc(search.Best.Steps, func(step Step) bool { return len(step.Ask.Payloads) > 1 }) {
 		search.RemoveChunks(ctx, (*Script).Messages, func(s *Script, from, to int) *Script {
 			if to-from == s.Messages() {

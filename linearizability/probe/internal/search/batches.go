@@ -26,6 +26,8 @@ type sharedRun struct {
 	// repeatsTrial is set if that script is a trial of faults at calls.
 	repeatsTrial bool
 	playing      atomic.Pointer[run.Batch]
+	// played is set once only the replays of a shared batch's failures remain, which are few and mostly wait.
+	played atomic.Bool
 
 	// probes holds the result of each case, and failures has those that failed.
 	probes   []*run.Probe
@@ -48,7 +50,7 @@ type failedScript struct {
 // waiting reports whether the batch leaves the processors idle. A crash state that runs again mostly waits for a recovery.
 func (b *sharedRun) waiting() bool {
 	playing := b.playing.Load()
-	return b.repeatsTrial || playing != nil && playing.Waiting()
+	return b.repeatsTrial || b.played.Load() || playing != nil && playing.Waiting()
 }
 
 func (b *sharedRun) scripts() (scripts []*script.Script) {
@@ -70,6 +72,7 @@ func (e *exploring) play(ctx, playing context.Context, b *sharedRun) {
 		b.playing.Store(shared)
 		e.replays.Play(playing, shared)
 		b.probes = shared.Probes
+		b.played.Store(len(scripts) > 1)
 	}
 	b.cutOff = playing.Err() != nil
 	played := time.Now()
@@ -109,7 +112,7 @@ func (e *exploring) collect(b *sharedRun) {
 			e.countPass(c, p)
 		case p.Result.Verdict == verdict.Fail:
 			if f := (&failedScript{b.failures[p], c, b}); !e.countIfSettled(f) {
-				e.failures = append(e.failures, f)
+				e.failures, e.postponed = append(e.failures, f), false
 			}
 		case errors.Is(p.Incomplete, run.ErrUsage) || errors.Is(p.Incomplete, adapter.ErrProtocol):
 			e.err = run.Usage(p.Incomplete)
@@ -164,16 +167,23 @@ func (e *exploring) examineCrash(ctx context.Context, b *sharedRun) func() {
 	if len(rest) < before { // an earlier batch has shown the cause
 		return func() { e.examining, e.retries = false, appendRetry(e.retries, rest, b) }
 	}
+	if e.examiner.SkipsCrash(before) {
+		return func() { e.examining = false }
+	}
 	culprit := slices.IndexFunc(b.probes, nodeFailed)
 	p := b.probes[culprit]
 	if len(b.cases) > 1 {
 		e.root.Say("%s; replaying the %d scripts of its batch", p.Result.Reason, len(b.cases))
-		if s := e.replays.LocateNodeFailure(ctx, b.scripts()); s == nil {
-			p.Script = script.Together(script.During, slices.Concat(b.scripts()[culprit:], b.scripts()[:culprit])...)
-			p.Result.Reason += "; that did not repeat in replays of the batch"
-		} else if again := e.replays.Alone(ctx, s); nodeFailed(again) {
+		s, again := e.replays.LocateNodeFailure(ctx, b.scripts()), p
+		if s != nil {
+			again = e.replays.Alone(ctx, s)
+		}
+		if s != nil && nodeFailed(again) {
 			p, culprit = again, slices.IndexFunc(b.cases, func(c *exhaustive.Case) bool { return c.Key() == s.Topics()[0].Key() })
 			reproduce.ConfirmNodeFailure(ctx, p)
+		} else {
+			p.Script = script.Together(script.During, slices.Concat(b.scripts()[culprit:], b.scripts()[:culprit])...)
+			p.Result.Reason += "; that did not repeat reliably in replays of the batch"
 		}
 	} else if reproduce.ConfirmNodeFailure(ctx, p); p.Result.Verdict == verdict.Undecided && p.NodeFailure() != nil {
 		p.Result.Reason += "; that did not repeat on new servers, or needs none of the script's requests"

@@ -29,9 +29,10 @@ func (e *exploring) countPass(c *exhaustive.Case, p *run.Probe) {
 
 // countIfSettled counts a failed script whose examination has ended, and reports whether it has.
 func (e *exploring) countIfSettled(f *failedScript) bool {
-	switch {
-	case !f.Settled():
+	if !f.Settled() {
 		return false
+	}
+	switch e.err = errors.Join(e.err, f.WriteFiles()); {
 	case f.Finding != nil:
 		e.cases.Decided(f.planned)
 		e.examiner.Count(f.Failure)
@@ -60,7 +61,7 @@ func (e *exploring) countUndecided(c *exhaustive.Case, p *run.Probe, reason stri
 	if e.undecided = append(e.undecided, c); len(e.undecided) == maxUndecided && len(e.summary.Groups) == 0 {
 		e.summary.Reason = fmt.Sprintf("the probe stopped after %d different scripts were undecided", maxUndecided)
 	}
-	e.err = errors.Join(e.err, p.StoreScript(ScriptDir(e.Out, uint64(c.Number)), triage.Undecided+"\n", bugreport.WriteFiles))
+	e.err = errors.Join(e.err, p.StoreScript(ScriptDir(e.Out, uint64(c.Number)), triage.Undecided+"\n"+p.Script.String(), bugreport.WriteFiles))
 }
 
 // containsUndecided reports whether a script contains one that was undecided or has its fault at the same call,
@@ -81,7 +82,7 @@ func (e *exploring) containsUndecided(c *exhaustive.Case) bool {
 // leaveRest reports the failures and crashes that the probe has ended before.
 func (e *exploring) leaveRest(interrupt context.Context) {
 	for _, f := range e.failures {
-		e.err = errors.Join(e.err, e.examiner.Leave(f.Failure))
+		e.examiner.Leave(f.Failure)
 		e.countIfSettled(f)
 	}
 	for _, b := range e.crashes {

@@ -33,6 +33,8 @@ type schedule struct {
 	failures  []*failedScript
 	crashes   []*sharedRun
 	examining bool
+	// postponed is set while all failures can wait for the end of the search.
+	postponed bool
 	// finished counts the batches of the plan that have ended, and spent is the sum of their times.
 	finished int
 	spent    time.Duration
@@ -57,8 +59,10 @@ func (e *exploring) explore(interrupt context.Context) {
 			stopSearching()
 		}
 		if ctx.Err() == nil {
-			e.startExamination(ctx)
-			e.startBatches(ctx, searching)
+			e.startExamination(ctx, false)
+			if e.startBatches(ctx, searching); len(e.running) == 0 {
+				e.startExamination(ctx, true)
+			}
 		}
 		if len(e.running) == 0 && !e.examining {
 			break
@@ -84,23 +88,24 @@ func (e *exploring) isPast(limit time.Duration) bool {
 }
 
 // startExamination examines the next failure, unless one is being examined. With one job, that waits for the batch.
-func (e *exploring) startExamination(ctx context.Context) {
+// spare is set if no batch remains to run.
+func (e *exploring) startExamination(ctx context.Context, spare bool) {
 	switch {
 	case e.examining || e.jobs() == 1 && len(e.running) > 0:
 	case len(e.crashes) > 0:
 		b := e.crashes[0]
 		e.crashes, e.examining = e.crashes[1:], true
 		go func() { e.done <- e.examineCrash(ctx, b) }()
-	case len(e.failures) > 0:
+	case len(e.failures) > 0 && (spare || !e.postponed):
 		failures := make([]*examine.Failure, len(e.failures))
 		for i, f := range e.failures {
 			failures[i] = f.Failure
 		}
 		e.examining = true
 		go func() {
-			err := e.examiner.Next(ctx, failures)
+			progressed, err := e.examiner.Next(ctx, failures, spare)
 			e.done <- func() {
-				e.examining, e.err = false, errors.Join(e.err, err)
+				e.examining, e.postponed, e.err = false, !progressed && len(e.failures) == len(failures), errors.Join(e.err, err)
 				e.failures = slices.DeleteFunc(e.failures, e.countIfSettled)
 			}
 		}()

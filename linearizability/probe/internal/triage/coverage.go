@@ -19,6 +19,8 @@ type coverage struct {
 	steps           map[int][]string
 	settings        map[string][]string
 	furtherRemovals bool
+	// messages is the least number of messages that a failure must append.
+	messages int
 
 	// The broker's version must contain the text onlyWith. It must be the release since or a later one, and precede fixed.
 	onlyWith, since, fixed string

@@ -34,7 +34,7 @@ type Group struct {
 	Seeds []uint64 `json:"seeds"`
 	// Failures counts the group's probes or, in an exhaustive probe, all its scripts.
 	Failures int `json:"failures"`
-	// Skipped counts the scripts that were not run, because they contain one that makes a node fail.
+	// Skipped counts the scripts that were not run, because they contain one that makes a node fail, or shared its batch.
 	Skipped int `json:"skipped,omitempty"`
 	// Scripts holds the group's different scripts, the best first.
 	Scripts []*result.Reproduction `json:"scripts"`
@@ -53,7 +53,11 @@ func (g *Group) Title() string {
 	if g.Topics > 1 {
 		parts = append(parts, fmt.Sprint(g.Topics, " topics"))
 	}
-	if parts = append(parts, g.Settings...); !g.Reproduced {
+	switch parts = append(parts, g.Settings...); {
+	case g.Reproduced || g.KnownAs != nil:
+	case len(g.Scripts) == 0:
+		parts = append(parts, "not replayed")
+	default:
 		parts = append(parts, "not reproduced")
 	}
 	title := cmp.Or(g.Class, "violation without a class")
@@ -90,14 +94,13 @@ type Finding struct {
 // Reproduced reports whether the finding's script has failed on a new broker.
 func (f *Finding) Reproduced() bool { return f.Reproduction != nil && f.Reproduction.Reproduced > 0 }
 
-// Recognize sets KnownAs, and returns those scripts.
-func (f *Finding) Recognize(known []*Known) (same []*Known) {
+// Recognize sets KnownAs.
+func (f *Finding) Recognize(known []*Known) {
 	for _, k := range known {
 		if Compare(&k.Failure, &f.Failure) == Same {
-			same, f.KnownAs = append(same, k), append(f.KnownAs, k.File)
+			f.KnownAs = append(f.KnownAs, k.File)
 		}
 	}
-	return same
 }
 
 // Groups groups findings, in the order of their first, and separates the known ones from the others.
@@ -112,9 +115,14 @@ func Groups(findings []*Finding, scripts []*Known) (unknown, known []*Group) {
 			}
 		}
 		shown := f.shown()
-		key := fmt.Sprint(shown.KnownAs == nil, shown.Reproduced(), shown.Description())
-		if shown.Workload && !shown.Reproduced() { // nothing says what it needs
-			key = fmt.Sprint(shown.KnownAs == nil, shown.harm(), shown.Nodes > 1)
+		key := fmt.Sprint(shown.Reproduced(), shown.Description())
+		switch {
+		case shown.KnownAs != nil:
+			key = shown.KnownAs[0]
+		case shown.Workload && !shown.Reproduced(): // nothing says what it needs
+			key = fmt.Sprint(shown.harm(), shown.Nodes > 1)
+		case shown.Reproduction == nil:
+			key = fmt.Sprint(shown.harm(), shown.Read(), shown.Nodes > 1)
 		}
 		if _, ok := byKey[key]; !ok {
 			byKey[key], members = len(members), append(members, nil)

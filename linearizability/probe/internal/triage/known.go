@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"purgelab/linearizability/probe/internal/result"
@@ -28,13 +29,15 @@ const (
 	alternatives = "# or: "
 )
 
+var fewestMessages = regexp.MustCompile(`^# at least ([0-9]{1,6}) messages$`)
+
 // title matches the first line of a script that the probe has written.
 var title = regexp.MustCompile(`\A# ([a-z -]+?) on `)
 
 // Known is a script whose failure the user expects.
 type Known struct {
 	Failure
-	File string
+	File, Text string
 }
 
 // LoadKnown reads the scripts that each name selects. It leaves out those that describe no failure.
@@ -54,7 +57,7 @@ func LoadKnown(names []string) (known []*Known, err error) {
 }
 
 func readComments(s *source.Script) *Known {
-	k := &Known{File: s.File}
+	k := &Known{File: s.File, Text: s.Text}
 	k.Script, k.covers.steps, k.covers.settings = s.WithoutOwnSteps(), map[int][]string{}, map[string][]string{}
 	// A title alone may name only the first sign of the harm.
 	if match := title.FindStringSubmatch(s.Text); match != nil && (&broker.Violation{Class: broker.Class(match[1])}).Promise() != "" {
@@ -74,6 +77,8 @@ func readComments(s *source.Script) *Known {
 			k.covers.since = rest(since)
 		case strings.HasPrefix(line, fixed):
 			k.covers.fixed = rest(fixed)
+		case fewestMessages.MatchString(line):
+			k.covers.messages, _ = strconv.Atoi(fewestMessages.FindStringSubmatch(line)[1]) // the pattern rules out an error
 		case strings.HasPrefix(line, reads):
 			k.Reads = append(list(rest(reads)), "") // the line cannot name a violation that no reply shows
 		case strings.HasPrefix(line, breaks):

@@ -80,7 +80,7 @@ const (
 func Compare(cause, f *Failure) Relation {
 	if !cause.mayExplain(f) || cause.Disk == FUSEOnly && f.Disk == RealDisk || cause.Nodes > 1 && f.Nodes == 1 ||
 		len(cause.Reads) > 0 && len(f.Reads) > 0 && !slices.Contains(cause.Reads, f.Read()) || !f.hasSettings(cause) ||
-		cause.Messages() > max(f.Messages(), backlog) {
+		cause.Messages() > max(f.Messages(), backlog) || f.Messages() < cause.covers.messages {
 		return Different
 	}
 	matched := f.match(cause, false)
@@ -98,9 +98,9 @@ func Compare(cause, f *Failure) Relation {
 	return Same
 }
 
-// mayExplain reports whether a cause is one of f's broker, and does all of f's harm.
+// mayExplain reports whether the cause f is one of the other failure's broker, and does all of its harm.
 func (f *Failure) mayExplain(other *Failure) bool {
-	worse := func(c broker.Class) bool { return !Shows(f.Classes, c) }
+	worse := func(c broker.Class) bool { return !Shows(f.Classes, c) && !FollowsFrom(c, other.Classes[0]) }
 	return (f.Target == "" || f.Target == other.Target) && f.covers.hasVersion(other.Version) && (len(f.Classes) == 0 || !slices.ContainsFunc(other.Classes, worse))
 }
 

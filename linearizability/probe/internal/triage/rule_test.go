@@ -42,6 +42,9 @@ func TestCompare(t *testing.T) {
 		{"another number", lost + "set max-msgs=2; append m1; purge", lost + "set max-msgs=9; append m1; purge", Same},
 		{"a weaker sign", returned + "append m1; purge", ignored + "append m1; purge", Same},
 
+		{"a gauge beside the harm", lost + "append m1; purge", "lost append, " + string(broker.WrongSize) + ": ; append m1; purge", Same},
+		{"only a gauge", lost + "append m1; purge", string(broker.WrongSize) + ": ; append m1; purge", Different},
+
 		{"a second purge", ignored + "append m1; delete-records at=-1", ignored + "append m1; delete-records at=-1; delete-records at=0", Contains},
 		{"a fault", lost + "append m1; purge", lost + "append m1; purge; kill all", Contains},
 		{"a setting", lost + "append m1; purge", lost + "set blocks=small; append m1; purge", Contains},
@@ -92,6 +95,7 @@ func TestControls(t *testing.T) {
 func TestTrackRecordExcusesOnlyOpenFindings(t *testing.T) {
 	known, err := LoadKnown([]string{source.TrackRecord})
 	require.NoError(t, err)
+	const blocks = "target nats; set blocks=small; set payload-bytes=12000; "
 	const pulsar, redis = "target pulsar; kill all; append m1; power all", "target exec; set payload-bytes=3000; append m1; fsync-error all; append m2"
 	for _, c := range []struct {
 		text, version string
@@ -100,6 +104,12 @@ func TestTrackRecordExcusesOnlyOpenFindings(t *testing.T) {
 	}{
 		{"fresh message skipped: ; target nats; append m1 m2 subject=a; append m3 subject=b; purge subject=b; append m4 subject=a", "nats-server 2.14.7", AnyDisk, nil},
 		{"fresh message skipped: ; target nats; append m1 m2 subject=a; append m3 subject=b; purge subject=b; append m4 subject=a", "nats-server 2.14.6", AnyDisk, []string{"nats-8571"}},
+		// A regression of NATS 7387 resembles the second of these, which needs one more message.
+		{returned + blocks + "append m1 m2 subject=a; append m3 subject=b; delete-message at=m2; purge subject=b; kill all", "nats-server 2.15.3", AnyDisk, nil},
+		{
+			returned + blocks + "append m1 m2 subject=a; append m3 m4 subject=b; erase-message at=m2; purge subject=b; kill all", "nats-server 2.15.3", AnyDisk,
+			[]string{"variants/nats-subject-purge-undone-delete"},
+		},
 		{lost + "target nats; append m1 subject=a; purge subject=a", "nats-server 2.15.4", AnyDisk, nil},
 		{lost + pulsar, "Pulsar 4.2.4", FUSEOnly, []string{"pulsar-power"}},
 		{lost + pulsar, "Pulsar 4.2.4", RealDisk, nil},

@@ -28,6 +28,12 @@ func Harms(violations []check.Violation) (worst []check.Violation) {
 	return worst
 }
 
+// FollowsFrom reports whether a class of violation is only a consequence of a worse one in the same history. A lost or
+// returned message also makes the counters wrong, and a wrong count the gauges beside it.
+func FollowsFrom(c, worse broker.Class) bool {
+	return c.OfCounter() && (worse.Harm() == broker.LostAppend || worse.Harm() == broker.PurgedReturned) || c.OfGauge() && worse == broker.WrongCounter
+}
+
 // ClassOf returns the class of a violation.
 func ClassOf(v check.Violation) broker.Class { return broker.Class(v.Class) }
 
