@@ -109,7 +109,9 @@ func (r *Replayer) Compare(ctx context.Context, p *run.Probe, others []*script.S
 			return
 		}
 		class := triage.Classes(p.Result.Violations)[0]
-		repeats := func(again *run.Probe) bool { return triage.Shows(triage.Classes(record.Regressions(ctx, again)), class) }
+		repeats := func(again *run.Probe) bool {
+			return triage.Shows(triage.Classes(record.Regressions(ctx, again)), class)
+		}
 		if compared++; slices.ContainsFunc(r.playAll(ctx, r, scripts, c)[:own], repeats) {
 			failed++
 		} else if failed == 0 && len(scripts) == own && len(others) > 0 { // the failure may need the other topics
