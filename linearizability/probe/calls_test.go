@@ -120,15 +120,16 @@ func searchCalls(t *testing.T, quirk string, steps int, faults ...string) *Exhau
 
 func TestSearchFindsTheFaultyCall(t *testing.T) {
 	for quirk, step := range map[string]string{
-		ignoresFsyncError:                  "error-call all fsync bookmarks",
-		isolatedTopics + ignoresFsyncError: "error-call all fsync */bookmarks",
-		isolatedTopics + writesNoMarker:    "kill-call all unlink */bookmarks/consumer-*",
+		ignoresFsyncError:                  `error-call all fsync bookmarks`,
+		isolatedTopics + ignoresFsyncError: `error-call all fsync \*/bookmarks`,
+		// Both calls come after the removal of the messages, and before that of the bookmark.
+		isolatedTopics + writesNoMarker: `kill-call all (fsync \*|unlink \*/bookmarks/consumer-\*)`,
 	} {
 		t.Run(quirk, func(t *testing.T) {
 			r := searchUntil(t, searchCalls(t, quirk, 3, strings.Fields(step)[0]), hasScript)
 			require.NotEmpty(t, r.Groups, r.Reason)
 			require.True(t, r.Groups[0].Reproduced, "%v %v", titles(r.Groups), r.Warnings)
-			require.Contains(t, r.Groups[0].Scripts[0].StepLines(), step)
+			require.Regexp(t, "(?m)^"+step+"$", strings.Join(r.Groups[0].Scripts[0].StepLines(), "\n"))
 		})
 	}
 }

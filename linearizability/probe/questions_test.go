@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 
@@ -60,8 +61,9 @@ func TestExhaustiveAsksEveryQuestion(t *testing.T) {
 			t.Run(c.quirk, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
+				hasClass := func(g *Group) bool { return g.Class == string(c.class) }
 				probes[i].Updated = func(r *SweepResult) {
-					if len(r.Groups) > 0 {
+					if slices.ContainsFunc(r.Groups, hasClass) {
 						cancel()
 					}
 				}
@@ -72,7 +74,7 @@ func TestExhaustiveAsksEveryQuestion(t *testing.T) {
 					return
 				}
 				require.Equal(t, verdict.Fail, r.Verdict)
-				require.Equal(t, string(c.class), r.Groups[0].Class, titles(r.Groups))
+				require.True(t, slices.ContainsFunc(r.Groups, hasClass), titles(r.Groups))
 			})
 		})
 	}

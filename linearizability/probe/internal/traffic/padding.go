@@ -39,8 +39,13 @@ func (t *Traffic) unpad(records []operation.Record) {
 	for i, r := range records {
 		name, _, _ := strings.Cut(string(r.Payload), separator)
 		records[i].Payload = op.Payload(strings.Clone(name[:min(len(name), maxNameBytes)]))
+		checksum := xxhash.Sum64String(string(r.Payload))
+		if correct, ok := t.checksums.Load(records[i].Payload); ok && correct == checksum {
+			continue
+		}
 		switch sent := t.pad(records[i].Payload); {
 		case r.Payload == sent:
+			t.checksums.Store(records[i].Payload, checksum)
 		case r.Payload == records[i].Payload:
 			records[i].Payload += " without its padding"
 		default:

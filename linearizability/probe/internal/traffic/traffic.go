@@ -66,6 +66,9 @@ type Traffic struct {
 	// down lists the nodes that a script has stopped while others keep running.
 	down []int
 
+	// checksums holds, by name, the hash of each padded payload that a read has returned intact.
+	checksums sync.Map
+
 	fatal    atomic.Pointer[error]
 	healthMu sync.Mutex
 	health   Health
