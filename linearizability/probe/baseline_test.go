@@ -1,17 +1,21 @@
 package probe
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/operation"
 )
 
 // twoBuilds returns an exhaustive probe that compares two mocks. Each function returns the quirks of a new topic.
@@ -68,6 +72,23 @@ func TestOldFailureHidesNoOtherRead(t *testing.T) {
 		best := r.Groups[0].Scripts[0]
 		require.Contains(t, best.Command, " --baseline ")
 		require.Regexp(t, "\n\\| \\d \\| `poll .*` \\| `1=m1.*` \\| `(nothing|not-found|2=m2)` \\|\n", string(readFile(t, best.Report)))
+	}
+}
+
+// After a purge, the broker answers every request with an error, as if it had lost the topic.
+func TestLastingRefusalIsOldOnlyIfTheBaselineHasIt(t *testing.T) {
+	for old, want := range map[string]verdict.Verdict{"not-found": verdict.Pass, "offline": verdict.Undecided} {
+		x := twoBuilds(t, 1, always("not-found"), always(old))
+		x.SettleTimeout = 50 * time.Millisecond
+		changeMock(func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
+			if slices.ContainsFunc(topic.journal, func(o operation.Op) bool { return o.Ask.Keep != nil }) {
+				return operation.Answer{}, adapter.Reply(adapter.NoEffect(errors.New(topic.mock.quirks[0])))
+			}
+			return topic.serve(connection, o)
+		})
+		r := explore(t, x)
+		require.Equal(t, want, r.Verdict, "%v %v", titles(r.Groups), r.Undecided)
+		require.Equal(t, want == verdict.Pass, r.Old > 0)
 	}
 }
 

@@ -40,18 +40,24 @@ func (r *Replayer) BaselineVersion(ctx context.Context, s *script.Script) (strin
 
 // Subtract plays the scripts of the failed probes once on the baseline, if there is one, and removes the
 // violations that the baseline has too. A probe that loses all its violations no longer fails. Before
-// any other counts as a regression, Compare must confirm it.
+// any other counts as a regression, Compare must confirm it. A script that both builds end with the same
+// refusal is an old failure too.
 func (r *Replayer) Subtract(ctx context.Context, probes []*run.Probe) {
 	if r.old == nil {
 		return
 	}
 	var scripts []*script.Script
-	failed := slices.DeleteFunc(slices.Clone(probes), func(p *run.Probe) bool { return p.Result.Verdict != verdict.Fail })
+	failed := slices.DeleteFunc(slices.Clone(probes), func(p *run.Probe) bool { return p.Result.Verdict != verdict.Fail && !baseline.EndsInRefusal(p) })
 	for _, p := range failed {
 		scripts = append(scripts, p.Script)
 	}
 	for i, old := range r.playAll(ctx, r.old, scripts, conditions{}) {
-		subtract(ctx, failed[i], old)
+		if p := failed[i]; p.Result.Verdict == verdict.Fail {
+			subtract(ctx, p, old)
+		} else if baseline.SameRefusal(p, old) {
+			p.Old, p.Result.Baseline = old, &result.Baseline{Version: old.Result.Version, Verdict: verdict.Fail}
+			p.Result.Verdict, p.Result.Reason = verdict.Pass, ""
+		}
 	}
 }
 
