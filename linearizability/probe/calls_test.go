@@ -175,11 +175,12 @@ func TestSearchFindsAMissingBarrier(t *testing.T) {
 	require.Contains(t, found.DiskReplay.Caveats()[1], "syncfs")
 }
 
-// The reply is sent before the broker makes any call, and the recording must not miss that.
+// The reply is sent before the broker makes any call, and the recording must not miss that. The kill that begins
+// the recording of a recovery may also come before those calls, and then shows the bug first.
 func TestSearchFindsAnEarlyReply(t *testing.T) {
 	r := searchUntil(t, searchCalls(t, isolatedTopics+repliesFirst, 2, "kill-call"), hasScript)
 	require.NotEmpty(t, r.Groups, r.Reason)
-	require.Regexp(t, `kill-call all \S+ \S+\npurge`, strings.Join(r.Groups[0].Scripts[0].StepLines(), "\n"))
+	require.Regexp(t, `kill-call all \S+ \S+\npurge|purge\ntrace-calls all during=recovery`, strings.Join(r.Groups[0].Scripts[0].StepLines(), "\n"))
 }
 
 func TestSearchCutsThePowerRightAfterAFailedCall(t *testing.T) {
