@@ -93,7 +93,7 @@ func newProbeCmd() *cobra.Command {
 	fs.StringVar(&f.HealCommand, "heal-command", "", "shell command that heals the fault of --fault-command")
 	fs.StringSliceVar(&f.Allow, "allow", nil, "allowances in addition to the target's own (docs/checking.md)")
 	completeList(cmd, "allow", contract.OptionNames())
-	fs.StringSliceVar(&f.Without, "without", nil, "requests to leave out of the workload: "+strings.Join(probe.Optional(), ", "))
+	fs.StringSliceVar(&f.Without, "without", nil, "requests to leave out, such as naks; an unknown name lists them all")
 	completeList(cmd, "without", probe.Optional())
 	fs.DurationVar(&f.SettleInterval, "settle-interval", 0, "time between full reads (default: --duration/4, at most 10s)")
 	fs.DurationVar(&f.SettleTimeout, "settle-timeout", f.SettleTimeout, "how long the broker may take to catch up")

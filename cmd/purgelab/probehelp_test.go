@@ -25,7 +25,7 @@ func TestProbeHelpShowsOneTarget(t *testing.T) {
 	for _, target := range probe.Targets() {
 		require.Contains(t, probeHelp(t), "\n  "+target+" ")
 		help := probeHelp(t, target)
-		require.LessOrEqual(t, strings.Count(help, "\n"), 90, target)
+		require.LessOrEqual(t, strings.Count(help, "\n"), 80, target)
 		for _, s := range probe.Settings(target) {
 			require.Contains(t, help, "\n  "+s.Name+"=", target)
 		}

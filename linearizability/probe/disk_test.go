@@ -3,7 +3,9 @@ package probe
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -46,5 +48,19 @@ func TestFailureOnFUSEIsReplayedOnExt4(t *testing.T) {
 		r := replayOnDisk(t, powerfs.FUSE, steps)
 		require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 		require.Contains(t, string(readFile(t, r.BugReport)), says)
+	}
+}
+
+// No replay on ext4 can follow a fault at a call, so the script's comment must agree with the rules of ext4.
+func TestScriptIsMarkedFUSEOnlyUnlessExt4CanLeaveItsState(t *testing.T) {
+	if !powerfs.Available() {
+		t.Skip(powerfs.ErrUnavailable)
+	}
+	for name, marked := range map[string]bool{"nats-start-returns": false, "nats-power-sequence": true} {
+		o := Defaults("nats")
+		o.Out, o.Replay, o.ShrinkTimeout = t.TempDir(), name, time.Nanosecond
+		r := mustRun(t, o)
+		require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+		require.Equal(t, marked, strings.Contains(string(readFile(t, r.Reproduction.Script)), "# only on the FUSE disk"), name)
 	}
 }

@@ -79,12 +79,7 @@ func (r *Replayer) onRealDisk(ctx context.Context, s *script.Script, faults []fa
 		return nil
 	}
 	d := &result.DiskReplay{Disk: powerfs.Ext4, OnlyPOSIX: fault.OnlyPOSIX(faults)}
-	if f := fault.Needing(s.Faults(), fault.FUSE); f != nil {
-		d.Skipped = "only the FUSE disk has the fault " + f.Name
-		return d
-	}
-	if step := s.NeedsFUSE(); step != "" {
-		d.Skipped = "only the FUSE disk has the step " + step
+	if d.Skipped = whyOnlyFUSE(s); d.Skipped != "" {
 		return d
 	}
 	if err := powerfs.Check(d.Disk); err != nil {
@@ -147,10 +142,32 @@ func FailureOf(p *run.Probe, s *script.Script, violations ...check.Violation) *t
 			f.Reads = append(f.Reads, read)
 		}
 	}
-	if fault.HarmsDisk(s.Faults()) {
-		if f.Disk = triage.FUSEOnly; p.HasRealDisk() {
-			f.Disk = triage.RealDisk
-		}
-	}
+	f.Disk = diskOf(p, s)
 	return f
+}
+
+// diskOf says which disks show the failure of a script, as far as the run of probe p can tell. No replay on ext4
+// can follow if the script needs the FUSE disk, so the ordering rules of ext4 decide.
+func diskOf(p *run.Probe, s *script.Script) triage.Disk {
+	onlyPOSIX := fault.OnlyPOSIX(p.Result.Faults)
+	switch {
+	case !fault.HarmsDisk(s.Faults()):
+		return triage.AnyDisk
+	case p.HasRealDisk():
+		return triage.RealDisk
+	case whyOnlyFUSE(s) != "" && (onlyPOSIX == nil || !*onlyPOSIX):
+		return triage.AnyDisk
+	}
+	return triage.FUSEOnly
+}
+
+// whyOnlyFUSE says why no real file system can run a script, or returns "".
+func whyOnlyFUSE(s *script.Script) string {
+	if f := fault.Needing(s.Faults(), fault.FUSE); f != nil {
+		return "only the FUSE disk has the fault " + f.Name
+	}
+	if step := s.NeedsFUSE(); step != "" {
+		return "only the FUSE disk has the step " + step
+	}
+	return ""
 }

@@ -110,7 +110,7 @@ func (d *driver) watch(ctx context.Context, f func(context.Context) error) error
 		if reason := w.expired(time.Now(), d.clients.Health(), faultFree); reason != "" {
 			cancel()
 			if err := <-done; err != nil {
-				if d.nodes != nil && !faultFree && strings.HasPrefix(reason, silence) {
+				if d.nodes != nil && !faultFree && strings.HasPrefix(reason, silence) && !errors.Is(err, adapter.ErrReply) {
 					return fmt.Errorf("%w: %s; the last error: %w", errSilent, reason, err)
 				}
 				return fmt.Errorf("%s; the last error: %w", reason, err)

@@ -6,7 +6,6 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/judge"
-	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/verdict"
@@ -26,7 +25,7 @@ func (p *Probe) NodeFailure() *check.Violation {
 	var reason string
 	if i := slices.IndexFunc(p.Result.Faults, func(e fault.Event) bool { return e.Fault == fault.Exit }); i >= 0 {
 		reason = p.Result.Faults[i].Detail
-	} else if errors.Is(p.Incomplete, cluster.ErrExited) || errors.Is(p.Incomplete, errSilent) && !errors.Is(p.Incomplete, adapter.ErrReply) {
+	} else if errors.Is(p.Incomplete, cluster.ErrExited) || errors.Is(p.Incomplete, errSilent) {
 		reason = p.Redact(p.Incomplete)
 	} else {
 		return nil
