@@ -7,7 +7,6 @@ package baseline
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"purgelab/linearizability/check"
@@ -43,7 +42,7 @@ func (r *Record) Regressions(ctx context.Context, p *run.Probe) (regressions []c
 		return p.Result.Violations
 	}
 	own := newTranscript(p)
-	if slices.ContainsFunc(r.failures, own.equals) {
+	if slices.ContainsFunc(r.failures, own.isPartOf) {
 		return nil
 	}
 	for _, reply := range own.wrongReplies(ctx) {
@@ -62,7 +61,8 @@ func (r *Record) has(ctx context.Context, e exchange) bool {
 	}
 	for ; !r.wrong[e] && r.searched < len(r.failures); r.searched++ {
 		t := r.failures[r.searched]
-		if slices.ContainsFunc(r.failures[:r.searched], t.equals) {
+		// Under a limit of age, a quick run has wrong replies that are right in a slow one.
+		if !t.Topic.Contract.IsTimed() && slices.ContainsFunc(r.failures[:r.searched], t.isPartOf) {
 			continue
 		}
 		for _, reply := range t.wrongReplies(ctx) {
@@ -72,10 +72,22 @@ func (r *Record) has(ctx context.Context, e exchange) bool {
 	return r.wrong[e]
 }
 
-// equals reports whether two runs have the same replies and the same violations.
-func (t *transcript) equals(other *transcript) bool {
-	same := func(a, b check.Violation) bool { return a.Class == b.Class && t.exchangeOf(a) == other.exchangeOf(b) }
-	return slices.EqualFunc(t.Result.Violations, other.Result.Violations, same) && maps.Equal(t.exchanges(), other.exchanges())
+// isPartOf reports whether another run has all replies and violations of t. It may have more, because the time
+// limit of a search can end a script early.
+func (t *transcript) isPartOf(other *transcript) bool {
+	for _, v := range t.Result.Violations {
+		same := func(w check.Violation) bool { return v.Class == w.Class && t.exchangeOf(v) == other.exchangeOf(w) }
+		if !slices.ContainsFunc(other.Result.Violations, same) {
+			return false
+		}
+	}
+	exchanges := other.exchanges()
+	for e := range t.exchanges() {
+		if !exchanges[e] {
+			return false
+		}
+	}
+	return true
 }
 
 // exchanges leaves out the requests that had no effect, because the probe repeats those until the broker is back.

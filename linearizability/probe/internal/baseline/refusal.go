@@ -15,7 +15,7 @@ func SameRefusal(p, old *run.Probe) bool {
 		return false
 	}
 	own, other := newTranscript(p), newTranscript(old)
-	return own.lastQuestion() == other.lastQuestion() && own.equals(other)
+	return own.lastQuestion() == other.lastQuestion() && own.isPartOf(other)
 }
 
 func lastError(p *run.Probe) string {

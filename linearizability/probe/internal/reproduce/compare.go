@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"purgelab/linearizability/probe/internal/baseline"
 	"purgelab/linearizability/probe/internal/result"
@@ -46,8 +47,37 @@ func (r *Replayer) Subtract(ctx context.Context, probes []*run.Probe) {
 	if r.old == nil {
 		return
 	}
+	// The scripts of a batch wait for each other at each fault, so their waits for a wrong counter would add up.
+	// Those that fail after the same number of faults wait at the same time.
+	byFaults := map[int][]*run.Probe{}
+	for _, p := range probes {
+		if p.Result.Verdict != verdict.Fail && !baseline.EndsInRefusal(p) {
+			continue
+		}
+		faults := 0
+		if r.jobs() > 1 && r.Topics > 1 {
+			faults = faultsBeforeFailure(p)
+		}
+		byFaults[faults] = append(byFaults[faults], p)
+	}
+	var replaying sync.WaitGroup
+	for _, failed := range byFaults {
+		replaying.Go(func() { r.subtractAll(ctx, failed) })
+	}
+	replaying.Wait()
+}
+
+// faultsBeforeFailure counts the steps of a script's faults that precede its first violation, or else all.
+func faultsBeforeFailure(p *run.Probe) int {
+	faults := len(p.Script.FaultSteps())
+	for _, v := range p.Result.Violations {
+		faults = min(faults, len(p.Script.Until(p.Played, v).FaultSteps()))
+	}
+	return faults
+}
+
+func (r *Replayer) subtractAll(ctx context.Context, failed []*run.Probe) {
 	var scripts []*script.Script
-	failed := slices.DeleteFunc(slices.Clone(probes), func(p *run.Probe) bool { return p.Result.Verdict != verdict.Fail && !baseline.EndsInRefusal(p) })
 	for _, p := range failed {
 		scripts = append(scripts, p.Script)
 	}

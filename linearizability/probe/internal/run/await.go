@@ -44,6 +44,9 @@ type watchdog struct {
 	// patience bounds the time without an answer, and the time for which attempts may keep failing.
 	// refusals replaces it while the broker itself refuses a request with no fault active.
 	patience, refusals timeLimit
+	// inBatch makes refusals apply during a recovery too, because other scripts are waiting. A script that ends
+	// that way is played again, at last alone.
+	inBatch bool
 
 	seen                   traffic.Health
 	failures               int
@@ -56,7 +59,8 @@ func (w *watchdog) expired(now time.Time, h traffic.Health, faultFree bool) stri
 		w.answered = now
 	}
 	failed := h.FailedAttempts - w.seen.FailedAttempts
-	if w.seen, w.failures = h, w.failures+failed; w.failures == failed {
+	beginsRefusing := w.inBatch && !faultFree && adapter.IsReply(h.LastError) && !adapter.IsReply(w.seen.LastError)
+	if w.seen, w.failures = h, w.failures+failed; w.failures == failed || beginsRefusing {
 		w.firstFailure = now
 	}
 	switch limit := w.limit(faultFree); {
@@ -70,7 +74,7 @@ func (w *watchdog) expired(now time.Time, h traffic.Health, faultFree bool) stri
 
 // limit returns the time for which attempts may keep failing with the last error.
 func (w *watchdog) limit(faultFree bool) timeLimit {
-	if faultFree && adapter.IsReply(w.seen.LastError) {
+	if (faultFree || w.inBatch) && adapter.IsReply(w.seen.LastError) {
 		return w.refusals
 	}
 	return w.patience
@@ -90,7 +94,10 @@ func (d *driver) watch(ctx context.Context, f func(context.Context) error) error
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- adapter.Guard(func() error { return f(ctx) }) }()
-	w := watchdog{patience: d.patience, refusals: timeLimit{d.SettleTimeout, "--settle-timeout"}, seen: d.clients.Health(), answered: time.Now()}
+	w := watchdog{
+		patience: d.patience, refusals: timeLimit{d.SettleTimeout, "--settle-timeout"}, inBatch: d.member != nil,
+		seen: d.clients.Health(), answered: time.Now(),
+	}
 	for remind := d.reminder(); ; {
 		select {
 		case err := <-done:

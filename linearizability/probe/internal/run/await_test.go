@@ -56,3 +56,15 @@ func TestReminderShowsTheLastError(t *testing.T) {
 		require.Equal(t, `waiting for the broker: 10s of at most 3m0s (the limit for a broker to start); the last error: [secret] is\nwrong`+"\n", log.String())
 	})
 }
+
+func TestBatchGivesUpOnRefusalsButNotOnASlowStart(t *testing.T) {
+	var begin time.Time
+	w := watchdog{patience: timeLimit{90 * time.Second, "patience"}, refusals: timeLimit{10 * time.Second, "refusals"}, inBatch: true, answered: begin}
+	for n := 1; n <= 41; n++ {
+		h := traffic.Health{FailedAttempts: n, LastError: errors.New("connection refused")}
+		if n >= 30 {
+			h.LastError = adapter.Reply(errors.New("no such topic"))
+		}
+		require.Equal(t, n == 41, w.expired(begin.Add(time.Duration(n)*time.Second), h, false) != "", n)
+	}
+}

@@ -39,6 +39,9 @@ func (e *exploring) countIfSettled(f *failedScript) bool {
 		if e.summary.Probes++; !f.Shrunk {
 			e.unexamined++
 		}
+	case f.Unclear != "" && len(f.Result.Violations) == 0: // the baseline has its violations, but the script is incomplete
+		b := f.batch
+		e.collect(&sharedRun{cases: []*exhaustive.Case{f.planned}, probes: []*run.Probe{f.Probe}, attempt: b.attempt, alone: b.alone, cutOff: b.cutOff})
 	case f.Unclear != "":
 		e.countUndecided(f.planned, f.Probe, f.Unclear)
 	default:

@@ -15,7 +15,7 @@ const (
 	// examination. Beyond that no batch begins, so that the probe can examine them soon after its time limit.
 	backlogPerJob = 2
 	// waitingPerJob is the number of further batches, for each job, that may be waiting for their broker.
-	waitingPerJob = 2
+	waitingPerJob = 6
 	// The examination of failures may exceed the time limit by one part in overtimeShare. It goes on beyond that
 	// only while the verdict depends on it.
 	overtimeShare = 14

@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// The pause between two checks of a lagging broker doubles within these bounds. From yieldPause on, the
+	// The pause between two checks of a lagging broker quadruples within these bounds. From yieldPause on, the
 	// client lets another script use the broker in its place.
-	minLookPause, yieldPause, maxLookPause = time.Millisecond, 64 * time.Millisecond, 500 * time.Millisecond
+	minLookPause, yieldPause, maxLookPause = time.Millisecond, 64 * time.Millisecond, time.Second
 	// failedShare is the share of Options.SettleTimeout that a wait gets once the history has a violation.
 	failedShare = 10
 )
@@ -52,7 +52,7 @@ func (t *Traffic) waitOf(limit time.Duration) *wait {
 
 // until evaluates a condition until it holds or the deadline has passed.
 func (w *wait) until(ctx context.Context, condition func() (bool, error)) error {
-	for pause := minLookPause; ; pause = min(2*pause, maxLookPause) {
+	for pause := minLookPause; ; pause = min(4*pause, maxLookPause) {
 		overdue := w.isOverdue()
 		if ok, err := condition(); ok || err != nil {
 			return err
