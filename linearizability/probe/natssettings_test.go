@@ -2,6 +2,7 @@ package probe
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -38,5 +39,15 @@ func TestNATSSettingsInScripts(t *testing.T) {
 			require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
 			require.Contains(t, string(readFile(t, filepath.Join(o.Out, "history.jsonl"))), c.recorded)
 		})
+	}
+}
+
+func TestScriptCreatesNoConsumerWhileAMessageMayExpire(t *testing.T) {
+	for age, creates := range map[string]bool{"30000": false, "3600000": true} {
+		o := Defaults("nats")
+		o.Out, o.Replay = t.TempDir(), workload(t, "set max-age-ms="+age+"\nappend m1 m2\npurge keep=1")
+		r := mustRun(t, o)
+		require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+		require.Equal(t, creates, strings.Contains(string(readFile(t, filepath.Join(o.Out, "history.jsonl"))), `"key":"new"`), age)
 	}
 }

@@ -35,7 +35,7 @@ type Player struct {
 // appends get higher numbers, so that payloads stay unique.
 func (t *Traffic) Player(reserved int) *Player {
 	t.generator.payloads, t.generator.times = reserved, map[op.Payload]op.Timestamp{}
-	return &Player{Traffic: t, period: settling{client: t.clients[0], canaries: adapter.Keys[1:]}}
+	return &Player{Traffic: t, period: settling{client: t.clients[0], canaries: adapter.Keys[1:], scripted: true}}
 }
 
 // Profile returns the version, contract and features of the broker that the script runs against.

@@ -3,6 +3,7 @@ package traffic
 import (
 	"context"
 	"slices"
+	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
@@ -18,6 +19,8 @@ const (
 	maxLookups = 8
 	// newConsumerReads is the number of messages that a new consumer asks for.
 	newConsumerReads = 16
+	// A limit of age below shortAge may remove messages in the course of a script.
+	shortAge = time.Minute
 )
 
 // askAll sends the reads that inspect leaves out. It must follow a read of the whole log. purged is the
@@ -25,7 +28,7 @@ const (
 func (s *settling) askAll(ctx context.Context, purged *operation.Position, times ...op.Timestamp) error {
 	sample := ends(s.stored, maxLookups)
 	var reads []operation.Op
-	if s.settled { // a new consumer may lag like any other
+	if s.settled && !s.wouldRaceExpiry() { // a new consumer may lag like any other
 		reads = s.newConsumerPolls(purged, sample)
 	}
 	if purged != nil {
@@ -50,6 +53,12 @@ func (s *settling) askAll(ctx context.Context, purged *operation.Position, times
 		reads = append(reads, poll, operation.Op{F: operation.ListOffsets, Ask: operation.Ask{Which: op.OffsetForTimestamp, Timestamp: &t}})
 	}
 	return s.sendAll(ctx, reads)
+}
+
+// wouldRaceExpiry reports whether a stored message may expire while a script creates a consumer. No replay could
+// repeat the result, so that race is left to random workloads.
+func (s *settling) wouldRaceExpiry() bool {
+	return s.scripted && len(s.stored) > 0 && s.profile.MaxAge > 0 && s.profile.MaxAge < shortAge
 }
 
 // ends returns the first and the last elements of a list, at most n in all.

@@ -27,6 +27,8 @@ type settling struct {
 	settled bool
 	// canaries are the consumers that may be drained to find out whether the broker has caught up.
 	canaries []string
+	// scripted is set if the reads belong to a script.
+	scripted bool
 }
 
 // message is an appended message. Its position is nil if the broker did not report it.
