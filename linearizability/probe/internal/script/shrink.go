@@ -128,6 +128,7 @@ func (k *Shrinker) Shrink(ctx context.Context, s *Script) *Script {
 		try((*Script).onAllNodes)
 		try((*Script).sequential)
 		try((*Script).purgesFirst)
+		try((*Script).WithoutProducerTimes)
 		try(func(s *Script) *Script { return s.withoutSettings(slices.Collect(maps.Keys(s.Settings))...) })
 		for _, kind := range search.Best.kinds() {
 			try(func(s *Script) *Script { return s.filter(func(_ int, step *Step) bool { return step.kind() != kind }) })
@@ -164,6 +165,18 @@ func (s *Script) withoutSettings(names ...string) *Script {
 	c := s.clone()
 	for _, name := range names {
 		delete(c.Settings, name)
+	}
+	return c
+}
+
+// WithoutProducerTimes returns the script with appends that leave their timestamps to the clock. Only then can a
+// script do without the setting that allows such timestamps.
+func (s *Script) WithoutProducerTimes() *Script {
+	c := s.clone()
+	for i := range c.Steps {
+		if step := &c.Steps[i]; step.Verb == operation.Append {
+			step.Ask.Timestamp = nil
+		}
 	}
 	return c
 }

@@ -45,6 +45,9 @@ func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
 	if !k.FixedNodes && search.Best.Nodes > 1 {
 		search.Try(ctx, (*Script).OnOneNode)
 	}
+	if untimed := search.Best.WithoutProducerTimes(); untimed.Key() != search.Best.Key() {
+		search.Try(ctx, (*Script).WithoutProducerTimes)
+	}
 	if len(search.Best.Settings) > 0 {
 		search.Try(ctx, func(s *Script) *Script { return s.withoutSettings(slices.Collect(maps.Keys(s.Settings))...) })
 	}

@@ -25,6 +25,9 @@ func (f *Failure) Reduced(cause *Failure) (scripts []*script.Script) {
 			return !isChange(kinds[i]) || slices.Contains(matched, i) || cause.absorbs(&f.Steps[i])
 		})
 		maps.DeleteFunc(s.Settings, func(name, _ string) bool { return !slices.Contains(needed, name) && !f.setting(name, cause).Enables })
+		if cause.WithoutProducerTimes().Key() == cause.Key() {
+			s = s.WithoutProducerTimes()
+		}
 		if cause.Nodes == 1 {
 			s = cmp.Or(s.OnOneNode(), s)
 		}

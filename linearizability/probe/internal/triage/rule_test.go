@@ -92,6 +92,13 @@ func TestControls(t *testing.T) {
 	require.Nil(t, f.Without(failure(t, lost+"append m1")))
 }
 
+func TestControlLosesTheTimestampsWithTheirSetting(t *testing.T) {
+	const timed = lost + "set timestamps=unordered; append m1 timestamp=500; delete-records at=-1"
+	plain, f := failure(t, lost+"append m1; delete-records at=-1"), failure(t, timed)
+	require.Equal(t, plain.String(), f.Reduced(plain)[0].String())
+	require.Equal(t, f.String(), f.Reduced(failure(t, timed))[0].String())
+}
+
 func TestTrackRecordExcusesOnlyOpenFindings(t *testing.T) {
 	known, err := LoadKnown([]string{source.TrackRecord})
 	require.NoError(t, err)
@@ -106,9 +113,10 @@ func TestTrackRecordExcusesOnlyOpenFindings(t *testing.T) {
 		{"fresh message skipped: ; target nats; append m1 m2 subject=a; append m3 subject=b; purge subject=b; append m4 subject=a", "nats-server 2.14.6", AnyDisk, []string{"nats-8571"}},
 		// A regression of NATS 7387 resembles the second of these, which needs one more message.
 		{returned + blocks + "append m1 m2 subject=a; append m3 subject=b; delete-message at=m2; purge subject=b; kill all", "nats-server 2.15.3", AnyDisk, nil},
+		{returned + blocks + "append m1 m2 subject=a; append m3 subject=b; delete-message at=m2; purge subject=b; kill all", "nats-server 2.15.4", AnyDisk, nil},
 		{
 			returned + blocks + "append m1 m2 subject=a; append m3 m4 subject=b; erase-message at=m2; purge subject=b; kill all", "nats-server 2.15.3", AnyDisk,
-			[]string{"variants/nats-subject-purge-undone-delete"},
+			[]string{"variants/nats-second-purge-deletion-first", "variants/nats-subject-purge-undone-delete"},
 		},
 		{lost + "target nats; append m1 subject=a; purge subject=a", "nats-server 2.15.4", AnyDisk, nil},
 		{lost + pulsar, "Pulsar 4.2.4", FUSEOnly, []string{"pulsar-power"}},
