@@ -14,6 +14,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
@@ -130,4 +131,23 @@ func TestBaselineNeedsScriptsAndABuild(t *testing.T) {
 	_, err = (&Exhaustive{Options: o}).Run(t.Context())
 	require.ErrorIs(t, err, ErrUsage)
 	require.ErrorContains(t, err, "--baseline: exec")
+}
+
+// A crash state gets other reads than a replay of its script, which is all that the baseline can run. The linked NATS
+// server shows nats-killed-purge only at such reads.
+func TestOldFailureOfACrashStateIsOnlyCounted(t *testing.T) {
+	if testing.Short() || !powerfs.Available() {
+		t.Skip("needs FUSE, and boots hundreds of crash states; make test-full runs it")
+	}
+	self, err := os.Executable()
+	require.NoError(t, err)
+	x := &Exhaustive{Options: Defaults("nats"), Steps: 3}
+	x.Out, x.Faults, x.ServerBin = t.TempDir(), []string{"kill-call"}, filepath.Join(t.TempDir(), "nats-server")
+	x.Baseline = x.ServerBin
+	require.NoError(t, os.WriteFile(x.ServerBin, []byte("#!/bin/sh\nPURGELAB_NATS_SERVER_CONFIG=$2 exec '"+self+"'\n"), 0o755))
+	var log strings.Builder
+	x.Log = &log
+	r := searchUntil(t, x, func(r *SweepResult) bool { return r.Probes > r.Passed })
+	require.Positive(t, r.Old, "%v %v", titles(r.Groups), r.Undecided)
+	require.NotContains(t, log.String(), "failed otherwise than on the baseline")
 }

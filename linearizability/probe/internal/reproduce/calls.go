@@ -3,6 +3,7 @@ package reproduce
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"purgelab/linearizability/probe/internal/crashstate"
 	"purgelab/linearizability/probe/internal/fault"
@@ -10,6 +11,7 @@ import (
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/search/exhaustive"
+	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )
@@ -20,6 +22,8 @@ type Trial struct {
 	Probe *run.Probe
 	// Alone is set if the script itself has run on a broker of its own.
 	Alone bool
+	// derived is set for a crash state that was derived from a recording.
+	derived bool
 }
 
 // PlayCalls plays a batch of a plan, and then the crash states of its traces. It returns the trials that the
@@ -49,7 +53,7 @@ func (r *Replayer) PlayCalls(ctx context.Context, plan *crashstate.Plan, cases [
 		p.Then = nil // it holds the recordings
 		cutOff := ctx.Err() != nil && p.Result.Verdict == verdict.Undecided && !errors.Is(p.Incomplete, cluster.ErrExited)
 		if cutOff || !plan.Absorbs(played, p.Result.Verdict) {
-			trials = append(trials, Trial{played.Case, p, alone})
+			trials = append(trials, Trial{Case: played.Case, Probe: p, Alone: alone, derived: played.Trace != nil})
 		}
 	}
 	for i, p := range probes {
@@ -63,6 +67,25 @@ func (r *Replayer) PlayCalls(ctx context.Context, plan *crashstate.Plan, cases [
 		take(runs[i], p, false)
 	}
 	return trials
+}
+
+// ReplayFailedStates prepares trials for their comparison with the baseline, if there is one. The baseline can only
+// replay a script, and a replay sends more reads than follow the boot of a crash state. So a replay on the new build
+// takes the place of each failed crash state, if it shows the same violations.
+func (r *Replayer) ReplayFailedStates(ctx context.Context, trials []Trial) {
+	var failed []*Trial
+	var scripts []*script.Script
+	for i := range trials {
+		if t := &trials[i]; r.old != nil && t.derived && t.Probe.Result.Verdict == verdict.Fail {
+			failed, scripts = append(failed, t), append(scripts, t.Probe.Script)
+		}
+	}
+	for i, replay := range r.playAll(ctx, r, scripts, conditions{}) {
+		lacks := func(c broker.Class) bool { return !triage.Shows(triage.Classes(replay.Result.Violations), c) }
+		if t := failed[i]; !slices.ContainsFunc(triage.Classes(t.Probe.Result.Violations), lacks) {
+			t.Probe = replay
+		}
+	}
 }
 
 // preferExt4 replaces a state that only POSIX allows by the one that ext4 would leave, if that does the same harm.

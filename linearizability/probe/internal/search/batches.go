@@ -64,7 +64,7 @@ func (b *sharedRun) scripts() (scripts []*script.Script) {
 func (e *exploring) play(ctx, playing context.Context, b *sharedRun) {
 	scripts := b.scripts()
 	if e.atCalls() {
-		e.playCalls(playing, b)
+		e.playCalls(ctx, playing, b)
 	} else if b.alone {
 		b.probes = []*run.Probe{e.replays.Alone(playing, scripts[0])}
 	} else {

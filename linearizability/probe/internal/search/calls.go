@@ -26,9 +26,11 @@ func checkCallFaults(names []string) error {
 // atCalls reports whether the probe puts its faults at file system calls.
 func (e *exploring) atCalls() bool { return e.root.Needs(fault.Script) }
 
-// playCalls plays a batch with faults at calls. Its cases are then the trials and crash states that it has run.
-func (e *exploring) playCalls(ctx context.Context, b *sharedRun) {
-	b.trials = e.replays.PlayCalls(ctx, e.calls, b.cases)
+// playCalls plays a batch with faults at calls, until the context playing ends. Its cases are then the trials and
+// crash states that it has run.
+func (e *exploring) playCalls(ctx, playing context.Context, b *sharedRun) {
+	b.trials = e.replays.PlayCalls(playing, e.calls, b.cases)
+	e.replays.ReplayFailedStates(ctx, b.trials)
 	b.cases = nil
 	for _, t := range b.trials {
 		b.cases, b.probes = append(b.cases, t.Case), append(b.probes, t.Probe)
