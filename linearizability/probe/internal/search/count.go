@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/search/exhaustive"
 	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/linearizability/verdict"
 )
 
 // maxUndecided is the number of different undecided scripts after which an exhaustive probe stops.
@@ -39,7 +40,8 @@ func (e *exploring) countIfSettled(f *failedScript) bool {
 		if e.summary.Probes++; !f.Shrunk {
 			e.unexamined++
 		}
-	case f.Unclear != "" && len(f.Result.Violations) == 0: // the baseline has its violations, but the script is incomplete
+	case f.Result.Verdict == verdict.Undecided && len(f.Result.Violations) == 0:
+		// The baseline has the script's violations too, but the script did not run to its end.
 		b := f.batch
 		e.collect(&sharedRun{cases: []*exhaustive.Case{f.planned}, probes: []*run.Probe{f.Probe}, attempt: b.attempt, alone: b.alone, cutOff: b.cutOff})
 	case f.Unclear != "":
