@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/crashstate"
+	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/search/exhaustive"
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 )

@@ -30,10 +30,10 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/judging"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/search/exhaustive"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"

@@ -19,10 +19,10 @@ import (
 	"sync"
 
 	"purgelab/linearizability/internal/shortscript"
+	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/search/exhaustive"
 	"purgelab/model/operation"
 )
 

@@ -7,10 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/search/exhaustive"
 	"purgelab/model/operation"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"purgelab/linearizability/probe/internal/search/exhaustive"
+	"purgelab/linearizability/probe/internal/exhaustive"
 )
 
 // noRank is the lowest rank of an empty queue.

@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"purgelab/linearizability/probe/internal/crashstate"
+	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/search/exhaustive"
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"purgelab/linearizability/probe/internal/crashstate"
+	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/search/exhaustive"
 	"purgelab/linearizability/verdict"
 )
 

@@ -9,11 +9,11 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/examine"
+	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/reproduce"
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/search/exhaustive"
 	"purgelab/linearizability/verdict"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/run"
-	"purgelab/linearizability/probe/internal/search/exhaustive"
 )
 
 // callJobs is the number of trials at a time for each core. A trial mostly waits.

@@ -8,8 +8,8 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/bugreport"
+	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/run"
-	"purgelab/linearizability/probe/internal/search/exhaustive"
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 )

@@ -10,10 +10,10 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/crashstate"
+	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/reproduce"
 	"purgelab/linearizability/probe/internal/run"
-	"purgelab/linearizability/probe/internal/search/exhaustive"
 )
 
 // MaxSteps bounds Exhaustive.Steps.

@@ -1,0 +1,94 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/exhaustive"
+	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/script"
+)
+
+// emptyScript returns a script without requests for a topic with the given settings. It has the
+// probe's faults if faults is set.
+func (e *exploring) emptyScript(settings map[string]string, faults bool) *script.Script {
+	p := e.root
+	s := &script.Script{Target: p.Target, Nodes: p.Nodes, Settings: settings, Without: p.Without, Attempts: 1}
+	for _, verb := range p.Faults {
+		if faults {
+			s.Steps = append(s.Steps, script.Step{Verb: verb})
+		}
+	}
+	return s
+}
+
+// inspectShapes sets the topics of o other than the default.
+func (e *exploring) inspectShapes(ctx context.Context, o *exhaustive.Options, lead *run.Probe, nodes *run.Deployment) (err error) {
+	search := lead.Adapter.Search
+	if lead.Nodes == 1 {
+		search.Shapes = slices.Concat(search.Shapes, search.OneNodeShapes)
+	}
+	if o.Shapes, err = e.inspectTopics(ctx, lead, nodes, &o.Default, nil, search.Shapes); err != nil {
+		return err
+	}
+	own, err := e.inspectTopics(ctx, lead, nodes, &o.Default, nil, []adapter.Settings{search.Lifecycle})
+	if o.Lifecycle, o.LifecycleShapes = o.Default, o.Shapes; err != nil || len(own) == 0 {
+		return err
+	}
+	o.Lifecycle = own[0]
+	o.LifecycleShapes, err = e.inspectTopics(ctx, lead, nodes, &o.Lifecycle, search.Lifecycle, search.Shapes)
+	return err
+}
+
+// inspectTopics returns a topic for each shape that differs from a plain topic. A shape overrides the base
+// settings, and the user's settings override both. A shape runs without faults if it contradicts them, and
+// not at all if it contradicts other options.
+func (e *exploring) inspectTopics(
+	ctx context.Context, lead *run.Probe, nodes *run.Deployment, plain *exhaustive.Topic, base adapter.Settings, shapes []adapter.Settings,
+) (topics []exhaustive.Topic, _ error) {
+	for _, shape := range shapes {
+		settings := map[string]string{}
+		for _, layer := range []map[string]string{base, shape, e.Settings, e.root.Settings} {
+			maps.Copy(settings, layer)
+		}
+		p, err := lead.Sibling(e.emptyScript(settings, true))
+		faultless := err != nil
+		if faultless {
+			p, err = lead.Sibling(e.emptyScript(settings, false))
+		}
+		same := func(t exhaustive.Topic) bool { return maps.Equal(t.Settings, p.Settings) }
+		if err != nil || same(*plain) || slices.ContainsFunc(topics, same) {
+			continue
+		}
+		t, err := e.inspectTopic(ctx, p, nodes)
+		if err != nil {
+			return nil, err
+		}
+		t.Faultless = faultless
+		topics = append(topics, t)
+	}
+	return topics, nil
+}
+
+// inspectTopic creates p's topic to learn its features, and deletes it again.
+func (e *exploring) inspectTopic(ctx context.Context, p *run.Probe, nodes *run.Deployment) (t exhaustive.Topic, err error) {
+	if err := p.Topic.Open(p.Adapter.Open, nodes, e.root.WarnNow); err != nil {
+		return t, err
+	}
+	if p.Owner = e.root.Output; p.Adapter.SlowStart {
+		p.Shared = nodes
+	}
+	defer p.Topic.Discard(ctx)
+	if err = p.Topic.Create(ctx, nodes.Processes()); errors.Is(err, adapter.ErrProtocol) {
+		return t, run.Usage(err)
+	}
+	t.Profile, t.Settings, t.Without, t.Server = p.Topic.Profile, p.Settings, p.Without, p.DeploymentKey()
+	if err == nil && p.External() {
+		at, acknowledged := p.Topic.TryAppend(ctx) // the scripts will show any error
+		t.Positionless = acknowledged && at == nil
+	}
+	return t, err
+}
