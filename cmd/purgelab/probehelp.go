@@ -25,7 +25,7 @@ const passwordLogin = "PURGELAB_USER and PURGELAB_PASSWORD"
 
 var probeTargets = []probeTarget{
 	{"nats", "NATS JetStream, whose server is part of this program", "--exhaustive", passwordLogin + ", PURGELAB_TOKEN or PURGELAB_NATS_CREDS"},
-	{"kafka", "Apache Kafka, fetched with Maven, or with --addr a compatible broker", "--exhaustive", passwordLogin},
+	{"kafka", "Apache Kafka, fetched with Maven, or any compatible broker", "--exhaustive", passwordLogin},
 	{"iggy", "Apache Iggy, from --server-bin or at --addr", "--exhaustive --server-bin ./iggy-server", passwordLogin + ", or PURGELAB_TOKEN"},
 	{"rabbitmq", "a quorum queue of the rabbitmq-server on PATH", "--exhaustive", passwordLogin},
 	{"pulsar", "Apache Pulsar standalone, fetched with Maven", "--exhaustive", "PURGELAB_TOKEN"},
@@ -52,7 +52,7 @@ var probeFlagGroups = []struct {
 // targetFlags maps each flag that concerns only some targets to those targets.
 var targetFlags = map[string][]string{
 	"design": {"purgelabd"}, "defect": {"purgelabd"}, "storage": {"purgelabd"}, "server-arg": {"purgelabd"},
-	"node-command": {"exec"}, "sasl": {"kafka"}, "max-purge-delay": {"iggy", "exec"},
+	"sasl": {"kafka"}, "max-purge-delay": {"iggy", "exec"},
 }
 
 // probeOverview returns the description of the probe command, for the help that names no target.

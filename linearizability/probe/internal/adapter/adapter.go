@@ -25,6 +25,9 @@ type Target struct {
 	Nodes []int
 	// SlowStart is set if a node takes many seconds to start. Varied probes then run longer.
 	SlowStart bool
+	// ManyServers is set if other products speak the protocol too. Nodes and SlowStart then say nothing about
+	// a server that a node command starts.
+	ManyServers bool
 	// Settings lists the broker's own settings. Check, if not nil, rejects settings that conflict with
 	// each other or with the faults.
 	Settings []Setting
@@ -72,20 +75,22 @@ type Config struct {
 	Topic string
 	// Replicas is the replication factor of the topic.
 	Replicas int
-	// Local is set if the probe started the broker and so knows its settings.
+	// Local is set if the probe has configured the broker and so knows its settings. With NodeCommand it has not.
 	Local bool
 	// Faults is set if faults are injected, Stops if they may end a process, and Power if they
 	// include a failing disk. An adapter then configures the broker to fsync before it acknowledges.
 	Faults, Stops, Power bool
 	// Sequential is set if no request races another or a fault, and no fault holds a request back.
 	Sequential bool
+	// Timeout is how long a client waits for an answer.
+	Timeout time.Duration
 	// Without names the features that the user has left out.
 	Without  []string
 	Settings Settings
 
 	ServerBin   string   // another build of the server
 	Command     []string // the adapter program of the exec target
-	NodeCommand string   // the shell command of its nodes
+	NodeCommand string   // the user's shell command that runs a node
 	Server      Server
 
 	TLS   *tls.Config // nil for plain connections

@@ -43,6 +43,9 @@ type Profile struct {
 	VolatileNaks bool `json:"-"`
 	// ReplicaLag is how far a healthy replica may be behind. No wait for the replicas is shorter.
 	ReplicaLag time.Duration `json:"-"`
+	// Checkpoint, if not 0, is the time after which an acknowledged purge survives a crash. The broker is
+	// known to lose it before that, so a search waits this long before most faults that crash all nodes.
+	Checkpoint time.Duration `json:"-"`
 	// ReportsLag means that the clients implement Lagging.
 	ReportsLag bool `json:"-"`
 	// KeepsNewest means that the cutoff of a deletion must be the offset of a message.

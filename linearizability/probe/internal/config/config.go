@@ -64,8 +64,17 @@ func FindTarget(name string) (adapter.Target, error) {
 }
 
 func (o *Config) findTarget() (err error) {
-	o.Adapter, err = FindTarget(o.Target)
-	return err
+	if o.Adapter, err = FindTarget(o.Target); err != nil || o.NodeCommand == "" {
+		return err
+	}
+	o.Adapter.Launch = external.Target.Launch
+	if !o.External() {
+		o.Adapter.ServerKey = func(*adapter.Config) string { return "" } // no option reaches the command
+	}
+	if o.Adapter.ManyServers {
+		o.Adapter.Nodes, o.Adapter.SlowStart = external.Target.Nodes, false
+	}
+	return nil
 }
 
 // TargetNames lists the names of Targets.
@@ -86,6 +95,9 @@ func Optional() (names []string) {
 
 // Local reports whether the probe starts the broker itself, instead of connecting to a running one.
 func (o *Config) Local() bool { return len(o.Addrs) == 0 && (!o.External() || o.NodeCommand != "") }
+
+// configuresNodes reports whether the probe also chooses the nodes' configuration.
+func (o *Config) configuresNodes() bool { return o.Local() && o.NodeCommand == "" }
 
 // External reports whether the adapter is a user's program.
 func (o *Config) External() bool { return o.Target == external.Target.Name }

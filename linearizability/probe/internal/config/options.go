@@ -62,7 +62,7 @@ type Options struct {
 
 	// ServerBin is another build of the server: a program, or a directory of jars.
 	ServerBin string
-	// Baseline is an older build: a value for ServerBin or, with the target exec, for NodeCommand. A script of an
+	// Baseline is an older build: a value for ServerBin or, if that is set, for NodeCommand. A script of an
 	// exhaustive probe or a replay then fails only in a way in which it does not fail on the baseline.
 	Baseline string
 	Server   adapter.Server
@@ -72,8 +72,8 @@ type Options struct {
 	Login adapter.Login
 	// Command is the adapter program of the target exec, with its arguments.
 	Command []string
-	// NodeCommand is a shell command that runs one node for the target exec, which then
-	// supports Faults. docs/adapters.md lists its placeholders.
+	// NodeCommand is a shell command that runs one node, in place of the target's own
+	// server. docs/adapters.md lists its placeholders.
 	NodeCommand string
 
 	// Replay is the path of a script, or its name in the track record. Its steps replace the workload and

@@ -47,7 +47,7 @@ func TestInvalidOptions(t *testing.T) {
 		"store of its own": func(o *Options) {
 			o.Target, o.Nodes, o.Server.Storage = "purgelabd", 3, "turso:log.db"
 		},
-		"only to the target exec":       func(o *Options) { o.NodeCommand = "server" },
+		"needs {port} or {addr}":        func(o *Options) { o.NodeCommand = "server" },
 		"--faults needs --node-command": node("", "kill"),
 		"unknown placeholder {dir}":     node("server ${home} {port} {dir}"),
 		"power needs {data}":            node("server {port}", "power"),

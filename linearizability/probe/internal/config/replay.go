@@ -78,7 +78,7 @@ var ErrBaselineNeedsScripts = errors.New("--baseline needs --exhaustive or --rep
 
 // OnBaseline returns the configuration that starts the baseline in place of the new build.
 func (o Config) OnBaseline() Config {
-	if o.External() {
+	if o.NodeCommand != "" {
 		o.NodeCommand = o.Baseline
 	} else {
 		o.ServerBin = o.Baseline

@@ -44,8 +44,8 @@ func (o *Config) completeSettings() error {
 		if given[name] == known[i].Values[0] {
 			continue
 		}
-		if known[i].Server && !o.Local() {
-			return fmt.Errorf("the setting %s applies only to a broker that the probe starts", name)
+		if known[i].Server && !o.configuresNodes() {
+			return fmt.Errorf("the setting %s applies only to a broker that the probe starts and configures", name)
 		}
 		o.Settings[name] = given[name]
 	}
@@ -67,7 +67,7 @@ func (o *Config) PayloadBytes() int {
 // AdapterConfig converts the probe's options into the configuration of a broker's adapter.
 func (o *Config) AdapterConfig() adapter.Config {
 	return adapter.Config{
-		Addrs: o.Addrs, Replicas: o.Nodes, Local: o.Local(),
+		Addrs: o.Addrs, Replicas: o.Nodes, Local: o.configuresNodes(), Timeout: o.Timeout,
 		Faults:     len(o.Faults) > 0,
 		Stops:      fault.First(o.Faults, func(f *fault.Fault) bool { return f.Stops }) != nil,
 		Power:      o.Needs(fault.Disk),

@@ -65,6 +65,8 @@ func (o *Config) complete() error {
 		return fmt.Errorf("--max-purge-delay must be at least 1µs, not %s", o.MaxPurgeDelay)
 	case o.MaxPurgeDelay > o.SettleTimeout:
 		return fmt.Errorf("--max-purge-delay %s exceeds --settle-timeout %s, after which every purge must have applied", o.MaxPurgeDelay, o.SettleTimeout)
+	case !slices.Contains(kafka.Mechanisms, cmp.Or(o.Login.Mechanism, kafka.Mechanisms[0])):
+		return fmt.Errorf("unknown SASL mechanism %q; the mechanisms are %s", o.Login.Mechanism, strings.Join(kafka.Mechanisms, ", "))
 	case o.External() && len(o.Command) == 0:
 		return errors.New("the target exec needs an adapter program: purgelab probe exec -- PROGRAM [ARG...]")
 	case !o.External() && len(o.Command) > 0:
@@ -90,7 +92,7 @@ func (o *Config) checkBaseline() error {
 	if err := cmp.Or(old.checkNodeCommand(), old.completeLocal()); err != nil {
 		return errors.New(strings.NewReplacer("--server-bin", "--baseline", "--node-command", "--baseline").Replace(err.Error()))
 	}
-	if !o.External() {
+	if o.NodeCommand == "" {
 		o.Baseline = old.ServerBin
 	}
 	return nil
@@ -99,6 +101,8 @@ func (o *Config) checkBaseline() error {
 // placeholder matches a placeholder of the form {name} in --node-command, but not a shell variable
 // of the form ${name}.
 var placeholder = regexp.MustCompile(`(?:^|[^$])\{([a-z][a-z_-]*)\}`)
+
+var clientAddress = regexp.MustCompile(`\{(port|addrs?)\}`)
 
 // lacks returns the error for a fault's need that the options do not meet.
 func (o *Config) lacks(need fault.Need, what string) error {
@@ -113,8 +117,8 @@ func (o *Config) checkNodeCommand() error {
 	}
 	switch {
 	case o.NodeCommand == "":
-	case !o.External():
-		return errors.New("--node-command applies only to the target exec")
+	case !o.External() && !clientAddress.MatchString(o.NodeCommand):
+		return errors.New("--node-command needs {port} or {addr}, at which the probe connects to the node")
 	case len(o.Addrs) > 0 || o.ServerBin != "":
 		return errors.New("--node-command starts the broker, so it takes neither --addr nor --server-bin")
 	case o.Needs(fault.DataDirectory) && !o.HasDataDirectory():
@@ -136,8 +140,8 @@ func (o *Config) checkServer() error {
 	switch {
 	case (launches || s.Design != "") && o.Target != purgelabd.Target.Name:
 		return errors.New("--design, --defect, --storage and --server-arg apply only to the target purgelabd")
-	case launches && !o.Local():
-		return errors.New("--defect, --storage and --server-arg apply to a server that the probe starts")
+	case launches && !o.configuresNodes():
+		return errors.New("--defect, --storage and --server-arg apply to a server that the probe starts and configures")
 	case embedded && !perNode && o.Nodes > 1:
 		return errors.New("--storage must contain {node} or {data}, because each node needs an embedded store of its own")
 	}
@@ -166,7 +170,9 @@ func (o *Config) completeLocal() (err error) {
 	case o.TLS != nil:
 		return errors.New("the TLS flags need --addr; a broker that the probe starts uses plain connections on loopback")
 	}
-	o.Login = adapter.Login{}
+	if o.configuresNodes() || o.External() {
+		o.Login = adapter.Login{}
+	}
 	if o.ServerBin == "" {
 		return nil
 	}
@@ -202,8 +208,6 @@ func (o *Config) completeRemote() error {
 		return errors.New("--baseline applies to a broker that the probe starts")
 	case o.HealCommand != "" && o.FaultCommand == "":
 		return errors.New("--heal-command needs --fault-command")
-	case !slices.Contains(kafka.Mechanisms, cmp.Or(o.Login.Mechanism, kafka.Mechanisms[0])):
-		return fmt.Errorf("unknown SASL mechanism %q; the mechanisms are %s", o.Login.Mechanism, strings.Join(kafka.Mechanisms, ", "))
 	case o.FaultCommand != "":
 		o.Faults = []string{fault.Command.Name}
 	}
@@ -229,7 +233,7 @@ func (o *Config) checkFreeDelay() error {
 	switch {
 	case o.MaxFreeDelay < 0:
 		return errors.New("--max-free-delay must not be negative")
-	case o.MaxFreeDelay > 0 && (!o.Local() || o.External() && !o.HasDataDirectory()):
+	case o.MaxFreeDelay > 0 && (!o.Local() || o.NodeCommand != "" && !o.HasDataDirectory()):
 		return errors.New("--max-free-delay needs a broker that the probe starts, with {data} in a --node-command")
 	case o.MaxFreeDelay > 0 && o.Replay != "":
 		return errors.New("--max-free-delay applies to a workload, not to a script")

@@ -41,7 +41,7 @@ func pick[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values)
 
 func (o *Config) draw(r *rand.Rand) {
 	open := func(flag string) bool { return !slices.Contains(o.Fixed, flag) }
-	if open("nodes") && o.Local() && !o.External() {
+	if open("nodes") && o.configuresNodes() {
 		o.Nodes = pick(r, o.Adapter.Nodes[:min(len(o.Adapter.Nodes), 2)]...)
 	}
 	if open("clients") {
@@ -87,7 +87,7 @@ func (o *Config) drawSettings(r *rand.Rand) map[string]string {
 		} else if s.Name == adapter.Sync.Name && len(o.Faults) > 0 {
 			odds = 9 // with fsync the broker gives its strongest guarantees
 		}
-		if r.IntN(12) >= odds || s.Server && !o.Local() || s.Name == designSetting && o.Server.Design != "" {
+		if r.IntN(12) >= odds || s.Server && !o.configuresNodes() || s.Name == designSetting && o.Server.Design != "" {
 			continue
 		}
 		if settings[s.Name] = pick(r, s.Values[1:]...); s.Fills {

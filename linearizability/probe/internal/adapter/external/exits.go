@@ -86,7 +86,7 @@ func kindOf(o *operation.Op) string {
 // exited returns the error for a request on which the adapter program exited without responding.
 func (b *broker) exited(ctx context.Context, kind string) error {
 	err := fmt.Errorf("%w; see logs/%s%s", adapter.ErrExited, logFile, b.lastLogLine())
-	starting := kind == "create" && !(b.Local && b.listens(ctx))
+	starting := kind == "create" && !(b.NodeCommand != "" && b.listens(ctx))
 	if !starting && kind != "delete" && b.exits.note(kind, false) {
 		return invalid(kind, fmt.Errorf(`it exits every time; respond with "fail" or "info" if the broker is not ready; see logs/%s%s`, logFile, b.lastLogLine()))
 	}

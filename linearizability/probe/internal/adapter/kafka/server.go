@@ -21,7 +21,7 @@ import (
 
 // Target is Apache Kafka in KRaft mode, with each node both broker and controller.
 var Target = adapter.Target{
-	Name: "kafka", Nodes: []int{1, 3}, SlowStart: true, Settings: settings, Check: check, Search: search, Launch: launch, Open: open,
+	Name: "kafka", Nodes: []int{1, 3}, SlowStart: true, ManyServers: true, Settings: settings, Check: check, Search: search, Launch: launch, Open: open,
 	ServerKey: func(c *adapter.Config) string { return fmt.Sprint(c.SyncsAlways(), needsCleanup(c.Settings)) },
 }
 

@@ -14,19 +14,19 @@ var settings = []adapter.Setting{
 	adapter.Sync,
 	{
 		Name: "segment-bytes", Help: "size at which a segment rolls; deleted segments are then removed at once",
-		Values: []string{"0", "1000", "20000", "100000"}, Min: 100, Max: 1 << 30, Fills: true, Server: true,
+		Values: []string{"0", "1000", "20000", "100000"}, Min: 100, Max: 1 << 30, Fills: true,
 	},
 	{
 		Name: "retention-bytes", Help: "bytes that the log keeps",
-		Values: []string{"0", "300", "2000", "50000"}, Min: 1, Max: 1 << 30, Server: true, Rare: true, Limit: true,
+		Values: []string{"0", "300", "2000", "50000"}, Min: 1, Max: 1 << 30, Rare: true, Limit: true,
 	},
 	{
 		Name: "retention-ms", Help: "age at which a segment expires",
-		Values: []string{"0", "150", "500"}, Min: 1, Max: 1 << 30, Server: true, Rare: true, Limit: true,
+		Values: []string{"0", "150", "500"}, Min: 1, Max: 1 << 30, Rare: true, Limit: true,
 	},
 	{
 		Name: "cleanup", Help: "the cleanup policy; compact alone must refuse DeleteRecords",
-		Values: []string{"delete", "compact", "compact+delete"}, Server: true, Rare: true,
+		Values: []string{"delete", "compact", "compact+delete"}, Rare: true,
 	},
 	{Name: "timestamps", Help: "unordered: the producers' timestamps may fall", Values: []string{"clock", "unordered"}, Rare: true},
 	adapter.RecreateSetting,

@@ -1,0 +1,69 @@
+package adapter
+
+import (
+	"context"
+	"errors"
+
+	"purgelab/linearizability/check"
+	"purgelab/model/broker"
+)
+
+// These are the classes of the violations that only an adapter can see.
+const (
+	// Difference is an answer that differs from that of the protocol's reference implementation, and
+	// MinorDifference one on which no client acts.
+	Difference      broker.Class = "protocol difference"
+	MinorDifference broker.Class = "minor protocol difference"
+	// MissingFeature is the result of a case that needs something which the server does not support.
+	MissingFeature broker.Class = "missing feature"
+	// WrongBounds is a log start or end that a reply reports in passing, and that the broker's own offsets contradict.
+	WrongBounds broker.Class = "wrong log bounds"
+	// OtherPartition is a change of a partition that no request has named.
+	OtherPartition broker.Class = "other partition changed"
+)
+
+// ErrClosed marks a request at which the broker closed the connection. An adapter adds ErrReply if that repeats.
+var ErrClosed = errors.New("the broker closed the connection")
+
+// Closed marks err with ErrClosed. The error's text is unchanged.
+func Closed(err error) error { return marked{err, ErrClosed} }
+
+// Unsupported marks an error of Create with ErrSetup and errors.ErrUnsupported: the server refuses the topic's
+// settings. The error's text is unchanged.
+func Unsupported(err error) error { return Setup(marked{err, errors.ErrUnsupported}) }
+
+// Conforming is a Broker whose protocol has several implementations. It has protocol cases, which are fixed
+// requests with the answers of the reference implementation.
+type Conforming interface {
+	Observing
+	// Survey finds out what the server supports. It must follow Create.
+	Survey(context.Context) (Survey, error)
+	// RunCase runs a case on topics of its own, within time limits of its own. Observed then returns the differences.
+	// An error means that the case is undecided. It matches ErrSetup if there is no such case.
+	RunCase(ctx context.Context, name string) error
+}
+
+// Survey says what a server supports.
+type Survey struct {
+	// Cases names the protocol cases that the server can run.
+	Cases []string
+	// Lacks names the features that it does not support. For each, Demands has a case that fails without that feature.
+	Lacks, Demands []string
+}
+
+// Observing is a Broker that checks what a history cannot express. Unlike an error of Client.Do, such a violation
+// does not end the probe, so a known one hides no other.
+type Observing interface {
+	// Observed returns the violations since the previous call, one for each Promise.
+	Observed() []Violation
+}
+
+// Observed returns the violations that b has seen since the previous call. b may be nil.
+func Observed(b Broker) (violations []check.Violation) {
+	if observing, ok := b.(Observing); ok {
+		for _, v := range observing.Observed() {
+			violations = append(violations, v.Checked())
+		}
+	}
+	return violations
+}
