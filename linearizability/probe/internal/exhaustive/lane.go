@@ -21,6 +21,8 @@ type lane struct {
 	// index is the lane's place among those of the plan.
 	index  int
 	queues []*queue
+	// required holds the scripts that precede all others.
+	required []placed
 
 	// These count the scripts by length: all of them, if known, and those that are decided. extras counts the
 	// decided scripts of the queues that are extra.
@@ -35,6 +37,8 @@ type placed struct {
 	span
 	// hash identifies the script. It selects its shard, and settles what the plan varies between scripts.
 	hash uint64
+	// requirement is nil unless the script is required.
+	requirement *requirement
 }
 
 // place returns the scripts of the plan's shard that consist of the given requests. Each sequence has one main
@@ -45,7 +49,7 @@ func (l *lane) place(sequences []*shortscript.Script, main, further bool) (scrip
 		for i, s := range spans {
 			isMain, own := uint64(i) == hash%uint64(len(spans)), hash>>8+uint64(i)
 			if (main && isMain || further && !isMain) && int(own%uint64(l.plan.Shard.Count)) == l.plan.Shard.Number-1 {
-				scripts = append(scripts, placed{requests, s, hash})
+				scripts = append(scripts, placed{requests: requests, span: s, hash: hash})
 			}
 		}
 	}
@@ -70,7 +74,7 @@ func (l *lane) hasDecidedNovel(length int) bool {
 // newCase returns the script for the requests of a queue.
 func (l *lane) newCase(q *queue, next placed) *Case {
 	t, requests := &l.topic, next.requests.Steps()
-	c := &Case{Theme: l.theme, Length: len(requests), queue: q, Script: &script.Script{
+	c := &Case{Theme: l.theme, Length: len(requests), queue: q, requirement: next.requirement, Script: &script.Script{
 		Target: l.plan.Target, Nodes: l.plan.Nodes, Settings: maps.Clone(t.Settings), Without: t.Without, Attempts: 1,
 	}}
 	for i := 0; i <= len(requests); i++ {

@@ -2,6 +2,7 @@ package exhaustive
 
 import (
 	"slices"
+	"strings"
 
 	"purgelab/linearizability/internal/shortscript"
 	"purgelab/linearizability/probe/internal/fault"
@@ -27,9 +28,29 @@ type span struct{ from, to int }
 
 var (
 	undisturbed = &pattern{spans: atTheEnd}
-	read        = script.Step{Verb: script.Read}
-	heal        = script.Step{Verb: script.Heal}
+	// preview runs the novel scripts of a lane with faults once without them.
+	preview = &pattern{spans: atTheEnd, sampled: true}
+	read    = script.Step{Verb: script.Read}
+	heal    = script.Step{Verb: script.Heal}
 )
+
+// faults names the pattern's faults.
+func (p *pattern) faults() (names []string) {
+	for _, step := range slices.Concat(p.begin, p.end) {
+		if step.IsFault() {
+			names = append(names, strings.TrimSuffix(step.String(), " "+string(fault.All)))
+		}
+	}
+	return names
+}
+
+// describe returns the words that follow a request in the description of a script, as in " with kill".
+func (p *pattern) describe() string {
+	if faults := p.faults(); len(faults) > 0 {
+		return " with " + strings.Join(faults, " and ")
+	}
+	return ""
+}
 
 // aftermath returns the pattern that follows each script of the theme Storage: a read, a pause, and
 // each fault in turn. The pause is left out if it would delay a single script.

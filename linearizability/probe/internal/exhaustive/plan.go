@@ -32,6 +32,8 @@ type Options struct {
 	// CheapBatches is set if the broker starts and recovers quickly. A batch then stays small rather than take
 	// scripts that are not yet due.
 	CheapBatches bool
+	// SlowStart is set if a node takes many seconds to start. More scripts then run without faults, and earlier.
+	SlowStart bool
 	// Shard selects a part of the scripts. The zero value selects all.
 	Shard Shard
 
@@ -53,16 +55,18 @@ type Case struct {
 	// Length is the number of steps that package shortscript has chosen.
 	Length int
 
-	queue *queue // nil unless Next has returned the case
+	queue       *queue       // nil unless Next has returned the case
+	requirement *requirement // nil unless the case is required
 }
 
-// Plan hands out every script once, in an order that depends only on its options. The scripts that
-// add most come first; queue.go describes that order. A Plan is not safe for concurrent use.
+// Plan hands out every script once, in an order that depends only on its options. The required scripts come
+// first (required.go), and then those that add most (queue.go). A Plan is not safe for concurrent use.
 type Plan struct {
 	Options
-	lanes  []*lane
-	spaces map[string]*shortscript.Space
-	issued int // the scripts handed out
+	lanes    []*lane
+	spaces   map[string]*shortscript.Space
+	issued   int // the scripts handed out
+	required []*requirement
 }
 
 // The paces of the lanes. Storage has the cheapest scripts, and a shape changes mostly the code that stores
@@ -78,6 +82,9 @@ var (
 	otherThemePace = pace{1, 4} // of a theme other than Storage on a shape
 	remotePace     = pace{1.5, 6}
 )
+
+// slowFaultDelay is added to the ranks of the scripts with faults if a restart is slow.
+const slowFaultDelay = 1
 
 // mainShapes is the number of shapes that keep up with the default topic. An adapter lists them first.
 const mainShapes = 3
@@ -106,6 +113,7 @@ func New(o Options) *Plan {
 	p.addUndisturbed(shortscript.Consumers, plainPace, p.Default, p.Shapes)
 	p.addFaults()
 	p.addUndisturbed(shortscript.Lifecycle, lifecyclePace, p.Lifecycle, p.LifecycleShapes)
+	p.addRequired()
 	return p
 }
 
@@ -118,6 +126,9 @@ func (p *Plan) addStorage() {
 			speed = plainPace
 		case t.shape > 0 && t.shape <= mainShapes:
 			speed = mainShapePace
+		}
+		if p.SlowStart && len(aftermaths[t.Faultless].faults()) > 0 {
+			p.addLane(shortscript.Storage, shortscript.Storage, preview, t, speed)
 		}
 		switch l := p.addLane(shortscript.Storage, shortscript.Storage, aftermaths[t.Faultless], t, speed); {
 		case l == nil:
@@ -206,6 +217,9 @@ func (p *Plan) addLane(theme, requests shortscript.Theme, pattern *pattern, t To
 	if t.Large() && !p.Default.Large() {
 		speed = pace{speed.delay + largePace.delay, speed.stretch * largePace.stretch}
 	}
+	if p.SlowStart && len(pattern.faults()) > 0 {
+		speed.delay += slowFaultDelay
+	}
 	l.addQueues(speed)
 	p.lanes = append(p.lanes, l)
 	return l
@@ -219,10 +233,13 @@ func (p *Plan) Next() (batch []*Case) {
 		if first == nil {
 			return nil
 		}
-		limit, queues := first.rank()+batchRanks, p.queues(first.lane.sharesBatch)
+		limit, queues := max(first.rank()+batchRanks, 0), p.queues(first.sharesBatch)
 		for weight := 0; weight < p.Topics; {
 			q := lowest(queues)
 			if q == nil || q.rank() > limit && (p.CheapBatches || batch == nil) {
+				break
+			}
+			if first.required() && !q.required() && (batch == nil || weight >= p.Topics/requiredShare) {
 				break
 			}
 			if c := q.take(); c != nil {
@@ -239,10 +256,13 @@ func (p *Plan) Next() (batch []*Case) {
 	return batch
 }
 
-// sharesBatch reports whether the scripts of two lanes can be in one batch.
-func (l *lane) sharesBatch(other *lane) bool {
-	return l.theme == other.theme && l.pattern == other.pattern && l.topic.Server == other.topic.Server &&
-		l.topic.Faultless == other.topic.Faultless && l.topic.Large() == other.topic.Large()
+// sharesBatch reports whether the scripts of a lane can join a batch that begins with q. Themes have batches of their
+// own, unless batches are to be few.
+func (q *queue) sharesBatch(other *lane) bool {
+	l := q.lane
+	samePattern := l.pattern == other.pattern || len(l.pattern.begin)+len(other.pattern.begin) == 0
+	return samePattern && (l.theme == other.theme || q.required() || l.plan.SlowStart) &&
+		l.topic.Server == other.topic.Server && l.topic.Faultless == other.topic.Faultless && l.topic.Large() == other.topic.Large()
 }
 
 // queues returns the queues of the eligible lanes.
@@ -265,8 +285,11 @@ func lowest(queues []*queue) (first *queue) {
 	return first
 }
 
-// Decided records that a script has passed or failed. Only such scripts count towards Scopes.
+// Decided records that a script has passed or failed. Only such scripts count towards Scopes and Missing.
 func (p *Plan) Decided(c *Case) {
+	if c.requirement != nil {
+		c.requirement.decided = true
+	}
 	switch q := c.queue; {
 	case q == nil: // the script is not from the plan
 	case q.kind == extra:

@@ -60,6 +60,9 @@ func (q *queue) rank() float64 {
 	return q.first + q.width*float64(q.taken)/float64(max(len(q.scripts), 1))
 }
 
+// required reports whether the queue holds required scripts.
+func (q *queue) required() bool { return q.first < 0 }
+
 // open reports whether the queue may have a further script.
 func (q *queue) open() bool { return !q.listed || q.taken < len(q.scripts) }
 
@@ -85,7 +88,7 @@ func (l *lane) add(kind queueKind, p pace, level float64, main, further bool, se
 		kind = extra
 	}
 	q := &queue{lane: l, kind: kind, shortest: 2, longest: MaxSteps, first: p.delay + level*p.stretch, width: p.stretch}
-	q.list = func() []placed { return l.place(sequences(), main, further) }
+	q.list = func() []placed { return slices.DeleteFunc(l.place(sequences(), main, further), l.isRequired) }
 	l.queues = append(l.queues, q)
 	return q
 }

@@ -1,0 +1,75 @@
+package shortscript
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"purgelab/model/operation"
+)
+
+// exampleSteps bounds the length of an example.
+const exampleSteps = 4
+
+// Example is a script that stands for all that end with one kind of request.
+type Example struct {
+	*Script
+	// Name describes that request for users, as in "purge keep".
+	Name string
+	// Refused is set if the contract refuses the request, or if its argument lies beyond the log.
+	Refused bool
+}
+
+// Examples returns a script of at most n steps for each kind of removal, for each request that creates, deletes or
+// seeks something, and for each reason to refuse a request. All are in Scripts.
+func (s *Space) Examples(n int) (examples []Example) {
+	candidates := s.Scripts(1)
+	for length := 2; length <= min(n, exampleSteps); length++ {
+		candidates = append(candidates, s.Novel(length)...)
+	}
+	for _, script := range candidates {
+		e, ok := script.asExample()
+		if !ok {
+			continue
+		}
+		if i := slices.IndexFunc(examples, func(other Example) bool { return other.Name == e.Name }); i < 0 {
+			examples = append(examples, e)
+		} else if script.merit() > examples[i].merit() {
+			examples[i] = e
+		}
+	}
+	return examples
+}
+
+// asExample names the last step of a script. It returns false if such a step needs no example.
+func (s *Script) asExample() (e Example, ok bool) {
+	step, words := s.step, []string{s.step.F}
+	if step.F == operation.Purge {
+		words = append(words, step.Ask.Arguments().Keys()...)
+	} else if step.Ask.Rollup != operation.NoRollup {
+		words = []string{"rollup", step.Ask.Rollup.String()}
+	}
+	e = Example{Script: s, Name: strings.Join(words, " "), Refused: s.reply == nil && s.idle || step.Place == Beyond}
+	if e.Refused && step.Place != "" {
+		e.Name += fmt.Sprintf(" (%s)", step.Place)
+	}
+	return e, e.Refused || isPurge(step) || isLifecycle(step)
+}
+
+// merit is higher for a script whose last step can go wrong in more ways.
+func (s *Script) merit() (merit int) {
+	before := s.previous
+	movesConsumer := func(p *Script) bool { return p.step.Ask.Key != "" && !isPurge(p.step) && !p.idle }
+	for _, holds := range []bool{ // the most important first
+		before.stored&^s.stored != 0,
+		!s.idle,
+		before.stored != 0,
+		slices.ContainsFunc(before.prefixes(), movesConsumer),
+		s.stored != 0,
+	} {
+		if merit *= 2; holds {
+			merit++
+		}
+	}
+	return merit
+}

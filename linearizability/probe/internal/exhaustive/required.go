@@ -1,0 +1,88 @@
+package exhaustive
+
+import (
+	"fmt"
+	"slices"
+
+	"purgelab/linearizability/internal/shortscript"
+	"purgelab/model/operation"
+)
+
+// The required scripts precede all others, and those without faults come first.
+const undisturbedRank, requiredRank = -3, -1
+
+// requiredShare is the share of Options.Topics up to which other scripts join a batch of required ones. They share
+// its faults, but must not delay it for long.
+const requiredShare = 3
+
+// requirement is a script without which a search cannot pass.
+type requirement struct {
+	description string
+	decided     bool
+}
+
+// Missing describes the required scripts of the plan's shard that are not decided, as in "faults: purge keep with
+// kill". Each theme requires each of its kinds of removal with each of its faults, and every refusal is provoked once.
+func (p *Plan) Missing() (descriptions []string) {
+	for _, r := range p.required {
+		if !r.decided {
+			descriptions = append(descriptions, r.description)
+		}
+	}
+	return descriptions
+}
+
+// addRequired moves the required scripts to the front of their lanes. A shape contributes only the requests that the
+// default topic lacks.
+func (p *Plan) addRequired() {
+	covered := map[string]bool{}
+	for _, l := range p.lanes {
+		if l.pattern.long || l.topic.shape > 0 && !l.addsRequests() {
+			continue
+		}
+		var scripts []placed
+		for _, e := range l.space.Examples(p.Steps) {
+			description := fmt.Sprintf("%s: %s%s", l.theme, e.Name, l.pattern.describe())
+			goal := description
+			if e.Refused {
+				goal = e.Name
+			}
+			spans := l.pattern.spans(e.Steps())
+			if covered[goal] || len(spans) == 0 {
+				continue
+			}
+			covered[goal] = true
+			for _, s := range l.place([]*shortscript.Script{e.Script}, true, true) {
+				if s.span == spans[len(spans)-1] { // the fault follows or surrounds the last request
+					s.requirement = &requirement{description: description}
+					scripts, p.required = append(scripts, s), append(p.required, s.requirement)
+				}
+			}
+		}
+		l.require(scripts)
+	}
+}
+
+// addsRequests reports whether the lane's shape has a feature that the plain topics lack, and takes the faults.
+func (l *lane) addsRequests() bool {
+	isNew := func(f operation.Feature) bool {
+		return !l.plan.Default.Profile.Has(f) && !l.plan.Lifecycle.Profile.Has(f)
+	}
+	return !l.topic.Faultless && slices.ContainsFunc(l.topic.Profile.Features, isNew)
+}
+
+// require adds the queue of the lane's required scripts.
+func (l *lane) require(scripts []placed) {
+	rank := float64(requiredRank)
+	if len(l.pattern.faults()) == 0 {
+		rank = undisturbedRank
+	}
+	l.required = scripts
+	q := l.add(novel, pace{delay: rank}, 0, true, true, nil)
+	q.shortest, q.list = 1, func() []placed { return slices.Clone(scripts) }
+}
+
+// isRequired reports whether the queue of required scripts has s, so that no other queue needs to.
+func (l *lane) isRequired(s placed) bool {
+	return slices.ContainsFunc(l.required, func(r placed) bool { return r.hash == s.hash && r.span == s.span })
+}

@@ -1,0 +1,100 @@
+package exhaustive
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/model/operation"
+)
+
+// playRequired decides batches until nothing is missing. It returns them, and the steps of each required script.
+func playRequired(t *testing.T, p *Plan) (batches [][]*Case, steps map[string]string) {
+	steps = map[string]string{}
+	for len(p.Missing()) > 0 {
+		batch, before := p.Next(), len(steps)
+		for _, c := range batch {
+			if r := c.requirement; r != nil {
+				require.Contains(t, p.Missing(), r.description, "handing a script out does not decide it")
+				require.LessOrEqual(t, c.Length, p.Steps)
+				unread := c.Keep(func(i int) bool { return c.Steps[i].Verb != operation.Poll || c.Steps[i].Ask.Key != "" })
+				steps[r.description] = strings.Join(unread.Lines(), "; ")
+			}
+			p.Decided(c)
+		}
+		require.Greater(t, len(steps), before, "a batch without a required script has come first")
+		batches = append(batches, batch)
+	}
+	return batches, steps
+}
+
+func TestEachRemovalIsRequiredWithEachFault(t *testing.T) {
+	o := streamOptions(4)
+	o.Nodes, o.CheapBatches, o.Topics = 1, true, 400
+	rollup := o.Shapes[0]
+	rollup.Profile.Features = append(slices.Clip(rollup.Profile.Features), operation.FeatureRollup)
+	o.Shapes, o.LifecycleShapes = append(o.Shapes, rollup), []Topic{rollup}
+	batches, steps := playRequired(t, New(o))
+	require.Len(t, batches, 4)
+	for _, removal := range []string{"purge", "purge at", "purge keep", "purge subject", "rollup subject"} {
+		for _, form := range []string{
+			"storage: % with kill and restart", "consumers: %", "faults: % with kill", "faults: % with restart",
+			"lifecycle: %", "lifecycle: % with kill", "lifecycle: % with restart",
+		} {
+			description := strings.Replace(form, "%", removal, 1)
+			require.Contains(t, steps[description], "append m1", description)
+		}
+	}
+	require.Equal(t, "append m1 m2 subject=a; poll key=consumer-1 max=100 strategy=next; purge keep=1; kill all; heal", steps["faults: purge keep with kill"])
+}
+
+func TestEveryRefusalIsRequired(t *testing.T) {
+	log := []operation.Feature{operation.FeaturePollOffset, operation.FeatureBookmarks, operation.FeatureDeleteBookmark}
+	for _, c := range []struct {
+		semantics string
+		features  []operation.Feature
+		wanted    []string
+	}{
+		{"kafka", append(log, operation.FeatureDeleteRecords, operation.FeatureNegativeCutoff), []string{"storage: delete-records (beyond)", "storage: delete-records (negative)"}},
+		{"continue", append(log, operation.FeatureDeleteRecords), []string{"storage: delete-records (beyond)", "consumers: store-bookmark (beyond)", "consumers: store-bookmark (zero)"}},
+		{"restart", append(log, operation.FeaturePurge), []string{"consumers: store-bookmark (beyond)", "consumers: delete-bookmark"}},
+		{"iggy", append(log, operation.FeaturePurge), []string{"consumers: store-bookmark (beyond)", "consumers: delete-bookmark"}},
+		{"nats", []operation.Feature{operation.FeaturePurgeBelow, operation.FeatureDeleteMessage}, []string{"storage: purge at (beyond)", "storage: delete-message (removed)"}},
+		{"redis", []operation.Feature{operation.FeatureDeleteMessage}, []string{"storage: delete-message (removed)"}},
+	} {
+		topic := Topic{Profile: adapter.Profile{Semantics: c.semantics, Features: c.features}}
+		require.Subset(t, New(Options{Nodes: 1, Topics: 1, Default: topic, Lifecycle: topic}).Missing(), c.wanted, c.semantics)
+	}
+}
+
+func TestShardsShareTheRequiredScripts(t *testing.T) {
+	for steps := 1; steps <= 3; steps++ {
+		o := streamOptions(steps)
+		whole, shared := New(o).Missing(), []string{}
+		require.Contains(t, whole, "faults: purge with kill follower")
+		for number := 1; number <= 3; number++ {
+			o.Shard = Shard{number, 3}
+			p := New(o)
+			shared = append(shared, p.Missing()...)
+			playRequired(t, p)
+		}
+		require.ElementsMatch(t, whole, shared)
+	}
+}
+
+func TestSlowBrokerBeginsWithoutFaultsAndSharesRestarts(t *testing.T) {
+	o := streamOptions(4)
+	o.Nodes, o.SlowStart, o.Topics = 1, true, 450
+	p := New(o)
+	batches, steps := playRequired(t, p)
+	require.Len(t, batches, 4)
+	require.Contains(t, steps, "storage: purge keep")
+	require.Empty(t, faultsOf(batches[0][0]))
+	for _, batch := range batches {
+		require.GreaterOrEqual(t, len(batch), 50)
+	}
+	require.Empty(t, faultsOf(p.Next()[0]))
+}
