@@ -149,11 +149,11 @@ func (p *parser) step(number int, words []string) (err error) {
 		err = p.request(&s, args)
 	case s.IsFault():
 		err = p.fault(&s, args)
-	case s.Verb == Wait && len(args) == 1:
+	case (s.Verb == Wait || s.Verb == CheckSpace) && len(args) == 1:
 		s.Delay, err = parseDuration(args[0])
-	case s.Verb == Wait:
-		err = errors.New("wait takes one time, such as 2s")
-	case !slices.Contains([]string{Heal, Elect, CatchUp, Read, Close, WriteBack}, s.Verb):
+	case s.Verb == Wait || s.Verb == CheckSpace:
+		err = fmt.Errorf("%s takes one time, such as 2s", s.Verb)
+	case !slices.Contains([]string{Heal, Elect, CatchUp, Read, Close, WriteBack, Bystander}, s.Verb):
 		err = fmt.Errorf("unknown step %q; docs/probe.md lists the steps", s.Verb)
 	case len(args) > 0:
 		err = fmt.Errorf("%s takes no arguments", s.Verb)

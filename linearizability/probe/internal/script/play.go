@@ -149,6 +149,9 @@ func (p *play) run(ctx context.Context, first int) (err error) {
 		} else {
 			err = p.note(from, func() error { return p.control(ctx, &s.Steps[from]) })
 		}
+		if failure := p.played[from].Failed; err == nil && failure != nil && !adapter.IsReply(failure) {
+			err = p.Await(ctx, p.player.Recover) // the node may hang, and each further step would wait for its timeout
+		}
 		if err == nil && from > 0 && s.Steps[from-1].hitsRequest() {
 			err = p.awaitCall(ctx, from-1)
 		} else if err == nil && s.Steps[from].Target.Recovery {
@@ -205,6 +208,8 @@ func (p *play) control(ctx context.Context, s *Step) error {
 	switch s.Verb {
 	case Wait:
 		p.Nemesis.Idle(ctx, s.Delay)
+		return nil
+	case Bystander, CheckSpace:
 		return nil
 	case WriteBack:
 		return p.writeBack(ctx)

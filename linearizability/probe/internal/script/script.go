@@ -42,6 +42,9 @@ const (
 	WriteBack = "write-back" // makes everything on the disks durable
 	Read      = "read"       // reads the log and the bookmarks
 	Close     = "close"      // closes the connection that polls the consumers
+	// The runner performs these around the script, wherever they stand in it.
+	Bystander  = "bystander"   // a second topic gets messages before the first step, and is read after the last
+	CheckSpace = "check-space" // after the last step, a purge must free the space of large messages within Step.Delay
 )
 
 // requestVerbs lists the values of Step.Verb that are requests.
@@ -170,7 +173,7 @@ func (s *Step) String() string {
 	}
 	words = append(words, s.name())
 	switch {
-	case s.Verb == Wait:
+	case s.Verb == Wait || s.Verb == CheckSpace:
 		words = append(words, duration(s.Delay))
 	case s.Role != "":
 		words = append(append(words, string(s.Role)), s.targetWords()...)
@@ -217,6 +220,14 @@ func (s *Script) Faults() (names []string) {
 		}
 	}
 	return names
+}
+
+// Find returns the first step with a verb, or nil.
+func (s *Script) Find(verb string) *Step {
+	if i := slices.IndexFunc(s.Steps, func(step Step) bool { return step.Verb == verb }); i >= 0 {
+		return &s.Steps[i]
+	}
+	return nil
 }
 
 // Clients returns the largest number of the script's requests that run concurrently.
@@ -278,6 +289,9 @@ func (s *Script) Outline() []string {
 
 // Kind returns the step's name with the names of a removal's arguments, as in "purge keep".
 func (s *Step) Kind() string { return s.kind() }
+
+// Writes reports whether the step is a request that can change the broker's state.
+func (s *Step) Writes() bool { return s.IsRequest() && !s.isRead() }
 
 // Removes reports whether the step asks for the removal of messages.
 func (s *Step) Removes() bool { return s.isPurge() }
