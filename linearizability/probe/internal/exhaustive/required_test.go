@@ -39,7 +39,7 @@ func TestEachRemovalIsRequiredWithEachFault(t *testing.T) {
 	o.Shapes, o.LifecycleShapes = append(o.Shapes, rollup), []Topic{rollup}
 	batches, steps := playRequired(t, New(o))
 	require.Len(t, batches, 4)
-	for _, removal := range []string{"purge", "purge at", "purge keep", "purge subject", "rollup subject"} {
+	for _, removal := range []string{"purge", "purge at", "purge keep", "purge subject"} {
 		for _, form := range []string{
 			"storage: % with kill and restart", "consumers: %", "faults: % with kill", "faults: % with restart",
 			"lifecycle: %", "lifecycle: % with kill", "lifecycle: % with restart",
@@ -48,6 +48,7 @@ func TestEachRemovalIsRequiredWithEachFault(t *testing.T) {
 			require.Contains(t, steps[description], "append m1", description)
 		}
 	}
+	require.Contains(t, steps, "faults: rollup subject with kill", "only a shape has this removal")
 	require.Equal(t, "append m1 m2 subject=a; poll key=consumer-1 max=100 strategy=next; purge keep=1; kill all; heal", steps["faults: purge keep with kill"])
 }
 
