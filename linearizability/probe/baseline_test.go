@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
@@ -23,19 +22,20 @@ import (
 func twoBuilds(t *testing.T, steps int, newQuirks, oldQuirks func() string) *Exhaustive {
 	x := exhaustiveMock(t, indexedProfile(), "", steps)
 	x.ServerBin, x.Baseline = t.TempDir(), t.TempDir()
-	mock := &config.Targets[len(config.Targets)-1]
-	open := mock.Open
-	mock.Search = adapter.Search{Topics: 60}
-	mock.Open = func(c adapter.Config) (adapter.Broker, error) {
-		b, err := open(c)
-		topic, quirks := b.(*clusteredTopic), newQuirks
-		if c.ServerBin == x.Baseline {
-			quirks = oldQuirks
+	changeTarget(&x.Options, func(mock *adapter.Target) {
+		open := mock.Open
+		mock.Search = adapter.Search{Topics: 60}
+		mock.Open = func(c adapter.Config) (adapter.Broker, error) {
+			b, err := open(c)
+			topic, quirks := b.(*clusteredTopic), newQuirks
+			if c.ServerBin == x.Baseline {
+				quirks = oldQuirks
+			}
+			topic.mock.quirks = strings.Fields(quirks())
+			topic.state = newMockState(topic.mock)
+			return b, err
 		}
-		topic.mock.quirks = strings.Fields(quirks())
-		topic.state = newMockState(topic.mock)
-		return b, err
-	}
+	})
 	return x
 }
 
@@ -81,7 +81,7 @@ func TestLastingRefusalIsOldOnlyIfTheBaselineHasIt(t *testing.T) {
 	for old, want := range map[string]verdict.Verdict{"not-found": verdict.Pass, "offline": verdict.Undecided} {
 		x := twoBuilds(t, 1, always("not-found"), always(old))
 		x.SettleTimeout = 50 * time.Millisecond
-		changeMock(func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
+		changeMock(x, func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
 			if slices.ContainsFunc(topic.journal, func(o operation.Op) bool { return o.Ask.Keep != nil }) {
 				return operation.Answer{}, adapter.Reply(adapter.NoEffect(errors.New(topic.mock.quirks[0])))
 			}

@@ -6,11 +6,15 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
@@ -22,7 +26,7 @@ func fileOptions(t *testing.T, quirk string) Options {
 	if !powerfs.Available() {
 		t.Skip(powerfs.ErrUnavailable)
 	}
-	o := Defaults(addFileTarget(t, quirk))
+	o := config.WithTarget(Defaults(""), fileTarget(quirk))
 	o.Out = t.TempDir()
 	return o
 }
@@ -136,15 +140,22 @@ func TestSearchFindsTheFaultyCall(t *testing.T) {
 
 func TestTrialsShareOnlyABrokerThatIsolatesItsTopics(t *testing.T) {
 	for layout, shares := range map[string]bool{isolatedTopics: true, coupledTopics: false} {
-		before := fileServers.Load()
 		x := searchCalls(t, layout, 1, "error-call")
+		var servers atomic.Int64
+		changeTarget(&x.Options, func(mock *adapter.Target) {
+			launch := mock.Launch
+			mock.Launch = func(ctx context.Context, nodes *cluster.Cluster, c *adapter.Config) error {
+				servers.Add(1)
+				return launch(ctx, nodes, c)
+			}
+		})
 		x.Jobs = 24 // some trials pause for seconds
 		r := explore(t, x)
 		require.Equal(t, r.Probes, r.Passed, "%v %v %s", titles(r.Groups), r.Undecided, r.Reason)
 		require.Equal(t, verdict.Undecided, r.Verdict, "the purge of an empty log shows nothing")
 		require.Contains(t, r.Reason, "no reply shows that a purge took effect")
 		require.Equal(t, r.Scopes[0].Calls.Seen, r.Scopes[0].Calls.Hit)
-		require.Equal(t, shares, fileServers.Load()-before < int64(r.Probes), layout)
+		require.Equal(t, shares, servers.Load() < int64(r.Probes), layout)
 	}
 }
 

@@ -2,7 +2,6 @@ package probe
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,14 +26,12 @@ func withFeatures(p adapter.Profile, features ...operation.Feature) adapter.Prof
 	return p
 }
 
-// exhaustiveMock returns an exhaustive probe of a mock, without faults. See addClusteredTarget.
+// exhaustiveMock returns an exhaustive probe of a mock, without faults. See clusteredTarget.
 func exhaustiveMock(t *testing.T, profile adapter.Profile, quirks string, steps int) *Exhaustive {
 	before := search.IdleTime
 	t.Cleanup(func() { search.IdleTime = before })
 	search.IdleTime = mockIdle
-	name := fmt.Sprint("mock-", len(config.Targets))
-	addClusteredTarget(t, name, profile, quirks)
-	o := Defaults(name)
+	o := config.WithTarget(Defaults(""), clusteredTarget(profile, quirks))
 	o.Out, o.Fixed, o.ShrinkTimeout, o.SettleTimeout = t.TempDir(), []string{"faults"}, time.Minute, 500*time.Millisecond
 	return &Exhaustive{Options: o, Steps: steps}
 }

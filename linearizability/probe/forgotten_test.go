@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
@@ -89,16 +88,17 @@ func TestSettlingWaitsForCounts(t *testing.T) {
 	}
 }
 
-// changeMock lets a function serve the requests of each topic of the latest mock target.
-func changeMock(serve func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error)) {
-	mock := &config.Targets[len(config.Targets)-1]
-	open := mock.Open
-	mock.Open = func(c adapter.Config) (adapter.Broker, error) {
-		b, err := open(c)
-		topic := b.(*clusteredTopic)
-		topic.do = func(connection int, o *operation.Op) (operation.Answer, error) { return serve(topic, connection, o) }
-		return b, err
-	}
+// changeMock lets a function serve the requests of each topic of a mock target.
+func changeMock(x *Exhaustive, serve func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error)) {
+	changeTarget(&x.Options, func(mock *adapter.Target) {
+		open := mock.Open
+		mock.Open = func(c adapter.Config) (adapter.Broker, error) {
+			b, err := open(c)
+			topic := b.(*clusteredTopic)
+			topic.do = func(connection int, o *operation.Op) (operation.Answer, error) { return serve(topic, connection, o) }
+			return b, err
+		}
+	})
 }
 
 func TestWhatHappensOnceIsReported(t *testing.T) {
@@ -118,7 +118,7 @@ func TestWhatHappensOnceIsReported(t *testing.T) {
 			x := exhaustiveMock(t, streamProfile(), "", 1)
 			x.ShrinkTimeout = time.Second
 			var happened atomic.Bool
-			changeMock(func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
+			changeMock(x, func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
 				if o.F != c.f || o.F == operation.Poll && len(topic.journal) == 0 || happened.Swap(true) {
 					return topic.serve(connection, o)
 				}
@@ -143,7 +143,7 @@ func TestWhatHappensOnceIsReported(t *testing.T) {
 func TestCrashThatDoesNotRepeatIsUndecided(t *testing.T) {
 	x := exhaustiveMock(t, streamProfile(), crashes, 1)
 	var crashed atomic.Bool
-	changeMock(func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
+	changeMock(x, func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
 		if o.Removes() && !crashed.Swap(true) {
 			require.NoError(t, os.WriteFile(filepath.Join(topic.nodes.Dir(), "crashed"), nil, 0o644))
 			require.Eventually(t, func() bool { return topic.nodes.Nodes[0].PID() == 0 }, time.Minute, time.Millisecond)

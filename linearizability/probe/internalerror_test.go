@@ -2,7 +2,6 @@ package probe
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -37,9 +36,7 @@ func (text panicOn) Write(line []byte) (int, error) {
 
 func TestPanicInOneProbeDoesNotEndTheSweep(t *testing.T) {
 	var opened, deleted atomic.Int32
-	released := config.Targets
-	t.Cleanup(func() { config.Targets = released })
-	config.Targets = append(slices.Clip(config.Targets), adapter.Target{Name: "mock", Open: func(adapter.Config) (adapter.Broker, error) {
+	o := config.WithTarget(Defaults(""), adapter.Target{Name: "mock", Open: func(adapter.Config) (adapter.Broker, error) {
 		profile, first, requests := logProfile("continue"), opened.Add(1) == 1, 0
 		do := newMockState(mock{Profile: profile})
 		return countingBroker{&mockBroker{profile: profile, do: func(connection int, o *operation.Op) (operation.Answer, error) {
@@ -49,7 +46,7 @@ func TestPanicInOneProbeDoesNotEndTheSweep(t *testing.T) {
 			return do(connection, o)
 		}}, &deleted}, nil
 	}})
-	w := Sweep{Options: Defaults("mock"), From: 1, To: 2}
+	w := Sweep{Options: o, From: 1, To: 2}
 	w.Addrs, w.Out, w.Duration = []string{"127.0.0.1:1"}, t.TempDir(), 100*time.Millisecond // the mock dials nothing
 	r, err := w.Run(t.Context())
 	require.NoError(t, err)
@@ -63,14 +60,16 @@ func TestPanicInOneProbeDoesNotEndTheSweep(t *testing.T) {
 
 func TestPanicInOneScriptDoesNotEndTheSearch(t *testing.T) {
 	x := exhaustiveMock(t, logProfile("continue"), "", 2)
-	mock, opened := &config.Targets[len(config.Targets)-1], new(atomic.Int32)
-	open := mock.Open
-	mock.Open = func(c adapter.Config) (adapter.Broker, error) {
-		if opened.Add(1) == 10 { // after the inspection of the topics
-			panic("planted in Open")
+	var opened atomic.Int32
+	changeTarget(&x.Options, func(mock *adapter.Target) {
+		open := mock.Open
+		mock.Open = func(c adapter.Config) (adapter.Broker, error) {
+			if opened.Add(1) == 10 { // after the inspection of the topics
+				panic("planted in Open")
+			}
+			return open(c)
 		}
-		return open(c)
-	}
+	})
 	r := explore(t, x)
 	require.Equal(t, verdict.Pass, r.Verdict, "the script should have run again: %v", r.Undecided)
 	require.Greater(t, int(opened.Load()), 10)

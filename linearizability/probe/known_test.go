@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
@@ -102,13 +101,15 @@ func TestSweepKeepsHarmsApartUnderDiskFaults(t *testing.T) {
 		t.Skip(powerfs.ErrUnavailable)
 	}
 	o := exhaustiveMock(t, streamProfile(), "", 0).Options
-	mock := &config.Targets[len(config.Targets)-1]
-	open, second := mock.Open, atomic.Bool{}
-	mock.Open = func(c adapter.Config) (adapter.Broker, error) {
-		b, err := open(c)
-		b.(*clusteredTopic).mock.quirks = []string{map[bool]string{false: "forgets-all-purges", true: "forgets-everything"}[second.Load()]}
-		return b, err
-	}
+	var second atomic.Bool
+	changeTarget(&o, func(mock *adapter.Target) {
+		open := mock.Open
+		mock.Open = func(c adapter.Config) (adapter.Broker, error) {
+			b, err := open(c)
+			b.(*clusteredTopic).mock.quirks = []string{map[bool]string{false: "forgets-all-purges", true: "forgets-everything"}[second.Load()]}
+			return b, err
+		}
+	})
 	o.Replay = workload(t, "append m1\npurge\nappend m2\npower all")
 	w := Sweep{Options: o, From: 1, To: 2, Jobs: 1, Known: knownDirectory(t, "purged message returned", "append m1\npurge\nkill all")}
 	w.Finished = func(*Result) { second.Store(true) }
@@ -138,7 +139,7 @@ func TestKnownFailureWithoutADecidedControlIsUndecided(t *testing.T) {
 	require.Equal(t, verdict.Pass, explore(t, x).Verdict)
 
 	x.Force = true
-	changeMock(func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
+	changeMock(x, func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
 		purged := slices.ContainsFunc(topic.journal, func(o operation.Op) bool { return o.Removes() })
 		if len(topic.journal) > 0 && !purged && o.F == operation.ListOffsets {
 			return operation.Answer{}, adapter.Crashed(io.EOF)

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"testing"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -42,14 +41,12 @@ type clusteredTopic struct {
 	leader   int
 }
 
-// addClusteredTarget adds a target whose topics have the given quirks. A quirk of the form
+// clusteredTarget returns a target whose topics have the given quirks. A quirk of the form
 // "setting:quirk" applies only to topics with that setting.
-func addClusteredTarget(t *testing.T, name string, profile adapter.Profile, quirks string) {
-	before := config.Targets
-	t.Cleanup(func() { config.Targets = before })
+func clusteredTarget(profile adapter.Profile, quirks string) adapter.Target {
 	var clusters sync.Map
-	config.Targets = append(slices.Clip(before), adapter.Target{
-		Name: name, Nodes: []int{1, 3},
+	return adapter.Target{
+		Name: "mock", Nodes: []int{1, 3},
 		Settings: []Setting{{Name: "blocks", Values: []string{"default", "small"}}, {Name: "limit", Values: []string{"none", "two"}}},
 		Search:   adapter.Search{Topics: 600, Shapes: []adapter.Settings{{"blocks": "small"}, {"limit": "two"}}},
 		Launch: func(_ context.Context, c *cluster.Cluster, config *adapter.Config) error {
@@ -76,7 +73,14 @@ func addClusteredTarget(t *testing.T, name string, profile adapter.Profile, quir
 			topic.profile, topic.do, topic.state = topic.mock.Profile, topic.serve, newMockState(topic.mock)
 			return topic, nil
 		},
-	})
+	}
+}
+
+// changeTarget changes the mock target of some options.
+func changeTarget(o *Options, change func(*adapter.Target)) {
+	target, _ := config.TargetOf(*o) // a mock is always found
+	change(&target)
+	*o = config.WithTarget(*o, target)
 }
 
 func (c *clusteredTopic) Leader(context.Context) (int, error) {

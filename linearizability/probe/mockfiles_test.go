@@ -4,18 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
-	"testing"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -235,21 +230,15 @@ func (s *fileServer) sync(name string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// fileServers counts the data directories of all such targets.
-var fileServers atomic.Int64
-
-// addFileTarget adds a target that runs a fileServer, and returns its name.
-func addFileTarget(t *testing.T, quirk string) string {
-	before, name := config.Targets, fmt.Sprint("files-", len(config.Targets))
-	t.Cleanup(func() { config.Targets = before })
+// fileTarget returns a target that runs a fileServer.
+func fileTarget(quirk string) adapter.Target {
 	topics := 1
 	if strings.Contains(quirk, ":") {
 		topics = 60
 	}
-	config.Targets = append(slices.Clip(before), adapter.Target{
-		Name: name, Nodes: []int{1}, Search: adapter.Search{Topics: topics},
+	return adapter.Target{
+		Name: "files", Nodes: []int{1}, Search: adapter.Search{Topics: topics},
 		Launch: func(_ context.Context, c *cluster.Cluster, config *adapter.Config) error {
-			fileServers.Add(1)
 			program, err := os.Executable()
 			addr, noAddr := c.Addr()
 			n := c.Nodes[0]
@@ -259,8 +248,7 @@ func addFileTarget(t *testing.T, quirk string) string {
 		Open: func(config adapter.Config) (adapter.Broker, error) {
 			return fileBroker{config.Addrs[0], config.Topic}, nil
 		},
-	})
-	return name
+	}
 }
 
 // fileBroker names a topic of a fileServer.

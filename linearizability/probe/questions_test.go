@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
@@ -54,7 +53,7 @@ func TestExhaustiveAsksEveryQuestion(t *testing.T) {
 	probes := make([]*Exhaustive, len(cases))
 	for i, c := range cases {
 		probes[i] = exhaustiveMock(t, c.profile, c.quirk, 3)
-		config.Targets[len(config.Targets)-1].Search = adapter.Search{Topics: 60}
+		changeTarget(&probes[i].Options, func(mock *adapter.Target) { mock.Search = adapter.Search{Topics: 60} })
 	}
 	for i, c := range cases {
 		group.Go(func() {

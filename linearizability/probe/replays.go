@@ -129,7 +129,7 @@ func (w *Replays) prepare(r *ReplaysResult) (pending []pendingReplay, err error)
 
 // selectScripts returns the scripts to replay, of which there is at least one. It adds the others to r.Skipped.
 func (w *Replays) selectScripts(r *ReplaysResult) (selected []source.Script, err error) {
-	if _, err := config.FindTarget(w.Target); err != nil {
+	if _, err := config.TargetOf(w.Options); err != nil {
 		return nil, err
 	}
 	for _, name := range w.Scripts {

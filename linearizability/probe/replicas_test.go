@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -63,13 +62,14 @@ func followedMock(t *testing.T, follower string) *Exhaustive {
 	if follower == "slow" {
 		x.SettleTimeout = 10 * time.Second
 	}
-	target := &config.Targets[len(config.Targets)-1]
-	open := target.Open
-	target.Search.Shapes, target.Search.SharedLog = nil, true
-	target.Open = func(c adapter.Config) (adapter.Broker, error) {
-		b, err := open(c)
-		return &followedTopic{clusteredTopic: b.(*clusteredTopic), follower: follower}, err
-	}
+	changeTarget(&x.Options, func(target *adapter.Target) {
+		open := target.Open
+		target.Search.Shapes, target.Search.SharedLog = nil, true
+		target.Open = func(c adapter.Config) (adapter.Broker, error) {
+			b, err := open(c)
+			return &followedTopic{clusteredTopic: b.(*clusteredTopic), follower: follower}, err
+		}
+	})
 	return x
 }
 
@@ -115,17 +115,18 @@ func TestPassAloneExcusesNothing(t *testing.T) {
 	for _, follower := range []string{"stops at a purge", "purges late"} {
 		x := followedMock(t, follower)
 		x.Steps, x.Jobs, x.TimeLimit = 3, 1, time.Nanosecond
-		target := &config.Targets[len(config.Targets)-1]
-		target.Search.Topics = 60
-		open, alone := target.Open, false
-		x.ShrinkTimeout, x.Updated = 0, func(*SweepResult) { alone = true }
-		target.Open = func(c adapter.Config) (adapter.Broker, error) {
-			b, err := open(c)
-			if alone {
-				b.(*followedTopic).follower = ""
+		changeTarget(&x.Options, func(target *adapter.Target) {
+			target.Search.Topics = 60
+			open, alone := target.Open, false
+			x.ShrinkTimeout, x.Updated = 0, func(*SweepResult) { alone = true }
+			target.Open = func(c adapter.Config) (adapter.Broker, error) {
+				b, err := open(c)
+				if alone {
+					b.(*followedTopic).follower = ""
+				}
+				return b, err
 			}
-			return b, err
-		}
+		})
 		r := explore(t, x)
 		require.Equal(t, verdict.Fail, r.Verdict, follower)
 		require.False(t, r.Groups[0].Reproduced)

@@ -18,12 +18,10 @@ import (
 	"purgelab/model/operation"
 )
 
-// mockTarget adds a target whose topics are mock streams. With the setting blocks=small they
+// mockTarget returns options for a target whose topics are mock streams. With the setting blocks=small they
 // ignore the keep of a purge. They cut a payload after 200 bytes.
 func mockTarget(t *testing.T) Options {
-	before := config.Targets
-	t.Cleanup(func() { config.Targets = before })
-	config.Targets = append(before[:len(before):len(before)], adapter.Target{
+	o := config.WithTarget(testOptions(t, "mock"), adapter.Target{
 		Name: "mock", Settings: []Setting{{Name: "blocks", Values: []string{"default", "small"}}},
 		Open: func(c adapter.Config) (adapter.Broker, error) {
 			m := mock{Profile: subjectProfile()}
@@ -39,7 +37,6 @@ func mockTarget(t *testing.T) Options {
 			}}, nil
 		},
 	})
-	o := testOptions(t, "mock")
 	o.Addrs, o.Duration, o.Rate, o.Clients = []string{"localhost:1"}, 60*time.Millisecond, 1000, 1 // nothing connects
 	o.Fixed, o.ShrinkTimeout = []string{"duration", "rate", "clients"}, time.Minute
 	return o
@@ -106,10 +103,12 @@ func TestSweepSeparatesTwoBugs(t *testing.T) {
 func streamTarget(t *testing.T, quirks func(n int64) string) Options {
 	o := mockTarget(t)
 	var topics atomic.Int64
-	config.Targets[len(config.Targets)-1].Open = func(adapter.Config) (adapter.Broker, error) {
-		stream := &mockStream{mock: mock{Profile: subjectProfile(), quirks: strings.Fields(quirks(topics.Add(1) - 1))}}
-		return &mockBroker{profile: stream.Profile, do: stream.do}, nil
-	}
+	changeTarget(&o, func(target *adapter.Target) {
+		target.Open = func(adapter.Config) (adapter.Broker, error) {
+			stream := &mockStream{mock: mock{Profile: subjectProfile(), quirks: strings.Fields(quirks(topics.Add(1) - 1))}}
+			return &mockBroker{profile: stream.Profile, do: stream.do}, nil
+		}
+	})
 	return o
 }
 

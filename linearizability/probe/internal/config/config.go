@@ -22,8 +22,8 @@ import (
 	"purgelab/linearizability/probe/internal/script/source"
 )
 
-// Targets lists the kinds of broker.
-var Targets = []adapter.Target{nats.Target, kafka.Target, iggy.Target, rabbitmq.Target, pulsar.Target, purgelabd.Target, external.Target}
+// targets lists the kinds of broker.
+var targets = []adapter.Target{nats.Target, kafka.Target, iggy.Target, rabbitmq.Target, pulsar.Target, purgelabd.Target, external.Target}
 
 // Config holds options that are valid and complete.
 type Config struct {
@@ -58,13 +58,28 @@ func New(options Options) (o Config, err error) {
 // FindTarget returns the kind of broker with a name.
 func FindTarget(name string) (adapter.Target, error) {
 	if i := slices.Index(TargetNames(), name); i >= 0 {
-		return Targets[i], nil
+		return targets[i], nil
 	}
 	return adapter.Target{}, fmt.Errorf("unknown target %q; the targets are %s", name, strings.Join(TargetNames(), ", "))
 }
 
+// WithTarget returns options that probe a broker which FindTarget does not know. It is no method, because other
+// programs can use Options.
+func WithTarget(o Options, t adapter.Target) Options {
+	o.Target, o.target = t.Name, &t
+	return o
+}
+
+// TargetOf returns the kind of broker that the options probe.
+func TargetOf(o Options) (adapter.Target, error) {
+	if o.target != nil {
+		return *o.target, nil
+	}
+	return FindTarget(o.Target)
+}
+
 func (o *Config) findTarget() (err error) {
-	if o.Adapter, err = FindTarget(o.Target); err != nil || o.NodeCommand == "" {
+	if o.Adapter, err = TargetOf(o.Options); err != nil || o.NodeCommand == "" {
 		return err
 	}
 	o.Adapter.Launch = external.Target.Launch
@@ -77,9 +92,9 @@ func (o *Config) findTarget() (err error) {
 	return nil
 }
 
-// TargetNames lists the names of Targets.
+// TargetNames lists the names of the kinds of broker.
 func TargetNames() (names []string) {
-	for _, t := range Targets {
+	for _, t := range targets {
 		names = append(names, t.Name)
 	}
 	return names

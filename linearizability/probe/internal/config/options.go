@@ -89,6 +89,8 @@ type Options struct {
 	// Both may be nil.
 	Log      io.Writer
 	Progress func(elapsed time.Duration, counts traffic.Counts)
+
+	target *adapter.Target // see WithTarget
 }
 
 // Defaults returns the default options for a target. The caller must set Out.
