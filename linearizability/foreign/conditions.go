@@ -93,7 +93,7 @@ func (t *timeline) conditions(o *operation.Op, periods []settledPeriod) operatio
 			c.Settled = p.from
 		}
 	}
-	if (o.F == operation.Return || o.F == operation.Poll && o.Ask.Strategy == op.Next) && nextFault < len(t.faults) {
+	if (o.F == operation.Return || o.Ask.DedupID != "" || o.F == operation.Poll && o.Ask.Strategy == op.Next) && nextFault < len(t.faults) {
 		c.Fault = t.faults[nextFault]
 	}
 	if n := sort.Search(len(t.fences), func(n int) bool { return t.fences[n].calledBy >= o.Call }); n < len(t.fences) && o.Outcome == operation.Unknown {

@@ -114,6 +114,7 @@ func New(rules Rules, ops []operation.Op) *Partition {
 	}
 	p.creation = int32(slices.IndexFunc(p.Ops, func(o operation.Op) bool { return o.F == operation.RecreateTopic && granted(&o) }))
 	p.indexMessages()
+	p.checkStoredOnce()
 	p.checkConsumers()
 	p.checkSupported()
 	p.expiry = p.expiries()
@@ -286,42 +287,6 @@ func (p *Partition) class(description ...any) int32 {
 func (p *Partition) report(class Class, decisive int32, others cite, format string, args ...any) {
 	if !slices.ContainsFunc(p.Violations, func(v Violation) bool { return v.Class == class || slices.Contains(v.Ops, decisive) }) {
 		p.Violations = append(p.Violations, newViolation(class, decisive, others, format, args...))
-	}
-}
-
-// mergeRetries merges all requests with the same sequence number and payloads into one operation,
-// which takes effect between the first call and the first acknowledgement.
-func (p *Partition) mergeRetries() {
-	type number struct {
-		session  op.Session
-		sequence op.Sequence
-		f        string
-	}
-	first, cloned := map[number]int32{}, false
-	for i := range int32(len(p.Ops)) {
-		o := &p.Ops[i]
-		if o.Ask.Sequence == nil || !granted(o) && o.Outcome != operation.Unknown || isRead(o) {
-			continue
-		}
-		n := number{o.Ask.Session, *o.Ask.Sequence, o.F}
-		j, seen := first[n]
-		if !seen || !slices.Equal(p.Ops[j].Ask.Payloads, o.Ask.Payloads) {
-			first[n] = i
-			continue
-		}
-		if !cloned {
-			p.Ops, cloned = slices.Clone(p.Ops), true
-		}
-		kept, dropped := j, i
-		if a, b := p.Ops[j].Answer.Position, o.Answer.Position; a != nil && b != nil && *a != *b {
-			p.report(RetriedTwice, i, by(j), "sequence %d of session %d was answered with %s and with %s", n.sequence, n.session, a, b)
-			continue
-		}
-		if o.Return < p.Ops[j].Return {
-			kept, dropped = i, j
-		}
-		p.Ops[kept].Call = min(p.Ops[j].Call, o.Call)
-		first[n], p.repeat[dropped] = kept, true
 	}
 }
 

@@ -67,6 +67,8 @@ func (p *Partition) PromiseOf(v *Violation) string {
 	switch c := v.Class; {
 	case c == OldBookmark && (cites(operation.RecreateTopic) || !p.Restarts):
 		return "a topic that is deleted and created again has no bookmarks"
+	case c == RetriedTwice && slices.ContainsFunc(v.Ops, func(i int32) bool { return hasDedupID(&p.Ops[i]) }):
+		return "a retry stores nothing and gets the first position, unless its message was removed and a fault has occurred"
 	case c == LostAppend && p.Kind == Queue:
 		return "an acknowledged message stays ready until it is delivered or removed"
 	case c == LostAppend && p.Retention:

@@ -129,7 +129,8 @@ func (m *streamModel) equalSizesUntil() int64 {
 		switch {
 		case other.append == noOp:
 			return 0
-		case len(other.payload) != len(first.payload) || len(other.subject) != len(first.subject) || m.Ops[other.append].Removes():
+		case len(other.payload) != len(first.payload) || len(other.subject) != len(first.subject) || m.Ops[other.append].Removes(),
+			len(m.Ops[other.append].Ask.DedupID) != len(m.Ops[first.append].Ask.DedupID):
 			until = min(until, m.Ops[other.append].Call)
 		}
 	}

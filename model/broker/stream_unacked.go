@@ -148,7 +148,22 @@ func (x *streamStep) consumerGauges() bool {
 	}
 	return x.gaugeIn(operation.UnackedCount, s.unacked, WrongAckState, causes) &&
 		x.gaugeIn(operation.RedeliveredCount, s.redelivered, WrongAckState, causes) &&
-		x.gaugeIn(operation.AckFloor, s.floor, WrongAckState, causes)
+		x.gaugeIn(operation.AckFloor, s.floor, WrongAckState, causes) &&
+		x.gaugeIn(operation.DeliveryFloor, deliveryFloor(x.Answer.Gauges), WrongAckState, causes)
+}
+
+// deliveryFloor returns the values of that gauge which agree with the rest of a reply. Each unacknowledged
+// message has a delivery above the floor, and without any the floor is the latest delivery.
+func deliveryFloor(gauges map[operation.Gauge]int64) span {
+	deliveries, numbered := gauges[operation.DeliveryCount]
+	switch unacked, counted := gauges[operation.UnackedCount]; {
+	case !numbered:
+		return atLeast(0)
+	case counted && unacked == 0:
+		return exactly(deliveries)
+	default:
+		return span{0, max(deliveries-unacked, 0)}
+	}
 }
 
 // windowMayBeFull reports whether the consumer may have as many unacknowledged messages as its limit allows.

@@ -17,8 +17,8 @@ type Conditions struct {
 	// NextSettled is the first settled event after the reply or the fence of a purge or a
 	// deletion. A broker that applies such a request late has applied it by then.
 	NextSettled int64
-	// Fault is the first fault after the latest settled event before a nak or a consumer's
-	// poll. It may precede that request.
+	// Fault is the first fault after the latest settled event before a nak, a consumer's
+	// poll or an append with a DedupID. It may precede that request.
 	Fault int64
 }
 

@@ -32,6 +32,7 @@ func (o *Op) DescribeRequest() string {
 	add(orZero(a.Keep) > 0, "keep %d", orZero(a.Keep))
 	add(a.Reset != op.Earliest, "reset %s", a.Reset)
 	add(a.Rollup != NoRollup, "rollup %s", a.Rollup)
+	add(a.DedupID != "", "id %s", Printable(a.DedupID))
 	add(a.AutoCommit, "auto-commit")
 	add(a.Intent != 0, "of intent %d", a.Intent)
 	add(a.Incarnation != 0, "in i%d", a.Incarnation)

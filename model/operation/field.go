@@ -46,14 +46,16 @@ const (
 	FieldNote
 	FieldErrorReply
 
-	FieldRollup // of a request
+	// Further fields of a request.
+	FieldRollup
+	FieldDedupID
 )
 
 // RequestFields is the set of the request fields that precede those of a reply.
 const RequestFields = FieldCode - 1
 
 // OfRequest reports whether s contains a field of a request.
-func (s Fields) OfRequest() bool { return s.Has(RequestFields | FieldRollup) }
+func (s Fields) OfRequest() bool { return s.Has(RequestFields | FieldRollup | FieldDedupID) }
 
 // FieldNames holds the name of each field, in the order of the constants. These are the columns of
 // a table and the keys of a JSON event, except that a JSON request calls at_time "timestamp".
@@ -61,7 +63,7 @@ var FieldNames = []string{
 	"payloads", "key", "at", "at_time", "strategy", "reset", "max", "auto_commit", "which", "subject", "keep",
 	"session", "sequence", "intent", "expected", "before", "from_start", "follows", "incarnation", "may_lose",
 	"code", "position", "records", "count", "found", "timestamp", "start", "end", "accepted", "again", "agreed", "note",
-	"error_reply", "rollup",
+	"error_reply", "rollup", "dedup_id",
 }
 
 // Has reports whether s contains at least one of the given fields.
@@ -106,6 +108,7 @@ func (a *Ask) Arguments() (s Fields) {
 	add(FieldSubject, a.Subject != "")
 	add(FieldKeep, a.Keep != nil)
 	add(FieldRollup, a.Rollup != NoRollup)
+	add(FieldDedupID, a.DedupID != "")
 	add(FieldMayLose, a.MayLose != 0)
 	return s
 }

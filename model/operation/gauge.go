@@ -31,10 +31,14 @@ const (
 	UnackedCount Gauge = "unacked_count"
 	// RedeliveredCount is the number of those that it has got more than once.
 	RedeliveredCount Gauge = "redelivered_count"
+	// DeliveryCount is the number of the consumer's latest delivery. Redeliveries have numbers of their own.
+	DeliveryCount Gauge = "delivery_count"
+	// DeliveryFloor is the number up to which none of its deliveries awaits an acknowledgement.
+	DeliveryFloor Gauge = "delivery_floor"
 )
 
 // AllGauges lists the gauges in the order in which a history records them.
-var AllGauges = []Gauge{StoredBytes, HoleCount, SubjectCount, OldestTime, NewestTime, AckFloor, UnackedCount, RedeliveredCount}
+var AllGauges = []Gauge{StoredBytes, HoleCount, SubjectCount, OldestTime, NewestTime, AckFloor, UnackedCount, RedeliveredCount, DeliveryCount, DeliveryFloor}
 
 // IsGauge reports whether a field of a reply has the name of a gauge.
 func IsGauge(name string) bool { return slices.Contains(AllGauges, Gauge(name)) }

@@ -189,6 +189,8 @@ func (o *Op) Validate() error {
 	switch {
 	case o.F != NewIncarnation && (given.Has(FieldMayLose) || o.Answer.Agreed != nil):
 		return fmt.Errorf("%s: allowed only on %s", FieldMayLose|FieldAgreed, NewIncarnation)
+	case o.F == Append && given.Has(FieldDedupID) && len(o.Ask.Payloads) > 1:
+		return fmt.Errorf("%s: allowed only on an append of one message", FieldDedupID)
 	case missing != 0:
 		return fmt.Errorf("%s: required on this %s", missing, o.F)
 	}

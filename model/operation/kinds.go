@@ -73,6 +73,7 @@ const (
 	FeatureDeleteMessage  Feature = DeleteMessage
 	FeatureEraseMessage   Feature = EraseMessage
 	FeatureRollup         Feature = "rollup"
+	FeatureDedupID        Feature = "dedup-id"
 	FeatureCount          Feature = Count
 	FeatureCountPending   Feature = "count-pending"
 	FeatureNegativeCutoff Feature = "negative-cutoff" // the adapter passes on a cutoff below -1; no row needs it
@@ -98,6 +99,7 @@ var Kinds = []Kind{
 		Options: []Option{
 			bySubject, {Field: FieldAtTime, Need: Need{Feature: FeatureProducerTime}},
 			{Field: FieldRollup, Contracts: NATS, Need: declared(FeatureRollup)},
+			{Field: FieldDedupID, Contracts: NATS | Kafka, Need: declared(FeatureDedupID)},
 		},
 	}, {
 		F: Poll, Strategy: op.AtOffset, Required: FieldAt, Optional: FieldStrategy | FieldMax, Contracts: contracts,

@@ -96,6 +96,9 @@ type Ask struct {
 	// Incarnation, if not 0, restricts the request to that incarnation.
 	Incarnation op.Incarnation
 	Expected    *Position // for a conditional purge or delete-records
+	// DedupID, if not empty, is the identity by which the broker recognizes the retries of an append, whatever
+	// their payloads. Such an append has one message.
+	DedupID string
 }
 
 // Answer is the reply to an operation. Fields that the history omits are nil.

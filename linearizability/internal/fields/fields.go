@@ -99,6 +99,8 @@ func (d *Decoder) requestField(field operation.Fields, x *form.Value, o *operati
 		return named(x, op.ParseWhich, &a.Which)
 	case operation.FieldSubject:
 		return shared(d, x, &a.Subject)
+	case operation.FieldDedupID:
+		return shared(d, x, &a.DedupID)
 	case operation.FieldKeep:
 		return Unsigned(x, d.counts.Fill(&a.Keep))
 	case operation.FieldSession:

@@ -141,6 +141,7 @@ func AppendRequest(b []byte, o *operation.Op) []byte {
 	if a.Rollup != operation.NoRollup {
 		v.text("rollup", a.Rollup.String())
 	}
+	v.nonEmpty("dedup_id", a.DedupID)
 	v.nonZero("intent", uint64(a.Intent))
 	v.position("expected", a.Expected)
 	v.nonZero("session", uint64(a.Session))

@@ -26,16 +26,19 @@ const (
 )
 
 // Declarable lists the features that a user's adapter program can declare.
-var Declarable = append(operation.Features(func(n operation.Need) bool { return n.Declared }), Channels, operation.FeatureNegativeCutoff, ReplicaReads, NamesLeader, Elects)
+var Declarable = append(operation.Features(func(n operation.Need) bool { return n.Declared }), Channels, operation.FeatureNegativeCutoff, ReplicaReads, NamesLeader, Elects, Snapshot)
 
 // OutsideContracts lists the declarable features that suit any contract.
-var OutsideContracts = []operation.Feature{Channels, ReplicaReads, NamesLeader, Elects}
+var OutsideContracts = []operation.Feature{Channels, ReplicaReads, NamesLeader, Elects, Snapshot}
 
 // Omittable lists the features that a user can exclude from the workload, in the order in which a
 // varied probe draws them.
 var Omittable = func() []operation.Feature {
 	// These come last, so that they do not shift the draws of the others.
-	last := []operation.Feature{operation.FeatureRollup, operation.FeatureNewConsumers, operation.FeaturePollTimestamp, operation.FeatureNegativeCutoff, ReplicaReads}
+	last := []operation.Feature{
+		operation.FeatureRollup, operation.FeatureNewConsumers, operation.FeaturePollTimestamp, operation.FeatureNegativeCutoff, ReplicaReads,
+		operation.FeatureDedupID, Snapshot,
+	}
 	requests := operation.Features(func(n operation.Need) bool { return n.Omittable && !slices.Contains(last, n.Feature) })
 	return append(slices.Insert(requests, slices.Index(requests, operation.FeatureSessions)+1, TopicPurge, Recreate), last...)
 }()

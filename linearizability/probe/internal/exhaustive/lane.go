@@ -71,12 +71,15 @@ func (l *lane) hasDecidedNovel(length int) bool {
 	})
 }
 
+// newScript returns a script without steps.
+func (p *Plan) newScript(t *Topic) *script.Script {
+	return &script.Script{Target: p.Target, Nodes: p.Nodes, Settings: maps.Clone(t.Settings), Without: t.Without, Attempts: 1}
+}
+
 // newCase returns the script for the requests of a queue.
 func (l *lane) newCase(q *queue, next placed) *Case {
 	t, requests := &l.topic, next.requests.Steps()
-	c := &Case{Theme: l.theme, Length: len(requests), queue: q, requirement: next.requirement, Script: &script.Script{
-		Target: l.plan.Target, Nodes: l.plan.Nodes, Settings: maps.Clone(t.Settings), Without: t.Without, Attempts: 1,
-	}}
+	c := &Case{Theme: l.theme, Length: len(requests), queue: q, requirement: next.requirement, Script: l.plan.newScript(t)}
 	for i := 0; i <= len(requests); i++ {
 		if i == next.from {
 			c.Steps = append(c.Steps, l.pattern.begin...)

@@ -61,7 +61,7 @@ func (p *Plan) aftermath(faultless bool) *pattern {
 	}
 	for _, f := range p.wholeFaults() {
 		if !faultless {
-			steps = append(steps, whole(f)...)
+			steps = append(steps, p.checkpointed(f)...)
 		}
 	}
 	if len(steps) == 0 {
@@ -86,11 +86,11 @@ func (p *Plan) faultPatterns() (patterns []*pattern) {
 		patterns = append(patterns, outage)
 	}
 	for _, f := range p.wholeFaults() {
-		patterns = append(patterns, &pattern{begin: whole(f), spans: afterAnyStep, interior: true})
+		patterns = append(patterns, &pattern{begin: p.checkpointed(f), spans: afterAnyStep, interior: true})
 	}
 	for i, first := range p.wholeFaults() {
 		second := p.wholeFaults()[(i+1)%len(p.wholeFaults())]
-		patterns = append(patterns, &pattern{begin: whole(first), end: whole(second), spans: fromBeforeRemoval, interior: true, long: true, sampled: true})
+		patterns = append(patterns, &pattern{begin: p.checkpointed(first), end: p.checkpointed(second), spans: fromBeforeRemoval, interior: true, long: true, sampled: true})
 	}
 	if p.Idle > 0 {
 		patterns = append(patterns, &pattern{begin: []script.Step{{Verb: script.Wait, Delay: p.Idle}}, spans: afterAnyStep, interior: true, long: true})
@@ -114,6 +114,15 @@ func whole(f *fault.Fault) []script.Step {
 		return []script.Step{{Verb: f.Verb}, heal}
 	}
 	return []script.Step{{Verb: f.Verb, Role: fault.All}, heal}
+}
+
+// checkpointed is like whole, but first waits until the purges survive the fault. A broker that is known to lose them
+// before that would otherwise show nothing else. Only two faults in a row do not wait.
+func (p *Plan) checkpointed(f *fault.Fault) []script.Step {
+	if delay := p.Default.Profile.Checkpoint; delay > 0 && f.Crashes {
+		return append([]script.Step{{Verb: script.Wait, Delay: delay}}, whole(f)...)
+	}
+	return whole(f)
 }
 
 func atTheEnd(requests []shortscript.Step) []span { return []span{{len(requests), len(requests)}} }

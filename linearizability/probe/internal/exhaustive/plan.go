@@ -34,6 +34,8 @@ type Options struct {
 	CheapBatches bool
 	// SlowStart is set if a node takes many seconds to start. More scripts then run without faults, and earlier.
 	SlowStart bool
+	// Cases names the broker's protocol cases.
+	Cases []string
 	// Shard selects a part of the scripts. The zero value selects all.
 	Shard Shard
 
@@ -67,6 +69,8 @@ type Plan struct {
 	spaces   map[string]*shortscript.Space
 	issued   int // the scripts handed out
 	required []*requirement
+	// protocol holds the scripts of the protocol cases, of which Next has yet to hand out those from the index issued on.
+	protocol []*Case
 }
 
 // The paces of the lanes. Storage has the cheapest scripts, and a shape changes mostly the code that stores
@@ -109,6 +113,7 @@ func New(o Options) *Plan {
 	if len(o.Faults) > 0 && o.Faults[0].AtCall {
 		return p
 	}
+	p.addProtocol()
 	p.addStorage()
 	p.addUndisturbed(shortscript.Consumers, plainPace, p.Default, p.Shapes)
 	p.addFaults()
@@ -228,6 +233,19 @@ func (p *Plan) addLane(theme, requests shortscript.Theme, pattern *pattern, t To
 // Next returns the next batch, or nil if the plan has handed out all scripts. The scripts of a batch
 // have the same faults in the same order, and the same Topic.Server.
 func (p *Plan) Next() (batch []*Case) {
+	if p.issued < len(p.protocol) {
+		batch = slices.Clone(p.protocol[p.issued:min(p.issued+p.Topics, len(p.protocol))])
+	} else {
+		batch = p.nextOfLanes()
+	}
+	for _, c := range batch {
+		p.issued++
+		c.Number = p.issued
+	}
+	return batch
+}
+
+func (p *Plan) nextOfLanes() (batch []*Case) {
 	for batch == nil {
 		first := lowest(p.queues(func(*lane) bool { return true }))
 		if first == nil {
@@ -249,10 +267,6 @@ func (p *Plan) Next() (batch []*Case) {
 	}
 	// The first script that fails leads its group, and should be short.
 	slices.SortStableFunc(batch, func(a, b *Case) int { return cmp.Or(a.Length-b.Length, a.queue.lane.index-b.queue.lane.index) })
-	for _, c := range batch {
-		p.issued++
-		c.Number = p.issued
-	}
 	return batch
 }
 
@@ -291,7 +305,7 @@ func (p *Plan) Decided(c *Case) {
 		c.requirement.decided = true
 	}
 	switch q := c.queue; {
-	case q == nil: // the script is not from the plan
+	case q == nil: // the script is not from a lane
 	case q.kind == extra:
 		q.lane.extras++
 	default:
@@ -319,6 +333,9 @@ type Scope struct {
 
 // Scopes returns the scope of each theme that has scripts for the broker.
 func (p *Plan) Scopes() (scopes []Scope) {
+	if len(p.protocol) > 0 {
+		scopes = append(scopes, p.protocolScope())
+	}
 	for _, theme := range shortscript.Themes {
 		lanes := slices.DeleteFunc(slices.Clone(p.lanes), func(l *lane) bool { return l.theme != theme })
 		if len(lanes) > 0 {

@@ -32,6 +32,13 @@ func (p *Plan) Missing() (descriptions []string) {
 	return descriptions
 }
 
+// RequiredLeft reports whether Next has yet to hand out a required script.
+func (p *Plan) RequiredLeft() bool {
+	return p.issued < len(p.protocol) || slices.ContainsFunc(p.lanes, func(l *lane) bool {
+		return slices.ContainsFunc(l.queues, func(q *queue) bool { return q.required() && q.taken < len(l.required) })
+	})
+}
+
 // addRequired moves the required scripts to the front of their lanes. A shape contributes only the requests that the
 // default topic lacks.
 func (p *Plan) addRequired() {

@@ -15,6 +15,7 @@ import (
 func playRequired(t *testing.T, p *Plan) (batches [][]*Case, steps map[string]string) {
 	steps = map[string]string{}
 	for len(p.Missing()) > 0 {
+		require.True(t, p.RequiredLeft())
 		batch, before := p.Next(), len(steps)
 		for _, c := range batch {
 			if r := c.requirement; r != nil {
@@ -28,6 +29,7 @@ func playRequired(t *testing.T, p *Plan) (batches [][]*Case, steps map[string]st
 		require.Greater(t, len(steps), before, "a batch without a required script has come first")
 		batches = append(batches, batch)
 	}
+	require.False(t, p.RequiredLeft())
 	return batches, steps
 }
 
@@ -98,4 +100,14 @@ func TestSlowBrokerBeginsWithoutFaultsAndSharesRestarts(t *testing.T) {
 		require.GreaterOrEqual(t, len(batch), 50)
 	}
 	require.Empty(t, faultsOf(p.Next()[0]))
+}
+
+func TestProtocolCasesComeFirst(t *testing.T) {
+	o := streamOptions(2)
+	o.Cases = []string{"one", "two"}
+	p := New(o)
+	batches, steps := playRequired(t, p)
+	require.Len(t, batches[0], 2)
+	require.Equal(t, "case two", steps["protocol: two"])
+	require.Equal(t, Scope{Theme: "protocol", Steps: 1, Scripts: 2}, p.Scopes()[0])
 }

@@ -176,7 +176,7 @@ func (s *Script) merged() *Script {
 		case step.Verb == Wait:
 			c.Steps[n-1].Delay = min(c.Steps[n-1].Delay+step.Delay, maxWait)
 			continue
-		case step.isPlainAppend() && maps.Equal(c.Steps[n-1].fields(), step.fields()):
+		case step.isPlainAppend() && step.Ask.DedupID == "" && maps.Equal(c.Steps[n-1].fields(), step.fields()):
 			c.Steps[n-1].Ask.Payloads = slices.Concat(c.Steps[n-1].Ask.Payloads, step.Ask.Payloads)
 			continue
 		}

@@ -13,7 +13,9 @@ import (
 )
 
 // changes reports whether the step can change the broker's state.
-func (s *Step) changes() bool { return s.IsFault() || s.Verb == Close || s.IsRequest() && !s.isRead() }
+func (s *Step) changes() bool {
+	return s.IsFault() || s.Verb == Close || s.Verb == Case || s.IsRequest() && !s.isRead()
+}
 
 // Sequential reports whether every request has ended before the next step begins. That is so if no
 // steps race, and no fault holds requests back.

@@ -21,6 +21,7 @@ import (
 
 var (
 	messageName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_]{0,39}$`)
+	caseName    = regexp.MustCompile(`^[a-z0-9-]{1,80}$`)
 	reference   = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9_]*)([+-][0-9]{1,15})?$`)
 )
 
@@ -153,6 +154,10 @@ func (p *parser) step(number int, words []string) (err error) {
 		s.Delay, err = parseDuration(args[0])
 	case s.Verb == Wait || s.Verb == CheckSpace:
 		err = fmt.Errorf("%s takes one time, such as 2s", s.Verb)
+	case s.Verb == Case && len(args) == 1 && caseName.MatchString(args[0]):
+		s.Name = args[0]
+	case s.Verb == Case:
+		err = errors.New("case takes one name of lower-case letters, digits and hyphens")
 	case !slices.Contains([]string{Heal, Elect, CatchUp, Read, Close, WriteBack, Bystander}, s.Verb):
 		err = fmt.Errorf("unknown step %q; docs/probe.md lists the steps", s.Verb)
 	case len(args) > 0:
@@ -232,6 +237,8 @@ func (p *parser) request(s *Step, args []string) (err error) {
 			err = fmt.Errorf("unknown field %q; the fields are %s", name, strings.Join(requestFields, ", "))
 		case twice || text == "":
 			err = fmt.Errorf("expected each field once, as NAME=VALUE, not %q", arg)
+		case name == "dedup_id" && !messageName.MatchString(text):
+			err = fmt.Errorf("dedup_id takes a name such as m1, not %q", text)
 		case name == "at" && reference.MatchString(text):
 			s.At, err = p.reference(text)
 			value[name] = 0

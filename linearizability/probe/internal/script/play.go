@@ -211,6 +211,8 @@ func (p *play) control(ctx context.Context, s *Step) error {
 		return nil
 	case Bystander, CheckSpace:
 		return nil
+	case Case:
+		return p.player.RunCase(ctx, s.Name)
 	case WriteBack:
 		return p.writeBack(ctx)
 	case Read:

@@ -42,6 +42,7 @@ const (
 	WriteBack = "write-back" // makes everything on the disks durable
 	Read      = "read"       // reads the log and the bookmarks
 	Close     = "close"      // closes the connection that polls the consumers
+	Case      = "case"       // runs the protocol case Step.Name
 	// The runner performs these around the script, wherever they stand in it.
 	Bystander  = "bystander"   // a second topic gets messages before the first step, and is read after the last
 	CheckSpace = "check-space" // after the last step, a purge must free the space of large messages within Step.Delay
@@ -81,6 +82,7 @@ type Step struct {
 	Role   fault.Role    // of a fault
 	Target fault.Target  // of a fault at a call
 	Ask    operation.Ask // of a request
+	Name   string        // of a protocol case
 	// At and Time, if they name a message, replace Ask.At and Ask.Timestamp.
 	At, Time Reference
 	// Own is set for a step that only spells out what the probe does by itself after the script. It is no
@@ -188,6 +190,9 @@ func (s *Step) String() string {
 }
 
 func (s *Step) name() string {
+	if s.Verb == Case {
+		return Case + " " + s.Name
+	}
 	if verb, ok := verbs[s.Verb]; ok {
 		return verb
 	}
@@ -228,6 +233,14 @@ func (s *Script) Find(verb string) *Step {
 		return &s.Steps[i]
 	}
 	return nil
+}
+
+// Case returns the name of the script's first protocol case, or "".
+func (s *Script) Case() string {
+	if step := s.Find(Case); step != nil {
+		return step.Name
+	}
+	return ""
 }
 
 // Clients returns the largest number of the script's requests that run concurrently.

@@ -28,6 +28,8 @@ type Player struct {
 	uncertain bool
 	// returning holds the pending returns of the messages that closed channels held.
 	returning []operation.Op
+	// dedupIDs holds each Ask.DedupID that has been sent.
+	dedupIDs sync.Map
 }
 
 // Player returns a Player, which sends a fixed script of requests to the broker. The script's own
@@ -67,6 +69,9 @@ func (p *Player) Send(ctx context.Context, client int, o *operation.Op) (failure
 	switch ask := &o.Ask; o.F {
 	case operation.Append:
 		ask.Subject = cmp.Or(ask.Subject, p.defaultSubject())
+		if ask.DedupID != "" {
+			_, o.Again = p.dedupIDs.LoadOrStore(ask.DedupID, true)
+		}
 	case operation.Poll:
 		limit := readSize
 		if ask.Max != nil {
@@ -135,7 +140,7 @@ func (p *Player) sent(o *operation.Op, failure error) {
 	p.remember(o, failure)
 	p.trackReturns(o)
 	switch {
-	case o.F == operation.Append && failure == nil && o.Answer.Code == op.OK && (o.Ask.Subject == "" || o.Ask.Subject == adapter.AllSubjects[0]):
+	case o.F == operation.Append && failure == nil && !o.Again && o.Answer.Code == op.OK && (o.Ask.Subject == "" || o.Ask.Subject == adapter.AllSubjects[0]):
 		p.newest = message{payload: o.Ask.Payloads[len(o.Ask.Payloads)-1]}
 	case o.Writes() && o.F != operation.Settle && o.F != operation.Return && o.F != operation.StoreBookmark:
 		p.newest = message{}
@@ -150,13 +155,30 @@ func (p *Player) remember(o *operation.Op, failure error) {
 	case o.F != operation.Append && !o.Removes():
 	case failure != nil || o.Process != 0:
 		p.uncertain = true
-	case o.Answer.Code == op.OK:
+	case o.Answer.Code == op.OK && !p.isDuplicate(o):
 		write := operation.Op{F: o.F, Ask: o.Ask, Outcome: operation.Answered}
+		write.Ask.DedupID = ""
 		if o.F == operation.Append && o.Answer.Position != nil {
 			write.Answer.Position = plain(o.Answer.Position)
 		}
 		p.writes = append(p.writes, write)
 	}
+}
+
+// isDuplicate reports whether the broker has answered a retry with the position of an earlier append.
+func (p *Player) isDuplicate(o *operation.Op) bool {
+	return o.Again && o.Answer.Position != nil && slices.ContainsFunc(p.writes, func(w operation.Op) bool {
+		return w.Answer.Position != nil && w.Answer.Position.Offset == o.Answer.Position.Offset
+	})
+}
+
+// RunCase runs one of the broker's protocol cases.
+func (p *Player) RunCase(ctx context.Context, name string) error {
+	b, ok := p.broker.(adapter.Conforming)
+	if !ok {
+		return adapter.Setup(errors.New("this target has no protocol cases"))
+	}
+	return b.RunCase(ctx, name)
 }
 
 // removed lists the messages that the script's purges have removed from the log, according to the

@@ -173,7 +173,7 @@ func (r *Recorder) invoke(o *operation.Op) {
 
 // complete records the answer, or the error that the client got instead.
 func (r *Recorder) complete(o *operation.Op, failure error) {
-	end := jsonl.Completion{Type: jsonl.OK, Answer: &o.Answer}
+	end := jsonl.Completion{Type: jsonl.OK, Answer: &o.Answer, Again: o.Again}
 	if failure != nil {
 		if end = (jsonl.Completion{Type: jsonl.Info, Note: r.note(failure.Error())}); errors.Is(failure, adapter.ErrNoEffect) || !o.Writes() {
 			end.Type = jsonl.Fail

@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -28,14 +29,14 @@ func (p *Player) Repeat(ctx context.Context, o operation.Op, failure error, dist
 		return // such a request may be invalid, because of an earlier step or a setting
 	}
 	c := p.clients[0]
-	for n := 0; n < repetitions && adapter.IsReply(failure) && Sleep(ctx, repetitionPause); n++ {
+	for n := 0; n < repetitions && (adapter.IsReply(failure) || errors.Is(failure, adapter.ErrClosed)) && Sleep(ctx, repetitionPause); n++ {
 		if c.connect(ctx) != nil || p.serveOther(ctx, &o, disturbed) != nil {
 			return
 		}
 		if _, faultFree := p.recorder.Faults(); !faultFree {
 			p.recorder.FaultFree()
 		}
-		again := operation.Op{F: o.F, Ask: o.Ask}
+		again := operation.Op{F: o.F, Ask: o.Ask, Again: o.Ask.DedupID != ""}
 		if o.F == operation.Append { // payloads must be unique
 			again.Ask.Payloads = p.generator.single("").Ask.Payloads
 		}

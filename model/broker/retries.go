@@ -1,0 +1,100 @@
+package broker
+
+import (
+	"slices"
+
+	"purgelab/model/op"
+	"purgelab/model/operation"
+)
+
+// A broker recognizes a retry by its session and sequence number, or by its Ask.DedupID. This file has the rule for
+// brokers other than purgelab's replicas, whose sessions are part of the state (log_session.go).
+//
+// NATS and Kafka keep identities in memory, where a purge leaves them alone. A restart or a snapshot may rebuild
+// them from the stored messages. A DedupID may therefore be forgotten once its message is removed, but only in a fault.
+
+// requestID is what the attempts of one request have in common.
+type requestID struct {
+	requestNumber
+	f, dedupID string
+}
+
+func hasDedupID(o *operation.Op) bool { return o.Ask.DedupID != "" && o.F == operation.Append }
+
+// mergeRetries merges the attempts of each request into one operation, which takes effect between the first call
+// and the first acknowledgement.
+func (p *Partition) mergeRetries() {
+	first, cloned := map[requestID]int32{}, false
+	// edit returns an operation that may be changed. The caller's own must stay as they are.
+	edit := func(i int32) *operation.Op {
+		if !cloned {
+			p.Ops, cloned = slices.Clone(p.Ops), true
+		}
+		return &p.Ops[i]
+	}
+	for i := range int32(len(p.Ops)) {
+		o := &p.Ops[i]
+		if o.Ask.Sequence == nil && !hasDedupID(o) || !granted(o) && o.Outcome != operation.Unknown || isRead(o) {
+			continue
+		}
+		id := requestID{requestNumber: numberOf(o), f: o.F}
+		if hasDedupID(o) {
+			id = requestID{dedupID: o.Ask.DedupID}
+		}
+		j, seen := first[id]
+		earlier := &p.Ops[j]
+		a, b := earlier.Answer.Position, o.Answer.Position
+		placed, same := a != nil && b != nil, slices.Equal(earlier.Ask.Payloads, o.Ask.Payloads)
+		switch {
+		case !seen && hasDedupID(o) && o.Again && p.excerpt != Whole: // the excerpt may lack the first attempt
+			dropReply(edit(i))
+		case !seen || !same && !hasDedupID(o):
+			first[id] = i
+		case placed && *a != *b && !hasDedupID(o):
+			p.report(RetriedTwice, i, by(j), "sequence %d of session %d was answered with %s and with %s", id.sequence, id.session, a, b)
+		case placed && *a != *b: // see checkStoredOnce
+			first[id] = i
+		case same:
+			kept, dropped := j, i
+			if o.Return < earlier.Return {
+				kept, dropped = i, j
+			}
+			edit(kept).Call = min(earlier.Call, o.Call)
+			first[id], p.repeat[dropped] = kept, true
+		case placed && earlier.Return < o.Call:
+			p.repeat[i] = true
+		default: // only a read can show which of the two payloads was stored
+			if earlier.Return >= o.Call {
+				dropReply(edit(j))
+			}
+			dropReply(edit(i))
+			first[id] = i
+		}
+	}
+}
+
+func dropReply(o *operation.Op) {
+	o.Outcome, o.Return, o.Answer = operation.Unknown, operation.Never, operation.Answer{Code: op.OK}
+}
+
+// checkStoredOnce reports two messages with one DedupID, unless the broker may have forgotten the first.
+func (p *Partition) checkStoredOnce() {
+	latest := map[string]*message{}
+	for _, m := range p.placed {
+		if m.append == noOp || !hasDedupID(&p.Ops[m.append]) {
+			continue
+		}
+		id := p.Ops[m.append].Ask.DedupID
+		first := latest[id]
+		if latest[id] = m; first == nil {
+			continue
+		}
+		const twice = "%s at %s and %s at %s have the same id"
+		switch a, b := p.position(first.at), p.position(m.at); {
+		case first.needed > m.stored:
+			p.report(RetriedTwice, p.lastReader(first), by(first.append, m.append, m.placedBy), twice+", and the first is still stored", first, a, m, b)
+		case p.Ops[first.append].Under().Fault > m.stored:
+			p.report(RetriedTwice, m.placedBy, by(first.append, first.placedBy, m.append), twice+", and no fault lies between them", first, a, m, b)
+		}
+	}
+}
