@@ -186,12 +186,11 @@ func TestSearchFindsAMissingBarrier(t *testing.T) {
 	require.Contains(t, found.DiskReplay.Caveats()[1], "syncfs")
 }
 
-// The reply is sent before the broker makes any call, and the recording must not miss that. The kill that begins
-// the recording of a recovery may also come before those calls, and then shows the bug first.
+// The reply is sent before the broker makes any call, and the recording must not miss that.
 func TestSearchFindsAnEarlyReply(t *testing.T) {
 	r := searchUntil(t, searchCalls(t, isolatedTopics+repliesFirst, 2, "kill-call"), hasScript)
 	require.NotEmpty(t, r.Groups, r.Reason)
-	require.Regexp(t, `kill-call all \S+ \S+\npurge|purge\ntrace-calls all during=recovery`, strings.Join(r.Groups[0].Scripts[0].StepLines(), "\n"))
+	require.Regexp(t, `kill-call all \S+ \S+\npurge`, strings.Join(r.Groups[0].Scripts[0].StepLines(), "\n"))
 }
 
 func TestSearchCutsThePowerRightAfterAFailedCall(t *testing.T) {
@@ -210,11 +209,11 @@ func TestRefusalsAreCountedApart(t *testing.T) {
 	require.Contains(t, strings.Join(r.Scopes[0].Calls.Exceptions(), "\n"), "refused to run after error-call all ")
 }
 
-func TestSearchReportsOnlyTheFaultsAskedFor(t *testing.T) {
-	r := searchUntil(t, searchCalls(t, isolatedTopics+neverSyncsNames, 2, "error-call"), func(r *SweepResult) bool { return len(r.Warnings) > 0 })
-	require.Empty(t, r.Groups)
+func TestFailedControlIsAFailure(t *testing.T) {
+	r := searchUntil(t, searchCalls(t, isolatedTopics+neverSyncsNames, 2, "error-call"), hasScript)
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 	require.Positive(t, r.Scopes[0].Calls.Hidden)
-	require.Contains(t, r.Warnings[0], "fails without a failed call")
+	require.NotContains(t, r.Groups[0].Outline, "error-call")
 
 	r = searchUntil(t, searchCalls(t, isolatedTopics+neverSyncsNames, 2, "power-call"), hasScript)
 	require.NotEmpty(t, r.Groups, r.Reason)
@@ -227,13 +226,13 @@ func TestSearchWithoutATrialOfEachFaultIsUndecided(t *testing.T) {
 	r := explore(t, x)
 	require.Positive(t, r.Scopes[0].Calls.Trials["power-call"])
 	require.Equal(t, verdict.Undecided, r.Verdict)
-	require.Equal(t, "no trial of these faults was decided: error-call", r.Reason)
+	require.Contains(t, r.Reason, "purge with error-call")
 }
 
 func TestSearchWithoutCallsIsUndecided(t *testing.T) {
 	r := explore(t, searchCalls(t, keepsFilesElsewhere, 2, "kill-call"))
 	require.Equal(t, verdict.Undecided, r.Verdict)
-	require.Contains(t, r.Reason, "no purge made a call")
+	require.Contains(t, r.Reason, "a call in the data directory")
 }
 
 func TestSearchOfCallsPassesACorrectBroker(t *testing.T) {

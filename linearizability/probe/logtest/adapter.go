@@ -8,7 +8,6 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -144,24 +143,14 @@ func (a logBroker) call(o *operation.Op) (answer operation.Answer, err error) {
 // reopening implements script.Injector. Its only fault reopens the log.
 type reopening struct {
 	logBroker
-	recorder *traffic.Recorder
-	active   bool
+	*fault.Nemesis
+	active bool
 }
 
-func (r *reopening) Approach(context.Context) error            { return nil }
-func (r *reopening) Choose(context.Context, fault.Role) []int  { return nil }
-func (r *reopening) Elect(context.Context) error               { return nil }
-func (r *reopening) Idle(ctx context.Context, d time.Duration) { traffic.Sleep(ctx, d) }
-func (r *reopening) Active() bool                              { return r.active }
-
-func (r *reopening) WriteBack(context.Context) error { return errors.ErrUnsupported }
-
-func (r *reopening) AwaitCall(context.Context, func(context.Context) error) error {
-	return errors.ErrUnsupported
-}
+func (r *reopening) Active() bool { return r.active }
 
 func (r *reopening) Begin(_ context.Context, _ []int, e fault.Event) error {
-	r.recorder.Fault(e.Fault, "")
+	r.Recorder.Fault(e.Fault, "")
 	r.active = true
 	return nil
 }

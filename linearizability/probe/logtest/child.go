@@ -115,6 +115,8 @@ type child struct {
 	Config
 	test string
 	call int
+	// disk is powerfs.FUSE, or empty on a machine without it.
+	disk string
 	// profile and first describe a new log; see inspect.
 	profile adapter.Profile
 	first   int64

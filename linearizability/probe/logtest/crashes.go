@@ -30,9 +30,6 @@ const (
 	trimRounds = 2
 )
 
-// fuseAvailable is a variable for the package's own test.
-var fuseAvailable = powerfs.Available
-
 // TestCrashes runs Config.TestCrashes with the default configuration.
 func TestCrashes(t *testing.T, open func(t *testing.T, dir string) Log) {
 	t.Helper()
@@ -40,30 +37,34 @@ func TestCrashes(t *testing.T, open func(t *testing.T, dir string) Log) {
 }
 
 // TestCrashes tests what a log does about crashes and I/O errors. For each short script that ends with a
-// deletion, it kills the log's process before each file system call, opens the log on every state that a
+// deletion, it kills the log's process before each file system call and after each reply, opens the log on every state that a
 // power loss can leave there, and makes each call fail. The log must keep what it has acknowledged, and delete all or nothing.
 //
 // The function open must open the log in dir, which is empty at first, and must fail t if it cannot. A log may
-// refuse to open after a failed call or a torn write. The test counts such refusals, and does not fail.
+// refuse to open after a failed call or a torn write, unless the request reported success after its call had failed.
+// The test counts such refusals, and does not fail.
 //
-// The directory lies on a simulated disk, which needs Linux with FUSE. The log runs in a child process, which is
+// The directory lies on a simulated disk, which needs Linux with FUSE; see Config.SkipWithoutFUSE.
+// The log runs in a child process, which is
 // the test program started again for this test alone. Whatever the test does before it calls TestCrashes
 // therefore runs in each child too, and no cleanup runs there.
 func (c Config) TestCrashes(t *testing.T, open func(t *testing.T, dir string) Log) {
+	t.Helper()
+	c.testCrashes(t, open, powerfs.Available)
+}
+
+func (c Config) testCrashes(t *testing.T, open func(t *testing.T, dir string) Log, hasFUSE func() bool) {
 	t.Helper()
 	call := countCall(t)
 	if isChild() {
 		serve(t, call, open)
 		return
 	}
-	if !fuseAvailable() {
-		const reason = "logtest: TestCrashes needs FUSE on Linux: access to /dev/fuse, and root or fusermount3"
-		if c.SkipWithoutFUSE {
-			t.Skip(reason)
-		}
-		t.Fatal(reason + "; Config.SkipWithoutFUSE skips the test instead")
+	log := &child{Config: c, test: t.Name(), call: call}
+	if hasFUSE() {
+		log.disk = powerfs.FUSE
 	}
-	s, err := c.newCrashSearch(t.Context(), &child{Config: c, test: t.Name(), call: call})
+	s, err := c.newCrashSearch(t.Context(), log)
 	if err != nil {
 		t.Fatal("logtest: ", err)
 	}
@@ -71,6 +72,13 @@ func (c Config) TestCrashes(t *testing.T, open func(t *testing.T, dir string) Lo
 	t.Log(s.summary())
 	if reason := s.whyUntested(t.Context()); reason != "" && len(s.reported) == 0 {
 		t.Error("logtest: the test has shown nothing: ", reason)
+	}
+	const untested = "logtest: TestCrashes only killed the log after each request. It tested no power loss, no I/O error and no crash " +
+		"within a request, because that needs FUSE on Linux: access to /dev/fuse, and root or fusermount3"
+	if log.disk == "" && c.SkipWithoutFUSE {
+		t.Skip(untested)
+	} else if log.disk == "" {
+		t.Fatal(untested + "; Config.SkipWithoutFUSE accepts that")
 	}
 }
 
@@ -91,7 +99,12 @@ func (c Config) newCrashSearch(ctx context.Context, log *child) (*crashSearch, e
 	if err := checkSteps(o.Steps); err != nil {
 		return nil, err
 	}
-	if c.NoFsync {
+	if c.CallWindow < 0 || c.MaxFreeDelay < 0 {
+		return nil, errors.New("Config.CallWindow and Config.MaxFreeDelay must not be negative")
+	}
+	if log.disk == "" {
+		o.Faults = []*fault.Fault{fault.Kill}
+	} else if c.NoFsync {
 		o.Faults = []*fault.Fault{fault.KillCall}
 	}
 	if err := log.inspect(ctx); err != nil {
@@ -102,13 +115,21 @@ func (c Config) newCrashSearch(ctx context.Context, log *child) (*crashSearch, e
 	if !scripts.HasPurges() {
 		return nil, errors.New("the log implements neither Truncater nor Purger")
 	}
+	plan := crashstate.NewPlan(scripts)
+	plan.Window, plan.WindowOption = c.CallWindow, "Config.CallWindow"
 	return &crashSearch{
-		child: log, steps: o.Steps, plan: crashstate.NewPlan(scripts), deadline: time.Now().Add(cmp.Or(c.TimeLimit, defaultTimeLimit)), reported: map[string]bool{},
+		child: log, steps: o.Steps, plan: plan, deadline: time.Now().Add(cmp.Or(c.TimeLimit, defaultTimeLimit)), reported: map[string]bool{},
 	}, nil
 }
 
 // run plays the plan's scripts until the deadline, and reports each kind of failure once.
 func (s *crashSearch) run(ctx context.Context, report func(string)) {
+	if s.MaxFreeDelay > 0 {
+		space := &script.Script{Nodes: 1, Steps: []script.Step{{Verb: script.CheckSpace, Delay: s.MaxFreeDelay}}}
+		if o := s.play(ctx, &exhaustive.Case{Script: space}, nil)[0]; o.Verdict != verdict.Pass {
+			report(strings.ReplaceAll(s.describe(o), "--max-free-delay", "Config.MaxFreeDelay"))
+		}
+	}
 	done := make(chan []*outcome)
 	for running := 0; ; running-- {
 		for ; running < jobsPerCore*runtime.GOMAXPROCS(0) && s.goesOn(ctx); running++ {
@@ -210,7 +231,7 @@ func (s *crashSearch) describe(o *outcome) string {
 	for _, step := range o.Steps {
 		text.WriteString("\n" + indent(step.String()))
 	}
-	if account := fault.Account(o.Events, o.ops); account != nil {
+	if account := fault.Account(o.Events, o.Operations()); account != nil {
 		text.WriteString("\n" + strings.Join(account, "\n"))
 	}
 	return text.String()
@@ -227,20 +248,18 @@ func (s *crashSearch) summary() string {
 	if s.similar > 0 {
 		lines = append(lines, fmt.Sprintf("%d more trials failed in the same ways", s.similar))
 	}
-	if warning := s.plan.Warning(); warning != "" {
-		lines = append(lines, warning)
-	}
 	return strings.Join(lines, "\n")
 }
 
 // whyUntested says why the trials so far cannot make a pass, or returns "".
 func (s *crashSearch) whyUntested(ctx context.Context) string {
-	switch reason := s.plan.WhyUntested(); {
+	switch missing := s.plan.Missing(); {
 	case ctx.Err() != nil:
 		return "it was interrupted"
-	case reason == "" && s.purgesSeen == 0:
+	case missing != nil:
+		return "it lacks " + strings.Join(missing, ", ")
+	case s.purgesSeen == 0:
 		return "no read shows that a deletion took effect"
-	default:
-		return reason
 	}
+	return ""
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
 // savedLog replaces one file with each change. The flaw, if any, is a step of that which it gets wrong.
@@ -158,13 +160,13 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 			if isChild() {
 				serve(t, call, openSaved(flaw))
 			}
-			if !fuseAvailable() {
+			if !powerfs.Available() {
 				t.Skip("needs FUSE")
 			}
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
 			c := Config{Steps: 2, NoFsync: flaw == rewritesInPlace, TimeLimit: time.Minute}
-			s, err := c.newCrashSearch(ctx, &child{Config: c, test: t.Name(), call: call})
+			s, err := c.newCrashSearch(ctx, &child{Config: c, test: t.Name(), call: call, disk: powerfs.FUSE})
 			require.NoError(t, err)
 			var reports []string
 			s.run(ctx, func(text string) {
@@ -181,8 +183,7 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 func TestCrashesNeverPassesWithoutFUSE(t *testing.T) {
 	const variable = "LOGTEST_WITHOUT_FUSE"
 	if mode := os.Getenv(variable); mode != "" {
-		fuseAvailable = func() bool { return false }
-		Config{SkipWithoutFUSE: mode == "SKIP"}.TestCrashes(t, openSaved(""))
+		Config{Steps: 2, TimeLimit: 1, SkipWithoutFUSE: mode == "SKIP"}.testCrashes(t, openSaved(""), func() bool { return false })
 		return
 	}
 	for _, mode := range []string{"SKIP", "FAIL"} {

@@ -1,7 +1,6 @@
 package logtest
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -13,19 +12,18 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/crashstate"
 	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/judging"
+	"purgelab/linearizability/probe/internal/runner"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
-	"purgelab/model/operation"
 )
 
 // shownOutput bounds the lines of a child's output in a report.
@@ -35,7 +33,6 @@ const shownOutput = 30
 type outcome struct {
 	*crashstate.Run
 	judging.Outcome
-	ops []operation.Op
 	// output is the end of what the child has printed, unless the history explains the failure.
 	output string
 }
@@ -45,7 +42,7 @@ func (o *outcome) harm() broker.Class {
 	switch {
 	case len(o.Violations) > 0:
 		return triage.Classes(o.Violations)[0].Harm()
-	case errors.Is(o.Err, cluster.ErrExited):
+	case runner.NodeFailed(o.Incomplete):
 		return broker.NodeFailed
 	}
 	return "undecided"
@@ -72,7 +69,7 @@ func (c *child) start() (_ *node, err error) {
 	if n.logs, err = os.MkdirTemp("", "purgelab-logtest-"); err != nil {
 		return nil, err
 	}
-	if n.Cluster, err = cluster.New(cluster.Options{Nodes: 1, Logs: n.logs, Disk: powerfs.FUSE}); err != nil {
+	if n.Cluster, err = cluster.New(cluster.Options{Nodes: 1, Logs: n.logs, Disk: c.disk}); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(n.logs))
 	}
 	if n.addr, err = n.Addr(); err == nil {
@@ -132,24 +129,27 @@ func (c *child) inspect(ctx context.Context) (err error) {
 // play runs a script on a new log, and returns its outcome. If plan is not nil and the script is one of its traces,
 // the outcomes of the crash states follow.
 func (c *child) play(ctx context.Context, s *exhaustive.Case, plan *crashstate.Plan) (outcomes []*outcome) {
-	// The log's paths have no topic, and this name occurs in none.
-	runs := []*crashstate.Run{{Case: s, Topic: adapter.TopicPrefix + "log", Played: make([]script.Played, len(s.Steps)+1)}}
 	n, err := c.start()
 	if err != nil {
-		return []*outcome{{Run: runs[0], Outcome: judging.Judge(ctx, judging.Recording{Incomplete: err})}}
+		r := &runner.Recording{Incomplete: err}
+		return []*outcome{{Run: &crashstate.Run{Case: s, Recording: r}, Outcome: r.Judge(ctx)}}
 	}
-	patience := crashstate.Patience{Recovery: c.timeout()}
-	if runs[0].Incomplete = n.play(ctx, runs[0], patience, plan != nil); plan != nil {
-		runs = append(runs, plan.Boot(ctx, crashstate.Machine{Cluster: n.Cluster, Patience: patience}, runs)...)
+	target := &runner.Target{
+		Nemesis: fault.Nemesis{Cluster: n.Cluster, Rand: rand.New(rand.NewPCG(1, 1))}, Patience: patience(c.timeout()),
+		Inject: func(nemesis *fault.Nemesis) script.Injector { return &failingCalls{nemesis, n.remoteLog} },
 	}
-	output, leftover, rules := n.output(), n.close(), c.profile.Contract()
+	job := c.job(s.Script, n.remoteLog, &c.profile, c.timeout())
+	job.EndsWithTrace = plan != nil
+	runs := []*crashstate.Run{{Case: s, Recording: target.Play(ctx, job)}}
+	if plan != nil {
+		runs = append(runs, plan.Boot(ctx, target, runs)...)
+	}
+	output, leftover := n.output(), n.close()
 	for _, run := range runs {
-		o := &outcome{Run: run}
-		history, unread := contract.LoadStream("history", bytes.NewReader(run.History))
-		if unread == nil {
-			o.ops = history.Foreign
+		o := &outcome{Run: run, Outcome: run.Judge(ctx)}
+		if leftover != nil && o.Verdict == verdict.Pass {
+			o.Verdict, o.Err = verdict.Undecided, leftover
 		}
-		o.Outcome = judging.Judge(ctx, judging.Recording{Contract: &rules, History: history, Incomplete: errors.Join(cmp.Or(run.Incomplete, unread), leftover)})
 		if outcomes = append(outcomes, o); len(o.Violations) == 0 {
 			o.output = output
 		}
@@ -158,39 +158,6 @@ func (c *child) play(ctx context.Context, s *exhaustive.Case, plan *crashstate.P
 		}
 	}
 	return outcomes
-}
-
-// play plays the script of a run, and fills the run in.
-func (n *node) play(ctx context.Context, run *crashstate.Run, patience crashstate.Patience, endsWithTrace bool) (err error) {
-	var history bytes.Buffer
-	rules, recorder := n.profile.Contract(), traffic.NewRecorder(&history, strings.NewReplacer())
-	recorder.Declare(rules.Declaration())
-	recorder.Fence(n.remoteLog)
-	run.Clients = traffic.New(n.remoteLog, &n.profile, recorder, traffic.Options{Clients: 1, Timeout: n.timeout(), PayloadBytes: n.MessageBytes})
-	defer func() {
-		run.Clients.Close()
-		err = errors.Join(err, recorder.Flush())
-		run.History, n.mayFail = history.Bytes(), false
-	}()
-	waits := &crashstate.Waits{Patience: patience}
-	await := func(ctx context.Context, f func(context.Context) error) error {
-		return waits.Await(ctx, run.Clients, n.exited, f)
-	}
-	if err := await(ctx, run.Clients.Inspect); err != nil {
-		return err
-	}
-	if err := n.SyncDisks(); err != nil { // a power loss must not undo the log's creation
-		return err
-	}
-	recorder.FaultFree()
-	nemesis := &failingCalls{log: n.remoteLog, Nemesis: &fault.Nemesis{
-		Cluster: n.Cluster, Recorder: recorder, Rand: rand.New(rand.NewPCG(1, 1)), Record: func(e fault.Event) { run.Events = append(run.Events, e) },
-	}}
-	run.Played, err = run.Play(ctx, script.Stage{Traffic: run.Clients, Nemesis: nemesis, Await: await, EndsWithTrace: endsWithTrace})
-	if err == nil {
-		err = cmp.Or(n.exited(), run.Script.Incomplete(run.Played))
-	}
-	return err
 }
 
 // failingCalls tells the log's adapter when an error of the log is allowed.

@@ -18,7 +18,6 @@
 package logtest
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -33,6 +32,7 @@ import (
 	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/judging"
+	"purgelab/linearizability/probe/internal/runner"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/probe/internal/triage"
@@ -103,7 +103,13 @@ type Config struct {
 	TimeLimit time.Duration
 	// NoFsync is set if the log does not promise that what it has acknowledged survives a power loss. The test then only kills it.
 	NoFsync bool
-	// SkipWithoutFUSE skips the test on a machine that cannot mount the simulated disk. Otherwise the test fails there.
+	// CallWindow is the time after a reply in which the log's file system calls still get faults. Raise it for a log
+	// that cleans up in the background. 0 selects 400 milliseconds.
+	CallWindow time.Duration
+	// MaxFreeDelay, if not 0, requires a deletion to free the disk space of its messages within that time.
+	MaxFreeDelay time.Duration
+	// SkipWithoutFUSE accepts a machine that cannot mount the simulated disk. There the test only kills the log after
+	// each request. If the log survives that, the test counts as skipped with this option, and fails without it.
 	SkipWithoutFUSE bool
 }
 
@@ -184,22 +190,15 @@ func (c Config) play(ctx context.Context, s *script.Script, profile *adapter.Pro
 	if err != nil {
 		return s, err
 	}
-	contract := profile.Contract()
-	var history bytes.Buffer
-	recorder := traffic.NewRecorder(&history, strings.NewReplacer())
-	recorder.Declare(contract.Declaration())
-	stage := script.Stage{
-		Traffic: traffic.New(broker, profile, recorder, traffic.Options{Clients: 1, Timeout: never, PayloadBytes: c.MessageBytes}),
-		Nemesis: &reopening{logBroker: broker, recorder: recorder},
-		Await:   func(ctx context.Context, f func(context.Context) error) error { return f(ctx) },
-	}
-	o := exhaustive.Play(ctx, s, stage, &contract, recorder, &history)
+	target := &runner.Target{Patience: patience(never), Inject: func(n *fault.Nemesis) script.Injector { return &reopening{Nemesis: n, logBroker: broker} }}
+	r := target.Play(ctx, c.job(s, broker, profile, never))
+	o := r.Judge(ctx)
 	if o.Verdict == verdict.Pass {
 		return nil, nil
 	}
 	var text strings.Builder
-	if describeVerdict(&text, o.Outcome, broker.first); len(o.Violations) > 0 {
-		s = s.Until(o.Played, triage.Harms(o.Violations)[0])
+	if describeVerdict(&text, o, broker.first); len(o.Violations) > 0 {
+		s = s.Until(r.Played, triage.Harms(o.Violations)[0])
 	}
 	text.WriteString("script, after which the test reads everything back:")
 	for _, step := range s.Steps {
@@ -210,6 +209,20 @@ func (c Config) play(ctx context.Context, s *script.Script, profile *adapter.Pro
 		}
 	}
 	return s, &failure{text.String(), broker.guard.blocked}
+}
+
+// job returns a script for the runner, on a log that exists.
+func (c Config) job(s *script.Script, log adapter.Broker, profile *adapter.Profile, timeout time.Duration) runner.Job {
+	topic := runner.Topic{
+		Name: adapter.TopicPrefix + "log", Broker: log, Profile: profile, // the name occurs in none of the log's paths
+		Options: traffic.Options{Clients: 1, Timeout: timeout, PayloadBytes: c.MessageBytes, Contract: new(profile.Contract())},
+	}
+	return runner.Job{Script: s, Create: func(context.Context) (runner.Topic, error) { return topic, nil }}
+}
+
+func patience(timeout time.Duration) runner.Patience {
+	limit := runner.Limit{Duration: timeout, Origin: "Config.CallTimeout"}
+	return runner.Patience{Start: limit, Refusals: limit, Recovery: func() runner.Limit { return limit }}
 }
 
 // describeVerdict writes why a script did not pass on a log that begins at the offset first.

@@ -25,16 +25,21 @@ type ending struct {
 
 // endings lists the ways in which a failed call can do harm later.
 func (s *site) endings() []ending {
-	fresh, wait := s.Appends[0], func(d time.Duration) script.Step { return script.Step{Verb: script.Wait, Delay: d} }
-	return []ending{
+	fresh, wait := s.Append(s.appends), func(d time.Duration) script.Step { return script.Step{Verb: script.Wait, Delay: d} }
+	endings := []ending{
 		// What the broker has acknowledged may not be durable, and a later write may repair that.
 		{[]script.Step{dropAll}, 0},
 		// The broker may go on from a state that its disk does not have.
 		{[]script.Step{fresh, read, dropAll}, 0},
-		// The broker, or else the client, may repeat the purge.
-		{[]script.Step{fresh, wait(retryPause), read}, delayPause},
-		{[]script.Step{read, s.retry(), wait(applyPause), read, fresh, read, dropAll}, delayVariation},
 	}
+	if !s.request.Removes() {
+		return endings
+	}
+	// The broker, or else the client, may repeat the purge.
+	return append(endings,
+		ending{[]script.Step{fresh, wait(retryPause), read}, delayPause},
+		ending{[]script.Step{read, s.retry(), wait(applyPause), read, fresh, read, dropAll}, delayVariation},
+	)
 }
 
 // addFailedCalls adds the trials that fail each of a site's calls. Those that end with a power loss wait for a
@@ -45,7 +50,7 @@ func (p *Plan) addFailedCalls(s *site, r *recording) {
 	for i := range r.calls {
 		ranks[i] = s.rank + p.novelty(s, own, fault.ErrorCall.Name, r.around(i)).delay()
 	}
-	for _, then := range s.endings() {
+	for n, then := range s.endings() {
 		losesPower := then.steps[len(then.steps)-1].IsFault()
 		if !losesPower && s.variant == unsyncedVariant {
 			continue
@@ -62,7 +67,11 @@ func (p *Plan) addFailedCalls(s *site, r *recording) {
 			continue
 		}
 		control := &trial{site: s, rank: slices.Min(ranks) + then.delay, guarded: cases}
-		p.waiting.add(p.newCase(control, slices.Concat(s.completed(r.late), then.steps)), control.rank)
+		if n == 0 && s.variant == "" && s.essential {
+			control.require()
+			p.trials[cases[0]].require()
+		}
+		p.waiting.add(p.newCase(control, slices.Concat(s.completed(), then.steps)), control.rank)
 	}
 }
 

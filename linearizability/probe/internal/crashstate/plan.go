@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"purgelab/linearizability/internal/shortscript"
 	"purgelab/linearizability/probe/internal/exhaustive"
@@ -30,10 +31,13 @@ import (
 // reasons its delay. The first trials thus meet as many different calls as they can.
 const (
 	rankPerStep = 2
+	// A pass needs a trial of each fault for each script of up to requiredSteps that removes messages on the default
+	// topic. Those trials and their traces have requiredRank, which is below all others.
+	requiredSteps, requiredRank = 2, 3
 
 	delayShape     = 1  // the script has unusual arguments or settings
 	delayPause     = 1  // the trial waits for seconds
-	delayAppend    = 2  // the calls are those of the append after the purge
+	delayAppend    = 2  // the calls are those of an append after the purge
 	delayRepeat    = 3  // an earlier script has had the same fault between the same calls
 	delayVariation = 4  // another trial has the same fault at the same call
 	delayLarge     = 4  // the messages are large, which makes a trial slow, and their shape has had a script of this length
@@ -50,6 +54,11 @@ const (
 
 // Plan hands out the scripts of the search. It is safe for concurrent use.
 type Plan struct {
+	// Window, if not 0, replaces fault.QuietInTrace, and WindowOption tells the user how to set it. Neither may change
+	// after the first call of a method.
+	Window       time.Duration
+	WindowOption string
+
 	scripts *exhaustive.Plan
 
 	mu sync.Mutex
@@ -67,8 +76,8 @@ type Plan struct {
 	separate map[string]bool
 	// batch bounds the weight of a batch. It is firstBatch, maxBatch, or 1 if the first traces could not share a node.
 	batch int
-	// hiding is the first script that has failed after a power loss alone, if that fault was not asked for.
-	hiding *script.Script
+	// lag is the time from a reply to the call of scope.Later.
+	lag time.Duration
 }
 
 // subject is a short script whose last request is a purge.
@@ -77,6 +86,12 @@ type subject struct {
 	// open and decided count its traces and trials.
 	open, decided int
 	traced        bool
+	// essential is set if the script has required trials.
+	essential bool
+}
+
+func (s *subject) hasMessages() bool {
+	return slices.ContainsFunc(s.Before, func(step script.Step) bool { return step.Verb == operation.Append })
 }
 
 // trial is the place of a Case in the plan.
@@ -95,12 +110,18 @@ type trial struct {
 	guarded []*exhaustive.Case
 	// repeated is set if the trial's call did not come in an earlier run.
 	repeated bool
+	// required is set if no pass is possible while the trial is open.
+	required bool
 }
 
-// NewPlan returns the plan for the scripts and faults of another, whose faults must all be at calls.
+func (t *trial) require() { t.required, t.rank = true, requiredRank }
+
+// NewPlan returns the plan for the scripts and faults of another, whose faults must all be at calls. Without
+// a simulated disk, the only fault can be fault.Kill.
 func NewPlan(scripts *exhaustive.Plan) *Plan {
 	return &Plan{
-		scripts: scripts, trials: map[*exhaustive.Case]*trial{}, subjects: [][]*subject{nil}, batch: firstBatch,
+		WindowOption: "--call-window",
+		scripts:      scripts, trials: map[*exhaustive.Case]*trial{}, subjects: [][]*subject{nil}, batch: firstBatch,
 		seen: map[string]bool{}, separate: map[string]bool{}, scope: exhaustive.CallScope{Trials: map[string]int{}},
 	}
 }
@@ -121,7 +142,11 @@ func (p *Plan) list() {
 		if s.Theme != shortscript.Faults {
 			rank += delayShape
 		}
-		if !slices.ContainsFunc(s.Before, func(step script.Step) bool { return step.Verb == operation.Append }) {
+		if p.scripts.Topics > 1 {
+			s.Before = slices.Concat([]script.Step{{Verb: script.Bystander}}, s.Before)
+		}
+		s.essential = s.Theme == shortscript.Faults && length <= requiredSteps && (s.hasMessages() || p.scripts.Steps == 1)
+		if !s.hasMessages() {
 			rank += delayEmpty
 		} else if large[s.Topic] {
 			rank += delayLarge
@@ -129,11 +154,27 @@ func (p *Plan) list() {
 			large[s.Topic] = s.Topic.Large()
 		}
 		p.subjects[length] = append(p.subjects[length], s)
+		if p.asked(fault.Kill) {
+			p.addKills(s, rank)
+		}
 		for _, role := range roles {
 			for _, site := range p.firstSites(s, role, rank) {
-				p.fresh.add(p.newTrace(site, rank, novel), rank)
+				c := p.newTrace(site, rank, novel)
+				if s.essential {
+					p.trials[c].require()
+					p.waiting.add(c, requiredRank)
+				} else {
+					p.fresh.add(c, rank)
+				}
 			}
 		}
+	}
+}
+
+// listDue lists the required scripts, and those whose turn has come.
+func (p *Plan) listDue() {
+	for n := len(p.subjects); n <= p.scripts.Steps && (n <= requiredSteps || rankPerStep*n <= min(p.fresh.lowest(), p.waiting.lowest())); n++ {
+		p.list()
 	}
 }
 
@@ -142,9 +183,7 @@ func (p *Plan) list() {
 func (p *Plan) Next() []*exhaustive.Case {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for len(p.subjects) <= p.scripts.Steps && rankPerStep*len(p.subjects) <= min(p.fresh.lowest(), p.waiting.lowest()) {
-		p.list()
-	}
+	p.listDue()
 	// Longer scripts are many, and most make no new call. They get at most every second batch.
 	from := &p.waiting
 	if p.fresh.lowest() < p.waiting.lowest() && (p.freshTurn || p.waiting.lowest() == noRank) {
@@ -196,7 +235,7 @@ func batchKey(t *trial, steps []script.Step) string {
 	for _, s := range steps {
 		if s.IsFault() || s.Verb == script.Heal || s.Verb == script.WriteBack || s.Verb == script.Wait {
 			reboots := s.Target.Failure != "" && s.Target.Kind == powerfs.Fsync
-			key += fmt.Sprint(" ", s.Verb, s.Target.Failure, reboots)
+			key += fmt.Sprint(" ", s.Verb, s.Target.Failure, s.Target.Window, reboots)
 		}
 	}
 	return key

@@ -2,14 +2,11 @@ package crashstate
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/verdict"
 )
@@ -33,7 +30,6 @@ func (p *Plan) Separate(c *exhaustive.Case) {
 //   - The fault's call did not come. The trial runs once more, and is then only counted, because a broker's
 //     background work differs between runs.
 //   - The node refused to run after a failed call or a torn write, as a correct one may.
-//   - A control failed after its power loss, although only failed calls were asked for; see Warning.
 func (p *Plan) Absorbs(r *Run, v verdict.Verdict) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -44,7 +40,8 @@ func (p *Plan) Absorbs(r *Run, v verdict.Verdict) bool {
 	missed := v == verdict.Undecided && r.Missed()
 	switch {
 	case t.guarded != nil:
-		return p.controlled(r, t, v)
+		p.controlled(r, t, v)
+		return false
 	case t.isTrace() && t.expanded && v != verdict.Fail && r.Incomplete == nil:
 		t.traced = true
 	case missed && !t.repeated:
@@ -65,16 +62,6 @@ func (p *Plan) Absorbs(r *Run, v verdict.Verdict) bool {
 	return true
 }
 
-// Missed reports whether the broker did not make the call or the change that a fault of the script names.
-func (r *Run) Missed() bool {
-	return script.MissedCall(r.Played) || errors.Is(r.Incomplete, powerfs.ErrNoChange)
-}
-
-// Refused reports whether the node did not come back after a fault that excuses that.
-func (r *Run) Refused() bool {
-	return errors.Is(r.Incomplete, script.ErrNoRecovery) && slices.ContainsFunc(r.Events, func(e fault.Event) bool { return e.ExcusesNode() })
-}
-
 // excuse returns the step that has failed a call or torn a write, without the number of that call.
 func excuse(s *script.Script) (text string) {
 	for _, step := range s.Steps {
@@ -87,23 +74,16 @@ func excuse(s *script.Script) (text string) {
 }
 
 // controlled releases the trials that wait for a control, or counts them as hidden if it has failed.
-func (p *Plan) controlled(r *Run, t *trial, v verdict.Verdict) (absorbed bool) {
+func (p *Plan) controlled(r *Run, t *trial, v verdict.Verdict) {
 	guarded := t.guarded
 	if t.guarded = guarded[:0]; v != verdict.Fail && !errors.Is(r.Incomplete, script.ErrNoRecovery) {
 		p.release(guarded)
-		return false
+		return
 	}
 	for _, c := range guarded {
 		p.scope.Hidden++
 		p.close(c)
 	}
-	if p.asked(fault.PowerCall) {
-		return false
-	}
-	if p.close(r.Case); p.hiding == nil {
-		p.hiding = r.Script
-	}
-	return true
 }
 
 func (p *Plan) close(c *exhaustive.Case) {
@@ -121,6 +101,7 @@ func (p *Plan) Decided(c *exhaustive.Case) {
 		return
 	}
 	if t.isTrace() && !t.expanded { // the script has ended before its calls were known, so it stays open
+		t.required = false
 		return
 	}
 	if p.close(c); t.fault != nil {
@@ -165,38 +146,42 @@ func (p *Plan) Scopes() []exhaustive.Scope {
 	return []exhaustive.Scope{s}
 }
 
-// WhyUntested says why the trials so far cannot make a pass, or returns "".
-func (p *Plan) WhyUntested() string {
+// Missing describes what a pass needs and does not have yet: the required trials that are not decided, which Next
+// hands out first, and then a trial of each fault and a call to put it at.
+func (p *Plan) Missing() (missing []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.scope.Seen == 0 {
-		return "no purge made a call in the data directory; the broker may keep its data elsewhere, or write it later"
-	}
-	var untried []string
-	for _, f := range p.scripts.Faults {
-		if p.scope.Trials[f.Name] == 0 {
-			untried = append(untried, f.Name)
+	p.listDue()
+	for _, t := range p.trials {
+		if !t.required {
+			continue
+		}
+		for _, f := range p.scripts.Faults {
+			if f == t.fault || t.isTrace() && f == p.crash(t.site) || t.fault == nil && t.failsCalls && f.FailsCall {
+				missing = append(missing, t.Purge.Kind()+" with "+f.Name)
+			}
 		}
 	}
-	if untried == nil {
-		return ""
+	if missing != nil {
+		return slices.Compact(slices.Sorted(slices.Values(missing)))
 	}
-	return "no trial of these faults was decided: " + strings.Join(untried, ", ")
+	if p.scope.Seen == 0 && !p.asked(fault.Kill) {
+		return []string{"a call in the data directory (the broker may keep its data elsewhere, or write it later)"}
+	}
+	for _, f := range p.scripts.Faults {
+		if p.scope.Trials[f.Name] == 0 {
+			missing = append(missing, "a trial of "+f.Name)
+		}
+	}
+	return missing
 }
 
-// Warning names a script that has failed without any of the faults that were asked for, or returns "".
-func (p *Plan) Warning() string {
+// RequiredLeft reports whether Next has a required case to hand out. A running one may add further ones.
+func (p *Plan) RequiredLeft() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.hiding == nil {
-		return ""
-	}
-	var steps []string
-	for _, step := range p.hiding.Steps {
-		steps = append(steps, step.String())
-	}
-	return fmt.Sprintf("the script %q fails without a failed call, so trials that end like it were left out; the fault %s reports such failures",
-		strings.Join(steps, "; "), fault.PowerCall.Name)
+	p.listDue()
+	return p.waiting.lowest() <= requiredRank
 }
 
 // Neighbours reports whether two open cases have the same fault at the same call, or at adjacent calls of one trace.

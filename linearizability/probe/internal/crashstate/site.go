@@ -3,9 +3,8 @@ package crashstate
 import (
 	"fmt"
 	"slices"
-	"strings"
+	"time"
 
-	"purgelab/linearizability/internal/shortscript"
 	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
@@ -13,18 +12,23 @@ import (
 	"purgelab/model/operation"
 )
 
-// recoverySteps is the length of the longest scripts whose recovery gets faults too.
-const recoverySteps = 2
+const (
+	// recoverySteps is the length of the longest scripts whose recovery gets faults too.
+	recoverySteps = 2
+	// The first minAppends appends after a purge get faults. Those up to maxAppends get them if they make other calls
+	// than the ones before, as a segment roll does.
+	minAppends, maxAppends = 2, 8
+	// A few traces look for later calls. They last lookoutFactor windows, but at most maxLookout longer than one.
+	lookoutFactor, maxLookout = 10, 10 * time.Second
+)
 
 var (
 	heal      = script.Step{Verb: script.Heal}
 	read      = script.Step{Verb: script.Read}
 	writeBack = script.Step{Verb: script.WriteBack}
-	// quiet lasts as long as a trace waits for further calls.
-	quiet    = script.Step{Verb: script.Wait, Delay: fault.QuietInTrace}
-	killAll  = script.Step{Verb: fault.Kill.Verb, Role: fault.All}
-	dropAll  = power(fault.All, powerfs.State{Rule: powerfs.KeepNone})
-	keepsAll = power(fault.All, powerfs.State{Rule: powerfs.KeepAll})
+	killAll   = script.Step{Verb: fault.Kill.Verb, Role: fault.All}
+	dropAll   = power(fault.All, powerfs.State{Rule: powerfs.KeepNone})
+	keepsAll  = power(fault.All, powerfs.State{Rule: powerfs.KeepAll})
 )
 
 func power(role fault.Role, state powerfs.State) script.Step {
@@ -58,9 +62,17 @@ type site struct {
 	// failsCalls is set if its calls are also made to fail.
 	failsCalls bool
 	sequel     sequel
+	// window is as in fault.Target.
+	window time.Duration
+	// appends counts the appends after the purge, up to and including the request. earlier describes the calls of
+	// those before it, and lastAppend is the count at which no further append follows.
+	appends, lastAppend int
+	earlier             []string
 
 	// expanded is set once a trace has added the site's trials.
 	expanded bool
+	// late is set if calls follow the reply, and redundant if the site adds nothing to the others of its script.
+	late, redundant bool
 	// confined is set if each call has the topic's name in its path. Before the first trace, that is a guess.
 	confined bool
 	// hit holds the site's calls, and says whether a trial has been decided for each.
@@ -86,7 +98,7 @@ func (p *Plan) crash(s *site) *fault.Fault {
 // firstSites returns the sites of a script's purge. The disks are written back before it, so that what its earlier
 // requests left unsynced hides no other bug.
 func (p *Plan) firstSites(s *subject, role fault.Role, rank int) (sites []*site) {
-	first := site{subject: s, role: role, rank: rank, before: append(slices.Clip(s.Before), writeBack), request: s.Purge, confined: true}
+	first := site{subject: s, role: role, rank: rank, before: append(slices.Clip(s.Before), writeBack), request: s.Purge, window: p.Window, confined: true}
 	if p.asked(fault.PowerCall) || p.asked(fault.ErrorCall) {
 		harming := first
 		harming.harmsDisk, harming.failsCalls = true, p.asked(fault.ErrorCall)
@@ -98,19 +110,26 @@ func (p *Plan) firstSites(s *subject, role fault.Role, rank int) (sites []*site)
 	return sites
 }
 
-// newTrace returns the case that records a site's calls, and then boots its crash states up to a novelty. The
-// case is played only to the end of its trace. Its last step makes the adapter configure the broker as for the trials.
+// newTrace returns the case that records a site's calls, and then boots its crash states up to a novelty.
 func (p *Plan) newTrace(s *site, rank int, tier novelty) *exhaustive.Case {
+	return p.newCase(&trial{site: s, rank: rank, tier: tier}, s.traceSteps())
+}
+
+// traceSteps returns the script of a trace, which is played only to the end of that trace. Its last step makes the
+// adapter configure the broker as for the trials.
+func (s *site) traceSteps() []script.Step {
 	end := killAll
 	if s.harmsDisk {
 		end = keepsAll
 	}
-	return p.newCase(&trial{site: s, rank: rank, tier: tier}, append(s.withFault(fault.TraceCalls, fault.Target{}), end))
+	return append(s.withFault(fault.TraceCalls, fault.Target{}), end)
 }
 
 // withFault returns the steps up to the site's request, with a fault at one of its calls.
 func (s *site) withFault(f *fault.Fault, target fault.Target) []script.Step {
-	target.Recovery = s.recovery
+	if target.Recovery = s.recovery; f.Traces || s.late && s.window > fault.QuietInTrace {
+		target.Window = s.window
+	}
 	steps := append(slices.Clone(s.before), script.Step{Verb: f.Verb, Role: s.role, Target: target})
 	if s.recovery {
 		return steps
@@ -118,8 +137,8 @@ func (s *site) withFault(f *fault.Fault, target fault.Target) []script.Step {
 	return append(steps, s.request)
 }
 
-// completed returns the steps up to the last call of the site. late is set if calls follow the reply.
-func (s *site) completed(late bool) []script.Step {
+// completed returns the steps up to the last call of the site.
+func (s *site) completed() []script.Step {
 	steps := slices.Clone(s.before)
 	switch {
 	case !s.recovery:
@@ -129,8 +148,8 @@ func (s *site) completed(late bool) []script.Step {
 	default:
 		steps = append(steps, killAll, heal)
 	}
-	if late {
-		steps = append(steps, quiet)
+	if s.late {
+		steps = append(steps, script.Step{Verb: script.Wait, Delay: max(s.window, fault.QuietInTrace)})
 	}
 	return steps
 }
@@ -145,79 +164,12 @@ func (s *site) retry() script.Step {
 
 // afterCrash returns the steps of the site's sequel.
 func (s *site) afterCrash() []script.Step {
-	switch last := s.Appends[1]; s.sequel {
+	switch last := s.Append(s.appends); s.sequel {
 	case thenRetry:
 		return []script.Step{heal, read, s.retry(), last, killAll}
 	case thenPower:
 		return []script.Step{heal, read, dropAll, heal, read, last, dropAll}
 	default:
 		return []script.Step{heal, last, killAll}
-	}
-}
-
-// expand takes the first recording of a site. It adds the trials that fail its calls, and the script's further sites.
-func (p *Plan) expand(s *site, r *recording) {
-	s.expanded, s.hit, s.booted = true, map[powerfs.Selector]bool{}, map[string]bool{}
-	s.confined = len(r.Calls) > 0 && !slices.ContainsFunc(r.Calls, func(c fault.Call) bool {
-		return !c.Within(func(path string) bool { return strings.Contains(path, r.topic) })
-	})
-	if s.confined && !s.recovery {
-		p.batch = maxBatch
-	}
-	if r.redundant {
-		return
-	}
-	for _, call := range r.calls {
-		s.hit[call] = false
-	}
-	if p.scope.Seen += len(s.hit); len(r.calls) == 0 {
-		return
-	}
-	if s.failsCalls {
-		p.addFailedCalls(s, r)
-	}
-	if s.variant == "" {
-		p.addVariants(s, r)
-	}
-}
-
-const unsyncedVariant = "unsynced"
-
-// addVariants adds the sites that differ from the first of a script in one respect.
-func (p *Plan) addVariants(first *site, r *recording) {
-	// The variants of a purge whose calls are not new wait as its own crash states do.
-	rank := first.rank + p.novelty(first, map[string]bool{}, "variants", r.patterns()).delay()
-	add := func(name string, delay int, change func(*site)) {
-		s := &site{
-			subject: first.subject, role: first.role, rank: rank + delay, before: first.before, request: first.request,
-			variant: name, harmsDisk: first.harmsDisk, confined: first.confined,
-		}
-		change(s)
-		p.waiting.add(p.newTrace(s, s.rank, novel), s.rank)
-	}
-	if first.harmsDisk {
-		add(unsyncedVariant, delayVariation, func(s *site) { s.before, s.failsCalls = first.Before, first.failsCalls })
-	}
-	if p.crash(first) == nil {
-		return
-	}
-	add("append", delayAppend, func(s *site) { s.before, s.request = first.completed(r.late), first.Appends[0] })
-	add("retry", delayVariation, func(s *site) { s.sequel = thenRetry })
-	if first.harmsDisk {
-		add("power", delayVariation, func(s *site) { s.sequel = thenPower })
-	}
-	if p.scripts.Nodes > 1 || first.Length > recoverySteps || first.Theme != shortscript.Faults {
-		return
-	}
-	add("recovery", delayVariation, func(s *site) { s.before, s.recovery = first.completed(r.late), true })
-	// A kill leaves unsynced changes, which the recovery must make durable before it shows them.
-	interrupts, own := fault.PowerCall, map[string]bool{}
-	if p.asked(fault.KillCall) {
-		interrupts = fault.KillCall
-	}
-	for i, call := range r.calls {
-		add("recovery", delayVariation+p.novelty(first, own, "recovery", r.around(i)).delay(), func(s *site) {
-			s.before, s.recovery = first.withFault(interrupts, fault.Target{Selector: call}), true
-		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
@@ -23,8 +24,6 @@ type recording struct {
 	calls []powerfs.Selector
 	// late is set if a call came after the reply.
 	late bool
-	// redundant is set if the trace left out the write-back, and there was nothing to write back.
-	redundant bool
 }
 
 // newRecording returns nil unless the run has recorded the calls of its site to their end.
@@ -33,14 +32,13 @@ func newRecording(s *site, run *Run) *recording {
 	if i < 0 || run.Incomplete != nil || run.Events[i].After == nil {
 		return nil
 	}
-	past, err := run.Clients.Past(run.History)
+	past, err := run.Past()
 	if err != nil { // the run is undecided for the same reason
 		return nil
 	}
-	r := &recording{Event: &run.Events[i], run: run, topic: run.Topic, past: past}
+	r := &recording{Event: &run.Events[i], run: run, topic: run.Topic.Name, past: past}
 	if r.calls = script.Selectors(r.DiskCalls(), r.topic); len(r.calls) > 0 {
 		r.late = past.Lines(r.Calls[len(r.Calls)-1].At) == past.Lines(r.To)
-		r.redundant = s.variant == unsyncedVariant && len(r.Calls[0].Before.Unsynced()) == 0
 	}
 	return r
 }
@@ -51,6 +49,15 @@ func (r *recording) around(i int) (text string) {
 		text += fmt.Sprint(call.Kind, " ", call.Pattern, "; ")
 	}
 	return text
+}
+
+// lag returns the time from the reply to the last call, or 0.
+func (r *recording) lag() time.Duration {
+	ops := r.run.Operations()
+	if !r.late || len(ops) == 0 || !ops[len(ops)-1].HasAnswer() {
+		return 0
+	}
+	return time.Duration(r.Calls[len(r.Calls)-1].At-ops[len(ops)-1].Return) * time.Microsecond
 }
 
 // patterns describes the different places among the calls.
@@ -149,9 +156,9 @@ func (s *state) steps(at *site, crash *fault.Fault) []script.Step {
 	case s.place < len(s.calls):
 		return at.withFault(crash, fault.Target{Selector: s.calls[s.place], State: s.State})
 	case crash == fault.KillCall:
-		return append(at.completed(s.late), script.Step{Verb: fault.Kill.Verb, Role: at.role})
+		return append(at.completed(), script.Step{Verb: fault.Kill.Verb, Role: at.role})
 	}
-	return append(at.completed(s.late), power(at.role, s.State))
+	return append(at.completed(), power(at.role, s.State))
 }
 
 // traced takes the run of a trace, and returns the crash states to boot now. Each state instead becomes a case that
@@ -165,26 +172,32 @@ func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 	if r == nil {
 		return nil
 	}
-	var states []*state
-	if crash != nil && !r.redundant && len(r.calls) > 0 {
-		states = r.states(crash, cluster)
-	}
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	if !t.expanded {
 		p.expand(t.site, r)
 	}
+	if p.mu.Unlock(); crash == nil || t.redundant {
+		return nil
+	}
+	states := r.states(crash, cluster)
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	own, earlier := map[string]bool{}, t.pending
 	t.pending = map[string]novelty{} // a state that this run has not met again is dropped
-	for _, s := range states {
+	for i, s := range states {
 		steps := s.steps(t.site, crash)
 		s.key = (&script.Script{Steps: steps}).Key()
 		n := p.novelty(t.site, own, r.around(s.place), s.lines == r.past.Lines(r.To), s.Rule, s.Change.Kind, s.Change.Pattern)
 		if first, known := earlier[s.key]; known {
 			n = first
+		} else if t.variant == "" && (s.place == len(r.calls) && s.Rule <= powerfs.KeepNone || i == 0) {
+			n = novel // equal calls, or none, do not show that this removal has reached the disk
 		}
 		if s.trial = (&trial{site: t.site, rank: t.site.rank + n.delay(), fault: crash, calls: s.covers, place: s.place}); t.booted[s.key] {
 			continue
+		}
+		if i == 0 && t.required {
+			s.trial.require()
 		}
 		if cluster || mapped && crash == fault.KillCall {
 			p.waiting.add(p.handOut(s), s.trial.rank)

@@ -19,8 +19,8 @@ type Purging struct {
 	Length int
 	Before []script.Step
 	Purge  script.Step
-	// Appends holds two steps that each append a new message.
-	Appends [2]script.Step
+	// Append returns a step that appends the nth new message after the script, from 0.
+	Append func(n int) script.Step
 }
 
 // HasPurges reports whether the broker has a request that removes messages.
@@ -73,9 +73,10 @@ func newPurging(theme shortscript.Theme, t *Topic, requests []shortscript.Step) 
 			fresh.Ask.Subject, messages = request.Ask.Subject, messages+len(request.Ask.Payloads)
 		}
 	}
-	for i := range s.Appends {
-		fresh.Ask.Payloads = []op.Payload{op.Payload(fmt.Sprint("m", messages+1+i))}
-		s.Appends[i] = t.steps(fresh, nil)[0]
+	s.Append = func(n int) script.Step {
+		request := fresh
+		request.Ask.Payloads = []op.Payload{op.Payload(fmt.Sprint("m", messages+1+n))}
+		return t.steps(request, nil)[0]
 	}
 	return s, true
 }
@@ -100,6 +101,8 @@ type CallScope struct {
 	Refusals map[string]int `json:"refusals,omitempty"`
 	// Hidden counts the trials that were left out, because their scripts fail even without the failed call.
 	Hidden int `json:"hidden,omitempty"`
+	// Later describes the latest call that came after the window in which calls get faults, if one was seen.
+	Later string `json:"later_call,omitempty"`
 }
 
 func (c *CallScope) String() string {
@@ -115,6 +118,9 @@ func (c *CallScope) String() string {
 
 // Exceptions describes the trials that were not decided, in a line for each reason.
 func (c *CallScope) Exceptions() (lines []string) {
+	if c.Later != "" {
+		lines = append(lines, "warning: "+c.Later)
+	}
 	if c.Missed > 0 {
 		lines = append(lines, fmt.Sprintf("%d did not meet their call", c.Missed))
 	}

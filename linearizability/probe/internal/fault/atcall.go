@@ -21,8 +21,8 @@ const (
 	quietAfterHit, QuietInTrace, maxBusyDisk = 30 * time.Millisecond, 400 * time.Millisecond, 2 * time.Second
 	// A broker may reply first and make its calls afterwards. The disk therefore holds a call back until the reply
 	// has had time to reach the client: for holdInTrace during the first maxHoldInTrace of a trace, and for
-	// holdAtKill before a kill. The order of the two then does not depend on timing.
-	holdInTrace, maxHoldInTrace, holdAtKill = 15 * time.Millisecond, 600 * time.Millisecond, 100 * time.Millisecond
+	// holdAtHit before a kill or a failure. The order of the two then does not depend on timing.
+	holdInTrace, maxHoldInTrace, holdAtHit = 15 * time.Millisecond, 600 * time.Millisecond, 100 * time.Millisecond
 )
 
 // ErrNoCall is the error of a fault whose call did not come.
@@ -67,6 +67,8 @@ type Target struct {
 	// Recovery is set if the fault first kills the nodes and starts them again. It then hits a call of that start.
 	Recovery bool
 	State    powerfs.State
+	// Window, if not 0, replaces QuietInTrace as the time after the reply in which calls belong to the request.
+	Window time.Duration
 }
 
 // Call is a file system call. At is its time on the clock of the history.
@@ -93,7 +95,7 @@ func watchCalls(kills bool, afterKill func(*Nemesis, *active) error) func(contex
 			n.Cluster.Stop(ctx.Done(), a.nodes, syscall.SIGKILL)
 			n.Recorder.AllDown()
 		}
-		trap := newTrap(a)
+		trap := newTrap(a, true)
 		if n.shared {
 			trap = powerfs.Trap{Covers: outsideTopics, Records: trap.Records}
 		}
@@ -129,8 +131,9 @@ func watchCalls(kills bool, afterKill func(*Nemesis, *active) error) func(contex
 	}
 }
 
-// newTrap returns the trap of a fault at a call.
-func newTrap(a *active) powerfs.Trap {
+// newTrap returns the trap of a fault at a call. It holds a failing call back only if the script is alone on its
+// broker, where no other request waits meanwhile.
+func newTrap(a *active, alone bool) powerfs.Trap {
 	t, begin, ended := powerfs.Trap{Selector: a.Target.Selector, Failure: a.Target.Failure}, time.Now(), make(chan struct{})
 	hold := func(limit time.Duration) {
 		select {
@@ -140,9 +143,11 @@ func newTrap(a *active) powerfs.Trap {
 	}
 	a.ended = ended
 	if f := Named(a.Fault); f.KillsAtCall() {
-		t.Kill = func() { hold(holdAtKill) }
+		t.Kill = func() { hold(holdAtHit) }
 	} else if f.Traces {
 		t.Records, t.Delay = true, func() { hold(min(holdInTrace, maxHoldInTrace-time.Since(begin))) }
+	} else if alone {
+		t.Hold = func() { hold(holdAtHit) }
 	}
 	return t
 }
@@ -207,19 +212,15 @@ func (n *Nemesis) AwaitCall(ctx context.Context, recovers func(context.Context) 
 
 // awaitQuiet waits for the fault's call, and then until the disk is quiet.
 func (a *active) awaitQuiet(ctx context.Context) {
-	traces := Named(a.Fault).Traces
-	begin, quiet := time.Now(), quietAfterHit
-	if traces {
-		quiet = QuietInTrace
+	quiet, window := quietAfterHit, cmp.Or(a.Target.Window, QuietInTrace)
+	if Named(a.Fault).Traces {
+		quiet = min(window, QuietInTrace)
+		traffic.Sleep(ctx, window)
 	} else {
-		_ = a.untilHit(ctx, func(ctx context.Context) error { traffic.Sleep(ctx, callTimeout); return nil }) // cannot fail
-		begin = time.Now()
+		_ = a.untilHit(ctx, func(ctx context.Context) error { traffic.Sleep(ctx, a.Target.Window+callTimeout); return nil }) // cannot fail
 	}
-	for time.Since(begin) < maxBusyDisk {
+	for begin := time.Now(); time.Since(begin) < maxBusyDisk; {
 		latest, _ := a.progress()
-		if traces && latest.Before(begin) {
-			latest = begin
-		}
 		if left := quiet - time.Since(latest); left <= 0 || !traffic.Sleep(ctx, left) {
 			break
 		}

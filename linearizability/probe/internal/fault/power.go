@@ -3,11 +3,14 @@ package fault
 import (
 	"context"
 	"errors"
+	"slices"
 	"syscall"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/traffic"
+	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 var oftenPurge = []traffic.Aim{traffic.AtPurge, traffic.AnyWrite}
@@ -70,15 +73,30 @@ func (e *Event) SetLoss(loss *powerfs.Loss) {
 	}
 }
 
-// ExcusesNode reports whether a correct node may refuse to run after the event. That is so if a call has failed,
-// a write was torn, the node's data was erased, or the user's command has run. A plain power loss is no excuse.
-func (e *Event) ExcusesNode() bool {
-	f := Named(e.Fault)
-	switch {
-	case f == nil:
-		return false
-	case e.Loss != nil && e.Loss.Torn:
-		return true
+// Excused reports whether a correct broker of some nodes may refuse to run after the events of a history. That is so
+// if a call has failed, a write was torn, a node's data was erased, or the user's command has run. A plain power loss is no excuse.
+func Excused(events []Event, history []operation.Op, nodes int) bool {
+	return slices.ContainsFunc(events, func(e Event) bool {
+		f := Named(e.Fault)
+		switch {
+		case f == nil:
+			return false
+		case f.ErasesNode || f.Needs&UserCommand != 0:
+			return true
+		}
+		damaged := e.Loss != nil && e.Loss.Torn || e.Effect && (f.FailsCall || f == FsyncError)
+		return damaged && (nodes > 1 || !e.accepted(history)) // in a cluster, another node may have answered
+	})
+}
+
+// accepted reports whether the node has vouched for its disk in spite of the event: the request has reported success
+// after its call had failed, or the node has started again and acknowledged a write.
+func (e *Event) accepted(history []operation.Op) bool {
+	succeeded := func(o *operation.Op) bool { return o != nil && o.Writes() && o.HasAnswer() && o.Answer.Code == op.OK }
+	if request := e.request(history); e.Target.Failure != "" && succeeded(request) {
+		if slices.ContainsFunc(e.Calls, func(c Call) bool { return c.Hit && c.At < request.Return }) {
+			return true
+		}
 	}
-	return f.ErasesNode || f.Needs&UserCommand != 0 || e.Effect && (f.FailsCall || f == FsyncError)
+	return slices.ContainsFunc(history, func(o operation.Op) bool { return o.Call > e.To && succeeded(&o) })
 }

@@ -32,7 +32,7 @@ func (g *Group) checkIsolation(ctx context.Context) {
 
 // setTrap begins the member's part of its active fault.
 func (m *Member) setTrap() {
-	trap := newTrap(m.active)
+	trap := newTrap(m.active, false)
 	trap.Covers = func(path string) bool { return strings.Contains(path, m.topic) }
 	trap.Omit = func(name string) bool { return !outsideTopics(name) && !trap.Covers(name) }
 	m.active.watches = []*powerfs.Watch{m.own.Cluster.Watch(0, trap)}

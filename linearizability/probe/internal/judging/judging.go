@@ -26,8 +26,9 @@ type Recording struct {
 	// Incomplete says why the probe did not run as planned: a step failed, a node exited, or the broker did
 	// not answer. If it is an adapter.Violation, it counts as one.
 	Incomplete error
-	// Confirmed holds the violations that the history cannot show.
-	Confirmed []check.Violation
+	// Confirmed holds the violations that the history cannot show, and that explain Incomplete. Observed holds
+	// those that the adapter has seen in passing.
+	Confirmed, Observed []check.Violation
 }
 
 // Outcome is the verdict on a Recording.
@@ -61,7 +62,7 @@ func Judge(ctx context.Context, r Recording) (o Outcome) {
 	} else if len(r.Confirmed) > 0 {
 		o.Violations, o.Err = append(o.Violations, r.Confirmed...), nil
 	}
-	switch {
+	switch o.Violations = append(o.Violations, r.Observed...); {
 	case len(o.Violations) > 0:
 		o.Verdict = verdict.Fail
 		return o

@@ -2,14 +2,13 @@ package reproduce
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"purgelab/linearizability/probe/internal/crashstate"
 	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/runner"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
@@ -27,7 +26,8 @@ type Trial struct {
 }
 
 // PlayCalls plays a batch of a plan, and then the crash states of its traces. It returns the trials that the
-// plan has not accounted for; see crashstate.Plan.Absorbs.
+// plan has not accounted for; see crashstate.Plan.Absorbs. With a baseline, it also returns those with a
+// run.Probe.Refusal, which the plan has already counted.
 func (r *Replayer) PlayCalls(ctx context.Context, plan *crashstate.Plan, cases []*exhaustive.Case) (trials []Trial) {
 	var probes, states []*run.Probe
 	var runs []*crashstate.Run
@@ -51,14 +51,20 @@ func (r *Replayer) PlayCalls(ctx context.Context, plan *crashstate.Plan, cases [
 	}
 	take := func(played *crashstate.Run, p *run.Probe, alone bool) {
 		p.Then = nil // it holds the recordings
-		cutOff := ctx.Err() != nil && p.Result.Verdict == verdict.Undecided && !errors.Is(p.Incomplete, cluster.ErrExited)
-		if cutOff || !plan.Absorbs(played, p.Result.Verdict) {
+		interrupted := ctx.Err() != nil && p.Result.Verdict == verdict.Undecided
+		if interrupted || !plan.Absorbs(played, p.Result.Verdict) || r.old != nil && p.Refusal() != nil {
 			trials = append(trials, Trial{Case: played.Case, Probe: p, Alone: alone, derived: played.Trace != nil})
 		}
 	}
+	// The scripts of a batch that was not isolated run again, each alone. One keeps a failure of the node, which
+	// may not repeat that way. After a failed call, another topic's fault may excuse it.
+	witness := -1
+	if cases[0].Find(fault.ErrorCall.Verb) == nil {
+		witness = slices.IndexFunc(probes, func(p *run.Probe) bool { return p.NodeFailure() != nil || p.Unexplained })
+	}
 	for i, p := range probes {
-		if isolated || p.Result.Verdict == verdict.Fail {
-			take(p.CallRun(cases[i]), p, alone)
+		if isolated || p.Result.Verdict == verdict.Fail || i == witness {
+			take(&crashstate.Run{Case: cases[i], Recording: p.Recording}, p, alone)
 		} else {
 			plan.Separate(cases[i])
 		}
@@ -86,6 +92,17 @@ func (r *Replayer) ReplayFailedStates(ctx context.Context, trials []Trial) {
 			t.Probe = replay
 		}
 	}
+}
+
+// crashStates serves a build that never makes the call that s names. It returns a replay for each crash state or
+// failed call of the same request, with the rest of s after it. The result is empty if the request cannot be traced.
+func (r *Replayer) crashStates(ctx context.Context, s *script.Script) []*run.Probe {
+	scripts := crashstate.Alternatives(s, func(trace *script.Script) *runner.Recording {
+		return r.alone(ctx, trace, conditions{then: func(*run.Deployment, ...*run.Probe) {}}).Recording
+	})
+	return slices.DeleteFunc(r.playAll(ctx, r, scripts, conditions{}), func(p *run.Probe) bool {
+		return p.Result.Verdict == verdict.Undecided && p.Recording.Missed() // a call of the broker's background work
+	})
 }
 
 // preferExt4 replaces a state that only POSIX allows by the one that ext4 would leave, if that does the same harm.

@@ -13,6 +13,7 @@ import (
 	"purgelab/linearizability/probe/internal/bugreport"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/runner"
 	"purgelab/linearizability/probe/internal/triage"
 )
 
@@ -41,7 +42,7 @@ func Explain(ctx context.Context, p *run.Probe) error {
 
 // Possible reports whether a script can show violation v of a probe. None measures the disk.
 func Possible(p *run.Probe, v check.Violation) bool {
-	return p.History != nil && v.Promise != run.FreedPromise
+	return p.History != nil && v.Promise != runner.FreedPromise
 }
 
 // ReduceHistory writes the smallest failing history that it finds within its time limit. It also warns if

@@ -2,25 +2,17 @@ package run
 
 import (
 	"context"
-	"os"
 	"slices"
+	"time"
 
 	"purgelab/linearizability/probe/internal/crashstate"
 	"purgelab/linearizability/probe/internal/exhaustive"
-	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/runner"
 	"purgelab/linearizability/verdict"
 )
 
-// CallRun describes a probe that has played a case with a fault at a call.
-func (p *Probe) CallRun(c *exhaustive.Case) *crashstate.Run {
-	history := p.recorded
-	if history == nil {
-		history, _ = os.ReadFile(p.Path(result.HistoryFile)) // without a history, the run has no crash states
-	}
-	return &crashstate.Run{
-		Case: c, Topic: p.Result.Topic, History: history, Played: p.Played, Events: p.Result.Faults, Incomplete: p.Incomplete, Clients: p.clients,
-	}
-}
+// sharedRefusals bounds the wait for a topic whose requests a node refuses after a boot that other topics share.
+var sharedRefusals = runner.Limit{Duration: time.Second, Origin: "the limit for one of several crash states"}
 
 // BootCrashStates starts the broker on the crash states that the traces among some probes have recorded; see
 // crashstate.Plan.Boot. It returns a run and a decided probe for each state. Those that do not pass keep the
@@ -28,21 +20,25 @@ func (p *Probe) CallRun(c *exhaustive.Case) *crashstate.Run {
 func (d *Deployment) BootCrashStates(ctx context.Context, plan *crashstate.Plan, cases []*exhaustive.Case, probes []*Probe) (runs []*crashstate.Run, states []*Probe) {
 	traces := make([]*crashstate.Run, len(probes))
 	for i, p := range probes {
-		traces[i] = p.CallRun(cases[i])
+		traces[i] = &crashstate.Run{Case: cases[i], Recording: p.Recording}
 	}
 	lead := probes[0]
-	patience := crashstate.Patience{Recovery: d.RecoveryTime() + lead.Timeout, Straggler: lead.Timeout}
-	runs = plan.Boot(ctx, crashstate.Machine{Cluster: d.Cluster, Patience: patience}, traces)
+	// The search plays a state that is undecided again, alone and with its usual patience.
+	target, brief := lead.target(d, false), runner.Limit{Duration: lead.Timeout, Origin: "--timeout"}
+	if target.Straggler, target.Refusals = brief, brief; len(probes) > 1 {
+		target.Refusals = sharedRefusals
+	}
+	runs = plan.Boot(ctx, target, traces)
 	d.spent = true
 	var logs Logs
 	for _, r := range runs {
 		trace := probes[slices.Index(traces, r.Trace)]
 		p, _ := trace.Sibling(r.Script) // the trace has the same settings
 		p.Topic, p.ClusterDir, p.InSearch = trace.Topic, d.Dir(), true
-		p.Topic.probe, p.recorded, p.Played, p.Incomplete, p.Errors = p, r.History, r.Played, r.Incomplete, r.Errors
+		p.Topic.probe = p
+		p.takeInMemory(r.Recording)
 		own, traced := p.Result, trace.Result
 		own.Topic, own.Version, own.Semantics, own.Allow, own.Contract = traced.Topic, traced.Version, traced.Semantics, traced.Allow, traced.Contract
-		own.Counts, own.Faults = r.Counts, r.Events
 		if p.Decide(context.WithoutCancel(ctx)); own.Verdict != verdict.Pass {
 			if logs == nil {
 				logs = lead.ReadLogs(d)

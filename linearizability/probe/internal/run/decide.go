@@ -33,7 +33,7 @@ func (p *Probe) decide(ctx context.Context) error {
 	if err := p.loadHistory(); err != nil {
 		return err
 	}
-	recording := judging.Recording{Contract: &p.Topic.Contract, History: p.History, Incomplete: p.Incomplete, Confirmed: p.elsewhere}
+	recording := judging.Recording{Contract: &p.Topic.Contract, History: p.History, Incomplete: p.Incomplete, Confirmed: p.elsewhere, Observed: p.Recording.Observed}
 	if v := p.NodeFailure(); v != nil && p.BlamesNodes && ctx.Err() == nil {
 		recording.Confirmed = append(recording.Confirmed, *v)
 	}
@@ -59,8 +59,8 @@ func (p *Probe) decide(ctx context.Context) error {
 	switch cause := p.whyUndecided(); {
 	case cause != "" && p.Incomplete == nil && ctx.Err() == nil:
 		return errors.New(cause)
-	case o.Err != nil && p.Incomplete == nil && o.Report.Total.Property == contract.AvailabilityProperty && p.lastFaultFree != nil:
-		return fmt.Errorf("%w; the last error: %s", o.Err, excerpt.Message(p.Redact(p.lastFaultFree)))
+	case o.Err != nil && p.Incomplete == nil && o.Report.Total.Property == contract.AvailabilityProperty && p.Recording.Health.LastFaultFree != nil:
+		return fmt.Errorf("%w; the last error: %s", o.Err, excerpt.Message(p.Redact(p.Recording.Health.LastFaultFree)))
 	}
 	return o.Err
 }

@@ -13,8 +13,9 @@ import (
 	"purgelab/linearizability/probe/internal/fault/cluster"
 )
 
-// recoveryTimeout is the part of a broker's time to recover that does not depend on its start.
-const recoveryTimeout = 20 * time.Second
+// recoveryTimeout is the part of a broker's time to recover that does not depend on its start. A single node has no
+// election to wait for, so a short --settle-timeout lowers it, down to minRecoveryTimeout.
+const recoveryTimeout, minRecoveryTimeout = 20 * time.Second, 5 * time.Second
 
 // Deployment is a broker that the probe has started. Several probes can use it in turn, each with its own topic.
 type Deployment struct {
@@ -34,7 +35,7 @@ type Deployment struct {
 
 // Deploy starts the nodes that p needs, with their logs in a directory. The caller must Close them.
 func Deploy(ctx context.Context, p *Probe, logs string) (*Deployment, error) {
-	nodes, err := cluster.New(cluster.Options{Nodes: p.Nodes, Logs: logs, Proxy: p.Needs(fault.Proxy), Disk: p.DiskKind(), AnyUser: p.External() && os.Geteuid() == 0})
+	nodes, err := cluster.New(cluster.Options{Nodes: p.Nodes, Logs: logs, Proxy: p.Needs(fault.Proxy), Disk: p.DiskKind(), AnyUser: p.NodeCommand != "" && os.Geteuid() == 0})
 	if err != nil {
 		return nil, err
 	}
@@ -62,10 +63,13 @@ func (d *Deployment) Processes() *cluster.Cluster {
 	return d.Cluster
 }
 
-// RecoveryTime is the time that the broker gets to recover from a fault. It grows with the time that the
+// recoveryTime is the time that the broker gets to recover from a fault. It grows with the time that the
 // broker took to start, so the first call must come when the broker has served its first topic.
-func (d *Deployment) RecoveryTime() time.Duration {
+func (d *Deployment) recoveryTime(p *Probe) time.Duration {
 	d.startup = cmp.Or(d.startup, time.Since(d.started))
+	if p.Nodes == 1 {
+		return min(max(2*p.SettleTimeout, minRecoveryTimeout), recoveryTimeout) + 3*d.startup
+	}
 	return recoveryTimeout + 3*d.startup
 }
 

@@ -69,12 +69,10 @@ func (p *Probe) findSharing(ctx context.Context, nodes *Deployment) (Sharing, er
 	if p.Adapter.Pool == nil {
 		return Sharing{}, nil
 	}
-	sample := New(p.Config)
-	if err := sample.Topic.Open(p.Adapter.Open, nodes, p.WarnNow); err != nil {
-		return Sharing{}, err
+	sample, create := p.companion(p.Adapter.Open, nodes)
+	_, err := create(ctx)
+	if sample.Broker != nil {
+		sample.Delete(ctx)
 	}
-	sample.Owner = cmp.Or(p.Owner, p.Output)
-	defer sample.Topic.Delete(ctx)
-	err := sample.Topic.Create(ctx, nodes.Processes())
-	return SharingOf(&sample.Topic.Profile), err
+	return SharingOf(&sample.Profile), err
 }

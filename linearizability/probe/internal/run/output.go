@@ -11,10 +11,13 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/runner"
+	"purgelab/model/excerpt"
 )
 
 // PanicLog is the file in the directory of logs that holds the stack of each internal error.
@@ -22,6 +25,9 @@ const PanicLog = "panic.log"
 
 // maxLoggedWarnings bounds the warnings during a recording.
 const maxLoggedWarnings = 20
+
+// reminderInterval is the time between two lines about a broker for which the probe waits.
+const reminderInterval = 10 * time.Second
 
 // Output takes a probe's progress and warnings, and keeps the user's secrets out of them. Its methods are
 // safe for concurrent use.
@@ -39,6 +45,8 @@ type Output struct {
 	result  *result.Result // receives the warnings
 	mu      sync.Mutex
 	logged  atomic.Int32 // number of warnings logged
+	// reminded is when the latest line about a wait was printed.
+	reminded atomic.Pointer[time.Time]
 }
 
 func newOutput(o *config.Options, r *result.Result) *Output {
@@ -70,6 +78,20 @@ func (o *Output) Say(format string, args ...any) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	fmt.Fprintf(o.log, format+"\n", args...)
+}
+
+// remind says that the probe is waiting for the broker. All probes of one Owner print one line in each reminderInterval.
+func (o *Output) remind(waited time.Duration, limit runner.Limit, lastError error) {
+	o = cmp.Or(o.Owner, o)
+	last := o.reminded.Load()
+	if waited < reminderInterval || last != nil && time.Since(*last) < reminderInterval || !o.reminded.CompareAndSwap(last, new(time.Now())) {
+		return
+	}
+	if waited = waited.Round(time.Second); lastError == nil {
+		o.Say("waiting for the broker: %s so far, without an error", waited)
+	} else {
+		o.Say("waiting for the broker: %s of at most %s; the last error: %s", waited, limit, excerpt.Message(o.Redact(lastError)))
+	}
 }
 
 // Warn adds a warning to the probe's result and returns its text. It returns "" if the result

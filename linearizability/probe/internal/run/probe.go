@@ -20,8 +20,8 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/runner"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/verdict"
 )
 
@@ -56,6 +56,8 @@ type Probe struct {
 	// Old is the replay of the same script on the baseline, if this one has been compared with it.
 	Old *Probe
 
+	// Recording is empty until the script or the workload has run.
+	Recording  *runner.Recording
 	History    *contract.History // nil if nothing was recorded
 	Partitions []check.Result
 	Played     []script.Played // of a replay
@@ -66,12 +68,8 @@ type Probe struct {
 	Errors map[int]string
 	// Unexplained is set if a script met an error that neither a fault nor a busy broker explains.
 	Unexplained bool
-	// lastFaultFree is the latest error of a request with no fault active.
-	lastFaultFree error
 	// elsewhere holds the violations of a script's further topics.
 	elsewhere []check.Violation
-	// clients are those that have recorded the history.
-	clients *traffic.Traffic
 	// recorded and logs hold the history and the logs of a probe that has no output directory of its own.
 	recorded []byte
 	logs     Logs
@@ -82,7 +80,7 @@ type Probe struct {
 
 // New returns a probe with a new random topic name.
 func New(c config.Config) *Probe {
-	p := &Probe{Config: c, Result: &result.Result{
+	p := &Probe{Config: c, Recording: &runner.Recording{}, Result: &result.Result{
 		Format: result.Format, Target: c.Target, Topic: adapter.TopicPrefix + strings.ToLower(rand.Text()[:12]),
 		Nodes: c.Nodes, Clients: c.Clients, Seed: c.Seed, Without: c.Without, Settings: c.Settings,
 		Faults: []fault.Event{}, Disk: c.DiskKind(), Out: c.Out,
@@ -141,10 +139,7 @@ func (p *Probe) record(ctx context.Context) (err error) {
 	}
 	defer p.Topic.Discard(ctx) // even a failed attempt may have created part of the topic
 	if err = p.Topic.Create(ctx, local.Processes()); err == nil {
-		if err = p.drive(ctx, &p.Topic.Profile, local); p.Then != nil {
-			p.Incomplete = err
-			p.Then(local, p)
-		}
+		err = p.drive(ctx, local)
 	} else if hint := p.peersHint(); hint != "" && !p.Topic.created {
 		p.Warn("%s", hint)
 	}
@@ -170,7 +165,7 @@ func (p *Probe) RecordFault(e fault.Event) {
 // peersHint returns the likely reason why the nodes of a --node-command form no cluster, or "".
 func (p *Probe) peersHint() string {
 	switch {
-	case !p.External() || !p.Needs(fault.Proxy):
+	case p.NodeCommand == "" || !p.Needs(fault.Proxy):
 		return ""
 	case external.Advertises(p.NodeCommand):
 		return "under partition, {advertise-addr} accepts connections only from a node's command and its child processes, not from a container or a daemon"

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"purgelab/linearizability/probe/internal/result"
 )
@@ -59,10 +60,16 @@ func (p *Probe) ReadLog(name string) ([]byte, error) {
 	return os.ReadFile(filepath.Join(p.Path(result.LogsDir), name))
 }
 
-// Copy returns a probe that shares everything with p but its result.
+// Copy returns a probe that shares everything with p but its result and its warnings.
 func (p *Probe) Copy() *Probe {
 	c := *p
-	c.Result = new(*p.Result)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := *p.Result
+	r.Warnings, r.Violations, r.Faults, r.Further = slices.Clip(r.Warnings), slices.Clone(r.Violations), slices.Clip(r.Faults), slices.Clip(r.Further)
+	c.Result, c.Topic.probe = &r, &c
+	c.Output = &Output{Leftovers: slices.Clip(p.Leftovers), AdapterNotes: slices.Clip(p.AdapterNotes), Owner: p.Owner, log: p.log, secrets: p.secrets, result: &r}
+	c.Panicked.Store(p.Panicked.Load())
 	return &c
 }
 

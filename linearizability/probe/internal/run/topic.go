@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/runner"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -28,6 +28,8 @@ const (
 	// remoteAttempts is how often the probe tries to create its topic on a running broker.
 	remoteAttempts = 3
 )
+
+var startLimit = runner.Limit{Duration: StartTimeout, Origin: "the limit for a broker to start"}
 
 // Topic is the topic of one probe.
 type Topic struct {
@@ -72,19 +74,14 @@ func (t *Topic) Create(ctx context.Context, nodes *cluster.Cluster) (err error) 
 	return err
 }
 
-// Connect returns the topic's clients, and the recorder that writes their history. neighbours is nil unless other
-// scripts share the broker.
-func (t *Topic) Connect(history io.Writer, neighbours traffic.Neighbours) (*traffic.Traffic, *traffic.Recorder) {
-	p, recorder := t.probe, traffic.NewRecorder(history, t.probe.secrets)
-	recorder.Declare(t.Contract.Declaration())
-	if b, ok := t.Broker.(adapter.Fencing); ok && p.Local() {
-		recorder.Fence(b)
-	}
-	return traffic.New(t.Broker, &t.Profile, recorder, traffic.Options{
+// describe returns the topic for the runner.
+func (t *Topic) describe() runner.Topic {
+	p := t.probe
+	return runner.Topic{Name: p.Result.Topic, Broker: t.Broker, Profile: &t.Profile, Secrets: p.secrets, Options: traffic.Options{
 		Clients: p.Clients, Rate: p.Rate, Timeout: p.Timeout, Seed: p.Seed, Replicas: p.Nodes, Varied: p.Vary,
 		PayloadBytes: p.PayloadBytes(), SettleTimeout: p.SettleTimeout, MaxPurgeDelay: p.MaxPurgeDelay,
-		Contract: &t.Contract, Neighbours: neighbours,
-	}), recorder
+		Contract: &t.Contract,
+	}}
 }
 
 // create creates the probe's topic. It retries until a broker that the probe launched has
@@ -92,7 +89,6 @@ func (t *Topic) Connect(history io.Writer, neighbours traffic.Neighbours) (*traf
 // unless that is nil.
 func (t *Topic) create(ctx context.Context, nodes *cluster.Cluster) (adapter.Profile, error) {
 	p := t.probe
-	remind := p.reminder()
 	for attempt, begin := 1, time.Now(); ; attempt++ {
 		limited, cancel := context.WithTimeout(ctx, AttemptTimeout)
 		profile, err := t.Broker.Create(limited)
@@ -110,12 +106,15 @@ func (t *Topic) create(ctx context.Context, nodes *cluster.Cluster) (adapter.Pro
 		case !p.Local() && attempt == remoteAttempts:
 			return profile, fmt.Errorf("could not create a topic on the broker: %w (the last of %d attempts, each limited to %s)", err, attempt, AttemptTimeout)
 		case time.Since(begin) > StartTimeout:
+			if !errors.Is(err, adapter.ErrReply) {
+				err = fmt.Errorf("%w; the last error: %w", runner.ErrSilent, err)
+			}
 			return profile, fmt.Errorf("could not create a topic on the broker within %s: %w", startLimit, err)
 		}
 		if hint := p.peersHint(); hint != "" && time.Since(begin) > reminderInterval {
 			p.WarnNow("%s", hint)
 		}
-		remind(startLimit, err)
+		p.remind(time.Since(begin), startLimit, err)
 		traffic.Sleep(ctx, traffic.RetryPause(time.Since(begin)))
 	}
 }
@@ -146,6 +145,9 @@ func (t *Topic) Drop(ctx context.Context) {
 
 // Discard deletes the topic, unless its broker is about to be removed.
 func (t *Topic) Discard(ctx context.Context) {
+	if t.Broker == nil {
+		return
+	}
 	if p := t.probe; !p.Local() {
 		t.Delete(ctx)
 	} else if p.Shared != nil {

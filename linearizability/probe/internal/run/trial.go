@@ -20,8 +20,8 @@ var ErrEarlyViolation = errors.New("the first requests already break the contrac
 // tryAdapter tests the user's adapter program before the workload starts. It sends one request for
 // each feature that the broker supports, and checks the resulting history.
 func (d *driver) tryAdapter(ctx context.Context, recorder *traffic.Recorder) error {
-	err := d.await(ctx, func(ctx context.Context) error {
-		return d.clients.Try(ctx, func(feature operation.Feature, err error) {
+	err := d.Await(ctx, func(ctx context.Context) error {
+		return d.Clients.Try(ctx, func(feature operation.Feature, err error) {
 			d.WarnNow("the first request of %s did not succeed: %v", feature, err)
 		})
 	})

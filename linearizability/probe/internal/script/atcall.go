@@ -46,6 +46,9 @@ func (s *Step) targetWords() (words []string) {
 	if t.Failure != "" && t.Failure != powerfs.EIO {
 		words = append(words, "error="+string(t.Failure))
 	}
+	if t.Window > 0 && s.AtCall() {
+		words = append(words, "within="+duration(t.Window))
+	}
 	if t.Recovery {
 		words = append(words, duringRecovery)
 	}
@@ -79,6 +82,8 @@ func (s *Step) parseTarget(args []string) (err error) {
 			err = fmt.Errorf("expected %s only once", name)
 		case name == "nth" && hitsCall:
 			t.Nth, err = count(name, value, math.MaxInt32)
+		case name == "within" && f.AtCall:
+			t.Window, err = parseDuration(value)
 		case name == "error" && f.FailsCall:
 			if t.Failure = powerfs.Failure(value); !slices.Contains(powerfs.Failures(t.Kind), t.Failure) {
 				err = fmt.Errorf("the errors of %s are %v, not %q", t.Kind, powerfs.Failures(t.Kind), value)
@@ -187,7 +192,7 @@ func (s *Script) withPlainFaults() *Script {
 			c.Steps = append(c.Steps, step)
 			continue
 		}
-		due = []Step{{Verb: Wait, Delay: fault.QuietInTrace}, {Verb: fault.Kill.Verb, Role: step.Role}}
+		due = []Step{{Verb: Wait, Delay: max(step.Target.Window, fault.QuietInTrace)}, {Verb: fault.Kill.Verb, Role: step.Role}}
 		if step.Fault().NamesState {
 			due[1].Verb, due[1].Target.State = fault.Power.Verb, cmp.Or(step.Target.State, powerfs.State{Rule: powerfs.KeepNone})
 		}

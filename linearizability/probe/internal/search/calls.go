@@ -42,7 +42,4 @@ func (e *exploring) collectCalls(b *sharedRun) {
 	for i, t := range b.trials {
 		e.collect(&sharedRun{cases: []*exhaustive.Case{t.Case}, probes: []*run.Probe{b.probes[i]}, failures: b.failures, alone: t.Alone, cutOff: b.cutOff})
 	}
-	if warning := e.calls.Warning(); warning != "" {
-		e.root.Warn("%s", warning)
-	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"purgelab/linearizability/check"
@@ -156,8 +157,8 @@ func (e *exploring) whyUndecided() string {
 	case len(r.Undecided) > 0 || len(r.Groups) > 0 || r.Probes > 0 && r.Passed == 0:
 	case e.finished+len(e.running) == 0 && e.Shards > 0:
 		return fmt.Sprintf("shard %s has no scripts; use fewer shards, or more steps", r.Shard)
-	case e.atCalls() && e.calls.WhyUntested() != "":
-		return e.calls.WhyUntested()
+	case e.atCalls() && e.calls.Missing() != nil:
+		return "missing: " + strings.Join(e.calls.Missing(), ", ")
 	case r.Evidence.Messages == 0:
 		return "no message was read back"
 	case r.Evidence.PurgesSeen == 0 && (e.plan.Steps > 1 || e.atCalls()) && !c.AllowsRetention():

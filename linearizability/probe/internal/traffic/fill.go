@@ -69,3 +69,12 @@ func (c *client) sendUnrecorded(ctx context.Context, o *operation.Op) (operation
 	}
 	return answer, nil
 }
+
+// Populate appends a few messages. It tries again after an error until ctx is done.
+func (t *Traffic) Populate(ctx context.Context) error {
+	s := &settling{client: t.clients[0]}
+	return s.retry(ctx, ctx, false, func() error {
+		_, err := s.append(ctx, 2)
+		return err
+	})
+}

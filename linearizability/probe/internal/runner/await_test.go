@@ -1,16 +1,13 @@
-package run
+package runner
 
 import (
 	"errors"
-	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/traffic"
 )
 
@@ -33,7 +30,7 @@ func TestWatchdog(t *testing.T) {
 		{"recovering", func(n int) traffic.Health { return traffic.Health{Answers: n, FailedAttempts: n, LastError: refused} }, false, "42s: requests kept failing for 40s (patience)"},
 	} {
 		var begin time.Time
-		w := watchdog{patience: timeLimit{40 * time.Second, "patience"}, refusals: timeLimit{10 * time.Second, "refusals"}, answered: begin}
+		w := watchdog{patience: Limit{40 * time.Second, "patience"}, refusals: Limit{10 * time.Second, "refusals"}, answered: begin}
 		got := ""
 		for n := 1; n < 1000 && got == ""; n++ {
 			elapsed := time.Duration(n) * time.Second
@@ -45,21 +42,9 @@ func TestWatchdog(t *testing.T) {
 	}
 }
 
-func TestReminderShowsTheLastError(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var log strings.Builder
-		remind := newOutput(&config.Options{Log: &log, Login: adapter.Login{Password: "hunter2"}}, nil).reminder()
-		for range 15 {
-			time.Sleep(time.Second)
-			remind(startLimit, errors.New("hunter2 is\nwrong"))
-		}
-		require.Equal(t, `waiting for the broker: 10s of at most 3m0s (the limit for a broker to start); the last error: [secret] is\nwrong`+"\n", log.String())
-	})
-}
-
 func TestBatchGivesUpOnRefusalsButNotOnASlowStart(t *testing.T) {
 	var begin time.Time
-	w := watchdog{patience: timeLimit{90 * time.Second, "patience"}, refusals: timeLimit{10 * time.Second, "refusals"}, inBatch: true, answered: begin}
+	w := watchdog{patience: Limit{90 * time.Second, "patience"}, refusals: Limit{10 * time.Second, "refusals"}, inBatch: true, answered: begin}
 	for n := 1; n <= 41; n++ {
 		h := traffic.Health{FailedAttempts: n, LastError: errors.New("connection refused")}
 		if n >= 30 {

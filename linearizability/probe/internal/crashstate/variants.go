@@ -1,0 +1,169 @@
+package crashstate
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"purgelab/linearizability/internal/shortscript"
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/model/operation"
+)
+
+// The variants that need a treatment of their own.
+const unsyncedVariant, appendVariant, lookoutVariant = "unsynced", "append", "lookout"
+
+// expand takes the first recording of a site. It adds the trials that fail its calls, and the script's further sites.
+func (p *Plan) expand(s *site, r *recording) {
+	s.expanded, s.late, s.hit, s.booted = true, r.late, map[powerfs.Selector]bool{}, map[string]bool{}
+	if len(r.Calls) > 0 {
+		s.confined = !slices.ContainsFunc(r.Calls, func(c fault.Call) bool {
+			return !c.Within(func(path string) bool { return strings.Contains(path, r.topic) })
+		})
+		if s.confined && !s.recovery {
+			p.batch = maxBatch
+		}
+	}
+	switch s.variant {
+	case "":
+		p.addVariants(s, r)
+	case unsyncedVariant: // there may have been nothing to write back
+		disk := r.After
+		if len(r.Calls) > 0 {
+			disk = r.Calls[0].Before
+		}
+		s.redundant = len(disk.Unsynced()) == 0
+	case appendVariant:
+		calls := fmt.Sprint(r.patterns())
+		if s.redundant = s.appends > minAppends && slices.Contains(s.earlier, calls); s.appends < s.lastAppend {
+			p.addAppend(s, s.rank, s.lastAppend, append(slices.Clip(s.earlier), calls))
+		}
+	case lookoutVariant:
+		s.redundant = !p.noteLaterCall(r)
+	}
+	if s.redundant {
+		return
+	}
+	for _, call := range r.calls {
+		s.hit[call] = false
+	}
+	if p.scope.Seen += len(s.hit); s.failsCalls && len(r.calls) > 0 {
+		p.addFailedCalls(s, r)
+	}
+}
+
+// noteLaterCall reports whether a recording has a call after the plan's window, and keeps the latest for the summary.
+func (p *Plan) noteLaterCall(r *recording) bool {
+	lag, window := r.lag(), cmp.Or(p.Window, fault.QuietInTrace)
+	if lag > max(window, p.lag) {
+		last := r.calls[len(r.calls)-1]
+		p.lag, p.scope.Later = lag, fmt.Sprintf("a call (%s %s) came %s after a reply, but most scripts watch the disk for only %s; %s raises that",
+			last.Kind, last.Pattern, lag.Round(10*time.Millisecond), window, p.WindowOption)
+	}
+	return lag > window
+}
+
+// addSite adds the trace of a site that differs from another of its script by a change.
+func (p *Plan) addSite(from *site, name string, rank int, change func(*site)) {
+	s := &site{
+		subject: from.subject, role: from.role, rank: rank, before: from.before, request: from.request, window: from.window,
+		variant: name, harmsDisk: from.harmsDisk, failsCalls: from.failsCalls, confined: from.confined,
+	}
+	change(s)
+	p.waiting.add(p.newTrace(s, rank, novel), rank)
+}
+
+// addAppend adds the site of the append that follows another site.
+func (p *Plan) addAppend(after *site, rank, last int, earlier []string) {
+	p.addSite(after, appendVariant, rank, func(s *site) {
+		s.before, s.request = after.completed(), after.Append(after.appends)
+		s.appends, s.lastAppend, s.earlier = after.appends+1, last, earlier
+	})
+}
+
+// addEarlierWrites adds a site for each write before the purge, unless another script begins in the same way. An
+// earlier removal is the purge of a shorter script.
+func (p *Plan) addEarlierWrites(first *site) {
+	for i, step := range first.Before {
+		if step.Verb == operation.Append { // a crash may keep a part of a longer append, which no contract describes
+			step.Ask.Payloads = step.Ask.Payloads[:1]
+		}
+		before := append(slices.Clone(first.Before[:i]), writeBack)
+		key := fmt.Sprint((&script.Script{Steps: before}).Key(), step.String())
+		if step.Writes() && !step.Removes() && p.novelty(first, map[string]bool{}, key) == novel {
+			p.addSite(first, "earlier "+step.Kind(), first.rank+delayVariation, func(s *site) { s.before, s.request = before, step })
+		}
+	}
+}
+
+// addVariants adds the sites that differ from the first of a script in one respect.
+func (p *Plan) addVariants(first *site, r *recording) {
+	// The variants of a purge whose calls are not new wait as its own crash states do.
+	n := p.novelty(first, map[string]bool{}, "variants", r.patterns())
+	rank, lastAppend := first.rank+n.delay(), minAppends
+	if p.addEarlierWrites(first); n == novel && first.hasMessages() {
+		window := cmp.Or(p.Window, fault.QuietInTrace)
+		p.addSite(first, lookoutVariant, rank+delayPause, func(s *site) { s.window = min(lookoutFactor*window, window+maxLookout) })
+		lastAppend = maxAppends
+	}
+	if len(r.calls) == 0 && !first.hasMessages() {
+		return
+	}
+	if p.addAppend(first, rank+delayAppend, lastAppend, nil); len(r.calls) == 0 {
+		return
+	}
+	if first.harmsDisk {
+		p.addSite(first, unsyncedVariant, rank+delayVariation, func(s *site) { s.before = first.Before })
+	}
+	if p.crash(first) != nil {
+		p.addSequels(first, r, rank+delayVariation)
+	}
+}
+
+// addSequels adds the sites that differ in what follows the crash.
+func (p *Plan) addSequels(first *site, r *recording, rank int) {
+	add := func(name string, delay int, change func(*site)) {
+		p.addSite(first, name, rank+delay, func(s *site) {
+			s.failsCalls = false
+			change(s)
+		})
+	}
+	add("retry", 0, func(s *site) { s.sequel = thenRetry })
+	if first.harmsDisk {
+		add("power", 0, func(s *site) { s.sequel = thenPower })
+	}
+	if p.scripts.Nodes > 1 || first.Length > recoverySteps || first.Theme != shortscript.Faults {
+		return
+	}
+	add("recovery", 0, func(s *site) { s.before, s.recovery = first.completed(), true })
+	// A kill leaves unsynced changes, which the recovery must make durable before it shows them.
+	interrupts, own := fault.PowerCall, map[string]bool{}
+	if p.asked(fault.KillCall) {
+		interrupts = fault.KillCall
+	}
+	for i, call := range r.calls {
+		add("recovery", p.novelty(first, own, "recovery", r.around(i)).delay(), func(s *site) {
+			s.before, s.recovery = first.withFault(interrupts, fault.Target{Selector: call}), true
+		})
+	}
+}
+
+// addKills adds a trial for each request of a script and for the append after it, which kills the node after the
+// reply. Such trials need no trace, and so no simulated disk.
+func (p *Plan) addKills(of *subject, rank int) {
+	s := &site{subject: of, appends: 1}
+	steps := append(slices.Clone(of.Before), of.Purge, of.Append(0))
+	for i := range steps {
+		t := &trial{site: s, rank: rank, fault: fault.Kill}
+		if i == len(of.Before) && of.essential {
+			t.require()
+		}
+		if p.novelty(s, map[string]bool{}, (&script.Script{Steps: steps[:i+1]}).Key()) == novel {
+			p.waiting.add(p.newCase(t, slices.Concat(steps[:i+1], []script.Step{killAll, heal, read, of.Append(1), killAll})), t.rank)
+		}
+	}
+}
