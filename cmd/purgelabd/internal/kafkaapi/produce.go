@@ -99,6 +99,7 @@ func (r *request) produce(f *frame) error {
 		concurrently(submitted, func(b *producedBatch) { b.reply, b.err = outcome(b.call.Wait(ctx)) })
 		for _, b := range req.batches {
 			r.resume(ctx, b)
+			r.findStart(ctx, b)
 		}
 		return r.produceResponse(req)
 	}
@@ -138,6 +139,17 @@ func (c *conn) resume(ctx context.Context, b *producedBatch) {
 		delete(c.afterFailure, b.partition)
 	} else if len(c.afterFailure) < broker.MaxPartitions && len(b.topic) <= broker.MaxNameBytes {
 		c.afterFailure[b.partition] = next
+	}
+}
+
+// findStart adds the log start offset to the reply to a retried batch, which the table of producers
+// answers without the log. If that read fails, the batch is still stored, and the start stays unknown.
+func (r *request) findStart(ctx context.Context, b *producedBatch) {
+	if b.err != nil || b.reply.Start >= 0 {
+		return
+	}
+	if start, _, err := r.lookUp(ctx, b.target, earliestTimestamp); err == nil {
+		b.reply.Start = start
 	}
 }
 

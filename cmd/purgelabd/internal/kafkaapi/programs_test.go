@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"flag"
-	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"purgelab/cmd/purgelabd/internal/servertest"
 )
@@ -54,51 +51,6 @@ func writeFile(t *testing.T, text string) string {
 	path := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
 	return path
-}
-
-const kafkaProperties = `process.roles=broker,controller
-node.id=1
-listeners=PLAINTEXT://%[1]s,CONTROLLER://%[2]s
-controller.listener.names=CONTROLLER
-controller.quorum.voters=1@%[2]s
-log.dirs=%[3]s
-log.retention.ms=-1
-log.cleaner.dedupe.buffer.size=4194304
-auto.create.topics.enable=false
-offsets.topic.num.partitions=1
-offsets.topic.replication.factor=1
-group.initial.rebalance.delay.ms=0
-`
-
-// startKafka starts one node of Apache Kafka and returns its address.
-func startKafka(t *testing.T) string {
-	addr := servertest.FreeAddr(t)
-	config := writeFile(t, fmt.Sprintf(kafkaProperties, addr, servertest.FreeAddr(t), t.TempDir()))
-	run(t, "", java("kafka.tools.StorageTool", "format", "--cluster-id", "cHVyZ2VsYWItY2x1c3Rlcg", "--config", config))
-	args := java("kafka.Kafka", config)
-	var log bytes.Buffer
-	cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
-	cmd.Stdout, cmd.Stderr = &log, &log
-	require.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		if err := cmd.Wait(); t.Failed() {
-			t.Logf("Kafka ended with %v:\n%s", err, &log)
-		}
-	})
-	eventually(t, "Kafka's port", func() bool {
-		c, err := net.Dial("tcp", addr)
-		return err == nil && c.Close() == nil
-	})
-	w := dial(t, addr)
-	eventually(t, "Kafka's broker", func() bool { return len(w.do(&kmsg.MetadataRequest{}).(*kmsg.MetadataResponse).Brokers) == 1 })
-	return addr
-}
-
-// TestScriptsOnKafka checks that the expected responses in the test scripts are those of a real
-// Apache Kafka. With -rewrite it records them.
-func TestScriptsOnKafka(t *testing.T) {
-	needClients(t)
-	runScripts(t, startKafka(t))
 }
 
 func TestKafkaTools(t *testing.T) {

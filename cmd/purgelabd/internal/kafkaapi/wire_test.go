@@ -16,8 +16,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/servertest"
 )
 
-// versions has the highest version of each Kafka API that purgelabd supports. The tests send the
-// same versions to real Kafka.
+// versions has the highest version of each Kafka API that purgelabd supports.
 var versions = map[kmsg.Key]int16{
 	kmsg.Produce: 8, kmsg.Fetch: 12, kmsg.ListOffsets: 6, kmsg.DeleteRecords: 2, kmsg.Metadata: 9, kmsg.CreateTopics: 6,
 	kmsg.DeleteTopics: 5, kmsg.InitProducerID: 4, kmsg.FindCoordinator: 3, kmsg.OffsetCommit: 8, kmsg.OffsetFetch: 7, kmsg.ApiVersions: 4,
@@ -207,6 +206,10 @@ func (w *wire) joinAlone(group, topic string) string {
 	}})
 	require.Equal(w.t, "ok", errorName(resp.(*kmsg.SyncGroupResponse).ErrorCode))
 	return join.MemberID
+}
+
+func (w *wire) describeGroup(name string) kmsg.DescribeGroupsResponseGroup {
+	return w.do(&kmsg.DescribeGroupsRequest{Groups: []string{name}}).(*kmsg.DescribeGroupsResponse).Groups[0]
 }
 
 func (w *wire) deleteTopic(name string) int16 {

@@ -1,0 +1,43 @@
+package kafkacase
+
+import (
+	"bytes"
+	"hash/crc32"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// These are bits of a batch's attributes.
+const Gzip, transactional = 0x01, 0x10
+
+var (
+	castagnoli = crc32.MakeTable(crc32.Castagnoli)
+	gzipper, _ = kgo.DefaultCompressor(kgo.GzipCompression()) // only an unknown codec is an error
+)
+
+// NewBatch returns the header of an uncompressed record batch without a producer ID.
+func NewBatch(timestamp int64) kmsg.RecordBatch {
+	return kmsg.RecordBatch{
+		PartitionLeaderEpoch: -1, Magic: 2, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
+		FirstTimestamp: timestamp, MaxTimestamp: timestamp,
+	}
+}
+
+// EncodeBatch returns the bytes of a batch with the given header and records.
+func EncodeBatch(batch kmsg.RecordBatch, records []kmsg.Record) []byte {
+	batch.LastOffsetDelta, batch.NumRecords = int32(len(records)-1), int32(len(records))
+	for i, r := range records {
+		r.OffsetDelta = int32(i)
+		r.Length = int32(len(r.AppendTo(nil)) - 1) // a length of 0 takes one byte
+		batch.Records, batch.MaxTimestamp = r.AppendTo(batch.Records), max(batch.MaxTimestamp, batch.FirstTimestamp+r.TimestampDelta64)
+	}
+	if batch.Attributes&Gzip != 0 {
+		batch.Records, _ = gzipper.Compress(new(bytes.Buffer), batch.Records) // the second result is the codec
+	}
+	// The length covers what follows its field, and so does the checksum.
+	const afterLength, afterChecksum = 12, 21
+	raw := batch.AppendTo(nil)
+	batch.Length, batch.CRC = int32(len(raw)-afterLength), int32(crc32.Checksum(raw[afterChecksum:], castagnoli))
+	return batch.AppendTo(raw[:0])
+}

@@ -1,0 +1,92 @@
+package kafkacase
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const (
+	success = "ok"
+	// absent is the value of a field that the server's version of a response lacks. It matches any value.
+	absent = "?"
+)
+
+// Difference is one fact in which a server's answer differs from Apache Kafka's.
+type Difference struct {
+	// Step is an index into the steps of the case.
+	Step int
+	// Fact is the part of Kafka's answer that the server's lacks. It does not depend on the server's values.
+	Fact string
+	// Minor is set for a field beside the right error, which clients do not read.
+	Minor bool
+}
+
+// Compare returns the differences in the answers to the first steps, the minor ones last.
+func (c *Case) Compare(answers []string) []Difference {
+	var major, minor []Difference
+	for i, answer := range answers {
+		for _, d := range compareAnswers(c.Steps[i].Answer, answer) {
+			if d.Step = i; d.Minor {
+				minor = append(minor, d)
+			} else {
+				major = append(major, d)
+			}
+		}
+	}
+	return append(major, minor...)
+}
+
+// Refusal returns the first line of the answers that is no success, or "". It decides the trial of a feature.
+func Refusal(answers []string) string {
+	for line := range strings.Lines(strings.Join(answers, "\n")) {
+		if head, _ := splitLine(line); !succeeded(head) {
+			return head
+		}
+	}
+	return ""
+}
+
+// compareAnswers matches the lines of two answers by their heads. A missing line also lacks each of its
+// fields, so an answer that comes closer to Kafka's has no new difference.
+func compareAnswers(want, got string) (differences []Difference) {
+	rest, missing := slices.Collect(strings.Lines(got)), 0
+	for line := range strings.Lines(want) {
+		head, fields := splitLine(line)
+		var given []string
+		i := slices.IndexFunc(rest, func(other string) bool {
+			otherHead, _ := splitLine(other)
+			return otherHead == head
+		})
+		if i < 0 {
+			differences, missing = append(differences, Difference{Fact: fmt.Sprintf("%q", head)}), missing+1
+		} else {
+			_, given = splitLine(rest[i])
+			rest = slices.Delete(rest, i, i+1)
+		}
+		for _, field := range fields {
+			if name, _, _ := strings.Cut(field, "="); !slices.Contains(given, field) && !slices.Contains(given, name+"="+absent) {
+				differences = append(differences, Difference{Fact: fmt.Sprintf("%s beside %q", field, head), Minor: !succeeded(head)})
+			}
+		}
+	}
+	if len(rest) > missing {
+		differences = append(differences, Difference{Fact: "no further line"})
+	}
+	return differences
+}
+
+// splitLine separates the NAME=VALUE fields of a line from its head, which ends with the status.
+func splitLine(line string) (head string, fields []string) {
+	var words []string
+	for _, word := range strings.Fields(line) {
+		if strings.Contains(word, "=") {
+			fields = append(fields, word)
+		} else {
+			words = append(words, word)
+		}
+	}
+	return strings.Join(words, " "), fields
+}
+
+func succeeded(head string) bool { return head == success || strings.HasSuffix(head, " "+success) }

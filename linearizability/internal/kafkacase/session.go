@@ -1,0 +1,188 @@
+package kafkacase
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Server says how to reach a server, and how to keep a case apart from its other users.
+type Server struct {
+	// Options configure a client. They include the addresses.
+	Options []kgo.Opt
+	// Prefix begins the name of each topic, group and transaction. Answers do not show it.
+	Prefix string
+	// Replicas is the replication factor of the topics.
+	Replicas int
+	// Epoch is the time, in milliseconds, from which the timestamps of a case count.
+	Epoch int64
+	// Timeout is the time after which two concurrent requests count as deadlocked. Any other
+	// request has at least the time that Kafka's clients give it.
+	Timeout time.Duration
+}
+
+// Session runs one case.
+type Session struct {
+	Server
+	commands map[string]func(*command)
+	client   *kgo.Client
+	// offered holds the versions of each API that the server advertises.
+	offered map[kmsg.Key]kmsg.ApiVersionsResponseApiKey
+	// created lists the topics that may exist, with the prefix, and leaders the node of each of their partitions.
+	created  []string
+	leaders  map[partition]int32
+	producer producer
+}
+
+type partition struct {
+	topic string
+	index int32
+}
+
+// NewSession returns a session, which the caller must Close. It does not contact the server.
+func NewSession(server Server) (*Session, error) {
+	client, err := kgo.NewClient(server.Options...)
+	return &Session{Server: server, commands: commands, client: client, leaders: map[partition]int32{}}, err
+}
+
+// ErrNotReady means that the server has kept answering with an error that should pass.
+var ErrNotReady = errors.New("the server is not ready")
+
+// Run returns the server's answer to each step. It ends early with the answer to a request that the server will
+// not serve, or with an error if the answer is unknown.
+func (s *Session) Run(ctx context.Context, c *Case) (answers []string, err error) {
+	if err := s.connect(ctx); err != nil {
+		return nil, err
+	}
+	for _, step := range c.Steps {
+		words := strings.Fields(step.Command)
+		cmd := &command{Session: s, ctx: ctx, conn: s.client, patience: max(s.Timeout, requestTimeout), args: words[1:], input: step.Input}
+		err := cmd.run(s.commands[words[0]])
+		if last, ok := errors.AsType[lastAnswer](err); ok {
+			return append(answers, string(last)), nil
+		} else if err != nil {
+			return answers, fmt.Errorf("%s: %w", step.Command, err)
+		}
+		answers = append(answers, strings.ReplaceAll(strings.Join(cmd.out, "\n"), s.Prefix, ""))
+	}
+	return answers, nil
+}
+
+// Close deletes the session's topics, even if ctx is done.
+func (s *Session) Close(ctx context.Context) error {
+	defer s.client.Close()
+	if len(s.created) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.Timeout)
+	defer cancel()
+	req := &kmsg.DeleteTopicsRequest{TopicNames: s.created, TimeoutMillis: timeoutMillis}
+	for _, name := range s.created {
+		req.Topics = append(req.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
+	}
+	resp, err := req.RequestWith(ctx, s.client)
+	for i := 0; err == nil && i < len(resp.Topics); i++ {
+		if code := resp.Topics[i].ErrorCode; code != kerr.UnknownTopicOrPartition.Code {
+			err = kerr.ErrorForCode(code)
+		}
+	}
+	return err
+}
+
+// command is one step while it runs.
+type command struct {
+	*Session
+	ctx  context.Context
+	conn *kgo.Client
+	// patience bounds the wait for a response.
+	patience time.Duration
+	args     []string
+	input    string
+	out      []string
+}
+
+// lastAnswer is an answer that ends a case, such as a closed connection.
+type lastAnswer string
+
+func (a lastAnswer) Error() string { return string(a) }
+
+// abort is the panic with which stop ends a command.
+type abort struct{ error }
+
+// stop ends the running command with an error, unless that is nil.
+func stop(err error) {
+	if err != nil {
+		panic(abort{err})
+	}
+}
+
+// run calls f, and returns the error with which it has stopped.
+func (c *command) run(f func(*command)) (err error) {
+	defer func() {
+		switch cause := recover().(type) {
+		case nil:
+		case abort:
+			err = cause.error
+		default:
+			panic(cause)
+		}
+	}()
+	f(c)
+	return nil
+}
+
+func (c *command) printf(format string, args ...any) {
+	c.out = append(c.out, fmt.Sprintf(format, args...))
+}
+
+func (c *command) lookUp(key string) (string, bool) {
+	for _, arg := range c.args {
+		if name, value, _ := strings.Cut(arg, "="); name == key {
+			return value, true
+		}
+	}
+	return "", false
+}
+
+func (c *command) has(key string) bool {
+	_, ok := c.lookUp(key)
+	return ok
+}
+
+func (c *command) text(key string) string {
+	value, _ := c.lookUp(key)
+	return value
+}
+
+func (c *command) number(key string, otherwise int64) int64 {
+	if !c.has(key) {
+		return otherwise
+	}
+	return parse(c.text(key))
+}
+
+func parse(text string) int64 {
+	n, err := strconv.ParseInt(text, 10, 64)
+	stop(err)
+	return n
+}
+
+// partition returns the partition that the arguments "topic" and "p" name.
+func (c *command) partition() partition {
+	return partition{c.Prefix + c.text("topic"), int32(c.number("p", 0))}
+}
+
+// isolation returns the isolation level of a read.
+func (c *command) isolation() int8 {
+	if c.has("read-committed") {
+		return readCommitted
+	}
+	return readUncommitted
+}

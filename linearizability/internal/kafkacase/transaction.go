@@ -1,0 +1,95 @@
+package kafkacase
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// producer is the identity of a session's batches.
+type producer struct {
+	id    int64
+	epoch int16
+	// transaction is nil unless the producer is transactional. partitions are those of its latest transaction.
+	transaction *string
+	coordinator int32
+	partitions  []partition
+}
+
+// initProducer gives the session a producer ID, and with the argument "transactional" a transactional ID.
+func (c *command) initProducer() {
+	by, req := producer{coordinator: anyNode}, kmsg.NewPtrInitProducerIDRequest()
+	if c.has("transactional") {
+		by.transaction = new(c.Prefix + "producer")
+	}
+	req.TransactionalID, req.TransactionTimeoutMillis = by.transaction, 10*timeoutMillis
+	must(kmsg.InitProducerID, c.retry(func() int16 {
+		if by.transaction != nil {
+			by.coordinator = c.coordinator(ofTransaction, *by.transaction)
+		}
+		resp := send[*kmsg.InitProducerIDResponse](c, by.coordinator, req)
+		by.id, by.epoch = resp.ProducerID, resp.ProducerEpoch
+		return resp.ErrorCode
+	}))
+	c.producer = by
+	c.printf(success)
+}
+
+// beginTxn begins a transaction on the partitions of a topic that the input lists.
+func (c *command) beginTxn() {
+	by, topic := &c.producer, kmsg.AddPartitionsToTxnRequestTopic{Topic: c.partition().topic}
+	by.partitions = nil
+	for _, word := range strings.Fields(c.input) {
+		index := int32(parse(word))
+		topic.Partitions, by.partitions = append(topic.Partitions, index), append(by.partitions, partition{topic.Topic, index})
+	}
+	req := &kmsg.AddPartitionsToTxnRequest{
+		TransactionalID: *by.transaction, ProducerID: by.id, ProducerEpoch: by.epoch, Topics: []kmsg.AddPartitionsToTxnRequestTopic{topic},
+	}
+	must(kmsg.AddPartitionsToTxn, c.retry(func() (code int16) {
+		for _, t := range send[*kmsg.AddPartitionsToTxnResponse](c, by.coordinator, req).Topics {
+			for _, p := range t.Partitions {
+				code = cmp.Or(code, p.ErrorCode)
+			}
+		}
+		return code
+	}))
+	c.printf(success)
+}
+
+// endTxn commits the transaction, or with the argument "abort" aborts it. Kafka writes the markers after its
+// response, so the command then waits until each partition is stable up to its end.
+func (c *command) endTxn() {
+	by := &c.producer
+	req := &kmsg.EndTxnRequest{TransactionalID: *by.transaction, ProducerID: by.id, ProducerEpoch: by.epoch, Commit: !c.has("abort")}
+	must(kmsg.EndTxn, c.retry(func() int16 { return send[*kmsg.EndTxnResponse](c, by.coordinator, req).ErrorCode }))
+	for _, p := range by.partitions {
+		stable := func() bool {
+			return c.listOffset(p, latest, readCommitted).Offset >= c.listOffset(p, latest, readUncommitted).Offset
+		}
+		if !c.eventually(stable) {
+			stop(lastAnswer("the last stable offset stays below the high watermark"))
+		}
+	}
+	c.printf(success)
+}
+
+// endTxnBesideDeleteRecords runs both commands at the same time, on two connections.
+func (c *command) endTxnBesideDeleteRecords() {
+	conn, err := kgo.NewClient(c.Options...)
+	stop(err)
+	defer conn.Close()
+	deleting := *c
+	deleting.conn = conn
+	for _, p := range c.producer.partitions { // connecting would delay the deletion
+		deleting.listOffset(p, latest, readUncommitted)
+	}
+	c.patience, deleting.patience = c.Timeout, c.Timeout
+	deleted := make(chan error, 1)
+	go func() { deleted <- deleting.run((*command).deleteRecords) }()
+	err = c.run((*command).endTxn)
+	stop(cmp.Or(<-deleted, err))
+	c.out = append(c.out, deleting.out...)
+}
