@@ -50,7 +50,7 @@ func Refusal(answers []string) string {
 // compareAnswers matches the lines of two answers by their heads. A missing line also lacks each of its
 // fields, so an answer that comes closer to Kafka's has no new difference.
 func compareAnswers(want, got string) (differences []Difference) {
-	rest, missing := slices.Collect(strings.Lines(got)), 0
+	rest, missing, previous, ordered := slices.Collect(strings.Lines(got)), 0, 0, true
 	for line := range strings.Lines(want) {
 		head, fields := splitLine(line)
 		var given []string
@@ -62,13 +62,16 @@ func compareAnswers(want, got string) (differences []Difference) {
 			differences, missing = append(differences, Difference{Fact: fmt.Sprintf("%q", head)}), missing+1
 		} else {
 			_, given = splitLine(rest[i])
-			rest = slices.Delete(rest, i, i+1)
+			rest, previous, ordered = slices.Delete(rest, i, i+1), i, ordered && i >= previous
 		}
 		for _, field := range fields {
 			if name, _, _ := strings.Cut(field, "="); !slices.Contains(given, field) && !slices.Contains(given, name+"="+absent) {
 				differences = append(differences, Difference{Fact: fmt.Sprintf("%s beside %q", field, head), Minor: !succeeded(head)})
 			}
 		}
+	}
+	if !ordered {
+		differences = append(differences, Difference{Fact: "its lines in this order"})
 	}
 	if len(rest) > missing {
 		differences = append(differences, Difference{Fact: "no further line"})

@@ -102,7 +102,7 @@ func serve(t *testing.T, addr, program string, args ...string) Server {
 // runFiles runs the probe's cases as it does, and those in testdata with their own names and times. The
 // server must lack exactly the given features.
 func runFiles(t *testing.T, server Server, record bool, lacks ...string) {
-	further, err := filepath.Glob("testdata/*")
+	further, err := filepath.Glob("testdata/*.txt")
 	require.NoError(t, err)
 	for _, file := range append([]string{"features.txt", "cases.txt"}, further...) {
 		text, err := os.ReadFile(file)

@@ -22,11 +22,12 @@ const (
 	OtherPartition broker.Class = "other partition changed"
 )
 
-// ErrClosed marks a request at which the broker closed the connection. An adapter adds ErrReply if that repeats.
-var ErrClosed = errors.New("the broker closed the connection")
+// These name the checks that a user can leave out, like the features of Omittable: the survey with the cases of a
+// Conforming broker, and the check that finds WrongBounds.
+const ProtocolCases, ReportedBounds = "protocol-cases", "reported-bounds"
 
-// Closed marks err with ErrClosed. The error's text is unchanged.
-func Closed(err error) error { return marked{err, ErrClosed} }
+// ErrClosed is the error of a request at which the broker closed the connection. An adapter adds ErrReply if that repeats.
+var ErrClosed = errors.New("the broker closed the connection")
 
 // Unsupported marks an error of Create with ErrSetup and errors.ErrUnsupported: the server refuses the topic's
 // settings. The error's text is unchanged.
@@ -41,6 +42,8 @@ type Conforming interface {
 	// RunCase runs a case on topics of its own, within time limits of its own. Observed then returns the differences.
 	// An error means that the case is undecided. It matches ErrSetup if there is no such case.
 	RunCase(ctx context.Context, name string) error
+	// ExplainCase returns, in Markdown, the requests of a case that has run, with the answers of both implementations.
+	ExplainCase(name string) string
 }
 
 // Survey says what a server supports.
@@ -49,6 +52,8 @@ type Survey struct {
 	Cases []string
 	// Lacks names the features that it does not support. For each, Demands has a case that fails without that feature.
 	Lacks, Demands []string
+	// Refuses reports whether a topic's settings need one of those features.
+	Refuses func(Settings) bool
 }
 
 // Observing is a Broker that checks what a history cannot express. Unlike an error of Client.Do, such a violation

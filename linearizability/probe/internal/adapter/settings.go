@@ -30,6 +30,8 @@ type Setting struct {
 	Enables bool
 	// Server is set if the setting changes the nodes' configuration and not only the topic.
 	Server bool
+	// Optional is set if a server may lack the setting. A varied probe draws it only for one that it configures.
+	Optional bool
 }
 
 // Check returns an error unless the setting can have the value.

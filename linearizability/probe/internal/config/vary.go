@@ -81,13 +81,16 @@ func (o *Config) draw(r *rand.Rand) {
 func (o *Config) drawSettings(r *rand.Rand) map[string]string {
 	settings := map[string]string{}
 	for _, s := range o.KnownSettings() {
+		if len(s.Values) == 1 { // all other values are undrawn
+			continue
+		}
 		odds := 6 // chance in 12 of a non-default value
 		if s.Rare {
 			odds = 1
 		} else if s.Name == adapter.Sync.Name && len(o.Faults) > 0 {
 			odds = 9 // with fsync the broker gives its strongest guarantees
 		}
-		if r.IntN(12) >= odds || s.Server && !o.configuresNodes() || s.Name == designSetting && o.Server.Design != "" {
+		if r.IntN(12) >= odds || (s.Server || s.Optional) && !o.configuresNodes() || s.Name == designSetting && o.Server.Design != "" {
 			continue
 		}
 		if settings[s.Name] = pick(r, s.Values[1:]...); s.Fills {

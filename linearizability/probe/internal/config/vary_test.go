@@ -60,6 +60,7 @@ func TestVaryKeepsWhatTheUserFixed(t *testing.T) {
 		running := varied(t, "kafka", seed, func(o *Options) { o.Addrs = []string{"localhost:1"} }) // nothing connects
 		require.Empty(t, running.Faults)
 		require.NotContains(t, running.Settings, "sync")
+		require.NotContains(t, running.Settings, "segment-bytes")
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -56,6 +57,21 @@ func (b *broker) Leader(ctx context.Context) (_ int, err error) {
 func (b *broker) Elect(ctx context.Context, node int) error {
 	_, err := b.askAbout(ctx, "elect", node)
 	return err
+}
+
+// Snapshots implements adapter.Snapshotting. Each running node gets the request.
+func (b *broker) Snapshots() adapter.Snapshots {
+	return adapter.Snapshots{Request: func(ctx context.Context, stopped []int) error {
+		for node := range b.Replicas {
+			if slices.Contains(stopped, node) {
+				continue
+			}
+			if _, err := b.askAbout(ctx, "snapshot", node); err != nil {
+				return err
+			}
+		}
+		return nil
+	}}
 }
 
 // ReadReplica implements adapter.ReplicaReading.

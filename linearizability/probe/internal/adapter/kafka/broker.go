@@ -3,9 +3,10 @@ package kafka
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
+	"slices"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,6 +25,9 @@ var Mechanisms = []string{"plain", "scram-sha-256", "scram-sha-512"}
 // timeoutMillis is how long the broker may work on a request.
 const timeoutMillis = 4000
 
+// retryPause separates two attempts of a request that no history records.
+const retryPause = 20 * time.Millisecond
+
 var errMalformed = errors.New("the response lacks the requested topic, partition or group")
 
 type broker struct {
@@ -31,6 +35,19 @@ type broker struct {
 	options []kgo.Opt
 	// lowered holds the ID of the topic whose limit lowerRetention has set.
 	lowered atomic.Pointer[[16]byte]
+
+	// Create sets these. untuned is set if the server refuses the topic's tuning, and formed once all nodes have joined.
+	apis            *kversion.Versions
+	untuned, formed bool
+
+	// producers holds the answer to InitProducerId for each DedupID, and transcripts the report of each case.
+	producers, transcripts sync.Map
+	// closedAt holds, by the name of a request, when the server closed its connection, until such a request is answered.
+	closedAt sync.Map
+
+	mu           sync.Mutex
+	observed     []adapter.Violation
+	everObserved bool
 }
 
 func open(config adapter.Config) (adapter.Broker, error) {
@@ -53,8 +70,12 @@ func open(config adapter.Config) (adapter.Broker, error) {
 
 // dial returns a Kafka client that uses the given node as its bootstrap broker.
 func (b *broker) dial(node int) (*client, error) {
-	kafka, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(b.Addrs[node%len(b.Addrs)])}, b.options...)...)
-	return &client{broker: b, kafka: kafka, topic: b.Topic, coordinators: map[string]*kgo.Broker{}}, err
+	kafka, err := kgo.NewClient(b.optionsFor(node)...)
+	return b.newClient(kafka, b.probed()), err
+}
+
+func (b *broker) optionsFor(node int) []kgo.Opt {
+	return append([]kgo.Opt{kgo.SeedBrokers(b.Addrs[node%len(b.Addrs)])}, b.options...)
 }
 
 // with calls f with a client of each node until f succeeds.
@@ -87,7 +108,9 @@ func (b *broker) Connect(ctx context.Context, node int) (adapter.Client, error) 
 func (b *broker) Leader(ctx context.Context) (node int, err error) {
 	err = b.with(func(c *client) error {
 		id, err := c.findLeader(ctx)
-		node = int(id) - 1
+		if node = slices.Index(c.nodeIDs(), id); err == nil && node < 0 {
+			return errUnknownNode
+		}
 		return err
 	})
 	return node, err
@@ -107,8 +130,12 @@ func (b *broker) Leader(ctx context.Context) (node int, err error) {
 //   - A DeleteRecords is not in any log, so a former leader may keep a higher start offset and show
 //     it when it leads again. That start cannot exceed the offset of the first new append. So the
 //     request is resolved once a later DeleteRecords reports a low watermark at or above that offset.
+//
+// Nothing is known about the recovery of a server that a node command starts.
 func (b *broker) Resolver(unknown *operation.Op) func(*operation.Op) bool {
 	switch key := unknown.Ask.Key; {
+	case b.NodeCommand != "":
+		return func(*operation.Op) bool { return false }
 	case b.Replicas == 1 || unknown.F == operation.Append:
 		return func(o *operation.Op) bool { return o.F == operation.Append }
 	case unknown.F != operation.DeleteRecords:
@@ -121,69 +148,6 @@ func (b *broker) Resolver(unknown *operation.Op) func(*operation.Op) bool {
 		}
 		return o.F == operation.DeleteRecords && end != nil && o.Answer.Position.Offset >= end.Offset
 	}
-}
-
-func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
-	p := adapter.Profile{Semantics: "kafka", Features: []operation.Feature{
-		operation.FeaturePollOffset, operation.FeatureListOffsets, operation.FeatureTimestamps, operation.FeatureDeleteRecords, operation.FeatureBookmarks,
-		operation.FeatureNegativeCutoff,
-	}}
-	if b.Faults && b.Replicas > 1 {
-		// A new leader's high watermark may lie below an acknowledged append, which is why
-		// Partition.fetchOffsetForTimestamp refuses to report it. The leader moves its start before
-		// the followers, so an unacknowledged deletion can be seen and lost (deleteRecordsOnLeader).
-		p.Allow = []string{"short-polls", "undone-cuts"}
-	}
-	if b.Local && b.Settings["cleanup"] == "" { // each replica compacts on its own schedule
-		p.Features = append(p.Features, adapter.ReplicaReads)
-	}
-	b.describeSettings(&p)
-	err := b.with(func(c *client) error {
-		apis, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.kafka)
-		if err != nil {
-			return err
-		}
-		versions := kversion.FromApiVersionsResponse(apis)
-		switch guess := versions.VersionGuess(); {
-		case b.Local && b.ServerBin == "":
-			p.Version = "Apache Kafka " + version
-		case strings.HasPrefix(guess, "v") || strings.HasPrefix(guess, "at least"):
-			p.Version = "Kafka protocol " + guess
-		default: // its APIs match no release of Kafka
-			p.Version = "a Kafka-compatible broker"
-		}
-		if versions.HasKey(kmsg.OffsetDelete.Int16()) {
-			p.Features = append(p.Features, operation.FeatureDeleteBookmark)
-		}
-		return c.createTopic(ctx, b.Replicas, b.topicConfig())
-	})
-	for _, refusal := range []error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.TopicAuthorizationFailed} {
-		if errors.Is(err, refusal) {
-			return p, adapter.Setup(err)
-		}
-	}
-	return p, err
-}
-
-func (c *client) createTopic(ctx context.Context, replicas int, config map[string]string) error {
-	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = c.topic, 1, int16(replicas)
-	for name, value := range config {
-		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
-	}
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Topics, req.TimeoutMillis = []kmsg.CreateTopicsRequestTopic{topic}, timeoutMillis
-	resp, err := req.RequestWith(ctx, c.kafka)
-	if err != nil {
-		return err
-	}
-	if len(resp.Topics) != 1 {
-		return errMalformed
-	}
-	if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
-		return fmt.Errorf("creating the topic: %w", err)
-	}
-	return nil
 }
 
 // Delete deletes the topic. Kafka then drops its committed offsets, and the empty groups.

@@ -3,7 +3,6 @@ package kafka
 import (
 	"context"
 	"errors"
-	"hash/crc32"
 	"slices"
 	"time"
 
@@ -11,21 +10,35 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"purgelab/linearizability/internal/kafkacase"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
-// client sends requests for partition 0 of the probe's topic. It uses the same partition leader and
+// client sends requests for one partition of the probe's topic. It uses the same partition leader and
 // group coordinators until it is closed.
 type client struct {
 	broker       *broker
 	kafka        *kgo.Client
 	topic        string
 	topicID      [16]byte
+	partition    int32
 	leader       *kgo.Broker
 	epoch        int32
 	coordinators map[string]*kgo.Broker
+	// nodes lists the running nodes, as of findLeader.
+	nodes      []kmsg.MetadataResponseBroker
+	opened     time.Time
+	start, end bound
+}
+
+func (b *broker) newClient(kafka *kgo.Client, partition int32) *client {
+	return &client{
+		broker: b, kafka: kafka, topic: b.Topic, partition: partition, coordinators: map[string]*kgo.Broker{}, opened: time.Now(),
+		start: bound{name: "log start offset", ask: operation.Ask{Which: op.EarliestOffset}},
+		end:   bound{name: "high watermark", ask: operation.Ask{Which: op.LatestOffset}},
+	}
 }
 
 func (c *client) Close() { c.kafka.Close() }
@@ -44,27 +57,56 @@ func (c *client) findLeader(ctx context.Context) (id int32, err error) {
 	if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
 		return 0, err
 	}
-	if len(topic.Partitions) != 1 || topic.Partitions[0].Leader < 0 {
+	i := slices.IndexFunc(topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == c.partition })
+	if i < 0 || topic.Partitions[i].Leader < 0 {
 		return 0, kerr.LeaderNotAvailable
 	}
-	p := topic.Partitions[0]
+	p := topic.Partitions[i]
+	c.nodes = resp.Brokers
 	c.topicID, c.leader, c.epoch = topic.TopicID, c.kafka.Broker(int(p.Leader)), p.LeaderEpoch
 	return p.Leader, nil
 }
 
+// Do implements adapter.Client. A closed connection counts as the server's answer if the previous request of
+// that kind ended so too, before this client connected, and the server is still running.
 func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, error) {
+	answer, err := c.send(ctx, o)
+	if err == nil {
+		c.broker.closedAt.Delete(o.F)
+	}
+	if !kafkacase.IsClosed(err) {
+		return answer, err
+	}
+	if previous, ok := c.broker.closedAt.Swap(o.F, time.Now()); ok && previous.(time.Time).Before(c.opened) {
+		if _, down := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.leader); down == nil {
+			return answer, adapter.Reply(adapter.ErrClosed)
+		}
+	}
+	return answer, adapter.ErrClosed
+}
+
+func (c *client) send(ctx context.Context, o *operation.Op) (operation.Answer, error) {
 	switch ask := &o.Ask; o.F {
 	case operation.Append:
 		return c.produce(ctx, ask)
 	case operation.CreateTopic:
-		return operation.Answer{}, c.createTopic(ctx, c.broker.Replicas, c.broker.topicConfig())
+		return operation.Answer{}, c.createTopic(ctx)
 	case operation.RecreateTopic:
+		c.start.seen, c.end.seen = 0, 0
 		return operation.Answer{}, c.broker.recreate(ctx, c.topicID)
 	case operation.Poll:
 		return c.fetch(ctx, ask.At.Offset, int(*ask.Max))
 	case operation.ListOffsets:
+		if ask.Which == op.EarliestOffset { // each reading of the log begins so
+			if err := c.checkSiblings(ctx); err != nil {
+				return operation.Answer{}, err
+			}
+		}
 		return c.listOffsets(ctx, consumerID, ask)
 	case operation.DeleteRecords:
+		if c.broker.apis != nil && !c.broker.advertises(kmsg.DeleteRecords) {
+			return operation.Answer{}, adapter.NoEffect(adapter.Reply(errors.New("the broker does not advertise DeleteRecords")))
+		}
 		if err := c.lowerRetention(ctx); err != nil {
 			return operation.Answer{}, adapter.NoEffect(err)
 		}
@@ -101,55 +143,6 @@ func outcome(answer operation.Answer, code int16) (operation.Answer, error) {
 	}
 }
 
-func (c *client) produce(ctx context.Context, ask *operation.Ask) (operation.Answer, error) {
-	timestamp := time.Now().UnixMilli()
-	if ask.Timestamp != nil {
-		timestamp = int64(*ask.Timestamp)
-	}
-	req := kmsg.NewPtrProduceRequest()
-	req.Acks, req.TimeoutMillis = -1, timeoutMillis
-	req.Topics = []kmsg.ProduceRequestTopic{{
-		Topic: c.topic, TopicID: c.topicID,
-		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: encodeBatch(ask.Subject, ask.Payloads, timestamp)}},
-	}}
-	resp, err := req.RequestWith(ctx, c.leader)
-	if err != nil {
-		return operation.Answer{}, err
-	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return operation.Answer{}, errMalformed
-	}
-	p := resp.Topics[0].Partitions[0]
-	if p.LogAppendTime > 0 {
-		timestamp = p.LogAppendTime
-	}
-	return outcome(operation.Answer{Position: operation.At(p.BaseOffset), Timestamp: new(op.Timestamp(timestamp))}, p.ErrorCode)
-}
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// encodeBatch builds an uncompressed record batch without a producer id. The key may be empty.
-func encodeBatch(key string, payloads []op.Payload, timestamp int64) []byte {
-	batch := kmsg.RecordBatch{
-		PartitionLeaderEpoch: -1, Magic: 2, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
-		FirstTimestamp: timestamp, MaxTimestamp: timestamp,
-		LastOffsetDelta: int32(len(payloads) - 1), NumRecords: int32(len(payloads)),
-	}
-	for i, p := range payloads {
-		r := kmsg.Record{OffsetDelta: int32(i), Value: []byte(p)}
-		if key != "" {
-			r.Key = []byte(key)
-		}
-		r.Length = int32(len(r.AppendTo(nil)) - 1) // a length of 0 takes one byte
-		batch.Records = r.AppendTo(batch.Records)
-	}
-	// The length covers what follows its field, and so does the checksum.
-	const afterLength, afterChecksum = 12, 21
-	raw := batch.AppendTo(nil)
-	batch.Length, batch.CRC = int32(len(raw)-afterLength), int32(crc32.Checksum(raw[afterChecksum:], castagnoli))
-	return batch.AppendTo(raw[:0])
-}
-
 var errChanged = errors.New("the log changed between the fetches of one poll")
 
 // fetch polls up to limit messages. A Fetch response holds one segment at most, so it may send
@@ -177,7 +170,7 @@ type progress struct{ next, end int64 }
 func (c *client) fetchSegment(ctx context.Context, offset int64) (answer operation.Answer, _ progress, err error) {
 	const maxBytes = 50 << 20
 	partition := kmsg.NewFetchRequestTopicPartition()
-	partition.FetchOffset, partition.PartitionMaxBytes, partition.CurrentLeaderEpoch = offset, maxBytes, c.epoch
+	partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes, partition.CurrentLeaderEpoch = c.partition, offset, maxBytes, c.epoch
 	req := kmsg.NewPtrFetchRequest()
 	req.MaxWaitMillis = 500 // MinBytes is 0, so nothing waits; but nisshi reads nothing if this is 0
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: c.topic, TopicID: c.topicID, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
@@ -196,6 +189,9 @@ func (c *client) fetchSegment(ctx context.Context, offset int64) (answer operati
 		answer, err = outcome(answer, p.ErrorCode)
 		return answer, progress{}, err
 	}
+	if c.checkReported(ctx, "Fetch", &c.end, p.HighWatermark); resp.Version >= kafkacase.LogStartVersion {
+		c.checkReported(ctx, "Fetch", &c.start, p.LogStartOffset)
+	}
 	// The response holds whole batches. Like any consumer, this drops records below the offset.
 	fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: c.topic}, p, kgo.DefaultDecompressor(), nil)
 	answer.Records = []operation.Record{}
@@ -208,12 +204,13 @@ func (c *client) fetchSegment(ctx context.Context, offset int64) (answer operati
 func (c *client) listOffsets(ctx context.Context, replicaID int32, ask *operation.Ask) (operation.Answer, error) {
 	const earliest, latest = -2, -1
 	partition := kmsg.NewListOffsetsRequestTopicPartition()
-	partition.CurrentLeaderEpoch = c.epoch
+	partition.Partition, partition.CurrentLeaderEpoch = c.partition, c.epoch
+	var known *bound
 	switch ask.Which {
 	case op.EarliestOffset:
-		partition.Timestamp = earliest
+		partition.Timestamp, known = earliest, &c.start
 	case op.LatestOffset:
-		partition.Timestamp = latest
+		partition.Timestamp, known = latest, &c.end
 	default:
 		partition.Timestamp = int64(*ask.Timestamp)
 	}
@@ -228,6 +225,9 @@ func (c *client) listOffsets(ctx context.Context, replicaID int32, ask *operatio
 		return operation.Answer{}, errMalformed
 	}
 	p := resp.Topics[0].Partitions[0]
+	if known != nil && p.ErrorCode == 0 {
+		known.seen = p.Offset
+	}
 	if p.Offset < 0 && ask.Which == op.OffsetForTimestamp {
 		return outcome(operation.Answer{Found: new(false)}, p.ErrorCode)
 	}
@@ -237,7 +237,7 @@ func (c *client) listOffsets(ctx context.Context, replicaID int32, ask *operatio
 func (c *client) deleteRecords(ctx context.Context, below int64) (operation.Answer, error) {
 	req := kmsg.NewPtrDeleteRecordsRequest()
 	req.TimeoutMillis = timeoutMillis
-	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: c.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: below}}}}
+	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: c.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: c.partition, Offset: below}}}}
 	resp, err := req.RequestWith(ctx, c.leader)
 	if err != nil {
 		return operation.Answer{}, err
@@ -252,8 +252,11 @@ func (c *client) deleteRecords(ctx context.Context, below int64) (operation.Answ
 			Reason:  "invalid request accepted: DeleteRecords succeeded under cleanup.policy=compact",
 		}
 	}
+	if p.ErrorCode == 0 {
+		c.start.seen = p.LowWatermark
+	}
 	answer, err := outcome(operation.Answer{Position: operation.At(p.LowWatermark)}, p.ErrorCode)
-	if errors.Is(err, kerr.PolicyViolation) && !c.broker.Local && c.broker.Settings["cleanup"] == "" {
+	if errors.Is(err, kerr.PolicyViolation) && !c.broker.Local && c.broker.NodeCommand == "" && c.broker.Settings["cleanup"] == "" {
 		err = adapter.Limit(err) // the broker's own cleanup.policy lacks delete
 	}
 	return answer, err

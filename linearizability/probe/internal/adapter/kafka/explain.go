@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -20,12 +21,23 @@ func (b *broker) Setup([]string) (lines []string) {
 	if b.Settings["retention"] != "" {
 		lines = append(lines, fmt.Sprintf("Just before the first DeleteRecords, set `%s=%s` on the topic with IncrementalAlterConfigs.", retentionBytes, b.Settings["retention-bytes"]))
 	}
-	text := fmt.Sprintf("Create the topic `%s` with one partition and replication factor %d", b.Topic, b.Replicas)
+	text := fmt.Sprintf("Create the topic `%s` with the partition count %d and replication factor %d", b.Topic, b.partitions(), b.Replicas)
 	config := b.topicConfig()
 	for _, name := range slices.Sorted(maps.Keys(config)) {
 		text += fmt.Sprintf(", `%s=%s`", name, config[name])
 	}
-	return append(lines, text+". Each request goes once to the leader or the group's coordinator.")
+	lines = append(lines, text+". Each request goes once to the leader or the group's coordinator.")
+	if b.partitions() > 1 {
+		text = fmt.Sprintf("The steps use partition %d. Before them, produce %d records to each other partition", b.probed(), siblingRecords)
+		if b.siblingsCommit() {
+			text += fmt.Sprintf(", and commit its offset 1 for the group `%s`", adapter.Keys[0])
+		}
+		lines = append(lines, text+". After them, read those partitions.")
+	}
+	if b.Settings["compression"] != "" {
+		lines = append(lines, "Compress each batch with gzip.")
+	}
+	return lines
 }
 
 // Explain describes request o in Kafka's terms, for a bug report. It converts the probe's consumer
@@ -39,6 +51,9 @@ func (b *broker) Explain(o *operation.Op) string {
 		}
 		if ask.Timestamp != nil {
 			batch += fmt.Sprintf(", the CreateTime %d", *ask.Timestamp)
+		}
+		if ask.DedupID != "" {
+			batch += fmt.Sprintf(", the sequence 0 of the idempotent producer `%s` (one InitProducerId for each name)", ask.DedupID)
 		}
 		return "Produce one batch with " + batch + " and acks=all, and take the base offset"
 	case operation.CreateTopic:

@@ -52,7 +52,7 @@ func (c *client) coordinator(ctx context.Context, group string) (*kgo.Broker, er
 
 func (c *client) commit(ctx context.Context, to *kgo.Broker, group string, next int64) (operation.Answer, error) {
 	partition := kmsg.NewOffsetCommitRequestTopicPartition()
-	partition.Offset = next
+	partition.Partition, partition.Offset = c.partition, next
 	req := kmsg.NewPtrOffsetCommitRequest()
 	req.Group = group
 	req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: c.topic, TopicID: c.topicID, Partitions: []kmsg.OffsetCommitRequestTopicPartition{partition}}}
@@ -69,9 +69,9 @@ func (c *client) commit(ctx context.Context, to *kgo.Broker, group string, next 
 func (c *client) committed(ctx context.Context, to *kgo.Broker, group string) (operation.Answer, error) {
 	// Versions below 8 use Group and Topics, and later ones use Groups.
 	req := kmsg.NewPtrOffsetFetchRequest()
-	req.Group, req.Topics = group, []kmsg.OffsetFetchRequestTopic{{Topic: c.topic, Partitions: []int32{0}}}
+	req.Group, req.Topics = group, []kmsg.OffsetFetchRequestTopic{{Topic: c.topic, Partitions: []int32{c.partition}}}
 	g := kmsg.NewOffsetFetchRequestGroup()
-	g.Group, g.Topics = group, []kmsg.OffsetFetchRequestGroupTopic{{Topic: c.topic, TopicID: c.topicID, Partitions: []int32{0}}}
+	g.Group, g.Topics = group, []kmsg.OffsetFetchRequestGroupTopic{{Topic: c.topic, TopicID: c.topicID, Partitions: []int32{c.partition}}}
 	req.Groups = []kmsg.OffsetFetchRequestGroup{g}
 	resp, err := req.RequestWith(ctx, to)
 	if err != nil {
@@ -91,6 +91,9 @@ func (c *client) committed(ctx context.Context, to *kgo.Broker, group string) (o
 			}
 		}
 	}
+	if code == kerr.GroupIDNotFound.Code { // some servers say so where Kafka has no offset
+		next, code = -1, 0
+	}
 	if next < 0 {
 		return outcome(operation.Answer{Found: new(false)}, code)
 	}
@@ -100,7 +103,7 @@ func (c *client) committed(ctx context.Context, to *kgo.Broker, group string) (o
 func (c *client) deleteOffset(ctx context.Context, to *kgo.Broker, group string) (operation.Answer, error) {
 	req := kmsg.NewPtrOffsetDeleteRequest()
 	req.Group = group
-	req.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: c.topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{}}}}
+	req.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: c.topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: c.partition}}}}
 	resp, err := req.RequestWith(ctx, to)
 	switch {
 	case err != nil:

@@ -17,8 +17,9 @@ var programText string
 // Program implements adapter.Programming with a Java program on kafka-clients.
 func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 	looksUp := r.HasRequest(func(o *operation.Op) bool { return o.Ask.Which == op.OffsetForTimestamp })
-	if b.Settings["retention"] != "" {
-		return "", nil // the program cannot change the topic's configuration
+	// The program can neither change the topic's configuration, nor repeat a batch, nor see what the history lacks.
+	if b.Settings["retention"] != "" || r.HasRequest(func(o *operation.Op) bool { return o.Ask.DedupID != "" }) || b.everObserved || b.partitions() > 1 {
+		return "", nil
 	}
 	call := func(request adapter.Request) string { return programCall(request, looksUp) }
 	t, err := template.New("Repro.java").Funcs(template.FuncMap{"send": call}).Parse(programText)
@@ -27,17 +28,19 @@ func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 	}
 	data := struct {
 		*adapter.Reproducer
-		Topic, Servers, ClusterID string
-		Config                    map[string]string
-		Nodes                     int
-		Starts                    bool
-	}{r, b.Topic, strings.Join(b.Addrs, ","), clusterID, b.topicConfig(), b.Replicas, b.Local && !r.Has(adapter.Manual, adapter.Suspend)}
+		Topic, Servers, ClusterID, Compression string
+		Config                                 map[string]string
+		Nodes                                  int
+		Starts                                 bool
+	}{r, b.Topic, strings.Join(b.Addrs, ","), clusterID, b.Settings["compression"], b.topicConfig(), b.Replicas, b.Local && !r.Has(adapter.Manual, adapter.Suspend)}
 	var source strings.Builder
 	if err := t.Execute(&source, data); err != nil {
 		return "", err
 	}
 	servers := "It needs a running broker without the topic."
-	if data.Starts {
+	if !b.Local {
+		servers += " `KAFKA_HOME` only provides the client library."
+	} else if data.Starts {
 		servers = "It starts the Kafka of `KAFKA_HOME` on new data, with the configuration files above."
 	}
 	return fmt.Sprintf("Save this as `Repro.java`, and run `java -cp \"$KAFKA_HOME/libs/*\" Repro.java`. %s\n\n```java\n%s```\n", servers, &source), nil

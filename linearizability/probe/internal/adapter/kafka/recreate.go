@@ -16,15 +16,15 @@ var errOldMetadata = errors.New("a node still knows the deleted topic")
 func (b *broker) recreate(ctx context.Context, old [16]byte) error {
 	err := b.Delete(ctx)
 	if err == nil {
-		err = b.with(func(c *client) error { return c.createTopic(ctx, b.Replicas, b.topicConfig()) })
+		err = b.with(func(c *client) error { return c.createTopic(ctx) })
 	}
-	const patience, pause = 10 * time.Second, 20 * time.Millisecond
+	const patience = 10 * time.Second
 	for node, begin := 0, time.Now(); err == nil && node < len(b.Addrs); node++ {
 		if refusesConnections(ctx, b.Addrs[node]) {
 			continue
 		}
 		for err = b.servesSuccessor(ctx, node, old); err != nil && ctx.Err() == nil && time.Since(begin) < patience; {
-			time.Sleep(pause)
+			time.Sleep(retryPause)
 			err = b.servesSuccessor(ctx, node, old)
 		}
 	}

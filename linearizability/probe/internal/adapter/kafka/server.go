@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/adapter/maven"
@@ -26,6 +27,10 @@ var Target = adapter.Target{
 }
 
 const version = "4.4.0"
+
+// checkpointInterval is how often a node writes its log start offsets to disk. A crash of all replicas undoes the
+// deletions since then. The default is a minute.
+const checkpointInterval = 500 * time.Millisecond
 
 const clusterID = "cHVyZ2VsYWItY2x1c3Rlcg"
 
@@ -43,6 +48,8 @@ inter.broker.listener.name=INTERNAL
 listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
 auto.create.topics.enable=false
 offsets.topic.num.partitions=1
+transaction.state.log.num.partitions=1
+log.initial.task.delay.ms=0
 broker.heartbeat.interval.ms=500
 broker.session.timeout.ms=3000
 replica.lag.time.max.ms=4000
@@ -77,7 +84,9 @@ func launch(ctx context.Context, c *cluster.Cluster, config *adapter.Config) err
 			fmt.Sprintf("listeners="+listeners, clients[i], peers[i], peers[size+i]) +
 			fmt.Sprintf("advertised.listeners="+listeners, clients[i], advertised[i], advertised[size+i]) +
 			fmt.Sprintf("controller.quorum.voters=%s\n", strings.Join(voters, ",")) +
-			fmt.Sprintf("offsets.topic.replication.factor=%d\nmin.insync.replicas=%d\n", size, size/2+1)
+			fmt.Sprintf("offsets.topic.replication.factor=%d\nmin.insync.replicas=%d\n", size, size/2+1) +
+			fmt.Sprintf("transaction.state.log.replication.factor=%d\ntransaction.state.log.min.isr=%d\n", size, size/2+1) +
+			fmt.Sprintf("log.flush.start.offset.checkpoint.interval.ms=%d\n", checkpointInterval.Milliseconds())
 		if config.SyncsAlways() {
 			text += "log.flush.interval.messages=1\n"
 		}

@@ -1,7 +1,9 @@
 package kafka
 
 import (
+	"cmp"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,23 +16,42 @@ var settings = []adapter.Setting{
 	adapter.Sync,
 	{
 		Name: "segment-bytes", Help: "size at which a segment rolls; deleted segments are then removed at once",
-		Values: []string{"0", "1000", "20000", "100000"}, Min: 100, Max: 1 << 30, Fills: true,
+		Values: []string{"0", "1000", "20000", "100000"}, Min: 100, Max: 1 << 30, Fills: true, Optional: true,
 	},
 	{
 		Name: "retention-bytes", Help: "bytes that the log keeps",
-		Values: []string{"0", "300", "2000", "50000"}, Min: 1, Max: 1 << 30, Rare: true, Limit: true,
+		Values: []string{"0", "300", "2000", "50000"}, Min: 1, Max: 1 << 30, Rare: true, Limit: true, Optional: true,
 	},
 	{
 		Name: "retention-ms", Help: "age at which a segment expires",
-		Values: []string{"0", "150", "500"}, Min: 1, Max: 1 << 30, Rare: true, Limit: true,
+		Values: []string{"0", "150", "500"}, Min: 1, Max: 1 << 30, Rare: true, Limit: true, Optional: true,
 	},
 	{
 		Name: "cleanup", Help: "the cleanup policy; compact alone must refuse DeleteRecords",
-		Values: []string{"delete", "compact", "compact+delete"}, Rare: true,
+		Values: []string{"delete", "compact", "compact+delete"}, Rare: true, Optional: true,
 	},
 	{Name: "timestamps", Help: "unordered: the producers' timestamps may fall", Values: []string{"clock", "unordered"}, Rare: true},
 	adapter.RecreateSetting,
 	{Name: "retention", Help: "lowered: the topic gets its retention-bytes only just before its first DeleteRecords", Values: []string{"fixed", "lowered"}, Rare: true},
+	{
+		Name: "partitions", Help: "partitions of the topic; the middle one is tested, and the others must not change",
+		Values: []string{"0", "3"}, Min: 2, Max: 16, Rare: true, Optional: true,
+	},
+	{Name: "compression", Help: "the codec of the producers' batches", Values: []string{"none", "gzip"}, Rare: true, Optional: true},
+}
+
+// needs maps a setting, or one of its values, to the element of kafkacase.Features that it needs.
+var needs = map[string]string{
+	"segment-bytes": "segment-bytes", "retention-bytes": "retention-bytes", "retention": "incremental-alter-configs",
+	"cleanup=compact": "cleanup-compact", "cleanup=compact+delete": "cleanup-compact-delete", "timestamps": "unlimited-retention",
+	"topic": "delete-topics", "partitions": "several-partitions", "compression": "gzip",
+}
+
+func needsOf(s adapter.Settings) (features []string) {
+	for name, value := range s {
+		features = append(features, cmp.Or(needs[name], needs[name+"="+value]))
+	}
+	return features
 }
 
 // search has a shape with about two batches in a segment, and one for each other way of cleaning up.
@@ -39,6 +60,8 @@ var search = adapter.Search{
 	Shapes: []adapter.Settings{
 		{"timestamps": "unordered"},
 		{"segment-bytes": "25000", "payload-bytes": "10000"},
+		{"partitions": "3"},
+		{"compression": "gzip"},
 		{"cleanup": "compact+delete"},
 		{"retention-bytes": "300"},
 		{"retention-bytes": "300", "retention": "lowered"},
@@ -47,8 +70,7 @@ var search = adapter.Search{
 }
 
 // promptCleanup holds Kafka settings that make it delete and compact segments within a short probe.
-const promptCleanup = `log.initial.task.delay.ms=0
-log.retention.check.interval.ms=100
+const promptCleanup = `log.retention.check.interval.ms=100
 log.segment.delete.delay.ms=0
 log.cleaner.backoff.ms=100
 `
@@ -73,6 +95,10 @@ func check(c *adapter.Config) error {
 		return errors.New("retention=lowered needs retention-bytes")
 	case s["cleanup"] == "compact" && (s["retention-ms"] != "" || s["retention-bytes"] != ""):
 		return errors.New("retention needs cleanup=delete or cleanup=compact+delete")
+	case s["partitions"] != "" && (cmp.Or(s["retention-ms"], s["retention-bytes"], s["cleanup"]) != "" || c.RecreatesTopic()):
+		return errors.New("partitions takes no retention, compaction or topic=recreated, because the other partitions must keep their records")
+	case s["compression"] != "" && s["retention-bytes"] != "":
+		return errors.New("compression takes no retention-bytes, because the size of a compressed batch is not known")
 	}
 	return c.CheckRecreation()
 }
@@ -108,6 +134,9 @@ func (b *broker) segmentBytes() int {
 	return 0
 }
 
+// tuning lists the keys of a topic's configuration that a setting works without. Compatible servers often lack them.
+var tuning = []string{"min.insync.replicas", "segment.ms", "min.cleanable.dirty.ratio"}
+
 // topicConfig returns the configuration of the topic.
 func (b *broker) topicConfig() map[string]string {
 	config := map[string]string{}
@@ -132,5 +161,6 @@ func (b *broker) topicConfig() map[string]string {
 	if b.Settings["timestamps"] != "" {
 		config["retention.ms"] = "-1" // the probe's timestamps lie in 1970 and would expire
 	}
+	maps.DeleteFunc(config, func(name, _ string) bool { return b.untuned && slices.Contains(tuning, name) })
 	return config
 }
