@@ -95,6 +95,8 @@ func (r *DiskReplay) Caveats() []string {
 	state := "by its ordering rules, ext4 can leave this state in its default mode"
 	if *r.OnlyPOSIX {
 		state = "POSIX allows this state; by its ordering rules, ext4 does not leave it in its default mode"
+	} else if r.Replays > 0 {
+		state = "POSIX allows this state; the replays on " + r.Disk + " did not leave it"
 	}
 	return []string{state, "the FUSE disk does not see syncfs or sync, so disregard this failure if the broker relies on them"}
 }

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,7 +97,7 @@ func (t *Topic) create(ctx context.Context, nodes *cluster.Cluster) (adapter.Pro
 			return profile, nil
 		}
 		if nodes != nil {
-			if err := errors.Join(nodes.Exited()...); err != nil {
+			if err := cmp.Or(nodes.LackingCall(), errors.Join(nodes.Exited()...)); err != nil {
 				return profile, err
 			}
 		}

@@ -148,6 +148,7 @@ func (t *Target) playTogether(ctx context.Context, b *Batch, play func(context.C
 	if err = errors.Join(err, group.Close(ctx)); err != nil {
 		for _, r := range recordings {
 			r.endWith(err)
+			t.noteLackingCall(r)
 		}
 	}
 	isolated = err == nil && ctx.Err() == nil && !errors.Is(context.Cause(playing), ErrSilent)

@@ -157,5 +157,14 @@ func (s *Session) Finish(ctx context.Context, err error) *Recording {
 	if s.member != nil {
 		r.Events = slices.Concat(r.Events, s.member.Events)
 	}
+	s.target.noteLackingCall(&r)
 	return &r
+}
+
+// noteLackingCall makes a recording incomplete if the disk has refused a call that Linux has. The broker is not to
+// blame for a failure to run then.
+func (t *Target) noteLackingCall(r *Recording) {
+	if err := t.Nemesis.Cluster.LackingCall(); err != nil {
+		r.Incomplete, r.Unexplained = err, true
+	}
 }

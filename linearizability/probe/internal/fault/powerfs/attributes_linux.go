@@ -2,6 +2,7 @@ package powerfs
 
 import (
 	"context"
+	"path"
 	"syscall"
 	"time"
 
@@ -16,6 +17,31 @@ const permissionBits = 0o7777
 func (a *attributes) touch() {
 	a.modified = time.Now()
 	a.changed = a.modified
+}
+
+// relink records that a call has added or removed some names of the inode, or changed one. a may be nil.
+func (a *attributes) relink(added, call int) {
+	if a != nil {
+		a.links, a.dirtied, a.changed = a.links+added, call, time.Now()
+	}
+}
+
+// recount derives the link counts and the holes from the files, which a power loss has changed.
+func (d *Disk) recount() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, a := range d.attributes {
+		a.links, a.dirtied, a.resized, a.delayed = 0, 0, 0, pages{}
+	}
+	d.disk.Walk(func(name string, _ uint64, dir bool, data []byte) {
+		a := d.attributesOf(name)
+		if a.links, a.pages = a.links+1, pagesOf(data); dir {
+			d.attributesOf(path.Dir(name)).links++
+		}
+		if dir && name != "." {
+			a.links++
+		}
+	})
 }
 
 func (a *attributes) set(in *fuse.SetAttrIn) {
@@ -38,7 +64,8 @@ func (a *attributes) set(in *fuse.SetAttrIn) {
 }
 
 func (a *attributes) fill(out *fuse.Attr, kind uint32, size int64) {
-	out.Mode, out.Size, out.Nlink = kind|a.permissions, uint64(size), 1
+	out.Mode, out.Size, out.Nlink = kind|a.permissions, uint64(size), uint32(a.links)
+	out.Blksize, out.Blocks = page, uint64(a.pages.count())*page/512
 	out.Uid, out.Gid = a.owner.user, a.owner.group
 	out.SetTimes(&a.accessed, &a.modified, &a.changed)
 }
@@ -57,8 +84,8 @@ func (n *directory) Symlink(ctx context.Context, target, name string, out *fuse.
 }
 
 // initialize gives a new file or directory its permissions, and makes the caller its owner.
-func (a *attributes) initialize(ctx context.Context, mode uint32) {
-	a.permissions, a.resized = mode&permissionBits, true
+func (a *attributes) initialize(ctx context.Context, mode uint32, call int) {
+	a.permissions, a.resized = mode&permissionBits, call
 	if caller, ok := fuse.FromContext(ctx); ok {
 		a.owner = owner{caller.Uid, caller.Gid}
 	}
@@ -66,7 +93,9 @@ func (a *attributes) initialize(ctx context.Context, mode uint32) {
 
 // created gives a new entry of the directory its attributes, and returns its inode.
 func (n *directory) created(ctx context.Context, name string, mode uint32, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
-	n.disk.attributesOf(n.join(name)).initialize(ctx, mode)
+	a := n.disk.attributesOf(n.join(name))
+	a.initialize(ctx, mode, n.disk.calls)
+	a.links++
 	n.touch()
 	return n.lookup(ctx, name, out)
 }

@@ -6,7 +6,7 @@ import "slices"
 // allocation and auto_da_alloc. It only ranks and explains failures, and decides no verdict.
 //
 //   - Changes of names and truncations reach the disk through the journal, in the order of their calls.
-//   - An fsync that changes any metadata commits the whole journal.
+//   - An fsync commits the whole journal if that holds a change of its inode, which a rename is.
 //   - Data is written later, page by page in any order. An append then records its length in the journal.
 //   - The data of a file is written before a rename with which that file replaces another.
 

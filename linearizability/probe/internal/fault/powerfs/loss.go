@@ -83,6 +83,9 @@ func (c *change) String() string {
 	case Write:
 		return fmt.Sprintf("the write of %d bytes at offset %d of %s", c.Bytes, c.parts[0].Offset, c.Path)
 	case Truncate, Allocate:
+		if hole := c.parts[0]; hole.End > 0 {
+			return fmt.Sprintf("the zeroing of %d bytes at offset %d of %s", hole.End-hole.Offset, hole.Offset, c.Path)
+		}
 		return fmt.Sprintf("the change of the length of %s to %d", c.Path, c.parts[0].Offset)
 	case Rename:
 		return fmt.Sprintf("the rename of %s to %s", c.Path, c.To)
@@ -108,7 +111,7 @@ func (l *Loss) Add(other *Loss, prefix string) {
 }
 
 // Account returns lines for a bug report: what was kept and dropped, which fsyncs were missing, and whether
-// ext4 can leave the same state.
+// ext4's rules exclude the state. Only a caller that knows the replays on ext4 may say the opposite.
 func (l *Loss) Account() (lines []string) {
 	list := func(title string, items []string) {
 		if len(items) > 0 {
@@ -123,8 +126,6 @@ func (l *Loss) Account() (lines []string) {
 	list("These calls would have prevented that:", l.Fsyncs)
 	if l.OnlyPOSIX {
 		lines = append(lines, "POSIX allows this state. By its ordering rules, ext4 does not leave it in its default mode.")
-	} else {
-		lines = append(lines, "By its ordering rules, ext4 can leave this state in its default mode.")
 	}
 	return lines
 }

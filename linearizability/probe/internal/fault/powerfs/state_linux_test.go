@@ -66,6 +66,7 @@ func TestNamedStates(t *testing.T) {
 		"a name needs its past":  {commands: "mv a c; : >a", state: one(KeepOne, Create, "a", 1), files: "a= b=bbbb c=aaaa"},
 		"a name ends its future": {commands: "mv a c; : >a", state: one(DropOne, Rename, "a", 1), files: "a=aaaa b=bbbb"},
 		"name of a synced file":  {commands: "printf c >c; sync c", state: State{Rule: KeepNone}, files: "a=aaaa b=bbbb", onlyPOSIX: true},
+		"fsync after a rename":   {commands: "mv b a; sync a", state: State{Rule: KeepNone}, files: "a=aaaa b=bbbb", onlyPOSIX: true},
 		"journaled":              {commands: "printf c >c; sync c; rm a", state: State{Rule: KeepJournaled}, files: "a=aaaa b=bbbb c=c"},
 		"empty replacement":      {commands: "printf c >c; mv c a", state: one(DropOne, Write, "c", 1), files: "a= b=bbbb", onlyPOSIX: true},
 		"torn append":            {commands: "printf xxxx >>a", state: one(TearOne, Write, "a", 1), files: "a=aaaaxx b=bbbb", torn: true, onlyPOSIX: true},

@@ -1,0 +1,17 @@
+package cluster
+
+import (
+	"fmt"
+
+	"purgelab/linearizability/probe/internal/fault/powerfs"
+)
+
+// LackingCall returns an error if a node has made a call that its simulated disk does not have. c may be nil.
+func (c *Cluster) LackingCall() error {
+	for i := 0; c != nil && i < len(c.Nodes); i++ {
+		if d, simulated := c.Nodes[i].disk.(*powerfs.Disk); simulated && d.Lacking() != "" {
+			return fmt.Errorf("%s called %s, which the simulated disk lacks", c.Nodes[i].Name, d.Lacking())
+		}
+	}
+	return nil
+}

@@ -1,0 +1,219 @@
+package powerfs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"syscall"
+
+	"github.com/hanwen/go-fuse/v2/fs"
+	"github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
+
+	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/crashfs"
+)
+
+// file is a regular file or a symbolic link of a mounted Disk. It keeps the underlying file open, so it still works
+// after an unlink or a rename.
+type file struct {
+	inode
+	content vfs.File
+}
+
+// handle is an open file. The disk's lock guards it.
+type handle struct {
+	flags uint32
+	// syncing holds the threads that are within a write with O_DSYNC. The kernel ends such a write with an fsync that
+	// does not name the range.
+	syncing []uint32
+}
+
+// thread returns the ID of the calling thread, or 0 for the kernel.
+func thread(ctx context.Context) uint32 {
+	if caller, ok := fuse.FromContext(ctx); ok {
+		return caller.Pid
+	}
+	return 0
+}
+
+var _ interface {
+	fs.NodeGetattrer
+	fs.NodeSetattrer
+	fs.NodeOpener
+	fs.NodeReader
+	fs.NodeReadlinker
+	fs.NodeWriter
+	fs.NodeAllocater
+	fs.NodeLseeker
+	fs.NodeFsyncer
+} = (*file)(nil)
+
+func (f *file) stat(out *fuse.Attr) syscall.Errno {
+	size, err := f.content.Size()
+	f.fill(out, f.kind(), size+int64(len(f.target)))
+	return errno(err)
+}
+
+func (f *file) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
+	defer f.lock()()
+	return f.stat(&out.Attr)
+}
+
+func (f *file) Setattr(_ context.Context, _ fs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
+	defer f.lock()()
+	if size, ok := in.GetSize(); ok {
+		if _, status := f.disk.intercept(f.call(Truncate)); status != fs.OK {
+			return status
+		}
+		before, _ := f.content.Size() // the truncation reports the same error
+		if int64(size) <= before {
+			f.pages = f.pages.without(int64(size), math.MaxInt64)
+		}
+		if err := f.content.Truncate(label, int64(size)); err != nil {
+			return errno(err)
+		}
+		if f.dirtied, f.delayed = f.disk.calls, (pages{}); int64(size) != before {
+			f.resized = f.disk.calls
+		}
+		f.touch()
+	}
+	f.set(in)
+	return f.stat(&out.Attr)
+}
+
+func (f *file) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
+	return &handle{flags: flags}, 0, fs.OK
+}
+
+func (f *file) Read(_ context.Context, _ fs.FileHandle, buf []byte, offset int64) (fuse.ReadResult, syscall.Errno) {
+	defer f.lock()()
+	n, err := f.content.ReadAt(buf, offset)
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return fuse.ReadResultData(buf[:n]), errno(err)
+}
+
+func (f *file) Write(ctx context.Context, open fs.FileHandle, data []byte, offset int64) (uint32, syscall.Errno) {
+	defer f.lock()()
+	c := f.call(Write)
+	c.Bytes = len(data)
+	short, status := f.disk.intercept(c)
+	if status != fs.OK {
+		return 0, status
+	}
+	if short {
+		data = data[:(len(data)+1)/2]
+	}
+	size, _ := f.content.Size() // the write reports the same error
+	end := offset + int64(len(data))
+	if end > size {
+		f.delayed = f.delayed.with(end-1, end)
+	}
+	f.pages, f.dirtied = f.pages.with(offset, end), f.disk.calls
+	n, err := f.content.WriteAt(label, data, offset)
+	if err == nil && f.fsyncFailed {
+		err = f.dirtyPages(offset, offset+int64(n))
+	}
+	f.touch()
+	// The kernel sends no fsync for a synchronous write that bypasses its cache.
+	if h, ok := open.(*handle); ok && err == nil && h.flags&syscall.O_DSYNC != 0 {
+		err = f.syncRange(offset-offset%page, roundUp(end), h.flags&syscall.O_SYNC != syscall.O_SYNC)
+		if id := thread(ctx); err == nil && id != 0 && h.flags&syscall.O_DIRECT == 0 && !slices.Contains(h.syncing, id) {
+			h.syncing = append(h.syncing, id)
+		}
+	}
+	return uint32(n), errno(err)
+}
+
+// markClean does what Linux does when an fsync fails: the file's dirty pages count as written.
+func (f *file) markClean() {
+	f.fsyncFailed = true
+	crashfs.ForgetData(f.content)
+}
+
+// dirtyPages writes the pages that hold a range again. The kernel writes whole pages, so a write
+// also saves its neighbours that a failed fsync has left behind.
+func (f *file) dirtyPages(from, to int64) error {
+	from -= from % page
+	pages := make([]byte, (to-from+page-1)/page*page)
+	n, err := f.content.ReadAt(pages, from)
+	if err == nil || errors.Is(err, io.EOF) {
+		_, err = f.content.WriteAt(label, pages[:n], from)
+	}
+	return err
+}
+
+func (f *file) Allocate(_ context.Context, _ fs.FileHandle, offset, length uint64, mode uint32) syscall.Errno {
+	defer f.lock()()
+	const zeroing = unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_ZERO_RANGE
+	if mode&^(unix.FALLOC_FL_KEEP_SIZE|zeroing) != 0 {
+		return f.disk.lacks(fmt.Sprintf("fallocate with the mode %#x", mode))
+	}
+	if _, status := f.disk.intercept(f.call(Allocate)); status != fs.OK {
+		return status
+	}
+	from, to := int64(offset), int64(offset+length)
+	size, err := f.content.Size()
+	if err == nil && mode&zeroing != 0 && from < size {
+		_, err = f.content.WriteAt(label, make([]byte, min(to, size)-from), from)
+		f.delayed = f.delayed.without(from-from%page, roundUp(to))
+	}
+	if err == nil && mode&unix.FALLOC_FL_KEEP_SIZE == 0 && to > size {
+		err, f.resized, f.delayed = f.content.Truncate(label, to), f.disk.calls, pages{}
+	}
+	switch {
+	case mode&unix.FALLOC_FL_PUNCH_HOLE == 0:
+		f.pages = f.pages.with(from, to)
+	case to >= size && from < size: // ext4 ends the hole with the file's last page
+		f.pages = f.pages.without(from, roundUp(size))
+	case from < size:
+		f.pages = f.pages.without(from, to)
+	}
+	f.touch()
+	return errno(err)
+}
+
+// Lseek finds the next data or the next hole. The kernel handles the other kinds of seek.
+func (f *file) Lseek(_ context.Context, _ fs.FileHandle, offset uint64, whence uint32) (uint64, syscall.Errno) {
+	defer f.lock()()
+	size, err := f.content.Size()
+	if offset >= uint64(size) {
+		return 0, syscall.ENXIO
+	}
+	at := int64(offset)
+	for at < size && f.pages.holds(at) != (whence == unix.SEEK_DATA) {
+		at = roundUp(at + 1)
+	}
+	if at >= size && whence == unix.SEEK_DATA {
+		return 0, syscall.ENXIO
+	}
+	return uint64(min(at, size)), errno(err)
+}
+
+func (f *file) Fsync(ctx context.Context, open fs.FileHandle, flags uint32) syscall.Errno {
+	const dataOnly = 1 // fdatasync
+	defer f.lock()()
+	if h, ok := open.(*handle); ok {
+		if i := slices.Index(h.syncing, thread(ctx)); i >= 0 { // the write has synced its range
+			h.syncing = slices.Delete(h.syncing, i, i+1)
+			return errno(f.fsync(func(vfs.Label) error { return nil }, func() {}, false))
+		}
+	}
+	return errno(f.syncRange(0, math.MaxInt64, flags&dataOnly != 0))
+}
+
+// syncRange is an fsync of the pages [from, to). If dataOnly is set, it leaves times and link counts behind.
+func (f *file) syncRange(from, to int64, dataOnly bool) error {
+	rest := f.delayed.without(from, to)
+	commits := rest.count() < f.delayed.count() || f.resized > f.disk.journaled || !dataOnly && f.dirtied > f.disk.journaled
+	return f.fsync(func(vfs.Label) error {
+		crashfs.SyncRange(f.content, from, to)
+		f.delayed = rest
+		return nil
+	}, f.markClean, commits)
+}
