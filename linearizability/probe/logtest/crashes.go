@@ -234,6 +234,9 @@ func (s *crashSearch) describe(o *outcome) string {
 	if account := fault.Account(o.Events, o.Operations()); account != nil {
 		text.WriteString("\n" + strings.Join(account, "\n"))
 	}
+	if only := fault.OnlyPOSIX(o.Events); only != nil && !*only {
+		text.WriteString("\nBy its ordering rules, ext4 can leave this state in its default mode.")
+	}
 	return text.String()
 }
 
@@ -241,7 +244,7 @@ func indent(text string) string { return "    " + strings.ReplaceAll(text, "\n",
 
 func (s *crashSearch) summary() string {
 	scope := s.plan.Scopes()[0]
-	lines := append([]string{fmt.Sprintf("logtest: %d scripts recorded; trials: %s", scope.Scripts, scope.Calls)}, scope.Calls.Exceptions()...)
+	lines := append([]string{fmt.Sprintf("logtest: %d scripts; trials: %s", scope.Scripts, scope.Calls)}, scope.Calls.Exceptions()...)
 	if scope.Steps < s.steps {
 		lines = append(lines, "the test ended before its last trial; Config.TimeLimit and Config.Steps bound it")
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,18 +19,29 @@ import (
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
+// briefWindow speeds up the traces of a log that makes all its calls before it replies.
+const briefWindow = 10 * time.Millisecond
+
 // savedLog replaces one file with each change. The flaw, if any, is a step of that which it gets wrong.
 type savedLog struct {
 	dir, flaw string
 	Start     int64
 	Messages  [][]byte
 	broken    error
+	// writes counts the latest deletion and the appends since. It is 0 before the first deletion.
+	writes int
 }
 
 const (
 	skipsDirectoryFsync = "skips-the-directory's-fsync-in-a-deletion"
 	swallowsFsyncError  = "swallows-the-error-of-an-fsync"
 	rewritesInPlace     = "rewrites-its-file-in-place"
+	keepsDamagedFile    = "acknowledges-a-file-whose-fsync-failed"
+	appendSwallowsError = "swallows-the-error-of-an-append's-fsync"
+	savesLazily         = "saves-only-a-deletion-of-everything"
+	rollsUnsynced       = "skips-an-fsync-in-the-fourth-append-after-a-deletion"
+	cleansUpLate        = "rewrites-its-file-in-place-a-while-after-a-deletion"
+	leaksSpace          = "keeps-a-copy-of-its-file"
 )
 
 func openSaved(flaw string) func(*testing.T, string) Log {
@@ -64,11 +76,28 @@ func (l *savedLog) save(deletes bool) error {
 		func() error { return os.Rename(temporary, path) },
 		func() error { return fsync(l.dir) },
 	}
-	if l.flaw == skipsDirectoryFsync && deletes {
+	if deletes {
+		l.writes = 1
+	} else if l.writes > 0 {
+		l.writes++
+	}
+	swallowed := -1
+	switch {
+	case l.flaw == skipsDirectoryFsync && deletes, l.flaw == rollsUnsynced && l.writes == 5:
 		steps = steps[:3]
+	case l.flaw == savesLazily && deletes && len(l.Messages) > 0:
+		steps = nil
+	case l.flaw == swallowsFsyncError, l.flaw == appendSwallowsError && !deletes:
+		swallowed = 3
+	case l.flaw == keepsDamagedFile && deletes:
+		swallowed = 1
+	case l.flaw == cleansUpLate && deletes:
+		time.AfterFunc(time.Second, func() { _ = os.WriteFile(path, text, 0o644) })
+	case l.flaw == leaksSpace && deletes:
+		l.broken = os.Link(path, fmt.Sprint(path, l.Start))
 	}
 	for i := 0; i < len(steps) && l.broken == nil; i++ {
-		if l.broken = steps[i](); i == 3 && l.flaw == swallowsFsyncError {
+		if l.broken = steps[i](); i == swallowed {
 			l.broken = nil
 		}
 	}
@@ -106,11 +135,10 @@ func (l *savedLog) DeleteBefore(offset int64) error {
 }
 
 func TestCrashesPassesACorrectLog(t *testing.T) {
-	c := Config{Steps: 2, SkipWithoutFUSE: true}
 	if testing.Short() {
-		c.TimeLimit = 3 * time.Second
+		t.Skip("TestExampleCrashes runs the required trials")
 	}
-	c.TestCrashes(t, openSaved(""))
+	Config{Steps: 2, MaxFreeDelay: time.Second, SkipWithoutFUSE: true}.TestCrashes(t, openSaved(""))
 }
 
 // mappedLog keeps its start in a memory mapping, which survives a kill without any file system call.
@@ -139,7 +167,7 @@ func (l mappedLog) DeleteBefore(offset int64) error {
 }
 
 func TestCrashesKeepsMappedWritesAtAKill(t *testing.T) {
-	Config{Steps: 2, NoFsync: true, TimeLimit: 2 * time.Second, SkipWithoutFUSE: true}.TestCrashes(t, func(t *testing.T, dir string) Log {
+	Config{Steps: 2, NoFsync: true, TimeLimit: time.Second, CallWindow: briefWindow, SkipWithoutFUSE: true}.TestCrashes(t, func(t *testing.T, dir string) Log {
 		f, err := os.OpenFile(filepath.Join(dir, "start"), os.O_RDWR|os.O_CREATE, 0o644)
 		require.NoError(t, err)
 		require.NoError(t, f.Truncate(1))
@@ -154,6 +182,12 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 		skipsDirectoryFsync: `(?s)purged message returned.*\n    power all keep=journaled\n.*4  rename +log.tmp to log\n.*an fsync of the data directory after the rename.*ext4 can leave`,
 		swallowsFsyncError:  `(?s)purged message returned.*\n    error-call all fsync \.\n.*fsync +\.   <== FAILED: EIO`,
 		rewritesInPlace:     `(?s)could not be opened.*the log is damaged.*\n    kill-call all write log\n`,
+		keepsDamagedFile:    `(?s)could not be opened.*\n    error-call all fsync log.tmp\n    delete-records`,
+		appendSwallowsError: `(?s)lost append.*\n    error-call all fsync \.\n    append`,
+		savesLazily:         `(?s)purged message returned.*\n    delete-records at=\S+\n    kill all`,
+		rollsUnsynced:       `(?s)lost append.*\n    delete-records.*\n    power all`,
+		cleansUpLate:        `(?s)could not be opened.*\n    kill-call all write log within=4s\n.*warning: a call \(write log\) came .*Config.CallWindow`,
+		leaksSpace:          `disk space not freed`,
 	} {
 		t.Run(flaw, func(t *testing.T) {
 			call := countCall(t)
@@ -163,13 +197,25 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 			if !powerfs.Available() {
 				t.Skip("needs FUSE")
 			}
+			if testing.Short() && flaw != skipsDirectoryFsync && flaw != savesLazily {
+				t.Skip("takes several seconds")
+			}
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
-			c := Config{Steps: 2, NoFsync: flaw == rewritesInPlace, TimeLimit: time.Minute}
+			c := Config{Steps: 2, TimeLimit: 2 * time.Minute, CallWindow: briefWindow}
+			switch flaw {
+			case rewritesInPlace, savesLazily:
+				c.NoFsync = true
+			case cleansUpLate:
+				c.NoFsync, c.CallWindow = true, 0
+			case leaksSpace:
+				c.MaxFreeDelay = time.Millisecond
+			}
 			s, err := c.newCrashSearch(ctx, &child{Config: c, test: t.Name(), call: call, disk: powerfs.FUSE})
 			require.NoError(t, err)
 			var reports []string
 			s.run(ctx, func(text string) {
+				text += "\n" + s.summary()
 				if reports = append(reports, text); regexp.MustCompile(report).MatchString(text) {
 					stop()
 				}
@@ -183,14 +229,15 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 func TestCrashesNeverPassesWithoutFUSE(t *testing.T) {
 	const variable = "LOGTEST_WITHOUT_FUSE"
 	if mode := os.Getenv(variable); mode != "" {
-		Config{Steps: 2, TimeLimit: 1, SkipWithoutFUSE: mode == "SKIP"}.testCrashes(t, openSaved(""), func() bool { return false })
+		Config{Steps: 2, SkipWithoutFUSE: mode != "default"}.testCrashes(t, openSaved(mode), func() bool { return false })
 		return
 	}
-	for _, mode := range []string{"SKIP", "FAIL"} {
+	for mode, want := range map[string][]string{"default": {"--- FAIL", "accepts that"}, "accepted": {"--- SKIP"}, savesLazily: {"--- FAIL", "purged message returned"}} {
 		cmd := exec.Command(os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
 		cmd.Env = append(os.Environ(), variable+"="+mode)
 		output, _ := cmd.CombinedOutput() // the output has the result
-		require.Contains(t, string(output), "--- "+mode)
-		require.Contains(t, string(output), "needs FUSE")
+		for _, text := range append(want, "tested no power loss") {
+			require.Contains(t, string(output), text)
+		}
 	}
 }

@@ -121,7 +121,7 @@ func (c *child) inspect(ctx context.Context) (err error) {
 			return nil
 		}
 		if n.exited() != nil || !traffic.Sleep(ctx, 10*time.Millisecond) {
-			return fmt.Errorf("could not open a new log in a child process: %w\n%s", err, indent(n.output()))
+			return fmt.Errorf("could not open a new log in a child process: %w\n%s", cmp.Or(n.LackingCall(), err), indent(n.output()))
 		}
 	}
 }

@@ -2,9 +2,11 @@ package logtest_test
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"purgelab/linearizability/probe/logtest"
 )
@@ -13,27 +15,39 @@ import (
 //
 //	go test -v -run Example purgelab/linearizability/probe/logtest
 //
-// To see a failure, remove the call of save from DeleteBefore. logtest.TestCrashes fails this log as it is,
-// because save overwrites its file in place, and does not fsync.
+// To see a failure, remove the call of save from DeleteBefore.
 func TestExample(t *testing.T) {
-	logtest.Test(t, func(t *testing.T) logtest.Log {
-		l := &fileLog{path: filepath.Join(t.TempDir(), "log.json")}
-		if err := l.save(); err != nil {
-			t.Fatal(err)
-		}
-		return l
-	})
+	logtest.Test(t, func(t *testing.T) logtest.Log { return openLog(t, t.TempDir()) })
+}
+
+// TestExampleCrashes adds kills, power losses and I/O errors. To see a failure, remove an fsync from replaceFile.
+func TestExampleCrashes(t *testing.T) {
+	c := logtest.Config{SkipWithoutFUSE: true}
+	if testing.Short() {
+		c.TimeLimit = time.Second
+	}
+	c.TestCrashes(t, openLog)
+}
+
+func openLog(t *testing.T, dir string) logtest.Log {
+	l := &fileLog{path: filepath.Join(dir, "log.json")}
+	if err := l.Reopen(); err != nil {
+		t.Fatal(err)
+	}
+	return l
 }
 
 type fileLog struct {
 	path     string
 	Start    int64
 	Messages [][]byte
+	// broken is the first I/O error. The log then refuses all requests, because it cannot know what the disk has.
+	broken error
 }
 
 func (l *fileLog) end() int64 { return l.Start + int64(len(l.Messages)) }
 
-func (l *fileLog) Bounds() (start, end int64, err error) { return l.Start, l.end(), nil }
+func (l *fileLog) Bounds() (start, end int64, err error) { return l.Start, l.end(), l.broken }
 
 func (l *fileLog) Append(messages [][]byte) (int64, error) {
 	offset := l.end()
@@ -42,6 +56,9 @@ func (l *fileLog) Append(messages [][]byte) (int64, error) {
 }
 
 func (l *fileLog) Read(offset int64, limit int) ([][]byte, error) {
+	if l.broken != nil {
+		return nil, l.broken
+	}
 	if offset < l.Start || offset > l.end() {
 		return nil, logtest.ErrOutOfRange
 	}
@@ -50,6 +67,9 @@ func (l *fileLog) Read(offset int64, limit int) ([][]byte, error) {
 }
 
 func (l *fileLog) DeleteBefore(offset int64) error {
+	if l.broken != nil {
+		return l.broken
+	}
 	if offset > l.end() {
 		return logtest.ErrOutOfRange
 	}
@@ -61,17 +81,43 @@ func (l *fileLog) DeleteBefore(offset int64) error {
 
 func (l *fileLog) Reopen() error {
 	*l = fileLog{path: l.path}
+	if err := fsync(filepath.Dir(l.path)); err != nil { // a killed process may have left its rename unsynced
+		return err
+	}
 	text, err := os.ReadFile(l.path)
-	if err != nil {
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	} else if err != nil {
 		return err
 	}
 	return json.Unmarshal(text, l)
 }
 
 func (l *fileLog) save() error {
-	text, err := json.Marshal(l)
+	if l.broken == nil {
+		text, _ := json.Marshal(l) // cannot fail
+		l.broken = replaceFile(l.path, text)
+	}
+	return l.broken
+}
+
+func replaceFile(path string, text []byte) error {
+	if err := os.WriteFile(path+".tmp", text, 0o644); err != nil {
+		return err
+	}
+	if err := fsync(path + ".tmp"); err != nil {
+		return err
+	}
+	if err := os.Rename(path+".tmp", path); err != nil {
+		return err
+	}
+	return fsync(filepath.Dir(path))
+}
+
+func fsync(path string) error {
+	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(l.path, text, 0o644)
+	return errors.Join(f.Sync(), f.Close())
 }

@@ -42,7 +42,7 @@ func (l *memoryLog) Append(messages [][]byte) (int64, error) {
 }
 
 func (l *memoryLog) Read(offset int64, limit int) ([][]byte, error) {
-	if offset < l.start && l.bug != "reads-deleted-messages" || offset > l.end() {
+	if offset < l.start && l.bug != "reads-deleted-messages" || offset > l.end() && l.bug != "reads-beyond-the-end" {
 		return nil, ErrOutOfRange
 	}
 	return l.messages[offset:min(offset+int64(limit), l.end())], nil
@@ -109,10 +109,11 @@ func TestCorrectLogsPass(t *testing.T) {
 func TestBrokenLogsFail(t *testing.T) {
 	for bug, want := range map[string]string{
 		"reads-deleted-messages":       "purged message returned",
-		"forgets-deletions":            "delete-records at=-1\n    read\n    reopen",
+		"forgets-deletions":            "delete-records at=m2\n    read\n    reopen",
 		"forgets-at-the-second-reopen": "reopen\n    reopen",
 		"keeps-bookmarks":              "store-bookmark at=m1 key=consumer-1\n    purge",
 		"refuses-the-end":              "the active segment cannot be deleted",
+		"reads-beyond-the-end":         "slice bounds out of range",
 		"panics":                       "panic: index out of range",
 		"cannot-reopen-when-empty":     "reopen: no segment",
 	} {

@@ -113,7 +113,10 @@ func (c *CallScope) String() string {
 	if trials == nil {
 		trials = []string{"none"}
 	}
-	return fmt.Sprintf("%s; calls with a trial: %d of %d", strings.Join(trials, ", "), c.Hit, c.Seen)
+	if c.Seen == 0 {
+		return strings.Join(trials, ", ")
+	}
+	return fmt.Sprintf("%s; faults at %d of %d recorded file system calls", strings.Join(trials, ", "), c.Hit, c.Seen)
 }
 
 // Exceptions describes the trials that were not decided, in a line for each reason.

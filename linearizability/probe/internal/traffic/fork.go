@@ -153,6 +153,9 @@ func (p *Player) ReadBriefly(ctx context.Context) error {
 		if err := p.catchUp(ctx, true); err != nil {
 			return err
 		}
-		return p.period.readEverything(ctx, 0)
+		if err := p.period.readEverything(ctx, 0); err != nil {
+			return err
+		}
+		return p.period.sendAll(ctx, p.period.boundPolls())
 	})
 }

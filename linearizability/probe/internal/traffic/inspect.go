@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"context"
+	"slices"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
@@ -86,6 +87,18 @@ func (c *client) readBounds(ctx context.Context) (start, end int64, err error) {
 		}
 	}
 	return bounds[op.EarliestOffset], bounds[op.LatestOffset], nil
+}
+
+// boundPolls returns the polls that complete a read of the whole log, so that both sides of each bound are read.
+func (c *client) boundPolls() (polls []operation.Op) {
+	bounds := c.generator.bounds()
+	start, end := bounds[op.EarliestOffset], bounds[op.LatestOffset]
+	for _, at := range slices.Compact([]int64{start - 1, end - 1, end + 1}) {
+		if at >= 0 && !c.profile.Contract().HasOpaquePositions() {
+			polls = append(polls, pollRequest(c.profile, op.AtOffset, "", operation.At(at), 1))
+		}
+	}
+	return polls
 }
 
 // lastPosition returns the position of the last message of a poll, or nil.
