@@ -13,6 +13,10 @@ var harms = [][]Class{
 // minor holds the classes that rank below all others, because no message is affected.
 var minor = append([]Class{WrongCount, WrongCounter}, ofGauges...)
 
+// MinorDifference is the class of an answer that differs from that of a protocol's reference implementation only
+// in a field on which no client acts. It ranks last.
+const MinorDifference Class = "minor protocol difference"
+
 var ofGauges = []Class{WrongAckState, WrongHoles, WrongSize, WrongBoundaryTime}
 
 // OfGauge reports whether c is a wrong gauge in a reply whose count is right.
@@ -43,6 +47,9 @@ func (c Class) Rank() (rank int) {
 			return rank + i
 		}
 		rank += len(row)
+	}
+	if c == MinorDifference {
+		return rank + 1 + len(minor)
 	}
 	return rank + 1 + slices.Index(minor, c)
 }

@@ -18,7 +18,7 @@ type Difference struct {
 	Step int
 	// Fact is the part of Kafka's answer that the server's lacks. It does not depend on the server's values.
 	Fact string
-	// Minor is set for a field beside the right error, which clients do not read.
+	// Minor is set for a field beside the right error, which clients do not read, and for a log start that is left unknown.
 	Minor bool
 }
 
@@ -66,7 +66,8 @@ func compareAnswers(want, got string) (differences []Difference) {
 		}
 		for _, field := range fields {
 			if name, _, _ := strings.Cut(field, "="); !slices.Contains(given, field) && !slices.Contains(given, name+"="+absent) {
-				differences = append(differences, Difference{Fact: fmt.Sprintf("%s beside %q", field, head), Minor: !succeeded(head)})
+				minor := !succeeded(head) || name == "start" && slices.Contains(given, "start=-1")
+				differences = append(differences, Difference{Fact: fmt.Sprintf("%s beside %q", field, head), Minor: minor})
 			}
 		}
 	}

@@ -13,7 +13,7 @@ const (
 	// Difference is an answer that differs from that of the protocol's reference implementation, and
 	// MinorDifference one on which no client acts.
 	Difference      broker.Class = "protocol difference"
-	MinorDifference broker.Class = "minor protocol difference"
+	MinorDifference broker.Class = broker.MinorDifference
 	// MissingFeature is the result of a case that needs something which the server does not support.
 	MissingFeature broker.Class = "missing feature"
 	// WrongBounds is a log start or end that a reply reports in passing, and that the broker's own offsets contradict.

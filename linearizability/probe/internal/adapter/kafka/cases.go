@@ -128,6 +128,13 @@ func distinct(answer, other string) string {
 	return excerpt.Message(kafkacase.OneLine(cmp.Or(strings.Join(lines, "\n"), answer)))
 }
 
+func (b *broker) ranCase() bool {
+	for range b.transcripts.Range {
+		return true
+	}
+	return false
+}
+
 // ExplainCase implements adapter.Conforming.
 func (b *broker) ExplainCase(name string) string {
 	stored, _ := b.transcripts.Load(name)

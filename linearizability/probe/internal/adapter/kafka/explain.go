@@ -15,6 +15,9 @@ func (b *broker) Setup([]string) (lines []string) {
 	if b.Local {
 		lines = append(lines, "Prepare each node with `kafka-storage.sh format --cluster-id "+clusterID+" --config FILE`, and start it with `kafka-server-start.sh FILE`.")
 	}
+	if b.ranCase() {
+		return lines // a case creates its own topics
+	}
 	if b.Settings["segment-bytes"] != "" {
 		lines = append(lines, "The topic gets small segments from `internal.segment.bytes`, because `segment.bytes` must be at least 1 MiB.")
 	}

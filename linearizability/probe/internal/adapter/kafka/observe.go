@@ -14,7 +14,7 @@ import (
 func (b *broker) observe(v adapter.Violation) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !slices.ContainsFunc(b.observed, func(other adapter.Violation) bool { return other.Promise == v.Promise }) {
+	if !slices.ContainsFunc(b.observed, func(other adapter.Violation) bool { return other.Class == v.Class && other.Promise == v.Promise }) {
 		v.Reason = string(v.Class) + ": " + v.Reason
 		b.observed, b.everObserved = append(b.observed, v), true
 	}
@@ -52,8 +52,12 @@ func (c *client) checkReported(ctx context.Context, api string, known *bound, re
 		return // the recorded reads meet a lasting error too
 	}
 	if after := known.seen; reported > after || reported < min(before, after) {
+		class := adapter.WrongBounds
+		if known == &c.start && reported == -1 { // as in the versions without that field
+			class = adapter.MinorDifference
+		}
 		c.broker.observe(adapter.Violation{
-			Class:   adapter.WrongBounds,
+			Class:   class,
 			Promise: fmt.Sprintf("a %s response reports the partition's %s", api, known.name),
 			Reason:  fmt.Sprintf("%s reported the %s %d, but it was %d before, and ListOffsets gave %d just after", api, known.name, reported, before, after),
 		})

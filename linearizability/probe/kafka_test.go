@@ -1,0 +1,108 @@
+package probe
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
+)
+
+// kafkaMock is a Kafka-compatible server, whose modes plant defects.
+type kafkaMock string
+
+func buildKafkaMock(t *testing.T) kafkaMock {
+	if testing.Short() {
+		t.Skip("builds a server")
+	}
+	program := filepath.Join(t.TempDir(), "mock")
+	out, err := exec.Command("go", "build", "-o", program, "../internal/kafkacase/testdata/mock").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return kafkaMock(program)
+}
+
+func (m kafkaMock) command(mode string) string {
+	return fmt.Sprintf("'%s' -mode %s -port {port} -data {data}", m, mode)
+}
+
+// options returns the options that probe a mode, and replay some steps unless those are empty.
+func (m kafkaMock) options(t *testing.T, mode, steps string) Options {
+	o := Defaults("kafka")
+	if o.Out, o.NodeCommand = t.TempDir(), m.command(mode); steps != "" {
+		o.Replay = filepath.Join(t.TempDir(), ScriptFile)
+		require.NoError(t, os.WriteFile(o.Replay, []byte("purgelab script 1\n"+steps), 0o644))
+	}
+	return o
+}
+
+func TestKafkaMockShowsItsDefects(t *testing.T) {
+	const cut = "append m1 m2\ndelete-records at=m2\n"
+	mock := buildKafkaMock(t)
+	for _, c := range []struct {
+		mode, steps string
+		class       broker.Class
+	}{
+		{"panic", "case version-2", adapter.Difference},
+		{"compact-accepted", "case compact-only", adapter.Difference},
+		{"sibling-fails", "case out-of-range", adapter.Difference},
+		{"unknown-fatal", "case unknown-partitions", adapter.Difference},
+		{"error-watermark", "case out-of-range", adapter.MinorDifference},
+		{"earliest-timestamp", "case earliest-timestamp", adapter.Difference},
+		{"deadlock", "attempts 5\ncase beside-end-txn", adapter.Difference},
+		{"large-times-out", "case large-deletion", adapter.Difference},
+		{"other-topic", "case several-partitions", adapter.Difference},
+		{"all-topics", "case deleted-topic", adapter.Difference},
+		{"producer-state", "case idempotent-producer", adapter.Difference},
+		{"lso-below-start", "case open-transaction", adapter.Difference},
+		{"aborted-visible", "case aborted-transaction", adapter.Difference},
+		{"old-version", "case version-1", adapter.Difference},
+		{"correct-strict", "case supports-segment-bytes", adapter.MissingFeature},
+		{"panic", cut, broker.KeepsFailing},
+		{"all-partitions", "set partitions=3\n" + cut, adapter.OtherPartition},
+		{"sibling-commits", "set partitions=3\n" + cut, adapter.OtherPartition},
+		{"compressed-straddle", "set compression=gzip\n" + cut, broker.LostAppend},
+		{"stale-log-start", cut, adapter.WrongBounds},
+		{"fetch-watermark", "append m1\ndelete-records at=-1", adapter.WrongBounds},
+		{"start-not-durable", cut + "kill all", broker.PurgedReturned},
+		{"producer-state", "append m1 dedup_id=a\ndelete-records at=-1\nappend m2 dedup_id=a", broker.RetriedTwice},
+	} {
+		t.Run(c.mode, func(t *testing.T) {
+			r := mustRun(t, mock.options(t, c.mode, c.steps))
+			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+			require.Equal(t, c.class, triage.Classes(r.Violations)[0].Harm(), r.Reason)
+			require.NotContains(t, string(readFile(t, r.BugReport)), "kafka-server-start")
+			r = mustRun(t, mock.options(t, "correct", c.steps))
+			require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+		})
+	}
+}
+
+func TestKafkaMockIsComparedWithItsBaseline(t *testing.T) {
+	mock := buildKafkaMock(t)
+	for _, c := range []struct {
+		mode, baseline string
+		want           verdict.Verdict
+	}{
+		{"sibling-fails", "sibling-fails", verdict.Pass},
+		{"sibling-fails", "error-watermark", verdict.Fail},
+		{"error-watermark", "sibling-fails", verdict.Fail},
+	} {
+		o := mock.options(t, c.mode, "case out-of-range")
+		o.Baseline = mock.command(c.baseline)
+		r := mustRun(t, o)
+		require.Equal(t, c.want, r.Verdict, "%v: %s", c, r.Reason)
+	}
+}
+
+func TestKafkaMockRefusesASettingOnce(t *testing.T) {
+	r := mustRun(t, buildKafkaMock(t).options(t, "correct-strict", "set segment-bytes=1000\nappend m1"))
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Contains(t, r.Reason, "on the broker: creating the topic, internal.segment.bytes=1600: INVALID_CONFIG")
+}
