@@ -2,6 +2,7 @@ package shortscript
 
 import (
 	"fmt"
+	"slices"
 
 	"purgelab/model/operation"
 )
@@ -31,12 +32,17 @@ func (s *Space) Backlogs() (scripts []*Script) {
 
 // Reclaims returns a few scripts that append a run of messages and then remove more than half of them. If
 // the messages are large, a broker then rewrites or replaces the file that holds the rest. The runs have
-// several lengths, so that this file is the one being written in some scripts, and a full one in others.
+// several lengths, so that this file is the one being written in some scripts, and a full one in others. Further
+// scripts then write to the new file, before a fault makes the broker read it.
 func (s *Space) Reclaims() (scripts []*Script) {
 	for _, run := range []struct{ appended, removed int }{{3, 2}, {5, 3}, {13, 9}} {
 		backlog, at := s.backlog(run.appended)
 		for _, cut := range at.cuts(run.removed) {
 			scripts = append(scripts, s.continued(backlog, cut)...)
+			if run.appended == 5 {
+				erase, _ := at.withPosition(Step{F: operation.EraseMessage}, at.messages[run.removed].Offset)
+				scripts = slices.Concat(scripts, s.continued(backlog, cut, at.appends()[0]), s.continued(backlog, cut, erase))
+			}
 		}
 	}
 	backlog, at := s.backlog(5)

@@ -7,8 +7,11 @@ import (
 
 // NovelSteps is the length of a theme's longest novel scripts. Storage has the fewest kinds of step.
 func NovelSteps(theme Theme) int {
-	if theme == Storage {
+	switch theme {
+	case Storage:
 		return 6
+	case Transfer, ConsumerTransfer:
+		return OutageSteps
 	}
 	return 5
 }

@@ -42,10 +42,14 @@ const (
 	Lifecycle Theme = "lifecycle"
 	// Faults has a few requests of each kind that a recovery must preserve.
 	Faults Theme = "faults"
+	// Transfer has the appends and plainer purges around an Outage. Each of them changes something.
+	Transfer Theme = "transfer"
+	// ConsumerTransfer is the part of that theme whose scripts also move a consumer, or have a request of Lifecycle.
+	ConsumerTransfer Theme = "consumer-transfer"
 )
 
 // Themes lists all themes.
-var Themes = []Theme{Storage, Consumers, Lifecycle, Faults}
+var Themes = []Theme{Storage, Consumers, Lifecycle, Faults, Transfer}
 
 // Close is the F of the step that closes the consumer's connection. It is not a request.
 const Close = "close"
@@ -152,14 +156,15 @@ type Space struct {
 	// levels[n] holds all sequences of n steps, including those that are only beginnings of scripts.
 	levels [][]*Script
 	// walking lifts the theme's bound on the number of purges.
-	walking bool
-	novelty *novelty            // nil until the first call of Novel
-	tiers   map[int][][]*Script // the results of Tiers
+	walking     bool
+	novelty     *novelty            // nil until the first call of Novel
+	tiers       map[int][][]*Script // the results of Tiers
+	outageTiers map[int][][]Divided // the results of OutageTiers
 }
 
 // New returns the scripts of a theme. It generates them on demand.
 func New(theme Theme, b Broker) *Space {
-	return &Space{Broker: b, theme: theme, rules: b.Contract.SequentialRules(), levels: [][]*Script{{{}}}, tiers: map[int][][]*Script{}}
+	return &Space{Broker: b, theme: theme, rules: b.Contract.SequentialRules(), levels: [][]*Script{{{}}}, tiers: map[int][][]*Script{}, outageTiers: map[int][][]Divided{}}
 }
 
 // Scripts returns the scripts of exactly n steps, in an order that depends only on the arguments of

@@ -15,7 +15,7 @@ func (s *Space) Empty() bool {
 	purges := hasAny(operation.FeaturePurge, operation.FeatureDeleteRecords, operation.FeaturePurgeSubject,
 		operation.FeaturePurgeBelow, operation.FeaturePurgeKeep, operation.FeaturePurgeKey, operation.FeatureDeleteMessage)
 	switch s.theme {
-	case Consumers:
+	case Consumers, ConsumerTransfer:
 		return !purges || !hasAny(operation.FeaturePollNext, operation.FeatureBookmarks)
 	case Lifecycle:
 		return !hasAny(operation.FeatureRecreateTopic, operation.FeatureCreateTopic, operation.FeatureDeleteConsumer, operation.FeatureSeekConsumer)
@@ -25,8 +25,13 @@ func (s *Space) Empty() bool {
 
 // completes reports whether a sequence with this step is a script of the theme.
 func (s *Space) completes(step Step) bool {
-	if s.theme == Lifecycle {
+	switch s.theme {
+	case Lifecycle:
 		return isLifecycle(step)
+	case Transfer:
+		return true
+	case ConsumerTransfer:
+		return step.F != operation.Append && !isPurge(step)
 	}
 	return isPurge(step) || step.F == Close
 }
@@ -34,7 +39,7 @@ func (s *Space) completes(step Step) bool {
 // maxPurges bounds the requests of a script that remove messages.
 func (s *Space) maxPurges() int {
 	switch {
-	case s.theme == Lifecycle:
+	case s.theme == Lifecycle || s.theme == ConsumerTransfer:
 		return 1
 	case s.theme == Storage:
 		return 3
@@ -57,8 +62,9 @@ func (s *Space) offers(at *state, step Step) bool {
 		if step.F == operation.SeekConsumer && at.anchored {
 			return false
 		}
-		return s.theme == Lifecycle && at.lifecycle < maxLifecycle && plain && (creates == at.deleted || step.F == operation.RecreateTopic || step.F == operation.CreateTopic)
-	case s.theme == Storage || at.deleted:
+		allowed := s.theme == Lifecycle && at.lifecycle < maxLifecycle || s.theme == ConsumerTransfer && at.lifecycle < maxLifecycle-1 && at.appended > 0
+		return allowed && plain && (creates == at.deleted || step.F == operation.RecreateTopic || step.F == operation.CreateTopic)
+	case s.theme == Storage || s.theme == Transfer || at.deleted:
 		return false
 	case s.theme == Consumers:
 		return true
@@ -71,6 +77,8 @@ func (s *Space) offers(at *state, step Step) bool {
 		return step.Ask.Payloads[0] == at.held[0]
 	case operation.StoreBookmark:
 		return step.Ask.At.Offset == at.End-1
+	case operation.DeleteBookmark:
+		return s.theme == ConsumerTransfer
 	}
 	return false
 }
@@ -84,7 +92,7 @@ func (s *Space) offersAppend(at *state, step Step) bool {
 	case pair:
 		return at.steps == 0
 	}
-	return s.theme == Consumers || len(s.Subjects) == 0 || step.Ask.Subject == s.Subjects[0]
+	return s.theme == Consumers || s.theme == Transfer || len(s.Subjects) == 0 || step.Ask.Subject == s.Subjects[0]
 }
 
 // isPlain reports whether a purge has at most one argument, whose value is not extreme.
@@ -102,6 +110,8 @@ func (s *Space) permits(at *state, next *Script) bool {
 	switch step := next.step; {
 	case next.reply == nil && (step.F == operation.Append || step.F == operation.Poll || isAck(step)):
 		return false
+	case s.theme == Transfer || s.theme == ConsumerTransfer:
+		return !next.idle
 	case isPurge(step), isLifecycle(step), !next.idle:
 		return true
 	}

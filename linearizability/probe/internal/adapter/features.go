@@ -14,6 +14,10 @@ const (
 	// MessageKeys means that each message has a key from AllSubjects or CompactionKeys, but that
 	// requests cannot filter by key.
 	MessageKeys operation.Feature = "message-keys"
+	// CumulativeAcks means that an ack also covers the consumer's messages at lower positions.
+	CumulativeAcks operation.Feature = "cumulative-acks"
+	// BackgroundWork means that the settings make the broker's periodic tasks run within the pause of a script.
+	BackgroundWork operation.Feature = "background-work"
 	// TopicPurge means that the adapter sends some purges to the whole topic.
 	TopicPurge operation.Feature = "topic-purge"
 	// Recreate means that the Broker implements Recreating.

@@ -8,7 +8,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"purgelab/linearizability/internal/shortscript"
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/model/operation"
 )
 
 // lane holds the scripts of one theme on one topic, with one pattern of faults.
@@ -56,6 +58,11 @@ func (l *lane) place(sequences []*shortscript.Script, main, further bool) (scrip
 	return scripts
 }
 
+// placeAt returns the script with the faults at one place, or nothing if it belongs to another shard.
+func (l *lane) placeAt(requests *shortscript.Script, at span) []placed {
+	return slices.DeleteFunc(l.place([]*shortscript.Script{requests}, true, true), func(s placed) bool { return s.span != at })
+}
+
 // count returns the number of the lane's scripts of one length that belong to the plan's shard, without the extra ones.
 func (l *lane) count(length int) int {
 	if _, known := l.total[length]; !known && !l.pattern.sampled {
@@ -91,6 +98,14 @@ func (l *lane) newCase(q *queue, next placed) *Case {
 			c.Steps = slices.Concat(c.Steps, l.requestSteps(requests, i), l.following(q, next, requests, i))
 		}
 	}
+	c.Steps = append(c.Steps, l.pattern.last...)
+	if q.retries {
+		appended, _ := next.requests.Messages()
+		c.Script = c.WithRetries(appended)
+	} else if l.theme == shortscript.Transfer && t.uses(operation.FeatureDedupID) && !t.Profile.Expires() {
+		_, stored := next.requests.Messages() // the retry of a removed message could be stored, and hide what the script left
+		c.Script = c.WithRetries(stored)
+	}
 	return c
 }
 
@@ -106,6 +121,8 @@ func (l *lane) requestSteps(requests []shortscript.Step, i int) []script.Step {
 func (l *lane) following(q *queue, next placed, requests []shortscript.Step, i int) []script.Step {
 	t, idle, last := &l.topic, l.plan.Idle, i == len(requests)-1
 	switch {
+	case t.uses(adapter.BackgroundWork) && isRemoval(requests[i]) && idle > 0:
+		return []script.Step{{Verb: script.Wait, Delay: idle}}
 	case last:
 	case next.from <= i && i < next.to && isRemoval(requests[i]) && idle > 0 && l.pattern.outage && t.Profile.Contract().AllowsLatePurges():
 		// Only the node with the fault is to meet the late purge and the next request together.

@@ -12,9 +12,9 @@ import (
 
 // pattern is a sequence of faults and pauses, with the places that it can have in a script.
 type pattern struct {
-	// begin precedes the requests of a span, and end follows them.
-	begin, end []script.Step
-	spans      func(requests []shortscript.Step) []span
+	// begin precedes the requests of a span, and end follows them. last follows all requests.
+	begin, end, last []script.Step
+	spans            func(requests []shortscript.Step) []span
 	// long is set if the pattern has two faults or a pause.
 	long bool
 	// interior is set if a script may have several spans, and outage if a node is down during one.
@@ -37,7 +37,7 @@ var (
 // faults names the pattern's faults.
 func (p *pattern) faults() (names []string) {
 	for _, step := range slices.Concat(p.begin, p.end) {
-		if step.IsFault() {
+		if step.IsFault() || step.Verb == script.Snapshot {
 			names = append(names, strings.TrimSuffix(step.String(), " "+string(fault.All)))
 		}
 	}

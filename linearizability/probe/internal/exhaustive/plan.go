@@ -118,6 +118,7 @@ func New(o Options) *Plan {
 	p.addUndisturbed(shortscript.Consumers, plainPace, p.Default, p.Shapes)
 	p.addFaults()
 	p.addUndisturbed(shortscript.Lifecycle, lifecyclePace, p.Lifecycle, p.LifecycleShapes)
+	p.addTransfer()
 	p.addRequired()
 	return p
 }
@@ -141,8 +142,10 @@ func (p *Plan) addStorage() {
 			l.add(extra, mainShapePace, 0, true, true, l.space.Reclaims).pauses = true // the broker may compress a full file
 		case i == 0:
 			l.add(extra, speed, 0.2, true, true, l.space.Backlogs)
+			l.add(extra, speed, 0, true, true, l.space.Extremes)
 			l.addWalks(speed)
 		case t.shape > 0 && t.shape <= mainShapes:
+			l.add(extra, speed, 0, true, true, l.space.Extremes)
 			l.add(extra, speed, 1, true, true, func() []*shortscript.Script {
 				return slices.DeleteFunc(l.space.Backlogs(), func(s *shortscript.Script) bool { return len(s.Steps()[0].Ask.Payloads) > shapeBacklog })
 			})
@@ -226,6 +229,9 @@ func (p *Plan) addLane(theme, requests shortscript.Theme, pattern *pattern, t To
 		speed.delay += slowFaultDelay
 	}
 	l.addQueues(speed)
+	if theme != shortscript.Lifecycle && t.shape <= mainShapes && !pattern.long {
+		l.addRetries(speed)
+	}
 	p.lanes = append(p.lanes, l)
 	return l
 }
@@ -252,12 +258,16 @@ func (p *Plan) nextOfLanes() (batch []*Case) {
 			return nil
 		}
 		limit, queues := max(first.rank()+batchRanks, 0), p.queues(first.sharesBatch)
-		for weight := 0; weight < p.Topics; {
+		topics, joining := p.Topics, p.Topics/requiredShare
+		if first.lane.theme == shortscript.Transfer && p.Topics > 1 && !p.SlowStart {
+			topics, joining = transferTopics*p.Topics, transferTopics*p.Topics
+		}
+		for weight := 0; weight < topics; {
 			q := lowest(queues)
 			if q == nil || q.rank() > limit && (p.CheapBatches || batch == nil) {
 				break
 			}
-			if first.required() && !q.required() && (batch == nil || weight >= p.Topics/requiredShare) {
+			if first.required() && !q.required() && (batch == nil || weight >= joining) {
 				break
 			}
 			if c := q.take(); c != nil {

@@ -147,7 +147,7 @@ func TestEveryShapeAndLongScriptsComeEarly(t *testing.T) {
 		require.True(t, has(func(c *Case) bool { return c.Length > 1 && maps.Equal(c.Settings, shape.Settings) }), shape.Settings)
 	}
 	for _, theme := range shortscript.Themes {
-		require.True(t, has(func(c *Case) bool { return c.Theme == theme && c.Length >= 4 }), theme)
+		require.Equal(t, theme != shortscript.Transfer, has(func(c *Case) bool { return c.Theme == theme && c.Length >= 4 }), theme)
 	}
 	require.True(t, has(func(c *Case) bool { return c.Settings["payload-bytes"] != "" && c.Messages() == 13 }))
 }

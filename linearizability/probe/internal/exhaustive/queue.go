@@ -47,6 +47,8 @@ type queue struct {
 	list         func() []placed
 	// pauses makes the scripts wait after their first request, and reads makes them read after each removal.
 	pauses, reads bool
+	// retries makes them end with a retry of each append.
+	retries bool
 
 	listed  bool
 	scripts []placed
@@ -96,6 +98,10 @@ func (l *lane) add(kind queueKind, p pace, level float64, main, further bool, se
 // addQueues adds the queues that together hold each script of the lane's space once. Every script of one step
 // counts as novel.
 func (l *lane) addQueues(p pace) {
+	if l.theme == shortscript.Transfer {
+		l.addTransferQueues(p)
+		return
+	}
 	steps := l.plan.Steps
 	// The simplest bugs are to be reported with the simplest scripts, so those of two steps open the plainest lanes.
 	opening := 1

@@ -9,7 +9,7 @@ import (
 )
 
 // The required scripts precede all others, and those without faults come first.
-const undisturbedRank, requiredRank = -3, -1
+const undisturbedRank, transferRank, requiredRank = -3, -2, -1
 
 // requiredShare is the share of Options.Topics up to which other scripts join a batch of required ones. They share
 // its faults, but must not delay it for long.
@@ -59,11 +59,9 @@ func (p *Plan) addRequired() {
 				continue
 			}
 			covered[goal] = true
-			for _, s := range l.place([]*shortscript.Script{e.Script}, true, true) {
-				if s.span == spans[len(spans)-1] { // the fault follows or surrounds the last request
-					s.requirement = &requirement{description: description}
-					scripts, p.required = append(scripts, s), append(p.required, s.requirement)
-				}
+			for _, s := range l.placeAt(e.Script, spans[len(spans)-1]) { // the fault follows or surrounds the last request
+				s.requirement = &requirement{description: description}
+				scripts, p.required = append(scripts, s), append(p.required, s.requirement)
 			}
 		}
 		l.require(scripts)
@@ -83,6 +81,8 @@ func (l *lane) require(scripts []placed) {
 	rank := float64(requiredRank)
 	if len(l.pattern.faults()) == 0 {
 		rank = undisturbedRank
+	} else if l.theme == shortscript.Transfer {
+		rank = transferRank
 	}
 	l.required = scripts
 	q := l.add(novel, pace{delay: rank}, 0, true, true, nil)

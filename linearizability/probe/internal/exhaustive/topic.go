@@ -61,8 +61,10 @@ func (t *Topic) uses(f operation.Feature) bool {
 	return t.Profile.Has(f) && !slices.Contains(t.Without, string(f))
 }
 
-// onlyForConsumers reports whether the topic has a limit that only its consumers notice.
-func (t *Topic) onlyForConsumers() bool { return t.Profile.Limits.Unacked > 0 }
+// onlyForConsumers reports whether the topic has a setting that only its consumers notice.
+func (t *Topic) onlyForConsumers() bool {
+	return t.Profile.Limits.Unacked > 0 || t.uses(adapter.CumulativeAcks)
+}
 
 // withoutConsumers returns a topic whose consumers are not read, unless only they show what a purge did.
 func (t Topic) withoutConsumers() Topic {
@@ -91,11 +93,14 @@ func (p *Plan) space(theme shortscript.Theme, t *Topic) *shortscript.Space {
 	if profile.Has(adapter.Recreate) {
 		b.Features = append(slices.Clip(b.Features), operation.FeatureRecreateTopic)
 	}
-	if profile.Expires() || t.onlyForConsumers() { // the space knows no limits, and so not which messages a pull gets
+	if profile.Expires() || profile.Limits.Unacked > 0 { // the space knows no limits, and so not which messages a pull gets
 		b.Features = slices.DeleteFunc(slices.Clone(b.Features), func(f operation.Feature) bool {
 			return theme != shortscript.Storage && (f == operation.FeatureAcks || f == operation.FeatureNaks)
 		})
 	}
+	b.Features = slices.DeleteFunc(slices.Clone(b.Features), func(f operation.Feature) bool { // these add no request to a space
+		return f == operation.FeatureDedupID || f == adapter.CumulativeAcks || f == adapter.BackgroundWork
+	})
 	key := fmt.Sprint(theme, profile.Semantics, b.Features, b.Batches, b.KeepsNewest)
 	if p.spaces[key] == nil {
 		p.spaces[key] = shortscript.New(theme, b)

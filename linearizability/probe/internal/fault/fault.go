@@ -98,11 +98,14 @@ type schedule struct {
 	aims []traffic.Aim
 	// hold, if not nil, lets the clients run while the fault is active.
 	hold func(stop context.Context, n *Nemesis)
-	// elects is set if the node is made the leader after the fault.
-	elects bool
+	// lags is set if the other nodes then take a snapshot, and the node is made the leader after the fault.
+	lags bool
 }
 
 var anyWrite = []traffic.Aim{traffic.AnyWrite}
+
+// KeepsDown reports whether the fault's nodes are down until it is healed.
+func (f *Fault) KeepsDown() bool { return f.Stops && !f.Delays && f.Needs&FUSE == 0 }
 
 // variant returns a fault that has f's step, but another name and schedule.
 func (f Fault) variant(name string, random schedule) *Fault {

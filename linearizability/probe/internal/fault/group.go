@@ -136,15 +136,18 @@ func (m *Member) meet(ctx context.Context, action func() error) error {
 	defer m.Yield()()
 	g.mu.Lock()
 	if g.meeting == nil {
-		g.meeting = &meeting{heals: m.healing, done: make(chan struct{}), action: func() error {
+		g.meeting = &meeting{heals: m.healing, done: make(chan struct{})}
+	}
+	current := g.meeting
+	g.interfered = g.interfered || current.heals != m.healing
+	if current.action == nil || current.heals && !m.healing { // a script that ends early must not heal the others' fault
+		current.heals, current.action = m.healing, func() error {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
 			return action()
-		}}
+		}
 	}
-	current := g.meeting
-	g.interfered = g.interfered || current.heals != m.healing
 	g.arrived++
 	g.proceed()
 	g.mu.Unlock()
@@ -181,7 +184,9 @@ func (m *Member) Choose(ctx context.Context, role Role) []int {
 func (m *Member) Begin(ctx context.Context, nodes []int, e Event) error {
 	if e.Role == Leader || e.Role == Follower {
 		e.Role = Follower
-		if leader, ok := m.own.leader(ctx); ok && slices.Contains(nodes, leader) {
+		if leader, ok := m.own.leader(ctx); !ok {
+			e.note(unknownLeader)
+		} else if slices.Contains(nodes, leader) {
 			e.Role = Leader
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"syscall"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -13,11 +12,11 @@ import (
 	"purgelab/linearizability/probe/internal/traffic"
 )
 
-// leaderTimeout bounds a leader lookup, and electTimeout the attempts to move leadership.
-const leaderTimeout, electTimeout = 2 * time.Second, 15 * time.Second
+// leaderTimeout bounds a leader lookup.
+const leaderTimeout = 2 * time.Second
 
-// Elect is the value of Event.Fault for a transfer of leadership to the node that a fault has hit.
-const Elect = "elect"
+// unknownLeader is the Detail of a fault whose node may not have had its role.
+const unknownLeader = "the leader was not found, so the node may have had another role"
 
 // active is a fault that has begun and is not healed.
 type active struct {
@@ -32,7 +31,7 @@ type active struct {
 }
 
 // Choose returns the nodes that have the given role now. If no leader is known, it treats a random
-// node as the leader.
+// node as the leader, and the fault's event says so.
 func (n *Nemesis) Choose(ctx context.Context, role Role) (nodes []int) {
 	if n.Cluster == nil || role == "" {
 		return nil
@@ -45,7 +44,7 @@ func (n *Nemesis) Choose(ctx context.Context, role Role) (nodes []int) {
 		return nodes
 	}
 	node, ok := n.leader(ctx)
-	if !ok {
+	if n.guessed = !ok; n.guessed {
 		node = n.Rand.IntN(size)
 	}
 	if role == Follower {
@@ -77,6 +76,9 @@ func (n *Nemesis) Begin(ctx context.Context, nodes []int, e Event) error {
 		n.Record(replaced.Event)
 	}
 	a.Nodes = nodeNames(nodes)
+	if n.guessed && (e.Role == Leader || e.Role == Follower) {
+		a.note(unknownLeader)
+	}
 	a.From = n.Recorder.Fault(a.Fault, a.victims())
 	n.active, n.victims, n.erased = a, nodes, n.erased || f.ErasesNode
 	a.heal = func(context.Context) error { return n.startAgain(nodes) }
@@ -137,40 +139,4 @@ func (n *Nemesis) startAgain(stopped []int) error {
 		n.Recorder.AllDown()
 	}
 	return n.Cluster.StartAll()
-}
-
-// Elect moves leadership to the node that the latest fault hit, so that clients see that node's
-// data, and records the attempt as an event. If the broker has no request to transfer leadership,
-// Elect restarts the current leader until the node wins an election. The event is marked as having
-// had no effect if the node does not lead within electTimeout.
-func (n *Nemesis) Elect(ctx context.Context) (err error) {
-	if _, ok := adapter.AsReplicated(n.Broker); !ok || len(n.victims) != 1 || len(n.Cluster.Nodes) == 1 {
-		return nil
-	}
-	node := n.victims[0]
-	e := Event{Fault: Elect, Nodes: []string{cluster.NodeName(node)}}
-	e.From = n.Recorder.Fault(Elect, e.Nodes[0])
-	ctx, cancel := context.WithTimeout(ctx, electTimeout)
-	defer cancel()
-	electing, asks := adapter.AsElecting(n.Broker)
-	pause := 200 * time.Millisecond
-	for err == nil && !e.Effect && traffic.Sleep(ctx, pause) {
-		switch leader, known := n.leader(ctx); {
-		case !known:
-		case leader == node:
-			e.Effect, e.Detail = true, ""
-		case asks:
-			if refusal := electing.Elect(ctx, node); refusal != nil && ctx.Err() == nil {
-				e.Detail = refusal.Error() // the node may not have caught up yet
-			}
-		case n.erased:
-			cancel() // stopping the leader after a wipe would leave two nodes unavailable
-		default:
-			n.Cluster.Stop(ctx.Done(), []int{leader}, syscall.SIGTERM)
-			err, pause = n.Cluster.StartAll(), time.Second
-		}
-	}
-	e.To = n.now()
-	n.Record(e)
-	return err
 }

@@ -29,7 +29,7 @@ var (
 	KillPurge    = killAt("kill-purge", traffic.AtPurge, "")
 	KillBookmark = killAt("kill-bookmark", traffic.AtBookmark, operation.FeatureBookmarks)
 
-	// Lag keeps a follower down for some purges, and then makes it the leader.
+	// Lag keeps a follower down for some purges and a snapshot, and then makes it the leader.
 	Lag = func() *Fault {
 		f := kill.variant("lag", lagging)
 		f.Needs = Cluster
@@ -43,7 +43,7 @@ var (
 	}
 )
 
-var lagging = schedule{roles: []Role{Follower}, aims: anyWrite, hold: holdForPurges, elects: true}
+var lagging = schedule{roles: []Role{Follower}, aims: anyWrite, hold: holdForPurges, lags: true}
 
 func killAt(name string, aim traffic.Aim, feature operation.Feature) *Fault {
 	f := kill.variant(name, schedule{roles: []Role{All, Leader}, aims: []traffic.Aim{aim}, hold: holdIfServing})

@@ -34,6 +34,8 @@ type Event struct {
 	// Effect is false if the fault found nothing to break.
 	Effect bool   `json:"effect"`
 	Detail string `json:"detail,omitempty"`
+	// CaughtUp says whether the stopped node has shown that it used a Snapshot. It is nil if the broker does not show that.
+	CaughtUp *bool `json:"caught_up,omitempty"`
 	// Target is that of the fault's step, and Calls lists the calls that the node made meanwhile.
 	Target Target `json:"-"`
 	Calls  []Call `json:"calls,omitempty"`
@@ -68,10 +70,12 @@ type Nemesis struct {
 	// without a pause after the recovery, and ends when it returns none.
 	Pending func() []string
 
-	active   *active // nil while no fault is active
-	victims  []int   // the nodes of the latest fault
-	erased   bool    // a node has lost all its data
-	dropsAll bool    // a fault at a call has begun, so a power loss leaves nothing to chance
+	active   *active   // nil while no fault is active
+	victims  []int     // the nodes of the latest fault
+	transfer *transfer // nil unless a Snapshot awaits its EndTransfer
+	guessed  bool      // the latest Choose did not find the leader
+	erased   bool      // a node has lost all its data
+	dropsAll bool      // a fault at a call has begun, so a power loss leaves nothing to chance
 	// shared is set if the members of a Group set the traps of a fault at a call.
 	shared bool
 	// traced is the disk at the end of the latest trace.
@@ -184,8 +188,12 @@ func (n *Nemesis) inject(ctx, stop context.Context, name string) error {
 	if err == nil && f.random.hold != nil {
 		f.random.hold(stop, n)
 	}
-	if err = errors.Join(err, n.Heal(ctx)); err == nil && f.random.elects {
-		err = n.Elect(ctx)
+	if err == nil && f.random.lags {
+		defer n.EndTransfer()
+		err = n.lagBehindSnapshot(ctx, stop)
+	}
+	if err = errors.Join(err, n.Heal(ctx)); err == nil && f.random.lags {
+		_, err = n.elect(ctx, electTimeout)
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -89,6 +90,8 @@ func (s *Script) repaired(original *Script) *Script {
 			active, single = true, step.Role == fault.Leader || step.Role == fault.Follower
 		case step.Verb == Heal:
 			valid, active = active, false
+		case step.inOutage():
+			valid = checkOutage(steps, &step) == nil
 		case step.Verb == Elect:
 			valid = single
 		}
@@ -207,8 +210,13 @@ func (s *Script) Renamed() *Script {
 		names[name] = numbered(i + 1)
 	}
 	c := s.clone()
+	ids := map[string]string{} // an identity gets the name of its first message
 	for i := range c.Steps {
 		step := &c.Steps[i]
+		if id := step.Ask.DedupID; id != "" {
+			ids[id] = cmp.Or(ids[id], string(names[step.Ask.Payloads[0]]))
+			step.Ask.DedupID = ids[id]
+		}
 		step.At.Message, step.Time.Message = names[step.At.Message], names[step.Time.Message]
 		step.Ask.Payloads = slices.Clone(step.Ask.Payloads)
 		for k, name := range step.Ask.Payloads {

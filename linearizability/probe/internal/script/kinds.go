@@ -14,7 +14,7 @@ import (
 
 // changes reports whether the step can change the broker's state.
 func (s *Step) changes() bool {
-	return s.IsFault() || s.Verb == Close || s.Verb == Case || s.IsRequest() && !s.isRead()
+	return s.IsFault() || s.inOutage() || s.Verb == Close || s.Verb == Case || s.IsRequest() && !s.isRead()
 }
 
 // Sequential reports whether every request has ended before the next step begins. That is so if no
@@ -41,6 +41,9 @@ func (s *Script) Kinds() []string {
 		}
 		if step.changes() {
 			kinds[i] = step.kind() + step.qualifier(int64(order[step.At.Message]), int64(len(order)), subjects[step.Ask.Subject])
+		}
+		if s.isRetry(i) {
+			kinds[i] = "retry"
 		}
 		if step.AtCall() {
 			kinds[i] = strings.Join(append([]string{kinds[i]}, step.targetWords()...), " ")

@@ -158,10 +158,12 @@ func (p *parser) step(number int, words []string) (err error) {
 		s.Name = args[0]
 	case s.Verb == Case:
 		err = errors.New("case takes one name of lower-case letters, digits and hyphens")
-	case !slices.Contains([]string{Heal, Elect, CatchUp, Read, Close, WriteBack, Bystander}, s.Verb):
+	case !slices.Contains([]string{Heal, Elect, Snapshot, KillCatchUp, CatchUp, Read, Close, WriteBack, Bystander}, s.Verb):
 		err = fmt.Errorf("unknown step %q; docs/probe.md lists the steps", s.Verb)
 	case len(args) > 0:
 		err = fmt.Errorf("%s takes no arguments", s.Verb)
+	case s.inOutage():
+		err = checkOutage(p.Steps, &s)
 	}
 	if p.racers++; !s.Races {
 		p.racers = 1

@@ -44,6 +44,9 @@ type Injector interface {
 	Active() bool
 	Heal(context.Context) error
 	Elect(context.Context) error
+	Snapshot(context.Context) error
+	KillCatchUp(context.Context) error
+	EndTransfer()
 	AwaitCall(ctx context.Context, recovers func(context.Context) error) error
 	WriteBack(context.Context) error
 	// Idle waits for the length of a wait step.
@@ -94,6 +97,9 @@ func (s *Script) Check(profile *adapter.Profile) error {
 	for i := range s.Steps {
 		step := &s.Steps[i]
 		o := step.request()
+		if step.Verb == Snapshot && !profile.Has(adapter.Snapshot) {
+			return fmt.Errorf("line %d: %s needs a cluster that the probe starts, and an adapter with that feature", step.Line, Snapshot)
+		}
 		if !step.IsRequest() {
 			continue
 		}
@@ -134,6 +140,9 @@ func (s *Script) newPlay(stage Stage, player *traffic.Player) *play {
 // run plays the steps from the first on, and then the final reads.
 func (p *play) run(ctx context.Context, first int) (err error) {
 	s, stage := p.Script, p.Stage
+	if s.Transfers() {
+		defer stage.Nemesis.EndTransfer()
+	}
 	// Ends a fault that an error left active.
 	defer func() { err = errors.Join(err, stage.Nemesis.Heal(ctx)) }()
 	for from, to := first, 0; from < len(s.Steps) && err == nil; from = to {
@@ -144,10 +153,12 @@ func (p *play) run(ctx context.Context, first int) (err error) {
 		}
 		if err != nil {
 			break
+		} else if s.beginsTransfer(from) {
+			err = p.beginOutage(ctx, from)
 		} else if s.Steps[from].IsRequest() || s.Steps[from].IsFault() {
 			err = p.race(ctx, from, to)
 		} else {
-			err = p.note(from, func() error { return p.control(ctx, &s.Steps[from]) })
+			err = p.note(from, func() error { return p.control(ctx, from) })
 		}
 		if failure := p.played[from].Failed; err == nil && failure != nil && !adapter.IsReply(failure) {
 			err = p.Await(ctx, p.player.Recover) // the node may hang, and each further step would wait for its timeout
@@ -204,7 +215,8 @@ func (p *play) note(step int, f func() error) error {
 	return err
 }
 
-func (p *play) control(ctx context.Context, s *Step) error {
+func (p *play) control(ctx context.Context, step int) error {
+	s := &p.Steps[step]
 	switch s.Verb {
 	case Wait:
 		p.Nemesis.Idle(ctx, s.Delay)
@@ -213,6 +225,10 @@ func (p *play) control(ctx context.Context, s *Step) error {
 		return nil
 	case Case:
 		return p.player.RunCase(ctx, s.Name)
+	case Snapshot:
+		return p.snapshot(ctx)
+	case KillCatchUp:
+		return p.Nemesis.KillCatchUp(ctx)
 	case WriteBack:
 		return p.writeBack(ctx)
 	case Read:
@@ -230,10 +246,7 @@ func (p *play) control(ctx context.Context, s *Step) error {
 	if err := p.heal(ctx); err != nil || s.Verb == Heal {
 		return err
 	}
-	if err := p.Nemesis.Elect(ctx); err != nil {
-		return err
-	}
-	return p.Await(ctx, p.player.Recover)
+	return p.elect(ctx, step)
 }
 
 func (p *play) heal(ctx context.Context) error {
@@ -265,7 +278,7 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 			}
 		}
 		victims = p.Nemesis.Choose(ctx, last.Role)
-		if f := last.Fault(); f.Stops && !f.Delays && f.Needs&fault.FUSE == 0 && len(victims) < p.Nodes {
+		if last.Fault().KeepsDown() && len(victims) < p.Nodes {
 			defer p.player.Avoid(victims)
 		}
 	}
@@ -326,7 +339,7 @@ func (p *play) connect(ctx context.Context, from, to int) (clients []int) {
 func (p *play) send(ctx context.Context, client, step int, races bool) error {
 	// Requests that race may fail each other, as a poll does that races its consumer's deletion.
 	played, mayFail, send := &p.played[step], races || p.Nemesis.Active(), p.player.SendPatiently
-	if mayFail {
+	if mayFail && (races || !p.Transfers()) { // see beginOutage
 		send = p.player.Send
 	}
 	o, err := p.resolve(ctx, client, &p.Steps[step])

@@ -43,6 +43,9 @@ const (
 	Read      = "read"       // reads the log and the bookmarks
 	Close     = "close"      // closes the connection that polls the consumers
 	Case      = "case"       // runs the protocol case Step.Name
+	// These need a node that is down.
+	Snapshot    = fault.Snapshot
+	KillCatchUp = fault.KillCatchUp
 	// The runner performs these around the script, wherever they stand in it.
 	Bystander  = "bystander"   // a second topic gets messages before the first step, and is read after the last
 	CheckSpace = "check-space" // after the last step, a purge must free the space of large messages within Step.Delay
@@ -116,8 +119,10 @@ func (s *Step) IsFault() bool { return s.Fault() != nil }
 // IsRequest reports whether the step is a request.
 func (s *Step) IsRequest() bool { return slices.Contains(requestVerbs, s.Verb) }
 
-// ofFault reports whether the step injects a fault, heals one, or is the election that follows one.
-func (s *Step) ofFault() bool { return s.IsFault() || s.Verb == Heal || s.Verb == Elect }
+// ofFault reports whether the step injects a fault, continues or heals one, or is the election that follows one.
+func (s *Step) ofFault() bool {
+	return s.IsFault() || s.inOutage() || s.Verb == Heal || s.Verb == Elect
+}
 
 func (s *Step) isAck() bool { return s.Verb == operation.Settle || s.Verb == operation.Return }
 
@@ -281,13 +286,16 @@ func (s *Script) Outline() []string {
 		if step.isPull() || step.Verb == operation.Append {
 			name = step.kind()
 		}
+		if s.isRetry(i) {
+			name = "retry"
+		}
 		if step.Target.Recovery {
 			name += " in recovery"
 		}
 		if step.Races {
 			name = "racing " + name
 		}
-		if !step.changes() || step.isPlainAppend() || step.Own {
+		if !step.changes() || step.isPlainAppend() && !s.isRetry(i) || step.Own {
 			continue
 		}
 		if names = append(names, name); !slices.Contains(distinct, name) {

@@ -20,6 +20,8 @@ const (
 type Shrinker struct {
 	// Fails replays a script once, and reports whether it shows the violation.
 	Fails func(context.Context, *Script) bool
+	// FailEach, if not nil, is Fails for scripts with equal FaultSteps, which share their brokers.
+	FailEach func(context.Context, []*Script) []bool
 	// Jobs is the number of replays at a time.
 	Jobs int
 	// FixedNodes keeps the number of nodes.

@@ -59,8 +59,8 @@ func faultSteps(faults []fault.Event) (steps []timed) {
 	for _, f := range faults {
 		switch {
 		case !f.Effect:
-		case f.Fault == fault.Elect:
-			steps = append(steps, timed{Step: Step{Verb: Elect}, from: f.From})
+		case f.Fault == Elect || f.Fault == Snapshot || f.Fault == KillCatchUp:
+			steps = append(steps, timed{Step: Step{Verb: f.Fault}, from: f.From})
 		default:
 			steps = append(steps,
 				timed{Step: Step{Verb: fault.Named(f.Fault).Verb, Role: f.Role}, from: f.From},
@@ -99,6 +99,9 @@ func requests(ops []operation.Op) (steps []timed) {
 		s.Ask.Session, s.Ask.Sequence, s.Ask.Intent, s.Ask.Incarnation, s.Ask.Expected = 0, nil, 0, 0, nil
 		if s.Ask.Key != "" && s.Ask.Key != operation.NewConsumer && !slices.Contains(adapter.Keys, s.Ask.Key) {
 			s.Ask.Key = adapter.Keys[0] // replaces a channel's name with a standard consumer
+		}
+		if s.isAck() {
+			s.Ask.Payloads = s.Ask.Payloads[:1] // a cumulative ack also records the messages that it covers
 		}
 		if s.isPull() {
 			s.Ask.Subject = "" // the subject is the consumer's filter, not an argument

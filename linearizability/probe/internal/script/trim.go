@@ -21,6 +21,9 @@ const trimmedMessages = 32
 // faults, settings, steps and messages that its failure does not need. It needs far fewer replays than Shrink,
 // because it changes no argument. It returns nil if the script does not fail in rounds replays alone.
 func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
+	if s.Transfers() && s.CanShare() && k.FailEach != nil {
+		return k.trimTransfer(ctx, s, rounds)
+	}
 	faultless := s.faultless()
 	prompt := s.filter(func(i int, _ *Step) bool { return !s.idles(i) })
 	starts := []*Script{faultless, s.hurried(), prompt, s, s.delayed()}
@@ -45,8 +48,10 @@ func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
 	if !k.FixedNodes && search.Best.Nodes > 1 {
 		search.Try(ctx, (*Script).OnOneNode)
 	}
-	if untimed := search.Best.WithoutProducerTimes(); untimed.Key() != search.Best.Key() {
-		search.Try(ctx, (*Script).WithoutProducerTimes)
+	for _, simplify := range []func(*Script) *Script{(*Script).WithoutProducerTimes, (*Script).withoutRetries} {
+		if simplify(search.Best).Key() != search.Best.Key() {
+			search.Try(ctx, simplify)
+		}
 	}
 	if len(search.Best.Settings) > 0 {
 		search.Try(ctx, func(s *Script) *Script { return s.withoutSettings(slices.Collect(maps.Keys(s.Settings))...) })

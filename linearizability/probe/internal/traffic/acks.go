@@ -51,6 +51,9 @@ func (d delivery) request(f string) operation.Op {
 // the operation remains pending in the history. It gets a process ID of its own, because a process
 // can have only one pending operation.
 func (c *client) sendAck(ctx context.Context, o operation.Op) error {
+	if o.F == operation.Settle {
+		c.addCovered(&o.Ask)
+	}
 	if !c.profile.SilentAcks {
 		return c.do(ctx, &o)
 	}

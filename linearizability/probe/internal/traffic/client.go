@@ -180,6 +180,7 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 			}
 		}
 	}
+	c.trackDeliveries(o, pull)
 	c.generator.learn(o)
 	return nil
 }

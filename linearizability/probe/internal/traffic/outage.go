@@ -5,13 +5,14 @@ import (
 	"errors"
 
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
 // Avoid keeps the clients away from the nodes that a fault has stopped, until the next call. At least one node must
 // be running.
 func (p *Player) Avoid(stopped []int) {
-	p.down = stopped
+	p.down, p.endAtOutage = stopped, p.generator.bounds()[op.LatestOffset]
 	for _, c := range p.clients {
 		if c.isAtStoppedNode() {
 			c.disconnect()

@@ -28,6 +28,8 @@ type Player struct {
 	uncertain bool
 	// returning holds the pending returns of the messages that closed channels held.
 	returning []operation.Op
+	// endAtOutage is the end of the log at the latest call of Avoid.
+	endAtOutage int64
 	// dedupIDs holds each Ask.DedupID that has been sent.
 	dedupIDs sync.Map
 }
@@ -215,7 +217,10 @@ func (p *Player) unsettle() {
 // retry calls f on the first client until it succeeds or ctx is done.
 func (p *Player) retry(ctx context.Context, f func() error) error {
 	return p.clients[0].retry(ctx, ctx, false, func() error {
-		err := f()
+		err := p.checkLeaders(ctx)
+		if err == nil {
+			err = f()
+		}
 		if err != nil {
 			p.unsettle()
 		}

@@ -32,6 +32,9 @@ func (s *settling) compareReplicas(ctx context.Context) error {
 	if !ok || s.options.Replicas < 2 || !s.profile.Has(adapter.ReplicaReads) || s.profile.Expires() || s.profile.Contract().AllowsRetention() {
 		return nil
 	}
+	if s.transferred && len(s.violationsSoFar(ctx)) > 0 {
+		return nil // the node that caught up has led, and its replies say more than a comparison would
+	}
 	logs := make([]replicaLog, s.options.Replicas)
 	var unread error
 	agree := func() (bool, error) {
@@ -140,7 +143,7 @@ func disagreement(logs []replicaLog, read replicaLog, restarts, latePurge bool) 
 	reference = max(reference, 0)
 	good, class, lacking := logs[reference], broker.ReplicaStuck, 0
 	for _, l := range logs {
-		if !l.precedes(good, restarts) {
+		if l.commonPrefix(good) < len(l) { // a replica is only stuck if it lacks the newest messages, and holds no other
 			class = broker.ReplicasDiverged
 		}
 		if len(l) == 0 && len(good) > 0 {

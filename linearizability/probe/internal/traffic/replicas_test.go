@@ -38,9 +38,9 @@ func TestStuckIsNotDiverged(t *testing.T) {
 	}{
 		{"lacks an append", "a0 b1 | a0 b1 | a0", false, false, stuck},
 		{"lacks everything", "a0 b1 | a0 b1 | ", true, true, stuck},
-		{"lacks a deletion", "b1 c2 | a0 b1 | b1 c2", false, false, stuck},
-		{"lacks a purge by subject", "a0 c2 | a0 b1 | a0 c2", false, false, stuck},
-		{"lacks a purge that restarts the offsets", "c0 | a0 b1 | c0", true, false, stuck},
+		{"lacks a deletion", "b1 c2 | a0 b1 | b1 c2", false, false, diverged},
+		{"lacks a purge by subject", "a0 c2 | a0 b1 | a0 c2", false, false, diverged},
+		{"lacks a purge that restarts the offsets", "c0 | a0 b1 | c0", true, false, diverged},
 		{"no follower has begun", "a0 | | ", true, false, stuck},
 		{"both followers have purged after the append", "a0 | | ", true, true, diverged},
 		{"has deleted too much", "a0 b1 | b1 | a0 b1", false, false, diverged},

@@ -29,6 +29,8 @@ type settling struct {
 	canaries []string
 	// scripted is set if the reads belong to a script.
 	scripted bool
+	// transferred is set if that script has forced a catch-up by snapshot.
+	transferred bool
 }
 
 // message is an appended message. Its position is nil if the broker did not report it.

@@ -65,6 +65,8 @@ type Traffic struct {
 	violated bool
 	// down lists the nodes that a script has stopped while others keep running.
 	down []int
+	// unacked holds the deliveries of each consumer that a cumulative ack would cover.
+	unacked map[string][]operation.Record
 
 	// checksums holds, by name, the hash of each padded payload that a read has returned intact.
 	checksums sync.Map
@@ -84,7 +86,7 @@ type Traffic struct {
 func New(b adapter.Broker, p *adapter.Profile, r *Recorder, o Options) *Traffic {
 	t := &Traffic{options: o, broker: b, profile: p, recorder: r, pacer: newPacer(o.Rate), appending: make(chan struct{})}
 	random := rand.New(rand.NewPCG(o.Seed, 0))
-	t.topics.inFlight = map[*client]*flight{}
+	t.topics.inFlight, t.unacked = map[*client]*flight{}, map[string][]operation.Record{}
 	v := plainVariation
 	if o.Varied {
 		v = drawVariation(random)

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/model/operation"
 )
 
@@ -20,6 +20,9 @@ type broker struct {
 	getsByTime atomic.Bool
 	// lowered is set while the stream may still have the limit that lowerLimit gave it.
 	lowered atomic.Bool
+	// duplicateWindow is that setting of the stream, and firstSent holds the time of the first append with each identity.
+	duplicateWindow atomic.Int64
+	firstSent       sync.Map
 	// shared is nil if each client has a connection of its own.
 	shared *sharedConnection
 }
@@ -76,6 +79,9 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 	if b.Replicas == 1 { // in a cluster, a new consumer may read from a replica that is behind
 		p.Features = append(p.Features, operation.FeatureNewConsumers)
 	}
+	if b.readsReplicas() {
+		p.Features = append(p.Features, adapter.Snapshot)
+	}
 	// A nak is kept only in memory (processNak), so a new leader waits for the ack wait instead.
 	p.VolatileNaks = b.Faults
 	if b.Stops && b.Replicas == 1 {
@@ -99,7 +105,9 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 		}
 		for _, r := range b.streamRequests() {
 			// An earlier attempt may have created and updated the stream.
-			if _, err := c.api(ctx, r.api, r.config); err != nil && !hasCode(err, streamNameInUse) {
+			if stream, err := c.api(ctx, r.api, r.config); err == nil {
+				b.duplicateWindow.Store(stream.Config.DuplicateWindow)
+			} else if !hasCode(err, streamNameInUse) {
 				return fmt.Errorf("creating the stream: %w", err)
 			}
 		}
@@ -145,32 +153,6 @@ func (b *broker) Resolver(unknown *operation.Op) func(*operation.Op) bool {
 	return func(o *operation.Op) bool {
 		return o.F == confirmation && (o.F == operation.Append || o.Ask.Key == key)
 	}
-}
-
-func (b *broker) Leader(ctx context.Context) (node int, err error) {
-	err = b.with(ctx, func(c *client) error {
-		info, err := c.api(ctx, "STREAM.INFO."+b.Topic, nil)
-		if err != nil {
-			return err
-		}
-		for node = range b.Addrs {
-			if info.Cluster != nil && info.Cluster.Leader == cluster.NodeName(node) {
-				return nil
-			}
-		}
-		return errNoLeader
-	})
-	return node, err
-}
-
-// Elect implements adapter.Electing. It asks the stream's leader to step down in favour of node. A
-// server older than 2.11 ignores the choice of node.
-func (b *broker) Elect(ctx context.Context, node int) error {
-	return b.with(ctx, func(c *client) error {
-		request := map[string]any{"placement": map[string]string{"preferred": cluster.NodeName(node)}}
-		_, err := c.api(ctx, "STREAM.LEADER.STEPDOWN."+b.Topic, request)
-		return err
-	})
 }
 
 func (b *broker) Delete(ctx context.Context) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/nats-io/nats.go"
 
+	"purgelab/linearizability/internal/shortscript"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -60,21 +61,23 @@ type response struct {
 		FirstTime    time.Time `json:"first_ts"`
 		LastTime     time.Time `json:"last_ts"`
 	} `json:"state"`
-	Cluster *struct {
-		Name   string `json:"name"`
-		Leader string `json:"leader"`
-	} `json:"cluster"`
+	Config struct {
+		DuplicateWindow int64 `json:"duplicate_window"`
+	} `json:"config"`
+	Cluster *groupInfo `json:"cluster"`
 	// Fields of a response about a consumer.
-	Name      string `json:"name"`
-	Pending   int    `json:"num_pending"`
-	Delivered struct {
-		Seq int64 `json:"stream_seq"`
-	} `json:"delivered"`
-	AckFloor struct {
-		Seq int64 `json:"stream_seq"`
-	} `json:"ack_floor"`
-	Unacked     int64 `json:"num_ack_pending"`
-	Redelivered int64 `json:"num_redelivered"`
+	Name        string       `json:"name"`
+	Pending     int          `json:"num_pending"`
+	Delivered   sequencePair `json:"delivered"`
+	AckFloor    sequencePair `json:"ack_floor"`
+	Unacked     int64        `json:"num_ack_pending"`
+	Redelivered int64        `json:"num_redelivered"`
+}
+
+// sequencePair is the position of a message, and the number of its delivery to a consumer.
+type sequencePair struct {
+	Seq      int64 `json:"stream_seq"`
+	Delivery int64 `json:"consumer_seq"`
 }
 
 func (c *client) Close() {
@@ -95,7 +98,10 @@ func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, err
 		if err := c.restoreLimit(ctx); err != nil {
 			return operation.Answer{}, adapter.NoEffect(err)
 		}
-		r, err := c.call(ctx, &nats.Msg{Subject: c.subject(ask.Subject), Data: []byte(ask.Payloads[0]), Header: c.broker.header(ask.Rollup)})
+		if err := c.broker.checkWindow(ctx, ask.DedupID); err != nil {
+			return operation.Answer{}, err
+		}
+		r, err := c.call(ctx, &nats.Msg{Subject: c.subject(ask.Subject), Data: []byte(ask.Payloads[0]), Header: c.broker.header(ask)})
 		return operation.Answer{Position: operation.At(r.Seq)}, err
 	case o.Repositions():
 		return c.manage(ctx, o)
@@ -135,11 +141,13 @@ func (c *client) purgeRequest(ask *operation.Ask) map[string]any {
 	if ask.Subject != "" {
 		request["filter"] = c.subject(ask.Subject)
 	}
-	if ask.At != nil {
+	if ask.At != nil && ask.Subject != "" {
+		request["seq"] = widened(ask.At.Offset, shortscript.LargestPosition)
+	} else if ask.At != nil { // this may become the next sequence
 		request["seq"] = ask.At.Offset
 	}
 	if ask.Keep != nil {
-		request["keep"] = *ask.Keep
+		request["keep"] = widened(int64(*ask.Keep), shortscript.LargestKeep)
 	}
 	return request
 }

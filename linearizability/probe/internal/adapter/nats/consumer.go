@@ -57,7 +57,7 @@ func (b *broker) consumerRequest(o *operation.Op) streamRequest {
 // has separate code for those cases.
 func (b *broker) consumerConfig(ask *operation.Ask) map[string]any {
 	config := map[string]any{
-		"durable_name": ask.Key, "ack_policy": "explicit", "max_ack_pending": cmp.Or(b.window(), -1),
+		"durable_name": ask.Key, "ack_policy": cmp.Or(b.Settings["ack-policy"], "explicit"), "max_ack_pending": cmp.Or(b.window(), -1),
 		"ack_wait": cmp.Or(b.Settings.Millis("ack-wait-ms"), longAckWait),
 	}
 	if filter, ok := adapter.Filters[ask.Key]; ok {

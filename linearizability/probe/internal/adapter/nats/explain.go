@@ -39,20 +39,19 @@ func (b *broker) setupRequests(consumers []string) []streamRequest {
 func (b *broker) Explain(o *operation.Op) string {
 	c := &client{stream: b.Topic}
 	switch ask := &o.Ask; {
-	case o.F == operation.Append && o.Removes():
-		return fmt.Sprintf("Publish `%s` on `%s` with `Nats-Rollup: %s`, and take the sequence of the PubAck", ask.Payloads[0], c.subject(ask.Subject), rollupValues[ask.Rollup])
 	case o.F == operation.CreateTopic:
 		return explainAPI(b.createAgain().api, b.createAgain().config)
 	case o.DeletesMessage():
 		return explainAPI("STREAM.MSG.DELETE."+b.Topic, deleteRequest(o))
 	case o.F == operation.Count && ask.Key != "":
-		return explainAPI(c.countRequest(ask).api, nil) + ", and take `num_pending`, `delivered.stream_seq`, `ack_floor.stream_seq`, `num_ack_pending` and `num_redelivered`"
+		return explainAPI(c.countRequest(ask).api, nil) + ", and take `num_pending`, `delivered.stream_seq`, `ack_floor.stream_seq`, `num_ack_pending`, `num_redelivered`, " +
+			"`delivered.consumer_seq` and `ack_floor.consumer_seq`"
 	case o.F == operation.Count && ask.Subject == "":
 		return explainAPI(c.countRequest(ask).api, c.countRequest(ask).config) + ", and take `messages`, `bytes`, `num_deleted`, `num_subjects`, `first_ts` and `last_ts`"
 	case o.F == operation.Count:
 		return explainAPI(c.countRequest(ask).api, c.countRequest(ask).config) + ", and take the number of messages"
 	case o.F == operation.Append:
-		return fmt.Sprintf("Publish `%s` on `%s`, and take the sequence of the PubAck", ask.Payloads[0], c.subject(ask.Subject))
+		return fmt.Sprintf("Publish `%s` on `%s`%s, and take the sequence of the PubAck", ask.Payloads[0], c.subject(ask.Subject), explainHeaders(ask))
 	case o.Repositions():
 		r := b.consumerRequest(o)
 		return explainAPI(r.api, r.config)
@@ -79,6 +78,16 @@ func (b *broker) Explain(o *operation.Op) string {
 	default:
 		return explainAPI("STREAM.MSG.GET."+b.Topic, c.getRequest(ask))
 	}
+}
+
+func explainHeaders(ask *operation.Ask) (text string) {
+	if ask.Rollup != operation.NoRollup {
+		text += fmt.Sprintf(" with `Nats-Rollup: %s`", rollupValues[ask.Rollup])
+	}
+	if ask.DedupID != "" {
+		text += fmt.Sprintf(" with `Nats-Msg-Id: %s`", ask.DedupID)
+	}
+	return text
 }
 
 func explainAPI(path string, request map[string]any) string {

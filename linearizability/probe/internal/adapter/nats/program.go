@@ -61,7 +61,7 @@ func (b *broker) programCall(r adapter.Request) string {
 	c := &client{stream: b.Topic}
 	switch ask := &r.Ask; {
 	case r.F == operation.Append:
-		return fmt.Sprintf("publish(%q, %q, %q)", c.subject(ask.Subject), ask.Payloads[0], rollupValues[ask.Rollup])
+		return fmt.Sprintf("publish(%q, %q, %q, %q)", c.subject(ask.Subject), ask.Payloads[0], rollupValues[ask.Rollup], ask.DedupID)
 	case r.F == operation.CreateTopic:
 		return fmt.Sprintf("api(%q, %#q).or(\"ok\")", b.createAgain().api, encode(b.createAgain().config))
 	case r.DeletesMessage():

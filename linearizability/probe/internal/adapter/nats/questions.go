@@ -29,6 +29,7 @@ func (c *client) count(ctx context.Context, ask *operation.Ask) (operation.Answe
 	case ask.Key != "":
 		return operation.Answer{Count: new(uint32(r.Pending)), Position: operation.At(r.Delivered.Seq), Gauges: map[operation.Gauge]int64{
 			operation.AckFloor: r.AckFloor.Seq, operation.UnackedCount: r.Unacked, operation.RedeliveredCount: r.Redelivered,
+			operation.DeliveryCount: r.Delivered.Delivery, operation.DeliveryFloor: r.AckFloor.Delivery,
 		}}, err
 	case ask.Subject != "":
 		return operation.Answer{Count: new(r.State.Subjects[c.subject(ask.Subject)])}, err

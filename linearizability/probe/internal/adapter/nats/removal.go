@@ -3,11 +3,13 @@ package nats
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"purgelab/linearizability/internal/shortscript"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -24,10 +26,13 @@ func (b *broker) lifetime() time.Duration {
 }
 
 // header returns the headers of a message that the probe publishes.
-func (b *broker) header(r operation.Rollup) nats.Header {
+func (b *broker) header(ask *operation.Ask) nats.Header {
 	h := nats.Header{}
-	if r != operation.NoRollup {
-		h.Set(nats.MsgRollup, rollupValues[r])
+	if ask.Rollup != operation.NoRollup {
+		h.Set(nats.MsgRollup, rollupValues[ask.Rollup])
+	}
+	if ask.DedupID != "" {
+		h.Set(nats.MsgIdHdr, ask.DedupID)
 	}
 	if b.Settings["message-ttl-s"] != "" {
 		h.Set(ttlHeader, b.lifetime().String())
@@ -68,8 +73,16 @@ func (c *client) restoreLimit(ctx context.Context) (err error) {
 	return err
 }
 
+// widened replaces the largest number that a history can hold by the largest that the API takes.
+func widened(n, largest int64) any {
+	if n == largest {
+		return uint64(math.MaxUint64)
+	}
+	return n
+}
+
 func deleteRequest(o *operation.Op) map[string]any {
-	return map[string]any{"seq": o.Ask.At.Offset, "no_erase": o.F == operation.DeleteMessage}
+	return map[string]any{"seq": widened(o.Ask.At.Offset, shortscript.LargestPosition), "no_erase": o.F == operation.DeleteMessage}
 }
 
 // deleteMessage deletes or erases one message. The server reports a missing one in three ways.

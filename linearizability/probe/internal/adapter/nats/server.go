@@ -68,6 +68,8 @@ func launch(_ context.Context, c *cluster.Cluster, config *adapter.Config) (err 
 		options := ""
 		if config.SyncsAlways() {
 			options = ", sync_interval: always"
+		} else if interval := config.Settings.Millis("sync-interval-ms"); interval > 0 {
+			options = fmt.Sprintf(", sync_interval: %q", interval)
 		}
 		if cipher := config.Settings["encryption"]; cipher != "" {
 			options += fmt.Sprintf(", cipher: %s, key: %q", cipher, encryptionKey)

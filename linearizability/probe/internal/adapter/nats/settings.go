@@ -28,6 +28,8 @@ var settings = []adapter.Setting{
 	{Name: "max-ack-pending", Help: "unacknowledged messages at which a consumer gets no new one", Values: []string{"0", "1", "10"}, Min: 1, Max: 1000, Rare: true},
 	{Name: "message-ttl-s", Help: "lifetime that each message states in its header Nats-TTL", Values: []string{"0", "1"}, Min: 1, Max: 1 << 20, Rare: true, Limit: true},
 	{Name: "keep", Help: "limit: in a script without races, a purge with keep lowers max_msgs for a moment", Values: []string{"purge", "limit"}, Rare: true},
+	{Name: "ack-policy", Help: "all: in a script without races, an ack covers the earlier messages too", Values: []string{"explicit"}, Undrawn: []string{"all"}},
+	{Name: "sync-interval-ms", Help: "time between the runs of the task that syncs and compacts blocks (default: two minutes)", Values: []string{"0"}, Min: 10, Max: 1 << 30, Server: true},
 }
 
 // blockSizes holds, for each value of the setting blocks, the max_bytes from which the server derives that size.
@@ -58,6 +60,8 @@ var search = adapter.Search{
 		{"storage": "memory", "rollup": "allowed", "max-msgs-per-subject": "2"},
 		{"storage": "memory", "max-bytes": "1200", "payload-bytes": "300", "max-age-ms": "500"},
 		{"message-ttl-s": "1"},
+		{"ack-policy": "all"},
+		{"sync-interval-ms": "300", "blocks": "small", "payload-bytes": "9000"},
 		{"payload-bytes": "750000"},
 		{"payload-bytes": "900000", "blocks": "medium", "compression": "s2"},
 		{"payload-bytes": "900000", "blocks": "medium", "compression": "s2", "encryption": "aes"},
@@ -88,6 +92,10 @@ func check(c *adapter.Config) error {
 		return errors.New("rollup=allowed and message-ttl-s do not go with max-bytes, because the checker does not count the bytes of headers")
 	case c.Settings["message-ttl-s"] != "" && c.Settings["max-age-ms"] != "":
 		return errors.New("message-ttl-s does not go with max-age-ms, because the checker knows only one age")
+	case c.Settings["ack-policy"] != "" && !c.Sequential:
+		return errors.New("ack-policy=all takes only scripts without races, pauses and partitions, because the history must name the messages that an ack covers")
+	case c.Settings["sync-interval-ms"] != "" && c.SyncsAlways():
+		return errors.New("sync-interval-ms does not go with sync=always or faults of the disk, because the server has one option for both")
 	case c.Settings["keep"] != "" && (c.Replicas > 1 || c.Stops || c.Power || c.Settings["max-msgs"] != ""):
 		return errors.New("keep=limit takes one node, no max-msgs and no fault that stops the node, because only a limit that stays in force keeps its messages removed")
 	}
@@ -123,6 +131,15 @@ func (b *broker) describeSettings(p *adapter.Profile) {
 	}
 	if b.RecreatesTopic() {
 		p.Features = append(p.Features, operation.FeatureRecreateTopic, operation.FeatureCreateTopic)
+	}
+	if b.deduplicates() {
+		p.Features = append(p.Features, operation.FeatureDedupID)
+	}
+	if s["ack-policy"] != "" {
+		p.Features = append(p.Features, adapter.CumulativeAcks)
+	}
+	if s["sync-interval-ms"] != "" {
+		p.Features = append(p.Features, adapter.BackgroundWork)
 	}
 	if s["rollup"] != "" {
 		p.Features = append(p.Features, operation.FeatureRollup)
@@ -160,6 +177,9 @@ func (b *broker) streamConfig() map[string]any {
 	}
 	if b.readsReplicas() {
 		config["allow_direct"] = true
+	}
+	if b.readsReplicas() && b.deduplicates() {
+		config["duplicate_window"] = clusterWindow
 	}
 	return config
 }

@@ -128,6 +128,9 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 	if len(b.Addrs) == b.Replicas {
 		p.Features = append(p.Features, adapter.ReplicaReads)
 	}
+	if b.Local && b.Replicas > 1 && b.Settings.Int("compact-ops") <= maxFilledOps {
+		p.Features = append(p.Features, adapter.Snapshot)
+	}
 	if size := b.Settings.Int(adapter.PayloadBytes.Name); size > 0 {
 		p.MaxRead = max(maxPollBytes/size, 1)
 		p.MaxPull = p.MaxRead

@@ -38,7 +38,9 @@ var settings = []adapter.Setting{
 
 // compaction holds flags that make purgelabd compact its journal so often that a node which misses a
 // moment of traffic needs a state transfer.
-var compaction = []string{"--compact-ops", "16", "--file-kib", "2"}
+var compaction = []string{"--compact-ops", strconv.Itoa(compactOps), "--file-kib", "2"}
+
+const compactOps = 16
 
 func launch(_ context.Context, c *cluster.Cluster, config *adapter.Config) (err error) {
 	program := config.ServerBin

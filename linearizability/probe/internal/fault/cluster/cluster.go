@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -185,9 +186,12 @@ func (c *Cluster) StartHelper(name string, command Command) error {
 }
 
 // StartAll starts every node that is down.
-func (c *Cluster) StartAll() (err error) {
-	for _, n := range c.Nodes {
-		if n.process != nil {
+func (c *Cluster) StartAll() error { return c.Start(nil) }
+
+// Start starts those of the given nodes that are down. nil stands for all.
+func (c *Cluster) Start(nodes []int) (err error) {
+	for i, n := range c.Nodes {
+		if n.process != nil || nodes != nil && !slices.Contains(nodes, i) {
 			continue
 		}
 		n.starting.Lock()

@@ -1,0 +1,111 @@
+package exhaustive
+
+import (
+	"slices"
+
+	"purgelab/linearizability/internal/shortscript"
+	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/model/operation"
+)
+
+// The paces of the theme Transfer. Its first tier has a batch or two of scripts, which come before most others.
+var (
+	transferPace       = pace{0, 0.5}
+	transferShapePace  = pace{0.3, 3}
+	killedTransferPace = pace{0.4, 2}
+)
+
+// transferTopics multiplies Options.Topics for a batch with a snapshot, which mostly waits for restarts and elections.
+const transferTopics = 2
+
+// addTransfer adds the scripts in which a follower catches up by snapshot. Later ones kill it meanwhile.
+func (p *Plan) addTransfer() {
+	stopping := slices.DeleteFunc(slices.Clone(p.Faults), func(f *fault.Fault) bool { return !f.KeepsDown() || !slices.Contains(f.Roles, fault.Follower) })
+	if p.Nodes == 1 || len(stopping) == 0 || !p.Default.uses(adapter.Snapshot) {
+		return
+	}
+	// A node that stops cleanly hands its leadership over, which saves an election timeout.
+	first := p.transferPattern(stopping[max(slices.Index(stopping, fault.Restart), 0)])
+	p.addTransferLanes(first, transferPace)
+	for _, t := range p.Shapes {
+		if !t.Faultless && !t.onlyForConsumers() && t.uses(adapter.Snapshot) && t.Server == p.Default.Server {
+			p.addLane(shortscript.Transfer, shortscript.Transfer, first, t.withoutConsumers(), transferShapePace)
+		}
+	}
+	for _, f := range stopping {
+		if f.Crashes {
+			killed := p.transferPattern(f)
+			killed.last, killed.long = slices.Insert(killed.last, 0, script.Step{Verb: script.KillCatchUp}), true
+			p.addTransferLanes(killed, killedTransferPace)
+		}
+	}
+}
+
+func (p *Plan) addTransferLanes(outage *pattern, speed pace) {
+	withConsumers := p.Lifecycle
+	if withConsumers.Faultless || !withConsumers.uses(adapter.Snapshot) {
+		withConsumers = p.Default
+	}
+	p.addLane(shortscript.Transfer, shortscript.Transfer, outage, p.Default.withoutConsumers(), speed)
+	p.addLane(shortscript.Transfer, shortscript.ConsumerTransfer, outage, withConsumers, pace{speed.delay, 2 * speed.stretch})
+}
+
+func (p *Plan) transferPattern(stop *fault.Fault) *pattern {
+	outage := &pattern{
+		begin: []script.Step{{Verb: stop.Verb, Role: fault.Follower}}, end: []script.Step{{Verb: script.Snapshot}}, last: []script.Step{heal},
+		spans: outageSpans, interior: true, outage: true,
+	}
+	if p.Elects {
+		outage.last = append(outage.last, script.Step{Verb: script.Elect})
+	}
+	return outage
+}
+
+func outageSpans(requests []shortscript.Step) (spans []span) {
+	for _, o := range shortscript.Outages(requests) {
+		spans = append(spans, span{o.From, o.To})
+	}
+	return spans
+}
+
+// addTransferQueues is addQueues for the theme Transfer, whose order depends on the place of the faults too.
+func (l *lane) addTransferQueues(p pace) {
+	for tier, level := range []struct {
+		kind         queueKind
+		first, width float64
+	}{{novel, 0, 0.2}, {novel, 1, 4}, {other, 5, 8}} {
+		q := l.add(level.kind, p, level.first, true, true, nil)
+		q.shortest, q.width = 1, level.width*p.stretch
+		q.list = func() (scripts []placed) {
+			for _, d := range l.space.OutageTiers(l.plan.Steps)[tier] {
+				scripts = append(scripts, l.placeAt(d.Script, span{d.From, d.To})...)
+			}
+			return slices.DeleteFunc(scripts, l.isRequired)
+		}
+	}
+	for length := shortscript.OutageSteps + 1; length <= l.plan.Steps; length++ {
+		l.add(other, p, 3*float64(length), true, true, func() []*shortscript.Script { return l.space.Scripts(length) })
+	}
+	if l.topic.shape == 0 {
+		l.addWalks(p)
+	}
+}
+
+// addRetries adds a queue of scripts that end by sending all their appends again, after the lane's faults.
+func (l *lane) addRetries(p pace) {
+	if !l.topic.uses(operation.FeatureDedupID) {
+		return
+	}
+	q := l.add(extra, pace{p.delay, 0}, 0, true, true, nil)
+	q.retries = true
+	q.list = func() (scripts []placed) {
+		for _, e := range l.space.Examples(l.plan.Steps) {
+			if spans := l.pattern.spans(e.Steps()); !e.Refused && len(spans) > 0 && e.Len() > 1 && isRemoval(e.Steps()[e.Len()-1]) {
+				scripts = append(scripts, l.placeAt(e.Script, spans[len(spans)-1])...)
+			}
+		}
+		return scripts
+	}
+}
