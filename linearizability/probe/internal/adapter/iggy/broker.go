@@ -76,7 +76,11 @@ func (b *broker) Connect(ctx context.Context, _ int) (adapter.Client, error) { r
 func (b *broker) connect(ctx context.Context) (*client, error) {
 	c := &client{broker: b, topic: topicPath(b.Topic, b.Topic)}
 	for _, addr := range b.Addrs {
-		c.nodes = append(c.nodes, adapter.NewHTTP(addr, b.TLS))
+		node := adapter.NewHTTP(addr, b.TLS)
+		if len(b.Addrs) > 1 { // a single address may be that of a backup
+			node.Client.Transport = unforwarded{node.Client.Transport.(*http.Transport)}
+		}
+		c.nodes = append(c.nodes, node)
 	}
 	b.mu.Lock()
 	c.bearer = b.token
@@ -127,7 +131,7 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 	p, err := c.createStream(ctx)
 	if err == nil && (b.shared || len(b.Addrs) > 1) {
 		err = c.awaitTopic(ctx)
-		b.found(0) // every partition begins in the first view
+		c.guessFirstPrimary(ctx)
 	}
 	return p, err
 }

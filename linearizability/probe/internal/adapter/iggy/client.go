@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
@@ -43,10 +44,18 @@ func (c *client) call(ctx context.Context, method, path string, in, out any) err
 
 func (c *client) callNode(ctx context.Context, node int, method, path string, in, out any) error {
 	err := c.nodes[node].Call(ctx, method, path, c.bearer, in, out)
+	for begin := time.Now(); errorCode(err) == lifecycleBusy && hasTime(ctx, begin); {
+		time.Sleep(lookAgainPause)
+		err = c.nodes[node].Call(ctx, method, path, c.bearer, in, out)
+	}
 	status, answered := errors.AsType[*adapter.StatusError](err)
 	switch code := errorCode(err); {
 	case slices.Contains(limitCodes, code):
 		return adapter.Limit(err)
+	case code == lifecycleBusy: // the status 400 would make these two count as lasting errors
+		return adapter.NoEffect(errors.New(err.Error()))
+	case code == historyUnavailable:
+		return errors.New(err.Error())
 	case slices.Contains(unacceptedCodes, code):
 		return adapter.NoEffect(err)
 	case answered && status.Status == http.StatusUnauthorized && len(c.nodes) > 1 && c.bearer != "":
@@ -56,6 +65,12 @@ func (c *client) callNode(ctx context.Context, node int, method, path string, in
 		c.primary.CompareAndSwap(int32(node), int32((node+1)%len(c.nodes)))
 	}
 	return err
+}
+
+// hasTime reports whether less than half of the time from begin to the deadline has passed.
+func hasTime(ctx context.Context, begin time.Time) bool {
+	deadline, _ := ctx.Deadline()
+	return time.Since(begin) < time.Until(deadline)
 }
 
 // create posts a request that creates a stream or a topic. It also succeeds if that stream or topic

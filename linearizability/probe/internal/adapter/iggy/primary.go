@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -13,10 +14,16 @@ import (
 	"purgelab/model/operation"
 )
 
-// Each partition is a consensus group of its own. No request names its primary, and no node forwards an
-// append or a store to it. This file finds the primary by the refusals of the backups.
+// Each partition is a consensus group of its own. No request names its primary, so this file finds it by the
+// refusals of the backups. Since pull request 3987 a backup forwards writes instead. The adapter therefore marks them as
+// forwarded already, which limits a request to one hop (forward.rs), and Leader checks that only one node accepts.
 
 const (
+	// lifecycleBusy refuses a write while a lifecycle operation, such as a deletion, is being applied. Iggy's SDK sends the write again.
+	lifecycleBusy = "lifecycle_busy"
+	// historyUnavailable answers a request whose partition was deleted or created again meanwhile. It is temporary, but does not
+	// say whether the request had an effect before that.
+	historyUnavailable = "history_unavailable"
 	// ownConsumer is a consumer that no history mentions. The adapter stores its offset to see whether a
 	// node commits writes.
 	ownConsumer = 99
@@ -28,7 +35,7 @@ var (
 	// unacceptedCodes are the errors with which a node turns a request away before it enters a log. After any
 	// other server error the request may still commit: transient_not_committed, a 504, and
 	// cannot_establish_connection, which also answers a write that a view change has cancelled.
-	unacceptedCodes = []string{"transient_not_accepted", "too_many_in_flight_writes", "server_busy"}
+	unacceptedCodes = []string{"transient_not_accepted", "not_primary", "too_many_in_flight_writes", "server_busy"}
 	// stateCodes are the refusals that depend on the partition's state. A node decides them from its own
 	// copy, before it checks that it is the primary.
 	stateCodes = []string{"invalid_offset", "consumer_offset_not_found"}
@@ -39,8 +46,7 @@ var (
 //
 // A backup's refusal may rest on an old state. A refusal therefore counts only if all nodes give it.
 func (c *client) write(ctx context.Context, method, path string, in, out any) (err error) {
-	deadline, _ := ctx.Deadline()
-	for limit := time.Now().Add(time.Until(deadline) / 2); ; time.Sleep(lookAgainPause) {
+	for begin := time.Now(); ; time.Sleep(lookAgainPause) {
 		first, refusals, busy := int(c.primary.Load()), 0, false
 		for i := range c.nodes {
 			node := (first + i) % len(c.nodes)
@@ -59,7 +65,7 @@ func (c *client) write(ctx context.Context, method, path string, in, out any) (e
 		if refusals == len(c.nodes) {
 			return err
 		}
-		if !busy || time.Now().After(limit) {
+		if !busy || !hasTime(ctx, begin) {
 			return adapter.NoEffect(fmt.Errorf("no node accepted the request; the last answer: %v", err))
 		}
 	}
@@ -85,8 +91,48 @@ func (b *broker) Leader(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	defer c.Close()
-	err = c.findPrimary(ctx)
+	if err = c.findPrimary(ctx); err == nil {
+		err = c.checkPrimary(ctx)
+	}
+	if err != nil && b.Warn != nil {
+		b.Warn("the primary of a partition was not found, so a fault at the leader or a follower may hit another node: %v", err)
+	}
 	return int(b.primary.Load()), err
+}
+
+// checkPrimary returns an error if the primary is only a guess, or if another node accepts writes too.
+func (c *client) checkPrimary(ctx context.Context) error {
+	if len(c.nodes) == 1 {
+		return nil
+	}
+	if c.guessed.Load() {
+		return errors.New("the partition is empty, and takes no write that would show its primary")
+	}
+	if c.callNode(ctx, (int(c.primary.Load())+1)%len(c.nodes), http.MethodPut, c.topic+"/consumer-offsets", ownOffset, nil) == nil {
+		return errors.Join(errors.New("the backups forward writes"), c.dropOwnOffset(ctx))
+	}
+	return nil
+}
+
+// guessFirstPrimary sets the primary of a new partition. That begins in view 0 or, since pull request 3985, in the view of
+// the metadata. Both have the first node as their primary only if that node leads the metadata.
+func (c *client) guessFirstPrimary(ctx context.Context) {
+	var metadata struct{ Nodes []struct{ Role string } }
+	if c.found(0); len(c.nodes) > 1 {
+		err := c.call(ctx, http.MethodGet, "/cluster/metadata", nil, &metadata)
+		c.guessed.Store(err != nil || !c.Local || len(metadata.Nodes) == 0 || !strings.EqualFold(metadata.Nodes[0].Role, "leader"))
+	}
+}
+
+// unforwarded is a transport that keeps a backup from forwarding the writes of a partition.
+type unforwarded struct{ *http.Transport }
+
+func (t unforwarded) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Method != http.MethodGet && (strings.HasSuffix(r.URL.Path, "/messages") || strings.Contains(r.URL.Path, "/consumer-offsets")) {
+		r = r.Clone(r.Context())
+		r.Header.Set("iggy-forwarded", "1")
+	}
+	return t.Transport.RoundTrip(r)
 }
 
 func (b *broker) found(primary int) {
@@ -95,15 +141,22 @@ func (b *broker) found(primary int) {
 }
 
 func (c *client) findPrimary(ctx context.Context) error {
-	offsets := c.topic + "/consumer-offsets"
-	err := c.write(ctx, http.MethodPut, offsets, ownOffset, nil)
-	if err == nil && c.segments != nil { // the offset would hold up DeleteSegments
-		err = c.write(ctx, http.MethodDelete, fmt.Sprintf("%s/%d?partition_id=0", offsets, ownConsumer), nil, nil)
+	err := c.write(ctx, http.MethodPut, c.topic+"/consumer-offsets", ownOffset, nil)
+	if err == nil {
+		err = c.dropOwnOffset(ctx)
 	}
 	if slices.Contains(stateCodes, errorCode(err)) {
 		return nil
 	}
 	return err
+}
+
+// dropOwnOffset deletes the offset of ownConsumer if it would hold up DeleteSegments.
+func (c *client) dropOwnOffset(ctx context.Context) error {
+	if c.segments == nil {
+		return nil
+	}
+	return c.write(ctx, http.MethodDelete, fmt.Sprintf("%s/consumer-offsets/%d?partition_id=0", c.topic, ownConsumer), nil, nil)
 }
 
 // avoidBackups precedes a read. A backup may not know of the latest commits, so the read waits for a new

@@ -103,6 +103,7 @@ func (c *client) recreate(ctx context.Context) error {
 	if err := c.call(ctx, http.MethodDelete, c.topic, nil, nil); err != nil && adapter.Status(err) != http.StatusNotFound {
 		return err
 	}
+	defer c.guessFirstPrimary(ctx)
 	return c.createSegmented(ctx)
 }
 
