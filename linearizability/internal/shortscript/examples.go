@@ -2,6 +2,7 @@ package shortscript
 
 import (
 	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
 
@@ -39,6 +40,22 @@ func (s *Space) Examples(n int) (examples []Example) {
 		}
 	}
 	return examples
+}
+
+// Removals returns the shortest scripts of at most n steps in which each kind of removal takes the oldest message, the
+// newest one, or both.
+func (s *Space) Removals(n int) (scripts []*Script) {
+	covered := map[string]bool{}
+	for length := 2; length <= min(n, exampleSteps-1); length++ {
+		for _, script := range s.Novel(length) {
+			before := script.previous.stored
+			removed := before &^ script.stored
+			if removed != 0 && isPurge(script.step) && addAll(covered, fmt.Sprint(script.kind(), removed&lowest(before) != 0, bits.Len32(removed) == bits.Len32(before))) {
+				scripts = append(scripts, script)
+			}
+		}
+	}
+	return scripts
 }
 
 // asExample names the last step of a script. It returns false if such a step needs no example.

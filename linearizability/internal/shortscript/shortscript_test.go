@@ -70,30 +70,37 @@ func TestCounts(t *testing.T) {
 nats consumers 2 16 117 961
 nats lifecycle 3 34 308 2299
 nats faults 2 12 68 278
+nats transfer 2 12 56 300
 kafka storage 3 15 77 374
 kafka consumers 1 12 109 929
 kafka lifecycle 1 6 28 112
 kafka faults 1 6 34 126
+kafka transfer 2 7 16 43
 restart storage 4 13 42 125
 restart consumers 2 31 216 1716
 restart lifecycle 1 8 42 192
 restart faults 2 11 66 271
+restart transfer 3 11 32 85
 iggy storage 1 3 7 14
 iggy consumers 1 14 70 356
 iggy lifecycle 0 0 0 0
 iggy faults 1 4 15 44
+iggy transfer 3 6 11 18
 redis storage 2 6 15 41
 redis consumers 1 9 45 210
 redis lifecycle 0 0 0 0
 redis faults 1 7 34 125
+redis transfer 2 6 16 46
 pulsar storage 2 6 12 26
 pulsar consumers 2 12 47 181
 pulsar lifecycle 0 0 0 0
 pulsar faults 2 8 28 85
+pulsar transfer 3 6 13 27
 rabbitmq storage 1 2 4 7
 rabbitmq consumers 1 5 19 100
 rabbitmq lifecycle 0 0 0 0
 rabbitmq faults 1 3 10 28
+rabbitmq transfer 2 4 6 10
 `, got.String())
 }
 
@@ -211,7 +218,7 @@ func TestWalksAreLongVariedAndRepeatable(t *testing.T) {
 
 func TestReclaimsRemoveMoreThanHalf(t *testing.T) {
 	scripts := space(t, "kafka", Storage).Reclaims()
-	require.Len(t, scripts, 3)
+	require.Len(t, scripts, 4)
 	for _, script := range scripts {
 		steps := script.Steps()
 		appended, removed := len(steps[0].Ask.Payloads), int(steps[1].Ask.At.Offset)

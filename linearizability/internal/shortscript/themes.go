@@ -55,7 +55,8 @@ func (s *Space) offers(at *state, step Step) bool {
 	case step.F == operation.Append && !isPurge(step):
 		return s.offersAppend(at, step)
 	case isPurge(step):
-		return (at.purges < s.maxPurges() || s.walking) && !at.purgedNothing && (s.theme == Storage || isPlain(step))
+		erases := s.theme == Transfer && step.F == operation.EraseMessage && at.purges == 0
+		return (at.purges < s.maxPurges() || s.walking) && !at.purgedNothing && (s.theme == Storage || isPlain(step) || erases)
 	case isLifecycle(step):
 		creates := step.F == operation.CreateConsumer
 		plain := step.Place != Zero && step.Place != Beyond && step.Place != Gap

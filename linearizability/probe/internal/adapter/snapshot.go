@@ -42,3 +42,9 @@ type ConsumerLeading interface {
 	// Leaders returns the leaders of the topic and of each consumer that exists. It fails if one has none.
 	Leaders(context.Context) (nodes []int, err error)
 }
+
+// The program of a bug report performs these for a broker that takes its snapshots ByRestart.
+const (
+	RestartOthers Action = "restart-others" // the nodes that are running
+	MakeLeader    Action = "make-leader"    // the node that was stopped last
+)

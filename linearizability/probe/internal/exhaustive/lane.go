@@ -111,6 +111,11 @@ func (l *lane) newCase(q *queue, next placed) *Case {
 
 func (l *lane) requestSteps(requests []shortscript.Step, i int) []script.Step {
 	steps := l.topic.steps(requests[i], requests[i+1:])
+	if l.theme == shortscript.Transfer && steps[0].Verb == script.CatchUp { // that step would end the outage
+		if steps[0] = (script.Step{Verb: script.Wait, Delay: l.plan.Idle}); l.topic.Profile.ReportsLag {
+			steps = steps[1:] // see traffic.Player.AwaitConsumers
+		}
+	}
 	if l.theme == shortscript.Consumers {
 		steps = l.topic.forEachConsumer(steps, requests[:i])
 	}

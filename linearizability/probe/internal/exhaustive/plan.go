@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/internal/shortscript"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/model/operation"
 )
 
 // MaxSteps is the length of the longest scripts. It counts only their requests.
@@ -228,10 +229,11 @@ func (p *Plan) addLane(theme, requests shortscript.Theme, pattern *pattern, t To
 	if p.SlowStart && len(pattern.faults()) > 0 {
 		speed.delay += slowFaultDelay
 	}
-	l.addQueues(speed)
-	if theme != shortscript.Lifecycle && t.shape <= mainShapes && !pattern.long {
+	plain := t.shape == 0 && theme != shortscript.Lifecycle && requests != shortscript.ConsumerTransfer && !pattern.long
+	if t.uses(operation.FeatureDedupID) && (plain || theme == shortscript.Storage && t.shape <= mainShapes) {
 		l.addRetries(speed)
 	}
+	l.addQueues(speed)
 	p.lanes = append(p.lanes, l)
 	return l
 }

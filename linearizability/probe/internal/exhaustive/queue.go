@@ -152,3 +152,17 @@ func (l *lane) addWalks(p pace) {
 		q.width, q.reads = 2*q.width, true
 	}
 }
+
+// addRetries adds a queue of scripts that end by sending all their appends again, after a removal and the lane's faults.
+func (l *lane) addRetries(p pace) {
+	q := l.add(extra, pace{p.delay, 0}, 0, true, true, nil)
+	q.retries = true
+	q.list = func() (scripts []placed) {
+		for _, requests := range l.space.Removals(l.plan.Steps) {
+			if spans := l.pattern.spans(requests.Steps()); len(spans) > 0 {
+				scripts = append(scripts, l.placeAt(requests, spans[len(spans)-1])...)
+			}
+		}
+		return scripts
+	}
+}

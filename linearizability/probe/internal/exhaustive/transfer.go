@@ -7,7 +7,6 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/model/operation"
 )
 
 // The paces of the theme Transfer. Its first tier has a batch or two of scripts, which come before most others.
@@ -90,22 +89,5 @@ func (l *lane) addTransferQueues(p pace) {
 	}
 	if l.topic.shape == 0 {
 		l.addWalks(p)
-	}
-}
-
-// addRetries adds a queue of scripts that end by sending all their appends again, after the lane's faults.
-func (l *lane) addRetries(p pace) {
-	if !l.topic.uses(operation.FeatureDedupID) {
-		return
-	}
-	q := l.add(extra, pace{p.delay, 0}, 0, true, true, nil)
-	q.retries = true
-	q.list = func() (scripts []placed) {
-		for _, e := range l.space.Examples(l.plan.Steps) {
-			if spans := l.pattern.spans(e.Steps()); !e.Refused && len(spans) > 0 && e.Len() > 1 && isRemoval(e.Steps()[e.Len()-1]) {
-				scripts = append(scripts, l.placeAt(e.Script, spans[len(spans)-1])...)
-			}
-		}
-		return scripts
 	}
 }

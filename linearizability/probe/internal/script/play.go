@@ -282,6 +282,9 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 			defer p.player.Avoid(victims)
 		}
 	}
+	if p.Steps[from].isPull() && p.Transfers() {
+		p.player.AwaitConsumers(ctx)
+	}
 	clients := p.connect(ctx, from, to)
 	races := to-from > 1
 	var group sync.WaitGroup

@@ -35,6 +35,7 @@ func (s *settling) askAll(ctx context.Context, purged *operation.Position, times
 		reads = append(reads, pollRequest(s.profile, op.AtOffset, "", plain(purged), readSize))
 	}
 	reads = append(reads, pollRequest(s.profile, op.Last, "", nil, readSize))
+	reads = append(reads, s.boundPolls()...)
 	for _, subject := range adapter.AllSubjects {
 		polls := []operation.Op{pollRequest(s.profile, op.First, "", nil, 1), pollRequest(s.profile, op.Last, "", nil, readSize)}
 		for _, r := range sample[min(len(sample), 1):] {

@@ -51,6 +51,14 @@ func (p *Player) checkLeaders(ctx context.Context) error {
 	return err
 }
 
+// AwaitConsumers waits until the consumers have seen all writes, if the broker can tell. Unlike CatchUp it records
+// nothing, so it may be called while a node is down.
+func (p *Player) AwaitConsumers(ctx context.Context) {
+	if p.Connect(ctx, 0, p.options.Replicas) == nil && p.period.reportsLag() {
+		_ = p.period.awaitConsumers(ctx, p.newWait(ctx), "") // the pull that follows records any lasting error
+	}
+}
+
 // DeleteBeyondFollower moves the start of the log beyond the end that it had when a node was stopped, unless the
 // script has done that.
 func (p *Player) DeleteBeyondFollower(ctx context.Context) error {
