@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -99,6 +100,12 @@ func TestKafkaMockIsComparedWithItsBaseline(t *testing.T) {
 		r := mustRun(t, o)
 		require.Equal(t, c.want, r.Verdict, "%v: %s", c, r.Reason)
 	}
+}
+
+func TestKafkaMockWithoutADataDirectoryLosesItsTopic(t *testing.T) {
+	o := buildKafkaMock(t).options(t, "correct", "append m1\nrestart all")
+	o.NodeCommand = strings.TrimSuffix(o.NodeCommand, " -data {data}")
+	require.Equal(t, []broker.Class{adapter.LostTopic}, triage.Classes(mustRun(t, o).Violations))
 }
 
 func TestKafkaMockRefusesASettingOnce(t *testing.T) {

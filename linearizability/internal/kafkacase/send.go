@@ -136,10 +136,15 @@ func (c *command) eventually(done func() bool) bool {
 	return true
 }
 
-// retry repeats an attempt while it returns an error code that Kafka marks as retriable.
+// retry repeats an attempt while it returns an error code that Kafka marks as retriable. A new topic becomes
+// known sooner than a coordinator becomes ready, unless the server has lost it.
 func (c *command) retry(attempt func() int16) (code int16) {
+	begin := time.Now()
 	decided := func() bool {
-		code = attempt()
+		late := time.Since(begin) > 2*c.Timeout
+		if code = attempt(); late && code == kerr.UnknownTopicOrPartition.Code {
+			stop(kerr.UnknownTopicOrPartition)
+		}
 		return !kerr.IsRetriable(kerr.ErrorForCode(code)) && code != kerr.ConcurrentTransactions.Code
 	}
 	if !c.eventually(decided) {

@@ -139,7 +139,7 @@ func runFiles(t *testing.T, server Server, record bool, lacks ...string) {
 func runCase(t *testing.T, server Server, c *Case) []string {
 	s, err := NewSession(server)
 	require.NoError(t, err)
-	defer s.Close(t.Context())
+	defer s.Close()
 	s.commands = map[string]func(*command){
 		"create-topics": (*command).createTopics, "delete-topics": (*command).deleteTopics, "configs": (*command).configs, "cluster": (*command).cluster,
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -75,25 +74,10 @@ func (s *Session) Run(ctx context.Context, c *Case) (answers []string, err error
 	return answers, nil
 }
 
-// Close deletes the session's topics, even if ctx is done.
-func (s *Session) Close(ctx context.Context) error {
-	defer s.client.Close()
-	if len(s.created) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.Timeout)
-	defer cancel()
-	req := &kmsg.DeleteTopicsRequest{TopicNames: s.created, TimeoutMillis: timeoutMillis}
-	for _, name := range s.created {
-		req.Topics = append(req.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
-	}
-	resp, err := req.RequestWith(ctx, s.client)
-	for i := 0; err == nil && i < len(resp.Topics); i++ {
-		if code := resp.Topics[i].ErrorCode; code != kerr.UnknownTopicOrPartition.Code {
-			err = kerr.ErrorForCode(code)
-		}
-	}
-	return err
+// Close closes the session's connections, and returns the topics that it may have created.
+func (s *Session) Close() (topics []string) {
+	s.client.Close()
+	return s.created
 }
 
 // command is one step while it runs.

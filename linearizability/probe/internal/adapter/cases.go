@@ -18,6 +18,8 @@ const (
 	MissingFeature broker.Class = "missing feature"
 	// WrongBounds is a log start or end that a reply reports in passing, and that the broker's own offsets contradict.
 	WrongBounds broker.Class = "wrong log bounds"
+	// LostTopic is a topic that has ceased to exist without a request to delete it.
+	LostTopic broker.Class = "topic lost"
 	// OtherPartition is a change of a partition that no request has named.
 	OtherPartition broker.Class = "other partition changed"
 )

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -35,6 +36,8 @@ type broker struct {
 	options []kgo.Opt
 	// lowered holds the ID of the topic whose limit lowerRetention has set.
 	lowered atomic.Pointer[[16]byte]
+	// exists is set between the acknowledged creation of the topic and the request to delete it.
+	exists atomic.Bool
 
 	// Create sets these. untuned is set if the server refuses the topic's tuning, and formed once all nodes have joined.
 	apis            *kversion.Versions
@@ -48,6 +51,9 @@ type broker struct {
 	mu           sync.Mutex
 	observed     []adapter.Violation
 	everObserved bool
+	caseTopics   []string
+	// unknownSince is when the metadata began to lack the topic, or zero if it has the topic.
+	unknownSince time.Time
 }
 
 func open(config adapter.Config) (adapter.Broker, error) {
@@ -98,7 +104,9 @@ func (b *broker) Connect(ctx context.Context, node int) (adapter.Client, error) 
 	if err != nil {
 		return nil, err
 	}
-	if _, err := c.findLeader(ctx); err != nil {
+	if _, err := c.findLeader(ctx); c.isLost(ctx, err) {
+		return lostTopic{c}, nil
+	} else if err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -150,22 +158,31 @@ func (b *broker) Resolver(unknown *operation.Op) func(*operation.Op) bool {
 	}
 }
 
-// Delete deletes the topic. Kafka then drops its committed offsets, and the empty groups.
+// Delete deletes the topic, and those of its cases. Kafka then drops their committed offsets, and the empty groups.
 func (b *broker) Delete(ctx context.Context) error {
+	b.exists.Store(false)
+	return b.deleteTopics(ctx, append([]string{b.Topic}, b.caseTopics...)...)
+}
+
+func (b *broker) deleteTopics(ctx context.Context, names ...string) error {
 	return b.with(func(c *client) error {
 		req := kmsg.NewPtrDeleteTopicsRequest()
-		req.TopicNames, req.TimeoutMillis = []string{b.Topic}, timeoutMillis
-		req.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: &b.Topic}}
+		req.TopicNames, req.TimeoutMillis = names, timeoutMillis
+		for _, name := range names {
+			req.Topics = append(req.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
+		}
 		resp, err := req.RequestWith(ctx, c.kafka)
 		if err != nil {
 			return err
 		}
-		if len(resp.Topics) != 1 {
+		if len(resp.Topics) != len(names) {
 			return errMalformed
 		}
-		if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return err
+		for _, t := range resp.Topics {
+			if t.ErrorCode != kerr.UnknownTopicOrPartition.Code {
+				err = cmp.Or(err, kerr.ErrorForCode(t.ErrorCode))
+			}
 		}
-		return nil
+		return err
 	})
 }

@@ -11,8 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"purgelab/linearizability/internal/kafkacase"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/excerpt"
@@ -21,17 +19,20 @@ import (
 // demand begins the name of a case that fails unless the server supports a feature.
 const demand = "supports-"
 
-// newSession returns a session with names of its own, and the function that deletes its topics.
-func (b *broker) newSession(ctx context.Context) (*kafkacase.Session, func(), error) {
+// inSession calls f with a session that has names of its own. Delete later removes its topics.
+func (b *broker) inSession(f func(*kafkacase.Session) ([]string, error)) ([]string, error) {
 	s, err := kafkacase.NewSession(kafkacase.Server{
 		Options: b.optionsFor(0), Prefix: b.Topic + "-" + strings.ToLower(rand.Text()[:6]) + "-", Replicas: b.Replicas,
 		Epoch: time.Now().Add(-time.Second).UnixMilli(), Timeout: b.Timeout,
 	})
-	return s, func() {
-		if err := s.Close(ctx); err != nil && !b.Local && b.NodeCommand == "" && b.advertises(kmsg.DeleteTopics) {
-			b.Warn("could not delete the topics %s*: %v", s.Prefix, err)
-		}
-	}, err
+	if err != nil {
+		return nil, err
+	}
+	answers, err := f(s)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.caseTopics = append(b.caseTopics, s.Close()...)
+	return answers, err
 }
 
 // try returns the answers to the trial of a feature. A server also lacks a feature that never becomes ready.
@@ -49,13 +50,16 @@ func (b *broker) Survey(ctx context.Context) (survey adapter.Survey, _ error) {
 	answers, errs := make([][]string, len(features)), make([]error, len(features))
 	var trials sync.WaitGroup
 	for i, feature := range features {
-		s, closeSession, err := b.newSession(ctx)
-		if errs[i] = err; err == nil {
-			defer closeSession()
-			trials.Go(func() { answers[i], errs[i] = try(ctx, s, feature) })
-		}
+		trials.Go(func() {
+			answers[i], errs[i] = b.inSession(func(s *kafkacase.Session) ([]string, error) { return try(ctx, s, feature) })
+		})
 	}
 	trials.Wait()
+	cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.Timeout)
+	defer cancel()
+	if err := b.deleteTopics(cleanup, b.caseTopics...); err != nil && !b.Local && b.NodeCommand == "" {
+		b.Warn("could not delete the topics %s-*: %v", b.Topic, err)
+	}
 	for i, feature := range features {
 		if errs[i] != nil {
 			return survey, fmt.Errorf("the trial of %s: %w", feature.Name, errs[i])
@@ -86,12 +90,7 @@ func (b *broker) RunCase(ctx context.Context, name string) error {
 		}
 		return adapter.Setup(fmt.Errorf("unknown case %q; the cases are %s", name, strings.Join(names, ", ")))
 	}
-	s, closeSession, err := b.newSession(ctx)
-	if err != nil {
-		return err
-	}
-	defer closeSession()
-	answers, err := run(ctx, s, c)
+	answers, err := b.inSession(func(s *kafkacase.Session) ([]string, error) { return run(ctx, s, c) })
 	b.transcripts.Store(name, transcript(c, answers))
 	return err
 }

@@ -144,5 +144,6 @@ func (c *client) createTopic(ctx context.Context) error {
 		slices.Sort(settings)
 		return fmt.Errorf("creating the topic%s: %w", strings.Join(settings, ""), err)
 	}
+	c.broker.exists.Store(true)
 	return nil
 }
