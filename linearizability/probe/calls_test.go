@@ -106,6 +106,20 @@ func TestStateThatTheDiskLacksIsUndecided(t *testing.T) {
 	require.Contains(t, r.Reason, powerfs.ErrNoChange.Error())
 }
 
+func TestCallThatTheDiskLacksIsUndecided(t *testing.T) {
+	r := replayOnFiles(t, needsPipe, "append m1\npurge\npower all\n")
+	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Contains(t, r.Reason, "node-1 called mknod")
+}
+
+func TestBystanderShowsHarmToOtherTopics(t *testing.T) {
+	r := replayOnFiles(t, isolatedTopics+hidesOtherTopics, "bystander\nappend m1\nkill-call all rename aside\npurge\n")
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+	require.Regexp(t, "lost append.*second topic", r.Reason)
+	r = replayOnFiles(t, isolatedTopics+hidesOtherTopics, "bystander\nappend m1\npurge\nkill all\n")
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+}
+
 func TestFaultAtACallNeedsAScript(t *testing.T) {
 	o := fileOptions(t, "")
 	o.Faults = []string{"kill-call"}
@@ -126,6 +140,7 @@ func TestSearchFindsTheFaultyCall(t *testing.T) {
 	for quirk, step := range map[string]string{
 		ignoresFsyncError:                  `error-call all fsync bookmarks`,
 		isolatedTopics + ignoresFsyncError: `error-call all fsync \*/bookmarks`,
+		isolatedTopics + hidesOtherTopics:  `kill-call all rename aside`,
 		// Both calls come after the removal of the messages, and before that of the bookmark.
 		isolatedTopics + writesNoMarker: `kill-call all (fsync \*|unlink \*/bookmarks/consumer-\*)`,
 	} {

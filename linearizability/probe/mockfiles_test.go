@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/cluster"
@@ -33,6 +34,8 @@ const (
 	neverSyncsNames     = "never-fsyncs-a-directory"
 	refusesDamage       = "refuses-to-start-beside-a-temporary-file"
 	keepsFilesElsewhere = "keeps-its-files-elsewhere"
+	hidesOtherTopics    = "moves-the-other-topics'-logs-aside-during-a-purge"
+	needsPipe           = "needs-a-named-pipe-to-purge"
 )
 
 // These prefixes of a quirk give each topic a directory with its name. An I/O error then stops only that
@@ -168,6 +171,17 @@ func (s *fileServer) serve(r fileRequest) operation.Answer {
 }
 
 func (s *fileServer) purge() {
+	if s.quirk == needsPipe {
+		stopOn(syscall.Mkfifo(filepath.Join(s.dir, "pipe"), 0o600))
+	}
+	if s.quirk == hidesOtherTopics {
+		logs, _ := filepath.Glob(filepath.Join(s.dir, "../*/log")) // the pattern is valid
+		for _, log := range logs {
+			if filepath.Dir(log) != s.dir {
+				stopOn(errors.Join(os.Rename(log, filepath.Join(s.dir, "../aside")), os.Rename(filepath.Join(s.dir, "../aside"), log)))
+			}
+		}
+	}
 	if s.quirk == ignoresLastFsync { // a second write would repair the first
 		s.log = fileLog{}
 		s.write("log", s.log)

@@ -54,3 +54,17 @@ func TestCallsThatDifferInANumberComeLast(t *testing.T) {
 	require.Equal(t, []string{"1.log", "2.log", "index", "3.log", "4.log"}, order)
 	require.Zero(t, p.Scopes()[0].Steps)
 }
+
+func TestRequiredTracesComeFirst(t *testing.T) {
+	p := planOf(2, fault.KillCall, fault.ErrorCall)
+	want := []string{"delete-records with error-call", "delete-records with kill-call"}
+	require.Equal(t, want, p.Missing())
+	require.True(t, p.RequiredLeft())
+	for p.RequiredLeft() {
+		require.True(t, p.trials[p.Next()[0]].required)
+	}
+	for batch := p.Next(); batch != nil; batch = p.Next() {
+		require.False(t, p.trials[batch[0]].required)
+	}
+	require.Equal(t, want, p.Missing(), "a case that has only been handed out is still missing")
+}

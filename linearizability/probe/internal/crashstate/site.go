@@ -64,10 +64,10 @@ type site struct {
 	sequel     sequel
 	// window is as in fault.Target.
 	window time.Duration
-	// appends counts the appends after the purge, up to and including the request. earlier describes the calls of
-	// those before it, and lastAppend is the count at which no further append follows.
-	appends, lastAppend int
-	earlier             []string
+	// appends counts the appends after the purge, up to and including the request. The sites of those appends
+	// share appendCalls, which describes the calls that each has made.
+	appends     int
+	appendCalls map[string]bool
 
 	// expanded is set once a trace has added the site's trials.
 	expanded bool

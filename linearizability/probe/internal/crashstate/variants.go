@@ -39,9 +39,7 @@ func (p *Plan) expand(s *site, r *recording) {
 		s.redundant = len(disk.Unsynced()) == 0
 	case appendVariant:
 		calls := fmt.Sprint(r.patterns())
-		if s.redundant = s.appends > minAppends && slices.Contains(s.earlier, calls); s.appends < s.lastAppend {
-			p.addAppend(s, s.rank, s.lastAppend, append(slices.Clip(s.earlier), calls))
-		}
+		s.redundant, s.appendCalls[calls] = s.appends > minAppends && s.appendCalls[calls], true
 	case lookoutVariant:
 		s.redundant = !p.noteLaterCall(r)
 	}
@@ -77,12 +75,15 @@ func (p *Plan) addSite(from *site, name string, rank int, change func(*site)) {
 	p.waiting.add(p.newTrace(s, rank, novel), rank)
 }
 
-// addAppend adds the site of the append that follows another site.
-func (p *Plan) addAppend(after *site, rank, last int, earlier []string) {
-	p.addSite(after, appendVariant, rank, func(s *site) {
-		s.before, s.request = after.completed(), after.Append(after.appends)
-		s.appends, s.lastAppend, s.earlier = after.appends+1, last, earlier
-	})
+// addAppends adds a site for each of the n appends that follow a purge.
+func (p *Plan) addAppends(first *site, rank, n int) {
+	steps, calls := first.completed(), map[string]bool{}
+	for i := range n {
+		p.addSite(first, appendVariant, rank, func(s *site) {
+			s.before, s.request, s.appends, s.appendCalls = slices.Clone(steps), first.Append(i), i+1, calls
+		})
+		steps = append(steps, first.Append(i))
+	}
 }
 
 // addEarlierWrites adds a site for each write before the purge, unless another script begins in the same way. An
@@ -103,17 +104,17 @@ func (p *Plan) addEarlierWrites(first *site) {
 // addVariants adds the sites that differ from the first of a script in one respect.
 func (p *Plan) addVariants(first *site, r *recording) {
 	// The variants of a purge whose calls are not new wait as its own crash states do.
-	n := p.novelty(first, map[string]bool{}, "variants", r.patterns())
-	rank, lastAppend := first.rank+n.delay(), minAppends
+	n := p.novelty(first, map[string]bool{}, "variants", first.hasMessages(), r.patterns())
+	rank, appends := first.rank+n.delay(), minAppends
 	if p.addEarlierWrites(first); n == novel && first.hasMessages() {
 		window := cmp.Or(p.Window, fault.QuietInTrace)
 		p.addSite(first, lookoutVariant, rank+delayPause, func(s *site) { s.window = min(lookoutFactor*window, window+maxLookout) })
-		lastAppend = maxAppends
+		appends = maxAppends
 	}
 	if len(r.calls) == 0 && !first.hasMessages() {
 		return
 	}
-	if p.addAppend(first, rank+delayAppend, lastAppend, nil); len(r.calls) == 0 {
+	if p.addAppends(first, rank+delayAppend, appends); len(r.calls) == 0 {
 		return
 	}
 	if first.harmsDisk {
