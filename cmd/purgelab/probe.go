@@ -31,10 +31,10 @@ type probeCommand struct {
 	// scripts holds the values of --replay.
 	scripts []string
 	// Flags for a sweep over several seeds.
-	seeds     string
-	jobs      int
-	timeLimit time.Duration
-	known     []string
+	seeds                 string
+	jobs                  int
+	timeLimit, callWindow time.Duration
+	known                 []string
 	// Flags for an exhaustive probe.
 	exhaustive bool
 	steps      int
@@ -76,6 +76,7 @@ func newProbeCmd() *cobra.Command {
 	fs.BoolVar(&f.exhaustive, "exhaustive", false, "run short scripts in a fixed order; for 2m unless bounded")
 	fs.IntVar(&f.steps, "steps", 0, "with --exhaustive: most requests of a script")
 	fs.StringVar(&f.shard, "shard", "", "with --exhaustive: run only part `K/N` of the scripts")
+	fs.DurationVar(&f.callWindow, "call-window", 0, "how long after a reply the faults at calls watch the disk (default: 400ms)")
 	fs.StringArrayVar(&f.known, "known", nil, "`scripts`, as for --replay, whose failures do not fail the run")
 	fs.BoolVar(&f.Vary, "vary", false, "let the seed also draw the settings and faults that no flag fixes")
 	fs.StringVar(&f.seeds, "seeds", "", "run a probe for each seed of `A..B`, and group their violations")
@@ -113,7 +114,7 @@ func newProbeCmd() *cobra.Command {
 	f.junit.add(cmd)
 	fs.BoolVar(&f.Force, "force", false, "replace an earlier probe in the output directory")
 	markSecret(fs, "storage", "fault-command", "heal-command")
-	markNotReplayed(fs, "out", "force", "seeds", "time-limit", "jobs", "shrink-timeout", "exhaustive", "steps", "shard", "known", "max-free-delay")
+	markNotReplayed(fs, "out", "force", "seeds", "time-limit", "jobs", "shrink-timeout", "exhaustive", "steps", "call-window", "shard", "known", "max-free-delay")
 	// The script of a replay holds these, or its steps take their place.
 	markNotReplayed(fs, "nodes", "set", "design", "without", "vary", "clients", "duration", "rate", "faults", "fault-interval", "settle-interval")
 	return cmd
@@ -145,7 +146,7 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 	} else if len(f.scripts) > 0 && many {
 		return usageError("several scripts of --replay cannot be combined with --seeds, --time-limit or --exhaustive")
 	}
-	for _, name := range []string{"steps", "shard"} {
+	for _, name := range []string{"steps", "call-window", "shard"} {
 		if !f.exhaustive && cmd.Flags().Changed(name) {
 			return usageError("--%s needs --exhaustive", name)
 		}

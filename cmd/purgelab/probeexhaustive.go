@@ -20,7 +20,7 @@ const exhaustiveInterval = 5 * time.Second
 
 // explore runs "purgelab probe --exhaustive".
 func (f *probeCommand) explore(ctx context.Context, cmd *cobra.Command) error {
-	for _, name := range []string{"seeds", "clients", "duration", "rate", "fault-interval", "settle-interval", "max-free-delay"} {
+	for _, name := range []string{"seeds", "clients", "duration", "rate", "fault-interval", "settle-interval"} {
 		if cmd.Flags().Changed(name) {
 			return usageError("--%s describes a random workload, which --exhaustive does not have", name)
 		}
@@ -28,7 +28,7 @@ func (f *probeCommand) explore(ctx context.Context, cmd *cobra.Command) error {
 	if cmd.Flags().Changed("steps") && f.steps < 1 {
 		return usageError("--steps must be between 1 and %d, not %d", probe.MaxSteps, f.steps)
 	}
-	x := probe.Exhaustive{Options: f.Options, Steps: f.steps, TimeLimit: f.timeLimit, Jobs: f.jobs, Known: f.known}
+	x := probe.Exhaustive{Options: f.Options, Steps: f.steps, TimeLimit: f.timeLimit, Jobs: f.jobs, Known: f.known, CallWindow: f.callWindow}
 	if cmd.Flags().Changed("shard") {
 		k, n, _ := strings.Cut(f.shard, "/")
 		var errK, errN error
@@ -68,6 +68,9 @@ func percentOf(share float64) string { return fmt.Sprintf("%.0f%%", math.Floor(1
 func (r *sweepOutput) printScopes(b *bytes.Buffer) {
 	if r.Shard != "" {
 		probeRow(b, "shard", "%s; the next lines describe only its part of the scripts", r.Shard)
+	}
+	if len(r.Lacks) > 0 {
+		probeRow(b, "left out", "the server does not support %s", excerpt.Escape(strings.Join(r.Lacks, ", ")))
 	}
 	for _, s := range r.Scopes {
 		if s.Calls != nil {

@@ -38,7 +38,7 @@ var probeFlagGroups = []struct {
 	title string
 	flags []string
 }{
-	{"What to run (default: one random workload)", []string{"exhaustive", "steps", "shard", "replay", "vary", "seeds", "time-limit", "jobs", "known"}},
+	{"What to run (default: one random workload)", []string{"exhaustive", "steps", "call-window", "shard", "replay", "vary", "seeds", "time-limit", "jobs", "known"}},
 	{"Random workload", []string{"seed", "clients", "duration", "rate", "without"}},
 	{"Faults", []string{"faults", "fault-interval", "disk", "fault-command", "heal-command"}},
 	{"Broker", []string{

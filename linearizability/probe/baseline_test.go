@@ -24,7 +24,7 @@ func twoBuilds(t *testing.T, steps int, newQuirks, oldQuirks func() string) *Exh
 	x.ServerBin, x.Baseline = t.TempDir(), t.TempDir()
 	changeTarget(&x.Options, func(mock *adapter.Target) {
 		open := mock.Open
-		mock.Search = adapter.Search{Topics: 60}
+		mock.Search = adapter.Search{Idle: mockIdle, Topics: 60}
 		mock.Open = func(c adapter.Config) (adapter.Broker, error) {
 			b, err := open(c)
 			topic, quirks := b.(*clusteredTopic), newQuirks

@@ -16,7 +16,6 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/search"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
@@ -28,9 +27,6 @@ func withFeatures(p adapter.Profile, features ...operation.Feature) adapter.Prof
 
 // exhaustiveMock returns an exhaustive probe of a mock, without faults. See clusteredTarget.
 func exhaustiveMock(t *testing.T, profile adapter.Profile, quirks string, steps int) *Exhaustive {
-	before := search.IdleTime
-	t.Cleanup(func() { search.IdleTime = before })
-	search.IdleTime = mockIdle
 	o := config.WithTarget(Defaults(""), clusteredTarget(profile, quirks))
 	o.Out, o.Fixed, o.ShrinkTimeout, o.SettleTimeout = t.TempDir(), []string{"faults"}, time.Minute, 500*time.Millisecond
 	return &Exhaustive{Options: o, Steps: steps}

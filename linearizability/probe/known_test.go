@@ -28,6 +28,12 @@ func TestKnownScriptsDoNotFailTheRun(t *testing.T) {
 	require.NoError(t, json.Unmarshal(readFile(t, first.Out, SweepFile), &stored))
 	require.Equal(t, r.Scopes, stored.Scopes)
 
+	var written []string
+	for _, s := range r.Groups[0].Scripts {
+		written = append(written, s.Script)
+	}
+	failures := r.Groups[0].Failures
+
 	again := *first
 	again.Known, again.Force = []string{first.Out}, true
 	_, err := again.Run(t.Context())
@@ -35,12 +41,13 @@ func TestKnownScriptsDoNotFailTheRun(t *testing.T) {
 	again.Out = t.TempDir()
 	r = explore(t, &again)
 	require.Equal(t, verdict.Pass, r.Verdict, titles(r.Groups))
-	require.NotEmpty(t, r.Known)
+	require.Len(t, r.Known, len(written), "each known script has one group")
 	var files []string
 	for _, g := range r.Known {
-		require.Contains(t, g.KnownAs[0], first.Out)
-		files = append(files, g.KnownAs...)
+		files, failures = append(files, g.KnownAs...), failures-g.Failures
 	}
+	require.ElementsMatch(t, written, files)
+	require.Zero(t, failures, "exactly the earlier failures are known")
 
 	// A known script excuses neither another bug, nor the same one under other settings.
 	for _, quirks := range []string{"blocks:ignores-keep starts-at-purged-messages", "ignores-keep"} {

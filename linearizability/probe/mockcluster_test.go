@@ -16,7 +16,7 @@ import (
 	"purgelab/model/operation"
 )
 
-// mockIdle replaces search.IdleTime in tests.
+// mockIdle is the pause in the scripts of a mock.
 const mockIdle = 60 * time.Millisecond
 
 // crashes is the quirk of a broker that exits when an empty topic is purged.
@@ -48,7 +48,7 @@ func clusteredTarget(profile adapter.Profile, quirks string) adapter.Target {
 	return adapter.Target{
 		Name: "mock", Nodes: []int{1, 3},
 		Settings: []Setting{{Name: "blocks", Values: []string{"default", "small"}}, {Name: "limit", Values: []string{"none", "two"}}},
-		Search:   adapter.Search{Topics: 600, Shapes: []adapter.Settings{{"blocks": "small"}, {"limit": "two"}}},
+		Search:   adapter.Search{Idle: mockIdle, Topics: 600, Shapes: []adapter.Settings{{"blocks": "small"}, {"limit": "two"}}},
 		Launch: func(_ context.Context, c *cluster.Cluster, config *adapter.Config) error {
 			for _, n := range c.Nodes {
 				if n.Command.Args = []string{"sleep", "600"}; quirks == crashes {

@@ -14,6 +14,7 @@
 //	run        how does one probe or one batch run?
 //	result     what does a probe leave behind?
 //	search     which probes run, in a sweep or an exhaustive probe?
+//	decision   what runs next, what is the outcome of each script, and what is the verdict?
 //	examine    to which finding does this failure belong?
 //	baseline   does the older build fail in the same way?
 //	crashstate which states can a crash leave, and does the broker recover from each?
@@ -55,12 +56,9 @@ func runOnce(ctx context.Context, p *run.Probe) error {
 	if err := p.Check(ctx); err != nil {
 		return err
 	}
-	if reproduce.ConfirmNodeFailure(ctx, p); p.Result.Verdict == verdict.Fail && p.Baseline != "" {
-		p.Say("the script failed; replaying it on the baseline")
-		r := reproduce.NewReplayer(p)
-		r.Compare(ctx, p, nil)
-		r.Close()
-	}
+	r := reproduce.NewReplayer(p)
+	r.Judge(ctx, p)
+	r.Close()
 	if p.Result.Verdict == verdict.Fail {
 		if err := run.UnlessInternal(p.Guard(func() error { return reproduce.Explain(ctx, p) })); err != nil {
 			return err

@@ -2,7 +2,6 @@ package probe
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"testing"
 
@@ -53,16 +52,16 @@ func TestExhaustiveAsksEveryQuestion(t *testing.T) {
 	probes := make([]*Exhaustive, len(cases))
 	for i, c := range cases {
 		probes[i] = exhaustiveMock(t, c.profile, c.quirk, 3)
-		changeTarget(&probes[i].Options, func(mock *adapter.Target) { mock.Search = adapter.Search{Topics: 60} })
+		probes[i].Jobs = 1 // the first group is then that of the first script that fails
+		changeTarget(&probes[i].Options, func(mock *adapter.Target) { mock.Search = adapter.Search{Idle: mockIdle, Topics: 60} })
 	}
 	for i, c := range cases {
 		group.Go(func() {
 			t.Run(c.quirk, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
-				hasClass := func(g *Group) bool { return g.Class == string(c.class) }
 				probes[i].Updated = func(r *SweepResult) {
-					if slices.ContainsFunc(r.Groups, hasClass) {
+					if len(r.Groups) > 0 {
 						cancel()
 					}
 				}
@@ -73,7 +72,7 @@ func TestExhaustiveAsksEveryQuestion(t *testing.T) {
 					return
 				}
 				require.Equal(t, verdict.Fail, r.Verdict)
-				require.True(t, slices.ContainsFunc(r.Groups, hasClass), titles(r.Groups))
+				require.Equal(t, string(c.class), r.Groups[0].Class, titles(r.Groups))
 			})
 		})
 	}

@@ -120,7 +120,11 @@ func TestSweepListsTheVariantsOfAGroup(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, r.Groups, 1, titles(r.Groups))
 	require.Contains(t, r.Groups[0].Title(), "nak ignored in a consumer's poll (one node) after pull, ")
-	require.Greater(t, len(r.Groups[0].Scripts), 1)
+	var outlines []string
+	for _, s := range r.Groups[0].Scripts {
+		outlines = append(outlines, strings.Join(s.Outline, ", "))
+	}
+	require.Subset(t, outlines, []string{"pull, nak, purge", "pull, purge, nak"}, "each bug has a script")
 }
 
 func TestShrinkingKeepsTheClass(t *testing.T) {

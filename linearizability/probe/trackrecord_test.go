@@ -56,9 +56,6 @@ func TestBrokersShowTheirBugs(t *testing.T) {
 				o.SettleTimeout = time.Second // the probe waits so long for the counter to become right
 			}
 			r := mustRun(t, o)
-			if s.File == "kafka-stale-offset-fetch" && r.Verdict == verdict.Pass {
-				t.Skip("the race has shown only on a cluster that many topics keep busy")
-			}
 			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 			require.Equal(t, version, r.Version)
 			if s.Attempts == 1 { // what a fault of random timing breaks may vary

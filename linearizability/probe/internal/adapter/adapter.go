@@ -62,6 +62,8 @@ type Search struct {
 	OneNodeShapes []Settings
 	// Lifecycle holds the settings that enable the requests which create or delete something.
 	Lifecycle Settings
+	// Idle is the pause in which the broker's background work can run. 0 selects a second.
+	Idle time.Duration
 }
 
 // TopicPrefix begins the name of each topic of a probe.

@@ -1,88 +1,60 @@
-// Package baseline tells the failures that a change has caused from those that an older build has too.
+// Package baseline tells whether two runs of a script are wrong in the same way.
 //
-// A failure is old only if the baseline fails the same script at the same reads, with the same replies up to
-// times and identifiers. The checker reports one wrong reply of each kind, so this package finds the others: it
-// erases each reported reply from the history, and checks the rest again. An old failure therefore hides no later read.
+// It compares wrong facts, not replies. A fact is a kind of read at one step of the script, with the message or
+// the counter that the read got wrong, or the request at which a node failed. Fixing one of two wrong counters thus
+// adds no fact, and an old failure hides no new one in the same reply. Package decision judges the frequencies.
 package baseline
 
 import (
-	"context"
+	"errors"
+	"reflect"
 	"slices"
+	"sync"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/probe/internal/judging"
+	"purgelab/linearizability/probe/internal/decision"
 	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/triage"
-	"purgelab/linearizability/verdict"
-	"purgelab/model/operation"
+	"purgelab/model/broker"
 )
 
-// maxChecks bounds how often one history is checked again.
-const maxChecks = 200
-
-// Record holds what the baseline has done with one script, in any number of runs. The zero value has no run.
-type Record struct {
-	// failures holds the runs that failed. wrong has the wrong replies of the first searched of them.
-	failures []*transcript
-	searched int
-	wrong    map[exchange]bool
+// Failure is a run that did not pass. It is safe for concurrent use.
+type Failure struct {
+	*transcript
+	// analysed does its work only when it is needed, because it checks the history many times.
+	analysed func() *analysis
 }
 
-// Add adds a run of the script on the baseline.
-func (r *Record) Add(old *run.Probe) {
-	if old.Result.Verdict == verdict.Fail {
-		r.failures = append(r.failures, newTranscript(old))
-	}
+// Of returns the failure of a probe.
+func Of(p *run.Probe) *Failure {
+	t := newTranscript(p)
+	return &Failure{t, sync.OnceValue(func() *analysis { return analyse(t) })}
 }
 
-// Regressions returns the violations of a run on the new build that no run on the baseline has.
-func (r *Record) Regressions(ctx context.Context, p *run.Probe) (regressions []check.Violation) {
-	if len(r.failures) == 0 || len(p.Result.Violations) == 0 {
-		return p.Result.Violations
-	}
-	own := newTranscript(p)
-	if slices.ContainsFunc(r.failures, own.isPartOf) {
-		return nil
-	}
-	for _, reply := range own.wrongReplies(ctx) {
-		alike := func(v check.Violation) bool { return v.Class == reply.Class }
-		if !r.has(ctx, reply.exchange) && !slices.ContainsFunc(regressions, alike) {
-			regressions = append(regressions, reply.Violation)
+// Evidence returns what the run's right replies show, or nil.
+func (f *Failure) Evidence() *check.Evidence {
+	ops := slices.Clone(f.analysed().corrected)
+	for i := range ops {
+		if o := &ops[i]; !o.Removes() && !reflect.DeepEqual(o.Answer, f.ops()[i].Answer) {
+			erase(o)
 		}
 	}
-	return regressions
+	return f.judge(ops).Report.Evidence
 }
 
-// has reports whether a run on the baseline has given a wrong reply.
-func (r *Record) has(ctx context.Context, e exchange) bool {
-	if r.wrong == nil {
-		r.wrong = map[exchange]bool{}
-	}
-	for ; !r.wrong[e] && r.searched < len(r.failures); r.searched++ {
-		t := r.failures[r.searched]
-		// Under a limit of age, a quick run has wrong replies that are right in a slow one.
-		if !t.Topic.Contract.IsTimed() && slices.ContainsFunc(r.failures[:r.searched], t.isPartOf) {
-			continue
-		}
-		for _, reply := range t.wrongReplies(ctx) {
-			r.wrong[reply.exchange] = true
-		}
-	}
-	return r.wrong[e]
-}
+// IsRepeatedBy reports whether another run has all replies and violations of f. That is a quick way to tell that
+// it shows all of f's facts.
+func (f *Failure) IsRepeatedBy(p *run.Probe) bool { return f.isPartOf(newTranscript(p)) }
 
-// isPartOf reports whether another run has all replies and violations of t. It may have more, because the time
-// limit of a search can end a script early.
-func (t *transcript) isPartOf(other *transcript) bool {
-	for _, v := range t.Result.Violations {
-		same := func(w check.Violation) bool { return v.Class == w.Class && t.exchangeOf(v) == other.exchangeOf(w) }
-		if !slices.ContainsFunc(other.Result.Violations, same) {
+func (f *Failure) isPartOf(other *transcript) bool {
+	for _, v := range f.Result.Violations {
+		if !slices.ContainsFunc(other.Result.Violations, func(w check.Violation) bool { return f.factOf(v).fact == other.factOf(w).fact }) {
 			return false
 		}
 	}
 	exchanges := other.exchanges()
-	for e := range t.exchanges() {
+	for e := range f.exchanges() {
 		if !exchanges[e] {
 			return false
 		}
@@ -90,81 +62,83 @@ func (t *transcript) isPartOf(other *transcript) bool {
 	return true
 }
 
-// exchanges leaves out the requests that had no effect, because the probe repeats those until the broker is back.
-func (t *transcript) exchanges() map[exchange]bool {
-	set := map[exchange]bool{}
-	for i := 0; t.History != nil && i < len(t.History.Foreign); i++ {
-		if o := &t.History.Foreign[i]; o.Outcome != operation.NoEffect {
-			set[t.byLine[o.Line]] = true
+// Observe says which of f's facts another run of the same script shows.
+func (f *Failure) Observe(p *run.Probe) decision.Replay {
+	other, r := Of(p), decision.Replay{Harms: harmsOf(p)}
+	repeats, exchanges := f.isPartOf(other.transcript), other.exchanges()
+	for _, w := range f.analysed().facts {
+		sight := decision.Unreached
+		if repeats || other.analysed().has[w.fact] || w.isUnjudged() && exchanges[w.unjudged] {
+			sight = decision.Shown
+		} else if other.passes(w.asked) {
+			sight = decision.Absent
 		}
+		r.Facts = append(r.Facts, sight)
 	}
-	return set
+	return r
 }
 
-// wrongReply is an exchange that breaks the contract.
-type wrongReply struct {
-	exchange
-	check.Violation
-}
-
-// wrongReplies returns every wrong reply of a run.
-//
-// The checker cannot judge what follows a wrong reply that has changed the broker's state, so those later
-// replies count as wrong too. Two builds then match only if they agree on them.
-func (t *transcript) wrongReplies(ctx context.Context) (wrong []wrongReply) {
-	violations := t.Result.Violations
-	if t.History == nil {
-		return []wrongReply{{t.exchangeOf(violations[0]), violations[0]}}
+// ObserveAny says which of f's facts any of some runs shows. Their scripts have their faults at other calls, so the
+// steps and the reads are not compared.
+func (f *Failure) ObserveAny(probes []*run.Probe) (r decision.Replay) {
+	shown, lacking := map[fact]bool{}, decision.Absent
+	anywhere := func(w wrongFact) fact {
+		return fact{harm: w.harm, what: w.what, unjudged: exchange{reply: w.unjudged.reply}}
 	}
-	h := *t.History
-	h.Foreign, h.Availability = slices.Clone(h.Foreign), foreign.Availability{}
-	var unjudged []wrongReply
-	for checks := 0; len(violations) > 0; checks++ {
-		erased := false
-		for _, v := range violations {
-			e := t.exchangeOf(v)
-			wrong = append(wrong, wrongReply{e, v})
-			for i := range h.Foreign {
-				if o := &h.Foreign[i]; t.byLine[o.Line] == e && o.HasAnswer() {
-					if erased = true; !erase(o) {
-						unjudged = append(unjudged, t.repliesAfter(v, o.Ask.Key)...)
-					}
-				}
-			}
+	for _, p := range probes {
+		for _, w := range Of(p).analysed().facts {
+			shown[anywhere(w)] = true
 		}
-		rest := judging.Judge(context.WithoutCancel(ctx), judging.Recording{Contract: &t.Topic.Contract, History: &h})
-		if rest.Verdict == verdict.Fail && (!erased && checks > 0 || checks == maxChecks) || rest.Report.Partitions == nil {
-			return slices.Concat(wrong, unjudged, t.repliesAfter(triage.Harms(violations)[0], ""))
-		}
-		violations = rest.Violations
+		r.Harms = append(r.Harms, harmsOf(p)...)
 	}
-	return append(wrong, unjudged...)
-}
-
-// erase removes a reply from the history. It returns false if the effect of its request is then unknown.
-func erase(o *operation.Op) (exact bool) {
-	switch {
-	case !o.Writes():
-		o.Outcome, o.Answer = operation.NoEffect, operation.Answer{}
-	case o.Removes() && o.Answer.Count != nil:
-		o.Answer.Count = nil
-	default:
-		o.Outcome, o.Answer, o.Return = operation.Unknown, operation.Answer{}, operation.Never
-		return false
+	undecided := func(p *run.Probe) bool { return !ranToItsEnd(p) && len(p.Result.Violations) == 0 }
+	if len(probes) == 0 || slices.ContainsFunc(probes, undecided) {
+		lacking = decision.Unreached
 	}
-	return true
-}
-
-// repliesAfter returns the replies that follow a violation: those to one consumer or, if key is empty, all.
-func (t *transcript) repliesAfter(v check.Violation, key string) (replies []wrongReply) {
-	for i := 0; len(v.Shown) > 0 && i < len(t.History.Foreign); i++ {
-		o := &t.History.Foreign[i]
-		if o.Line > v.Shown[len(v.Shown)-1].Line && o.HasAnswer() && (key == "" || o.Ask.Key == key) {
-			later := v
-			later.Reason += "; the builds differ in the later reply to " + o.DescribeRequest() + ", which is " + o.DescribeAnswer()
-			later.Shown = append(slices.Clip(v.Shown), check.Show(o))
-			replies = append(replies, wrongReply{t.byLine[o.Line], later})
+	for _, w := range f.analysed().facts {
+		if r.Facts = append(r.Facts, lacking); shown[anywhere(w)] {
+			r.Facts[len(r.Facts)-1] = decision.Shown
 		}
 	}
-	return replies
+	return r
+}
+
+// Violations returns a violation for each class among some facts. If the checker has judged none of those facts,
+// judged is false, and the violations only say where the builds differ.
+func (f *Failure) Violations(facts []int) (violations []check.Violation, judged bool) {
+	all := f.analysed().facts
+	judged = slices.ContainsFunc(facts, func(i int) bool { return !all[i].isUnjudged() })
+	for _, i := range facts {
+		v := all[i].violation
+		if all[i].isUnjudged() != judged && !slices.Contains(triage.Classes(violations), triage.ClassOf(v)) {
+			violations = append(violations, v)
+		}
+	}
+	return violations, judged
+}
+
+func harmsOf(p *run.Probe) (harms []string) {
+	for _, c := range triage.Classes(p.Result.Violations) {
+		harms = append(harms, string(c.Harm()))
+	}
+	if p.NodeFailure() != nil {
+		harms = append(harms, string(broker.NodeFailed))
+	}
+	return harms
+}
+
+// ranToItsEnd reports whether a run has had its final reads. It may have left out a step.
+func ranToItsEnd(p *run.Probe) bool {
+	_, skipped := errors.AsType[script.IncompleteError](p.Incomplete)
+	return p.History != nil && (p.Incomplete == nil || skipped)
+}
+
+// passes reports whether the run got beyond a request. If that is nil, it must have run to its end.
+func (t *transcript) passes(asked *question) bool {
+	for _, o := range t.ops() {
+		if own := t.byLine[o.Line].question; asked != nil && o.HasAnswer() && (own == *asked || own.step > asked.step) {
+			return true
+		}
+	}
+	return ranToItsEnd(t.Probe)
 }

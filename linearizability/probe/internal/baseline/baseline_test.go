@@ -9,6 +9,7 @@ import (
 
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/probe/internal/decision"
 	"purgelab/linearizability/probe/internal/judging"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/run"
@@ -23,11 +24,18 @@ var (
 	wrongEnd   = [3]string{"list-offsets", `{"which":"latest"}`, `{"position":1}`}
 )
 
-// failedRun appends a message that may expire after 500 µs. Its first read follows at once, and the others after a delay.
-func failedRun(t *testing.T, delay int, reads ...[3]string) *run.Probe {
+// expiring appends a message that may expire after 500 µs. Its first read follows at once, and the others after a delay.
+func expiring(t *testing.T, delay int, reads ...[3]string) *run.Probe {
+	return failedRun(t, "500", delay, append([][3]string{{"append", `{"payloads":["m1"]}`, `{"position":1}`}}, reads...))
+}
+
+func failedRun(t *testing.T, maxAge string, delay int, exchanges [][3]string) *run.Probe {
 	var text strings.Builder
-	for i, o := range append([][3]string{{"append", `{"payloads":["m1"]}`, `{"position":1}`}}, reads...) {
+	for i, o := range exchanges {
 		at := 10 * i
+		if o[0] == "count" { // a counter must be right only once the broker has settled
+			fmt.Fprintf(&text, `{"type":"info","process":"nemesis","f":"settled","time":%d}`+"\n", at-1)
+		}
 		if i > 1 {
 			at += delay
 		}
@@ -36,25 +44,87 @@ func failedRun(t *testing.T, delay int, reads ...[3]string) *run.Probe {
 	}
 	h, err := contract.LoadStream("history", strings.NewReader(text.String()))
 	require.NoError(t, err)
-	c, err := contract.Declared(&history.Declaration{Semantics: "nats", Limits: history.Limits{Age: "500"}})
+	c, err := contract.Declared(&history.Declaration{Semantics: "nats", Limits: history.Limits{Age: maxAge}})
 	require.NoError(t, err)
 	o := judging.Judge(t.Context(), judging.Recording{Contract: &c, History: h})
 	require.Equal(t, verdict.Fail, o.Verdict, o.Err)
 	return &run.Probe{History: h, Topic: run.Topic{Contract: c}, Result: &result.Result{Verdict: o.Verdict, Violations: o.Violations}}
 }
 
+// newFacts returns the reasons of the violations that own has and old lacks.
+func newFacts(own, old *run.Probe) (reasons []string) {
+	f := Of(own)
+	violations, _ := f.Violations(decision.Unmatched([]decision.Replay{f.Observe(old)}))
+	for _, v := range violations {
+		reasons = append(reasons, v.Reason)
+	}
+	return reasons
+}
+
 func TestRunThatEndsEarlyIsOldIfTheBaselineHasItsReplies(t *testing.T) {
-	var record Record
-	record.Add(failedRun(t, 1000, emptyFirst, emptyLast, rightEnd))
-	require.Empty(t, record.Regressions(t.Context(), failedRun(t, 0, emptyFirst, emptyLast)))
-	require.NotEmpty(t, record.Regressions(t.Context(), failedRun(t, 1000, emptyFirst, wrongEnd)))
+	old := expiring(t, 1000, emptyFirst, emptyLast, rightEnd)
+	require.Empty(t, newFacts(expiring(t, 0, emptyFirst, emptyLast), old))
+	require.NotEmpty(t, newFacts(expiring(t, 1000, emptyFirst, wrongEnd), old))
 }
 
 func TestSlowRunOfTheBaselineHidesNoQuickOne(t *testing.T) {
-	var record Record
-	own := failedRun(t, 0, emptyFirst, emptyLast, rightEnd)
-	record.Add(failedRun(t, 1000, emptyFirst, emptyLast))
-	require.NotEmpty(t, record.Regressions(t.Context(), own))
-	record.Add(failedRun(t, 0, emptyFirst, emptyLast))
-	require.Empty(t, record.Regressions(t.Context(), own))
+	own := expiring(t, 0, emptyFirst, emptyLast, rightEnd)
+	require.NotEmpty(t, newFacts(own, expiring(t, 1000, emptyFirst, emptyLast)))
+	require.Empty(t, newFacts(own, expiring(t, 0, emptyFirst, emptyLast)))
+}
+
+func pollOf(messages ...int) [3]string {
+	var records []string
+	for _, n := range messages {
+		records = append(records, fmt.Sprintf(`{"at":%d,"p":"m%[1]d","t":170000000000%[1]d}`, n))
+	}
+	return [3]string{"poll", `{"strategy":"first","max":9}`, `{"records":[` + strings.Join(records, ",") + `]}`}
+}
+
+func countOf(fields string) [3]string { return [3]string{"count", `{}`, "{" + fields + "}"} }
+
+// afterPurge appends m1 to m5, reads them, and purges m1 and m2.
+func afterPurge(t *testing.T, reads ...[3]string) *run.Probe {
+	return failedRun(t, "", 0, append([][3]string{
+		{"append", `{"payloads":["m1","m2","m3","m4","m5"],"subject":"a"}`, `{"position":1}`}, pollOf(1, 2, 3, 4, 5), {"purge", `{"at":3}`, `{}`},
+	}, reads...))
+}
+
+func TestFactsOfOneReplyAreComparedApart(t *testing.T) {
+	for name, c := range map[string]struct {
+		worse, better [3]string
+		want          string
+	}{
+		"two counters":                   {countOf(`"count":3,"hole_count":1,"subject_count":2`), countOf(`"count":3,"hole_count":1,"subject_count":1`), "subject_count is 2"},
+		"a time beside a count":          {countOf(`"count":5,"oldest_time":1700000000001`), countOf(`"count":5,"oldest_time":1700000000003`), "oldest_time"},
+		"a count beside a gauge":         {countOf(`"count":4,"hole_count":1`), countOf(`"count":3,"hole_count":1`), "the count is 4"},
+		"two purged messages":            {pollOf(1, 2, 3, 4, 5), pollOf(1, 3, 4, 5), "m2 was read"},
+		"two lost messages":              {pollOf(5), pollOf(4, 5), "m4"},
+		"a loss beside a purged message": {pollOf(1, 3, 5), pollOf(1, 3, 4, 5), "m4"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			worse, better := afterPurge(t, c.worse), afterPurge(t, c.better)
+			require.Empty(t, newFacts(better, worse), "a fix is no regression")
+			require.False(t, Of(worse).IsRepeatedBy(better))
+			reasons := newFacts(worse, better)
+			require.Len(t, reasons, 1)
+			require.Contains(t, reasons[0], c.want)
+		})
+	}
+}
+
+func TestRightPartOfAWrongReplyMayChange(t *testing.T) {
+	old := afterPurge(t, countOf(`"count":3,"hole_count":1,"stored_bytes":90`))
+	require.Empty(t, newFacts(afterPurge(t, countOf(`"count":3,"hole_count":1,"stored_bytes":120`)), old))
+}
+
+func TestViolationQuotesTheReplyAsItCame(t *testing.T) {
+	f := Of(afterPurge(t, pollOf(1, 3, 5)))
+	violations, _ := f.Violations(decision.Unmatched([]decision.Replay{f.Observe(afterPurge(t, pollOf(1, 3, 4, 5)))}))
+	require.Contains(t, violations[0].Shown[len(violations[0].Shown)-1].Answer, "1=m1")
+}
+
+func TestCorrectedReplyIsNoEvidence(t *testing.T) {
+	require.Zero(t, Of(afterPurge(t, pollOf(1, 2, 3, 4, 5), countOf(`"count":5`))).Evidence().PurgesSeen)
+	require.Equal(t, 1, Of(afterPurge(t, pollOf(3, 4, 5), countOf(`"count":5`))).Evidence().PurgesSeen)
 }

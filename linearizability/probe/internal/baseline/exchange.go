@@ -1,15 +1,15 @@
 package baseline
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/run"
-	"purgelab/model/broker"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -38,22 +38,33 @@ type transcript struct {
 	// times and ids name the message that has each timestamp, and each position that is no offset.
 	times map[op.Timestamp]op.Payload
 	ids   map[operation.Position]op.Payload
+	// otherTimes holds the times of no known message, in the order of their first reply.
+	otherTimes []op.Timestamp
+	// messages holds what the history says about each message.
+	messages map[op.Payload]operation.Record
 }
 
 func newTranscript(p *run.Probe) *transcript {
-	t := &transcript{Probe: p, byLine: map[int]exchange{}, times: map[op.Timestamp]op.Payload{}, ids: map[operation.Position]op.Payload{}}
-	if p.History == nil {
-		return t
+	t := &transcript{
+		Probe: p, byLine: map[int]exchange{},
+		times: map[op.Timestamp]op.Payload{}, ids: map[operation.Position]op.Payload{}, messages: map[op.Payload]operation.Record{},
 	}
-	ops, steps := p.History.Foreign, map[int]int{}
+	ops, steps := t.ops(), map[int]int{}
 	for step, played := range p.Played {
 		for _, line := range played.Lines {
 			steps[line] = step
 		}
 	}
 	for _, o := range slices.Backward(ops) { // of messages that share a time, the oldest names it
-		if o.F == operation.Append {
-			t.learn(operation.Record{At: o.Answer.Position, Payload: o.Ask.Payloads[0], Timestamp: o.Answer.Timestamp})
+		for i := 0; o.F == operation.Append && i < len(o.Ask.Payloads); i++ {
+			r := operation.Record{Payload: o.Ask.Payloads[i]}
+			if at := o.Answer.Position; i == 0 {
+				r.At, r.Timestamp = at, o.Answer.Timestamp
+			} else if at != nil && !at.Opaque() {
+				r.At = new(*at)
+				r.At.Offset += int64(i)
+			}
+			t.learn(r)
 		}
 		for _, r := range slices.Backward(o.Answer.Records) {
 			t.learn(r)
@@ -63,14 +74,12 @@ func newTranscript(p *run.Probe) *transcript {
 	for i := range ops {
 		o := &ops[i]
 		ask := o.Ask
-		if ask.Sequence, ask.Intent, ask.Incarnation = nil, 0, 0; ask.Key != operation.NewConsumer && ask.Key != "" && !slices.Contains(adapter.Keys, ask.Key) {
-			ask.Key = "channel"
-		}
+		ask.Sequence, ask.Intent, ask.Incarnation, ask.Key = nil, 0, 0, consumerOf(o)
 		t.byLine[o.Line] = exchange{
 			question{steps[o.Line], changes, deliveries[ask.Key], o.F + t.format(reflect.ValueOf(ask), true)},
 			o.Outcome.String() + t.format(reflect.ValueOf(o.Answer), false),
 		}
-		if o.Outcome != operation.NoEffect && (o.F == operation.Append || o.Removes()) {
+		if o.HasAnswer() && (o.F == operation.Append || o.Removes()) {
 			changes++
 		} else if o.Ask.Strategy == op.Next && len(o.Answer.Records) > 0 {
 			deliveries[ask.Key]++
@@ -79,7 +88,23 @@ func newTranscript(p *run.Probe) *transcript {
 	return t
 }
 
+func (t *transcript) ops() []operation.Op {
+	if t.History == nil {
+		return nil
+	}
+	return t.History.Foreign
+}
+
+// consumerOf returns the consumer of a request. The names of channels differ between runs.
+func consumerOf(o *operation.Op) string {
+	if key := o.Ask.Key; key == "" || key == operation.NewConsumer || slices.Contains(adapter.Keys, key) {
+		return key
+	}
+	return "channel"
+}
+
 func (t *transcript) learn(r operation.Record) {
+	t.messages[r.Payload] = operation.Record{Payload: r.Payload, At: cmp.Or(r.At, t.messages[r.Payload].At)}
 	if r.Timestamp != nil {
 		t.times[*r.Timestamp] = r.Payload
 	}
@@ -88,16 +113,23 @@ func (t *transcript) learn(r operation.Record) {
 	}
 }
 
-// format prints every field of a request or a reply. A time is printed only in a request.
+// format prints every field of a request or a reply. A time is printed as the message that has it.
 func (t *transcript) format(v reflect.Value, inRequest bool) string {
 	switch value := v.Interface().(type) {
 	case op.Session:
 		return ""
 	case op.Timestamp:
-		if !inRequest {
-			return ""
+		return t.formatTime(value, inRequest)
+	case map[operation.Gauge]int64:
+		text := ""
+		for _, gauge := range slices.Sorted(maps.Keys(value)) {
+			if gauge.IsTime() {
+				text += fmt.Sprint(gauge, t.formatTime(op.Timestamp(value[gauge]), inRequest))
+			} else {
+				text += fmt.Sprint(gauge, value[gauge])
+			}
 		}
-		return t.formatTime(value)
+		return text
 	case operation.Position:
 		if value.Opaque() || value.Entry() {
 			return "at " + string(t.ids[value])
@@ -119,20 +151,13 @@ func (t *transcript) format(v reflect.Value, inRequest bool) string {
 		for i := range v.Len() {
 			parts = append(parts, t.format(v.Index(i), inRequest))
 		}
-	case reflect.Map:
-		for key, value := range v.Seq2() {
-			if gauge, ok := key.Interface().(interface{ IsTime() bool }); !ok || !gauge.IsTime() {
-				parts = append(parts, t.format(key, inRequest)+t.format(value, inRequest))
-			}
-		}
-		slices.Sort(parts)
 	default:
 		return fmt.Sprintf("%q", fmt.Sprint(v.Interface()))
 	}
 	return "(" + strings.Join(parts, ",") + ")"
 }
 
-func (t *transcript) formatTime(time op.Timestamp) string {
+func (t *transcript) formatTime(time op.Timestamp, inRequest bool) string {
 	if time < firstClockTime {
 		return fmt.Sprint(time)
 	}
@@ -141,24 +166,24 @@ func (t *transcript) formatTime(time op.Timestamp) string {
 			return fmt.Sprintf("%s%+d", name, distance)
 		}
 	}
-	return "another time"
+	if inRequest {
+		return "another time"
+	}
+	if !slices.Contains(t.otherTimes, time) {
+		t.otherTimes = append(t.otherTimes, time)
+	}
+	return fmt.Sprint("time ", slices.Index(t.otherTimes, time))
 }
 
-// exchangeOf returns the exchange that shows a violation. For one that no reply shows, it describes the violation.
-func (t *transcript) exchangeOf(v check.Violation) exchange {
-	if n := len(v.Shown); n > 0 {
-		return t.byLine[v.Shown[n-1].Line]
-	}
-	var logs []string
-	if broker.Class(v.Class).Harm() == broker.ReplicasDiverged { // any node may be the one that differs
-		held, _, _ := strings.Cut(v.Reason, ", after ")
-		for side := range strings.SplitSeq(held, "; ") {
-			_, log, _ := strings.Cut(side, " holds ")
-			logs = append(logs, log)
+// exchanges leaves out the requests that had no effect, because the probe repeats those until the broker is back.
+func (t *transcript) exchanges() map[exchange]bool {
+	set := map[exchange]bool{}
+	for _, o := range t.ops() {
+		if o.Outcome != operation.NoEffect {
+			set[t.byLine[o.Line]] = true
 		}
 	}
-	slices.Sort(logs)
-	return exchange{question{request: string(v.Class) + ": " + v.Promise}, strings.Join(logs, "; ")}
+	return set
 }
 
 // Counterparts returns, for each line of p's history, the operation of p.Old that sent the same request.

@@ -3,10 +3,10 @@
 //
 //  1. Explain counts a failure under an earlier finding if its script contains that finding's, and still fails
 //     with only those steps. A known finding also needs a replay without those steps, which shows what it hides.
-//  2. FollowUp confirms any other failure against the baseline, shrinks it, and adds the result to the findings.
+//  2. FollowUp shrinks any other failure, and adds the result to the findings.
 //  3. Leave reports a failure that is not worth shrinking, or for which no time is left.
 //
-// No failure is dropped. Each ends under a finding, as a failure that the baseline shares, or as undecided.
+// No failure is dropped. Each ends under a finding, or as undecided.
 package examine
 
 import (
@@ -103,55 +103,32 @@ func (x *Examiner) SkipsCrash(scripts int) bool {
 	return false
 }
 
-// Next follows up the one of some failures that most probably shows another bug. That may settle others too.
-//
-// A failure that resembles many earlier ones is probably one more variant of their bug. Its script is only of
-// use to a later run's --known. Unless spare is set, Next does not shrink it, and returns false.
-func (x *Examiner) Next(ctx context.Context, failures []*Failure, spare bool) (progressed bool, _ error) {
-	f, hasCause := x.mostUrgent(failures)
-	if hasCause { // the controls of all failures share their batches
-		x.Explain(ctx, failures...)
-		f, _ = x.mostUrgent(failures)
-	}
-	if f == nil {
-		return true, nil
-	}
+// Pick implements decision.Triage for failures that Explain has left open.
+func (x *Examiner) Pick(failures []*Failure, spare bool) (best int, mayBeExplained bool) {
 	x.mu.Lock()
-	f.spare = spare && !f.Replays.HasBaseline() && len(x.findings) < maxFindings
-	postponed := !spare && !f.Replays.HasBaseline() && !x.isWorthShrinking(f)
-	x.mu.Unlock()
-	if postponed {
-		return false, nil
+	defer x.mu.Unlock()
+	best, lowest := -1, 0
+	for i, f := range failures {
+		rank := x.rank(f)
+		if (best < 0 || cmp.Or(cmp.Compare(rank, lowest), cmp.Compare(f.Number, failures[best].Number)) < 0) && x.isWorthShrinking(f, spare) {
+			best, lowest = i, rank
+		}
 	}
-	return true, x.FollowUp(ctx, f)
+	return best, best >= 0 && slices.ContainsFunc(x.causes, func(c cause) bool {
+		return triage.Compare(c.Failure, failures[best].pending[0].Failure) != triage.Different
+	})
 }
 
 // isWorthShrinking reports whether a failure may show another bug, or the verdict may depend on it. A failure of
-// several topics takes many replays of a whole batch, so one of its kind is enough.
-func (x *Examiner) isWorthShrinking(f *Failure) bool {
+// several topics takes many replays of a whole batch, so one of its kind is enough. The script of a mere variant is
+// only of use to a later run's --known, and so gets only spare time.
+func (x *Examiner) isWorthShrinking(f *Failure, spare bool) bool {
+	spare = spare && !f.Replays.HasBaseline() && len(x.findings) < maxFindings
 	key, like := x.similarity(f)
 	if like != nil && like.Others != nil {
 		return false
 	}
-	return x.followed[key] < maxSimilar || f.spare || like == nil && x.mayBeExcused(f)
-}
-
-// mostUrgent returns the first of the unsettled failures with the lowest rank, and whether a cause may explain it.
-func (x *Examiner) mostUrgent(failures []*Failure) (urgent *Failure, hasCause bool) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	lowest := 0
-	for _, f := range failures {
-		if f.settled {
-			continue
-		}
-		if rank := x.rank(f); urgent == nil || cmp.Or(cmp.Compare(rank, lowest), cmp.Compare(f.Number, urgent.Number)) < 0 {
-			urgent, lowest = f, rank
-		}
-	}
-	return urgent, urgent != nil && slices.ContainsFunc(x.causes, func(c cause) bool {
-		return triage.Compare(c.Failure, urgent.pending[0].Failure) != triage.Different
-	})
+	return x.followed[key] < maxSimilar || spare || like == nil && x.mayBeExcused(f)
 }
 
 // rank is 0 for a failure that is unlike all earlier ones, and rises with each similar one that was followed up.
@@ -191,13 +168,13 @@ func (x *Examiner) mayBeExcused(f *Failure) bool {
 	return f.Replays.HasBaseline() && !s.compared || triage.MayBeKnown(x.known, s.Failure)
 }
 
-// FollowUp examines a failure until it is settled.
-func (x *Examiner) FollowUp(ctx context.Context, f *Failure) error {
+// FollowUp examines a failure until it is settled. spare is set if the search has nothing else to do.
+func (x *Examiner) FollowUp(ctx context.Context, f *Failure, spare bool) error {
 	for x.Explain(ctx, f); !f.settled; x.Explain(ctx, f) {
 		s := f.pending[0]
 		x.mu.Lock()
 		key, _ := x.similarity(f)
-		wanted := x.isWorthShrinking(f) && ctx.Err() == nil && s.cause == nil
+		wanted := x.isWorthShrinking(f, spare) && ctx.Err() == nil && s.cause == nil
 		if wanted = wanted && (!f.Workload || f.ShrinkTimeout > 0 && reproduce.Possible(s.probe, s.violation)); wanted {
 			x.followed[key]++
 		}
@@ -248,17 +225,9 @@ func (x *Examiner) shrink(ctx context.Context, f *Failure, s *suspect) (*triage.
 	return f.Replays.Trim(ctx, f.Probe, suspect)
 }
 
-// compare repeats p's script on both builds, and replaces the suspects that p has shown by its regressions.
-func (x *Examiner) compare(ctx context.Context, f *Failure, p *run.Probe) {
-	f.Owner.Say("script %d failed otherwise than on the baseline; repeating it on both builds", f.Number)
-	others := f.Others
-	if p != f.Probe {
-		p, others = p.Copy(), nil // other failures may be reading the control
-	}
-	from := f.pending[0].probe
-	if f.Replays.Compare(ctx, p, others); ctx.Err() != nil {
-		return
-	}
+// compare repeats the script of a control on both builds, and replaces the suspects that it has shown by its regressions.
+func (x *Examiner) compare(ctx context.Context, f *Failure, from *run.Probe) {
+	p := f.Replays.Regressions(ctx, from)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	f.pending = slices.DeleteFunc(f.pending, func(s *suspect) bool { return s.probe == from })

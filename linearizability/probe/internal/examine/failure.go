@@ -1,14 +1,27 @@
 package examine
 
 import (
+	"context"
+
 	"purgelab/linearizability/check"
+	"purgelab/linearizability/probe/internal/decision"
 	"purgelab/linearizability/probe/internal/reproduce"
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/triage"
 )
 
-// Failure is a probe that has failed: a script of an exhaustive probe, or a random workload.
+// Replayer is the part of reproduce.Replayer that an examination needs.
+type Replayer interface {
+	HasBaseline() bool
+	PlayAll(context.Context, []*script.Script) []*run.Probe
+	Regressions(context.Context, *run.Probe) *run.Probe
+	Trim(context.Context, *run.Probe, reproduce.Suspect) (*triage.Finding, error)
+	Shrink(ctx context.Context, p *run.Probe, whole *script.Script, cited []int, v check.Violation) (*triage.Finding, error)
+}
+
+// Failure is a probe that has failed: a script of an exhaustive probe, or a random workload. The examination adds
+// its reports to that probe, so nothing else may use it meanwhile.
 type Failure struct {
 	*run.Probe
 	// Number is that of the script, or the workload's seed. Dir is where its files belong.
@@ -19,10 +32,12 @@ type Failure struct {
 	// Others holds the scripts that shared the probe's broker.
 	Others []*script.Script
 	// Replays replays scripts with the probe's options.
-	Replays *reproduce.Replayer
+	Replays Replayer
+	// Compared is set if repetitions have shown that the violations are regressions.
+	Compared bool
 
 	// The result is set once the failure is settled. Finding is the one under which it counts. If that is nil,
-	// Unclear says why it is undecided, or is empty if the baseline has the same failure.
+	// Unclear says why it is undecided.
 	Finding *triage.Finding
 	Unclear string
 	// Shrunk is set if the failure was replayed, or has been counted under a cause by its controls.
@@ -34,14 +49,25 @@ type Failure struct {
 	keepsItsOwnFiles bool
 	// explained is the suspect that Finding explains, if controls have shown that.
 	explained *suspect
-	// spare is set if the search has time left to shrink even a probable variant.
-	spare bool
 	// scriptFile is the text for the script file of a failure that was not shrunk.
 	scriptFile string
 }
 
-// Settled reports whether the failure needs no further examination.
-func (f *Failure) Settled() bool { return f.settled }
+// Status returns the result of the examination so far.
+func (f *Failure) Status() decision.Status {
+	switch {
+	case !f.settled:
+		return decision.Open
+	case f.Finding == nil:
+		return decision.Undecided
+	case f.Finding.KnownAs != nil:
+		return decision.Known
+	}
+	return decision.Failed
+}
+
+// HasFiles reports whether the failure keeps its directory.
+func (f *Failure) HasFiles() bool { return f.keepsItsOwnFiles }
 
 // suspect is a violation that is not attributed yet.
 type suspect struct {
@@ -65,7 +91,7 @@ func (f *Failure) suspects(p *run.Probe) (all []*suspect) {
 		if triage.FollowsFrom(triage.ClassOf(v), triage.ClassOf(harms[0])) {
 			continue // a replay without the cause shows whether it has another
 		}
-		s := &suspect{violation: v, probe: p}
+		s := &suspect{violation: v, probe: p, compared: f.Compared && p == f.Probe}
 		steps := &script.Script{Target: p.Target, Nodes: p.Nodes}
 		if !f.Workload || p != f.Probe {
 			steps = p.Script.Until(p.Played, v)

@@ -67,7 +67,10 @@ func (r *Replayer) Play(ctx context.Context, b *run.Batch) {
 // have only the violations that the baseline lacks.
 func (r *Replayer) PlayAll(ctx context.Context, scripts []*script.Script) []*run.Probe {
 	probes := r.playAll(ctx, r, scripts, conditions{})
-	r.Subtract(ctx, probes)
+	failed := slices.DeleteFunc(slices.Clone(probes), func(p *run.Probe) bool { return r.old == nil || p.Result.Verdict != verdict.Fail })
+	for i, c := range r.Screen(ctx, failed, slices.Repeat([]int{1}, len(failed))) {
+		probes[slices.Index(probes, failed[i])] = c.Probe
+	}
 	return probes
 }
 

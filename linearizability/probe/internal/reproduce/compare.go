@@ -8,7 +8,11 @@ import (
 	"slices"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/baseline"
+	"purgelab/linearizability/probe/internal/decision"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
@@ -17,54 +21,111 @@ import (
 	"purgelab/model/broker"
 )
 
-// A failure that the baseline lacks is repeated on both builds, in rounds. It is a regression once the new build
-// has failed in each of the first steadyRounds, or in sureRounds of maxRounds, and the baseline never. After
-// emptyRounds without that failure, more would not help.
 const (
-	steadyRounds, sureRounds, emptyRounds, maxRounds = 3, 8, 5, 16
-	// A round plays the script on this many topics if they can share a broker. Otherwise it plays the script's
-	// attempts, up to maxAttempts.
-	copies, maxAttempts = 12, 100
+	// A baseline that fails 30% of the time fails in each of screenRounds less than once in 1,000 tries. A broker
+	// that is slow to start gets slowScreenRounds.
+	screenRounds, slowScreenRounds = 6, 2
+	// maxNeighbours bounds the other scripts of a batch that a round of a comparison plays too.
+	maxNeighbours = 16
+	// nodesAtOnce bounds the nodes of the rounds that run side by side. They mostly wait.
+	nodesAtOnce = 12
 )
 
 // HasBaseline reports whether failures are compared with a baseline.
 func (r *Replayer) HasBaseline() bool { return r.old != nil }
 
+// ScreenRounds is the value of decision.Config.ScreenRounds.
+func (r *Replayer) ScreenRounds() int {
+	switch {
+	case r.old == nil:
+		return 0
+	case r.owner.Adapter.SlowStart:
+		return slowScreenRounds
+	}
+	return screenRounds
+}
+
 // BaselineVersion plays a script on the baseline, and returns the version that it reports.
 func (r *Replayer) BaselineVersion(ctx context.Context, s *script.Script) (string, error) {
-	p := r.old.alone(ctx, s, conditions{quick: true})
+	p := r.playAll(ctx, r.old, []*script.Script{s}, conditions{})[0]
 	if p.History == nil {
 		return "", fmt.Errorf("--baseline: %w", cmp.Or(p.Incomplete, errors.New(p.Result.Reason)))
 	}
 	return p.Result.Version, nil
 }
 
-// Subtract plays the scripts of the failed probes once on the baseline, if there is one, and removes the
-// violations that the baseline has too. A probe that loses all its violations no longer fails. Before
-// any other counts as a regression, Compare must confirm it. A script that both builds end with the same
-// refusal is an old failure too.
-func (r *Replayer) Subtract(ctx context.Context, probes []*run.Probe) {
-	if r.old == nil {
-		return
-	}
+// Compared is a run that did not pass, after its script has been played on the baseline.
+type Compared struct {
+	// Probe is a copy of the run, with only the violations that the baseline may lack.
+	Probe *run.Probe
+	// Status is Old, Undecided, or Open if violations remain.
+	Status decision.Status
+	// SameEnding is set if the baseline's runs are incomplete in the same way.
+	SameEnding bool
+	// Partial is as in decision.Difference.
+	Partial bool
+
+	failure  *baseline.Failure
+	screened []decision.Replay
+}
+
+// Screen plays the script of each probe on the baseline, in the given number of rounds. What remains of a failure
+// is a regression only if Compare confirms it.
+func (r *Replayer) Screen(ctx context.Context, probes []*run.Probe, rounds []int) []*Compared {
 	// The scripts of a batch wait for each other at each fault, so their waits for a wrong counter would add up.
 	// Those that fail after the same number of faults wait at the same time.
-	byFaults := map[int][]*run.Probe{}
-	for _, p := range probes {
-		if p.Result.Verdict != verdict.Fail && !baseline.EndsInRefusal(p) {
-			continue
-		}
-		faults := 0
+	type round struct {
+		number, faults int
+		class          broker.Class
+	}
+	var order []round
+	members, olds := map[round][]int{}, make([][]*run.Probe, len(probes))
+	for i, p := range probes {
+		key := round{class: conditionsOf(p).class}
 		if r.jobs() > 1 && r.Topics > 1 {
-			faults = faultsBeforeFailure(p)
+			key.faults = faultsBeforeFailure(p)
 		}
-		byFaults[faults] = append(byFaults[faults], p)
+		for olds[i] = make([]*run.Probe, rounds[i]); key.number < rounds[i]; key.number++ {
+			if members[key] = append(members[key], i); len(members[key]) == 1 {
+				order = append(order, key)
+			}
+		}
 	}
-	var replaying sync.WaitGroup
-	for _, failed := range byFaults {
-		replaying.Go(func() { r.subtractAll(ctx, failed) })
+	r.SideBySide(len(order), func(n int) {
+		var scripts []*script.Script
+		for _, i := range members[order[n]] {
+			scripts = append(scripts, probes[i].Script)
+		}
+		for k, old := range r.playAll(ctx, r.old, scripts, conditions{class: order[n].class}) {
+			olds[members[order[n]][k]][order[n].number] = old
+		}
+	})
+	results := make([]*Compared, len(probes))
+	r.SideBySide(len(probes), func(i int) { results[i] = r.subtract(ctx, probes[i], olds[i]...) })
+	return results
+}
+
+// SideBySide calls f with each index below n, for as many at a time as brokers may run.
+func (r *Replayer) SideBySide(n int, f func(i int)) {
+	var group errgroup.Group
+	if group.SetLimit(nodesAtOnce / r.owner.Nodes); r.owner.Adapter.SlowStart || !r.owner.Local() {
+		group.SetLimit(1)
 	}
-	replaying.Wait()
+	for i := range n {
+		group.Go(func() error {
+			f(i)
+			return nil
+		})
+	}
+	_ = group.Wait() // no call returns an error
+}
+
+// conditionsOf returns the conditions under which a replay can show the failure of a probe.
+func conditionsOf(p *run.Probe) (c conditions) {
+	if slices.Contains(triage.Classes(p.Result.Violations), broker.NodeFailed) {
+		c.class = broker.NodeFailed
+	}
+	return c
 }
 
 // faultsBeforeFailure counts the steps of a script's faults that precede its first violation, or else all.
@@ -76,90 +137,123 @@ func faultsBeforeFailure(p *run.Probe) int {
 	return faults
 }
 
-func (r *Replayer) subtractAll(ctx context.Context, failed []*run.Probe) {
-	var scripts []*script.Script
-	for _, p := range failed {
-		scripts = append(scripts, p.Script)
+// subtract removes the wrong facts that all of some runs on the baseline have too.
+func (r *Replayer) subtract(ctx context.Context, p *run.Probe, olds ...*run.Probe) *Compared {
+	c := Compared{failure: baseline.Of(p), SameEnding: true}
+	repeated := true
+	for _, old := range olds {
+		repeated, c.SameEnding = repeated && c.failure.IsRepeatedBy(old), c.SameEnding && c.failure.EndsLike(old)
 	}
-	for i, old := range r.playAll(ctx, r.old, scripts, conditions{}) {
-		if p := failed[i]; p.Result.Verdict == verdict.Fail {
-			subtract(ctx, p, old)
-		} else if baseline.SameRefusal(p, old) {
-			p.Old, p.Result.Baseline = old, &result.Baseline{Version: old.Result.Version, Verdict: verdict.Fail}
-			p.Result.Verdict, p.Result.Reason = verdict.Pass, ""
+	if repeated {
+		return c.with(olds[0], nil)
+	}
+	shown := olds[0]
+	for i, old := range olds {
+		if c.screened = append(c.screened, r.observeOld(ctx, c.failure, old)); decision.Unmatched(c.screened[i:]) != nil {
+			shown = old
 		}
 	}
+	return c.with(shown, decision.Unmatched(c.screened))
 }
 
-// subtract removes from p the violations of one run on the baseline, unless that run is undecided.
-func subtract(ctx context.Context, p, old *run.Probe) {
-	var record baseline.Record
-	if record.Add(old); old.Result.Verdict != verdict.Undecided {
-		keepRegressions(ctx, p, old, &record)
+// observeOld says which facts of a failure a run on the baseline shows. If the baseline has not made the call of the
+// script's fault, all its crash states for that request take the place of the run.
+func (r *Replayer) observeOld(ctx context.Context, f *baseline.Failure, old *run.Probe) decision.Replay {
+	if !old.Recording.Missed() {
+		return f.Observe(old)
 	}
+	states, _ := r.oldStates.LoadOrStore(old.Script.Key(), sync.OnceValue(func() (states []*run.Probe) {
+		for _, p := range r.old.crashStates(ctx, old.Script) {
+			states = append(states, r.old.Blamed(p))
+		}
+		return states
+	}))
+	return f.ObserveAny(states.(func() []*run.Probe)())
 }
 
-// keepRegressions leaves p only the violations that the record lacks. old is one of the record's runs.
-func keepRegressions(ctx context.Context, p, old *run.Probe, record *baseline.Record) {
-	r, regressions := p.Result, record.Regressions(ctx, p)
+// with returns the result in which only some facts remain. old is a run on the baseline.
+func (c Compared) with(old *run.Probe, facts []int) *Compared {
+	c.Probe = c.failure.Copy()
+	p, r := c.Probe, c.Probe.Result
 	p.Old, r.Baseline = old, &result.Baseline{Version: old.Result.Version, Verdict: old.Result.Verdict}
-	if len(regressions) > 0 {
-		r.Violations, r.Reason = regressions, regressions[0].Reason
-		return
+	if len(facts) > 0 {
+		r.Violations, _ = c.failure.Violations(facts)
+		c.Status, r.Reason = decision.Open, r.Violations[0].Reason
+		return &c
 	}
-	r.Baseline.Verdict, r.Baseline.Shared = verdict.Fail, r.Violations
-	r.Verdict, r.Reason, r.Violations = verdict.Pass, "", nil
-	if p.Incomplete != nil && old.Incomplete == nil {
-		r.Verdict, r.Reason = verdict.Undecided, p.Redact(p.Incomplete)
+	c.Status, r.Baseline.Verdict, r.Baseline.Shared = decision.Old, verdict.Fail, r.Violations
+	if r.Verdict, r.Reason, r.Violations = verdict.Pass, "", nil; !c.SameEnding && !AccountsForEnding(c.failure.Probe) {
+		r.Verdict, r.Reason = verdict.Undecided, p.Redact(cmp.Or(p.Incomplete, errors.New(c.failure.Result.Reason)))
 	}
+	return &c
 }
 
-// Compare decides whether a failed probe shows a regression, by repeating its script on both builds. It
-// leaves the verdict fail only if so, and makes it undecided if the repetitions cannot tell. others holds the
-// scripts that shared the probe's broker.
-func (r *Replayer) Compare(ctx context.Context, p *run.Probe, others []*script.Script) {
-	var record baseline.Record
-	if p.Old != nil {
-		record.Add(p.Old)
+// AccountsForEnding reports whether a probe has failed, and is complete or incomplete only because of its violations.
+func AccountsForEnding(p *run.Probe) bool {
+	classes := triage.Classes(p.Result.Violations)
+	_, stopped := errors.AsType[*adapter.Violation](p.Incomplete)
+	_, skipped := errors.AsType[script.IncompleteError](p.Incomplete) // a wrong poll may leave an ack nothing to acknowledge
+	stepFailed := slices.ContainsFunc(p.Played, func(step script.Played) bool { return step.Failed != nil || step.Unanswered != nil })
+	if slices.Contains(classes, broker.NodeFailed) || slices.Contains(classes, broker.KeepsFailing) && p.NodeFailure() == nil {
+		return true
 	}
-	c, own, room := conditions{}, min(p.Script.Attempts, maxAttempts), r.Topics/scriptWeight
-	if slices.Contains(triage.Classes(p.Result.Violations), broker.NodeFailed) {
-		c.class, others = broker.NodeFailed, nil
-	} else if room > 1 && p.Script.CanShare() {
-		own = min(copies, room)
+	return len(classes) > 0 && !p.Unexplained && (p.Incomplete == nil || stopped || skipped && !stepFailed)
+}
+
+// Compare repeats the script of a screened failure on both builds; see decision.Comparison. others holds the scripts
+// that shared its broker.
+func (r *Replayer) Compare(ctx context.Context, c *Compared, others []*script.Script) *Compared {
+	s, under := c.Probe.Script, conditionsOf(c.failure.Probe)
+	comparison := decision.Comparison{Number: int(r.comparisons.Add(1)), MaxCopies: s.Attempts, Screened: c.screened}
+	if room := r.Topics / scriptWeight; room > 1 && s.CanShare() && under.class == "" {
+		comparison.MaxCopies, others = room, others[:min(len(others), maxNeighbours)]
+	} else {
+		others = nil
 	}
-	scripts := slices.Repeat([]*script.Script{p.Script}, own)
-	decided := func(p *run.Probe) bool { return p.Result.Verdict != verdict.Undecided }
-	compared, failed, obstacle := 0, 0, "interrupted"
-	for round := 0; failed+maxRounds-round >= sureRounds && (failed > 0 || round < emptyRounds) && ctx.Err() == nil; round++ {
-		olds := r.playAll(ctx, r.old, scripts, c)[:own]
-		for _, old := range olds {
-			record.Add(old)
+	comparison.Play = func(sample decision.Sample) (own, old [][]decision.Replay) {
+		r.owner.Say("repeating the script on %d brokers of each build", sample.Rounds)
+		scripts := slices.Repeat([]*script.Script{s}, sample.Copies)
+		if sample.Neighbours {
+			scripts = append(scripts, others...)
 		}
-		i := slices.IndexFunc(olds, decided)
-		if i < 0 {
-			obstacle = olds[0].Result.Reason
-			continue
-		}
-		if keepRegressions(ctx, p, olds[i], &record); p.Result.Verdict != verdict.Fail {
-			return
-		}
-		class := triage.Classes(p.Result.Violations)[0]
-		repeats := func(again *run.Probe) bool {
-			return triage.Shows(triage.Classes(record.Regressions(ctx, again)), class)
-		}
-		if compared++; slices.ContainsFunc(r.playAll(ctx, r, scripts, c)[:own], repeats) {
-			failed++
-		} else if failed == 0 && len(scripts) == own && len(others) > 0 { // the failure may need the other topics
-			scripts, compared = append(scripts, others[:min(len(others), max(room, 1))]...), 0
-		}
-		if failed == steadyRounds && compared == failed || failed == sureRounds {
-			return
-		}
+		own, old = make([][]decision.Replay, sample.Rounds), make([][]decision.Replay, sample.Rounds)
+		r.SideBySide(2*sample.Rounds, func(i int) { // the builds take turns, so that they meet the same load
+			build := []*Replayer{r, r.old}[i%2]
+			for _, p := range r.playAll(ctx, build, scripts, under)[:sample.Copies] {
+				if build == r {
+					own[i/2] = append(own[i/2], c.failure.Observe(p))
+				} else {
+					old[i/2] = append(old[i/2], r.observeOld(ctx, c.failure, p))
+				}
+			}
+		})
+		return own, old
 	}
-	why := fmt.Sprintf("the baseline never failed in that way, but the failure repeated in only %d of %d further rounds, too few to tell the builds apart", failed, compared)
-	if p.Old == nil || ctx.Err() != nil {
-		why = "the script was not compared with the baseline: " + obstacle
+	d := comparison.Run()
+	if _, judged := c.failure.Violations(d.Regressions); ctx.Err() != nil {
+		d = decision.Difference{Status: decision.Undecided, Reason: "the probe ended before it could tell whether that failure is new"}
+	} else if d.Status == decision.Open && !judged {
+		d.Status = decision.Undecided
 	}
-	p.Result.Verdict, p.Result.Reason = verdict.Undecided, p.Result.Reason+"; "+why
+	if d.Status == decision.Undecided && d.Regressions == nil {
+		d.Regressions = decision.Unmatched(c.screened)
+	}
+	c = c.with(c.Probe.Old, d.Regressions)
+	if own := c.Probe.Result; d.Reason != "" {
+		own.Violations[0].Reason += "; " + d.Reason
+		own.Reason = own.Violations[0].Reason
+	}
+	if c.Status, c.Partial = d.Status, d.Partial; d.Status == decision.Undecided {
+		c.Probe.Result.Verdict = verdict.Undecided
+	}
+	return c
+}
+
+// Regressions screens and compares one failed probe. The verdict of the returned copy is fail only for a regression.
+func (r *Replayer) Regressions(ctx context.Context, p *run.Probe) *run.Probe {
+	c := r.Screen(ctx, []*run.Probe{p}, []int{r.ScreenRounds()})[0]
+	if c.Status == decision.Open {
+		c = r.Compare(ctx, c, nil)
+	}
+	return c.Probe
 }

@@ -7,9 +7,12 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"purgelab/linearizability/probe/internal/decision"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
@@ -37,6 +40,11 @@ type Replayer struct {
 	owner *run.Probe
 	// old replays scripts on the baseline. It is nil if there is none.
 	old *Replayer
+	// compares is set for both builds if there is a baseline.
+	compares bool
+	// comparisons counts the calls of Compare. oldStates holds, by script, a function that returns the baseline's crash states.
+	comparisons atomic.Int64
+	oldStates   sync.Map
 	// besideBatches is set by RunBesideBatches.
 	besideBatches bool
 
@@ -52,6 +60,7 @@ func NewReplayer(owner *run.Probe) *Replayer {
 		old := run.New(owner.OnBaseline())
 		old.Output = owner.Output
 		r.old = NewReplayer(old)
+		r.compares, r.old.compares = true, true
 	}
 	return r
 }
@@ -119,7 +128,7 @@ func (r *Replayer) alone(ctx context.Context, s *script.Script, c conditions) *r
 		return p.Abandon(err)
 	}
 	defer r.owner.RemoveTemporary(p.Out)
-	p.BlamesNodes, p.FirstTopicOnly, p.InSearch = c.class == broker.NodeFailed, c.class != "", true
+	p.FirstTopicOnly, p.InSearch = c.class != "", true
 	if p.Then = c.then; c.disk != "" {
 		p.Disk = c.disk
 	}
@@ -138,6 +147,9 @@ func (r *Replayer) alone(ctx context.Context, s *script.Script, c conditions) *r
 	}
 	if !c.quick {
 		p.Retain(p.ReadLogs(nil))
+	}
+	if c.class == broker.NodeFailed && ctx.Err() == nil {
+		return r.Blamed(p)
 	}
 	return p
 }
@@ -159,8 +171,9 @@ func (r *Replayer) replay(ctx context.Context, s *script.Script, c conditions) (
 	if r.old == nil || !showsClass() {
 		return p, showsClass()
 	}
-	subtract(ctx, p, r.old.alone(ctx, s, c))
-	return p, p.Old != nil && showsClass()
+	compared := r.subtract(ctx, p, r.old.alone(ctx, s, c))
+	p = compared.Probe
+	return p, showsClass() && slices.Contains(compared.screened[0].Facts, decision.Absent)
 }
 
 // shrinker returns a shrinker for which a script fails if it shows a class of violation.
@@ -169,5 +182,5 @@ func (r *Replayer) shrinker(class broker.Class, fresh bool) *script.Shrinker {
 		_, shows := r.replay(ctx, s, conditions{class: class, quick: true, fresh: fresh})
 		return shows
 	}
-	return &script.Shrinker{Fails: fails, Jobs: r.jobs(), FixedNodes: !r.owner.Local() || r.owner.External()}
+	return &script.Shrinker{Fails: fails, Jobs: r.jobs(), FixedNodes: !r.owner.Local() || r.owner.NodeCommand != ""}
 }

@@ -34,9 +34,6 @@ func (p *Probe) decide(ctx context.Context) error {
 		return err
 	}
 	recording := judging.Recording{Contract: &p.Topic.Contract, History: p.History, Incomplete: p.Incomplete, Confirmed: p.elsewhere, Observed: p.Recording.Observed}
-	if v := p.NodeFailure(); v != nil && p.BlamesNodes && ctx.Err() == nil {
-		recording.Confirmed = append(recording.Confirmed, *v)
-	}
 	if p.History != nil && ctx.Err() == nil {
 		p.Say("checking %d operations", p.Result.Operations)
 	}

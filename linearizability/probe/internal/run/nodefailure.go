@@ -17,7 +17,7 @@ import (
 // program may have taken the port. A hang there counts in a search, where the same command has worked before.
 //
 // The machine or the node's command may be to blame. The violation therefore counts only once the failure
-// has repeated on new servers, on which a script without requests works; see Probe.BlamesNodes.
+// has repeated on new servers, on which a script without requests works; see package reproduce.
 func (p *Probe) NodeFailure() *check.Violation {
 	if p.History == nil {
 		if p.InSearch && errors.Is(p.Incomplete, runner.ErrSilent) {

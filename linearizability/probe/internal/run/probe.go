@@ -43,8 +43,6 @@ type Probe struct {
 	Topic  Topic
 	// Shared, if not nil, is a running broker to use in place of a new one.
 	Shared *Deployment
-	// BlamesNodes makes a NodeFailure a violation. It is set for the replays that shrink a confirmed one.
-	BlamesNodes bool
 	// FirstTopicOnly leaves the further topics of a script unchecked.
 	FirstTopicOnly bool
 	// InSearch is set if the probe is one script of a search. The search as a whole must then read a message back.

@@ -1,100 +1,104 @@
 package search
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"slices"
 
 	"purgelab/linearizability/check"
+	"purgelab/linearizability/probe/internal/baseline"
 	"purgelab/linearizability/probe/internal/bugreport"
+	"purgelab/linearizability/probe/internal/decision"
 	"purgelab/linearizability/probe/internal/exhaustive"
-	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 )
 
-// maxUndecided is the number of different undecided scripts after which an exhaustive probe stops.
-const maxUndecided = 5
+// laterRun is added to a script's number if an earlier run of that script may have a directory.
+const laterRun = 1_000_000
 
-// countPass counts a script that has passed, or has failed as on the baseline.
-func (e *exploring) countPass(c *exhaustive.Case, p *run.Probe) {
-	e.cases.Decided(c)
-	if e.summary.Probes++; p.Old != nil {
-		e.summary.Old++
-		return
+// claimNumber returns the number for the directory of one run of a script.
+func (e *exploring) claimNumber(c *exhaustive.Case) uint64 {
+	for number := uint64(c.Number); ; number += laterRun {
+		if _, taken := e.numbers.LoadOrStore(number, true); !taken {
+			return number
+		}
 	}
-	e.summary.Passed++
-	e.summary.Evidence = check.TotalEvidence([]check.Result{{Evidence: e.summary.Evidence}, {Evidence: p.Result.Evidence}})
 }
 
-// countIfSettled counts a failed script whose examination has ended, and reports whether it has.
-func (e *exploring) countIfSettled(f *failedScript) bool {
-	if !f.Settled() {
-		return false
-	}
-	switch e.err = errors.Join(e.err, f.WriteFiles()); {
-	case f.Finding != nil:
-		e.cases.Decided(f.planned)
-		e.examiner.Count(f.Failure)
-		if e.summary.Probes++; !f.Shrunk {
+// count adds an outcome to the summary.
+func (e *exploring) count(o outcome) error {
+	var evidence *check.Evidence
+	r := o.Recording
+	switch o.Status {
+	case decision.Undecided:
+		return e.listUndecided(o)
+	case decision.Passed:
+		evidence = r.played.Result.Evidence
+	case decision.Known, decision.Failed:
+		if e.examiner.Count(r.failure); !r.failure.Shrunk {
 			e.unexamined++
 		}
-	case f.Result.Verdict == verdict.Undecided && len(f.Result.Violations) == 0:
-		// The baseline has the script's violations too, but the script did not run to its end.
-		b := f.batch
-		e.collect(&sharedRun{cases: []*exhaustive.Case{f.planned}, probes: []*run.Probe{f.Probe}, attempt: b.attempt, alone: b.alone, cutOff: b.cutOff})
-	case f.Unclear != "":
-		e.countUndecided(f.planned, f.Probe, f.Unclear)
+	}
+	// Every script with a purge may have an excused failure, such as a wrong counter.
+	if (o.Status == decision.Old || o.Status == decision.Known) && e.missingEvidence() != "" {
+		evidence = baseline.Of(r.played).Evidence()
+	}
+	if evidence != nil {
+		e.summary.Evidence = check.TotalEvidence([]check.Result{{Evidence: e.summary.Evidence}, {Evidence: evidence}})
+	}
+	return nil
+}
+
+// listUndecided keeps the history and the logs of an undecided script, unless it resembles an earlier one.
+func (e *exploring) listUndecided(o outcome) error {
+	if o.Like >= 0 {
+		e.undecided[o.Like].Similar++
+		return nil
+	}
+	u, p := Undecided{Reason: o.Reason}, o.Recording.probe().Copy()
+	if f := o.Recording.failure; f != nil && !f.HasFiles() {
+		u.Seed = f.Number
+	} else {
+		u.Seed = e.claimNumber(o.Script)
+	}
+	e.undecided = append(e.undecided, u)
+	return p.StoreScript(ScriptDir(e.Out, u.Seed), triage.Undecided+"\n"+p.Script.String(), bugreport.WriteFiles)
+}
+
+// missingEvidence says why the replies so far prove nothing, or returns "".
+func (e *exploring) missingEvidence() string {
+	switch evidence, c := e.summary.Evidence, e.plan.Default.Profile.Contract(); {
+	case evidence.Messages == 0:
+		return "no message was read back"
+	case evidence.PurgesSeen == 0 && (e.plan.Steps > 1 || e.atCalls()) && !c.AllowsRetention():
+		return "no reply shows that a purge took effect"
+	}
+	return ""
+}
+
+// update writes the result so far, and passes it on.
+func (e *exploring) update(t decision.Tally, unfinished bool) error {
+	r := &e.summary
+	r.Passed, r.Old = t[decision.Passed], t[decision.Old]
+	r.Probes = r.Passed + r.Old + t[decision.Known] + t[decision.Undecided] + t[decision.Failed]
+	r.Undecided, r.Warnings = append([]Undecided{}, e.undecided...), e.root.Warnings()
+	if e.plan != nil {
+		r.Scopes, r.Missing = e.scripts.Scopes(), e.scripts.Missing()
+	}
+	v, reason := t.Verdict(r.Missing)
+	switch {
+	case unfinished || r.Reason != "" || v == verdict.Fail:
+	case r.Probes == 0 && e.Shards > 0:
+		r.Reason = fmt.Sprintf("shard %s has no scripts; use fewer shards, or more steps", r.Shard)
+	case len(e.undecided) == decision.MaxUndecided:
+		r.Reason = fmt.Sprintf("the probe stopped after %d different scripts were undecided", decision.MaxUndecided)
+	case v == verdict.Pass:
+		r.Reason = e.missingEvidence()
 	default:
-		e.countPass(f.planned, f.Probe)
+		r.Reason = reason
 	}
-	return true
-}
-
-// countUndecided keeps the history and the logs of an undecided script, unless it contains an earlier one.
-func (e *exploring) countUndecided(c *exhaustive.Case, p *run.Probe, reason string) {
-	if e.containsUndecided(c) {
-		return
+	err := e.save(v, unfinished)
+	if e.Updated != nil {
+		e.Updated(r)
 	}
-	e.summary.Probes++
-	if len(e.undecided) == maxUndecided {
-		e.summary.Undecided[maxUndecided-1].Similar++
-		return
-	}
-	e.summary.Undecided = append(e.summary.Undecided, Undecided{Seed: uint64(c.Number), Reason: reason})
-	if e.undecided = append(e.undecided, c); len(e.undecided) == maxUndecided && len(e.summary.Groups) == 0 {
-		e.summary.Reason = fmt.Sprintf("the probe stopped after %d different scripts were undecided", maxUndecided)
-	}
-	e.err = errors.Join(e.err, p.StoreScript(ScriptDir(e.Out, uint64(c.Number)), triage.Undecided+"\n"+p.Script.String(), bugreport.WriteFiles))
-}
-
-// containsUndecided reports whether a script contains one that was undecided or has its fault at the same call,
-// and then counts it there.
-func (e *exploring) containsUndecided(c *exhaustive.Case) bool {
-	for _, other := range e.undecided {
-		sameCall := e.atCalls() && e.calls.Neighbours(c, other)
-		if sameCall || triage.Compare(&triage.Failure{Script: other.Script}, &triage.Failure{Script: c.Script}) != triage.Different {
-			i := slices.IndexFunc(e.summary.Undecided, func(u Undecided) bool { return u.Seed == uint64(other.Number) })
-			e.summary.Undecided[i].Similar++
-			e.summary.Probes++
-			return true
-		}
-	}
-	return false
-}
-
-// leaveRest reports the failures and crashes that the probe has ended before.
-func (e *exploring) leaveRest(interrupt context.Context) {
-	for _, f := range e.failures {
-		e.examiner.Leave(f.Failure)
-		e.countIfSettled(f)
-	}
-	for _, b := range e.crashes {
-		i := slices.IndexFunc(b.probes, nodeFailed)
-		e.countUndecided(b.cases[i], b.probes[i], b.probes[i].Result.Reason)
-	}
-	if e.unexamined > 0 && interrupt.Err() == nil {
-		e.root.Warn("%d of the failing scripts were not replayed, and count in a group only because they resemble it; they may show other bugs", e.unexamined)
-	}
+	return err
 }

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
+	"sync"
 	"time"
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/crashstate"
+	"purgelab/linearizability/probe/internal/decision"
 	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/reproduce"
@@ -39,13 +40,15 @@ type Exhaustive struct {
 	config.Options
 	// Steps bounds the requests of a script. 0 means that only the time limit ends the probe.
 	Steps int
-	// TimeLimit ends the search, counted from the first batch. The examination of failures may take a little
-	// longer. 0 means no limit if Steps is set, and otherwise DefaultTimeLimit.
+	// TimeLimit is the time, from the first batch, after which no script begins. 0 means no limit if Steps is set, and
+	// otherwise DefaultTimeLimit for the scripts that a pass does not require.
 	TimeLimit time.Duration
 	// Jobs is the number of batches at a time. 0 selects a number that suits the broker.
 	Jobs int
 	// Shard and Shards, if not 0, select one of that many disjoint parts of the scripts, numbered from 1.
 	Shard, Shards int
+	// CallWindow is how long after a reply the faults at calls still watch the disk. 0 selects 400 ms.
+	CallWindow time.Duration
 	// Known is as in Sweep.
 	Known []string
 	// Updated, if not nil, receives the result so far after each batch. It must not keep it.
@@ -60,20 +63,19 @@ type exploring struct {
 	root    *run.Probe
 	replays *reproduce.Replayer
 	plan    *exhaustive.Plan
-	// cases hands out the scripts. It is calls if the faults are at file system calls, and otherwise plan.
-	cases interface {
-		Next() []*exhaustive.Case
-		Decided(*exhaustive.Case)
-		Scopes() []Scope
-	}
-	calls *crashstate.Plan
+	// calls is nil unless the faults are at file system calls.
+	calls   *crashstate.Plan
+	scripts scripts
+	// failedTrial is a run that has failed before the search began, or nil.
+	failedTrial *run.Probe
 
-	schedule
+	// playing holds, for each running batch, a function that reports whether it only waits. numbers holds the results
+	// of claimNumber. The goroutines of the work change nothing else here.
+	playing, numbers sync.Map
+
 	// unexamined counts the failing scripts that count in a group only because they resemble it.
 	unexamined int
-	undecided  []*exhaustive.Case // those of SweepResult.Undecided
-	// err ends the probe.
-	err error
+	undecided  []Undecided // indexed by Outcome.Like
 }
 
 // Run runs the scripts and groups their violations. It keeps SweepFile up to date, and returns what it
@@ -87,34 +89,31 @@ func (x *Exhaustive) Run(ctx context.Context) (*SweepResult, error) {
 	if x.Steps == 0 && limit == 0 {
 		limit = DefaultTimeLimit
 	}
-	e := &exploring{Exhaustive: x, root: root, replays: reproduce.NewReplayer(root), schedule: schedule{done: make(chan func())}}
+	e := &exploring{Exhaustive: x, root: root, replays: reproduce.NewReplayer(root)}
 	if e.search, err = begin(&root.Config, x.Jobs, limit, x.Known); err != nil {
 		return nil, err
 	}
 	if e.summary.Evidence = (&check.Evidence{}); x.Shards > 0 {
 		e.summary.Shard = fmt.Sprintf("%d/%d", x.Shard, x.Shards)
 	}
+	var tally decision.Tally
 	if err = e.makePlan(ctx); err == nil {
 		if e.tryKeepingProcesses(ctx); e.jobs() > 1 {
 			e.replays.RunBesideBatches()
 		}
-		e.began = time.Now()
-		e.explore(ctx)
-	} else if errors.Is(err, run.ErrUsage) {
-		e.err = err
-	} else if ctx.Err() == nil {
-		if e.summary.Reason = root.Redact(err); e.plan == nil {
+		tally, err = e.drive(ctx)
+	} else if !errors.Is(err, run.ErrUsage) {
+		if e.summary.Reason, err = root.Redact(err), nil; e.plan == nil {
 			e.summary.Reason += fmt.Sprintf(" (in %s)", ScriptDir(x.Out, 0))
 		}
 	}
-	e.replays.Close()
-	if errors.Is(e.err, run.ErrUsage) {
-		return nil, run.Usage(errors.New(root.Redact(e.err)))
+	if e.replays.Close(); errors.Is(err, run.ErrUsage) {
+		return nil, run.Usage(errors.New(root.Redact(err)))
 	}
-	if e.summary.Reason == "" && ctx.Err() == nil {
-		e.summary.Reason = e.whyUndecided()
+	if e.unexamined > 0 && ctx.Err() == nil {
+		root.Warn("%d of the failing scripts were not replayed, and count in a group only because they resemble it; they may show other bugs", e.unexamined)
 	}
-	return &e.summary, errors.Join(e.err, e.update(ctx.Err() != nil || e.err != nil))
+	return &e.summary, errors.Join(err, e.update(tally, ctx.Err() != nil || err != nil))
 }
 
 // rootProbe validates the options. The faults of the result are verbs of steps.
@@ -125,6 +124,8 @@ func (x *Exhaustive) rootProbe() (*run.Probe, error) {
 		return nil, errors.New("--exhaustive takes neither --vary nor --replay, because it makes its own scripts")
 	case x.Steps < 0 || x.Steps > MaxSteps:
 		return nil, fmt.Errorf("--steps must be between 1 and %d, not %d", MaxSteps, x.Steps)
+	case x.CallWindow < 0 || x.CallWindow > 0 && fault.Needing(o.Faults, fault.Script) == nil:
+		return nil, errors.New("--call-window must be positive, and needs a fault at a call, such as power-call")
 	case (x.Shard != 0 || x.Shards != 0) && (x.Shard < 1 || x.Shard > x.Shards):
 		return nil, fmt.Errorf("--shard K/N needs a K from 1 to N, not %d/%d", x.Shard, x.Shards)
 	case len(o.Faults) == 0 && (&config.Config{Options: o}).Local() && !slices.Contains(o.Fixed, "faults"):
@@ -150,32 +151,16 @@ func (x *Exhaustive) rootProbe() (*run.Probe, error) {
 	return run.New(c), nil
 }
 
-// whyUndecided says why the scripts that passed prove nothing, or returns "".
-func (e *exploring) whyUndecided() string {
-	r, c := &e.summary, e.plan.Default.Profile.Contract()
-	switch {
-	case len(r.Undecided) > 0 || len(r.Groups) > 0 || r.Probes > 0 && r.Passed == 0:
-	case e.finished+len(e.running) == 0 && e.Shards > 0:
-		return fmt.Sprintf("shard %s has no scripts; use fewer shards, or more steps", r.Shard)
-	case e.atCalls() && e.calls.Missing() != nil:
-		return "missing: " + strings.Join(e.calls.Missing(), ", ")
-	case r.Evidence.Messages == 0:
-		return "no message was read back"
-	case r.Evidence.PurgesSeen == 0 && (e.plan.Steps > 1 || e.atCalls()) && !c.AllowsRetention():
-		return "no reply shows that a purge took effect"
+// checkCallFaults refuses faults at a call beside others.
+func checkCallFaults(names []string) error {
+	atCall, other := fault.Needing(names, fault.Script), fault.First(names, func(f *fault.Fault) bool { return !f.AtCall })
+	if f := fault.First(names, func(f *fault.Fault) bool { return f.Traces }); f != nil {
+		return fmt.Errorf("%s is a step of a script, and breaks nothing", f.Name)
+	} else if atCall != nil && other != nil {
+		return fmt.Errorf("%s and %s need separate runs of --exhaustive, because faults at calls have scripts of their own", atCall.Name, other.Name)
 	}
-	return ""
+	return nil
 }
 
-// update writes the result so far, and passes it on.
-func (e *exploring) update(unfinished bool) error {
-	if e.cases != nil {
-		e.summary.Scopes = e.cases.Scopes()
-	}
-	e.summary.Warnings = e.root.Warnings()
-	err := e.save(unfinished)
-	if e.Updated != nil {
-		e.Updated(&e.summary)
-	}
-	return err
-}
+// atCalls reports whether the probe puts its faults at file system calls.
+func (e *exploring) atCalls() bool { return e.root.Needs(fault.Script) }

@@ -18,8 +18,8 @@ import (
 	"purgelab/model/operation"
 )
 
-// IdleTime is the pause of a generated script, in which a broker's background work can run.
-var IdleTime = time.Second
+// idleTime is the pause of a generated script, in which a broker's background work can run.
+const idleTime = time.Second
 
 // remoteTopics bounds the topics of a batch on a broker that the probe did not start, and on one whose
 // adapter program needs a process for each.
@@ -53,7 +53,7 @@ func (e *exploring) makePlan(ctx context.Context) (err error) {
 			e.replays.Release(nodes, e.plan != nil && lead.Adapter.SlowStart)
 		}()
 	}
-	o := exhaustive.Options{Target: root.Target, Nodes: root.Nodes, Steps: e.Steps, Idle: IdleTime, Shard: exhaustive.Shard{Number: e.Shard, Count: e.Shards}}
+	o := exhaustive.Options{Target: root.Target, Nodes: root.Nodes, Steps: e.Steps, Idle: cmp.Or(root.Adapter.Search.Idle, idleTime), Shard: exhaustive.Shard{Number: e.Shard, Count: e.Shards}}
 	for _, verb := range root.Faults {
 		o.Faults = append(o.Faults, fault.OfStep(verb))
 	}
@@ -64,7 +64,7 @@ func (e *exploring) makePlan(ctx context.Context) (err error) {
 		return err
 	}
 	profile := &o.Default.Profile
-	o.CheapBatches = root.Nodes == 1 && !root.Adapter.SlowStart
+	o.SlowStart, o.CheapBatches = root.Adapter.SlowStart, root.Nodes == 1 && !root.Adapter.SlowStart
 	_, o.Elects = adapter.AsElecting(lead.Topic.Broker)
 	e.summary.Version, e.replays.Sharing = profile.Version, run.SharingOf(profile)
 	if o.Topics = e.batchTopics(profile); root.External() && !profile.ManyTopics {
@@ -72,11 +72,16 @@ func (e *exploring) makePlan(ctx context.Context) (err error) {
 	}
 	e.replays.Topics, e.replays.Sharing.Pooled = o.Topics, e.replays.Sharing.Pooled && o.Topics > 1
 	e.plan = exhaustive.New(o)
-	if e.cases = e.plan; e.atCalls() {
+	if e.scripts.source = e.plan; e.atCalls() {
 		e.calls = crashstate.NewPlan(e.plan)
-		e.cases = e.calls
+		e.scripts.source, e.calls.Window = e.calls, e.CallWindow
 	}
-	if profile.RefusesPurges || len(e.cases.Scopes()) == 0 {
+	if root.MaxFreeDelay > 0 {
+		s := e.trialScript()
+		s.Steps = append(s.Steps, script.Step{Verb: script.CheckSpace, Delay: root.MaxFreeDelay})
+		e.scripts.require("a purge that frees disk space", s)
+	}
+	if profile.RefusesPurges || len(e.scripts.Scopes()) == 0 {
 		return run.Usage(errors.New("--exhaustive has no scripts for a topic that takes no purge"))
 	}
 	if e.replays.HasBaseline() {
@@ -102,23 +107,21 @@ func (e *exploring) tryKeepingProcesses(ctx context.Context) {
 	if !e.root.External() || sharing.Pooled || e.atCalls() || e.root.Nodes > 1 {
 		return
 	}
-	try := func(keep bool) *sharedRun {
-		b := &sharedRun{cases: []*exhaustive.Case{{Script: e.trialScript()}}}
-		shared := e.replays.NewBatch(b.scripts())
+	try := func(keep bool) *run.Probe {
+		shared := e.replays.NewBatch([]*script.Script{e.trialScript()})
 		shared.KeepsProcesses = keep
 		e.replays.Play(ctx, shared)
-		b.probes = shared.Probes
-		return b
+		return shared.Probes[0]
 	}
 	first := try(true)
-	r := first.probes[0].Result
+	r := first.Result
 	if sharing.KeepsProcesses = r.Verdict == verdict.Pass && r.Failed+r.Unknown == 0; r.Verdict != verdict.Fail {
 		return
 	}
 	for range adapterTrials {
-		if try(false).probes[0].Result.Verdict != verdict.Pass || try(true).probes[0].Result.Reason != r.Reason {
-			e.explain(ctx, first)
-			e.collect(first)
+		if try(false).Result.Verdict != verdict.Pass || try(true).Result.Reason != r.Reason {
+			e.failedTrial = first
+			e.scripts.require("one append", first.Script)
 			return
 		}
 	}

@@ -44,9 +44,12 @@ type SweepResult struct {
 	Undecided []Undecided     `json:"undecided"`
 	// Known holds the groups that do not count towards the verdict; see Sweep.Known.
 	Known []*triage.Group `json:"known,omitempty"`
-	// Scopes says which scripts an exhaustive probe has decided, and Evidence what those that passed show.
+	// Scopes says which scripts an exhaustive probe has decided, and Evidence what their right replies show.
 	Scopes   []Scope         `json:"scopes,omitempty"`
 	Evidence *check.Evidence `json:"evidence,omitempty"`
+	// Missing names the scripts that a pass requires and that are not decided. Lacks names what the server does not support.
+	Missing []string `json:"missing,omitempty"`
+	Lacks   []string `json:"lacks,omitempty"`
 	// Shard is set if the probe ran only that part of the scripts, to which Scopes then refer.
 	Shard string `json:"shard,omitempty"`
 	// Reason says why the verdict is undecided, if no element of Undecided does.
@@ -103,17 +106,17 @@ func begin(o *config.Config, jobs int, timeLimit time.Duration, names []string) 
 	}
 	s := &search{began: time.Now(), timeLimit: timeLimit, examiner: examine.New(known)}
 	s.summary = SweepResult{Format: result.Format, Target: o.Target, Out: o.Out, Undecided: []Undecided{}}
-	return s, s.save(true)
+	return s, s.save(verdict.Undecided, true)
 }
 
-// save computes the sweep's verdict and groups of violations, and writes them to SweepFile.
-func (s *search) save(unfinished bool) error {
+// save writes SweepFile. Its verdict is v, unless the summary shows a worse one.
+func (s *search) save(v verdict.Verdict, unfinished bool) error {
 	r := &s.summary
 	r.Groups, r.Known = s.examiner.Groups()
-	r.Interrupted, r.Verdict = unfinished, verdict.Pass
+	r.Interrupted, r.Verdict = unfinished, v
 	slices.SortFunc(r.Undecided, func(a, b Undecided) int { return cmp.Compare(a.Seed, b.Seed) })
 	switch {
-	case len(r.Groups) > 0:
+	case len(r.Groups) > 0 || v == verdict.Fail:
 		r.Verdict = verdict.Fail
 	case len(r.Undecided) > 0 || r.Reason != "" || unfinished:
 		r.Verdict = verdict.Undecided

@@ -68,7 +68,7 @@ func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
 	if ctx.Err() != nil {
 		err = nil
 	}
-	return &s.summary, errors.Join(err, s.save(ctx.Err() != nil || err != nil))
+	return &s.summary, errors.Join(err, s.save(verdict.Pass, ctx.Err() != nil || err != nil))
 }
 
 func (w *Sweep) configure(seed uint64) (config.Config, error) {
@@ -94,11 +94,11 @@ func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err
 	if err := p.Check(ctx); err != nil {
 		return none, err
 	}
-	r := p.Result
-	f := &examine.Failure{Probe: p, Number: seed, Dir: p.Out, Workload: true, Replays: reproduce.NewReplayer(p)}
-	defer f.Replays.Close()
-	if reproduce.ConfirmNodeFailure(ctx, p); r.Verdict == verdict.Fail {
-		err = s.examiner.FollowUp(ctx, f)
+	r, replays := p.Result, reproduce.NewReplayer(p)
+	defer replays.Close()
+	f := &examine.Failure{Probe: p, Number: seed, Dir: p.Out, Workload: true, Replays: replays}
+	if replays.Judge(ctx, p); r.Verdict == verdict.Fail {
+		err = s.examiner.FollowUp(ctx, f, false)
 	}
 	if err = errors.Join(err, bugreport.WriteFiles(p)); err != nil {
 		return none, err
@@ -130,5 +130,5 @@ func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err
 	if s.Finished != nil {
 		s.Finished(r)
 	}
-	return none, s.save(true)
+	return none, s.save(verdict.Pass, true)
 }

@@ -1,0 +1,50 @@
+package search
+
+import (
+	"slices"
+
+	"purgelab/linearizability/probe/internal/decision"
+	"purgelab/linearizability/probe/internal/exhaustive"
+	"purgelab/linearizability/probe/internal/script"
+)
+
+// source is the plan of the short scripts, or that of the faults at their calls.
+type source interface {
+	decision.Plan[*exhaustive.Case]
+	Scopes() []Scope
+}
+
+// scripts implements decision.Plan. Before those of its source, it hands out some further required scripts, each alone.
+type scripts struct {
+	source
+	extra  []*exhaustive.Case
+	issued int
+	// names describes each extra script, and is empty once that is decided.
+	names []string
+}
+
+func (s *scripts) require(name string, steps *script.Script) {
+	s.extra, s.names = append(s.extra, &exhaustive.Case{Script: steps}), append(s.names, name)
+}
+
+func (s *scripts) Next() []*exhaustive.Case {
+	if s.issued == len(s.extra) {
+		return s.source.Next()
+	}
+	s.issued++
+	return s.extra[s.issued-1 : s.issued]
+}
+
+func (s *scripts) RequiredLeft() bool { return s.issued < len(s.extra) || s.source.RequiredLeft() }
+
+func (s *scripts) Decided(c *exhaustive.Case) {
+	if i := slices.Index(s.extra, c); i >= 0 {
+		s.names[i] = ""
+	} else {
+		s.source.Decided(c)
+	}
+}
+
+func (s *scripts) Missing() []string {
+	return slices.DeleteFunc(slices.Concat(s.names, s.source.Missing()), func(name string) bool { return name == "" })
+}
