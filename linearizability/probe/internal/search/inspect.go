@@ -3,6 +3,7 @@ package search
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -31,6 +32,9 @@ func (e *exploring) inspectShapes(ctx context.Context, o *exhaustive.Options, le
 	if lead.Nodes == 1 {
 		search.Shapes = slices.Concat(search.Shapes, search.OneNodeShapes)
 	}
+	if err := e.survey(ctx, o, &search, lead.Topic.Broker); err != nil {
+		return errors.Join(err, exited(nodes))
+	}
 	if o.Shapes, err = e.inspectTopics(ctx, lead, nodes, &o.Default, nil, search.Shapes); err != nil {
 		return err
 	}
@@ -41,6 +45,34 @@ func (e *exploring) inspectShapes(ctx context.Context, o *exhaustive.Options, le
 	o.Lifecycle = own[0]
 	o.LifecycleShapes, err = e.inspectTopics(ctx, lead, nodes, &o.Lifecycle, search.Lifecycle, search.Shapes)
 	return err
+}
+
+// survey asks a broker what it supports, plans its protocol cases, and removes the shapes that it lacks. With a
+// baseline, each missing feature gets a case that fails, and so is a regression unless the baseline lacks it too.
+func (e *exploring) survey(ctx context.Context, o *exhaustive.Options, search *adapter.Search, b adapter.Broker) error {
+	conforming, ok := b.(adapter.Conforming)
+	if !ok || slices.Contains(e.root.Without, adapter.ProtocolCases) {
+		return nil
+	}
+	survey, err := conforming.Survey(ctx)
+	if err != nil {
+		return fmt.Errorf("could not find out what the broker supports (--without %s skips that): %w", adapter.ProtocolCases, err)
+	}
+	if o.Cases, e.summary.Lacks = survey.Cases, survey.Lacks; e.root.Baseline != "" {
+		o.Cases = append(o.Cases, survey.Demands...)
+	}
+	if search.Shapes = slices.DeleteFunc(slices.Clone(search.Shapes), survey.Refuses); survey.Refuses(search.Lifecycle) {
+		search.Lifecycle = nil
+	}
+	return nil
+}
+
+// exited returns an error for each node that has exited by itself.
+func exited(nodes *run.Deployment) error {
+	if nodes == nil {
+		return nil
+	}
+	return errors.Join(nodes.Exited()...)
 }
 
 // inspectTopics returns a topic for each shape that differs from a plain topic. A shape overrides the base
@@ -64,7 +96,10 @@ func (e *exploring) inspectTopics(
 			continue
 		}
 		t, err := e.inspectTopic(ctx, p, nodes)
-		if err != nil {
+		if errors.Is(err, errors.ErrUnsupported) {
+			e.root.Warn("the search leaves out a kind of topic: %v", err)
+			continue
+		} else if err != nil {
 			return nil, err
 		}
 		t.Faultless = faultless
