@@ -77,7 +77,7 @@ func TestReplicasAreCompared(t *testing.T) {
 	const leader = "node-1 holds m2 at 0, m3 at 1; node-2 holds m2 at 0, m3 at 1; "
 	for follower, reason := range map[string]string{
 		"slow":             "",
-		"stops at a purge": "replica stuck: " + leader + "node-3 holds m1 at 0, after 100ms without a write",
+		"stops at a purge": "replicas diverged: " + leader + "node-3 holds m1 at 0, after 100ms without a write",
 		"purges late":      "replicas diverged: " + leader + "node-3 holds m3 at 0, after 100ms without a write",
 	} {
 		t.Run(follower, func(t *testing.T) {

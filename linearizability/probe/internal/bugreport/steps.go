@@ -98,6 +98,7 @@ func (l *stepList) addStep(i int) {
 	switch {
 	case s.IsFault():
 		l.fault = s
+		l.addCommitDelay(s)
 		step.Text, step.Action = describeFault(s, l.victims(s.Role)), s.Fault().Report.Action
 		if step.Role = string(s.Role); l.Nodes == 1 {
 			step.Role = string(fault.All)
@@ -128,7 +129,11 @@ func (l *stepList) addControl(s *script.Step) {
 		l.endFault()
 	case script.Elect:
 		l.endFault()
-		l.add(adapter.ReportStep{Text: "Make that node the leader."})
+		l.add(l.election())
+	case script.Snapshot:
+		l.add(l.snapshot())
+	case script.KillCatchUp:
+		l.add(adapter.ReportStep{Text: "Start that node again, and kill it with SIGKILL while it catches up."})
 	}
 }
 
