@@ -165,15 +165,16 @@ func TestFoundAgain(t *testing.T) {
 			require.NoError(t, err)
 			c, err := FromCounterexample(context.Background(), b, cmp.Or(m.Defect, m.Name), property, m.Why)
 			require.NoError(t, err)
+			require.True(t, c.Reproduced())
 			if name == "defect-suspects-unheard" {
-				// TLC checks liveness while it explores, so the counterexample that it
+				// TLC checks this model while it explores, so the counterexample that it
 				// finds first depends on the machine's speed.
-				require.True(t, c.Reproduced())
 				return
 			}
 			text, err := os.ReadFile("files/" + c.Name + ".txt")
 			require.NoError(t, err)
-			require.Equal(t, string(text), c.Text)
+			require.Equal(t, string(text), c.Text, "an edit of the specification can make TLC choose another path: "+
+				"purgelab trace behaviours --model %s --counterexample --out linearizability/scenario/files", name)
 		})
 	}
 

@@ -28,6 +28,9 @@ type adapter struct {
 	// observable.
 	led   string
 	shows string
+	// large marks a liveness model whose whole state graph would take minutes. TLC checks it while it
+	// explores, so the counterexample depends on the machine's speed.
+	large bool
 }
 
 // adapters holds the changes that restrict a TLC model to steps that the Go replicas can take, so
@@ -54,7 +57,7 @@ var adapters = map[string]adapter{
 		other: map[string]string{"Replicas": "= {r1, r2, r3}", "Ops": "<- LivelyOps", "MayPropose": "<- MayGoOn", "MaxCrashes": "= 0"},
 	},
 	"MCRecovery.tla": {
-		module: "SIMRecovery.tla", led: "LedLively", fair: "Fairly", set: "Owed <- SimOwed\n MaxLog = 0\n MaxLosses = 0\n MaxReplaced = 0\n MaxInc = 3",
+		module: "SIMRecovery.tla", large: true, led: "LedLively", fair: "Fairly", set: "Owed <- SimOwed\n MaxLog = 0\n MaxLosses = 0\n MaxReplaced = 0\n MaxInc = 3",
 		other: map[string]string{"Values": `= {"replicated", "empty"}`, "Replicated": `= {"replicated"}`, "Persisted": "<- SimPersisted", "MayAdd": "<- SimWants", "MayElect": "<- SimMayElect"},
 	},
 	"MCTransferLiveness.tla": {
@@ -179,7 +182,8 @@ func Counterexample(ctx context.Context, tool tlc.Tool, spec string, m models.Mo
 	if err != nil {
 		return nil, "", fmt.Errorf("behaviours: %w", err)
 	}
-	return violation(ctx, tool, tlc.Options{Dir: dir, Module: "Counterexample.tla", Config: "Counterexample.cfg", Library: []string{library}}, m, h)
+	o := tlc.Options{Dir: dir, Module: "Counterexample.tla", Config: "Counterexample.cfg", Library: []string{library}, LivenessLast: !at.large}
+	return violation(ctx, tool, o, m, h)
 }
 
 // violation runs TLC and returns its counterexample and the violated property.

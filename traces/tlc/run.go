@@ -33,6 +33,10 @@ type Options struct {
 	Seed     int64         // the random seed of a simulation
 	Most     int64         // if positive, stop as undecided beyond this many distinct states
 
+	// LivenessLast checks liveness only on the complete state graph. By default TLC also checks the
+	// part that it has explored whenever a timer fires, so its counterexample depends on the machine's speed.
+	LivenessLast bool
+
 	// Line, if set, gets the lines that the specification prints (PrintT), instead of
 	// Result.Output.
 	Line func(string)
@@ -194,6 +198,9 @@ func (o Options) arguments(tool Tool, meta string) []string {
 	}
 	if o.Deadlock {
 		args = append(args, "-deadlock")
+	}
+	if o.LivenessLast {
+		args = append(args, "-lncheck", "final")
 	}
 	if o.Coverage {
 		args = append(args, "-coverage", "1")
