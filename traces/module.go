@@ -68,8 +68,8 @@ func continued(batch []*job) []string {
 func tlaBool(b bool) string { return strings.ToUpper(strconv.FormatBool(b)) }
 
 // policiesOf returns a TLA+ record of each job's settings: the durability policies, where writes are
-// buffered, and whether the replicas elect leaders. They elect none if a test driver decides which
-// ops commit.
+// buffered, the offset that means "none", and whether the replicas elect leaders. They elect none if a
+// test driver decides which ops commit.
 func policiesOf(batch []*job) []string {
 	out := make([]string, len(batch))
 	for i, j := range batch {
@@ -77,8 +77,8 @@ func policiesOf(batch []*job) []string {
 		for _, r := range j.stores {
 			stores = append(stores, strconv.Itoa(r))
 		}
-		out[i] = fmt.Sprintf("[messages |-> %s, bookmarks |-> %s, elects |-> %s, buffered |-> %s, stores |-> {%s}]",
-			tlaBool(j.messages), tlaBool(j.bookmarks), tlaBool(j.elects()), tlaBool(j.buffered), strings.Join(stores, ", "))
+		out[i] = fmt.Sprintf("[messages |-> %s, bookmarks |-> %s, elects |-> %s, buffered |-> %s, stores |-> {%s}, absent |-> %d]",
+			tlaBool(j.messages), tlaBool(j.bookmarks), tlaBool(j.elects()), tlaBool(j.buffered), strings.Join(stores, ", "), j.absent)
 	}
 	return out
 }

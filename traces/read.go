@@ -89,7 +89,7 @@ const behaviourFormat = "purgelab-behaviour"
 // state for each.
 const maxReplicas, maxPartitions = 99, 9999
 
-const headerHelp = `the first line must be a header such as {"format":"purgelab-trace","version":1,"design":"ordered","replicas":1,"partitions":1}`
+const headerHelp = `the first line must be a header such as {"format":"purgelab-trace","version":2,"design":"ordered","replicas":1,"partitions":1}`
 
 var errNotObject = errors.New("each line must be one JSON object")
 
@@ -114,8 +114,8 @@ func readHeader(line []byte, h *Header) error {
 	switch {
 	case dec.More():
 		return errors.New("header: more than one JSON object on the line; lines must end in LF or CRLF")
-	case h.Version != Version:
-		return fmt.Errorf("header: version %d: must be %d", h.Version, Version)
+	case h.Version != Version && h.Version != ExactVersion:
+		return fmt.Errorf("header: version %d: must be %d or %d", h.Version, Version, ExactVersion)
 	case findDesign(h.Design) == nil:
 		return fmt.Errorf("header: design %q: must be one of %s", h.Design, strings.Join(designNames(), ", "))
 	case h.Replicas < 1 || h.Replicas > maxReplicas:

@@ -118,7 +118,10 @@ func answerReason(s step, f specState) string {
 		case "poll":
 			return fmt.Sprintf("the poll returns %d records from offset %d, but the start is %d and the end is %d", s.Count, s.Offset, start, end)
 		case "get-bookmark":
-			holds := "none (reported as 0)"
+			holds := "none (reported as -1)"
+			if s.absent == 0 {
+				holds = "none (reported as 0, or as -1 in version 2)"
+			}
 			if o := bookmark(s, f); o >= 0 {
 				holds = fmt.Sprint(o)
 			}

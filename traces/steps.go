@@ -32,6 +32,8 @@ type step struct {
 	// elects reports whether the piece has BecomeLeader events. Without any, the rules about
 	// leaders do not apply. Only rejection messages use it.
 	elects bool
+	// absent is the offset of a lookup that found nothing. Only rejection messages use it.
+	absent int
 	// reads lists the fields of the step's record that the trace module reads.
 	reads []string
 }

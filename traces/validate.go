@@ -318,7 +318,7 @@ func (v *validator) explain(ctx context.Context, rejected []*job) error {
 		j.stopsAt(j.from + cursor)
 		j.reject.State, j.reject.Enabled = p.Items[3].Sorted(), enabledIn(p)
 		s := j.steps[j.from+cursor-1]
-		s.elects = j.elects()
+		s.elects, s.absent = j.elects(), j.absent
 		j.reject.Reason = j.module.explain(s, j.reject.State)
 	}
 	return nil

@@ -21,6 +21,7 @@ type Writer struct {
 	enc         *json.Encoder
 	seen        map[committed]observe.Event
 	incarnation map[op.Partition]int // the current incarnation of each partition
+	absent      op.Offset            // see Header.absent
 	n           int
 	err         error
 }
@@ -30,13 +31,17 @@ type committed struct {
 	op        op.Number
 }
 
-// NewWriter writes the header h and returns a Writer for the events.
+// NewWriter writes the header h and returns a Writer for the events. Unless h.Version is
+// ExactVersion it writes version 1, and converts the replies that found nothing to that form.
 func NewWriter(w io.Writer, h Header) *Writer {
-	h.Format, h.Version = Format, Version
+	h.Format = Format
+	if h.Version != ExactVersion {
+		h.Version = Version
+	}
 	out := bufio.NewWriterSize(w, 64<<10)
 	enc := json.NewEncoder(out)
 	enc.SetEscapeHTML(false)
-	t := &Writer{out: out, enc: enc, seen: map[committed]observe.Event{}, incarnation: map[op.Partition]int{}}
+	t := &Writer{out: out, enc: enc, absent: h.absent(), seen: map[committed]observe.Event{}, incarnation: map[op.Partition]int{}}
 	t.err = enc.Encode(h)
 	return t
 }
@@ -69,6 +74,9 @@ func (t *Writer) Observe(e observe.Event) {
 			return
 		}
 		t.seen[at] = what
+	}
+	if isLookup(e) && e.Offset == -1 {
+		e.Offset = t.absent
 	}
 	if t.err = t.enc.Encode(e); t.err == nil {
 		t.n++

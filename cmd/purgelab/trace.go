@@ -115,6 +115,12 @@ Exit codes: 0 accepted, 1 rejected, 2 undecided, 3 bad usage or a malformed file
 			if err != nil {
 				return err
 			}
+			for _, t := range list {
+				if t.Ambiguous() {
+					fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: version 1 reports both offset 0 and none as 0, so a purged bookmark "+
+						"that survives at 0 goes unnoticed; write version 2, and -1 for none\n", t.Name)
+				}
+			}
 			begun := time.Now()
 			b := newBar(cmd.ErrOrStderr(), 1, "steps")
 			o.Progress = func(done, all int) { b.of(done, all) }

@@ -24,7 +24,7 @@ type Event struct {
 	Kind       string        `json:"kind,omitempty"` // append, store, delete, advance, purge, other
 	Generation op.Generation `json:"gen,omitempty"`  // after the step, or the purge's target
 	Key        string        `json:"key,omitempty"`
-	Offset     op.Offset     `json:"offset"` // bookmark value, cutoff, or base offset
+	Offset     op.Offset     `json:"offset"` // bookmark value, cutoff, or base offset; -1 if a read found none
 	Count      int           `json:"count,omitempty"`
 	// Asks is the kind of request that a Commit carries, or 0. Traces omit it, because the
 	// specification does not distinguish a registration from other ops.

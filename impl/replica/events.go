@@ -128,6 +128,8 @@ func (r *Replica) traceAnswer(req *op.Request, reply *op.Reply) {
 	}
 	if reply.Code != op.OK {
 		ev.Kind = reply.Code.String()
+	} else if (req.Kind == op.GetBookmark || req.Kind == op.ListOffsets) && !reply.Found {
+		ev.Offset = -1
 	}
 	r.emit(ev)
 }

@@ -139,7 +139,8 @@ func (r *Result) writeTrace(w io.Writer, replay string) error {
 		return err
 	}
 	if err := traces.NewWriter(w, traces.Header{
-		Design: r.Settings.Design, Replicas: r.Settings.Replicas, Partitions: r.Partitions, Variant: r.Settings.Variant,
+		Version: traces.ExactVersion,
+		Design:  r.Settings.Design, Replicas: r.Settings.Replicas, Partitions: r.Partitions, Variant: r.Settings.Variant,
 		Messages: r.Settings.Messages, Bookmarks: r.Settings.Bookmarks, Silent: r.silent(),
 		Buffered: r.Settings.tuning()["write-buffer"] > 0, Stores: r.Settings.storeReplicas(), Events: events, Replay: replay, Settings: settings,
 	}).Close(); err != nil {
@@ -160,7 +161,7 @@ func (r *Result) traceLines() (lines *bufio.Reader, events int, err error) {
 		return fromStart(r.spill.trace), r.spill.traceLen, nil
 	}
 	var b bytes.Buffer
-	t := traces.NewWriter(&b, traces.Header{})
+	t := traces.NewWriter(&b, traces.Header{Version: traces.ExactVersion})
 	for i := range r.Trace {
 		t.Observe(r.Trace[i])
 	}

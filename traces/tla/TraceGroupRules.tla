@@ -63,12 +63,13 @@ HasLed(e, elects) == elects => e.r \in leaders
 
 (* The reply to a read agrees with the replica's state. A poll lies between the
    start and end offsets, and is empty only at the end. An unset bookmark (-1)
-   and a timestamp after all records give offset 0. An error has no offset,
-   except "gone", which reports the range that the poll was going to read. *)
-ValidReply(e, bookmark) ==
+   and a timestamp after all records give the offset `absent`, which depends on
+   the trace's version. An error has no offset, except "gone", which reports the
+   range that the poll was going to read. *)
+ValidReply(e, absent, bookmark) ==
     CASE e.k = "poll"         -> IF e.n = 0 THEN e.o = e.en ELSE e.o >= e.st /\ e.o + e.n <= e.en
-      [] e.k = "get-bookmark" -> e.o = IF bookmark = -1 THEN 0 ELSE bookmark
-      [] e.k = "list-offsets" -> e.o \in {0} \cup e.st .. e.en
+      [] e.k = "get-bookmark" -> e.o = IF bookmark = -1 THEN absent ELSE bookmark
+      [] e.k = "list-offsets" -> e.o \in {absent} \cup e.st .. e.en
       [] e.k = "gone"         -> e.o >= 0 /\ e.n > 0
       [] OTHER                -> e.o = -1
 =============================================================================

@@ -244,7 +244,8 @@ TakeAnswer ==
     /\ HasLed(E, TracePolicies[piece].elects)
     /\ UNCHANGED vars
     /\ StateAndGenMatch
-    /\ ValidReply(E, IF E.k = "get-bookmark" THEN rep[E.r].bm[E.key] ELSE -1)
+    /\ ValidReply(E, TracePolicies[piece].absent,
+                  IF E.k = "get-bookmark" THEN rep[E.r].bm[E.key] ELSE -1)
     /\ UnchangedTerm
 
 (* Snapshot x is the one that the event reports. *)

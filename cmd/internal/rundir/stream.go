@@ -62,8 +62,8 @@ func (r *Run) scanTrace(visit func(observe.Event) bool) error {
 	if err := json.Unmarshal(in.Bytes(), &header); err != nil {
 		return fail(in.Explain(err))
 	}
-	if header.Format != traces.Format || header.Version != traces.Version {
-		return fail(fmt.Errorf("unsupported header: expected format %q, version %d", traces.Format, traces.Version))
+	if header.Format != traces.Format || header.Version != traces.Version && header.Version != traces.ExactVersion {
+		return fail(fmt.Errorf("unsupported header: expected format %q, version %d or %d", traces.Format, traces.Version, traces.ExactVersion))
 	}
 	n := 0
 	for ; in.Scan(); n++ {
