@@ -26,6 +26,9 @@ func guideSection(t *testing.T, heading string) []byte {
 // TestOwnRuleExample exports the specification, edits it and checks it, as docs/verify.md does. TLC
 // must print the counterexample that the page shows.
 func TestOwnRuleExample(t *testing.T) {
+	if testing.Short() {
+		t.Skip("checks two models; TestEdits in package models checks a small one")
+	}
 	section := strings.Replace(string(guideSection(t, "Check your own rule")), "```text", "```console", 1)
 	blocks, err := parseDoc(strings.Split(section, "\n"))
 	require.NoError(t, err)

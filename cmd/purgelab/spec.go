@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -19,15 +20,22 @@ func newSpecCmd() *cobra.Command {
 }
 
 func newSpecListCmd() *cobra.Command {
+	subject := newChoice("", models.Subjects...)
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List the bounded models and their expected results",
-		Example: "  purgelab spec list",
+		Example: "  purgelab spec list\n  purgelab spec list --subject retry",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, list, err := loadSpec(cmd)
 			if err != nil {
 				return err
+			}
+			if subject.value != "" {
+				list = slices.DeleteFunc(list, func(m models.Model) bool { return !m.About(subject.value) })
+			}
+			if len(list) == 0 {
+				return usageError("--subject %s: the manifest lists no such model; an export of an earlier release has no subjects", subject.value)
 			}
 			if jsonWanted(cmd) {
 				for _, m := range list {
@@ -45,6 +53,8 @@ func newSpecListCmd() *cobra.Command {
 		},
 	}
 	addSpecFlag(cmd)
+	cmd.Flags().Var(subject, "subject", "list only the models of this subject: "+subject.list())
+	completeChoices(cmd, "subject", subject)
 	return cmd
 }
 

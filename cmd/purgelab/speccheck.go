@@ -26,6 +26,7 @@ type specCheck struct {
 	module   string
 	html     string
 	update   bool
+	changed  bool
 	junit    junitFlag
 }
 
@@ -41,6 +42,12 @@ defect, witness or limit, a violation of one particular property. The number of
 states is compared too, unless you have changed the model's files or constants.
 A FILE.cfg that the manifest does not list is expected to have no violation.
 
+--changed finds the definitions in which --spec differs from the built-in
+specification. It runs the models of the full tier (or of --tier) that depend on
+them, the witnesses, and the proof of a changed proved module. It starts with the
+cheapest, and stops at the first failure. The result is undecided if no model
+reaches a changed definition, or if the change disables an action.
+
 A counterexample is printed as a table of steps when a model is named or fails;
 --html also writes a page that shows the replicas' states after each step.
 Progress (states, depth, queue) goes to standard error once a minute.
@@ -50,7 +57,7 @@ Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
   purgelab spec check agreed-log --set MaxTerm=3
   purgelab spec check defect-duplicate-purge-wipes --html why.html
   purgelab spec check mine.cfg --module MCOrderedLocal --workers 2
-  purgelab spec check ordered-local --spec my-spec`,
+  purgelab spec check --spec my-spec --changed`,
 		ValidArgsFunction: completeModels,
 		RunE:              c.run,
 	}
@@ -60,13 +67,14 @@ Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
 	completeChoices(cmd, "tier", c.tier)
 	f.StringArrayVar(&c.settings, "set", nil, "override a constant of the configuration or switch on a defect, as `NAME=VALUE` (repeatable)")
 	f.StringVar(&c.module, "module", "", "the `MODULE` that FILE.cfg configures (default: inferred from the file name)")
+	f.BoolVar(&c.changed, "changed", false, "check the definitions that differ from the built-in specification")
 	f.BoolVar(&c.update, "update", false, "record the state counts of passing models in the manifest")
 	f.IntVar(&c.options.Workers, "workers", 1, "TLC worker threads per model; a liveness check always has one")
 	f.IntVar(&c.options.Jobs, "jobs", 0, "models to check in parallel (default: enough to keep the processors busy)")
 	f.DurationVar(&c.options.Timeout, "timeout", 30*time.Minute, "time limit per model, after which it is undecided")
 	f.StringVar(&c.options.Keep, "keep", "", "save TLC's raw output in `DIR`")
 	f.StringVar(&c.html, "html", "", "write a page that steps through the counterexamples to this `file`")
-	markNotReplayed(f, "tier", "update", "jobs", "keep", "html")
+	markNotReplayed(f, "tier", "changed", "update", "jobs", "keep", "html")
 	c.junit.add(cmd)
 	return cmd
 }
@@ -89,6 +97,9 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 	dir, manifest, err := loadSpec(cmd)
 	if err != nil {
 		return err
+	}
+	if c.changed {
+		return c.runChanged(cmd, dir)
 	}
 	list, err := c.selectModels(cmd.ErrOrStderr(), dir, manifest, args)
 	if err != nil {
@@ -210,7 +221,13 @@ func modelReplay(cmd *cobra.Command, name string) string {
 // checkUsage rejects flags of "spec check" that would be ignored, or would make --update record wrong
 // state counts in the manifest of models.
 func (c *specCheck) checkUsage(cmd *cobra.Command, args, files []string) error {
+	_, origin, err := resolveSpec(cmd)
+	builtIn := err == nil && origin == ""
 	switch {
+	case c.changed && (len(args)+len(c.settings) > 0 || c.update):
+		return usageError("--changed: selects the models itself, so it cannot be combined with a NAME, a FILE.cfg, --set or --update")
+	case c.changed && builtIn:
+		return usageError("--changed: requires --spec DIR, an edited copy from 'purgelab spec export DIR'")
 	case len(c.settings) > 0 && len(args) == 0:
 		return usageError("--set: requires a model NAME or a FILE.cfg")
 	case c.module != "" && len(files) == 0:
@@ -221,8 +238,7 @@ func (c *specCheck) checkUsage(cmd *cobra.Command, args, files []string) error {
 		return usageError("--update: records the manifest's own models, so it cannot be combined with --set or a FILE.cfg")
 	case c.options.Workers > 1:
 		return usageError("--update: requires --workers 1, because TLC only estimates the depth with several workers")
-	}
-	if _, origin, err := resolveSpec(cmd); err == nil && origin == "" {
+	case builtIn:
 		return usageError("--update: the built-in specification is read-only; use --spec DIR")
 	}
 	return nil

@@ -49,14 +49,21 @@ func resolveSpec(cmd *cobra.Command) (dir, origin string, err error) {
 	if root, err := models.Root(); err == nil {
 		return filepath.Join(root, "spec"), "checkout", nil
 	}
+	dir, err = builtInSpec()
+	return dir, "", err
+}
+
+// builtInSpec unpacks the embedded specification into the cache, and returns its directory.
+func builtInSpec() (string, error) {
 	cache, err := tlc.CacheDir()
 	if err != nil {
-		return "", "", err
+		return "", err
 	}
-	if dir, err = models.Unpack(spec.Files, cache); err != nil {
-		return "", "", fmt.Errorf("%w (set PURGELAB_CACHE to a writable directory)", err)
+	dir, err := models.Unpack(spec.Files, cache)
+	if err != nil {
+		return "", fmt.Errorf("%w (set PURGELAB_CACHE to a writable directory)", err)
 	}
-	return dir, "", nil
+	return dir, nil
 }
 
 // relativeToWorkDir shortens a path that lies below the working directory.

@@ -14,6 +14,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
+// proofTimeout is the default time limit of one step of a proof.
+const proofTimeout = 5 * time.Minute
+
 func newSpecProveCmd() *cobra.Command {
 	var o proof.Options
 	cmd := &cobra.Command{
@@ -39,7 +42,7 @@ Exit codes: 0 proved, 1 a step failed, 2 undecided, 3 bad usage or an unsupporte
 	}
 	addSpecFlag(cmd)
 	cmd.Flags().IntVar(&o.Jobs, "jobs", 0, "steps to prove in parallel (default: processors)")
-	cmd.Flags().DurationVar(&o.Timeout, "timeout", 5*time.Minute, "time limit per step, after which it is undecided")
+	cmd.Flags().DurationVar(&o.Timeout, "timeout", proofTimeout, "time limit per step, after which it is undecided")
 	return cmd
 }
 
@@ -60,13 +63,22 @@ func runSpecProve(cmd *cobra.Command, files []string, o proof.Options) error {
 			files = append(files, relativeToWorkDir(filepath.Join(dir, name)))
 		}
 	}
-	modules, err := loadModules(cmd, files)
+	code, err := proveFiles(cmd, files, o)
 	if err != nil {
 		return err
 	}
+	return exitWith(code)
+}
+
+// proveFiles proves and prints the theorems of the files, and returns the exit code of their verdicts.
+func proveFiles(cmd *cobra.Command, files []string, o proof.Options) (int, error) {
+	modules, err := loadModules(cmd, files)
+	if err != nil {
+		return 0, err
+	}
 	z3, err := locateZ3(cmd)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	code := exitPass
 	for _, m := range modules {
@@ -80,11 +92,11 @@ func runSpecProve(cmd *cobra.Command, files []string, o proof.Options) error {
 			write = proofJSON
 		}
 		if err := write(cmd.OutOrStdout(), m, results); err != nil {
-			return err
+			return 0, err
 		}
 		code = worse(code, map[tlc.Verdict]int{tlc.Pass: exitPass, tlc.Fail: exitViolated, tlc.Undecided: exitUndecided}[proof.Verdict(results)])
 	}
-	return exitWith(code)
+	return code, nil
 }
 
 // loadModules translates the theorems of all the TLA+ files for Z3, so that bad input is reported

@@ -11,6 +11,15 @@ KeepNextOffset(entries, e) ==
     IF e.op <= LastOp(entries) THEN entries
     ELSE Append(entries, IF "key" \in DOMAIN e THEN [e EXCEPT !.o = @ + 1] ELSE e)
 
+(* For Reclaim: the removal does not wait for the marker "complete". *)
+ReclaimEarly(g) ==
+    /\ Running
+    /\ g \in Directories(disk)
+    /\ g < disk.marker.g
+    /\ disk' = RemoveDir(disk, g)
+    /\ last' = [a |-> "Reclaim", g |-> g]
+    /\ UNCHANGED <<log, up, mem, cleanup, ghosts>>
+
 (* For MayWrite, with ApplyPastPurge: later ops are applied during a cleanup. *)
 EvenInCleanup == Running
 

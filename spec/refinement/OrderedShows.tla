@@ -57,6 +57,11 @@ NoLateProgress        == P!NoLateProgress
 EarliestIsStart       == P!EarliestIsStart
 CommittedPrefixSafe   == P!CommittedPrefixSafe
 
+(* The disk has the directory of the last completed purge, which a boot opens.
+   Most properties read that directory, so a configuration lists this one before
+   them. In place, the only directory is never removed. *)
+Bootable == InPlace \/ ghost_top \in Directories(disk)
+
 -----------------------------------------------------------------------------
 (* Witnesses. Each says that the described situation never occurs, and its model
    must violate it. *)

@@ -150,9 +150,11 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 		return Outcome{Model: m, Problem: err.Error()}
 	}
 	verdict, problem := Compare(expected, res, res.Workers > 1)
-	if verdict == tlc.Fail && res.Property == tlc.Assumption {
-		dirs, _ := searchPath(o.Dir, m.Module)
+	switch dirs, root := searchPath(o.Dir, m.Module); {
+	case verdict == tlc.Fail && res.Property == tlc.Assumption:
 		problem = describeAssumption(dirs, res.Reason)
+	case evaluationFailed(res):
+		problem = describeEvaluation(dirs, root, res)
 	}
 	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, Modified: modified}
 }

@@ -12,6 +12,10 @@
 // Compare such models without SYMMETRY.
 //
 // Each tier includes those before it: demo, smoke, full, nightly.
+//
+// To check an edited copy, ReadEdit compares its text with the original, Edit.Plan selects models
+// from the syntax trees, and Plan.Check runs them. Plan.Reach and Plan.Disabled then say whether
+// their passes mean anything.
 package models
 
 import (
@@ -53,6 +57,8 @@ type Model struct {
 	Tier     string  `json:"tier"`
 	Defect   string  `json:"defect"` // the defect that is switched on, if any
 	Why      string  `json:"why"`
+	// Subjects holds elements of the variable Subjects, separated by spaces.
+	Subjects string `json:"subjects,omitempty"`
 
 	// Count and Steps apply only to a simulation.
 	Count int   `json:"count,omitempty"` // the number of behaviours
@@ -147,7 +153,7 @@ func (m Model) check(dir string) error {
 			return err
 		}
 	}
-	return nil
+	return m.checkSubjects()
 }
 
 // Within reports whether the tier "own" is part of the tier "wanted". A tier is a named set of TLC

@@ -165,7 +165,7 @@ func TestModulesAreDocumented(t *testing.T) {
 func TestManualNamesModels(t *testing.T) {
 	list, err := Load(specDir)
 	require.NoError(t, err)
-	name := regexp.MustCompile("`((?:in-place|mutant|witness|limit)-[a-z-]+)`")
+	name := regexp.MustCompile("`((?:in-place|keep|mutant|witness|limit)-[a-z-]+)`")
 	findings := readFile(t, filepath.Join(specDir, "..", "docs", "findings.md"))
 	for _, match := range name.FindAllStringSubmatch(findings+readFile(t, filepath.Join(specDir, "..", "docs", "verify.md")), -1) {
 		_, err := Select(list, "full", match[1:])

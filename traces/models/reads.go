@@ -40,24 +40,22 @@ func namesRead(dirs []string, root, cfg string) (map[string]bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	formulas, from := "", 0
-	code := blankComments(cfg)
 	for _, a := range assignments(cfg) {
-		formulas, from = formulas+code[from:a.from], a.to
 		if uses[a.name] = nil; a.operator == "<-" {
 			uses[a.name] = []string{a.value}
 		}
 	}
-	pending = append(pending, reWord.FindAllString(formulas+code[from:], -1)...)
-	read := map[string]bool{}
-	for len(pending) > 0 {
-		name := pending[0]
-		if pending = pending[1:]; !read[name] {
-			read[name] = true
-			pending = append(pending, uses[name]...)
-		}
+	return closure(append(pending, formulas(cfg)...), func(name string) []string { return uses[name] }), nil
+}
+
+// formulas returns the words of a configuration outside its assignments: the names of its formulas, each
+// after the keyword of its section.
+func formulas(cfg string) []string {
+	code, rest, from := blankComments(cfg), "", 0
+	for _, a := range assignments(cfg) {
+		rest, from = rest+code[from:a.from], a.to
 	}
-	return read, nil
+	return reWord.FindAllString(rest+code[from:], -1)
 }
 
 var reUnnamedInstance = regexp.MustCompile(`(?m)^(?:LOCAL\s+)?INSTANCE\b`)

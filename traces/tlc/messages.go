@@ -42,6 +42,8 @@ const (
 	msgVersion            = 2262
 	msgCoverageStart      = 2201
 	msgActionCoverage     = 2772
+	msgExpressionCoverage = 2221
+	msgExpressionCost     = 2775 // the same, with the number of values that it allocated
 	msgBehaviour          = 2121 // "The behavior up to this point is:"
 	msgTemporalBehaviour  = 2264 // "The following behavior constitutes a counter-example:"
 	messageFrame          = "@!@!@"
@@ -159,7 +161,9 @@ func (r *reader) message(m Message) {
 		r.state(m)
 	case msgCoverageStart:
 		// TLC prints coverage periodically; only the last block counts.
-		res.Coverage = nil
+		res.Coverage, res.Expressions = nil, nil
+	case msgExpressionCoverage, msgExpressionCost:
+		r.expressionCount(m)
 	case msgActionCoverage:
 		if f := reCoverage.FindStringSubmatch(m.Text); f != nil {
 			res.Coverage = append(res.Coverage, ActionCount{Action: f[1], Module: f[2], Distinct: number(f[3]), Total: number(f[4])})

@@ -92,6 +92,8 @@ type Result struct {
 	Coverage []ActionCount // per action, if asked for
 	Output   []string      // lines printed by the specification (PrintT)
 	Errors   []string      // the complete error messages
+
+	Expressions []ExpressionCount // the coverage of expressions, if coverage was asked for
 }
 
 // Step is one state of a counterexample with the action that led to it.

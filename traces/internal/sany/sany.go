@@ -106,16 +106,29 @@ func Parse(ctx context.Context, tool tlc.Tool, file string) (*Module, error) {
 	if starts := moduleStart.FindAllIndex(source, 2); len(starts) > 1 {
 		return nil, fmt.Errorf("line %d: a second module in the file %w", 1+bytes.Count(source[:starts[1][0]], []byte("\n")), ErrUnsupported)
 	}
+	// SANY requires that a file has the name of its module, which a user's copy may not.
+	name := string(header[1])
+	root, err := export(ctx, tool, map[string]string{name: string(source)}, name)
+	if err != nil {
+		return nil, err
+	}
+	return convert(root, string(source))
+}
+
+// export returns SANY's syntax tree of a module and its imports. sources holds the text of each module
+// by name.
+func export(ctx context.Context, tool tlc.Tool, sources map[string]string, module string) (*element, error) {
 	dir, err := os.MkdirTemp("", "purgelab-sany-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	// SANY requires that a file has the name of its module, which a user's copy may not.
-	name := string(header[1]) + ".tla"
-	if err := os.WriteFile(filepath.Join(dir, name), source, 0o666); err != nil {
-		return nil, err
+	for name, text := range sources {
+		if err := os.WriteFile(filepath.Join(dir, name+".tla"), []byte(text), 0o666); err != nil {
+			return nil, err
+		}
 	}
+	name := module + ".tla"
 	// SANY unpacks the standard modules into java.io.tmpdir. Without -o it downloads a schema.
 	java := []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dfile.encoding=UTF-8", "-Djava.io.tmpdir=" + dir, "-cp", tool.Jar}
 	cmd := exec.CommandContext(ctx, tool.Java, append(java, "tla2sany.xml.XMLExporter", "-o", name)...)
@@ -131,18 +144,22 @@ func Parse(ctx context.Context, tool tlc.Tool, file string) (*Module, error) {
 		again.Dir = dir
 		out, _ := again.CombinedOutput() // the command is expected to fail; only its output matters
 		if _, syntax, ok := strings.Cut(string(out), "***Parse Error***"); ok {
+			if in := unparsed.FindStringSubmatch(syntax); in != nil && in[1] != module {
+				return nil, fmt.Errorf("%w: syntax error in %s.tla: %s", ErrInvalid, in[1], explain(syntax))
+			}
 			return nil, fmt.Errorf("%w: syntax error: %s", ErrInvalid, explain(syntax))
 		}
 		return nil, fmt.Errorf("%w: %s", ErrInvalid, explain(log.String()))
 	case err != nil:
 		return nil, fmt.Errorf("SANY: %w: %s", err, explain(log.String()))
 	}
-	return convert(out, string(source))
+	return decode(out)
 }
 
 var (
 	moduleStart  = regexp.MustCompile(`----[ \t]*MODULE`)
 	moduleHeader = regexp.MustCompile(`----\s*MODULE\s+(\w+)`)
+	unparsed     = regexp.MustCompile(`Could not parse module (\w+)`)
 	// SANY exports a tree and exits with 0 even after some semantic errors.
 	complaint = regexp.MustCompile(`\*\*\* ?(Errors|Abort messages|Parse Error)|Lexical error|Fatal errors`)
 	noise     = regexp.MustCompile(`(?m)^(Parsing file|Semantic processing|Exception in thread|Caused by|\s+at \w+\.|\s+\.\.\. \d+ more).*$`)
@@ -170,6 +187,10 @@ func read(file string) ([]byte, error) {
 // explain returns SANY's messages on one line, without its progress and stack traces.
 func explain(log string) string {
 	log, _, _ = strings.Cut(noise.ReplaceAllString(log, ""), "Residual stack trace")
+	// SANY repeats a module's errors for each module that imports it.
+	if parts := strings.SplitN(log, "Semantic errors:", 3); len(parts) == 3 {
+		log = strings.Join(parts[:2], "Semantic errors:")
+	}
 	words := strings.Fields(log)
 	return strings.Join(words[:min(len(words), 80)], " ")
 }

@@ -1,20 +1,48 @@
 package sany
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/xml"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"purgelab/traces/tlc"
 )
 
 // element is a node of the XML that SANY exports.
 type element struct {
-	XMLName  xml.Name
-	Text     string     `xml:",chardata"`
-	Children []*element `xml:",any"`
+	tag      string
+	Text     string
+	Children []*element
+}
+
+// decode parses SANY's XML. That of the whole specification has a million elements, for which
+// xml.Unmarshal is too slow.
+func decode(text []byte) (*element, error) {
+	open := []*element{{}}
+	for in := xml.NewDecoder(bytes.NewReader(text)); ; {
+		token, err := in.Token()
+		if err == io.EOF {
+			return open[0].last(), nil
+		} else if err != nil {
+			return nil, fmt.Errorf("SANY's output: %w", err)
+		}
+		parent := open[len(open)-1]
+		switch token := token.(type) {
+		case xml.StartElement:
+			e := &element{tag: token.Name.Local}
+			parent.Children, open = append(parent.Children, e), append(open, e)
+		case xml.EndElement:
+			open = open[:len(open)-1]
+		case xml.CharData:
+			parent.Text += string(token)
+		}
+	}
 }
 
 // all returns the descendants on a path of tags.
@@ -24,7 +52,7 @@ func (e *element) all(path ...string) []*element {
 	}
 	var found []*element
 	for _, c := range e.Children {
-		if c.XMLName.Local == path[0] {
+		if c.tag == path[0] {
 			found = append(found, c.all(path[1:]...)...)
 		}
 	}
@@ -52,32 +80,54 @@ func (e *element) number(path ...string) int {
 	return n
 }
 
-// converter turns the XML into a Module. The XML declares each name once, and refers to it by UID.
-type converter struct {
-	module  string
-	lines   []string
-	entries map[string]*element
-	decls   map[string]*Decl
+func (e *element) name() string { return e.first("uniquename").Text }
+
+func (e *element) span() tlc.Span {
+	l := e.first("location")
+	at := func(end string) tlc.Position {
+		return tlc.Position{Line: l.number("line", end), Column: l.number("column", end)}
+	}
+	return tlc.Span{Module: l.first("filename").Text, From: at("begin"), To: at("end")}
 }
 
-func convert(text []byte, source string) (*Module, error) {
-	var root element
-	if err := xml.Unmarshal(text, &root); err != nil {
-		return nil, fmt.Errorf("SANY's output: %w", err)
+// entries holds the declarations of the XML, which declares each name once and refers to it by UID.
+type entries map[string]*element
+
+func entriesOf(root *element) entries {
+	all := entries{}
+	for _, e := range root.all("context", "entry") {
+		all[e.first("UID").Text] = e.last()
 	}
+	return all
+}
+
+// entry returns the declaration that ref refers to, or an empty element.
+func (all entries) entry(ref *element) *element {
+	if e := all[ref.first("UID").Text]; e != nil {
+		return e
+	}
+	return &element{}
+}
+
+// converter turns the XML into a Module.
+type converter struct {
+	entries
+	module string
+	lines  []string
+	decls  map[string]*Decl
+}
+
+func convert(root *element, source string) (*Module, error) {
 	c := converter{
 		module: root.first("RootModule").Text, lines: strings.Split(source, "\n"),
-		entries: map[string]*element{}, decls: map[string]*Decl{},
-	}
-	for _, e := range root.all("context", "entry") {
-		c.entries[e.first("UID").Text] = e.last()
+		entries: entriesOf(root), decls: map[string]*Decl{},
 	}
 	// An instance's operators have the bodies in TLC's jar, which are placeholders: a < b is a = b.
-	if e := c.instance(&root); e != nil {
+	if e := c.instance(root); e != nil {
 		return nil, fmt.Errorf("line %d: INSTANCE %w; name Naturals, Integers and Sequences in EXTENDS", e.number("location", "line", "begin"), ErrUnsupported)
 	}
 	for _, node := range root.all("context", "entry", "ModuleNode") {
-		if node.first("uniquename").Text != c.module {
+		if node.name() != c.module {
 			continue
 		}
 		if what := c.inherited(node); what != "" {
@@ -90,7 +140,7 @@ func convert(text []byte, source string) (*Module, error) {
 
 // instance returns an INSTANCE of the module at or below e, or nil.
 func (c *converter) instance(e *element) *element {
-	if e.XMLName.Local == "InstanceNode" && c.own(e) {
+	if e.tag == "InstanceNode" && c.own(e) {
 		return e
 	}
 	for _, child := range e.Children {
@@ -107,12 +157,12 @@ func (c *converter) instance(e *element) *element {
 func (c *converter) inherited(node *element) string {
 	for _, ref := range node.Children {
 		e := c.entry(ref)
-		if e.XMLName.Local == "" || e.XMLName.Local == "UserDefinedOpKind" || c.own(e) {
+		if e.tag == "" || e.tag == "UserDefinedOpKind" || c.own(e) {
 			continue
 		}
 		what := "an assumption or theorem"
-		if e.XMLName.Local == "OpDeclNode" {
-			what = "the declaration of " + e.first("uniquename").Text
+		if e.tag == "OpDeclNode" {
+			what = "the declaration of " + e.name()
 		}
 		return what + " from module " + e.first("location", "filename").Text
 	}
@@ -125,9 +175,9 @@ func (c *converter) members(node *element) *Module {
 	slices.SortStableFunc(refs, func(a, b *element) int { return position(c.entry(a)) - position(c.entry(b)) })
 	for _, ref := range refs {
 		switch d := c.decl(ref); {
-		case ref.XMLName.Local == "AssumeNodeRef":
+		case ref.tag == "AssumeNodeRef":
 			m.Assumptions = append(m.Assumptions, c.expr(c.entry(ref).first("body").last()))
-		case ref.XMLName.Local == "TheoremNodeRef":
+		case ref.tag == "TheoremNodeRef":
 			m.Theorems = append(m.Theorems, c.expr(c.entry(ref).first("body").last()))
 		case d.Kind == Constant:
 			m.Constants = append(m.Constants, d)
@@ -144,13 +194,6 @@ func position(e *element) int {
 	return e.number("location", "line", "begin")<<16 + e.number("location", "column", "begin")
 }
 
-func (c *converter) entry(ref *element) *element {
-	if e := c.entries[ref.first("UID").Text]; e != nil {
-		return e
-	}
-	return &element{}
-}
-
 func (c *converter) own(e *element) bool { return e.first("location", "filename").Text == c.module }
 
 func (c *converter) decl(ref *element) *Decl {
@@ -158,9 +201,9 @@ func (c *converter) decl(ref *element) *Decl {
 	if d := c.decls[id]; d != nil {
 		return d
 	}
-	d := &Decl{Name: e.first("uniquename").Text}
+	d := &Decl{Name: e.name()}
 	c.decls[id] = d
-	switch tag, file := e.XMLName.Local, e.first("location", "filename").Text; {
+	switch tag, file := e.tag, e.first("location", "filename").Text; {
 	case tag == "BuiltInKind":
 		d.Kind = Builtin
 	case tag == "FormalParamNode" && e.number("arity") == 0:
@@ -191,7 +234,7 @@ func (c *converter) decl(ref *element) *Decl {
 
 func (c *converter) expr(e *element) *Expr {
 	x := &Expr{Level: e.number("level"), Line: e.number("location", "line", "begin"), Text: c.source(e)}
-	switch e.XMLName.Local {
+	switch e.tag {
 	case "LetInNode":
 		return c.expr(e.first("body").last())
 	case "NumeralNode":
@@ -217,7 +260,7 @@ func (c *converter) expr(e *element) *Expr {
 			}
 		}
 	default:
-		x.Op = &Decl{Name: cmp.Or(unconverted[e.XMLName.Local], "this syntax")}
+		x.Op = &Decl{Name: cmp.Or(unconverted[e.tag], "this syntax")}
 	}
 	return x
 }

@@ -1,0 +1,228 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"purgelab/cmd/internal/junit"
+	"purgelab/linearizability/report"
+	"purgelab/linearizability/verdict"
+	"purgelab/traces/models"
+	"purgelab/traces/proof"
+	"purgelab/traces/tlc"
+)
+
+// changeCheck is one run of "purgelab spec check --changed".
+type changeCheck struct {
+	*specCheck
+	cmd      *cobra.Command
+	dir      string
+	outcomes []models.Outcome
+	writeErr error
+}
+
+// runChanged checks how the specification in dir differs from the built-in one, and reports the verdict
+// in every requested form.
+func (c *specCheck) runChanged(cmd *cobra.Command, dir string) error {
+	run := &changeCheck{specCheck: c, cmd: cmd, dir: dir}
+	reason, err := run.check()
+	result, pageResult := verdict.Pass, report.Pass
+	switch {
+	case err == nil:
+	case codeOf(err) == exitViolated:
+		result, pageResult, reason = verdict.Fail, report.Fail, err.Error()
+	case codeOf(err) == exitUndecided:
+		result, pageResult, reason = verdict.Undecided, report.Undecided, err.Error()
+	default:
+		return err
+	}
+	run.print(map[string]any{"verdict": result, "reason": reason}, "verdict %s: %s", result, reason)
+	for _, o := range run.outcomes {
+		c.junit.record(modelCase(o))
+	}
+	c.junit.record(junit.Case{Name: "the change", Verdict: result, Reason: reason})
+	if c.html != "" {
+		page := specPage(cmd, run.outcomes, run.arguments())
+		page.Verdict, page.Lead = pageResult, reason
+		run.writeErr = cmp.Or(run.writeErr, writeHTML(cmd, c.html, page))
+	}
+	if run.writeErr != nil || err == nil {
+		return run.writeErr
+	}
+	return exitWith(codeOf(err))
+}
+
+// arguments returns, for each outcome, the argument of "spec check" that selects its model.
+func (c *changeCheck) arguments() []string {
+	var args []string
+	for _, o := range c.outcomes {
+		if isConfigFile(o.Model.Name) {
+			args = append(args, relativeToWorkDir(o.Model.Cfg))
+		} else {
+			args = append(args, o.Model.Name)
+		}
+	}
+	return args
+}
+
+// print writes one line: value with --json, and the formatted text otherwise.
+func (c *changeCheck) print(value any, format string, args ...any) {
+	var err error
+	if jsonWanted(c.cmd) {
+		err = writeJSON(c.cmd.OutOrStdout(), value)
+	} else {
+		_, err = fmt.Fprintf(c.cmd.OutOrStdout(), format+"\n", args...)
+	}
+	c.writeErr = cmp.Or(c.writeErr, err)
+}
+
+// check returns the reason why the change passes, or an error with the exit code.
+func (c *changeCheck) check() (string, error) {
+	original, err := builtInSpec()
+	if err != nil {
+		return "", &exitError{exitUsage, err}
+	}
+	edit, err := models.ReadEdit(original, c.dir)
+	switch {
+	case err != nil:
+		return "", &exitError{exitUsage, err}
+	case edit.Empty() && edit.Comments:
+		return "only comments or blank space changed", nil
+	case edit.Empty():
+		return "no module or model differs from the built-in specification", nil
+	}
+	tool, err := locateTLC(c.cmd)
+	if err != nil {
+		return "", err
+	}
+	tier := "full"
+	if c.cmd.Flags().Changed("tier") {
+		tier = c.tier.value
+	}
+	plan, err := edit.Plan(c.cmd.Context(), tool, tier)
+	switch {
+	case err != nil && c.cmd.Context().Err() != nil:
+		return "", undecidedError("%w", err)
+	case err != nil:
+		return "", usageError("%s: %w", relativeToWorkDir(c.dir), err)
+	case len(plan.Changes)+len(plan.Models) == 0:
+		return "every definition has the same syntax tree as before", nil
+	}
+	c.printPlan(plan)
+	if err := c.checkModels(tool, plan); err != nil {
+		return "", err
+	}
+	proved := slices.DeleteFunc(proof.Files(), func(file string) bool { return !plan.Alters(file) })
+	if err := c.prove(proved); err != nil {
+		return "", err
+	}
+	if err := c.checkReach(tool, plan, proved); err != nil {
+		return "", err
+	}
+	reason := "no counterexample within the bounds of " + plural(len(plan.Models), "model")
+	if len(plan.Omitted) > 0 {
+		reason += fmt.Sprintf("; tiers above %s have %d more for this change", tier, len(plan.Omitted))
+	}
+	return reason, nil
+}
+
+func (c *changeCheck) printPlan(plan *models.Plan) {
+	for _, change := range plan.Changes {
+		c.print(change, "%-8s %s", change.How, change.Name)
+	}
+	for _, m := range plan.Models {
+		if slices.Contains(plan.Configured, m.Name) {
+			c.print(map[string]any{"configured": m.Name, "module": m.Module}, "%-8s %s, with module %s", "model", m.Name, filepath.Base(m.Module))
+		}
+	}
+	if len(plan.Models) > 0 {
+		c.print(map[string]any{"planned": len(plan.Models), "estimated_seconds": plan.Seconds()},
+			"checking %s, cheapest first: about %s of processor time if none fails",
+			plural(len(plan.Models), "model"), time.Duration(plan.Seconds())*time.Second)
+	}
+}
+
+func (c *changeCheck) checkModels(tool tlc.Tool, plan *models.Plan) error {
+	if len(plan.Models) == 0 {
+		return nil
+	}
+	p := newSpecPrinter(c.cmd, tool, plan.Models, false)
+	p.workers, c.options.Observer = c.options.Workers, p
+	shown := map[string]bool{}
+	c.outcomes = plan.Check(c.cmd.Context(), tool, c.options, func(o models.Outcome) {
+		if o.Verdict == tlc.Undecided && shown[o.Problem] {
+			o.Result, o.Problem = nil, "the same error as above"
+		}
+		shown[o.Problem] = true
+		p.print(o)
+	})
+	err := p.finish(c.outcomes)
+	last := c.outcomes[len(c.outcomes)-1]
+	switch {
+	case last.Verdict != tlc.Fail:
+		return err
+	case last.Got() == models.ExpectPass:
+		return &exitError{exitViolated, fmt.Errorf("%s no longer shows that %s: the change disables a step or weakens %s",
+			last.Model.Name, last.Model.Why, last.Model.Expect)}
+	}
+	return &exitError{exitViolated, fmt.Errorf("%s violates %s", last.Model.Name, last.Got())}
+}
+
+func (c *changeCheck) prove(files []string) error {
+	for _, file := range files {
+		path := relativeToWorkDir(filepath.Join(c.dir, file))
+		code, err := proveFiles(c.cmd, []string{path}, proof.Options{Jobs: max(0, c.options.Jobs), Timeout: proofTimeout})
+		switch {
+		case errors.Is(err, proof.ErrInput):
+			return undecidedError("the prover does not accept the change: %v", err)
+		case err != nil:
+			return err
+		case code == exitViolated:
+			return &exitError{code, fmt.Errorf("the proof of %s fails: either the change is wrong, or Inv is too weak for it", file)}
+		case code != exitPass:
+			return undecidedError("the proof of %s did not finish", file)
+		}
+	}
+	return nil
+}
+
+// checkReach returns an error unless the checks have exercised every change, and no action is disabled.
+func (c *changeCheck) checkReach(tool tlc.Tool, plan *models.Plan, proved []string) error {
+	fmt.Fprintln(c.cmd.ErrOrStderr(), "checking that the models reach the change, and that it disables no action")
+	reaches, err := plan.Reach(c.cmd.Context(), tool, c.options, c.outcomes, proved)
+	if err != nil {
+		return undecidedError("%w", err)
+	}
+	var missed []string
+	for _, r := range reaches {
+		c.print(r, "%s: %s", r.Name, cmp.Or(r.Note, fmt.Sprintf("taken %s in %s", plural(int(r.Steps), "time"), plural(r.Models, "model"))))
+		if !r.Reached {
+			missed = append(missed, r.Name)
+		}
+	}
+	if missed != nil {
+		return undecidedError("no model reaches %s", strings.Join(missed, ", "))
+	}
+	cache, err := tlc.CacheDir()
+	if err != nil {
+		return undecidedError("%w", err)
+	}
+	disabled, err := plan.Disabled(c.cmd.Context(), tool, c.options, c.outcomes, cache)
+	if err != nil {
+		return undecidedError("%w", err)
+	}
+	for _, d := range disabled {
+		c.print(d, "%s: never taken in %s, but %s without the change", d.Action, d.Model, plural(int(d.Steps), "time"))
+	}
+	if disabled != nil {
+		return undecidedError("the change disables %s, so the models check less than before", plural(len(disabled), "action"))
+	}
+	return nil
+}

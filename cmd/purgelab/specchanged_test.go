@@ -1,0 +1,56 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/spec"
+	"purgelab/traces/models"
+)
+
+// Edits of the built-in specification get their verdicts. Package models tests the selection and the
+// coverage on a small specification.
+func TestSpecCheckChanged(t *testing.T) {
+	for _, c := range []struct {
+		name, file, old, new string
+		java                 bool
+		code                 int
+		output               string
+	}{
+		{"nothing", "Ordered.tla", "", "", false, exitPass, "no module or model differs"},
+		{"comment", "Ordered.tla", "read it first", "read\n   that first", false, exitPass, "only comments"},
+		{"early reclaim", "Ordered.tla", "    /\\ disk.marker.st = \"complete\"\n", "", true, exitViolated,
+			`(?s)changed  Ordered!Reclaim\n.*4  Reclaim\(g=0\).*verdict fail: ordered-local-demo violates Bootable`},
+		{"unused", "Recovery.tla", "Asked ==", "Spare == 1\nAsked ==", true, exitUndecided, "no model reaches Recovery!Spare"},
+		{"syntax", "Recovery.tla", "Asked ==", "Asked == (", true, exitUsage, "syntax error in Recovery.tla"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			if c.java && testing.Short() {
+				t.Skip("parses the specification twice")
+			}
+			dir := t.TempDir()
+			_, err := models.Export(spec.Files, dir)
+			require.NoError(t, err)
+			text, err := spec.Files.ReadFile(c.file)
+			require.NoError(t, err)
+			require.NoError(t, os.WriteFile(filepath.Join(dir, c.file), []byte(strings.Replace(string(text), c.old, c.new, 1)), 0o666))
+			var out bytes.Buffer
+			code := execute(t.Context(), []string{"spec", "check", "--spec", dir, "--changed", "--jobs", "1"}, &out, &out)
+			require.Equal(t, c.code, code, out.String())
+			require.Regexp(t, c.output, out.String())
+		})
+	}
+}
+
+func TestSpecListSubject(t *testing.T) {
+	var out bytes.Buffer
+	require.Equal(t, exitPass, execute(t.Context(), []string{"spec", "list", "--subject", "retry"}, &out, &out))
+	require.Contains(t, out.String(), "defect-duplicate-purge-wipes")
+	require.NotContains(t, out.String(), "defect-install-before-sync")
+	require.Equal(t, exitUsage, execute(t.Context(), []string{"spec", "list", "--subject", "retries"}, &out, &out))
+}

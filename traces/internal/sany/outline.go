@@ -1,0 +1,237 @@
+package sany
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"purgelab/traces/tlc"
+)
+
+// Outline says what a set of modules defines, and which definition uses which. Unlike a Module, it
+// holds no expressions, and so supports all of TLA+.
+type Outline struct {
+	// Units holds the units of all modules, by ID.
+	Units map[string]*Unit
+	// Scopes maps each module to the names that are visible in it, and each name to the units that
+	// it stands for. A name such as I!Op stands for both the instance and the operator. The names
+	// Assumptions and Theorems stand for all that the module has or inherits.
+	Scopes map[string]map[string][]*Unit
+}
+
+// The names under which a scope lists its assumptions and theorems.
+const (
+	Assumptions = "ASSUME"
+	Theorems    = "THEOREM"
+)
+
+// The levels of a formula that is more than a constant or a state function.
+const (
+	ActionLevel   = 2
+	TemporalLevel = 3
+)
+
+// Unit is a top-level definition, declaration, instance, assumption or theorem.
+type Unit struct {
+	Name     string
+	Body     tlc.Span
+	Operator bool // it is the definition of an operator
+	Level    int
+	// Digest identifies the syntax tree. Comments, layout and parentheses do not affect it.
+	Digest [sha256.Size]byte
+	Uses   map[*Unit]bool
+	// Assignments locates, for each branch of an action, its last assignment to a primed variable.
+	// It is empty if a branch has none of its own.
+	Assignments []tlc.Span
+
+	tree []*element
+}
+
+// ID returns the name of the unit in the form Module!Name.
+func (u *Unit) ID() string { return u.Body.Module + "!" + u.Name }
+
+// outlineRoot is a generated module with a submodule for each root. It lets one process parse modules
+// whose names clash.
+const outlineRoot = "PurgelabOutline"
+
+// ParseOutline parses the modules named by roots, and those that they import. sources holds the text of
+// each module by name.
+func ParseOutline(ctx context.Context, tool tlc.Tool, sources map[string]string, roots []string) (*Outline, error) {
+	text := "---- MODULE " + outlineRoot + " ----\n"
+	for i, root := range roots {
+		text += fmt.Sprintf("---- MODULE %s%d ----\nEXTENDS %s\n====\n", outlineRoot, i, root)
+	}
+	files := maps.Clone(sources)
+	files[outlineRoot] = text + "====\n"
+	root, err := export(ctx, tool, files, outlineRoot)
+	if err != nil {
+		return nil, err
+	}
+	o := outliner{entries: entriesOf(root), units: map[string][]*Unit{}}
+	modules := slices.DeleteFunc(root.all("context", "entry", "ModuleNode"), func(m *element) bool { return sources[m.name()] == "" })
+	for _, m := range modules {
+		o.declare(m)
+	}
+	out := &Outline{Units: map[string]*Unit{}, Scopes: map[string]map[string][]*Unit{}}
+	for _, m := range modules {
+		out.Scopes[m.name()] = o.scope(m)
+		for _, u := range o.units[m.name()] {
+			h := sha256.New()
+			for _, e := range u.tree {
+				o.digest(h, u, e)
+			}
+			u.Digest, u.tree = [sha256.Size]byte(h.Sum(nil)), nil
+			out.Units[u.ID()] = u
+		}
+	}
+	return out, nil
+}
+
+// outliner turns SANY's XML into units.
+type outliner struct {
+	entries
+	units map[string][]*Unit // by module
+}
+
+// declare finds the units in the text of a module.
+func (o *outliner) declare(module *element) {
+	var own []*element
+	for _, ref := range module.Children {
+		if e := o.entry(ref); e.span().Module == module.name() {
+			own = append(own, e)
+		}
+	}
+	slices.SortStableFunc(own, func(a, b *element) int { return position(a) - position(b) })
+	unnamed := map[string]int{}
+	numbered := func(kind string) string {
+		unnamed[kind]++
+		return fmt.Sprint(kind, " ", unnamed[kind])
+	}
+	for _, e := range own {
+		body := e.first("body").last()
+		u := &Unit{Name: e.name(), Body: e.span(), Level: e.number("level"), Uses: map[*Unit]bool{}, tree: []*element{e}}
+		switch {
+		case o.owner(u.Body) != nil: // a further operator of an instance
+			continue
+		case statements[e.tag] != "":
+			u.Name = numbered(statements[e.tag])
+		case e.tag == "OpDeclNode":
+		case e.tag != "UserDefinedOpKind":
+			continue
+		case body.tag == "SubstInNode" || body.span().Module != module.name():
+			var named bool
+			if u.Name, _, named = strings.Cut(u.Name, "!"); !named {
+				u.Name = numbered("INSTANCE")
+			}
+			u.Level, u.tree = 0, body.all("substs", "Subst")
+			slices.SortFunc(u.tree, func(a, b *element) int {
+				return strings.Compare(o.entry(a.Children[0]).name(), o.entry(b.Children[0]).name())
+			})
+		default:
+			u.Operator, u.Body, u.Assignments = true, body.span(), o.assignments(body)
+		}
+		o.units[module.name()] = append(o.units[module.name()], u)
+	}
+}
+
+var statements = map[string]string{"AssumeNode": Assumptions, "TheoremNode": Theorems}
+
+func (o *outliner) scope(module *element) map[string][]*Unit {
+	scope := map[string][]*Unit{}
+	for _, ref := range module.Children {
+		e := o.entry(ref)
+		name := e.name()
+		if statements[e.tag] != "" {
+			name = statements[e.tag]
+		}
+		scope[name] = append(scope[name], o.resolve(e)...)
+	}
+	return scope
+}
+
+// owner returns the unit that contains a span, or nil.
+func (o *outliner) owner(s tlc.Span) *Unit {
+	for _, u := range o.units[s.Module] {
+		if u.Body.Contains(s) {
+			return u
+		}
+	}
+	return nil
+}
+
+// resolve returns the units that an entry stands for: the instances through which it is reached, if
+// any, and the unit that contains its body.
+func (o *outliner) resolve(e *element) []*Unit {
+	var units []*Unit
+	for ; e.tag != ""; e = e.first("body").last() {
+		if u := o.owner(e.span()); u != nil && !slices.Contains(units, u) {
+			units = append(units, u)
+		}
+	}
+	return units
+}
+
+// digest writes the tree e of unit u without its positions, and records the units that it uses.
+func (o *outliner) digest(w io.Writer, u *Unit, e *element) {
+	switch {
+	case e.tag == "location" || e.tag == "level" || e.tag == "leibniz": // the last two depend on other units
+	case strings.HasSuffix(e.tag, "Ref"):
+		fmt.Fprintf(w, "%q", o.entry(e).name())
+		for _, used := range o.resolve(o.entry(e)) {
+			u.Uses[used] = true
+			fmt.Fprintf(w, "%q", used.Body.Module)
+		}
+	default:
+		fmt.Fprintf(w, "(%s %q", e.tag, e.Text)
+		children := e.Children
+		if e.tag == "opDefs" { // the definitions of a LET belong to the unit
+			children = nil
+			for _, ref := range e.Children {
+				children = append(children, o.entry(ref))
+			}
+		}
+		for _, child := range children {
+			o.digest(w, u, child)
+		}
+		fmt.Fprint(w, ")")
+	}
+}
+
+func (o *outliner) operator(e *element) string { return o.entry(e.first("operator").last()).name() }
+
+// assignments computes Unit.Assignments for the expression e.
+func (o *outliner) assignments(e *element) []tlc.Span {
+	if e.tag == "LetInNode" {
+		return o.assignments(e.first("body").last())
+	}
+	var branches []*element
+	switch operands := e.first("operands").Children; o.operator(e) {
+	case "=", `\in`:
+		if o.operator(operands[0]) == "'" {
+			return []tlc.Span{e.span()}
+		}
+	case "$ConjList", `\land`, "$BoundedExists", "$Pair":
+		for _, operand := range slices.Backward(operands) {
+			if found := o.assignments(operand); found != nil {
+				return found
+			}
+		}
+	case "$DisjList", `\lor`, "$Case":
+		branches = operands
+	case "$IfThenElse":
+		branches = operands[1:]
+	}
+	var all []tlc.Span
+	for _, branch := range branches {
+		found := o.assignments(branch)
+		if found == nil {
+			return nil
+		}
+		all = append(all, found...)
+	}
+	return all
+}

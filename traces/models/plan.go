@@ -1,0 +1,244 @@
+package models
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc"
+)
+
+// Edit is the difference between a copy of the specification and its original.
+type Edit struct {
+	// Modules names the modules whose text differs in more than comments and blank lines.
+	Modules []string
+	// Comments reports whether some module differs in nothing else.
+	Comments bool
+
+	before, after *revision
+	configured    map[string]bool // the listed models that are new, or whose settings differ
+}
+
+// ReadEdit compares the text of the specification in dir with that in original. It starts no program.
+func ReadEdit(original, dir string) (*Edit, error) {
+	before, err := readRevision(original)
+	if err != nil {
+		return nil, err
+	}
+	after, err := readRevision(dir)
+	if err != nil {
+		return nil, err
+	}
+	e := &Edit{before: before, after: after, configured: map[string]bool{}}
+	for _, name := range keysOfBoth(before.modules, after.modules) {
+		switch was, is := before.modules[name], after.modules[name]; {
+		case was == is:
+		case significant(was) == significant(is):
+			e.Comments = true
+		default:
+			e.Modules = append(e.Modules, name)
+		}
+	}
+	for _, m := range after.models {
+		same := func(old Model) bool {
+			return old.Name == m.Name && old.Module == m.Module && old.Expect == m.Expect && old.Mode == m.Mode &&
+				significant(before.config(old)) == significant(after.config(m))
+		}
+		if !slices.ContainsFunc(before.models, same) {
+			e.configured[m.Name] = true
+		}
+	}
+	return e, nil
+}
+
+func keysOfBoth[V any](a, b map[string]V) []string {
+	both := maps.Clone(a)
+	maps.Copy(both, b)
+	return slices.Sorted(maps.Keys(both))
+}
+
+// Empty reports whether the edit leaves nothing to check.
+func (e *Edit) Empty() bool { return len(e.Modules)+len(e.configured)+len(e.after.unlisted()) == 0 }
+
+// Change is a definition, declaration, assumption or theorem whose syntax tree differs from the original.
+type Change struct {
+	Name string `json:"definition"` // Module!Name
+	How  string `json:"change"`     // changed, added or removed
+}
+
+// Plan lists the checks that an edit needs.
+type Plan struct {
+	Changes []Change
+	// Configured names the models that are new, or whose configuration differs.
+	Configured []string
+	// Models are in the order in which they run. Omitted depend on the edit too, but are above the tier.
+	Models, Omitted []Model
+
+	edit *Edit
+	uses map[string]map[string]bool // the IDs of the units on which each model depends
+}
+
+// Plan parses both copies, and selects the models that depend on a changed definition:
+//
+//   - those of the tier that must pass;
+//   - the witnesses, which fail if a situation is no longer reachable;
+//   - those that must violate a property that has changed, which fail if it has become too weak;
+//   - any model, for a definition that none of those kinds uses.
+//
+// Other models of defects are left out, because an edit that makes a defect harmless is not wrong.
+// New and reconfigured models always run.
+func (e *Edit) Plan(ctx context.Context, tool tlc.Tool, tier string) (*Plan, error) {
+	if err := e.parse(ctx, tool); err != nil {
+		return nil, err
+	}
+	p := &Plan{edit: e, Changes: e.changes(), uses: map[string]map[string]bool{}}
+	list := slices.Clone(e.after.models)
+	for _, path := range e.after.unlisted() {
+		m, err := e.after.modelFor(path)
+		if err != nil {
+			return nil, err
+		}
+		m.Name += ".cfg"
+		list = append(list, m)
+	}
+	var others []Model
+	for _, m := range list {
+		p.uses[m.Name] = e.after.usedBy(m)
+		switch {
+		case e.configured[m.Name] || m.Tier == "":
+			p.Configured, p.Models = append(p.Configured, m.Name), append(p.Models, m)
+		case !p.touches(p.uses[m.Name]) && !p.touches(e.before.usedBy(m)):
+		case m.witness() || p.testsChangedProperty(m):
+			p.Models = append(p.Models, m)
+		case m.Expect != ExpectPass || !checksProperties(e.after.config(m)):
+			others = append(others, m)
+		case Within(m.Tier, tier):
+			p.Models = append(p.Models, m)
+		default:
+			p.Omitted = append(p.Omitted, m)
+		}
+	}
+	for _, c := range p.Changes {
+		if len(p.users(c.Name, p.Models))+len(p.users(c.Name, p.Omitted)) == 0 {
+			p.Models = append(p.Models, p.users(c.Name, others)...)
+			others = slices.DeleteFunc(others, func(m Model) bool { return p.uses[m.Name][c.Name] })
+		}
+	}
+	p.sort()
+	return p, nil
+}
+
+// parse outlines the parts of both copies that the edit can affect.
+func (e *Edit) parse(ctx context.Context, tool tlc.Tool) error {
+	names := slices.Clone(e.Modules)
+	anyModule := len(e.after.unlisted()) > 0
+	for _, m := range e.after.models {
+		if e.configured[m.Name] || anyModule {
+			names = append(names, moduleName(m.Module))
+		}
+	}
+	original := make(chan error)
+	go func() { original <- e.before.parse(ctx, tool, names) }()
+	err := e.after.parse(ctx, tool, names)
+	return cmp.Or(err, <-original)
+}
+
+func (e *Edit) changes() []Change {
+	var changes []Change
+	before, after := e.before.outline.Units, e.after.outline.Units
+	for _, id := range keysOfBoth(before, after) {
+		switch was, is := before[id], after[id]; {
+		case was != nil && is != nil:
+			if was.Digest != is.Digest {
+				changes = append(changes, Change{id, "changed"})
+			}
+		case !slices.Contains(e.Modules, cmp.Or(was, is).Body.Module): // only one copy imports the module
+		case was == nil:
+			changes = append(changes, Change{id, "added"})
+		default:
+			changes = append(changes, Change{id, "removed"})
+		}
+	}
+	return changes
+}
+
+// touches reports whether one of the units with the given IDs has changed.
+func (p *Plan) touches(ids map[string]bool) bool {
+	return slices.ContainsFunc(p.Changes, func(c Change) bool { return ids[c.Name] })
+}
+
+// users returns the models of a list that depend on the unit with the given ID.
+func (p *Plan) users(id string, list []Model) []Model {
+	return slices.DeleteFunc(slices.Clone(list), func(m Model) bool { return !p.uses[m.Name][id] })
+}
+
+// Alters reports whether the edit changes the syntax tree of the module in the named file.
+func (p *Plan) Alters(file string) bool {
+	return slices.ContainsFunc(p.Changes, func(c Change) bool { return strings.HasPrefix(c.Name, moduleName(file)+"!") })
+}
+
+// provedBy reports whether the proof of the module in the named file uses the unit with the given ID.
+func (p *Plan) provedBy(file, id string) bool {
+	return p.edit.after.uses(moduleName(file), "", sany.Theorems, sany.Assumptions, "Inv", "TypeOK")[id]
+}
+
+// witness reports whether the model shows that a situation is reachable, by violating a claim that it
+// never occurs.
+func (m Model) witness() bool { return strings.HasPrefix(m.Expect, "Never") }
+
+func checksProperties(cfg string) bool {
+	return slices.ContainsFunc(formulas(cfg), func(word string) bool {
+		return strings.HasPrefix(word, "INVARIANT") || strings.HasPrefix(word, "PROPERT")
+	})
+}
+
+// testsChangedProperty reports whether model m must violate a property that has changed, apart from
+// the definitions that it shares with the model's steps.
+func (p *Plan) testsChangedProperty(m Model) bool {
+	r := p.edit.after
+	ids, steps := r.uses(moduleName(m.Module), r.config(m), m.Expect), r.behaviourOf(m)
+	maps.DeleteFunc(ids, func(id string, _ bool) bool { return steps[id] })
+	return p.touches(ids)
+}
+
+// sort puts the cheapest models first: by tier, and then by time. Of two equally cheap models, the one
+// with simpler steps has the clearer counterexample. The tests of a changed property come before all
+// tiers, and the other models that must fail follow the quick ones, which can give a counterexample.
+func (p *Plan) sort() {
+	rank, size := map[string]int{}, map[string]int{}
+	for _, m := range p.Models {
+		size[m.Name] = len(p.edit.after.behaviourOf(m))
+		switch {
+		case m.Expect == ExpectPass:
+			rank[m.Name] = 2 * slices.Index(Tiers, m.Tier)
+		case p.testsChangedProperty(m):
+			rank[m.Name] = -1
+		default:
+			rank[m.Name] = 2*slices.Index(Tiers, "smoke") + 1
+		}
+	}
+	slices.SortStableFunc(p.Models, func(a, b Model) int {
+		return cmp.Or(rank[a.Name]-rank[b.Name], cmp.Compare(a.Seconds, b.Seconds), size[a.Name]-size[b.Name])
+	})
+}
+
+func (m Model) quick() bool { return Within(m.Tier, "smoke") }
+
+// coverageCost is the factor by which counting the actions slows TLC down.
+const coverageCost = 2
+
+// Seconds estimates the processor time of the plan if every model passes, from the times in the manifest.
+func (p *Plan) Seconds() float64 {
+	var total float64
+	for _, m := range p.Models {
+		if m.counted() && m.quick() {
+			total += 2 * coverageCost * m.Seconds // the original runs too
+		} else {
+			total += m.Seconds
+		}
+	}
+	return total
+}

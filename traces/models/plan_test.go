@@ -1,0 +1,95 @@
+package models
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/traces/tlc"
+)
+
+const tankDir = "testdata/tank"
+
+// checkEdit checks an edited copy of the tank, and returns one line for each finding.
+func checkEdit(t *testing.T, tool tlc.Tool, dir, cache string) (lines []string) {
+	edit, err := ReadEdit(tankDir, dir)
+	require.NoError(t, err)
+	require.False(t, edit.Empty())
+	plan, err := edit.Plan(t.Context(), tool, "smoke")
+	require.NoError(t, err)
+	for _, c := range plan.Changes {
+		lines = append(lines, c.How+" "+c.Name)
+	}
+	o, passed := Options{Jobs: 1}, true
+	outcomes := plan.Check(t.Context(), tool, o, func(o Outcome) {
+		lines = append(lines, oneLine(fmt.Sprintf("%s: %s %.52s", o.Model.Name, o.Verdict, o.Problem)))
+		passed = passed && o.Verdict == tlc.Pass
+		if o.Verdict == tlc.Undecided {
+			lines = append(lines, fmt.Sprint(len(o.Result.Trace), " states"))
+		}
+	})
+	if !passed {
+		return lines
+	}
+	reaches, err := plan.Reach(t.Context(), tool, o, outcomes, nil)
+	require.NoError(t, err)
+	for _, r := range reaches {
+		lines = append(lines, oneLine(fmt.Sprintln(r.Name, r.Reached, r.Steps, r.Note)))
+	}
+	disabled, err := plan.Disabled(t.Context(), tool, o, outcomes, cache)
+	require.NoError(t, err)
+	for _, d := range disabled {
+		lines = append(lines, fmt.Sprint("disabled ", d))
+	}
+	return lines
+}
+
+func TestEdits(t *testing.T) {
+	tool, cache := findTLC(t), t.TempDir()
+	for i, c := range []struct {
+		name, file string
+		edits      []string // pairs of old and new text
+		want       []string
+	}{
+		{"harmful, in a LET", "Tank.tla", []string{"Double(n - 1)", "Double(n - 1) + 1"},
+			[]string{"changed Tank!Double", "tank: fail violated: InRange"}},
+		{"layout", "Tank.tla", []string{"level < Capacity", "(level\n  < (* full *) Capacity)"}, nil},
+		{"harmless, but partly unreached", "Tank.tla",
+			[]string{"level + 1", "1 + level", "level - 1", "\t-1 + level", "level - 2", "level - 3", "== TRUE", "== FALSE"},
+			[]string{
+				"changed Tank!Fill", "changed Tank!Leak", "changed Tank!Lower", "changed Tank!Replaced", "tank: pass", "witness: pass",
+				"Tank!Fill true 2", "Tank!Leak false 0 no model evaluates it", "Tank!Lower true 0 evaluated in tank",
+				"Tank!Replaced false 0 no model uses it, or the configurations replace it",
+			}},
+		{"an action is never taken", "Tank.tla", []string{"ELSE Lower", "ELSE Lower\n         /\\ level > 2"},
+			[]string{"changed Tank!Drain", "tank: pass", "witness: pass", "Tank!Drain false 0 no model takes this action", "disabled {Tank!Drain tank 2}"}},
+		{"a guard disables an action", "Tank.tla", []string{"level > 0", "level > 2"},
+			[]string{"changed Tank!MayDrain", "tank: pass", "witness: pass", "Tank!MayDrain true 0 evaluated in tank", "disabled {Tank!Drain tank 2}"}},
+		{"a witness is lost", "Tank.tla", []string{"Double(1)", "1"},
+			[]string{"changed Tank!Capacity", "tank: pass", "witness: fail expected NeverFull to be violated, got pass"}},
+		{"a property is weakened", "Limits.tla", []string{"0 .. 2", "Int"},
+			[]string{"changed Limits!InRange", "defect: fail expected InRange to be violated, got pass"}},
+		{"an instance hides a variable", "Tank.tla", []string{"value <- level", "value <- level - level"},
+			[]string{"changed Tank!Limits", "defect: fail expected InRange to be violated, got pass"}},
+		{"an expression has no value", "Tank.tla", []string{"level - 1", "<<0>>[level]"},
+			[]string{"changed Tank!Lower", "tank: undecided TLC cannot evaluate Tank!Lower, at Tank.tla:14 (Lowe", "3 states"}},
+		{"a configuration", "tank.cfg", []string{"InRange", "NeverFull"}, []string{"tank: fail violated: NeverFull"}},
+		{"an unlisted configuration", "manifest.json", []string{`"full.cfg","mode":"check","expect":"NeverFull"`, `"leaky.cfg","mode":"check","expect":"InRange"`},
+			[]string{"full.cfg: fail violated: NeverFull"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			if testing.Short() && i > 0 {
+				t.Skip("starts Java several times; -short takes one edit")
+			}
+			dir := t.TempDir()
+			require.NoError(t, os.CopyFS(dir, os.DirFS(tankDir)))
+			for j := 0; j < len(c.edits); j += 2 {
+				replaceIn(t, filepath.Join(dir, c.file), c.edits[j], c.edits[j+1])
+			}
+			require.Equal(t, c.want, checkEdit(t, tool, dir, cache))
+		})
+	}
+}

@@ -1,0 +1,71 @@
+package models
+
+import (
+	"context"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"purgelab/traces/tlc"
+)
+
+// firstAttempt limits the first run of a model of unknown size. A model that needs longer runs again
+// after all others.
+const firstAttempt = 20 * time.Second
+
+// Check runs the plan's models, and calls done with each outcome in that order. It stops at the first
+// model that fails. After an error of TLC no pass is possible, so it then runs only the quick models that
+// can still give a counterexample.
+func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Outcome)) []Outcome {
+	var started sync.WaitGroup
+	defer started.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	o.Dir = p.edit.after.dir
+	if o.Jobs <= 0 {
+		o.Jobs = max(1, runtime.NumCPU()/max(1, o.Workers))
+	}
+	limited := func(m Model) bool {
+		return m.Seconds == 0 && len(p.Models) > 1 && (o.Timeout == 0 || o.Timeout > firstAttempt)
+	}
+	var outcomes []Outcome
+	var running []chan Outcome
+	for queue := slices.Clone(p.Models); len(queue)+len(running) > 0; {
+		if len(queue) > 0 && len(running) < o.Jobs {
+			m, own, result := queue[0], o, make(chan Outcome, 1)
+			if limited(m) {
+				own.Timeout = firstAttempt
+			}
+			own.Coverage = m.counted() && (m.quick() || p.lacksSteps(m, outcomes))
+			started.Go(func() { result <- checkOne(ctx, tool, m.Uncounted(), own) })
+			queue, running = queue[1:], append(running, result)
+			continue
+		}
+		next := <-running[0]
+		running = running[1:]
+		switch {
+		case next.Verdict == tlc.Pass:
+		case next.Verdict == tlc.Fail || ctx.Err() != nil:
+			queue, running = nil, nil
+		case next.Result != nil && len(next.Result.Errors) > 0:
+			queue = slices.DeleteFunc(queue, func(m Model) bool { return !m.quick() || m.Expect != ExpectPass })
+		case limited(next.Model):
+			next.Model.Seconds = firstAttempt.Seconds()
+			queue = append(queue, next.Model)
+			continue
+		}
+		outcomes = append(outcomes, next)
+		done(next)
+	}
+	return outcomes
+}
+
+// lacksSteps reports whether model m has a changed action that no model has taken yet.
+func (p *Plan) lacksSteps(m Model, outcomes []Outcome) bool {
+	steps := p.edit.after.behaviourOf(m)
+	return slices.ContainsFunc(p.Changes, func(c Change) bool {
+		u := p.edit.after.outline.Units[c.Name]
+		return steps[c.Name] && isAction(u) && p.taken(u, outcomes).Steps == 0
+	})
+}

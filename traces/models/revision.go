@@ -1,0 +1,176 @@
+package models
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc"
+)
+
+// A revision is one copy of the specification, read for comparison with another.
+type revision struct {
+	dir     string
+	models  []Model
+	modules map[string]string // the text of each module, by name
+	configs map[string]string // the text of each configuration, by path
+	outline *sany.Outline     // set by parse
+}
+
+func readRevision(dir string) (*revision, error) {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
+	list, err := Load(dir)
+	if err != nil {
+		return nil, err
+	}
+	r := &revision{dir: dir, models: list, modules: map[string]string{}, configs: map[string]string{}}
+	paths := map[string]bool{}
+	for _, m := range list {
+		paths[tlc.Locate(dir, m.Module)], paths[tlc.Locate(dir, m.Cfg)] = true, true
+	}
+	// Editors keep their locks and backups in hidden files.
+	for _, pattern := range []string{"[^.]*.tla", "[^.]*/[^.]*.tla", "[^.]*.cfg", "[^.]*/[^.]*.cfg"} {
+		names, err := fs.Glob(os.DirFS(dir), pattern)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			paths[filepath.Join(dir, name)] = true
+		}
+	}
+	for _, path := range slices.Sorted(maps.Keys(paths)) {
+		text, err := os.ReadFile(path)
+		switch {
+		case err != nil:
+			return nil, err
+		case filepath.Ext(path) != ".tla":
+			r.configs[path] = string(text)
+		case r.modules[moduleName(path)] != "":
+			return nil, fmt.Errorf("%s: the specification has a second module of this name; remove one", path)
+		default:
+			r.modules[moduleName(path)] = string(text)
+		}
+	}
+	return r, nil
+}
+
+func moduleName(file string) string { return strings.TrimSuffix(filepath.Base(file), ".tla") }
+
+func (r *revision) config(m Model) string { return r.configs[tlc.Locate(r.dir, m.Cfg)] }
+
+// unlisted returns the paths of the configurations that the manifest lacks.
+func (r *revision) unlisted() []string {
+	paths := maps.Clone(r.configs)
+	for _, m := range r.models {
+		delete(paths, tlc.Locate(r.dir, m.Cfg))
+	}
+	return slices.Sorted(maps.Keys(paths))
+}
+
+// parse outlines the named modules, and all that import one of them.
+func (r *revision) parse(ctx context.Context, tool tlc.Tool, names []string) (err error) {
+	importers := map[string][]string{}
+	for name, text := range r.modules {
+		for _, imported := range reWord.FindAllString(imports(text), -1) {
+			importers[imported] = append(importers[imported], name)
+		}
+	}
+	roots := closure(names, func(name string) []string { return importers[name] })
+	maps.DeleteFunc(roots, func(name string, _ bool) bool { return r.modules[name] == "" })
+	r.outline, err = sany.ParseOutline(ctx, tool, r.modules, slices.Sorted(maps.Keys(roots)))
+	return err
+}
+
+// closure returns the given nodes and all that can be reached from them.
+func closure[T comparable](from []T, next func(T) []T) map[T]bool {
+	seen := map[T]bool{}
+	for pending := slices.Clone(from); len(pending) > 0; pending = pending[1:] {
+		if node := pending[0]; !seen[node] {
+			seen[node] = true
+			pending = append(pending, next(node)...)
+		}
+	}
+	return seen
+}
+
+// uses returns the IDs of the units on which the given names of a module depend, after the
+// replacements of the configuration cfg.
+func (r *revision) uses(module, cfg string, names ...string) map[string]bool {
+	scope := r.outline.Scopes[module]
+	replaced := map[*sany.Unit][]*sany.Unit{}
+	for _, a := range assignments(cfg) {
+		if units := scope[a.name]; len(units) == 1 && a.operator == "<-" {
+			replaced[units[0]] = scope[a.value]
+		} else if len(units) == 1 {
+			replaced[units[0]] = nil
+		}
+	}
+	var roots []*sany.Unit
+	for _, name := range names {
+		roots = append(roots, scope[name]...)
+	}
+	next := func(u *sany.Unit) []*sany.Unit {
+		if by, ok := replaced[u]; ok {
+			return by
+		}
+		return slices.Collect(maps.Keys(u.Uses))
+	}
+	ids := map[string]bool{}
+	for u := range closure(roots, next) {
+		if _, ok := replaced[u]; !ok || !u.Operator {
+			ids[u.ID()] = true
+		}
+	}
+	return ids
+}
+
+// usedBy returns the IDs of the units on which model m depends.
+func (r *revision) usedBy(m Model) map[string]bool {
+	return r.uses(moduleName(m.Module), r.config(m), append(formulas(r.config(m)), sany.Assumptions)...)
+}
+
+// behaviourOf returns the IDs of the units that define the initial states and the steps of model m.
+func (r *revision) behaviourOf(m Model) map[string]bool {
+	words := formulas(r.config(m))
+	var names []string
+	for i := 1; i < len(words); i++ {
+		if slices.Contains([]string{"SPECIFICATION", "INIT", "NEXT"}, words[i-1]) {
+			names = append(names, words[i])
+		}
+	}
+	return r.uses(moduleName(m.Module), r.config(m), names...)
+}
+
+// modelFor returns the model of an unlisted configuration. If the file's name does not identify the
+// module, it takes the smallest of those that define the most of the configuration's names.
+func (r *revision) modelFor(path string) (Model, error) {
+	m, err := FromFile(r.dir, r.models, path, "")
+	if err == nil {
+		return m, nil
+	}
+	words := reWord.FindAllString(blankComments(r.configs[path]), -1)
+	most, size := 0, 0
+	for _, listed := range r.models {
+		scope := r.outline.Scopes[moduleName(listed.Module)]
+		defined := 0
+		for _, word := range words {
+			defined += min(1, len(scope[word]))
+		}
+		if defined > most || defined == most && len(scope) < size {
+			m.Module, most, size = listed.Module, defined, len(scope)
+		}
+	}
+	if most == 0 {
+		return m, fmt.Errorf("%s: cannot tell which module it configures; list it in %s", path, Manifest)
+	}
+	return m, nil
+}

@@ -1,0 +1,52 @@
+package models
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/traces/tlc"
+)
+
+// In each row of the table in spec/README.md, both models have the subject and the actions. One checks
+// the property, and the other violates it. The header of one action names the Go function, which
+// TestCommentsNameGoFunctions looks up.
+func TestTableOfSubjects(t *testing.T) {
+	list, err := Load(specDir)
+	require.NoError(t, err)
+	page := strings.ReplaceAll(readFile(t, filepath.Join(specDir, "README.md")), "`", "")
+	for _, subject := range Subjects {
+		row := regexp.MustCompile(`(?m)^\| ` + subject + ` \| (\w+): (.+) \| (\w+) \| (\S+) \| (\S+) \| (\S+) \|$`).FindStringSubmatch(page)
+		require.NotNil(t, row, subject)
+		module, actions, property, function := row[1], strings.Split(row[2], ", "), row[3], row[4]
+		pair, err := Select(list, "full", row[5:])
+		require.NoError(t, err)
+		require.Equal(t, []string{ExpectPass, property}, []string{pair[0].Expect, pair[1].Expect})
+
+		var functions []string
+		for _, action := range actions {
+			header := regexp.MustCompile(`(?s)\(\* ACTION ` + action + `\n.*?\*\)`).FindString(readFile(t, filepath.Join(specDir, module+".tla")))
+			require.NotEmpty(t, header, "%s!%s", module, action)
+			functions = append(functions, reGoReference.FindAllString(header, -1)...)
+		}
+		require.Contains(t, functions, function)
+		for _, m := range pair {
+			require.True(t, m.About(subject), m.Name)
+			cfg := readFile(t, tlc.Locate(specDir, m.Cfg))
+			require.Contains(t, formulas(cfg), property, m.Name)
+			dirs, root := searchPath(specDir, m.Module)
+			read, err := namesRead(dirs, root, cfg)
+			require.NoError(t, err)
+			for _, action := range actions {
+				require.True(t, read[action], "%s lacks %s", m.Name, action)
+			}
+		}
+	}
+	for _, m := range list {
+		require.NotEmpty(t, m.Subjects, m.Name)
+	}
+	require.ErrorContains(t, Model{Subjects: "purge retries"}.checkSubjects(), `subject "retries"`)
+}

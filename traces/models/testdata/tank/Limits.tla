@@ -1,0 +1,5 @@
+---- MODULE Limits ----
+EXTENDS Integers
+VARIABLE value
+InRange == value \in 0 .. 2
+====
