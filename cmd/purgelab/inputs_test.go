@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -122,5 +123,7 @@ func TestInputDirectoryOfAnEarlierRevision(t *testing.T) {
 	outputOf(t, exitPass, strings.TrimPrefix(record.Replay, "purgelab ")+" --out .")
 	const contract = `{"process":"nemesis","type":"info","f":"contract","value":{"semantics":"restart"},"time":0}` + "\n"
 	require.Equal(t, history+contract, fileText(t, run.HistoryFile))
-	require.Equal(t, trace, fileText(t, run.TraceFile))
+	// The run stores no bookmark, which version 2 of the trace reports as -1.
+	trace = regexp.MustCompile(`("get-bookmark".*"offset"):0`).ReplaceAllString(trace, "$1:-1")
+	require.Equal(t, strings.Replace(trace, `"version":1`, `"version":2`, 1), fileText(t, run.TraceFile))
 }
