@@ -54,7 +54,7 @@ func (c *client) findLeader(ctx context.Context) (id int32, err error) {
 		return 0, errMalformed
 	}
 	topic := resp.Topics[0]
-	if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
+	if err := errorOf(topic.ErrorCode); err != nil {
 		return 0, err
 	}
 	i := slices.IndexFunc(topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == c.partition })
@@ -123,16 +123,21 @@ var limits = []error{
 	kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed,
 }
 
+// errorOf returns the error of a code, or nil. It marks the errors that Kafka does not document as retriable.
+func errorOf(code int16) error {
+	err := kerr.ErrorForCode(code)
+	if slices.Contains(limits, err) {
+		return adapter.Limit(err)
+	} else if err != nil && !kerr.IsRetriable(err) {
+		return adapter.Reply(err)
+	}
+	return err
+}
+
 // outcome converts a Kafka error code into an answer or an error. Most errors leave the request's
 // outcome unknown: a deposed leader may answer NOT_LEADER_OR_FOLLOWER even after it has written.
 func outcome(answer operation.Answer, code int16) (operation.Answer, error) {
-	err := kerr.ErrorForCode(code)
-	if slices.Contains(limits, err) {
-		err = adapter.Limit(err)
-	} else if err != nil && !kerr.IsRetriable(err) {
-		err = adapter.Reply(err)
-	}
-	switch {
+	switch err := errorOf(code); {
 	case errors.Is(err, kerr.OffsetOutOfRange):
 		return operation.Answer{Code: op.OffsetOutOfRange}, nil
 	case errors.Is(err, kerr.NotEnoughReplicas), errors.Is(err, kerr.PolicyViolation),
@@ -176,7 +181,7 @@ func (c *client) fetchSegment(ctx context.Context, offset int64) (answer operati
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: c.topic, TopicID: c.topicID, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
 	resp, err := req.RequestWith(ctx, c.leader)
 	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
+		err = errorOf(resp.ErrorCode)
 	}
 	if err != nil {
 		return answer, progress{}, err

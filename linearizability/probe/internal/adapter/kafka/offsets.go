@@ -43,7 +43,7 @@ func (c *client) coordinator(ctx context.Context, group string) (*kgo.Broker, er
 	if len(resp.Coordinators) == 1 { // from version 4
 		resp.NodeID, resp.ErrorCode = resp.Coordinators[0].NodeID, resp.Coordinators[0].ErrorCode
 	}
-	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+	if err := errorOf(resp.ErrorCode); err != nil {
 		return nil, err
 	}
 	c.coordinators[group] = c.kafka.Broker(int(resp.NodeID))

@@ -75,7 +75,7 @@ func (c *client) producer(ctx context.Context, dedupID string) (*kmsg.InitProduc
 		}
 		resp, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, c.leader)
 		if err == nil {
-			_, err = outcome(operation.Answer{}, resp.ErrorCode)
+			err = errorOf(resp.ErrorCode)
 		}
 		switch {
 		case err == nil:
