@@ -95,7 +95,8 @@ func (t *tracer) resume(previous *traces.Trace) {
 
 func (t *tracer) writeHeader(of *topic) {
 	h := traces.Header{
-		Design: of.design.String(), Replicas: t.cfg.nodes(), Partitions: max(1, len(of.partitions)),
+		Version: traces.ExactVersion,
+		Design:  of.design.String(), Replicas: t.cfg.nodes(), Partitions: max(1, len(of.partitions)),
 		Messages: of.policy.Messages.String(), Bookmarks: of.policy.Bookmarks.String(),
 		Buffered: true, // package node buffers writes in the process
 	}
