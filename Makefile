@@ -210,7 +210,8 @@ kafka-clients: ## install Apache Kafka and seven clients; compare purgelabd with
 	$(GO) -C $(CLIENT_SOURCES) build -o "$(CLIENTS)/go-clients" .
 	$(GO) build -o "$(CLIENTS)/purgelab" ./cmd/purgelab
 	$(GO) test -count 1 -timeout 20m ./cmd/purgelabd/internal/kafkaapi -clients "$(CLIENTS)" \
-	  -run 'TestScripts|TestKafkaTools|TestKcat|TestClients|TestSarama|TestProbe'
+	  -run 'TestKafkaTools|TestKcat|TestClients|TestSarama|TestProbe'
+	$(GO) test -count 1 ./linearizability/internal/kafkacase -jars "$(CLIENTS)/jars"
 
 STORAGE   := ./cmd/purgelabd/internal/storage
 POSTGRES  := $(abspath .tools/postgres)

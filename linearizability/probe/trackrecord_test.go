@@ -78,6 +78,10 @@ func brokerOf(t *testing.T, s *source.Script, version string) Options {
 		if o.Addrs, o.Allow = strings.Fields(os.Getenv("PURGELAB_NISSHI")), []string{"empty-beyond-end"}; len(o.Addrs) == 0 {
 			t.Skip("needs the address of a running nisshi in PURGELAB_NISSHI")
 		}
+	case strings.HasPrefix(s.File, "kfake-"):
+		if o.NodeCommand = os.Getenv("PURGELAB_KFAKE"); o.NodeCommand == "" {
+			t.Skip("needs the node command of a kfake with a data directory in PURGELAB_KFAKE")
+		}
 	case s.Target == "exec" && program == "":
 		t.Skip("needs " + version + "; make redis runs this test")
 	case s.Target == "exec":

@@ -59,6 +59,7 @@ func New(replay *run.Probe) *Report {
 	r := p.reportSteps(v)
 	b := &Report{violation: v, version: p.Result.Version, configuration: p.describeConfiguration(r.Consumers)}
 	b.others = slices.DeleteFunc(slices.Clone(p.Result.Violations), func(other check.Violation) bool { return other.Class == v.Class })
+	b.others = slices.CompactFunc(b.others, func(x, y check.Violation) bool { return x.Class == y.Class })
 	b.command, b.calls = p.ReplayCommand(p.Script, "FILE"), p.describeCalls()
 	var steps strings.Builder
 	stepOf := map[string]string{} // by the mention of a line
@@ -73,6 +74,12 @@ func New(replay *run.Probe) *Report {
 		steps.WriteString(describeStep(s, requests, r.Jitter))
 	}
 	b.steps, b.baseline = steps.String()+p.describeOtherTopics(), p.describeBaseline(r)
+	if conforming, ok := p.Topic.Broker.(adapter.Conforming); ok && p.Script.Case() != "" {
+		if len(v.Shown) == 0 && len(p.Script.Steps) == 1 { // the other requests are only the probe's final reads
+			b.steps = ""
+		}
+		b.steps += "\n" + conforming.ExplainCase(p.Script.Case())
+	}
 	b.observed += code(historyLine.ReplaceAllStringFunc(v.Reason, func(line string) string { return cmp.Or(stepOf[line], line) }))
 	if triage.ClassOf(v) == broker.NodeFailed {
 		b.observed += p.describeLogs()
