@@ -32,7 +32,7 @@ GROUPS      ?= 300
 GUARDS      ?= each
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
-RELEASE     := 04ac97da
+RELEASE     := 0f229ff8
 
 # Compilers and tests are short-lived, so less garbage collection saves time.
 test test-full check crash-points: export GOGC ?= 400
@@ -86,6 +86,13 @@ demo: tools ## proofs, models, fault-injected runs, traces and broker recordings
 # make check runs vet.
 test: tools ## the quick tests of every layer
 	$(GO) test -short -timeout 20m -vet off -p $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 2)) ./linearizability/probe ./cmd/purgelab ./...
+
+test-long: export PURGELAB_LONG_TESTS := 1
+test-long: test ## also the searches that take long in real time, and the replays of stored runs
+	$(GO) test -timeout 20m -vet off ./linearizability/teeth ./traces/behaviours -run 'TestFoundAgain|TestCoversAreShort'
+
+test-race: ## the concurrent packages of the probe and the server, under the race detector
+	$(GO) test -race -short -timeout 20m -vet off ./linearizability/probe/... ./impl/node/... ./cmd/purgelabd/...
 
 test-full: tools ## all tests with their exhaustive cases, then teeth
 	$(GO) test -timeout 60m ./...

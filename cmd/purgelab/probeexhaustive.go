@@ -89,6 +89,9 @@ func (r *sweepOutput) printScopes(b *bytes.Buffer) {
 		}
 		probeRow(b, s.Theme, "%s (%s)", strings.Join(parts, ", and "), plural(s.Scripts, "script"))
 	}
+	if r.CatchUps.Snapshots > 0 {
+		probeRow(b, "snapshots", "%s", r.CatchUps)
+	}
 	if r.Evidence != nil && r.Passed > 0 {
 		probeRow(b, "evidence", "%s", r.Evidence)
 	}

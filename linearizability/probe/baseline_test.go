@@ -53,6 +53,7 @@ func oneIn(n, skipped int64, quirks string) func() string {
 }
 
 func TestOldFailuresAreOnlyCounted(t *testing.T) {
+	t.Parallel()
 	for _, old := range []string{"stale-last ignores-erasures", "stale-last ignores-erasures times-need-the-newest"} { // a fix is no regression
 		x := twoBuilds(t, 2, always("stale-last ignores-erasures"), always(old))
 		r := explore(t, x)
@@ -67,6 +68,8 @@ func TestOldFailuresAreOnlyCounted(t *testing.T) {
 
 // Each script that shows one bug shows the other too, with the same harm, so the checker reports only one.
 func TestOldFailureHidesNoOtherRead(t *testing.T) {
+	long(t)
+	t.Parallel()
 	for old, read := range map[string]string{"stale-last": "a new consumer's poll", "stale-new-consumers": "poll of the last message"} {
 		r := exploreUntilFailure(t, twoBuilds(t, 2, always("stale-last stale-new-consumers"), always(old)))
 		require.Contains(t, r.Groups[0].Read, read)
@@ -78,7 +81,8 @@ func TestOldFailureHidesNoOtherRead(t *testing.T) {
 
 // After a purge, the broker answers every request with an error, as if it had lost the topic.
 func TestLastingRefusalIsOldOnlyIfTheBaselineHasIt(t *testing.T) {
-	for old, want := range map[string]verdict.Verdict{"not-found": verdict.Pass, "offline": verdict.Undecided} {
+	t.Parallel()
+	for old, same := range map[string]bool{"not-found": true, "offline": false} {
 		x := twoBuilds(t, 1, always("not-found"), always(old))
 		x.SettleTimeout = 50 * time.Millisecond
 		changeMock(x, func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
@@ -88,12 +92,14 @@ func TestLastingRefusalIsOldOnlyIfTheBaselineHasIt(t *testing.T) {
 			return topic.serve(connection, o)
 		})
 		r := explore(t, x)
-		require.Equal(t, want, r.Verdict, "%v %v", titles(r.Groups), r.Undecided)
-		require.Equal(t, want == verdict.Pass, r.Old > 0)
+		require.Equal(t, []bool{same, !same}, []bool{r.Old > 0, len(r.Undecided) > 0}, r.Undecided)
+		require.Equal(t, verdict.Undecided, r.Verdict, "a required script has run on neither build")
+		require.Contains(t, strings.Join(r.Missing, "; "), "purge keep")
 	}
 }
 
 func TestReplayIsComparedWithTheBaseline(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		newQuirks, oldQuirks func() string
 		want                 verdict.Verdict
@@ -101,7 +107,8 @@ func TestReplayIsComparedWithTheBaseline(t *testing.T) {
 		"the same failure":          {always("ignores-keep"), always("ignores-keep"), verdict.Pass},
 		"a new failure":             {always("ignores-keep"), always(""), verdict.Fail},
 		"another wrong reply":       {always("ignores-keep"), always("never-purges"), verdict.Fail},
-		"sometimes on the baseline": {always("ignores-keep"), oneIn(3, 2, "ignores-keep"), verdict.Pass},
+		"sometimes on the baseline": {always("ignores-keep"), oneIn(4, 2, "ignores-keep"), verdict.Fail},
+		"sometimes on both":         {oneIn(3, 0, "ignores-keep"), oneIn(3, 2, "ignores-keep"), verdict.Pass},
 		"seen once":                 {oneIn(1000, 0, "ignores-keep"), always(""), verdict.Undecided},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -116,12 +123,15 @@ func TestReplayIsComparedWithTheBaseline(t *testing.T) {
 
 // The builds are equal, but fail on different topics.
 func TestFailureThatDependsOnChanceIsNoRegression(t *testing.T) {
-	r := explore(t, twoBuilds(t, 2, oneIn(2, 0, "ignores-keep"), oneIn(5, 0, "ignores-keep")))
+	long(t)
+	t.Parallel()
+	r := explore(t, twoBuilds(t, 2, oneIn(2, 0, "ignores-keep"), oneIn(2, 1, "ignores-keep")))
 	require.Equal(t, verdict.Pass, r.Verdict, "%v %v", titles(r.Groups), r.Undecided)
 	require.Positive(t, r.Old)
 }
 
 func TestBaselineNeedsScriptsAndABuild(t *testing.T) {
+	t.Parallel()
 	o := twoBuilds(t, 0, always(""), always("")).Options
 	_, err := Run(t.Context(), o)
 	require.ErrorContains(t, err, "--baseline needs --exhaustive or --replay")
@@ -136,6 +146,7 @@ func TestBaselineNeedsScriptsAndABuild(t *testing.T) {
 // A crash state gets other reads than a replay of its script, which is all that the baseline can run. The linked NATS
 // server shows nats-killed-purge only at such reads.
 func TestOldFailureOfACrashStateIsOnlyCounted(t *testing.T) {
+	t.Parallel()
 	if testing.Short() || !powerfs.Available() {
 		t.Skip("needs FUSE, and boots hundreds of crash states; make test-full runs it")
 	}

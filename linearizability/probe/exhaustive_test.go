@@ -63,6 +63,7 @@ func titles(groups []*Group) (all []string) {
 }
 
 func TestExhaustivePassesCorrectMocks(t *testing.T) {
+	long(t)
 	lifecycle := withFeatures(likeNATS, operation.FeatureDeleteConsumer, operation.FeatureSeekConsumer, operation.FeatureRecreateTopic)
 	var probes []*Exhaustive
 	for _, p := range []adapter.Profile{lifecycle, likeKafka, likePulsar, logProfile("restart"), logProfile("continue", "holes"), queueProfile()} {
@@ -93,6 +94,7 @@ func TestExhaustivePassesCorrectMocks(t *testing.T) {
 }
 
 func TestExhaustiveFindsTheShortestScript(t *testing.T) {
+	long(t)
 	stream, confirmedAcks, kill := streamProfile(), queueProfile(), []string{"kill"}
 	confirmedAcks.SilentAcks = false
 	cases := []struct {
@@ -117,11 +119,11 @@ func TestExhaustiveFindsTheShortestScript(t *testing.T) {
 		{withFeatures(logProfile("restart"), operation.FeatureRecreateTopic), "recreation-keeps-messages", 2, 1, nil, "append m1; recreate-topic"},
 		{
 			withFeatures(stream, operation.FeatureDeleteConsumer), "remembers-deleted-consumers", 3, 1, nil,
-			"append m1; delete-consumer key=consumer-1; create-consumer at=m1+1 key=consumer-1",
+			"append m1; poll key=consumer-1 max=100 strategy=next; delete-consumer key=consumer-1",
 		},
 		{
 			withFeatures(stream, operation.FeatureRecreateTopic), "replica-misses-recreations", 2, 3, kill,
-			"kill follower; read; append m1; recreate-topic; elect",
+			"append m1; kill follower; read; recreate-topic; elect",
 		},
 		// Faults
 		{stream, "forgets-purges", 2, 1, kill, "append m1; purge; kill all"},
@@ -180,6 +182,7 @@ func (interrupt interruptAtReplay) Write(line []byte) (int, error) {
 }
 
 func TestInterruptedExhaustiveCountsTheFailedScript(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	x := exhaustiveMock(t, streamProfile(), "forgets-purges", 2)
@@ -192,6 +195,7 @@ func TestInterruptedExhaustiveCountsTheFailedScript(t *testing.T) {
 }
 
 func TestExhaustiveIsUndecidedWithoutAnAnswer(t *testing.T) {
+	t.Parallel()
 	x := exhaustiveMock(t, streamProfile(), "hangs-at-an-empty-purge", 2)
 	r := explore(t, x)
 	require.Equal(t, verdict.Undecided, r.Verdict)
@@ -203,15 +207,17 @@ func TestExhaustiveIsUndecidedWithoutAnAnswer(t *testing.T) {
 }
 
 func TestExhaustiveNeedsEvidence(t *testing.T) {
+	t.Parallel()
 	silent := adapter.Profile{Semantics: "continue", Features: []operation.Feature{operation.FeaturePurge}}
 	r := explore(t, exhaustiveMock(t, silent, "stores-nothing", 2))
 	require.Equal(t, []any{verdict.Undecided, "no message was read back"}, []any{r.Verdict, r.Reason})
 
 	x := exhaustiveMock(t, streamProfile(), "", 0)
-	x.TimeLimit, x.Nodes = time.Nanosecond, 3 // the first batch of one node has only scripts of one step
+	x.TimeLimit, x.Faults = time.Nanosecond, []string{"kill"} // only the first batch runs
 	r = explore(t, x)
-	require.Equal(t, verdict.Pass, r.Verdict)
-	require.Equal(t, []any{r.Passed, Scope{Theme: "consumers"}}, []any{r.Scopes[0].Scripts, r.Scopes[1]}, "only the first batch runs")
+	require.Equal(t, []any{verdict.Undecided, r.Probes}, []any{r.Verdict, r.Passed})
+	require.Contains(t, r.Missing, "faults: purge with kill")
+	require.Contains(t, r.Reason, "a pass needs these scripts")
 
 	ctx, cancel := context.WithCancel(t.Context())
 	x.TimeLimit, x.Force, x.Updated = time.Hour, true, func(*SweepResult) { cancel() }
@@ -221,6 +227,7 @@ func TestExhaustiveNeedsEvidence(t *testing.T) {
 }
 
 func TestExhaustiveRefusesBadOptions(t *testing.T) {
+	t.Parallel()
 	for message, change := range map[string]func(*Exhaustive){
 		"neither --vary nor --replay": func(x *Exhaustive) { x.Vary = true },
 		"--steps must be between":     func(x *Exhaustive) { x.Steps = MaxSteps + 1 },
@@ -237,6 +244,8 @@ func TestExhaustiveRefusesBadOptions(t *testing.T) {
 }
 
 func TestProcessThatCreatesATopicServesItIfItCan(t *testing.T) {
+	long(t)
+	t.Parallel()
 	const parse = "    request = json.loads(line)\n"
 	for reaction, kept := range map[string]bool{"pass": true, "sys.exit()": false, `request["value"]["payloads"] = ["wrong"]`: false} {
 		t.Run(reaction, func(t *testing.T) {
@@ -261,6 +270,7 @@ func TestProcessThatCreatesATopicServesItIfItCan(t *testing.T) {
 
 // The first append shows whether replies have positions, and the second is that of the trial.
 func TestLossDuringTheTrialOfAProcessFails(t *testing.T) {
+	t.Parallel()
 	const reply = `        return {"position": end}`
 	o := exampleAdapter(t, `"many_topics": True,`, "", reply, `        with open(__file__ + ".appends", "a") as appends:
             appends.write(".")

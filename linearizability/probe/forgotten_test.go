@@ -33,6 +33,7 @@ func pythonMock(t *testing.T, node string, adapter ...string) Options {
 }
 
 func TestBugThatNeedsTwoTopicsGetsAScript(t *testing.T) {
+	long(t)
 	t.Parallel()
 	for bug, class := range map[string]string{"crash": "node failed", "stuck": "purged message returned"} {
 		t.Run(bug, func(t *testing.T) {
@@ -55,6 +56,7 @@ func TestBugThatNeedsTwoTopicsGetsAScript(t *testing.T) {
 }
 
 func TestFurtherTopicIsChecked(t *testing.T) {
+	t.Parallel()
 	o := exhaustiveMock(t, subjectProfile(), "ignores-keep", 0).Options
 	o.Replay, o.ShrinkTimeout = workload(t, "append m1\nother-topic after\nappend m1\npurge keep=1"), 0
 	r := mustRun(t, o)
@@ -102,6 +104,7 @@ func changeMock(x *Exhaustive, serve func(topic *clusteredTopic, connection int,
 }
 
 func TestWhatHappensOnceIsReported(t *testing.T) {
+	t.Parallel()
 	refusal := adapter.Reply(adapter.NoEffect(errors.New("out of range")))
 	for name, c := range map[string]struct {
 		f      string
@@ -141,6 +144,7 @@ func TestWhatHappensOnceIsReported(t *testing.T) {
 }
 
 func TestCrashThatDoesNotRepeatIsUndecided(t *testing.T) {
+	t.Parallel()
 	x := exhaustiveMock(t, streamProfile(), crashes, 1)
 	var crashed atomic.Bool
 	changeMock(x, func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
@@ -158,6 +162,7 @@ func TestCrashThatDoesNotRepeatIsUndecided(t *testing.T) {
 }
 
 func TestEmptyShardDoesNotBlameTheBroker(t *testing.T) {
+	t.Parallel()
 	x := exhaustiveMock(t, streamProfile(), "", 1)
 	x.Shard, x.Shards = 999, 1000
 	r := explore(t, x)

@@ -20,6 +20,7 @@ import (
 )
 
 func TestKnownScriptsDoNotFailTheRun(t *testing.T) {
+	t.Parallel()
 	first := exhaustiveMock(t, subjectProfile(), "blocks:ignores-keep", 2)
 	r := explore(t, first)
 	require.Len(t, r.Groups, 1, titles(r.Groups))
@@ -73,6 +74,7 @@ func knownDirectory(t *testing.T, class, steps string) []string {
 }
 
 func TestKnownMinorViolationHidesNoLoss(t *testing.T) {
+	t.Parallel()
 	x := exhaustiveMock(t, subjectProfile(), "ignores-keep", 2)
 	x.Known = knownDirectory(t, "wrong purge count", "append m1\npurge keep=1")
 	r := explore(t, x)
@@ -89,6 +91,7 @@ func workload(t *testing.T, steps string) string {
 
 // Both bugs do the same harm, and the workload shrinks to the known one.
 func TestSweepLooksPastAKnownBug(t *testing.T) {
+	t.Parallel()
 	for quirks, want := range map[string]verdict.Verdict{"ignores-keep": verdict.Pass, "ignores-keep ignores-the-subject": verdict.Fail} {
 		t.Run(quirks, func(t *testing.T) {
 			o := streamTarget(t, func(int64) string { return quirks })
@@ -104,6 +107,7 @@ func TestSweepLooksPastAKnownBug(t *testing.T) {
 
 // One topic brings purged messages back after a power loss, and the others lose their messages.
 func TestSweepKeepsHarmsApartUnderDiskFaults(t *testing.T) {
+	t.Parallel()
 	if !powerfs.Available() {
 		t.Skip(powerfs.ErrUnavailable)
 	}
@@ -130,6 +134,7 @@ func TestSweepKeepsHarmsApartUnderDiskFaults(t *testing.T) {
 
 // In both bugs of the linked NATS server, the first wrong reply only shows where the stream starts.
 func TestReturnedMessageIsReportedAsSuch(t *testing.T) {
+	t.Parallel()
 	for _, steps := range []string{
 		strings.Replace(secondPurge, "purge at=m2", "purge keep=2", 1),
 		"set max-msgs=2\nappend m1 m2 subject=a\nappend m3 subject=b\npurge subject=b\nread\nkill all\n",
@@ -141,6 +146,8 @@ func TestReturnedMessageIsReportedAsSuch(t *testing.T) {
 
 // In the second search, no script without a purge runs to its end.
 func TestKnownFailureWithoutADecidedControlIsUndecided(t *testing.T) {
+	long(t)
+	t.Parallel()
 	x := exhaustiveMock(t, subjectProfile(), "ignores-keep", 2)
 	x.Known = knownDirectory(t, "lost append, wrong purge count", "append m1\npurge keep=1 # or: any removal")
 	require.Equal(t, verdict.Pass, explore(t, x).Verdict)

@@ -39,6 +39,7 @@ func probeUntil(t *testing.T, o Options, enough func(*Result) bool) *Result {
 }
 
 func TestPurgelabd(t *testing.T) {
+	long(t)
 	program := buildPurgelabd(t)
 	options := func(t *testing.T, nodes int, server Server, faults ...string) Options {
 		o := testOptions(t, "purgelabd")

@@ -14,6 +14,7 @@ import (
 )
 
 func TestExhaustiveAsksEveryQuestion(t *testing.T) {
+	long(t)
 	negative := withFeatures(logProfile("continue"), operation.FeatureNegativeCutoff, operation.FeatureCount)
 	queue, backlogs := withFeatures(queueProfile(), operation.FeatureCount), withFeatures(pulsarProfile(), operation.FeatureCountPending)
 	cases := []struct {
@@ -79,6 +80,8 @@ func TestExhaustiveAsksEveryQuestion(t *testing.T) {
 }
 
 func TestEveryThemeMeetsTheShapes(t *testing.T) {
+	long(t)
+	t.Parallel()
 	for quirk, profile := range map[string]adapter.Profile{
 		"keeps-bookmarks":           logProfile("restart"),
 		"recreation-keeps-messages": withFeatures(logProfile("restart"), operation.FeatureRecreateTopic),
@@ -97,6 +100,7 @@ func TestEveryThemeMeetsTheShapes(t *testing.T) {
 }
 
 func TestNodeThatExitsHasFailed(t *testing.T) {
+	t.Parallel()
 	r := explore(t, exhaustiveMock(t, streamProfile(), crashes, 2))
 	require.Equal(t, []string{"node failed (one node) after purge"}, titles(r.Groups), r.Undecided)
 	require.Positive(t, r.Groups[0].Skipped)
@@ -106,6 +110,7 @@ func TestNodeThatExitsHasFailed(t *testing.T) {
 
 // The node's command works only on an empty data directory, so no request is to blame.
 func TestNodeThatNeverRestartsIsUndecided(t *testing.T) {
+	t.Parallel()
 	o := exampleAdapter(t, "tempfile.gettempdir()", "os.path.dirname(__file__)")
 	o.NodeCommand, o.Replay = "sh -c 'mkdir $0/lock && exec sleep 1000' {data}", workload(t, "append m1\nkill all\nheal\nwait 300ms")
 	r := mustRun(t, o)

@@ -43,6 +43,7 @@ func mockTarget(t *testing.T) Options {
 }
 
 func TestSweepSeparatesTwoBugs(t *testing.T) {
+	long(t)
 	o := mockTarget(t)
 	o.Vary = true
 	w := Sweep{Options: o, From: 1, To: 24, Jobs: 4}
@@ -113,6 +114,7 @@ func streamTarget(t *testing.T, quirks func(n int64) string) Options {
 }
 
 func TestSweepListsTheVariantsOfAGroup(t *testing.T) {
+	long(t)
 	o := streamTarget(t, func(int64) string { return "purges-forget-naks ignores-naks-after-purges" })
 	o.Vary = true
 	w := Sweep{Options: o, From: 1, To: 40, Jobs: 4}

@@ -31,6 +31,7 @@ var redisSettings = map[string]string{"redis-unloadable-rdb": "--save '3600 1'",
 // in "# CLASS on VERSION". make brokers and make redis provide the servers that are not part of the module. If a
 // newer broker passes a script, record that broker's version in docs/bugs/README.md.
 func TestBrokersShowTheirBugs(t *testing.T) {
+	long(t)
 	scripts, _, err := source.Find(TrackRecord)
 	require.NoError(t, err)
 	manual := string(readFile(t, "../../docs/bugs/README.md"))

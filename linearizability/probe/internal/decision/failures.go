@@ -26,16 +26,22 @@ func (m *Machine[S, R]) explain(failures []*Failure[S, R], examines bool) {
 	}
 }
 
-// examine starts the next examination, unless one is running. With one job, it waits for the batch.
+// examine starts a further examination, if there is room for one. With one job, it waits for the batch.
 func (m *Machine[S, R]) examine(spare bool) {
-	busy := slices.ContainsFunc(m.running, (*Work[S, R]).Examines) || m.config.Jobs == 1 && len(m.running) > 0
-	if !busy && !m.examineQueue(spare) && !m.awaitsCause() {
+	var underWay []R
+	for _, w := range m.running {
+		if w.examines {
+			underWay = append(underWay, w.Failures[0].Recording)
+		}
+	}
+	busy := len(underWay) >= m.config.Examinations || m.config.Jobs == 1 && len(m.running) > 0
+	if !busy && !m.examineQueue(underWay, spare) && !m.awaitsCause() {
 		m.confirmCrashes()
 	}
 }
 
 // examineQueue starts work on the most promising failure, and reports whether it has.
-func (m *Machine[S, R]) examineQueue(spare bool) bool {
+func (m *Machine[S, R]) examineQueue(underWay []R, spare bool) bool {
 	if len(m.queue) == 0 || m.postponed && !spare {
 		return false
 	}
@@ -44,7 +50,7 @@ func (m *Machine[S, R]) examineQueue(spare bool) bool {
 		recordings[i] = f.Recording
 	}
 	missedFindings := func(f *Failure[S, R]) bool { return f.findings < m.findings }
-	switch i, mayBeExplained := m.triage.Pick(recordings, spare); {
+	switch i, mayBeExplained := m.triage.Pick(recordings, underWay, spare); {
 	case i < 0 && slices.ContainsFunc(m.queue, missedFindings), mayBeExplained && missedFindings(m.queue[i]):
 		m.explain(m.queue, true)
 		m.queue = nil
@@ -116,8 +122,9 @@ func (m *Machine[S, R]) judged(r *Result[S, R]) {
 		}
 	}
 	if m.runAgain(incomplete); kind == Shrink {
-		m.findings, m.postponed = m.findings+1, false
+		m.findings++
 	}
+	m.postponed = m.postponed && !r.Work.examines
 	switch {
 	case len(open) == 0:
 	case kind == Confirm:

@@ -42,8 +42,9 @@ type Plan[S any] interface {
 // Triage answers from the findings so far. It replays nothing.
 type Triage[S, R any] interface {
 	// Pick returns the index of the failure that most probably shows another bug, or -1 if none is worth
-	// shrinking. It also reports whether a finding may explain that failure. spare is as in Work.
-	Pick(failures []R, spare bool) (index int, mayBeExplained bool)
+	// shrinking. It also reports whether a finding may explain that failure. spare is as in Work. It passes over
+	// the failures that resemble one whose examination is under way.
+	Pick(failures, underWay []R, spare bool) (index int, mayBeExplained bool)
 	// StopsNode reports whether a script contains a finding in which a node fails, and then counts it there.
 	StopsNode(S) bool
 	// SkipsCrash reports whether the cause of one more failure of a node would add nothing to the findings, and
@@ -62,6 +63,8 @@ type Config struct {
 	// is set, a batch that only waits leaves its job to another.
 	Jobs, JobsWhileExamining int
 	Overlaps                 bool
+	// Examinations is the number of examinations at a time.
+	Examinations int
 	// ScreenRounds is how often the first failure of each kind is played on the baseline. It is 0 if there is no baseline.
 	ScreenRounds int
 	// Separate is set if no script of a batch can be to blame for the result of another.

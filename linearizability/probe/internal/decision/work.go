@@ -65,7 +65,7 @@ type Work[S comparable, R any] struct {
 
 	batch *batch[S, R]
 	began time.Duration
-	// examines is set for the work that Output.Hurry ends. Only one such work runs at a time.
+	// examines is set for the work that Output.Hurry ends.
 	examines bool
 }
 

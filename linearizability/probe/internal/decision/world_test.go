@@ -82,7 +82,7 @@ func newWorld(seed uint64) *world {
 	w.required, w.batchSize, w.busy = r.IntN(min(w.scripts, 15)+1), oneOf(r, 1, 3, 10, 30), oneOf(r, 0, 0, 0.05, 0.4)
 	w.Jobs, w.TimeLimit, w.Extends = oneOf(r, 1, 2, 4), oneOf(r, 0, 1, 3*time.Second, 20*time.Second), r.IntN(2) == 0
 	w.JobsWhileExamining, w.Overlaps, w.Separate = w.Jobs/2, w.Jobs > 1 && r.IntN(2) == 0, r.IntN(6) == 0
-	if r.IntN(10) == 0 {
+	if w.Examinations = oneOf(r, 1, 3); r.IntN(10) == 0 {
 		w.interrupt = time.Duration(r.Int64N(int64(time.Minute)))
 	}
 	var bugs []bug
@@ -135,7 +135,7 @@ func (w *world) hasNewFinding() bool {
 	return slices.ContainsFunc(w.findings, func(b bug) bool { return !b.known })
 }
 
-func (w *world) Pick(failures []record, _ bool) (int, bool) {
+func (w *world) Pick(failures, _ []record, _ bool) (int, bool) {
 	if w.hasNewFinding() && w.IntN(2) == 0 {
 		return -1, false
 	}

@@ -103,12 +103,15 @@ func (x *Examiner) SkipsCrash(scripts int) bool {
 	return false
 }
 
-// Pick implements decision.Triage for failures that Explain has left open.
-func (x *Examiner) Pick(failures []*Failure, spare bool) (best int, mayBeExplained bool) {
+// Pick implements decision.Triage for failures that Explain has left open. It passes over those that do one of some harms.
+func (x *Examiner) Pick(failures []*Failure, except []broker.Class, spare bool) (best int, mayBeExplained bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	best, lowest := -1, 0
 	for i, f := range failures {
+		if slices.Contains(except, f.pending[0].Classes[0].Harm()) {
+			continue
+		}
 		rank := x.rank(f)
 		if (best < 0 || cmp.Or(cmp.Compare(rank, lowest), cmp.Compare(f.Number, failures[best].Number)) < 0) && x.isWorthShrinking(f, spare) {
 			best, lowest = i, rank

@@ -17,6 +17,9 @@ import (
 // endWithRead returns a failing script with the read that fails as its last step. It returns s if no reply shows
 // the violation, or if that read is right when a step sends it.
 func (r *Replayer) endWithRead(ctx context.Context, s *script.Script, class broker.Class) *script.Script {
+	if s.Case() != "" {
+		return s
+	}
 	c := conditions{class: class, quick: true}
 	p, shows := r.replay(ctx, s, c)
 	if !shows || failingLine(p, class) == 0 {

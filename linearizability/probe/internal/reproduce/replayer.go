@@ -182,5 +182,14 @@ func (r *Replayer) shrinker(class broker.Class, fresh bool) *script.Shrinker {
 		_, shows := r.replay(ctx, s, conditions{class: class, quick: true, fresh: fresh})
 		return shows
 	}
-	return &script.Shrinker{Fails: fails, Jobs: r.jobs(), FixedNodes: !r.owner.Local() || r.owner.NodeCommand != ""}
+	k := &script.Shrinker{Fails: fails, Jobs: r.jobs(), FixedNodes: !r.owner.Local() || r.owner.NodeCommand != ""}
+	if r.Topics > 1 && class != broker.NodeFailed {
+		k.FailEach = func(ctx context.Context, scripts []*script.Script) (failed []bool) {
+			for _, p := range r.PlayAll(ctx, scripts) {
+				failed = append(failed, triage.Shows(triage.Classes(p.Result.Violations), class))
+			}
+			return failed
+		}
+	}
+	return k
 }

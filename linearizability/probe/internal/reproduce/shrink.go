@@ -124,7 +124,7 @@ func (r *Replayer) Trim(ctx context.Context, p *run.Probe, s Suspect) (*triage.F
 	shrinker := r.shrinker(class, false)
 	if i := slices.IndexFunc(s.Guesses, func(guess *script.Script) bool { return shrinker.Fails(limited, guess) }); i >= 0 {
 		finish(s.Guesses[i])
-	} else if p.ShrinkTimeout > 0 && trimmed.Others == nil {
+	} else if p.ShrinkTimeout > 0 && trimmed.Others == nil && trimmed.Case() == "" {
 		finish(shrinker.Trim(limited, trimmed, trimRounds))
 	} else {
 		finish(trimmed)

@@ -29,6 +29,8 @@ func (e *exploring) count(o outcome) error {
 	var evidence *check.Evidence
 	r := o.Recording
 	switch o.Status {
+	case decision.Skipped:
+		return nil
 	case decision.Undecided:
 		return e.listUndecided(o)
 	case decision.Passed:
@@ -38,6 +40,7 @@ func (e *exploring) count(o outcome) error {
 			e.unexamined++
 		}
 	}
+	e.summary.CatchUps.Add(r.played.Result.Faults)
 	// Every script with a purge may have an excused failure, such as a wrong counter.
 	if (o.Status == decision.Old || o.Status == decision.Known) && e.missingEvidence() != "" {
 		evidence = baseline.Of(r.played).Evidence()

@@ -10,6 +10,7 @@ import (
 	"purgelab/linearizability/probe/internal/examine"
 	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/model/broker"
 )
 
 const (
@@ -17,6 +18,8 @@ const (
 	tick, updateInterval = 100 * time.Millisecond, 5 * time.Second
 	// callJobs is the number of trials of faults at calls at a time for each core. A trial mostly waits.
 	callJobs = 4
+	// clusterExaminations is the number of examinations at a time on a cluster, whose replays mostly wait for elections.
+	clusterExaminations = 3
 )
 
 type (
@@ -91,10 +94,10 @@ func (e *exploring) config() decision.Config {
 	jobs := e.jobs()
 	c := decision.Config{
 		TimeLimit: e.timeLimit, Extends: e.TimeLimit == 0, ScreenRounds: e.replays.ScreenRounds(), Separate: e.atCalls(),
-		Jobs: jobs, JobsWhileExamining: jobs / 2, Overlaps: e.Jobs == 0 && jobs > 1,
+		Jobs: jobs, JobsWhileExamining: jobs / 2, Overlaps: e.Jobs == 0 && jobs > 1, Examinations: 1,
 	}
 	if e.root.Nodes > 1 {
-		c.JobsWhileExamining = max(jobs/4, min(jobs-1, 1))
+		c.JobsWhileExamining, c.Examinations = max(jobs/4, min(jobs-1, 1)), clusterExaminations
 	}
 	return c
 }
@@ -117,12 +120,18 @@ func (e *exploring) jobs() int {
 // findings implements decision.Triage.
 type findings struct{ *exploring }
 
-func (f findings) Pick(recordings []*recording, spare bool) (int, bool) {
-	failures := make([]*examine.Failure, len(recordings))
-	for i, r := range recordings {
-		failures[i] = r.failure
+func (f findings) Pick(recordings, underWay []*recording, spare bool) (int, bool) {
+	var failures []*examine.Failure
+	for _, r := range recordings {
+		failures = append(failures, r.failure)
 	}
-	return f.examiner.Pick(failures, spare)
+	var harms []broker.Class
+	for _, r := range underWay {
+		if classes := triage.Classes(r.probe().Result.Violations); len(classes) > 0 {
+			harms = append(harms, classes[0].Harm())
+		}
+	}
+	return f.examiner.Pick(failures, harms, spare)
 }
 
 func (f findings) StopsNode(c *exhaustive.Case) bool {

@@ -16,6 +16,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/examine"
+	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/triage"
@@ -47,6 +48,8 @@ type SweepResult struct {
 	// Scopes says which scripts an exhaustive probe has decided, and Evidence what their right replies show.
 	Scopes   []Scope         `json:"scopes,omitempty"`
 	Evidence *check.Evidence `json:"evidence,omitempty"`
+	// CatchUps counts the state transfers that the scripts have forced.
+	CatchUps fault.CatchUps `json:"catch_ups,omitzero"`
 	// Missing names the scripts that a pass requires and that are not decided. Lacks names what the server does not support.
 	Missing []string `json:"missing,omitempty"`
 	Lacks   []string `json:"lacks,omitempty"`

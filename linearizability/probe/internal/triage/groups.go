@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/model/broker"
 )
@@ -142,7 +143,14 @@ func Groups(findings []*Finding, scripts []*Known) (unknown, known []*Group) {
 		unknown = append(unknown, g)
 	}
 	// A state that only POSIX allows matters less than one that a common file system can leave.
-	slices.SortStableFunc(unknown, func(a, b *Group) int { return cmp.Compare(unlikely(a.Scripts...), unlikely(b.Scripts...)) })
+	// A difference on which no client acts matters least.
+	rank := func(g *Group) int {
+		if g.Class == string(adapter.MinorDifference) {
+			return 2
+		}
+		return unlikely(g.Scripts...)
+	}
+	slices.SortStableFunc(unknown, func(a, b *Group) int { return cmp.Compare(rank(a), rank(b)) })
 	return unknown, known
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 )
 
@@ -12,6 +13,9 @@ import (
 func (f *Failure) needs() (names []string) {
 	if f.Nodes > 1 {
 		names = append(names, "a cluster")
+	}
+	if name := f.Case(); name != "" && f.harm() != adapter.MinorDifference {
+		names = append(names, "the case "+name)
 	}
 	if f.Others != nil {
 		names = append(names, "further topics")

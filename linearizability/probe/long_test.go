@@ -1,0 +1,5 @@
+package probe
+
+import "purgelab/linearizability/internal/longtest"
+
+var long = longtest.Mark
