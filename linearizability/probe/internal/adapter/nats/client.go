@@ -57,6 +57,7 @@ type response struct {
 
 		Bytes        int64     `json:"bytes"`
 		Holes        int64     `json:"num_deleted"`
+		Deleted      []int64   `json:"deleted"`
 		SubjectCount int64     `json:"num_subjects"`
 		FirstTime    time.Time `json:"first_ts"`
 		LastTime     time.Time `json:"last_ts"`

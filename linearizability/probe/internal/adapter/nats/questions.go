@@ -3,6 +3,7 @@ package nats
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -35,10 +36,16 @@ func (c *client) count(ctx context.Context, ask *operation.Ask) (operation.Answe
 		return operation.Answer{Count: new(r.State.Subjects[c.subject(ask.Subject)])}, err
 	}
 	s := &r.State
-	return operation.Answer{Count: &s.Messages, Gauges: map[operation.Gauge]int64{
+	gauges := map[operation.Gauge]int64{
 		operation.StoredBytes: s.Bytes, operation.HoleCount: s.Holes, operation.SubjectCount: s.SubjectCount,
 		operation.OldestTime: nanos(s.FirstTime), operation.NewestTime: nanos(s.LastTime),
-	}}, err
+	}
+	// A replica that catches up by snapshot never sees a message that is removed by then. It keeps an earlier
+	// time on purpose (SkipMsgs, and TestStoreSkipMsgsCarryForwardLastTime).
+	if c.broker.Replicas > 1 && c.broker.Faults && (s.Messages == 0 || slices.Contains(s.Deleted, s.Last)) {
+		delete(gauges, operation.NewestTime)
+	}
+	return operation.Answer{Count: &s.Messages, Gauges: gauges}, err
 }
 
 // nanos returns a timestamp of the API, or 0 if it is unset. The server writes an unset time in several
