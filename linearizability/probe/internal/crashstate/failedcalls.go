@@ -67,7 +67,7 @@ func (p *Plan) addFailedCalls(s *site, r *recording) {
 			continue
 		}
 		control := &trial{site: s, rank: slices.Min(ranks) + then.delay, guarded: cases}
-		if n == 0 && s.variant == "" && s.essential {
+		if n == 0 && s.variant == "" && s.Example {
 			control.require()
 			p.trials[cases[0]].require()
 		}

@@ -31,9 +31,9 @@ import (
 // reasons its delay. The first trials thus meet as many different calls as they can.
 const (
 	rankPerStep = 2
-	// A pass needs a trial of each fault for each script of up to requiredSteps that removes messages on the default
-	// topic. Those trials and their traces have requiredRank, which is below all others.
-	requiredSteps, requiredRank = 2, 3
+	// A pass needs a trial of each fault for each kind of removal. Those trials and their traces have requiredRank,
+	// which is below all others.
+	requiredRank = 3
 
 	delayShape     = 1  // the script has unusual arguments or settings
 	delayPause     = 1  // the trial waits for seconds
@@ -86,8 +86,6 @@ type subject struct {
 	// open and decided count its traces and trials.
 	open, decided int
 	traced        bool
-	// essential is set if the script has required trials.
-	essential bool
 }
 
 func (s *subject) hasMessages() bool {
@@ -145,7 +143,6 @@ func (p *Plan) list() {
 		if p.scripts.Topics > 1 {
 			s.Before = slices.Concat([]script.Step{{Verb: script.Bystander}}, s.Before)
 		}
-		s.essential = s.Theme == shortscript.Faults && length <= requiredSteps && (s.hasMessages() || p.scripts.Steps == 1)
 		if !s.hasMessages() {
 			rank += delayEmpty
 		} else if large[s.Topic] {
@@ -160,7 +157,7 @@ func (p *Plan) list() {
 		for _, role := range roles {
 			for _, site := range p.firstSites(s, role, rank) {
 				c := p.newTrace(site, rank, novel)
-				if s.essential {
+				if s.Example {
 					p.trials[c].require()
 					p.waiting.add(c, requiredRank)
 				} else {
@@ -173,7 +170,7 @@ func (p *Plan) list() {
 
 // listDue lists the required scripts, and those whose turn has come.
 func (p *Plan) listDue() {
-	for n := len(p.subjects); n <= p.scripts.Steps && (n <= requiredSteps || rankPerStep*n <= min(p.fresh.lowest(), p.waiting.lowest())); n++ {
+	for n := len(p.subjects); n <= p.scripts.Steps && (n <= exhaustive.ExampleSteps || rankPerStep*n <= min(p.fresh.lowest(), p.waiting.lowest())); n++ {
 		p.list()
 	}
 }

@@ -160,7 +160,7 @@ func (p *Plan) addKills(of *subject, rank int) {
 	steps := append(slices.Clone(of.Before), of.Purge, of.Append(0))
 	for i := range steps {
 		t := &trial{site: s, rank: rank, fault: fault.Kill}
-		if i == len(of.Before) && of.essential {
+		if i == len(of.Before) && of.Example {
 			t.require()
 		}
 		if p.novelty(s, map[string]bool{}, (&script.Script{Steps: steps[:i+1]}).Key()) == novel {

@@ -19,24 +19,34 @@ type Purging struct {
 	Length int
 	Before []script.Step
 	Purge  script.Step
+	// Example is set for one script of each kind of removal.
+	Example bool
 	// Append returns a step that appends the nth new message after the script, from 0.
 	Append func(n int) script.Step
 }
+
+// ExampleSteps bounds the length of a Purging that is an Example.
+const ExampleSteps = 2
 
 // HasPurges reports whether the broker has a request that removes messages.
 func (p *Plan) HasPurges() bool { return !p.space(shortscript.Faults, &p.Default).Empty() }
 
 // Purgings lists the shard's scripts of one length. The shapes take turns, so that each has a script early.
 func (p *Plan) Purgings(length int) (all []Purging) {
-	listed := map[string]bool{}
+	listed, kinds := map[string]bool{}, map[string]bool{}
 	list := func(theme shortscript.Theme, t *Topic) (own []Purging) {
+		examples := map[string]bool{}
+		for _, e := range p.space(theme, t).Examples(min(p.Steps, ExampleSteps)) {
+			if s, ok := newPurging(theme, t, e.Steps()); ok && !e.Refused && !kinds[e.Name] {
+				kinds[e.Name], examples[s.key()] = true, true
+			}
+		}
 		for _, requests := range p.space(theme, t).Scripts(length) {
 			s, ok := newPurging(theme, t, requests.Steps())
-			key := fmt.Sprint(t.Settings, (&script.Script{Steps: append(slices.Clip(s.Before), s.Purge)}).Key())
-			if !ok || listed[key] {
+			if !ok || listed[s.key()] {
 				continue
 			}
-			if listed[key] = true; len(listed)%p.Shard.Count == p.Shard.Number%p.Shard.Count {
+			if listed[s.key()], s.Example = true, examples[s.key()]; len(listed)%p.Shard.Count == p.Shard.Number%p.Shard.Count {
 				own = append(own, s)
 			}
 		}
@@ -55,6 +65,10 @@ func (p *Plan) Purgings(length int) (all []Purging) {
 		}
 	}
 	return all
+}
+
+func (s *Purging) key() string {
+	return fmt.Sprint(s.Topic.Settings, (&script.Script{Steps: append(slices.Clip(s.Before), s.Purge)}).Key())
 }
 
 // newPurging returns false unless the last request removes messages.

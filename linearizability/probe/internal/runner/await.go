@@ -123,7 +123,8 @@ func (s *Session) watch(ctx context.Context, f func(context.Context) error) erro
 		if straggles {
 			w.patience = t.Straggler
 		}
-		_, faultFree := s.Recorder.Faults()
+		faults, faultFree := s.Recorder.Faults()
+		faultFree = faultFree || faults == 0 // the first read of a new topic
 		if reason := w.expired(time.Now(), s.Clients.Health(), faultFree); reason != "" {
 			cancel()
 			switch err := <-done; {
