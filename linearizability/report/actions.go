@@ -115,6 +115,8 @@ func eventFacts(e *observe.Event) string {
 		add(true, "delete records below %d", e.Offset)
 	case e.Kind == "poll":
 		add(true, "poll, %d messages from offset %d", e.Count, e.Offset)
+	case (e.Kind == "get-bookmark" || e.Kind == "list-offsets") && e.Offset < 0:
+		add(true, "%s, none", strings.TrimSpace(e.Kind+" "+e.Key))
 	case e.Kind == "get-bookmark", e.Kind == "list-offsets":
 		add(true, "%s, offset %d", strings.TrimSpace(e.Kind+" "+e.Key), e.Offset)
 	case e.Kind == "other":

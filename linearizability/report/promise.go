@@ -16,6 +16,7 @@ var promises = map[string]string{
 	"BoundaryScope":          "A purge discards only the ops that precede it in its own log.",
 	"CommittedOnlyDurable":   "A bookmark on disk holds only a value that was committed.",
 	"CommittedPrefixSafe":    "A committed op is never dropped or replaced within an incarnation.",
+	"Bootable":               "A boot finds the directory of the last completed purge.",
 	"CompletionLast":         "A purge is recorded as complete only after its effects are durable.",
 	"EarliestIsStart":        "The earliest offset reported to a client is the start offset, even in an empty log.",
 	"Exact":                  "Reads and snapshots show exactly the state of the contract.",
