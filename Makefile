@@ -8,7 +8,7 @@
 SHELL       := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help tools build install dist demo test test-full check apidiff prove spec spec-full spec-nightly
+.PHONY: help tools build install dist demo test test-long test-race test-full check apidiff prove spec spec-full spec-nightly
 .PHONY: test-browser server server-probe server-probe-quick planted redis engines engine-tools bench-engines kafka-clients
 .PHONY: brokers traces replay traces-all coverage mutations spec-mutations linearizability agree sweep policies crash-points teeth teeth-reasons minimize matrix bench benchmarks clean
 
@@ -35,7 +35,7 @@ STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 RELEASE     := 0f229ff8
 
 # Compilers and tests are short-lived, so less garbage collection saves time.
-test test-full check crash-points: export GOGC ?= 400
+test test-long test-race test-full check crash-points: export GOGC ?= 400
 
 # make help prints these groups, and then every other target that has a description.
 EVERYDAY     := build install demo test spec prove linearizability traces sweep clean
@@ -89,7 +89,7 @@ test: tools ## the quick tests of every layer
 
 test-long: export PURGELAB_LONG_TESTS := 1
 test-long: test ## also the searches that take long in real time, and the replays of stored runs
-	$(GO) test -timeout 20m -vet off ./linearizability/teeth ./traces/behaviours -run 'TestFoundAgain|TestCoversAreShort'
+	$(GO) test -timeout 20m -vet off ./linearizability/scenario ./traces/behaviours -run 'TestFoundAgain|TestCoversAreShort'
 
 test-race: ## the concurrent packages of the probe and the server, under the race detector
 	$(GO) test -race -short -timeout 20m -vet off ./linearizability/probe/... ./impl/node/... ./cmd/purgelabd/...
