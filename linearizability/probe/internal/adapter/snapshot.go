@@ -43,6 +43,12 @@ type ConsumerLeading interface {
 	Leaders(context.Context) (nodes []int, err error)
 }
 
+// MetadataLeading is a Broker that needs a further leader to create or delete a topic or a consumer.
+type MetadataLeading interface {
+	// CheckMetadata fails while there is none.
+	CheckMetadata(context.Context) error
+}
+
 // The program of a bug report performs these for a broker that takes its snapshots ByRestart.
 const (
 	RestartOthers Action = "restart-others" // the nodes that are running

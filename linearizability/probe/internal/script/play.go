@@ -282,8 +282,8 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 			defer p.player.Avoid(victims)
 		}
 	}
-	if p.Steps[from].isPull() && p.Transfers() {
-		p.player.AwaitConsumers(ctx)
+	if err := p.prepare(ctx, &p.Steps[from]); err != nil {
+		return err
 	}
 	clients := p.connect(ctx, from, to)
 	races := to-from > 1

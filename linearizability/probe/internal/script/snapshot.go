@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/model/operation"
 )
 
 // Transfers reports whether the script makes a node catch up by snapshot.
@@ -58,6 +59,21 @@ func (p *play) beginOutage(ctx context.Context, step int) error {
 func (p *play) awaitMajority(ctx context.Context) error {
 	if err := p.Await(ctx, p.player.Recover); err != nil {
 		return fmt.Errorf("the running nodes did not serve the topic: %w", err)
+	}
+	return nil
+}
+
+// prepare waits for what a request needs besides the leader of the topic.
+func (p *play) prepare(ctx context.Context, s *Step) error {
+	switch s.Verb {
+	case operation.CreateConsumer, operation.DeleteConsumer, operation.CreateTopic, operation.RecreateTopic:
+		if p.Nodes > 1 && p.fault != nil && p.fault.stopsOne() {
+			return p.Await(ctx, p.player.AwaitMetadata)
+		}
+	case operation.Poll:
+		if s.isPull() && p.Transfers() {
+			p.player.AwaitConsumers(ctx)
+		}
 	}
 	return nil
 }

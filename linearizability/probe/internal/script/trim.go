@@ -21,6 +21,12 @@ const trimmedMessages = 32
 // faults, settings, steps and messages that its failure does not need. It needs far fewer replays than Shrink,
 // because it changes no argument. It returns nil if the script does not fail in rounds replays alone.
 func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
+	// One node needs no elections, so its replays are far quicker.
+	if single := s.forOneNode(); !k.FixedNodes && s.Nodes > 1 && single != nil && len(single.Steps) > 0 && k.Fails(ctx, single) {
+		if trimmed := k.Trim(ctx, single, rounds); trimmed != nil {
+			return trimmed
+		}
+	}
 	if s.Transfers() && s.CanShare() && k.FailEach != nil {
 		return k.trimTransfer(ctx, s, rounds)
 	}

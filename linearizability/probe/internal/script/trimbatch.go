@@ -18,13 +18,6 @@ const maxParts = 30
 
 // trimTransfer is Trim for a script with a snapshot.
 func (k *Shrinker) trimTransfer(ctx context.Context, s *Script, rounds int) *Script {
-	for _, single := range []*Script{s.faultless().OnOneNode(), s.restartedInPlaceOfSnapshot()} {
-		if !k.FixedNodes && single != nil && len(single.Steps) > 0 && k.Fails(ctx, single) {
-			if trimmed := k.Trim(ctx, single, rounds); trimmed != nil {
-				return trimmed
-			}
-		}
-	}
 	var best *Script
 	for starts := s.plainerOutages(); rounds > 0 && ctx.Err() == nil; {
 		smallest, final := k.smallestPart(ctx, starts)
@@ -40,8 +33,15 @@ func (k *Shrinker) trimTransfer(ctx context.Context, s *Script, rounds int) *Scr
 	return best
 }
 
-// restartedInPlaceOfSnapshot returns the script for one node, which restarts where the snapshot was taken.
-func (s *Script) restartedInPlaceOfSnapshot() *Script {
+// forOneNode returns the script for a single node, or nil if it has an outage that only a cluster can serve. In
+// place of a snapshot, that node restarts.
+func (s *Script) forOneNode() *Script {
+	if !s.Transfers() {
+		if slices.ContainsFunc(s.Steps, func(step Step) bool { return step.IsFault() && step.Role != fault.All }) {
+			return nil
+		}
+		return s.OnOneNode()
+	}
 	c := s.clone()
 	c.Nodes, c.Steps = 1, nil
 	for _, step := range s.Steps {
@@ -72,7 +72,7 @@ func (s *Script) plainerOutages() []*Script {
 }
 
 // smallestPart plays a batch for each script. It returns the smallest failing part of the first script that has one, or
-// nil. final is set if every reduction of that part was played too.
+// nil. final is set if the steps of every reduction of that part were played too.
 func (k *Shrinker) smallestPart(ctx context.Context, starts []*Script) (smallest *Script, final bool) {
 	parts, failed := make([][]*Script, len(starts)), make([][]bool, len(starts))
 	var batches sync.WaitGroup
@@ -85,7 +85,10 @@ func (k *Shrinker) smallestPart(ctx context.Context, starts []*Script) (smallest
 	batches.Wait()
 	for i := range starts {
 		if n := slices.Index(failed[i], true); n >= 0 {
-			return parts[i][n], !slices.ContainsFunc(parts[i][n].reductions(), func(r *Script) bool { return !r.isAmong(parts[i]) })
+			unplayed := func(r *Script) bool {
+				return !slices.ContainsFunc(parts[i], func(played *Script) bool { return slices.Equal(played.Lines(), r.Lines()) })
+			}
+			return parts[i][n], !slices.ContainsFunc(parts[i][n].reductions(), unplayed)
 		}
 	}
 	return nil, false

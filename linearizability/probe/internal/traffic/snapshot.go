@@ -51,6 +51,19 @@ func (p *Player) checkLeaders(ctx context.Context) error {
 	return err
 }
 
+// AwaitMetadata waits until the broker can create and delete topics and consumers, if it can tell.
+func (p *Player) AwaitMetadata(ctx context.Context) error {
+	b, ok := p.broker.(adapter.MetadataLeading)
+	if !ok {
+		return nil
+	}
+	return p.retry(ctx, func() error {
+		ctx, cancel := context.WithTimeout(ctx, leadersTimeout)
+		defer cancel()
+		return b.CheckMetadata(ctx)
+	})
+}
+
 // AwaitConsumers waits until the consumers have seen all writes, if the broker can tell. Unlike CatchUp it records
 // nothing, so it may be called while a node is down.
 func (p *Player) AwaitConsumers(ctx context.Context) {

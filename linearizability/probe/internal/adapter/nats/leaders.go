@@ -67,9 +67,9 @@ func (b *broker) Leader(ctx context.Context) (node int, err error) {
 	return node, err
 }
 
-// Leaders implements adapter.ConsumerLeading. If the clients create or delete anything, the metadata needs a leader too.
+// Leaders implements adapter.ConsumerLeading.
 func (b *broker) Leaders(ctx context.Context) (nodes []int, err error) {
-	err = b.with(ctx, func(c *client) (err error) {
+	err = b.with(ctx, func(c *client) error {
 		for _, g := range b.groups() {
 			if node, _, err := c.leaderOf(ctx, g); err == nil {
 				nodes = append(nodes, node)
@@ -77,12 +77,17 @@ func (b *broker) Leaders(ctx context.Context) (nodes []int, err error) {
 				return err
 			}
 		}
-		if b.Settings["consumers"] != "" || b.RecreatesTopic() {
-			_, err = c.api(ctx, "CONSUMER.NAMES."+b.Topic, nil)
-		}
-		return err
+		return nil
 	})
 	return nodes, err
+}
+
+// CheckMetadata implements adapter.MetadataLeading with a request that only that leader answers.
+func (b *broker) CheckMetadata(ctx context.Context) error {
+	return b.with(ctx, func(c *client) error {
+		_, err := c.api(ctx, "CONSUMER.NAMES."+b.Topic, nil)
+		return err
+	})
 }
 
 // isDeleted reports whether an error is about a consumer that a client may have deleted.
