@@ -20,9 +20,7 @@ import (
 type kafkaMock string
 
 func buildKafkaMock(t *testing.T) kafkaMock {
-	if testing.Short() {
-		t.Skip("builds a server")
-	}
+	long(t)
 	program := filepath.Join(t.TempDir(), "mock")
 	out, err := exec.Command("go", "build", "-o", program, "../internal/kafkacase/testdata/mock").CombinedOutput()
 	require.NoError(t, err, "%s", out)
@@ -106,6 +104,36 @@ func TestKafkaMockWithoutADataDirectoryLosesItsTopic(t *testing.T) {
 	o := buildKafkaMock(t).options(t, "correct", "append m1\nrestart all")
 	o.NodeCommand = strings.TrimSuffix(o.NodeCommand, " -data {data}")
 	require.Equal(t, []broker.Class{adapter.LostTopic}, triage.Classes(mustRun(t, o).Violations))
+}
+
+func TestKafkaMockReportsBothAnswers(t *testing.T) {
+	r := mustRun(t, buildKafkaMock(t).options(t, "old-version", "case version-0"))
+	require.Contains(t, string(readFile(t, r.BugReport)), "| `log 0: ok low-watermark=1` | **`log 0: ok low-watermark=2`** |")
+}
+
+func TestKafkaMockIsSearchedForWhatItSupports(t *testing.T) {
+	mock := buildKafkaMock(t)
+	for _, c := range []struct {
+		mode, baseline string
+		lacks          []string
+		want           verdict.Verdict
+	}{
+		{"correct-old", "correct-old", []string{"offset-delete", "delete-records-v1", "delete-records-v2"}, verdict.Pass},
+		{"correct-no-groups", "correct-no-groups", []string{"committed-offsets", "offset-delete"}, verdict.Pass},
+		{"correct-strict", "correct", []string{"offset-delete", "segment-bytes"}, verdict.Fail},
+	} {
+		t.Run(c.mode, func(t *testing.T) {
+			t.Parallel()
+			x := Exhaustive{Options: mock.options(t, c.mode, ""), Steps: 2, Shard: 1, Shards: 32}
+			x.Baseline, x.Fixed = mock.command(c.baseline), []string{"faults"}
+			r, err := x.Run(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, []any{c.lacks, c.want}, []any{r.Lacks, r.Verdict}, r.Reason)
+			for _, g := range r.Groups {
+				require.Equal(t, []string{"case supports-segment-bytes"}, g.Outline)
+			}
+		})
+	}
 }
 
 func TestKafkaMockRefusesASettingOnce(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"purgelab/linearizability/internal/longtest"
 	_ "purgelab/linearizability/seeds"
 )
 
@@ -57,9 +58,7 @@ func TestCasesOnKafka(t *testing.T) {
 }
 
 func TestCasesOnPurgelabd(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the server")
-	}
+	longtest.Mark(t)
 	program, addrs := filepath.Join(t.TempDir(), "purgelabd"), freeAddrs(t)
 	out, err := exec.Command("go", "build", "-o", program, "purgelab/cmd/purgelabd").CombinedOutput()
 	require.NoError(t, err, "%s", out)

@@ -36,8 +36,9 @@ type broker struct {
 	options []kgo.Opt
 	// lowered holds the ID of the topic whose limit lowerRetention has set.
 	lowered atomic.Pointer[[16]byte]
-	// exists is set between the acknowledged creation of the topic and the request to delete it.
-	exists atomic.Bool
+	// exists is set between the acknowledged creation of the topic and the request to delete it, and listed
+	// once the metadata has shown it.
+	exists, listed atomic.Bool
 
 	// Create sets these. untuned is set if the server refuses the topic's tuning, and formed once all nodes have joined.
 	apis            *kversion.Versions
@@ -161,6 +162,7 @@ func (b *broker) Resolver(unknown *operation.Op) func(*operation.Op) bool {
 // Delete deletes the topic, and those of its cases. Kafka then drops their committed offsets, and the empty groups.
 func (b *broker) Delete(ctx context.Context) error {
 	b.exists.Store(false)
+	b.listed.Store(false)
 	return b.deleteTopics(ctx, append([]string{b.Topic}, b.caseTopics...)...)
 }
 

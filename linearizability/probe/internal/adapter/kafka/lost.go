@@ -13,12 +13,18 @@ import (
 )
 
 // isLost takes the result of findLeader, and reports whether the topic has ceased to exist. A node's metadata may
-// lag, so it must lack the topic for half the timeout, and the controller must confirm that the name is free.
+// lag, most of all after the creation or a restart. So it must lack the topic for a while, and the controller must
+// confirm that the name is free.
 func (c *client) isLost(ctx context.Context, err error) bool {
-	b := c.broker
+	b, lag := c.broker, c.broker.Timeout/2
+	if err == nil {
+		b.listed.Store(true)
+	} else if b.listed.Load() && !b.Faults {
+		lag /= 10
+	}
 	unknown := b.unknownFor(errors.Is(err, kerr.UnknownTopicOrPartition) && b.exists.Load())
 	// Another client may be deleting the topic, or the disk may have been set back to such a moment.
-	if unknown <= b.Timeout/2 || b.RecreatesTopic() && (!b.Sequential || b.Power) {
+	if unknown <= lag || b.RecreatesTopic() && (!b.Sequential || b.Power) {
 		return false
 	}
 	resp, err := (&kmsg.CreateTopicsRequest{

@@ -56,7 +56,7 @@ func needsOf(s adapter.Settings) (features []string) {
 
 // search has a shape with about two batches in a segment, and one for each other way of cleaning up.
 var search = adapter.Search{
-	Topics: 450, ClusterTopics: 300,
+	Topics: 300, ClusterTopics: 200,
 	Shapes: []adapter.Settings{
 		{"timestamps": "unordered"},
 		{"segment-bytes": "25000", "payload-bytes": "10000"},
@@ -85,6 +85,8 @@ const (
 	// batchOverhead is the header of a record batch. recordOverhead bounds the fields of a record
 	// besides its value, with a key of one byte.
 	batchOverhead, recordOverhead = 61, 12
+	// batchMessages is the largest batch of a random workload, and maxBatchBytes is below Kafka's default limit.
+	batchMessages, maxBatchBytes = 16, 1 << 20
 )
 
 func check(c *adapter.Config) error {
@@ -111,6 +113,9 @@ func (b *broker) describeSettings(p *adapter.Profile) {
 		p.Limits.Bytes, p.Limits.AppendOverhead, p.Limits.MessageOverhead = uint32(s.Int("retention-bytes")), batchOverhead, recordOverhead
 	}
 	p.MaxMessageBytes = max(b.segmentBytes()-batchOverhead-recordOverhead, 0)
+	if size := b.segmentBytes(); size > 0 || s[adapter.PayloadBytes.Name] != "" { // a script's larger append is split
+		p.MaxAppend = min(cmp.Or(size, maxBatchBytes), maxBatchBytes) / b.recordBytes()
+	}
 	if s["cleanup"] != "" {
 		p.Limits.PerSubject, p.RefusesPurges = 1, s["cleanup"] == "compact"
 		p.Features = append(p.Features, adapter.MessageKeys)
@@ -127,12 +132,14 @@ func (b *broker) describeSettings(p *adapter.Profile) {
 // segmentBytes returns the size of a segment, or 0 for the default. It holds the workload's largest batch,
 // because Kafka refuses a batch that is larger than a segment.
 func (b *broker) segmentBytes() int {
-	const batchMessages, overhead = 16, 100
 	if size := b.Settings.Int("segment-bytes"); size > 0 {
-		return max(size, batchMessages*(b.Settings.Int(adapter.PayloadBytes.Name)+overhead))
+		return max(size, batchMessages*b.recordBytes())
 	}
 	return 0
 }
+
+// recordBytes bounds the size of a record, with its share of the batch's header.
+func (b *broker) recordBytes() int { return b.Settings.Int(adapter.PayloadBytes.Name) + 100 }
 
 // tuning lists the keys of a topic's configuration that a setting works without. Compatible servers often lack them.
 var tuning = []string{"min.insync.replicas", "segment.ms", "min.cleanable.dirty.ratio"}
