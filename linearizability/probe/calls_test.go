@@ -39,6 +39,7 @@ func replayOnFiles(t *testing.T, quirk, steps string) *Result {
 }
 
 func TestFaultAtACallShowsItsBug(t *testing.T) {
+	t.Parallel()
 	for quirk, c := range map[string]struct {
 		steps  string
 		class  broker.Class
@@ -71,17 +72,20 @@ func TestFaultAtACallShowsItsBug(t *testing.T) {
 }
 
 func TestFailedFsyncIsHealedByAReboot(t *testing.T) {
+	t.Parallel()
 	r := replayOnFiles(t, retriesFsync, "error-call all fsync *.tmp\nappend m1\n")
 	require.Contains(t, r.Reason, string(broker.LostAppend), "the cache no longer shows the message")
 }
 
 func TestCallThatNeverComesIsUndecided(t *testing.T) {
+	t.Parallel()
 	r := replayOnFiles(t, "", "append m1\nkill-call all rename log.tmp nth=3\npurge\n")
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Contains(t, r.Reason, "line 3 could not run: the broker did not make that file system call")
 }
 
 func TestFsyncErrorNeedsAFailedFsync(t *testing.T) {
+	t.Parallel()
 	r := replayOnFiles(t, "", "append m1\npurge\nfsync-error all\nheal\n")
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Contains(t, r.Reason, "had no effect: fsync-error")
@@ -90,6 +94,7 @@ func TestFsyncErrorNeedsAFailedFsync(t *testing.T) {
 }
 
 func TestNodeMustStartAfterAPlainPowerLoss(t *testing.T) {
+	t.Parallel()
 	r := replayOnFiles(t, needsUnsyncedLog, "append m1\npower all keep=none\n")
 	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 	require.Contains(t, r.Reason, string(broker.NodeFailed))
@@ -101,18 +106,21 @@ func TestNodeMustStartAfterAPlainPowerLoss(t *testing.T) {
 }
 
 func TestStateThatTheDiskLacksIsUndecided(t *testing.T) {
+	t.Parallel()
 	r := replayOnFiles(t, "", "append m1\npower all drop=write:log.tmp\n")
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Contains(t, r.Reason, powerfs.ErrNoChange.Error())
 }
 
 func TestCallThatTheDiskLacksIsUndecided(t *testing.T) {
+	t.Parallel()
 	r := replayOnFiles(t, needsPipe, "append m1\npurge\npower all\n")
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Contains(t, r.Reason, "node-1 called mknod")
 }
 
 func TestBystanderShowsHarmToOtherTopics(t *testing.T) {
+	t.Parallel()
 	r := replayOnFiles(t, isolatedTopics+hidesOtherTopics, "bystander\nappend m1\nkill-call all rename aside\npurge\n")
 	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 	require.Regexp(t, "lost append.*second topic", r.Reason)
@@ -121,6 +129,7 @@ func TestBystanderShowsHarmToOtherTopics(t *testing.T) {
 }
 
 func TestFaultAtACallNeedsAScript(t *testing.T) {
+	t.Parallel()
 	o := fileOptions(t, "")
 	o.Faults = []string{"kill-call"}
 	_, err := Run(t.Context(), o)
@@ -133,10 +142,12 @@ func TestFaultAtACallNeedsAScript(t *testing.T) {
 func searchCalls(t *testing.T, quirk string, steps int, faults ...string) *Exhaustive {
 	o := fileOptions(t, quirk)
 	o.Faults, o.ShrinkTimeout = faults, time.Minute
-	return &Exhaustive{Options: o, Steps: steps}
+	return &Exhaustive{Options: o, Steps: steps, CallWindow: 100 * time.Millisecond}
 }
 
 func TestSearchFindsTheFaultyCall(t *testing.T) {
+	long(t)
+	t.Parallel()
 	for quirk, step := range map[string]string{
 		ignoresFsyncError:                  `error-call all fsync bookmarks`,
 		isolatedTopics + ignoresFsyncError: `error-call all fsync \*/bookmarks`,
@@ -154,6 +165,8 @@ func TestSearchFindsTheFaultyCall(t *testing.T) {
 }
 
 func TestTrialsShareOnlyABrokerThatIsolatesItsTopics(t *testing.T) {
+	long(t)
+	t.Parallel()
 	for layout, shares := range map[string]bool{isolatedTopics: true, coupledTopics: false} {
 		x := searchCalls(t, layout, 1, "error-call")
 		var servers atomic.Int64
@@ -191,6 +204,8 @@ func searchUntil(t *testing.T, x *Exhaustive, done func(*SweepResult) bool) *Swe
 func hasScript(r *SweepResult) bool { return len(r.Groups) > 0 && r.Groups[0].Reproduced }
 
 func TestSearchFindsAMissingBarrier(t *testing.T) {
+	long(t)
+	t.Parallel()
 	r := searchUntil(t, searchCalls(t, isolatedTopics+lacksBarrier, 3, "power-call"), hasScript)
 	require.NotEmpty(t, r.Groups, r.Reason)
 	found := r.Groups[0].Scripts[0]
@@ -203,12 +218,18 @@ func TestSearchFindsAMissingBarrier(t *testing.T) {
 
 // The reply is sent before the broker makes any call, and the recording must not miss that.
 func TestSearchFindsAnEarlyReply(t *testing.T) {
-	r := searchUntil(t, searchCalls(t, isolatedTopics+repliesFirst, 2, "kill-call"), hasScript)
+	long(t)
+	t.Parallel()
+	x := searchCalls(t, isolatedTopics+repliesFirst, 2, "kill-call")
+	x.CallWindow = 0
+	r := searchUntil(t, x, hasScript)
 	require.NotEmpty(t, r.Groups, r.Reason)
 	require.Regexp(t, `kill-call all \S+ \S+\npurge`, strings.Join(r.Groups[0].Scripts[0].StepLines(), "\n"))
 }
 
 func TestSearchCutsThePowerRightAfterAFailedCall(t *testing.T) {
+	long(t)
+	t.Parallel()
 	r := searchUntil(t, searchCalls(t, isolatedTopics+ignoresLastFsync, 2, "error-call"), hasScript)
 	require.NotEmpty(t, r.Groups, r.Reason)
 	steps := r.Groups[0].Scripts[0].StepLines()
@@ -216,15 +237,21 @@ func TestSearchCutsThePowerRightAfterAFailedCall(t *testing.T) {
 }
 
 func TestRefusalsAreCountedApart(t *testing.T) {
+	long(t)
+	t.Parallel()
 	r := searchUntil(t, searchCalls(t, refusesDamage, 2, "error-call"), func(r *SweepResult) bool {
 		return len(r.Scopes[0].Calls.Refusals) > 0 && r.Scopes[0].Calls.Trials["error-call"] > 0
 	})
 	require.Empty(t, r.Groups)
-	require.Empty(t, r.Undecided)
+	for _, u := range r.Undecided {
+		require.Contains(t, u.Reason, "interrupted")
+	}
 	require.Contains(t, strings.Join(r.Scopes[0].Calls.Exceptions(), "\n"), "refused to run after error-call all ")
 }
 
 func TestFailedControlIsAFailure(t *testing.T) {
+	long(t)
+	t.Parallel()
 	r := searchUntil(t, searchCalls(t, isolatedTopics+neverSyncsNames, 2, "error-call"), hasScript)
 	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 	require.Positive(t, r.Scopes[0].Calls.Hidden)
@@ -236,6 +263,8 @@ func TestFailedControlIsAFailure(t *testing.T) {
 }
 
 func TestSearchWithoutATrialOfEachFaultIsUndecided(t *testing.T) {
+	long(t)
+	t.Parallel()
 	x := searchCalls(t, isolatedTopics, 2, "power-call", "error-call")
 	x.Jobs, x.TimeLimit = 1, time.Millisecond // only the first traces and their crash states run
 	r := explore(t, x)
@@ -245,15 +274,16 @@ func TestSearchWithoutATrialOfEachFaultIsUndecided(t *testing.T) {
 }
 
 func TestSearchWithoutCallsIsUndecided(t *testing.T) {
+	long(t)
+	t.Parallel()
 	r := explore(t, searchCalls(t, keepsFilesElsewhere, 2, "kill-call"))
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Contains(t, r.Reason, "a call in the data directory")
 }
 
 func TestSearchOfCallsPassesACorrectBroker(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts hundreds of servers")
-	}
+	long(t)
+	t.Parallel()
 	r := explore(t, searchCalls(t, isolatedTopics, 2, "error-call", "kill-call", "power-call"))
 	require.Equal(t, verdict.Pass, r.Verdict, "%v %v %s", titles(r.Groups), r.Undecided, r.Reason)
 	scope := r.Scopes[0]

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/internal/longtest"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
@@ -197,8 +198,8 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 			if !powerfs.Available() {
 				t.Skip("needs FUSE")
 			}
-			if testing.Short() && flaw != skipsDirectoryFsync && flaw != savesLazily {
-				t.Skip("takes several seconds")
+			if flaw != skipsDirectoryFsync && flaw != savesLazily {
+				longtest.Mark(t)
 			}
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()

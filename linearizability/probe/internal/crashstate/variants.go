@@ -110,6 +110,8 @@ func (p *Plan) addVariants(first *site, r *recording) {
 		window := cmp.Or(p.Window, fault.QuietInTrace)
 		p.addSite(first, lookoutVariant, rank+delayPause, func(s *site) { s.window = min(lookoutFactor*window, window+maxLookout) })
 		appends = maxAppends
+	} else if !first.hasMessages() {
+		appends = 1
 	}
 	if len(r.calls) == 0 && !first.hasMessages() {
 		return
