@@ -157,3 +157,10 @@ func TestAnotherUserOwnsItsFiles(t *testing.T) {
 	require.NoError(t, v.(*Disk).Restore(files, false))
 	useAsNobody()
 }
+
+func TestChildDoesNotInheritTheDevice(t *testing.T) {
+	openOnDisk(t)
+	open, err := exec.Command("ls", "-l", "/proc/self/fd/").Output()
+	require.NoError(t, err)
+	require.NotContains(t, string(open), "/dev/fuse")
+}
