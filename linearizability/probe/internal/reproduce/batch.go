@@ -30,7 +30,7 @@ func (r *Replayer) NewBatch(scripts []*script.Script) *run.Batch {
 // memory. If ctx ends, the scripts that have finished by then keep their verdicts.
 func (r *Replayer) Play(ctx context.Context, b *run.Batch) {
 	lead := b.Probes[0]
-	host, err := r.prepare(lead.Script)
+	host, err := r.prepare(ctx, lead.Script)
 	var nodes *run.Deployment
 	if err == nil {
 		defer r.owner.RemoveTemporary(host.Out)

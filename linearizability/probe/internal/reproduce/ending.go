@@ -17,7 +17,7 @@ import (
 // endWithRead returns a failing script with the read that fails as its last step. It returns s if no reply shows
 // the violation, or if that read is right when a step sends it.
 func (r *Replayer) endWithRead(ctx context.Context, s *script.Script, class broker.Class) *script.Script {
-	if s.Case() != "" {
+	if s.Case() != "" || class == broker.NodeFailed {
 		return s
 	}
 	c := conditions{class: class, quick: true}
@@ -25,12 +25,18 @@ func (r *Replayer) endWithRead(ctx context.Context, s *script.Script, class brok
 	if !shows || failingLine(p, class) == 0 {
 		return s
 	}
-	for _, ended := range s.EndingWith(p.History.Foreign, p.Played, failingLine(p, class)) {
-		if ended.Key() == s.Key() || ctx.Err() != nil {
-			break
-		}
-		if p, shows := r.replay(ctx, ended, c); shows && failsAtLastStep(ctx, p, class) {
-			return ended
+	endings := s.EndingWith(p.History.Foreign, p.Played, failingLine(p, class))
+	if same := slices.IndexFunc(endings, func(ended *script.Script) bool { return ended.Key() == s.Key() }); same >= 0 {
+		endings = endings[:same]
+	}
+	for some := range slices.Chunk(endings, r.jobs()) {
+		fails := make([]bool, len(some))
+		r.SideBySide(len(some), func(i int) {
+			p, shows := r.replay(ctx, some[i], c)
+			fails[i] = shows && failsAtLastStep(ctx, p, class)
+		})
+		if i := slices.Index(fails, true); i >= 0 {
+			return some[i]
 		}
 	}
 	return s

@@ -4,6 +4,7 @@
 package reproduce
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -103,9 +104,9 @@ type conditions struct {
 
 // prepare returns a probe that replays s. Unless it returns an error, the caller must remove the probe's
 // temporary output directory.
-func (r *Replayer) prepare(s *script.Script) (*run.Probe, error) {
+func (r *Replayer) prepare(ctx context.Context, s *script.Script) (*run.Probe, error) {
 	p, err := r.owner.Sibling(s)
-	if err != nil {
+	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return p, err
 	}
 	r.mu.Lock()
@@ -123,7 +124,7 @@ func (r *Replayer) Alone(ctx context.Context, s *script.Script) *run.Probe {
 }
 
 func (r *Replayer) alone(ctx context.Context, s *script.Script, c conditions) *run.Probe {
-	p, err := r.prepare(s)
+	p, err := r.prepare(ctx, s)
 	if err != nil {
 		return p.Abandon(err)
 	}
