@@ -5,9 +5,9 @@ import "slices"
 const (
 	// maxSharedAttempts is how often a disturbed script runs again in a batch, before it runs alone.
 	maxSharedAttempts = 2
-	// splitParts is the number of parts into which a batch is split if its node has failed. They run side by side,
-	// because each part in which a node hangs takes long.
-	splitParts = 8
+	// A batch whose node has failed is split into partsPerJob parts for each job. Halving it would take more rounds,
+	// and each round in which a node hangs takes long.
+	partsPerJob = 6
 )
 
 // batch holds scripts that share a broker and its faults.
@@ -128,7 +128,7 @@ func (m *Machine[S, R]) split(suspects []*entry[S, R], crash *Failure[S, R]) {
 	crash.entry.holds++
 	cause := &incident[S, R]{Failure: crash}
 	var parts []*batch[S, R]
-	for part := range slices.Chunk(suspects, (len(suspects)+splitParts-1)/splitParts) {
+	for part := range slices.Chunk(suspects, 1+(len(suspects)-1)/(partsPerJob*m.config.Jobs)) {
 		parts = append(parts, &batch[S, R]{entries: part, attempt: crash.batch.attempt, alone: len(part) == 1, incident: cause})
 	}
 	cause.parts, m.retries = len(parts), append(parts, m.retries...)
