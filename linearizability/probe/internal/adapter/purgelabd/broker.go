@@ -128,7 +128,7 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 	if len(b.Addrs) == b.Replicas {
 		p.Features = append(p.Features, adapter.ReplicaReads)
 	}
-	if b.Local && b.Replicas > 1 && b.Settings.Int("compact-ops") <= maxFilledOps {
+	if b.Local && b.Replicas > 1 && b.fillerOps() <= maxFillerOps {
 		p.Features = append(p.Features, adapter.Snapshot)
 	}
 	if size := b.Settings.Int(adapter.PayloadBytes.Name); size > 0 {

@@ -38,9 +38,9 @@ var settings = []adapter.Setting{
 
 // compaction holds flags that make purgelabd compact its journal so often that a node which misses a
 // moment of traffic needs a state transfer.
-var compaction = []string{"--compact-ops", strconv.Itoa(compactOps), "--file-kib", "2"}
+var compaction = []string{"--compact-ops", strconv.Itoa(compactOps), "--file-kib", strconv.Itoa(fileKiB)}
 
-const compactOps = 16
+const compactOps, fileKiB = 16, 2
 
 func launch(_ context.Context, c *cluster.Cluster, config *adapter.Config) (err error) {
 	program := config.ServerBin
