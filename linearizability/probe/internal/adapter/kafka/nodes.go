@@ -40,7 +40,7 @@ func (b *broker) Offers(f operation.Feature) bool {
 func (b *broker) Snapshots() adapter.Snapshots {
 	s := adapter.Snapshots{ByDeletion: true}
 	if b.Local {
-		s.LogText, s.LogTopic = "to current leader's start offset", b.Topic
+		s.LogText, s.LogTopic = "to the current leader's start offset", b.Topic
 	}
 	return s
 }
