@@ -91,7 +91,7 @@ func (b *broker) profile() adapter.Profile {
 		p.Allow = []string{"short-polls", "undone-cuts"}
 	}
 	if b.Local {
-		p.Checkpoint = 2 * checkpointInterval
+		p.Checkpoint = 2 * checkpointInterval(b.Settings)
 	}
 	b.describeSettings(&p)
 	return p

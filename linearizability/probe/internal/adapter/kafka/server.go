@@ -4,6 +4,7 @@ package kafka
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -23,14 +24,18 @@ import (
 // Target is Apache Kafka in KRaft mode, with each node both broker and controller.
 var Target = adapter.Target{
 	Name: "kafka", Nodes: []int{1, 3}, SlowStart: true, ManyServers: true, Settings: settings, Check: check, Search: search, Launch: launch, Open: open,
-	ServerKey: func(c *adapter.Config) string { return fmt.Sprint(c.SyncsAlways(), needsCleanup(c.Settings)) },
+	ServerKey: func(c *adapter.Config) string {
+		return fmt.Sprint(c.SyncsAlways(), needsCleanup(c.Settings), checkpointInterval(c.Settings))
+	},
 }
 
 const version = "4.4.0"
 
-// checkpointInterval is how often a node writes its log start offsets to disk. A crash of all replicas undoes the
-// deletions since then. The default is a minute.
-const checkpointInterval = 500 * time.Millisecond
+// checkpointInterval returns how often a node writes its log start offsets to disk. A crash of all replicas undoes the
+// deletions since then. Kafka's default is a minute.
+func checkpointInterval(s adapter.Settings) time.Duration {
+	return cmp.Or(s.Millis("checkpoint-ms"), 500*time.Millisecond)
+}
 
 const clusterID = "cHVyZ2VsYWItY2x1c3Rlcg"
 
@@ -86,7 +91,7 @@ func launch(ctx context.Context, c *cluster.Cluster, config *adapter.Config) err
 			fmt.Sprintf("controller.quorum.voters=%s\n", strings.Join(voters, ",")) +
 			fmt.Sprintf("offsets.topic.replication.factor=%d\nmin.insync.replicas=%d\n", size, size/2+1) +
 			fmt.Sprintf("transaction.state.log.replication.factor=%d\ntransaction.state.log.min.isr=%d\n", size, size/2+1) +
-			fmt.Sprintf("log.flush.start.offset.checkpoint.interval.ms=%d\n", checkpointInterval.Milliseconds())
+			fmt.Sprintf("log.flush.start.offset.checkpoint.interval.ms=%d\n", checkpointInterval(config.Settings).Milliseconds())
 		if config.SyncsAlways() {
 			text += "log.flush.interval.messages=1\n"
 		}

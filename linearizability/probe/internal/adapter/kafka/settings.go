@@ -38,6 +38,11 @@ var settings = []adapter.Setting{
 		Values: []string{"0", "3"}, Min: 2, Max: 16, Rare: true, Optional: true,
 	},
 	{Name: "compression", Help: "the codec of the producers' batches", Values: []string{"none", "gzip"}, Rare: true, Optional: true},
+	{
+		// It only changes how soon a kill must follow a deletion, so it is no condition of a failure.
+		Name: "checkpoint-ms", Help: "interval at which the log start is saved (default 500; Kafka's own is 60000)",
+		Values: []string{"0"}, Min: 1, Max: 60_000, Server: true, Enables: true,
+	},
 }
 
 // needs maps a setting, or one of its values, to the element of kafkacase.Features that it needs.
