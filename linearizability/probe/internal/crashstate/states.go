@@ -128,8 +128,10 @@ func (r *recording) states(crash *fault.Fault, cluster bool) (distinct []*state)
 // outcomes names what a crash can do to a disk: keep everything, drop everything, keep or drop one change, or tear the last write.
 func (r *recording) outcomes(snapshot *powerfs.Snapshot, crash *fault.Fault) []powerfs.State {
 	states, unsynced := []powerfs.State{{Rule: powerfs.KeepAll}}, snapshot.Unsynced()
-	if crash == fault.KillCall || len(unsynced) == 0 {
+	if crash == fault.KillCall {
 		return states
+	} else if len(unsynced) == 0 { // a replay must also drop the mapped pages, which reach the disk when the node is killed
+		return []powerfs.State{{Rule: powerfs.KeepNone}}
 	}
 	states = append(states, powerfs.State{Rule: powerfs.KeepNone}, powerfs.State{Rule: powerfs.KeepJournaled})
 	var lastWrite []powerfs.State
