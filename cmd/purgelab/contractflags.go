@@ -32,7 +32,7 @@ func (f *contractFlags) add(cmd *cobra.Command) {
 	fs.StringSliceVar(&f.allow, "allow", nil, "behaviours to tolerate because the broker permits them: "+strings.Join(contract.OptionNames(), ", "))
 	completeList(cmd, "allow", contract.OptionNames())
 	fs.Uint16Var(&f.deliveryLimit, "delivery-limit", contract.DefaultDeliveryLimit, "the queue's delivery limit, for --allow delivery-limit")
-	fs.StringSliceVar(&f.limits, "limits", nil, "the topic's limits, as `name=value`: messages, bytes, padded_to, message_overhead, append_overhead, per_subject, age, ack_wait")
+	fs.StringSliceVar(&f.limits, "limits", nil, "the topic's limits, as `name=value`: messages, bytes, padded_to, message_overhead, append_overhead, per_subject, age, ack_wait, unacked")
 	fs.StringVar(&f.maxPurgeDelay, "max-purge-delay", "",
 		"maximum `delay` between a purge's acknowledgement and its effect: a number in the history's time unit, or a duration for ISO-8601 times")
 }

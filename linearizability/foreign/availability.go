@@ -13,6 +13,10 @@ type Availability struct {
 	FaultFree []Period
 	// ErrorReplies holds the errors that the broker itself returned, by the Line of the operation.
 	ErrorReplies map[int]ErrorReply
+	// GaveUp holds, by the Line of an operation of unknown outcome, the logical time of the last event before its
+	// client stopped waiting. It lacks the operations that were still pending when the recording ended, and
+	// is nil if FaultFree is empty.
+	GaveUp map[int]int64
 }
 
 // Period holds the logical times after From, up to and including To. To is operation.Never if the
@@ -43,6 +47,12 @@ func (r *Reader) addErrorReply(o *operation.Op, kind history.Type, text string, 
 	return nil
 }
 
+// timeout is the completion of an operation of unknown outcome.
+type timeout struct {
+	line int // of the operation
+	time stamp
+}
+
 // availability converts the error replies and the sorted events of the test to logical times.
 func (r *Reader) availability() (a Availability) {
 	open := false
@@ -52,6 +62,12 @@ func (r *Reader) availability() (a Availability) {
 			a.FaultFree, open = append(a.FaultFree, Period{r.source.instantAt(e.time), operation.Never}), true
 		case open && isFault(e.f) && e.f != unsettledEvent:
 			a.FaultFree[len(a.FaultFree)-1].To, open = r.source.instantBefore(e.time), false
+		}
+	}
+	if len(r.timeouts) > 0 && len(a.FaultFree) > 0 {
+		a.GaveUp = map[int]int64{}
+		for _, t := range r.timeouts {
+			a.GaveUp[t.line] = r.source.instantAt(t.time)
 		}
 	}
 	if len(r.loggedErrors) > 0 {

@@ -125,6 +125,8 @@ func (r *Reader) join(o *operation.Op, call, end *mark) error {
 	o.Answer, o.Again, o.Ask.Intent = r.ops[end.item].Answer, end.again, cmp.Or(o.Ask.Intent, end.intent)
 	if end.returns() {
 		o.Return = end.instant
+	} else {
+		r.timeouts = append(r.timeouts, timeout{o.Line, end.time})
 	}
 	err := r.complete(o, end.kind, end.accepted)
 	if text := r.errorTexts[end.line]; text != "" && err == nil {

@@ -63,6 +63,7 @@ type Reader struct {
 	declared     *history.Declaration
 	errorTexts   map[int]string // the error_reply of each JSON line that has one
 	loggedErrors []loggedError
+	timeouts     []timeout
 
 	decoder    fields.Decoder
 	marks      blocks[mark]

@@ -119,7 +119,13 @@ func (t *table) addMarks(e *operation.Op, cells []form.Value, kind history.Type)
 	}
 	*t.marks.add() = call
 	cell := &cells[t.end]
-	if cell.Text == "" || kind == history.Info {
+	if cell.Text == "" {
+		return nil
+	}
+	if kind == history.Info {
+		if time, err := t.time(cell); err == nil && time.compare(call.time) >= 0 { // the cell may hold anything, such as "never"
+			t.timeouts = append(t.timeouts, timeout{e.Line, time})
+		}
 		return nil
 	}
 	end := call

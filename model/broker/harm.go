@@ -5,7 +5,7 @@ import "slices"
 // harms lists the classes of violation by the harm that they show, the worst harm first. The first class of
 // a row states the harm itself, and the others are ever weaker signs of it.
 var harms = [][]Class{
-	{LostAppend, LostWrite, FreshSkipped, ConsumerStuck, WrongStart, UnrequestedPurge, Gap, PositionReused, LatestRegressed},
+	{LostAppend, LostWrite, FreshSkipped, ConsumerStuck, WrongStart, WrongEarliest, UnrequestedPurge, Gap, PositionReused, LatestRegressed},
 	{PurgedReturned, NotPurged, StartBack, IgnoredDeletion, LimitExceeded},
 	{ReplicasDiverged, ReplicaStuck},
 }

@@ -12,7 +12,13 @@ import (
 // violation by the state that one reply contradicts, but only the other replies show whether a
 // consumer went on to skip a message, whether a message ever left the log, and whether it is lost.
 func (p *Partition) Reclassify(v *Violation) {
-	if len(v.names) != 1 || p.Kind == Queue || p.Protocol {
+	if p.Kind == Queue || p.Protocol {
+		return
+	}
+	if v.Class == StartBack || v.Class == IgnoredDeletion {
+		p.reclassifyLookup(v)
+	}
+	if len(v.names) != 1 {
 		return
 	}
 	n := slices.IndexFunc(p.all, func(m *message) bool { return m.payload == v.names[0] })
@@ -30,6 +36,46 @@ func (p *Partition) Reclassify(v *Violation) {
 			v.Class = WrongStart
 			v.Note = fmt.Sprintf("the poll for the newest messages began at %s, and left out the newer message %s", operation.Printable(wrong.Answer.Records[0].Payload), m)
 		}
+	case v.Class == LostAppend && wrong.F == operation.Poll && wrong.Ask.Strategy == op.Last && p.stillReadable(m, wrong):
+		v.Class, v.Note = WrongStart, fmt.Sprintf("the poll for the newest messages returned nothing, although %s can still be read", m)
+	case v.Class == LostAppend && asksEarliest(wrong) && p.stillReadable(m, wrong):
+		v.Class, v.Note = WrongEarliest, fmt.Sprintf("the reply shows the start at %s, although the older message %s can still be read", wrong.Answer.Position, m)
+	}
+}
+
+func asksEarliest(o *operation.Op) bool {
+	return o.F == operation.ListOffsets && o.Ask.Which == op.EarliestOffset
+}
+
+// stillReadable reports whether a poll returned message m after a reply had denied it. An earlier poll of the same
+// settled period counts too, if no write and no other poll followed it.
+func (p *Partition) stillReadable(m *message, denial *operation.Op) bool {
+	return m.needed > denial.Return || denial.Settled() && slices.ContainsFunc(m.readers, func(i int32) bool {
+		read := &p.Ops[i]
+		return read.Under().Settled == denial.Under().Settled && !p.any(func(o *operation.Op) bool {
+			return o != denial && o.Call > read.Call && (o.Writes() || o.F == operation.Poll)
+		})
+	})
+}
+
+// reclassifyLookup handles a look-up by time that found a deleted message. The start itself is wrong only if
+// another kind of read shows that too.
+func (p *Partition) reclassifyLookup(v *Violation) {
+	lookup := &p.Ops[v.Ops[len(v.Ops)-1]]
+	if lookup.F != operation.ListOffsets || lookup.Ask.Which != op.OffsetForTimestamp {
+		return
+	}
+	confirms := func(o *operation.Op) bool {
+		at := int64(unknown)
+		if asksEarliest(o) {
+			at = offsetOf(o.Answer.Position)
+		} else if len(o.Answer.Records) > 0 {
+			at = p.recordOffset(o, 0)
+		}
+		return o.Call > p.Ops[v.Ops[0]].Return && at != unknown && at <= offsetOf(lookup.Answer.Position)
+	}
+	if !p.any(confirms) {
+		v.Class, v.Note = WrongLookup, fmt.Sprintf("the look-up by time found offset %s, which is below the start of the log", lookup.Answer.Position)
 	}
 }
 

@@ -76,6 +76,7 @@ const (
 	ConsumerStuck     Class = "consumer stuck"
 	NotPurged         Class = "message not purged"
 	WrongStart        Class = "read began at the wrong message"
+	WrongEarliest     Class = "wrong earliest position"
 	// These are no violations of linearizability. Package contract finds the first, and a probe the others.
 	KeepsFailing     Class = "valid request keeps failing"
 	NodeFailed       Class = "node failed"

@@ -65,6 +65,8 @@ type outages struct {
 	foreign.Availability
 	rules *broker.Rules
 	ops   []*operation.Op // by call
+	// witnesses holds, by call, the operations that can show that the broker serves other requests.
+	witnesses []*operation.Op
 	// lastCreation is the return of the history's last recreate-topic, or 0.
 	lastCreation int64
 	// managed holds the consumers that are deleted, created or moved.
@@ -78,9 +80,14 @@ func (h *History) outage(rules *broker.Rules, part []operation.Op) (verdict.Resu
 		return verdict.Result{Verdict: verdict.Pass}, nil
 	}
 	x := &outages{Availability: h.Availability, rules: rules, managed: map[string]bool{}}
+	partitions, deleted := map[op.Partition]bool{}, 0
 	for i := range h.Foreign {
-		if o := &h.Foreign[i]; o.F == operation.RecreateTopic && o.Outcome != operation.NoEffect {
-			x.lastCreation = max(x.lastCreation, o.Return)
+		o := &h.Foreign[i]
+		if o.F == operation.RecreateTopic && o.Outcome != operation.NoEffect {
+			x.lastCreation, deleted = max(x.lastCreation, o.Return), deleted+1
+		}
+		if o.Outcome != operation.NoEffect {
+			partitions[o.Partition], x.witnesses = true, append(x.witnesses, o)
 		}
 	}
 	for i := range part {
@@ -88,7 +95,12 @@ func (h *History) outage(rules *broker.Rules, part []operation.Op) (verdict.Resu
 			x.managed[part[i].Ask.Key] = true
 		}
 	}
-	slices.SortStableFunc(x.ops, func(a, b *operation.Op) int { return cmp.Compare(a.Call, b.Call) })
+	if len(partitions)-deleted <= 1 { // the others are earlier or later creations of the same topic
+		x.witnesses = x.ops
+	}
+	byCall := func(a, b *operation.Op) int { return cmp.Compare(a.Call, b.Call) }
+	slices.SortStableFunc(x.ops, byCall)
+	slices.SortStableFunc(x.witnesses, byCall)
 	result := verdict.Result{Verdict: verdict.Pass, Property: AvailabilityProperty}
 	for _, s := range x.streaks() {
 		if s.success == nil && s.failures[0].Removes() && rules.Kind == broker.Log && rules.Limits.PerSubject > 0 {
@@ -242,7 +254,7 @@ func (x *outages) streaks() (all []*streak) {
 
 // servedBetween returns a selected operation that was called and answered between two times, or nil.
 func (x *outages) servedBetween(from, to int64, selects func(*operation.Op) bool) *operation.Op {
-	for _, o := range x.ops[sort.Search(len(x.ops), func(n int) bool { return x.ops[n].Call > from }):] {
+	for _, o := range x.witnesses[sort.Search(len(x.witnesses), func(n int) bool { return x.witnesses[n].Call > from }):] {
 		if o.Call >= to {
 			break
 		}
@@ -261,8 +273,8 @@ func (x *outages) repeats(failures []*operation.Op, enough int) bool {
 		if o.Call <= x.lastCreation {
 			continue
 		}
-		if last < o.Call && x.end(o) != operation.Never {
-			count, last = count+1, x.end(o)
+		if end := cmp.Or(x.GaveUp[o.Line], x.end(o)); last < o.Call && end != operation.Never {
+			count, last = count+1, end
 		}
 		if byProcess[o.Process]++; byProcess[o.Process] == enough {
 			return true
@@ -281,7 +293,9 @@ func (x *outages) violation(s *streak, lasts bool) *check.Violation {
 	var cited []*operation.Op
 	suffix := "the broker acknowledged appends in between"
 	if s.success != nil && failures[0].Removes() {
-		cited = x.errorsBetween(failures, func(o *operation.Op) bool { return o.F == operation.Append && o.Answer.Code == op.OK })
+		cited = x.errorsBetween(failures, func(o *operation.Op) bool {
+			return o.F == operation.Append && o.Answer.Code == op.OK && o.Partition == s.success.Partition
+		})
 	}
 	if cited == nil && lasts && s.failures[0].Call > x.lastCreation {
 		suffix = "it never succeeded again, although the broker served other requests"
