@@ -21,6 +21,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/verdict"
 )
 
 var (
@@ -60,6 +62,8 @@ func TestBrowser(t *testing.T) {
 	test("checked history", testCheckedHistory)
 	test("counterexample", testCounterexample)
 	test("long run", testLongRun)
+	test("crowded timeline", testCrowdedTimeline)
+	test("sections", testSections)
 	if *pages != "" {
 		files, _ := filepath.Glob(*pages)
 		require.NotEmpty(t, files, "-pages %s", *pages)
@@ -168,6 +172,35 @@ func testLongRun(b *tab) {
 	b.expect("text.pin", "1")
 	b.click("[name=all]")
 	require.NotEmpty(b.t, b.texts(".timeline .left-out"))
+}
+
+func testCrowdedTimeline(b *tab) {
+	run := Run{Violations: []Violation{{At: 9001}}, Timeline: Timeline{Faults: []Fault{{"kill node-1", 50, 51}, {"power node-1", 52, 53}}}}
+	for i, at := range []int64{1, 3, 5, 9000} {
+		run.Timeline.Operations = append(run.Timeline.Operations, Operation{Name: "poll", Outcome: "ok", Start: at, End: at + 1, Line: i + 1})
+		run.Violations[0].Shown = append(run.Violations[0].Shown, verdict.Shown{Call: at, Return: at + 1, Line: i + 1})
+	}
+	b.show(Page{Runs: []Run{run}})
+	b.expect(".timeline .fault + text", "kill node-1", "power node-1")
+	centres := evaluate[[]float64](b, `[...document.querySelectorAll('circle.pin')].map(c => c.cx.baseVal.value)`)
+	require.Len(b.t, centres, 4)
+	for i := range centres[1:] {
+		require.Greater(b.t, centres[i+1]-centres[i], 16.0)
+	}
+}
+
+// testSections follows a link of a page like that of a search.
+func testSections(b *tab) {
+	grid := Section{Columns: []string{markup}, Rows: []Row{{Cells: []Cell{{"2 fail", Fail}, {Text: "`" + markup + "`"}}, Wrong: true}}}
+	group := Section{Title: markup, Verdict: Fail, Paragraphs: []string{markup}, Listing: markup, Links: []Link{{"failure page", "failure.html"}}}
+	file := b.save(render(b.t, Page{Sections: []Section{group, grid}}))
+	require.NoError(b.t, os.WriteFile(filepath.Join(filepath.Dir(file), "failure.html"), []byte(render(b.t, checkedSample(b.t))), 0o644))
+	b.open(file)
+	b.expect(".finding.fail h3, .finding pre, th, .wrong code", markup, markup, markup, markup)
+	b.expect("td .badge.fail", "2 fail")
+	b.expect("img")
+	b.click(".links a")
+	b.do(chromedp.WaitVisible(".timeline"))
 }
 
 // testPage opens a page that a command wrote, unfolds every run and presses its buttons.

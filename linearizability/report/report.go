@@ -43,7 +43,9 @@ type Page struct {
 	Footer string
 	// Comparison, if not nil, comes before everything else.
 	Comparison *Comparison
-	// Script, if not nil, precedes the runs.
+	// Sections follow the comparison.
+	Sections []Section
+	// Script, if not nil, follows the first run.
 	Script *Script
 	// Calls lists the file system calls that the faults of a probe have seen, as plain text.
 	Calls string

@@ -124,6 +124,10 @@ func newPageView(p Page, l limits) *pageView {
 	v.Checks = head(p.Checks, l.rows, "checks", &v.Omitted)
 	v.Models = head(p.Models, l.rows, "models", &v.Omitted)
 	v.Faults = head(p.Faults, l.rows, "counters", &v.Omitted)
+	v.Sections = nil
+	for _, s := range head(p.Sections, l.rows, "sections", &v.Omitted) {
+		v.Sections = append(v.Sections, s.within(l, &v.Omitted))
+	}
 	if p.Comparison != nil {
 		c := *p.Comparison
 		c.Columns = head(c.Columns, l.violations, "columns", &v.Omitted)
@@ -193,8 +197,9 @@ func (v *pageView) render(limit int) ([]byte, error) {
 		"groups":   groups,
 		"join":     strings.Join,
 		"involved": involvedRows,
+		"spans":    spans,
 		"terms":    termsOf,
-	}).Parse(asset("page.html", "run.html"))
+	}).Parse(asset("page.html", "run.html", "section.html"))
 	b := &cappedBuffer{limit: limit}
 	if err == nil {
 		err = t.Execute(b, v)

@@ -3,6 +3,8 @@
 const GUTTER = 116;
 const AXIS = 20;
 const LANE = 20;
+const PIN = 18; // the least distance between the centres of two markers
+const CHARACTER = 6.2; // the mean width of one
 const MAX_LANES = 20; // of faults, of clients and of replicas
 const SYMBOLS = {
   purge: 'M0 -6 L5 0 L0 6 L-5 0 Z',
@@ -142,18 +144,31 @@ class Timeline {
   bar(from, to, y, attributes, title, ...texts) {
     const x = this.x(from), width = Math.max(this.x(to) - x, 3), left = Math.max(x, GUTTER);
     this.shapes.push(svg('rect', {x, y: y + 2, width, height: LANE - 5, rx: 2, ...attributes}, svg('title', {}, title)));
-    const text = texts.find(t => t.length * 6.2 + 10 < Math.min(x + width, GUTTER + this.width) - left);
+    const text = texts.find(t => t.length * CHARACTER + 10 < Math.min(x + width, GUTTER + this.width) - left);
     if (text) this.shapes.push(svg('text', {x: left + 9, y: y + 13.5}, text));
   }
 
   drawFaults() {
-    const lanes = pack(this.faults.filter(f => this.overlaps(f.from, f.to)));
+    const visible = this.faults.filter(f => this.overlaps(f.from, f.to));
+    const lanes = pack(visible.map(f => this.placeFault(f, visible.length <= MAX_LANES)).sort((a, b) => a.from - b.from));
     if (lanes.length === 0 && this.faults.length > 0) lanes.push([]);
     const label = this.viewer.stepper ? 'planned faults' : 'faults';
     this.group(lanes, this.data.faults, (faults, i) => {
       const y = this.lane(i === 0 ? label : '');
-      for (const f of faults) this.bar(f.from, f.to, y, {class: 'fault'}, f.name, f.name, f.name.split(/,| \(/)[0]);
+      for (const {fault, short, labelAt} of faults) {
+        this.bar(fault.from, fault.to, y, {class: 'fault'}, fault.name, fault.name, short);
+        if (labelAt) this.shapes.push(svg('text', {x: labelAt, y: y + 13.5}, short));
+      }
     });
+  }
+
+  // placeFault returns the pixels that a fault takes. If there is room, a label that does not fit into the bar goes beside it.
+  placeFault(fault, room) {
+    const short = fault.name.split(/,| \(/)[0], width = short.length * CHARACTER + 10, edge = GUTTER + this.width;
+    const from = Math.max(this.x(fault.from), GUTTER), to = Math.min(this.x(fault.to), edge);
+    if (width < to - from || !room) return {fault, short, from, to};
+    if (to + width < edge) return {fault, short, from, to: to + width, labelAt: to + 6};
+    return {fault, short, from: from - width, to, labelAt: from - width};
   }
 
   drawClients() {
@@ -176,6 +191,7 @@ class Timeline {
         this.drawOperation(op, y);
       }
       for (const op of operations.filter(matters)) this.drawOperation(op, y);
+      this.drawPins(operations.filter(op => viewer.isInvolved(op)), y);
     });
   }
 
@@ -185,10 +201,18 @@ class Timeline {
       op.purge && 'purge', involved && 'culprit', op === viewer.selected && 'selected');
     const text = `${op.request} → ${op.reply}`;
     this.bar(op.start, op.end, y, {class: style, click}, text, text, op.request, op.name);
-    if (!involved) return;
-    const x = Math.max(this.x(op.start) - 8, GUTTER + 9);
-    this.pins.push(svg('circle', {class: 'pin', cx: x, cy: y + 9.5, r: 8, click}),
-      svg('text', {class: 'pin', x, y: y + 13.5}, op.involved[viewer.violation] || '!'));
+  }
+
+  // drawPins numbers the involved operations of a lane. Markers that would overlap move apart, and keep their order.
+  drawPins(operations, y) {
+    const places = operations.map(op => this.x(op.start) - 8), cy = y + 9.5;
+    for (let i = places.length - 2; i >= 0; i--) places[i] = Math.min(places[i], places[i + 1] - PIN);
+    operations.forEach((op, i) => {
+      const x = Math.max(places[i], GUTTER + 9 + i * PIN);
+      this.shapes.push(svg('line', {class: 'tether', x1: x, x2: this.x(op.start), y1: cy, y2: cy}));
+      this.pins.push(svg('circle', {class: 'pin', cx: x, cy, r: 8, click: () => this.viewer.select(op)}),
+        svg('text', {class: 'pin', x, y: y + 13.5}, op.involved[this.viewer.violation] || '!'));
+    });
   }
 
   drawReplicas() {
