@@ -2,7 +2,9 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"path/filepath"
 
 	"purgelab/cmd/internal/atomicfile"
 )
@@ -16,6 +18,29 @@ func makeDir(flag, dir string) error {
 		return usageError("--%s: %w", flag, err)
 	}
 	return nil
+}
+
+// reserveDir creates a directory in parent that no other process has created. It adds a number to a name that is
+// taken. The function release removes what reserveDir has created, if that has stayed empty.
+func reserveDir(parent, name string) (dir string, release func(), err error) {
+	_, absent := os.Lstat(parent)
+	if err := makeDir("out", parent); err != nil {
+		return "", nil, err
+	}
+	dir = filepath.Join(parent, name)
+	for n := 2; ; n++ {
+		if err = os.Mkdir(dir, 0o755); err == nil {
+			break
+		} else if !errors.Is(err, os.ErrExist) {
+			return "", nil, usageError("--out: %w", err)
+		}
+		dir = filepath.Join(parent, fmt.Sprint(name, "-", n))
+	}
+	return dir, func() {
+		if os.Remove(dir) == nil && absent != nil {
+			_ = os.Remove(parent) // fails if another probe uses it
+		}
+	}, nil
 }
 
 // outError turns a failure to create a file below --out into a usage error.

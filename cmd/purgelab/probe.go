@@ -19,9 +19,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"purgelab/cmd/internal/junit"
+	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
 )
 
 type probeCommand struct {
@@ -124,7 +126,11 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 	f.takeArguments(args, cmd.ArgsLenAtDash())
 	cmd.Flags().Visit(func(flag *pflag.Flag) { f.Fixed = append(f.Fixed, flag.Name) })
 	if f.Out == "" {
-		f.Out = filepath.Join("out", f.Target+time.Now().Format("-20060102-150405"))
+		var release func()
+		if f.Out, release, err = reserveDir("out", filepath.Base(f.Target)+time.Now().Format("-20060102-150405")); err != nil {
+			return err
+		}
+		defer release()
 	}
 	if slices.Equal(f.Faults, []string{"none"}) {
 		f.Faults = nil
@@ -245,7 +251,23 @@ func printProbe(out io.Writer, r *probe.Result) error {
 	if r.Transfers != nil {
 		row("transfers", "%s seen", plural(*r.Transfers, "state transfer"))
 	}
-	for _, v := range r.Violations {
+	title, violations, recheck := r.Title, r.Violations, r.Check
+	if s := r.Reproduction; s != nil && s.Title != "" {
+		title, violations, recheck = s.Title, s.Violations, s.Check
+		for _, v := range r.Violations {
+			if !slices.ContainsFunc(violations, func(own check.Violation) bool { return own.Class == v.Class }) {
+				row("also", "before shrinking: %s", v.Reason)
+			}
+		}
+	}
+	if title != "" {
+		row("failure", "%s", title)
+	}
+	byHarm := func(a, b check.Violation) int {
+		return cmp.Compare(broker.Class(a.Class).Rank(), broker.Class(b.Class).Rank())
+	}
+	sameReply := func(a, b check.Violation) bool { return a.Reason == b.Reason }
+	for _, v := range slices.CompactFunc(slices.SortedStableFunc(slices.Values(violations), byHarm), sameReply) {
 		row("violation", "%s", v.Reason)
 		row("guarantee", "%s", v.Promise)
 		if len(v.Shown) == 0 {
@@ -261,7 +283,7 @@ func printProbe(out io.Writer, r *probe.Result) error {
 			row("old", "%s", v.Reason)
 		}
 	} else if old != nil {
-		row("baseline", "%s does not fail in that way", old.Version)
+		row("baseline", "%s: %s", old.Version, cmp.Or(old.Comparison, "no replay failed in that way"))
 	}
 	if r.Evidence != nil {
 		row("evidence", "%s", r.DescribeEvidence())
@@ -293,8 +315,8 @@ func printProbe(out io.Writer, r *probe.Result) error {
 	if r.Checker != "" {
 		row("checker", "%s", r.Checker)
 	}
-	if r.Check != "" {
-		row("recheck", "%s", r.Check)
+	if recheck != "" {
+		row("recheck", "%s", recheck)
 	}
 	if r.Out != "" {
 		row("report", "%s", filepath.Join(r.Out, probe.ReportFile))

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -12,11 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/linearizability/probe"
-	"purgelab/model/excerpt"
 )
 
-// exhaustiveInterval is the shortest time between two lines of progress of an exhaustive probe.
-const exhaustiveInterval = 5 * time.Second
+// These bound the wait between two lines of progress of an exhaustive probe.
+const minProgressInterval, maxProgressInterval = 5 * time.Second, 30 * time.Second
 
 // explore runs "purgelab probe --exhaustive".
 func (f *probeCommand) explore(ctx context.Context, cmd *cobra.Command) error {
@@ -38,75 +36,43 @@ func (f *probeCommand) explore(ctx context.Context, cmd *cobra.Command) error {
 		}
 	}
 	manyRuns()
-	begin := time.Now()
-	last := begin
+	begin, progress := time.Now(), &searchProgress{}
 	x.Log, x.Updated = cmd.ErrOrStderr(), func(r *probe.SweepResult) {
-		if time.Since(last) < exhaustiveInterval || !r.Interrupted {
-			return
+		if line := progress.line(r, time.Since(begin)); line != "" && r.Interrupted {
+			fmt.Fprint(x.Log, line)
 		}
-		last = time.Now()
-		var reached []string
-		label := "steps"
-		for _, s := range r.Scopes {
-			if s.Calls != nil {
-				label, reached = "calls with a trial", []string{fmt.Sprintf("%d of %d", s.Calls.Hit, s.Calls.Seen)}
-			} else {
-				reached = append(reached, fmt.Sprintf("%s %d+%s", s.Theme, s.Steps, percentOf(s.NextShare)))
-			}
-		}
-		out := sweepOutput{SweepResult: r}
-		fmt.Fprintf(x.Log, "%-6s %s; %s: %s\n", last.Sub(begin).Round(time.Second), out.tally(), label, strings.Join(reached, ", "))
 	}
 	r, err := x.Run(ctx)
 	return f.finishSweep(cmd, &sweepOutput{r, "script", probe.ScriptDir}, err)
 }
 
-// percentOf rounds a share down, so that it never claims more than was done.
-func percentOf(share float64) string { return fmt.Sprintf("%.0f%%", math.Floor(100*share)) }
-
-// printScopes prints which scripts an exhaustive probe has decided, and what those that passed show.
-func (r *sweepOutput) printScopes(b *bytes.Buffer) {
-	if r.Shard != "" {
-		probeRow(b, "shard", "%s; the next lines describe only its part of the scripts", r.Shard)
-	}
-	if len(r.Lacks) > 0 {
-		probeRow(b, "left out", "the server does not support %s", excerpt.Escape(strings.Join(r.Lacks, ", ")))
-	}
-	for _, s := range r.Scopes {
-		if s.Calls != nil {
-			printCalls(b, s)
-			continue
-		}
-		var parts []string
-		if s.Steps > 0 {
-			parts = append(parts, "all scripts of up to "+plural(s.Steps, "step"))
-		}
-		if s.NextShare > 0 || s.Steps == 0 {
-			parts = append(parts, percentOf(s.NextShare)+" of those with "+plural(s.Steps+1, "step"))
-		}
-		if s.NovelSteps > s.Steps {
-			parts = append(parts, fmt.Sprintf("the novel ones of up to %d", s.NovelSteps))
-		}
-		probeRow(b, s.Theme, "%s (%s)", strings.Join(parts, ", and "), plural(s.Scripts, "script"))
-	}
-	if r.CatchUps.Snapshots > 0 {
-		probeRow(b, "snapshots", "%s", r.CatchUps)
-	}
-	if r.Evidence != nil && r.Passed > 0 {
-		probeRow(b, "evidence", "%s", r.Evidence)
-	}
+// searchProgress decides when an exhaustive probe prints its progress.
+type searchProgress struct {
+	// The fields describe the latest line.
+	at              time.Duration
+	scripts, groups int
 }
 
-// printCalls prints the scope of a search with faults at file system calls. Such a search tries new calls before it
-// completes any script, so a share of complete scripts would say little.
-func printCalls(b *bytes.Buffer, s probe.Scope) {
-	complete := ""
-	if s.Steps > 0 {
-		complete = "; all trials have run for those of up to " + plural(s.Steps, "step")
+// line returns the line to print at a time since the start, or "". Unless a new group has appeared, the intervals
+// grow with that time.
+func (p *searchProgress) line(r *probe.SweepResult, now time.Duration) string {
+	wait := min(max(p.at, minProgressInterval), maxProgressInterval)
+	if len(r.Groups) > p.groups {
+		wait = minProgressInterval
 	}
-	probeRow(b, s.Theme, "recorded for %s%s", plural(s.Scripts, "script"), complete)
-	probeRow(b, "trials", "%s", s.Calls)
-	for _, line := range s.Calls.Exceptions() {
-		probeRow(b, "", "%s", excerpt.Escape(line))
+	if now-p.at < wait || r.Probes == p.scripts {
+		return ""
+	}
+	*p = searchProgress{now, r.Probes, len(r.Groups)}
+	line := fmt.Sprintf("%-6s scripts %s", now.Round(time.Second), r.Tally())
+	if len(r.Missing) > 0 {
+		line += "; not all required scripts have run yet"
+	}
+	return line + "\n"
+}
+
+func (r *sweepOutput) printScopes(b *bytes.Buffer) {
+	for _, line := range r.Coverage() {
+		probeRow(b, line.Name, "%s", line.Value)
 	}
 }

@@ -98,25 +98,6 @@ func probeLine(r *probe.Result) string {
 	return line
 }
 
-// tally counts the results in a line.
-func (r *sweepOutput) tally() string {
-	failures := func(groups []*probe.Group) (n int) {
-		for _, g := range groups {
-			n += g.Failures
-		}
-		return n
-	}
-	failed, known := failures(r.Groups), failures(r.Known)
-	text := fmt.Sprintf("%d: %d pass, %d fail in %s", r.Probes, r.Passed, failed, plural(len(r.Groups), "group"))
-	if known > 0 {
-		text += fmt.Sprintf(", %d fail as known", known)
-	}
-	if r.Old > 0 {
-		text += fmt.Sprintf(", %d fail as on the baseline", r.Old)
-	}
-	return text + fmt.Sprintf(", %d undecided", r.Probes-r.Passed-failed-known-r.Old)
-}
-
 func (r *sweepOutput) print(out io.Writer) error {
 	var b bytes.Buffer
 	if r.Version != "" || r.Reason == "" {
@@ -125,7 +106,7 @@ func (r *sweepOutput) print(out io.Writer) error {
 	if r.Baseline != "" {
 		probeRow(&b, "baseline", "%s", r.Baseline)
 	}
-	probeRow(&b, r.unit+"s", "%s", r.tally())
+	probeRow(&b, r.unit+"s", "%s", r.Tally())
 	r.printScopes(&b)
 	for _, g := range slices.Concat(r.Known, r.Groups) {
 		fmt.Fprintf(&b, "\n%s", r.groupText(g))
@@ -143,6 +124,7 @@ func (r *sweepOutput) print(out io.Writer) error {
 		probeRow(&b, "warning", "%s", w)
 	}
 	probeRow(&b, "summary", "%s", filepath.Join(r.Out, probe.SweepFile))
+	probeRow(&b, "report", "%s", filepath.Join(r.Out, probe.ReportFile))
 	if r.Interrupted {
 		probeRow(&b, "verdict", "%s; interrupted", r.Verdict)
 	} else {
@@ -180,7 +162,10 @@ func (r *sweepOutput) groupText(g *probe.Group) string {
 	if len(g.KnownAs) > 0 {
 		return b.String()
 	}
-	probeRow(&b, "example", "%s: %s", r.dir(r.Out, g.Example), g.Reason)
+	probeRow(&b, "violation", "%s", g.Reason)
+	if len(g.Scripts) == 0 {
+		probeRow(&b, "bug report", "%s", filepath.Join(r.dir(r.Out, g.Example), probe.BugFile))
+	}
 	for i, script := range g.Scripts {
 		if i > 0 {
 			summary := plural(script.Steps, "step")

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/atomicfile"
 	"purgelab/cmd/internal/rundir"
+	"purgelab/linearizability/probe"
 	"purgelab/linearizability/report"
 )
 
@@ -17,15 +19,30 @@ func newReportCmd() *cobra.Command {
 	var out string
 	cmd := &cobra.Command{
 		Use:   "report RUN-DIR...",
-		Short: "Write an HTML report of saved runs",
+		Short: "Write an HTML report of saved runs or a search",
 		Long: `Write one self-contained HTML report from run directories. It opens at the first
 violation, with a timeline of clients, replicas and faults and a stepper through the
 replicas' states. Verdicts are read from run.json; nothing is checked again. In the
-manual, docs/checking.md#the-failure-page describes the page.`,
+manual, docs/checking.md#the-failure-page describes the page.
+
+For the directory of a probe's search, write the page of its probes.json, by default
+into that directory.`,
 		Example: "  purgelab report out/seven --out seven.html",
 		Args:    someOf("RUN-DIR"),
 		RunE: func(cmd *cobra.Command, dirs []string) error {
-			page, err := rundir.Page(dirs)
+			var page report.Page
+			var err error
+			switch {
+			case !slices.ContainsFunc(dirs, holdsSearch):
+				page, err = rundir.Page(dirs)
+			case len(dirs) > 1:
+				err = errors.New("the directory of a search must be the only argument")
+			default:
+				if !cmd.Flags().Changed("out") {
+					out = filepath.Join(dirs[0], probe.ReportFile)
+				}
+				page, err = probe.SearchPage(dirs[0], filepath.Dir(out))
+			}
 			if err != nil {
 				return &exitError{exitUsage, err}
 			}
@@ -46,6 +63,11 @@ manual, docs/checking.md#the-failure-page describes the page.`,
 	}
 	cmd.Flags().StringVar(&out, "out", rundir.ReportFile, "`file` to write")
 	return cmd
+}
+
+func holdsSearch(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, probe.SweepFile))
+	return err == nil
 }
 
 // prepareHTML creates the directory of an --html file, so that a bad path is refused

@@ -60,9 +60,10 @@ func TestOldFailuresAreOnlyCounted(t *testing.T) {
 		require.Equal(t, verdict.Pass, r.Verdict, "%v %v", titles(r.Groups), r.Undecided)
 		require.Positive(t, r.Old)
 		require.Equal(t, []any{r.Probes, 2, "mock"}, []any{r.Passed + r.Old, r.Scopes[0].Steps, r.Baseline})
+		require.Contains(t, string(readFile(t, x.Out, ReportFile)), "failed in this way on both builds")
 		left, err := os.ReadDir(x.Out)
 		require.NoError(t, err)
-		require.Len(t, left, 1)
+		require.Len(t, left, 2)
 	}
 }
 
@@ -75,7 +76,7 @@ func TestOldFailureHidesNoOtherRead(t *testing.T) {
 		require.Contains(t, r.Groups[0].Read, read)
 		best := r.Groups[0].Scripts[0]
 		require.Contains(t, best.Command, " --baseline ")
-		require.Regexp(t, "\n\\| \\d \\| `poll .*` \\| `1=m1.*` \\| `(nothing|not-found|2=m2)` \\|\n", string(readFile(t, best.Report)))
+		require.Regexp(t, "\n\\| \\*\\*\\d\\*\\* \\| `poll .*` \\| `1=m1.*` \\| .+ \\| `(nothing|not-found|2=m2)` \\|\n", string(readFile(t, best.Report)))
 	}
 }
 

@@ -9,10 +9,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"al.essio.dev/pkg/shellescape"
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/script/source"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/tlc"
 )
@@ -53,14 +57,15 @@ func reportOf(t *testing.T, target, steps string) (*Result, string) {
 
 func TestBugReportHasEveryStep(t *testing.T) {
 	r, report := reportOf(t, "nats", secondPurge)
-	require.Regexp(t, `5\. Kill the server with SIGKILL\.\n6\. Start the server again on the same data`, report)
+	require.Regexp(t, `\| 5 \| Kill the server with SIGKILL\..*\n\| 6 \| Start the server again on the same data`, report)
 	require.Contains(t, report, "derives their size from `max_bytes`")
+	require.Regexp(t, `(?s)\A# [^\n]+\n\nIn step [^\n]+\n\n## Steps.*## Program.*## Configuration`, report)
 	require.NotContains(t, report, "consumer-")
 	require.NotRegexp(t, `line \d`, report)
 	require.Regexp(t, `(?s)<h2>Script</h2>.*--replay .*purge at=m2\npurge subject=b\nkill all`, string(readFile(t, r.Out, ReportFile)))
 
 	_, report = reportOf(t, "nats", ignoredNak)
-	require.Regexp(t, "In step \\d+: Request `\\$JS.API.CONSUMER.MSG.NEXT.test.consumer-2`", report)
+	require.Regexp(t, "\\*\\* \\| Request `\\$JS.API.CONSUMER.MSG.NEXT.test.consumer-2`.* \\| `1=m1.*` \\|\n", report)
 	require.NotRegexp(t, "consumer-[13]", report)
 }
 
@@ -84,25 +89,89 @@ func unpack(t *testing.T, report string, programs map[string]string) (dir string
 }
 
 func requireReproduced(t *testing.T, dir string, args ...string) {
+	require.Contains(t, runProgram(t, dir, args...), "\nreproduced: ")
+}
+
+func runProgram(t *testing.T, dir string, args ...string) string {
 	cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+dir+"/bin:"+os.Getenv("PATH"), "KAFKA_HOME="+dir, "TMPDIR="+t.TempDir())
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	require.Contains(t, string(out), "\nreproduced: ")
+	return string(out)
 }
 
 func TestProgramOfNATSReportShowsTheBug(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles programs")
 	}
-	self, err := os.Executable()
-	require.NoError(t, err)
 	for _, steps := range []string{secondPurge, ignoredNak, wrongPending, missedTime} {
 		_, report := reportOf(t, "nats", steps)
-		dir := unpack(t, report, map[string]string{"nats-server": `PURGELAB_NATS_SERVER_CONFIG="$2" exec ` + shellescape.Quote(self)})
-		out, err := exec.Command("go", "build", "-o", filepath.Join(dir, "repro"), filepath.Join(dir, "main.go")).CombinedOutput()
-		require.NoError(t, err, "%s", out)
-		requireReproduced(t, dir, "./repro")
+		require.Contains(t, natsProgram(t, report)(""), "\nreproduced: ")
+	}
+}
+
+// natsProgram compiles the program of a report. The result runs it on a server, or on the linked one for "".
+func natsProgram(t *testing.T, report string) func(serverBin string) string {
+	program := filepath.Join(t.TempDir(), "repro")
+	out, err := exec.Command("go", "build", "-o", program, filepath.Join(unpack(t, report, nil), "main.go")).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	self, err := os.Executable()
+	require.NoError(t, err)
+	return func(serverBin string) string {
+		command := "exec " + shellescape.Quote(serverBin) + ` "$@"`
+		if serverBin == "" {
+			command = `PURGELAB_NATS_SERVER_CONFIG="$2" exec ` + shellescape.Quote(self)
+		}
+		return runProgram(t, unpack(t, report, map[string]string{"nats-server": command}), program)
+	}
+}
+
+// natsRelease builds a release of nats-server below dir, without optimizations to save time. It returns "" for the linked one.
+func natsRelease(t *testing.T, dir, version string) string {
+	if version == server.VERSION {
+		return ""
+	}
+	const module = "github.com/nats-io/nats-server/v2"
+	install := exec.Command("go", "install", "-gcflags="+module+"/server=-N -l", "-ldflags=-s -w", module+"@v"+version)
+	install.Env = append(os.Environ(), "GOBIN="+filepath.Join(dir, version), "GOTOOLCHAIN=auto")
+	out, err := install.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return filepath.Join(dir, version, "nats-server")
+}
+
+var fixedNATSBug = regexp.MustCompile(`(?s)\A# [^\n]* on nats-server ([\d.]+).*\n# fixed in nats-server ([\d.]+)`)
+
+func TestBrokersProgramsTellFixedReleasesApart(t *testing.T) {
+	long(t)
+	scripts, _, err := source.Find(TrackRecord)
+	require.NoError(t, err)
+	builds := t.TempDir()
+	for _, s := range scripts {
+		versions := fixedNATSBug.FindStringSubmatch(s.Text)
+		if versions == nil {
+			continue
+		}
+		t.Run(s.File, func(t *testing.T) {
+			if fault.Needing(s.Faults(), fault.Disk) != nil {
+				t.Skip("the program asks its user to cut the power")
+			} else if s.File != "nats-4853" && s.File != "nats-first-sequence" && !slices.Contains(strings.Fields(*brokers), "nats") {
+				t.Skip("builds further releases; make brokers runs it")
+			}
+			o := Defaults("nats")
+			if o.Out, o.Replay, o.ServerBin = t.TempDir(), s.File, natsRelease(t, builds, versions[1]); s.Nodes == 1 {
+				o.SettleTimeout = 3 * time.Second
+			}
+			r := mustRun(t, o)
+			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+			require.Equal(t, len(r.Violations[0].Shown) > 0, r.Check != "", "only a check that fails is suggested")
+			runOn := natsProgram(t, string(readFile(t, r.BugReport)))
+			out := runOn(o.ServerBin)
+			for n := 1; n < s.Attempts && !strings.Contains(out, "\nreproduced: "); n++ {
+				out = runOn(o.ServerBin)
+			}
+			require.Contains(t, out, "\nreproduced: ")
+			require.Contains(t, runOn(natsRelease(t, builds, versions[2])), "\nnot reproduced: ")
+		})
 	}
 }
 

@@ -87,7 +87,7 @@ func TestExhaustivePassesCorrectMocks(t *testing.T) {
 				require.Equal(t, r.Passed, total)
 				left, err := os.ReadDir(x.Out)
 				require.NoError(t, err)
-				require.Len(t, left, 1, "a pass leaves only "+SweepFile)
+				require.Len(t, left, 2, "a pass leaves only its summary and its page")
 			})
 		})
 	}

@@ -108,7 +108,7 @@ func TestKafkaMockWithoutADataDirectoryLosesItsTopic(t *testing.T) {
 
 func TestKafkaMockReportsBothAnswers(t *testing.T) {
 	r := mustRun(t, buildKafkaMock(t).options(t, "old-version", "case version-0"))
-	require.Contains(t, string(readFile(t, r.BugReport)), "| `log 0: ok low-watermark=1` | **`log 0: ok low-watermark=2`** |")
+	require.Contains(t, string(readFile(t, r.BugReport)), "| `log 0: ok low-watermark=2` | `log 0: ok low-watermark=1` |")
 }
 
 func TestKafkaMockIsSearchedForWhatItSupports(t *testing.T) {

@@ -130,6 +130,7 @@ func TestPassAloneExcusesNothing(t *testing.T) {
 		r := explore(t, x)
 		require.Equal(t, verdict.Fail, r.Verdict, follower)
 		require.False(t, r.Groups[0].Reproduced)
+		require.Contains(t, string(readFile(t, ScriptDir(x.Out, r.Groups[0].Example), BugFile)), "# "+r.Groups[0].Title()+"\n")
 	}
 }
 

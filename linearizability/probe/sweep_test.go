@@ -73,8 +73,8 @@ func TestSweepSeparatesTwoBugs(t *testing.T) {
 	require.LessOrEqual(t, found.Steps, 3)
 	require.Equal(t, found.Replays, found.Reproduced)
 	report := string(readFile(t, found.Report))
-	require.Contains(t, report, "`purge keep 1` → ")
-	require.Contains(t, report, "# `mock '1'\\x1b[2J`: ")
+	require.Contains(t, report, "| `purge keep 1` | ")
+	require.Contains(t, report, " on `mock '1'\\x1b[2J`: ")
 
 	replay := o
 	replay.Vary, replay.ShrinkTimeout, replay.Replay, replay.Out = false, 0, found.Script, t.TempDir()

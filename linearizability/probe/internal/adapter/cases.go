@@ -44,8 +44,23 @@ type Conforming interface {
 	// RunCase runs a case on topics of its own, within time limits of its own. Observed then returns the differences.
 	// An error means that the case is undecided. It matches ErrSetup if there is no such case.
 	RunCase(ctx context.Context, name string) error
-	// ExplainCase returns, in Markdown, the requests of a case that has run, with the answers of both implementations.
-	ExplainCase(name string) string
+	// ExplainCase returns the requests of a case that has run, with the answers of both implementations.
+	ExplainCase(name string) Transcript
+}
+
+// Transcript is a case that has run.
+type Transcript struct {
+	// Reference names the reference implementation, and Legend explains the notation.
+	Reference, Legend string
+	Exchanges         []Exchange
+}
+
+// Exchange is one request of a case.
+type Exchange struct {
+	Request, Comment, Reply string
+	// Expected is the reference's reply if the server's differs. Minor is set if no client acts on the difference.
+	Expected string
+	Minor    bool
 }
 
 // Survey says what a server supports.

@@ -13,7 +13,8 @@ import (
 // Programming is an Explaining broker that can also write the steps of a bug report as a program on
 // its stock client.
 type Programming interface {
-	// Program returns Markdown with the program, and with the commands that run it.
+	// Program returns Markdown with the program, and with the commands that run it. It returns "" if no program
+	// could show the failure.
 	Program(*Reproducer) (string, error)
 }
 
@@ -25,6 +26,8 @@ type Reproducer struct {
 	Steps        []ReportStep
 	// Jitter is set if each run draws the delay of a racing step, between 0 and twice its value.
 	Jitter bool
+	// Exits is set if the failure is that a node exits by itself. The replies then prove nothing.
+	Exits bool
 }
 
 // Action says how a program performs a step that sends no request.

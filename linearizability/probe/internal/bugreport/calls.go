@@ -8,7 +8,6 @@ import (
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/model/excerpt"
-	"purgelab/model/operation"
 )
 
 // describeFault returns the sentence of a bug report that begins a fault on some nodes.
@@ -53,12 +52,8 @@ func describeState(s powerfs.State) string {
 
 // describeCalls returns the text of fault.Account for the probe.
 func (p probe) describeCalls() string {
-	var history []operation.Op
-	if p.History != nil {
-		history = p.History.Foreign
-	}
 	var b strings.Builder
-	for _, line := range fault.Account(p.Result.Faults, history) {
+	for _, line := range fault.Account(p.Result.Faults, p.operations()) {
 		b.WriteString(excerpt.Escape(strings.ReplaceAll(line, p.Result.Topic, reportTopic)) + "\n")
 	}
 	return b.String()

@@ -3,38 +3,40 @@ package bugreport
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/report"
 )
 
-// WriteFiles writes the probe's result as JSON, and its HTML report.
-func WriteFiles(p *run.Probe) error {
-	reportErr := run.UnlessInternal(p.Guard(probe{p}.writeReport)) // first, so that the result has its warning
-	text, err := json.MarshalIndent(p.Result, "", "  ")
-	if err == nil {
-		err = os.WriteFile(p.Path(result.File), append(text, '\n'), 0o644)
-	}
-	return errors.Join(err, reportErr)
-}
-
-func (p probe) writeReport() error {
+// WritePage writes a page to the report file of a directory.
+func WritePage(dir string, page report.Page) error {
 	var html bytes.Buffer
-	if err := report.Write(&html, p.page()); err != nil {
+	if err := report.Write(&html, page); err != nil {
 		return err
 	}
-	return os.WriteFile(p.Path(result.ReportFile), html.Bytes(), 0o644)
+	return os.WriteFile(filepath.Join(dir, result.ReportFile), html.Bytes(), 0o644)
 }
 
-func (p probe) page() report.Page {
+func (f *failure) failurePage() report.Page {
+	page := f.page(f.violations)
+	page.Title, page.Lead, page.Footer, page.Checks = f.title, "", page.Lead+" Contract: "+f.Result.Contract+".", nil
+	page.Sections = append([]report.Section{{Paragraphs: []string{f.harm()}}}, f.sections...)
+	if r := f.reproduction; r != nil {
+		page.Script = &report.Script{Text: result.ScriptOf(r).String(), Command: r.Command}
+	}
+	return page
+}
+
+// page returns the page of a probe, which opens at the first of the given violations.
+func (p probe) page(violations []check.Violation) report.Page {
 	r := p.Result
 	summary := fmt.Sprintf("%d operations, %d acknowledged purges, %d of unknown outcome", r.Operations, r.Purges, r.Unknown)
 	page := report.Page{
@@ -49,42 +51,36 @@ func (p probe) page() report.Page {
 	if r.Evidence != nil {
 		line.Detail = r.DescribeEvidence()
 	}
-	if len(r.Violations) == 0 {
-		page.Checks = append(page.Checks, line)
+	page.Checks, page.Calls = []report.Check{line}, p.describeCalls()
+	if p.Script != nil {
+		page.Script = &report.Script{Text: p.Script.String(), Command: p.ReplayCommand(p.Script, cmp.Or(p.Replay, p.Path(result.ScriptFile)))}
 	}
-	for _, v := range r.Violations {
-		line.Detail = fmt.Sprintf("%s. Guarantee: %s.", v.Reason, v.Promise)
-		page.Checks = append(page.Checks, line)
+	// The requests of a protocol case are not in the history.
+	if p.History != nil && (p.Script == nil || p.Script.Case() == "" || p.checkCommand() != "") {
+		page.Runs = []report.Run{p.timeline(violations)}
 	}
-	if r.DiskReplay != nil {
-		page.Lead += fmt.Sprintf(" The violation occurred on the FUSE disk, and was %s.", r.DiskReplay)
-	}
-	if page.Script, page.Calls = p.pageScript(), p.describeCalls(); p.History == nil {
-		return page
-	}
-	run := report.Checked(p.History, p.Partitions, report.Microseconds)
-	run.Name, run.Verdict, run.Reason, run.Replay = r.Target, page.Verdict, r.Reason, r.Check
-	run.Settings = report.Basis(r.Evidence, r.NotJudged)
-	for _, f := range r.Faults {
-		if f.Effect {
-			name := strings.Join(append([]string{f.Fault}, f.Nodes...), " ")
-			run.Timeline.Faults = append(run.Timeline.Faults, report.Fault{Name: name, From: f.From, To: f.To})
-		}
-	}
-	page.Runs = append(page.Runs, run)
 	return page
 }
 
-// pageScript returns the script that reproduces the violation, or else the replayed one, or nil.
-func (p probe) pageScript() *report.Script {
-	switch r := p.Result.Reproduction; {
-	case r != nil && r.Replays == 0:
-		return &report.Script{Text: result.ScriptOf(r).String(), Command: r.Command, Note: "No replay has confirmed this script."}
-	case r != nil:
-		note := fmt.Sprintf("This script showed a violation in %d of %d replays.", r.Reproduced, r.Replays)
-		return &report.Script{Text: result.ScriptOf(r).String(), Command: r.Command, Note: note}
-	case p.Script != nil:
-		return &report.Script{Text: p.Script.String(), Command: p.ReplayCommand(p.Script, cmp.Or(p.Replay, p.Path(result.ScriptFile))), Note: "The probe ran this script."}
+func (p probe) timeline(violations []check.Violation) report.Run {
+	r, shown := p.Result, report.Checked(p.History, nil, report.Microseconds)
+	shown.Name, shown.Verdict, shown.Reason, shown.Replay = "History of this run", r.Verdict.String(), r.Reason, p.checkCommand()
+	shown.Settings = report.Basis(r.Evidence, r.NotJudged)
+	if r.Baseline != nil && len(violations) == 0 {
+		violations = r.Baseline.Shared
 	}
-	return nil
+	for _, v := range violations {
+		if cited := p.evidence(v); len(cited) > 0 && len(v.Shown) > 0 {
+			found := check.Result{Partition: cited[len(cited)-1].Partition, Violations: []check.Violation{v}}
+			shown.Violations = append(shown.Violations, report.Checked(p.History, []check.Result{found}, report.Microseconds).Violations...)
+		}
+	}
+	for _, e := range r.Faults {
+		if e.Effect || e.Fault == fault.Exit {
+			shown.Timeline.Faults = append(shown.Timeline.Faults, report.Fault{Name: faultName(e), From: e.From, To: e.To})
+		}
+	}
+	return shown
 }
+
+func faultName(e fault.Event) string { return strings.Join(append([]string{e.Fault}, e.Nodes...), " ") }

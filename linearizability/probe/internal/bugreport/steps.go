@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
@@ -32,15 +31,15 @@ type stepList struct {
 	settled int64
 }
 
-// reportSteps returns the steps of the probe's replay, up to the one that shows violation v.
-func (p probe) reportSteps(v check.Violation) *adapter.Reproducer {
+// reportSteps returns the steps of the probe's replay, up to the last of the cited requests.
+func (p probe) reportSteps(cited []*operation.Op) *adapter.Reproducer {
 	l := &stepList{probe: p, ops: map[int]*operation.Op{}, last: math.MaxInt}
 	l.Reproducer.PayloadBytes, l.Jitter = p.PayloadBytes(), p.Repeated
 	for i := range p.History.Foreign {
 		l.ops[p.History.Foreign[i].Line] = &p.History.Foreign[i]
 	}
-	for _, s := range v.Shown {
-		l.cited = append(l.cited, s.Line)
+	for _, o := range cited {
+		l.cited = append(l.cited, o.Line)
 	}
 	if len(l.cited) > 0 {
 		l.last = slices.Max(l.cited)
@@ -123,6 +122,10 @@ func (l *stepList) addControl(s *script.Step) {
 		l.add(adapter.ReportStep{Text: fmt.Sprintf("Wait %s.", s.Delay), Action: adapter.Sleep, Pause: s.Delay})
 	case script.WriteBack:
 		l.add(adapter.ReportStep{Text: "Let the kernel write everything to the disk, as `sync` does."})
+	case script.Bystander:
+		l.add(adapter.ReportStep{Text: "Before all other steps, create a second topic and append two messages to it. Read it after the last step."})
+	case script.CheckSpace:
+		l.add(adapter.ReportStep{Text: fmt.Sprintf("Append large messages, purge them, and watch the size of the data directories for %s.", s.Delay)})
 	case script.Close:
 		l.add(adapter.ReportStep{Text: "Close the consumer's connection."})
 	case script.Heal, script.CatchUp: // the next request that needs it shows the wait

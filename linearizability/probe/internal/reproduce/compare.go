@@ -241,7 +241,7 @@ func (r *Replayer) Compare(ctx context.Context, c *Compared, others []*script.Sc
 	c = c.with(c.Probe.Old, d.Regressions)
 	if own := c.Probe.Result; d.Reason != "" {
 		own.Violations[0].Reason += "; " + d.Reason
-		own.Reason = own.Violations[0].Reason
+		own.Reason, own.Baseline.Comparison = own.Violations[0].Reason, d.Reason
 	}
 	if c.Status, c.Partial = d.Status, d.Partial; d.Status == decision.Undecided {
 		c.Probe.Result.Verdict = verdict.Undecided

@@ -25,12 +25,10 @@ import (
 // confirmation is the result of replaying a script on new brokers.
 type confirmation struct {
 	replays, reproduced int
-	// failure has the violations of all replays that reproduced it, and report describes the worst.
+	// failure has the violations of all replays that reproduced it, and run is the worst of those replays.
 	failure *triage.Failure
-	report  *bugreport.Report
+	run     *run.Probe
 	disk    *result.DiskReplay
-	// faults are those of the replay that report describes.
-	faults []fault.Event
 }
 
 // confirm replays script s on n new brokers, to measure how often it shows a class of violation. If some
@@ -40,22 +38,22 @@ func (r *Replayer) confirm(ctx, limited context.Context, s *script.Script, class
 	work := func(ctx context.Context, _ int) (one confirmation, _ error) {
 		if p, shows := r.replay(ctx, s, conditions{class: class}); shows {
 			_ = p.Guard(func() error { // Guard warns
-				one = confirmation{failure: FailureOf(p, s, p.Result.Violations...), report: bugreport.New(p), faults: p.Result.Faults}
+				one = confirmation{failure: FailureOf(p, s, p.Result.Violations...), run: p}
 				return nil
 			})
 		}
 		return one, ctx.Err()
 	}
 	collect := func(_ int, one confirmation) {
-		if c.replays++; one.report == nil {
+		if c.replays++; one.run == nil {
 			return
 		}
-		if c.reproduced++; c.report == nil {
-			c.failure, c.report, c.faults = one.failure, one.report, one.faults
+		if c.reproduced++; c.run == nil {
+			c.failure, c.run = one.failure, one.run
 			return
 		}
-		if one.failure.Classes[0].Rank() < c.failure.Classes[0].Rank() {
-			c.failure, one.failure, c.report, c.faults = one.failure, c.failure, one.report, one.faults
+		if triage.Classes(slices.Concat(one.run.Result.Violations, c.run.Result.Violations))[0] != c.failure.Classes[0] {
+			c.failure, one.failure, c.run = one.failure, c.failure, one.run
 		}
 		c.failure.Merge(one.failure)
 	}
@@ -66,8 +64,8 @@ func (r *Replayer) confirm(ctx, limited context.Context, s *script.Script, class
 		// At the observed failure rate, this many attempts reproduce the violation about 95% of the time.
 		s.Attempts = 3 * c.replays / max(c.reproduced, 1)
 	}
-	if c.report != nil {
-		c.disk = r.onRealDisk(ctx, s, c.faults)
+	if c.run != nil {
+		c.disk = r.onRealDisk(ctx, s, c.run.Result.Faults)
 	}
 	return c
 }
@@ -113,6 +111,7 @@ func write(p *run.Probe, s *script.Script, v check.Violation, c *confirmation) (
 	r.Reproduced, r.Replays, r.DiskReplay = c.reproduced, c.replays, c.disk
 	if p.Result.Reproduction == nil {
 		p.Result.Reproduction, p.Result.DiskReplay = r, c.disk
+		p.Result.Title, p.Result.BugReport = "", ""
 	} else {
 		p.Result.Further = append(p.Result.Further, r)
 		dir = filepath.Join(dir, result.FurtherDir, strconv.Itoa(len(p.Result.Further)))
@@ -127,17 +126,28 @@ func write(p *run.Probe, s *script.Script, v check.Violation, c *confirmation) (
 	r.Class, r.Also = triage.Names(f.Classes)
 	r.Read = f.Read()
 	err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(r.Script, []byte(triage.Comments(&f.Failure, r)+s.String()), 0o644))
-	if err != nil || c.report == nil {
+	shown := cmp.Or(c.run, p)
+	if shown != p {
+		shown = shown.Copy() // other failures may share a control
+		err = errors.Join(err, shown.Store(filepath.Join(dir, result.ReplayDir)))
+	}
+	if err != nil {
 		return f, err
 	}
-	r.Report = filepath.Join(dir, result.BugFile)
-	return f, os.WriteFile(r.Report, c.report.Markdown(s, r, c.disk), 0o644)
+	if c.reproduced > 0 {
+		v = triage.Worst(shown.Result.Violations)
+		if old := p.Result.Baseline; old != nil && old.Comparison != "" {
+			v.Reason += "; before the script was shrunk, " + old.Comparison
+		}
+	}
+	f.Reason = v.Reason
+	return f, run.UnlessInternal(p.Guard(func() error { return bugreport.WriteReproduction(dir, shown, v, r) }))
 }
 
 // FailureOf describes violations of a script that ran with the broker and the disk of probe p.
 func FailureOf(p *run.Probe, s *script.Script, violations ...check.Violation) *triage.Failure {
 	f := &triage.Failure{Script: s.WithoutOwnSteps(), Classes: triage.Classes(violations), Version: p.Result.Version, KnownSettings: p.Adapter.Settings}
-	for _, v := range slices.Concat(triage.Harms(violations), violations) {
+	for _, v := range slices.Concat([]check.Violation{triage.Worst(violations)}, triage.Harms(violations), violations) {
 		if read := p.ReadOf(v); !slices.Contains(f.Reads, read) {
 			f.Reads = append(f.Reads, read)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"time"
 
 	"purgelab/linearizability/check"
@@ -15,6 +16,7 @@ import (
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/runner"
 	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/model/broker"
 )
 
 const reduceTimeout = 20 * time.Second
@@ -34,8 +36,7 @@ func Explain(ctx context.Context, p *run.Probe) error {
 		_, err := r.Shrink(ctx, p, whole, cited, v)
 		return err
 	case p.Script != nil:
-		p.Result.BugReport, p.Result.DiskReplay = p.Path(result.BugFile), r.onRealDisk(ctx, p.Script, p.Result.Faults)
-		return os.WriteFile(p.Result.BugReport, bugreport.New(p).Markdown(p.Script, nil, p.Result.DiskReplay), 0o644)
+		p.Result.DiskReplay = r.onRealDisk(ctx, p.Script, p.Result.Faults)
 	}
 	return nil
 }
@@ -52,7 +53,9 @@ func ReduceHistory(ctx context.Context, p *run.Probe) {
 		return
 	}
 	report := &contract.Report{Total: check.Total(p.Partitions), Partitions: p.Partitions}
-	if names := p.Topic.Contract.AcceptingAllowances(ctx, p.History, report); names != nil {
+	// The probe has created the topic, so its contract already has any retention that applies.
+	isRetention := func(name string) bool { return name == string(broker.Retention) }
+	if names := slices.DeleteFunc(p.Topic.Contract.AcceptingAllowances(ctx, p.History, report), isRetention); len(names) > 0 {
 		p.Warn("%s", contract.AllowanceHint(names))
 	}
 	p.Say("reducing the history")

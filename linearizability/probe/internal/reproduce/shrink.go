@@ -134,7 +134,7 @@ func (r *Replayer) Trim(ctx context.Context, p *run.Probe, s Suspect) (*triage.F
 	}
 	if c.reproduced == 0 {
 		p.Warn("%s, neither alone nor with the scripts that shared its broker; %s and %s show the run that failed", whyNotReproduced(limited, p), result.HistoryFile, result.LogsDir)
-		trimmed, c.failure = s.Script, FailureOf(s.Probe, s.Script, s.Violation)
+		trimmed, c.run, c.failure = s.Script, s.Probe, FailureOf(s.Probe, s.Script, s.Violation)
 	}
 	return write(p, trimmed, s.Violation, c)
 }

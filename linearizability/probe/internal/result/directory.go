@@ -17,11 +17,13 @@ const (
 	// ScriptFile reproduces a violation, and BugFile reports it in the broker's own terms.
 	ScriptFile = "script.txt"
 	BugFile    = "bug.md"
-	// FurtherDir has a numbered directory with those two files for each element of Result.Further.
+	// ReplayDir holds the history, the faults and the logs of the replay that BugFile and ReportFile describe.
+	ReplayDir = "script-replay"
+	// FurtherDir has a numbered directory with the script, its replay and its reports for each element of Result.Further.
 	FurtherDir = "further-violations"
 )
 
-var probeFiles = []string{File, HistoryFile, ReducedFile, ReportFile, LogsDir, ScriptFile, BugFile, FurtherDir, FaultsFile}
+var probeFiles = []string{File, HistoryFile, ReducedFile, ReportFile, LogsDir, ScriptFile, BugFile, ReplayDir, FurtherDir, FaultsFile}
 
 // Claim creates the output directory. It replaces only the files of an earlier
 // probe, and only if force is set.

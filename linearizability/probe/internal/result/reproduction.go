@@ -5,13 +5,14 @@ import (
 	"maps"
 	"slices"
 
+	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/script"
 )
 
 // Reproduction describes the script that repeats a violation.
 type Reproduction struct {
-	// Script and Report are the paths of ScriptFile and BugFile. There is no report unless a
-	// replay on a new broker showed the violation.
+	// Script and Report are the paths of ScriptFile and BugFile. The report describes a replay that showed the
+	// violation or, if none did, the original run.
 	Script string `json:"script"`
 	Report string `json:"report,omitempty"`
 	Steps  int    `json:"steps"`
@@ -23,6 +24,11 @@ type Reproduction struct {
 	// Command replays the script.
 	Command string `json:"command"`
 	Cause
+	// Title is that of the report. Violations are those of the run that it describes, the worst first, and
+	// Check is the command that finds them in that run's history, if one does.
+	Title      string            `json:"title,omitempty"`
+	Violations []check.Violation `json:"violations,omitempty"`
+	Check      string            `json:"check,omitempty"`
 
 	script *script.Script
 }

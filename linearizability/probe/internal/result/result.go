@@ -61,11 +61,12 @@ type Result struct {
 	Baseline *Baseline `json:"baseline,omitempty"`
 	// Attempts is how often a replay ran its script. The other fields describe the last attempt.
 	Attempts int `json:"attempts,omitempty"`
-	// BugReport is the path of BugFile, if a replay has failed.
+	// BugReport is the path of BugFile, and Title its title, if the probe has failed and has no Reproduction.
+	Title     string `json:"title,omitempty"`
 	BugReport string `json:"bug_report,omitempty"`
 	// Warnings name what the user may have to clean up or look at.
 	Warnings []string `json:"warnings,omitempty"`
-	// Check is the command that checks the history again.
+	// Check is the command that checks the history again. It is empty if the history cannot show the probe's failure.
 	Check string `json:"check,omitempty"`
 	Out   string `json:"out"`
 }
@@ -76,6 +77,8 @@ type Baseline struct {
 	Verdict verdict.Verdict `json:"verdict"`
 	// Shared holds the new build's violations if the baseline has them all. They then do not fail the probe.
 	Shared []check.Violation `json:"shared_violations,omitempty"`
+	// Comparison says how often each build showed the violation if both did, or why that is undecided.
+	Comparison string `json:"comparison,omitempty"`
 }
 
 // Effective counts the faults that took effect, by name.

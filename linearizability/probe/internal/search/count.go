@@ -2,12 +2,14 @@ package search
 
 import (
 	"fmt"
+	"slices"
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/baseline"
 	"purgelab/linearizability/probe/internal/bugreport"
 	"purgelab/linearizability/probe/internal/decision"
 	"purgelab/linearizability/probe/internal/exhaustive"
+	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 )
@@ -28,6 +30,7 @@ func (e *exploring) claimNumber(c *exhaustive.Case) uint64 {
 func (e *exploring) count(o outcome) error {
 	var evidence *check.Evidence
 	r := o.Recording
+	e.summary.Grid.add(o.Script.Script, o.Status)
 	switch o.Status {
 	case decision.Skipped:
 		return nil
@@ -35,6 +38,8 @@ func (e *exploring) count(o outcome) error {
 		return e.listUndecided(o)
 	case decision.Passed:
 		evidence = r.played.Result.Evidence
+	case decision.Old:
+		e.listOld(r.probe())
 	case decision.Known, decision.Failed:
 		if e.examiner.Count(r.failure); !r.failure.Shrunk {
 			e.unexamined++
@@ -49,6 +54,23 @@ func (e *exploring) count(o outcome) error {
 		e.summary.Evidence = check.TotalEvidence([]check.Result{{Evidence: e.summary.Evidence}, {Evidence: evidence}})
 	}
 	return nil
+}
+
+// listOld counts a script that fails as on the baseline under its worst violation.
+func (e *exploring) listOld(p *run.Probe) {
+	if p.Result.Baseline == nil || len(p.Result.Baseline.Shared) == 0 {
+		return
+	}
+	v, all := triage.Worst(p.Result.Baseline.Shared), &e.summary.OldFailures
+	own := OldFailure{Class: string(v.Class), Read: p.ReadOf(v), Script: p.Script.String(), Reason: v.Reason}
+	i := slices.IndexFunc(*all, func(f OldFailure) bool { return f.Class == own.Class && f.Read == own.Read })
+	if i < 0 {
+		i, *all = len(*all), append(*all, own)
+	}
+	listed := &(*all)[i]
+	if listed.Failures++; len(own.Script) < len(listed.Script) {
+		listed.Script, listed.Reason = own.Script, own.Reason
+	}
 }
 
 // listUndecided keeps the history and the logs of an undecided script, unless it resembles an earlier one.

@@ -101,6 +101,7 @@ func (x *Exhaustive) Run(ctx context.Context) (*SweepResult, error) {
 		if e.tryKeepingProcesses(ctx); e.jobs() > 1 {
 			e.replays.RunBesideBatches()
 		}
+		e.summary.Grid = newGrid(e.plan)
 		tally, err = e.drive(ctx)
 	} else if !errors.Is(err, run.ErrUsage) {
 		if e.summary.Reason, err = root.Redact(err), nil; e.plan == nil {
@@ -113,7 +114,7 @@ func (x *Exhaustive) Run(ctx context.Context) (*SweepResult, error) {
 	if e.unexamined > 0 && ctx.Err() == nil {
 		root.Warn("%d of the failing scripts were not replayed, and count in a group only because they resemble it; they may show other bugs", e.unexamined)
 	}
-	return &e.summary, errors.Join(err, e.update(tally, ctx.Err() != nil || err != nil))
+	return &e.summary, errors.Join(err, e.update(tally, ctx.Err() != nil || err != nil), e.writePage())
 }
 
 // rootProbe validates the options. The faults of the result are verbs of steps.

@@ -48,6 +48,9 @@ type SweepResult struct {
 	// Scopes says which scripts an exhaustive probe has decided, and Evidence what their right replies show.
 	Scopes   []Scope         `json:"scopes,omitempty"`
 	Evidence *check.Evidence `json:"evidence,omitempty"`
+	// Grid counts those scripts by their removals and faults, and OldFailures describes the ones that count as Old.
+	Grid        *Grid        `json:"grid,omitempty"`
+	OldFailures []OldFailure `json:"old_groups,omitempty"`
 	// CatchUps counts the state transfers that the scripts have forced.
 	CatchUps fault.CatchUps `json:"catch_ups,omitzero"`
 	// Missing names the scripts that a pass requires and that are not decided. Lacks names what the server does not support.
@@ -70,6 +73,16 @@ type Undecided struct {
 	Reason string `json:"reason"`
 	// Similar counts the later undecided scripts of an exhaustive probe that contain this one.
 	Similar int `json:"similar,omitempty"`
+}
+
+// OldFailure stands for the scripts that do one harm at one read, on the baseline too.
+type OldFailure struct {
+	Class    string `json:"class"`
+	Read     string `json:"read,omitempty"`
+	Failures int    `json:"failures"`
+	// Script is the text of the shortest, and Reason its violation.
+	Script string `json:"script"`
+	Reason string `json:"reason"`
 }
 
 // SeedDir is the directory of one probe of a sweep.
@@ -147,6 +160,10 @@ func claimSweepDirectory(dir string, force bool) error {
 	if swept && !force {
 		return fmt.Errorf("--out %s holds earlier probes; choose another directory, or replace them with --force", dir)
 	}
+	page := filepath.Join(dir, result.ReportFile)
+	if _, err := os.Lstat(page); err == nil && !swept {
+		return fmt.Errorf("--out %s already holds %s, which no sweep of probes wrote; choose another directory", dir, result.ReportFile)
+	}
 	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !probeDirName.MatchString(e.Name()) })
 	for _, e := range entries {
 		if _, err := os.Stat(filepath.Join(dir, e.Name(), result.FaultsFile)); !swept || err != nil {
@@ -157,6 +174,9 @@ func claimSweepDirectory(dir string, force bool) error {
 		if err := result.Remove(filepath.Join(dir, e.Name())); err != nil {
 			return err
 		}
+	}
+	if err := os.Remove(page); !errors.Is(err, os.ErrNotExist) {
+		return err
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
 	if ctx.Err() != nil {
 		err = nil
 	}
-	return &s.summary, errors.Join(err, s.save(verdict.Pass, ctx.Err() != nil || err != nil))
+	return &s.summary, errors.Join(err, s.save(verdict.Pass, ctx.Err() != nil || err != nil), s.writePage())
 }
 
 func (w *Sweep) configure(seed uint64) (config.Config, error) {

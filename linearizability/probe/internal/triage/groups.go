@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/script"
 	"purgelab/model/broker"
 )
 
@@ -27,7 +29,7 @@ type Group struct {
 	// Reproduced is false if the group's probes were not shrunk, or no replay repeated their
 	// violation. Outline then describes a whole probe.
 	Reproduced bool `json:"reproduced"`
-	// Example is the seed of the first probe, and Reason its violation.
+	// Example is the seed of the probe with the best script, and Reason the violation that its report describes.
 	Example uint64 `json:"example"`
 	Reason  string `json:"reason"`
 	// Seeds lists the group's probes, including those without a script that resemble one with a script.
@@ -104,7 +106,7 @@ func (f *Finding) Recognize(known []*Known) {
 	}
 }
 
-// Groups groups findings, in the order of their first, and separates the known ones from the others.
+// Groups groups findings, the worst first, and separates the known ones from the others.
 func Groups(findings []*Finding, scripts []*Known) (unknown, known []*Group) {
 	var members [][]*Finding
 	byKey := map[string]int{}
@@ -142,6 +144,11 @@ func Groups(findings []*Finding, scripts []*Known) (unknown, known []*Group) {
 		}
 		unknown = append(unknown, g)
 	}
+	return WorstFirst(unknown), known
+}
+
+// WorstFirst sorts groups by their harm, and returns them.
+func WorstFirst(groups []*Group) []*Group {
 	// A state that only POSIX allows matters less than one that a common file system can leave.
 	// A difference on which no client acts matters least.
 	rank := func(g *Group) int {
@@ -150,8 +157,10 @@ func Groups(findings []*Finding, scripts []*Known) (unknown, known []*Group) {
 		}
 		return unlikely(g.Scripts...)
 	}
-	slices.SortStableFunc(unknown, func(a, b *Group) int { return cmp.Compare(rank(a), rank(b)) })
-	return unknown, known
+	slices.SortStableFunc(groups, func(a, b *Group) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(broker.Class(a.Class).Rank(), broker.Class(b.Class).Rank()))
+	})
+	return groups
 }
 
 // unlikely returns 0 if one of the scripts needs no state of the disk that only POSIX allows, and otherwise 1.
@@ -171,7 +180,7 @@ func (f *Finding) shown() *Finding {
 }
 
 func newGroup(members []*Finding) *Group {
-	g := &Group{Reproduced: members[0].shown().Reproduced(), Example: members[0].Number, Reason: members[0].Reason, Scripts: []*result.Reproduction{}}
+	g := &Group{Reproduced: members[0].shown().Reproduced(), Scripts: []*result.Reproduction{}}
 	var classes []broker.Class
 	var scripts []*Finding
 	for _, f := range members {
@@ -194,8 +203,30 @@ func newGroup(members []*Finding) *Group {
 		}
 	}
 	first := append(scripts, members[0].shown())[0]
-	best := result.Reproducing(first.Script)
+	g.Example, g.Reason = first.Number, first.Reason
 	g.Class, g.Also = Names(ranked(classes))
-	g.Read, g.Cluster, g.Topics, g.Settings, g.Outline = first.Read(), best.Nodes > 1, best.Topics, best.Settings, best.Outline
+	g.describe(first.Read(), first.Script)
 	return g
+}
+
+func (g *Group) describe(read string, s *script.Script) {
+	needs := result.Reproducing(s)
+	g.Read, g.Cluster, g.Topics, g.Settings, g.Outline = read, needs.Nodes > 1, needs.Topics, needs.Settings, needs.Outline
+}
+
+// Title returns the title of a group whose best script is s. r is nil if no replay was tried. own is set if the
+// failure needs none, because it is no part of a search.
+func Title(class broker.Class, read string, s *script.Script, r *result.Reproduction, own bool) string {
+	g := &Group{Class: string(class), Reproduced: own}
+	if r != nil {
+		g.Reproduced, g.Scripts = r.Reproduced > 0, []*result.Reproduction{r}
+	}
+	g.describe(read, s)
+	return g.Title()
+}
+
+// Worst returns the violation that gives a failure its title.
+func Worst(violations []check.Violation) check.Violation {
+	harms, class := Harms(violations), Classes(violations)[0]
+	return harms[slices.IndexFunc(harms, func(v check.Violation) bool { return ClassOf(v) == class })]
 }

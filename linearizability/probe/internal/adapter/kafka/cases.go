@@ -135,28 +135,24 @@ func (b *broker) ranCase() bool {
 }
 
 // ExplainCase implements adapter.Conforming.
-func (b *broker) ExplainCase(name string) string {
+func (b *broker) ExplainCase(name string) adapter.Transcript {
 	stored, _ := b.transcripts.Load(name)
-	text, _ := stored.(string)
-	return text
+	t, _ := stored.(adapter.Transcript)
+	return t
 }
 
-// transcript returns a Markdown table of the requests of a case, with Kafka's answers beside the server's.
-func transcript(c *kafkacase.Case, answers []string) string {
-	cell := func(text string) string {
-		return "`" + strings.NewReplacer("`", "'", "|", "/").Replace(excerpt.Message(cmp.Or(kafkacase.OneLine(text), "nothing"))) + "`"
-	}
-	var table strings.Builder
-	fmt.Fprintf(&table, "%s\n\n| | Request | Apache Kafka %s | This server |\n|---|---|---|---|\n", kafkacase.Legend, version)
+// transcript returns the requests of a case, with Kafka's answers beside those of the server that differ.
+func transcript(c *kafkacase.Case, answers []string) adapter.Transcript {
+	line := func(text string) string { return cmp.Or(kafkacase.OneLine(text), "nothing") }
+	t := adapter.Transcript{Reference: "Apache Kafka " + version, Legend: kafkacase.Legend}
 	differences := c.Compare(answers)
 	for i, answer := range answers {
-		step, own := &c.Steps[i], "the same"
-		if k := slices.IndexFunc(differences, func(d kafkacase.Difference) bool { return d.Step == i }); k >= 0 && differences[k].Minor {
-			own = cell(answer) + " (minor)"
-		} else if k >= 0 {
-			own = "**" + cell(answer) + "**"
+		step := &c.Steps[i]
+		e := adapter.Exchange{Request: line(step.Request()), Comment: step.Comment, Reply: line(answer)}
+		if k := slices.IndexFunc(differences, func(d kafkacase.Difference) bool { return d.Step == i }); k >= 0 {
+			e.Expected, e.Minor = line(step.Answer), differences[k].Minor
 		}
-		fmt.Fprintf(&table, "| %d | %s | %s | %s |\n", i+1, strings.TrimSpace(cell(step.Request())+" "+step.Comment), cell(step.Answer), own)
+		t.Exchanges = append(t.Exchanges, e)
 	}
-	return table.String()
+	return t
 }

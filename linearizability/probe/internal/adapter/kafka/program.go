@@ -18,7 +18,7 @@ var programText string
 func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 	looksUp := r.HasRequest(func(o *operation.Op) bool { return o.Ask.Which == op.OffsetForTimestamp })
 	// The program can neither change the topic's configuration, nor repeat a batch, nor see what the history lacks.
-	if b.Settings["retention"] != "" || r.HasRequest(func(o *operation.Op) bool { return o.Ask.DedupID != "" }) || b.everObserved || b.partitions() > 1 {
+	if b.Settings["retention"] != "" || r.HasRequest(func(o *operation.Op) bool { return o.Ask.DedupID != "" }) || r.Exits || b.everObserved || b.partitions() > 1 {
 		return "", nil
 	}
 	call := func(request adapter.Request) string { return programCall(request, looksUp) }

@@ -32,6 +32,9 @@ func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 		Window, Lowers bool
 		Lifetime       time.Duration
 	}{Reproducer: r, Topic: b.Topic, URLs: strings.Join(b.Addrs, ","), Nodes: b.Replicas, Starts: b.Local && !r.Has(adapter.Manual)}
+	if r.Exits && !data.Starts {
+		return "", nil
+	}
 	data.Window, data.Lowers, data.Lifetime = b.window() > 0, r.HasRequest(b.lowersLimit), b.lifetime()
 	data.Pulls = r.HasRequest(func(o *operation.Op) bool {
 		return o.F == operation.Poll && (o.Ask.Strategy == op.Next || b.needsConsumer(&o.Ask))
