@@ -77,6 +77,7 @@ var (
 // unpack writes the files of a bug report to a new directory, with a shell script for each of the given
 // programs in its subdirectory bin.
 func unpack(t *testing.T, report string, programs map[string]string) (dir string) {
+	require.Regexp(t, fencedProgram, report)
 	dir = t.TempDir()
 	for _, match := range append(fencedFile.FindAllStringSubmatch(report, -1), fencedProgram.FindStringSubmatch(report)) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, match[1]), []byte(match[2]), 0o644))

@@ -178,7 +178,7 @@ func testCrowdedTimeline(b *tab) {
 	run := Run{Violations: []Violation{{At: 9001}}, Timeline: Timeline{Faults: []Fault{{"kill node-1", 50, 51}, {"power node-1", 52, 53}}}}
 	for i, at := range []int64{1, 3, 5, 9000} {
 		run.Timeline.Operations = append(run.Timeline.Operations, Operation{Name: "poll", Outcome: "ok", Start: at, End: at + 1, Line: i + 1})
-		run.Violations[0].Shown = append(run.Violations[0].Shown, verdict.Shown{Call: at, Return: at + 1, Line: i + 1})
+		run.Violations[0].Shown = append(run.Violations[0].Shown, verdict.Shown{Request: "poll", Call: at, Return: at + 1, Line: i + 1})
 	}
 	b.show(Page{Runs: []Run{run}})
 	b.expect(".timeline .fault + text", "kill node-1", "power node-1")
@@ -199,8 +199,8 @@ func testSections(b *tab) {
 	b.expect(".finding.fail h3, .finding pre, th, .wrong code", markup, markup, markup, markup)
 	b.expect("td .badge.fail", "2 fail")
 	b.expect("img")
-	b.click(".links a")
-	b.do(chromedp.WaitVisible(".timeline"))
+	b.do(chromedp.Navigate(evaluate[string](b, `document.querySelector('.links a').href`)))
+	b.expect("text.pin", "1", "2", "3")
 }
 
 // testPage opens a page that a command wrote, unfolds every run and presses its buttons.

@@ -15,6 +15,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
@@ -117,7 +118,7 @@ func (p probe) describe(v check.Violation, r *result.Reproduction) *failure {
 	if p.Script != nil && p.History != nil {
 		f.steps = p.reportSteps(cited)
 	}
-	f.steps.Exits = triage.ClassOf(v) == broker.NodeFailed && p.exit() != nil
+	f.steps.Exits = triage.ClassOf(v) == broker.NodeFailed && (p.exit() != nil || errors.Is(p.Incomplete, cluster.ErrExited))
 	f.sections = f.tables(cited)
 	if triage.ClassOf(v) == broker.NodeFailed {
 		f.sections = append(f.sections, p.logs()...)

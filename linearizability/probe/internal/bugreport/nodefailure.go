@@ -15,7 +15,7 @@ import (
 	"purgelab/model/operation"
 )
 
-// exit returns the first event of a node that exited by itself, or nil.
+// exit returns the first event of a node that exited by itself and was started again, or nil.
 func (p probe) exit() *fault.Event {
 	if i := slices.IndexFunc(p.Result.Faults, func(e fault.Event) bool { return e.Fault == fault.Exit }); i >= 0 {
 		return &p.Result.Faults[i]
