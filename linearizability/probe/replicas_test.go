@@ -1,11 +1,13 @@
 package probe
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -117,11 +119,11 @@ func TestPassAloneExcusesNothing(t *testing.T) {
 		x.Steps, x.Jobs, x.TimeLimit = 3, 1, time.Nanosecond
 		changeTarget(&x.Options, func(target *adapter.Target) {
 			target.Search.Topics = 60
-			open, alone := target.Open, false
-			x.ShrinkTimeout, x.Updated = 0, func(*SweepResult) { alone = true }
+			open, alone := target.Open, &replayWatcher{}
+			x.ShrinkTimeout, x.Log = 0, alone
 			target.Open = func(c adapter.Config) (adapter.Broker, error) {
 				b, err := open(c)
-				if alone {
+				if alone.begun.Load() {
 					b.(*followedTopic).follower = ""
 				}
 				return b, err
@@ -132,6 +134,16 @@ func TestPassAloneExcusesNothing(t *testing.T) {
 		require.False(t, r.Groups[0].Reproduced)
 		require.Contains(t, string(readFile(t, ScriptDir(x.Out, r.Groups[0].Example), BugFile)), "# "+r.Groups[0].Title()+"\n")
 	}
+}
+
+// replayWatcher reads the progress of a search, and notes when its first replay begins.
+type replayWatcher struct{ begun atomic.Bool }
+
+func (w *replayWatcher) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("replaying it alone")) {
+		w.begun.Store(true)
+	}
+	return len(line), nil
 }
 
 func TestRandomProbeComparesReplicas(t *testing.T) {
