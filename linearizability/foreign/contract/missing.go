@@ -53,7 +53,7 @@ func surveyOf(ops []operation.Op) survey {
 		s.positions = s.positions || at != nil
 		s.generations = s.generations || at != nil && at.Incarnation != 0
 		s.timestamps = s.timestamps || timestamp != nil
-		s.sequences = s.sequences || o.Ask.Sequence != nil
+		s.sequences = s.sequences || o.Ask.Sequence != nil || o.Ask.DedupID != ""
 		s.purges = s.purges || o.Removes()
 		s.lookUps = s.lookUps || o.F != operation.Append && o.Ask.Timestamp != nil
 		s.pollsWithoutMax = s.pollsWithoutMax || o.F == operation.Poll && o.Ask.Max == nil

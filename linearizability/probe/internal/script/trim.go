@@ -145,6 +145,8 @@ func (s *Script) withoutStep(i int) *Script {
 	switch {
 	case step.Verb == Wait && !s.idles(i):
 		return nil
+	case step.hitsRequest() && step.Fault().KillsAtCall() && slices.ContainsFunc(others[i:], func(o Step) bool { return o.Target.Recovery }):
+		return nil // the kill that begins the recovery would race the request's late calls
 	case step.Verb == Heal && i < len(others) && !others[i].IsFault() && others[i].Verb != Elect:
 		return nil
 	case step.Verb == Read && i > 0 && s.Steps[i-1].IsFault() && s.Steps[i-1].Role != fault.All:
