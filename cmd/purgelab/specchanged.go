@@ -169,16 +169,20 @@ func (c *changeCheck) checkModels(tool tlc.Tool, plan *models.Plan) error {
 	case last.Verdict != tlc.Fail:
 		return err
 	case last.Got() == models.ExpectPass:
-		return &exitError{exitViolated, fmt.Errorf("%s no longer shows that %s: the change disables a step or weakens %s",
+		return &exitError{exitViolated, fmt.Errorf("%s has lost its counterexample (%s), so the change disables a step or weakens %s",
 			last.Model.Name, last.Model.Why, last.Model.Expect)}
 	}
 	return &exitError{exitViolated, fmt.Errorf("%s violates %s", last.Model.Name, last.Got())}
 }
 
 func (c *changeCheck) prove(files []string) error {
+	o := proof.Options{Jobs: max(0, c.options.Jobs), Timeout: proofTimeout}
+	if c.options.Timeout > 0 {
+		o.Timeout = min(o.Timeout, c.options.Timeout)
+	}
 	for _, file := range files {
 		path := relativeToWorkDir(filepath.Join(c.dir, file))
-		code, err := proveFiles(c.cmd, []string{path}, proof.Options{Jobs: max(0, c.options.Jobs), Timeout: proofTimeout})
+		code, err := proveFiles(c.cmd, []string{path}, o)
 		switch {
 		case errors.Is(err, proof.ErrInput):
 			return undecidedError("the prover does not accept the change: %v", err)
