@@ -89,7 +89,8 @@ test: tools ## the quick tests of every layer
 
 test-long: export PURGELAB_LONG_TESTS := 1
 test-long: test ## also the searches that take long in real time, and the replays of stored runs
-	$(GO) test -timeout 20m -vet off ./linearizability/scenario ./traces/behaviours -run 'TestFoundAgain|TestCoversAreShort'
+	$(GO) test -timeout 20m -vet off ./linearizability/scenario ./traces/behaviours ./traces/models ./cmd/purgelab \
+	  -run 'TestFoundAgain|TestCoversAreShort|TestEdits|TestSpecCheckChanged|TestOwnRuleExample'
 
 test-race: ## the concurrent packages of the probe and the server, under the race detector
 	$(GO) test -race -short -timeout 20m -vet off ./linearizability/probe/... ./impl/node/... ./cmd/purgelabd/...
