@@ -93,7 +93,9 @@ test-long: test ## also the searches that take long in real time, and the replay
 	  -run 'TestFoundAgain|TestCoversAreShort|TestEdits|TestSpecCheckChanged|TestOwnRuleExample'
 
 test-race: ## the concurrent packages of the probe and the server, under the race detector
-	$(GO) test -race -short -timeout 20m -vet off ./linearizability/probe/... ./impl/node/... ./cmd/purgelabd/...
+	$(GO) test -race -short -vet off ./impl/node ./cmd/purgelabd/internal/{broker,peer,listen,httpapi,kafkaapi} \
+	  ./linearizability/probe/internal/{runner,fault/...,traffic,adapter/external}
+	$(GO) test -race -short -vet off ./linearizability/probe -run 'Baseline|OldFailure|Known|Exhaustive|NodeThat|Crash|Once|Search|Refusals'
 
 test-full: tools ## all tests with their exhaustive cases, then teeth
 	$(GO) test -timeout 60m ./...

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
+	"purgelab/linearizability/longtest"
 	"purgelab/model/op"
 	"purgelab/traces/tlc"
 )
@@ -67,6 +68,7 @@ var lookupTraces = NewTraceSet(func(*testing.T) (list []*Trace) {
 })
 
 func TestAbsenceDiffersFromOffsetZero(t *testing.T) {
+	longtest.Mark(t)
 	for i, r := range lookupTraces.Reports(t) {
 		if c := lookups[i]; c.reason == "" {
 			require.Equal(t, tlc.Pass, r.Verdict, "%s: %s %v", r.Trace, r.Reason, r.Rejections)

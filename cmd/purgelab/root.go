@@ -71,7 +71,7 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 	}
 	root.Flags().BoolVar(&showVersion, "version", false, "print the version, the revision and the Go and TLC versions")
 	root.PersistentFlags().BoolVar(&asJSON, "json", false, "print results as JSON, one object per line")
-	root.PersistentFlags().Var(logLevel, "log-level", "level of the log on standard error: "+logLevel.list())
+	root.PersistentFlags().Var(logLevel, "log-level", "one of "+logLevel.list())
 	markNotReplayed(root.PersistentFlags(), "json", "log-level")
 	completeChoices(root, "log-level", logLevel)
 	addGroup(root, "everyday", "Everyday commands:",

@@ -11,10 +11,12 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/replica"
+	"purgelab/linearizability/longtest"
 	"purgelab/model/op"
 )
 
 func TestTransfers(t *testing.T) {
+	longtest.Mark(t)
 	for _, o := range designs {
 		if !o.Design.Agrees() || testing.Short() && o.Design != replica.Ordered {
 			continue

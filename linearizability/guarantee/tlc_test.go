@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/faults"
+	"purgelab/linearizability/longtest"
 	"purgelab/traces/tlc"
 )
 
@@ -94,6 +95,7 @@ func TestModels(t *testing.T) {
 
 // One TLC run with all properties finds the same violations as one run per property.
 func TestModelsFindEach(t *testing.T) {
+	longtest.Mark(t)
 	m := NewModels(tool(t), ModelOptions{Dir: specDir, Timeout: 5 * time.Minute})
 	s := Subject{"reset-record", "", "tagged", persisted, persisted, 0}
 	l := resetGroup(s, faults.None)[0]

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/verdict"
@@ -69,7 +70,7 @@ func TestOldFailuresAreOnlyCounted(t *testing.T) {
 
 // Each script that shows one bug shows the other too, with the same harm, so the checker reports only one.
 func TestOldFailureHidesNoOtherRead(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	for old, read := range map[string]string{"stale-last": "a new consumer's poll", "stale-new-consumers": "poll of the last message"} {
 		r := exploreUntilFailure(t, twoBuilds(t, 2, always("stale-last stale-new-consumers"), always(old)))
@@ -124,7 +125,7 @@ func TestReplayIsComparedWithTheBaseline(t *testing.T) {
 
 // The builds are equal, but fail on different topics.
 func TestFailureThatDependsOnChanceIsNoRegression(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	r := explore(t, twoBuilds(t, 2, oneIn(2, 0, "ignores-keep"), oneIn(2, 1, "ignores-keep")))
 	require.Equal(t, verdict.Pass, r.Verdict, "%v %v", titles(r.Groups), r.Undecided)

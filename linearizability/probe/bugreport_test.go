@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script/source"
 	"purgelab/linearizability/verdict"
@@ -143,7 +144,7 @@ func natsRelease(t *testing.T, dir, version string) string {
 var fixedNATSBug = regexp.MustCompile(`(?s)\A# [^\n]* on nats-server ([\d.]+).*\n# fixed in nats-server ([\d.]+)`)
 
 func TestBrokersProgramsTellFixedReleasesApart(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	scripts, _, err := source.Find(TrackRecord)
 	require.NoError(t, err)
 	builds := t.TempDir()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault/cluster"
@@ -146,7 +147,7 @@ func searchCalls(t *testing.T, quirk string, steps int, faults ...string) *Exhau
 }
 
 func TestSearchFindsTheFaultyCall(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	for quirk, step := range map[string]string{
 		ignoresFsyncError:                  `error-call all fsync bookmarks`,
@@ -165,7 +166,7 @@ func TestSearchFindsTheFaultyCall(t *testing.T) {
 }
 
 func TestTrialsShareOnlyABrokerThatIsolatesItsTopics(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	for layout, shares := range map[string]bool{isolatedTopics: true, coupledTopics: false} {
 		x := searchCalls(t, layout, 1, "error-call")
@@ -204,7 +205,7 @@ func searchUntil(t *testing.T, x *Exhaustive, done func(*SweepResult) bool) *Swe
 func hasScript(r *SweepResult) bool { return len(r.Groups) > 0 && r.Groups[0].Reproduced }
 
 func TestSearchFindsAMissingBarrier(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	r := searchUntil(t, searchCalls(t, isolatedTopics+lacksBarrier, 3, "power-call"), hasScript)
 	require.NotEmpty(t, r.Groups, r.Reason)
@@ -218,7 +219,7 @@ func TestSearchFindsAMissingBarrier(t *testing.T) {
 
 // The reply is sent before the broker makes any call, and the recording must not miss that.
 func TestSearchFindsAnEarlyReply(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	x := searchCalls(t, isolatedTopics+repliesFirst, 2, "kill-call")
 	x.CallWindow = 0
@@ -228,7 +229,7 @@ func TestSearchFindsAnEarlyReply(t *testing.T) {
 }
 
 func TestSearchCutsThePowerRightAfterAFailedCall(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	r := searchUntil(t, searchCalls(t, isolatedTopics+ignoresLastFsync, 2, "error-call"), hasScript)
 	require.NotEmpty(t, r.Groups, r.Reason)
@@ -237,7 +238,7 @@ func TestSearchCutsThePowerRightAfterAFailedCall(t *testing.T) {
 }
 
 func TestRefusalsAreCountedApart(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	r := searchUntil(t, searchCalls(t, refusesDamage, 2, "error-call"), func(r *SweepResult) bool {
 		return len(r.Scopes[0].Calls.Refusals) > 0 && r.Scopes[0].Calls.Trials["error-call"] > 0
@@ -250,7 +251,7 @@ func TestRefusalsAreCountedApart(t *testing.T) {
 }
 
 func TestFailedControlIsAFailure(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	r := searchUntil(t, searchCalls(t, isolatedTopics+neverSyncsNames, 2, "error-call"), hasScript)
 	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
@@ -263,7 +264,7 @@ func TestFailedControlIsAFailure(t *testing.T) {
 }
 
 func TestSearchWithoutATrialOfEachFaultIsUndecided(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	x := searchCalls(t, isolatedTopics, 2, "power-call", "error-call")
 	x.Jobs, x.TimeLimit = 1, time.Millisecond // only the first traces and their crash states run
@@ -274,7 +275,7 @@ func TestSearchWithoutATrialOfEachFaultIsUndecided(t *testing.T) {
 }
 
 func TestSearchWithoutCallsIsUndecided(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	r := explore(t, searchCalls(t, keepsFilesElsewhere, 2, "kill-call"))
 	require.Equal(t, verdict.Undecided, r.Verdict)
@@ -282,7 +283,7 @@ func TestSearchWithoutCallsIsUndecided(t *testing.T) {
 }
 
 func TestSearchOfCallsPassesACorrectBroker(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	r := explore(t, searchCalls(t, isolatedTopics, 2, "error-call", "kill-call", "power-call"))
 	require.Equal(t, verdict.Pass, r.Verdict, "%v %v %s", titles(r.Groups), r.Undecided, r.Reason)

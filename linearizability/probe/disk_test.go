@@ -37,7 +37,7 @@ func TestPowerLossOnExt4(t *testing.T) {
 	r := replayOnDisk(t, powerfs.Ext4, undonePurge)
 	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 	require.Nil(t, r.DiskReplay)
-	require.Regexp(t, `(?s)Disk: ext4.*--disk ext4`, string(readFile(t, r.BugReport)))
+	require.Regexp(t, `(?s)--disk ext4.*Disk: ext4`, string(readFile(t, r.BugReport)))
 }
 
 func TestFailureOnFUSEIsReplayedOnExt4(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/verdict"
@@ -71,6 +72,7 @@ func TestBrokenPurgeFails(t *testing.T) {
 }
 
 func TestNoAcknowledgedPurgeIsUndecided(t *testing.T) {
+	longtest.Mark(t)
 	const secret = "hunter2-hunter2"
 	o := exampleAdapter(t, `start = end if at == -1`, `raise sqlite3.OperationalError("denied for `+secret+`") #`)
 	o.Login.Password = secret
@@ -99,6 +101,7 @@ func TestFailedFaultCommandIsUndecided(t *testing.T) {
 }
 
 func TestInvalidResponsesAreUsageErrors(t *testing.T) {
+	longtest.Mark(t)
 	for message, edit := range map[string][]string{
 		`unknown feature "poll"`:             {`"poll-offset"`, `"poll"`},
 		`"kafak"`:                            {`"continue"`, `"kafak"`},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
@@ -33,7 +34,7 @@ func pythonMock(t *testing.T, node string, adapter ...string) Options {
 }
 
 func TestBugThatNeedsTwoTopicsGetsAScript(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	for bug, class := range map[string]string{"crash": "node failed", "stuck": "purged message returned"} {
 		t.Run(bug, func(t *testing.T) {

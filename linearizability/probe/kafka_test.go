@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
@@ -20,7 +21,7 @@ import (
 type kafkaMock string
 
 func buildKafkaMock(t *testing.T) kafkaMock {
-	long(t)
+	longtest.Mark(t)
 	program := filepath.Join(t.TempDir(), "mock")
 	out, err := exec.Command("go", "build", "-o", program, "../internal/kafkacase/testdata/mock").CombinedOutput()
 	require.NoError(t, err, "%s", out)

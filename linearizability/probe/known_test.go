@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/verdict"
@@ -91,7 +92,6 @@ func workload(t *testing.T, steps string) string {
 
 // Both bugs do the same harm, and the workload shrinks to the known one.
 func TestSweepLooksPastAKnownBug(t *testing.T) {
-	t.Parallel()
 	for quirks, want := range map[string]verdict.Verdict{"ignores-keep": verdict.Pass, "ignores-keep ignores-the-subject": verdict.Fail} {
 		t.Run(quirks, func(t *testing.T) {
 			o := streamTarget(t, func(int64) string { return quirks })
@@ -134,7 +134,6 @@ func TestSweepKeepsHarmsApartUnderDiskFaults(t *testing.T) {
 
 // In both bugs of the linked NATS server, the first wrong reply only shows where the stream starts.
 func TestReturnedMessageIsReportedAsSuch(t *testing.T) {
-	t.Parallel()
 	for _, steps := range []string{
 		strings.Replace(secondPurge, "purge at=m2", "purge keep=2", 1),
 		"set max-msgs=2\nappend m1 m2 subject=a\nappend m3 subject=b\npurge subject=b\nread\nkill all\n",
@@ -146,7 +145,7 @@ func TestReturnedMessageIsReportedAsSuch(t *testing.T) {
 
 // In the second search, no script without a purge runs to its end.
 func TestKnownFailureWithoutADecidedControlIsUndecided(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	x := exhaustiveMock(t, subjectProfile(), "ignores-keep", 2)
 	x.Known = knownDirectory(t, "lost append, wrong purge count", "append m1\npurge keep=1 # or: any removal")

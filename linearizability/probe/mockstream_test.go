@@ -14,6 +14,7 @@ import (
 type mockStream struct {
 	mock
 	all, live []entry
+	skipped   int64             // the positions that purges have jumped over
 	past      timeline[[]entry] // of live
 	cursors   map[string]int64
 	returned  map[string][]entry
@@ -21,7 +22,7 @@ type mockStream struct {
 	cursorsAtPurge map[string]int64
 }
 
-func (s *mockStream) end() int64 { return int64(len(s.all)) + 1 }
+func (s *mockStream) end() int64 { return int64(len(s.all)) + s.skipped + 1 }
 
 func (s *mockStream) init() {
 	if s.cursors == nil {
@@ -88,7 +89,7 @@ func (s *mockStream) purge(ask operation.Ask) operation.Answer {
 	}
 	s.live = slices.DeleteFunc(slices.Clone(s.live), func(e entry) bool { return slices.Contains(removed, e) })
 	if ask.At != nil && ask.Subject == "" { // the sequence jumps
-		s.all = append(s.all, make([]entry, max(ask.At.Offset-s.end(), 0))...)
+		s.skipped += max(ask.At.Offset-s.end(), 0)
 	}
 	if s.cursorsAtPurge = maps.Clone(s.cursors); s.is("purges-forget-naks") {
 		clear(s.returned)

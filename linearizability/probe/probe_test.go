@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/verdict"
 )
@@ -107,7 +108,7 @@ func TestNATSPassesUnderPauses(t *testing.T) {
 // Each kind of fault takes effect on a real broker. Pass or fail depends on the broker's bugs, so
 // these cases require only a verdict.
 func TestFaultsTakeEffect(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	for _, c := range []struct {
 		fault string
 		nodes int

@@ -18,6 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/verdict"
 )
 
@@ -39,7 +40,7 @@ func probeUntil(t *testing.T, o Options, enough func(*Result) bool) *Result {
 }
 
 func TestPurgelabd(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	program := buildPurgelabd(t)
 	options := func(t *testing.T, nodes int, server Server, faults ...string) Options {
 		o := testOptions(t, "purgelabd")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
@@ -14,7 +15,7 @@ import (
 )
 
 func TestExhaustiveAsksEveryQuestion(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	negative := withFeatures(logProfile("continue"), operation.FeatureNegativeCutoff, operation.FeatureCount)
 	queue, backlogs := withFeatures(queueProfile(), operation.FeatureCount), withFeatures(pulsarProfile(), operation.FeatureCountPending)
 	cases := []struct {
@@ -80,7 +81,7 @@ func TestExhaustiveAsksEveryQuestion(t *testing.T) {
 }
 
 func TestEveryThemeMeetsTheShapes(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	for quirk, profile := range map[string]adapter.Profile{
 		"keeps-bookmarks":           logProfile("restart"),
@@ -110,7 +111,6 @@ func TestNodeThatExitsHasFailed(t *testing.T) {
 
 // The node's command works only on an empty data directory, so no request is to blame.
 func TestNodeThatNeverRestartsIsUndecided(t *testing.T) {
-	t.Parallel()
 	o := exampleAdapter(t, "tempfile.gettempdir()", "os.path.dirname(__file__)")
 	o.NodeCommand, o.Replay = "sh -c 'mkdir $0/lock && exec sleep 1000' {data}", workload(t, "append m1\nkill all\nheal\nwait 300ms")
 	r := mustRun(t, o)

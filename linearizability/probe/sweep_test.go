@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/verdict"
@@ -43,7 +44,7 @@ func mockTarget(t *testing.T) Options {
 }
 
 func TestSweepSeparatesTwoBugs(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	o := mockTarget(t)
 	o.Vary = true
 	w := Sweep{Options: o, From: 1, To: 24, Jobs: 4}
@@ -114,7 +115,7 @@ func streamTarget(t *testing.T, quirks func(n int64) string) Options {
 }
 
 func TestSweepListsTheVariantsOfAGroup(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	o := streamTarget(t, func(int64) string { return "purges-forget-naks ignores-naks-after-purges" })
 	o.Vary = true
 	w := Sweep{Options: o, From: 1, To: 40, Jobs: 4}

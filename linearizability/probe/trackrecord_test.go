@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/docs/bugs"
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/script/source"
@@ -31,7 +32,7 @@ var redisSettings = map[string]string{"redis-unloadable-rdb": "--save '3600 1'",
 // in "# CLASS on VERSION". make brokers and make redis provide the servers that are not part of the module. If a
 // newer broker passes a script, record that broker's version in docs/bugs/README.md.
 func TestBrokersShowTheirBugs(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	scripts, _, err := source.Find(TrackRecord)
 	require.NoError(t, err)
 	manual := string(readFile(t, "../../docs/bugs/README.md"))
@@ -49,7 +50,7 @@ func TestBrokersShowTheirBugs(t *testing.T) {
 			switch {
 			case fault.Needing(s.Faults(), fault.Disk) != nil && !powerfs.Available():
 				t.Skip(powerfs.ErrUnavailable)
-			case testing.Short() && (s.Nodes > 1 || s.Attempts > 1):
+			case testing.Short() && (s.Nodes > 1 || s.Attempts > 3):
 				t.Skip("waits for an election or for luck; make test-full runs it")
 			}
 			o := brokerOf(t, &s, version)
@@ -59,7 +60,7 @@ func TestBrokersShowTheirBugs(t *testing.T) {
 			r := mustRun(t, o)
 			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 			require.Equal(t, version, r.Version)
-			if s.Attempts == 1 { // what a fault of random timing breaks may vary
+			if s.Attempts == 1 || len(s.Faults()) == 0 && s.Sequential() && len(s.Settings) == 0 { // what a fault of random timing breaks may vary
 				require.True(t, triage.Shows(triage.Classes(r.Violations), broker.Class(class)), r.Reason)
 			}
 			if len(r.Violations[0].Shown) > 0 { // no reply shows that replicas differ

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
@@ -45,7 +46,7 @@ func TestNATSRetriesAndCumulativeAcks(t *testing.T) {
 }
 
 func TestNATSFollowerCatchesUpBySnapshot(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	t.Parallel()
 	o := Defaults("nats")
 	o.Out, o.Replay = t.TempDir(), workload(t, "nodes 3\nappend m1\nrestart follower\npurge\nappend m2 dedup_id=m2\n"+

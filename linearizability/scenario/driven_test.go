@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 	"purgelab/traces/behaviours"
@@ -68,6 +69,7 @@ var shortRoundTrips = []string{"defect-marker-no-dirsync", "defect-local-boundar
 // defect, and not without it. The specification accepts the trace of the run without the
 // defect. testdata/roundtrips.md lists the outcomes.
 func TestRoundTrips(t *testing.T) {
+	longtest.Mark(t)
 	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
 	require.NoError(t, err)
 	all, err := models.Load(specDir)

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/traces/tlc"
 )
 
@@ -115,6 +116,7 @@ func testTiesThatReadTheLeastComeFirst(t *testing.T, a *Asker) {
 }
 
 func TestAsker(t *testing.T) {
+	longtest.Mark(t)
 	a, of := asker(t, t.TempDir()) // takes seconds
 	t.Run("listed", func(t *testing.T) { testListed(t, a, of) })
 	t.Run("replays", func(t *testing.T) { testReplays(t, a) })

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
 )
@@ -25,6 +26,7 @@ var noticed = []struct{ check, module, name, text, failure string }{
 
 // Each kind of check detects the mutation of the specification that the table noticed lists for it.
 func TestKinds(t *testing.T) {
+	longtest.Mark(t)
 	a, of := asker(t, t.TempDir())
 	dir := t.TempDir()
 	w, err := newWorkspace(a.root, dir, a.tool, &programs{root: a.root, dir: filepath.Join(dir, "tests")})

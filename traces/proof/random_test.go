@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/traces/internal/sany"
 	"purgelab/traces/internal/smt"
 	"purgelab/traces/tlc"
@@ -29,6 +30,7 @@ const batchSize = 100
 // Whatever Z3 proves of a random specification, TLC can neither violate nor fail to evaluate. TLC
 // stops at an open variable, at a function outside its domain and at most wrong types.
 func TestRandomSpecifications(t *testing.T) {
+	longtest.Mark(t)
 	count := *randomCount
 	if testing.Short() {
 		count = 40

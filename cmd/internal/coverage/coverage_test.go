@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
+	"purgelab/linearizability/longtest"
 	"purgelab/traces"
 	"purgelab/traces/models"
 )
@@ -25,6 +26,7 @@ var fixedSet = sync.OnceValues(func() ([]*traces.Trace, error) { return Traces(c
 // a trace can contain. The golden file lists the rows of the coverage page and their exemptions, so
 // that neither changes unnoticed; counts and seeds vary with the code and are left out.
 func TestCoverageGate(t *testing.T) {
+	longtest.Mark(t)
 	actions, err := models.Actions("../../../spec")
 	require.NoError(t, err)
 	list, err := fixedSet()

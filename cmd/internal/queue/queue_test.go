@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/faults"
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 )
@@ -143,6 +144,7 @@ func (f *fixture) streams() (names []string) {
 // Invalid, foreign and repeated messages change no result, and a task that vanishes is
 // published again.
 func TestBadMessagesAreNotCounted(t *testing.T) {
+	longtest.Mark(t)
 	t.Parallel()
 	f := newFixture(t)
 	wait := f.coordinate(small)
@@ -175,6 +177,7 @@ func TestBadMessagesAreNotCounted(t *testing.T) {
 }
 
 func TestSweepEndsIfNoResultIsValid(t *testing.T) {
+	longtest.Mark(t)
 	t.Parallel()
 	f := newFixture(t)
 	wait := f.coordinate(run.Sweep{From: 1, To: 1})

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"purgelab/linearizability/internal/longtest"
+	"purgelab/linearizability/longtest"
 	_ "purgelab/linearizability/seeds"
 )
 

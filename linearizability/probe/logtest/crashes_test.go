@@ -16,7 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/internal/longtest"
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 

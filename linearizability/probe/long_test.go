@@ -1,5 +1,0 @@
-package probe
-
-import "purgelab/linearizability/internal/longtest"
-
-var long = longtest.Mark
