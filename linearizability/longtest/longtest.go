@@ -6,10 +6,13 @@ import (
 	"testing"
 )
 
-// Mark skips a test under -short, unless make test-long runs it.
+// Enabled reports whether the long tests run: without -short, or under make test-long.
+func Enabled() bool { return !testing.Short() || os.Getenv("PURGELAB_LONG_TESTS") != "" }
+
+// Mark skips a test unless the long tests run.
 func Mark(t *testing.T) {
 	t.Helper()
-	if testing.Short() && os.Getenv("PURGELAB_LONG_TESTS") == "" {
+	if !Enabled() {
 		t.Skip("takes long in real time; make test-long runs it")
 	}
 }
