@@ -139,7 +139,7 @@ func TestReturnedMessageIsReportedAsSuch(t *testing.T) {
 		"set max-msgs=2\nappend m1 m2 subject=a\nappend m3 subject=b\npurge subject=b\nread\nkill all\n",
 	} {
 		_, report := reportOf(t, "nats", "without poll-next\n"+steps)
-		require.Regexp(t, `^# .*: purged message returned\n`, report)
+		require.Regexp(t, `^# purged message returned in `, report)
 	}
 }
 

@@ -124,6 +124,13 @@ func TestViolationQuotesTheReplyAsItCame(t *testing.T) {
 	require.Contains(t, violations[0].Shown[len(violations[0].Shown)-1].Answer, "1=m1")
 }
 
+func TestCorrectedCountAddsNoViolation(t *testing.T) {
+	own := afterPurge(t, countOf(`"count":5,"stored_bytes":150`), [3]string{"append", `{"payloads":["m6"],"subject":"a"}`, `{"position":6}`}, countOf(`"count":6,"stored_bytes":180`))
+	reasons := newFacts(own, afterPurge(t, pollOf(5)))
+	require.Len(t, reasons, 1)
+	require.Contains(t, reasons[0], "the count is 5")
+}
+
 func TestCorrectedReplyIsNoEvidence(t *testing.T) {
 	require.Zero(t, Of(afterPurge(t, pollOf(1, 2, 3, 4, 5), countOf(`"count":5`))).Evidence().PurgesSeen)
 	require.Equal(t, 1, Of(afterPurge(t, pollOf(3, 4, 5), countOf(`"count":5`))).Evidence().PurgesSeen)

@@ -10,6 +10,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/probe/internal/judging"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/triage"
@@ -44,7 +45,7 @@ type wrongFact struct {
 
 // These patterns read the checker's explanation of a violation.
 var (
-	wrongCount = regexp.MustCompile(`: the count is \d+, but .*?(\d+)$`)
+	wrongCount = regexp.MustCompile(`: the count is \d+, but .*?(\d+)(?:;|$)`)
 	wrongGauge = regexp.MustCompile(`^[a-z ]+: ([a-z_]+) `)
 )
 
@@ -148,6 +149,9 @@ func analyse(t *transcript) *analysis {
 			break
 		}
 		violations = rest.Violations
+		for i := range violations { // that remark is true only of the corrected history
+			violations[i].Reason = strings.TrimSuffix(violations[i].Reason, decide.SettledNote)
+		}
 	}
 	return a
 }
@@ -204,7 +208,8 @@ func (t *transcript) correct(o *operation.Op, w wrongFact) bool {
 		delete(answer.Gauges, operation.Gauge(w.what))
 	case o.F == operation.Count && w.what == countField: // the checker judges gauges only beside a right count
 		n, _ := strconv.ParseUint(wrongCount.FindStringSubmatch(w.violation.Reason)[1], 10, 32) // a wrong guess is erased next
-		answer.Count = new(uint32(n))
+		answer.Count, answer.Gauges = new(uint32(n)), maps.Clone(answer.Gauges)
+		delete(answer.Gauges, operation.StoredBytes) // it is judged by the count that came with it
 	case o.F == operation.Count && answer.Position != nil:
 		answer.Position = nil
 	case o.Removes() && answer.Count != nil:

@@ -146,7 +146,7 @@ func (p *Plan) addStorage() {
 			l.add(extra, speed, 0, true, true, l.space.Extremes)
 			l.addWalks(speed)
 		case t.shape > 0 && t.shape <= mainShapes:
-			l.add(extra, speed, 0, true, true, l.space.Extremes)
+			l.add(extra, speed, 1, true, true, l.space.Extremes)
 			l.add(extra, speed, 1, true, true, func() []*shortscript.Script {
 				return slices.DeleteFunc(l.space.Backlogs(), func(s *shortscript.Script) bool { return len(s.Steps()[0].Ask.Payloads) > shapeBacklog })
 			})

@@ -191,11 +191,11 @@ func newGroup(members []*Finding) *Group {
 		}
 	}
 	g.Seeds, g.KnownAs = slices.Compact(slices.Sorted(slices.Values(g.Seeds))), slices.Compact(slices.Sorted(slices.Values(g.KnownAs)))
-	// The best script shows the worst harm, and does so reliably, with few settings and in few steps.
+	// The best script shows the worst harm, and does so reliably, with few settings, few steps and small numbers.
 	slices.SortStableFunc(scripts, func(f, h *Finding) int {
 		a, b := f.Reproduction, h.Reproduction
 		return cmp.Or(cmp.Compare(f.Classes[0].Rank(), h.Classes[0].Rank()), cmp.Compare(unlikely(a), unlikely(b)), cmp.Compare(b.Reproduced*a.Replays, a.Reproduced*b.Replays),
-			cmp.Compare(len(a.Settings), len(b.Settings)), cmp.Compare(a.Steps, b.Steps))
+			cmp.Compare(len(a.Settings), len(b.Settings)), cmp.Compare(a.Steps, b.Steps), cmp.Compare(len(f.Key()), len(h.Key())))
 	})
 	for i, f := range scripts {
 		if !slices.ContainsFunc(scripts[:i], func(better *Finding) bool { return Compare(&better.Failure, &f.Failure) == Same }) {
