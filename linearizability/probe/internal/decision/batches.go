@@ -40,7 +40,7 @@ func (m *Machine[S, R]) play(b *batch[S, R]) {
 			if m.release(e, Skipped, e.last.Recording, ""); b.incident != nil {
 				b.incident.located = true
 			}
-		case b.attempt > 0 && b.incident == nil && m.likeUndecided(e.Script) >= 0:
+		case b.attempt > 0 && b.incident == nil && m.likeUndecided(e.Script, e.last.Reason) >= 0:
 			m.giveUp(e)
 		default:
 			w.Scripts = append(w.Scripts, e.Script)

@@ -113,7 +113,7 @@ type Machine[S comparable, R any] struct {
 	postponed bool
 
 	failed    bool
-	undecided []S // the different ones
+	undecided []Outcome[S, R] // the different ones
 	// findings counts the Shrinks that have ended, and screened holds the kinds of violation that had a Screen.
 	findings int
 	screened map[string]bool

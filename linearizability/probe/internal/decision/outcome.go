@@ -30,7 +30,7 @@ type Outcome[S comparable, R any] struct {
 	// Recording is that of the run which led to the status. A skipped script may have none.
 	Recording R
 	// Reason says why the script is undecided. Like is the index, among the different undecided scripts in the
-	// order of their outcomes, of the one that it resembles. It is -1 if this script is the next of those.
+	// order of their outcomes, of one that it resembles or that has its reason. It is -1 if this script is the next of those.
 	Reason string
 	Like   int
 }
@@ -93,8 +93,8 @@ func (m *Machine[S, R]) release(e *entry[S, R], status Status, recording R, reas
 		return
 	}
 	if e.Status == Undecided {
-		if e.Like = m.likeUndecided(e.Script); e.Like < 0 {
-			m.undecided = append(m.undecided, e.Script)
+		if e.Like = m.likeUndecided(e.Script, e.Reason); e.Like < 0 {
+			m.undecided = append(m.undecided, e.Outcome)
 		}
 	} else if e.decided {
 		m.plan.Decided(e.Script)
@@ -109,9 +109,9 @@ func (m *Machine[S, R]) giveUp(e *entry[S, R]) {
 }
 
 // likeUndecided returns the value of Outcome.Like for a script. Once the list is full, its last script stands for all others.
-func (m *Machine[S, R]) likeUndecided(s S) int {
+func (m *Machine[S, R]) likeUndecided(s S, reason string) int {
 	for i, other := range m.undecided {
-		if i == MaxUndecided-1 || m.triage.Resembles(s, other) {
+		if i == MaxUndecided-1 || reason != "" && reason == other.Reason || m.triage.Resembles(s, other.Script) {
 			return i
 		}
 	}
