@@ -52,7 +52,7 @@ type Node struct {
 	Command    Command
 
 	log     string
-	process *Process // nil while the node is down
+	process atomic.Pointer[Process] // nil while the node is down
 	disk    powerfs.Volume
 	// latestPID is the ID of the latest process. Unlike the other fields, the proxies may read it.
 	latestPID atomic.Int64
@@ -119,10 +119,10 @@ func (c *Cluster) Dir() string { return c.dir }
 
 // PID returns the process ID of a node, or 0 if it is down.
 func (n *Node) PID() int {
-	if n.process == nil {
-		return 0
+	if p := n.process.Load(); p != nil {
+		return p.cmd.Process.Pid
 	}
-	return n.process.cmd.Process.Pid
+	return 0
 }
 
 func (n *Node) boot() error {
@@ -191,12 +191,12 @@ func (c *Cluster) StartAll() error { return c.Start(nil) }
 // Start starts those of the given nodes that are down. nil stands for all.
 func (c *Cluster) Start(nodes []int) (err error) {
 	for i, n := range c.Nodes {
-		if n.process != nil || nodes != nil && !slices.Contains(nodes, i) {
+		if n.process.Load() != nil || nodes != nil && !slices.Contains(nodes, i) {
 			continue
 		}
 		n.starting.Lock()
-		n.process, err = StartProcess(n.Command, n.Dir, n.log)
-		n.latest = n.process
+		n.latest, err = StartProcess(n.Command, n.Dir, n.log)
+		n.process.Store(n.latest)
 		if n.starting.Unlock(); err != nil {
 			return fmt.Errorf("%s: %w", n.Name, err)
 		}
@@ -209,9 +209,9 @@ func (c *Cluster) Start(nodes []int) (err error) {
 // down afterwards.
 func (c *Cluster) Exited() (errs []error) {
 	for _, n := range c.Nodes {
-		if p := n.process; p != nil && !p.Running() && !p.trapped.Load() {
+		if p := n.process.Load(); p != nil && !p.Running() && !p.trapped.Load() {
 			p.Kill() // kill any child processes that it left
-			n.process = nil
+			n.process.Store(nil)
 			errs = append(errs, fmt.Errorf("%s %w (%s); see logs/%s", n.Name, ErrExited, p.cmd.ProcessState, filepath.Base(n.log)))
 		}
 	}
@@ -221,7 +221,7 @@ func (c *Cluster) Exited() (errs []error) {
 // Signal sends a signal to nodes, and returns how many of them were running.
 func (c *Cluster) Signal(nodes []int, signal syscall.Signal) (running int) {
 	for _, i := range nodes {
-		if p := c.Nodes[i].process; p != nil && p.Running() {
+		if p := c.Nodes[i].process.Load(); p != nil && p.Running() {
 			p.signal(signal)
 			running++
 		}
@@ -234,14 +234,15 @@ func (c *Cluster) Signal(nodes []int, signal syscall.Signal) (running int) {
 func (c *Cluster) Stop(interrupt <-chan struct{}, nodes []int, signal syscall.Signal) (running int) {
 	running = c.Signal(nodes, signal)
 	for _, i := range nodes {
-		if n := c.Nodes[i]; n.process != nil {
+		n := c.Nodes[i]
+		if p := n.process.Load(); p != nil {
 			select {
-			case <-n.process.done:
+			case <-p.done:
 			case <-interrupt:
 			case <-time.After(stopTimeout):
 			}
-			n.process.Kill()
-			n.process = nil
+			p.Kill()
+			n.process.Store(nil)
 		}
 	}
 	return running
@@ -359,8 +360,8 @@ func (c *Cluster) Wipe(node int, pattern string) error {
 func (c *Cluster) Close() error {
 	var errs []error
 	for _, n := range c.Nodes {
-		if n.process != nil {
-			n.process.Kill()
+		if p := n.process.Load(); p != nil {
+			p.Kill()
 		}
 		if n.disk != nil {
 			errs = append(errs, n.disk.Unmount())
