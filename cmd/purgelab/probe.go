@@ -84,7 +84,7 @@ func newProbeCmd() *cobra.Command {
 	fs.StringVar(&f.seeds, "seeds", "", "run a probe for each seed of `A..B`, and group their violations")
 	fs.DurationVar(&f.timeLimit, "time-limit", 0, "run probes or scripts until this time has passed")
 	fs.IntVar(&f.jobs, "jobs", 0, "probes or batches of scripts at a time (default: suits the broker)")
-	fs.StringArrayVar(&f.scripts, "replay", nil, "run `scripts`: files, directories, track-record, or names in it"+probe.TrackRecord+" for all of it; may be repeated")
+	fs.StringArrayVar(&f.scripts, "replay", nil, "run `scripts`: files, directories, "+probe.TrackRecord+", or names in it")
 	fs.DurationVar(&f.ShrinkTimeout, "shrink-timeout", 0, "how long to shrink a failure (default: 3m in a search)")
 	fs.StringToStringVar(&f.Settings, "set", nil, "one of the settings below, as `NAME=VALUE`; may be repeated")
 	fs.StringSliceVar(&f.Faults, "faults", nil, "faults to inject in turn: "+strings.Join(probe.Faults(), ", "))

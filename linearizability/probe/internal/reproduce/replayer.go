@@ -4,7 +4,6 @@
 package reproduce
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -106,8 +105,10 @@ type conditions struct {
 // temporary output directory.
 func (r *Replayer) prepare(ctx context.Context, s *script.Script) (*run.Probe, error) {
 	p, err := r.owner.Sibling(s)
-	if err = cmp.Or(err, ctx.Err()); err != nil {
+	if err != nil {
 		return p, err
+	} else if ctx.Err() != nil {
+		return p, errors.New("interrupted")
 	}
 	r.mu.Lock()
 	p.Repeat(r.replays[s.Key()])
