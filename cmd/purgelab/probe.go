@@ -278,7 +278,7 @@ func printProbe(out io.Writer, r *probe.Result) error {
 		}
 	}
 	if old := r.Baseline; old != nil && len(old.Shared) > 0 {
-		row("baseline", "%s fails at the same reads with the same replies, so these violations are not new", old.Version)
+		row("baseline", "%s fails at the same reads in the same way, so these violations are not new", old.Version)
 		for _, v := range old.Shared {
 			row("old", "%s", v.Reason)
 		}

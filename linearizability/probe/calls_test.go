@@ -240,13 +240,16 @@ func TestSearchCutsThePowerRightAfterAFailedCall(t *testing.T) {
 func TestRefusalsAreCountedApart(t *testing.T) {
 	longtest.Mark(t)
 	t.Parallel()
+	var undecided []Undecided // before the interrupt, which leaves the running scripts undecided
+	enough := false
 	r := searchUntil(t, searchCalls(t, refusesDamage, 2, "error-call"), func(r *SweepResult) bool {
-		return len(r.Scopes[0].Calls.Refusals) > 0 && r.Scopes[0].Calls.Trials["error-call"] > 0
+		if !enough {
+			undecided, enough = r.Undecided, len(r.Scopes[0].Calls.Refusals) > 0 && r.Scopes[0].Calls.Trials["error-call"] > 0
+		}
+		return enough
 	})
 	require.Empty(t, r.Groups)
-	for _, u := range r.Undecided {
-		require.Contains(t, u.Reason, "interrupted")
-	}
+	require.Empty(t, undecided)
 	require.Contains(t, strings.Join(r.Scopes[0].Calls.Exceptions(), "\n"), "refused to run after error-call all ")
 }
 

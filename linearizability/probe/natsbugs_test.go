@@ -12,8 +12,9 @@ import (
 
 // natsBugs lists the kinds of request that trigger known bugs in the built-in NATS server, which a
 // probe must leave out to pass. TestNATSBugs shows each bug without the probe. When that test fails,
-// NATS has fixed a bug: remove it here and in docs/bugs/README.md.
-var natsBugs = []string{"naks", "purge-below"}
+// NATS has fixed a bug: remove it here and in docs/bugs/README.md. A consumer's count shows nats-ack-floor, which
+// TestBrokersShowTheirBugs replays.
+var natsBugs = []string{"naks", "purge-below", "count-pending"}
 
 func nextSequence(t *testing.T, sub *nats.Subscription) uint64 {
 	got, err := sub.Fetch(1)
