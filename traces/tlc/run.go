@@ -129,7 +129,7 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 
 	start := time.Now()
 	if err := cmd.Start(); err != nil && ctx.Err() != nil {
-		return &Result{Reason: fmt.Sprintf("not started: %v", context.Cause(ctx))}, nil
+		return &Result{Reason: fmt.Sprintf("no verdict after 0 s: %v (TLC had not started)", context.Cause(ctx))}, nil
 	} else if err != nil {
 		return nil, fmt.Errorf("tlc: start %s: %w", tool.Java, err)
 	}
