@@ -5,6 +5,7 @@ package servertest
 import (
 	"bytes"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"net"
 	"os/exec"
@@ -12,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -120,7 +122,13 @@ func (c *Cluster) KafkaAddrs() (addrs []string) {
 // Start starts a stopped node. It does not wait until the node is ready.
 func (n *Node) Start() {
 	n.t.Helper()
-	require.NoError(n.t, n.TryStart(), "node %d", n.ID)
+	// A child process of another test holds copies of the closed listeners between its fork and its exec.
+	err := n.TryStart()
+	for deadline := time.Now().Add(Patience); errors.Is(err, syscall.EADDRINUSE) && time.Now().Before(deadline); {
+		time.Sleep(10 * time.Millisecond)
+		err = n.TryStart()
+	}
+	require.NoError(n.t, err, "node %d", n.ID)
 }
 
 // TryStart is Start for a test that expects an error.
