@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -74,14 +75,27 @@ func send[R kmsg.Response](c *command, node int32, req kmsg.Request) R {
 	}
 	req = limited{req, int16(c.number("version", int64(version)))}
 	resp, err := c.exchange(node, req)
-	for n, again := 1, err; IsClosed(again) && c.ping(c.ctx) == nil; n++ {
-		if n == closings {
-			stop(lastAnswer("the connection is closed at each " + key.Name()))
-		}
-		_, again = c.exchange(node, req) // after a success, the effect of the first attempt is still unknown
+	if IsClosed(err) && c.keepsClosing(node, req) {
+		stop(lastAnswer("the connection is closed at each " + key.Name()))
 	}
-	stop(err)
+	stop(err) // even if a repetition has succeeded, the effect of the first attempt is unknown
 	return resp.(R)
+}
+
+// keepsClosing repeats a request at which the server has closed the connection, and reports whether the running
+// server does so each time. The client may give a repetition to the old connection, and that one does not count.
+func (c *command) keepsClosing(node int32, req kmsg.Request) bool {
+	for closed, attempts := 1, 1; attempts <= 3*closings && c.ping(c.ctx) == nil; attempts++ {
+		if closed == closings {
+			return true
+		}
+		if _, err := c.exchange(node, req); IsClosed(err) {
+			closed++
+		} else if err == nil || !kgo.IsRetryableBrokerErr(err) {
+			break
+		}
+	}
+	return false
 }
 
 // exchange sends a request once. Only the time in which the server answers on another connection counts against
