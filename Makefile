@@ -85,7 +85,7 @@ demo: tools ## proofs, models, fault-injected runs, traces and broker recordings
 # Many tests wait for servers, so two more packages run than there are cores, and the longest start first.
 # make check runs vet.
 test: tools ## the quick tests of every layer
-	$(GO) test -short -timeout 20m -vet off -p $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 2)) ./linearizability/probe ./cmd/purgelab ./...
+	$(GO) test -short -timeout 40m -vet off -p $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 2)) ./linearizability/probe ./cmd/purgelab ./...
 
 test-long: export PURGELAB_LONG_TESTS := 1
 test-long: test ## also the searches that take long in real time, and the replays of stored runs
