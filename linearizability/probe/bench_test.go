@@ -2,9 +2,13 @@ package probe
 
 import (
 	"context"
+	"flag"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +20,7 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/adapter/nats"
+	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/operation"
 )
@@ -121,4 +126,47 @@ func BenchmarkExhaustive(b *testing.B) {
 			b.ReportMetric(shared*time.Since(begin).Seconds()/float64(replays), "x-alone")
 		})
 	}
+}
+
+var kafkaPeer = flag.String("kafka-peer", "", "shell command that plays scripts on the Kafka at {port} and prints N scripts/s, as the peer of BenchmarkKafkaSearch")
+
+// BenchmarkKafkaSearch measures the scripts per second of an exhaustive probe of Apache Kafka without faults, from
+// its first result on. The peer gets a broker of its own, and its highest rate counts.
+func BenchmarkKafkaSearch(b *testing.B) {
+	o := Defaults("kafka")
+	o.Out, o.Force, o.Fixed = b.TempDir(), true, []string{"faults"}
+	var rate float64
+	for b.Loop() {
+		var began time.Time
+		var before int
+		search := &Exhaustive{Options: o, TimeLimit: time.Minute, Known: []string{TrackRecord}, Updated: func(r *SweepResult) {
+			if before == 0 {
+				began, before = time.Now(), r.Probes
+			}
+		}}
+		r, err := search.Run(b.Context())
+		require.NoError(b, err)
+		rate = float64(r.Probes-before) / time.Since(began).Seconds()
+	}
+	if b.ReportMetric(rate, "scripts/s"); *kafkaPeer != "" {
+		b.ReportMetric(rate/rateOfKafkaPeer(b), "x-peer")
+	}
+}
+
+func rateOfKafkaPeer(b *testing.B) (highest float64) {
+	target, err := config.FindTarget("kafka")
+	require.NoError(b, err)
+	c := adapter.Config{Topic: benchTopic, Replicas: 1, Local: true, Progress: os.Stderr, Warn: b.Logf}
+	launch(b, target, b.TempDir(), &c)
+	_, port, _ := strings.Cut(c.Addrs[0], ":")
+	output, err := exec.Command("sh", "-c", strings.ReplaceAll(*kafkaPeer, "{port}", port)).CombinedOutput()
+	require.NoError(b, err, "%s", output)
+	b.Logf("%s", output)
+	for _, match := range regexp.MustCompile(`([\d.]+) scripts/s`).FindAllStringSubmatch(string(output), -1) {
+		rate, err := strconv.ParseFloat(match[1], 64)
+		require.NoError(b, err)
+		highest = max(highest, rate)
+	}
+	require.Positive(b, highest, "the peer has printed no rate")
+	return highest
 }
