@@ -45,15 +45,18 @@ type request struct {
 	Restarts bool
 	// MayFail is set while a file system call fails. Any other error of the log ends the child.
 	MayFail bool
+	// Second addresses the log of Sharer.SecondLog.
+	Second bool
 }
 
 type response struct {
 	Answer operation.Answer
 	Error  string
-	// Features, Semantics and First describe a new log.
+	// Features, Semantics, First and Shares describe a new log.
 	Features  []operation.Feature
 	Semantics string
 	First     int64
+	Shares    bool
 }
 
 // serve opens the log and answers the test's requests until the process is killed. It returns at once if the
@@ -71,6 +74,12 @@ func serve(t *testing.T, call int, open func(*testing.T, string) Log) {
 	if t.Failed() {
 		t.FailNow()
 	}
+	var second Log
+	if sharer, ok := log.(Sharer); ok {
+		if second, err = sharer.SecondLog(); err != nil {
+			t.Fatal("opening the second log: ", err)
+		}
+	}
 	var mu sync.Mutex
 	for {
 		conn, err := listener.Accept()
@@ -81,8 +90,12 @@ func serve(t *testing.T, call int, open func(*testing.T, string) Log) {
 			defer conn.Close()
 			in := json.NewDecoder(conn)
 			for q := (request{}); in.Decode(&q) == nil; q = (request{}) {
+				addressed := log
+				if q.Second {
+					addressed = second
+				}
 				mu.Lock()
-				r := answer(log, q)
+				r := answer(addressed, q)
 				if mu.Unlock(); json.NewEncoder(conn).Encode(r) != nil {
 					return
 				}
@@ -97,6 +110,7 @@ func answer(log Log, q request) (r response) {
 	if q.F == "" {
 		profile := profileOf(log, q.Restarts)
 		r.Features, r.Semantics = profile.Features, profile.Semantics
+		_, r.Shares = log.(Sharer)
 		r.First, err = firstOffset(log)
 	} else if r.Answer, err = (logBroker{log: log, first: q.First}).answer(&o); err != nil {
 		err = fmt.Errorf("%s: %w", o.DescribeRequest(), err)
@@ -117,9 +131,10 @@ type child struct {
 	call int
 	// disk is powerfs.FUSE, or empty on a machine without it.
 	disk string
-	// profile and first describe a new log; see inspect.
+	// profile, first and shares describe a new log; see inspect.
 	profile adapter.Profile
 	first   int64
+	shares  bool
 }
 
 // command returns the command that serves the log in a node's data directory at an address.
@@ -143,8 +158,8 @@ func (c *child) command(nodes *cluster.Cluster, addr string) (cluster.Command, e
 type remoteLog struct {
 	*child
 	addr string
-	// mayFail is as in request. It changes only between requests.
-	mayFail bool
+	// mayFail and second are as in request. The former changes only between requests.
+	mayFail, second bool
 }
 
 func (r *remoteLog) Create(context.Context) (adapter.Profile, error) {
@@ -177,7 +192,7 @@ type connection struct {
 func (c *connection) Close() { _ = c.conn.Close() }
 
 func (c *connection) Do(ctx context.Context, o *operation.Op) (operation.Answer, error) {
-	r, err := c.send(ctx, request{F: o.F, Ask: o.Ask, First: c.first, MayFail: c.mayFail})
+	r, err := c.send(ctx, request{F: o.F, Ask: o.Ask, First: c.first, MayFail: c.mayFail, Second: c.second})
 	return r.Answer, err
 }
 

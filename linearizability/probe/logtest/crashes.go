@@ -116,7 +116,7 @@ func (c Config) newCrashSearch(ctx context.Context, log *child) (*crashSearch, e
 		return nil, errors.New("the log implements neither Truncater nor Purger")
 	}
 	plan := crashstate.NewPlan(scripts)
-	plan.Window, plan.WindowOption = c.CallWindow, "Config.CallWindow"
+	plan.Window, plan.WindowOption, plan.Bystander = c.CallWindow, "Config.CallWindow", log.shares
 	return &crashSearch{
 		child: log, steps: o.Steps, plan: plan, deadline: time.Now().Add(cmp.Or(c.TimeLimit, defaultTimeLimit)), reported: map[string]bool{},
 	}, nil

@@ -43,6 +43,7 @@ const (
 	rollsUnsynced       = "skips-an-fsync-in-the-fourth-append-after-a-deletion"
 	cleansUpLate        = "rewrites-its-file-in-place-a-while-after-a-deletion"
 	leaksSpace          = "keeps-a-copy-of-its-file"
+	movesSecondLog      = "moves-a-second-log-aside-during-a-deletion"
 )
 
 func openSaved(flaw string) func(*testing.T, string) Log {
@@ -52,8 +53,39 @@ func openSaved(flaw string) func(*testing.T, string) Log {
 		if text, err := os.ReadFile(filepath.Join(dir, "log")); !errors.Is(err, os.ErrNotExist) {
 			require.NoError(t, errors.Join(err, json.Unmarshal(text, l)), "the log is damaged")
 		}
+		if flaw == movesSecondLog {
+			return sharingLog{l, t}
+		}
 		return l
 	}
+}
+
+// sharingLog has a second log in a subdirectory.
+type sharingLog struct {
+	*savedLog
+	t *testing.T
+}
+
+func (l sharingLog) SecondLog() (Log, error) {
+	dir := filepath.Join(l.dir, "second")
+	if err := errors.Join(os.MkdirAll(dir, 0o755), fsync(l.dir)); err != nil {
+		return nil, err
+	}
+	return openSaved("")(l.t, dir), nil
+}
+
+func (l sharingLog) DeleteBefore(offset int64) error {
+	if path := filepath.Join(l.dir, "second", "log"); l.flaw == movesSecondLog && os.Rename(path, path+".old") == nil {
+		defer func() { require.NoError(l.t, os.Rename(path+".old", path)) }()
+	}
+	return l.savedLog.DeleteBefore(offset)
+}
+
+func TestCrashesPassesLogsThatShareAStore(t *testing.T) {
+	longtest.Mark(t)
+	Config{Steps: 2, TimeLimit: time.Second, CallWindow: briefWindow, SkipWithoutFUSE: true}.TestCrashes(t, func(t *testing.T, dir string) Log {
+		return sharingLog{openSaved("")(t, dir).(*savedLog), t}
+	})
 }
 
 func fsync(path string) error {
@@ -189,6 +221,7 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 		rollsUnsynced:       `(?s)lost append.*\n    delete-records.*\n    power all`,
 		cleansUpLate:        `(?s)could not be opened.*\n    kill-call all write log within=4s\n.*warning: a call \(write log\) came .*Config.CallWindow`,
 		leaksSpace:          `disk space not freed`,
+		movesSecondLog:      `(?s)lost append.*second topic.*\n    bystander\n.*\n    kill-call all`,
 	} {
 		t.Run(flaw, func(t *testing.T) {
 			call := countCall(t)
@@ -205,7 +238,7 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 			defer stop()
 			c := Config{Steps: 2, TimeLimit: 2 * time.Minute, CallWindow: briefWindow}
 			switch flaw {
-			case rewritesInPlace, savesLazily:
+			case rewritesInPlace, savesLazily, movesSecondLog:
 				c.NoFsync = true
 			case cleansUpLate:
 				c.NoFsync, c.CallWindow = true, 0

@@ -91,6 +91,12 @@ func (n *node) close() error { return errors.Join(n.Cluster.Close(), os.RemoveAl
 
 func (n *node) exited() error { return errors.Join(n.Exited()...) }
 
+// secondTopic describes the log of Sharer.SecondLog, which needs only the methods of Log.
+func (n *node) secondTopic(context.Context) (runner.Topic, error) {
+	second := &remoteLog{child: n.child, addr: n.addr, second: true}
+	return n.topic(second, profileOf(nil, n.RestartsOffsets), n.timeout()), nil
+}
+
 // output returns the last lines that the children have printed.
 func (n *node) output() string {
 	text, _ := os.ReadFile(filepath.Join(n.logs, cluster.NodeName(0)+".log")) // a missing log is shown as empty
@@ -117,7 +123,7 @@ func (c *child) inspect(ctx context.Context) (err error) {
 			conn.Close()
 		}
 		if err == nil {
-			c.profile, c.first = adapter.Profile{Semantics: r.Semantics, Features: r.Features}, r.First
+			c.profile, c.first, c.shares = adapter.Profile{Semantics: r.Semantics, Features: r.Features}, r.First, r.Shares
 			return nil
 		}
 		if n.exited() != nil || !traffic.Sleep(ctx, 10*time.Millisecond) {
@@ -136,7 +142,8 @@ func (c *child) play(ctx context.Context, s *exhaustive.Case, plan *crashstate.P
 	}
 	target := &runner.Target{
 		Nemesis: fault.Nemesis{Cluster: n.Cluster, Rand: rand.New(rand.NewPCG(1, 1))}, Patience: patience(c.timeout()),
-		Inject: func(nemesis *fault.Nemesis) script.Injector { return &failingCalls{nemesis, n.remoteLog} },
+		Inject:    func(nemesis *fault.Nemesis) script.Injector { return &failingCalls{nemesis, n.remoteLog} },
+		Bystander: n.secondTopic,
 	}
 	job := c.job(s.Script, n.remoteLog, &c.profile, c.timeout())
 	job.EndsWithTrace = plan != nil

@@ -1,7 +1,7 @@
 // Package logtest tests the purge of a log that runs inside a Go test, as testing/fstest does for a file
 // system. It runs the short scripts of "purgelab probe --exhaustive", and links no broker or client.
 //
-// Implement Log, at least one of Truncater and Purger, and optionally Bookmarker and Reopener:
+// Implement Log, at least one of Truncater and Purger, and optionally Bookmarker, Reopener and Sharer:
 //
 //	func TestPurge(t *testing.T) {
 //		logtest.Test(t, func(t *testing.T) logtest.Log { return openLog(t.TempDir()) })
@@ -80,6 +80,14 @@ type Reopener interface {
 	// Reopen drops what the log holds in memory, and opens it again. It tests more if it skips the log's
 	// clean shutdown, as a crash would.
 	Reopen() error
+}
+
+// Sharer is a Log whose store holds further logs, which may share its files. TestCrashes appends to a second log
+// before each script, and reads it after each crash.
+type Sharer interface {
+	// SecondLog opens another log of the same store, and creates it if it does not exist. It must always be the same
+	// one, and begin at the same offset as the first.
+	SecondLog() (Log, error)
 }
 
 // Config adjusts a test. Its zero value is valid.
@@ -213,11 +221,14 @@ func (c Config) play(ctx context.Context, s *script.Script, profile *adapter.Pro
 
 // job returns a script for the runner, on a log that exists.
 func (c Config) job(s *script.Script, log adapter.Broker, profile *adapter.Profile, timeout time.Duration) runner.Job {
-	topic := runner.Topic{
+	return runner.Job{Script: s, Create: func(context.Context) (runner.Topic, error) { return c.topic(log, profile, timeout), nil }}
+}
+
+func (c Config) topic(log adapter.Broker, profile *adapter.Profile, timeout time.Duration) runner.Topic {
+	return runner.Topic{
 		Name: adapter.TopicPrefix + "log", Broker: log, Profile: profile, // the name occurs in none of the log's paths
 		Options: traffic.Options{Clients: 1, Timeout: timeout, PayloadBytes: c.MessageBytes, Contract: new(profile.Contract())},
 	}
-	return runner.Job{Script: s, Create: func(context.Context) (runner.Topic, error) { return topic, nil }}
 }
 
 func patience(timeout time.Duration) runner.Patience {

@@ -58,6 +58,8 @@ type Plan struct {
 	// after the first call of a method.
 	Window       time.Duration
 	WindowOption string
+	// Bystander gives each script a second topic, which is read after each crash.
+	Bystander bool
 
 	scripts *exhaustive.Plan
 
@@ -118,8 +120,8 @@ func (t *trial) require() { t.required, t.rank = true, requiredRank }
 // a simulated disk, the only fault can be fault.Kill.
 func NewPlan(scripts *exhaustive.Plan) *Plan {
 	return &Plan{
-		WindowOption: "--call-window",
-		scripts:      scripts, trials: map[*exhaustive.Case]*trial{}, subjects: [][]*subject{nil}, batch: firstBatch,
+		WindowOption: "--call-window", Bystander: scripts.Topics > 1,
+		scripts: scripts, trials: map[*exhaustive.Case]*trial{}, subjects: [][]*subject{nil}, batch: firstBatch,
 		seen: map[string]bool{}, separate: map[string]bool{}, scope: exhaustive.CallScope{Trials: map[string]int{}},
 	}
 }
@@ -140,7 +142,7 @@ func (p *Plan) list() {
 		if s.Theme != shortscript.Faults {
 			rank += delayShape
 		}
-		if p.scripts.Topics > 1 {
+		if p.Bystander {
 			s.Before = slices.Concat([]script.Step{{Verb: script.Bystander}}, s.Before)
 		}
 		if !s.hasMessages() {
