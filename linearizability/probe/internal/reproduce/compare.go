@@ -27,8 +27,8 @@ const (
 	screenRounds, slowScreenRounds = 6, 2
 	// maxNeighbours bounds the other scripts of a batch that a round of a comparison plays too.
 	maxNeighbours = 16
-	// nodesAtOnce bounds the nodes of the rounds that run side by side. They mostly wait.
-	nodesAtOnce = 12
+	// brokersAtOnce bounds the rounds that run side by side. They mostly wait, and a cluster longest, for its elections.
+	brokersAtOnce = 12
 )
 
 // HasBaseline reports whether failures are compared with a baseline.
@@ -108,7 +108,7 @@ func (r *Replayer) Screen(ctx context.Context, probes []*run.Probe, rounds []int
 // SideBySide calls f with each index below n, for as many at a time as brokers may run.
 func (r *Replayer) SideBySide(n int, f func(i int)) {
 	var group errgroup.Group
-	if group.SetLimit(nodesAtOnce / r.owner.Nodes); r.owner.Adapter.SlowStart || !r.owner.Local() {
+	if group.SetLimit(brokersAtOnce); r.owner.Adapter.SlowStart || !r.owner.Local() {
 		group.SetLimit(1)
 	}
 	for i := range n {
