@@ -148,7 +148,7 @@ func fromBeforeRemoval(requests []shortscript.Step) (spans []span) {
 // aroundRemovals returns each span that has a request which removes messages or a consumer, or creates the topic.
 func aroundRemovals(requests []shortscript.Step) (spans []span) {
 	removes := func(s shortscript.Step) bool {
-		return isRemoval(s) || s.F == operation.RecreateTopic || s.F == operation.CreateTopic || s.F == operation.DeleteConsumer
+		return isRemoval(s) || createsTopic(s) || s.F == operation.DeleteConsumer
 	}
 	for from := afterLastAck(requests); from < len(requests); from++ {
 		for to := from + 1; to <= len(requests); to++ {
@@ -173,6 +173,10 @@ func afterLastAck(requests []shortscript.Step) int {
 
 func needsDelivery(s shortscript.Step) bool {
 	return s.F == operation.Settle || s.F == operation.Return || s.F == shortscript.Close
+}
+
+func createsTopic(s shortscript.Step) bool {
+	return s.F == operation.RecreateTopic || s.F == operation.CreateTopic
 }
 
 func isRemoval(s shortscript.Step) bool { return (&operation.Op{F: s.F, Ask: s.Ask}).Removes() }

@@ -26,6 +26,8 @@ type Options struct {
 	// Faults holds faults that are steps of a script. Elects is set if the broker can move a topic's leader.
 	Faults []*fault.Fault
 	Elects bool
+	// RestartsForSnapshot is adapter.Snapshots.ByRestart.
+	RestartsForSnapshot bool
 	// Idle is the length of a pause, or 0 for scripts without pauses.
 	Idle time.Duration
 	// Topics is the number of topics without consumers in a batch.

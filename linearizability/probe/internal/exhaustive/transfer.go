@@ -54,7 +54,7 @@ func (p *Plan) addTransferLanes(outage *pattern, speed pace) {
 func (p *Plan) transferPattern(stop *fault.Fault) *pattern {
 	outage := &pattern{
 		begin: []script.Step{{Verb: stop.Verb, Role: fault.Follower}}, end: []script.Step{{Verb: script.Snapshot}}, last: []script.Step{heal},
-		spans: outageSpans, interior: true, outage: true,
+		spans: p.outageSpans, interior: true, outage: true,
 	}
 	if p.Elects {
 		outage.last = append(outage.last, script.Step{Verb: script.Elect})
@@ -62,9 +62,13 @@ func (p *Plan) transferPattern(stop *fault.Fault) *pattern {
 	return outage
 }
 
-func outageSpans(requests []shortscript.Step) (spans []span) {
+// outageSpans returns the places of the outage and its snapshot. Nodes that have restarted since the follower stopped
+// may know too little about it to give it a replica, so they are not asked to create the topic.
+func (p *Plan) outageSpans(requests []shortscript.Step) (spans []span) {
 	for _, o := range shortscript.Outages(requests) {
-		spans = append(spans, span{o.From, o.To})
+		if !p.RestartsForSnapshot || !slices.ContainsFunc(requests[o.To:], createsTopic) {
+			spans = append(spans, span{o.From, o.To})
+		}
 	}
 	return spans
 }

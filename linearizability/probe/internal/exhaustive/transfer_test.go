@@ -56,3 +56,19 @@ func TestTransferNeedsAClusterAndAFault(t *testing.T) {
 		require.NotContains(t, strings.Join(New(o).Missing(), " "), "transfer")
 	}
 }
+
+func TestNodesThatRestartedForASnapshotCreateNoTopic(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		o := transferOptions(2)
+		o.RestartsForSnapshot = restarts
+		o.Lifecycle.Profile.Features = append(o.Lifecycle.Profile.Features, operation.FeatureRecreateTopic)
+		var before, after bool
+		for _, c := range slices.Concat(allBatches(New(o))...) {
+			if first, rest, transfers := strings.Cut(c.String(), "\nsnapshot\n"); transfers {
+				before, after = before || strings.Contains(first, "create-topic"), after || strings.Contains(rest, "create-topic")
+			}
+		}
+		require.True(t, before)
+		require.Equal(t, !restarts, after)
+	}
+}

@@ -66,6 +66,9 @@ func (e *exploring) makePlan(ctx context.Context) (err error) {
 	profile := &o.Default.Profile
 	o.SlowStart, o.CheapBatches = root.Adapter.SlowStart, root.Nodes == 1 && !root.Adapter.SlowStart
 	_, o.Elects = adapter.AsElecting(lead.Topic.Broker)
+	if b, ok := adapter.AsSnapshotting(lead.Topic.Broker); ok {
+		o.RestartsForSnapshot = b.Snapshots().ByRestart
+	}
 	e.summary.Version, e.replays.Sharing = profile.Version, run.SharingOf(profile)
 	if o.Topics = e.batchTopics(profile); root.External() && !profile.ManyTopics {
 		root.Say("the adapter does not declare many_topics, so each script needs a process and a broker of its own, which is about ten times slower (docs/adapters.md)")
