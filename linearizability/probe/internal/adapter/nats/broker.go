@@ -116,6 +116,9 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 				return fmt.Errorf("creating %s: %w", key, err)
 			}
 		}
+		if b.Replicas > 1 && (b.Local || b.NodeCommand != "") { // the account on another server may lack the permission
+			return c.awaitAssignments(ctx)
+		}
 		return nil
 	})
 	return p, err

@@ -66,6 +66,8 @@ type response struct {
 		DuplicateWindow int64 `json:"duplicate_window"`
 	} `json:"config"`
 	Cluster *groupInfo `json:"cluster"`
+	// Total is the length of a list of names.
+	Total int `json:"total"`
 	// Fields of a response about a consumer.
 	Name        string       `json:"name"`
 	Pending     int          `json:"num_pending"`

@@ -90,6 +90,18 @@ func (b *broker) CheckMetadata(ctx context.Context) error {
 	})
 }
 
+// awaitAssignments waits until the metadata leader has applied the creation of the stream and its consumers. Their own
+// leaders may confirm that earlier, and meanwhile it answers their requests too, with "not found" (jsStreamPurgeRequest).
+func (c *client) awaitAssignments(ctx context.Context) error {
+	const pause = 20 * time.Millisecond
+	for ; ; time.Sleep(pause) {
+		names, err := c.api(ctx, "CONSUMER.NAMES."+c.broker.Topic, nil)
+		if err == nil && names.Total >= len(c.broker.consumers()) || err != nil && !hasCode(err, streamNotFound) {
+			return err
+		}
+	}
+}
+
 // isDeleted reports whether an error is about a consumer that a client may have deleted.
 func (b *broker) isDeleted(err error) bool {
 	return hasCode(err, consumerNotFound) && b.Settings["consumers"] != ""
