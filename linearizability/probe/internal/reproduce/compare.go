@@ -211,6 +211,8 @@ func (r *Replayer) Compare(ctx context.Context, c *Compared, others []*script.Sc
 		others = nil
 	}
 	comparison.Play = func(sample decision.Sample) (own, old [][]decision.Replay) {
+		r.sampling.Lock()
+		defer r.sampling.Unlock()
 		r.owner.Say("repeating the script on %d brokers of each build", sample.Rounds)
 		scripts := slices.Repeat([]*script.Script{s}, sample.Copies)
 		if sample.Neighbours {

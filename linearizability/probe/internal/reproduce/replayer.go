@@ -45,6 +45,8 @@ type Replayer struct {
 	// comparisons counts the calls of Compare. oldStates holds, by script, a function that returns the baseline's crash states.
 	comparisons atomic.Int64
 	oldStates   sync.Map
+	// sampling lets one comparison at a time play its rounds, which are enough to load the machine.
+	sampling sync.Mutex
 	// besideBatches is set by RunBesideBatches.
 	besideBatches bool
 
