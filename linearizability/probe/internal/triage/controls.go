@@ -11,7 +11,32 @@ import (
 
 // Reduced returns the scripts that have f's messages, but only the cause's other steps, settings and nodes.
 // The cause accounts for the failure only if one of them fails too. f must contain the cause.
-func (f *Failure) Reduced(cause *Failure) (scripts []*script.Script) {
+//
+// A busy broker may have given f a delay for which the cause needs a pause, so further scripts have those pauses.
+func (f *Failure) Reduced(cause *Failure) []*script.Script {
+	scripts := f.withOnly(cause)
+	if paused := f.withPausesOf(cause); len(paused.Steps) > len(f.Steps) {
+		scripts = append(scripts, paused.withOnly(cause)...)
+	}
+	return scripts
+}
+
+// withPausesOf returns a copy of f that waits before each request before which the cause does.
+func (f *Failure) withPausesOf(cause *Failure) *Failure {
+	paused, wanted := *f, cause.essentialSteps()
+	paused.Script = new(*f.Script)
+	for n, i := range slices.Backward(f.match(cause, false)) {
+		if i == 0 || wanted[n] == 0 || f.Steps[i].Races || !f.Steps[i].IsRequest() || !f.Steps[i-1].IsRequest() {
+			continue
+		}
+		if before := cause.Steps[wanted[n]-1]; before.Verb == script.Wait {
+			paused.Steps = slices.Insert(slices.Clone(paused.Steps), i, script.Step{Verb: script.Wait, Delay: before.Delay})
+		}
+	}
+	return &paused
+}
+
+func (f *Failure) withOnly(cause *Failure) (scripts []*script.Script) {
 	kinds, needed := f.Kinds(), cause.conditions(f)
 	for _, name := range cause.conditions(f) {
 		needed = append(needed, cause.covers.settings[name]...)

@@ -147,16 +147,21 @@ func (f *Failure) hasSettings(cause *Failure) bool {
 // isChange reports whether a kind of step changes the broker's state, and is no append.
 func isChange(kind string) bool { return kind != "" && kind != operation.Append }
 
+// essentialSteps returns the indexes of the steps that a failure must have to contain the cause f.
+func (f *Failure) essentialSteps() (steps []int) {
+	kinds := f.Kinds()
+	for i, kind := range kinds {
+		if n := len(steps); kind != "" && (kind != operation.Append || n == 0 || kinds[steps[n-1]] != kind) {
+			steps = append(steps, i)
+		}
+	}
+	return steps
+}
+
 // match returns the indexes of steps of f that stand for the cause's steps, in their order. It takes
 // the earliest such steps, or the latest. It returns nil if there are none.
 func (f *Failure) match(cause *Failure, latest bool) []int {
-	var wanted []int
-	causes := cause.Kinds()
-	for i, kind := range causes {
-		if n := len(wanted); kind != "" && (kind != operation.Append || n == 0 || causes[wanted[n-1]] != kind) {
-			wanted = append(wanted, i)
-		}
-	}
+	wanted, causes := cause.essentialSteps(), cause.Kinds()
 	steps, matched := slices.All(f.Kinds()), []int{}
 	if latest {
 		steps = slices.Backward(f.Kinds())

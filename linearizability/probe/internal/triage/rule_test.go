@@ -214,3 +214,18 @@ func TestGroupHasItsWorstHarmAsTitle(t *testing.T) {
 	require.Equal(t, []string{"deletion had no effect", "wrong purge count"}, groups[0].Also)
 	require.Equal(t, []*result.Reproduction{findings[1].Reproduction, findings[0].Reproduction}, groups[0].Scripts)
 }
+
+func TestReducedScriptGetsThePausesOfItsCause(t *testing.T) {
+	of := func(steps string) *Failure {
+		s, err := script.Parse("test", "purgelab script 1\n"+steps)
+		require.NoError(t, err)
+		return &Failure{Script: s}
+	}
+	f := of("append m1\npurge\nappend m2\nstore-bookmark at=m2 key=consumer-1")
+	var reduced [][]string
+	for _, s := range f.Reduced(of("append m1\nwait 700ms\npurge\nappend m2")) {
+		reduced = append(reduced, s.Lines())
+	}
+	require.Equal(t, [][]string{{"append m1", "purge", "append m2"}, {"append m1", "wait 700ms", "purge", "append m2"}}, reduced)
+	require.Len(t, f.Steps, 4)
+}
