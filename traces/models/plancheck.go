@@ -10,9 +10,9 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// firstAttempt limits the first run of a model of unknown size. A model that needs longer runs again
-// after all others.
-const firstAttempt = 20 * time.Second
+// firstAttempt limits the first run of a model of unknown size. A model that needs longer lets the next
+// ones run for about as long, and then gets attemptGrowth times as much.
+const firstAttempt, attemptGrowth = 20 * time.Second, 4
 
 // Check runs the plan's models, and calls done with each outcome in that order. It stops at the first
 // model that fails. After an error of TLC no pass is possible, so it then runs only the quick models that
@@ -26,16 +26,20 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 	if o.Jobs <= 0 {
 		o.Jobs = max(1, runtime.NumCPU()/max(1, o.Workers))
 	}
-	limited := func(m Model) bool {
-		return m.Seconds == 0 && len(p.Models) > 1 && (o.Timeout == 0 || o.Timeout > firstAttempt)
+	limits := map[string]time.Duration{} // of the next attempt, for the models of unknown size
+	for _, m := range p.Models {
+		if m.Seconds == 0 && len(p.Models) > 1 {
+			limits[m.Name] = firstAttempt
+		}
 	}
+	limited := func(m Model) bool { return limits[m.Name] > 0 && (o.Timeout == 0 || o.Timeout > limits[m.Name]) }
 	var outcomes []Outcome
 	var running []chan Outcome
 	for queue := slices.Clone(p.Models); len(queue)+len(running) > 0; {
 		if len(queue) > 0 && len(running) < o.Jobs {
 			m, own, result := queue[0], o, make(chan Outcome, 1)
 			if limited(m) {
-				own.Timeout = firstAttempt
+				own.Timeout = limits[m.Name]
 			}
 			own.Coverage = m.counted() && (m.quick() || p.lacksSteps(m, outcomes))
 			started.Go(func() { result <- checkOne(ctx, tool, m.Uncounted(), own) })
@@ -51,14 +55,26 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 		case next.Result != nil && len(next.Result.Errors) > 0:
 			queue = slices.DeleteFunc(queue, func(m Model) bool { return !m.quick() || m.Expect != ExpectPass })
 		case limited(next.Model):
-			next.Model.Seconds = firstAttempt.Seconds()
-			queue = append(queue, next.Model)
+			m := next.Model
+			at := placeAfter(queue, limits[m.Name])
+			if limits[m.Name] *= attemptGrowth; at == len(queue) { // it delays no other model
+				delete(limits, m.Name)
+			}
+			queue = slices.Insert(queue, at, m)
 			continue
 		}
 		outcomes = append(outcomes, next)
 		done(next)
 	}
 	return outcomes
+}
+
+// placeAfter returns the number of models at the front of a queue that are expected to begin within d.
+func placeAfter(queue []Model, d time.Duration) (n int) {
+	for left := d.Seconds(); n < len(queue) && left > 0; n++ {
+		left -= queue[n].Seconds
+	}
+	return n
 }
 
 // lacksSteps reports whether model m has a changed action that no model has taken yet.
