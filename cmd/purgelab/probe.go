@@ -248,6 +248,9 @@ func printProbe(out io.Writer, r *probe.Result) error {
 	if r.Disk != "" {
 		row("disk", "%s", r.Disk)
 	}
+	if c := r.CatchUps(); c.Snapshots > 0 {
+		row("snapshots", "%s", c)
+	}
 	if r.Transfers != nil {
 		row("transfers", "%s seen", plural(*r.Transfers, "state transfer"))
 	}

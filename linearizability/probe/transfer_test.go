@@ -53,9 +53,7 @@ func TestNATSFollowerCatchesUpBySnapshot(t *testing.T) {
 		"snapshot\nkill-catch-up\nheal\nelect\nappend m3 dedup_id=m2")
 	r := mustRun(t, o)
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
-	var seen fault.CatchUps
-	seen.Add(r.Faults)
-	require.Equal(t, fault.CatchUps{Snapshots: 1, Observed: new(1)}, seen)
+	require.Equal(t, fault.CatchUps{Snapshots: 1, Observed: new(1)}, r.CatchUps())
 }
 
 // BenchmarkTransfer measures the scripts per second of the first batch of the theme transfer on NATS, with the start

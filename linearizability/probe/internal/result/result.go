@@ -122,3 +122,9 @@ func (s *Space) String() string {
 
 // Kibibytes formats a size, rounded up.
 func Kibibytes(n int64) string { return fmt.Sprintf("%d KiB", (n+1023)/1024) }
+
+// CatchUps counts the snapshots that the probe has forced, and those from which a follower was seen to catch up.
+func (r *Result) CatchUps() (c fault.CatchUps) {
+	c.Add(r.Faults)
+	return c
+}
