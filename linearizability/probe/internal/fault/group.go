@@ -83,6 +83,16 @@ func (g *Group) proceed() {
 	}
 }
 
+// withdraw takes back an arrival at a meeting. If the action is running, withdraw waits for its end, because the
+// action may use the state of any member.
+func (g *Group) withdraw(m *meeting) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.meeting == m {
+		g.arrived--
+	}
+}
+
 // Member is one script's view of a Group. It is not safe for concurrent use.
 type Member struct {
 	group *Group
@@ -127,7 +137,8 @@ func (m *Member) Leave() {
 	g.proceed()
 }
 
-// meet waits for all other members. It returns the error of action, which runs once for all of them.
+// meet waits for all other members. It returns the error of action, which runs once for all of them. Only
+// after a meeting without an error may a member read the group's nemesis, which cannot change before the next one.
 func (m *Member) meet(ctx context.Context, action func() error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -155,6 +166,7 @@ func (m *Member) meet(ctx context.Context, action func() error) error {
 	case <-current.done:
 		return current.err
 	case <-ctx.Done():
+		g.withdraw(current)
 		return ctx.Err()
 	}
 }
@@ -201,13 +213,16 @@ func (m *Member) Begin(ctx context.Context, nodes []int, e Event) error {
 		m.group.checkIsolation(ctx)
 		return m.group.nemesis.Begin(ctx, nodes, e)
 	})
-	if shared := m.group.nemesis.active; err == nil && shared != nil && Named(e.Fault).Crashes {
+	if err != nil {
+		return err
+	}
+	if shared := m.group.nemesis.active; shared != nil && Named(e.Fault).Crashes {
 		m.active.SetLoss(shared.Loss)
 	}
-	if err == nil && Named(e.Fault).AtCall {
+	if Named(e.Fault).AtCall {
 		m.setTrap()
 	}
-	return err
+	return nil
 }
 
 // record moves the active fault to Events.
