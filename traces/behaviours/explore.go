@@ -16,12 +16,14 @@ import (
 )
 
 // printing is the template of a TLA+ module that makes TLC print each step it takes, for replay on
-// the Go replicas. The module that it extends must define two operators. SimShown is the state that
-// the replicas must match. Taken is a hook that TLC evaluates once for each state that it expands.
+// the Go replicas. The module that it extends must define three operators. SimShown is the state that
+// the replicas must match, and SimView holds what else decides the next steps. Taken is a hook that TLC
+// evaluates once for each state that it expands.
 const printing = `---- MODULE Behaviours ----
 EXTENDS %s
-PrintFrom == PrintT(ToString(<<"FROM", last, SimShown>>))
-PrintTo == PrintT(ToString(<<"TO", last', SimShown'>>))
+PrintedState == %s
+PrintFrom == PrintT(ToString(<<"FROM", last, PrintedState>>))
+PrintTo == PrintT(ToString(<<"TO", last', PrintedState'>>))
 ====
 `
 
@@ -77,9 +79,9 @@ func Simulable(m models.Model) error {
 	return err
 }
 
-// explore runs TLC on a model and calls line for each step that TLC prints. The text in more is
-// appended to the model's configuration.
-func explore(ctx context.Context, tool tlc.Tool, spec string, m models.Model, o tlc.Options, more string, line func(mark string, last, shown string)) error {
+// explore runs TLC on a model and calls line for each step that TLC prints, with the value of the
+// expression state. The text in more is appended to the model's configuration.
+func explore(ctx context.Context, tool tlc.Tool, spec string, m models.Model, o tlc.Options, state, more string, line func(mark string, last, shown string)) error {
 	dir, err := os.MkdirTemp("", "purgelab-behaviours-")
 	if err != nil {
 		return fmt.Errorf("behaviours: %w", err)
@@ -89,7 +91,7 @@ func explore(ctx context.Context, tool tlc.Tool, spec string, m models.Model, o 
 	if err != nil {
 		return fmt.Errorf("behaviours: model %s: %w", m.Name, err)
 	}
-	module := fmt.Sprintf(printing, strings.TrimSuffix(m.Module, ".tla"))
+	module := fmt.Sprintf(printing, strings.TrimSuffix(m.Module, ".tla"), state)
 	if err := os.WriteFile(filepath.Join(dir, "Behaviours.tla"), []byte(module), 0o666); err != nil {
 		return fmt.Errorf("behaviours: %w", err)
 	}
@@ -165,7 +167,8 @@ func Simulate(ctx context.Context, tool tlc.Tool, spec string, m models.Model, c
 		}
 		b = nil
 	}
-	err = explore(ctx, tool, spec, m, tlc.Options{Simulate: count, Depth: steps, Seed: seed}, "", func(_, last, shown string) {
+	options := tlc.Options{Simulate: count, Depth: steps, Seed: seed}
+	err = explore(ctx, tool, spec, m, options, "SimShown", "", func(_, last, shown string) {
 		a, err := newAct(last, shown)
 		if err != nil && bad == nil {
 			bad = fmt.Errorf("behaviours: model %s: %w", m.Name, err)

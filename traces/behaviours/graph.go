@@ -8,7 +8,8 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Graph is the state graph of a bounded model. State 0 is the initial state.
+// Graph is the state graph of a bounded model. State 0 is the initial state. States that the replicas cannot tell
+// apart stay distinct if TLC distinguishes them, so every path is a behaviour of the model.
 type Graph struct {
 	head   Header
 	states []map[string]any
@@ -30,7 +31,7 @@ func Explore(ctx context.Context, tool tlc.Tool, spec string, m models.Model) (*
 	}
 	g := &Graph{head: h}
 	b := builder{Graph: g, texts: map[string]int{}, known: map[string]int{}, seen: map[transition]bool{}}
-	err = explore(ctx, tool, spec, m, tlc.Options{}, "ACTION_CONSTRAINT PrintTo\n", b.line)
+	err = explore(ctx, tool, spec, m, tlc.Options{}, "<<SimShown, SimView>>", "ACTION_CONSTRAINT PrintTo\n", b.line)
 	if err == nil {
 		err = b.bad
 	}
@@ -56,11 +57,11 @@ type transition struct {
 	last     string
 }
 
-func (b *builder) line(mark, last, shown string) {
+func (b *builder) line(mark, last, state string) {
 	if b.bad != nil {
 		return
 	}
-	to, err := b.state(last, shown)
+	to, err := b.state(state)
 	if err != nil {
 		b.bad = err
 		return
@@ -83,11 +84,12 @@ func (b *builder) line(mark, last, shown string) {
 	b.out[t.from] = append(b.out[t.from], len(b.from)-1)
 }
 
-func (b *builder) state(last, shown string) (int, error) {
-	if i, ok := b.texts[shown]; ok {
+// state returns the number of a state, which TLC has printed as <<SimShown, SimView>>.
+func (b *builder) state(text string) (int, error) {
+	if i, ok := b.texts[text]; ok {
 		return i, nil
 	}
-	v, err := tlc.ParseValue(shown)
+	v, err := tlc.ParseValue(text)
 	if err != nil {
 		return 0, err
 	}
@@ -96,9 +98,9 @@ func (b *builder) state(last, shown string) (int, error) {
 	if !ok {
 		i = len(b.states)
 		b.known[key] = i
-		b.states = append(b.states, plain(v).(map[string]any))
+		b.states = append(b.states, plain(v.Items[0]).(map[string]any))
 		b.out = append(b.out, nil)
 	}
-	b.texts[shown] = i
+	b.texts[text] = i
 	return i, nil
 }

@@ -51,11 +51,12 @@ func TestCoversAreShort(t *testing.T) {
 				behaviours++
 				return nil
 			}))
-			t.Logf("%d states, %d transitions, %d actions: %.2f", g.States(), g.Transitions(), acts, float64(acts)/float64(g.Transitions()))
-			require.LessOrEqual(t, g.States(), mostStates)
+			row := fmt.Sprintf("| `%s` | %s | %s | %s | %s | %.1f |\n", m.Name,
+				thousands(g.States()), thousands(g.Transitions()), thousands(behaviours), thousands(acts), float64(acts)/float64(g.Transitions()))
+			t.Log(row)
+			require.EqualValues(t, m.Distinct, g.States(), "the graph has the states that TLC counts")
 			require.LessOrEqual(t, acts, mostActs*g.Transitions())
-			require.Contains(t, string(page), fmt.Sprintf("| `%s` | %s | %s | %s | %s | %.1f |\n", m.Name,
-				thousands(g.States()), thousands(g.Transitions()), thousands(behaviours), thousands(acts), float64(acts)/float64(g.Transitions())))
+			require.Contains(t, string(page), row)
 		})
 	}
 	require.Len(t, covered, 3, "designs")
