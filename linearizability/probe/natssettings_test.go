@@ -51,3 +51,14 @@ func TestScriptCreatesNoConsumerWhileAMessageMayExpire(t *testing.T) {
 		require.Equal(t, creates, strings.Contains(string(readFile(t, filepath.Join(o.Out, "history.jsonl"))), `"key":"new"`), age)
 	}
 }
+
+// The memory store lacks the race nats-seek-not-stored.
+func TestNATSConsumerSeeksBothWays(t *testing.T) {
+	const poll = "poll key=consumer-1 max=1 strategy=next\n"
+	o := Defaults("nats")
+	o.Out = t.TempDir()
+	o.Replay = workload(t, "set storage=memory\nset consumers=changing\nappend m1 m2 m3\n"+
+		poll+"seek-consumer at=m3 key=consumer-1\n"+poll+"seek-consumer at=m1 key=consumer-1\n"+poll)
+	r := mustRun(t, o)
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+}
