@@ -172,9 +172,10 @@ func reusable(p *run.Probe) bool {
 func (r *Replayer) replay(ctx context.Context, s *script.Script, c conditions) (_ *run.Probe, shows bool) {
 	p := r.alone(ctx, s, c)
 	showsClass := func() bool { return triage.Shows(triage.Classes(p.Result.Violations), c.class) }
-	if r.old == nil || !showsClass() {
+	if r.old == nil || len(p.Result.Violations) == 0 {
 		return p, showsClass()
 	}
+	// The comparison also finds the wrong facts that an earlier violation hides from the checker.
 	compared := r.subtract(ctx, p, r.old.alone(ctx, s, c))
 	p = compared.Probe
 	return p, showsClass() && slices.Contains(compared.screened[0].Facts, decision.Absent)
