@@ -27,6 +27,7 @@ type Group struct {
 	busy chan struct{} // holds a token for each member that is not waiting
 	// released is when a member last returned its token.
 	released atomic.Pointer[time.Time]
+	recovery atomic.Pointer[recovery]
 
 	mu      sync.Mutex
 	nemesis *Nemesis
@@ -38,13 +39,15 @@ type Group struct {
 	// serves is the argument of ShareCalls, and interfered is set if one member's fault may have affected another.
 	serves     func(context.Context) bool
 	interfered bool
-
-	// first is held by the first member that waits for the broker after a fault, so that the others
-	// do not slow the recovery. It guards the remaining fields.
-	first sync.Mutex
-	// recovering is set from the end of a fault until that member's wait has ended.
-	recovering bool
 }
+
+// recovery is the time after a fault in which only one member waits for the broker.
+type recovery struct {
+	awaited atomic.Bool
+	ended   chan struct{}
+}
+
+func (g *Group) beginRecovery() { g.recovery.Store(&recovery{ended: make(chan struct{})}) }
 
 // meeting is a point that all members must reach before its action runs.
 type meeting struct {
@@ -56,7 +59,9 @@ type meeting struct {
 
 // NewGroup returns a group whose faults n injects. Join must be called exactly members times.
 func NewGroup(n *Nemesis, members int) *Group {
-	return &Group{busy: make(chan struct{}, maxBusy), nemesis: n, members: members, recovering: true}
+	g := &Group{busy: make(chan struct{}, maxBusy), nemesis: n, members: members}
+	g.beginRecovery()
+	return g
 }
 
 // Watch returns an error as soon as a node has exited by itself, and nil when ctx is done.
@@ -247,11 +252,8 @@ func (m *Member) Heal(ctx context.Context) error {
 	}
 	err := m.meet(ctx, func() error {
 		g.checkIsolation(ctx)
-		err := g.nemesis.Heal(ctx)
-		g.first.Lock()
-		defer g.first.Unlock()
-		g.recovering = true
-		return err
+		g.beginRecovery()
+		return g.nemesis.Heal(ctx)
 	})
 	if m.healing = false; err == nil && m.active.After != nil {
 		m.active.Others = g.nemesis.traced
@@ -306,15 +308,15 @@ func (m *Member) pause(f func()) {
 // has its answer, so that they do not slow the recovery.
 func (m *Member) Await(ctx context.Context, f func(context.Context) error) error {
 	m.endTurn(ctx)
-	g := m.group
-	if !g.first.TryLock() {
-		m.pause(g.first.Lock)
+	r := m.group.recovery.Load()
+	if !r.awaited.Swap(true) {
+		defer close(r.ended)
+		return f(ctx)
 	}
-	if g.recovering {
-		g.recovering = false
-		defer g.first.Unlock()
-	} else {
-		g.first.Unlock()
+	select {
+	case <-r.ended:
+	default:
+		m.pause(func() { <-r.ended })
 	}
 	return f(ctx)
 }

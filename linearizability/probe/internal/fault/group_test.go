@@ -59,3 +59,29 @@ func TestInterruptedMemberDoesNotHurryTheOthers(t *testing.T) {
 		require.Equal(t, 1, faults)
 	})
 }
+
+func TestMembersWaitOnlyForTheFirstAnswerOfARecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rounds = 4
+		const size = 1 + rounds*maxBusy
+		group, begin := NewGroup(&Nemesis{}, size), time.Now()
+		starts := make(chan time.Duration, size)
+		var members sync.WaitGroup
+		for range size {
+			members.Go(func() {
+				m := group.Join()
+				defer m.Leave()
+				_ = m.Await(t.Context(), func(context.Context) error {
+					starts <- time.Since(begin)
+					time.Sleep(time.Second)
+					return nil
+				})
+			})
+		}
+		members.Wait()
+		require.Zero(t, <-starts)
+		for i := range size - 1 {
+			require.Equal(t, time.Duration(1+i/maxBusy)*time.Second, <-starts, i)
+		}
+	})
+}
