@@ -133,6 +133,8 @@ func (t *Target) playTogether(ctx context.Context, b *Batch, play func(context.C
 			}
 			if hang := context.Cause(playing); errors.Is(hang, ErrSilent) {
 				recordings[i].endWith(hang)
+			} else if ctx.Err() != nil {
+				recordings[i].noteInterrupt()
 			}
 		})
 	}
@@ -167,4 +169,11 @@ func (r *Recording) endWith(err error) {
 		err = script.NoRecovery(err)
 	}
 	r.Incomplete = err
+}
+
+// noteInterrupt replaces the error of a request that an interrupt has cancelled, because it would blame the broker.
+func (r *Recording) noteInterrupt() {
+	if _, violated := errors.AsType[*adapter.Violation](r.Incomplete); !violated && errors.Is(r.Incomplete, context.Canceled) {
+		r.Incomplete = errors.New("interrupted")
+	}
 }
