@@ -15,17 +15,22 @@ import (
 	"purgelab/model/operation"
 )
 
-// A delivery belongs to its own pull, whenever it arrives. The test plays JetStream on a core server.
-func TestLateDeliveries(t *testing.T) {
+// coreServer starts a server without JetStream, and returns a connection on which a test can play that part.
+func coreServer(t *testing.T) (*server.Server, *nats.Conn) {
 	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true})
 	require.NoError(t, err)
 	s.Start()
-	defer s.Shutdown()
+	t.Cleanup(s.Shutdown)
 	require.True(t, s.ReadyForConnections(time.Minute))
-	jetStream, err := nats.Connect(s.ClientURL())
+	jetStream, err := nats.Connect(s.ClientURL(), nats.Timeout(time.Minute))
 	require.NoError(t, err)
-	defer jetStream.Close()
+	t.Cleanup(jetStream.Close)
+	return s, jetStream
+}
 
+// A delivery belongs to its own pull, whenever it arrives.
+func TestLateDeliveries(t *testing.T) {
+	s, jetStream := coreServer(t)
 	delivered := func(consumer string, sequence int) *nats.Msg {
 		return &nats.Msg{Reply: fmt.Sprintf("$JS.ACK.test.%s.1.%d.%d.0.0", consumer, sequence, sequence), Data: fmt.Append(nil, "m", sequence)}
 	}
