@@ -81,6 +81,18 @@ func TestOldFailureHidesNoOtherRead(t *testing.T) {
 	}
 }
 
+// The checker reports only the harm of the old bug. The comparison finds that of the new one, and so must each replay.
+func TestRegressionBehindAnOldFailureIsReproduced(t *testing.T) {
+	longtest.Mark(t)
+	t.Parallel()
+	o := twoBuilds(t, 0, always("ignores-keep deletes-twice"), always("ignores-keep")).Options
+	o.Replay = workload(t, "append m1 m2 m3\npurge keep=2\ndelete-message at=m3")
+	o.ShrinkTimeout, o.SettleTimeout = time.Minute, 50*time.Millisecond
+	r := mustRun(t, o)
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+	require.Positive(t, r.Reproduction.Reproduced)
+}
+
 // After a purge, the broker answers every request with an error, as if it had lost the topic.
 func TestLastingRefusalIsOldOnlyIfTheBaselineHasIt(t *testing.T) {
 	t.Parallel()
