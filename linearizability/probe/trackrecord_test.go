@@ -60,7 +60,9 @@ func TestBrokersShowTheirBugs(t *testing.T) {
 			r := mustRun(t, o)
 			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 			require.Equal(t, version, r.Version)
-			if s.Attempts == 1 || len(s.Faults()) == 0 && s.Sequential() && len(s.Settings) == 0 { // what a fault of random timing breaks may vary
+			// What a fault of random timing breaks may vary. A snapshot only does its harm or not.
+			plain := len(s.Faults()) == 0 && s.Sequential() && len(s.Settings) == 0
+			if s.Attempts == 1 || plain || s.Find(fault.Snapshot) != nil {
 				require.True(t, triage.Shows(triage.Classes(r.Violations), broker.Class(class)), r.Reason)
 			}
 			if len(r.Violations[0].Shown) > 0 { // no reply shows that replicas differ

@@ -14,8 +14,11 @@ import (
 // commitDelay exceeds the interval of the heartbeats that tell the followers of a commit (hbIntervalDefault).
 const commitDelay = 1200 * time.Millisecond
 
-// Snapshots implements adapter.Snapshotting. A server that shuts down compacts the Raft logs of all its streams and
-// consumers. A follower logs a catch-up only if the snapshot moves its first or its last sequence.
+// Snapshots implements adapter.Snapshotting. A server that shuts down compacts the Raft logs of its streams. For a
+// consumer that often fails, because the store is closed first; the server then takes a snapshot at its next start,
+// unless it has an older one (monitorConsumer).
+//
+// A follower logs a catch-up only if the snapshot moves its first or its last sequence.
 func (b *broker) Snapshots() adapter.Snapshots {
 	return adapter.Snapshots{ByRestart: true, CommitDelay: commitDelay, LogText: "Catchup for stream", LogTopic: b.Topic + "'"}
 }
