@@ -94,7 +94,7 @@ test-long: test ## also the searches that take long in real time, and the replay
 
 test-race: ## the concurrent packages of the probe and the server, under the race detector
 	$(GO) test -race -short -vet off ./impl/node ./cmd/purgelabd/internal/{broker,peer,listen,httpapi,kafkaapi} \
-	  ./linearizability/probe/internal/{runner,fault/...,traffic,adapter/external}
+	  ./linearizability/probe/internal/{play/runner,play/traffic,fault/...,adapter/external}
 	$(GO) test -race -short -vet off ./linearizability/probe -run 'Baseline|OldFailure|Known|Exhaustive|NodeThat|Crash|Once|Search|Refusals'
 
 test-full: tools ## all tests with their exhaustive cases, then teeth

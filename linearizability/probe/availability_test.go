@@ -14,7 +14,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
-	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -119,7 +119,7 @@ func TestAdapterOfBrokerThatStopsWorkingFails(t *testing.T) {
 			r := mustRun(t, o)
 			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 			require.Contains(t, r.Reason, "valid request keeps failing")
-			require.Less(t, time.Since(begin), run.StartTimeout, "the probe waited for a recovery, although there was no fault")
+			require.Less(t, time.Since(begin), live.StartTimeout, "the probe waited for a recovery, although there was no fault")
 		})
 	}
 }

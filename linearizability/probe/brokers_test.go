@@ -18,7 +18,7 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault/cluster"
-	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/verdict"
 )
 
@@ -104,11 +104,11 @@ func launch(t testing.TB, target adapter.Target, logs string, c *adapter.Config)
 	b, err := target.Open(*c)
 	require.NoError(t, err)
 	require.EventuallyWithT(t, func(attempt *assert.CollectT) {
-		ctx, cancel := context.WithTimeout(t.Context(), run.AttemptTimeout)
+		ctx, cancel := context.WithTimeout(t.Context(), live.AttemptTimeout)
 		defer cancel()
 		_, err := b.Create(ctx)
 		require.NoError(attempt, err)
-	}, run.StartTimeout, 100*time.Millisecond)
+	}, live.StartTimeout, 100*time.Millisecond)
 	return nodes, b
 }
 

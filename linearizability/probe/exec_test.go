@@ -16,7 +16,7 @@ import (
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/fault/cluster"
-	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/verdict"
 )
 
@@ -128,7 +128,7 @@ func TestWrongFirstRepliesEndTheProbe(t *testing.T) {
 	o.Duration = time.Minute
 	r := mustRun(t, o)
 	require.Equal(t, verdict.Fail, r.Verdict)
-	require.Equal(t, []string{run.ErrEarlyViolation.Error()}, r.Warnings)
+	require.Equal(t, []string{live.ErrEarlyViolation.Error()}, r.Warnings)
 }
 
 func TestDoubtfulResponsesGetAWarningAtOnce(t *testing.T) {

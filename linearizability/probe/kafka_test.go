@@ -12,7 +12,7 @@ import (
 
 	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )

@@ -6,14 +6,14 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/adapter/kafka"
 	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script/source"
 	"purgelab/linearizability/probe/internal/search"
-	"purgelab/linearizability/probe/internal/traffic"
-	"purgelab/linearizability/probe/internal/triage"
 )
 
 // The options and results. The packages that define them document their fields.
@@ -80,7 +80,7 @@ const (
 )
 
 // ErrUsage marks an error in the options, or in the responses of an adapter program.
-var ErrUsage = run.ErrUsage
+var ErrUsage = live.ErrUsage
 
 // Defaults returns the default options for a target. The caller must set Out.
 func Defaults(name string) Options { return config.Defaults(name) }

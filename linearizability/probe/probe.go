@@ -29,10 +29,10 @@ import (
 	"context"
 	"errors"
 
-	"purgelab/linearizability/probe/internal/bugreport"
 	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/explain/bugreport"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/reproduce"
-	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/verdict"
 )
@@ -46,13 +46,13 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		err = config.ErrBaselineNeedsScripts
 	}
 	if err != nil {
-		return nil, run.Usage(err)
+		return nil, live.Usage(err)
 	}
 	return runAttempts(ctx, c)
 }
 
 // runOnce runs a probe, checks its history, and reports the result.
-func runOnce(ctx context.Context, p *run.Probe) error {
+func runOnce(ctx context.Context, p *live.Probe) error {
 	if err := p.Check(ctx); err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func runOnce(ctx context.Context, p *run.Probe) error {
 	r.Judge(ctx, p)
 	r.Close()
 	if p.Result.Verdict == verdict.Fail {
-		if err := run.UnlessInternal(p.Guard(func() error { return reproduce.Explain(ctx, p) })); err != nil {
+		if err := live.UnlessInternal(p.Guard(func() error { return reproduce.Explain(ctx, p) })); err != nil {
 			return err
 		}
 	}
@@ -73,7 +73,7 @@ func runAttempts(ctx context.Context, c config.Config) (*Result, error) {
 	// Replays may be incomplete this many times for each that passes, and before the first.
 	const maxIncomplete = 10
 	for attempt, passed := 1, 0; ; attempt++ {
-		p := run.New(c)
+		p := live.New(c)
 		r := p.Result
 		if c.Script != nil {
 			r.Attempts = attempt

@@ -14,8 +14,8 @@ import (
 
 	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"

@@ -13,15 +13,14 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/crashstate"
-	"purgelab/linearizability/probe/internal/exhaustive"
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
-	"purgelab/linearizability/probe/internal/judging"
-	"purgelab/linearizability/probe/internal/runner"
+	"purgelab/linearizability/probe/internal/plan/crashstate"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/play/runner"
+	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/traffic"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )
@@ -32,7 +31,7 @@ const shownOutput = 30
 // outcome is a script that has run on a child, with its verdict.
 type outcome struct {
 	*crashstate.Run
-	judging.Outcome
+	runner.Checked
 	// output is the end of what the child has printed, unless the history explains the failure.
 	output string
 }

@@ -29,13 +29,12 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/exhaustive"
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/judging"
-	"purgelab/linearizability/probe/internal/runner"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/play/runner"
+	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/traffic"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 )
 
@@ -237,7 +236,7 @@ func patience(timeout time.Duration) runner.Patience {
 }
 
 // describeVerdict writes why a script did not pass on a log that begins at the offset first.
-func describeVerdict(text *strings.Builder, o judging.Outcome, first int64) {
+func describeVerdict(text *strings.Builder, o runner.Checked, first int64) {
 	if len(o.Violations) == 0 {
 		fmt.Fprintf(text, "%v\n", o.Err)
 	} else {

@@ -16,12 +16,12 @@ import (
 	"slices"
 	"sync"
 
-	"purgelab/linearizability/probe/internal/bugreport"
+	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/explain/bugreport"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/reproduce"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )
@@ -190,7 +190,7 @@ func (x *Examiner) FollowUp(ctx context.Context, f *Failure, spare bool) error {
 		err := f.Guard(func() (err error) { finding, err = x.shrink(ctx, f, s); return err })
 		if err != nil || ctx.Err() != nil && (finding == nil || !finding.Reproduced()) {
 			x.Leave(f)
-			return run.UnlessInternal(err)
+			return live.UnlessInternal(err)
 		}
 		x.mu.Lock()
 		if finding != nil {
@@ -229,7 +229,7 @@ func (x *Examiner) shrink(ctx context.Context, f *Failure, s *suspect) (*triage.
 }
 
 // compare repeats the script of a control on both builds, and replaces the suspects that it has shown by its regressions.
-func (x *Examiner) compare(ctx context.Context, f *Failure, from *run.Probe) {
+func (x *Examiner) compare(ctx context.Context, f *Failure, from *live.Probe) {
 	p := f.Replays.Regressions(ctx, from)
 	x.mu.Lock()
 	defer x.mu.Unlock()

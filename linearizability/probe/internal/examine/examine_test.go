@@ -13,12 +13,12 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/judge"
 	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/decision"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/reproduce"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )
@@ -43,10 +43,10 @@ func (b *build) bugOf(s *script.Script) []string {
 
 func (b *build) HasBaseline() bool { return b.baseline }
 
-func (b *build) PlayAll(_ context.Context, scripts []*script.Script) (probes []*run.Probe) {
+func (b *build) PlayAll(_ context.Context, scripts []*script.Script) (probes []*live.Probe) {
 	for _, s := range scripts {
-		p := run.New(config.Config{Script: s})
-		if p.Owner, probes = run.New(config.Config{}).Output, append(probes, p); b.bugOf(s) != nil {
+		p := live.New(config.Config{Script: s})
+		if p.Owner, probes = live.New(config.Config{}).Output, append(probes, p); b.bugOf(s) != nil {
 			p.Blame(check.Violation{Class: judge.Class(broker.LostAppend), Reason: "m1 is missing"})
 		} else if !b.stalls {
 			p.Result.Verdict = verdict.Pass
@@ -55,7 +55,7 @@ func (b *build) PlayAll(_ context.Context, scripts []*script.Script) (probes []*
 	return probes
 }
 
-func (b *build) Trim(_ context.Context, p *run.Probe, s reproduce.Suspect) (*triage.Finding, error) {
+func (b *build) Trim(_ context.Context, p *live.Probe, s reproduce.Suspect) (*triage.Finding, error) {
 	b.trims++
 	trimmed := s.Script.Keep(func(i int) bool { return i == 0 || slices.Contains(b.bugOf(s.Script), s.Script.Steps[i].String()) })
 	r := result.Reproducing(trimmed)

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 
-	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 )
 
@@ -28,7 +28,7 @@ type control struct {
 	// passed is set once a run has passed, and skipped once one has shown no violation, but left out a step.
 	passed, skipped bool
 	// failed is the latest run that has failed, or nil.
-	failed *run.Probe
+	failed *live.Probe
 }
 
 // Explain settles the failures that the findings so far explain. They must share their replayer.
@@ -60,7 +60,7 @@ func (x *Examiner) Explain(ctx context.Context, failures ...*Failure) {
 	}
 }
 
-func (c *control) take(ctx context.Context, p *run.Probe) {
+func (c *control) take(ctx context.Context, p *live.Probe) {
 	_, skipped := errors.AsType[script.IncompleteError](p.Incomplete)
 	if p.Result.Verdict == verdict.Fail {
 		c.failed = p
@@ -123,7 +123,7 @@ func (x *Examiner) indexOfUnseen(finding *triage.Finding) int {
 
 // explain returns the finding that explains a suspect. If that is known, hidden is the replay that fails without
 // its cause, or nil. If explain cannot tell yet, it returns the controls that have to run first.
-func (x *Examiner) explain(f *Failure, s *suspect) (finding *triage.Finding, hidden *run.Probe, due []*control) {
+func (x *Examiner) explain(f *Failure, s *suspect) (finding *triage.Finding, hidden *live.Probe, due []*control) {
 	causes := x.causes
 	if s.cause != nil {
 		causes = []cause{{&s.cause.Failure, s.cause}}
@@ -178,7 +178,7 @@ func (x *Examiner) failsWithOnly(s *suspect, c cause) (fails bool, due []*contro
 //
 // Without the cause a poll may miss a message that a later step acknowledges, so a second control has larger
 // polls. The transcript of a workload seldom repeats exactly, so it may skip steps.
-func (x *Examiner) playsWithout(f *Failure, s *suspect, c cause) (decided bool, failed *run.Probe, due []*control) {
+func (x *Examiner) playsWithout(f *Failure, s *suspect, c cause) (decided bool, failed *live.Probe, due []*control) {
 	rest := s.whole().Without(c.Failure)
 	if rest == nil {
 		return true, nil, nil

@@ -4,26 +4,26 @@ import (
 	"context"
 
 	"purgelab/linearizability/check"
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/decision"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/reproduce"
-	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/triage"
 )
 
 // Replayer is the part of reproduce.Replayer that an examination needs.
 type Replayer interface {
 	HasBaseline() bool
-	PlayAll(context.Context, []*script.Script) []*run.Probe
-	Regressions(context.Context, *run.Probe) *run.Probe
-	Trim(context.Context, *run.Probe, reproduce.Suspect) (*triage.Finding, error)
-	Shrink(ctx context.Context, p *run.Probe, whole *script.Script, cited []int, v check.Violation) (*triage.Finding, error)
+	PlayAll(context.Context, []*script.Script) []*live.Probe
+	Regressions(context.Context, *live.Probe) *live.Probe
+	Trim(context.Context, *live.Probe, reproduce.Suspect) (*triage.Finding, error)
+	Shrink(ctx context.Context, p *live.Probe, whole *script.Script, cited []int, v check.Violation) (*triage.Finding, error)
 }
 
 // Failure is a probe that has failed: a script of an exhaustive probe, or a random workload. The examination adds
 // its reports to that probe, so nothing else may use it meanwhile.
 type Failure struct {
-	*run.Probe
+	*live.Probe
 	// Number is that of the script, or the workload's seed. Dir is where its files belong.
 	Number uint64
 	Dir    string
@@ -75,7 +75,7 @@ type suspect struct {
 	*triage.Failure
 	violation check.Violation
 	// probe showed the violation. It is the failed probe, or a control that was made from it.
-	probe *run.Probe
+	probe *live.Probe
 	// cited holds the history's lines that are evidence of a workload's violation.
 	cited []int
 	// compared is set once repetitions have shown that the baseline lacks the violation.
@@ -85,7 +85,7 @@ type suspect struct {
 }
 
 // suspects returns a suspect for each harm that p shows, so that a known or minor one hides no other.
-func (f *Failure) suspects(p *run.Probe) (all []*suspect) {
+func (f *Failure) suspects(p *live.Probe) (all []*suspect) {
 	harms := triage.Harms(p.Result.Violations)
 	for _, v := range harms {
 		if triage.FollowsFrom(triage.ClassOf(v), triage.ClassOf(harms[0])) {

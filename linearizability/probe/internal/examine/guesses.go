@@ -3,8 +3,8 @@ package examine
 import (
 	"slices"
 
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/triage"
 )
 
 // maxGuesses bounds the earlier scripts that a failure at another call is tried with.

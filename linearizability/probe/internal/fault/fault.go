@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/traffic"
+	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/model/operation"
 )
 

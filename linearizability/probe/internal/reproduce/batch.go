@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"purgelab/linearizability/batch"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/verdict"
 )
@@ -17,8 +17,8 @@ import (
 const scriptWeight, bytesPerWeight = 3, 128 << 10
 
 // NewBatch returns a batch of scripts that have the same faults, and need the same servers.
-func (r *Replayer) NewBatch(scripts []*script.Script) *run.Batch {
-	b := &run.Batch{Sharing: r.Sharing}
+func (r *Replayer) NewBatch(scripts []*script.Script) *live.Batch {
+	b := &live.Batch{Sharing: r.Sharing}
 	for _, s := range scripts {
 		p, _ := r.owner.Sibling(s) // the plan has validated the scripts' settings
 		p.InSearch, b.Probes = true, append(b.Probes, p)
@@ -28,10 +28,10 @@ func (r *Replayer) NewBatch(scripts []*script.Script) *run.Batch {
 
 // Play plays a batch, and decides its probes. Those that do not pass keep their history and the broker's logs in
 // memory. If ctx ends, the scripts that have finished by then keep their verdicts.
-func (r *Replayer) Play(ctx context.Context, b *run.Batch) {
+func (r *Replayer) Play(ctx context.Context, b *live.Batch) {
 	lead := b.Probes[0]
 	host, err := r.prepare(ctx, lead.Script)
-	var nodes *run.Deployment
+	var nodes *live.Deployment
 	if err == nil {
 		defer r.owner.RemoveTemporary(host.Out)
 		if err = result.Claim(host.Out, false); err == nil && host.Local() {
@@ -47,7 +47,7 @@ func (r *Replayer) Play(ctx context.Context, b *run.Batch) {
 	if err == nil {
 		b.Play(ctx, nodes)
 	}
-	var logs run.Logs
+	var logs live.Logs
 	healthy := lead.Adapter.SlowStart && ctx.Err() == nil
 	for _, p := range b.Probes {
 		p.Decide(context.WithoutCancel(ctx))
@@ -65,9 +65,9 @@ func (r *Replayer) Play(ctx context.Context, b *run.Batch) {
 
 // PlayAll replays scripts in as few batches as it can, and returns a result for each. With a baseline, the results
 // have only the violations that the baseline lacks.
-func (r *Replayer) PlayAll(ctx context.Context, scripts []*script.Script) []*run.Probe {
+func (r *Replayer) PlayAll(ctx context.Context, scripts []*script.Script) []*live.Probe {
 	probes := r.playAll(ctx, r, scripts, conditions{})
-	failed := slices.DeleteFunc(slices.Clone(probes), func(p *run.Probe) bool { return r.old == nil || p.Result.Verdict != verdict.Fail })
+	failed := slices.DeleteFunc(slices.Clone(probes), func(p *live.Probe) bool { return r.old == nil || p.Result.Verdict != verdict.Fail })
 	for i, c := range r.Screen(ctx, failed, slices.Repeat([]int{1}, len(failed))) {
 		probes[slices.Index(probes, failed[i])] = c.Probe
 	}
@@ -75,12 +75,12 @@ func (r *Replayer) PlayAll(ctx context.Context, scripts []*script.Script) []*run
 }
 
 // playAll replays scripts on the build of the given replayer, in batches of the kind that r has.
-func (r *Replayer) playAll(ctx context.Context, build *Replayer, scripts []*script.Script, c conditions) []*run.Probe {
+func (r *Replayer) playAll(ctx context.Context, build *Replayer, scripts []*script.Script, c conditions) []*live.Probe {
 	type open struct {
-		*run.Batch
+		*live.Batch
 		weight int
 	}
-	probes, byKey := make([]*run.Probe, len(scripts)), map[string]*open{}
+	probes, byKey := make([]*live.Probe, len(scripts)), map[string]*open{}
 	var tasks []func(context.Context)
 	for i, s := range scripts {
 		p, err := build.owner.Sibling(s)
@@ -94,7 +94,7 @@ func (r *Replayer) playAll(ctx context.Context, build *Replayer, scripts []*scri
 		}
 		key := fmt.Sprint(p.DeploymentKey(), s.FaultSteps())
 		if byKey[key] == nil || byKey[key].weight >= r.Topics {
-			b := &run.Batch{Sharing: r.Sharing}
+			b := &live.Batch{Sharing: r.Sharing}
 			byKey[key], tasks = &open{Batch: b}, append(tasks, func(ctx context.Context) { build.Play(ctx, b) })
 		}
 		b := byKey[key]

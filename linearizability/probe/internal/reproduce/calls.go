@@ -4,13 +4,13 @@ import (
 	"context"
 	"slices"
 
-	"purgelab/linearizability/probe/internal/crashstate"
-	"purgelab/linearizability/probe/internal/exhaustive"
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/run"
-	"purgelab/linearizability/probe/internal/runner"
+	"purgelab/linearizability/probe/internal/plan/crashstate"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )
@@ -18,7 +18,7 @@ import (
 // Trial is a script of a search with faults at calls that has been played.
 type Trial struct {
 	Case  *exhaustive.Case
-	Probe *run.Probe
+	Probe *live.Probe
 	// Alone is set if the script itself has run on a broker of its own.
 	Alone bool
 	// derived is set for a crash state that was derived from a recording.
@@ -27,16 +27,16 @@ type Trial struct {
 
 // PlayCalls plays a batch of a plan, and then the crash states of its traces. It returns the trials that the
 // plan has not accounted for; see crashstate.Plan.Absorbs. With a baseline, it also returns those with a
-// run.Probe.Refusal, which the plan has already counted.
+// live.Probe.Refusal, which the plan has already counted.
 func (r *Replayer) PlayCalls(ctx context.Context, plan *crashstate.Plan, cases []*exhaustive.Case) (trials []Trial) {
-	var probes, states []*run.Probe
+	var probes, states []*live.Probe
 	var runs []*crashstate.Run
-	boot := func(nodes *run.Deployment, played ...*run.Probe) {
+	boot := func(nodes *live.Deployment, played ...*live.Probe) {
 		runs, states = nodes.BootCrashStates(ctx, plan, cases, played)
 	}
 	alone, isolated := len(cases) == 1, true
 	if alone {
-		probes = []*run.Probe{r.alone(ctx, cases[0].Script, conditions{then: boot})}
+		probes = []*live.Probe{r.alone(ctx, cases[0].Script, conditions{then: boot})}
 	} else {
 		scripts := make([]*script.Script, len(cases))
 		for i, c := range cases {
@@ -49,7 +49,7 @@ func (r *Replayer) PlayCalls(ctx context.Context, plan *crashstate.Plan, cases [
 		r.Play(ctx, b)
 		probes, isolated = b.Probes, b.Isolated
 	}
-	take := func(played *crashstate.Run, p *run.Probe, alone bool) {
+	take := func(played *crashstate.Run, p *live.Probe, alone bool) {
 		p.Then = nil // it holds the recordings
 		interrupted := ctx.Err() != nil && p.Result.Verdict == verdict.Undecided
 		if interrupted || !plan.Absorbs(played, p.Result.Verdict) || r.old != nil && p.Refusal() != nil {
@@ -60,7 +60,7 @@ func (r *Replayer) PlayCalls(ctx context.Context, plan *crashstate.Plan, cases [
 	// may not repeat that way. After a failed call, another topic's fault may excuse it.
 	witness := -1
 	if cases[0].Find(fault.ErrorCall.Verb) == nil {
-		witness = slices.IndexFunc(probes, func(p *run.Probe) bool { return p.NodeFailure() != nil || p.Unexplained })
+		witness = slices.IndexFunc(probes, func(p *live.Probe) bool { return p.NodeFailure() != nil || p.Unexplained })
 	}
 	for i, p := range probes {
 		if isolated || p.Result.Verdict == verdict.Fail || i == witness {
@@ -96,11 +96,11 @@ func (r *Replayer) ReplayFailedStates(ctx context.Context, trials []Trial) {
 
 // crashStates serves a build that never makes the call that s names. It returns a replay for each crash state or
 // failed call of the same request, with the rest of s after it. The result is empty if the request cannot be traced.
-func (r *Replayer) crashStates(ctx context.Context, s *script.Script) []*run.Probe {
+func (r *Replayer) crashStates(ctx context.Context, s *script.Script) []*live.Probe {
 	scripts := crashstate.Alternatives(s, func(trace *script.Script) *runner.Recording {
-		return r.alone(ctx, trace, conditions{then: func(*run.Deployment, ...*run.Probe) {}}).Recording
+		return r.alone(ctx, trace, conditions{then: func(*live.Deployment, ...*live.Probe) {}}).Recording
 	})
-	return slices.DeleteFunc(r.playAll(ctx, r, scripts, conditions{}), func(p *run.Probe) bool {
+	return slices.DeleteFunc(r.playAll(ctx, r, scripts, conditions{}), func(p *live.Probe) bool {
 		return p.Result.Verdict == verdict.Undecided && p.Recording.Missed() // a call of the broker's background work
 	})
 }

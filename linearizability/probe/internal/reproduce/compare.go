@@ -11,12 +11,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/baseline"
+	"purgelab/linearizability/probe/internal/decide/baseline"
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/decision"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )
@@ -57,7 +57,7 @@ func (r *Replayer) BaselineVersion(ctx context.Context, s *script.Script) (strin
 // Compared is a run that did not pass, after its script has been played on the baseline.
 type Compared struct {
 	// Probe is a copy of the run, with only the violations that the baseline may lack.
-	Probe *run.Probe
+	Probe *live.Probe
 	// Status is Old, Undecided, or Open if violations remain.
 	Status decision.Status
 	// SameEnding is set if the baseline's runs are incomplete in the same way.
@@ -71,7 +71,7 @@ type Compared struct {
 
 // Screen plays the script of each probe on the baseline, in the given number of rounds. What remains of a failure
 // is a regression only if Compare confirms it.
-func (r *Replayer) Screen(ctx context.Context, probes []*run.Probe, rounds []int) []*Compared {
+func (r *Replayer) Screen(ctx context.Context, probes []*live.Probe, rounds []int) []*Compared {
 	// The scripts of a batch wait for each other at each fault, so their waits for a wrong counter would add up.
 	// Those that fail after the same number of faults wait at the same time.
 	type round struct {
@@ -79,13 +79,13 @@ func (r *Replayer) Screen(ctx context.Context, probes []*run.Probe, rounds []int
 		class          broker.Class
 	}
 	var order []round
-	members, olds := map[round][]int{}, make([][]*run.Probe, len(probes))
+	members, olds := map[round][]int{}, make([][]*live.Probe, len(probes))
 	for i, p := range probes {
 		key := round{class: conditionsOf(p).class}
 		if r.jobs() > 1 && r.Topics > 1 {
 			key.faults = faultsBeforeFailure(p)
 		}
-		for olds[i] = make([]*run.Probe, rounds[i]); key.number < rounds[i]; key.number++ {
+		for olds[i] = make([]*live.Probe, rounds[i]); key.number < rounds[i]; key.number++ {
 			if members[key] = append(members[key], i); len(members[key]) == 1 {
 				order = append(order, key)
 			}
@@ -121,7 +121,7 @@ func (r *Replayer) SideBySide(n int, f func(i int)) {
 }
 
 // conditionsOf returns the conditions under which a replay can show the failure of a probe.
-func conditionsOf(p *run.Probe) (c conditions) {
+func conditionsOf(p *live.Probe) (c conditions) {
 	if slices.Contains(triage.Classes(p.Result.Violations), broker.NodeFailed) {
 		c.class = broker.NodeFailed
 	}
@@ -129,7 +129,7 @@ func conditionsOf(p *run.Probe) (c conditions) {
 }
 
 // faultsBeforeFailure counts the steps of a script's faults that precede its first violation, or else all.
-func faultsBeforeFailure(p *run.Probe) int {
+func faultsBeforeFailure(p *live.Probe) int {
 	faults := len(p.Script.FaultSteps())
 	for _, v := range p.Result.Violations {
 		faults = min(faults, len(p.Script.Until(p.Played, v).FaultSteps()))
@@ -138,7 +138,7 @@ func faultsBeforeFailure(p *run.Probe) int {
 }
 
 // subtract removes the wrong facts that all of some runs on the baseline have too.
-func (r *Replayer) subtract(ctx context.Context, p *run.Probe, olds ...*run.Probe) *Compared {
+func (r *Replayer) subtract(ctx context.Context, p *live.Probe, olds ...*live.Probe) *Compared {
 	c := Compared{failure: baseline.Of(p), SameEnding: true}
 	repeated := true
 	for _, old := range olds {
@@ -158,21 +158,21 @@ func (r *Replayer) subtract(ctx context.Context, p *run.Probe, olds ...*run.Prob
 
 // observeOld says which facts of a failure a run on the baseline shows. If the baseline has not made the call of the
 // script's fault, all its crash states for that request take the place of the run.
-func (r *Replayer) observeOld(ctx context.Context, f *baseline.Failure, old *run.Probe) decision.Replay {
+func (r *Replayer) observeOld(ctx context.Context, f *baseline.Failure, old *live.Probe) decision.Replay {
 	if !old.Recording.Missed() {
 		return f.Observe(old)
 	}
-	states, _ := r.oldStates.LoadOrStore(old.Script.Key(), sync.OnceValue(func() (states []*run.Probe) {
+	states, _ := r.oldStates.LoadOrStore(old.Script.Key(), sync.OnceValue(func() (states []*live.Probe) {
 		for _, p := range r.old.crashStates(ctx, old.Script) {
 			states = append(states, r.old.Blamed(p))
 		}
 		return states
 	}))
-	return f.ObserveAny(states.(func() []*run.Probe)())
+	return f.ObserveAny(states.(func() []*live.Probe)())
 }
 
 // with returns the result in which only some facts remain. old is a run on the baseline.
-func (c Compared) with(old *run.Probe, facts []int) *Compared {
+func (c Compared) with(old *live.Probe, facts []int) *Compared {
 	c.Probe = c.failure.Copy()
 	p, r := c.Probe, c.Probe.Result
 	p.Old, r.Baseline = old, &result.Baseline{Version: old.Result.Version, Verdict: old.Result.Verdict}
@@ -189,7 +189,7 @@ func (c Compared) with(old *run.Probe, facts []int) *Compared {
 }
 
 // AccountsForEnding reports whether a probe has failed, and is complete or incomplete only because of its violations.
-func AccountsForEnding(p *run.Probe) bool {
+func AccountsForEnding(p *live.Probe) bool {
 	classes := triage.Classes(p.Result.Violations)
 	_, stopped := errors.AsType[*adapter.Violation](p.Incomplete)
 	_, skipped := errors.AsType[script.IncompleteError](p.Incomplete) // a wrong poll may leave an ack nothing to acknowledge
@@ -252,8 +252,8 @@ func (r *Replayer) Compare(ctx context.Context, c *Compared, others []*script.Sc
 }
 
 // Regressions screens and compares one failed probe. The verdict of the returned copy is fail only for a regression.
-func (r *Replayer) Regressions(ctx context.Context, p *run.Probe) *run.Probe {
-	c := r.Screen(ctx, []*run.Probe{p}, []int{r.ScreenRounds()})[0]
+func (r *Replayer) Regressions(ctx context.Context, p *live.Probe) *live.Probe {
+	c := r.Screen(ctx, []*live.Probe{p}, []int{r.ScreenRounds()})[0]
 	if c.Status == decision.Open {
 		c = r.Compare(ctx, c, nil)
 	}

@@ -11,13 +11,13 @@ import (
 
 	"purgelab/linearizability/batch"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/probe/internal/bugreport"
+	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/explain/bugreport"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )
@@ -27,7 +27,7 @@ type confirmation struct {
 	replays, reproduced int
 	// failure has the violations of all replays that reproduced it, and run is the worst of those replays.
 	failure *triage.Failure
-	run     *run.Probe
+	run     *live.Probe
 	disk    *result.DiskReplay
 }
 
@@ -106,7 +106,7 @@ func (r *Replayer) onRealDisk(ctx context.Context, s *script.Script, faults []fa
 }
 
 // write adds script s, which stands for violation v, to the result and the directory of probe p.
-func write(p *run.Probe, s *script.Script, v check.Violation, c *confirmation) (*triage.Finding, error) {
+func write(p *live.Probe, s *script.Script, v check.Violation, c *confirmation) (*triage.Finding, error) {
 	r, dir := result.Reproducing(s), p.Out
 	r.Reproduced, r.Replays, r.DiskReplay = c.reproduced, c.replays, c.disk
 	if p.Result.Reproduction == nil {
@@ -141,11 +141,11 @@ func write(p *run.Probe, s *script.Script, v check.Violation, c *confirmation) (
 		}
 	}
 	f.Reason = v.Reason
-	return f, run.UnlessInternal(p.Guard(func() error { return bugreport.WriteReproduction(dir, shown, v, r) }))
+	return f, live.UnlessInternal(p.Guard(func() error { return bugreport.WriteReproduction(dir, shown, v, r) }))
 }
 
 // FailureOf describes violations of a script that ran with the broker and the disk of probe p.
-func FailureOf(p *run.Probe, s *script.Script, violations ...check.Violation) *triage.Failure {
+func FailureOf(p *live.Probe, s *script.Script, violations ...check.Violation) *triage.Failure {
 	f := &triage.Failure{Script: s.WithoutOwnSteps(), Classes: triage.Classes(violations), Version: p.Result.Version, KnownSettings: p.Adapter.Settings}
 	for _, v := range slices.Concat([]check.Violation{triage.Worst(violations)}, triage.Harms(violations), violations) {
 		if read := p.ReadOf(v); !slices.Contains(f.Reads, read) {
@@ -158,7 +158,7 @@ func FailureOf(p *run.Probe, s *script.Script, violations ...check.Violation) *t
 
 // diskOf says which disks show the failure of a script, as far as the run of probe p can tell. No replay on ext4
 // can follow if the script needs the FUSE disk, so the ordering rules of ext4 decide.
-func diskOf(p *run.Probe, s *script.Script) triage.Disk {
+func diskOf(p *live.Probe, s *script.Script) triage.Disk {
 	onlyPOSIX := fault.OnlyPOSIX(p.Result.Faults)
 	switch {
 	case !fault.HarmsDisk(s.Faults()):

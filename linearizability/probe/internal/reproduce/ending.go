@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/probe/internal/judging"
-	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
@@ -43,7 +43,7 @@ func (r *Replayer) endWithRead(ctx context.Context, s *script.Script, class brok
 }
 
 // failingLine returns the history's line of the reply that shows a class of violation, or 0.
-func failingLine(p *run.Probe, class broker.Class) int {
+func failingLine(p *live.Probe, class broker.Class) int {
 	for _, v := range triage.Harms(p.Result.Violations) {
 		if n := len(v.Shown); n > 0 && triage.ClassOf(v).Includes(class) {
 			return v.Shown[n-1].Line
@@ -55,7 +55,7 @@ func failingLine(p *run.Probe, class broker.Class) int {
 // failsAtLastStep reports whether the reply to the last step of a replay shows a class of violation. The checker
 // cites only one of several wrong replies. If that is an earlier one, the step must have got the same. If it is a
 // later one, the history must fail without the probe's final reads, which says nothing if the baseline fails too.
-func failsAtLastStep(ctx context.Context, p *run.Probe, class broker.Class) bool {
+func failsAtLastStep(ctx context.Context, p *live.Probe, class broker.Class) bool {
 	line, last := failingLine(p, class), len(p.Script.Steps)-1
 	if line == 0 || len(p.Played[last].Lines) == 0 {
 		return false
@@ -73,6 +73,6 @@ func failsAtLastStep(ctx context.Context, p *run.Probe, class broker.Class) bool
 	h := *p.History
 	h.Availability = foreign.Availability{}
 	h.Foreign = slices.DeleteFunc(slices.Clone(h.Foreign), func(o operation.Op) bool { return o.Line >= p.Played[last+1].Lines[0] })
-	o := judging.Judge(ctx, judging.Recording{Contract: &p.Topic.Contract, History: &h})
+	o := runner.Check(ctx, runner.Observations{Contract: &p.Topic.Contract, History: &h})
 	return triage.Shows(triage.Classes(o.Violations), class)
 }

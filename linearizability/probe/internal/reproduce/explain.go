@@ -11,18 +11,18 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/internal/shrink"
-	"purgelab/linearizability/probe/internal/bugreport"
+	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/explain/bugreport"
+	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/run"
-	"purgelab/linearizability/probe/internal/runner"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/model/broker"
 )
 
 const reduceTimeout = 20 * time.Second
 
 // Explain writes the files that explain the worst violation of a probe that has failed.
-func Explain(ctx context.Context, p *run.Probe) error {
+func Explain(ctx context.Context, p *live.Probe) error {
 	ReduceHistory(ctx, p)
 	r := NewReplayer(p)
 	defer r.Close()
@@ -42,13 +42,13 @@ func Explain(ctx context.Context, p *run.Probe) error {
 }
 
 // Possible reports whether a script can show violation v of a probe. None measures the disk.
-func Possible(p *run.Probe, v check.Violation) bool {
+func Possible(p *live.Probe, v check.Violation) bool {
 	return p.History != nil && v.Promise != runner.FreedPromise
 }
 
 // ReduceHistory writes the smallest failing history that it finds within its time limit. It also warns if
 // the history passes with one more allowance.
-func ReduceHistory(ctx context.Context, p *run.Probe) {
+func ReduceHistory(ctx context.Context, p *live.Probe) {
 	if len(p.Partitions) == 0 || len(p.Result.Violations[0].Shown) == 0 {
 		return
 	}

@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/verdict"
 )
@@ -15,7 +15,7 @@ const failureReplays = 3
 
 // Blamed returns a copy of a probe in which its node's failure is a violation, or p if there is none. When two
 // builds are compared, that includes a refusal to start which a fault would otherwise excuse.
-func (r *Replayer) Blamed(p *run.Probe) *run.Probe {
+func (r *Replayer) Blamed(p *live.Probe) *live.Probe {
 	v := p.NodeFailure()
 	if r.compares {
 		v = cmp.Or(v, p.Refusal())
@@ -30,7 +30,7 @@ func (r *Replayer) Blamed(p *run.Probe) *run.Probe {
 // DoubtNodeFailure returns "" if the failure of a probe's node repeats on new servers, while the same faults
 // without any request do no harm. Otherwise it says why the broker may not be to blame. repeated is set if
 // the probe is itself a repetition.
-func (r *Replayer) DoubtNodeFailure(ctx context.Context, p *run.Probe, repeated bool) string {
+func (r *Replayer) DoubtNodeFailure(ctx context.Context, p *live.Probe, repeated bool) string {
 	v, s := p.NodeFailure(), p.Script
 	if v == nil {
 		return "a fault may excuse that"
@@ -58,7 +58,7 @@ func (r *Replayer) DoubtNodeFailure(ctx context.Context, p *run.Probe, repeated 
 
 // Judge completes the verdict of a probe that is no part of an exhaustive one: it confirms a node's failure, and compares any failure with
 // the baseline.
-func (r *Replayer) Judge(ctx context.Context, p *run.Probe) {
+func (r *Replayer) Judge(ctx context.Context, p *live.Probe) {
 	judged, doubt := r.Blamed(p), ""
 	if judged != p {
 		doubt = r.DoubtNodeFailure(ctx, p, false)
@@ -79,7 +79,7 @@ func (r *Replayer) Judge(ctx context.Context, p *run.Probe) {
 
 // LocateNodeFailure takes scripts during which a node has failed, and returns a run of as few of them as make
 // it fail again. It returns nil if the failure does not repeat.
-func (r *Replayer) LocateNodeFailure(ctx context.Context, scripts []*script.Script) *run.Probe {
+func (r *Replayer) LocateNodeFailure(ctx context.Context, scripts []*script.Script) *live.Probe {
 	k := &script.Shrinker{Jobs: r.jobs(), Fails: func(ctx context.Context, s *script.Script) bool {
 		// On a used broker, one topic would seem enough for a failure that needs two.
 		return r.alone(ctx, s, conditions{quick: true, fresh: true}).NodeFailure() != nil

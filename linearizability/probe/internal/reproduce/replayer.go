@@ -12,11 +12,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/decision"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )
@@ -32,12 +32,12 @@ const (
 // Replayer replays scripts with the options of a probe, in temporary directories. It keeps the brokers
 // of finished replays running for later ones. Its methods are safe for concurrent use.
 type Replayer struct {
-	run.Pool
+	live.Pool
 	// Topics is the number of topics without consumers that a batch may have. If it is 0, every script runs alone.
 	Topics  int
-	Sharing run.Sharing
+	Sharing live.Sharing
 
-	owner *run.Probe
+	owner *live.Probe
 	// old replays scripts on the baseline. It is nil if there is none.
 	old *Replayer
 	// compares is set for both builds if there is a baseline.
@@ -55,11 +55,11 @@ type Replayer struct {
 }
 
 // NewReplayer returns a replayer whose warnings go to owner. The caller must Close it.
-func NewReplayer(owner *run.Probe) *Replayer {
+func NewReplayer(owner *live.Probe) *Replayer {
 	r := &Replayer{owner: owner, replays: map[string]int{}}
 	r.Size, r.Output = 1+r.jobs(), owner.Output
 	if owner.Baseline != "" {
-		old := run.New(owner.OnBaseline())
+		old := live.New(owner.OnBaseline())
 		old.Output = owner.Output
 		r.old = NewReplayer(old)
 		r.compares, r.old.compares = true, true
@@ -99,13 +99,13 @@ type conditions struct {
 	fresh bool
 	// disk, if not empty, replaces the probe's kind of disk.
 	disk string
-	// then is the value of run.Probe.Then.
-	then func(*run.Deployment, ...*run.Probe)
+	// then is the value of live.Probe.Then.
+	then func(*live.Deployment, ...*live.Probe)
 }
 
 // prepare returns a probe that replays s. Unless it returns an error, the caller must remove the probe's
 // temporary output directory.
-func (r *Replayer) prepare(ctx context.Context, s *script.Script) (*run.Probe, error) {
+func (r *Replayer) prepare(ctx context.Context, s *script.Script) (*live.Probe, error) {
 	p, err := r.owner.Sibling(s)
 	if err != nil {
 		return p, err
@@ -121,12 +121,12 @@ func (r *Replayer) prepare(ctx context.Context, s *script.Script) (*run.Probe, e
 	return p, err
 }
 
-// Alone replays a script on a new broker. The result keeps its history and logs in memory; see run.Probe.Store.
-func (r *Replayer) Alone(ctx context.Context, s *script.Script) *run.Probe {
+// Alone replays a script on a new broker. The result keeps its history and logs in memory; see live.Probe.Store.
+func (r *Replayer) Alone(ctx context.Context, s *script.Script) *live.Probe {
 	return r.alone(ctx, s, conditions{})
 }
 
-func (r *Replayer) alone(ctx context.Context, s *script.Script, c conditions) *run.Probe {
+func (r *Replayer) alone(ctx context.Context, s *script.Script, c conditions) *live.Probe {
 	p, err := r.prepare(ctx, s)
 	if err != nil {
 		return p.Abandon(err)
@@ -147,7 +147,7 @@ func (r *Replayer) alone(ctx context.Context, s *script.Script, c conditions) *r
 		defer func() { r.Release(p.Shared, reusable(p)) }()
 	}
 	if err := p.Check(ctx); err != nil {
-		p.Abandon(run.Usage(err))
+		p.Abandon(live.Usage(err))
 	}
 	if !c.quick {
 		p.Retain(p.ReadLogs(nil))
@@ -160,7 +160,7 @@ func (r *Replayer) alone(ctx context.Context, s *script.Script, c conditions) *r
 
 // reusable reports whether the broker of a replay can serve further ones. A wipe or a failing disk may
 // have harmed more than the replay's topic.
-func reusable(p *run.Probe) bool {
+func reusable(p *live.Probe) bool {
 	_, skipped := errors.AsType[script.IncompleteError](p.Incomplete)
 	erased := fault.First(p.Faults, func(f *fault.Fault) bool { return f.ErasesNode }) != nil
 	return (p.Incomplete == nil || skipped) && !erased && (!p.Needs(fault.Disk) || p.Result.Verdict == verdict.Pass)
@@ -169,7 +169,7 @@ func reusable(p *run.Probe) bool {
 // replay replays a script alone, and reports whether it shows the class of violation or a stronger sign of the
 // same harm. With any other violation, a rare bug would shrink into a common one. If there is a baseline,
 // the result has only the violations that the baseline lacks.
-func (r *Replayer) replay(ctx context.Context, s *script.Script, c conditions) (_ *run.Probe, shows bool) {
+func (r *Replayer) replay(ctx context.Context, s *script.Script, c conditions) (_ *live.Probe, shows bool) {
 	p := r.alone(ctx, s, c)
 	showsClass := func() bool { return triage.Shows(triage.Classes(p.Result.Violations), c.class) }
 	if r.old == nil || len(p.Result.Violations) == 0 {

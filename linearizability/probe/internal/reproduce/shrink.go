@@ -9,11 +9,11 @@ import (
 	"slices"
 
 	"purgelab/linearizability/check"
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/model/operation"
 )
 
@@ -31,7 +31,7 @@ const (
 
 // Transcript converts a probe's history up to violation v into a script. It also returns the numbers of
 // the history lines that v cites.
-func Transcript(p *run.Probe, v check.Violation) (_ *script.Script, cited []int) {
+func Transcript(p *live.Probe, v check.Violation) (_ *script.Script, cited []int) {
 	if p.Script != nil && (p.Script.NamesFault() || p.Script.Others != nil) { // a history shows neither
 		return p.Script, nil
 	}
@@ -62,7 +62,7 @@ func Transcript(p *run.Probe, v check.Violation) (_ *script.Script, cited []int)
 
 // Shrink shrinks a workload that showed violation v in probe p, and writes the script and the bug report.
 // The slice cited holds the history lines of v's evidence.
-func (r *Replayer) Shrink(ctx context.Context, p *run.Probe, whole *script.Script, cited []int, v check.Violation) (*triage.Finding, error) {
+func (r *Replayer) Shrink(ctx context.Context, p *live.Probe, whole *script.Script, cited []int, v check.Violation) (*triage.Finding, error) {
 	p.Say("shrinking the workload by replaying it, for at most %s", p.ShrinkTimeout)
 	limited, cancel := context.WithTimeout(ctx, p.ShrinkTimeout)
 	defer cancel()
@@ -95,7 +95,7 @@ type Suspect struct {
 	// Script is that of Probe, up to the step that showed the violation.
 	Script    *script.Script
 	Violation check.Violation
-	Probe     *run.Probe
+	Probe     *live.Probe
 	// Others holds the scripts that shared the probe's broker.
 	Others []*script.Script
 	// Guesses holds scripts that may be the result of trimming. The first that shows the violation counts as that.
@@ -104,7 +104,7 @@ type Suspect struct {
 
 // Trim is like Shrink for a short script. If the script passes alone, Trim replays it with the scripts that
 // shared its broker, and keeps as few of them as it needs. The files go to the directory of p.
-func (r *Replayer) Trim(ctx context.Context, p *run.Probe, s Suspect) (*triage.Finding, error) {
+func (r *Replayer) Trim(ctx context.Context, p *live.Probe, s Suspect) (*triage.Finding, error) {
 	limited, cancel := context.WithTimeout(ctx, p.ShrinkTimeout)
 	defer cancel()
 	class, n := triage.ClassOf(s.Violation), trimConfirmations
@@ -140,7 +140,7 @@ func (r *Replayer) Trim(ctx context.Context, p *run.Probe, s Suspect) (*triage.F
 }
 
 // whyNotReproduced says why the search for a script has ended without one.
-func whyNotReproduced(limited context.Context, p *run.Probe) string {
+func whyNotReproduced(limited context.Context, p *live.Probe) string {
 	if errors.Is(limited.Err(), context.DeadlineExceeded) {
 		return fmt.Sprintf("shrinking ran out of time after %s (--shrink-timeout) before a replay showed the violation", p.ShrinkTimeout)
 	}

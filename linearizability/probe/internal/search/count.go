@@ -5,12 +5,12 @@ import (
 	"slices"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/probe/internal/baseline"
-	"purgelab/linearizability/probe/internal/bugreport"
+	"purgelab/linearizability/probe/internal/decide/baseline"
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/decision"
-	"purgelab/linearizability/probe/internal/exhaustive"
-	"purgelab/linearizability/probe/internal/run"
-	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/linearizability/probe/internal/explain/bugreport"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/verdict"
 )
 
@@ -57,7 +57,7 @@ func (e *exploring) count(o outcome) error {
 }
 
 // listOld counts a script that fails as on the baseline under its worst violation.
-func (e *exploring) listOld(p *run.Probe) {
+func (e *exploring) listOld(p *live.Probe) {
 	if p.Result.Baseline == nil || len(p.Result.Baseline.Shared) == 0 {
 		return
 	}

@@ -5,8 +5,8 @@ import (
 	"math"
 	"strings"
 
-	"purgelab/linearizability/probe/internal/exhaustive"
-	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/report"
 	"purgelab/model/excerpt"
 )

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"purgelab/linearizability/batch"
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/decision"
 	"purgelab/linearizability/probe/internal/examine"
-	"purgelab/linearizability/probe/internal/exhaustive"
-	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/model/broker"
 )
 

@@ -10,12 +10,12 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/config"
-	"purgelab/linearizability/probe/internal/crashstate"
 	"purgelab/linearizability/probe/internal/decision"
-	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/plan/crashstate"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/reproduce"
-	"purgelab/linearizability/probe/internal/run"
 )
 
 // MaxSteps bounds Exhaustive.Steps.
@@ -60,14 +60,14 @@ type exploring struct {
 	*search
 	*Exhaustive
 	// root holds the options that all scripts share, and collects the warnings.
-	root    *run.Probe
+	root    *live.Probe
 	replays *reproduce.Replayer
 	plan    *exhaustive.Plan
 	// calls is nil unless the faults are at file system calls.
 	calls   *crashstate.Plan
 	scripts scripts
 	// failedTrial is a run that has failed before the search began, or nil.
-	failedTrial *run.Probe
+	failedTrial *live.Probe
 
 	// playing holds, for each running batch, a function that reports whether it only waits. numbers holds the results
 	// of claimNumber. The goroutines of the work change nothing else here.
@@ -83,7 +83,7 @@ type exploring struct {
 func (x *Exhaustive) Run(ctx context.Context) (*SweepResult, error) {
 	root, err := x.rootProbe()
 	if err != nil {
-		return nil, run.Usage(err)
+		return nil, live.Usage(err)
 	}
 	limit := x.TimeLimit
 	if x.Steps == 0 && limit == 0 {
@@ -103,13 +103,13 @@ func (x *Exhaustive) Run(ctx context.Context) (*SweepResult, error) {
 		}
 		e.summary.Grid = newGrid(e.plan)
 		tally, err = e.drive(ctx)
-	} else if !errors.Is(err, run.ErrUsage) {
+	} else if !errors.Is(err, live.ErrUsage) {
 		if e.summary.Reason, err = root.Redact(err), nil; e.plan == nil {
 			e.summary.Reason += fmt.Sprintf(" (in %s)", ScriptDir(x.Out, 0))
 		}
 	}
-	if e.replays.Close(); errors.Is(err, run.ErrUsage) {
-		return nil, run.Usage(errors.New(root.Redact(err)))
+	if e.replays.Close(); errors.Is(err, live.ErrUsage) {
+		return nil, live.Usage(errors.New(root.Redact(err)))
 	}
 	if e.unexamined > 0 && ctx.Err() == nil {
 		root.Warn("%d of the failing scripts were not replayed, and count in a group only because they resemble it; they may show other bugs", e.unexamined)
@@ -118,7 +118,7 @@ func (x *Exhaustive) Run(ctx context.Context) (*SweepResult, error) {
 }
 
 // rootProbe validates the options. The faults of the result are verbs of steps.
-func (x *Exhaustive) rootProbe() (*run.Probe, error) {
+func (x *Exhaustive) rootProbe() (*live.Probe, error) {
 	o := x.Options
 	switch {
 	case o.Vary || o.Replay != "":
@@ -149,7 +149,7 @@ func (x *Exhaustive) rootProbe() (*run.Probe, error) {
 		}
 	}
 	c.Faults, c.Progress = verbs, nil
-	return run.New(c), nil
+	return live.New(c), nil
 }
 
 // checkCallFaults refuses faults at a call beside others.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"purgelab/linearizability/probe/internal/decision"
-	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/report"
 )

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/exhaustive"
-	"purgelab/linearizability/probe/internal/run"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/script"
 )
 
@@ -27,7 +27,7 @@ func (e *exploring) emptyScript(settings map[string]string, faults bool) *script
 }
 
 // inspectShapes sets the topics of o other than the default.
-func (e *exploring) inspectShapes(ctx context.Context, o *exhaustive.Options, lead *run.Probe, nodes *run.Deployment) (err error) {
+func (e *exploring) inspectShapes(ctx context.Context, o *exhaustive.Options, lead *live.Probe, nodes *live.Deployment) (err error) {
 	search := lead.Adapter.Search
 	if lead.Nodes == 1 {
 		search.Shapes = slices.Concat(search.Shapes, search.OneNodeShapes)
@@ -68,7 +68,7 @@ func (e *exploring) survey(ctx context.Context, o *exhaustive.Options, search *a
 }
 
 // exited returns an error for each node that has exited by itself.
-func exited(nodes *run.Deployment) error {
+func exited(nodes *live.Deployment) error {
 	if nodes == nil {
 		return nil
 	}
@@ -79,7 +79,7 @@ func exited(nodes *run.Deployment) error {
 // settings, and the user's settings override both. A shape runs without faults if it contradicts them, and
 // not at all if it contradicts other options.
 func (e *exploring) inspectTopics(
-	ctx context.Context, lead *run.Probe, nodes *run.Deployment, plain *exhaustive.Topic, base adapter.Settings, shapes []adapter.Settings,
+	ctx context.Context, lead *live.Probe, nodes *live.Deployment, plain *exhaustive.Topic, base adapter.Settings, shapes []adapter.Settings,
 ) (topics []exhaustive.Topic, _ error) {
 	for _, shape := range shapes {
 		settings := map[string]string{}
@@ -109,7 +109,7 @@ func (e *exploring) inspectTopics(
 }
 
 // inspectTopic creates p's topic to learn its features, and deletes it again.
-func (e *exploring) inspectTopic(ctx context.Context, p *run.Probe, nodes *run.Deployment) (t exhaustive.Topic, err error) {
+func (e *exploring) inspectTopic(ctx context.Context, p *live.Probe, nodes *live.Deployment) (t exhaustive.Topic, err error) {
 	if err := p.Topic.Open(p.Adapter.Open, nodes, e.root.WarnNow); err != nil {
 		return t, err
 	}
@@ -118,7 +118,7 @@ func (e *exploring) inspectTopic(ctx context.Context, p *run.Probe, nodes *run.D
 	}
 	defer p.Topic.Discard(ctx)
 	if err = p.Topic.Create(ctx, nodes.Processes()); errors.Is(err, adapter.ErrProtocol) {
-		return t, run.Usage(err)
+		return t, live.Usage(err)
 	}
 	t.Profile, t.Settings, t.Without, t.Server = p.Topic.Profile, p.Settings, p.Without, p.DeploymentKey()
 	if err == nil && p.External() {

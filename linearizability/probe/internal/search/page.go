@@ -11,10 +11,10 @@ import (
 	"strings"
 
 	"purgelab/linearizability/internal/textfile"
-	"purgelab/linearizability/probe/internal/bugreport"
+	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/explain/bugreport"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/report"
 	"purgelab/model/broker"
 )

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/crashstate"
-	"purgelab/linearizability/probe/internal/exhaustive"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/plan/crashstate"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
@@ -37,11 +37,11 @@ func (e *exploring) makePlan(ctx context.Context) (err error) {
 		return err
 	}
 	c.Out, c.Log = ScriptDir(e.Out, 0), root.Log
-	lead := run.New(c)
+	lead := live.New(c)
 	if err := result.Claim(lead.Out, false); err != nil {
 		return err
 	}
-	var nodes *run.Deployment
+	var nodes *live.Deployment
 	if lead.Local() {
 		if nodes, err = e.replays.Acquire(ctx, lead); err != nil {
 			return err
@@ -69,7 +69,7 @@ func (e *exploring) makePlan(ctx context.Context) (err error) {
 	if b, ok := adapter.AsSnapshotting(lead.Topic.Broker); ok {
 		o.RestartsForSnapshot = b.Snapshots().ByRestart
 	}
-	e.summary.Version, e.replays.Sharing = profile.Version, run.SharingOf(profile)
+	e.summary.Version, e.replays.Sharing = profile.Version, live.SharingOf(profile)
 	if o.Topics = e.batchTopics(profile); root.External() && !profile.ManyTopics {
 		root.Say("the adapter does not declare many_topics, so each script needs a process and a broker of its own, which is about ten times slower (docs/adapters.md)")
 	}
@@ -85,7 +85,7 @@ func (e *exploring) makePlan(ctx context.Context) (err error) {
 		e.scripts.require("a purge that frees disk space", s)
 	}
 	if profile.RefusesPurges || len(e.scripts.Scopes()) == 0 {
-		return run.Usage(errors.New("--exhaustive has no scripts for a topic that takes no purge"))
+		return live.Usage(errors.New("--exhaustive has no scripts for a topic that takes no purge"))
 	}
 	if e.replays.HasBaseline() {
 		e.summary.Baseline, err = e.replays.BaselineVersion(ctx, e.trialScript())
@@ -110,7 +110,7 @@ func (e *exploring) tryKeepingProcesses(ctx context.Context) {
 	if !e.root.External() || sharing.Pooled || e.atCalls() || e.root.Nodes > 1 {
 		return
 	}
-	try := func(keep bool) *run.Probe {
+	try := func(keep bool) *live.Probe {
 		shared := e.replays.NewBatch([]*script.Script{e.trialScript()})
 		shared.KeepsProcesses = keep
 		e.replays.Play(ctx, shared)

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"purgelab/linearizability/probe/internal/decision"
-	"purgelab/linearizability/probe/internal/exhaustive"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"
 )
 

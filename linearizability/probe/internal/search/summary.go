@@ -15,11 +15,11 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/examine"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/run"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 )
 
@@ -118,7 +118,7 @@ func begin(o *config.Config, jobs int, timeLimit time.Duration, names []string) 
 		err = claimSweepDirectory(o.Out, o.Force)
 	}
 	if err != nil {
-		return nil, run.Usage(err)
+		return nil, live.Usage(err)
 	}
 	s := &search{began: time.Now(), timeLimit: timeLimit, examiner: examine.New(known)}
 	s.summary = SweepResult{Format: result.Format, Target: o.Target, Out: o.Out, Undecided: []Undecided{}}

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"purgelab/linearizability/batch"
-	"purgelab/linearizability/probe/internal/bugreport"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/examine"
+	"purgelab/linearizability/probe/internal/explain/bugreport"
+	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/reproduce"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/run"
 	"purgelab/linearizability/verdict"
 )
 
@@ -47,11 +47,11 @@ func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
 	first, err := w.configure(w.From)
 	switch {
 	case err != nil:
-		return nil, run.Usage(err)
+		return nil, live.Usage(err)
 	case w.Baseline != "":
-		return nil, run.Usage(config.ErrBaselineNeedsScripts)
+		return nil, live.Usage(config.ErrBaselineNeedsScripts)
 	case w.To < w.From:
-		return nil, run.Usage(fmt.Errorf("the seeds %d..%d are no range", w.From, w.To))
+		return nil, live.Usage(fmt.Errorf("the seeds %d..%d are no range", w.From, w.To))
 	}
 	s := &sweeping{Sweep: w}
 	first.Out = w.Out
@@ -88,9 +88,9 @@ func (s *sweeping) seeds(yield func(uint64) bool) {
 func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err error) {
 	c, err := s.configure(seed)
 	if err != nil {
-		return none, run.Usage(err)
+		return none, live.Usage(err)
 	}
-	p := run.New(c)
+	p := live.New(c)
 	if err := p.Check(ctx); err != nil {
 		return none, err
 	}

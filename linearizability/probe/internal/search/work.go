@@ -8,22 +8,22 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/baseline"
+	"purgelab/linearizability/probe/internal/decide/baseline"
+	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/decision"
 	"purgelab/linearizability/probe/internal/examine"
-	"purgelab/linearizability/probe/internal/exhaustive"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/reproduce"
-	"purgelab/linearizability/probe/internal/run"
-	"purgelab/linearizability/probe/internal/runner"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 )
 
 // recording is one run of a script, with what the search has learnt about it. Work that learns more returns a new one.
 type recording struct {
 	// played never changes.
-	played *run.Probe
+	played *live.Probe
 	// batch holds the scripts that shared its broker, and its own.
 	batch []*script.Script
 	// compared is set once the baseline has played the script, and failure once the examiner has seen it.
@@ -32,7 +32,7 @@ type recording struct {
 }
 
 // probe returns the run without the violations that are old.
-func (r *recording) probe() *run.Probe {
+func (r *recording) probe() *live.Probe {
 	if r.compared != nil {
 		return r.compared.Probe
 	}
@@ -79,8 +79,8 @@ func (e *exploring) play(ctx context.Context, a *answer) (err error) {
 	w, scripts := a.Work, scriptsOf(a.Work.Scripts)
 	defer e.playing.Delete(w)
 	add := func(c *exhaustive.Case, r *recording, alone bool) {
-		if cause := r.played.Incomplete; errors.Is(cause, run.ErrUsage) || errors.Is(cause, adapter.ErrProtocol) && r.played.Result.Verdict != verdict.Fail {
-			err = run.Usage(cause)
+		if cause := r.played.Incomplete; errors.Is(cause, live.ErrUsage) || errors.Is(cause, adapter.ErrProtocol) && r.played.Result.Verdict != verdict.Fail {
+			err = live.Usage(cause)
 		}
 		a.Runs = append(a.Runs, describe(c, r, alone))
 	}
@@ -172,7 +172,7 @@ func (e *exploring) compare(ctx context.Context, a *answer) {
 		r.failure, results = e.newFailure(r, r.failure.Number), append(results, r.compared)
 		r.failure.Compared = true
 	} else {
-		var probes []*run.Probe
+		var probes []*live.Probe
 		var rounds []int
 		for _, f := range a.Work.Failures {
 			probes, rounds = append(probes, f.Recording.played), append(rounds, f.Rounds)

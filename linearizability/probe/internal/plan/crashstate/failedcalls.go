@@ -1,0 +1,82 @@
+package crashstate
+
+import (
+	"slices"
+	"time"
+
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/script"
+)
+
+const (
+	// retryPause is how long a trial waits for a broker to repeat work that has failed.
+	retryPause = 2 * time.Second
+	// applyPause lets a retried purge apply, so that a read can show its effect.
+	applyPause = 300 * time.Millisecond
+)
+
+// ending is what follows the request in which a call has failed.
+type ending struct {
+	steps []script.Step
+	delay int
+}
+
+// endings lists the ways in which a failed call can do harm later.
+func (s *site) endings() []ending {
+	fresh, wait := s.Append(s.appends), func(d time.Duration) script.Step { return script.Step{Verb: script.Wait, Delay: d} }
+	endings := []ending{
+		// What the broker has acknowledged may not be durable, and a later write may repair that.
+		{[]script.Step{dropAll}, 0},
+		// The broker may go on from a state that its disk does not have.
+		{[]script.Step{fresh, read, dropAll}, 0},
+	}
+	if !s.request.Removes() {
+		return endings
+	}
+	// The broker, or else the client, may repeat the purge.
+	return append(endings,
+		ending{[]script.Step{fresh, wait(retryPause), read}, delayPause},
+		ending{[]script.Step{read, s.retry(), wait(applyPause), read, fresh, read, dropAll}, delayVariation},
+	)
+}
+
+// addFailedCalls adds the trials that fail each of a site's calls. Those that end with a power loss wait for a
+// control: the same script without the failed call. If that fails, they would all fail for its reason.
+func (p *Plan) addFailedCalls(s *site, r *recording) {
+	own := map[string]bool{}
+	ranks := make([]int, len(r.calls))
+	for i := range r.calls {
+		ranks[i] = s.rank + p.novelty(s, own, fault.ErrorCall.Name, r.around(i)).delay()
+	}
+	for n, then := range s.endings() {
+		losesPower := then.steps[len(then.steps)-1].IsFault()
+		if !losesPower && s.variant == unsyncedVariant {
+			continue
+		}
+		var cases []*exhaustive.Case
+		for i, call := range r.calls {
+			for k, failure := range powerfs.Failures(call.Kind) {
+				t := &trial{site: s, rank: ranks[i] + max(then.delay, min(k, 1)*delayVariation), fault: fault.ErrorCall, calls: r.calls[i : i+1], place: i}
+				cases = append(cases, p.newCase(t, slices.Concat(s.withFault(fault.ErrorCall, fault.Target{Selector: call, Failure: failure}), then.steps)))
+			}
+		}
+		if !losesPower {
+			p.release(cases)
+			continue
+		}
+		control := &trial{site: s, rank: slices.Min(ranks) + then.delay, guarded: cases}
+		if n == 0 && s.variant == "" && s.Example {
+			control.require()
+			p.trials[cases[0]].require()
+		}
+		p.waiting.add(p.newCase(control, slices.Concat(s.completed(), then.steps)), control.rank)
+	}
+}
+
+func (p *Plan) release(cases []*exhaustive.Case) {
+	for _, c := range cases {
+		p.waiting.add(c, p.trials[c].rank)
+	}
+}

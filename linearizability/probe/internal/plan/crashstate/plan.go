@@ -1,0 +1,267 @@
+// Package crashstate plans and runs a search with faults at file system calls. It links no broker.
+//
+// Each short script that ends with a purge first runs as a trace, which records the purge's calls and takes a
+// snapshot of the disk before each. The crash states are derived from those snapshots, as in ALICE (Pillai et al.,
+// OSDI 2014) and CrashMonkey (Mohan et al., OSDI 2018). Plan.Boot starts the broker on each state, and continues the
+// history with the replies that the client had by then. Topics whose paths differ share a boot.
+//
+// A failed call changes what the broker does next, and a cluster's other nodes live on after a crash. A kill
+// keeps the writes to a memory mapping, which the disk has not seen yet. None of these can
+// be derived from a recording, so each such trial is a script that the caller plays.
+//
+// Every crash state has a script too, which names it and replays it alone.
+package crashstate
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"purgelab/linearizability/internal/shortscript"
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/model/operation"
+)
+
+// Cases run in the order of their rank. Each step of a script adds rankPerStep to it, and each of these
+// reasons its delay. The first trials thus meet as many different calls as they can.
+const (
+	rankPerStep = 2
+	// A pass needs a trial of each fault for each kind of removal. Those trials and their traces have requiredRank,
+	// which is below all others.
+	requiredRank = 3
+
+	delayShape     = 1  // the script has unusual arguments or settings
+	delayPause     = 1  // the trial waits for seconds
+	delayAppend    = 2  // the calls are those of an append after the purge
+	delayRepeat    = 3  // an earlier script has had the same fault between the same calls
+	delayVariation = 4  // another trial has the same fault at the same call
+	delayLarge     = 4  // the messages are large, which makes a trial slow, and their shape has had a script of this length
+	delayEmpty     = 6  // the log has no message to lose
+	delayNumber    = 10 // an earlier call of the same request differs only in a file's number
+
+	// maxLead is the rank by which a case may be ahead of its turn to fill a batch.
+	maxLead = 2
+	// maxBatch bounds the weight of a batch. Several batches run at a time.
+	maxBatch = 96
+	// firstBatch replaces it until a trace has shown that the broker's topics can share a node.
+	firstBatch = 9
+)
+
+// Plan hands out the scripts of the search. It is safe for concurrent use.
+type Plan struct {
+	// Window, if not 0, replaces fault.QuietInTrace, and WindowOption tells the user how to set it. Neither may change
+	// after the first call of a method.
+	Window       time.Duration
+	WindowOption string
+	// Bystander gives each script a second topic, which is read after each crash.
+	Bystander bool
+
+	scripts *exhaustive.Plan
+
+	mu sync.Mutex
+	// fresh holds the first traces of the scripts, and waiting all other cases, each by rank.
+	fresh, waiting queue
+	// freshTurn is set if the next batch may come from fresh although other cases wait.
+	freshTurn bool
+	trials    map[*exhaustive.Case]*trial // those that are not decided
+	// subjects holds the scripts by length, as far as they have been listed.
+	subjects [][]*subject
+	issued   int
+	seen     map[string]bool // see novelty
+	scope    exhaustive.CallScope
+	// separate holds the batch keys of the cases that have affected other topics.
+	separate map[string]bool
+	// batch bounds the weight of a batch. It is firstBatch, maxBatch, or 1 if the first traces could not share a node.
+	batch int
+	// lag is the time from a reply to the call of scope.Later.
+	lag time.Duration
+}
+
+// subject is a short script whose last request is a purge.
+type subject struct {
+	exhaustive.Purging
+	// open and decided count its traces and trials.
+	open, decided int
+	traced        bool
+}
+
+func (s *subject) hasMessages() bool {
+	return slices.ContainsFunc(s.Before, func(step script.Step) bool { return step.Verb == operation.Append })
+}
+
+// trial is the place of a Case in the plan.
+type trial struct {
+	*site
+	rank     int
+	batchKey string
+	// fault is nil for a trace and for a control.
+	fault *fault.Fault
+	// calls holds the calls that the trial stands for, and place the index of the first in its trace.
+	calls []powerfs.Selector
+	place int
+	// tier is the last novelty whose crash states a trace boots.
+	tier novelty
+	// guarded holds the trials that run only if this control passes.
+	guarded []*exhaustive.Case
+	// repeated is set if the trial's call did not come in an earlier run.
+	repeated bool
+	// required is set if no pass is possible while the trial is open.
+	required bool
+}
+
+func (t *trial) require() { t.required, t.rank = true, requiredRank }
+
+// NewPlan returns the plan for the scripts and faults of another, whose faults must all be at calls. Without
+// a simulated disk, the only fault can be fault.Kill.
+func NewPlan(scripts *exhaustive.Plan) *Plan {
+	return &Plan{
+		WindowOption: "--call-window", Bystander: scripts.Topics > 1,
+		scripts: scripts, trials: map[*exhaustive.Case]*trial{}, subjects: [][]*subject{nil}, batch: firstBatch,
+		seen: map[string]bool{}, separate: map[string]bool{}, scope: exhaustive.CallScope{Trials: map[string]int{}},
+	}
+}
+
+func (p *Plan) asked(f *fault.Fault) bool { return slices.Contains(p.scripts.Faults, f) }
+
+// list adds the first traces of the scripts of the next length.
+func (p *Plan) list() {
+	length := len(p.subjects)
+	p.subjects = append(p.subjects, nil)
+	roles := []fault.Role{fault.All}
+	if p.scripts.Nodes > 1 {
+		roles = []fault.Role{fault.Leader, fault.Follower}
+	}
+	large := map[*exhaustive.Topic]bool{}
+	for _, purging := range p.scripts.Purgings(length) {
+		s, rank := &subject{Purging: purging}, rankPerStep*length
+		if s.Theme != shortscript.Faults {
+			rank += delayShape
+		}
+		if p.Bystander {
+			s.Before = slices.Concat([]script.Step{{Verb: script.Bystander}}, s.Before)
+		}
+		if !s.hasMessages() {
+			rank += delayEmpty
+		} else if large[s.Topic] {
+			rank += delayLarge
+		} else {
+			large[s.Topic] = s.Topic.Large()
+		}
+		p.subjects[length] = append(p.subjects[length], s)
+		if p.asked(fault.Kill) {
+			p.addKills(s, rank)
+		}
+		for _, role := range roles {
+			for _, site := range p.firstSites(s, role, rank) {
+				c := p.newTrace(site, rank, novel)
+				if s.Example {
+					p.trials[c].require()
+					p.waiting.add(c, requiredRank)
+				} else {
+					p.fresh.add(c, rank)
+				}
+			}
+		}
+	}
+}
+
+// listDue lists the required scripts, and those whose turn has come.
+func (p *Plan) listDue() {
+	for n := len(p.subjects); n <= p.scripts.Steps && (n <= exhaustive.ExampleSteps || rankPerStep*n <= min(p.fresh.lowest(), p.waiting.lowest())); n++ {
+		p.list()
+	}
+}
+
+// Next returns the case of the lowest rank, with those of a similar rank that can share its broker. It returns nil
+// if none is ready. More cases may then follow when a running one has ended.
+func (p *Plan) Next() []*exhaustive.Case {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.listDue()
+	// Longer scripts are many, and most make no new call. They get at most every second batch.
+	from := &p.waiting
+	if p.fresh.lowest() < p.waiting.lowest() && (p.freshTurn || p.waiting.lowest() == noRank) {
+		from = &p.fresh
+	}
+	p.freshTurn = from != &p.fresh
+	var first *trial
+	weight, limit := 0, min(p.scripts.Topics, p.batch)
+	batch := from.take(func(c *exhaustive.Case) bool {
+		t := p.trials[c]
+		fits := first == nil || weight < limit && t.batchKey == first.batchKey && p.shares(first) && p.shares(t)
+		if first = cmp.Or(first, t); fits {
+			weight += t.Topic.Weight(c)
+		}
+		return fits
+	})
+	for _, c := range batch {
+		p.number(c)
+	}
+	return batch
+}
+
+func (p *Plan) number(c *exhaustive.Case) {
+	p.issued++
+	c.Number = p.issued
+}
+
+// shares reports whether a case may share a broker.
+func (p *Plan) shares(t *trial) bool {
+	kills := t.recovery || t.fault != nil && t.fault.KillsAtCall()
+	return t.confined && !kills && p.scripts.Nodes == 1 && !p.separate[t.batchKey]
+}
+
+// newCase returns a case with the given steps, which counts as open until it is decided.
+func (p *Plan) newCase(t *trial, steps []script.Step) *exhaustive.Case {
+	c := p.scripts.Case(t.Purging, steps)
+	t.batchKey = batchKey(t, steps)
+	p.trials[c] = t
+	t.open++
+	return c
+}
+
+// batchKey is equal for scripts that wait for each other at the same steps, and need the same done there.
+func batchKey(t *trial, steps []script.Step) string {
+	key := t.Topic.Server
+	if t.fault == nil {
+		key += fmt.Sprint(" ", t.sequel)
+	}
+	for _, s := range steps {
+		if s.IsFault() || s.Verb == script.Heal || s.Verb == script.WriteBack || s.Verb == script.Wait {
+			reboots := s.Target.Failure != "" && s.Target.Kind == powerfs.Fsync
+			key += fmt.Sprint(" ", s.Verb, s.Target.Failure, s.Target.Window, reboots)
+		}
+	}
+	return key
+}
+
+// novelty says how much a trial has in common with earlier ones.
+type novelty int
+
+const (
+	novel    novelty = iota
+	repeated         // see delayRepeat
+	numbered         // see delayNumber
+)
+
+func (n novelty) delay() int { return [...]int{0, delayRepeat, delayNumber}[n] }
+
+// novelty classifies a trial by its description, which has no numbers. own holds the descriptions of the earlier
+// trials of its trace.
+func (p *Plan) novelty(s *site, own map[string]bool, description ...any) novelty {
+	key := fmt.Sprintln(description...)
+	if own[key] {
+		return numbered
+	}
+	own[key] = true
+	if key = fmt.Sprintln(s.kind(), key); p.seen[key] {
+		return repeated
+	}
+	p.seen[key] = true
+	return novel
+}

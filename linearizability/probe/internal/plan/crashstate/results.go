@@ -1,0 +1,194 @@
+package crashstate
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/verdict"
+)
+
+// Separate takes back a case of a batch whose faults have affected other topics. It, and all with such
+// faults, then get brokers of their own.
+func (p *Plan) Separate(c *exhaustive.Case) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t := p.trials[c]
+	if p.separate[t.batchKey] = true; p.batch == firstBatch {
+		p.batch = 1
+	}
+	p.waiting.add(c, t.rank)
+}
+
+// Absorbs takes the verdict on a run, and reports whether the plan has accounted for it. Otherwise the caller
+// must count or examine the run, and then call Decided. The plan accounts for these kinds of run:
+//
+//   - A trace has recorded its calls without a violation. Only its crash states and trials can pass.
+//   - The fault's call did not come. The trial runs once more, and is then only counted, because a broker's
+//     background work differs between runs.
+//   - The node refused to run after a failed call or a torn write, as a correct one may.
+func (p *Plan) Absorbs(r *Run, v verdict.Verdict) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t := p.trials[r.Case]
+	if t == nil {
+		return false
+	}
+	missed := v == verdict.Undecided && r.Missed()
+	switch {
+	case t.guarded != nil:
+		p.controlled(r, t, v)
+		return false
+	case t.isTrace() && t.expanded && v != verdict.Fail && r.Incomplete == nil:
+		t.traced = true
+	case missed && !t.repeated:
+		t.repeated = true
+		p.waiting.add(r.Case, t.rank)
+		return true
+	case missed:
+		p.scope.Missed++
+	case v == verdict.Undecided && r.Refused():
+		if p.scope.Refusals == nil {
+			p.scope.Refusals = map[string]int{}
+		}
+		p.scope.Refusals[excuse(r.Script)]++
+	default:
+		return false
+	}
+	p.close(r.Case)
+	return true
+}
+
+// excuse returns the step that has failed a call or torn a write, without the number of that call.
+func excuse(s *script.Script) (text string) {
+	for _, step := range s.Steps {
+		if step.Target.Failure != "" || step.Target.State.NamesChange() {
+			step.Target.Nth, step.Target.State.Change.Nth = 1, 1
+			text = step.String()
+		}
+	}
+	return text
+}
+
+// controlled releases the trials that wait for a control, or counts them as hidden if it has failed.
+func (p *Plan) controlled(r *Run, t *trial, v verdict.Verdict) {
+	guarded := t.guarded
+	if t.guarded = guarded[:0]; v != verdict.Fail && !errors.Is(r.Incomplete, script.ErrNoRecovery) {
+		p.release(guarded)
+		return
+	}
+	for _, c := range guarded {
+		p.scope.Hidden++
+		p.close(c)
+	}
+}
+
+func (p *Plan) close(c *exhaustive.Case) {
+	t := p.trials[c]
+	t.open, t.decided = t.open-1, t.decided+1
+	delete(p.trials, c)
+}
+
+// Decided records that a script has passed or failed. Only such scripts count towards Scopes.
+func (p *Plan) Decided(c *exhaustive.Case) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t := p.trials[c]
+	if t == nil {
+		return
+	}
+	if t.isTrace() && !t.expanded { // the script has ended before its calls were known, so it stays open
+		t.required = false
+		return
+	}
+	if p.close(c); t.fault != nil {
+		p.scope.Trials[t.fault.Name]++
+	}
+	t.traced = true
+	for _, call := range t.calls {
+		if hit, seen := t.hit[call]; seen && !hit {
+			t.hit[call] = true
+			p.scope.Hit++
+		}
+	}
+}
+
+// callsTheme is the Theme of the plan's only Scope.
+const callsTheme = "calls"
+
+// Scopes says how far the search has come. A script counts as decided when all its trials are, and towards
+// Scope.NextShare with the share of them that is.
+func (p *Plan) Scopes() []exhaustive.Scope {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.scripts.HasPurges() {
+		return nil
+	}
+	calls := p.scope
+	calls.Trials, calls.Refusals = maps.Clone(calls.Trials), maps.Clone(calls.Refusals)
+	s, complete := exhaustive.Scope{Theme: callsTheme, Calls: &calls}, true
+	for length, subjects := range p.subjects {
+		share, open := 0.0, false
+		for _, subject := range subjects {
+			if share, open = share+float64(subject.decided)/float64(subject.decided+subject.open), open || subject.open > 0; subject.traced {
+				s.Scripts++
+			}
+		}
+		if complete && !open {
+			s.Steps = length
+		} else if complete {
+			s.NextShare, complete = share/float64(len(subjects)), false
+		}
+	}
+	return []exhaustive.Scope{s}
+}
+
+// Missing describes what a pass needs and does not have yet: the required trials that are not decided, which Next
+// hands out first, and then a trial of each fault and a call to put it at.
+func (p *Plan) Missing() (missing []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.listDue()
+	for _, t := range p.trials {
+		if !t.required {
+			continue
+		}
+		for _, f := range p.scripts.Faults {
+			if f == t.fault || t.isTrace() && f == p.crash(t.site) || t.fault == nil && t.failsCalls && f.FailsCall {
+				missing = append(missing, t.Purge.Kind()+" with "+f.Name)
+			}
+		}
+	}
+	if missing != nil {
+		return slices.Compact(slices.Sorted(slices.Values(missing)))
+	}
+	if p.scope.Seen == 0 && !p.asked(fault.Kill) {
+		return []string{"a call in the data directory (the broker may keep its data elsewhere, or write it later)"}
+	}
+	for _, f := range p.scripts.Faults {
+		if p.scope.Trials[f.Name] == 0 {
+			missing = append(missing, "a trial of "+f.Name)
+		}
+	}
+	return missing
+}
+
+// RequiredLeft reports whether Next has a required case to hand out. A running one may add further ones.
+func (p *Plan) RequiredLeft() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.listDue()
+	return p.waiting.lowest() <= requiredRank
+}
+
+// Neighbours reports whether two open cases have the same fault at the same call, or at adjacent calls of one trace.
+func (p *Plan) Neighbours(a, b *exhaustive.Case) bool {
+	t, other := p.trialOf(a), p.trialOf(b)
+	if t == nil || other == nil || t.fault != other.fault || len(t.calls) == 0 || len(other.calls) == 0 {
+		return false
+	}
+	return t.calls[0] == other.calls[0] || t.site == other.site && max(t.place-other.place, other.place-t.place) <= 1
+}

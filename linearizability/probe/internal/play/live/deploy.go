@@ -1,0 +1,97 @@
+package live
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/cluster"
+)
+
+// recoveryTimeout is the part of a broker's time to recover that does not depend on its start. A single node has no
+// election to wait for, so a short --settle-timeout lowers it, down to minRecoveryTimeout.
+const recoveryTimeout, minRecoveryTimeout = 20 * time.Second, 5 * time.Second
+
+// Deployment is a broker that the probe has started. Several probes can use it in turn, each with its own topic.
+type Deployment struct {
+	*cluster.Cluster
+	Addrs []string
+
+	login adapter.Login
+	logs  string
+	key   string // see Probe.DeploymentKey
+	// started is when the nodes were started. startup is how long they took to serve a
+	// topic, or 0 if they do not serve one yet.
+	started time.Time
+	startup time.Duration
+	// spent is set once the broker has been stopped for its crash states, so that no other probe can use it.
+	spent bool
+}
+
+// Deploy starts the nodes that p needs, with their logs in a directory. The caller must Close them.
+func Deploy(ctx context.Context, p *Probe, logs string) (*Deployment, error) {
+	nodes, err := cluster.New(cluster.Options{Nodes: p.Nodes, Logs: logs, Proxy: p.Needs(fault.Proxy), Disk: p.DiskKind(), AnyUser: p.NodeCommand != "" && os.Geteuid() == 0})
+	if err != nil {
+		return nil, err
+	}
+	d, c := &Deployment{Cluster: nodes, logs: logs, key: p.DeploymentKey()}, p.Topic.config(p.WarnNow)
+	p.Say("starting %s on loopback", p.Target)
+	c.Logs = logs
+	if err = p.Adapter.Launch(ctx, nodes, &c); errors.Is(err, adapter.ErrSetup) {
+		err = Usage(err)
+	} else if err == nil {
+		err = nodes.StartAll()
+	}
+	if err != nil {
+		d.close(p.Output)
+		return nil, err
+	}
+	d.Addrs, d.login, d.started = c.Addrs, c.Login, time.Now()
+	return d, nil
+}
+
+// Processes returns the broker's nodes, or nil if d is nil because the probe did not start the broker.
+func (d *Deployment) Processes() *cluster.Cluster {
+	if d == nil {
+		return nil
+	}
+	return d.Cluster
+}
+
+// recoveryTime is the time that the broker gets to recover from a fault. It grows with the time that the
+// broker took to start, so the first call must come when the broker has served its first topic.
+func (d *Deployment) recoveryTime(p *Probe) time.Duration {
+	d.startup = cmp.Or(d.startup, time.Since(d.started))
+	if p.Nodes == 1 {
+		return min(max(2*p.SettleTimeout, minRecoveryTimeout), recoveryTimeout) + 3*d.startup
+	}
+	return recoveryTimeout + 3*d.startup
+}
+
+func (d *Deployment) close(o *Output) {
+	if err := d.Close(); err != nil {
+		o.WarnOfLeftover("could not remove the data directories: %v", err)
+	}
+}
+
+// DeploymentKey returns a key that is equal for probes that start their nodes in the same way, and
+// can therefore share a broker.
+func (p *Probe) DeploymentKey() string {
+	c := p.AdapterConfig()
+	key := fmt.Sprint(p.Nodes, c.Power, p.Needs(fault.Proxy))
+	if p.Adapter.ServerKey != nil {
+		return key + " " + p.Adapter.ServerKey(&c)
+	}
+	key += fmt.Sprint(" ", c.Faults)
+	for _, s := range p.KnownSettings() {
+		if s.Server {
+			key += " " + s.Name + "=" + p.Settings[s.Name]
+		}
+	}
+	return key
+}
