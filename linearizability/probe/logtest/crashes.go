@@ -224,7 +224,7 @@ func (s *crashSearch) trim(ctx context.Context, failed *outcome) *outcome {
 // describe returns the report on a script that did not pass.
 func (s *crashSearch) describe(o *outcome) string {
 	var text strings.Builder
-	if describeVerdict(&text, o.Outcome, s.first); o.output != "" {
+	if describeVerdict(&text, o.Checked, s.first); o.output != "" {
 		fmt.Fprintf(&text, "output of the log's process:\n%s\n", indent(o.output))
 	}
 	text.WriteString("script, after which the test opens the log and reads everything back:")

@@ -137,7 +137,7 @@ func (c *child) play(ctx context.Context, s *exhaustive.Case, plan *crashstate.P
 	n, err := c.start()
 	if err != nil {
 		r := &runner.Recording{Incomplete: err}
-		return []*outcome{{Run: &crashstate.Run{Case: s, Recording: r}, Outcome: r.Judge(ctx)}}
+		return []*outcome{{Run: &crashstate.Run{Case: s, Recording: r}, Checked: r.Judge(ctx)}}
 	}
 	target := &runner.Target{
 		Nemesis: fault.Nemesis{Cluster: n.Cluster, Rand: rand.New(rand.NewPCG(1, 1))}, Patience: patience(c.timeout()),
@@ -152,7 +152,7 @@ func (c *child) play(ctx context.Context, s *exhaustive.Case, plan *crashstate.P
 	}
 	output, leftover := n.output(), n.close()
 	for _, run := range runs {
-		o := &outcome{Run: run, Outcome: run.Judge(ctx)}
+		o := &outcome{Run: run, Checked: run.Judge(ctx)}
 		if leftover != nil && o.Verdict == verdict.Pass {
 			o.Verdict, o.Err = verdict.Undecided, leftover
 		}
