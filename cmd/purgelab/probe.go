@@ -105,6 +105,7 @@ func newProbeCmd() *cobra.Command {
 	fs.StringVar(&f.ServerBin, "server-bin", "", "another build of the server: a program, or a directory of jars")
 	fs.StringVar(&f.Baseline, "baseline", "", "an older `build` or node command, whose failures do not count")
 	fs.StringVar(&f.NodeCommand, "node-command", "", "shell command that runs one node, with {data}, {port} and so on")
+	fs.StringVar(&f.CleanupCommand, "cleanup-command", "", "shell command that removes what one {cluster} of --node-command has left in an external store")
 	fs.StringVar(&f.Server.Design, "design", "", "purge design: ordered (default), advance or reset-record")
 	fs.StringVar(&f.Server.Defect, "defect", "", "bug to switch on in every node")
 	fs.StringVar(&f.Server.Storage, "storage", "", "storage URL; {node}, {data} and {run} become the node's number, its data directory and a random word")

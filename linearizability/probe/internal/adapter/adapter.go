@@ -94,6 +94,8 @@ type Config struct {
 	Command     []string // the adapter program of the exec target
 	NodeCommand string   // the user's shell command that runs a node
 	Server      Server
+	// CleanupCommand is the user's shell command that removes what a cluster has left.
+	CleanupCommand string
 
 	TLS   *tls.Config // nil for plain connections
 	Login Login

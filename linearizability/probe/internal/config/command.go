@@ -59,16 +59,16 @@ func (o *Config) ReplayCommand(s *script.Script, file string) string {
 
 func (o *Config) addBroker(line *cmdline.Line) {
 	line.Optional("server-bin", o.ServerBin)
-	if o.HoldsLogin(o.NodeCommand) {
-		line.Withheld("node-command", "node-command")
-	} else {
-		line.Optional("node-command", o.NodeCommand)
+	command := func(flag, text string) {
+		if o.HoldsLogin(text) {
+			line.Withheld(flag, flag)
+		} else {
+			line.Optional(flag, text)
+		}
 	}
-	if o.HoldsLogin(o.Baseline) {
-		line.Withheld("baseline", "baseline")
-	} else {
-		line.Optional("baseline", o.Baseline)
-	}
+	command("node-command", o.NodeCommand)
+	command("cleanup-command", o.CleanupCommand)
+	command("baseline", o.Baseline)
 	if o.HasRealDisk() {
 		line.Flag("disk", o.Disk)
 	}

@@ -75,6 +75,8 @@ type Options struct {
 	// NodeCommand is a shell command that runs one node, in place of the target's own
 	// server. docs/adapters.md lists its placeholders.
 	NodeCommand string
+	// CleanupCommand is a shell command that removes what a cluster of NodeCommand has left outside its data directories.
+	CleanupCommand string
 
 	// Replay is the path of a script, or its name in the track record. Its steps replace the workload and
 	// Faults. Settings overrides the script's settings, and Nodes its node count if Fixed contains "nodes".

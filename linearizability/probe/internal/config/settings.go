@@ -72,7 +72,7 @@ func (o *Config) AdapterConfig() adapter.Config {
 		Stops:      fault.First(o.Faults, func(f *fault.Fault) bool { return f.Stops }) != nil,
 		Power:      o.Needs(fault.Disk),
 		Sequential: o.Script != nil && o.Script.Sequential(),
-		ServerBin:  o.ServerBin, Command: o.Command, NodeCommand: o.NodeCommand,
+		ServerBin:  o.ServerBin, Command: o.Command, NodeCommand: o.NodeCommand, CleanupCommand: o.CleanupCommand,
 		Without: o.Without, Settings: o.Settings, Server: o.Server, TLS: o.TLS, Login: o.Login,
 	}
 }

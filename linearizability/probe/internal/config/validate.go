@@ -98,10 +98,6 @@ func (o *Config) checkBaseline() error {
 	return nil
 }
 
-// placeholder matches a placeholder of the form {name} in --node-command, but not a shell variable
-// of the form ${name}.
-var placeholder = regexp.MustCompile(`(?:^|[^$])\{([a-z][a-z_-]*)\}`)
-
 var clientAddress = regexp.MustCompile(`\{(port|addrs?)\}`)
 
 // lacks returns the error for a fault's need that the options do not meet.
@@ -110,12 +106,15 @@ func (o *Config) lacks(need fault.Need, what string) error {
 }
 
 func (o *Config) checkNodeCommand() error {
-	for _, match := range placeholder.FindAllStringSubmatch(o.NodeCommand, -1) {
-		if !slices.Contains(external.Placeholders, match[1]) {
-			return fmt.Errorf("--node-command: unknown placeholder {%s}; the placeholders are %s", match[1], strings.Join(external.Placeholders, ", "))
-		}
+	if err := external.CheckCommand(o.NodeCommand); err != nil {
+		return fmt.Errorf("--node-command: %w", err)
+	}
+	if err := external.CheckCommand(o.CleanupCommand); err != nil {
+		return fmt.Errorf("--cleanup-command: %w", err)
 	}
 	switch {
+	case o.NodeCommand == "" && o.CleanupCommand != "":
+		return errors.New("--cleanup-command needs --node-command")
 	case o.NodeCommand == "":
 	case !o.External() && !clientAddress.MatchString(o.NodeCommand):
 		return errors.New("--node-command needs {port} or {addr}, at which the probe connects to the node")

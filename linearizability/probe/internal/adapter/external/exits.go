@@ -104,15 +104,21 @@ func (b *broker) listens(ctx context.Context) bool {
 
 // lastLogLine quotes the end of the programs' standard error, which usually names the cause.
 func (b *broker) lastLogLine() string {
-	f, err := os.Open(filepath.Join(b.Logs, logFile))
+	if line := lastLine(filepath.Join(b.Logs, logFile)); line != "" {
+		return ", which ends with: " + line
+	}
+	return ""
+}
+
+// lastLine returns the last line of a log, or "".
+func lastLine(log string) string {
+	f, err := os.Open(log)
 	if err != nil {
 		return ""
 	}
 	defer f.Close()
 	_, _ = f.Seek(-logTail, io.SeekEnd) // a shorter file is read from its start
 	tail, _ := io.ReadAll(io.LimitReader(f, logTail))
-	if tail = bytes.TrimSpace(tail); len(tail) == 0 {
-		return ""
-	}
-	return ", which ends with: " + excerpt.Message(string(tail[bytes.LastIndexByte(tail, '\n')+1:]))
+	tail = bytes.TrimSpace(tail)
+	return excerpt.Message(string(tail[bytes.LastIndexByte(tail, '\n')+1:]))
 }

@@ -1,55 +1,60 @@
 package external
 
 import (
+	"cmp"
 	"context"
-	"os"
-	"strconv"
+	"fmt"
+	"path/filepath"
 	"strings"
-
-	"al.essio.dev/pkg/shellescape"
+	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 )
 
-// Placeholders are the names that the probe replaces in the user's --node-command, where they
-// appear in braces, as in {port}.
-var Placeholders = []string{"node", "data", "addr", "port", "peer-addr", "peer-port", "peers", "advertise-addr", "addrs"}
+// cleanupTimeout is how long the user's --cleanup-command may take.
+const cleanupTimeout = time.Minute
 
 // Advertises reports whether a node's command announces its own address to its peers. All nodes then get
 // the same {peers}.
 func Advertises(nodeCommand string) bool { return strings.Contains(nodeCommand, "{advertise-addr}") }
 
-// launch configures each node to run the user's --node-command. The shell execs the server, so that
-// the probe sees the server's own exit, and the server ends with the probe.
-func launch(_ context.Context, c *cluster.Cluster, config *adapter.Config) (err error) {
-	if config.Addrs, err = c.Addrs(len(c.Nodes)); err != nil {
-		return err
-	}
-	listeners, err := c.Addrs(len(c.Nodes))
+// launch configures each node to run the user's --node-command, and the cluster to end with the --cleanup-command.
+func launch(_ context.Context, c *cluster.Cluster, config *adapter.Config) error {
+	values, err := assignPlaceholders(c, config)
 	if err != nil {
 		return err
 	}
-	dir, err := os.Getwd()
-	if err != nil {
-		return err
-	}
-	peersOf, err := peerAddrs(c, listeners, Advertises(config.NodeCommand))
-	if err != nil {
-		return err
-	}
+	config.Addrs = strings.Split(values[0]["addrs"], ",")
 	for i, n := range c.Nodes {
-		peers := peersOf[i]
-		values := []string{ // in the order of Placeholders
-			strconv.Itoa(i + 1), n.DataDir, config.Addrs[i], cluster.Port(config.Addrs[i]),
-			listeners[i], cluster.Port(listeners[i]), strings.Join(peers, ","), peers[i], strings.Join(config.Addrs, ","),
+		if n.Command, err = shellCommand(values[i].expand(config.NodeCommand)); err != nil {
+			return err
 		}
-		var pairs []string
-		for k, name := range Placeholders {
-			pairs = append(pairs, "{"+name+"}", shellescape.Quote(values[k]))
-		}
-		script := "cd " + shellescape.Quote(dir) + " && exec env " + strings.NewReplacer(pairs...).Replace(config.NodeCommand)
-		n.Command = cluster.Command{Args: []string{"sh", "-c", script}}
+	}
+	if command, log := config.CleanupCommand, filepath.Join(config.Logs, "cleanup.log"); command != "" {
+		c.OnClose(func() error { return cleanUp(command, values[0], log) })
+	}
+	return nil
+}
+
+// cleanUp runs the user's --cleanup-command. It takes no context, because an interrupted probe must clean up too.
+func cleanUp(command string, values placeholders, log string) error {
+	shell, err := shellCommand(values.expand(command))
+	if err != nil {
+		return err
+	}
+	p, err := cluster.StartProcess(shell, "", log)
+	if err != nil {
+		return err
+	}
+	defer p.Kill()
+	select {
+	case <-p.Done():
+	case <-time.After(cleanupTimeout):
+		return fmt.Errorf("--cleanup-command did not end within %s for the cluster %s", cleanupTimeout, values["cluster"])
+	}
+	if !p.Succeeded() {
+		return fmt.Errorf("--cleanup-command failed for the cluster %s: %s", values["cluster"], cmp.Or(lastLine(log), "it printed nothing"))
 	}
 	return nil
 }

@@ -69,6 +69,7 @@ type Cluster struct {
 	dir, logs string
 	ports     []net.PacketConn
 	helpers   []*Process
+	cleanups  []func() error
 }
 
 // New creates the directories of the nodes. The caller must Close the cluster.
@@ -356,6 +357,9 @@ func (c *Cluster) Wipe(node int, pattern string) error {
 	return err
 }
 
+// OnClose registers a function that Close calls once the nodes are down. The last one registered runs first.
+func (c *Cluster) OnClose(f func() error) { c.cleanups = append(c.cleanups, f) }
+
 // Close kills all processes, unmounts the disks and removes the data directories.
 func (c *Cluster) Close() error {
 	var errs []error
@@ -366,6 +370,9 @@ func (c *Cluster) Close() error {
 		if n.disk != nil {
 			errs = append(errs, n.disk.Unmount())
 		}
+	}
+	for _, cleanup := range slices.Backward(c.cleanups) {
+		errs = append(errs, cleanup())
 	}
 	for _, p := range c.helpers {
 		p.Kill()

@@ -75,7 +75,7 @@ func (d *Deployment) recoveryTime(p *Probe) time.Duration {
 
 func (d *Deployment) close(o *Output) {
 	if err := d.Close(); err != nil {
-		o.WarnOfLeftover("could not remove the data directories: %v", err)
+		o.WarnOfLeftover("could not remove the data of a cluster: %v", err)
 	}
 }
 
