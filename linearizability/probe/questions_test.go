@@ -112,7 +112,7 @@ func TestNodeThatExitsHasFailed(t *testing.T) {
 // The node's command works only on an empty data directory, so no request is to blame.
 func TestNodeThatNeverRestartsIsUndecided(t *testing.T) {
 	o := exampleAdapter(t, "tempfile.gettempdir()", "os.path.dirname(__file__)")
-	o.NodeCommand, o.Replay = "sh -c 'mkdir $0/lock && exec sleep 1000' {data}", workload(t, "append m1\nkill all\nheal\nwait 300ms")
+	o.NodeCommand, o.Replay = "sh -c 'mkdir $0/lock && exec sleep 1000' {data} {port}", workload(t, "append m1\nkill all\nheal\nwait 300ms")
 	r := mustRun(t, o)
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Contains(t, r.Reason, "exited by itself")

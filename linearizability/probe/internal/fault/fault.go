@@ -10,6 +10,7 @@ package fault
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/play/traffic"
@@ -71,7 +72,11 @@ type Fault struct {
 	// Resembles, if not nil, is a fault that usually shows the same bugs.
 	Resembles *Fault
 	Report    Report
+	// Remedy, if not empty, says what the fault needs in order to have an effect.
+	Remedy string
 
+	// suspends is set if the fault's nodes answer nothing, although their processes live on.
+	suspends bool
 	// begin injects the fault, and sets a.heal unless starting the nodes again heals it.
 	begin func(ctx context.Context, n *Nemesis, a *active) error
 	// random says how a random workload uses the fault.
@@ -155,4 +160,15 @@ func Missing(requested []string, events []Event) (missing []string) {
 		}
 	}
 	return missing
+}
+
+// WithRemedies lists faults that have had no effect, and says what they need.
+func WithRemedies(names []string) string {
+	text := strings.Join(names, ", ")
+	for _, name := range names {
+		if remedy := Named(name).Remedy; remedy != "" {
+			text += "; for " + name + ", " + remedy
+		}
+	}
+	return text
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/play/traffic"
 )
 
@@ -28,6 +29,7 @@ type Group struct {
 	// released is when a member last returned its token.
 	released atomic.Pointer[time.Time]
 	recovery atomic.Pointer[recovery]
+	failover failover
 
 	mu      sync.Mutex
 	nemesis *Nemesis
@@ -59,7 +61,7 @@ type meeting struct {
 
 // NewGroup returns a group whose faults n injects. Join must be called exactly members times.
 func NewGroup(n *Nemesis, members int) *Group {
-	g := &Group{busy: make(chan struct{}, maxBusy), nemesis: n, members: members}
+	g := &Group{busy: make(chan struct{}, maxBusy), nemesis: n, members: members, failover: failover{rounds: sharedFailovers}}
 	g.beginRecovery()
 	return g
 }
@@ -103,8 +105,8 @@ type Member struct {
 	group *Group
 	// own looks up and moves the leader of the member's topic.
 	own Nemesis
-	// active is the fault that has begun and is not healed, or nil.
-	active *active
+	// active is the fault that has begun and is not healed, or nil. shared is the group's side of it.
+	active, shared *active
 	// healing is set during Heal, which a script that ends early calls out of turn.
 	healing bool
 	topic   string
@@ -125,9 +127,9 @@ func (g *Group) Join() *Member {
 	return m
 }
 
-// Attach gives the member its topic and its history. It must precede the first fault.
-func (m *Member) Attach(topic string, b adapter.Broker, r *traffic.Recorder) {
-	m.topic, m.own.Broker, m.own.Recorder = topic, b, r
+// Attach gives the member its topic, its clients and its history. It must precede the first fault.
+func (m *Member) Attach(topic string, b adapter.Broker, t *traffic.Traffic, r *traffic.Recorder) {
+	m.topic, m.own.Broker, m.own.Traffic, m.own.Recorder = topic, b, t, r
 }
 
 // Leave lets the other members go on without this one.
@@ -216,13 +218,15 @@ func (m *Member) Begin(ctx context.Context, nodes []int, e Event) error {
 	m.stopsAll = e.Role == All && Named(e.Fault).Stops
 	err := m.meet(ctx, func() error {
 		m.group.checkIsolation(ctx)
+		m.group.nemesis.Traffic = m.own.Traffic
 		return m.group.nemesis.Begin(ctx, nodes, e)
 	})
 	if err != nil {
+		m.active.Effect = errors.Is(err, cluster.ErrShutdown)
 		return err
 	}
-	if shared := m.group.nemesis.active; shared != nil && Named(e.Fault).Crashes {
-		m.active.SetLoss(shared.Loss)
+	if m.shared = m.group.nemesis.active; m.shared != nil && Named(e.Fault).Crashes {
+		m.active.SetLoss(m.shared.Loss)
 	}
 	if Named(e.Fault).AtCall {
 		m.setTrap()
@@ -235,7 +239,7 @@ func (m *Member) record() {
 	m.own.collectCalls(m.active)
 	m.active.To = m.own.now()
 	m.own.Record(m.active.Event)
-	m.active = nil
+	m.active, m.shared = nil, nil
 }
 
 // Active reports whether a fault has begun and is not healed.
@@ -258,15 +262,10 @@ func (m *Member) Heal(ctx context.Context) error {
 	if m.healing = false; err == nil && m.active.After != nil {
 		m.active.Others = g.nemesis.traced
 	}
-	m.record()
-	return err
-}
-
-// Elect is like Nemesis.Elect, but does nothing if that would have to restart a node.
-func (m *Member) Elect(ctx context.Context) (err error) {
-	if _, ok := adapter.AsElecting(m.own.Broker); ok {
-		m.pause(func() { err = m.own.Elect(ctx) })
+	if err == nil && m.shared != nil && !Named(m.active.Fault).AtCall {
+		m.active.Effect = m.shared.Effect
 	}
+	m.record()
 	return err
 }
 

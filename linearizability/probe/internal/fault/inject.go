@@ -2,6 +2,7 @@ package fault
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -15,6 +16,9 @@ import (
 // leaderTimeout bounds a leader lookup.
 const leaderTimeout = 2 * time.Second
 
+// silenceTimeout bounds the requests to a broker that should be down.
+const silenceTimeout = 3 * time.Second
+
 // unknownLeader is the Detail of a fault whose node may not have had its role.
 const unknownLeader = "the leader was not found, so the node may have had another role"
 
@@ -23,6 +27,8 @@ type active struct {
 	Event
 	nodes []int
 	heal  func(context.Context) error
+	// replaces is set if the fault has taken the place of one at a call, so that its nodes may be down already.
+	replaces bool
 	// A fault at a call has a watch for each node until strike has completed it.
 	watches []*powerfs.Watch
 	strike  func(context.Context) error
@@ -70,7 +76,7 @@ func (n *Nemesis) leader(ctx context.Context) (node int, ok bool) {
 func (n *Nemesis) Begin(ctx context.Context, nodes []int, e Event) error {
 	f, a := Named(e.Fault), &active{Event: e, nodes: nodes}
 	replaced := n.active
-	if replaced != nil {
+	if a.replaces = replaced != nil; a.replaces {
 		n.collectCalls(replaced)
 		replaced.To = n.now()
 		n.Record(replaced.Event)
@@ -83,8 +89,33 @@ func (n *Nemesis) Begin(ctx context.Context, nodes []int, e Event) error {
 	n.active, n.victims, n.erased = a, nodes, n.erased || f.ErasesNode
 	a.heal = func(context.Context) error { return n.startAgain(nodes) }
 	err := f.begin(ctx, n, a)
-	a.Effect = a.Effect || replaced != nil && f.Crashes // the nodes may have been down already
+	if err == nil && (f.KeepsDown() || f.suspends) {
+		err = n.checkSilence(ctx, nodes)
+	}
+	a.Effect = a.Effect || a.replaces && f.Crashes
+	if errors.Is(err, cluster.ErrMissed) {
+		heal := a.heal
+		a.Effect, a.heal = false, func(ctx context.Context) error {
+			_ = heal(ctx) // it would repeat err
+			return nil
+		}
+	}
 	return err
+}
+
+// checkSilence returns an error if the broker answers although a signal has stopped all its nodes. The Cluster checks
+// that at less cost, if it knows their ports.
+func (n *Nemesis) checkSilence(ctx context.Context, stopped []int) error {
+	if !n.PortsUnknown || len(stopped) < len(n.Cluster.Nodes) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, silenceTimeout)
+	defer cancel()
+	// The signal may still be on its way to a child process during the first request.
+	if n.Traffic.Answers(ctx, 0) && traffic.Sleep(ctx, watchInterval) && n.Traffic.Answers(ctx, 0) {
+		return cluster.Missed("the broker still answers while the commands of all nodes are stopped")
+	}
+	return nil
 }
 
 func nodeNames(nodes []int) (names []string) {

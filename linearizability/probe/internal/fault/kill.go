@@ -2,6 +2,7 @@ package fault
 
 import (
 	"context"
+	"errors"
 	"syscall"
 	"time"
 
@@ -53,8 +54,12 @@ func killAt(name string, aim traffic.Aim, feature operation.Feature) *Fault {
 
 func stopWith(signal syscall.Signal) func(context.Context, *Nemesis, *active) error {
 	return func(ctx context.Context, n *Nemesis, a *active) error {
-		a.Effect = n.Cluster.Stop(ctx.Done(), a.nodes, signal) > 0
-		return nil
+		if err := errors.Join(n.Cluster.Exited()...); err != nil && !a.replaces {
+			return err // the restart would hide that exit
+		}
+		running, err := n.Cluster.Stop(ctx.Done(), a.nodes, signal)
+		a.Effect = running > 0
+		return err
 	}
 }
 

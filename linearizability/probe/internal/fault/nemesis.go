@@ -58,6 +58,9 @@ type Nemesis struct {
 	FaultCommand, HealCommand string
 	Logs                      string
 
+	// PortsUnknown is set if the nodes do not listen at the addresses that the probe has chosen.
+	PortsUnknown bool
+
 	Cluster  *cluster.Cluster
 	Broker   adapter.Broker
 	Traffic  *traffic.Traffic
@@ -193,7 +196,7 @@ func (n *Nemesis) inject(ctx, stop context.Context, name string) error {
 		err = n.lagBehindSnapshot(ctx, stop)
 	}
 	if err = errors.Join(err, n.Heal(ctx)); err == nil && f.random.lags {
-		_, err = n.elect(ctx, electTimeout)
+		_, err = n.elect(ctx, electTimeout, &failover{}, alone)
 	}
 	return err
 }

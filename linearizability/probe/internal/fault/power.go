@@ -22,7 +22,9 @@ var Power = &Fault{
 	random: schedule{roles: []Role{All}, aims: oftenPurge},
 	begin: func(ctx context.Context, n *Nemesis, a *active) error {
 		running, err := n.Cluster.CutPower(a.nodes)
-		n.Cluster.Stop(ctx.Done(), a.nodes, syscall.SIGKILL)
+		if _, missed := n.Cluster.Stop(ctx.Done(), a.nodes, syscall.SIGKILL); missed != nil {
+			return missed
+		}
 		a.Effect = running > 0
 		return errors.Join(err, losePower(n, a))
 	},
@@ -35,6 +37,7 @@ var PowerOne = Power.variant("power-one", schedule{roles: mostlyLeader, aims: of
 // have stopped by itself before, which is a correct response to the error.
 var FsyncError = &Fault{
 	Name: "fsync-error", Verb: "fsync-error", Needs: DataDirectory | Disk | FUSE, Roles: anyRole, Stops: true, OneTopic: true, Simpler: Power,
+	Remedy: "the server must fsync its files in {data}",
 	Report: Report{"Make every fsync of {} fail with EIO.", "Cut the power of {}, let fsyncs succeed, start it again on the same data", adapter.Manual},
 	random: schedule{roles: mostlyLeader, aims: anyWrite, hold: holdForInterval},
 	begin: func(_ context.Context, n *Nemesis, a *active) error {

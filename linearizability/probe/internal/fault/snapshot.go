@@ -2,6 +2,7 @@ package fault
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -67,8 +68,8 @@ func (n *Nemesis) snapshot(ctx context.Context, once together) error {
 		if !t.ByRestart || !traffic.Sleep(ctx, t.CommitDelay) {
 			return ctx.Err()
 		}
-		n.Cluster.Stop(ctx.Done(), running, syscall.SIGTERM)
-		return n.Cluster.Start(running)
+		_, err := n.Cluster.Stop(ctx.Done(), running, syscall.SIGTERM)
+		return cmp.Or(err, n.Cluster.Start(running))
 	}))
 	t.To, t.Effect, n.transfer = n.now(), err == nil, t
 	return err

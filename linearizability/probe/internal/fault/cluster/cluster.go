@@ -20,9 +20,6 @@ import (
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
-// stopTimeout is how long a node may take to shut down cleanly.
-const stopTimeout = 30 * time.Second
-
 // ErrExited marks the error for a node that no fault has stopped.
 var ErrExited = errors.New("exited by itself")
 
@@ -51,6 +48,7 @@ type Node struct {
 	BootIDFile string
 	Command    Command
 
+	addr    string // see SetClientAddrs
 	log     string
 	process atomic.Pointer[Process] // nil while the node is down
 	disk    powerfs.Volume
@@ -70,11 +68,16 @@ type Cluster struct {
 	ports     []net.PacketConn
 	helpers   []*Process
 	cleanups  []func() error
+
+	stopTimeout, closeTimeout time.Duration
+	// missed is the ErrMissed of a server that has survived Stop, or nil.
+	missed  error
+	hasData atomic.Bool
 }
 
 // New creates the directories of the nodes. The caller must Close the cluster.
 func New(o Options) (_ *Cluster, err error) {
-	c := &Cluster{}
+	c := &Cluster{stopTimeout: stopTimeout, closeTimeout: closeTimeout}
 	if c.logs, err = filepath.Abs(o.Logs); err != nil {
 		return nil, err
 	}
@@ -191,6 +194,9 @@ func (c *Cluster) StartAll() error { return c.Start(nil) }
 
 // Start starts those of the given nodes that are down. nil stands for all.
 func (c *Cluster) Start(nodes []int) (err error) {
+	if c.missed != nil {
+		return c.missed
+	}
 	for i, n := range c.Nodes {
 		if n.process.Load() != nil || nodes != nil && !slices.Contains(nodes, i) {
 			continue
@@ -217,36 +223,6 @@ func (c *Cluster) Exited() (errs []error) {
 		}
 	}
 	return errs
-}
-
-// Signal sends a signal to nodes, and returns how many of them were running.
-func (c *Cluster) Signal(nodes []int, signal syscall.Signal) (running int) {
-	for _, i := range nodes {
-		if p := c.Nodes[i].process.Load(); p != nil && p.Running() {
-			p.signal(signal)
-			running++
-		}
-	}
-	return running
-}
-
-// Stop sends nodes a signal that ends them, and waits until they are down. It returns how
-// many were running.
-func (c *Cluster) Stop(interrupt <-chan struct{}, nodes []int, signal syscall.Signal) (running int) {
-	running = c.Signal(nodes, signal)
-	for _, i := range nodes {
-		n := c.Nodes[i]
-		if p := n.process.Load(); p != nil {
-			select {
-			case <-p.done:
-			case <-interrupt:
-			case <-time.After(stopTimeout):
-			}
-			p.Kill()
-			n.process.Store(nil)
-		}
-	}
-	return running
 }
 
 // SyncDisks makes everything on the disks durable, as the kernel's writeback does in time.

@@ -80,7 +80,7 @@ func (p *Plan) faultPatterns() (patterns []*pattern) {
 			continue
 		}
 		outage := &pattern{begin: []script.Step{{Verb: f.Verb, Role: fault.Follower}, read}, end: []script.Step{heal}, spans: aroundRemovals, interior: true, outage: true}
-		if p.Elects {
+		if p.electsAfter(f) {
 			outage.end = append(outage.end, script.Step{Verb: script.Elect})
 		}
 		patterns = append(patterns, outage)
@@ -102,6 +102,10 @@ func (p *Plan) faultPatterns() (patterns []*pattern) {
 	}
 	return patterns
 }
+
+// electsAfter reports whether the node that a fault has hit is then made the leader. A broker without elections has its
+// leader stopped instead, if the fault stops nodes too and a majority remains.
+func (p *Plan) electsAfter(f *fault.Fault) bool { return p.Elects || f.KeepsDown() && p.Nodes > 2 }
 
 // wholeFaults lists the faults that make sense for all nodes at once.
 func (p *Plan) wholeFaults() []*fault.Fault {

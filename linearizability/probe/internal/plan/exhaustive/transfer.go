@@ -56,7 +56,7 @@ func (p *Plan) transferPattern(stop *fault.Fault) *pattern {
 		begin: []script.Step{{Verb: stop.Verb, Role: fault.Follower}}, end: []script.Step{{Verb: script.Snapshot}}, last: []script.Step{heal},
 		spans: p.outageSpans, interior: true, outage: true,
 	}
-	if p.Elects {
+	if p.electsAfter(stop) {
 		outage.last = append(outage.last, script.Step{Verb: script.Elect})
 	}
 	return outage

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"purgelab/linearizability/check"
@@ -91,9 +90,9 @@ func (p *Probe) whyUndecided() string {
 	case p.Result.Purges == 0 && purges:
 		return "the broker acknowledged no purge; the notes in " + result.HistoryFile + " have its errors"
 	case len(missing) > 0 && p.Script != nil:
-		return "these faults of the script had no effect: " + strings.Join(missing, ", ")
+		return "these faults of the script had no effect: " + fault.WithRemedies(missing)
 	case len(missing) > 0:
-		return fmt.Sprintf("these faults never took effect, although the workload ran up to %s beyond --duration: %s", p.overtime.Round(time.Second), strings.Join(missing, ", "))
+		return fmt.Sprintf("these faults never took effect, although the workload ran up to %s beyond --duration: %s", p.overtime.Round(time.Second), fault.WithRemedies(missing))
 	// A history file may pass without this evidence. A probe may not, because it reads the live
 	// messages after a purge each time that it lets the broker settle.
 	case evidence != nil && evidence.Messages == 0 && !p.InSearch:

@@ -45,6 +45,7 @@ func Deploy(ctx context.Context, p *Probe, logs string) (*Deployment, error) {
 	if err = p.Adapter.Launch(ctx, nodes, &c); errors.Is(err, adapter.ErrSetup) {
 		err = Usage(err)
 	} else if err == nil {
+		nodes.SetClientAddrs(c.Addrs)
 		err = nodes.StartAll()
 	}
 	if err != nil {

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
 )
@@ -30,6 +32,7 @@ func (p *Probe) target(nodes *Deployment, inBatch bool) *runner.Target {
 		Nemesis: fault.Nemesis{
 			FaultCommand: p.FaultCommand, HealCommand: p.HealCommand, Logs: p.Path(result.LogsDir), Cluster: nodes.Processes(),
 			Rand: rand.New(rand.NewPCG(p.Seed, config.FaultStream)), Record: p.RecordFault,
+			PortsUnknown: p.NodeCommand != "" && !strings.Contains(p.NodeCommand, "{port}") && !strings.Contains(p.NodeCommand, "{addr"),
 		},
 		Patience: runner.Patience{Start: startLimit, Recovery: recovery, Refusals: runner.Limit{Duration: p.SettleTimeout, Origin: "--settle-timeout"}},
 		Waiting:  p.remind,
@@ -68,6 +71,9 @@ func (p *Probe) take(r *runner.Recording) {
 	p.Recording, p.Played, p.Errors, p.Unexplained, p.Incomplete = r, r.Played, r.Errors, r.Unexplained, r.Incomplete
 	p.Result.Counts, p.Result.Space, p.Result.Faults = r.Counts, r.Space, append([]fault.Event{}, r.Events...)
 	if r.Counts.Operations > 0 && p.Script != nil && errors.Is(r.Incomplete, adapter.ErrSetup) { // the script names something unknown
+		p.Incomplete = Usage(r.Incomplete)
+	}
+	if errors.Is(r.Incomplete, cluster.ErrMissed) {
 		p.Incomplete = Usage(r.Incomplete)
 	}
 	if r.Health.Crashes > 0 && !errors.Is(r.Incomplete, adapter.ErrCrashed) {

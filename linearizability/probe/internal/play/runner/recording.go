@@ -83,7 +83,7 @@ func (r *Recording) Refused() bool {
 	return errors.Is(r.Incomplete, script.ErrNoRecovery) && fault.Excused(r.Events, r.Operations(), r.Topic.Replicas)
 }
 
-// NodeFailed reports whether an error says that a node has exited by itself, or hangs.
+// NodeFailed reports whether an error says that a node has exited by itself, hangs, or has not shut down cleanly.
 func NodeFailed(err error) bool {
-	return errors.Is(err, cluster.ErrExited) || errors.Is(err, ErrSilent)
+	return errors.Is(err, cluster.ErrExited) || errors.Is(err, cluster.ErrShutdown) || errors.Is(err, ErrSilent)
 }

@@ -58,7 +58,7 @@ func (t *Target) connect(topic Topic, job Job, m *member) *Session {
 func (s *Session) attach(clients *traffic.Traffic, recorder *traffic.Recorder) {
 	topic := &s.recording.Topic
 	if s.Clients, s.Recorder = clients, recorder; s.member != nil {
-		s.member.Attach(topic.Name, topic.Broker, recorder)
+		s.member.Attach(topic.Name, topic.Broker, clients, recorder)
 		return
 	}
 	s.Nemesis = new(s.target.Nemesis)
@@ -157,8 +157,22 @@ func (s *Session) Finish(ctx context.Context, err error) *Recording {
 	if s.member != nil {
 		r.Events = slices.Concat(r.Events, s.member.Events)
 	}
+	if r.Incomplete == nil && clients.Written() > 0 {
+		r.Incomplete = s.target.checkDataDirectory(r.Events)
+	}
 	s.target.noteLackingCall(&r)
 	return &r
+}
+
+// checkDataDirectory returns an error if a fault was to harm the data of a broker that keeps its messages elsewhere.
+func (t *Target) checkDataDirectory(events []fault.Event) error {
+	for _, e := range events {
+		f, nodes := fault.Named(e.Fault), t.Nemesis.Cluster
+		if f != nil && f.Needs&fault.DataDirectory != 0 && !f.AtCall && nodes != nil && !nodes.HasData() {
+			return fmt.Errorf("the fault %s had no effect, because the data directory is empty; make the server keep its files in {data}", f.Name)
+		}
+	}
+	return nil
 }
 
 // noteLackingCall makes a recording incomplete if the disk has refused a call that Linux has. The broker is not to

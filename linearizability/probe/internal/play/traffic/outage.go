@@ -46,3 +46,29 @@ func (p *Player) Insist(ctx context.Context, request operation.Op, failure error
 	})
 	return lines, failure
 }
+
+// Answers reports whether the broker answers a read that begins at a node. The history does not record it, and it
+// changes nothing. Answers returns false if the broker has no such read.
+func (t *Traffic) Answers(ctx context.Context, node int) bool {
+	for _, o := range []operation.Op{
+		{F: operation.ListOffsets, Ask: operation.Ask{Which: op.LatestOffset}},
+		pollRequest(t.profile, op.First, "", nil, 1),
+		pollRequest(t.profile, op.AtOffset, "", operation.At(t.generator.bounds()[op.EarliestOffset]), 1),
+		{F: operation.Count},
+	} {
+		if t.profile.Supports(&o) != nil {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(ctx, t.options.Timeout)
+		defer cancel()
+		return adapter.Guard(func() error {
+			conn, err := t.broker.Connect(ctx, node)
+			if err == nil {
+				defer conn.Close()
+				_, err = conn.Do(ctx, &o)
+			}
+			return err
+		}) == nil
+	}
+	return false
+}
