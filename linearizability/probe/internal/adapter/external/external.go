@@ -48,8 +48,9 @@ type broker struct {
 	served sync.Map
 	// startup is how long a new process has taken to respond to "create", in nanoseconds.
 	startup *atomic.Int64
-	// worker is the process that the topic shares with others, or nil.
+	// worker is the process that the topic shares with others, or nil. pinned is set with it.
 	worker *worker
+	pinned *pinnedWorkers
 	// creator, if not nil, passes the process that has created the topic on to its first client.
 	creator chan program
 }

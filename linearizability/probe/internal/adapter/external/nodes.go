@@ -30,6 +30,9 @@ func (b *broker) askAbout(ctx context.Context, f string, node int) (json.RawMess
 		name.Addr = b.Addrs[node]
 	}
 	value, _ := json.Marshal(name) // a number and a string always encode
+	if b.pinned != nil && len(b.Addrs) > 1 {
+		return b.pinned.of(node).call(ctx, b, f, f, value)
+	}
 	return b.request(ctx, node, f, value)
 }
 

@@ -24,7 +24,7 @@ import (
 const (
 	// StartTimeout bounds the start of a local broker, and the recovery of a running one.
 	StartTimeout = 3 * time.Minute
-	// AttemptTimeout bounds one attempt to create or delete the topic.
+	// AttemptTimeout bounds one attempt to create or delete the topic, unless --timeout is longer.
 	AttemptTimeout = 20 * time.Second
 	// remoteAttempts is how often the probe tries to create its topic on a running broker.
 	remoteAttempts = 3
@@ -91,7 +91,7 @@ func (t *Topic) describe() runner.Topic {
 func (t *Topic) create(ctx context.Context, nodes *cluster.Cluster) (adapter.Profile, error) {
 	p := t.probe
 	for attempt, begin := 1, time.Now(); ; attempt++ {
-		limited, cancel := context.WithTimeout(ctx, AttemptTimeout)
+		limited, cancel := adapter.WithTimeout(ctx, t.attemptTimeout())
 		profile, err := t.Broker.Create(limited)
 		if cancel(); err == nil {
 			return profile, nil
@@ -105,7 +105,7 @@ func (t *Topic) create(ctx context.Context, nodes *cluster.Cluster) (adapter.Pro
 		case errors.Is(err, adapter.ErrSetup) || errors.Is(err, adapter.ErrProtocol) || ctx.Err() != nil:
 			return profile, fmt.Errorf("could not create a topic on the broker: %w", err)
 		case !p.Local() && attempt == remoteAttempts:
-			return profile, fmt.Errorf("could not create a topic on the broker: %w (the last of %d attempts, each limited to %s)", err, attempt, AttemptTimeout)
+			return profile, fmt.Errorf("could not create a topic on the broker: %w (the last of %d attempts, each limited to %s)", err, attempt, t.attemptTimeout())
 		case time.Since(begin) > StartTimeout:
 			if !errors.Is(err, adapter.ErrReply) {
 				err = fmt.Errorf("%w; the last error: %w", runner.ErrSilent, err)
@@ -120,9 +120,11 @@ func (t *Topic) create(ctx context.Context, nodes *cluster.Cluster) (adapter.Pro
 	}
 }
 
+func (t *Topic) attemptTimeout() time.Duration { return max(AttemptTimeout, t.probe.Timeout) }
+
 // Delete removes the topic from a running broker, even if ctx is done. It warns if that fails.
 func (t *Topic) Delete(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), AttemptTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.attemptTimeout())
 	defer cancel()
 	err := t.Broker.Delete(ctx)
 	for err != nil && t.created && traffic.Sleep(ctx, 500*time.Millisecond) {
@@ -158,7 +160,7 @@ func (t *Topic) Discard(ctx context.Context) {
 
 // TryAppend appends a message that no history records, and reports whether the broker acknowledged it.
 func (t *Topic) TryAppend(ctx context.Context) (_ *operation.Position, acknowledged bool) {
-	ctx, cancel := context.WithTimeout(ctx, AttemptTimeout)
+	ctx, cancel := context.WithTimeout(ctx, t.attemptTimeout())
 	defer cancel()
 	conn, err := t.Broker.Connect(ctx, 0)
 	if err != nil {

@@ -95,7 +95,7 @@ func (c *client) limit(ctx context.Context) (context.Context, context.CancelFunc
 	if s, ok := c.conn.(adapter.Starting); ok {
 		timeout += min(s.Startup()*time.Duration(1+len(c.clients)), maxStartup)
 	}
-	return context.WithTimeout(ctx, timeout)
+	return adapter.WithTimeout(ctx, timeout)
 }
 
 // describe adds the kind of request to its error, and the limit to a timeout.
