@@ -7,9 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/internal/kafkacase"
 	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/decide/triage"
@@ -23,7 +26,7 @@ type kafkaMock string
 func buildKafkaMock(t *testing.T) kafkaMock {
 	longtest.Mark(t)
 	program := filepath.Join(t.TempDir(), "mock")
-	out, err := exec.Command("go", "build", "-o", program, "../internal/kafkacase/testdata/mock").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, "../internal/kafkacase/testdata/mock").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return kafkaMock(program)
 }
@@ -42,6 +45,58 @@ func (m kafkaMock) options(t *testing.T, mode, steps string) Options {
 	return o
 }
 
+// decideSlowly replays some steps on a mode behind random delays, short fetches and retriable errors. Such an error
+// of a step leaves its run undecided, so the result is that of the first seed that decides.
+func (m kafkaMock) decideSlowly(t *testing.T, mode, steps string) (r *Result) {
+	for seed := 0; r == nil || r.Verdict == verdict.Undecided && seed < 20; seed++ {
+		o := m.options(t, fmt.Sprintf("%s,slow -seed %d", mode, xxhash.Sum64String(fmt.Sprint(t.Name(), seed))), steps)
+		o.Timeout = 2 * time.Second
+		r = mustRun(t, o)
+	}
+	return r
+}
+
+func TestKafkaMockThatIsSlowNeverFails(t *testing.T) {
+	mock := buildKafkaMock(t)
+	var all strings.Builder
+	for _, c := range kafkacase.Cases {
+		fmt.Fprintln(&all, "case", c.Name)
+	}
+	for mode, header := range map[string]string{"correct": "", "redpanda": "without produce-log-start\n"} {
+		r := mock.decideSlowly(t, mode, header+all.String())
+		require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+	}
+	for seed, settings := range []map[string]string{nil, {"partitions": "3"}, {"cleanup": "compact+delete", "compression": "snappy"}} {
+		o := mock.options(t, fmt.Sprint("slow -seed ", seed), "")
+		o.Settings, o.Duration, o.Clients = settings, 500*time.Millisecond, 3
+		r := mustRun(t, o)
+		require.Empty(t, r.Violations)
+		require.Contains(t, string(readFile(t, o.Out, HistoryFile)), `"records"`)
+	}
+}
+
+func TestKafkaMockPassesACaseUnderItsWaiver(t *testing.T) {
+	mock := buildKafkaMock(t)
+	for _, c := range []struct {
+		mode, name     string
+		allow, without []string
+	}{
+		{"empty-beyond-end", "fetch-beyond-end", []string{"empty-beyond-end"}, nil},
+		{"stale-log-start", "inside-batch", nil, []string{"reported-bounds"}},
+		{"no-headers", "inside-snappy-batch", nil, []string{"keys-and-headers"}},
+		{"negative", "out-of-range", nil, []string{"negative-cutoff"}},
+		{"time-index", "inside-batch", nil, []string{"timestamps"}},
+		{"own-commits", "committed-offsets", nil, []string{"bookmarks"}},
+		{"producer-state", "idempotent-producer", nil, []string{"dedup-id"}},
+	} {
+		o := mock.options(t, c.mode, "case "+c.name)
+		require.Equal(t, verdict.Fail, mustRun(t, o).Verdict, c)
+		o.Out, o.Allow, o.Without = t.TempDir(), c.allow, c.without
+		r := mustRun(t, o)
+		require.Equal(t, verdict.Pass, r.Verdict, "%v: %s", c, r.Reason)
+	}
+}
+
 func TestKafkaMockShowsItsDefects(t *testing.T) {
 	const cut = "append m1 m2\ndelete-records at=m2\n"
 	mock := buildKafkaMock(t)
@@ -56,29 +111,40 @@ func TestKafkaMockShowsItsDefects(t *testing.T) {
 		{"error-watermark", "case out-of-range", adapter.MinorDifference},
 		{"earliest-timestamp", "case earliest-timestamp", adapter.Difference},
 		{"deadlock", "attempts 5\ncase beside-end-txn", adapter.Difference},
-		{"large-times-out", "case large-deletion", adapter.Difference},
+		{"large-times-out", "case large-deletion", broker.KeepsFailing},
 		{"other-topic", "case several-partitions", adapter.Difference},
 		{"all-topics", "case deleted-topic", adapter.Difference},
 		{"producer-state", "case idempotent-producer", adapter.Difference},
 		{"lso-below-start", "case open-transaction", adapter.Difference},
 		{"aborted-visible", "case aborted-transaction", adapter.Difference},
 		{"old-version", "case version-1", adapter.Difference},
+		{"zstd-straddle", "case inside-zstd-batch", adapter.Difference},
+		{"straddle-headers", "case inside-lz4-batch", adapter.Difference},
+		{"garbled-deletion", "case version-2", adapter.Unparsable},
+		{"redpanda,aborted-visible", "without produce-log-start\ncase aborted-transaction", adapter.Difference},
 		{"correct-strict", "case supports-segment-bytes", adapter.MissingFeature},
 		{"panic", cut, broker.KeepsFailing},
 		{"all-partitions", "set partitions=3\n" + cut, adapter.OtherPartition},
 		{"sibling-commits", "set partitions=3\n" + cut, adapter.OtherPartition},
 		{"compressed-straddle", "set compression=gzip\n" + cut, broker.LostAppend},
+		{"zstd-straddle", "set compression=zstd\n" + cut, broker.LostAppend},
+		{"straddle-keys", cut, adapter.ChangedRecord},
+		{"straddle-headers", cut, adapter.ChangedRecord},
+		{"garbled-deletion", cut, adapter.Unparsable},
+		{"straddle", "append m1 m2\nappend m3\ndelete-records at=m2", broker.LostAppend},
+		{"wrong-range", "append m1\nappend m2\ndelete-records at=m2", broker.LostAppend},
 		{"stale-log-start", cut, adapter.WrongBounds},
 		{"fetch-watermark", "append m1\ndelete-records at=-1", adapter.WrongBounds},
 		{"start-not-durable", cut + "kill all", broker.PurgedReturned},
 		{"producer-state", "append m1 dedup_id=a\ndelete-records at=-1\nappend m2 dedup_id=a", broker.RetriedTwice},
 	} {
 		t.Run(c.mode, func(t *testing.T) {
-			r := mustRun(t, mock.options(t, c.mode, c.steps))
+			t.Parallel()
+			r := mock.decideSlowly(t, c.mode, c.steps)
 			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 			require.Equal(t, c.class, triage.Classes(r.Violations)[0].Harm(), r.Reason)
 			require.NotContains(t, string(readFile(t, r.BugReport)), "kafka-server-start")
-			r = mustRun(t, mock.options(t, "correct", c.steps))
+			r = mock.decideSlowly(t, "correct", c.steps)
 			require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
 		})
 	}
@@ -119,7 +185,7 @@ func TestKafkaMockIsSearchedForWhatItSupports(t *testing.T) {
 		lacks          []string
 		want           verdict.Verdict
 	}{
-		{"correct-old", "correct-old", []string{"offset-delete", "delete-records-v1", "delete-records-v2"}, verdict.Pass},
+		{"correct-old", "correct-old", []string{"offset-delete", "zstd", "delete-records-v1", "delete-records-v2"}, verdict.Pass},
 		{"correct-no-groups", "correct-no-groups", []string{"committed-offsets", "offset-delete"}, verdict.Pass},
 		{"correct-strict", "correct", []string{"offset-delete", "segment-bytes"}, verdict.Fail},
 	} {

@@ -9,12 +9,23 @@ import (
 )
 
 // These are bits of a batch's attributes.
-const Gzip, transactional = 0x01, 0x10
+const codecBits, transactional = 0x07, 0x10
+
+// Codecs lists the compression codecs by their number in a batch's attributes.
+var Codecs = []string{"none", "gzip", "snappy", "lz4", "zstd"}
 
 var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
-	gzipper, _ = kgo.DefaultCompressor(kgo.GzipCompression()) // only an unknown codec is an error
+	// compressors is indexed like Codecs.
+	compressors = []kgo.Compressor{
+		nil, compressor(kgo.GzipCompression()), compressor(kgo.SnappyCompression()), compressor(kgo.Lz4Compression()), compressor(kgo.ZstdCompression()),
+	}
 )
+
+func compressor(codec kgo.CompressionCodec) kgo.Compressor {
+	c, _ := kgo.DefaultCompressor(codec) // only an unknown codec is an error
+	return c
+}
 
 // NewBatch returns the header of an uncompressed record batch without a producer ID.
 func NewBatch(timestamp int64) kmsg.RecordBatch {
@@ -32,8 +43,8 @@ func EncodeBatch(batch kmsg.RecordBatch, records []kmsg.Record) []byte {
 		r.Length = int32(len(r.AppendTo(nil)) - 1) // a length of 0 takes one byte
 		batch.Records, batch.MaxTimestamp = r.AppendTo(batch.Records), max(batch.MaxTimestamp, batch.FirstTimestamp+r.TimestampDelta64)
 	}
-	if batch.Attributes&Gzip != 0 {
-		batch.Records, _ = gzipper.Compress(new(bytes.Buffer), batch.Records) // the second result is the codec
+	if codec := batch.Attributes & codecBits; codec != 0 {
+		batch.Records, _ = compressors[codec].Compress(new(bytes.Buffer), batch.Records) // the second result is the codec
 	}
 	// The length covers what follows its field, and so does the checksum.
 	const afterLength, afterChecksum = 12, 21

@@ -40,12 +40,18 @@ type Case struct {
 	// Needs names elements of Features.
 	Needs []string
 	Steps []Step
+	// waivers are those of Under.
+	waivers []string
 }
 
 // Step is a command with the answer of Apache Kafka. No field ends with a line break.
 type Step struct {
 	Comment, Command, Input, Answer string
 }
+
+func (s *Step) verb() string { return strings.Fields(s.Command)[0] }
+
+func (s *Step) has(argument string) bool { return slices.Contains(strings.Fields(s.Command), argument) }
 
 // Request returns the command and its input in one line.
 func (s *Step) Request() string {

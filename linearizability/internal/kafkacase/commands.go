@@ -8,22 +8,26 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 )
 
 // Legend explains the commands to the reader of a bug report, in Markdown.
 const Legend = "`p` is the partition, by default 0. `produce` sends one batch of `key:value@timestamp` records, with timestamps relative to a recent time. " +
 	"`delete-records` is one request, with a topic, a partition and an offset in each entry. `offsets` and `timestamps` are ListOffsets. " +
-	"`fetch` shows the records that a consumer hands on. `start` is the log start offset, and `stable` the last stable offset."
+	"`fetch` shows the records that a consumer hands on. `start` is the log start offset, and `stable` the last stable offset. " +
+	"If the server numbers the records of a transaction otherwise, or `holes` is allowed, all offsets are translated to Kafka's."
 
 var commands = map[string]func(*command){
 	"advertises": (*command).advertises, "create-topic": (*command).createTopic, "delete-topic": (*command).deleteTopic,
 	"produce": (*command).produce, "fetch": (*command).fetch, "offsets": (*command).offsets, "timestamps": (*command).timestamps,
 	"delete-records": (*command).deleteRecords, "commit": (*command).commit, "committed": (*command).committed,
 	"init-producer": (*command).initProducer, "begin-txn": (*command).beginTxn, "end-txn": (*command).endTxn,
-	"end-txn-beside-delete-records": (*command).endTxnBesideDeleteRecords,
+	"end-txn-beside-delete-records": (*command).endTxnBesideDeleteRecords, "create-topics-concurrently": (*command).createTopicsConcurrently,
 }
+
+// idempotent lists the commands that can be repeated after an error.
+var idempotent = []string{"fetch", "offsets", "timestamps", "delete-records", "committed"}
 
 const (
 	latest, earliest               = -1, -2
@@ -64,12 +68,32 @@ func (c *command) createTopic() {
 	if !slices.Contains(c.created, topic.Topic) {
 		c.created = append(c.created, topic.Topic)
 	}
-	req := &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}, TimeoutMillis: timeoutMillis, ValidateOnly: c.has("validate-only")}
+	req := &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}, TimeoutMillis: Millis(c.requestTimeout()), ValidateOnly: c.has("validate-only")}
 	code := only(send[*kmsg.CreateTopicsResponse](c, c.controller(), req).Topics).ErrorCode
 	if code == 0 && !req.ValidateOnly {
 		c.awaitTopic(topic.Topic, max(topic.NumPartitions, 1))
 	}
 	c.printf("%s", status(code))
+}
+
+// createTopicsConcurrently creates the argument "count" of topics, each on a connection of its own. A server may
+// refuse some of them.
+func (c *command) createTopicsConcurrently() {
+	var requests errgroup.Group
+	controller := c.controller()
+	for i := range c.number("count", 0) {
+		topic := kmsg.CreateTopicsRequestTopic{Topic: fmt.Sprint(c.Prefix, i), NumPartitions: 1, ReplicationFactor: int16(c.Replicas)}
+		c.created = append(c.created, topic.Topic)
+		own := c.onNewConnection()
+		defer own.conn.Close()
+		requests.Go(func() error {
+			return own.run(func(c *command) {
+				send[*kmsg.CreateTopicsResponse](c, controller, &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}, TimeoutMillis: Millis(c.requestTimeout())})
+			})
+		})
+	}
+	stop(requests.Wait())
+	c.printf(success)
 }
 
 // awaitTopic finds the leaders of a new topic, and waits until they serve it.
@@ -78,6 +102,7 @@ func (c *command) awaitTopic(name string, partitions int32) {
 		topic := only(send[*kmsg.MetadataResponse](c, anyNode, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}).Topics)
 		for _, p := range topic.Partitions {
 			c.leaders[partition{name, p.Partition}] = p.Leader
+			c.offsetMaps[partition{name, p.Partition}] = &offsetMap{gaps: Waives(c.waivers, holes)}
 		}
 		code := topic.ErrorCode
 		for i := int32(0); code == 0 && i < partitions; i++ {
@@ -90,11 +115,11 @@ func (c *command) awaitTopic(name string, partitions int32) {
 // deleteTopic deletes a topic, and waits until the metadata no longer lists it.
 func (c *command) deleteTopic() {
 	name := c.partition().topic
-	req := &kmsg.DeleteTopicsRequest{TopicNames: []string{name}, TimeoutMillis: timeoutMillis}
+	req := &kmsg.DeleteTopicsRequest{TopicNames: []string{name}, TimeoutMillis: Millis(c.requestTimeout())}
 	code := only(send[*kmsg.DeleteTopicsResponse](c, c.controller(), req).Topics).ErrorCode
 	gone := func() bool {
 		topics := send[*kmsg.MetadataResponse](c, anyNode, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}).Topics
-		return len(topics) == 0 || topics[0].ErrorCode != 0
+		return len(topics) == 0 || topics[0].ErrorCode != 0 && !IsTransient(kerr.ErrorForCode(topics[0].ErrorCode))
 	}
 	if code == 0 && !c.eventually(gone) {
 		stop(lastAnswer("the topic still exists"))
@@ -105,6 +130,7 @@ func (c *command) deleteTopic() {
 
 // produce sends a batch, whose records the input lists as [key:]value[@timestamp]. The argument "copies" repeats
 // them, and "batches" the request. A batch with a "sequence" is that of the session's producer, or of "producer".
+// "retry" marks a batch that was sent before, "headers" gives each record two, and the name of a codec selects it.
 func (c *command) produce() {
 	var records []kmsg.Record
 	for _, word := range strings.Fields(c.input) {
@@ -113,9 +139,12 @@ func (c *command) produce() {
 		if key, value, ok := strings.Cut(value, ":"); ok {
 			r.Key, r.Value = []byte(key), []byte(value)
 		}
+		if c.has("headers") {
+			r.Headers = []kmsg.Header{{Key: "k", Value: r.Key}, {Key: "v", Value: r.Value}}
+		}
 		records = append(records, r)
 	}
-	batch, req := NewBatch(c.Epoch), &kmsg.ProduceRequest{Acks: int16(c.number("acks", -1)), TimeoutMillis: timeoutMillis}
+	batch, req := NewBatch(c.Epoch), &kmsg.ProduceRequest{Acks: int16(c.number("acks", -1)), TimeoutMillis: Millis(c.requestTimeout())}
 	if by := &c.producer; c.has("sequence") {
 		batch.ProducerID, batch.ProducerEpoch = c.number("producer", by.id), int16(c.number("epoch", int64(by.epoch)))
 		batch.FirstSequence, req.TransactionID = int32(c.number("sequence", 0)), by.transaction
@@ -123,10 +152,9 @@ func (c *command) produce() {
 	if req.TransactionID != nil {
 		batch.Attributes |= transactional
 	}
-	if c.has("gzip") {
-		batch.Attributes |= Gzip
-	}
-	to, raw := c.partition(), EncodeBatch(batch, slices.Repeat(records, int(c.number("copies", 1))))
+	batch.Attributes |= int16(max(slices.IndexFunc(Codecs, c.has), 0))
+	records = slices.Repeat(records, int(c.number("copies", 1)))
+	to, raw := c.partition(), EncodeBatch(batch, records)
 	if c.has("flip-bit") {
 		raw[len(raw)-2] ^= 1
 	}
@@ -134,13 +162,16 @@ func (c *command) produce() {
 	var p kmsg.ProduceResponseTopicPartition
 	for n := c.number("batches", 1); n > 0 && p.ErrorCode == 0; n-- {
 		p = only(only(send[*kmsg.ProduceResponse](c, c.leader(to), req).Topics).Partitions)
+		if p.ErrorCode == 0 && !c.has("retry") {
+			c.offsetsOf(to).appended(p.BaseOffset, int64(len(records)))
+		}
 	}
 	if c.has("create-time") && p.LogAppendTime > 0 {
 		stop(lastAnswer("the topic has LogAppendTime"))
 	}
-	c.printf("%s offset=%d", status(p.ErrorCode), p.BaseOffset)
+	c.printf("%s offset=%d", status(p.ErrorCode), c.shown(p.BaseOffset))
 	if c.has("show-start") {
-		c.out[0] += " start=" + logStart(p.LogStartOffset, req.Version)
+		c.out[0] += " start=" + logStart(c.shown(p.LogStartOffset), req.Version)
 	}
 }
 
@@ -151,58 +182,8 @@ func logStart(offset int64, version int16) string {
 	return fmt.Sprint(offset)
 }
 
-// fetch reads a partition from the argument "offset" to its end. The argument "brief" leaves out the
-// log's bounds and the timestamps.
-func (c *command) fetch() {
-	from, isolation := c.partition(), kgo.ReadUncommitted()
-	if c.isolation() == readCommitted {
-		isolation = kgo.ReadCommitted()
-	}
-	ask := kmsg.NewFetchRequestTopicPartition()
-	ask.Partition, ask.FetchOffset, ask.PartitionMaxBytes = from.index, c.number("offset", 0), 1<<20
-	for last := int64(-1); ; {
-		req := kmsg.NewPtrFetchRequest()
-		req.IsolationLevel, req.MaxWaitMillis = c.isolation(), 500 // MinBytes is 0, so nothing waits
-		req.Topics = []kmsg.FetchRequestTopic{{Topic: from.topic, Partitions: []kmsg.FetchRequestTopicPartition{ask}}}
-		resp := send[*kmsg.FetchResponse](c, c.leader(from), req)
-		must(kmsg.Fetch, resp.ErrorCode)
-		p := only(only(resp.Topics).Partitions)
-		if len(c.out) == 0 || p.ErrorCode != 0 {
-			c.printf("%s%s", status(p.ErrorCode), c.describeBounds(&p, req.Version))
-		}
-		if p.ErrorCode != 0 {
-			return
-		}
-		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: ask.FetchOffset, IsolationLevel: isolation}, &p, kgo.DefaultDecompressor(), nil)
-		if fetched.Err != nil {
-			stop(lastAnswer(fmt.Sprint("an invalid batch: ", fetched.Err)))
-		}
-		for _, r := range fetched.Records {
-			if c.has("brief") {
-				c.printf("%d %s", r.Offset, r.Value)
-			} else {
-				c.printf("%d %s@%d", r.Offset, r.Value, r.Timestamp.UnixMilli()-c.Epoch)
-			}
-		}
-		if last < 0 {
-			last = p.HighWatermark
-		}
-		if next <= ask.FetchOffset || next >= last {
-			return
-		}
-		ask.FetchOffset = next
-	}
-}
-
-func (c *command) describeBounds(p *kmsg.FetchResponseTopicPartition, version int16) (text string) {
-	if !c.has("brief") {
-		text = fmt.Sprintf(" start=%s high-watermark=%d", logStart(p.LogStartOffset, version), p.HighWatermark)
-	}
-	if c.isolation() == readCommitted {
-		text += fmt.Sprint(" stable=", p.LastStableOffset)
-	}
-	return text
-}
+// shown translates an offset of the command's partition for its answer.
+func (c *command) shown(offset int64) int64 { return c.offsetsOf(c.partition()).toKafka(offset) }
 
 func (c *command) listOffset(p partition, timestamp int64, isolation int8) kmsg.ListOffsetsResponseTopicPartition {
 	req := kmsg.NewPtrListOffsetsRequest()
@@ -215,7 +196,7 @@ func (c *command) listOffset(p partition, timestamp int64, isolation int8) kmsg.
 
 func (c *command) offsets() {
 	first, end := c.listOffset(c.partition(), earliest, c.isolation()), c.listOffset(c.partition(), latest, c.isolation())
-	c.printf("%s earliest=%d latest=%d", status(cmp.Or(first.ErrorCode, end.ErrorCode)), first.Offset, end.Offset)
+	c.printf("%s earliest=%d latest=%d", status(cmp.Or(first.ErrorCode, end.ErrorCode)), c.shown(first.Offset), c.shown(end.Offset))
 }
 
 // timestamps looks up each word of the input, which is a time, "earliest" or "latest".
@@ -229,7 +210,7 @@ func (c *command) timestamps() {
 		if p.Timestamp >= c.Epoch {
 			p.Timestamp -= c.Epoch
 		}
-		c.printf("%s: %s offset=%d timestamp=%d", word, status(p.ErrorCode), p.Offset, p.Timestamp)
+		c.printf("%s: %s offset=%d timestamp=%d", word, status(p.ErrorCode), c.shown(p.Offset), p.Timestamp)
 	}
 }
 
@@ -256,12 +237,13 @@ func (c *command) deleteRecords() {
 			requests[node] = append(requests[node], kmsg.DeleteRecordsRequestTopic{Topic: p.topic})
 		}
 		t := &requests[node][len(requests[node])-1]
-		t.Partitions = append(t.Partitions, kmsg.DeleteRecordsRequestTopicPartition{Partition: p.index, Offset: cutoffs[i]})
+		t.Partitions = append(t.Partitions, kmsg.DeleteRecordsRequestTopicPartition{Partition: p.index, Offset: c.offsetsOf(p).toServer(cutoffs[i])})
 	}
 	for node, topics := range requests {
-		for _, t := range send[*kmsg.DeleteRecordsResponse](c, node, &kmsg.DeleteRecordsRequest{Topics: topics, TimeoutMillis: timeoutMillis}).Topics {
+		for _, t := range send[*kmsg.DeleteRecordsResponse](c, node, &kmsg.DeleteRecordsRequest{Topics: topics, TimeoutMillis: Millis(c.requestTimeout())}).Topics {
 			for _, p := range t.Partitions {
-				c.printf("%s %d: %s low-watermark=%d", t.Topic, p.Partition, status(p.ErrorCode), p.LowWatermark)
+				low := c.offsetsOf(partition{t.Topic, p.Partition}).toKafka(p.LowWatermark)
+				c.printf("%s %d: %s low-watermark=%d", t.Topic, p.Partition, status(p.ErrorCode), low)
 			}
 		}
 	}

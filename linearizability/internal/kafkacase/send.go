@@ -2,11 +2,7 @@ package kafkacase
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"slices"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,8 +12,7 @@ import (
 
 const (
 	// timeoutMillis is the default request timeout of Kafka's clients.
-	timeoutMillis  = 30_000
-	requestTimeout = timeoutMillis * time.Millisecond
+	timeoutMillis = 30_000
 	// pause separates two attempts, and pingInterval two signs of life of a server that owes a response.
 	pause, pingInterval = 20 * time.Millisecond, 250 * time.Millisecond
 	// closings is how often a server must close the connection at a request before that counts as its answer.
@@ -44,8 +39,12 @@ func (l limited) MaxVersion() int16 { return l.version }
 func (limited) Timeout() int32   { return int32(time.Hour.Milliseconds()) }
 func (limited) SetTimeout(int32) {}
 
+func (s *Session) requestTimeout() time.Duration {
+	return max(s.Timeout, timeoutMillis*time.Millisecond)
+}
+
 func (s *Session) connect(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.requestTimeout())
 	defer cancel()
 	resp, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, s.client)
 	if err != nil {
@@ -56,11 +55,6 @@ func (s *Session) connect(ctx context.Context) error {
 		s.offered[kmsg.Key(api.ApiKey)] = api
 	}
 	return kerr.ErrorForCode(resp.ErrorCode)
-}
-
-// IsClosed reports whether a request has failed because the server closed its connection.
-func IsClosed(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
 // send sends a request to a node, in the highest version that the command's argument "version" allows.
@@ -85,7 +79,7 @@ func send[R kmsg.Response](c *command, node int32, req kmsg.Request) R {
 // keepsClosing repeats a request at which the server has closed the connection, and reports whether the running
 // server does so each time. The client may give a repetition to the old connection, and that one does not count.
 func (c *command) keepsClosing(node int32, req kmsg.Request) bool {
-	for closed, attempts := 1, 1; attempts <= 3*closings && c.ping(c.ctx) == nil; attempts++ {
+	for closed, attempts := 1, 1; attempts <= 3*closings && c.ping(c.ctx, kmsg.NewPtrApiVersionsRequest()) == nil; attempts++ {
 		if closed == closings {
 			return true
 		}
@@ -98,14 +92,14 @@ func (c *command) keepsClosing(node int32, req kmsg.Request) bool {
 	return false
 }
 
-// exchange sends a request once. Only the time in which the server answers on another connection counts against
-// the request, so a server that is stopped or starved is not blamed for it.
+// exchange sends a request once. Only the time in which the server looks up topics on another connection counts
+// against the request, so a server that is stopped, starved or waiting for its store is not blamed for it.
 func (c *command) exchange(node int32, req kmsg.Request) (kmsg.Response, error) {
 	ctx, cancel := context.WithCancelCause(c.ctx)
 	defer cancel(nil)
 	watch := time.AfterFunc(pingInterval, func() {
 		for range c.patience / pingInterval {
-			if err := c.ping(ctx); err != nil {
+			if err := c.ping(ctx, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(c.Prefix + "log")}}}); err != nil {
 				cancel(err)
 				return
 			}
@@ -122,13 +116,13 @@ func (c *command) exchange(node int32, req kmsg.Request) (kmsg.Response, error) 
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	return resp, err
+	return resp, MarkUnparsable(req, err)
 }
 
-func (c *command) ping(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+func (c *command) ping(ctx context.Context, req kmsg.Request) error {
+	ctx, cancel := context.WithTimeout(ctx, c.requestTimeout())
 	defer cancel()
-	_, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.client)
+	_, err := c.client.Request(ctx, req)
 	return err
 }
 
@@ -142,12 +136,21 @@ func only[T any](items []T) T {
 
 // eventually calls done until it returns true, and reports whether that happened in time.
 func (c *command) eventually(done func() bool) bool {
-	for begin := time.Now(); !done(); time.Sleep(pause) {
-		if time.Since(begin) > max(c.Timeout, requestTimeout) {
+	for begin, attempts := time.Now(), 0; !done(); time.Sleep(pause) {
+		if attempts++; attempts >= promptReplies && time.Since(begin) > c.requestTimeout() {
 			return false
 		}
 	}
 	return true
+}
+
+// again is Stall.Again. It stops the command if the server stays too slow for that to decide.
+func (c *command) again(stall *Stall, sent time.Time) bool {
+	again := stall.Again(sent)
+	if again && time.Since(stall.since) > stall.Patience+c.requestTimeout() {
+		stop(errSlow)
+	}
+	return again
 }
 
 // retry repeats an attempt while it returns an error code that Kafka marks as retriable. A new topic becomes
@@ -165,30 +168,6 @@ func (c *command) retry(attempt func() int16) (code int16) {
 		stop(fmt.Errorf("%w: %w", ErrNotReady, kerr.ErrorForCode(code)))
 	}
 	return code
-}
-
-// passing lists the errors of an election, which say nothing about a request.
-var passing = []error{
-	kerr.NotLeaderForPartition, kerr.LeaderNotAvailable, kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend, kerr.OffsetNotAvailable,
-	kerr.NotCoordinator, kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable, kerr.NotController, kerr.ThrottlingQuotaExceeded,
-}
-
-// status returns the name of an error code. It stops the command at an error that says nothing about the request.
-func status(code int16) string {
-	err := kerr.ErrorForCode(code)
-	if err == nil {
-		return success
-	} else if slices.Contains(passing, err) || err == kerr.TopicAuthorizationFailed {
-		stop(err)
-	}
-	return kerr.TypedErrorForCode(code).Message
-}
-
-// must ends the case unless a request that prepares a command has succeeded.
-func must(key kmsg.Key, code int16) {
-	if code != 0 {
-		stop(lastAnswer(key.Name() + ": " + status(code)))
-	}
 }
 
 // leader returns the node that leads a partition, or anyNode if there is no such partition.

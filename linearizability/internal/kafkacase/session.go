@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,8 +23,7 @@ type Server struct {
 	Replicas int
 	// Epoch is the time, in milliseconds, from which the timestamps of a case count.
 	Epoch int64
-	// Timeout is the time after which two concurrent requests count as deadlocked. Any other
-	// request has at least the time that Kafka's clients give it.
+	// Timeout is the user's limit for a request. A request of a case has at least the time that Kafka's clients give it.
 	Timeout time.Duration
 }
 
@@ -38,6 +38,9 @@ type Session struct {
 	created  []string
 	leaders  map[partition]int32
 	producer producer
+	// offsetMaps has an entry for each partition that was created.
+	offsetMaps map[partition]*offsetMap
+	waivers    []string
 }
 
 type partition struct {
@@ -48,11 +51,8 @@ type partition struct {
 // NewSession returns a session, which the caller must Close. It does not contact the server.
 func NewSession(server Server) (*Session, error) {
 	client, err := kgo.NewClient(server.Options...)
-	return &Session{Server: server, commands: commands, client: client, leaders: map[partition]int32{}}, err
+	return &Session{Server: server, commands: commands, client: client, leaders: map[partition]int32{}, offsetMaps: map[partition]*offsetMap{}}, err
 }
-
-// ErrNotReady means that the server has kept answering with an error that should pass.
-var ErrNotReady = errors.New("the server is not ready")
 
 // Run returns the server's answer to each step. It ends early with the answer to a request that the server will
 // not serve, or with an error if the answer is unknown.
@@ -60,18 +60,36 @@ func (s *Session) Run(ctx context.Context, c *Case) (answers []string, err error
 	if err := s.connect(ctx); err != nil {
 		return nil, err
 	}
+	s.waivers = c.waivers
 	for _, step := range c.Steps {
-		words := strings.Fields(step.Command)
-		cmd := &command{Session: s, ctx: ctx, conn: s.client, patience: max(s.Timeout, requestTimeout), args: words[1:], input: step.Input}
-		err := cmd.run(s.commands[words[0]])
+		cmd := &command{Session: s, ctx: ctx, conn: s.client, patience: s.requestTimeout(), args: strings.Fields(step.Command)[1:], input: step.Input}
+		err := cmd.run(func(cmd *command) { cmd.insist(c, &step) })
 		if last, ok := errors.AsType[lastAnswer](err); ok {
 			return append(answers, string(last)), nil
 		} else if err != nil {
 			return answers, fmt.Errorf("%s: %w", step.Command, err)
 		}
-		answers = append(answers, strings.ReplaceAll(strings.Join(cmd.out, "\n"), s.Prefix, ""))
+		answers = append(answers, cmd.answer())
 	}
 	return answers, nil
+}
+
+// insist runs a step. It repeats an idempotent one after a transient error, and a fetch while that may be stale.
+func (c *command) insist(of *Case, step *Step) {
+	for stall := (Stall{Timeout: c.Timeout, Patience: c.Timeout}); ; c.out = nil {
+		sent := time.Now()
+		switch err := c.run(c.commands[step.verb()]); {
+		case err == nil:
+			stale := step.verb() == "fetch" && Waives(c.waivers, staleReads) && len(of.differences(step, c.answer())) > 0
+			if !stale || !c.again(&stall, sent) {
+				return
+			}
+		case !IsTransient(err) || errors.Is(err, ErrNotReady) || slices.Contains(ofElections, err) || !slices.Contains(idempotent, step.verb()):
+			stop(err)
+		case !c.again(&stall, sent):
+			stop(fmt.Errorf("%w, for %s: %v", ErrKeepsFailing, c.Timeout, err))
+		}
+	}
 }
 
 // Close closes the session's connections, and returns the topics that it may have created.
@@ -120,6 +138,17 @@ func (c *command) run(f func(*command)) (err error) {
 	}()
 	f(c)
 	return nil
+}
+
+func (c *command) answer() string { return strings.ReplaceAll(strings.Join(c.out, "\n"), c.Prefix, "") }
+
+// onNewConnection returns a copy of the command that can run beside it. The caller must close its conn.
+func (c *command) onNewConnection() *command {
+	conn, err := kgo.NewClient(c.Options...)
+	stop(err)
+	other := *c
+	other.conn = conn
+	return &other
 }
 
 func (c *command) printf(format string, args ...any) {

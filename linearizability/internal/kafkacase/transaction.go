@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+// deadlockTimeouts is the multiple of Server.Timeout after which two concurrent requests count as deadlocked.
+const deadlockTimeouts = 4
 
 // producer is the identity of a session's batches.
 type producer struct {
@@ -44,6 +46,7 @@ func (c *command) beginTxn() {
 	for _, word := range strings.Fields(c.input) {
 		index := int32(parse(word))
 		topic.Partitions, by.partitions = append(topic.Partitions, index), append(by.partitions, partition{topic.Topic, index})
+		c.offsetsOf(partition{topic.Topic, index}).gaps = true
 	}
 	req := &kmsg.AddPartitionsToTxnRequest{
 		TransactionalID: *by.transaction, ProducerID: by.id, ProducerEpoch: by.epoch, Topics: []kmsg.AddPartitionsToTxnRequestTopic{topic},
@@ -59,37 +62,56 @@ func (c *command) beginTxn() {
 	c.printf(success)
 }
 
-// endTxn commits the transaction, or with the argument "abort" aborts it. Kafka writes the markers after its
-// response, so the command then waits until each partition is stable up to its end.
+// endTxn commits the transaction, or with the argument "abort" aborts it.
 func (c *command) endTxn() {
+	c.sendEndTxn()
+	c.awaitMarkers()
+}
+
+func (c *command) sendEndTxn() {
 	by := &c.producer
 	req := &kmsg.EndTxnRequest{TransactionalID: *by.transaction, ProducerID: by.id, ProducerEpoch: by.epoch, Commit: !c.has("abort")}
 	must(kmsg.EndTxn, c.retry(func() int16 { return send[*kmsg.EndTxnResponse](c, by.coordinator, req).ErrorCode }))
-	for _, p := range by.partitions {
-		stable := func() bool {
-			return c.listOffset(p, latest, readCommitted).Offset >= c.listOffset(p, latest, readUncommitted).Offset
+	c.printf(success)
+}
+
+// awaitMarkers waits until each partition of the transaction is stable up to its end, because Kafka writes the
+// markers after its response.
+func (c *command) awaitMarkers() {
+	for _, p := range c.producer.partitions {
+		var stable int64
+		complete := func() bool {
+			stable = c.end(p, readCommitted)
+			return stable >= c.end(p, readUncommitted)
 		}
-		if !c.eventually(stable) {
+		if !c.eventually(complete) {
 			stop(lastAnswer("the last stable offset stays below the high watermark"))
 		}
+		c.offsetsOf(p).ended(stable)
 	}
-	c.printf(success)
+}
+
+func (c *command) end(p partition, isolation int8) (offset int64) {
+	must(kmsg.ListOffsets, c.retry(func() int16 {
+		answer := c.listOffset(p, latest, isolation)
+		offset = answer.Offset
+		return answer.ErrorCode
+	}))
+	return offset
 }
 
 // endTxnBesideDeleteRecords runs both commands at the same time, on two connections.
 func (c *command) endTxnBesideDeleteRecords() {
-	conn, err := kgo.NewClient(c.Options...)
-	stop(err)
-	defer conn.Close()
-	deleting := *c
-	deleting.conn = conn
+	deleting := c.onNewConnection()
+	defer deleting.conn.Close()
 	for _, p := range c.producer.partitions { // connecting would delay the deletion
 		deleting.listOffset(p, latest, readUncommitted)
 	}
-	c.patience, deleting.patience = c.Timeout, c.Timeout
+	c.patience, deleting.patience = deadlockTimeouts*c.Timeout, deadlockTimeouts*c.Timeout
 	deleted := make(chan error, 1)
 	go func() { deleted <- deleting.run((*command).deleteRecords) }()
-	err = c.run((*command).endTxn)
+	err := c.run((*command).sendEndTxn)
 	stop(cmp.Or(<-deleted, err))
+	c.awaitMarkers()
 	c.out = append(c.out, deleting.out...)
 }

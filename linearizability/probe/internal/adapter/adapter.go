@@ -86,9 +86,9 @@ type Config struct {
 	Sequential bool
 	// Timeout is how long a client waits for an answer.
 	Timeout time.Duration
-	// Without names the features that the user has left out.
-	Without  []string
-	Settings Settings
+	// Allow names the user's allowances, and Without the features that the user has left out.
+	Allow, Without []string
+	Settings       Settings
 
 	ServerBin   string   // another build of the server
 	Command     []string // the adapter program of the exec target
@@ -283,6 +283,8 @@ var (
 type Violation struct {
 	Class           broker.Class // may be empty
 	Promise, Reason string
+	// Waiver, if not empty, accepts the violation.
+	Waiver Waiver
 }
 
 // Checked returns the violation in the form of the checker's own.

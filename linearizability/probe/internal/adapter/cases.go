@@ -3,6 +3,7 @@ package adapter
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"purgelab/linearizability/check"
 	"purgelab/model/broker"
@@ -22,11 +23,33 @@ const (
 	LostTopic broker.Class = "topic lost"
 	// OtherPartition is a change of a partition that no request has named.
 	OtherPartition broker.Class = "other partition changed"
+	// ChangedRecord is a record whose key or headers differ from those that were appended.
+	ChangedRecord broker.Class = "record changed"
+	// Unparsable is a reply that breaks the protocol's encoding.
+	Unparsable broker.Class = "unparsable reply"
+	// PersistentError is a request of a case that keeps getting an error which should pass.
+	PersistentError = broker.KeepsFailing
 )
 
-// These name the checks that a user can leave out, like the features of Omittable: the survey with the cases of a
-// Conforming broker, and the check that finds WrongBounds.
-const ProtocolCases, ReportedBounds = "protocol-cases", "reported-bounds"
+// ProtocolCases names the survey and the cases of a Conforming broker.
+const ProtocolCases = "protocol-cases"
+
+// OmittableChecks names the checks that a user can leave out, like the features of Omittable.
+var OmittableChecks = []string{ProtocolCases, "reported-bounds", "produce-log-start", "keys-and-headers", "creation-replies"}
+
+// Waiver is an element of OmittableChecks, or an allowance.
+type Waiver string
+
+// IsAllowance reports whether w is a value of --allow, and not of --without.
+func (w Waiver) IsAllowance() bool { return !slices.Contains(OmittableChecks, string(w)) }
+
+// Flag returns w as a user gives it.
+func (w Waiver) Flag() string {
+	if w.IsAllowance() {
+		return "--allow " + string(w)
+	}
+	return "--without " + string(w)
+}
 
 // ErrClosed is the error of a request at which the broker closed the connection. An adapter adds ErrReply if that repeats.
 var ErrClosed = errors.New("the broker closed the connection")
@@ -71,6 +94,14 @@ type Survey struct {
 	Lacks, Demands []string
 	// Refuses reports whether a topic's settings need one of those features.
 	Refuses func(Settings) bool
+	// Deviations holds the violations of the trials that nearly every script would show too.
+	Deviations []Deviation
+}
+
+// Deviation is a violation with a Waiver. Case names the element of Survey.Cases that tests for it.
+type Deviation struct {
+	Violation
+	Case string
 }
 
 // Observing is a Broker that checks what a history cannot express. Unlike an error of Client.Do, such a violation

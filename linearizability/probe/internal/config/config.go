@@ -105,7 +105,7 @@ func Optional() (names []string) {
 	for _, f := range adapter.Omittable {
 		names = append(names, string(f))
 	}
-	return append(names, adapter.ProtocolCases, adapter.ReportedBounds)
+	return append(names, adapter.OmittableChecks...)
 }
 
 // Local reports whether the probe starts the broker itself, instead of connecting to a running one.

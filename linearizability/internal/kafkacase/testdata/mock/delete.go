@@ -113,7 +113,7 @@ func (p *partition) cut(cutoff, raw int64) {
 		switch {
 		case is("wrong-range"):
 			return b.FirstOffset >= cutoff
-		case is("straddle"), is("compressed-straddle") && b.Attributes&batch.Gzip != 0:
+		case is("straddle"), is("compressed-straddle") && b.Attributes&batch.Codec != 0, is("zstd-straddle") && b.Attributes&batch.Codec == batch.Zstd:
 			return b.FirstOffset < cutoff
 		}
 		return after(b) <= cutoff

@@ -76,7 +76,10 @@ func (p *partition) append(b kmsg.RecordBatch) (offset int64) {
 			p.open[b.ProducerID] = b.FirstOffset
 		}
 	}
-	p.batches, p.times = append(p.batches, b), append(p.times, batch.Times(b)...)
+	p.batches = append(p.batches, b)
+	for _, r := range batch.Open(b) {
+		p.times = append(p.times, b.FirstTimestamp+r.TimestampDelta64)
+	}
 	return b.FirstOffset
 }
 
@@ -87,12 +90,24 @@ func (p *partition) endTransaction(producer int64, commit bool) {
 		key[3], p.aborted = 0, append(p.aborted, abort{producer, p.open[producer], p.end()})
 	}
 	delete(p.open, producer)
+	p.appendControl(producer, key)
+}
+
+// fence begins a transaction as Redpanda does, with a control batch that takes an offset.
+func (p *partition) fence(producer int64) {
+	if _, begun := p.open[producer]; !begun {
+		p.open[producer] = p.end()
+		p.appendControl(producer, []byte{0, 0, 0xff, 0xff})
+	}
+}
+
+func (p *partition) appendControl(producer int64, key []byte) {
 	header := kmsg.RecordBatch{Attributes: batch.Transactional | batch.Control, ProducerID: producer, FirstSequence: -1}
 	p.append(batch.Seal(header, kmsg.Record{Key: key, Value: make([]byte, 6)}))
 }
 
 func (p *partition) fetch(offset int64, committed bool, out *kmsg.FetchResponseTopicPartition) {
-	if offset > p.end() || offset < p.start && !is("fetch-below-start") {
+	if offset > p.end() && !is("empty-beyond-end") || offset < p.start && !is("fetch-below-start") {
 		out.ErrorCode, out.HighWatermark = kerr.OffsetOutOfRange.Code, -1
 		return
 	}
@@ -102,7 +117,7 @@ func (p *partition) fetch(offset int64, committed bool, out *kmsg.FetchResponseT
 	}
 	for _, b := range p.batches {
 		if after(b) > offset && (!committed || offset < out.LastStableOffset && b.FirstOffset < out.LastStableOffset) {
-			out.RecordBatches = b.AppendTo(out.RecordBatches)
+			out.RecordBatches = p.served(b).AppendTo(out.RecordBatches)
 		}
 	}
 	for _, a := range p.aborted {
@@ -111,6 +126,24 @@ func (p *partition) fetch(offset int64, committed bool, out *kmsg.FetchResponseT
 				kmsg.FetchResponseTopicPartitionAbortedTransaction{ProducerID: a.producer, FirstOffset: a.first})
 		}
 	}
+}
+
+// served returns a batch as a Fetch returns it.
+func (p *partition) served(b kmsg.RecordBatch) *kmsg.RecordBatch {
+	straddles := b.FirstOffset < p.start
+	dropsKeys, dropsHeaders := is("straddle-keys") && straddles, is("no-headers") || is("straddle-headers") && straddles
+	if !dropsKeys && !dropsHeaders {
+		return &b
+	}
+	records := batch.Open(b)
+	for i := range records {
+		if dropsKeys {
+			records[i].Key = nil
+		} else {
+			records[i].Headers = nil
+		}
+	}
+	return new(batch.Seal(b, records...))
 }
 
 func (p *partition) listOffset(query int64, committed bool) (offset, timestamp int64) {

@@ -23,9 +23,6 @@ import (
 // Mechanisms lists the SASL mechanisms with which the probe can log in; the first is the default.
 var Mechanisms = []string{"plain", "scram-sha-256", "scram-sha-512"}
 
-// timeoutMillis is how long the broker may work on a request.
-const timeoutMillis = 4000
-
 // retryPause separates two attempts of a request that no history records.
 const retryPause = 20 * time.Millisecond
 
@@ -39,6 +36,8 @@ type broker struct {
 	// exists is set between the acknowledged creation of the topic and the request to delete it, and listed
 	// once the metadata has shown it.
 	exists, listed atomic.Bool
+	// withholds is set once a poll has waited in vain for a record of the topic. Later polls give up sooner.
+	withholds atomic.Bool
 
 	// Create sets these. untuned is set if the server refuses the topic's tuning, and formed once all nodes have joined.
 	apis            *kversion.Versions
@@ -48,6 +47,8 @@ type broker struct {
 	producers, transcripts sync.Map
 	// closedAt holds, by the name of a request, when the server closed its connection, until such a request is answered.
 	closedAt sync.Map
+	// keys holds the key of each record by its name.
+	keys sync.Map
 
 	mu           sync.Mutex
 	observed     []adapter.Violation
@@ -58,7 +59,7 @@ type broker struct {
 }
 
 func open(config adapter.Config) (adapter.Broker, error) {
-	options := []kgo.Opt{kgo.ClientID("purgelab"), kgo.RequestRetries(0), kgo.DisableClientMetrics()}
+	options := []kgo.Opt{kgo.ClientID("purgelab"), kgo.RequestRetries(0), kgo.DisableClientMetrics(), socketTimeout(config.Timeout)}
 	if config.TLS != nil {
 		options = append(options, kgo.DialTLSConfig(config.TLS))
 	}
@@ -169,11 +170,11 @@ func (b *broker) Delete(ctx context.Context) error {
 func (b *broker) deleteTopics(ctx context.Context, names ...string) error {
 	return b.with(func(c *client) error {
 		req := kmsg.NewPtrDeleteTopicsRequest()
-		req.TopicNames, req.TimeoutMillis = names, timeoutMillis
+		req.TopicNames, req.TimeoutMillis = names, b.timeoutMillis(ctx)
 		for _, name := range names {
 			req.Topics = append(req.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
 		}
-		resp, err := req.RequestWith(ctx, c.kafka)
+		resp, err := req.RequestWith(ctx, c.cluster())
 		if err != nil {
 			return err
 		}

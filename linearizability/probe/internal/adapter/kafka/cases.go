@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"purgelab/linearizability/internal/kafkacase"
@@ -19,8 +18,24 @@ import (
 // demand begins the name of a case that fails unless the server supports a feature.
 const demand = "supports-"
 
-// inSession calls f with a session that has names of its own. Delete later removes its topics.
-func (b *broker) inSession(f func(*kafkacase.Session) ([]string, error)) ([]string, error) {
+// caseAttempts is how often a case begins on new topics if errors leave its answers unknown.
+const caseAttempts = 6
+
+// run returns the server's answers to a case. Delete later removes its topics. An unparsable response ends the
+// case, unless it is waived or persist is set.
+func (b *broker) run(ctx context.Context, c *kafkacase.Case, persist bool) (answers []string, err error) {
+	for attempt := 1; ; attempt++ {
+		answers, err = b.runOnce(ctx, c)
+		v := unparsable(err)
+		passes := v != nil && (persist || b.waives(v.Waiver)) || kafkacase.IsTransient(err) && !errors.Is(err, kafkacase.ErrNotReady)
+		if !passes || attempt == caseAttempts {
+			return answers, err
+		}
+		time.Sleep(retryPause << attempt)
+	}
+}
+
+func (b *broker) runOnce(ctx context.Context, c *kafkacase.Case) ([]string, error) {
 	s, err := kafkacase.NewSession(kafkacase.Server{
 		Options: b.optionsFor(0), Prefix: b.Topic + "-" + strings.ToLower(rand.Text()[:6]) + "-", Replicas: b.Replicas,
 		Epoch: time.Now().Add(-time.Second).UnixMilli(), Timeout: b.Timeout,
@@ -28,53 +43,21 @@ func (b *broker) inSession(f func(*kafkacase.Session) ([]string, error)) ([]stri
 	if err != nil {
 		return nil, err
 	}
-	answers, err := f(s)
+	answers, err := s.Run(ctx, c)
 	b.mu.Lock()
-	defer b.mu.Unlock()
 	b.caseTopics = append(b.caseTopics, s.Close()...)
-	return answers, err
+	b.mu.Unlock()
+	return answers, b.noteUnparsable(err)
 }
 
-// try returns the answers to the trial of a feature. A server also lacks a feature that never becomes ready.
-func try(ctx context.Context, s *kafkacase.Session, feature *kafkacase.Case) ([]string, error) {
-	answers, err := s.Run(ctx, feature)
-	if errors.Is(err, kafkacase.ErrNotReady) {
+// try returns the answers to the trial of a feature. A server also lacks a feature that never becomes ready, or
+// whose responses can never be parsed.
+func (b *broker) try(ctx context.Context, feature *kafkacase.Case) ([]string, error) {
+	answers, err := b.run(ctx, feature, true)
+	if errors.Is(err, kafkacase.ErrNotReady) || unparsable(err) != nil {
 		return append(answers, err.Error()), nil
 	}
 	return answers, err
-}
-
-// Survey implements adapter.Conforming.
-func (b *broker) Survey(ctx context.Context) (survey adapter.Survey, _ error) {
-	features := kafkacase.Features
-	answers, errs := make([][]string, len(features)), make([]error, len(features))
-	var trials sync.WaitGroup
-	for i, feature := range features {
-		trials.Go(func() {
-			answers[i], errs[i] = b.inSession(func(s *kafkacase.Session) ([]string, error) { return try(ctx, s, feature) })
-		})
-	}
-	trials.Wait()
-	cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.Timeout)
-	defer cancel()
-	if err := b.deleteTopics(cleanup, b.caseTopics...); err != nil && !b.Local && b.NodeCommand == "" {
-		b.Warn("could not delete the topics %s-*: %v", b.Topic, err)
-	}
-	for i, feature := range features {
-		if errs[i] != nil {
-			return survey, fmt.Errorf("the trial of %s: %w", feature.Name, errs[i])
-		} else if kafkacase.Refusal(answers[i]) != "" {
-			survey.Lacks, survey.Demands = append(survey.Lacks, feature.Name), append(survey.Demands, demand+feature.Name)
-		}
-	}
-	lacks := func(feature string) bool { return slices.Contains(survey.Lacks, feature) }
-	for _, c := range kafkacase.Cases {
-		if !slices.ContainsFunc(c.Needs, lacks) {
-			survey.Cases = append(survey.Cases, c.Name)
-		}
-	}
-	survey.Refuses = func(s adapter.Settings) bool { return slices.ContainsFunc(needsOf(s), lacks) }
-	return survey, nil
 }
 
 // RunCase implements adapter.Conforming.
@@ -90,13 +73,14 @@ func (b *broker) RunCase(ctx context.Context, name string) error {
 		}
 		return adapter.Setup(fmt.Errorf("unknown case %q; the cases are %s", name, strings.Join(names, ", ")))
 	}
-	answers, err := b.inSession(func(s *kafkacase.Session) ([]string, error) { return run(ctx, s, c) })
+	c = c.Under(b.waivers())
+	answers, err := run(ctx, c)
 	b.transcripts.Store(name, transcript(c, answers))
 	return err
 }
 
-func (b *broker) demand(ctx context.Context, s *kafkacase.Session, feature *kafkacase.Case) ([]string, error) {
-	answers, err := try(ctx, s, feature)
+func (b *broker) demand(ctx context.Context, feature *kafkacase.Case) ([]string, error) {
+	answers, err := b.try(ctx, feature)
 	if refusal := kafkacase.Refusal(answers); refusal != "" {
 		b.observe(adapter.Violation{
 			Class: adapter.MissingFeature, Promise: "the server supports " + feature.Name, Reason: feature.Name + ": " + excerpt.Message(refusal),
@@ -105,20 +89,31 @@ func (b *broker) demand(ctx context.Context, s *kafkacase.Session, feature *kafk
 	return answers, err
 }
 
-func (b *broker) compare(ctx context.Context, s *kafkacase.Session, c *kafkacase.Case) ([]string, error) {
-	answers, err := s.Run(ctx, c)
+func (b *broker) compare(ctx context.Context, c *kafkacase.Case) ([]string, error) {
+	answers, err := b.run(ctx, c, false)
 	for _, d := range c.Compare(answers) {
-		step, class := &c.Steps[d.Step], adapter.Difference
-		if d.Minor {
-			class = adapter.MinorDifference
-		}
-		b.observe(adapter.Violation{
-			Class:   class,
-			Promise: fmt.Sprintf("like Apache Kafka's, the answer to request %d of the case %s has %s", d.Step+1, c.Name, d.Fact),
-			Reason:  fmt.Sprintf("%q got %q, where Kafka answers %q", step.Request(), distinct(answers[d.Step], step.Answer), distinct(step.Answer, answers[d.Step])),
-		})
+		b.observe(violationOf(c, answers, d))
 	}
-	return answers, err
+	if errors.Is(err, kafkacase.ErrKeepsFailing) {
+		b.observe(adapter.Violation{
+			Class: adapter.PersistentError, Promise: fmt.Sprintf("request %d of the case %s is served", len(answers)+1, c.Name), Reason: err.Error(),
+		})
+	} else if v := unparsable(err); v == nil || b.waives(v.Waiver) {
+		return answers, err
+	}
+	return append(answers, errors.Unwrap(err).Error()), nil
+}
+
+func violationOf(c *kafkacase.Case, answers []string, d kafkacase.Difference) adapter.Violation {
+	step, class := &c.Steps[d.Step], adapter.Difference
+	if d.Minor {
+		class = adapter.MinorDifference
+	}
+	return adapter.Violation{
+		Class: class, Waiver: adapter.Waiver(d.Waiver),
+		Promise: fmt.Sprintf("like Apache Kafka's, the answer to request %d of the case %s has %s", d.Step+1, c.Name, d.Fact),
+		Reason:  fmt.Sprintf("%q got %q, where Kafka answers %q", step.Request(), distinct(answers[d.Step], step.Answer), distinct(step.Answer, answers[d.Step])),
+	}
 }
 
 // distinct returns the lines of an answer that another lacks, or else all of them.

@@ -24,9 +24,9 @@ type client struct {
 	topic        string
 	topicID      [16]byte
 	partition    int32
-	leader       *kgo.Broker
+	leader       kmsg.Requestor
 	epoch        int32
-	coordinators map[string]*kgo.Broker
+	coordinators map[string]kmsg.Requestor
 	// nodes lists the running nodes, as of findLeader.
 	nodes      []kmsg.MetadataResponseBroker
 	opened     time.Time
@@ -35,7 +35,7 @@ type client struct {
 
 func (b *broker) newClient(kafka *kgo.Client, partition int32) *client {
 	return &client{
-		broker: b, kafka: kafka, topic: b.Topic, partition: partition, coordinators: map[string]*kgo.Broker{}, opened: time.Now(),
+		broker: b, kafka: kafka, topic: b.Topic, partition: partition, coordinators: map[string]kmsg.Requestor{}, opened: time.Now(),
 		start: bound{name: "log start offset", ask: operation.Ask{Which: op.EarliestOffset}},
 		end:   bound{name: "high watermark", ask: operation.Ask{Which: op.LatestOffset}},
 	}
@@ -46,7 +46,7 @@ func (c *client) Close() { c.kafka.Close() }
 func (c *client) findLeader(ctx context.Context) (id int32, err error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &c.topic}}
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, c.cluster())
 	if err != nil {
 		return 0, err
 	}
@@ -63,7 +63,7 @@ func (c *client) findLeader(ctx context.Context) (id int32, err error) {
 	}
 	p := topic.Partitions[i]
 	c.nodes = resp.Brokers
-	c.topicID, c.leader, c.epoch = topic.TopicID, c.kafka.Broker(int(p.Leader)), p.LeaderEpoch
+	c.topicID, c.leader, c.epoch = topic.TopicID, c.node(p.Leader), p.LeaderEpoch
 	return p.Leader, nil
 }
 
@@ -148,64 +148,6 @@ func outcome(answer operation.Answer, code int16) (operation.Answer, error) {
 	}
 }
 
-var errChanged = errors.New("the log changed between the fetches of one poll")
-
-// fetch polls up to limit messages. A Fetch response holds one segment at most, so it may send
-// several requests, but it reads only up to the high watermark of the first response. The poll thus
-// counts as one read at the time of that response: later requests return the same records as it
-// would have, unless a deletion or compaction intervenes, in which case fetch fails.
-func (c *client) fetch(ctx context.Context, offset int64, limit int) (operation.Answer, error) {
-	answer, first, err := c.fetchSegment(ctx, offset)
-	for last := first; err == nil && len(answer.Records) < limit && offset < last.next && last.next < first.end; {
-		var more operation.Answer
-		offset = last.next
-		more, last, err = c.fetchSegment(ctx, offset)
-		if err == nil && (more.Code != op.OK || last.end != first.end && c.broker.Settings["cleanup"] != "") {
-			err = errChanged
-		}
-		answer.Records = append(answer.Records, slices.DeleteFunc(more.Records, func(r operation.Record) bool { return r.At.Offset >= first.end })...)
-	}
-	answer.Records = answer.Records[:min(limit, len(answer.Records))]
-	return answer, err
-}
-
-// progress holds the offset after the last batch of a Fetch response, and the high watermark.
-type progress struct{ next, end int64 }
-
-func (c *client) fetchSegment(ctx context.Context, offset int64) (answer operation.Answer, _ progress, err error) {
-	const maxBytes = 50 << 20
-	partition := kmsg.NewFetchRequestTopicPartition()
-	partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes, partition.CurrentLeaderEpoch = c.partition, offset, maxBytes, c.epoch
-	req := kmsg.NewPtrFetchRequest()
-	req.MaxWaitMillis = 500 // MinBytes is 0, so nothing waits; but nisshi reads nothing if this is 0
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: c.topic, TopicID: c.topicID, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
-	resp, err := req.RequestWith(ctx, c.leader)
-	if err == nil {
-		err = errorOf(resp.ErrorCode)
-	}
-	if err != nil {
-		return answer, progress{}, err
-	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return answer, progress{}, errMalformed
-	}
-	p := &resp.Topics[0].Partitions[0]
-	if p.ErrorCode != 0 {
-		answer, err = outcome(answer, p.ErrorCode)
-		return answer, progress{}, err
-	}
-	if c.checkReported(ctx, "Fetch", &c.end, p.HighWatermark); resp.Version >= kafkacase.LogStartVersion {
-		c.checkReported(ctx, "Fetch", &c.start, p.LogStartOffset)
-	}
-	// The response holds whole batches. Like any consumer, this drops records below the offset.
-	fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: c.topic}, p, kgo.DefaultDecompressor(), nil)
-	answer.Records = []operation.Record{}
-	for _, r := range fetched.Records {
-		answer.Records = append(answer.Records, operation.Record{At: operation.At(r.Offset), Payload: op.Payload(r.Value)})
-	}
-	return answer, progress{next, p.HighWatermark}, fetched.Err
-}
-
 func (c *client) listOffsets(ctx context.Context, replicaID int32, ask *operation.Ask) (operation.Answer, error) {
 	const earliest, latest = -2, -1
 	partition := kmsg.NewListOffsetsRequestTopicPartition()
@@ -220,7 +162,7 @@ func (c *client) listOffsets(ctx context.Context, replicaID int32, ask *operatio
 		partition.Timestamp = int64(*ask.Timestamp)
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = replicaID
+	req.ReplicaID, req.TimeoutMillis = replicaID, c.broker.timeoutMillis(ctx)
 	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: c.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{partition}}}
 	resp, err := req.RequestWith(ctx, c.leader)
 	if err != nil {
@@ -241,7 +183,7 @@ func (c *client) listOffsets(ctx context.Context, replicaID int32, ask *operatio
 
 func (c *client) deleteRecords(ctx context.Context, below int64) (operation.Answer, error) {
 	req := kmsg.NewPtrDeleteRecordsRequest()
-	req.TimeoutMillis = timeoutMillis
+	req.TimeoutMillis = c.broker.timeoutMillis(ctx)
 	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: c.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: c.partition, Offset: below}}}}
 	resp, err := req.RequestWith(ctx, c.leader)
 	if err != nil {

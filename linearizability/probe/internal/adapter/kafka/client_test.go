@@ -1,13 +1,16 @@
 package kafka
 
 import (
+	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/internal/kafkacase"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/operation"
@@ -49,4 +52,25 @@ func TestSettingsNeedKnownFeatures(t *testing.T) {
 	for _, feature := range needs {
 		require.NotNil(t, kafkacase.Find(kafkacase.Features, feature), feature)
 	}
+}
+
+func TestEachDeviationHasACaseAndAFlag(t *testing.T) {
+	for _, p := range pervasive {
+		require.NotNil(t, kafkacase.Find(kafkacase.Cases, p.name), p.name)
+		require.Contains(t, append(contract.OptionNames(), adapter.OmittableChecks...), string(p.waiver))
+	}
+}
+
+func TestTheServerGetsMostOfTheTimeout(t *testing.T) {
+	b := &broker{Config: adapter.Config{Timeout: time.Minute}}
+	require.EqualValues(t, 48_000, b.timeoutMillis(t.Context()))
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Hour)
+	defer cancel()
+	require.InEpsilon(t, (80 * time.Hour).Milliseconds(), b.timeoutMillis(ctx), 0.01)
+}
+
+func TestRecordOverheadIsABound(t *testing.T) {
+	value := string(make([]byte, adapter.PayloadBytes.Max))
+	batch := kafkacase.EncodeBatch(kafkacase.NewBatch(0), []kmsg.Record{new(broker).newRecord(value, "")})
+	require.Less(t, len(batch), batchOverhead+recordOverhead+len(value), "a later record's offset may take another byte")
 }

@@ -18,7 +18,7 @@ import (
 
 func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 	err := b.with(func(c *client) error {
-		apis, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.kafka)
+		apis, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.cluster())
 		if err != nil {
 			return err
 		}
@@ -48,7 +48,7 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 func (b *broker) awaitsNodes(ctx context.Context) bool {
 	formed := b.formed
 	_ = b.with(func(c *client) error { // the next attempt shows any error
-		resp, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, c.kafka)
+		resp, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, c.cluster())
 		b.formed = err == nil && len(resp.Brokers) >= b.Replicas
 		return err
 	})
@@ -132,8 +132,14 @@ func (c *client) createTopic(ctx context.Context) error {
 		settings = append(settings, ", "+name+"="+value)
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Topics, req.TimeoutMillis = []kmsg.CreateTopicsRequestTopic{topic}, timeoutMillis
-	resp, err := req.RequestWith(ctx, c.kafka)
+	req.Topics, req.TimeoutMillis = []kmsg.CreateTopicsRequestTopic{topic}, c.broker.timeoutMillis(ctx)
+	resp, err := req.RequestWith(ctx, c.cluster())
+	if unparsable(err) != nil { // the topic may exist all the same
+		if _, absent := c.findLeader(ctx); absent == nil {
+			c.broker.exists.Store(true)
+			return nil
+		}
+	}
 	if err != nil {
 		return err
 	}

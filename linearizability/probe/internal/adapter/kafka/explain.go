@@ -37,8 +37,11 @@ func (b *broker) Setup([]string) (lines []string) {
 		}
 		lines = append(lines, text+". After them, read those partitions.")
 	}
-	if b.Settings["compression"] != "" {
-		lines = append(lines, "Compress each batch with gzip.")
+	if codec := b.Settings["compression"]; codec != "" {
+		lines = append(lines, "Compress each batch with "+codec+".")
+	}
+	if b.tagsRecords() {
+		lines = append(lines, fmt.Sprintf("Give each record the last %d bytes of its name as the header `%s`, and as the key unless a step names one.", tagBytes, headerName))
 	}
 	return lines
 }

@@ -29,8 +29,8 @@ func (c *client) isLost(ctx context.Context, err error) bool {
 	}
 	resp, err := (&kmsg.CreateTopicsRequest{
 		Topics:        []kmsg.CreateTopicsRequestTopic{{Topic: c.topic, NumPartitions: 1, ReplicationFactor: int16(b.Replicas)}},
-		TimeoutMillis: timeoutMillis, ValidateOnly: true,
-	}).RequestWith(ctx, c.kafka)
+		TimeoutMillis: b.timeoutMillis(ctx), ValidateOnly: true,
+	}).RequestWith(ctx, c.cluster())
 	return err == nil && len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == 0
 }
 

@@ -74,25 +74,46 @@ func (b *broker) Elect(ctx context.Context, node int) error {
 		if slices.Contains(ids, unknownID) {
 			return errUnknownNode
 		}
-		replicas := slices.Concat(ids[node:], ids[:node])
-		assign := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-		assign.TimeoutMillis = timeoutMillis
-		assign.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
-			Topic: b.Topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: c.partition, Replicas: replicas}},
-		}}
-		if _, err := assign.RequestWith(ctx, c.kafka); err != nil {
-			return err
+		if err := c.assign(ctx, slices.Concat(ids[node:], ids[:node])); err != nil {
+			return fmt.Errorf("AlterPartitionReassignments: %w", err)
 		}
-		elect := kmsg.NewPtrElectLeadersRequest()
-		elect.TimeoutMillis = timeoutMillis
-		elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: b.Topic, Partitions: []int32{c.partition}}}
-		resp, err := elect.RequestWith(ctx, c.kafka)
-		if err != nil {
-			return err
+		if err := c.electPreferred(ctx); err != nil {
+			return fmt.Errorf("ElectLeaders: %w", err)
 		}
-		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-			return errMalformed
-		}
-		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+		return nil
 	})
+}
+
+func (c *client) assign(ctx context.Context, replicas []int32) error {
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	req.TimeoutMillis = c.broker.timeoutMillis(ctx)
+	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
+		Topic: c.topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: c.partition, Replicas: replicas}},
+	}}
+	switch resp, err := req.RequestWith(ctx, c.cluster()); {
+	case err != nil:
+		return err
+	case resp.ErrorCode != 0:
+		return kerr.ErrorForCode(resp.ErrorCode)
+	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
+		return errMalformed
+	default:
+		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+	}
+}
+
+func (c *client) electPreferred(ctx context.Context) error {
+	req := kmsg.NewPtrElectLeadersRequest()
+	req.TimeoutMillis = c.broker.timeoutMillis(ctx)
+	req.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: c.topic, Partitions: []int32{c.partition}}}
+	switch resp, err := req.RequestWith(ctx, c.cluster()); {
+	case err != nil:
+		return err
+	case resp.ErrorCode != 0:
+		return kerr.ErrorForCode(resp.ErrorCode)
+	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
+		return errMalformed
+	default:
+		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+	}
 }

@@ -5,13 +5,26 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"purgelab/linearizability/internal/kafkacase"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
-// observe notes a violation that the history cannot show.
+func (b *broker) waivers() []string { return slices.Concat(b.Allow, b.Without) }
+
+func (b *broker) waives(w adapter.Waiver) bool { return kafkacase.Waives(b.waivers(), string(w)) }
+
+// observe notes a violation that the history cannot show, unless the user has waived it.
 func (b *broker) observe(v adapter.Violation) {
+	if b.waives(v.Waiver) {
+		return
+	}
+	if v.Waiver != "" {
+		v.Reason += "; " + v.Waiver.Flag() + " accepts that"
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !slices.ContainsFunc(b.observed, func(other adapter.Violation) bool { return other.Class == v.Class && other.Promise == v.Promise }) {
@@ -40,11 +53,15 @@ type bound struct {
 // lie between the one seen before the request, and the one that ListOffsets gives after it. If those two
 // contradict each other, the history shows that. Beside other clients most values exceed the one seen, and only lower ones
 // are checked.
-func (c *client) checkReported(ctx context.Context, api string, known *bound, reported int64) {
+func (c *client) checkReported(ctx context.Context, api kmsg.Key, known *bound, reported int64) {
+	waiver := adapter.Waiver(kafkacase.FetchBounds)
+	if api == kmsg.Produce {
+		waiver = kafkacase.ProduceLogStart
+	}
 	switch b := c.broker; {
 	case reported == known.seen || !b.Sequential && (reported > known.seen || b.RecreatesTopic()):
 		return
-	case b.changesLeaders() || c.epoch == anyEpoch && b.Local || slices.Contains(b.Without, adapter.ReportedBounds):
+	case b.changesLeaders() || c.epoch == anyEpoch && b.Local || b.waives(waiver):
 		return // a new leader or a follower may be behind
 	}
 	before := known.seen
@@ -57,9 +74,9 @@ func (c *client) checkReported(ctx context.Context, api string, known *bound, re
 			class = adapter.MinorDifference
 		}
 		c.broker.observe(adapter.Violation{
-			Class:   class,
-			Promise: fmt.Sprintf("a %s response reports the partition's %s", api, known.name),
-			Reason:  fmt.Sprintf("%s reported the %s %d, but it was %d before, and ListOffsets gave %d just after", api, known.name, reported, before, after),
+			Class: class, Waiver: waiver,
+			Promise: fmt.Sprintf("a %s response reports the partition's %s", api.Name(), known.name),
+			Reason:  fmt.Sprintf("%s reported the %s %d, but it was %d before, and ListOffsets gave %d just after", api.Name(), known.name, reported, before, after),
 		})
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -30,7 +29,7 @@ func (c *client) bookmark(ctx context.Context, o *operation.Op) (operation.Answe
 	return c.deleteOffset(ctx, coordinator, group)
 }
 
-func (c *client) coordinator(ctx context.Context, group string) (*kgo.Broker, error) {
+func (c *client) coordinator(ctx context.Context, group string) (kmsg.Requestor, error) {
 	if b := c.coordinators[group]; b != nil {
 		return b, nil
 	}
@@ -46,11 +45,11 @@ func (c *client) coordinator(ctx context.Context, group string) (*kgo.Broker, er
 	if err := errorOf(resp.ErrorCode); err != nil {
 		return nil, err
 	}
-	c.coordinators[group] = c.kafka.Broker(int(resp.NodeID))
+	c.coordinators[group] = c.node(resp.NodeID)
 	return c.coordinators[group], nil
 }
 
-func (c *client) commit(ctx context.Context, to *kgo.Broker, group string, next int64) (operation.Answer, error) {
+func (c *client) commit(ctx context.Context, to kmsg.Requestor, group string, next int64) (operation.Answer, error) {
 	partition := kmsg.NewOffsetCommitRequestTopicPartition()
 	partition.Partition, partition.Offset = c.partition, next
 	req := kmsg.NewPtrOffsetCommitRequest()
@@ -66,7 +65,7 @@ func (c *client) commit(ctx context.Context, to *kgo.Broker, group string, next 
 	return outcome(operation.Answer{}, resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-func (c *client) committed(ctx context.Context, to *kgo.Broker, group string) (operation.Answer, error) {
+func (c *client) committed(ctx context.Context, to kmsg.Requestor, group string) (operation.Answer, error) {
 	// Versions below 8 use Group and Topics, and later ones use Groups.
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Group, req.Topics = group, []kmsg.OffsetFetchRequestTopic{{Topic: c.topic, Partitions: []int32{c.partition}}}
@@ -100,7 +99,7 @@ func (c *client) committed(ctx context.Context, to *kgo.Broker, group string) (o
 	return outcome(operation.Answer{Position: operation.At(next - 1)}, code)
 }
 
-func (c *client) deleteOffset(ctx context.Context, to *kgo.Broker, group string) (operation.Answer, error) {
+func (c *client) deleteOffset(ctx context.Context, to kmsg.Requestor, group string) (operation.Answer, error) {
 	req := kmsg.NewPtrOffsetDeleteRequest()
 	req.Group = group
 	req.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: c.topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: c.partition}}}}

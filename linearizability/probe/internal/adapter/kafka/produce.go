@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,13 +24,9 @@ func (c *client) produce(ctx context.Context, ask *operation.Ask) (operation.Ans
 	}
 	batch, records := kafkacase.NewBatch(timestamp), make([]kmsg.Record, len(ask.Payloads))
 	for i, payload := range ask.Payloads {
-		if records[i].Value = []byte(payload); ask.Subject != "" {
-			records[i].Key = []byte(ask.Subject)
-		}
+		records[i] = c.broker.newRecord(string(payload), ask.Subject)
 	}
-	if c.broker.Settings["compression"] != "" {
-		batch.Attributes = kafkacase.Gzip
-	}
+	batch.Attributes = int16(max(slices.Index(kafkacase.Codecs, c.broker.Settings["compression"]), 0))
 	if ask.DedupID != "" {
 		by, err := c.producer(ctx, ask.DedupID)
 		if err != nil {
@@ -38,7 +35,7 @@ func (c *client) produce(ctx context.Context, ask *operation.Ask) (operation.Ans
 		batch.ProducerID, batch.ProducerEpoch, batch.FirstSequence = by.ProducerID, by.ProducerEpoch, 0
 	}
 	req := kmsg.NewPtrProduceRequest()
-	req.Acks, req.TimeoutMillis = -1, timeoutMillis
+	req.Acks, req.TimeoutMillis = -1, c.broker.timeoutMillis(ctx)
 	req.Topics = []kmsg.ProduceRequestTopic{{
 		Topic: c.topic, TopicID: c.topicID,
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: c.partition, Records: kafkacase.EncodeBatch(batch, records)}},
@@ -60,7 +57,7 @@ func (c *client) produce(ctx context.Context, ask *operation.Ask) (operation.Ans
 		return operation.Answer{}, adapter.NoEffect(fmt.Errorf("%w: %w", adapter.ErrUnmodelled, kerr.DuplicateSequenceNumber))
 	case p.ErrorCode == 0:
 		if c.end.seen = max(c.end.seen, p.BaseOffset+int64(len(records))); resp.Version >= kafkacase.LogStartVersion {
-			c.checkReported(ctx, "Produce", &c.start, p.LogStartOffset)
+			c.checkReported(ctx, kmsg.Produce, &c.start, p.LogStartOffset)
 		}
 	}
 	return outcome(operation.Answer{Position: operation.At(p.BaseOffset), Timestamp: new(op.Timestamp(timestamp))}, p.ErrorCode)

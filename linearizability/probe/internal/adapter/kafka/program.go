@@ -31,8 +31,8 @@ func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 		Topic, Servers, ClusterID, Compression string
 		Config                                 map[string]string
 		Nodes                                  int
-		Starts                                 bool
-	}{r, b.Topic, strings.Join(b.Addrs, ","), clusterID, b.Settings["compression"], b.topicConfig(), b.Replicas, b.Local && !r.Has(adapter.Manual, adapter.Suspend)}
+		Tags, Starts                           bool
+	}{r, b.Topic, strings.Join(b.Addrs, ","), clusterID, b.Settings["compression"], b.topicConfig(), b.Replicas, b.tagsRecords(), b.Local && !r.Has(adapter.Manual, adapter.Suspend)}
 	var source strings.Builder
 	if err := t.Execute(&source, data); err != nil {
 		return "", err

@@ -29,7 +29,7 @@ func (b *broker) ReadReplica(ctx context.Context, node int) ([]operation.Record,
 	if _, err := c.findLeader(ctx); err != nil {
 		return nil, err
 	}
-	c.leader, c.epoch = c.kafka.Broker(node+1), anyEpoch
+	c.leader, c.epoch = c.node(int32(node+1)), anyEpoch
 	start, err := c.listOffsets(ctx, debuggingID, &operation.Ask{Which: op.EarliestOffset})
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"purgelab/linearizability/internal/kafkacase"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/operation"
 )
@@ -37,7 +38,7 @@ var settings = []adapter.Setting{
 		Name: "partitions", Help: "partitions of the topic; the middle one is tested, and the others must not change",
 		Values: []string{"0", "3"}, Min: 2, Max: 16, Rare: true, Optional: true,
 	},
-	{Name: "compression", Help: "the codec of the producers' batches", Values: []string{"none", "gzip"}, Rare: true, Optional: true},
+	{Name: "compression", Help: "the codec of the producers' batches", Values: kafkacase.Codecs, Rare: true, Optional: true},
 	{
 		// It only changes how soon a kill must follow a deletion, so it is no condition of a failure.
 		Name: "checkpoint-ms", Help: "interval at which the log start is saved (default 500; Kafka's own is 60000)",
@@ -49,7 +50,8 @@ var settings = []adapter.Setting{
 var needs = map[string]string{
 	"segment-bytes": "segment-bytes", "retention-bytes": "retention-bytes", "retention": "incremental-alter-configs",
 	"cleanup=compact": "cleanup-compact", "cleanup=compact+delete": "cleanup-compact-delete", "timestamps": "unlimited-retention",
-	"topic": "delete-topics", "partitions": "several-partitions", "compression": "gzip",
+	"topic": "delete-topics", "partitions": "several-partitions",
+	"compression=gzip": "gzip", "compression=snappy": "snappy", "compression=lz4": "lz4", "compression=zstd": "zstd",
 }
 
 func needsOf(s adapter.Settings) (features []string) {
@@ -88,8 +90,8 @@ const (
 	// segmentMillis rolls the segments, because retention by size and compaction spare the active one.
 	segmentMillis = "50"
 	// batchOverhead is the header of a record batch. recordOverhead bounds the fields of a record
-	// besides its value, with a key of one byte.
-	batchOverhead, recordOverhead = 61, 12
+	// besides its value, with its key and header.
+	batchOverhead, recordOverhead = 61, 15 + 2*tagBytes
 	// batchMessages is the largest batch of a random workload, and maxBatchBytes is below Kafka's default limit.
 	batchMessages, maxBatchBytes = 16, 1 << 20
 )

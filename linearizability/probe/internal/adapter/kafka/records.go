@@ -1,0 +1,63 @@
+package kafka
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"purgelab/linearizability/internal/kafkacase"
+	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/model/excerpt"
+)
+
+// A history records only a record's value, so the adapter itself checks its key and header. Both hold the
+// record's tag, which is the end of its name. The key of a compacted topic is the append's subject instead.
+const headerName, tagBytes = "h", 4
+
+// nameOf returns a value without its padding.
+func nameOf(value []byte) string {
+	name, _, _ := bytes.Cut(value, []byte("."))
+	return string(name)
+}
+
+func tagOf(name string) string { return name[max(len(name)-tagBytes, 0):] }
+
+// tagsRecords reports whether the records carry a tag.
+func (b *broker) tagsRecords() bool { return !b.waives(kafkacase.KeysAndHeaders) }
+
+// newRecord returns the record for one payload of an append, and remembers its key.
+func (b *broker) newRecord(payload, subject string) kmsg.Record {
+	r, key := kmsg.Record{Value: []byte(payload)}, subject
+	if name := nameOf(r.Value); b.tagsRecords() {
+		key, r.Headers = cmp.Or(subject, tagOf(name)), []kmsg.Header{{Key: headerName, Value: []byte(tagOf(name))}}
+		b.keys.Store(name, key)
+	}
+	if key != "" {
+		r.Key = []byte(key)
+	}
+	return r
+}
+
+// checkRecord compares a fetched record with the produced one. The checker reports one that was never produced.
+func (b *broker) checkRecord(r *kgo.Record) {
+	name := nameOf(r.Value)
+	key, produced := b.keys.Load(name)
+	if !produced {
+		return
+	}
+	changed := func(part, sent string) {
+		b.observe(adapter.Violation{
+			Class: adapter.ChangedRecord, Promise: "a record keeps its " + part,
+			Reason: fmt.Sprintf("%s at offset %d was produced with %s=%s, and fetched with %s", name, r.Offset, part, sent, excerpt.Message(kafkacase.DescribeKeyAndHeaders(r))),
+		})
+	}
+	if key != string(r.Key) {
+		changed("key", key.(string))
+	}
+	if len(r.Headers) != 1 || r.Headers[0].Key != headerName || string(r.Headers[0].Value) != tagOf(name) {
+		changed("headers", headerName+":"+tagOf(name))
+	}
+}
