@@ -32,7 +32,7 @@ GROUPS      ?= 300
 GUARDS      ?= each
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
-RELEASE     := 0f229ff8
+RELEASE     := d66708ee
 
 # Compilers and tests are short-lived, so less garbage collection saves time.
 test test-long test-race test-full check crash-points: export GOGC ?= 400

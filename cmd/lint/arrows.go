@@ -64,6 +64,12 @@ var arrows = []arrow{
 		From: []string{"traces", "traces/behaviours", "traces/guards", "traces/models", "traces/proof", "traces/tlc"}, Never: []string{"model", "impl/replica", "impl/sim/...", "cmd/..."},
 		Why: "a trace is judged by the specification alone",
 	}, {
+		From: []string{"linearizability/probe/internal/decide/...", "linearizability/probe/internal/explain/..."}, Never: []string{"linearizability/probe/internal/play/live"},
+		Why: "the stages after play see recordings, and no process",
+	}, {
+		From: []string{"linearizability/probe/internal/plan/...", "linearizability/probe/internal/play/...", "linearizability/probe/internal/decide/..."}, Never: []string{"linearizability/probe/internal/explain/..."},
+		Why: "an explanation cannot change an outcome",
+	}, {
 		From: []string{"cmd/purgelab"}, Never: []string{"cmd/purgelabd/...", "database/sql", "github.com/jackc/...", "github.com/minio/minio-go/...", "github.com/prometheus/..."},
 		Why: "purgelab links no database driver or metrics client",
 	}, {

@@ -43,10 +43,6 @@ type probeCommand struct {
 	shard      string
 }
 
-// defaultShrinkTimeout limits the shrinking of a failing workload if --shrink-timeout is not given.
-// It does not apply to a replay, or to a single probe of a broker that was already running.
-const defaultShrinkTimeout = 3 * time.Minute
-
 func newProbeCmd() *cobra.Command {
 	f := probeCommand{Options: probe.Defaults("")}
 	cmd := &cobra.Command{
@@ -159,7 +155,7 @@ func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 		}
 	}
 	if running := len(f.Addrs) > 0 || f.Target == "exec" && f.NodeCommand == ""; !cmd.Flags().Changed("shrink-timeout") && len(f.scripts) == 0 && (many || !running) {
-		f.ShrinkTimeout = defaultShrinkTimeout
+		f.ShrinkTimeout = probe.DefaultShrinkTimeout
 	}
 
 	// Unlike other commands, probe survives a second interrupt, because it must stop its child processes.

@@ -53,14 +53,11 @@ type searchProgress struct {
 	scripts, groups int
 }
 
-// line returns the line to print at a time since the start, or "". Unless a new group has appeared, the intervals
+// line returns the line to print at a time since the start, or "". A new group is printed at once. Other intervals
 // grow with that time.
 func (p *searchProgress) line(r *probe.SweepResult, now time.Duration) string {
 	wait := min(max(p.at, minProgressInterval), maxProgressInterval)
-	if len(r.Groups) > p.groups {
-		wait = minProgressInterval
-	}
-	if now-p.at < wait || r.Probes == p.scripts {
+	if len(r.Groups) <= p.groups && (now-p.at < wait || r.Probes == p.scripts) {
 		return ""
 	}
 	*p = searchProgress{now, r.Probes, len(r.Groups)}

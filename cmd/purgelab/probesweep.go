@@ -163,6 +163,9 @@ func (r *sweepOutput) groupText(g *probe.Group) string {
 		return b.String()
 	}
 	probeRow(&b, "violation", "%s", g.Reason)
+	if g.Precedent() != "" {
+		probeRow(&b, "matches", "%s", g.Precedent())
+	}
 	if len(g.Scripts) == 0 {
 		probeRow(&b, "bug report", "%s", filepath.Join(r.dir(r.Out, g.Example), probe.BugFile))
 	}

@@ -135,15 +135,6 @@ func TestReplayIsComparedWithTheBaseline(t *testing.T) {
 	}
 }
 
-// The builds are equal, but fail on different topics.
-func TestFailureThatDependsOnChanceIsNoRegression(t *testing.T) {
-	longtest.Mark(t)
-	t.Parallel()
-	r := explore(t, twoBuilds(t, 2, oneIn(2, 0, "ignores-keep"), oneIn(2, 1, "ignores-keep")))
-	require.Equal(t, verdict.Pass, r.Verdict, "%v %v", titles(r.Groups), r.Undecided)
-	require.Positive(t, r.Old)
-}
-
 func TestBaselineNeedsScriptsAndABuild(t *testing.T) {
 	t.Parallel()
 	o := twoBuilds(t, 0, always(""), always("")).Options

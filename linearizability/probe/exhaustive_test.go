@@ -40,13 +40,13 @@ func explore(t *testing.T, x *Exhaustive) *SweepResult {
 	return r
 }
 
-// exploreUntilFailure interrupts the probe at its first group.
+// exploreUntilFailure interrupts the probe once its first group has been shrunk.
 func exploreUntilFailure(t *testing.T, x *Exhaustive) *SweepResult {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	x.Updated = func(r *SweepResult) {
-		if len(r.Groups) > 0 {
+		if len(r.Groups) > 0 && len(r.Groups[0].Scripts) > 0 {
 			cancel()
 		}
 	}
@@ -170,29 +170,6 @@ func TestExhaustiveFindsTheShortestScript(t *testing.T) {
 			})
 		})
 	}
-}
-
-// interruptAtReplay is a log that calls the function when the probe follows up a failure.
-type interruptAtReplay func()
-
-func (interrupt interruptAtReplay) Write(line []byte) (int, error) {
-	if strings.Contains(string(line), "replaying it alone") {
-		interrupt()
-	}
-	return len(line), nil
-}
-
-func TestInterruptedExhaustiveCountsTheFailedScript(t *testing.T) {
-	t.Parallel()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	x := exhaustiveMock(t, streamProfile(), "forgets-purges", 2)
-	x.Faults = []string{"kill"}
-	x.Log = interruptAtReplay(cancel)
-	r, err := x.Run(ctx)
-	require.NoError(t, err)
-	require.Len(t, r.Groups, 1)
-	require.Greater(t, r.Probes, r.Passed)
 }
 
 func TestExhaustiveIsUndecidedWithoutAnAnswer(t *testing.T) {

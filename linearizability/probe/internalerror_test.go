@@ -11,7 +11,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
-	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
@@ -55,7 +55,7 @@ func TestPanicInOneProbeDoesNotEndTheSweep(t *testing.T) {
 	require.Equal(t, []Undecided{{Seed: 1, Reason: "internal error of purgelab: planted in a client"}}, r.Undecided)
 	require.EqualValues(t, 2, deleted.Load())
 	require.GreaterOrEqual(t, operationLines(readFile(t, SeedDir(w.Out, 1), HistoryFile)), 2*60)
-	require.Contains(t, string(readFile(t, SeedDir(w.Out, 1), LogsDir, live.PanicLog)), "TestPanicInOneProbe")
+	require.Contains(t, string(readFile(t, SeedDir(w.Out, 1), LogsDir, play.PanicLog)), "TestPanicInOneProbe")
 }
 
 func TestPanicInOneScriptDoesNotEndTheSearch(t *testing.T) {

@@ -54,6 +54,9 @@ func clusteredTarget(profile adapter.Profile, quirks string) adapter.Target {
 				if n.Command.Args = []string{"sleep", "600"}; quirks == crashes {
 					n.Command.Args = []string{"sh", "-c", "until [ -e ../crashed ]; do sleep 0.01; done; echo out of range; exit 1"}
 				}
+				if err := os.MkdirAll(filepath.Join(n.DataDir, "topics"), 0o755); err != nil { // a fault of the disk needs data
+					return err
+				}
 			}
 			config.Addrs = []string{c.Dir()}
 			clusters.Store(c.Dir(), c)

@@ -6,10 +6,10 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/adapter/kafka"
 	"purgelab/linearizability/probe/internal/config"
-	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/explain/group"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
-	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script/source"
@@ -51,7 +51,7 @@ type (
 	// SweepResult is the outcome of a sweep, or of an exhaustive probe.
 	SweepResult = search.SweepResult
 	// Group is a set of failed probes that probably hit the same bug.
-	Group = triage.Group
+	Group = group.Group
 	// Undecided is a probe without a verdict.
 	Undecided = search.Undecided
 	// Scope says which scripts of one theme an exhaustive probe has decided.
@@ -68,19 +68,20 @@ const (
 	LogsDir     = result.LogsDir
 	ScriptFile  = result.ScriptFile
 	BugFile     = result.BugFile
-	SweepFile   = search.SweepFile
+	SweepFile   = result.SearchFile
 )
 
 const (
-	MaxClients       = config.MaxClients       // bounds Options.Clients
-	MaxJobs          = search.MaxJobs          // bounds Sweep.Jobs
-	MaxSteps         = search.MaxSteps         // bounds Exhaustive.Steps
-	DefaultTimeLimit = search.DefaultTimeLimit // of an exhaustive probe that has no other bound
-	TrackRecord      = source.TrackRecord      // names all scripts that are part of this program
+	MaxClients           = config.MaxClients           // bounds Options.Clients
+	MaxJobs              = search.MaxJobs              // bounds Sweep.Jobs
+	MaxSteps             = search.MaxSteps             // bounds Exhaustive.Steps
+	DefaultTimeLimit     = search.DefaultTimeLimit     // of an exhaustive probe that has no other bound
+	DefaultShrinkTimeout = search.DefaultShrinkTimeout // the commands' value of Options.ShrinkTimeout
+	TrackRecord          = source.TrackRecord          // names all scripts that are part of this program
 )
 
 // ErrUsage marks an error in the options, or in the responses of an adapter program.
-var ErrUsage = live.ErrUsage
+var ErrUsage = play.ErrUsage
 
 // Defaults returns the default options for a target. The caller must set Out.
 func Defaults(name string) Options { return config.Defaults(name) }
@@ -110,7 +111,7 @@ func Settings(name string) []Setting {
 }
 
 // SeedDir is the directory of one probe of a sweep.
-func SeedDir(out string, seed uint64) string { return search.SeedDir(out, seed) }
+func SeedDir(out string, seed uint64) string { return result.SeedDir(out, seed) }
 
 // ScriptDir is the directory of one script of an exhaustive probe.
-func ScriptDir(out string, number uint64) string { return search.ScriptDir(out, number) }
+func ScriptDir(out string, number uint64) string { return result.ScriptDir(out, number) }

@@ -3,37 +3,24 @@
 // it lets the broker settle and reads everything back. It then checks the recorded history
 // against the broker's contract.
 //
-// This package is the API. Each internal package answers one question:
+// This package is the API. Package search leads each probe through four stages, in one direction:
 //
-//	config     which options does a probe have?
-//	adapter    how does a request reach this broker?
-//	fault      how is the broker broken, and healed?
-//	traffic    what do the clients send, and how is it recorded?
-//	script     how is a sequence of requests and faults written, played and shrunk?
-//	judging    what is the verdict on this history?
-//	run        how does one probe or one batch run?
-//	result     what does a probe leave behind?
-//	search     which probes run, in a sweep or an exhaustive probe?
-//	decision   what runs next, what is the outcome of each script, and what is the verdict?
-//	examine    to which finding does this failure belong?
-//	baseline   does the older build fail in the same way?
-//	crashstate which states can a crash leave, and does the broker recover from each?
-//	triage     which failures are one bug, and which are known?
-//	reproduce  which short script shows this failure?
-//	bugreport  what does the broker's maintainer read?
+//	plan     which scripts run, with which faults, and in which order?
+//	play     what does a build reply to a script?
+//	decide   what is the outcome of each script, and what is the verdict?
+//	explain  which failures are one bug, and what does the broker's maintainer read?
+//
+// The other internal packages define what the stages share: options, adapters, faults, scripts and results.
 //
 // docs/brokers.md is the guide, and docs/probe.md lists the targets, faults and limits.
 package probe
 
 import (
 	"context"
-	"errors"
 
 	"purgelab/linearizability/probe/internal/config"
-	"purgelab/linearizability/probe/internal/explain/bugreport"
-	"purgelab/linearizability/probe/internal/play/live"
-	"purgelab/linearizability/probe/internal/reproduce"
-	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/play"
+	"purgelab/linearizability/probe/internal/search"
 	"purgelab/linearizability/verdict"
 )
 
@@ -46,25 +33,9 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		err = config.ErrBaselineNeedsScripts
 	}
 	if err != nil {
-		return nil, live.Usage(err)
+		return nil, play.Usage(err)
 	}
 	return runAttempts(ctx, c)
-}
-
-// runOnce runs a probe, checks its history, and reports the result.
-func runOnce(ctx context.Context, p *live.Probe) error {
-	if err := p.Check(ctx); err != nil {
-		return err
-	}
-	r := reproduce.NewReplayer(p)
-	r.Judge(ctx, p)
-	r.Close()
-	if p.Result.Verdict == verdict.Fail {
-		if err := live.UnlessInternal(p.Guard(func() error { return reproduce.Explain(ctx, p) })); err != nil {
-			return err
-		}
-	}
-	return bugreport.WriteFiles(p)
 }
 
 // runAttempts runs a probe. It repeats a replay until one fails, or as many have passed as the script has
@@ -73,15 +44,14 @@ func runAttempts(ctx context.Context, c config.Config) (*Result, error) {
 	// Replays may be incomplete this many times for each that passes, and before the first.
 	const maxIncomplete = 10
 	for attempt, passed := 1, 0; ; attempt++ {
-		p := live.New(c)
-		r := p.Result
 		if c.Script != nil {
-			r.Attempts = attempt
+			c.Attempt = attempt
 		}
-		if err := runOnce(ctx, p); err != nil {
+		p, err := search.RunOne(ctx, c)
+		if err != nil {
 			return nil, err
 		}
-		_, stepFailed := errors.AsType[script.IncompleteError](p.Incomplete)
+		r, stepFailed := p.Result, p.Run.SkippedStep()
 		if r.Verdict == verdict.Pass {
 			passed++
 		} else if r.Verdict == verdict.Fail || !stepFailed || ctx.Err() != nil || attempt-passed == maxIncomplete*(passed+1) {

@@ -116,5 +116,5 @@ func TestNodeThatNeverRestartsIsUndecided(t *testing.T) {
 	r := mustRun(t, o)
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Contains(t, r.Reason, "exited by itself")
-	require.Contains(t, r.Warnings[0], "also fails without the script's requests")
+	require.Contains(t, r.Reason, "also fails without the script's requests")
 }

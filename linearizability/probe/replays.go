@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/config"
-	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script/source"
 	"purgelab/linearizability/verdict"
@@ -70,7 +70,7 @@ func (w *Replays) Run(ctx context.Context) (*ReplaysResult, error) {
 	r := &ReplaysResult{Format: result.Format, Target: w.Target, Skipped: []SkippedScript{}, Verdict: verdict.Pass, Out: w.Out}
 	pending, err := w.prepare(r)
 	if err != nil {
-		return nil, live.Usage(err)
+		return nil, play.Usage(err)
 	}
 	for _, next := range pending {
 		begin := time.Now()

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"purgelab/linearizability/check"
+	outcomes "purgelab/linearizability/probe/internal/decide/outcome"
 	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
@@ -70,7 +72,7 @@ func (c Config) testCrashes(t *testing.T, open func(t *testing.T, dir string) Lo
 	}
 	s.run(t.Context(), func(report string) { t.Helper(); t.Error(report) })
 	t.Log(s.summary())
-	if reason := s.whyUntested(t.Context()); reason != "" && len(s.reported) == 0 {
+	if reason := s.whyUntested(t.Context()); reason != "" {
 		t.Error("logtest: the test has shown nothing: ", reason)
 	}
 	const untested = "logtest: TestCrashes only killed the log after each request. It tested no power loss, no I/O error and no crash " +
@@ -89,9 +91,10 @@ type crashSearch struct {
 	steps    int
 	deadline time.Time
 	// reported holds the kinds of failure that have been printed, and similar counts the further failures.
-	reported   map[string]bool
-	similar    int
-	purgesSeen int
+	reported map[string]bool
+	similar  int
+	tally    outcomes.Tally
+	evidence check.Evidence
 }
 
 func (c Config) newCrashSearch(ctx context.Context, log *child) (*crashSearch, error) {
@@ -154,7 +157,7 @@ func (s *crashSearch) run(ctx context.Context, report func(string)) {
 // shown anything, so it then goes on for up to maxOvertime.
 func (s *crashSearch) goesOn(ctx context.Context) bool {
 	late := time.Since(s.deadline)
-	return ctx.Err() == nil && (late < 0 || late < maxOvertime && len(s.reported) == 0 && s.whyUntested(ctx) != "")
+	return ctx.Err() == nil && (late < 0 || late < maxOvertime && s.whyUntested(ctx) != "")
 }
 
 // examine counts an outcome, and returns the report on it if it is a new kind of failure.
@@ -163,11 +166,11 @@ func (s *crashSearch) examine(ctx context.Context, o *outcome) string {
 		return ""
 	}
 	if s.plan.Decided(o.Case); o.Verdict == verdict.Pass {
-		if o.Report.Evidence != nil {
-			s.purgesSeen += o.Report.Evidence.PurgesSeen
-		}
+		s.tally[outcomes.Passed]++
+		s.evidence = *check.TotalEvidence([]check.Result{{Evidence: &s.evidence}, {Evidence: o.Report.Evidence}})
 		return ""
 	}
+	s.tally[outcomes.Failed]++
 	kind := o.kind()
 	if s.reported[kind] {
 		s.similar++
@@ -254,15 +257,11 @@ func (s *crashSearch) summary() string {
 	return strings.Join(lines, "\n")
 }
 
-// whyUntested says why the trials so far cannot make a pass, or returns "".
+// whyUntested says why the verdict on the trials so far is undecided, or returns "".
 func (s *crashSearch) whyUntested(ctx context.Context) string {
-	switch missing := s.plan.Missing(); {
-	case ctx.Err() != nil:
-		return "it was interrupted"
-	case missing != nil:
-		return "it lacks " + strings.Join(missing, ", ")
-	case s.purgesSeen == 0:
-		return "no read shows that a deletion took effect"
+	v, reason := s.tally.Verdict(outcomes.Basis{Interrupted: ctx.Err() != nil, Missing: s.plan.Missing(), Evidence: &s.evidence})
+	if v != verdict.Undecided {
+		return ""
 	}
-	return ""
+	return cmp.Or(reason, "it was interrupted")
 }

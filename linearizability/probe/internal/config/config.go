@@ -32,11 +32,15 @@ type Config struct {
 	// Script is nil unless the probe is a replay. Repeated is set if the script has been replayed before.
 	Script   *script.Script
 	Repeated bool
+	// Attempt is the value of Result.Attempts.
+	Attempt int
+	// Chosen holds the settings as the user gave them. Unlike Settings, it keeps those with default values.
+	Chosen map[string]string
 }
 
 // New validates the options, and fills in those that follow from the others or from the seed.
 func New(options Options) (o Config, err error) {
-	o.Options = options
+	o.Options, o.Chosen = options, options.Settings
 	switch err = o.findTarget(); {
 	case err != nil:
 	case o.Replay != "":

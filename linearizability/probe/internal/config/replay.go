@@ -9,6 +9,8 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/script/source"
+	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // NewReplay is like New, but for a script that has been read already.
@@ -85,4 +87,20 @@ func (o Config) OnBaseline() Config {
 	}
 	o.Baseline = ""
 	return o
+}
+
+// EmptyScript returns a script without requests for a topic with the given settings. It has a step for each verb.
+func (o *Config) EmptyScript(settings map[string]string, verbs ...string) *script.Script {
+	s := &script.Script{Target: o.Target, Nodes: o.Nodes, Settings: settings, Without: o.Without, Attempts: 1}
+	for _, verb := range verbs {
+		s.Steps = append(s.Steps, script.Step{Verb: verb})
+	}
+	return s
+}
+
+// OneAppend returns a script that any broker passes.
+func (o *Config) OneAppend() *script.Script {
+	s := o.EmptyScript(o.Settings, operation.Append)
+	s.Steps[0].Ask.Payloads = []op.Payload{"m1"}
+	return s
 }

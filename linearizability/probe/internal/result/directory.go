@@ -1,9 +1,14 @@
 package result
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"purgelab/linearizability/cmdline"
+	"purgelab/linearizability/probe/internal/fault"
 )
 
 // The files of a probe's output directory.
@@ -26,13 +31,14 @@ const (
 var probeFiles = []string{File, HistoryFile, ReducedFile, ReportFile, LogsDir, ScriptFile, BugFile, ReplayDir, FurtherDir, FaultsFile}
 
 // Claim creates the output directory. It replaces only the files of an earlier
-// probe, and only if force is set.
+// probe and the page of an earlier search, and only if force is set. That search's scripts stay, because the
+// probe may be replaying one.
 func Claim(dir string, force bool) error {
 	for _, name := range probeFiles {
-		if _, err := os.Lstat(filepath.Join(dir, name)); err != nil {
+		if !has(dir, name) {
 			continue
 		}
-		if _, err := os.Stat(filepath.Join(dir, FaultsFile)); err != nil {
+		if pageOfSearch := name == ReportFile && has(dir, SearchFile); !has(dir, FaultsFile) && !pageOfSearch {
 			return fmt.Errorf("--out %s already holds %s, which no probe wrote; choose another directory", dir, name)
 		}
 		if !force {
@@ -60,4 +66,26 @@ func Remove(dir string) error {
 	}
 	_ = os.Remove(dir) // fails if the user has put a file there
 	return nil
+}
+
+func has(dir, name string) bool {
+	_, err := os.Lstat(filepath.Join(dir, name))
+	return err == nil
+}
+
+// AppendFaults adds events to the FaultsFile of a claimed directory.
+func AppendFaults(dir string, events ...fault.Event) error {
+	f, err := os.OpenFile(filepath.Join(dir, FaultsFile), os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return err
+	}
+	for _, e := range events {
+		err = errors.Join(err, json.NewEncoder(f).Encode(e))
+	}
+	return errors.Join(err, f.Close())
+}
+
+// CheckCommand returns the command that checks the history in a directory.
+func CheckCommand(dir string) string {
+	return cmdline.New("check").Args(filepath.Join(dir, HistoryFile)).String()
 }

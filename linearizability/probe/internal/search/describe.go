@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/explain/group"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/report"
 	"purgelab/model/excerpt"
@@ -13,7 +13,7 @@ import (
 
 // Tally counts the results in a line.
 func (r *SweepResult) Tally() string {
-	failures := func(groups []*triage.Group) (n int) {
+	failures := func(groups []*group.Group) (n int) {
 		for _, g := range groups {
 			n += g.Failures
 		}
@@ -77,11 +77,14 @@ func describeScope(s Scope) string {
 	if s.Steps > 0 {
 		parts = append(parts, "all with "+complete)
 	}
-	if s.NextShare > 0 || s.Steps == 0 {
+	if s.NextShare >= 0.01 {
 		parts = append(parts, share+" of those with "+plural(s.Steps+1, "request"))
 	}
 	if s.NovelSteps > s.Steps+1 {
 		parts = append(parts, fmt.Sprint("a selection with up to ", s.NovelSteps))
+	}
+	if parts == nil {
+		return scripts + ", which do not cover any length completely"
 	}
 	return scripts + ", including " + strings.Join(parts, ", and ")
 }

@@ -1,147 +1,153 @@
 package search
 
 import (
-	"cmp"
 	"context"
+	"slices"
 	"time"
 
-	"purgelab/linearizability/batch"
-	"purgelab/linearizability/probe/internal/decide/triage"
-	"purgelab/linearizability/probe/internal/decision"
-	"purgelab/linearizability/probe/internal/examine"
+	"purgelab/linearizability/probe/internal/decide"
+	"purgelab/linearizability/probe/internal/decide/outcome"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
-	"purgelab/model/broker"
+	"purgelab/linearizability/probe/internal/play"
 )
 
 const (
-	// tick is how often the driver tells the machine the time, and updateInterval how often it at least writes the result.
+	// tick is how often the driver looks for room for another batch. It writes the result after each change, but
+	// at most once a tick, and at least once in updateInterval.
 	tick, updateInterval = 100 * time.Millisecond, 5 * time.Second
-	// callJobs is the number of trials of faults at calls at a time for each core. A trial mostly waits.
-	callJobs = 4
-	// clusterExaminations is the number of examinations at a time on a cluster, whose replays mostly wait for elections.
-	clusterExaminations = 3
+	// waitingPerJob is the number of further batches, for each job, that may be waiting for a broker.
+	waitingPerJob = 6
+	// clusterTasks is the number of failures that are shrunk at a time on a cluster, whose replays mostly wait for elections.
+	clusterTasks = 3
 )
 
-type (
-	work      = decision.Work[*exhaustive.Case, *recording]
-	answer    = decision.Result[*exhaustive.Case, *recording]
-	scriptRun = decision.Run[*exhaustive.Case, *recording]
-	outcome   = decision.Outcome[*exhaustive.Case, *recording]
-	judgement = decision.Judgement[*recording]
-)
+// driver starts the batches and the tasks of an exhaustive probe, and ends them in time. It gives no outcome.
+type driver struct {
+	*exploring
+	batches *decide.Batches
+	began   time.Time
+	// done takes, from each goroutine that has ended, a function that updates the counts below.
+	done chan func()
 
-// drive runs the work of a decision.Machine, each in a goroutine, until the machine is done. It decides nothing. An
-// error ends the search like an interrupt.
-func (e *exploring) drive(ctx context.Context) (_ decision.Tally, err error) {
+	running, explaining int
+	// finished counts the batches that have ended, and spent is the sum of their times.
+	finished int
+	spent    time.Duration
+}
+
+// drive runs the plan until it has no further script, its time is up, or ctx ends.
+func (e *exploring) drive(ctx context.Context) {
+	d := &driver{exploring: e, batches: decide.NewBatches(e.judge, e, e.calls), began: time.Now(), done: make(chan func())}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	examining, hurry := context.WithCancel(ctx)
+	limited, hurry := context.WithCancel(ctx)
 	defer hurry()
-	type finished struct {
-		*answer
-		err error
-	}
-	machine, done := decision.New(e.config(), &e.scripts, findings{e}), make(chan finished)
-	began, updated := time.Now(), time.Now()
-	for last := (finished{}); ; {
-		if err = cmp.Or(err, last.err); err != nil {
+	ticker, certain := time.NewTicker(tick), false
+	defer ticker.Stop()
+	for {
+		if e.failure() != nil {
 			stop()
 		}
-		out := machine.Step(decision.Input[*exhaustive.Case, *recording]{
-			Now: time.Since(began), Result: last.answer, Waiting: e.waiting(), Interrupted: ctx.Err() != nil,
-		})
-		if out.Hurry {
-			hurry()
+		if !certain && e.hasFailed() && e.timeLimit > 0 {
+			// The rest of the time is for confirming the scripts, and then for stopping the brokers.
+			from, grace := d.overtime()
+			defer time.AfterFunc(time.Until(from.Add(grace*6/10)), hurry).Stop()
+			defer time.AfterFunc(time.Until(from.Add(grace*8/10)), stop).Stop()
+			certain = true
 		}
-		for _, w := range out.Work {
-			own := ctx
-			if w.Examines() {
-				own = examining
+		d.startTasks(ctx, limited, false)
+		for limited.Err() == nil && d.hasRoom() && d.startBatch(limited) {
+		}
+		if d.running+d.explaining == 0 {
+			if d.startTasks(ctx, limited, !d.isPast(e.timeLimit)); d.explaining == 0 {
+				return
 			}
-			go func() {
-				result, err := e.do(own, w)
-				done <- finished{result, err}
-			}()
-		}
-		for _, o := range out.Outcomes {
-			err = cmp.Or(err, e.count(o))
-		}
-		if len(out.Outcomes) > 0 || time.Since(updated) > updateInterval {
-			err, updated = cmp.Or(err, e.update(machine.Tally, true)), time.Now()
-		}
-		if out.Done {
-			return machine.Tally, err
 		}
 		select {
-		case last = <-done:
-		case <-time.After(tick):
-			last = finished{}
+		case count := <-d.done:
+			count()
+		case <-ticker.C:
+		}
+		e.publish()
+	}
+}
+
+// overtime returns the period within which a search ends whose verdict has just become certain.
+func (d *driver) overtime() (from time.Time, length time.Duration) {
+	if d.ShrinkTimeout == DefaultShrinkTimeout && !slices.Contains(d.Fixed, "shrink-timeout") {
+		return d.began.Add(d.timeLimit), d.timeLimit / 4
+	}
+	return d.began.Add(max(d.timeLimit, time.Since(d.began))), d.ShrinkTimeout
+}
+
+func (d *driver) isPast(t time.Duration) bool { return d.timeLimit > 0 && time.Since(d.began) > t }
+
+// hasRoom reports whether another batch may begin. Replays get a share of the jobs.
+func (d *driver) hasRoom() bool {
+	room := d.judge.Capacity()
+	jobs, busy := room.Batches, d.running
+	if d.explaining+d.judge.Backlog() > 0 {
+		if jobs /= 2; d.root.Nodes > 1 {
+			jobs = max(room.Batches/4, min(room.Batches-1, 1))
 		}
 	}
+	// A batch that only waits leaves its job to another. The replays for its outcomes are few, and mostly wait too.
+	if d.Jobs == 0 && room.Batches > 1 && room.Scripts > 1 && d.running < room.Batches*(1+waitingPerJob) {
+		busy = d.batches.Playing() - room.Waiting
+	}
+	return busy < jobs && d.judge.Backlog() <= room.Batches && !d.batches.SeeksCause()
 }
 
-// waiting counts the running batches that leave the processors idle.
-func (e *exploring) waiting() (n int) {
-	for _, waits := range e.playing.Range {
-		if waits.(func() bool)() {
-			n++
+// startBatch begins the plan's next batch, unless most of it would run after the time limit.
+func (d *driver) startBatch(ctx context.Context) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	late, open := d.isPast(d.timeLimit-d.spent/time.Duration(2*d.finished+1)), d.tally[outcome.Failed] == 0
+	if late && open && d.scripts.RequiredLeft() { // the default limit does not apply to those
+		late = d.TimeLimit > 0 && d.isPast(d.timeLimit)
+	}
+	if late && d.running+d.finished > 0 || open && len(d.undecided) == decide.MaxUndecided {
+		return false
+	}
+	cases := d.scripts.Next()
+	if len(cases) == 0 {
+		return false
+	}
+	d.running++
+	run, began := d.batches.Begin(cases), time.Now()
+	go func() {
+		run(ctx)
+		d.done <- func() { d.running, d.finished, d.spent = d.running-1, d.finished+1, d.spent+time.Since(began) }
+	}()
+	return true
+}
+
+// startTasks starts as many tasks of the explanation as may run. With one job, they wait for the batch.
+func (d *driver) startTasks(ctx, limited context.Context, spare bool) {
+	limit := 1
+	if d.judge.Capacity().Batches == 1 {
+		limit -= d.running
+	} else if d.root.Nodes > 1 {
+		limit = clusterTasks
+	}
+	for d.explaining < limit && limited.Err() == nil {
+		task := d.reports.Next(spare)
+		if task == nil {
+			return
 		}
+		d.explaining++
+		go func() {
+			met, err := task(ctx, limited)
+			d.noteChange(err)
+			d.decideUnplanned(limited, met)
+			d.done <- func() { d.explaining-- }
+		}()
 	}
-	return n
 }
 
-func (e *exploring) config() decision.Config {
-	jobs := e.jobs()
-	c := decision.Config{
-		TimeLimit: e.timeLimit, Extends: e.TimeLimit == 0, ScreenRounds: e.replays.ScreenRounds(), Separate: e.atCalls(),
-		Jobs: jobs, JobsWhileExamining: jobs / 2, Overlaps: e.Jobs == 0 && jobs > 1, Examinations: 1,
+// decideUnplanned counts runs as further scripts.
+func (e *exploring) decideUnplanned(ctx context.Context, runs []*play.Recording) {
+	for _, r := range runs {
+		e.Record(&exhaustive.Case{Script: r.Script}, e.judge.DecideOne(ctx, r))
 	}
-	if e.root.Nodes > 1 {
-		c.JobsWhileExamining, c.Examinations = max(jobs/4, min(jobs-1, 1)), clusterExaminations
-	}
-	return c
-}
-
-// jobs is the number of batches at a time.
-func (e *exploring) jobs() int {
-	switch o := e.root; {
-	case e.Jobs > 0:
-		return e.Jobs
-	case o.Adapter.SlowStart || !o.Local():
-		return 1
-	case e.atCalls():
-		return callJobs * batch.Jobs(0)
-	case e.plan.Topics == 1 || e.plan.CheapBatches:
-		return 2 * batch.Jobs(0)
-	}
-	return max(batch.Jobs(0), 2)
-}
-
-// findings implements decision.Triage.
-type findings struct{ *exploring }
-
-func (f findings) Pick(recordings, underWay []*recording, spare bool) (int, bool) {
-	var failures []*examine.Failure
-	for _, r := range recordings {
-		failures = append(failures, r.failure)
-	}
-	var harms []broker.Class
-	for _, r := range underWay {
-		if classes := triage.Classes(r.probe().Result.Violations); len(classes) > 0 {
-			harms = append(harms, classes[0].Harm())
-		}
-	}
-	return f.examiner.Pick(failures, harms, spare)
-}
-
-func (f findings) StopsNode(c *exhaustive.Case) bool {
-	return f.examiner.StopsNode(c.Script, f.summary.Version)
-}
-
-func (f findings) SkipsCrash(scripts int) bool { return f.examiner.SkipsCrash(scripts) }
-
-// Resembles reports whether a script contains the other, or has its fault at the same call.
-func (f findings) Resembles(c, undecided *exhaustive.Case) bool {
-	return f.atCalls() && f.calls.Neighbours(c, undecided) ||
-		triage.Compare(&triage.Failure{Script: undecided.Script}, &triage.Failure{Script: c.Script}) != triage.Different
 }

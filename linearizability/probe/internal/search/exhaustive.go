@@ -5,17 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/config"
-	"purgelab/linearizability/probe/internal/decision"
+	"purgelab/linearizability/probe/internal/decide"
+	"purgelab/linearizability/probe/internal/decide/outcome"
+	"purgelab/linearizability/probe/internal/decide/reduce"
+	"purgelab/linearizability/probe/internal/explain"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/plan/crashstate"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/live"
-	"purgelab/linearizability/probe/internal/reproduce"
 )
 
 // MaxSteps bounds Exhaustive.Steps.
@@ -23,6 +25,10 @@ const MaxSteps = exhaustive.MaxSteps
 
 // DefaultTimeLimit is the time limit of an exhaustive probe that has no other bound.
 const DefaultTimeLimit = 2 * time.Minute
+
+// DefaultShrinkTimeout is the commands' value of Options.ShrinkTimeout. With it, an exhaustive probe that has failed ends
+// within a quarter of its time limit after that limit. Any other value replaces that quarter.
+const DefaultShrinkTimeout = 3 * time.Minute
 
 // Scope says which scripts of one theme an exhaustive probe has decided.
 type Scope = exhaustive.Scope
@@ -51,7 +57,7 @@ type Exhaustive struct {
 	CallWindow time.Duration
 	// Known is as in Sweep.
 	Known []string
-	// Updated, if not nil, receives the result so far after each batch. It must not keep it.
+	// Updated, if not nil, receives the result so far after each change. It must not keep it.
 	Updated func(*SweepResult)
 }
 
@@ -59,66 +65,73 @@ type Exhaustive struct {
 type exploring struct {
 	*search
 	*Exhaustive
-	// root holds the options that all scripts share, and collects the warnings.
-	root    *live.Probe
-	replays *reproduce.Replayer
-	plan    *exhaustive.Plan
-	// calls is nil unless the faults are at file system calls.
-	calls   *crashstate.Plan
-	scripts scripts
-	// failedTrial is a run that has failed before the search began, or nil.
-	failedTrial *live.Probe
+	// root holds the options that all scripts share, and out collects the warnings.
+	root    *config.Config
+	out     *play.Output
+	judge   *decide.Judge
+	reports *explain.Scripts
+	// calls is nil unless the faults are at calls.
+	calls *crashstate.Plan
+	basis outcome.Basis
 
-	// playing holds, for each running batch, a function that reports whether it only waits. numbers holds the results
-	// of claimNumber. The goroutines of the work change nothing else here.
-	playing, numbers sync.Map
-
-	// unexamined counts the failing scripts that count in a group only because they resemble it.
-	unexamined int
-	undecided  []Undecided // indexed by Outcome.Like
+	// The lock of the search guards the remaining fields.
+	scripts   scripts
+	undecided []*undecidedScript
+	err       error
+	// changed is set if the result has changed since it was updated.
+	changed bool
+	updated time.Time
 }
 
-// Run runs the scripts and groups their violations. It keeps SweepFile up to date, and returns what it
+// Run runs the scripts and groups their violations. It keeps result.SearchFile up to date, and returns what it
 // has found when ctx ends.
 func (x *Exhaustive) Run(ctx context.Context) (*SweepResult, error) {
-	root, err := x.rootProbe()
+	return x.run(ctx, live.NewPlayer)
+}
+
+func (x *Exhaustive) run(ctx context.Context, newPlayer func(config.Config, *play.Output, int) play.Player) (*SweepResult, error) {
+	root, err := x.configure()
 	if err != nil {
-		return nil, live.Usage(err)
+		return nil, play.Usage(err)
 	}
 	limit := x.TimeLimit
 	if x.Steps == 0 && limit == 0 {
 		limit = DefaultTimeLimit
 	}
-	e := &exploring{Exhaustive: x, root: root, replays: reproduce.NewReplayer(root)}
-	if e.search, err = begin(&root.Config, x.Jobs, limit, x.Known); err != nil {
+	e := &exploring{Exhaustive: x, root: root, out: play.NewOutput(&root.Options), updated: time.Now()}
+	if e.search, err = begin(root, x.Jobs, limit, x.Known); err != nil {
 		return nil, err
 	}
 	if e.summary.Evidence = (&check.Evidence{}); x.Shards > 0 {
 		e.summary.Shard = fmt.Sprintf("%d/%d", x.Shard, x.Shards)
 	}
-	var tally decision.Tally
-	if err = e.makePlan(ctx); err == nil {
-		if e.tryKeepingProcesses(ctx); e.jobs() > 1 {
-			e.replays.RunBesideBatches()
-		}
-		e.summary.Grid = newGrid(e.plan)
-		tally, err = e.drive(ctx)
-	} else if !errors.Is(err, live.ErrUsage) {
-		if e.summary.Reason, err = root.Redact(err), nil; e.plan == nil {
-			e.summary.Reason += fmt.Sprintf(" (in %s)", ScriptDir(x.Out, 0))
-		}
+	replays := reduce.New(newPlayer(*root, e.out, x.Jobs), root, e.out)
+	e.judge, e.reports = decide.NewJudge(replays, e.precedents), e.explainer.Scripts(replays)
+
+	survey, err := replays.Survey(ctx)
+	if err == nil {
+		err = e.makePlan(ctx, survey)
 	}
-	if e.replays.Close(); errors.Is(err, live.ErrUsage) {
-		return nil, live.Usage(errors.New(root.Redact(err)))
+	switch {
+	case err == nil:
+		e.decideUnplanned(ctx, survey.Violations)
+		e.drive(ctx)
+	case errors.Is(err, play.ErrUsage):
+		e.err = err
+	default:
+		e.basis.Obstacle = e.out.Redact(err)
 	}
-	if e.unexamined > 0 && ctx.Err() == nil {
-		root.Warn("%d of the failing scripts were not replayed, and count in a group only because they resemble it; they may show other bugs", e.unexamined)
+	if replays.Close(); errors.Is(e.err, play.ErrUsage) {
+		return nil, play.Usage(errors.New(e.out.Redact(e.err)))
 	}
-	return &e.summary, errors.Join(err, e.update(tally, ctx.Err() != nil || err != nil), e.writePage())
+	if n := e.reports.Unexamined(); n > 0 && ctx.Err() == nil {
+		e.out.Warn("%d of the failing scripts were not replayed, and count in a group only because they resemble it; they may show other bugs", n)
+	}
+	return &e.summary, errors.Join(e.err, e.update(ctx.Err() != nil || e.err != nil), e.writePage())
 }
 
-// rootProbe validates the options. The faults of the result are verbs of steps.
-func (x *Exhaustive) rootProbe() (*live.Probe, error) {
+// configure validates the options. The faults of the result are verbs of steps.
+func (x *Exhaustive) configure() (*config.Config, error) {
 	o := x.Options
 	switch {
 	case o.Vary || o.Replay != "":
@@ -149,7 +162,7 @@ func (x *Exhaustive) rootProbe() (*live.Probe, error) {
 		}
 	}
 	c.Faults, c.Progress = verbs, nil
-	return live.New(c), nil
+	return &c, nil
 }
 
 // checkCallFaults refuses faults at a call beside others.
@@ -162,6 +175,3 @@ func checkCallFaults(names []string) error {
 	}
 	return nil
 }
-
-// atCalls reports whether the probe puts its faults at file system calls.
-func (e *exploring) atCalls() bool { return e.root.Needs(fault.Script) }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/probe/internal/decision"
+	"purgelab/linearizability/probe/internal/decide/outcome"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"
@@ -49,8 +49,8 @@ func newGrid(plan *exhaustive.Plan) *Grid {
 	return g
 }
 
-func (g *Grid) add(s *script.Script, status decision.Status) {
-	if s.Case() != "" || status == decision.Skipped {
+func (g *Grid) add(s *script.Script, status outcome.Status) {
+	if s.Case() != "" || status == outcome.Skipped {
 		return
 	}
 	removals, faults := s.Purges(), slices.DeleteFunc(s.Faults(), func(verb string) bool { return fault.OfStep(verb).Traces })
@@ -76,13 +76,13 @@ func (g *Grid) add(s *script.Script, status decision.Status) {
 	}
 }
 
-func (o Outcomes) with(status decision.Status) Outcomes {
+func (o Outcomes) with(status outcome.Status) Outcomes {
 	switch status {
-	case decision.Passed:
+	case outcome.Passed:
 		o.Passed++
-	case decision.Failed:
+	case outcome.Failed:
 		o.Failed++
-	case decision.Known, decision.Old:
+	case outcome.Known, outcome.Old:
 		o.Excused++
 	default:
 		o.Undecided++

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"purgelab/linearizability/internal/textfile"
-	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/explain/bugreport"
+	"purgelab/linearizability/probe/internal/explain/group"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/report"
@@ -35,12 +35,12 @@ func (s *search) writePage() error {
 
 // ReadPage returns the page of the search that is stored in dir. Its links work from the directory pageDir.
 func ReadPage(dir, pageDir string) (none report.Page, _ error) {
-	file, o := filepath.Join(dir, SweepFile), overview{SweepResult: &SweepResult{}, dir: dir}
+	file, o := filepath.Join(dir, result.SearchFile), overview{SweepResult: &SweepResult{}, dir: dir}
 	text, err := textfile.ReadFile(file, maxFileMiB)
 	if err != nil {
 		return none, err
 	}
-	hasNull := func(g *triage.Group) bool { return g == nil || slices.Contains(g.Scripts, nil) }
+	hasNull := func(g *group.Group) bool { return g == nil || slices.Contains(g.Scripts, nil) }
 	switch err := json.Unmarshal(text, o.SweepResult); {
 	case err != nil:
 		return none, fmt.Errorf("%s: %w", file, err)
@@ -117,9 +117,9 @@ func (o overview) count(n int) string {
 // probeDir returns the directory of a seed or a script, relative to that of the search.
 func (o overview) probeDir(number uint64) string {
 	if o.Scopes == nil {
-		return SeedDir("", number)
+		return result.SeedDir("", number)
 	}
-	return ScriptDir("", number)
+	return result.ScriptDir("", number)
 }
 
 // scriptDir does the same for a shrunk script. Its stored path begins with the directory that the search had then.
@@ -163,8 +163,8 @@ func listing(text string) string {
 	return strings.Join(append(settings, s.Lines()...), "\n")
 }
 
-func (o overview) groups(groups []*triage.Group, verdict string) (cards []report.Section) {
-	for _, g := range triage.WorstFirst(slices.Clone(groups)) {
+func (o overview) groups(groups []*group.Group, verdict string) (cards []report.Section) {
+	for _, g := range group.WorstFirst(slices.Clone(groups)) {
 		dir, note := o.probeDir(g.Example), o.count(g.Failures)+" failed in this way."
 		if len(g.Scripts) > 0 {
 			dir = o.scriptDir(g.Scripts[0])
@@ -188,6 +188,9 @@ func (o overview) groups(groups []*triage.Group, verdict string) (cards []report
 		}
 		if len(g.Also) > 0 {
 			note += " Also seen: " + strings.Join(g.Also, ", ") + "."
+		}
+		if g.Precedent() != "" {
+			note += " It matches " + g.Precedent() + "."
 		}
 		if len(g.KnownAs) > 0 {
 			note += " Known as " + strings.Join(g.KnownAs, ", ") + "."

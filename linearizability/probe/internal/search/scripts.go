@@ -3,18 +3,24 @@ package search
 import (
 	"slices"
 
-	"purgelab/linearizability/probe/internal/decision"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"
 )
 
 // source is the plan of the short scripts, or that of the faults at their calls.
 type source interface {
-	decision.Plan[*exhaustive.Case]
+	// Next returns scripts that can share a broker, the required ones first, or nil if none is ready.
+	Next() []*exhaustive.Case
+	// RequiredLeft reports whether Next has yet to return a required script.
+	RequiredLeft() bool
+	// Decided records that a script has passed or failed.
+	Decided(*exhaustive.Case)
+	// Missing names the required scripts that are not decided.
+	Missing() []string
 	Scopes() []Scope
 }
 
-// scripts implements decision.Plan. Before those of its source, it hands out some further required scripts, each alone.
+// scripts hands out some further required scripts, each alone, before those of its source.
 type scripts struct {
 	source
 	extra  []*exhaustive.Case

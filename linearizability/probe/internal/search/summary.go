@@ -1,4 +1,5 @@
-// Package search runs many probes and sums them up. A Sweep runs one random workload for each seed, and
+// Package search leads probes through the stages plan, play, decide and explain, and sums them up.
+// A Sweep runs one random workload for each seed, and
 // Exhaustive runs every short script.
 package search
 
@@ -9,22 +10,22 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
+	"sync"
 	"time"
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/decide"
+	"purgelab/linearizability/probe/internal/decide/outcome"
 	"purgelab/linearizability/probe/internal/decide/triage"
-	"purgelab/linearizability/probe/internal/examine"
+	"purgelab/linearizability/probe/internal/explain"
+	"purgelab/linearizability/probe/internal/explain/group"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/verdict"
 )
-
-// SweepFile holds the SweepResult. Each probe that did not pass has a directory seed-N beside it.
-const SweepFile = "probes.json"
 
 // MaxJobs bounds Sweep.Jobs.
 const MaxJobs = 64
@@ -39,12 +40,12 @@ type SweepResult struct {
 	Probes int `json:"probes"`
 	Passed int `json:"passed"`
 	// Baseline is the version of Options.Baseline. Old counts the scripts that fail on it in the same way.
-	Baseline  string          `json:"baseline,omitempty"`
-	Old       int             `json:"old_failures,omitempty"`
-	Groups    []*triage.Group `json:"groups"`
-	Undecided []Undecided     `json:"undecided"`
+	Baseline  string         `json:"baseline,omitempty"`
+	Old       int            `json:"old_failures,omitempty"`
+	Groups    []*group.Group `json:"groups"`
+	Undecided []Undecided    `json:"undecided"`
 	// Known holds the groups that do not count towards the verdict; see Sweep.Known.
-	Known []*triage.Group `json:"known,omitempty"`
+	Known []*group.Group `json:"known,omitempty"`
 	// Scopes says which scripts an exhaustive probe has decided, and Evidence what their right replies show.
 	Scopes   []Scope         `json:"scopes,omitempty"`
 	Evidence *check.Evidence `json:"evidence,omitempty"`
@@ -85,20 +86,16 @@ type OldFailure struct {
 	Reason string `json:"reason"`
 }
 
-// SeedDir is the directory of one probe of a sweep.
-func SeedDir(out string, seed uint64) string { return filepath.Join(out, fmt.Sprintf("seed-%d", seed)) }
-
-// ScriptDir is the directory of one script of an exhaustive probe.
-func ScriptDir(out string, number uint64) string {
-	return filepath.Join(out, fmt.Sprintf("script-%d", number))
-}
-
 // search is the state that both kinds of search have.
 type search struct {
-	began     time.Time
-	timeLimit time.Duration
-	examiner  *examine.Examiner
-	summary   SweepResult
+	began      time.Time
+	timeLimit  time.Duration
+	precedents *decide.Precedents
+	explainer  *explain.Explainer
+
+	mu      sync.Mutex // guards the remaining fields
+	tally   outcome.Tally
+	summary SweepResult
 }
 
 // begin validates the options that all searches have, reads the known scripts, and claims the directory.
@@ -112,83 +109,29 @@ func begin(o *config.Config, jobs int, timeLimit time.Duration, names []string) 
 		err = errors.New("--fault-command needs --jobs 1, because each probe must know all the faults that it meets")
 	case timeLimit < 0:
 		err = errors.New("--time-limit must not be negative")
-	case slices.ContainsFunc(known, func(k *triage.Known) bool { return within(o.Out, k.File) }):
+	case slices.ContainsFunc(known, func(k *triage.Known) bool { return result.Within(o.Out, k.File) }):
 		err = fmt.Errorf("--out %s holds scripts of --known, which this run would replace; choose another directory", o.Out)
 	default:
-		err = claimSweepDirectory(o.Out, o.Force)
+		err = result.ClaimSearch(o.Out, o.Force)
 	}
 	if err != nil {
-		return nil, live.Usage(err)
+		return nil, play.Usage(err)
 	}
-	s := &search{began: time.Now(), timeLimit: timeLimit, examiner: examine.New(known)}
+	s := &search{began: time.Now(), timeLimit: timeLimit, precedents: decide.NewPrecedents(known), explainer: explain.New(known)}
 	s.summary = SweepResult{Format: result.Format, Target: o.Target, Out: o.Out, Undecided: []Undecided{}}
-	return s, s.save(verdict.Undecided, true)
+	return s, s.save(outcome.Basis{Interrupted: true})
 }
 
-// save writes SweepFile. Its verdict is v, unless the summary shows a worse one.
-func (s *search) save(v verdict.Verdict, unfinished bool) error {
+// save writes result.SearchFile, with the verdict so far.
+func (s *search) save(b outcome.Basis) error {
 	r := &s.summary
-	r.Groups, r.Known = s.examiner.Groups()
-	r.Interrupted, r.Verdict = unfinished, v
+	r.Groups, r.Known = s.explainer.Groups()
+	r.Probes, r.Passed, r.Old, r.Interrupted = s.tally.Ran(), s.tally[outcome.Passed], s.tally[outcome.Old], b.Interrupted
+	r.Verdict, r.Reason = s.tally.Verdict(b)
 	slices.SortFunc(r.Undecided, func(a, b Undecided) int { return cmp.Compare(a.Seed, b.Seed) })
-	switch {
-	case len(r.Groups) > 0 || v == verdict.Fail:
-		r.Verdict = verdict.Fail
-	case len(r.Undecided) > 0 || r.Reason != "" || unfinished:
-		r.Verdict = verdict.Undecided
-	}
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(r.Out, SweepFile), append(text, '\n'), 0o644)
-}
-
-var probeDirName = regexp.MustCompile(`^(seed|script)-[0-9]+$`)
-
-// claimSweepDirectory creates the output directory. It removes only the probes of an earlier
-// sweep, and only if force is set.
-func claimSweepDirectory(dir string, force bool) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("--out: %w", err)
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return fmt.Errorf("--out: %w", err)
-	}
-	swept := slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == SweepFile })
-	if swept && !force {
-		return fmt.Errorf("--out %s holds earlier probes; choose another directory, or replace them with --force", dir)
-	}
-	page := filepath.Join(dir, result.ReportFile)
-	if _, err := os.Lstat(page); err == nil && !swept {
-		return fmt.Errorf("--out %s already holds %s, which no sweep of probes wrote; choose another directory", dir, result.ReportFile)
-	}
-	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !probeDirName.MatchString(e.Name()) })
-	for _, e := range entries {
-		if _, err := os.Stat(filepath.Join(dir, e.Name(), result.FaultsFile)); !swept || err != nil {
-			return fmt.Errorf("--out %s already holds %s, which no sweep of probes wrote; choose another directory", dir, e.Name())
-		}
-	}
-	for _, e := range entries {
-		if err := result.Remove(filepath.Join(dir, e.Name())); err != nil {
-			return err
-		}
-	}
-	if err := os.Remove(page); !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	return nil
-}
-
-// within reports whether a file lies below the directory of one of the probes of the search in out.
-func within(out, file string) bool {
-	parent, err := os.Stat(out)
-	dir, _ := filepath.Abs(file) // after an error, the loop ends at once
-	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if above, err := os.Stat(filepath.Dir(dir)); err == nil && os.SameFile(parent, above) && probeDirName.MatchString(filepath.Base(dir)) {
-			return true
-		}
-	}
-	return false
+	return os.WriteFile(filepath.Join(r.Out, result.SearchFile), append(text, '\n'), 0o644)
 }

@@ -5,15 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"purgelab/linearizability/batch"
 	"purgelab/linearizability/probe/internal/config"
-	"purgelab/linearizability/probe/internal/examine"
-	"purgelab/linearizability/probe/internal/explain/bugreport"
-	"purgelab/linearizability/probe/internal/play/live"
-	"purgelab/linearizability/probe/internal/reproduce"
+	"purgelab/linearizability/probe/internal/decide/outcome"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/verdict"
 )
@@ -37,21 +34,20 @@ type Sweep struct {
 // sweeping is the state of one call of Sweep.Run.
 type sweeping struct {
 	*Sweep
-	mu sync.Mutex // guards the remaining fields
 	*search
 }
 
-// Run runs the probes and groups their violations. It keeps SweepFile up to date, and returns
+// Run runs the probes and groups their violations. It keeps result.SearchFile up to date, and returns
 // what it has found when ctx ends.
 func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
 	first, err := w.configure(w.From)
 	switch {
 	case err != nil:
-		return nil, live.Usage(err)
+		return nil, play.Usage(err)
 	case w.Baseline != "":
-		return nil, live.Usage(config.ErrBaselineNeedsScripts)
+		return nil, play.Usage(config.ErrBaselineNeedsScripts)
 	case w.To < w.From:
-		return nil, live.Usage(fmt.Errorf("the seeds %d..%d are no range", w.From, w.To))
+		return nil, play.Usage(fmt.Errorf("the seeds %d..%d are no range", w.From, w.To))
 	}
 	s := &sweeping{Sweep: w}
 	first.Out = w.Out
@@ -68,13 +64,13 @@ func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
 	if ctx.Err() != nil {
 		err = nil
 	}
-	return &s.summary, errors.Join(err, s.save(verdict.Pass, ctx.Err() != nil || err != nil), s.writePage())
+	return &s.summary, errors.Join(err, s.save(outcome.Basis{Interrupted: ctx.Err() != nil || err != nil}), s.writePage())
 }
 
 func (w *Sweep) configure(seed uint64) (config.Config, error) {
 	o := w.Options
 	if o.Out != "" {
-		o.Out = SeedDir(w.Out, seed)
+		o.Out = result.SeedDir(w.Out, seed)
 	}
 	o.Seed, o.Log, o.Progress = seed, nil, nil
 	return config.New(o)
@@ -88,24 +84,16 @@ func (s *sweeping) seeds(yield func(uint64) bool) {
 func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err error) {
 	c, err := s.configure(seed)
 	if err != nil {
-		return none, live.Usage(err)
+		return none, play.Usage(err)
 	}
-	p := live.New(c)
-	if err := p.Check(ctx); err != nil {
+	p, err := runProbe(ctx, c, s.precedents, s.explainer)
+	if err != nil {
 		return none, err
 	}
-	r, replays := p.Result, reproduce.NewReplayer(p)
-	defer replays.Close()
-	f := &examine.Failure{Probe: p, Number: seed, Dir: p.Out, Workload: true, Replays: replays}
-	if replays.Judge(ctx, p); r.Verdict == verdict.Fail {
-		err = s.examiner.FollowUp(ctx, f, false)
-	}
-	if err = errors.Join(err, bugreport.WriteFiles(p)); err != nil {
-		return none, err
-	}
-	interrupted := r.Verdict == verdict.Undecided && ctx.Err() != nil
+	r := p.Result
+	interrupted := p.Status == outcome.Undecided && len(r.Violations) == 0 && ctx.Err() != nil
 	if r.Verdict == verdict.Pass && !p.Panicked.Load() || interrupted {
-		if err := result.Remove(p.Out); err != nil {
+		if err := result.Remove(c.Out); err != nil {
 			return none, err
 		}
 	}
@@ -117,18 +105,12 @@ func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err
 	if interrupted {
 		return none, nil
 	}
-	if s.summary.Probes++; s.summary.Version == "" {
-		s.summary.Version = r.Version
-	}
-	if r.Verdict == verdict.Pass {
-		s.summary.Passed++
-	} else if f.Finding != nil {
-		s.examiner.Count(f)
-	} else {
-		s.summary.Undecided = append(s.summary.Undecided, Undecided{Seed: seed, Reason: cmp.Or(f.Unclear, r.Reason)})
+	s.summary.Version = cmp.Or(s.summary.Version, r.Version)
+	if s.tally[p.Status]++; p.Status == outcome.Undecided {
+		s.summary.Undecided = append(s.summary.Undecided, Undecided{Seed: seed, Reason: p.Reason})
 	}
 	if s.Finished != nil {
 		s.Finished(r)
 	}
-	return none, s.save(verdict.Pass, true)
+	return none, s.save(outcome.Basis{Interrupted: true})
 }

@@ -2,7 +2,8 @@
 //
 // It compares wrong facts, not replies. A fact is a kind of read at one step of the script, with the message or
 // the counter that the read got wrong, or the request at which a node failed. Fixing one of two wrong counters thus
-// adds no fact, and an old failure hides no new one in the same reply. Package decision judges the frequencies.
+// adds no fact, and an old failure hides no new one in the same reply. Builds plays the
+// scripts, and Comparison judges how often each build shows a fact.
 package baseline
 
 import (
@@ -13,27 +14,25 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/decide/triage"
-	"purgelab/linearizability/probe/internal/decision"
-	"purgelab/linearizability/probe/internal/play/live"
-	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/model/broker"
 )
 
-// Failure is a run that did not pass. It is safe for concurrent use.
-type Failure struct {
+// Facts holds what is wrong in a run that did not pass. It is safe for concurrent use.
+type Facts struct {
 	*transcript
 	// analysed does its work only when it is needed, because it checks the history many times.
 	analysed func() *analysis
 }
 
-// Of returns the failure of a probe.
-func Of(p *live.Probe) *Failure {
+// Of returns the facts of a run.
+func Of(p *play.Recording) *Facts {
 	t := newTranscript(p)
-	return &Failure{t, sync.OnceValue(func() *analysis { return analyse(t) })}
+	return &Facts{t, sync.OnceValue(func() *analysis { return analyse(t) })}
 }
 
 // Evidence returns what the run's right replies show, or nil.
-func (f *Failure) Evidence() *check.Evidence {
+func (f *Facts) Evidence() *check.Evidence {
 	ops := slices.Clone(f.analysed().corrected)
 	for i := range ops {
 		if o := &ops[i]; !o.Removes() && !reflect.DeepEqual(o.Answer, f.ops()[i].Answer) {
@@ -45,9 +44,9 @@ func (f *Failure) Evidence() *check.Evidence {
 
 // IsRepeatedBy reports whether another run has all replies and violations of f. That is a quick way to tell that
 // it shows all of f's facts.
-func (f *Failure) IsRepeatedBy(p *live.Probe) bool { return f.isPartOf(newTranscript(p)) }
+func (f *Facts) IsRepeatedBy(p *play.Recording) bool { return f.isPartOf(newTranscript(p)) }
 
-func (f *Failure) isPartOf(other *transcript) bool {
+func (f *Facts) isPartOf(other *transcript) bool {
 	for _, v := range f.Result.Violations {
 		if !slices.ContainsFunc(other.Result.Violations, func(w check.Violation) bool { return f.factOf(v).fact == other.factOf(w).fact }) {
 			return false
@@ -63,15 +62,17 @@ func (f *Failure) isPartOf(other *transcript) bool {
 }
 
 // Observe says which of f's facts another run of the same script shows.
-func (f *Failure) Observe(p *live.Probe) decision.Replay {
-	other, r := Of(p), decision.Replay{Harms: harmsOf(p)}
+func (f *Facts) Observe(p *play.Recording) Replay {
+	other, r := Of(p), Replay{Harms: harmsOf(p)}
 	repeats, exchanges := f.isPartOf(other.transcript), other.exchanges()
 	for _, w := range f.analysed().facts {
-		sight := decision.Unreached
+		sight := Unreached
 		if repeats || other.analysed().has[w.fact] || w.isUnjudged() && exchanges[w.unjudged] {
-			sight = decision.Shown
+			sight = Shown
 		} else if other.passes(w.asked) {
-			sight = decision.Absent
+			sight = Absent
+		} else if p.Result.Semantics != "" || errors.Is(p.Incomplete, errors.ErrUnsupported) { // the broker has answered
+			sight = Unable
 		}
 		r.Facts = append(r.Facts, sight)
 	}
@@ -80,8 +81,8 @@ func (f *Failure) Observe(p *live.Probe) decision.Replay {
 
 // ObserveAny says which of f's facts any of some runs shows. Their scripts have their faults at other calls, so the
 // steps and the reads are not compared.
-func (f *Failure) ObserveAny(probes []*live.Probe) (r decision.Replay) {
-	shown, lacking := map[fact]bool{}, decision.Absent
+func (f *Facts) ObserveAny(probes []*play.Recording) (r Replay) {
+	shown, lacking := map[fact]bool{}, Absent
 	anywhere := func(w wrongFact) fact {
 		return fact{harm: w.harm, what: w.what, unjudged: exchange{reply: w.unjudged.reply}}
 	}
@@ -91,13 +92,13 @@ func (f *Failure) ObserveAny(probes []*live.Probe) (r decision.Replay) {
 		}
 		r.Harms = append(r.Harms, harmsOf(p)...)
 	}
-	undecided := func(p *live.Probe) bool { return !ranToItsEnd(p) && len(p.Result.Violations) == 0 }
+	undecided := func(p *play.Recording) bool { return !ranToItsEnd(p) && len(p.Result.Violations) == 0 }
 	if len(probes) == 0 || slices.ContainsFunc(probes, undecided) {
-		lacking = decision.Unreached
+		lacking = Unreached
 	}
 	for _, w := range f.analysed().facts {
 		if r.Facts = append(r.Facts, lacking); shown[anywhere(w)] {
-			r.Facts[len(r.Facts)-1] = decision.Shown
+			r.Facts[len(r.Facts)-1] = Shown
 		}
 	}
 	return r
@@ -105,7 +106,7 @@ func (f *Failure) ObserveAny(probes []*live.Probe) (r decision.Replay) {
 
 // Violations returns a violation for each class among some facts. If the checker has judged none of those facts,
 // judged is false, and the violations only say where the builds differ.
-func (f *Failure) Violations(facts []int) (violations []check.Violation, judged bool) {
+func (f *Facts) Violations(facts []int) (violations []check.Violation, judged bool) {
 	all := f.analysed().facts
 	judged = slices.ContainsFunc(facts, func(i int) bool { return !all[i].isUnjudged() })
 	for _, i := range facts {
@@ -117,7 +118,7 @@ func (f *Failure) Violations(facts []int) (violations []check.Violation, judged 
 	return violations, judged
 }
 
-func harmsOf(p *live.Probe) (harms []string) {
+func harmsOf(p *play.Recording) (harms []string) {
 	for _, c := range triage.Classes(p.Result.Violations) {
 		harms = append(harms, string(c.Harm()))
 	}
@@ -128,9 +129,8 @@ func harmsOf(p *live.Probe) (harms []string) {
 }
 
 // ranToItsEnd reports whether a run has had its final reads. It may have left out a step.
-func ranToItsEnd(p *live.Probe) bool {
-	_, skipped := errors.AsType[script.IncompleteError](p.Incomplete)
-	return p.History != nil && (p.Incomplete == nil || skipped)
+func ranToItsEnd(p *play.Recording) bool {
+	return p.History != nil && (p.Incomplete == nil || p.SkippedStep())
 }
 
 // passes reports whether the run got beyond a request. If that is nil, it must have run to its end.
@@ -140,5 +140,5 @@ func (t *transcript) passes(asked *question) bool {
 			return true
 		}
 	}
-	return ranToItsEnd(t.Probe)
+	return ranToItsEnd(t.Recording)
 }

@@ -9,8 +9,7 @@ import (
 
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/probe/internal/decision"
-	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/verdict"
@@ -25,11 +24,11 @@ var (
 )
 
 // expiring appends a message that may expire after 500 µs. Its first read follows at once, and the others after a delay.
-func expiring(t *testing.T, delay int, reads ...[3]string) *live.Probe {
+func expiring(t *testing.T, delay int, reads ...[3]string) *play.Recording {
 	return failedRun(t, "500", delay, append([][3]string{{"append", `{"payloads":["m1"]}`, `{"position":1}`}}, reads...))
 }
 
-func failedRun(t *testing.T, maxAge string, delay int, exchanges [][3]string) *live.Probe {
+func failedRun(t *testing.T, maxAge string, delay int, exchanges [][3]string) *play.Recording {
 	var text strings.Builder
 	for i, o := range exchanges {
 		at := 10 * i
@@ -48,13 +47,13 @@ func failedRun(t *testing.T, maxAge string, delay int, exchanges [][3]string) *l
 	require.NoError(t, err)
 	o := runner.Check(t.Context(), runner.Observations{Contract: &c, History: h})
 	require.Equal(t, verdict.Fail, o.Verdict, o.Err)
-	return &live.Probe{History: h, Topic: live.Topic{Contract: c}, Result: &result.Result{Verdict: o.Verdict, Violations: o.Violations}}
+	return &play.Recording{History: h, Topic: play.Topic{Contract: c}, Result: &result.Result{Verdict: o.Verdict, Violations: o.Violations}}
 }
 
 // newFacts returns the reasons of the violations that own has and old lacks.
-func newFacts(own, old *live.Probe) (reasons []string) {
+func newFacts(own, old *play.Recording) (reasons []string) {
 	f := Of(own)
-	violations, _ := f.Violations(decision.Unmatched([]decision.Replay{f.Observe(old)}))
+	violations, _ := f.Violations(Unmatched([]Replay{f.Observe(old)}))
 	for _, v := range violations {
 		reasons = append(reasons, v.Reason)
 	}
@@ -84,7 +83,7 @@ func pollOf(messages ...int) [3]string {
 func countOf(fields string) [3]string { return [3]string{"count", `{}`, "{" + fields + "}"} }
 
 // afterPurge appends m1 to m5, reads them, and purges m1 and m2.
-func afterPurge(t *testing.T, reads ...[3]string) *live.Probe {
+func afterPurge(t *testing.T, reads ...[3]string) *play.Recording {
 	return failedRun(t, "", 0, append([][3]string{
 		{"append", `{"payloads":["m1","m2","m3","m4","m5"],"subject":"a"}`, `{"position":1}`}, pollOf(1, 2, 3, 4, 5), {"purge", `{"at":3}`, `{}`},
 	}, reads...))
@@ -120,7 +119,7 @@ func TestRightPartOfAWrongReplyMayChange(t *testing.T) {
 
 func TestViolationQuotesTheReplyAsItCame(t *testing.T) {
 	f := Of(afterPurge(t, pollOf(1, 3, 5)))
-	violations, _ := f.Violations(decision.Unmatched([]decision.Replay{f.Observe(afterPurge(t, pollOf(1, 3, 4, 5)))}))
+	violations, _ := f.Violations(Unmatched([]Replay{f.Observe(afterPurge(t, pollOf(1, 3, 4, 5)))}))
 	require.Contains(t, violations[0].Shown[len(violations[0].Shown)-1].Answer, "1=m1")
 }
 

@@ -4,23 +4,12 @@ import (
 	"maps"
 	"slices"
 
-	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/model/operation"
 )
 
-// Refused reports whether a run is incomplete because the broker answered with an error, for example because
-// it has lost the topic. A request that timed out is no refusal.
-func Refused(p *live.Probe) bool {
-	if p.Incomplete == nil || p.History == nil || len(p.History.Foreign) == 0 {
-		return false
-	}
-	replies := p.History.Availability.ErrorReplies
-	_, last := replies[p.History.Foreign[len(p.History.Foreign)-1].Line]
-	return last || p.Unexplained && len(replies) > 0
-}
-
 // EndsLike reports whether another run is incomplete too, has stopped at the same request, and has got the same errors.
-func (f *Failure) EndsLike(p *live.Probe) bool {
+func (f *Facts) EndsLike(p *play.Recording) bool {
 	other := newTranscript(p)
 	if p.Incomplete == nil || f.stoppedAt() != other.stoppedAt() {
 		return false

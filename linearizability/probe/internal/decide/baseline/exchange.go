@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -33,7 +33,7 @@ type exchange struct {
 
 // transcript holds the exchanges of one run.
 type transcript struct {
-	*live.Probe
+	*play.Recording
 	byLine map[int]exchange
 	// times and ids name the message that has each timestamp, and each position that is no offset.
 	times map[op.Timestamp]op.Payload
@@ -44,9 +44,9 @@ type transcript struct {
 	messages map[op.Payload]operation.Record
 }
 
-func newTranscript(p *live.Probe) *transcript {
+func newTranscript(p *play.Recording) *transcript {
 	t := &transcript{
-		Probe: p, byLine: map[int]exchange{},
+		Recording: p, byLine: map[int]exchange{},
 		times: map[op.Timestamp]op.Payload{}, ids: map[operation.Position]op.Payload{}, messages: map[op.Payload]operation.Record{},
 	}
 	ops, steps := t.ops(), map[int]int{}
@@ -187,7 +187,7 @@ func (t *transcript) exchanges() map[exchange]bool {
 }
 
 // Counterparts returns, for each line of p's history, the operation of p.Old that sent the same request.
-func Counterparts(p *live.Probe) map[int]*operation.Op {
+func Counterparts(p *play.Recording) map[int]*operation.Op {
 	own, old := newTranscript(p), newTranscript(p.Old)
 	asked, counterparts := map[question]*operation.Op{}, map[int]*operation.Op{}
 	for i := 0; old.History != nil && i < len(old.History.Foreign); i++ {

@@ -214,6 +214,8 @@ func (t *transcript) correct(o *operation.Op, w wrongFact) bool {
 		answer.Position = nil
 	case o.Removes() && answer.Count != nil:
 		answer.Count = nil
+	case o.F == operation.DeleteRecords && answer.Position != nil:
+		answer.Position = nil
 	case named && answer.Code == op.OK && o.Ask.Max != nil:
 		return correctPoll(o, w.harm, message)
 	default:

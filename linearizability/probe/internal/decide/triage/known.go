@@ -128,3 +128,21 @@ func Comments(f *Failure, r *result.Reproduction) string {
 func MayBeKnown(known []*Known, f *Failure) bool {
 	return slices.ContainsFunc(known, func(k *Known) bool { return k.mayExplain(f) })
 }
+
+// Recognize returns the known scripts that are the same bug as a shrunk failure.
+func Recognize(known []*Known, f *Failure) (same []*Known) {
+	for _, k := range known {
+		if Compare(&k.Failure, f) == Same {
+			same = append(same, k)
+		}
+	}
+	return same
+}
+
+// Suggests reports whether the script has the harm, the faults and the settings of a failure. That excuses nothing.
+func (k *Known) Suggests(f *Failure) bool {
+	return k.mayExplain(f) && slices.Equal(k.needs(), f.needs())
+}
+
+// FixedIn returns the release that has fixed the bug, or "".
+func (k *Known) FixedIn() string { return k.covers.fixed }

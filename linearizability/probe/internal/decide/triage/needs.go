@@ -14,7 +14,7 @@ func (f *Failure) needs() (names []string) {
 	if f.Nodes > 1 {
 		names = append(names, "a cluster")
 	}
-	if name := f.Case(); name != "" && f.harm() != adapter.MinorDifference {
+	if name := f.Case(); name != "" && f.Harm() != adapter.MinorDifference {
 		names = append(names, "the case "+name)
 	}
 	if f.Others != nil {
@@ -39,12 +39,12 @@ func (f *Failure) needs() (names []string) {
 // Description is equal for the failures of one group: their harm, their failing read, and what they need. It
 // does not say how a script removes its messages.
 func (f *Failure) Description() string {
-	return strings.Join(append([]string{string(f.harm()), f.Read()}, f.needs()...), "; ")
+	return strings.Join(append([]string{string(f.Harm()), f.Read()}, f.needs()...), "; ")
 }
 
 // Resembles reports whether a failure that has not been shrunk does the harm of one that has, and has all that
 // one needs. That excuses nothing.
 func (f *Failure) Resembles(shrunk *Failure) bool {
 	own := f.needs()
-	return f.harm() == shrunk.harm() && !slices.ContainsFunc(shrunk.needs(), func(name string) bool { return !slices.Contains(own, name) })
+	return f.Harm() == shrunk.Harm() && !slices.ContainsFunc(shrunk.needs(), func(name string) bool { return !slices.Contains(own, name) })
 }

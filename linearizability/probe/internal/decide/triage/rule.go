@@ -47,7 +47,7 @@ func (f *Failure) Read() string {
 
 // Merge adds the violations of another run of the same script, which has done no worse harm.
 func (f *Failure) Merge(other *Failure) {
-	f.Classes = ranked(slices.Concat(f.Classes, other.Classes))
+	f.Classes = Ranked(slices.Concat(f.Classes, other.Classes))
 	for _, read := range other.Reads {
 		if !slices.Contains(f.Reads, read) {
 			f.Reads = append(f.Reads, read)
@@ -104,7 +104,8 @@ func (f *Failure) mayExplain(other *Failure) bool {
 	return (f.Target == "" || f.Target == other.Target) && f.covers.hasVersion(other.Version) && (len(f.Classes) == 0 || !slices.ContainsFunc(other.Classes, worse))
 }
 
-func (f *Failure) harm() broker.Class {
+// Harm returns that of the worst violation, or "".
+func (f *Failure) Harm() broker.Class {
 	if len(f.Classes) == 0 {
 		return ""
 	}

@@ -126,10 +126,13 @@ func TestTrackRecordExcusesOnlyOpenFindings(t *testing.T) {
 		{"unexpected message: ; " + redis, "Redis 8.8.0", FUSEOnly, []string{"redis-torn-entry"}},
 		{"unexpected message: ; " + redis, "SQLite 3.40.1", FUSEOnly, nil},
 	} {
-		f := Finding{Failure: *failure(t, c.text), Reproduction: &result.Reproduction{}}
+		f := failure(t, c.text)
 		f.Version, f.Disk = c.version, c.disk
-		f.Recognize(known)
-		require.Equal(t, c.want, f.KnownAs, "%s on %s", c.text, c.version)
+		var files []string
+		for _, k := range Recognize(known, f) {
+			files = append(files, k.File)
+		}
+		require.Equal(t, c.want, files, "%s on %s", c.text, c.version)
 	}
 }
 
@@ -180,39 +183,6 @@ func TestKnownScriptStatesWhatItCovers(t *testing.T) {
 	} {
 		require.Equal(t, c.want, Compare(failure(t, lost+c.known), failure(t, lost+c.failure)), c)
 	}
-}
-
-func TestGroupsFollowTheReadAndTheConditions(t *testing.T) {
-	var findings []*Finding
-	for _, c := range [][2]string{
-		{"poll", "set max-msgs=2; append m1; purge; kill all"},
-		{"poll", "set max-bytes=900; set payload-bytes=300; append m1; erase-message at=m1; purge keep=1; restart all"},
-		{"count", "set max-msgs=2; append m1; purge; kill all"},
-		{"poll", "append m1; purge; kill all"},
-		{"poll", "set max-msgs=2; append m1; purge"},
-	} {
-		f := &Finding{Failure: *failure(t, lost+c[1]), Count: 1}
-		f.Reads, f.Reproduction = []string{c[0]}, result.Reproducing(f.Script)
-		f.Reproduction.Reproduced, findings = 1, append(findings, f)
-	}
-	groups, _ := Groups(findings, nil)
-	require.Len(t, groups, 4)
-	require.Equal(t, "lost append in poll (one node, max-msgs) after purge, kill", groups[0].Title())
-	require.Len(t, groups[0].Scripts, 2)
-}
-
-func TestGroupHasItsWorstHarmAsTitle(t *testing.T) {
-	var findings []*Finding
-	for _, text := range []string{ignored + "append m1 m2; purge keep=1; kill all", "purged message returned, wrong purge count: ; append m1; purge subject=a; kill all"} {
-		f := &Finding{Failure: *failure(t, text), Count: 1}
-		f.Reproduction = result.Reproducing(f.Script)
-		f.Reproduction.Reproduced, findings = 1, append(findings, f)
-	}
-	groups, _ := Groups(findings, nil)
-	require.Len(t, groups, 1)
-	require.Equal(t, "purged message returned (one node) after purge, kill", groups[0].Title())
-	require.Equal(t, []string{"deletion had no effect", "wrong purge count"}, groups[0].Also)
-	require.Equal(t, []*result.Reproduction{findings[1].Reproduction, findings[0].Reproduction}, groups[0].Scripts)
 }
 
 func TestReducedScriptGetsThePausesOfItsCause(t *testing.T) {

@@ -42,10 +42,11 @@ func Classes(violations []check.Violation) (classes []broker.Class) {
 	for _, v := range violations {
 		classes = append(classes, ClassOf(v))
 	}
-	return ranked(classes)
+	return Ranked(classes)
 }
 
-func ranked(classes []broker.Class) []broker.Class {
+// Ranked sorts classes, the worst first, and removes duplicates.
+func Ranked(classes []broker.Class) []broker.Class {
 	slices.SortFunc(classes, func(a, b broker.Class) int { return cmp.Or(cmp.Compare(a.Rank(), b.Rank()), cmp.Compare(a, b)) })
 	return slices.Compact(classes)
 }
@@ -61,4 +62,10 @@ func Names(classes []broker.Class) (first string, others []string) {
 		others = append(others, string(c))
 	}
 	return string(classes[0]), others
+}
+
+// Worst returns the violation that gives a failure its title.
+func Worst(violations []check.Violation) check.Violation {
+	harms, class := Harms(violations), Classes(violations)[0]
+	return harms[slices.IndexFunc(harms, func(v check.Violation) bool { return ClassOf(v) == class })]
 }

@@ -16,8 +16,9 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/explain/group"
 	"purgelab/linearizability/probe/internal/fault/cluster"
-	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/report"
@@ -31,7 +32,7 @@ import (
 const reportTopic = "test"
 
 // probe is a probe that has ended.
-type probe struct{ *live.Probe }
+type probe struct{ *Directory }
 
 // failure describes one run that showed a violation, in terms that need no knowledge of purgelab. The failure page
 // and the bug report are two renderings of it.
@@ -50,9 +51,10 @@ type failure struct {
 }
 
 // WriteFiles writes the probe's result as JSON. It also writes its reports, unless WriteReproduction has.
-func WriteFiles(p *live.Probe) error {
+func WriteFiles(p *Directory) error {
 	p.Result.Check = probe{p}.checkCommand()
-	reportErr := live.UnlessInternal(p.Guard(probe{p}.writeReports)) // first, so that the result has its warning
+	reportErr := play.UnlessInternal(p.Guard(probe{p}.writeReports)) // first, so that the result has its warning
+	p.Result.Warnings = p.Warnings()
 	text, err := json.MarshalIndent(p.Result, "", "  ")
 	if err == nil {
 		err = os.WriteFile(p.Path(result.File), append(text, '\n'), 0o644)
@@ -75,7 +77,7 @@ func (p probe) writeReports() error {
 
 // WriteReproduction writes the reports of a shrunk script to dir, and adds them to r. They describe violation v of
 // the run shown, which is a replay of that script unless none has failed.
-func WriteReproduction(dir string, shown *live.Probe, v check.Violation, r *result.Reproduction) error {
+func WriteReproduction(dir string, shown *Directory, v check.Violation, r *result.Reproduction) error {
 	f := probe{shown}.describe(v, r)
 	if err := f.write(dir); err != nil {
 		return err
@@ -109,7 +111,7 @@ func (p probe) describe(v check.Violation, r *result.Reproduction) *failure {
 	} else if p.Script != nil {
 		titled = p.Script.Until(p.Played, v)
 	}
-	f.title = triage.Title(triage.ClassOf(v), p.ReadOf(v), titled, r, !p.InSearch)
+	f.title = group.Title(triage.ClassOf(v), p.ReadOf(v), titled, r, !p.InSearch)
 
 	cited := p.evidence(v)
 	if len(cited) > 0 {

@@ -8,7 +8,7 @@ import (
 
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/model/operation"
 )
@@ -40,7 +40,7 @@ func TestAcceptedReplies(t *testing.T) {
 }
 
 func TestFatalRequestFollowsTheLastReplyAndFault(t *testing.T) {
-	p := probe{&live.Probe{Result: &result.Result{Faults: []fault.Event{{Fault: fault.Exit, From: 90, To: 90}}}}}
+	p := probe{&Directory{Recording: &play.Recording{Result: &result.Result{Faults: []fault.Event{{Fault: fault.Exit, From: 90, To: 90}}}}}}
 	p.Nodes, p.History = 1, load(t, `p,10,11,poll,,,,first,1,,,fail
 p,20,21,append,a,0,,,,,,
 p,30,31,poll,,,,last,1,,,fail

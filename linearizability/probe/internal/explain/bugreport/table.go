@@ -62,7 +62,7 @@ func (f *failure) stepTable(steps []adapter.ReportStep) report.Section {
 	}
 	var counterparts map[int]*operation.Op
 	if f.Old != nil && f.History != nil {
-		table.Columns, counterparts = append(table.Columns, "Baseline"), baseline.Counterparts(f.Probe)
+		table.Columns, counterparts = append(table.Columns, "Baseline"), baseline.Counterparts(f.Recording)
 	}
 	for _, s := range steps {
 		number, when := fmt.Sprint(s.Number), describeRace(s, f.steps.Jitter)
@@ -80,7 +80,7 @@ func (f *failure) stepTable(steps []adapter.ReportStep) report.Section {
 				expected = f.describeExpected()
 			}
 			if o := counterparts[q.Line]; o != nil {
-				old = probe{f.Old}.describeReply(o)
+				old = probe{Open(f.Old, f.Output)}.describeReply(o)
 			}
 			add(f.explain(q.Op)+describeTime(q), f.describeReply(q.Op), expected, old)
 		}
@@ -116,7 +116,7 @@ func (p probe) caseTable(name string) report.Section {
 	table := report.Section{Title: "Steps of the case " + name, Columns: []string{"Step", "Request", "Reply", "Expected, as from " + t.Reference}, Notes: []string{t.Legend}}
 	var old []adapter.Exchange
 	if p.Old != nil {
-		table.Columns, old = append(table.Columns, "Baseline"), probe{p.Old}.transcript(name).Exchanges
+		table.Columns, old = append(table.Columns, "Baseline"), probe{Open(p.Old, p.Output)}.transcript(name).Exchanges
 	}
 	for i, e := range t.Exchanges {
 		cells := []string{fmt.Sprint(i + 1), strings.TrimSpace(code(e.Request) + " " + e.Comment), code(e.Reply), "", "not sent"}

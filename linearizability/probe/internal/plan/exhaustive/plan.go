@@ -64,6 +64,14 @@ type Case struct {
 	requirement *requirement // nil unless the case is required
 }
 
+// Scripts returns the scripts of some cases.
+func Scripts(cases []*Case) (scripts []*script.Script) {
+	for _, c := range cases {
+		scripts = append(scripts, c.Script)
+	}
+	return scripts
+}
+
 // Plan hands out every script once, in an order that depends only on its options. The required scripts come
 // first (required.go), and then those that add most (queue.go). A Plan is not safe for concurrent use.
 type Plan struct {

@@ -7,6 +7,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/plan/crashstate"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/verdict"
 )
@@ -30,7 +31,7 @@ func (d *Deployment) BootCrashStates(ctx context.Context, plan *crashstate.Plan,
 	}
 	runs = plan.Boot(ctx, target, traces)
 	d.spent = true
-	var logs Logs
+	var logs play.Logs
 	for _, r := range runs {
 		trace := probes[slices.Index(traces, r.Trace)]
 		p, _ := trace.Sibling(r.Script) // the trace has the same settings

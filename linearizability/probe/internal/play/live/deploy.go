@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
+	"purgelab/linearizability/probe/internal/play"
 )
 
 // recoveryTimeout is the part of a broker's time to recover that does not depend on its start. A single node has no
@@ -43,7 +44,7 @@ func Deploy(ctx context.Context, p *Probe, logs string) (*Deployment, error) {
 	p.Say("starting %s on loopback", p.Target)
 	c.Logs = logs
 	if err = p.Adapter.Launch(ctx, nodes, &c); errors.Is(err, adapter.ErrSetup) {
-		err = Usage(err)
+		err = play.Usage(err)
 	} else if err == nil {
 		nodes.SetClientAddrs(c.Addrs)
 		err = nodes.StartAll()
@@ -74,7 +75,7 @@ func (d *Deployment) recoveryTime(p *Probe) time.Duration {
 	return recoveryTimeout + 3*d.startup
 }
 
-func (d *Deployment) close(o *Output) {
+func (d *Deployment) close(o *play.Output) {
 	if err := d.Close(); err != nil {
 		o.WarnOfLeftover("could not remove the data of a cluster: %v", err)
 	}

@@ -185,9 +185,7 @@ func (d *driver) runWorkload(ctx context.Context) error {
 	})
 	group.Go(func() {
 		for d.Progress != nil && traffic.Sleep(stop, progressInterval) {
-			d.mu.Lock()
-			d.Progress(d.elapsed+time.Since(begin), d.Recorder.Counts())
-			d.mu.Unlock()
+			d.Quietly(func() { d.Progress(d.elapsed+time.Since(begin), d.Recorder.Counts()) })
 		}
 	})
 	if b, ok := d.Nemesis.Broker.(adapter.Transferring); ok && d.Local() && d.Nodes > 1 {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/verdict"
@@ -28,7 +29,7 @@ func (p *Probe) recordTopics(ctx context.Context, nodes *Deployment) (err error)
 	for _, s := range p.Script.Topics()[1:] {
 		other, err := p.Sibling(s)
 		if err != nil {
-			return Usage(err)
+			return play.Usage(err)
 		}
 		b.Probes = append(b.Probes, other)
 	}

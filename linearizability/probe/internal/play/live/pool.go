@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 )
 
@@ -13,7 +14,7 @@ import (
 type Pool struct {
 	// Size bounds the idle brokers. Output receives the warnings about leftovers.
 	Size   int
-	Output *Output
+	Output *play.Output
 
 	mu   sync.Mutex
 	idle []*Deployment // the least recently used first
@@ -36,7 +37,7 @@ func (pool *Pool) Acquire(ctx context.Context, p *Probe) (d *Deployment, err err
 	}
 	if d, err = Deploy(ctx, p, logs); err != nil {
 		(&Deployment{logs: logs}).CopyLogs(p)
-		pool.Output.RemoveTemporary(logs)
+		removeTemporary(pool.Output, logs)
 	}
 	return d, err
 }
@@ -54,7 +55,7 @@ func (pool *Pool) Release(d *Deployment, healthy bool) {
 	}
 	if !healthy {
 		d.close(pool.Output)
-		pool.Output.RemoveTemporary(d.logs)
+		removeTemporary(pool.Output, d.logs)
 	}
 }
 
@@ -73,8 +74,8 @@ func (d *Deployment) CopyLogs(p *Probe) {
 	}
 }
 
-// RemoveTemporary removes a directory of a replay, or warns that it remains.
-func (o *Output) RemoveTemporary(dir string) {
+// removeTemporary removes a directory of a replay, or warns that it remains.
+func removeTemporary(o *play.Output, dir string) {
 	if err := os.RemoveAll(dir); err != nil {
 		o.WarnOfLeftover("could not remove the files of a replay: %v", err)
 	}

@@ -1,14 +1,12 @@
-// Package live runs one probe. It starts the broker or connects to it, creates a topic, drives the clients and
-// the faults, lets the broker settle, and decides the recorded history.
+// Package live implements play.Player with real brokers. It starts a broker or connects to it, creates a topic, drives
+// the clients and the faults, lets the broker settle, and checks the recorded history.
 package live
 
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -19,40 +17,31 @@ import (
 	"purgelab/linearizability/probe/internal/adapter/external"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/verdict"
 )
 
-// ErrUsage marks an error in the options, or in the responses of an adapter program.
-var ErrUsage = errors.New("invalid probe")
-
-// Usage marks err with ErrUsage. The error's text is unchanged.
-func Usage(err error) error { return usageError{err} }
-
-type usageError struct{ error }
-
-func (e usageError) Unwrap() []error { return []error{e.error, ErrUsage} }
-
 // Probe is one run of a workload or a script on a new topic.
 type Probe struct {
 	config.Config
-	*Output
+	*play.Output
 	Result *result.Result
 	Topic  Topic
 	// Shared, if not nil, is a running broker to use in place of a new one.
 	Shared *Deployment
 	// FirstTopicOnly leaves the further topics of a script unchecked.
 	FirstTopicOnly bool
+	// Impatient is as in play.Conditions.
+	Impatient bool
 	// InSearch is set if the probe is one script of a search. The search as a whole must then read a message back.
 	InSearch bool
 	// Then, if not nil, is called with the probe and the others of its batch when they have played their scripts, while
 	// their broker is still running. A batch calls that of its first probe, and only if it is isolated.
 	// The script then ends with its trace, if it has one.
 	Then func(nodes *Deployment, played ...*Probe)
-	// Old is the replay of the same script on the baseline, if this one has been compared with it.
-	Old *Probe
 
 	// Recording is empty until the script or the workload has run.
 	Recording  *runner.Recording
@@ -66,11 +55,13 @@ type Probe struct {
 	Errors map[int]string
 	// Unexplained is set if a script met an error that neither a fault nor a busy broker explains.
 	Unexplained bool
+	// alone is set unless the probe is one of a batch.
+	alone bool
 	// elsewhere holds the violations of a script's further topics.
 	elsewhere []check.Violation
 	// recorded and logs hold the history and the logs of a probe that has no output directory of its own.
 	recorded []byte
-	logs     Logs
+	logs     play.Logs
 
 	// overtime is the limit of the workload that followed Duration, for faults that were missing.
 	overtime time.Duration
@@ -81,23 +72,31 @@ func New(c config.Config) *Probe {
 	p := &Probe{Config: c, Recording: &runner.Recording{}, Result: &result.Result{
 		Format: result.Format, Target: c.Target, Topic: adapter.TopicPrefix + strings.ToLower(rand.Text()[:12]),
 		Nodes: c.Nodes, Clients: c.Clients, Seed: c.Seed, Without: c.Without, Settings: c.Settings,
-		Faults: []fault.Event{}, Disk: c.DiskKind(), Out: c.Out,
+		Faults: []fault.Event{}, Disk: c.DiskKind(), Attempts: c.Attempt, Out: c.Out,
 	}}
-	p.Output, p.Topic.probe = newOutput(&c.Options, p.Result), p
+	p.Output, p.Topic.probe = play.NewOutput(&c.Options), p
 	return p
 }
 
+// Record runs the workload or the script of some options, in their output directory. Its errors are those of Probe.Check.
+func Record(ctx context.Context, c config.Config) (*play.Recording, *play.Output, error) {
+	p := New(c)
+	err := p.Check(ctx)
+	return p.Finished(), p.Output, err
+}
+
 // Check records a history in the output directory, and sets the verdict. A broker that does not start
-// or answer makes it undecided. Check returns only errors that match ErrUsage.
+// or answer makes it undecided. Check returns only errors that match play.ErrUsage.
 func (p *Probe) Check(ctx context.Context) error {
 	if f := fault.Needing(p.Faults, fault.Script); f != nil && p.Script == nil {
-		return Usage(fmt.Errorf("the fault %s needs --exhaustive, or a script that names its call", f.Name))
+		return play.Usage(fmt.Errorf("the fault %s needs --exhaustive, or a script that names its call", f.Name))
 	}
 	if err := result.Claim(p.Out, p.Force); err != nil {
-		return Usage(err)
+		return play.Usage(err)
 	}
-	if p.Incomplete = p.Guard(func() error { return p.record(ctx) }); errors.Is(p.Incomplete, ErrUsage) {
-		return Usage(errors.New(p.Redact(p.Incomplete)))
+	p.alone = true
+	if p.Incomplete = p.Guard(func() error { return p.record(ctx) }); errors.Is(p.Incomplete, play.ErrUsage) {
+		return play.Usage(errors.New(p.Redact(p.Incomplete)))
 	}
 	p.Decide(ctx)
 	return nil
@@ -106,7 +105,7 @@ func (p *Probe) Check(ctx context.Context) error {
 // Abandon leaves a probe that could not run undecided, and returns it.
 func (p *Probe) Abandon(err error) *Probe {
 	p.Incomplete, p.Result.Verdict, p.Result.Reason = err, verdict.Undecided, p.Redact(err)
-	p.Retain(Logs{})
+	p.Retain(play.Logs{})
 	return p
 }
 
@@ -132,7 +131,7 @@ func (p *Probe) record(ctx context.Context) (err error) {
 	if p.Script != nil && p.Script.Others != nil {
 		return p.recordTopics(ctx, local)
 	}
-	if err := p.Topic.Open(p.Adapter.Open, local, p.noteOfAdapter); err != nil {
+	if err := p.Topic.Open(p.Adapter.Open, local, p.NoteOfAdapter); err != nil {
 		return err
 	}
 	defer p.Topic.Discard(ctx) // even a failed attempt may have created part of the topic
@@ -142,7 +141,7 @@ func (p *Probe) record(ctx context.Context) (err error) {
 		p.Warn("%s", hint)
 	}
 	if errors.Is(err, adapter.ErrProtocol) {
-		return Usage(err)
+		return play.Usage(err)
 	}
 	return err
 }
@@ -151,11 +150,7 @@ func (p *Probe) record(ctx context.Context) (err error) {
 // the record survives if the probe is killed.
 func (p *Probe) RecordFault(e fault.Event) {
 	p.Result.Faults = append(p.Result.Faults, e)
-	f, err := os.OpenFile(p.Path(result.FaultsFile), os.O_WRONLY|os.O_APPEND, 0)
-	if err == nil {
-		err = errors.Join(json.NewEncoder(f).Encode(e), f.Close())
-	}
-	if err != nil {
+	if err := result.AppendFaults(p.Out, e); err != nil {
 		p.Warn("could not write the fault timeline: %v", err)
 	}
 }

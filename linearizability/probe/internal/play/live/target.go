@@ -12,6 +12,7 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
 )
@@ -26,7 +27,15 @@ func (p *Probe) target(nodes *Deployment, inBatch bool) *runner.Target {
 		} else if nodes != nil {
 			limit = nodes.recoveryTime(p)
 		}
-		return runner.Limit{Duration: limit + p.Timeout + 2*p.SettleTimeout, Origin: "the limit for a recovery, which --settle-timeout raises"}
+		switch {
+		case nodes == nil || p.Nodes > 1: // the leader may be elected only after the recovery
+			limit += 2 * p.SettleTimeout
+		case p.Impatient:
+			return runner.Limit{Duration: p.Timeout + 3*nodes.startup, Origin: "the limit while the probe looks for the cause of a hang"}
+		default:
+			limit = max(limit, 2*p.SettleTimeout)
+		}
+		return runner.Limit{Duration: limit + p.Timeout, Origin: "the limit for a recovery, which --settle-timeout raises"}
 	})
 	return &runner.Target{
 		Nemesis: fault.Nemesis{
@@ -35,7 +44,7 @@ func (p *Probe) target(nodes *Deployment, inBatch bool) *runner.Target {
 			PortsUnknown: p.NodeCommand != "" && !strings.Contains(p.NodeCommand, "{port}") && !strings.Contains(p.NodeCommand, "{addr"),
 		},
 		Patience: runner.Patience{Start: startLimit, Recovery: recovery, Refusals: runner.Limit{Duration: p.SettleTimeout, Origin: "--settle-timeout"}},
-		Waiting:  p.remind,
+		Waiting:  p.Remind,
 	}
 }
 
@@ -46,7 +55,7 @@ func (p *Probe) job(create func(context.Context) error) runner.Job {
 			return runner.Topic{}, err
 		}
 		if err := p.Script.Check(&p.Topic.Profile); err != nil {
-			return runner.Topic{}, Usage(fmt.Errorf("%s: %w", p.Replay, err))
+			return runner.Topic{}, play.Usage(fmt.Errorf("%s: %w", p.Replay, err))
 		}
 		p.Say("replaying %d steps on %s", len(p.Script.Steps), p.Topic.Profile.Version)
 		return p.Topic.describe(), nil
@@ -71,10 +80,10 @@ func (p *Probe) take(r *runner.Recording) {
 	p.Recording, p.Played, p.Errors, p.Unexplained, p.Incomplete = r, r.Played, r.Errors, r.Unexplained, r.Incomplete
 	p.Result.Counts, p.Result.Space, p.Result.Faults = r.Counts, r.Space, append([]fault.Event{}, r.Events...)
 	if r.Counts.Operations > 0 && p.Script != nil && errors.Is(r.Incomplete, adapter.ErrSetup) { // the script names something unknown
-		p.Incomplete = Usage(r.Incomplete)
+		p.Incomplete = play.Usage(r.Incomplete)
 	}
 	if errors.Is(r.Incomplete, cluster.ErrMissed) {
-		p.Incomplete = Usage(r.Incomplete)
+		p.Incomplete = play.Usage(r.Incomplete)
 	}
 	if r.Health.Crashes > 0 && !errors.Is(r.Incomplete, adapter.ErrCrashed) {
 		p.Warn("with no fault active, %v", r.Health.LastCrash)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
@@ -49,14 +51,14 @@ func (t *Topic) Open(open func(adapter.Config) (adapter.Broker, error), nodes *D
 		c.Addrs, c.Login = nodes.Addrs, nodes.login
 	}
 	if t.Broker, err = open(c); err != nil {
-		return Usage(err)
+		return play.Usage(err)
 	}
 	return nil
 }
 
 func (t *Topic) config(warn func(string, ...any)) adapter.Config {
 	p, c := t.probe, t.probe.AdapterConfig()
-	c.Topic, c.Logs, c.Progress, c.Warn = p.Result.Topic, p.Path(result.LogsDir), p.log, warn
+	c.Topic, c.Logs, c.Progress, c.Warn = p.Result.Topic, p.Path(result.LogsDir), cmp.Or(p.Log, io.Discard), warn
 	return c
 }
 
@@ -78,7 +80,7 @@ func (t *Topic) Create(ctx context.Context, nodes *cluster.Cluster) (err error) 
 // describe returns the topic for the runner.
 func (t *Topic) describe() runner.Topic {
 	p := t.probe
-	return runner.Topic{Name: p.Result.Topic, Broker: t.Broker, Profile: &t.Profile, Secrets: p.secrets, Options: traffic.Options{
+	return runner.Topic{Name: p.Result.Topic, Broker: t.Broker, Profile: &t.Profile, Secrets: p.Secrets(), Options: traffic.Options{
 		Clients: p.Clients, Rate: p.Rate, Timeout: p.Timeout, Seed: p.Seed, Replicas: p.Nodes, Varied: p.Vary,
 		PayloadBytes: p.PayloadBytes(), SettleTimeout: p.SettleTimeout, MaxPurgeDelay: p.MaxPurgeDelay,
 		Contract: &t.Contract,
@@ -112,10 +114,10 @@ func (t *Topic) create(ctx context.Context, nodes *cluster.Cluster) (adapter.Pro
 			}
 			return profile, fmt.Errorf("could not create a topic on the broker within %s: %w", startLimit, err)
 		}
-		if hint := p.peersHint(); hint != "" && time.Since(begin) > reminderInterval {
+		if hint := p.peersHint(); hint != "" && time.Since(begin) > play.ReminderInterval {
 			p.WarnNow("%s", hint)
 		}
-		p.remind(time.Since(begin), startLimit, err)
+		p.Remind(time.Since(begin), startLimit, err)
 		traffic.Sleep(ctx, traffic.RetryPause(time.Since(begin)))
 	}
 }
@@ -189,7 +191,7 @@ func (t *Topic) selectContract(profile *adapter.Profile) error {
 		}
 	}
 	if err != nil {
-		return Usage(err)
+		return play.Usage(err)
 	}
 	r.Contract = t.Contract.Describe()
 	return nil
@@ -218,7 +220,7 @@ func (t *Topic) selectRequests(profile *adapter.Profile) {
 func (t *Topic) checkDeclaration() error {
 	for _, f := range t.Profile.Features {
 		if !slices.Contains(adapter.OutsideContracts, f) && !t.Contract.Defines(f) {
-			return Usage(fmt.Errorf(`the adapter declares %s, which the contract %s does not define; remove it, or name it under "without" (docs/adapters.md)`,
+			return play.Usage(fmt.Errorf(`the adapter declares %s, which the contract %s does not define; remove it, or name it under "without" (docs/adapters.md)`,
 				f, t.Contract.Name))
 		}
 	}

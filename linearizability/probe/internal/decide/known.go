@@ -1,0 +1,117 @@
+package decide
+
+import (
+	"slices"
+	"sync"
+
+	"purgelab/linearizability/probe/internal/decide/baseline"
+	"purgelab/linearizability/probe/internal/decide/reduce"
+	"purgelab/linearizability/probe/internal/decide/triage"
+)
+
+// Match is a violation that known scripts describe.
+type Match struct {
+	*reduce.Suspect
+	As []*triage.Known
+}
+
+// cause is a known script, or a script that has shrunk to one.
+type cause struct {
+	*triage.Failure
+	as []*triage.Known
+}
+
+// Precedents holds the failures that are known, and those that have proved new. It is safe for concurrent use.
+type Precedents struct {
+	known []*triage.Known
+
+	mu     sync.Mutex
+	causes []*cause
+	proved []*triage.Failure
+}
+
+// NewPrecedents returns the precedents with which a search begins.
+func NewPrecedents(known []*triage.Known) *Precedents {
+	p := &Precedents{known: known}
+	for _, k := range known {
+		if k.Disk != triage.FUSEOnly { // only shrinking tries a real file system
+			p.addCauses(&cause{&k.Failure, []*triage.Known{k}})
+		}
+	}
+	return p
+}
+
+func (p *Precedents) addCauses(causes ...*cause) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.causes = append(p.causes, causes...)
+}
+
+func (p *Precedents) current() (causes []*cause, proved []*triage.Failure) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.causes, p.proved
+}
+
+func (p *Precedents) addNew(s *reduce.Suspect, anyRead bool) {
+	f := *s.Failure
+	if s.Shrunk != nil {
+		f.Script = s.Shrunk.Script
+	}
+	if !p.resemblesNew(&f, anyRead) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.proved = append(p.proved, &f)
+	}
+}
+
+// resemblesNew reports whether a failure does the harm of one that has proved new, at the same read, and has all that
+// one needs. The verdict is then fail anyway, so it gets no examination of its own.
+func (p *Precedents) resemblesNew(f *triage.Failure, anyRead bool) bool {
+	_, proved := p.current()
+	return slices.ContainsFunc(proved, func(other *triage.Failure) bool { return (anyRead || f.Read() == other.Read()) && f.Resembles(other) })
+}
+
+// excuse removes the violations that a known cause explains. The script must still fail with only the cause's steps,
+// and must run to its end without them. If it then fails, those violations take the place of the known one.
+func (j *Judge) excuse(q *inquiry, controls *reduce.Controls) {
+	for i := 0; i < len(q.open); i++ {
+		s := q.open[i]
+		c, hidden := j.causeOf(s, controls)
+		if c == nil {
+			continue
+		}
+		q.known, q.open = append(q.known, Match{s.Suspect, c.as}), slices.Delete(q.open, i, i+1)
+		if i = -1; hidden != nil && !slices.Contains(q.controls, hidden) {
+			q.controls = append(q.controls, hidden)
+			j.addSuspects(q, hidden, j.Baseline != "")
+		}
+	}
+}
+
+// causeOf returns nil unless the controls so far show a cause. hidden is the replay that fails without it, or nil.
+func (j *Judge) causeOf(s *suspect, controls *reduce.Controls) (_ *cause, hidden *baseline.Compared) {
+	causes, _ := j.precedents.current()
+	if s.cause != nil {
+		causes = []*cause{s.cause}
+	} else if j.Workloads || !s.mayBeKnown { // a workload contains nearly any cause, so only shrinking can tell
+		return nil, nil
+	}
+	for _, c := range causes {
+		suffices := reduce.Yes
+		if relation := triage.Compare(c.Failure, s.Failure); s.cause == nil && relation != triage.Same {
+			if relation == triage.Different {
+				continue
+			} else if suffices = controls.FailsWithOnly(s.Suspect, c.Failure); suffices == reduce.No {
+				continue
+			}
+		}
+		switch runs, failed := controls.RunsWithout(s.Suspect, c.Failure); min(suffices, runs) {
+		case reduce.Yes:
+			return c, failed
+		case reduce.Pending:
+			return nil, nil
+		}
+	}
+	return nil, nil
+}

@@ -1,0 +1,181 @@
+package explain
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"purgelab/linearizability/probe/internal/decide/baseline"
+	"purgelab/linearizability/probe/internal/decide/reduce"
+	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/explain/bugreport"
+	"purgelab/linearizability/probe/internal/explain/group"
+	"purgelab/linearizability/probe/internal/play"
+	"purgelab/model/broker"
+)
+
+// Task improves the findings by replays. It begins no further shrinking once limited has ended, and returns at once when ctx
+// ends. met holds runs with a harm that no finding has; the caller must have them decided.
+type Task func(ctx, limited context.Context) (met []*play.Recording, err error)
+
+// Next returns the most useful task, or nil. The caller must run it. spare is set if the search has nothing else to do.
+// The script of a mere variant is only of use to a later run's --known, and so gets only spare time.
+func (x *Scripts) Next(spare bool) Task {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	var best *failed
+	var untested []*failed
+	underWay := map[broker.Class]bool{}
+	for _, f := range x.open {
+		underWay[f.New.Harm()] = underWay[f.New.Harm()] || f.shrinking
+	}
+	spare = spare && x.reducer.Baseline == "" && len(x.findings) < maxFindings
+	for _, f := range x.open {
+		if underWay[f.New.Harm()] {
+			continue
+		}
+		if f.tested < len(x.causes) && f.New.Shrunk == nil {
+			untested = append(untested, f)
+		}
+		// A failure of several topics takes many replays of a whole batch, so one of its kind is enough.
+		worth := f.leads() || f.New.Shrunk != nil || f.finding.Others == nil && (spare || x.followed[f.kind] < maxSimilar)
+		if worth && (best == nil || cmp.Or(x.rank(f)-x.rank(best), cmp.Compare(f.number, best.number)) < 0) {
+			best = f
+		}
+	}
+	if len(untested) > 0 && (best == nil || x.rank(best) > 0 && slices.Contains(untested, best)) {
+		return x.attribution(untested)
+	} else if best == nil {
+		return nil
+	}
+	best.shrinking = true
+	x.followed[best.kind]++
+	return func(ctx, limited context.Context) ([]*play.Recording, error) {
+		shrunk := best.New.Shrunk
+		if shrunk == nil {
+			shrunk = x.reducer.Shrink(ctx, limited, best.New)
+		}
+		return x.addShrunk(best, shrunk, limited.Err() != nil)
+	}
+}
+
+// rank is at most 0 for a failure that is unlike all earlier ones, and rises with each similar one that was shrunk.
+func (x *Scripts) rank(f *failed) int {
+	switch {
+	case f.New.Shrunk != nil:
+		return -1
+	case f.leads():
+		return 0
+	case f.finding.Read() != f.New.Read():
+		return x.followed[f.kind] + 1
+	}
+	return x.followed[f.kind] + 2
+}
+
+// attribution returns the task that counts each failure under a finding if its script contains that finding's, and
+// still fails with only those steps.
+func (x *Scripts) attribution(failures []*failed) Task {
+	causes := x.causes
+	for _, f := range failures {
+		f.shrinking = true
+	}
+	return func(_, limited context.Context) ([]*play.Recording, error) {
+		found := map[*failed]*group.Finding{}
+		x.reducer.WithControls(limited, func(controls *reduce.Controls) {
+			for _, f := range failures {
+				if found[f] == nil {
+					found[f] = findingOf(f.New, causes[f.tested:], controls)
+				}
+			}
+		})
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		for _, f := range failures {
+			if f.shrinking, f.tested = false, len(causes); found[f] != nil {
+				x.close(f, found[f])
+			}
+		}
+		return nil, x.placeOpen()
+	}
+}
+
+func findingOf(s *reduce.Suspect, causes []cause, controls *reduce.Controls) *group.Finding {
+	for _, c := range causes {
+		relation := triage.Compare(c.Failure, s.Failure)
+		if relation == triage.Different {
+			continue
+		}
+		// No control can confirm a cause that seldom fails, or one that ends its batch.
+		if relation == triage.Same || !c.finding.Reproduced() || c.finding.Attempts > 1 || baseline.OfEnding(s.Harm()) {
+			return c.finding
+		}
+		switch controls.FailsWithOnly(s, c.Failure) {
+		case reduce.Yes:
+			return c.finding
+		case reduce.Pending:
+			return nil
+		}
+	}
+	return nil
+}
+
+// addShrunk takes the result of shrinking a failure, which is nil after an internal error. hurried is set if the
+// search has cut that short.
+func (x *Scripts) addShrunk(f *failed, shrunk *reduce.Shrunk, hurried bool) (met []*play.Recording, err error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if f.shrinking = false; shrunk == nil || hurried && shrunk.Reproduced == 0 {
+		x.close(f, f.finding)
+		return nil, nil
+	}
+	for _, r := range shrunk.Met {
+		harm := r.Classes()[0].Harm()
+		if !x.met[harm] && !slices.ContainsFunc(x.findings, func(f *group.Finding) bool { return triage.Shows(f.Classes, r.Classes()[0]) || f.Harm() == harm }) {
+			x.met[harm], met = true, append(met, r)
+		}
+	}
+	finding := f.finding
+	same := slices.IndexFunc(x.findings, func(other *group.Finding) bool {
+		return other.Reproduction != nil && other.Reproduced() == (shrunk.Reproduced > 0) && triage.Compare(&other.Failure, shrunk.Failure) == triage.Same
+	})
+	switch {
+	case same >= 0:
+		finding = x.findings[same]
+	case f.ByResemblance && !f.leads() && (shrunk.Reproduced < shrunk.Replays || triage.Recognize(x.known, shrunk.Failure) != nil):
+		// Its script may be that of an old or a known bug, so it gets no report.
+		x.close(f, finding)
+		return met, nil
+	default:
+		if err = x.store(f); err != nil {
+			return nil, err
+		}
+		finding, err = x.write(f.dir, f.New, shrunk)
+		finding.Number, x.findings = f.number, append(x.findings, finding)
+		x.causes, err = append(x.causes, cause{shrunk.Failure, finding}), errors.Join(err, bugreport.WriteFiles(f.dir))
+	}
+	x.causes = append(x.causes, cause{f.New.Failure, finding})
+	x.close(f, finding)
+	return met, errors.Join(err, x.placeOpen())
+}
+
+// close gives a failure its final finding. If it has led another, the failures under that one follow it.
+func (x *Scripts) close(f *failed, finding *group.Finding) {
+	if from := f.finding; f.leads() && from != finding {
+		for _, other := range x.failures {
+			if other.finding == from {
+				x.move(other, finding)
+			}
+		}
+	}
+	x.move(f, finding)
+	x.open = slices.DeleteFunc(x.open, func(other *failed) bool { return other == f })
+}
+
+// placeOpen places the open failures again after the findings have changed.
+func (x *Scripts) placeOpen() (err error) {
+	for _, f := range x.open {
+		err = errors.Join(err, x.place(f))
+	}
+	return err
+}

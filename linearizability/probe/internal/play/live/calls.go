@@ -1,0 +1,94 @@
+package live
+
+import (
+	"context"
+	"slices"
+
+	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/plan/crashstate"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/play"
+	"purgelab/linearizability/probe/internal/play/runner"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
+)
+
+// PlayCalls implements play.Player.
+func (pl *Player) PlayCalls(ctx context.Context, plan *crashstate.Plan, cases []*exhaustive.Case) (trials []play.Trial) {
+	defer pl.takeTurn()()
+	var probes, states []*Probe
+	var runs []*crashstate.Run
+	boot := func(nodes *Deployment, played ...*Probe) {
+		runs, states = nodes.BootCrashStates(ctx, plan, cases, played)
+	}
+	on, isolated := pl.builds[play.UnderTest], true
+	if len(cases) == 1 {
+		probes = []*Probe{on.playAlone(ctx, cases[0].Script, play.Conditions{}, boot)}
+	} else {
+		b := on.newBatch(pl.sharing, exhaustive.Scripts(cases))
+		for _, p := range b.Probes {
+			p.Then = boot
+		}
+		on.playBatch(ctx, b)
+		probes, isolated = b.Probes, b.Isolated
+	}
+	take := func(played *crashstate.Run, r *play.Recording) {
+		interrupted := ctx.Err() != nil && r.Result.Verdict == verdict.Undecided
+		if interrupted || !plan.Absorbs(played, r.Result.Verdict) || pl.root.Baseline != "" && r.RefusedToStart {
+			trials = append(trials, play.Trial{Case: played.Case, Recording: r})
+		}
+	}
+	// The scripts of a batch that was not isolated run again, each alone. One keeps a failure of the node, which
+	// may not repeat that way. After a failed call, another topic's fault may excuse it.
+	recordings, witness := finished(probes), -1
+	if cases[0].Find(fault.ErrorCall.Verb) == nil {
+		witness = slices.IndexFunc(recordings, func(r *play.Recording) bool { return r.NodeFailure() != nil || r.Unexplained })
+	}
+	for i, r := range recordings {
+		if isolated || r.Result.Verdict == verdict.Fail || i == witness {
+			take(&crashstate.Run{Case: cases[i], Recording: probes[i].Recording}, r)
+		} else {
+			plan.Separate(cases[i])
+		}
+	}
+	firstState := len(trials)
+	for i, r := range finished(states) {
+		take(runs[i], r)
+	}
+	if pl.root.Baseline != "" {
+		pl.replayFailedStates(ctx, trials[firstState:])
+	}
+	return trials
+}
+
+// replayFailedStates makes crash states comparable with the baseline. The baseline can only replay a script, and
+// a replay sends more reads than follow the boot of a crash state. So a replay on the new build
+// takes the place of each failed crash state, if it shows the same violations.
+func (pl *Player) replayFailedStates(ctx context.Context, states []play.Trial) {
+	var failed []*play.Trial
+	var scripts []*script.Script
+	for i, t := range states {
+		if t.Result.Verdict == verdict.Fail {
+			failed, scripts = append(failed, &states[i]), append(scripts, t.Script)
+		}
+	}
+	for i, replay := range pl.pack(ctx, play.Conditions{}, scripts) {
+		lacks := func(c broker.Class) bool { return !triage.Shows(replay.Classes(), c) }
+		if !slices.ContainsFunc(failed[i].Classes(), lacks) {
+			failed[i].Recording = replay
+		}
+	}
+}
+
+// PlayAlternatives implements play.Player.
+func (pl *Player) PlayAlternatives(ctx context.Context, on play.Build, s *script.Script) []*play.Recording {
+	defer pl.takeTurn()()
+	scripts := crashstate.Alternatives(s, func(trace *script.Script) *runner.Recording {
+		return pl.builds[on].playAlone(ctx, trace, play.Conditions{}, func(*Deployment, ...*Probe) {}).Recording
+	})
+	return slices.DeleteFunc(pl.pack(ctx, play.Conditions{Build: on}, scripts), func(r *play.Recording) bool {
+		return r.Result.Verdict == verdict.Undecided && r.Missed // a call of the broker's background work
+	})
+}

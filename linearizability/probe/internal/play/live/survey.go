@@ -1,0 +1,126 @@
+package live
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/play"
+	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/verdict"
+)
+
+// idleTime is the pause of a generated script, in which a broker's background work can run.
+const idleTime = time.Second
+
+// remoteTopics bounds the topics of a batch on a broker that the probe did not start, and on one whose
+// adapter program needs a process for each.
+const remoteTopics = 48
+
+// adapterTrials is how often a violation must go with a kept process before the adapter program is blamed for it.
+const adapterTrials = 3
+
+// Survey implements play.Player. It starts the broker, and creates a topic of each shape to learn its features.
+// If that fails, the broker's logs remain in the directory of script 0.
+func (pl *Player) Survey(ctx context.Context) (*play.Survey, error) {
+	root := pl.root
+	c, err := root.ForScript(root.EmptyScript(root.Settings, root.Faults...))
+	if err != nil {
+		return nil, err
+	}
+	c.Out, c.Log = result.ScriptDir(root.Out, 0), root.Log
+	if err := result.Claim(c.Out, false); err != nil {
+		return nil, err
+	}
+	s, err := pl.inspect(ctx, New(c))
+	if err != nil {
+		if !errors.Is(err, play.ErrUsage) {
+			err = fmt.Errorf("%w (in %s)", err, c.Out)
+		}
+		return nil, err
+	}
+	profile := &s.Default.Profile
+	if pl.sharing = SharingOf(profile); root.External() && !profile.ManyTopics {
+		root.Say("the adapter does not declare many_topics, so each script needs a process and a broker of its own, which is about ten times slower (docs/adapters.md)")
+	}
+	s.Topics = pl.batchTopics(profile)
+	pl.topics, pl.sharing.Pooled = s.Topics, pl.sharing.Pooled && s.Topics > 1
+	pl.sizePools()
+	pl.tryKeepingProcesses(ctx, s)
+	return s, result.Remove(c.Out)
+}
+
+func (pl *Player) inspect(ctx context.Context, lead *Probe) (s *play.Survey, err error) {
+	var nodes *Deployment
+	if pool := pl.builds[play.UnderTest]; lead.Local() {
+		if nodes, err = pool.Acquire(ctx, lead); err != nil {
+			return nil, err
+		}
+		defer func() {
+			if err != nil {
+				nodes.CopyLogs(lead)
+			}
+			pool.Release(nodes, err == nil && lead.Adapter.SlowStart)
+		}()
+	}
+	s = &play.Survey{}
+	if s.Default, err = pl.inspectTopic(ctx, lead, nodes); err != nil {
+		return nil, err
+	}
+	s.Idle = cmp.Or(lead.Adapter.Search.Idle, idleTime)
+	s.SlowStart, s.CheapBatches = lead.Adapter.SlowStart, lead.Nodes == 1 && !lead.Adapter.SlowStart
+	_, s.Elects = adapter.AsElecting(lead.Topic.Broker)
+	if b, ok := adapter.AsSnapshotting(lead.Topic.Broker); ok {
+		s.RestartsForSnapshot = b.Snapshots().ByRestart
+	}
+	return s, pl.inspectShapes(ctx, s, lead, nodes)
+}
+
+// tryKeepingProcesses lets the process that creates a topic serve it, if a trivial script passes that way. An adapter
+// program may expect its topic to exist when it starts, or exit once it has created the topic.
+//
+// Such a program fails in the same way each time that its process is kept, and never otherwise. Any other
+// violation in these trials is the broker's.
+func (pl *Player) tryKeepingProcesses(ctx context.Context, s *play.Survey) {
+	sharing, on := &pl.sharing, pl.builds[play.UnderTest]
+	if !pl.root.External() || sharing.Pooled || pl.root.Needs(fault.Script) || pl.root.Nodes > 1 {
+		return
+	}
+	try := func(keep bool) *Probe {
+		shared := on.newBatch(*sharing, []*script.Script{pl.root.OneAppend()})
+		shared.KeepsProcesses = keep
+		on.playBatch(ctx, shared)
+		return shared.Probes[0]
+	}
+	first := try(true)
+	r := first.Result
+	if sharing.KeepsProcesses = r.Verdict == verdict.Pass && r.Failed+r.Unknown == 0; r.Verdict != verdict.Fail {
+		return
+	}
+	for range adapterTrials {
+		if try(false).Result.Verdict != verdict.Pass || try(true).Result.Reason != r.Reason {
+			s.Violations = append(s.Violations, first.Finished())
+			return
+		}
+	}
+	pl.root.Warn("the adapter process that has created a topic cannot serve it (%s), so each script starts another", r.Reason)
+}
+
+// batchTopics returns the number of topics without consumers in a batch.
+func (pl *Player) batchTopics(profile *adapter.Profile) int {
+	switch root, search := pl.root, &pl.root.Adapter.Search; {
+	case search.Topics == 0 || root.External() && !profile.ManyTopics:
+		return 1
+	case !root.Local() || root.External() && !pl.sharing.Pooled:
+		return min(search.Topics, remoteTopics)
+	case root.Nodes > 1:
+		return cmp.Or(search.ClusterTopics, search.Topics)
+	default:
+		return search.Topics
+	}
+}

@@ -1,0 +1,195 @@
+package play
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/play/runner"
+	"purgelab/linearizability/probe/internal/result"
+	"purgelab/model/excerpt"
+)
+
+// PanicLog is the file in the directory of logs that holds the stack of each internal error.
+const PanicLog = "panic.log"
+
+// maxLoggedWarnings bounds the warnings during a recording.
+const maxLoggedWarnings = 20
+
+// ReminderInterval is the time between two lines about a broker for which the probe waits.
+const ReminderInterval = 10 * time.Second
+
+// Output takes a probe's progress and warnings, and keeps the user's secrets out of them. Its methods are
+// safe for concurrent use.
+type Output struct {
+	// Leftovers holds the warnings that name something to clean up.
+	Leftovers []string
+	// Panicked is set after an internal error.
+	Panicked atomic.Bool
+	// Owner, if not nil, takes the leftovers and the internal errors of a probe whose result nobody sees.
+	Owner *Output
+
+	log                    io.Writer
+	secrets                *strings.Replacer
+	dir                    string // the output directory
+	warnings, adapterNotes []string
+	mu                     sync.Mutex
+	logged                 atomic.Int32 // number of warnings logged
+	// reminded is when the latest line about a wait was printed.
+	reminded atomic.Pointer[time.Time]
+}
+
+// NewOutput returns the output for some options.
+func NewOutput(o *config.Options) *Output {
+	var secrets []string
+	for _, s := range []string{o.Login.Password, o.Login.Token} {
+		if s != "" {
+			secrets = append(secrets, s, "[secret]")
+		}
+	}
+	log := o.Log
+	if log == nil {
+		log = io.Discard
+	}
+	return &Output{log: log, secrets: strings.NewReplacer(secrets...), dir: o.Out}
+}
+
+// Redact returns the text of an error without the user's secrets.
+func (o *Output) Redact(err error) string { return o.secrets.Replace(err.Error()) }
+
+// Warnings returns the warnings so far.
+func (o *Output) Warnings() []string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.Clone(o.warnings)
+}
+
+// Say prints a line of progress.
+func (o *Output) Say(format string, args ...any) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	fmt.Fprintf(o.log, format+"\n", args...)
+}
+
+// Remind says that the probe is waiting for the broker. All probes of one Owner print one line in each ReminderInterval.
+func (o *Output) Remind(waited time.Duration, limit runner.Limit, lastError error) {
+	o = cmp.Or(o.Owner, o)
+	last := o.reminded.Load()
+	if waited < ReminderInterval || last != nil && time.Since(*last) < ReminderInterval || !o.reminded.CompareAndSwap(last, new(time.Now())) {
+		return
+	}
+	if waited = waited.Round(time.Second); lastError == nil {
+		o.Say("waiting for the broker: %s so far, without an error", waited)
+	} else {
+		o.Say("waiting for the broker: %s of at most %s; the last error: %s", waited, limit, excerpt.Message(o.Redact(lastError)))
+	}
+}
+
+// Warn adds a warning to the probe's result and returns its text. It returns "" if the result
+// already has that warning.
+func (o *Output) Warn(format string, args ...any) string {
+	text := o.secrets.Replace(fmt.Sprintf(format, args...))
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if slices.Contains(o.warnings, text) {
+		return ""
+	}
+	o.warnings = append(o.warnings, text)
+	return text
+}
+
+// WarnOfLeftover warns of a resource that the probe has left behind for the user to clean up.
+func (o *Output) WarnOfLeftover(format string, args ...any) {
+	o = cmp.Or(o.Owner, o)
+	if text := o.Warn(format, args...); text != "" {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		o.Leftovers = append(o.Leftovers, text)
+	}
+}
+
+// WarnNow adds a warning to the result and logs it at once. An adapter may warn endlessly, so only
+// the first maxLoggedWarnings are kept.
+func (o *Output) WarnNow(format string, args ...any) {
+	if o.logged.Load() >= maxLoggedWarnings {
+		return
+	}
+	if text := o.Warn(format, args...); text != "" {
+		o.logged.Add(1)
+		o.Say("warning: %s", text)
+	}
+}
+
+// Guard calls f. It turns a panic into an error, and warns of it.
+func (o *Output) Guard(f func() error) error {
+	err := adapter.Guard(f)
+	if e, ok := errors.AsType[*adapter.InternalError](err); ok {
+		o = cmp.Or(o.Owner, o)
+		o.Panicked.Store(true)
+		o.logPanic(e)
+	}
+	return err
+}
+
+func (o *Output) logPanic(e *adapter.InternalError) {
+	name := filepath.Join(o.dir, result.LogsDir, PanicLog)
+	_ = os.MkdirAll(filepath.Dir(name), 0o755) // OpenFile reports the error
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err == nil {
+		_, err = o.secrets.WriteString(f, e.Error()+"\n"+string(e.Stack))
+		err = errors.Join(err, f.Close())
+	}
+	// A sweep passes these warnings on.
+	if err != nil {
+		o.WarnOfLeftover("%v; its stack could not be stored: %v", e, err)
+	} else {
+		o.WarnOfLeftover("%v; %s has its stack", e, name)
+	}
+}
+
+// UnlessInternal returns nil for an internal error, which Guard has reported, and otherwise err.
+func UnlessInternal(err error) error {
+	if _, internal := errors.AsType[*adapter.InternalError](err); internal {
+		return nil
+	}
+	return err
+}
+
+// NoteOfAdapter passes on an adapter's warning, and keeps the first few for a bug report.
+func (o *Output) NoteOfAdapter(format string, args ...any) {
+	const maxNotes = 5
+	o.WarnNow(format, args...)
+	text := o.secrets.Replace(fmt.Sprintf(format, args...))
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.adapterNotes) < maxNotes && !slices.Contains(o.adapterNotes, text) {
+		o.adapterNotes = append(o.adapterNotes, text)
+	}
+}
+
+// NotesOfAdapter returns the value of Recording.AdapterNotes.
+func (o *Output) NotesOfAdapter() []string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.Clone(o.adapterNotes)
+}
+
+// Secrets returns the replacer that removes the user's secrets from a text.
+func (o *Output) Secrets() *strings.Replacer { return o.secrets }
+
+// Quietly calls f while no line is being printed.
+func (o *Output) Quietly(f func()) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	f()
+}

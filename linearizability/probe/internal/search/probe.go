@@ -1,0 +1,38 @@
+package search
+
+import (
+	"context"
+
+	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/decide"
+	"purgelab/linearizability/probe/internal/decide/reduce"
+	"purgelab/linearizability/probe/internal/explain"
+	"purgelab/linearizability/probe/internal/play"
+	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/probe/internal/result"
+)
+
+// Probe is one workload or replay that has passed through all stages.
+type Probe struct {
+	decide.Outcome
+	*play.Output
+	Result *result.Result
+}
+
+// RunOne runs a probe that is no part of a search.
+func RunOne(ctx context.Context, c config.Config) (*Probe, error) {
+	return runProbe(ctx, c, decide.NewPrecedents(nil), explain.New(nil))
+}
+
+func runProbe(ctx context.Context, c config.Config, precedents *decide.Precedents, x *explain.Explainer) (*Probe, error) {
+	recording, out, err := live.Record(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	replays := reduce.New(live.NewPlayer(recording.Config, out, 0), &recording.Config, out)
+	defer replays.Close()
+	replays.Workloads = true
+	p := &Probe{Outcome: decide.NewJudge(replays, precedents).DecideOne(ctx, recording), Output: out}
+	p.Result, err = x.Workload(ctx, replays, p.Outcome)
+	return p, err
+}
