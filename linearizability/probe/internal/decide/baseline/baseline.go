@@ -4,6 +4,10 @@
 // the counter that the read got wrong, or the request at which a node failed. Fixing one of two wrong counters thus
 // adds no fact, and an old failure hides no new one in the same reply. Builds plays the
 // scripts, and Comparison judges how often each build shows a fact.
+//
+// A fact is old if each of the first runs on the baseline shows it. If the baseline never makes a faulted call, all its
+// crash states for that request take the place of a run. A script that both builds end with the same error reply is
+// old, but does not count as a required one.
 package baseline
 
 import (

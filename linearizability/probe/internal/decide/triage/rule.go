@@ -1,7 +1,10 @@
 // Package triage decides which failures are one bug, and which are known.
 //
 // Compare is the only rule that excuses a failure. A broker's CI relies on --known, so a failure is new when
-// in doubt: only the relation Same lets a failure count under a cause without a replay. Groups only arrange the report.
+// in doubt: only the relation Same lets a failure count under a cause without a replay.
+//
+// Two steps match if their positions are of the same kind: the same number, the first message, a later one, the end, or
+// beyond the end. The numbers in settings may differ.
 package triage
 
 import (
