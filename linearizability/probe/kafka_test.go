@@ -208,3 +208,35 @@ func TestKafkaMockRefusesASettingOnce(t *testing.T) {
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Contains(t, r.Reason, "on the broker: creating the topic, internal.segment.bytes=1600: INVALID_CONFIG")
 }
+
+func TestKafkaMockHasOneGroupForEachDeviation(t *testing.T) {
+	const deviating = "redpanda,empty-beyond-end,no-headers,garbled-creation"
+	mock, flags := buildKafkaMock(t), []string{"--allow empty-beyond-end", "--without produce-log-start", "--without keys-and-headers", "--without creation-replies"}
+	search := func(mode string, change func(*Exhaustive)) (r *SweepResult, outlines []string) {
+		x := Exhaustive{Options: mock.options(t, mode, ""), Steps: 2, Shard: 1, Shards: 32}
+		x.Fixed = []string{"faults"}
+		change(&x)
+		r, err := x.Run(t.Context())
+		require.NoError(t, err)
+		require.Empty(t, r.Undecided)
+		for _, g := range r.Groups {
+			require.Equal(t, 1, g.Failures, g.Title())
+			outlines = append(outlines, g.Outline...)
+		}
+		return r, outlines
+	}
+	first, outlines := search(deviating+",compact-accepted", func(*Exhaustive) {})
+	require.Equal(t, []any{verdict.Fail, flags}, []any{first.Verdict, first.Assumed})
+	require.ElementsMatch(t, []string{"case fetch-beyond-end", "case produce-log-start", "case keys-and-headers", "case concurrent-creations", "case compact-only"}, outlines)
+
+	r, _ := search(deviating, func(x *Exhaustive) { x.Known = []string{first.Out} })
+	require.Equal(t, []any{verdict.Pass, flags}, []any{r.Verdict, r.Assumed}, r.Reason)
+
+	r, _ = search(deviating, func(x *Exhaustive) {
+		x.Allow, x.Without = []string{"empty-beyond-end"}, []string{"produce-log-start", "keys-and-headers", "creation-replies"}
+	})
+	require.Equal(t, []any{verdict.Pass, 0}, []any{r.Verdict, len(r.Assumed)}, r.Reason)
+
+	r, outlines = search("redpanda,empty-beyond-end", func(x *Exhaustive) { x.Baseline = mock.command("redpanda") })
+	require.Equal(t, []any{flags[:2], []string{"case fetch-beyond-end"}}, []any{r.Assumed, outlines})
+}

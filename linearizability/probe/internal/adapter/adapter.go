@@ -88,7 +88,9 @@ type Config struct {
 	Timeout time.Duration
 	// Allow names the user's allowances, and Without the features that the user has left out.
 	Allow, Without []string
-	Settings       Settings
+	// Waived holds the deviations that the topic and all cases but their own accept, although the user has not.
+	Waived   []Deviation
+	Settings Settings
 
 	ServerBin   string   // another build of the server
 	Command     []string // the adapter program of the exec target

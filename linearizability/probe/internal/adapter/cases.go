@@ -94,11 +94,12 @@ type Survey struct {
 	Lacks, Demands []string
 	// Refuses reports whether a topic's settings need one of those features.
 	Refuses func(Settings) bool
-	// Deviations holds the violations of the trials that nearly every script would show too.
+	// Deviations holds the violations of the trials. Cases lacks their cases.
 	Deviations []Deviation
 }
 
-// Deviation is a violation with a Waiver. Case names the element of Survey.Cases that tests for it.
+// Deviation is a violation that a survey has seen, with the case that tests for it. If it has a Waiver, nearly
+// every script would show it too.
 type Deviation struct {
 	Violation
 	Case string

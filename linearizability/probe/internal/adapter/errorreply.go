@@ -12,10 +12,15 @@ var (
 	// ErrLimit marks a refusal that the broker's configuration demands: a quota, a size limit, a missing
 	// permission or a disabled request. It is no violation, and before any fault it ends the probe.
 	ErrLimit = errors.New("a limit of the broker")
+	// ErrBusy marks a reply in which the broker says that it had no time for the request.
+	ErrBusy = errors.New("the broker is busy")
 )
 
 // Reply marks err with ErrReply. The error's text is unchanged.
 func Reply(err error) error { return marked{err, ErrReply} }
+
+// Busy marks err with ErrBusy. The error's text is unchanged.
+func Busy(err error) error { return marked{err, ErrBusy} }
 
 // Limit marks err with ErrLimit. The error's text is unchanged.
 func Limit(err error) error { return marked{err, ErrLimit} }

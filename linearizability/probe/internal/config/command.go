@@ -19,7 +19,8 @@ import (
 func (o *Config) ReplayCommand(s *script.Script, file string) string {
 	line := cmdline.New("probe", o.Target).Flag("replay", file)
 	o.addBroker(line)
-	line.Optional("allow", strings.Join(o.Allow, ","))
+	allow, without := o.Waivers(s.Case())
+	line.Optional("allow", strings.Join(allow, ",")).Optional("without", strings.Join(without, ","))
 	for i, arg := range o.Server.Args {
 		if strings.Contains(arg, "://") || o.HoldsLogin(arg) { // such as --storage=URL
 			line.Withheld("server-arg", fmt.Sprint("server-arg-", i+1))

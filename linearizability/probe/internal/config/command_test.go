@@ -51,6 +51,10 @@ func TestReplayCommand(t *testing.T) {
 
 	o.Options = Defaults("nats")
 	require.Equal(t, "purgelab probe nats --replay f", o.ReplayCommand(commandScript, "f"))
+
+	o.Waived = []adapter.Deviation{{Violation: adapter.Violation{Waiver: "holes"}, Case: "a"}, {Violation: adapter.Violation{Waiver: "reported-bounds"}, Case: "b"}}
+	require.Equal(t, "purgelab probe nats --replay f --allow holes --without reported-bounds", o.ReplayCommand(commandScript, "f"))
+	require.Equal(t, "purgelab probe nats --replay f --allow holes", o.ReplayCommand(&script.Script{Steps: []script.Step{{Verb: script.Case, Name: "b"}}}, "f"))
 }
 
 // A new option must change the replay command, or be listed here with the reason why it need not.

@@ -36,6 +36,8 @@ type Config struct {
 	Attempt int
 	// Chosen holds the settings as the user gave them. Unlike Settings, it keeps those with default values.
 	Chosen map[string]string
+	// Waived holds the deviations that a search has reported at its start, and accepts in all further scripts.
+	Waived []adapter.Deviation
 }
 
 // New validates the options, and fills in those that follow from the others or from the seed.
@@ -136,4 +138,20 @@ func (o *Config) DiskKind() string {
 		return ""
 	}
 	return cmp.Or(o.Disk, powerfs.FUSE)
+}
+
+// Waivers returns the values of --allow and --without that a script does not hold: the user's allowances, and the
+// waivers of all deviations but that of one case.
+func (o *Config) Waivers(exceptCase string) (allow, without []string) {
+	allow = slices.Clone(o.Allow)
+	for _, d := range o.Waived {
+		switch {
+		case d.Case == exceptCase:
+		case d.Waiver.IsAllowance():
+			allow = append(allow, string(d.Waiver))
+		default:
+			without = append(without, string(d.Waiver))
+		}
+	}
+	return allow, without
 }

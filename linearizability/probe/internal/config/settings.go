@@ -73,6 +73,6 @@ func (o *Config) AdapterConfig() adapter.Config {
 		Power:      o.Needs(fault.Disk),
 		Sequential: o.Script != nil && o.Script.Sequential(),
 		ServerBin:  o.ServerBin, Command: o.Command, NodeCommand: o.NodeCommand, CleanupCommand: o.CleanupCommand,
-		Allow: o.Allow, Without: o.Without, Settings: o.Settings, Server: o.Server, TLS: o.TLS, Login: o.Login,
+		Allow: o.Allow, Waived: o.Waived, Without: o.Without, Settings: o.Settings, Server: o.Server, TLS: o.TLS, Login: o.Login,
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/plan/crashstate"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"
@@ -92,6 +93,8 @@ type Survey struct {
 	Lacks []string
 	// Violations holds the runs of the survey that have failed. The search counts them as its first scripts.
 	Violations []*Recording
+	// Deviations holds those that the trials of a protocol have shown. The player applies their waivers.
+	Deviations []adapter.Deviation
 }
 
 // Capacity says how much a player takes at a time.

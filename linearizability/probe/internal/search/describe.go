@@ -41,6 +41,9 @@ func (r *SweepResult) Coverage() (lines []report.Setting) {
 	if len(r.Lacks) > 0 {
 		add("left out", "the server does not support %s", strings.Join(r.Lacks, ", "))
 	}
+	if len(r.Assumed) > 0 {
+		add("assumed", "%s, so that each of those deviations fails only its own case", strings.Join(r.Assumed, " "))
+	}
 	for _, s := range r.Scopes {
 		if add(s.Theme, "%s", describeScope(s)); s.Calls == nil {
 			continue

@@ -30,6 +30,11 @@ func (e *exploring) makePlan(ctx context.Context, s *play.Survey) error {
 		return play.Usage(errors.New("--exhaustive has no scripts for a topic that takes no purge"))
 	}
 	e.summary.Version, e.summary.Lacks, e.summary.Grid = profile.Version, s.Lacks, newGrid(plan)
+	for _, d := range s.Deviations {
+		if d.Waiver != "" {
+			e.summary.Assumed = append(e.summary.Assumed, d.Waiver.Flag())
+		}
+	}
 	if root.Nodes > 1 && len(o.Faults) > 0 && !o.Elects {
 		e.summary.Lacks = append(e.summary.Lacks, script.Elect+" (the scripts stop the leader instead)")
 	}

@@ -57,6 +57,8 @@ type SweepResult struct {
 	// Missing names the scripts that a pass requires and that are not decided. Lacks names what the server does not support.
 	Missing []string `json:"missing,omitempty"`
 	Lacks   []string `json:"lacks,omitempty"`
+	// Assumed holds the flags that the search has added, because the trials at its start showed a deviation.
+	Assumed []string `json:"assumed,omitempty"`
 	// Shard is set if the probe ran only that part of the scripts, to which Scopes then refer.
 	Shard string `json:"shard,omitempty"`
 	// Reason says why the verdict is undecided, if no element of Undecided does.

@@ -21,8 +21,15 @@ const demand = "supports-"
 // caseAttempts is how often a case begins on new topics if errors leave its answers unknown.
 const caseAttempts = 6
 
-// run returns the server's answers to a case. Delete later removes its topics. An unparsable response ends the
-// case, unless it is waived or persist is set.
+// forCase returns an adapter that collects the topics and violations of one case, and does not waive its deviation.
+func (b *broker) forCase(name string) *broker {
+	own := &broker{Config: b.Config, options: b.options}
+	own.Waived = slices.DeleteFunc(slices.Clone(b.Waived), func(d adapter.Deviation) bool { return d.Case == name })
+	return own
+}
+
+// run returns the server's answers to a case. An unparsable response ends the case,
+// unless it is waived or persist is set.
 func (b *broker) run(ctx context.Context, c *kafkacase.Case, persist bool) (answers []string, err error) {
 	for attempt := 1; ; attempt++ {
 		answers, err = b.runOnce(ctx, c)
@@ -44,9 +51,7 @@ func (b *broker) runOnce(ctx context.Context, c *kafkacase.Case) ([]string, erro
 		return nil, err
 	}
 	answers, err := s.Run(ctx, c)
-	b.mu.Lock()
 	b.caseTopics = append(b.caseTopics, s.Close()...)
-	b.mu.Unlock()
 	return answers, b.noteUnparsable(err)
 }
 
@@ -62,9 +67,10 @@ func (b *broker) try(ctx context.Context, feature *kafkacase.Case) ([]string, er
 
 // RunCase implements adapter.Conforming.
 func (b *broker) RunCase(ctx context.Context, name string) error {
-	c, run := kafkacase.Find(kafkacase.Cases, name), b.compare
+	own := b.forCase(name)
+	c, run := kafkacase.Find(kafkacase.Cases, name), own.compare
 	if feature, ok := strings.CutPrefix(name, demand); ok {
-		c, run = kafkacase.Find(kafkacase.Features, feature), b.demand
+		c, run = kafkacase.Find(kafkacase.Features, feature), own.demand
 	}
 	if c == nil {
 		var names []string
@@ -73,9 +79,13 @@ func (b *broker) RunCase(ctx context.Context, name string) error {
 		}
 		return adapter.Setup(fmt.Errorf("unknown case %q; the cases are %s", name, strings.Join(names, ", ")))
 	}
-	c = c.Under(b.waivers())
+	c = c.Under(own.waivers())
 	answers, err := run(ctx, c)
 	b.transcripts.Store(name, transcript(c, answers))
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.caseTopics, b.observed = append(b.caseTopics, own.caseTopics...), append(b.observed, own.observed...)
+	b.everObserved = b.everObserved || own.everObserved
 	return err
 }
 

@@ -128,6 +128,8 @@ func errorOf(code int16) error {
 	err := kerr.ErrorForCode(code)
 	if slices.Contains(limits, err) {
 		return adapter.Limit(err)
+	} else if err == kerr.RequestTimedOut || err == kerr.ThrottlingQuotaExceeded {
+		return adapter.Busy(err)
 	} else if err != nil && !kerr.IsRetriable(err) {
 		return adapter.Reply(err)
 	}

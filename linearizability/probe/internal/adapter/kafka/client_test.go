@@ -17,16 +17,17 @@ import (
 )
 
 func TestErrorsAreClassified(t *testing.T) {
-	type class struct{ reply, limit, noEffect bool }
+	type class struct{ reply, limit, noEffect, busy bool }
 	for e, want := range map[*kerr.Error]class{
 		kerr.MessageTooLarge:          {limit: true},
 		kerr.TopicAuthorizationFailed: {limit: true, noEffect: true},
-		kerr.ThrottlingQuotaExceeded:  {},
+		kerr.ThrottlingQuotaExceeded:  {busy: true},
+		kerr.RequestTimedOut:          {busy: true},
 		kerr.KafkaStorageError:        {},
 		kerr.UnknownServerError:       {reply: true},
 	} {
 		_, err := outcome(operation.Answer{}, e.Code)
-		require.Equal(t, want, class{adapter.IsReply(err), errors.Is(err, adapter.ErrLimit), errors.Is(err, adapter.ErrNoEffect)}, e.Message)
+		require.Equal(t, want, class{adapter.IsReply(err), errors.Is(err, adapter.ErrLimit), errors.Is(err, adapter.ErrNoEffect), errors.Is(err, adapter.ErrBusy)}, e.Message)
 	}
 }
 

@@ -13,7 +13,13 @@ import (
 	"purgelab/model/operation"
 )
 
-func (b *broker) waivers() []string { return slices.Concat(b.Allow, b.Without) }
+func (b *broker) waivers() []string {
+	all := slices.Concat(b.Allow, b.Without)
+	for _, d := range b.Waived {
+		all = append(all, string(d.Waiver))
+	}
+	return all
+}
 
 func (b *broker) waives(w adapter.Waiver) bool { return kafkacase.Waives(b.waivers(), string(w)) }
 

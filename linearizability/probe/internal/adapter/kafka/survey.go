@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -15,21 +16,23 @@ import (
 // concurrentTrials bounds the load of a survey.
 const concurrentTrials = 6
 
-// pervasive lists the cases that test for a deviation which nearly every script would meet, each with its waiver.
+// pervasive lists the cases that test for a deviation which nearly every script would meet, each with its waiver. A
+// waiver precedes those that it includes.
 var pervasive = []struct {
 	name   string
 	waiver adapter.Waiver
 }{
-	{"fetch-beyond-end", kafkacase.EmptyBeyondEnd}, {"produce-log-start", kafkacase.ProduceLogStart}, {"fetch-bounds", kafkacase.FetchBounds},
+	{"fetch-beyond-end", kafkacase.EmptyBeyondEnd}, {"fetch-bounds", kafkacase.FetchBounds}, {"produce-log-start", kafkacase.ProduceLogStart},
 	{"keys-and-headers", kafkacase.KeysAndHeaders}, {"concurrent-creations", kafkacase.CreationReplies},
 }
 
 // Survey implements adapter.Conforming.
 func (b *broker) Survey(ctx context.Context) (survey adapter.Survey, _ error) {
-	answers, err := b.runTrials(ctx)
+	answers, seen, err := b.runTrials(ctx)
 	if err != nil {
 		return survey, err
 	}
+	survey.Deviations = distinctDeviations(seen)
 	for i, feature := range kafkacase.Features {
 		if kafkacase.Refusal(answers[i]) != "" {
 			survey.Lacks, survey.Demands = append(survey.Lacks, feature.Name), append(survey.Demands, demand+feature.Name)
@@ -37,46 +40,78 @@ func (b *broker) Survey(ctx context.Context) (survey adapter.Survey, _ error) {
 	}
 	lacks := func(feature string) bool { return slices.Contains(survey.Lacks, feature) }
 	for _, c := range kafkacase.Cases {
-		if !slices.ContainsFunc(c.Needs, lacks) && len(c.Under(b.waivers()).Steps) > 0 {
+		deviates := slices.ContainsFunc(survey.Deviations, func(d adapter.Deviation) bool { return d.Case == c.Name })
+		if !deviates && !slices.ContainsFunc(c.Needs, lacks) && len(c.Under(b.waivers()).Steps) > 0 {
 			survey.Cases = append(survey.Cases, c.Name)
 		}
 	}
 	survey.Refuses = func(s adapter.Settings) bool { return slices.ContainsFunc(needsOf(s), lacks) }
-	observed := b.Observed()
-	for _, p := range pervasive {
-		if i := slices.IndexFunc(observed, func(v adapter.Violation) bool { return v.Waiver == p.waiver }); i >= 0 {
-			survey.Deviations = append(survey.Deviations, adapter.Deviation{Violation: observed[i], Case: p.name})
-		}
-	}
 	return survey, nil
 }
 
-// runTrials returns the answers to the trial of each feature, and observes the pervasive deviations.
-func (b *broker) runTrials(ctx context.Context) ([][]string, error) {
-	var trials errgroup.Group
-	trials.SetLimit(concurrentTrials)
-	answers := make([][]string, len(kafkacase.Features))
+// distinctDeviations returns one deviation for each waiver, under the case that tests for it, and one for each
+// other broken promise.
+func distinctDeviations(seen []adapter.Deviation) (kept []adapter.Deviation) {
+	var waivers []string
+	for _, p := range pervasive {
+		i := slices.IndexFunc(seen, func(d adapter.Deviation) bool { return d.Waiver == p.waiver })
+		if i >= 0 && !kafkacase.Waives(waivers, string(p.waiver)) {
+			kept, waivers = append(kept, adapter.Deviation{Violation: seen[i].Violation, Case: p.name}), append(waivers, string(p.waiver))
+		}
+	}
+	for _, d := range seen {
+		if d.Waiver == "" && !slices.ContainsFunc(kept, func(other adapter.Deviation) bool { return other.Promise == d.Promise }) {
+			kept = append(kept, d)
+		}
+	}
+	return kept
+}
+
+// runTrials returns the answers to the trial of each feature, and the violations of those trials and of the pervasive cases.
+func (b *broker) runTrials(ctx context.Context) (answers [][]string, seen []adapter.Deviation, _ error) {
+	var running errgroup.Group
+	running.SetLimit(concurrentTrials)
+	answers, trials := make([][]string, len(kafkacase.Features)), map[string]*broker{}
+	start := func(name string, trial func(own *broker) error) {
+		own := b.forCase(name)
+		trials[name] = own
+		running.Go(func() error { return trial(own) })
+	}
 	for i, feature := range kafkacase.Features {
-		trials.Go(func() (err error) {
-			if answers[i], err = b.try(ctx, feature.Under(b.waivers())); err != nil {
+		start(demand+feature.Name, func(own *broker) (err error) {
+			if answers[i], err = own.try(ctx, feature.Under(b.waivers())); err != nil {
 				return fmt.Errorf("the trial of %s: %w", feature.Name, err)
 			}
 			return nil
 		})
 	}
 	for _, p := range pervasive {
-		trials.Go(func() error {
-			b.tryDeviation(ctx, p.name, p.waiver)
+		start(p.name, func(own *broker) error {
+			own.tryDeviation(ctx, p.name, p.waiver)
 			return nil
 		})
 	}
-	err := trials.Wait()
-	cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.Timeout)
+	err := running.Wait()
+	for _, name := range slices.Sorted(maps.Keys(trials)) {
+		b.caseTopics = append(b.caseTopics, trials[name].caseTopics...)
+		for _, v := range trials[name].Observed() {
+			seen = append(seen, adapter.Deviation{Violation: v, Case: name})
+		}
+	}
+	b.deleteTrialTopics(ctx)
+	return answers, seen, err
+}
+
+// deleteTrialTopics frees the server of them, unless a node command has started it only for the survey.
+func (b *broker) deleteTrialTopics(ctx context.Context) {
+	if b.NodeCommand != "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.Timeout)
 	defer cancel()
-	if err := b.deleteTopics(cleanup, b.caseTopics...); err != nil && !b.Local && b.NodeCommand == "" {
+	if err := b.deleteTopics(ctx, b.caseTopics...); err != nil && !b.Local {
 		b.Warn("could not delete the topics %s-*: %v", b.Topic, err)
 	}
-	return answers, err
 }
 
 // tryDeviation runs a case, and observes its first difference if a waiver accepts that. A later one may only be a

@@ -44,7 +44,7 @@ func (pl *Player) surveyProtocol(ctx context.Context, o *play.Survey, search *ad
 	if err != nil {
 		return fmt.Errorf("could not find out what the broker supports (--without %s skips that): %w", adapter.ProtocolCases, err)
 	}
-	if o.Cases, o.Lacks = survey.Cases, survey.Lacks; pl.root.Baseline != "" {
+	if o.Cases, o.Lacks, o.Deviations = survey.Cases, survey.Lacks, survey.Deviations; pl.root.Baseline != "" {
 		o.Cases = append(o.Cases, survey.Demands...)
 	}
 	if search.Shapes = slices.DeleteFunc(slices.Clone(search.Shapes), survey.Refuses); survey.Refuses(search.Lifecycle) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -52,6 +53,7 @@ func (pl *Player) Survey(ctx context.Context) (*play.Survey, error) {
 	pl.topics, pl.sharing.Pooled = s.Topics, pl.sharing.Pooled && s.Topics > 1
 	pl.sizePools()
 	pl.tryKeepingProcesses(ctx, s)
+	pl.reportDeviations(ctx, s)
 	return s, result.Remove(c.Out)
 }
 
@@ -79,6 +81,29 @@ func (pl *Player) inspect(ctx context.Context, lead *Probe) (s *play.Survey, err
 		s.RestartsForSnapshot = b.Snapshots().ByRestart
 	}
 	return s, pl.inspectShapes(ctx, s, lead, nodes)
+}
+
+// reportDeviations gives each deviation a failed run of its case, and makes all other scripts on both builds accept it.
+func (pl *Player) reportDeviations(ctx context.Context, s *play.Survey) {
+	var cases []*script.Script
+	for _, d := range s.Deviations {
+		own := pl.root.EmptyScript(pl.root.Settings)
+		own.Steps, cases = []script.Step{{Verb: script.Case, Name: d.Case}}, append(cases, own)
+		if d.Waiver == "" {
+			continue
+		}
+		pl.root.Say("the broker fails the case %s; the search goes on as if %s were given", d.Case, d.Waiver.Flag())
+		for _, b := range pl.builds {
+			b.owner.Waived = append(b.owner.Waived, d)
+		}
+	}
+	for i, r := range pl.Play(ctx, play.Conditions{}, cases...) {
+		if seen := s.Deviations[i].Checked(); !slices.Contains(r.Classes(), s.Deviations[i].Class) {
+			seen.Reason += " (seen in the trials at the start, not in this run)"
+			r = r.WithViolations(append(slices.Clip(r.Result.Violations), seen))
+		}
+		s.Violations = append(s.Violations, r)
+	}
 }
 
 // tryKeepingProcesses lets the process that creates a topic serve it, if a trivial script passes that way. An adapter

@@ -180,7 +180,8 @@ func (t *Topic) TryAppend(ctx context.Context) (_ *operation.Position, acknowled
 func (t *Topic) selectContract(profile *adapter.Profile) error {
 	p, r := t.probe, t.probe.Result
 	r.Version, r.Semantics = profile.Version, profile.Semantics
-	r.Allow = slices.Compact(slices.Sorted(slices.Values(slices.Concat(profile.Allow, p.Allow))))
+	allow, _ := p.Waivers("")
+	r.Allow = slices.Compact(slices.Sorted(slices.Values(slices.Concat(profile.Allow, allow))))
 	profile.Allow = r.Allow
 	var err error
 	t.Contract, err = profile.TopicContract(p.PayloadBytes())

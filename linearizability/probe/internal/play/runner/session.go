@@ -123,12 +123,12 @@ func (s *Session) incomplete(ctx context.Context, err error) error {
 	return err
 }
 
-// hasUnexplainedStep reports whether a step got an error that is no sign of a recovery or an election.
+// hasUnexplainedStep reports whether a step got an error that is no sign of a recovery, an election or overload.
 func (s *Session) hasUnexplainedStep() bool {
 	nodes := s.target.Nemesis.Cluster
 	calm := nodes != nil && len(nodes.Nodes) == 1
 	for i, step := range s.job.Script.Steps {
-		if failure := s.recording.Played[i].Failed; failure != nil && (calm || adapter.IsReply(failure)) {
+		if failure := s.recording.Played[i].Failed; failure != nil && (calm && !errors.Is(failure, adapter.ErrBusy) || adapter.IsReply(failure)) {
 			return true
 		}
 		calm = calm && !step.IsFault()
