@@ -166,6 +166,9 @@ func (r *sweepOutput) groupText(g *probe.Group) string {
 	if g.Precedent() != "" {
 		probeRow(&b, "matches", "%s", g.Precedent())
 	}
+	if g.Command != "" {
+		probeRow(&b, "replay", "%s", g.Command)
+	}
 	if len(g.Scripts) == 0 {
 		probeRow(&b, "bug report", "%s", filepath.Join(r.dir(r.Out, g.Example), probe.BugFile))
 	}

@@ -12,10 +12,10 @@ import (
 
 	"purgelab/linearizability/probe/internal/decide/outcome"
 	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/plan/crashstate"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play"
-	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
@@ -209,7 +209,7 @@ func (b *Batches) locate(ctx context.Context, entries []*entry, recurred bool) (
 	// The failure counts against one of the scripts, unless a part of the batch accounts for it.
 	witness.holds++
 	size := 1 + (len(suspects)-1)/max(minParts, b.Capacity().Brokers)
-	parts := b.playParts(ctx, suspects, size, errors.Is(crash.Incomplete, runner.ErrSilent))
+	parts := b.playParts(ctx, suspects, size, !errors.Is(crash.Incomplete, cluster.ErrExited))
 	all := slices.Concat(parts...)
 	if len(all) < len(suspects) || slices.ContainsFunc(all, lostNode) {
 		b.release(witness, Outcome{})

@@ -69,12 +69,12 @@ func (j *Judge) doubtNodeFailure(ctx context.Context, r *play.Recording, recurre
 // decideTogether judges a node's failure that no part of its batch repeats. It plays all those scripts as one.
 func (j *Judge) decideTogether(ctx context.Context, witness *play.Recording) (o Outcome) {
 	const rounds = 2
-	j.Say("%s; replaying the %d scripts of its batch", witness.Ending, len(witness.Batch))
 	var scripts []*script.Script
 	for _, order := range []script.Order{script.After, script.Before, script.During} {
 		scripts = append(scripts, script.Together(order, append([]*script.Script{witness.Script}, witness.Neighbours()...)...))
 	}
-	for range rounds {
+	for n := 0; n < rounds && ctx.Err() == nil; n++ {
+		j.Say("%s; replaying the %d scripts of its batch", witness.Ending, len(witness.Batch))
 		for _, r := range j.Play(ctx, play.Conditions{Placement: play.Alone, FirstTopicOnly: true}, scripts...) {
 			if r.NodeFailure() != nil {
 				j.Decide(ctx, Run{Recording: r, Recurred: true, Report: func(final Outcome) { o = final }})

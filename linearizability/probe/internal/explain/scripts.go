@@ -93,12 +93,13 @@ func (x *Scripts) place(f *failed) error {
 		return nil
 	}
 	err := x.store(f)
-	x.findings = append(x.findings, &group.Finding{Failure: *s.Failure, Number: f.number, Reason: s.Violation.Reason})
+	command := f.dir.ReplayCommand(s.Run.Script, f.dir.Path(result.ScriptFile))
+	x.findings = append(x.findings, &group.Finding{Failure: *s.Failure, Number: f.number, Reason: s.Violation.Reason, Command: command})
 	if x.move(f, x.findings[len(x.findings)-1]); err != nil {
 		return err
 	}
 	err = f.dir.WriteScript(triage.Comments(s.Failure, &result.Reproduction{}) + s.Run.Script.String())
-	x.reducer.Say("script %d failed: %s\n  replay: %s", f.number, s.Violation.Reason, f.dir.ReplayCommand(s.Run.Script, f.dir.Path(result.ScriptFile)))
+	x.reducer.Say("script %d failed: %s\n  replay: %s", f.number, s.Violation.Reason, command)
 	return err
 }
 

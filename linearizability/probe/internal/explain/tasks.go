@@ -19,9 +19,19 @@ import (
 // ends. met holds runs with a harm that no finding has; the caller must have them decided.
 type Task func(ctx, limited context.Context) (met []*play.Recording, err error)
 
-// Next returns the most useful task, or nil. The caller must run it. spare is set if the search has nothing else to do.
-// The script of a mere variant is only of use to a later run's --known, and so gets only spare time.
-func (x *Scripts) Next(spare bool) Task {
+// Time says how much time a search has for tasks.
+type Time int
+
+const (
+	// NoTime allows only the reports of scripts that are shrunk already.
+	NoTime Time = iota
+	SomeTime
+	// SpareTime also allows mere variants, whose scripts are only of use to a later run's --known.
+	SpareTime
+)
+
+// Next returns the most useful task, or nil. The caller must run it.
+func (x *Scripts) Next(left Time) Task {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	var best *failed
@@ -30,9 +40,9 @@ func (x *Scripts) Next(spare bool) Task {
 	for _, f := range x.open {
 		underWay[f.New.Harm()] = underWay[f.New.Harm()] || f.shrinking
 	}
-	spare = spare && x.reducer.Baseline == "" && len(x.findings) < maxFindings
+	spare := left == SpareTime && x.reducer.Baseline == "" && len(x.findings) < maxFindings
 	for _, f := range x.open {
-		if underWay[f.New.Harm()] {
+		if underWay[f.New.Harm()] || left == NoTime && f.New.Shrunk == nil {
 			continue
 		}
 		if f.tested < len(x.causes) && f.New.Shrunk == nil {

@@ -61,9 +61,11 @@ func TestScriptCountsUnderItsWorstHarm(t *testing.T) {
 }
 
 func TestHangIsReportedWithinTwoMinutes(t *testing.T) {
-	s := (&world{own: always(emptying, hangs)}).search(t, Exhaustive{Steps: 3, TimeLimit: 10 * time.Second}, 0)
-	require.Equal(t, "node failed", s.Groups[0].Class, s.String())
-	require.Less(t, s.ended, 2*time.Minute)
+	for _, old := range [][]bug{nil, {}} {
+		s := (&world{own: always(emptying, hangs), old: old}).search(t, Exhaustive{Steps: 3, TimeLimit: 10 * time.Second}, 0)
+		require.Equal(t, "node failed", s.Groups[0].Class, s.String())
+		require.Less(t, s.ended, 2*time.Minute)
+	}
 }
 
 func TestShrinkTimeoutReplacesTheOvertime(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/decide"
 	"purgelab/linearizability/probe/internal/decide/outcome"
+	"purgelab/linearizability/probe/internal/explain"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play"
 )
@@ -51,8 +52,8 @@ func (e *exploring) drive(ctx context.Context) {
 		if !certain && e.hasFailed() && e.timeLimit > 0 {
 			// The rest of the time is for confirming the scripts, and then for stopping the brokers.
 			from, grace := d.overtime()
-			defer time.AfterFunc(time.Until(from.Add(grace*6/10)), hurry).Stop()
-			defer time.AfterFunc(time.Until(from.Add(grace*8/10)), stop).Stop()
+			cancelAt(ctx, from.Add(grace*6/10), hurry)
+			cancelAt(ctx, from.Add(grace*8/10), stop)
 			certain = true
 		}
 		d.startTasks(ctx, limited, false)
@@ -70,6 +71,16 @@ func (e *exploring) drive(ctx context.Context) {
 		}
 		e.publish()
 	}
+}
+
+// cancelAt calls cancel at a time, unless ctx has ended. If the time has passed, it does so before it returns.
+func cancelAt(ctx context.Context, at time.Time, cancel func()) {
+	if time.Until(at) <= 0 {
+		cancel()
+		return
+	}
+	timer := time.AfterFunc(time.Until(at), cancel)
+	context.AfterFunc(ctx, func() { timer.Stop() })
 }
 
 // overtime returns the period within which a search ends whose verdict has just become certain.
@@ -130,8 +141,14 @@ func (d *driver) startTasks(ctx, limited context.Context, spare bool) {
 	} else if d.root.Nodes > 1 {
 		limit = clusterTasks
 	}
-	for d.explaining < limit && limited.Err() == nil {
-		task := d.reports.Next(spare)
+	left := explain.SomeTime
+	if limited.Err() != nil {
+		left = explain.NoTime
+	} else if spare {
+		left = explain.SpareTime
+	}
+	for d.explaining < limit {
+		task := d.reports.Next(left)
 		if task == nil {
 			return
 		}

@@ -170,6 +170,7 @@ func (o overview) groups(groups []*group.Group, verdict string) (cards []report.
 			dir = o.scriptDir(g.Scripts[0])
 		}
 		s := o.card(g.Title(), verdict, g.Reason, dir)
+		s.Command = g.Command
 		for i, r := range g.Scripts {
 			if i > 0 {
 				name := strings.Join(slices.Concat([]string{fmt.Sprint("variant ", i)}, r.Purges, r.Settings), ", ")

@@ -30,7 +30,7 @@ import (
 )
 
 // The times that a real player takes to give up on a node that hangs, with the default options.
-const hangInBatch, hangInPart, hangAlone = 50 * time.Second, 10 * time.Second, 30 * time.Second
+const hangInBatch, hangInPart, hangAlone = 40 * time.Second, 10 * time.Second, 30 * time.Second
 
 // world implements play.Player with generated brokers, in virtual time.
 type world struct {

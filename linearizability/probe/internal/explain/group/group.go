@@ -32,6 +32,8 @@ type Group struct {
 	// Example is the seed of the probe with the best script, and Reason the violation that its report describes.
 	Example uint64 `json:"example"`
 	Reason  string `json:"reason"`
+	// Command replays the example, if the group has no Scripts and that is a script.
+	Command string `json:"command,omitempty"`
 	// Seeds lists the group's probes, including those without a script that resemble one with a script.
 	// In an exhaustive probe it lists the numbers of the scripts that have a directory.
 	Seeds []uint64 `json:"seeds"`
@@ -97,6 +99,8 @@ type Finding struct {
 	// Number is the seed of the probe or the number of the script, and Reason its violation.
 	Number uint64
 	Reason string
+	// Command replays a script that has not been shrunk.
+	Command string
 	// Count is the number of failed probes or scripts that are counted under the finding.
 	Count int
 	// Skipped is the number of scripts that were not run, because they contain this one and a node would fail.
@@ -211,7 +215,7 @@ func newGroup(members []*Finding) *Group {
 		}
 	}
 	first := append(scripts, members[0].shown())[0]
-	g.Example, g.Reason = first.Number, first.Reason
+	g.Example, g.Reason, g.Command = first.Number, first.Reason, first.Command
 	g.Class, g.Also = triage.Names(triage.Ranked(classes))
 	if len(first.Recorded) > 0 {
 		g.TrackRecord, g.FixedIn = first.Recorded[0].File, first.Recorded[0].FixedIn()

@@ -32,6 +32,8 @@ func (p *Probe) target(nodes *Deployment, inBatch bool) *runner.Target {
 			limit += 2 * p.SettleTimeout
 		case p.Impatient:
 			return runner.Limit{Duration: p.Timeout + 3*nodes.startup, Origin: "the limit while the probe looks for the cause of a hang"}
+		case inBatch: // a hang is replayed twice, and must still be reported within two minutes
+			limit = max(min(limit, 3*recoveryTimeout/2+6*nodes.startup), 2*p.SettleTimeout)
 		default:
 			limit = max(limit, 2*p.SettleTimeout)
 		}
