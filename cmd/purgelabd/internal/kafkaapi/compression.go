@@ -65,7 +65,14 @@ func readInto(dst []byte, r io.Reader) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return nil, io.ErrShortBuffer
+	switch _, err := io.ReadFull(r, make([]byte, 1)); err {
+	case io.EOF: // the data fills dst exactly
+		return dst, nil
+	case nil:
+		return nil, io.ErrShortBuffer
+	default:
+		return nil, err
+	}
 }
 
 // unsnappy decompresses Snappy data, either a raw block or the xerial framing that Kafka's Java
@@ -82,13 +89,19 @@ var zstdDecoder = sync.OnceValues(func() (*zstd.Decoder, error) {
 	return zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true))
 })
 
+// zstdBlockBytes is the most that one block of a zstd frame decompresses to (RFC 8878).
+const zstdBlockBytes = 128 << 10
+
+// unzstd decodes straight into dst, because a streaming decoder would allocate the window that the frame
+// declares, which is 128 MiB at the highest level. The decoder cannot tell a block that overflows dst from a corrupt
+// one, so an error proves corruption only if dst had room for a whole block.
 func unzstd(dst, src []byte) ([]byte, error) {
 	d, err := zstdDecoder()
 	if err != nil {
 		return nil, err
 	}
 	out, err := d.DecodeAll(src, dst)
-	if errors.Is(err, zstd.ErrDecoderSizeExceeded) {
+	if errors.Is(err, zstd.ErrDecoderSizeExceeded) || err != nil && cap(dst)-len(out) < zstdBlockBytes {
 		err = io.ErrShortBuffer
 	}
 	return out, err

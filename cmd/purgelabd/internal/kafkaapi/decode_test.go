@@ -8,9 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/klauspost/compress/snappy/xerial"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -33,36 +31,6 @@ func build(t testing.TB, payloads ...op.Payload) *batchBuilder {
 		require.Equal(t, reserved, b.size())
 	}
 	return &b
-}
-
-// compressed returns a batch in each codec, and in the Java client's framing of snappy.
-func compressed(t testing.TB, plain kmsg.RecordBatch) (batches []kmsg.RecordBatch) {
-	for _, codec := range []kgo.CompressionCodec{kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
-		compressor, err := kgo.DefaultCompressor(codec)
-		require.NoError(t, err)
-		b := plain
-		records, used := compressor.Compress(new(bytes.Buffer), plain.Records)
-		b.Records, b.Attributes = records, int16(used)
-		batches = append(batches, b)
-	}
-	plain.Records, plain.Attributes = xerial.Encode(nil, plain.Records), int16(kgo.CodecSnappy)
-	return append(batches, plain)
-}
-
-func TestDecompressionIsBounded(t *testing.T) {
-	for _, b := range compressed(t, build(t, op.Payload(make([]byte, maxBatchBytes))).batch) {
-		_, err := decodeBatch(sealBatch(b), false, time.Now(), newLease())
-		require.Equal(t, errBatchTooLarge, err, "codec %d", b.Attributes)
-		_, err = decodeBatch(sealBatch(b), false, time.Now(), listen.NewBudget(1<<20).Lease())
-		require.ErrorIs(t, err, listen.ErrOverloaded, "codec %d", b.Attributes)
-	}
-	for _, b := range compressed(t, build(t, op.Payload(make([]byte, 1<<20))).batch) {
-		_, err := decodeBatch(sealBatch(b), false, time.Now(), newLease())
-		require.NoError(t, err, "codec %d", b.Attributes)
-		b.Records = b.Records[:len(b.Records)/2]
-		_, err = decodeBatch(sealBatch(b), false, time.Now(), newLease())
-		require.Equal(t, kerr.InvalidRecord.Code, codeOf(err), "codec %d", b.Attributes)
-	}
 }
 
 func TestInvalidBatches(t *testing.T) {
@@ -94,8 +62,9 @@ func TestInvalidBatches(t *testing.T) {
 // A batch that is accepted can be fetched, and franz-go then reads the same records.
 func FuzzBatch(f *testing.F) {
 	plain := build(f, "a", envelope.Wrap(9, []byte("\x02k\x01\x02\x02h\x02v"))).batch
-	for _, b := range append(compressed(f, plain), plain) {
-		f.Add(b.Attributes, b.NumRecords, b.FirstTimestamp, b.Records)
+	f.Add(plain.Attributes, plain.NumRecords, plain.FirstTimestamp, plain.Records)
+	for _, e := range encodings {
+		f.Add(int16(e.codec), plain.NumRecords, plain.FirstTimestamp, e.compress(f, plain.Records))
 	}
 	f.Fuzz(func(t *testing.T, attributes int16, count int32, timestamp int64, records []byte) {
 		_, _ = decodeBatch(records, false, time.Now(), newLease()) // must not panic
