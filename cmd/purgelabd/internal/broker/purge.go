@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"golang.org/x/sync/errgroup"
+
 	"purgelab/impl/meta"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
@@ -133,7 +135,7 @@ func (b *Broker) PurgeTopic(ctx context.Context, name string, session op.Session
 		return nil, err
 	}
 	replies := make([]op.Reply, len(t.partitions))
-	for i, p := range t.partitions {
+	err = t.askEach(ctx, func(ctx context.Context, i int, p *partition) (err error) {
 		var a replica.Answer
 		switch {
 		case plan.Code != op.OK:
@@ -147,12 +149,37 @@ func (b *Broker) PurgeTopic(ctx context.Context, name string, session op.Session
 		default:
 			a, err = b.askPartition(ctx, p, &op.Request{Kind: op.Purge, Session: plan.Results[i].Session, Sequence: 1}, true)
 		}
-		if err != nil {
-			return nil, fmt.Errorf("purge partition %d: %w", i, err)
-		}
 		replies[i] = a.Reply
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("purge %w", err)
 	}
 	return replies, nil
+}
+
+// maxAsked is the number of partitions that a topic's purge asks at a time. It is far below maxServing, so that
+// one purge leaves a leader room for other queries.
+const maxAsked = 32
+
+// askEach calls ask concurrently for the topic's partitions. The first error ends the calls in progress and
+// skips the rest.
+func (t *topic) askEach(ctx context.Context, ask func(ctx context.Context, i int, p *partition) error) error {
+	calls, ctx := errgroup.WithContext(ctx)
+	calls.SetLimit(maxAsked)
+	for i, p := range t.partitions {
+		calls.Go(func() error {
+			err := ctx.Err()
+			if err == nil {
+				err = ask(ctx, i, p)
+			}
+			if err != nil {
+				return fmt.Errorf("partition %d: %w", i, err)
+			}
+			return nil
+		})
+	}
+	return calls.Wait()
 }
 
 // planPurge is the first step of purging a whole topic. It commits one entry to the metadata log, so
@@ -170,15 +197,20 @@ func (b *Broker) planPurge(ctx context.Context, t *topic, session op.Session, se
 	case session == 0 && sequence == 0:
 		return meta.Reply{}, nil
 	default:
-		for _, p := range t.partitions {
+		opened := make([]op.Reply, len(t.partitions))
+		err := t.askEach(ctx, func(ctx context.Context, i int, p *partition) error {
 			a, err := b.askPartition(ctx, p, &op.Request{Kind: op.Register}, true)
-			if err != nil {
-				return meta.Reply{}, fmt.Errorf("%w: partition %d opened no session: %w", ErrNotReady, p.index, err)
+			opened[i] = a.Reply
+			return err
+		})
+		if err != nil {
+			return meta.Reply{}, fmt.Errorf("%w: cannot open a session on %w", ErrNotReady, err)
+		}
+		for _, reply := range opened {
+			if reply.Code != op.OK {
+				return meta.Reply{Code: reply.Code}, nil
 			}
-			if a.Reply.Code != op.OK {
-				return meta.Reply{Code: a.Reply.Code}, nil
-			}
-			r.Sessions = append(r.Sessions, a.Reply.Session)
+			r.Sessions = append(r.Sessions, reply.Session)
 		}
 	}
 	res, err := b.executeAsPurger(ctx, r)
