@@ -215,7 +215,8 @@ kafka-clients: ## install Apache Kafka and seven clients; compare purgelabd with
 	else echo "make: install$$missing" >&2; exit 3; fi
 	mvn --batch-mode --quiet --strict-checksums -f $(CLIENT_SOURCES)/pom.xml \
 	  dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$(CLIENTS)/jars"
-	python3 -m pip install --quiet --upgrade --only-binary :all: --target "$(CLIENTS)/python" confluent-kafka==2.16.2 kafka-python==3.0.13
+	python3 -m pip install --quiet --upgrade --only-binary :all: --target "$(CLIENTS)/python" confluent-kafka==2.16.2 kafka-python==3.0.13 \
+	  lz4==4.4.5 python-snappy==0.7.3 zstandard==0.26.0
 	npm install --silent --ignore-scripts --no-audit --no-fund --no-update-notifier --prefix "$(CLIENTS)" kafkajs@2.2.4
 	$(GO) -C $(CLIENT_SOURCES) build -o "$(CLIENTS)/go-clients" .
 	$(GO) build -o "$(CLIENTS)/purgelab" ./cmd/purgelab

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -25,7 +24,7 @@ import (
 // and kill both wait until the program has exited.
 func spawn(t *testing.T, line func(string), args ...string) (stop, kill func()) {
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(*clientsDir, "python"), "NODE_PATH="+filepath.Join(*clientsDir, "node_modules"))
+	cmd.Env = clientEnv()
 	var stdout, stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.StdoutPipe()

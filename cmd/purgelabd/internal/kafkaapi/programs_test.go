@@ -26,6 +26,10 @@ func needClients(t *testing.T) {
 	}
 }
 
+func clientEnv() []string {
+	return append(os.Environ(), "PYTHONPATH="+filepath.Join(*clientsDir, "python"), "NODE_PATH="+filepath.Join(*clientsDir, "node_modules"))
+}
+
 func java(class string, args ...string) []string {
 	return append([]string{
 		"java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Djava.net.preferIPv4Stack=true",
@@ -40,7 +44,7 @@ func run(t *testing.T, input string, args []string) string {
 	defer cancel()
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &stderr
+	cmd.Env, cmd.Stdin, cmd.Stderr = clientEnv(), strings.NewReader(input), &stderr
 	out, err := cmd.Output()
 	require.NoError(t, err, "%v\n%s%s", args, out, &stderr)
 	require.NotContains(t, stderr.String(), "not compressing")

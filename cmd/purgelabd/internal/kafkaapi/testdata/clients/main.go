@@ -3,6 +3,7 @@
 //
 //	clients sarama|kafka-go BROKERS TOPIC earliest|latest   print values until SIGTERM
 //	clients sarama-topics BROKERS                           list topics and their partitions
+//	clients batches sarama|kafka-go write|read ...          copy records in full batches, as batches.py does
 package main
 
 import (
@@ -29,6 +30,8 @@ func main() {
 		err = consumeWithSarama(ctx, brokers, os.Args[3], os.Args[4] == "earliest")
 	case "kafka-go":
 		err = consumeWithKafkaGo(ctx, brokers, os.Args[3], os.Args[4] == "earliest")
+	case "batches":
+		err = copyBatches(ctx, os.Args[2], os.Args[3], os.Args[4], os.Args[5], os.Args[6])
 	default:
 		err = listTopics(brokers)
 	}
