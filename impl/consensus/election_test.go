@@ -40,3 +40,34 @@ func TestLeaderSendsNothingBeforeItsTermIsDurable(t *testing.T) {
 	require.Zero(t, appends(b.Early))
 	require.Equal(t, 2, appends(b.Late))
 }
+
+func TestElect(t *testing.T) {
+	g := newGroup(t, 3)
+	var request, order *raftpb.Message
+	g.lose = func(m *raftpb.Message) bool {
+		switch m.GetType() {
+		case raftpb.MsgTransferLeader:
+			request = m
+		case raftpb.MsgTimeoutNow:
+			order = m
+		}
+		return false
+	}
+	g.nodes[2].Elect()
+	g.run()
+	require.Equal(t, Leader, g.nodes[2].Status().Role)
+	require.ErrorIs(t, g.nodes[2].Step(order), ErrRefused, "a duplicate")
+	request.Term = new(g.nodes[0].Status().Term)
+	require.ErrorIs(t, g.nodes[0].Step(request), ErrRefused, "a follower does not forward the request")
+
+	g.nodes[1].Elect()
+	g.nodes[1].Abstain(true)
+	g.run()
+	require.Equal(t, Follower, g.nodes[1].Status().Role)
+	require.ErrorIs(t, g.nodes[2].Propose([]byte("a")), ErrDropped)
+	for range electionTicks {
+		g.nodes[2].Tick()
+		g.run()
+	}
+	require.NoError(t, g.nodes[2].Propose([]byte("a")), "the leader has given the transfer up")
+}

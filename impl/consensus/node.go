@@ -19,7 +19,8 @@ import (
 var (
 	// ErrNotLeader means that the proposal or read was dropped because this member does not lead.
 	ErrNotLeader = errors.New("consensus: not the leader")
-	// ErrDropped means that the proposal was dropped because too many entries are uncommitted.
+	// ErrDropped means that the proposal was dropped because too many entries are uncommitted, or
+	// during a transfer of leadership.
 	ErrDropped = errors.New("consensus: proposal dropped")
 	// ErrRefused means that a message is not allowed from the network, and was ignored.
 	ErrRefused = errors.New("consensus: message refused")
@@ -112,7 +113,7 @@ func (n *Node) Tick() {
 	}
 	n.elapsed++
 	switch {
-	case n.elapsed >= n.timeout && !n.abstains && !n.defectOnlyAcks():
+	case n.elapsed >= n.timeout && n.mayCampaign():
 		n.redraw()
 		_ = n.raw.Campaign() // never fails; raft silently skips a campaign that it cannot start
 		n.changed()
@@ -129,7 +130,7 @@ func (n *Node) Step(m *raftpb.Message) error {
 	if !crossesNetwork(m.GetType()) || m.GetTo() != n.id || from == n.id || from == 0 || term == 0 || !n.mayBe(m) {
 		return fmt.Errorf("%w: %v of term %d from member %d to member %d, received by member %d", ErrRefused, m.GetType(), term, from, m.GetTo(), n.id)
 	}
-	if n.acksNothing(m) {
+	if n.acksNothing(m) || m.GetType() == raftpb.MsgTimeoutNow && !n.mayCampaign() {
 		return nil
 	}
 	if m.GetType() == raftpb.MsgSnap {
@@ -155,6 +156,8 @@ func (n *Node) Step(m *raftpb.Message) error {
 		if n.leader == from && n.term == term {
 			n.redraw()
 		}
+	case raftpb.MsgTimeoutNow:
+		n.redraw()
 	case raftpb.MsgVote:
 		if n.vote == from && n.term == term && votedFor != from {
 			n.redraw()
@@ -166,10 +169,15 @@ func (n *Node) Step(m *raftpb.Message) error {
 // mayBe reports whether the sender of m is allowed to send it. Responses must come from a known member.
 // Messages of a leader or candidate may also come from an unknown sender, because the local log may lack
 // the membership change that added it. They are refused if the sender is known to have been removed.
+// A transfer of leadership must be from or to the leader of the current term.
 func (n *Node) mayBe(m *raftpb.Message) bool {
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgSnap, raftpb.MsgHeartbeat, raftpb.MsgVote, raftpb.MsgPreVote:
 		return !slices.Contains(n.members.Gone, m.GetFrom())
+	case raftpb.MsgTimeoutNow:
+		return m.GetFrom() == n.leader && m.GetTerm() == n.term
+	case raftpb.MsgTransferLeader:
+		return n.role == Leader && m.GetTerm() == n.term // a follower would forward it, and raft panics on its term
 	}
 	return n.members.Has(m.GetFrom())
 }
@@ -179,7 +187,7 @@ func (n *Node) mayBe(m *raftpb.Message) bool {
 func crossesNetwork(t raftpb.MessageType) bool {
 	switch t {
 	case raftpb.MsgApp, raftpb.MsgAppResp, raftpb.MsgSnap, raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp,
-		raftpb.MsgVote, raftpb.MsgVoteResp, raftpb.MsgPreVote, raftpb.MsgPreVoteResp:
+		raftpb.MsgVote, raftpb.MsgVoteResp, raftpb.MsgPreVote, raftpb.MsgPreVoteResp, raftpb.MsgTransferLeader, raftpb.MsgTimeoutNow:
 		return true
 	}
 	return false

@@ -27,7 +27,7 @@ type inputs struct {
 	messages     []*replica.Message
 	messageBytes int
 	intents      []replica.Intent
-	seal         bool
+	seal, elect  bool
 	stored       []*engine.Call // store calls that have run
 }
 
@@ -77,3 +77,6 @@ func (n *Node) Learn(intents []replica.Intent) {
 // Seal stops the replica for good, because the metadata plane has ended its incarnation of the
 // partition.
 func (n *Node) Seal() { n.in.put(func(in *inputs) { in.seal = true }) }
+
+// Elect makes one attempt to transfer the partition's leadership to this replica.
+func (n *Node) Elect() { n.in.put(func(in *inputs) { in.elect = true }) }

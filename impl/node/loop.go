@@ -152,6 +152,11 @@ func (n *Node) turn(ticked bool) error {
 			return err
 		}
 	}
+	if got.elect {
+		if err := n.step(replica.Input{Elect: true}); err != nil {
+			return err
+		}
+	}
 	if len(got.intents) > 0 {
 		if err := n.step(replica.Input{Intents: got.intents}); err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 //   - a clock tick, a peer's message or a client request;
 //   - purge requests that the metadata plane has committed (Intents);
 //   - an order to stop because the incarnation has ended (Seal);
+//   - an order to ask the leader for its leadership (Elect);
 //   - an order to do one step of pending disk I/O (Work);
 //   - the result of an fsync (Sync) or of a call to an external database (Call).
 type Input struct {
@@ -29,6 +30,8 @@ type Input struct {
 	Sync *SyncResult
 	// Call is one of Output.Calls that has run.
 	Call *engine.Call
+	// Elect makes one attempt to transfer the leadership to this replica.
+	Elect bool
 }
 
 // Output is what the caller must do after Replica.Step. Its slices are valid until the next step.
@@ -139,6 +142,8 @@ func (r *Replica) dispatch(in *Input) error {
 		return r.stepCopy(in)
 	case in.Tick:
 		r.tick()
+	case in.Elect:
+		r.node.Elect()
 	case in.Message != nil:
 		return r.receive(in.Message)
 	case in.Request != nil:

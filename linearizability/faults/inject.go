@@ -129,6 +129,8 @@ func (in *Injection) begin(f *Fault) {
 		in.corruptTransfers(f)
 	case DropProposals:
 		in.scheduleRepair(f, in.c.DropProposals(ids[0], in.once(DropProposals)))
+	case Elect:
+		in.elect(f, ids[0])
 	case ReplaceDisk, ForeignDisk, ReplacePlane, RotPlane:
 		in.loseState(f, ids[0])
 	case LoseBase:
@@ -145,6 +147,18 @@ func (in *Injection) begin(f *Fault) {
 		in.c.CrashAmidTopic(ids[0], f.Power, down, f.Within*sim.Millisecond, func() { in.countEffect(CrashAmid); in.changed() })
 	}
 	in.changed()
+}
+
+// elect transfers the leadership to a replica. That counts as an effect if the replica has taken over partition 0 when
+// the fault ends.
+func (in *Injection) elect(f *Fault, id int) {
+	before := in.c.Leader(in.c.Latest(0))
+	in.c.Elect(id)
+	in.scheduleRepair(f, func() {
+		if before != id && in.c.Leader(in.c.Latest(0)) == id {
+			in.countEffect(Elect)
+		}
+	})
 }
 
 // crashAtCall crashes the first machine in ids when it makes the disk call that f selects by label

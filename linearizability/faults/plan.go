@@ -82,10 +82,12 @@ const (
 	DropProposals Kind = "drop-proposals"
 	// SpoilTransfer corrupts or delays the messages of state transfers.
 	SpoilTransfer Kind = "spoil-transfer"
+	// Elect transfers the leadership to one replica, as an operator would. No class draws it, so that a seed keeps its run.
+	Elect Kind = "elect"
 )
 
 // Kinds lists all kinds of fault, in the order in which reports print them.
-var Kinds = []Kind{Partition, Isolate, Storm, SlowDisk, ProcessCrash, PowerLoss, CrashAt, CrashAmid, DiskFault, Rot, Misdirect, FlipRead, Lie, ReplaceDisk, LoseBase, ForeignDisk, ReplacePlane, RotPlane, DropProposals, SpoilTransfer}
+var Kinds = []Kind{Partition, Isolate, Storm, SlowDisk, ProcessCrash, PowerLoss, CrashAt, CrashAmid, DiskFault, Rot, Misdirect, FlipRead, Lie, ReplaceDisk, LoseBase, ForeignDisk, ReplacePlane, RotPlane, DropProposals, SpoilTransfer, Elect}
 
 // Fault is one entry of a Plan, the fault schedule of a simulation: what goes wrong, when, for how
 // long and on which replicas.
@@ -197,7 +199,7 @@ func (f *Fault) check(n int) error {
 		return fmt.Errorf("kind %s: replicas must list at least one replica", f.Kind)
 	case f.OneWay != "" && f.OneWay != "in" && f.OneWay != "out":
 		return fmt.Errorf("oneWay %q: expected in or out; omit it to cut both directions", f.OneWay)
-	case (f.Kind.corrupts() || f.Kind.Forgets() || f.Kind == DropProposals) && len(f.Replicas) != 1:
+	case (f.Kind.corrupts() || f.Kind.Forgets() || f.Kind == DropProposals || f.Kind == Elect) && len(f.Replicas) != 1:
 		return fmt.Errorf("kind %s: replicas must list exactly one replica, not %d", f.Kind, len(f.Replicas))
 	case f.Kind == Storm && f.Network == nil:
 		return fmt.Errorf("kind storm: the field network is required")

@@ -28,6 +28,7 @@ var faultLabels = map[faults.Kind]string{
 	faults.RotPlane:      "metadata corrupted",
 	faults.DropProposals: "proposals dropped",
 	faults.SpoilTransfer: "transfers corrupted",
+	faults.Elect:         "leadership transferred",
 }
 
 // Label returns the text that output shows for a counter of sim.Effects. The

@@ -156,3 +156,17 @@ func TestRebuildReplica(t *testing.T) {
 	require.Equal(t, op.OK, c.do("a", 0, op.Request{Kind: op.Register}).Code)
 	require.Equal(t, numbered(40), c.read("a", 0))
 }
+
+func TestElect(t *testing.T) {
+	c := startCluster(t, 3, nil)
+	c.create(1, TopicConfig{Name: "t"})
+	for _, id := range c.ids() {
+		c.eventually("the node leads", func() bool { return c.node(id).Elect(c.ctx, "t", 0) == nil && c.local(id%3+1, "t", 0).Leader == id })
+		c.put("t", 0, "a")
+	}
+	require.Len(t, c.read("t", 0), 3)
+	require.ErrorIs(t, c.node(1).Elect(c.ctx, "t", 1), ErrUnknownTopic)
+	c.stop(2, 3)
+	c.eventually("the node forgets its leader", func() bool { return c.local(1, "t", 0).Leader == 0 })
+	require.ErrorIs(t, c.node(1).Elect(c.ctx, "t", 0), ErrNotReady)
+}

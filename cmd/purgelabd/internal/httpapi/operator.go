@@ -73,6 +73,18 @@ func (s *Server) rebuild(c *call) (response, error) {
 	return success, s.config.Broker.RebuildReplica(c.ctx, topic, partition)
 }
 
+// elect handles a request to make this node the partition's leader, so it is never redirected.
+func (s *Server) elect(c *call) (response, error) {
+	if _, err := decode(c.body, nil); err != nil {
+		return nil, err
+	}
+	topic, partition, err := c.partition()
+	if err != nil {
+		return nil, err
+	}
+	return success, s.config.Broker.Elect(c.ctx, topic, partition)
+}
+
 type leftover struct {
 	Name        string         `json:"name"`
 	Reason      string         `json:"reason"`

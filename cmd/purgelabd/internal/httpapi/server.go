@@ -87,6 +87,7 @@ func New(c Config) *Server {
 		"/v1/topics/{topic}/partitions/{partition}/seal":              {"POST": s.seal},
 		"/v1/topics/{topic}/partitions/{partition}/force-incarnation": {"POST": s.forceIncarnation},
 		"/v1/topics/{topic}/partitions/{partition}/rebuild":           {"POST": s.rebuild},
+		"/v1/topics/{topic}/partitions/{partition}/elect":             {"POST": s.elect},
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, methods) })
 	}

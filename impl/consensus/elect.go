@@ -1,0 +1,14 @@
+package consensus
+
+// Elect asks the leader to transfer its leadership to this member. The leader drops proposals until this member has
+// its whole log, and then tells it to campaign at once. It gives up after an election timeout.
+//
+// The request may be lost. It is not sent if this member leads, knows no leader, or abstains.
+func (n *Node) Elect() {
+	if n.role == Follower && n.mayCampaign() {
+		n.raw.TransferLeader(n.id)
+		n.dirty = true
+	}
+}
+
+func (n *Node) mayCampaign() bool { return !n.abstains && !n.defectOnlyAcks() }

@@ -1,0 +1,32 @@
+package run
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/impl/sim"
+	"purgelab/linearizability/faults"
+	"purgelab/linearizability/seeds"
+)
+
+// Varied runs keep every property while the leadership is transferred among their other faults.
+func TestLeadershipTransfers(t *testing.T) {
+	runs, transfers := seeds.OrShort(uint64(100), 8), 0
+	for seed := uint64(1); seed <= runs; seed++ {
+		s := Settings{Seed: seed, Vary: true, Replicas: 3 + 2*int(seed%4/3), Ops: 100, NoTrace: true}
+		require.NoError(t, s.Draw())
+		plan, err := s.draw()
+		require.NoError(t, err)
+		random := sim.Split(seed, "elect")
+		for at := int64(0); at < span(&s); at += random.Int64N(200) {
+			plan.Faults = append(plan.Faults, faults.Fault{At: at, For: 30, Kind: faults.Elect, Replicas: []int{1 + random.IntN(s.Replicas)}})
+		}
+		s.Plan = plan
+		r := mustRun(t, s)
+		property, reason := r.Red()
+		require.Equal(t, "pass", r.Verdict.String(), "seed %d: %s %s", seed, property, reason)
+		transfers += r.Faults[faults.Elect]
+	}
+	require.Greater(t, transfers, 2*int(runs))
+}
