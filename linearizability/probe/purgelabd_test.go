@@ -57,6 +57,13 @@ func TestPurgelabd(t *testing.T) {
 		require.Len(t, r.Effective(), 3)
 		require.Positive(t, *r.Transfers)
 	})
+	t.Run("a follower leads after its snapshot", func(t *testing.T) {
+		o := options(t, 3, Server{})
+		o.Replay = workload(t, "nodes 3\nappend m1\nrestart follower\npurge\nappend m2\nsnapshot\nheal\nelect\nappend m3")
+		r := mustRun(t, o)
+		require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+		require.Equal(t, 1, r.Effective()["elect"])
+	})
 	t.Run("polls stay below the limit on bytes", func(t *testing.T) {
 		o := options(t, 1, Server{})
 		o.Replay = filepath.Join(t.TempDir(), "script.txt")
