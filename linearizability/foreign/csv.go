@@ -39,6 +39,7 @@ type table struct {
 	process, call, end, f int // indexes of the required columns
 	hasRecords            bool
 	outcomeName           string // "outcome", or its synonym in the header
+	points                pointUsage
 	tableSynonyms
 }
 
@@ -52,7 +53,7 @@ func (r *Reader) readTable(in io.Reader) error {
 		}
 	}
 	if err == io.EOF {
-		return t.finishSynonyms(r.ops[first:])
+		return cmp.Or(t.points.ambiguity(), t.finishSynonyms(r.ops[first:]))
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package foreign
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -134,7 +135,7 @@ func (t *table) addMarks(e *operation.Op, cells []form.Value, kind history.Type)
 		return fields.About("return", err)
 	}
 	if end.time.compare(call.time) < 0 {
-		return cell.Errorf("return: %[2]s is earlier than the call, %[1]s", cells[t.call].Text, cell.Text)
+		return cmp.Or(t.points.ambiguity(), cell.Errorf("return: %[2]s is earlier than the call, %[1]s", cells[t.call].Text, cell.Text))
 	}
 	*t.marks.add() = end
 	return nil
@@ -142,6 +143,9 @@ func (t *table) addMarks(e *operation.Op, cells []form.Value, kind history.Type)
 
 // time parses a time cell, and rejects values that a spreadsheet has damaged by reformatting.
 func (t *table) time(cell *form.Value) (stamp, error) {
+	if t.separator != ',' {
+		t.points.add(cell)
+	}
 	switch {
 	case allDigits(cell.Text):
 		return t.clock.parse(cell)
@@ -151,9 +155,10 @@ func (t *table) time(cell *form.Value) (stamp, error) {
 		return stamp{}, cell.Errorf("expected a time of 0 or more, got %s", cell.Text)
 	}
 	if whole, fraction, _ := strings.Cut(cell.Text, ","); allDigits(whole) && allDigits(fraction) {
-		if len(fraction) == 3 && len(whole) <= 3 && whole != "0" {
-			return stamp{}, cell.Errorf("the comma in %s may separate thousands or decimals: remove it, or write a point", cell)
+		if mayGroupThousands(whole, fraction) {
+			return stamp{}, cell.Errorf("the comma in %s may separate thousands or decimals: write %s%s or %[2]s.%[3]s0", cell, whole, fraction)
 		}
+		cell = new(*cell) // a cell may be read twice
 		cell.Text = whole + "." + fraction
 	}
 	if digits, point, ok := splitDecimal(cell.Text); ok && point > len(digits) && len(digits) > 1 {

@@ -168,3 +168,24 @@ func TestHistoryBuiltByHand(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 7, later(5))
 }
+
+func TestPointThatMaySeparateThousands(t *testing.T) {
+	for times, ambiguous := range map[[4]string]bool{
+		{"900", "950", "2.500", "2.600"}:     true,
+		{"2.500", "2.600", "900", "950"}:     true,
+		{"900", "950", "990", "1.010"}:       true,
+		{"900,5", "950,5", "2.500", "2.600"}: true,
+		{"0", "1.250", "2.500", "2.600"}:     false,
+		{"1", "2.125", "2.5", "3"}:           false,
+		{"0.125", "1", "2.500", "3"}:         false,
+	} {
+		for _, separator := range []string{";", "\t", "|"} {
+			table := "process;call;return;f\na;" + times[0] + ";" + times[1] + ";purge\nb;" + times[2] + ";" + times[3] + ";purge\n"
+			if _, err := LoadStream("f", strings.NewReader(strings.ReplaceAll(table, ";", separator))); ambiguous {
+				require.ErrorContains(t, err, "may separate thousands or decimals", times)
+			} else {
+				require.NoError(t, err, times)
+			}
+		}
+	}
+}
