@@ -31,7 +31,8 @@ import (
 //	the request is invalid                 that reply counts only if such a request succeeded before
 //	the topic or the consumer is deleted   their requests do not count
 //
-// Other failures that last until the end of a fault-free history leave it undecided.
+// Acks, changes of consumers and Iggy's deletions are not checked.
+// Other failures that last until the end of a fault-free history leave it undecided; see stalled.go.
 
 // AvailabilityProperty is the property that a broker violates if it keeps failing a valid request.
 const AvailabilityProperty = "Available"
@@ -101,43 +102,37 @@ func (h *History) outage(rules *broker.Rules, part []operation.Op) (verdict.Resu
 	byCall := func(a, b *operation.Op) int { return cmp.Compare(a.Call, b.Call) }
 	slices.SortStableFunc(x.ops, byCall)
 	slices.SortStableFunc(x.witnesses, byCall)
-	result := verdict.Result{Verdict: verdict.Pass, Property: AvailabilityProperty}
+	var stalled *streak
 	for _, s := range x.streaks() {
 		if s.success == nil && s.failures[0].Removes() && rules.Kind == broker.Log && rules.Limits.PerSubject > 0 {
 			continue // Kafka refuses deletions in a topic that is only compacted
 		}
 		lasts := s.period.To == operation.Never && s.servedUntil < s.failures[0].Call
 		if v := x.violation(s, lasts); v != nil {
-			result.Verdict = verdict.Fail
-			return result, v
+			return verdict.Result{Verdict: verdict.Fail, Property: AvailabilityProperty}, v
 		}
-		if lasts && result.Verdict == verdict.Pass && x.repeats(s.failures, max(repeatedFailures-s.earlier, minFaultFree)) {
-			first := s.failures[0]
-			file, line := h.Locate(first.Line)
-			result.Verdict = verdict.Undecided
-			conclusion := "so the broker may have stopped working"
-			if x.servedBetween(s.failures[len(s.failures)-1].Call, operation.Never, anyRequest) != nil {
-				conclusion = "although the broker still served others"
-			}
-			result.Reason = fmt.Sprintf("with no fault active, the last %d requests like %q (%s:%d) failed or timed out, %s",
-				s.earlier+len(s.failures), first.DescribeRequest(), file, line, conclusion)
+		if lasts && (stalled == nil || s.failures[0].Call < stalled.failures[0].Call) && x.repeats(s.failures, max(repeatedFailures-s.earlier, minFaultFree)) {
+			stalled = s
 		}
 	}
-	return result, nil
+	if reason := cmp.Or(x.describeStall(h, stalled), x.describeUnreadEnd(h)); reason != "" {
+		return verdict.Result{Verdict: verdict.Undecided, Property: AvailabilityProperty, Reason: reason}, nil
+	}
+	return verdict.Result{Verdict: verdict.Pass}, nil
 }
 
-// failsWithoutFault reports whether enough requests failed in fault-free periods to form a streak.
+// failsWithoutFault reports whether a request failed in a fault-free period.
 func (h *History) failsWithoutFault(rules *broker.Rules, part []operation.Op) bool {
-	periods, failures := h.Availability.FaultFree, 0
-	for i := 0; i < len(part) && len(periods) > 0 && failures < minFaultFree; i++ {
+	periods := h.Availability.FaultFree
+	for i := 0; i < len(part) && len(periods) > 0; i++ {
 		if o := &part[i]; !served(rules, o) {
 			n := sort.Search(len(periods), func(n int) bool { return periods[n].To >= o.Call })
 			if n < len(periods) && periods[n].From < o.Call {
-				failures++
+				return true
 			}
 		}
 	}
-	return failures == minFaultFree
+	return false
 }
 
 // served reports whether o got a reply that the model judges. It does not judge the claim that a

@@ -31,6 +31,8 @@ var outageSteps = map[string]string{
 	"refused":  "purge code=bad-request",
 	"read":     "list-offsets which=latest position=",
 	"pull!":    "poll key=c max=1 outcome=fail error_reply=broken",
+	"poll":     "poll strategy=first max=1 records=1=first",
+	"purge?":   "purge outcome=info",
 	"delete":   "delete-consumer key=c",
 	"recreate": "recreate-topic partition=1",
 }
@@ -68,7 +70,11 @@ func TestAvailability(t *testing.T) {
 		{"nothing is served", "calm append! append! append!", undecided},
 		{"timeouts, then other requests", "calm append? append? append? read", undecided},
 		{"a request that never succeeded is called invalid", "calm refused read refused read refused", undecided},
+		{"the only settled poll is refused", "append settled pull!", undecided},
+		{"only an earlier settled period has a poll", "settled poll append settled pull!", undecided},
 
+		{"a refused poll is followed by another", "append settled pull! poll", pass},
+		{"a refused poll follows another", "append settled poll pull!", pass},
 		{"no fault is logged", "append! read append! read append!", pass},
 		{"a fault is active", "calm kill append! read append! read append!", pass},
 		{"a fault ends the errors", "calm append! read append! read append! kill", pass},
@@ -105,6 +111,9 @@ func TestOutageIsExplained(t *testing.T) {
 	require.Equal(t, []int{6, 3, 4, 5}, citedLines(v))
 	require.Contains(t, reportOf(t, find(t, "nats"), outageHistory(t, "calm append? append? append? read")).Total.Reason,
 		"failed or timed out, although the broker still served others")
+	require.Contains(t, reportOf(t, find(t, "nats"), outageHistory(t, "calm purge? purge purge? append? append? append?")).Total.Reason,
+		`the first request that hung was "purge" (script:7)`)
+	require.Contains(t, reportOf(t, find(t, "nats"), outageHistory(t, "append settled pull!")).Total.Reason, `(script:6) was refused with "broken"`)
 
 	notes := reportOf(t, find(t, "nats"), outageHistory(t, "append! append! append!")).NotJudged
 	require.Contains(t, notes, NotJudged{"availability", "the last 3 append requests failed, and no event says that no fault was active"})
