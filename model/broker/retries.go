@@ -91,10 +91,12 @@ func (p *Partition) checkStoredOnce() {
 		}
 		const twice = "%s at %s and %s at %s have the same id"
 		switch a, b := p.position(first.at), p.position(m.at); {
-		case first.needed > m.stored:
-			p.report(RetriedTwice, p.lastReader(first), by(first.append, m.append, m.placedBy), twice+", and the first is still stored", first, a, m, b)
 		case p.Ops[first.append].Under().Fault > m.stored:
 			p.report(RetriedTwice, m.placedBy, by(first.append, first.placedBy, m.append), twice+", and no fault lies between them", first, a, m, b)
+		case !p.mayBeRemovedBy(first, m.stored):
+			p.report(RetriedTwice, m.placedBy, by(first.append, first.placedBy, m.append), twice+", and nothing had removed the first", first, a, m, b)
+		case first.needed > m.stored:
+			p.report(RetriedTwice, p.readerAfter(first, m.stored), by(first.append, m.append, m.placedBy), twice+", and the first is still stored", first, a, m, b)
 		}
 	}
 }

@@ -107,7 +107,11 @@ func (m *streamModel) checkMissingRedelivery(c *consumerRequests, got *message, 
 		}
 		since := operation.Op{Call: m.Ops[last].Call, Return: o.Return}
 		if m.Limits.AckDeadline(max(delivered, 1)) < o.Under().Settled && !m.repositions[c.key].overlaps(&since) && !c.cleared.overlaps(&since) {
-			m.report(NotRedelivered, m.lastReader(got), by(got.append, last, i),
+			wrong, reader := i, m.readerAfter(got, o.Return)
+			if m.mayBeRemovedBy(got, o.Return) {
+				wrong = reader
+			}
+			m.report(NotRedelivered, wrong, by(got.append, last, i, reader),
 				"%s did not get %s again after its ack wait, although it was unacknowledged and is read afterwards", operation.Printable(c.key), got)
 			return
 		}

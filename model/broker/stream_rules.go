@@ -15,7 +15,7 @@ func (m *streamModel) checkPurges() {
 	purges := m.grantedPurges()
 	for _, got := range m.all {
 		if purge := m.purgeBeforeRead(got, purges); purge != noOp {
-			m.report(PurgedReturned, m.readerAfter(got, purge), by(got.append, purge), "%s was read after it had been removed", got)
+			m.report(PurgedReturned, m.readerAfter(got, m.Ops[purge].Return), by(got.append, purge), "%s was read after it had been removed", got)
 			return
 		}
 	}
@@ -35,23 +35,6 @@ func (m *streamModel) purgeBeforeRead(got *message, purges []int32) int32 {
 		}
 	}
 	return noOp
-}
-
-// lastReader returns the index of the last poll, by call time, that read message m. Polls that may
-// have read stale data do not count.
-func (p *Partition) lastReader(m *message) int32 {
-	return m.readers[slices.IndexFunc(m.readers, func(i int32) bool { return p.Ops[i].Call == m.needed })]
-}
-
-// readerAfter returns the index of a poll that read message m after a purge had finished. It prefers
-// a read of the stream to a consumer's, because the violation can then be reproduced without consumers.
-func (p *Partition) readerAfter(m *message, purge int32) int32 {
-	for _, i := range slices.Backward(m.readers) {
-		if o := &p.Ops[i]; !consumes(o) && p.showsStored(i) && o.Call > p.Ops[purge].Return {
-			return i
-		}
-	}
-	return p.lastReader(m)
 }
 
 // checkSurvivors reports a message that a read found missing while an older message of the same
@@ -86,7 +69,7 @@ func (m *streamModel) checkSurvivors() {
 			if purge == noOp {
 				class, purge = LostAppend, m.purgeBetween(lost.append, get)
 			}
-			m.report(class, m.lastReader(older), by(older.append, lost.append, get, purge),
+			m.report(class, m.readerAfter(older, m.Ops[get].Return), by(older.append, lost.append, get, purge),
 				"%s at %d is missing, although %s, an older message of its subject, is read afterwards", lost, lost.at, older)
 			return
 		}

@@ -111,7 +111,7 @@ func TestEvidenceDoesNotDependOnTheChecker(t *testing.T) {
 
 // A settled broker may return fewer messages than it has, but not none.
 func TestSettlingDemandsProgress(t *testing.T) {
-	const note = "only the settled period makes this a violation"
+	const note = "the history says that the broker had caught up"
 	for _, name := range Names() {
 		c, start := find(t, name, "short-polls"), "append payloads=a\nappend payloads=b\nsettled process=nemesis\n"
 		first, empty := "poll key=c auto_commit=true max=9 records=a\n", "poll key=c auto_commit=true max=9\n"

@@ -1,5 +1,7 @@
 // Package decide runs the checkers of package search on a problem and compares their
 // answers. Every history goes through it, whatever its contract.
+//
+// A dozen timed-out publishes on different subjects of a NATS stream, or 16 clients of Pulsar, can reach the default limits.
 package decide
 
 import (

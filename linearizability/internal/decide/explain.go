@@ -37,8 +37,8 @@ func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Viol
 			list = append(list, unexplained(decisive(&rule), true))
 		}
 	}
-	if v, ok := beforeRules(ctx, p); ok && !slices.ContainsFunc(list, func(w Violation) bool { return w.Class == v.Class }) {
-		list = append(list, v)
+	if v, ok := beforeRules(ctx, p); ok {
+		list = withEarlier(ops, list, v)
 	}
 	budget := furtherLimits(&p.Problem)
 	for round := 0; round < maxRounds && budget.Steps > 0 && p.Unsupported == ""; round++ {
@@ -73,7 +73,11 @@ func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Viol
 	}
 	for i := range list {
 		whole.Reclassify(&list[i].Violation)
+		contradictedLookup(ctx, whole, &list[i].Violation)
 	}
+	list = slices.DeleteFunc(slices.Clone(list), func(v Violation) bool {
+		return slices.ContainsFunc(list, func(loss Violation) bool { return retriesLost(&v.Violation, &loss.Violation) })
+	})
 	// A broker that holds the wrong messages is bound to have wrong gauges too.
 	if slices.ContainsFunc(list, func(v Violation) bool { return v.Class != "" && !v.Class.OfGauge() }) {
 		list = slices.DeleteFunc(list, func(v Violation) bool { return v.Class.OfGauge() })
@@ -81,31 +85,15 @@ func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Viol
 	slices.SortStableFunc(list, func(a, b Violation) int {
 		return cmp.Compare(ops[decisive(&a.Violation)].Return, ops[decisive(&b.Violation)].Return)
 	})
+	if len(list) > 0 {
+		citeOtherSuspects(ctx, whole, &list[0].Violation)
+	}
 	return list, nil
 }
 
-// beforeRules looks for a violation in the part of a history that precedes those found without a search.
-// It cannot follow from them, even if it concerns the same message.
-func beforeRules(ctx context.Context, p *broker.Partition) (Violation, bool) {
-	if len(p.Violations) == 0 {
-		return Violation{}, false
-	}
-	end := int64(operation.Never)
-	for _, rule := range p.Violations {
-		end = min(end, p.Ops[decisive(&rule)].Call-1)
-	}
-	rules := p.Rules
-	rules.Complete, rules.ReadsEverything = false, false
-	prefix := broker.New(rules, until(p.Ops, end))
-	if len(prefix.Violations) > 0 {
-		return Violation{}, false
-	}
-	deadEnd, ok := deadEndOf(ctx, prefix)
-	if !ok {
-		return Violation{}, false
-	}
-	v := firstViolation(ctx, prefix, deadEnd, furtherLimits(&prefix.Problem))
-	return v, v.Class != ""
+// retriesLost reports whether a retry was stored because the broker had lost the first message, which is the real fault.
+func retriesLost(retry, loss *broker.Violation) bool {
+	return retry.Class == broker.RetriedTwice && loss.Class == broker.LostAppend && slices.Contains(loss.Ops, retry.Ops[0])
 }
 
 // withFirstRemoval explains a purged message that was found without a search. Such a violation cites
@@ -144,8 +132,8 @@ func deadEndOf(ctx context.Context, p *broker.Partition) (broker.Violation, bool
 	return p.Explain(d), true
 }
 
-// SettledNote ends the note of each violation in a history that fails only as its broker is settled.
-const SettledNote = "; only the settled period makes this a violation: without its settled events, the history is linearizable"
+// SettledNote ends the note of each violation in a history that would pass without its settled events.
+const SettledNote = "; a lagging broker could answer like this, but the history says that the broker had caught up"
 
 // failsOnlyWhenSettled reports whether a failing history is linearizable if the allowances for a
 // delay never end.
@@ -279,7 +267,7 @@ func isKnown(ops []operation.Op, list []Violation, v *broker.Violation) bool {
 		// After a loss, a consumer's empty poll is no evidence of a bookmark.
 		reply := &ops[decisive(v)]
 		followsFromLoss := w.Class == broker.LostAppend && v.Class == broker.OldBookmark && reply.F == operation.Poll && len(reply.Answer.Records) == 0
-		return w.Class != "" && (w.Class == v.Class || followsFromLoss || (sameMessage || sameReply) && !w.Class.Understates(v.Class))
+		return w.Class != "" && (w.Class == v.Class || followsFromLoss || (sameMessage || sameReply) && !w.Class.Understates(v.Class) && !retriesLost(&w.Violation, v))
 	})
 }
 

@@ -169,6 +169,9 @@ func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdi
 	p := broker.New(kind.Weaken(rules, ops))
 	found, limits := p.Violations, search.Limits{Steps: excerptSteps + 4*int64(len(p.Steps))}
 	v.steps += int64(len(ops))
+	if v.found.Class == broker.LostAppend { // see retriesLost
+		found = slices.DeleteFunc(found, func(f broker.Violation) bool { return f.Class == broker.RetriedTwice })
+	}
 	if len(found) == 0 {
 		if p.Unsupported != "" {
 			return verdict.Undecided, nil
