@@ -37,7 +37,7 @@ func newSweepCmd() *cobra.Command {
 		Long: `Simulate one run per seed, in parallel, and check each as 'purgelab run' does. The
 output directory gets one line per run in runs.jsonl and a run directory for each run
 that did not pass. Runs that violate the same property for a similar reason are
-grouped, and each group shows its shortest run.
+grouped, and each group shows its shortest run. --json counts every fault and event.
 
 With --traces, TLC also validates the trace of every run. A rejected trace violates
 the property TraceAccepted.
@@ -189,14 +189,20 @@ func traceValidator(cmd *cobra.Command) (*run.TraceJudge, error) {
 
 func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.TraceJudge) error {
 	events := table{header: []string{"event", "count"}}
-	for _, c := range effects.Relevant(of, s.Faults, &s.Effects) {
+	for _, c := range effects.Summary(&s.Effects) {
 		events.add(c.Name, c.N)
 	}
 	var b bytes.Buffer
-	if err := events.write(&b); err != nil {
-		return err
+	if len(events.rows) > 0 {
+		if err := events.write(&b); err != nil {
+			return err
+		}
+		b.WriteByte('\n')
 	}
-	fmt.Fprintf(&b, "\nseeds %d..%d: %d of %s completed, %d operations, %s of simulated time\n", s.From, s.To, s.Runs, plural(len(s.Done), "run"), s.Operations, seconds(s.Millis))
+	if idle := effects.Ineffective(of, s.Faults); idle != nil {
+		fmt.Fprintf(&b, "faults that never took effect: %s\n", strings.Join(idle, ", "))
+	}
+	fmt.Fprintf(&b, "seeds %d..%d: %d of %s completed, %d operations, %s of simulated time\n", s.From, s.To, s.Runs, plural(len(s.Done), "run"), s.Operations, seconds(s.Millis))
 	printTicks(&b, s.Rested, s.Served)
 	fmt.Fprintf(&b, "histories: %s\n", sweeps.Checkers(s))
 	traced, secondary := sweeps.CountTraces(s, validator)

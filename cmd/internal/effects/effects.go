@@ -4,7 +4,6 @@ package effects
 
 import (
 	"slices"
-	"strings"
 
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
@@ -12,94 +11,29 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// crashes lists the fault kinds that crash a node.
-var crashes = []faults.Kind{faults.ProcessCrash, faults.PowerLoss, faults.CrashAt, faults.CrashAmid}
-
-// disks are the kinds of fault that cause disk errors or corruption.
-var disks = []faults.Kind{faults.DiskFault, faults.Rot, faults.Misdirect, faults.FlipRead, faults.Lie, faults.ReplaceDisk, faults.ForeignDisk, faults.ReplacePlane, faults.RotPlane}
-
-// causes maps a counter of sim.Effects to the kinds of fault that can raise it. A counter without an
-// entry can rise under any run settings.
-var causes = map[string][]faults.Kind{
-	"messages lost":                                {faults.Storm},
-	"messages duplicated":                          {faults.Storm},
-	"messages slowed":                              {faults.Storm},
-	"messages cut off":                             {faults.Partition, faults.Isolate},
-	"messages to the dead":                         slices.Concat(crashes, disks),
-	"slow syncs":                                   {faults.SlowDisk},
-	"process crashes":                              {faults.ProcessCrash, faults.CrashAt, faults.CrashAmid},
-	"power losses":                                 {faults.PowerLoss, faults.CrashAt, faults.CrashAmid},
-	"power losses with unsynced data":              {faults.PowerLoss, faults.CrashAt, faults.CrashAmid},
-	"crashes at a disk call":                       {faults.CrashAt},
-	"crashes in recovery":                          {faults.CrashAt},
-	"crashes amid a topic's purge":                 {faults.CrashAmid},
-	"restarts":                                     slices.Concat(crashes, disks),
-	"failed disk calls":                            disks,
-	"restarts over a disk":                         disks,
-	"rotten bytes of the journal":                  {faults.Rot, faults.Misdirect},
-	"rotten bytes of messages":                     {faults.Rot, faults.Misdirect},
-	"rotten bytes of bookmarks":                    {faults.Rot, faults.Misdirect},
-	"rotten bytes of records":                      {faults.Rot, faults.Misdirect},
-	"misdirected writes":                           {faults.Misdirect, faults.Lie},
-	"lost writes":                                  {faults.Lie},
-	"bits flipped in writes":                       {faults.Lie},
-	"bits flipped in reads":                        {faults.FlipRead, faults.Lie},
-	"stale reads":                                  {faults.Lie},
-	"disks replaced":                               {faults.ReplaceDisk},
-	"foreign disks put in":                         {faults.ForeignDisk},
-	"foreign disks refused":                        {faults.ForeignDisk},
-	"disks of the plane replaced":                  {faults.ReplacePlane},
-	"rotten bytes of the plane":                    {faults.RotPlane},
-	"replicas of the plane that lost their memory": {faults.ReplacePlane, faults.RotPlane},
-	"replicas of the plane rejoined":               {faults.ReplacePlane, faults.RotPlane},
-	"replicas stopped by them":                     disks,
-	"replicas that lost their memory":              slices.Concat(crashes, disks),
-	"suspects rejoined":                            slices.Concat(crashes, disks),
-	"memberships changed":                          slices.Concat(crashes, disks),
-	"incarnations begun":                           slices.Concat(crashes, disks),
-	"acknowledged operations lost":                 slices.Concat(crashes, disks),
-	"proposals dropped":                            {faults.DropProposals},
-	"chunks flipped in a transfer":                 {faults.SpoilTransfer},
-	"manifests flipped in a transfer":              {faults.SpoilTransfer},
-	"late messages of a transfer":                  {faults.SpoilTransfer},
-	"replicas of deleted partitions":               nil, // caused by --recreate, not by a fault
-	"partitions created again":                     nil,
-	"requests for deleted partitions":              nil,
+// Summary returns the few counts that show how hard some runs were. It omits those that are zero.
+func Summary(e *sim.Effects) []report.Counter {
+	return slices.DeleteFunc([]report.Counter{
+		{Name: "network messages lost", N: e.Lost + e.Partitioned},
+		{Name: "process crashes", N: e.ProcessCrashes},
+		{Name: "power losses", N: e.PowerLosses},
+		{Name: "failed disk calls", N: e.DiskFaults},
+		{Name: "disks corrupted or replaced", N: e.Rotten + e.Replaced + e.Foreign},
+		{Name: "leader changes", N: e.LeaderChanges},
+		{Name: "snapshots installed", N: Count(e, "transfers completed")},
+		{Name: "new incarnations", N: e.Incarnations},
+		{Name: "acknowledged operations lost", N: e.LostAcked},
+	}, func(c report.Counter) bool { return c.N == 0 })
 }
 
-// recreation names the simulator's event counters that deleting and re-creating a partition
-// (--recreate) can raise, even in a run without faults.
-var recreation = []string{"replicas of deleted partitions", "partitions created again", "requests for deleted partitions"}
-
-// needsCompaction reports whether a counter of sim.Effects can rise only if the run compacts its
-// journals (--compact-ops).
-func needsCompaction(effect string) bool {
-	return effect == "journals compacted" || strings.Contains(effect, "transfer")
-}
-
-// Relevant returns the counts that are worth showing for a simulated run: the injected faults by
-// kind, and then the simulator's event counters in e. It omits a zero count if the run's settings
-// make that fault or event impossible.
-func Relevant(s *run.Settings, injected map[faults.Kind]int, e *sim.Effects) []report.Counter {
-	kinds := s.FaultKinds()
-	var out []report.Counter
-	for _, k := range faults.Kinds {
-		if injected[k] > 0 || slices.Contains(kinds, k) {
-			out = append(out, report.Counter{Name: "fault " + string(k), N: injected[k]})
+// Ineffective names the kinds of fault that the settings allow, but that never took effect.
+func Ineffective(s *run.Settings, injected map[faults.Kind]int) (names []string) {
+	for _, k := range s.FaultKinds() {
+		if injected[k] == 0 {
+			names = append(names, string(k))
 		}
 	}
-	e.Each(func(name string, n int) {
-		by, caused := causes[name]
-		possible := !caused || slices.ContainsFunc(by, func(k faults.Kind) bool { return slices.Contains(kinds, k) }) ||
-			s.Recreate > 0 && slices.Contains(recreation, name)
-		if needsCompaction(name) {
-			possible = possible && s.CompactOps > 0
-		}
-		if n > 0 || possible {
-			out = append(out, report.Counter{Name: Label(name), N: n})
-		}
-	})
-	return out
+	return names
 }
 
 // Counters lists every kind of fault and every event counter of the simulator, with their counts, for
