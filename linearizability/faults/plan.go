@@ -16,7 +16,10 @@
 //	}
 //
 // Times are simulated milliseconds. Replica 0 means the leader of partition 0 at the time
-// when the fault begins.
+// when the fault begins. The object network holds probabilities per message, and optionally
+// minDelay, maxDelay and slowDelay in microseconds. If the plan has an object shows, its
+// settings become the run's defaults. The constants of Kind describe the kinds of fault, and
+// Fault describes their fields. Package transfer lists the labels of a snapshot's disk calls.
 package faults
 
 import (

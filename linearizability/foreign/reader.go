@@ -6,6 +6,9 @@
 //
 // It orders the events of one or more files, pairs calls with replies, and writes operations as JSON
 // lines. Package operation defines an operation, and package contract decides which replies are right.
+//
+// An event may have 1,000,000 values and 100 levels of nesting, and a table 16,384 columns and 100 title rows.
+// The contract event of a minimized history has the field excerpt, whose values are those of broker.Excerpt.
 package foreign
 
 import (

@@ -9,6 +9,9 @@
 // operations and events nearest to the violations, and summarizes the rest in an
 // overview, so its memory does not grow with the run. The same Page gives the same bytes.
 //
+// A run's timeline shows all planned faults, even those that had no effect. If several
+// steps share a violation's millisecond, the marked one is a guess.
+//
 // The package checks nothing: it shows the verdicts that it is given, and an empty
 // verdict as undecided.
 package report

@@ -4,7 +4,9 @@
 //
 // A scenario passes if every step gives that answer, the invariants hold and the client
 // history is linearizable. With its defect enabled, it must instead give the answers on the
-// lines that start with !!, and violate the property that the file names.
+// lines that start with !!, and violate the property that the file names. A line that starts
+// with ~~ records the answer that a bug report observed. The header fields listed and refuses
+// are described at Scenario. A file that was cut off between two lines cannot be detected.
 //
 // The language:
 //

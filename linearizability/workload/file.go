@@ -20,6 +20,8 @@ import (
 //	{"client":0,"at":402511,"f":"append","value":{"payloads":["m1"]},"partition":0}
 //	{"client":2,"at":403020,"f":"purge","value":{},"partition":0,"patience":50000}
 //	{"client":1,"at":510000,"f":"recreate","partition":0,"inTwo":true}
+//
+// The field at is the earliest start, in microseconds. A file that was cut off between two lines cannot be detected.
 
 // line is one line of a workload script file: the JSON form of one client operation.
 type line struct {

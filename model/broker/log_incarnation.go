@@ -22,6 +22,12 @@ import (
 // That log is normally one of the previous incarnation. An operator can force an incarnation
 // when no such log is left. It then continues from the log of an older incarnation, so that
 // incarnations form a tree, or from no log at all. log_rollback.go executes the steps.
+//
+// The model has three gaps:
+//
+//   - A persisted bookmark of unknown outcome is not required to survive, or to preserve the replicated messages before it.
+//   - A lost session is not required to expire if a register in its incarnation was resent or got no reply.
+//   - A history is undecided if it continues from the log of an older incarnation that never served.
 
 // era numbers the phases of a history. An even era is an incarnation, in which the partition serves
 // clients. An odd era is the recovery from possible data loss between two incarnations.

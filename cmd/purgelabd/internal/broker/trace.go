@@ -24,6 +24,10 @@ const (
 // specification; see docs/operations.md. A trace must begin at a replica's creation, so the tracer picks the
 // first topic that the node creates. It sees only this node, so it stops recording when validating a step
 // would need another node's events. That is safe, because any prefix of a valid trace is valid.
+//
+// The trace ends with a warning when a replica fails, rejoins, needs a snapshot or changes incarnation, and after a million
+// events or 24 days. In a cluster, reset-record topics are not traced. After a kill, a restart with the same --trace
+// continues the trace. That is not possible after a reboot, or with the storage memory:.
 type tracer struct {
 	cfg   *Config
 	file  *TraceFile            // cfg.Trace, if it is one

@@ -1,5 +1,7 @@
 // Package kafkaapi serves the topics of the advance design over the Kafka protocol.
-// docs/server.md lists its limits and its differences from Kafka.
+// docs/server.md lists its limits and its differences from Kafka. These are minor ones: a new group does not wait for further
+// members, and __consumer_offsets has its own format. After a producer's timestamp in the future, HTTP look-ups by time may
+// return an earlier record than necessary.
 //
 // The package keeps no durable state of its own. Each Kafka record is one payload (package
 // envelope), the replicas remember the sequence numbers of idempotent producers (op.Batch),
