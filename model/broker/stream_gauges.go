@@ -15,7 +15,7 @@ func (x *streamStep) gauges() bool {
 		return true
 	}
 	if bytes, ok := x.Answer.Gauges[operation.StoredBytes]; ok && (bytes < 0 || (bytes == 0) != (*x.Answer.Count == 0)) {
-		return x.reject(WrongSize, by(), "%s is %d, but the count is %d", operation.StoredBytes, bytes, *x.Answer.Count)
+		return x.reject(WrongSize, by(), "%s is %d, but the count is %d", operation.StoredBytes.Name(), bytes, *x.Answer.Count)
 	}
 	if x.oldStart < x.oldEnd {
 		return true
@@ -39,7 +39,7 @@ func (x *streamStep) gauges() bool {
 // gaugeIn checks that a gauge, if the reply has it, is within a range.
 func (x *execution) gaugeIn(g operation.Gauge, valid span, class Class, causes cite) bool {
 	n, ok := x.Answer.Gauges[g]
-	return !ok || valid.lo <= n && n <= valid.hi || x.reject(class, causes, "%s is %d, but must be %s", g, n, valid)
+	return !ok || valid.lo <= n && n <= valid.hi || x.reject(class, causes, "%s is %d, but must be %s", g.Name(), n, valid)
 }
 
 func (x *streamStep) oldestTime(stored []entry) bool {
@@ -48,7 +48,7 @@ func (x *streamStep) oldestTime(stored []entry) bool {
 	case !ok:
 		return true
 	case len(stored) == 0:
-		return shown == 0 || x.reject(WrongBoundaryTime, by(x.latestPurge()), "%s is %d, but no message is stored", operation.OldestTime, shown)
+		return shown == 0 || x.reject(WrongBoundaryTime, by(x.latestPurge()), "%s is %d, but no message is stored", operation.OldestTime.Name(), shown)
 	}
 	return x.isTimeOf(operation.OldestTime, stored[0].message, "oldest")
 }
@@ -71,7 +71,7 @@ func (x *streamStep) newestTime(stored []entry) bool {
 func (x *streamStep) isTimeOf(g operation.Gauge, m *message, which string) bool {
 	shown := x.Answer.Gauges[g]
 	return m.timestamp == unknown || m.timestamp == shown || !x.model.hasOwnTimestamp(m) ||
-		x.reject(WrongBoundaryTime, by(m.append, m.stampedBy, x.latestPurge()), "%s is %d, but the %s message, %s, has timestamp %d", g, shown, which, m, m.timestamp)
+		x.reject(WrongBoundaryTime, by(m.append, m.stampedBy, x.latestPurge()), "%s is %d, but the %s message, %s, has timestamp %d", g.Name(), shown, which, m, m.timestamp)
 }
 
 // compareGauges checks each count of the whole stream against the earlier ones.
@@ -103,7 +103,7 @@ func (m *streamModel) compareGauges() {
 func (m *streamModel) checkUnchanged(earlier, later int32, g operation.Gauge, class Class) {
 	before, known := m.Ops[earlier].Answer.Gauges[g]
 	if after, ok := m.Ops[later].Answer.Gauges[g]; ok && known && before != after {
-		m.report(class, later, by(earlier), "%s changed from %d to %d, although no message was appended or removed", g, before, after)
+		m.report(class, later, by(earlier), "%s changed from %d to %d, although no message was appended or removed", g.Name(), before, after)
 	}
 }
 
@@ -115,7 +115,7 @@ func (m *streamModel) checkProportional(earlier, later int32) {
 	}
 	if size(a).Cmp(size(b)) != 0 {
 		m.report(WrongSize, later, by(earlier, m.placed[0].append), "%s was %d with a count of %d and is %d with a count of %d, although all messages are equally long",
-			operation.StoredBytes, a.Gauges[operation.StoredBytes], *a.Count, b.Gauges[operation.StoredBytes], *b.Count)
+			operation.StoredBytes.Name(), a.Gauges[operation.StoredBytes], *a.Count, b.Gauges[operation.StoredBytes], *b.Count)
 	}
 }
 

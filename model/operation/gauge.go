@@ -43,6 +43,26 @@ var AllGauges = []Gauge{StoredBytes, HoleCount, SubjectCount, OldestTime, Newest
 // IsGauge reports whether a field of a reply has the name of a gauge.
 func IsGauge(name string) bool { return slices.Contains(AllGauges, Gauge(name)) }
 
+// brokerNames are the fields of NATS's stream and consumer info, which is the only source of gauges.
+var brokerNames = map[Gauge]string{
+	StoredBytes: "bytes", HoleCount: "num_deleted", SubjectCount: "num_subjects", OldestTime: "first_ts", NewestTime: "last_ts",
+	AckFloor: "ack_floor.stream_seq", UnackedCount: "num_ack_pending", RedeliveredCount: "num_redelivered",
+	DeliveryCount: "delivered.consumer_seq", DeliveryFloor: "ack_floor.consumer_seq",
+}
+
+// Name returns the broker's own name of the gauge, which explanations use. A history's field is string(g).
+func (g Gauge) Name() string { return brokerNames[g] }
+
+// GaugeNamed returns the gauge with the given Name, or "".
+func GaugeNamed(name string) Gauge {
+	for _, g := range AllGauges {
+		if g.Name() == name {
+			return g
+		}
+	}
+	return ""
+}
+
 // IsTime reports whether the gauge is a timestamp, which differs between two runs of the same requests.
 func (g Gauge) IsTime() bool { return g == OldestTime || g == NewestTime }
 
@@ -50,7 +70,7 @@ func (g Gauge) IsTime() bool { return g == OldestTime || g == NewestTime }
 func (a *Answer) describeGauges() (text string) {
 	for _, g := range AllGauges {
 		if n, ok := a.Gauges[g]; ok {
-			text += fmt.Sprintf(", %s %d", g, n)
+			text += fmt.Sprintf(", %s %d", g.Name(), n)
 		}
 	}
 	return text

@@ -94,8 +94,8 @@ func TestFactsOfOneReplyAreComparedApart(t *testing.T) {
 		worse, better [3]string
 		want          string
 	}{
-		"two counters":                   {countOf(`"count":3,"hole_count":1,"subject_count":2`), countOf(`"count":3,"hole_count":1,"subject_count":1`), "subject_count is 2"},
-		"a time beside a count":          {countOf(`"count":5,"oldest_time":1700000000001`), countOf(`"count":5,"oldest_time":1700000000003`), "oldest_time"},
+		"two counters":                   {countOf(`"count":3,"hole_count":1,"subject_count":2`), countOf(`"count":3,"hole_count":1,"subject_count":1`), "num_subjects is 2"},
+		"a time beside a count":          {countOf(`"count":5,"oldest_time":1700000000001`), countOf(`"count":5,"oldest_time":1700000000003`), "first_ts"},
 		"a count beside a gauge":         {countOf(`"count":4,"hole_count":1`), countOf(`"count":3,"hole_count":1`), "the count is 4"},
 		"two purged messages":            {pollOf(1, 2, 3, 4, 5), pollOf(1, 3, 4, 5), "m2 was read"},
 		"two lost messages":              {pollOf(5), pollOf(4, 5), "m4"},

@@ -46,7 +46,7 @@ type wrongFact struct {
 // These patterns read the checker's explanation of a violation.
 var (
 	wrongCount = regexp.MustCompile(`: the count is \d+, but .*?(\d+)(?:;|$)`)
-	wrongGauge = regexp.MustCompile(`^[a-z ]+: ([a-z_]+) `)
+	wrongGauge = regexp.MustCompile(`^[a-z ]+: ([a-z_.]+) `)
 )
 
 // countField is the value of fact.what for a reply's own count.
@@ -73,8 +73,8 @@ func (t *transcript) factOf(v check.Violation) wrongFact {
 		w.what = replicaLogs(v.Reason)
 	case o == nil:
 		w.what = v.Promise
-	case gauge != nil && operation.IsGauge(gauge[1]):
-		w.what = gauge[1]
+	case gauge != nil && operation.GaugeNamed(gauge[1]) != "":
+		w.what = string(operation.GaugeNamed(gauge[1]))
 	case wrongCount.MatchString(v.Reason):
 		w.what = countField
 	case o.F == operation.Poll:
