@@ -94,6 +94,9 @@ func readComments(s *source.Script) *Known {
 			k.covers.furtherRemovals = k.covers.furtherRemovals || slices.Contains(list(others), anyRemovals)
 		}
 	}
+	if len(k.Reads) > 0 && slices.Contains(k.Classes, broker.RetriedTwice) {
+		k.Reads = append(k.Reads, "append") // earlier releases blamed a later read for this violation
+	}
 	return k
 }
 
