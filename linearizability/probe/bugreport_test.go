@@ -61,6 +61,7 @@ func TestBugReportHasEveryStep(t *testing.T) {
 	require.Regexp(t, `\| 5 \| Kill the server with SIGKILL\..*\n\| 6 \| Start the server again on the same data`, report)
 	require.Contains(t, report, "derives their size from `max_bytes`")
 	require.Regexp(t, `(?s)\A# [^\n]+\n\nIn step [^\n]+\n\n## Steps.*## Program.*## Configuration`, report)
+	require.Contains(t, report, `store_dir: "./node-1/data"`)
 	require.NotContains(t, report, "consumer-")
 	require.NotRegexp(t, `line \d`, report)
 	require.Regexp(t, `(?s)<h2>Script</h2>.*--replay .*purge at=m2\npurge subject=b\nkill all`, string(readFile(t, r.Out, ReportFile)))
@@ -108,7 +109,10 @@ func TestProgramOfNATSReportShowsTheBug(t *testing.T) {
 	}
 	for _, steps := range []string{secondPurge, ignoredNak, wrongPending, missedTime} {
 		_, report := reportOf(t, "nats", steps)
-		require.Contains(t, natsProgram(t, report)(""), "\nreproduced: ")
+		runOn := natsProgram(t, report)
+		for range 2 {
+			require.Contains(t, runOn(""), "\nreproduced: ")
+		}
 	}
 }
 
@@ -167,11 +171,7 @@ func TestBrokersProgramsTellFixedReleasesApart(t *testing.T) {
 			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 			require.Equal(t, len(r.Violations[0].Shown) > 0, r.Check != "", "only a check that fails is suggested")
 			runOn := natsProgram(t, string(readFile(t, r.BugReport)))
-			out := runOn(o.ServerBin)
-			for n := 1; n < s.Attempts && !strings.Contains(out, "\nreproduced: "); n++ {
-				out = runOn(o.ServerBin)
-			}
-			require.Contains(t, out, "\nreproduced: ")
+			require.Contains(t, runOn(o.ServerBin), "\nreproduced: ")
 			require.Contains(t, runOn(natsRelease(t, builds, versions[2])), "\nnot reproduced: ")
 		})
 	}

@@ -26,6 +26,8 @@ type Reproducer struct {
 	Steps        []ReportStep
 	// Jitter is set if each run draws the delay of a racing step, between 0 and twice its value.
 	Jitter bool
+	// Attempts is the number of runs that the failure may need, at least 1.
+	Attempts int
 	// Exits is set if the failure is that a node exits by itself. The replies then prove nothing.
 	Exits bool
 }

@@ -48,8 +48,6 @@ type Recording struct {
 	// written them to its output directory.
 	Text []byte
 	Logs Logs
-	// ClusterDir was the directory of a local broker.
-	ClusterDir string
 	// AdapterNotes holds the warnings about replies that the history does not show as they came.
 	AdapterNotes []string
 }

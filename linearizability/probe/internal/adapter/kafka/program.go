@@ -37,11 +37,11 @@ func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 	if err := t.Execute(&source, data); err != nil {
 		return "", err
 	}
-	servers := "It needs a running broker without the topic."
+	servers := "It needs a running broker without the topic, which it creates and deletes."
 	if !b.Local {
 		servers += " `KAFKA_HOME` only provides the client library."
 	} else if data.Starts {
-		servers = "It starts the Kafka of `KAFKA_HOME` on new data, with the configuration files above."
+		servers = "It starts the Kafka of `KAFKA_HOME` on new data, with the configuration files below."
 	}
 	return fmt.Sprintf("Save this as `Repro.java`, and run `java -cp \"$KAFKA_HOME/libs/*\" Repro.java`. %s\n\n```java\n%s```\n", servers, &source), nil
 }

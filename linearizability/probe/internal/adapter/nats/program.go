@@ -52,9 +52,9 @@ func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	servers := "It needs a running server without the stream."
+	servers := "It needs a running server without the stream, which it creates and deletes."
 	if data.Starts {
-		servers = "It starts the `nats-server` of the PATH on new data, with the configuration files above."
+		servers = "It starts the `nats-server` of the PATH on new data, with the configuration files below."
 	}
 	return fmt.Sprintf("Save this as `main.go`, and run `go mod init repro && go mod tidy && go run .`. %s\n\n```go\n%s```\n", servers, source), nil
 }

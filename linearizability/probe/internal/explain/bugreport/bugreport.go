@@ -68,7 +68,9 @@ func (p probe) writeReports() error {
 	case r.Reproduction != nil && r.Reproduction.Report != "":
 		return nil
 	case r.Verdict != verdict.Fail || len(r.Violations) == 0:
-		return WritePage(p.Out, p.page(r.Violations))
+		page := p.page(r.Violations)
+		page.Sections = p.logs(false)
+		return WritePage(p.Out, page)
 	}
 	f := p.describe(triage.Worst(r.Violations), nil)
 	r.Title, r.BugReport = f.title, p.Path(result.BugFile)
@@ -120,11 +122,10 @@ func (p probe) describe(v check.Violation, r *result.Reproduction) *failure {
 	if p.Script != nil && p.History != nil {
 		f.steps = p.reportSteps(cited)
 	}
+	f.steps.Attempts = max(titled.Attempts, 1)
 	f.steps.Exits = triage.ClassOf(v) == broker.NodeFailed && (p.exit() != nil || errors.Is(p.Incomplete, cluster.ErrExited))
 	f.sections = f.tables(cited)
-	if triage.ClassOf(v) == broker.NodeFailed {
-		f.sections = append(f.sections, p.logs()...)
-	}
+	f.sections = append(f.sections, p.logs(triage.ClassOf(v) == broker.NodeFailed)...)
 	f.sections = append(f.sections, report.Section{Paragraphs: f.remarks()})
 	return f
 }
@@ -171,7 +172,7 @@ func (f *failure) harm() string {
 
 // anonymous removes from a text the names that differ in each run.
 func (p probe) anonymous(text string) string {
-	return strings.ReplaceAll(p.withoutClusterDir(text), p.Result.Topic, reportTopic)
+	return strings.ReplaceAll(withoutClusterDir(text), p.Result.Topic, reportTopic)
 }
 
 // remarks says what else the run showed, and how reliably the steps fail.

@@ -2,6 +2,9 @@ package bugreport
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 
@@ -42,7 +45,7 @@ func (p probe) describeConfiguration(consumers []string) string {
 		for _, extension := range []string{".conf", ".properties"} {
 			name := cluster.NodeName(node) + extension
 			if text, err := p.ReadLog(name); err == nil {
-				fmt.Fprintf(&b, "\n`%s`:\n\n```\n%s```\n", name, p.withoutClusterDir(string(text)))
+				fmt.Fprintf(&b, "\n`%s`:\n\n```\n%s```\n", name, withoutClusterDir(string(text)))
 			}
 		}
 	}
@@ -62,10 +65,8 @@ func (p probe) describeDisk() string {
 	}
 }
 
-// withoutClusterDir makes the paths in a text relative to the temporary directory of the nodes.
-func (p probe) withoutClusterDir(text string) string {
-	if p.ClusterDir == "" {
-		return text
-	}
-	return strings.ReplaceAll(text, p.ClusterDir, ".")
+// withoutClusterDir makes the paths in a text relative to the temporary directory of the nodes, so that a program
+// starts on new data. It goes by the directory's name, because another probe may have started the nodes.
+func withoutClusterDir(text string) string {
+	return regexp.MustCompile(regexp.QuoteMeta(filepath.Join(os.TempDir(), "purgelab-probe-"))+`\d+`).ReplaceAllLiteralString(text, ".")
 }

@@ -53,8 +53,8 @@ func (p probe) fatalRequest() (first *operation.Op) {
 	return first
 }
 
-// logs returns the end of each node's log.
-func (p probe) logs() (sections []report.Section) {
+// logs returns the panic in each node's log. With all set, it also returns the end of each log that has none.
+func (p probe) logs(all bool) (sections []report.Section) {
 	const shownLines = 40
 	for node := range p.Nodes {
 		name := cluster.NodeName(node) + ".log"
@@ -63,6 +63,8 @@ func (p probe) logs() (sections []report.Section) {
 		s, from := report.Section{Paragraphs: []string{code(name) + " ends with:"}}, max(len(lines)-shownLines, 0)
 		if i := slices.IndexFunc(lines, panicLine.MatchString); i >= 0 { // a long stack or a restart may follow
 			s.Paragraphs[0], from = fmt.Sprintf("%s has, from line %d:", code(name), i+1), i
+		} else if !all {
+			continue
 		}
 		for _, line := range lines[from:min(from+shownLines, len(lines))] {
 			s.Listing += excerpt.Message(strings.ReplaceAll(strings.TrimRight(line, "\r\n"), "\t", "    ")) + "\n"

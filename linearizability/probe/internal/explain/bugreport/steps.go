@@ -227,7 +227,7 @@ func (p probe) describeReply(o *operation.Op) string {
 	case reply != "" || o.HasAnswer():
 		return code(cmp.Or(reply, o.DescribeAnswer()))
 	case note != "":
-		return "the error " + code(p.withoutClusterDir(note))
+		return "the error " + code(withoutClusterDir(note))
 	}
 	return "no reply"
 }

@@ -35,7 +35,7 @@ func (d *Deployment) BootCrashStates(ctx context.Context, plan *crashstate.Plan,
 	for _, r := range runs {
 		trace := probes[slices.Index(traces, r.Trace)]
 		p, _ := trace.Sibling(r.Script) // the trace has the same settings
-		p.Topic, p.ClusterDir, p.InSearch = trace.Topic, d.Dir(), true
+		p.Topic, p.InSearch = trace.Topic, true
 		p.Topic.probe = p
 		p.takeInMemory(r.Recording)
 		own, traced := p.Result, trace.Result

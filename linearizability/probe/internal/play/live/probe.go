@@ -48,7 +48,6 @@ type Probe struct {
 	History    *contract.History // nil if nothing was recorded
 	Partitions []check.Result
 	Played     []script.Played // of a replay
-	ClusterDir string          // of a local broker, which is gone after the recording
 	// Incomplete says why the history is incomplete, or is nil.
 	Incomplete error
 	// Errors holds the errors that requests have got in place of a reply, by their line in the history.
@@ -124,9 +123,6 @@ func (p *Probe) record(ctx context.Context) (err error) {
 			return err
 		}
 		defer local.close(p.Output)
-	}
-	if local != nil {
-		p.ClusterDir = local.Dir()
 	}
 	if p.Script != nil && p.Script.Others != nil {
 		return p.recordTopics(ctx, local)

@@ -56,7 +56,7 @@ func (p *Probe) Finished() *play.Recording {
 		Incomplete: p.Incomplete, Unexplained: p.Unexplained,
 		Missed: p.Recording.Missed(), RefusedToStart: p.Recording.Refused(), Overdue: p.Recording.Overdue,
 		InSearch: p.InSearch, Alone: p.alone,
-		Text: p.recorded, Logs: p.logs, ClusterDir: p.ClusterDir, AdapterNotes: p.NotesOfAdapter(),
+		Text: p.recorded, Logs: p.logs, AdapterNotes: p.NotesOfAdapter(),
 	}
 	if p.Incomplete != nil {
 		r.Ending = p.Redact(p.Incomplete)
