@@ -59,6 +59,9 @@ func (p *Plan) addFailedCalls(s *site, r *recording) {
 		for i, call := range r.calls {
 			for k, failure := range powerfs.Failures(call.Kind) {
 				t := &trial{site: s, rank: ranks[i] + max(then.delay, min(k, 1)*delayVariation), fault: fault.ErrorCall, calls: r.calls[i : i+1], place: i}
+				if s.requiresEachCall() && then.delay == 0 && (n == 0 || k == 0) || s.Example && s.variant == "" && n+i+k == 0 {
+					t.require()
+				}
 				cases = append(cases, p.newCase(t, slices.Concat(s.withFault(fault.ErrorCall, fault.Target{Selector: call, Failure: failure}), then.steps)))
 			}
 		}
@@ -67,9 +70,8 @@ func (p *Plan) addFailedCalls(s *site, r *recording) {
 			continue
 		}
 		control := &trial{site: s, rank: slices.Min(ranks) + then.delay, guarded: cases}
-		if n == 0 && s.variant == "" && s.Example {
+		if p.trials[cases[0]].required {
 			control.require()
-			p.trials[cases[0]].require()
 		}
 		p.waiting.add(p.newCase(control, slices.Concat(s.completed(), then.steps)), control.rank)
 	}

@@ -24,15 +24,14 @@ import (
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/model/operation"
 )
 
 // Cases run in the order of their rank. Each step of a script adds rankPerStep to it, and each of these
 // reasons its delay. The first trials thus meet as many different calls as they can.
 const (
 	rankPerStep = 2
-	// A pass needs a trial of each fault for each kind of removal. Those trials and their traces have requiredRank,
-	// which is below all others.
+	// A pass needs a trial of each fault for each kind of removal, and at each call of the main subject. Those trials
+	// and their traces have requiredRank, which is below all others.
 	requiredRank = 3
 
 	delayShape     = 1  // the script has unusual arguments or settings
@@ -82,18 +81,6 @@ type Plan struct {
 	lag time.Duration
 }
 
-// subject is a short script whose last request is a purge.
-type subject struct {
-	exhaustive.Purging
-	// open and decided count its traces and trials.
-	open, decided int
-	traced        bool
-}
-
-func (s *subject) hasMessages() bool {
-	return slices.ContainsFunc(s.Before, func(step script.Step) bool { return step.Verb == operation.Append })
-}
-
 // trial is the place of a Case in the plan.
 type trial struct {
 	*site
@@ -137,8 +124,8 @@ func (p *Plan) list() {
 		roles = []fault.Role{fault.Leader, fault.Follower}
 	}
 	large := map[*exhaustive.Topic]bool{}
-	for _, purging := range p.scripts.Purgings(length) {
-		s, rank := &subject{Purging: purging}, rankPerStep*length
+	for _, s := range subjectsOf(p.scripts.Purgings(length)) {
+		rank := rankPerStep * length
 		if s.Theme != shortscript.Faults {
 			rank += delayShape
 		}

@@ -10,13 +10,15 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
 
 func planOf(shapes int, faults ...*fault.Fault) *Plan {
 	topic := exhaustive.Topic{Profile: adapter.Profile{
-		Semantics: "continue", Features: []operation.Feature{operation.FeaturePollOffset, operation.FeatureListOffsets, operation.FeatureDeleteRecords},
+		Semantics: "continue", Features: []operation.Feature{operation.FeaturePollOffset, operation.FeatureListOffsets, operation.FeatureDeleteRecords, operation.FeatureBookmarks},
 	}}
 	o := exhaustive.Options{Nodes: 1, Topics: 1, Steps: 3, Faults: faults, Default: topic}
 	for i := range shapes {
@@ -67,4 +69,49 @@ func TestRequiredTracesComeFirst(t *testing.T) {
 		require.False(t, p.trials[batch[0]].required)
 	}
 	require.Equal(t, want, p.Missing(), "a case that has only been handed out is still missing")
+}
+
+func TestEachFailureOfEachCallOfOneRemovalIsRequired(t *testing.T) {
+	p := planOf(0, fault.ErrorCall)
+	trace := p.Next()[0]
+	require.NotNil(t, trace.Find(operation.StoreBookmark))
+	calls := []powerfs.Call{{Kind: powerfs.Write, Path: "start"}, {Kind: powerfs.Unlink, Path: "1.log"}, {Kind: powerfs.Unlink, Path: "2.log"}}
+	p.addFailedCalls(p.trials[trace].site, &recording{calls: script.Selectors(calls, "topic")})
+	p.Decided(trace)
+	failed := map[string]int{}
+	for p.RequiredLeft() {
+		require.Equal(t, []string{"delete-records with error-call"}, p.Missing())
+		c := p.Next()[0]
+		if step := c.Find(fault.ErrorCall.Verb); step != nil {
+			failed[step.String()]++
+		}
+		require.False(t, p.Absorbs(&Run{Case: c, Recording: &runner.Recording{}}, verdict.Pass))
+		p.Decided(c)
+	}
+	require.Equal(t, map[string]int{
+		"error-call all write start": 2, "error-call all write start error=ENOSPC": 1, "error-call all write start error=short": 1,
+		"error-call all unlink *.log": 2, "error-call all unlink *.log nth=2": 2,
+	}, failed)
+}
+
+func TestRequiredCrashStateThatWasNotBootedStaysMissing(t *testing.T) {
+	p := planOf(0, fault.KillCall)
+	trace := p.Next()[0]
+	s := p.trials[trace].site
+	p.Decided(trace)
+	require.False(t, p.RequiredLeft())
+	s.pending, s.requiredStates = map[string]novelty{"state": novel}, map[string]bool{"state": true}
+	p.traceAgain(s)
+	require.True(t, p.RequiredLeft())
+	require.Equal(t, []string{"delete-records with kill-call"}, p.Missing())
+}
+
+func TestCrashIsFollowedByADifferentRemoval(t *testing.T) {
+	p := planOf(0, fault.KillCall)
+	first := p.trials[p.Next()[0]].site
+	p.addSequels(first, &recording{}, first.rank+delayVariation)
+	next := p.trials[p.Next()[0]]
+	require.True(t, next.required)
+	require.Equal(t, "delete-records at=m2", next.request.String())
+	require.Equal(t, []string{"heal", "append m3", "append m4", "delete-records at=m4", "kill all"}, (&script.Script{Steps: next.afterCrash()}).Lines())
 }

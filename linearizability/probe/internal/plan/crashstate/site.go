@@ -25,6 +25,7 @@ const (
 var (
 	heal      = script.Step{Verb: script.Heal}
 	read      = script.Step{Verb: script.Read}
+	catchUp   = script.Step{Verb: script.CatchUp}
 	writeBack = script.Step{Verb: script.WriteBack}
 	killAll   = script.Step{Verb: fault.Kill.Verb, Role: fault.All}
 	dropAll   = power(fault.All, powerfs.State{Rule: powerfs.KeepNone})
@@ -35,7 +36,7 @@ func power(role fault.Role, state powerfs.State) script.Step {
 	return script.Step{Verb: fault.Power.Verb, Role: role, Target: fault.Target{State: state}}
 }
 
-// sequel says what follows the restart on a crash state. Each ends with an append and a second crash, because a
+// sequel says what follows the restart on a crash state. Each has an append and a second crash, because a
 // recovery may leave something behind that only the next one acts on.
 type sequel int
 
@@ -43,6 +44,7 @@ const (
 	thenKill  sequel = iota // the cheapest: it needs no FUSE, and its final reads are brief
 	thenRetry               // the client also reads in every way, and sends its purge again
 	thenPower               // the power fails again, both before and after the append
+	thenOther               // the client sends a different removal, which meets what the first has left behind
 )
 
 // site is a request or a recovery whose calls a trace records.
@@ -80,10 +82,15 @@ type site struct {
 	// booted holds the keys of the crash states that have been handed out, and pending those of the others.
 	booted  map[string]bool
 	pending map[string]novelty
+	// requiredStates holds the keys of the pending states that a pass needs.
+	requiredStates map[string]bool
 }
 
 // kind is equal for the sites of different scripts whose calls run the same code of the broker.
 func (s *site) kind() string { return fmt.Sprint(s.Topic.Settings, s.role, s.variant, s.harmsDisk) }
+
+// requiresEachCall reports whether a pass needs a trial at each of the site's calls.
+func (s *site) requiresEachCall() bool { return s.main && (s.variant == "" || s.sequel == thenOther) }
 
 // crash returns the fault whose crash states the site gets, or nil.
 func (p *Plan) crash(s *site) *fault.Fault {
@@ -167,6 +174,12 @@ func (s *site) afterCrash() []script.Step {
 	switch last := s.Append(s.appends); s.sequel {
 	case thenRetry:
 		return []script.Step{heal, read, s.retry(), last, killAll}
+	case thenOther:
+		next, other := s.Append(s.appends+1), s.retry()
+		if other.At.Message != "" {
+			other.At = script.Reference{Message: next.Ask.Payloads[0]}
+		}
+		return []script.Step{heal, last, next, other, killAll}
 	case thenPower:
 		return []script.Step{heal, read, dropAll, heal, read, last, dropAll}
 	default:

@@ -185,7 +185,8 @@ func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	own, earlier := map[string]bool{}, t.pending
-	t.pending = map[string]novelty{} // a state that this run has not met again is dropped
+	covered := map[powerfs.Selector]bool{}
+	t.pending, t.requiredStates = map[string]novelty{}, map[string]bool{} // a state that this run has not met again is dropped
 	for i, s := range states {
 		steps := s.steps(t.site, crash)
 		s.key = (&script.Script{Steps: steps}).Key()
@@ -195,11 +196,16 @@ func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 		} else if t.variant == "" && (s.place == len(r.calls) && s.Rule <= powerfs.KeepNone || i == 0) {
 			n = novel // equal calls, or none, do not show that this removal has reached the disk
 		}
+		required := i == 0 && t.required
+		for _, call := range s.covers {
+			required, covered[call] = required || t.requiresEachCall() && !covered[call] && !t.hit[call], true
+		}
 		if s.trial = (&trial{site: t.site, rank: t.site.rank + n.delay(), fault: crash, calls: s.covers, place: s.place}); t.booted[s.key] {
 			continue
 		}
-		if i == 0 && t.required {
+		if required {
 			s.trial.require()
+			n, t.requiredStates[s.key] = novel, true
 		}
 		if cluster || mapped && crash == fault.KillCall {
 			p.waiting.add(p.handOut(s), s.trial.rank)
@@ -207,6 +213,7 @@ func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 			due = append(due, s)
 		}
 	}
+	slices.SortStableFunc(due, func(a, b *state) int { return cmp.Compare(a.trial.rank, b.trial.rank) })
 	return due
 }
 
@@ -215,6 +222,7 @@ func (p *Plan) handOut(s *state) *exhaustive.Case {
 	t := s.trial
 	t.booted[s.key] = true
 	delete(t.pending, s.key)
+	delete(t.requiredStates, s.key)
 	s.Case = p.newCase(t, append(s.steps(t.site, t.fault), t.afterCrash()...))
 	p.number(s.Case)
 	return s.Case
@@ -225,7 +233,11 @@ func (p *Plan) handOut(s *state) *exhaustive.Case {
 func (p *Plan) traceAgain(s *site) {
 	if len(s.pending) > 0 {
 		tier := slices.Min(slices.Collect(maps.Values(s.pending)))
-		p.waiting.add(p.newTrace(s, s.rank+tier.delay(), tier), s.rank+tier.delay())
+		c := p.newTrace(s, s.rank+tier.delay(), tier)
+		if len(s.requiredStates) > 0 {
+			p.trials[c].require()
+		}
+		p.waiting.add(c, p.trials[c].rank)
 	}
 }
 

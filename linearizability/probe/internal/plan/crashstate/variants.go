@@ -72,7 +72,11 @@ func (p *Plan) addSite(from *site, name string, rank int, change func(*site)) {
 		variant: name, harmsDisk: from.harmsDisk, failsCalls: from.failsCalls, confined: from.confined,
 	}
 	change(s)
-	p.waiting.add(p.newTrace(s, rank, novel), rank)
+	c := p.newTrace(s, rank, novel)
+	if s.requiresEachCall() {
+		p.trials[c].require()
+	}
+	p.waiting.add(c, p.trials[c].rank)
 }
 
 // addAppends adds a site for each of the n appends that follow a purge.
@@ -136,6 +140,7 @@ func (p *Plan) addSequels(first *site, r *recording, rank int) {
 		})
 	}
 	add("retry", 0, func(s *site) { s.sequel = thenRetry })
+	add("other removal", 0, func(s *site) { s.sequel = thenOther })
 	if first.harmsDisk {
 		add("power", 0, func(s *site) { s.sequel = thenPower })
 	}
