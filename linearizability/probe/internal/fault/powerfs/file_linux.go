@@ -44,6 +44,7 @@ var _ interface {
 	fs.NodeGetattrer
 	fs.NodeSetattrer
 	fs.NodeOpener
+	fs.NodeFlusher
 	fs.NodeReader
 	fs.NodeReadlinker
 	fs.NodeWriter
@@ -86,11 +87,20 @@ func (f *file) Setattr(_ context.Context, _ fs.FileHandle, in *fuse.SetAttrIn, o
 }
 
 func (f *file) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
+	defer f.lock()()
+	f.read(Open)
 	return &handle{flags: flags}, 0, fs.OK
+}
+
+func (f *file) Flush(context.Context, fs.FileHandle) syscall.Errno {
+	defer f.lock()()
+	f.read(Close)
+	return fs.OK
 }
 
 func (f *file) Read(_ context.Context, _ fs.FileHandle, buf []byte, offset int64) (fuse.ReadResult, syscall.Errno) {
 	defer f.lock()()
+	f.read(Read)
 	n, err := f.content.ReadAt(buf, offset)
 	if errors.Is(err, io.EOF) {
 		err = nil
