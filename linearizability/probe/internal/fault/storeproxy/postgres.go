@@ -1,0 +1,192 @@
+package storeproxy
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net"
+	"regexp"
+	"strings"
+	"sync"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+// session relays one connection to Postgres. A call is a Query or a Bind, at which a statement takes its snapshot. A
+// call fails by the loss of its connection, which rolls back an open transaction.
+//
+// Messages are framed here and passed on as they came, because pgproto3 can decode those of a login only if it
+// follows the authentication method.
+type session struct {
+	*Proxy
+	client, server *bufio.ReadWriter
+	// answered holds the results of Intercept that await their reply, by round. A round ends with ReadyForQuery, and
+	// the login is round 0.
+	answered sync.Map
+}
+
+func (p *Proxy) servePostgres(ctx context.Context) {
+	for {
+		conn, err := p.listener.Accept()
+		if err != nil {
+			return
+		}
+		go p.relay(ctx, conn)
+	}
+}
+
+func (p *Proxy) relay(ctx context.Context, client net.Conn) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	buffered := func(conn net.Conn) *bufio.ReadWriter {
+		context.AfterFunc(ctx, func() { _ = conn.Close() })
+		return bufio.NewReadWriter(bufio.NewReader(conn), bufio.NewWriter(conn))
+	}
+	s := &session{Proxy: p, client: buffered(client)}
+	startup := s.readStartup()
+	if startup == nil {
+		return
+	}
+	server, err := p.dial(ctx)
+	if err != nil {
+		return
+	}
+	if s.server = buffered(server); pass(startup, s.client, s.server) {
+		go func() {
+			defer cancel()
+			s.relayReplies()
+		}()
+		s.relayRequests()
+	}
+}
+
+// readStartup declines encryption, and returns the first other message, or nil.
+func (s *session) readStartup() []byte {
+	for declined := false; ; declined = true {
+		// A client that has made plain connections before is not insisting on TLS, but has been killed.
+		if first, err := s.client.Peek(1); err == nil && first[0] == tlsHandshake || err != nil && declined && !s.Used() {
+			s.fail(ErrTLS)
+			return nil
+		}
+		m, err := readMessage(s.client, 0)
+		if err != nil {
+			return nil
+		}
+		if new(pgproto3.SSLRequest).Decode(m[4:]) != nil && new(pgproto3.GSSEncRequest).Decode(m[4:]) != nil {
+			return m
+		}
+		if s.client.WriteByte('N') != nil || s.client.Flush() != nil {
+			return nil
+		}
+	}
+}
+
+func (s *session) relayRequests() {
+	prepared, round, copyRound := map[string]string{}, 1, 1
+	for {
+		m, err := readMessage(s.client, 1)
+		if err != nil {
+			return
+		}
+		var parse pgproto3.Parse
+		var bind pgproto3.Bind
+		var query pgproto3.Query
+		name, own := "", round
+		switch tag, body := m[0], m[5:]; {
+		case tag == 'P' && parse.Decode(body) == nil:
+			prepared[parse.Name] = statementName(parse.Query)
+		case tag == 'B' && bind.Decode(body) == nil:
+			name, copyRound = prepared[bind.PreparedStatement], round
+		case tag == 'Q' && query.Decode(body) == nil:
+			name, round, copyRound = statementName(query.String), round+1, round+1
+		case tag == 'C' && bytes.HasPrefix(body, []byte("S")): // Close of a statement
+			delete(prepared, strings.TrimSuffix(string(body[1:]), "\x00"))
+		case tag == 'S' || tag == 'F': // Sync, FunctionCall
+			round++
+		case tag == 'c' || tag == 'f': // the end of a COPY, during which the server has ignored each Sync
+			round = copyRound
+		}
+		if name != "" && !s.admit(name, own) || !pass(m, s.client, s.server) {
+			return
+		}
+	}
+}
+
+// admit applies the faults to a call, and reports whether it may reach the server.
+func (s *session) admit(name string, round int) bool {
+	if s.server.Flush() != nil { // the earlier statements of a pipeline do not wait
+		return false
+	}
+	forward, answered := s.intercept(name)
+	if answered != nil {
+		s.answered.Store(round, answered)
+	}
+	return forward
+}
+
+func (s *session) relayReplies() {
+	for round := 0; ; {
+		m, err := readMessage(s.server, 1)
+		if err != nil {
+			return
+		}
+		switch m[0] {
+		case 'Z': // ReadyForQuery
+			round++
+		case 'C', 'E', 's': // CommandComplete, ErrorResponse, PortalSuspended
+			var refusal pgproto3.ErrorResponse
+			if round == 0 && refusal.Decode(m[5:]) == nil && demandsTLS.MatchString(refusal.Message) {
+				s.fail(errors.Join(errors.New("the server of --store allows this user no plain connection"), ErrTLS))
+			}
+			if answered, ok := s.answered.LoadAndDelete(round); ok && !answered.(func() bool)() {
+				return
+			}
+		}
+		if !pass(m, s.server, s.client) {
+			return
+		}
+	}
+}
+
+// readMessage returns a whole message, whose length follows a tag of 0 or 1 bytes.
+func readMessage(from *bufio.ReadWriter, tag int) ([]byte, error) {
+	head, err := from.Peek(tag + 4)
+	if err != nil {
+		return nil, err
+	}
+	length := int64(int32(binary.BigEndian.Uint32(head[tag:])))
+	if length < 4 {
+		return nil, errors.New("not a message of Postgres")
+	}
+	var m bytes.Buffer // grows only with the bytes that really come
+	_, err = io.CopyN(&m, from, int64(tag)+length)
+	return m.Bytes(), err
+}
+
+// pass writes a message, and flushes it unless more have arrived. It reports whether the connection is still open.
+func pass(m []byte, from, to *bufio.ReadWriter) bool {
+	_, err := to.Write(m)
+	return err == nil && (from.Reader.Buffered() > 0 || to.Flush() == nil)
+}
+
+var (
+	demandsTLS = regexp.MustCompile(`no encryption|SSL off|SSL.* required`)
+	comment    = regexp.MustCompile(`(?s)--[^\n]*|/\*.*?\*/`)
+	// literal matches the first string constant, and all that follows it.
+	literal = regexp.MustCompile(`(?s)('|\$([a-z_]\w*)?\$).*`)
+	verb    = regexp.MustCompile(`[a-z]+`)
+	table   = regexp.MustCompile(`\b(?:from|into|update|copy|table)\s+(?:"?\w+"?\.)?"?([a-z_]\w*)`)
+)
+
+// statementName returns the verb of a statement and, if that precedes all constants, its first table. It returns ""
+// for an empty statement.
+func statementName(sql string) string {
+	sql = literal.ReplaceAllString(comment.ReplaceAllString(strings.ToLower(sql), " "), "")
+	if match := table.FindStringSubmatch(sql); match != nil {
+		return verb.FindString(sql) + "/" + match[1]
+	}
+	return verb.FindString(sql)
+}
