@@ -70,7 +70,7 @@ var arrows = []arrow{
 		From: []string{"linearizability/probe/internal/plan/...", "linearizability/probe/internal/play/...", "linearizability/probe/internal/decide/..."}, Never: []string{"linearizability/probe/internal/explain/..."},
 		Why: "an explanation cannot change an outcome",
 	}, {
-		From: []string{"cmd/purgelab"}, Never: []string{"cmd/purgelabd/...", "database/sql", "github.com/jackc/...", "github.com/minio/minio-go/...", "github.com/prometheus/..."},
+		From: []string{"cmd/purgelab"}, Never: []string{"cmd/purgelabd/...", "database/sql", "github.com/jackc/pgx/v5/pgconn", "github.com/minio/minio-go/...", "github.com/prometheus/..."},
 		Why: "purgelab links no database driver or metrics client",
 	}, {
 		From: []string{"cmd/purgelabd/..."}, Never: []string{"model", "linearizability/check", "linearizability/foreign/...", "impl/sim/..."},

@@ -101,6 +101,7 @@ func newProbeCmd() *cobra.Command {
 	fs.StringVar(&f.ServerBin, "server-bin", "", "another build of the server: a program, or a directory of jars")
 	fs.StringVar(&f.Baseline, "baseline", "", "an older `build` or node command, whose failures do not count")
 	fs.StringVar(&f.NodeCommand, "node-command", "", "shell command that runs one node, with {data}, {port} and so on")
+	fs.StringVar(&f.Store, "store", "", "URL of the broker's Postgres or S3 server, whose calls get the faults through a proxy at {store}")
 	fs.StringVar(&f.CleanupCommand, "cleanup-command", "", "shell command that removes what one {cluster} of --node-command has left in an external store")
 	fs.StringVar(&f.Server.Design, "design", "", "purge design: ordered (default), advance or reset-record")
 	fs.StringVar(&f.Server.Defect, "defect", "", "bug to switch on in every node")
@@ -112,7 +113,7 @@ func newProbeCmd() *cobra.Command {
 	fs.StringVar(&f.Out, "out", "", "output directory (default: out/TARGET-DATE-TIME)")
 	f.junit.add(cmd)
 	fs.BoolVar(&f.Force, "force", false, "replace an earlier probe in the output directory")
-	markSecret(fs, "storage", "fault-command", "heal-command")
+	markSecret(fs, "storage", "store", "fault-command", "heal-command")
 	markNotReplayed(fs, "out", "force", "seeds", "time-limit", "jobs", "shrink-timeout", "exhaustive", "steps", "call-window", "shard", "known", "max-free-delay")
 	// The script of a replay holds these, or its steps take their place.
 	markNotReplayed(fs, "nodes", "set", "design", "without", "vary", "clients", "duration", "rate", "faults", "fault-interval", "settle-interval")

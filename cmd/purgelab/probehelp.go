@@ -42,7 +42,7 @@ var probeFlagGroups = []struct {
 	{"Random workload", []string{"seed", "clients", "duration", "rate", "without"}},
 	{"Faults", []string{"faults", "fault-interval", "disk", "fault-command", "heal-command"}},
 	{"Broker", []string{
-		"nodes", "set", "server-bin", "node-command", "cleanup-command", "baseline", "design", "defect", "storage", "server-arg",
+		"nodes", "set", "server-bin", "node-command", "cleanup-command", "store", "baseline", "design", "defect", "storage", "server-arg",
 		"addr", "sasl", "tls", "tls-ca", "tls-cert", "tls-key",
 	}},
 	{"Verdict", []string{"allow", "timeout", "settle-interval", "settle-timeout", "max-purge-delay", "max-free-delay"}},

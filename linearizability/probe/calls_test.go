@@ -82,7 +82,7 @@ func TestCallThatNeverComesIsUndecided(t *testing.T) {
 	t.Parallel()
 	r := replayOnFiles(t, "", "append m1\nkill-call all rename log.tmp nth=3\npurge\n")
 	require.Equal(t, verdict.Undecided, r.Verdict)
-	require.Contains(t, r.Reason, "line 3 could not run: the broker did not make that file system call")
+	require.Contains(t, r.Reason, "line 3 could not run: the broker did not make that call")
 }
 
 func TestFsyncErrorNeedsAFailedFsync(t *testing.T) {

@@ -144,13 +144,14 @@ func New(rules Rules, ops []operation.Op) *Partition {
 
 // checkSupported sets p.Unsupported to an explanation if the checker cannot handle the history. It
 // cannot if retention limits are set and an acknowledged append has no recorded position. It also
-// cannot if the topic is re-created other than once, successfully, at the very start of the history.
+// cannot if the topic is re-created other than once, successfully, at the very start of the history. A negative
+// process marks an operation that overlaps the re-creation, and that the recorder has assigned to the new topic.
 func (p *Partition) checkSupported() {
 	switch {
 	case p.Limits.isSet() && p.any(func(o *operation.Op) bool { return o.F == operation.Append && granted(o) && o.Answer.Position == nil }):
 		p.Unsupported = "limits need the position of every acknowledged append"
 	case p.creation != noOp && p.any(func(o *operation.Op) bool {
-		return o != &p.Ops[p.creation] && o.Outcome != operation.NoEffect && (o.F == operation.RecreateTopic || answered(o) && o.Call < p.Ops[p.creation].Return)
+		return o != &p.Ops[p.creation] && o.Outcome != operation.NoEffect && (o.F == operation.RecreateTopic || answered(o) && o.Process >= 0 && o.Call < p.Ops[p.creation].Return)
 	}), p.creation == noOp && p.has(operation.RecreateTopic) && p.any(answered):
 		p.Unsupported = "recreate-topic must succeed once, before the other operations of its partition; record those that overlap it as info"
 	}

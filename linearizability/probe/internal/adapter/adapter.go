@@ -4,9 +4,11 @@ package adapter
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"io"
+	"strings"
 	"time"
 
 	"purgelab/linearizability/check"
@@ -69,6 +71,12 @@ type Search struct {
 // TopicPrefix begins the name of each topic of a probe.
 const TopicPrefix = "purgelab-"
 
+// ClusterNames is a regular expression that matches each result of NewClusterName.
+const ClusterNames = `purgelab[a-z2-7]{12}`
+
+// NewClusterName returns a random word that is a valid name for a database and for a bucket.
+func NewClusterName() string { return "purgelab" + strings.ToLower(rand.Text()[:12]) }
+
 // Config says how to start or reach a broker.
 type Config struct {
 	// Addrs are the nodes' client addresses, as host:port.
@@ -84,6 +92,9 @@ type Config struct {
 	Faults, Stops, Power bool
 	// Sequential is set if no request races another or a fault, and no fault holds a request back.
 	Sequential bool
+	// Races is set for a script whose requests overlap, so that its clients must share no connection or process.
+	// MayLowerLimit is as in script.Script.
+	Races, MayLowerLimit bool
 	// Timeout is how long a client waits for an answer.
 	Timeout time.Duration
 	// Allow names the user's allowances, and Without the features that the user has left out.
@@ -110,7 +121,7 @@ type Config struct {
 }
 
 // Server configures the target purgelabd. In Storage and Args, the probe replaces {node}
-// with the node's number, {data} with its data directory, and {run} with a random word.
+// with the node's number, {data} with its data directory, {run} with a random word, and {store} with the proxy of --store.
 type Server struct {
 	Design  string // of the topic; empty selects the server's default
 	Defect  string

@@ -70,6 +70,9 @@ func (o *Config) addBroker(line *cmdline.Line) {
 	command("node-command", o.NodeCommand)
 	command("cleanup-command", o.CleanupCommand)
 	command("baseline", o.Baseline)
+	if o.Store != "" {
+		line.Flag("store", o.StoreServer().String())
+	}
 	if o.HasRealDisk() {
 		line.Flag("disk", o.Disk)
 	}

@@ -123,8 +123,16 @@ func (o *Config) configuresNodes() bool { return o.Local() && o.NodeCommand == "
 // External reports whether the adapter is a user's program.
 func (o *Config) External() bool { return o.Target == external.Target.Name }
 
-// Needs reports whether one of the probe's faults has a need.
-func (o *Config) Needs(need fault.Need) bool { return fault.Needing(o.Faults, need) != nil }
+// Needs reports whether one of the probe's faults has a need. A fault at a call needs no disk if the calls go to a
+// store, or if its races have only skews.
+func (o *Config) Needs(need fault.Need) bool {
+	return fault.First(o.Faults, func(f *fault.Fault) bool {
+		if f.AtCall && o.Store != "" || f.Holds && o.OnlySkews() {
+			return need&fault.Script != 0
+		}
+		return f.Needs&need != 0
+	}) != nil
+}
 
 // HasDataDirectory reports whether --node-command names the data directory.
 func (o *Config) HasDataDirectory() bool { return strings.Contains(o.NodeCommand, "{data}") }

@@ -77,6 +77,9 @@ type Options struct {
 	NodeCommand string
 	// CleanupCommand is a shell command that removes what a cluster of NodeCommand has left outside its data directories.
 	CleanupCommand string
+	// Store is the URL of the broker's Postgres or S3 server. Each node reaches it through a proxy at {store}, and the
+	// faults at calls hit its statements or requests instead of the disk.
+	Store string
 
 	// Replay is the path of a script, or its name in the track record. Its steps replace the workload and
 	// Faults. Settings overrides the script's settings, and Nodes its node count if Fixed contains "nodes".

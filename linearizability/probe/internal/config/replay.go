@@ -95,6 +95,9 @@ func (o *Config) EmptyScript(settings map[string]string, verbs ...string) *scrip
 	for _, verb := range verbs {
 		s.Steps = append(s.Steps, script.Step{Verb: verb})
 	}
+	if slices.Contains(verbs, fault.HoldCall.Verb) && o.Local() { // a search restarts the broker after each race
+		s.Steps = append(s.Steps, script.Step{Verb: fault.Restart.Verb})
+	}
 	return s
 }
 

@@ -70,9 +70,10 @@ func (o *Config) AdapterConfig() adapter.Config {
 		Addrs: o.Addrs, Replicas: o.Nodes, Local: o.configuresNodes(), Timeout: o.Timeout,
 		Faults:     len(o.Faults) > 0,
 		Stops:      fault.First(o.Faults, func(f *fault.Fault) bool { return f.Stops }) != nil,
-		Power:      o.Needs(fault.Disk),
+		Power:      fault.First(o.Faults, func(f *fault.Fault) bool { return f.Needs&fault.Disk != 0 && !f.Holds }) != nil,
 		Sequential: o.Script != nil && o.Script.Sequential(),
-		ServerBin:  o.ServerBin, Command: o.Command, NodeCommand: o.NodeCommand, CleanupCommand: o.CleanupCommand,
+		Races:      o.Script != nil && o.Script.Clients() > 1, MayLowerLimit: o.Script != nil && o.Script.MayLowerLimit(),
+		ServerBin: o.ServerBin, Command: o.Command, NodeCommand: o.NodeCommand, CleanupCommand: o.CleanupCommand,
 		Allow: o.Allow, Waived: o.Waived, Without: o.Without, Settings: o.Settings, Server: o.Server, TLS: o.TLS, Login: o.Login,
 	}
 }

@@ -45,7 +45,7 @@ func (o *Config) complete() error {
 	}
 	o.SettleTimeout = cmp.Or(o.SettleTimeout, defaultSettleTimeout)
 	o.SettleInterval = cmp.Or(o.SettleInterval, min(o.Duration/4, maxDefaultSettleInterval))
-	if err := cmp.Or(o.checkNodeCommand(), o.checkDisk(), o.checkFreeDelay()); err != nil {
+	if err := cmp.Or(o.checkStore(), o.checkCalls(), o.checkNodeCommand(), o.checkDisk(), o.checkFreeDelay()); err != nil {
 		return err
 	}
 	switch {
@@ -89,7 +89,7 @@ func (o *Config) checkBaseline() error {
 		return nil
 	}
 	old := o.OnBaseline()
-	if err := cmp.Or(old.checkNodeCommand(), old.completeLocal()); err != nil {
+	if err := cmp.Or(old.checkStore(), old.checkNodeCommand(), old.completeLocal()); err != nil {
 		return errors.New(strings.NewReplacer("--server-bin", "--baseline", "--node-command", "--baseline").Replace(err.Error()))
 	}
 	if o.NodeCommand == "" {
@@ -194,10 +194,11 @@ func (o *Config) completeRemote() error {
 			return fmt.Errorf("--addr %q is not host:port", addr)
 		}
 	}
+	skews := slices.Equal(o.Faults, []string{fault.HoldCall.Name}) && o.FaultCommand == ""
 	switch {
-	case len(o.Faults) > 0 && o.External():
+	case len(o.Faults) > 0 && !skews && o.External():
 		return errors.New("--faults needs --node-command, which starts a node; use --fault-command for a running broker")
-	case len(o.Faults) > 0:
+	case len(o.Faults) > 0 && !skews:
 		return errors.New("--faults applies to a broker that the probe starts; use --fault-command for a running one")
 	case o.ServerBin != "":
 		return errors.New("--server-bin applies to a broker that the probe starts")

@@ -2,6 +2,7 @@ package fault
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"purgelab/linearizability/probe/internal/fault/powerfs"
@@ -15,6 +16,9 @@ const shownCalls = 200
 // them, and what each power loss has kept and dropped. It returns no lines if the events have none of that.
 func Account(events []Event, history []operation.Op) (lines []string) {
 	for _, e := range events {
+		if race := e.DescribeRace(history); race != "" {
+			lines = append(lines, race)
+		}
 		if f := Named(e.Fault); f != nil && f.AtCall {
 			lines = append(lines, e.listCalls(e.request(history))...)
 		}
@@ -23,6 +27,25 @@ func Account(events []Event, history []operation.Op) (lines []string) {
 		}
 	}
 	return lines
+}
+
+// DescribeRace says in a sentence which request stopped at which call, and what ran meanwhile. It returns "" unless
+// the event has an Overlap.
+func (e *Event) DescribeRace(history []operation.Op) string {
+	first, hit := e.request(history), slices.IndexFunc(e.Calls, func(c Call) bool { return c.Hit })
+	if e.Overlap == "" || first == nil || hit < 0 {
+		return ""
+	}
+	var others []string
+	for _, o := range history {
+		// A negative process marks the copy of a request that overlaps a re-creation.
+		if o.Call > first.Call && o.Call < e.To && o.Process >= 0 && (others == nil || o.Writes()) {
+			others = append(others, fmt.Sprintf("%q", o.DescribeRequest()))
+		}
+	}
+	verb, call := map[Overlap]string{Waited: "began", Overtook: "ran"}[e.Overlap], e.Calls[hit]
+	return fmt.Sprintf("The request %q stopped %s its call \"%s %s\", while %s %s.",
+		first.DescribeRequest(), e.Target.When(), call.Kind, call.Path, strings.Join(others, " and "), verb)
 }
 
 // request returns the request whose calls a fault has watched, or nil for a recovery.
@@ -72,6 +95,8 @@ func (e *Event) describeCall(c Call) string {
 	switch {
 	case !c.Hit:
 		return text
+	case Named(e.Fault).Holds:
+		return text + "   <== HELD " + e.Target.When() + " this call; the calls of both sides follow"
 	case e.Target.Failure != "":
 		return text + "   <== FAILED: " + string(e.Target.Failure)
 	}

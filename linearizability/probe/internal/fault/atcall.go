@@ -26,7 +26,7 @@ const (
 )
 
 // ErrNoCall is the error of a fault whose call did not come.
-var ErrNoCall = errors.New("the broker did not make that file system call")
+var ErrNoCall = errors.New("the broker did not make that call")
 
 const atCallNeeds = DataDirectory | Disk | FUSE | Script
 
@@ -57,18 +57,28 @@ var (
 )
 
 // KillsAtCall reports whether the fault stops a node before a call.
-func (f *Fault) KillsAtCall() bool { return f.AtCall && !f.FailsCall && !f.Traces }
+func (f *Fault) KillsAtCall() bool { return f.AtCall && !f.FailsCall && !f.Traces && !f.Holds }
 
 // Target is the call that a fault hits, and the state that its power loss leaves.
 type Target struct {
 	powerfs.Selector
 	// Failure is set if the fault fails the call.
 	Failure powerfs.Failure
+	// After is set if the fault holds the call when it has taken effect.
+	After bool
 	// Recovery is set if the fault first kills the nodes and starts them again. It then hits a call of that start.
 	Recovery bool
 	State    powerfs.State
 	// Window, if not 0, replaces QuietInTrace as the time after the reply in which calls belong to the request.
 	Window time.Duration
+}
+
+// When returns "before" or "after", according to After.
+func (t Target) When() string {
+	if t.After {
+		return "after"
+	}
+	return "before"
 }
 
 // Call is a file system call. At is its time on the clock of the history.

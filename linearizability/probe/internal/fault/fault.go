@@ -59,8 +59,8 @@ type Fault struct {
 	// Crashes is set if the fault begins by killing its nodes.
 	Crashes bool
 	// AtCall is set if the step has a Target. FailsCall is set if the node lives on after that call, and Traces
-	// if the fault hits none.
-	AtCall, FailsCall, Traces bool
+	// if the fault hits none. Holds is set if it only delays the call.
+	AtCall, FailsCall, Traces, Holds bool
 	// NamesState is set if the step may say which unsynced changes its power loss keeps.
 	NamesState bool
 	// KeepsData is set if the fault needs a disk only to see its calls.
@@ -83,7 +83,7 @@ type Fault struct {
 	random schedule
 }
 
-// Report is how a bug report spells a fault. {} stands for the nodes, and {call} and {failure} for
+// Report is how a bug report spells a fault. {} stands for the nodes, and {call}, {when} and {failure} for
 // the parts of a Target.
 type Report struct {
 	// Begin is a sentence, and End a clause.

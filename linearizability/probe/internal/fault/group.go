@@ -29,6 +29,8 @@ type Group struct {
 	// released is when a member last returned its token.
 	released atomic.Pointer[time.Time]
 	recovery atomic.Pointer[recovery]
+	// racing is locked during a member's turn to hold a call.
+	racing   sync.Mutex
 	failover failover
 
 	mu      sync.Mutex

@@ -39,6 +39,8 @@ type Event struct {
 	// Target is that of the fault's step, and Calls lists the calls that the node made meanwhile.
 	Target Target `json:"-"`
 	Calls  []Call `json:"calls,omitempty"`
+	// Overlap is empty unless a request was sent while a call was held, which ended at To.
+	Overlap Overlap `json:"overlap,omitempty"`
 	// After is the disk after the last call of a trace. If other topics shared the node, it lacks their files, and Others
 	// is the whole disk after all their traces.
 	After, Others *powerfs.Snapshot `json:"-"`

@@ -10,7 +10,7 @@ import (
 // Table lists every fault, in the order of the command's help.
 var Table = []*Fault{
 	Kill, KillOne, KillLeader, KillAll, KillPurge, KillBookmark, Restart, Pause, Partition, Power, PowerOne, FsyncError,
-	ErrorCall, KillCall, PowerCall, TraceCalls, Lag, Wipe, Command,
+	ErrorCall, KillCall, PowerCall, HoldCall, TraceCalls, Lag, Wipe, Command,
 }
 
 // These are the faults that --vary draws for any broker, and those that it adds for a cluster.

@@ -12,11 +12,12 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
-const duringRecovery = "during=recovery"
+const duringRecovery, afterCall = "during=recovery", "when=after"
 
 // AtCall reports whether the step is a fault at a file system call.
 func (s *Step) AtCall() bool { return s.IsFault() && s.Fault().AtCall }
@@ -31,7 +32,7 @@ func (s *Step) hitsRequest() bool { return s.AtCall() && !s.Target.Recovery }
 
 // Replaces reports whether the fault s ends the active one without a restart in between.
 func (s *Step) Replaces(active *Step, nodes int) bool {
-	return active != nil && active.AtCall() && (s.Fault().Crashes || s.Target.Recovery) && (s.Role == fault.All || nodes == 1)
+	return active != nil && active.AtCall() && !active.Holds() && (s.Fault().Crashes || s.Target.Recovery) && (s.Role == fault.All || nodes == 1)
 }
 
 // targetWords returns the arguments of a fault, after its role.
@@ -43,8 +44,11 @@ func (s *Step) targetWords() (words []string) {
 	if t.Nth > 1 {
 		words = append(words, fmt.Sprint("nth=", t.Nth))
 	}
-	if t.Failure != "" && t.Failure != powerfs.EIO {
+	if t.Failure != "" && t.Failure != powerfs.Failures(t.Kind)[0] {
 		words = append(words, "error="+string(t.Failure))
+	}
+	if t.After {
+		words = append(words, afterCall)
 	}
 	if t.Window > 0 && s.AtCall() {
 		words = append(words, "within="+duration(t.Window))
@@ -61,10 +65,13 @@ func (s *Step) targetWords() (words []string) {
 // parseTarget reads what targetWords writes.
 func (s *Step) parseTarget(args []string) (err error) {
 	f, t := s.Fault(), &s.Target
-	hitsCall := f.AtCall && !f.Traces
+	hitsCall, kinds := f.AtCall && !f.Traces, slices.Concat(powerfs.CallKinds, powerfs.StoreKinds)
+	if f.Holds {
+		hitsCall, kinds = len(args) > 0 && !strings.Contains(args[0], "="), append(kinds, powerfs.ReadKinds...)
+	}
 	if hitsCall {
-		if len(args) < 2 || !slices.Contains(powerfs.CallKinds, args[0]) {
-			return fmt.Errorf("%s takes its nodes, one of the calls %v, and a path pattern", s.Verb, powerfs.CallKinds)
+		if len(args) < 2 || !slices.Contains(kinds, args[0]) {
+			return fmt.Errorf("%s takes its nodes, one of the calls %v, and a path pattern", s.Verb, kinds)
 		}
 		t.Selector, args = powerfs.Selector{Kind: args[0], Pattern: args[1], Nth: 1}, args[2:]
 		if err := checkPattern(t.Pattern); err != nil {
@@ -72,7 +79,7 @@ func (s *Step) parseTarget(args []string) (err error) {
 		}
 	}
 	if f.FailsCall {
-		t.Failure = powerfs.EIO
+		t.Failure = powerfs.Failures(t.Kind)[0]
 	}
 	seen := map[string]bool{}
 	for _, arg := range args {
@@ -90,7 +97,9 @@ func (s *Step) parseTarget(args []string) (err error) {
 			}
 		case changeRules[name] != powerfs.Unnamed && f.NamesState:
 			err = s.parseState(name, value)
-		case arg == duringRecovery && f.AtCall && !f.FailsCall:
+		case (arg == afterCall || arg == "when=before") && f.Holds && hitsCall:
+			t.After = arg == afterCall
+		case arg == duringRecovery && f.AtCall && !f.FailsCall && !f.Holds:
 			if t.Recovery = true; s.Role != fault.All {
 				err = fmt.Errorf("%s needs the nodes %s, because a broker that is down has no leader", arg, fault.All)
 			}
@@ -112,7 +121,7 @@ func checkPattern(pattern string) error {
 }
 
 // variable matches the parts of a path that may differ between runs or releases: a random identifier, and any number.
-var variable = regexp.MustCompile(`[A-Za-z0-9]*(?:[0-9][A-Za-z]+[0-9]|[A-Z][a-z]*[0-9])[A-Za-z0-9]*|[0-9]+`)
+var variable = regexp.MustCompile(adapter.ClusterNames + `|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|[A-Za-z0-9]*(?:[0-9][A-Za-z]+[0-9]|[A-Z][a-z]*[0-9])[A-Za-z0-9]*|[0-9]+`)
 
 // unwritable matches a character that a script or a pattern cannot hold as it is.
 var unwritable = regexp.MustCompile(`[^!-~]|[#?\[\]\\]`)
@@ -188,7 +197,7 @@ func (s *Script) withPlainFaults() *Script {
 		if step.ofFault() {
 			c.Steps, due = append(c.Steps, due...), nil
 		}
-		if !step.AtCall() {
+		if !step.AtCall() || step.Holds() {
 			c.Steps = append(c.Steps, step)
 			continue
 		}
@@ -217,7 +226,11 @@ func (s *Script) plainerFaults() []*Script {
 
 // awaitCall completes the fault at a call that a step has begun.
 func (p *play) awaitCall(ctx context.Context, step int) error {
-	err := p.Nemesis.AwaitCall(ctx, func(ctx context.Context) error { return p.Await(ctx, p.player.Recover) })
+	return p.noteMissedCall(step, p.Nemesis.AwaitCall(ctx, func(ctx context.Context) error { return p.Await(ctx, p.player.Recover) }))
+}
+
+// noteMissedCall marks a step as skipped if its error is fault.ErrNoCall, and returns any other error.
+func (p *play) noteMissedCall(step int, err error) error {
 	if errors.Is(err, fault.ErrNoCall) {
 		p.played[step].Skipped = cmp.Or(p.played[step].Skipped, err.Error())
 		return nil

@@ -98,6 +98,7 @@ func (s *Script) repaired(original *Script) *Script {
 		if step.Races && !(raceable && mayRace(steps, &step)) {
 			step.Races, step.Delay = false, 0
 		}
+		valid = valid && checkHold(steps, &step) == nil
 		if raceable = valid || step.Races; valid {
 			steps = append(steps, step)
 		} else if n := len(steps); n > 0 && steps[n-1].hitsRequest() {
@@ -173,7 +174,7 @@ func (s *Script) merged() *Script {
 	c.Steps = c.Steps[:0]
 	for i, step := range s.Steps {
 		n := len(c.Steps)
-		apart := step.Races || i+1 < len(s.Steps) && s.Steps[i+1].Races
+		apart := step.Races || holdOf(s.Steps, i) >= 0 || i+1 < len(s.Steps) && s.Steps[i+1].Races
 		switch {
 		case n == 0 || apart || c.Steps[n-1].Races || c.Steps[n-1].Verb != step.Verb:
 		case step.Verb == Wait:

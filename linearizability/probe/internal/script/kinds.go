@@ -27,7 +27,7 @@ func (s *Script) Sequential() bool {
 
 // Kinds returns each step without its values, as in "purge keep some", "racing kill" or "kill one". A
 // position is replaced by its place among the messages that were appended before. The kind of a step that
-// changes nothing is empty.
+// changes nothing is empty, unless its call is held.
 func (s *Script) Kinds() []string {
 	kinds, order, subjects := make([]string, len(s.Steps)), map[op.Payload]int{}, map[string]uint32{}
 	for i := range s.Steps {
@@ -45,8 +45,11 @@ func (s *Script) Kinds() []string {
 		if s.isRetry(i) {
 			kinds[i] = "retry"
 		}
-		if step.AtCall() {
+		if step.AtCall() && !step.Holds() { // the window of one race spans many calls
 			kinds[i] = strings.Join(append([]string{kinds[i]}, step.targetWords()...), " ")
+		}
+		if i > 0 && s.Steps[i-1].Holds() && (kinds[i] == "" || step.isPlainAppend()) {
+			kinds[i] = "held " + step.kind()
 		}
 		if step.Races && step.changes() && !step.isPlainAppend() {
 			kinds[i] = "racing " + kinds[i]
@@ -108,5 +111,6 @@ func (s *Script) Until(played []Played, v check.Violation) *Script {
 	if last < 0 {
 		return s
 	}
-	return s.filter(func(i int, _ *Step) bool { return i <= last })
+	end := s.RaceEnd(last)
+	return s.filter(func(i int, _ *Step) bool { return i < end })
 }

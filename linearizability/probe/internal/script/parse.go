@@ -182,8 +182,8 @@ func (p *parser) step(number int, words []string) (err error) {
 	case len(p.Steps) == MaxSteps:
 		return fmt.Errorf("a script has at most %d steps", MaxSteps)
 	}
-	p.Steps = append(p.Steps, s)
-	return nil
+	err, p.Steps = checkHold(p.Steps, &s), append(p.Steps, s)
+	return err
 }
 
 // mayRace reports whether step s may start while the previous request of the script is still in
@@ -194,7 +194,7 @@ func mayRace(before []Step, s *Step) bool {
 		return false
 	}
 	for _, other := range slices.Backward(before) {
-		if !other.IsRequest() || (s.isPull() || s.isAck()) && (other.isPull() || other.isAck()) {
+		if !other.IsRequest() || s.UsesConsumer() && other.UsesConsumer() {
 			return false
 		}
 		if !other.Races {

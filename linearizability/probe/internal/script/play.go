@@ -48,6 +48,7 @@ type Injector interface {
 	KillCatchUp(context.Context) error
 	EndTransfer()
 	AwaitCall(ctx context.Context, recovers func(context.Context) error) error
+	Hold(context.Context, fault.Event, fault.Race) error
 	WriteBack(context.Context) error
 	// Idle waits for the length of a wait step.
 	Idle(context.Context, time.Duration)
@@ -94,6 +95,9 @@ func (s *Script) Incomplete(played []Played) error {
 // Check returns an error unless the broker that profile describes supports every request in the
 // script.
 func (s *Script) Check(profile *adapter.Profile) error {
+	if s.RacesRecreation() && profile.Has(adapter.Recreate) && !profile.Has(operation.FeatureRecreateTopic) {
+		return fmt.Errorf("on this target, no request can overlap %s", operation.RecreateTopic)
+	}
 	for i := range s.Steps {
 		step := &s.Steps[i]
 		o := step.request()
@@ -146,13 +150,13 @@ func (p *play) run(ctx context.Context, first int) (err error) {
 	// Ends a fault that an error left active.
 	defer func() { err = errors.Join(err, stage.Nemesis.Heal(ctx)) }()
 	for from, to := first, 0; from < len(s.Steps) && err == nil; from = to {
-		for to = from + 1; to < len(s.Steps) && s.Steps[to].Races; to++ {
-		}
-		if s.approachesFault(from, to) {
+		if to = s.RaceEnd(from); s.approachesFault(from, to) {
 			err = stage.Nemesis.Approach(ctx)
 		}
 		if err != nil {
 			break
+		} else if s.Steps[from].Holds() {
+			err = p.hold(ctx, from, to)
 		} else if s.beginsTransfer(from) {
 			err = p.beginOutage(ctx, from)
 		} else if s.Steps[from].IsRequest() || s.Steps[from].IsFault() {
@@ -233,7 +237,7 @@ func (p *play) control(ctx context.Context, step int) error {
 		return p.writeBack(ctx)
 	case Read:
 		if p.afterIOError() {
-			p.player.TryRead(ctx)
+			p.player.TryRead(ctx, 0)
 			return nil
 		}
 		return p.Await(ctx, p.player.Read)
@@ -287,6 +291,9 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 	}
 	clients := p.connect(ctx, from, to)
 	races := to-from > 1
+	if len(clients) > 1 {
+		defer p.player.BeginRace(false)()
+	}
 	var group sync.WaitGroup
 	defer group.Wait()
 	begin := time.Now()
@@ -318,7 +325,7 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 // that client holds the unacknowledged messages.
 func (p *play) connect(ctx context.Context, from, to int) (clients []int) {
 	steps := p.Steps[from:to]
-	first := max(slices.IndexFunc(steps, func(s Step) bool { return s.isPull() || s.isAck() }), 0)
+	first := max(slices.IndexFunc(steps, func(s Step) bool { return s.UsesConsumer() }), 0)
 	for i := range steps {
 		if steps[i].IsFault() {
 			break

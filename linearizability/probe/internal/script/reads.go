@@ -52,6 +52,9 @@ func (s *Script) EndingWith(ops []operation.Op, played []Played, line int) (scri
 	if at < 0 {
 		return nil
 	}
+	if end := s.RaceEnd(at); at < len(s.Steps) && (end > at+1 || holdOf(s.Steps, at) >= 0) {
+		return []*Script{s.Keep(func(i int) bool { return i < end })}
+	}
 	start := s.filter(func(i int, step *Step) bool { return i < at || i == at && (step.Verb != Read || i == 0) })
 	if at < len(s.Steps) && s.Steps[at].IsRequest() {
 		return []*Script{start}

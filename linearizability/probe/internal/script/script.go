@@ -258,7 +258,9 @@ func (s *Script) Clients() int {
 		if s.Steps[i].IsRequest() {
 			racers++
 		}
-		clients = max(clients, racers)
+		if clients = max(clients, racers); s.Steps[i].Holds() {
+			clients = max(clients, 2)
+		}
 	}
 	return clients
 }

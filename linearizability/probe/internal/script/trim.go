@@ -103,7 +103,7 @@ func (k *Shrinker) failsTwice(ctx context.Context, s *Script) bool {
 
 // faultless returns the script without its faults, pauses and reads.
 func (s *Script) faultless() *Script {
-	return s.hurried().filter(func(_ int, step *Step) bool { return !step.ofFault() && step.Verb != Read })
+	return s.hurried().withoutHolds().filter(func(_ int, step *Step) bool { return !step.ofFault() && step.Verb != Read })
 }
 
 func (s *Script) pauses() bool {
@@ -121,7 +121,7 @@ func (s *Script) idles(i int) bool {
 func (s *Script) hurried() *Script {
 	return s.filter(func(i int, step *Step) bool {
 		awaitsLeader := i > 0 && s.Steps[i-1].IsFault()
-		return !s.idles(i) && (step.Verb != Read || awaitsLeader) && (step.Verb != Heal || i < len(s.Steps)-1)
+		return !s.idles(i) && (step.Verb != Read || awaitsLeader || holdOf(s.Steps, i) >= 0) && (step.Verb != Heal || i < len(s.Steps)-1)
 	})
 }
 
@@ -144,6 +144,8 @@ func (s *Script) withoutStep(i int) *Script {
 	others := slices.Delete(slices.Clone(s.Steps), i, i+1)
 	switch {
 	case step.Verb == Wait && !s.idles(i):
+		return nil
+	case step.Holds(): // the requests could still race by chance
 		return nil
 	case step.hitsRequest() && step.Fault().KillsAtCall() && slices.ContainsFunc(others[i:], func(o Step) bool { return o.Target.Recovery }):
 		return nil // the kill that begins the recovery would race the request's late calls

@@ -72,9 +72,9 @@ func describeScope(s Scope) string {
 	case protocol:
 		return fmt.Sprintf("%s, which is %s of all", plural(s.Scripts, "case"), share)
 	case s.Calls != nil && s.Steps > 0:
-		return fmt.Sprintf("recorded the file system calls of %s; those with %s have had all their faults", scripts, complete)
+		return fmt.Sprintf("recorded the calls of %s; those with %s have had all their faults", scripts, complete)
 	case s.Calls != nil: // such a search tries new calls before it completes any script, so a share would say little
-		return "recorded the file system calls of " + scripts
+		return "recorded the calls of " + scripts
 	}
 	var parts []string
 	if s.Steps > 0 {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
@@ -25,6 +26,11 @@ func (e *exploring) makePlan(ctx context.Context, s *play.Survey) error {
 	if e.scripts.source = plan; root.Needs(fault.Script) {
 		e.calls = crashstate.NewPlan(plan)
 		e.scripts.source, e.calls.Window = e.calls, e.CallWindow
+		if e.calls.Store, e.calls.OnlySkews = root.Store != "", root.OnlySkews(); !root.Local() {
+			e.calls.Restart = nil
+		} else if e.calls.OnlySkews && slices.Contains(o.Faults, fault.HoldCall) {
+			e.out.Warn("without FUSE or --store no call can be held, so the races depend on timing")
+		}
 	}
 	if profile.RefusesPurges || len(e.scripts.Scopes()) == 0 {
 		return play.Usage(errors.New("--exhaustive has no scripts for a topic that takes no purge"))

@@ -1,7 +1,6 @@
 package external
 
 import (
-	"crypto/rand"
 	"fmt"
 	"regexp"
 	"slices"
@@ -15,7 +14,7 @@ import (
 )
 
 // fixedPlaceholders are the names, besides those of listeners, that the probe replaces in the user's commands.
-var fixedPlaceholders = []string{"node", "cluster", "data", "peers", "advertise-addr"}
+var fixedPlaceholders = []string{"node", "cluster", "data", "peers", "advertise-addr", "store"}
 
 var (
 	// braced matches a placeholder such as {port}, and a shell variable such as ${port}.
@@ -84,11 +83,14 @@ func assignPlaceholders(c *cluster.Cluster, config *adapter.Config) (nodes []pla
 	if err != nil {
 		return nil, err
 	}
-	name := "purgelab" + strings.ToLower(rand.Text()[:12]) // valid for a database and for a bucket
+	name := adapter.NewClusterName()
 	for i, n := range c.Nodes {
 		p := placeholders{
 			"node": strconv.Itoa(i + 1), "cluster": name, "data": n.DataDir,
 			"peers": strings.Join(peersOf[i], ","), "advertise-addr": peersOf[i][i],
+		}
+		if n.Store != nil {
+			p["store"] = n.Store.Addr()
 		}
 		for prefix, addrs := range listeners {
 			p[prefix+"addr"], p[prefix+"port"], p[prefix+"addrs"] = addrs[i], cluster.Port(addrs[i]), strings.Join(addrs, ",")

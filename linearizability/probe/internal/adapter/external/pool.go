@@ -47,6 +47,9 @@ func newPool() (open func(adapter.Config) (adapter.Broker, error), release func(
 	var pinned pinnedWorkers
 	var opened atomic.Int64
 	open = func(config adapter.Config) (adapter.Broker, error) {
+		if config.Races {
+			return &broker{Config: config, exits: exits, startup: startup}, nil
+		}
 		n := opened.Add(1) - 1
 		if len(config.Addrs) <= 1 { // in a cluster, each process connects to another node
 			n /= topicsInTurn

@@ -57,7 +57,7 @@ func newPool() (open func(adapter.Config) (adapter.Broker, error), release func(
 	open = func(config adapter.Config) (adapter.Broker, error) {
 		b := &broker{Config: config}
 		// A request that waits for an fsync may hold up its connection.
-		if b.Local && b.Replicas == 1 && !b.SyncsAlways() && b.Settings.Int(adapter.PayloadBytes.Name) <= maxSharedPayload {
+		if b.Local && !b.Races && b.Replicas == 1 && !b.SyncsAlways() && b.Settings.Int(adapter.PayloadBytes.Name) <= maxSharedPayload {
 			b.shared = shared
 		}
 		return b, nil

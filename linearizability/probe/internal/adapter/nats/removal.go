@@ -43,7 +43,7 @@ func (b *broker) header(ask *operation.Ask) nats.Header {
 // lowersLimit reports whether the adapter serves a purge with lowerLimit. That equals a purge only if no
 // append overlaps it.
 func (b *broker) lowersLimit(o *operation.Op) bool {
-	return b.Settings["keep"] != "" && b.Sequential && o.F == operation.Purge && o.Ask.Subject == "" && o.Ask.Keep != nil && *o.Ask.Keep > 0
+	return b.Settings["keep"] != "" && b.MayLowerLimit && o.F == operation.Purge && o.Ask.Subject == "" && o.Ask.Keep != nil && *o.Ask.Keep > 0
 }
 
 func (b *broker) limitedConfig(messages uint32) map[string]any {

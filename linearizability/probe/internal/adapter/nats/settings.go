@@ -27,7 +27,7 @@ var settings = []adapter.Setting{
 	{Name: "encryption", Help: "the cipher with which the server encrypts its files", Values: []string{"none", "chacha", "aes"}, Rare: true, Server: true},
 	{Name: "max-ack-pending", Help: "unacknowledged messages at which a consumer gets no new one", Values: []string{"0", "1", "10"}, Min: 1, Max: 1000, Rare: true},
 	{Name: "message-ttl-s", Help: "lifetime that each message states in its header Nats-TTL", Values: []string{"0", "1"}, Min: 1, Max: 1 << 20, Rare: true, Limit: true},
-	{Name: "keep", Help: "limit: in a script without races, a purge with keep lowers max_msgs for a moment", Values: []string{"purge", "limit"}, Rare: true},
+	{Name: "keep", Help: "limit: in a script without racing appends, a purge with keep lowers max_msgs for a moment", Values: []string{"purge", "limit"}, Rare: true},
 	{Name: "ack-policy", Help: "all: in a script without races, an ack covers the earlier messages too", Values: []string{"explicit"}, Undrawn: []string{"all"}},
 	{Name: "sync-interval-ms", Help: "time between the runs of the task that syncs and compacts blocks (default: two minutes)", Values: []string{"0"}, Min: 10, Max: 1 << 30, Server: true},
 }

@@ -5,7 +5,6 @@ package purgelabd
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"os"
 	"os/exec"
@@ -56,7 +55,7 @@ func launch(_ context.Context, c *cluster.Cluster, config *adapter.Config) (err 
 	if err != nil {
 		return err
 	}
-	server, run := config.Server, strings.ToLower(rand.Text()[:12])
+	server, run := config.Server, adapter.NewClusterName()
 	for i, n := range c.Nodes {
 		id := strconv.Itoa(i + 1)
 		args := []string{
@@ -78,7 +77,11 @@ func launch(_ context.Context, c *cluster.Cluster, config *adapter.Config) (err 
 			}
 			args = append(args, "--id", id, "--peers", strings.Join(peers, ","))
 		}
-		placeholders := strings.NewReplacer("{node}", id, "{data}", n.DataDir, "{run}", run)
+		store := ""
+		if n.Store != nil {
+			store = n.Store.Addr()
+		}
+		placeholders := strings.NewReplacer("{node}", id, "{data}", n.DataDir, "{run}", run, "{store}", store)
 		for _, arg := range server.Args {
 			args = append(args, placeholders.Replace(arg))
 		}

@@ -19,8 +19,10 @@ func describeFault(s *script.Step, nodes string) string {
 	}
 	if t.Failure == powerfs.ShortWrite {
 		failure = "a short write of half its bytes"
+	} else if t.Failure == powerfs.FailsBefore || t.Failure == powerfs.FailsAfter {
+		failure = "an error " + failure + " it takes effect"
 	}
-	text := strings.NewReplacer("{}", nodes, "{call}", call, "{failure}", failure).Replace(s.Fault().Report.Begin)
+	text := strings.NewReplacer("{}", nodes, "{call}", call, "{when}", t.When(), "{failure}", failure).Replace(s.Fault().Report.Begin)
 	if s.Fault().NamesState {
 		text += describeState(t.State)
 	}

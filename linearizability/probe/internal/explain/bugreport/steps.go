@@ -46,7 +46,7 @@ func (p probe) reportSteps(cited []*operation.Op) *adapter.Reproducer {
 	}
 	played := p.Played
 	for i := range played {
-		racing := i+1 < len(p.Script.Steps) && p.Script.Steps[i+1].Races
+		racing := p.Script.RaceEnd(i) > i+1
 		if !racing && slices.ContainsFunc(played[:i+1], func(s script.Played) bool { return slices.Contains(s.Lines, l.last) }) {
 			played = played[:i+1]
 			break

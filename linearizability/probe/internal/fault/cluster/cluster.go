@@ -47,6 +47,7 @@ type Node struct {
 	// BootIDFile is a file whose content changes with each power loss, like the kernel's boot ID.
 	BootIDFile string
 	Command    Command
+	Store      Store // nil unless the faults at calls hit an external store
 
 	addr    string // see SetClientAddrs
 	log     string
@@ -300,7 +301,7 @@ func (c *Cluster) FailFsyncs(nodes []int, fail bool) (failed int) {
 	return failed
 }
 
-// Watch records the calls of a node's disk, which must be of the kind powerfs.FUSE. If the trap has a function
+// Watch records the calls of a node's Store or else of its disk, which must be of the kind powerfs.FUSE. If the trap has a function
 // Kill, the node is killed when that has returned, and Stop must follow.
 func (c *Cluster) Watch(node int, t powerfs.Trap) *powerfs.Watch {
 	n := c.Nodes[node]
@@ -314,6 +315,9 @@ func (c *Cluster) Watch(node int, t powerfs.Trap) *powerfs.Watch {
 				p.signal(syscall.SIGKILL)
 			}
 		}
+	}
+	if n.Store != nil {
+		return n.Store.Watch(t)
 	}
 	return n.disk.(*powerfs.Disk).Watch(t)
 }

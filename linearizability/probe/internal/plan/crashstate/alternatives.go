@@ -19,6 +19,9 @@ func Alternatives(s *script.Script, trace func(*script.Script) *runner.Recording
 		return &c
 	}
 	for i := range slices.Backward(s.Steps) { // the trace of a recovery fails if the build lacks an earlier fault's call
+		if s.Steps[i].Holds() {
+			return otherHolds(s, i, trace)
+		}
 		at, f, rest := siteOf(s, i)
 		if at == nil {
 			continue
@@ -43,11 +46,30 @@ func Alternatives(s *script.Script, trace func(*script.Script) *runner.Recording
 	return nil
 }
 
+// otherHolds returns the script with each call of the same request in the place of the one that step i holds, and with none.
+func otherHolds(s *script.Script, i int, trace func(*script.Script) *runner.Recording) (scripts []*script.Script) {
+	holding := func(call powerfs.Selector, steps int) *script.Script {
+		c := *s
+		c.Steps = slices.Clone(s.Steps[:steps])
+		c.Steps[i].Target.Selector, c.Steps[i].Target.After = call, call.Kind != "" && s.Steps[i].Target.After
+		return &c
+	}
+	r := trace(holding(powerfs.Selector{}, i+2))
+	if r.Incomplete != nil || len(r.Events) == 0 {
+		return nil
+	}
+	for _, call := range append(script.Selectors(r.Events[len(r.Events)-1].DiskCalls(), r.Topic.Name), powerfs.Selector{}) {
+		scripts = append(scripts, holding(call, len(s.Steps)))
+	}
+	return scripts
+}
+
 // siteOf returns the site of step i, its fault and the steps that follow, without further faults at calls. The site
 // is nil unless the step names a call or a change.
 func siteOf(s *script.Script, i int) (at *site, f *fault.Fault, rest []script.Step) {
 	step := s.Steps[i]
 	at = &site{role: step.Role, before: s.Steps[:i], recovery: step.Target.Recovery, window: step.Target.Window, harmsDisk: fault.HarmsDisk(s.Faults())}
+	at.store = slices.Contains(powerfs.StoreKinds, step.Target.Kind)
 	switch f, rest = step.Fault(), s.Steps[i+1:]; {
 	case step.AtCall() && !f.Traces:
 		if !at.recovery {

@@ -37,6 +37,9 @@ type Run struct {
 // from its traces. It then restarts the node on their crash states, and returns a run for each. Their adapters must
 // still be open, and the node is of no further use afterwards.
 func (p *Plan) Boot(ctx context.Context, target *runner.Target, batch []*Run) (runs []*Run) {
+	if t := p.trialOf(batch[0].Case); t != nil && t.pairs != nil {
+		return nil
+	}
 	nodes := target.Nemesis.Cluster
 	nodes.Stop(ctx.Done(), []int{0}, syscall.SIGKILL)
 	var due [][]*state

@@ -26,6 +26,12 @@ type ending struct {
 // endings lists the ways in which a failed call can do harm later.
 func (s *site) endings() []ending {
 	fresh, wait := s.Append(s.appends), func(d time.Duration) script.Step { return script.Step{Verb: script.Wait, Delay: d} }
+	if s.store { // later appends show whether the broker's cache and its store still agree
+		return []ending{
+			{[]script.Step{fresh, s.Append(s.appends + 1), read}, 0},
+			{[]script.Step{read, s.retry(), fresh, read}, delayVariation},
+		}
+	}
 	endings := []ending{
 		// What the broker has acknowledged may not be durable, and a later write may repair that.
 		{[]script.Step{dropAll}, 0},

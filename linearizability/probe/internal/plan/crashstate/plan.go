@@ -9,6 +9,8 @@
 // keeps the writes to a memory mapping, which the disk has not seen yet. None of these can
 // be derived from a recording, so each such trial is a script that the caller plays.
 //
+// Races (races.go) have their own scripts: a pair of requests, of which the first is held at each of its calls in turn.
+//
 // Every crash state has a script too, which names it and replays it alone.
 package crashstate
 
@@ -59,6 +61,11 @@ type Plan struct {
 	WindowOption string
 	// Bystander gives each script a second topic, which is read after each crash.
 	Bystander bool
+	// Store is set if the calls go to an external store. It has no snapshots and loses no power, so each trial is a script.
+	Store bool
+	// OnlySkews is set if no call can be held, so that races depend on timing. Restart follows each race, unless it is nil.
+	OnlySkews bool
+	Restart   *fault.Fault
 
 	scripts *exhaustive.Plan
 
@@ -75,6 +82,8 @@ type Plan struct {
 	scope    exhaustive.CallScope
 	// separate holds the batch keys of the cases that have affected other topics.
 	separate map[string]bool
+	// tracing holds the sites of races whose required trace has not run yet.
+	tracing map[*site]bool
 	// batch bounds the weight of a batch. It is firstBatch, maxBatch, or 1 if the first traces could not share a node.
 	batch int
 	// lag is the time from a reply to the call of scope.Later.
@@ -91,6 +100,10 @@ type trial struct {
 	// calls holds the calls that the trial stands for, and place the index of the first in its trace.
 	calls []powerfs.Selector
 	place int
+	// pair is set for a race, and overlap once its sides have overlapped. alone is set if it must not share its broker.
+	pair    *pair
+	overlap fault.Overlap
+	alone   bool
 	// tier is the last novelty whose crash states a trace boots.
 	tier novelty
 	// guarded holds the trials that run only if this control passes.
@@ -107,18 +120,26 @@ func (t *trial) require() { t.required, t.rank = true, requiredRank }
 // a simulated disk, the only fault can be fault.Kill.
 func NewPlan(scripts *exhaustive.Plan) *Plan {
 	return &Plan{
-		WindowOption: "--call-window", Bystander: scripts.Topics > 1,
+		WindowOption: "--call-window", Bystander: scripts.Topics > 1, Restart: fault.Restart,
 		scripts: scripts, trials: map[*exhaustive.Case]*trial{}, subjects: [][]*subject{nil}, batch: firstBatch,
-		seen: map[string]bool{}, separate: map[string]bool{}, scope: exhaustive.CallScope{Trials: map[string]int{}},
+		tracing: map[*site]bool{}, seen: map[string]bool{}, separate: map[string]bool{}, scope: exhaustive.CallScope{Trials: map[string]int{}},
 	}
 }
 
 func (p *Plan) asked(f *fault.Fault) bool { return slices.Contains(p.scripts.Faults, f) }
 
+func (p *Plan) onlyRaces() bool { return p.asked(fault.HoldCall) && len(p.scripts.Faults) == 1 }
+
 // list adds the first traces of the scripts of the next length.
 func (p *Plan) list() {
 	length := len(p.subjects)
 	p.subjects = append(p.subjects, nil)
+	if p.asked(fault.HoldCall) && length == min(raceLength, p.scripts.Steps) {
+		p.listRaces(length)
+	}
+	if p.onlyRaces() {
+		return
+	}
 	roles := []fault.Role{fault.All}
 	if p.scripts.Nodes > 1 {
 		roles = []fault.Role{fault.Leader, fault.Follower}
@@ -159,7 +180,7 @@ func (p *Plan) list() {
 
 // listDue lists the required scripts, and those whose turn has come.
 func (p *Plan) listDue() {
-	for n := len(p.subjects); n <= p.scripts.Steps && (n <= exhaustive.ExampleSteps || rankPerStep*n <= min(p.fresh.lowest(), p.waiting.lowest())); n++ {
+	for n := len(p.subjects); n <= p.scripts.Steps && (n <= exhaustive.ExampleSteps || !p.onlyRaces() && rankPerStep*n <= min(p.fresh.lowest(), p.waiting.lowest())); n++ {
 		p.list()
 	}
 }
@@ -170,6 +191,9 @@ func (p *Plan) Next() []*exhaustive.Case {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.listDue()
+	if len(p.tracing) > 0 && p.waiting.lowest() > requiredRank { // other cases would slow the traces that all races need
+		return nil
+	}
 	// Longer scripts are many, and most make no new call. They get at most every second batch.
 	from := &p.waiting
 	if p.fresh.lowest() < p.waiting.lowest() && (p.freshTurn || p.waiting.lowest() == noRank) {
@@ -177,10 +201,10 @@ func (p *Plan) Next() []*exhaustive.Case {
 	}
 	p.freshTurn = from != &p.fresh
 	var first *trial
-	weight, limit := 0, min(p.scripts.Topics, p.batch)
+	weight := 0
 	batch := from.take(func(c *exhaustive.Case) bool {
 		t := p.trials[c]
-		fits := first == nil || weight < limit && t.batchKey == first.batchKey && p.shares(first) && p.shares(t)
+		fits := first == nil || weight < p.batchLimit(first) && t.batchKey == first.batchKey && p.shares(first) && p.shares(t)
 		if first = cmp.Or(first, t); fits {
 			weight += t.Topic.Weight(c)
 		}
@@ -192,6 +216,16 @@ func (p *Plan) Next() []*exhaustive.Case {
 	return batch
 }
 
+// batchLimit bounds the weight of the batch that begins with a trial.
+func (p *Plan) batchLimit(t *trial) int {
+	if t.pair != nil {
+		return min(p.scripts.Topics, maxBatch/2)
+	} else if t.pairs != nil { // each trace takes its turn for a whole window
+		return min(p.scripts.Topics, maxBatch/4)
+	}
+	return min(p.scripts.Topics, p.batch)
+}
+
 func (p *Plan) number(c *exhaustive.Case) {
 	p.issued++
 	c.Number = p.issued
@@ -199,8 +233,11 @@ func (p *Plan) number(c *exhaustive.Case) {
 
 // shares reports whether a case may share a broker.
 func (p *Plan) shares(t *trial) bool {
+	if t.pairs != nil {
+		return !t.alone
+	}
 	kills := t.recovery || t.fault != nil && t.fault.KillsAtCall()
-	return t.confined && !kills && p.scripts.Nodes == 1 && !p.separate[t.batchKey]
+	return t.confined && !p.Store && !kills && p.scripts.Nodes == 1 && !p.separate[t.batchKey]
 }
 
 // newCase returns a case with the given steps, which counts as open until it is decided.

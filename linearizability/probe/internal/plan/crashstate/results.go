@@ -17,7 +17,9 @@ func (p *Plan) Separate(c *exhaustive.Case) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	t := p.trials[c]
-	if p.separate[t.batchKey] = true; p.batch == firstBatch {
+	if t.pairs != nil { // races take turns, so only a failure of the node ends their batch
+		t.alone = true
+	} else if p.separate[t.batchKey] = true; p.batch == firstBatch {
 		p.batch = 1
 	}
 	p.waiting.add(c, t.rank)
@@ -36,6 +38,9 @@ func (p *Plan) Absorbs(r *Run, v verdict.Verdict) bool {
 	t := p.trials[r.Case]
 	if t == nil {
 		return false
+	}
+	if t.pairs != nil {
+		p.raced(t, r, v)
 	}
 	missed := v == verdict.Undecided && r.Missed()
 	switch {
@@ -107,7 +112,9 @@ func (p *Plan) Decided(c *exhaustive.Case) {
 	if p.close(c); t.fault != nil {
 		p.scope.Trials[t.fault.Name]++
 	}
-	t.traced = true
+	if t.traced = true; t.pair != nil {
+		p.countRace(t)
+	}
 	for _, call := range t.calls {
 		if hit, seen := t.hit[call]; seen && !hit {
 			t.hit[call] = true
@@ -165,13 +172,18 @@ func (p *Plan) Missing() (missing []string) {
 	if missing != nil {
 		return slices.Compact(slices.Sorted(slices.Values(missing)))
 	}
-	if p.scope.Seen == 0 && !p.asked(fault.Kill) {
+	if p.scope.Seen == 0 && p.Store {
+		return []string{"a call to the store (the broker must reach it at {store})"}
+	} else if p.scope.Seen == 0 && !p.asked(fault.Kill) && !p.OnlySkews {
 		return []string{"a call in the data directory (the broker may keep its data elsewhere, or write it later)"}
 	}
 	for _, f := range p.scripts.Faults {
 		if p.scope.Trials[f.Name] == 0 {
 			missing = append(missing, "a trial of "+f.Name)
 		}
+	}
+	if missing == nil {
+		return p.missingOverlap()
 	}
 	return missing
 }

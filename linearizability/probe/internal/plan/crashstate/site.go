@@ -61,6 +61,8 @@ type site struct {
 	// harmsDisk is set if the site gets power losses and failed calls, and not kills. An adapter configures the broker
 	// to fsync only under the former, so they need separate traces.
 	harmsDisk bool
+	// store is Plan.Store.
+	store bool
 	// failsCalls is set if its calls are also made to fail.
 	failsCalls bool
 	sequel     sequel
@@ -70,6 +72,8 @@ type site struct {
 	// share appendCalls, which describes the calls that each has made.
 	appends     int
 	appendCalls map[string]bool
+	// pairs is nil unless the request is the first side of races. The site then gets no other fault.
+	pairs []*pair
 
 	// expanded is set once a trace has added the site's trials.
 	expanded bool
@@ -92,9 +96,11 @@ func (s *site) kind() string { return fmt.Sprint(s.Topic.Settings, s.role, s.var
 // requiresEachCall reports whether a pass needs a trial at each of the site's calls.
 func (s *site) requiresEachCall() bool { return s.main && (s.variant == "" || s.sequel == thenOther) }
 
-// crash returns the fault whose crash states the site gets, or nil.
+// crash returns the fault whose crash states or races the site gets, or nil.
 func (p *Plan) crash(s *site) *fault.Fault {
-	if !s.harmsDisk {
+	if s.pairs != nil {
+		return fault.HoldCall
+	} else if !s.harmsDisk {
 		return fault.KillCall
 	} else if p.asked(fault.PowerCall) {
 		return fault.PowerCall
@@ -105,7 +111,10 @@ func (p *Plan) crash(s *site) *fault.Fault {
 // firstSites returns the sites of a script's purge. The disks are written back before it, so that what its earlier
 // requests left unsynced hides no other bug.
 func (p *Plan) firstSites(s *subject, role fault.Role, rank int) (sites []*site) {
-	first := site{subject: s, role: role, rank: rank, before: append(slices.Clip(s.Before), writeBack), request: s.Purge, window: p.Window, confined: true}
+	first := site{subject: s, role: role, rank: rank, before: append(slices.Clip(s.Before), writeBack), request: s.Purge, window: p.Window, confined: true, store: p.Store}
+	if p.Store {
+		first.before = s.Before
+	}
 	if p.asked(fault.PowerCall) || p.asked(fault.ErrorCall) {
 		harming := first
 		harming.harmsDisk, harming.failsCalls = true, p.asked(fault.ErrorCall)
@@ -126,7 +135,7 @@ func (p *Plan) newTrace(s *site, rank int, tier novelty) *exhaustive.Case {
 // adapter configure the broker as for the trials.
 func (s *site) traceSteps() []script.Step {
 	end := killAll
-	if s.harmsDisk {
+	if s.harmsDisk && !s.store {
 		end = keepsAll
 	}
 	return append(s.withFault(fault.TraceCalls, fault.Target{}), end)

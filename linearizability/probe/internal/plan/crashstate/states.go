@@ -29,7 +29,7 @@ type recording struct {
 // newRecording returns nil unless the run has recorded the calls of its site to their end.
 func newRecording(s *site, run *Run) *recording {
 	i := slices.IndexFunc(run.Events, func(e fault.Event) bool { return e.Fault == fault.TraceCalls.Name })
-	if i < 0 || run.Incomplete != nil || run.Events[i].After == nil {
+	if i < 0 || run.Incomplete != nil || run.Events[i].After == nil && !s.store {
 		return nil
 	}
 	past, err := run.Past()
@@ -90,6 +90,9 @@ type state struct {
 // equal files it keeps one with the longest history, which allows the broker the least. In a cluster the other
 // nodes have gone on meanwhile, so only states at the same call are equal.
 func (r *recording) states(crash *fault.Fault, cluster bool) (distinct []*state) {
+	if r.After == nil {
+		return r.kills()
+	}
 	var all []*state
 	for i := range len(r.Calls) + 1 {
 		// A crash after the last call is the plainest. Otherwise an early call replays best, because less can overtake it.
@@ -123,6 +126,15 @@ func (r *recording) states(crash *fault.Fault, cluster bool) (distinct []*state)
 	}
 	slices.SortStableFunc(distinct, (*state).compare)
 	return distinct
+}
+
+// kills returns a state after the last call to a store, and one before each call. They have no files to boot.
+func (r *recording) kills() []*state {
+	states := []*state{{recording: r, place: len(r.calls)}}
+	for i := range r.calls {
+		states = append(states, &state{recording: r, place: i, covers: r.calls[i : i+1]})
+	}
+	return states
 }
 
 // outcomes names what a crash can do to a disk: keep everything, drop everything, keep or drop one change, or tear the last write.
@@ -164,7 +176,7 @@ func (s *state) steps(at *site, crash *fault.Fault) []script.Step {
 }
 
 // traced takes the run of a trace, and returns the crash states to boot now. Each state instead becomes a case that
-// the caller plays if the broker is a cluster, or if it is killed and has written through a memory mapping.
+// the caller plays if the broker is a cluster or has a store, or if it is killed and has written through a memory mapping.
 func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 	t := p.trialOf(run.Case)
 	if t == nil || !t.isTrace() {
@@ -207,7 +219,7 @@ func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 			s.trial.require()
 			n, t.requiredStates[s.key] = novel, true
 		}
-		if cluster || mapped && crash == fault.KillCall {
+		if cluster || t.store || mapped && crash == fault.KillCall {
 			p.waiting.add(p.handOut(s), s.trial.rank)
 		} else if t.pending[s.key] = n; n <= t.tier {
 			due = append(due, s)

@@ -69,7 +69,7 @@ func (p *Plan) noteLaterCall(r *recording) bool {
 func (p *Plan) addSite(from *site, name string, rank int, change func(*site)) {
 	s := &site{
 		subject: from.subject, role: from.role, rank: rank, before: from.before, request: from.request, window: from.window,
-		variant: name, harmsDisk: from.harmsDisk, failsCalls: from.failsCalls, confined: from.confined,
+		variant: name, harmsDisk: from.harmsDisk, failsCalls: from.failsCalls, confined: from.confined, store: from.store,
 	}
 	change(s)
 	c := p.newTrace(s, rank, novel)
@@ -123,7 +123,7 @@ func (p *Plan) addVariants(first *site, r *recording) {
 	if p.addAppends(first, rank+delayAppend, appends); len(r.calls) == 0 {
 		return
 	}
-	if first.harmsDisk {
+	if first.harmsDisk && !first.store {
 		p.addSite(first, unsyncedVariant, rank+delayVariation, func(s *site) { s.before = first.Before })
 	}
 	if p.crash(first) != nil {

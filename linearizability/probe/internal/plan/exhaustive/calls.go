@@ -116,7 +116,18 @@ type CallScope struct {
 	// Hidden counts the trials that were left out, because their scripts fail even without the failed call.
 	Hidden int `json:"hidden,omitempty"`
 	// Later describes the latest call that came after the window in which calls get faults, if one was seen.
-	Later string `json:"later_call,omitempty"`
+	Later string     `json:"later_call,omitempty"`
+	Races RaceCounts `json:"races,omitzero"`
+}
+
+// RaceCounts counts the decided trials of hold-call by the way in which their two requests overlapped.
+type RaceCounts struct {
+	// The second request Overtook the first if it ended while the call was held, and otherwise Waited for it.
+	Overtook int `json:"overtook"`
+	Waited   int `json:"waited"`
+	// Skewed requests were both in flight without a held call. Those that were Apart are not known to have overlapped.
+	Skewed int `json:"skewed"`
+	Apart  int `json:"apart"`
 }
 
 func (c *CallScope) String() string {
@@ -130,11 +141,15 @@ func (c *CallScope) String() string {
 	if c.Seen == 0 {
 		return strings.Join(trials, ", ")
 	}
-	return fmt.Sprintf("%s; faults at %d of %d recorded file system calls", strings.Join(trials, ", "), c.Hit, c.Seen)
+	return fmt.Sprintf("%s; faults at %d of %d recorded calls", strings.Join(trials, ", "), c.Hit, c.Seen)
 }
 
-// Exceptions describes the trials that were not decided, in a line for each reason.
+// Exceptions describes the races, and the trials that were not decided, in a line for each reason.
 func (c *CallScope) Exceptions() (lines []string) {
+	if r := c.Races; r != (RaceCounts{}) {
+		lines = append(lines, fmt.Sprintf("the requests overlapped in %d races: %d overtook a held call, %d waited for it, and %d had only a skew",
+			r.Overtook+r.Waited+r.Skewed, r.Overtook, r.Waited, r.Skewed))
+	}
 	if c.Later != "" {
 		lines = append(lines, "warning: "+c.Later)
 	}

@@ -21,7 +21,9 @@ func (pl *Player) PlayCalls(ctx context.Context, plan *crashstate.Plan, cases []
 	var probes, states []*Probe
 	var runs []*crashstate.Run
 	boot := func(nodes *Deployment, played ...*Probe) {
-		runs, states = nodes.BootCrashStates(ctx, plan, cases, played)
+		if cases[0].Clients() == 1 { // a race has no crash states, and may run on a broker that the probe did not start
+			runs, states = nodes.BootCrashStates(ctx, plan, cases, played)
+		}
 	}
 	on, isolated := pl.builds[play.UnderTest], true
 	if len(cases) == 1 {

@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
+	"purgelab/linearizability/probe/internal/fault/storeproxy"
 	"purgelab/linearizability/probe/internal/play"
 )
 
@@ -43,7 +44,10 @@ func Deploy(ctx context.Context, p *Probe, logs string) (*Deployment, error) {
 	d, c := &Deployment{Cluster: nodes, logs: logs, key: p.DeploymentKey()}, p.Topic.config(p.WarnNow)
 	p.Say("starting %s on loopback", p.Target)
 	c.Logs = logs
-	if err = p.Adapter.Launch(ctx, nodes, &c); errors.Is(err, adapter.ErrSetup) {
+	if err = startStoreProxies(nodes, p.StoreServer()); err == nil {
+		err = p.Adapter.Launch(ctx, nodes, &c)
+	}
+	if errors.Is(err, adapter.ErrSetup) {
 		err = play.Usage(err)
 	} else if err == nil {
 		nodes.SetClientAddrs(c.Addrs)
@@ -55,6 +59,19 @@ func Deploy(ctx context.Context, p *Probe, logs string) (*Deployment, error) {
 	}
 	d.Addrs, d.login, d.started = c.Addrs, c.Login, time.Now()
 	return d, nil
+}
+
+// startStoreProxies gives each node a proxy for a server, unless that is the zero value.
+func startStoreProxies(nodes *cluster.Cluster, server storeproxy.Server) error {
+	for i := 0; server.Addr != "" && i < len(nodes.Nodes); i++ {
+		proxy, err := storeproxy.Start(server)
+		if err != nil {
+			return err
+		}
+		nodes.Nodes[i].Store = proxy
+		nodes.OnClose(proxy.Close)
+	}
+	return nil
 }
 
 // Processes returns the broker's nodes, or nil if d is nil because the probe did not start the broker.
@@ -85,7 +102,7 @@ func (d *Deployment) close(o *play.Output) {
 // can therefore share a broker.
 func (p *Probe) DeploymentKey() string {
 	c := p.AdapterConfig()
-	key := fmt.Sprint(p.Nodes, c.Power, p.Needs(fault.Proxy))
+	key := fmt.Sprint(p.Nodes, c.Power, p.DiskKind(), p.Needs(fault.Proxy))
 	if p.Adapter.ServerKey != nil {
 		return key + " " + p.Adapter.ServerKey(&c)
 	}

@@ -3,6 +3,7 @@ package live
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"purgelab/linearizability/batch"
@@ -82,7 +83,7 @@ func (pl *Player) Capacity() play.Capacity {
 	case pl.topics == 0: // there is no plan
 	case pl.jobs > 0:
 		c.Batches = pl.jobs
-	case o.Needs(fault.Script):
+	case o.Needs(fault.Script) && !slices.Equal(o.Faults, []string{fault.HoldCall.Name}): // races wait less
 		c.Batches = callJobs * batch.Jobs(0)
 	case pl.topics == 1 || o.Nodes == 1:
 		c.Batches = 2 * batch.Jobs(0)

@@ -106,6 +106,10 @@ func (s *settling) restore(ctx context.Context, w *wait) error {
 		if !s.profile.Has(operation.FeatureCreateConsumer) {
 			break
 		}
+		// Creating a consumer that exists may rewrite its files, which is slow while their calls can be held.
+		if _, deleted := s.deletedConsumers.LoadAndDelete(key); !deleted && s.raced && s.Health().FailedAttempts == 0 {
+			continue
+		}
 		if err := s.do(ctx, &operation.Op{F: operation.CreateConsumer, Ask: operation.Ask{Key: key}}); err != nil {
 			return err
 		}

@@ -14,14 +14,15 @@ import (
 	"purgelab/model/operation"
 )
 
-// Player sends a fixed script of requests to the broker, instead of randomly generated ones. Send may
-// be called concurrently for different clients. The other methods are not safe for concurrent use.
+// Player sends a fixed script of requests to the broker, instead of randomly generated ones. Send and
+// TryRead may be called concurrently for different clients. The other methods are not safe for concurrent use.
 type Player struct {
 	*Traffic
 	mu sync.Mutex
 	// newest is the last message if every consumer has yet to get it, and otherwise empty.
 	newest message
 	period settling
+	racing bool // see BeginRace
 	// writes holds the acknowledged appends and purges of the current topic, in order. It is
 	// incomplete if uncertain is set, because a write has failed or raced.
 	writes    []operation.Op
@@ -87,11 +88,13 @@ func (p *Player) Send(ctx context.Context, client int, o *operation.Op) (failure
 			ask.At = plain.At
 		}
 	case operation.Count:
-		if request := *o; p.period.settled && len(p.clients) == 1 {
+		if request := *o; !p.racing && p.period.settled {
 			send = func() error {
 				return p.awaitCounts(ctx, func() error { *o = request; return c.do(ctx, o) })
 			}
 		}
+	case operation.DeleteConsumer:
+		p.period.deletedConsumers.Store(ask.Key, true)
 	case operation.RecreateTopic:
 		if !p.profile.Has(operation.FeatureRecreateTopic) {
 			send = func() error {
@@ -153,7 +156,7 @@ func (p *Player) sent(o *operation.Op, failure error) {
 func (p *Player) remember(o *operation.Op, failure error) {
 	switch {
 	case o.F == operation.RecreateTopic:
-		p.writes, p.uncertain = nil, failure != nil
+		p.writes, p.uncertain = nil, failure != nil || p.racing
 	case o.F != operation.Append && !o.Removes():
 	case failure != nil || o.Process != 0:
 		p.uncertain = true
@@ -300,17 +303,26 @@ func (p *Player) Read(ctx context.Context) error {
 }
 
 // TryRead reads the log and the consumer offsets once. The history records any error.
-func (p *Player) TryRead(ctx context.Context) {
-	if p.clients[0].connect(ctx) == nil {
-		_ = p.period.inspect(ctx, false)
+func (p *Player) TryRead(ctx context.Context, client int) {
+	if c := p.clients[client]; c.connect(ctx) == nil {
+		_ = c.inspect(ctx, false)
 	}
+}
+
+// BeginRace must precede requests that overlap, and end must follow them. holds is set if a call is held meanwhile.
+func (p *Player) BeginRace(holds bool) (end func()) {
+	if p.racing = true; holds {
+		p.period.settled, p.period.raced = false, true
+	}
+	return func() { p.racing, p.newest = false, message{} } // the order of the replies need not be that of the effects
 }
 
 // settleIfQuiet begins a settled period if no fault is active, and if that changes nothing in the broker.
 func (p *Player) settleIfQuiet(ctx context.Context) error {
 	s, w := &p.period, p.newWait(ctx)
 	_, faultFree := p.recorder.Faults()
-	if s.settled = faultFree && s.settlesAtOnce() && !p.profile.Has(operation.FeatureDeleteConsumer); !s.settled {
+	consumersExist := s.settled || !p.profile.Has(operation.FeatureDeleteConsumer)
+	if s.settled = faultFree && s.settlesAtOnce() && consumersExist; !s.settled {
 		return nil
 	}
 	if s.reportsLag() && p.profile.Has(operation.FeaturePollNext) {

@@ -171,8 +171,14 @@ func (r *Recorder) invoke(o *operation.Op) {
 	}
 }
 
+// moment is the line and the time of an event in the history.
+type moment struct {
+	line int
+	time int64
+}
+
 // complete records the answer, or the error that the client got instead.
-func (r *Recorder) complete(o *operation.Op, failure error) {
+func (r *Recorder) complete(o *operation.Op, failure error) moment {
 	end := jsonl.Completion{Type: jsonl.OK, Answer: &o.Answer, Again: o.Again}
 	if failure != nil {
 		if end = (jsonl.Completion{Type: jsonl.Info, Note: r.note(failure.Error())}); errors.Is(failure, adapter.ErrNoEffect) || !o.Writes() {
@@ -199,13 +205,15 @@ func (r *Recorder) complete(o *operation.Op, failure error) {
 		r.counts.Purges++
 	}
 	r.write(jsonl.AppendCompletion(r.out.AvailableBuffer(), o, end, r.now()))
+	at := moment{r.lines, r.last}
 	if r.fencer == nil || !o.Writes() {
-		return
+		return at
 	}
 	if before, ok := r.fencer.completed(o, acknowledged, end.Type == jsonl.Info, r.last); ok {
 		r.counts.Fences++
 		r.nemesis("fence", jsonl.FenceValue(before))
 	}
+	return at
 }
 
 // cutoffOf returns the offset below which a deletion may remove messages. A deletion of everything takes the

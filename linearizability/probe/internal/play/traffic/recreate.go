@@ -28,6 +28,8 @@ var (
 // therefore recorded with an unknown outcome in the new partition, and also in the old one if it
 // was called before the re-creation. To keep such requests few, each client sends at most one, and
 // then waits until the re-creation and all requests that overlap it have ended.
+//
+// With Options.AssignsOverlaps no client waits, and each such request is recorded in both partitions.
 type succession struct {
 	mu        sync.Mutex
 	partition op.Partition
@@ -41,6 +43,10 @@ type succession struct {
 	pending    int
 	// copies counts the writes copied into a later partition's history. Each gets its own process.
 	copies int
+	// ambiguous holds the requests for AssignOverlaps. repeated is set once a re-creation has needed a second attempt,
+	// so that a request may have reached a topic that the history lacks.
+	ambiguous []ambiguous
+	repeated  bool
 }
 
 // flight is a request in flight, which may overlap a re-creation of the topic.
@@ -49,6 +55,8 @@ type flight struct {
 	// copy, if not nil, is the write's duplicate in the history of the next partition.
 	copy     *operation.Op
 	overlaps bool
+	// awaited is set if the request counts in succession.pending.
+	awaited bool
 }
 
 // enter records in the history that the client is about to send request o. If the client's
@@ -87,7 +95,7 @@ func (c *client) invoke(o *operation.Op) {
 		s.partition++
 		s.done, s.overlapped = make(chan struct{}), map[*client]bool{}
 		for other, f := range s.inFlight {
-			if s.overlap(other, f); f.op.Writes() {
+			if s.overlap(other, f); f.op.Writes() || c.options.AssignsOverlaps {
 				f.copy = c.invokeCopy(*f.op)
 			}
 		}
@@ -95,16 +103,24 @@ func (c *client) invoke(o *operation.Op) {
 			c.recorder.complete(c.invokeCopy(write), errOverlap)
 		}
 	}
-	o.Partition, s.inFlight[c] = s.partition, &flight{op: o}
-	if s.done != nil {
-		s.overlap(c, s.inFlight[c])
+	f := &flight{op: o}
+	if o.Partition, s.inFlight[c] = s.partition, f; s.done != nil {
+		s.overlap(c, f)
 	}
-	c.recorder.invoke(o)
+	inBoth := f.overlaps && !f.awaited
+	if inBoth {
+		o.Partition--
+	}
+	if c.recorder.invoke(o); inBoth {
+		f.copy = c.invokeCopy(*o)
+	}
 }
 
 func (s *succession) overlap(c *client, f *flight) {
-	f.overlaps, s.overlapped[c] = true, true
-	s.pending++
+	if f.overlaps = true; !c.options.AssignsOverlaps || f.op.F == operation.RecreateTopic {
+		f.awaited, s.overlapped[c] = true, true
+		s.pending++
+	}
 }
 
 func (c *client) invokeCopy(o operation.Op) *operation.Op {
@@ -124,13 +140,17 @@ func (c *client) leave(o *operation.Op, answer operation.Answer, err error) erro
 	if o.Answer = answer; f.overlaps && err == nil && o.F != operation.RecreateTopic {
 		o.Answer, err = operation.Answer{}, errOverlap
 	}
-	if c.recorder.complete(o, err); f.copy != nil {
-		c.recorder.complete(f.copy, err)
+	if end := c.recorder.complete(o, err); f.copy != nil {
+		a := ambiguous{[2]operation.Op{*o, *f.copy}, [2]moment{end, c.recorder.complete(f.copy, err)}, answer}
+		// A re-creation creates the consumers last, which may undo a request that has moved one.
+		if c.options.AssignsOverlaps && err == errOverlap && f.copy.Partition == o.Partition+1 && !o.Repositions() && o.F != operation.CreateTopic {
+			s.ambiguous = append(s.ambiguous, a)
+		}
 	}
 	if errors.Is(err, context.DeadlineExceeded) && o.Writes() && o.F != operation.RecreateTopic && c.profile.Has(operation.FeatureRecreateTopic) {
 		s.timedOut = append(s.timedOut, *o)
 	}
-	if !f.overlaps {
+	if !f.awaited {
 		return err
 	}
 	if s.pending--; s.pending == 0 {
@@ -163,6 +183,9 @@ func (c *client) sendRecreation(ctx context.Context, o *operation.Op) (operation
 		if err == nil {
 			return answer, nil
 		}
+		c.topics.mu.Lock()
+		c.topics.repeated = true
+		c.topics.mu.Unlock()
 		if !Sleep(ctx, maxBackoff) {
 			return answer, fmt.Errorf("%v", err) // drops ErrNoEffect: an earlier attempt may have applied
 		}

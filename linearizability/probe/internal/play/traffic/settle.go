@@ -3,6 +3,7 @@ package traffic
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
@@ -29,6 +30,9 @@ type settling struct {
 	canaries []string
 	// scripted is set if the reads belong to a script.
 	scripted bool
+	// raced is set if that script has held a call, and deletedConsumers holds the keys that it has asked to delete.
+	raced            bool
+	deletedConsumers sync.Map
 	// transferred is set if that script has forced a catch-up by snapshot.
 	transferred bool
 }

@@ -39,6 +39,8 @@ type Options struct {
 	MaxPurgeDelay time.Duration
 	// Contract, if not nil, tells whether the broker's counters have caught up.
 	Contract *contract.Contract
+	// AssignsOverlaps is set if the caller passes the history to AssignOverlaps.
+	AssignsOverlaps bool
 	// Neighbours is nil unless other scripts share the broker.
 	Neighbours Neighbours
 }

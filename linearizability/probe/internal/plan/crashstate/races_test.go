@@ -1,0 +1,59 @@
+package crashstate
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/play/runner"
+	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/verdict"
+)
+
+// passRaces lets every script of a plan pass, on a broker whose requests all make three calls.
+func passRaces(t *testing.T, p *Plan, overlap fault.Overlap) (scripts []string) {
+	hold := fault.Event{Fault: fault.HoldCall.Name, Overlap: overlap}
+	for _, kind := range powerfs.ReadKinds {
+		hold.Calls = append(hold.Calls, fault.Call{Call: powerfs.Call{Kind: kind, Path: "log"}})
+	}
+	for batch := p.Next(); batch != nil; batch = p.Next() {
+		r := &Run{Case: batch[0], Recording: &runner.Recording{Topic: runner.Topic{Name: "topic"}}}
+		if r.HasCallFault() {
+			r.Events = []fault.Event{hold}
+		}
+		if !p.Absorbs(r, verdict.Pass) {
+			p.Decided(r.Case)
+		}
+		_, err := script.Parse("script", "purgelab script 1\n"+strings.Join(r.Lines(), "\n"))
+		require.NoError(t, err)
+		scripts = append(scripts, strings.Join(r.Lines(), "; "))
+	}
+	return scripts
+}
+
+func TestEachSideIsHeldAtEachCall(t *testing.T) {
+	p := planOf(0, fault.HoldCall)
+	scripts := passRaces(t, p, fault.Waited)
+	for _, pair := range []string{"delete-records at=m3; append m4", "append m4; delete-records at=m3;"} {
+		previous := -1
+		for _, call := range []string{"read log", "open log", "close log", "read log when=after"} {
+			i := slices.IndexFunc(scripts, func(s string) bool { return strings.Contains(s, call+"; "+pair) })
+			require.Greater(t, i, previous, "%s; %s", call, pair)
+			previous = i
+		}
+	}
+	require.Empty(t, p.Missing())
+}
+
+func TestRacesThatNeverOverlapDoNotPass(t *testing.T) {
+	for _, skews := range []bool{false, true} {
+		p := planOf(0, fault.HoldCall)
+		p.OnlySkews = skews
+		require.Equal(t, !skews, strings.Contains(strings.Join(passRaces(t, p, ""), " "), fault.HoldCall.Verb))
+		require.Equal(t, []string{"a trial of hold-call in which the two requests overlapped"}, p.Missing())
+	}
+}
