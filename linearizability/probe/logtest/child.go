@@ -61,7 +61,7 @@ type response struct {
 
 // serve opens the log and answers the test's requests until the process is killed. It returns at once if the
 // child was started for another call of TestCrashes.
-func serve(t *testing.T, call int, open func(*testing.T, string) Log) {
+func (c Config) serve(t *testing.T, call int, open func(*testing.T, string) Log) {
 	if os.Getenv(callVariable) != strconv.Itoa(call) {
 		return
 	}
@@ -80,7 +80,11 @@ func serve(t *testing.T, call int, open func(*testing.T, string) Log) {
 			t.Fatal("opening the second log: ", err)
 		}
 	}
-	var mu sync.Mutex
+	var mu sync.RWMutex
+	turn := sync.Locker(&mu)
+	if c.Concurrent {
+		turn = mu.RLocker()
+	}
 	for {
 		conn, err := listener.Accept()
 		if err != nil {
@@ -94,9 +98,9 @@ func serve(t *testing.T, call int, open func(*testing.T, string) Log) {
 				if q.Second {
 					addressed = second
 				}
-				mu.Lock()
+				turn.Lock()
 				r := answer(addressed, q)
-				if mu.Unlock(); json.NewEncoder(conn).Encode(r) != nil {
+				if turn.Unlock(); json.NewEncoder(conn).Encode(r) != nil {
 					return
 				}
 			}

@@ -59,7 +59,7 @@ func (c Config) testCrashes(t *testing.T, open func(t *testing.T, dir string) Lo
 	t.Helper()
 	call := countCall(t)
 	if isChild() {
-		serve(t, call, open)
+		c.serve(t, call, open)
 		return
 	}
 	log := &child{Config: c, test: t.Name(), call: call}
@@ -110,6 +110,9 @@ func (c Config) newCrashSearch(ctx context.Context, log *child) (*crashSearch, e
 	} else if c.NoFsync {
 		o.Faults = []*fault.Fault{fault.KillCall}
 	}
+	if c.Concurrent {
+		o.Faults = append(o.Faults, fault.HoldCall)
+	}
 	if err := log.inspect(ctx); err != nil {
 		return nil, err
 	}
@@ -120,6 +123,7 @@ func (c Config) newCrashSearch(ctx context.Context, log *child) (*crashSearch, e
 	}
 	plan := crashstate.NewPlan(scripts)
 	plan.Window, plan.WindowOption, plan.Bystander = c.CallWindow, "Config.CallWindow", log.shares
+	plan.OnlySkews, plan.Restart = log.disk == "", fault.Kill
 	return &crashSearch{
 		child: log, steps: o.Steps, plan: plan, deadline: time.Now().Add(cmp.Or(c.TimeLimit, defaultTimeLimit)), reported: map[string]bool{},
 	}, nil

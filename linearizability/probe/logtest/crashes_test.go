@@ -226,7 +226,7 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 		t.Run(flaw, func(t *testing.T) {
 			call := countCall(t)
 			if isChild() {
-				serve(t, call, openSaved(flaw))
+				Config{}.serve(t, call, openSaved(flaw))
 			}
 			if !powerfs.Available() {
 				t.Skip("needs FUSE")

@@ -50,7 +50,7 @@ func (o *outcome) harm() broker.Class {
 // kind is equal for the failures that a test reports only once: those with the same harm, and the same worst fault.
 func (o *outcome) kind() string {
 	faults := o.Faults()
-	return fmt.Sprint(o.harm(), slices.Contains(faults, fault.ErrorCall.Name), fault.HarmsDisk(faults))
+	return fmt.Sprint(o.harm(), slices.Contains(faults, fault.ErrorCall.Name), fault.HarmsDisk(faults), o.Sequential())
 }
 
 // excused reports whether the script shows nothing, because a fault has missed its call or allows the log to refuse.

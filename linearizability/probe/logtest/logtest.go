@@ -7,8 +7,8 @@
 //		logtest.Test(t, func(t *testing.T) logtest.Log { return openLog(t.TempDir()) })
 //	}
 //
-// The file example_test.go has a complete log. Each script gets a new log and its own subtest. The test
-// calls one method at a time, so it finds no races.
+// The file example_test.go has a complete log. Each script gets a new log and its own subtest. Test
+// calls one method at a time; for races, see Config.Concurrent.
 //
 // TestCrashes takes a function that opens the log in a directory, and adds kills, power losses and I/O errors:
 //
@@ -110,6 +110,9 @@ type Config struct {
 	TimeLimit time.Duration
 	// NoFsync is set if the log does not promise that what it has acknowledged survives a power loss. The test then only kills it.
 	NoFsync bool
+	// Concurrent declares the log safe for concurrent use. The test then also races each deletion against the other
+	// methods: it suspends one of the two at each of its file system calls, and calls the other meanwhile.
+	Concurrent bool
 	// CallWindow is the time after a reply in which the log's file system calls still get faults. Raise it for a log
 	// that cleans up in the background. 0 selects 400 milliseconds.
 	CallWindow time.Duration
@@ -220,7 +223,9 @@ func (c Config) play(ctx context.Context, s *script.Script, profile *adapter.Pro
 
 // job returns a script for the runner, on a log that exists.
 func (c Config) job(s *script.Script, log adapter.Broker, profile *adapter.Profile, timeout time.Duration) runner.Job {
-	return runner.Job{Script: s, Create: func(context.Context) (runner.Topic, error) { return c.topic(log, profile, timeout), nil }}
+	topic := c.topic(log, profile, timeout)
+	topic.Clients = s.Clients()
+	return runner.Job{Script: s, Create: func(context.Context) (runner.Topic, error) { return topic, nil }}
 }
 
 func (c Config) topic(log adapter.Broker, profile *adapter.Profile, timeout time.Duration) runner.Topic {
