@@ -8,6 +8,13 @@ SweepStraddling(b) ==
     /\ batches' = batches \ {b}
     /\ UNCHANGED <<topic, row, bookmark, locks, cache, doomed, seen, acks>>
 
+(* For Sweep: the clean-up of a deleted topic finds its batches by name and offset,
+   without the ID, although a new topic may have that name by now. *)
+SweepByName(b) ==
+    /\ b.id < topic.id \/ ~topic.exists \/ b.end <= Earliest(b.p)
+    /\ batches' = {other \in batches : other.p # b.p \/ other.base # b.base}
+    /\ UNCHANGED <<topic, row, bookmark, locks, cache, doomed, seen, acks>>
+
 (* For Write: the write does not depend on the owner. *)
 WriteUnfenced(s, p, marks) ==
     /\ Unblocked(s, p)
