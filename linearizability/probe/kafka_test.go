@@ -187,12 +187,15 @@ func TestKafkaMockIsSearchedForWhatItSupports(t *testing.T) {
 	}{
 		{"correct-old", "correct-old", []string{"offset-delete", "zstd", "delete-records-v1", "delete-records-v2"}, verdict.Pass},
 		{"correct-no-groups", "correct-no-groups", []string{"committed-offsets", "offset-delete"}, verdict.Pass},
+		{"snappy-fatal", "", []string{"offset-delete", "snappy"}, verdict.Pass},
 		{"correct-strict", "correct", []string{"offset-delete", "segment-bytes"}, verdict.Fail},
 	} {
 		t.Run(c.mode, func(t *testing.T) {
 			t.Parallel()
 			x := Exhaustive{Options: mock.options(t, c.mode, ""), Steps: 2, Shard: 1, Shards: 32}
-			x.Baseline, x.Fixed = mock.command(c.baseline), []string{"faults"}
+			if x.Fixed = []string{"faults"}; c.baseline != "" {
+				x.Baseline = mock.command(c.baseline)
+			}
 			r, err := x.Run(t.Context())
 			require.NoError(t, err)
 			require.Equal(t, []any{c.lacks, c.want}, []any{r.Lacks, r.Verdict}, r.Reason)
@@ -239,4 +242,9 @@ func TestKafkaMockHasOneGroupForEachDeviation(t *testing.T) {
 
 	r, outlines = search("redpanda,empty-beyond-end", func(x *Exhaustive) { x.Baseline = mock.command("redpanda") })
 	require.Equal(t, []any{flags[:2], []string{"case fetch-beyond-end"}}, []any{r.Assumed, outlines})
+}
+
+func TestKafkaMockThatCrashesInACaseFails(t *testing.T) {
+	r := mustRun(t, buildKafkaMock(t).options(t, "snappy-fatal", "case inside-snappy-batch"))
+	require.Equal(t, []broker.Class{broker.NodeFailed}, triage.Classes(r.Violations), r.Reason)
 }

@@ -51,7 +51,8 @@ type Step struct {
 
 func (s *Step) verb() string { return strings.Fields(s.Command)[0] }
 
-func (s *Step) has(argument string) bool { return slices.Contains(strings.Fields(s.Command), argument) }
+// Has reports whether the command has an argument without a value.
+func (s *Step) Has(argument string) bool { return slices.Contains(strings.Fields(s.Command), argument) }
 
 // Request returns the command and its input in one line.
 func (s *Step) Request() string {

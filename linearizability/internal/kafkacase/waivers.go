@@ -32,7 +32,7 @@ var fieldWaivers = map[[2]string]string{
 
 // waiverOf returns the waiver that accepts a difference in the answer to a step, or "".
 func (s *Step) waiverOf(answer, field string) string {
-	if s.has("beyond-end") && answer == success {
+	if s.Has("beyond-end") && answer == success {
 		return EmptyBeyondEnd
 	}
 	return fieldWaivers[[2]string{s.verb(), field}]

@@ -62,8 +62,8 @@ func Unsupported(err error) error { return Setup(marked{err, errors.ErrUnsupport
 // requests with the answers of the reference implementation.
 type Conforming interface {
 	Observing
-	// Survey finds out what the server supports. It must follow Create.
-	Survey(context.Context) (Survey, error)
+	// Survey finds out what the server supports. It must follow Create. The features in lacking get no trial.
+	Survey(ctx context.Context, lacking []string) (Survey, error)
 	// RunCase runs a case on topics of its own, within time limits of its own. Observed then returns the differences.
 	// An error means that the case is undecided. It matches ErrSetup if there is no such case.
 	RunCase(ctx context.Context, name string) error
@@ -97,6 +97,14 @@ type Survey struct {
 	// Deviations holds the violations of the trials. Cases lacks their cases.
 	Deviations []Deviation
 }
+
+// TrialError ends a survey at the trial of a feature that a server may lack by crashing. No other request was in flight.
+type TrialError struct {
+	Feature string
+	Err     error
+}
+
+func (e *TrialError) Error() string { return "the trial of " + e.Feature + ": " + e.Err.Error() }
 
 // Deviation is a violation that a survey has seen, with the case that tests for it. If it has a Waiver, nearly
 // every script would show it too.

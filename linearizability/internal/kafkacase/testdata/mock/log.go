@@ -66,6 +66,9 @@ func (p *partition) reportedStart() int64 {
 }
 
 func (p *partition) append(b kmsg.RecordBatch) (offset int64) {
+	if is("snappy-fatal") && b.Attributes&batch.Codec == batch.Snappy {
+		panic("unknown codec")
+	}
 	b.FirstOffset, b.PartitionLeaderEpoch = p.end(), 0
 	if id := [2]int64{b.ProducerID, int64(b.FirstSequence)}; b.ProducerID >= 0 && b.Attributes&batch.Control == 0 {
 		if offset, retry := p.stored[id]; retry {

@@ -26,19 +26,29 @@ var pervasive = []struct {
 	{"keys-and-headers", kafkacase.KeysAndHeaders}, {"concurrent-creations", kafkacase.CreationReplies},
 }
 
+// risky lists the features whose trials can crash a server, if it takes an unknown codec for none. They run one at a
+// time, and only on a server that the probe can replace.
+var risky = []string{"snappy", "lz4", "zstd"}
+
 // Survey implements adapter.Conforming.
-func (b *broker) Survey(ctx context.Context) (survey adapter.Survey, _ error) {
-	answers, seen, err := b.runTrials(ctx)
+func (b *broker) Survey(ctx context.Context, lacking []string) (survey adapter.Survey, _ error) {
+	untried := lacking
+	if !b.Local && b.NodeCommand == "" {
+		untried = risky
+	}
+	answers, seen, err := b.runTrials(ctx, untried)
 	if err != nil {
 		return survey, err
 	}
 	survey.Deviations = distinctDeviations(seen)
 	for i, feature := range kafkacase.Features {
-		if kafkacase.Refusal(answers[i]) != "" {
+		if kafkacase.Refusal(answers[i]) != "" || slices.Contains(lacking, feature.Name) {
 			survey.Lacks, survey.Demands = append(survey.Lacks, feature.Name), append(survey.Demands, demand+feature.Name)
 		}
 	}
-	lacks := func(feature string) bool { return slices.Contains(survey.Lacks, feature) }
+	lacks := func(feature string) bool {
+		return slices.Contains(survey.Lacks, feature) || slices.Contains(untried, feature)
+	}
 	for _, c := range kafkacase.Cases {
 		deviates := slices.ContainsFunc(survey.Deviations, func(d adapter.Deviation) bool { return d.Case == c.Name })
 		if !deviates && !slices.ContainsFunc(c.Needs, lacks) && len(c.Under(b.waivers()).Steps) > 0 {
@@ -68,17 +78,20 @@ func distinctDeviations(seen []adapter.Deviation) (kept []adapter.Deviation) {
 }
 
 // runTrials returns the answers to the trial of each feature, and the violations of those trials and of the pervasive cases.
-func (b *broker) runTrials(ctx context.Context) (answers [][]string, seen []adapter.Deviation, _ error) {
+func (b *broker) runTrials(ctx context.Context, untried []string) (answers [][]string, seen []adapter.Deviation, _ error) {
 	var running errgroup.Group
 	running.SetLimit(concurrentTrials)
 	answers, trials := make([][]string, len(kafkacase.Features)), map[string]*broker{}
-	start := func(name string, trial func(own *broker) error) {
-		own := b.forCase(name)
-		trials[name] = own
-		running.Go(func() error { return trial(own) })
+	begin := func(name string) *broker {
+		trials[name] = b.forCase(name)
+		return trials[name]
 	}
 	for i, feature := range kafkacase.Features {
-		start(demand+feature.Name, func(own *broker) (err error) {
+		if slices.Contains(risky, feature.Name) {
+			continue
+		}
+		own := begin(demand + feature.Name)
+		running.Go(func() (err error) {
 			if answers[i], err = own.try(ctx, feature.Under(b.waivers())); err != nil {
 				return fmt.Errorf("the trial of %s: %w", feature.Name, err)
 			}
@@ -86,12 +99,21 @@ func (b *broker) runTrials(ctx context.Context) (answers [][]string, seen []adap
 		})
 	}
 	for _, p := range pervasive {
-		start(p.name, func(own *broker) error {
+		own := begin(p.name)
+		running.Go(func() error {
 			own.tryDeviation(ctx, p.name, p.waiver)
 			return nil
 		})
 	}
 	err := running.Wait()
+	for i, feature := range kafkacase.Features {
+		if err != nil || !slices.Contains(risky, feature.Name) || slices.Contains(untried, feature.Name) {
+			continue
+		}
+		if answers[i], err = begin(demand+feature.Name).try(ctx, feature); err != nil && feature.Steps[len(answers[i])].Has(feature.Name) {
+			err = &adapter.TrialError{Feature: feature.Name, Err: err}
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(trials)) {
 		b.caseTopics = append(b.caseTopics, trials[name].caseTopics...)
 		for _, v := range trials[name].Observed() {

@@ -37,6 +37,8 @@ type Player struct {
 	// Survey sets topics, the number of topics without consumers that a batch may have, and sharing.
 	topics  int
 	sharing Sharing
+	// lacking lists the features whose trials have ended a survey.
+	lacking []string
 
 	// turn is held by the one call at a time that a running or a slow broker gets.
 	turn sync.Mutex

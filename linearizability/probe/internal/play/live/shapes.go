@@ -40,7 +40,7 @@ func (pl *Player) surveyProtocol(ctx context.Context, o *play.Survey, search *ad
 	if !ok || slices.Contains(pl.root.Without, adapter.ProtocolCases) {
 		return nil
 	}
-	survey, err := conforming.Survey(ctx)
+	survey, err := conforming.Survey(ctx, pl.lacking)
 	if err != nil {
 		return fmt.Errorf("could not find out what the broker supports (--without %s skips that): %w", adapter.ProtocolCases, err)
 	}

@@ -39,6 +39,11 @@ func (pl *Player) Survey(ctx context.Context) (*play.Survey, error) {
 		return nil, err
 	}
 	s, err := pl.inspect(ctx, New(c))
+	for trial := new(adapter.TrialError); errors.As(err, &trial) && ctx.Err() == nil; {
+		root.WarnNow("the broker stopped serving in the trial of %s, so the search leaves that out", trial.Feature)
+		pl.lacking = append(pl.lacking, trial.Feature)
+		s, err = pl.inspect(ctx, New(c))
+	}
 	if err != nil {
 		if !errors.Is(err, play.ErrUsage) {
 			err = fmt.Errorf("%w (in %s)", err, c.Out)
