@@ -62,7 +62,7 @@ func share(t *testing.T, n Nemesis, b adapter.Broker, e Event, elect bool) ([]Ev
 	recorder := func() *traffic.Recorder { return traffic.NewRecorder(io.Discard, strings.NewReplacer()) }
 	profile := &adapter.Profile{Semantics: "continue", Features: []operation.Feature{operation.FeatureListOffsets}}
 	n.Recorder, n.Record = recorder(), func(Event) {}
-	ctx, group := t.Context(), NewGroup(&n, 2)
+	ctx, group := t.Context(), NewGroup(&n, 2, 0)
 	members, errs := []*Member{group.Join(), group.Join()}, make([]error, 2)
 	var playing sync.WaitGroup
 	for i, m := range members {

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// maxBusy bounds the members of a Group that send requests at the same time, so that the
-	// broker's load does not make requests time out.
-	maxBusy = 48
+	// The members of a Group that send requests at the same time are at first firstBusy, and then as many between
+	// minBusy and maxBusy as the broker's latency allows.
+	minBusy, firstBusy, maxBusy = 2, 4, 48
 	// watchInterval is how often a Group looks for nodes that have exited.
 	watchInterval = 200 * time.Millisecond
 )
@@ -25,9 +25,7 @@ const (
 // scripts must have the same sequence of faults. A fault begins when every script has reached it, and
 // ends when every script has asked for that. A Group is safe for concurrent use.
 type Group struct {
-	busy chan struct{} // holds a token for each member that is not waiting
-	// released is when a member last returned its token.
-	released atomic.Pointer[time.Time]
+	busy     *traffic.Window // has a place for each member that is not waiting
 	recovery atomic.Pointer[recovery]
 	// racing is locked during a member's turn to hold a call.
 	racing   sync.Mutex
@@ -61,9 +59,14 @@ type meeting struct {
 	err    error
 }
 
-// NewGroup returns a group whose faults n injects. Join must be called exactly members times.
-func NewGroup(n *Nemesis, members int) *Group {
-	g := &Group{busy: make(chan struct{}, maxBusy), nemesis: n, members: members, failover: failover{rounds: sharedFailovers}}
+// NewGroup returns a group whose faults n injects. Join must be called exactly members times. The group
+// keeps the broker's latency well below the timeout of a request, unless that is 0.
+func NewGroup(n *Nemesis, members int, timeout time.Duration) *Group {
+	busy := traffic.Bounds{Least: minBusy, First: firstBusy, Most: maxBusy, Slow: timeout / 10, Slowest: timeout / 2, Pace: timeout / 200, Stall: timeout}
+	if timeout == 0 {
+		busy.Least, busy.First = maxBusy, maxBusy
+	}
+	g := &Group{busy: traffic.NewWindow(busy), nemesis: n, members: members, failover: failover{rounds: sharedFailovers}}
 	g.beginRecovery()
 	return g
 }
@@ -88,6 +91,7 @@ func (g *Group) Close(ctx context.Context) error { return g.nemesis.Heal(ctx) }
 func (g *Group) proceed() {
 	if m := g.meeting; m != nil && g.arrived >= g.members {
 		m.err, g.meeting, g.arrived = m.action(), nil, 0
+		g.busy.Restart(g.nemesis.Active() && Named(g.nemesis.active.Fault).Delays)
 		close(m.done)
 	}
 }
@@ -125,7 +129,7 @@ type Member struct {
 func (g *Group) Join() *Member {
 	m := &Member{group: g, own: Nemesis{Cluster: g.nemesis.Cluster}}
 	m.own.Record = func(e Event) { m.Events = append(m.Events, e) }
-	g.busy <- struct{}{}
+	g.busy.Acquire()
 	return m
 }
 
@@ -137,7 +141,7 @@ func (m *Member) Attach(topic string, b adapter.Broker, t *traffic.Traffic, r *t
 // Leave lets the other members go on without this one.
 func (m *Member) Leave() {
 	g := m.group
-	if g.release(); m.turn != nil {
+	if g.busy.Release(); m.turn != nil {
 		close(m.turn.ended)
 	}
 	g.mu.Lock()
@@ -279,25 +283,25 @@ func (m *Member) Idle(ctx context.Context, d time.Duration) {
 
 // Yield lets another member send requests until the caller, which mostly waits, calls resume.
 func (m *Member) Yield() (resume func()) {
-	m.group.release()
-	return func() { m.group.busy <- struct{}{} }
+	m.group.busy.Release()
+	return m.group.busy.Acquire
 }
 
+// Replied takes the latency of a reply to the member.
+func (m *Member) Replied(latency time.Duration) { m.group.busy.Replied(latency) }
+
 // Quiet reports whether all members are waiting.
-func (m *Member) Quiet() bool { return len(m.group.busy) == 0 }
+func (m *Member) Quiet() bool {
+	_, quiet := m.group.busy.Empty()
+	return quiet
+}
 
 // QuietFor returns the time for which all members have been waiting, or 0.
 func (g *Group) QuietFor() time.Duration {
-	if since := g.released.Load(); since != nil && len(g.busy) == 0 {
-		return time.Since(*since)
+	if since, quiet := g.busy.Empty(); quiet && !since.IsZero() {
+		return time.Since(since)
 	}
 	return 0
-}
-
-// release returns the token of a member that begins to wait.
-func (g *Group) release() {
-	g.released.Store(new(time.Now()))
-	<-g.busy
 }
 
 func (m *Member) pause(f func()) {

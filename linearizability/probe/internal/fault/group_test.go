@@ -15,7 +15,7 @@ func TestInterruptedMemberWaitsForTheSharedAction(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	const size = 4
-	group := NewGroup(&Nemesis{}, size)
+	group := NewGroup(&Nemesis{}, size, 0)
 	var ended atomic.Bool
 	var early atomic.Int32
 	var members sync.WaitGroup
@@ -40,7 +40,7 @@ func TestInterruptedMemberWaitsForTheSharedAction(t *testing.T) {
 
 func TestInterruptedMemberDoesNotHurryTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		group := NewGroup(&Nemesis{}, 3)
+		group := NewGroup(&Nemesis{}, 3, 0)
 		punctual, interrupted, late := group.Join(), group.Join(), group.Join()
 		faults := 0
 		inject := func() error { faults++; return nil }
@@ -64,7 +64,7 @@ func TestMembersWaitOnlyForTheFirstAnswerOfARecovery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const rounds = 4
 		const size = 1 + rounds*maxBusy
-		group, begin := NewGroup(&Nemesis{}, size), time.Now()
+		group, begin := NewGroup(&Nemesis{}, size, 0), time.Now()
 		starts := make(chan time.Duration, size)
 		var members sync.WaitGroup
 		for range size {

@@ -40,6 +40,7 @@ func (p *Probe) target(nodes *Deployment, inBatch bool) *runner.Target {
 		return runner.Limit{Duration: limit + p.Timeout, Origin: "the limit for a recovery, which --settle-timeout raises"}
 	})
 	return &runner.Target{
+		Timeout: p.Timeout,
 		Nemesis: fault.Nemesis{
 			FaultCommand: p.FaultCommand, HealCommand: p.HealCommand, Logs: p.Path(result.LogsDir), Cluster: nodes.Processes(),
 			Rand: rand.New(rand.NewPCG(p.Seed, config.FaultStream)), Record: p.RecordFault,

@@ -92,7 +92,10 @@ func (t *Target) PlayBatch(ctx context.Context, b *Batch) (recordings []*Recordi
 		job, err := b.Jobs[m.index], unready
 		if err == nil {
 			err = m.await(ctx, func(ctx context.Context) (err error) {
-				topic, err = job.Create(ctx)
+				begin, started := time.Now(), b.answered.Load() != nil
+				if topic, err = job.Create(ctx); err == nil && started {
+					m.Replied(time.Since(begin))
+				}
 				return err
 			})
 		}
@@ -115,7 +118,11 @@ func (t *Target) PlayBatch(ctx context.Context, b *Batch) (recordings []*Recordi
 func (t *Target) playTogether(ctx context.Context, b *Batch, play func(context.Context, *member) *Recording) (recordings []*Recording, isolated bool) {
 	nemesis := t.Nemesis
 	nemesis.Recorder, nemesis.Record = traffic.NewRecorder(io.Discard, strings.NewReplacer()), func(fault.Event) {}
-	group := fault.NewGroup(&nemesis, len(b.Jobs))
+	timeout := t.Timeout
+	if b.Order == script.During { // the failure that such a batch replays may need its load
+		timeout = 0
+	}
+	group := fault.NewGroup(&nemesis, len(b.Jobs), timeout)
 	if b.Serves != nil {
 		group.ShareCalls(b.Serves)
 	}

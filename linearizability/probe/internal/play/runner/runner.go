@@ -24,6 +24,8 @@ type Target struct {
 	// Inject, if not nil, replaces the nemesis of a script that runs alone.
 	Inject func(*fault.Nemesis) script.Injector
 	Patience
+	// Timeout is that of a request. Unless it is 0, a batch adapts its load to the broker's latency.
+	Timeout time.Duration
 	// Waiting, if not nil, is called several times a second during a wait for the broker.
 	Waiting func(waited time.Duration, limit Limit, lastError error)
 	// Bystander creates the second topic of a script that has the step script.Bystander.

@@ -152,6 +152,7 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 		return err
 	})
 	c.noteResult(err)
+	c.noteLatency(time.Since(begin), err)
 	if err = c.leave(o, answer, err); err != nil {
 		c.disconnect()
 		if v, ok := errors.AsType[*adapter.Violation](err); ok {

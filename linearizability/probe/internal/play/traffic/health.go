@@ -75,6 +75,16 @@ func (c *client) noteResult(err error) {
 	}
 }
 
+// noteLatency passes on the time that a request has taken, if the broker has replied.
+func (t *Traffic) noteLatency(latency time.Duration, err error) {
+	if err != nil && !adapter.IsReply(err) {
+		return
+	}
+	if t.options.Neighbours != nil {
+		t.options.Neighbours.Replied(latency)
+	}
+}
+
 // Stop makes err the result of Err, unless there is one already.
 func (t *Traffic) Stop(err error) { t.fatal.CompareAndSwap(nil, &err) }
 

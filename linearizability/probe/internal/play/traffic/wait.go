@@ -19,6 +19,8 @@ type Neighbours interface {
 	Yield() (resume func())
 	// Quiet reports whether all scripts are waiting.
 	Quiet() bool
+	// Replied takes the latency of each reply, which decides how many scripts may send requests.
+	Replied(time.Duration)
 }
 
 // wait limits the total time that the probe waits for a lagging broker to catch up. Several
