@@ -61,10 +61,10 @@ func (s *Space) Reclaims() (scripts []*Script) {
 
 // backlog returns the script that appends n messages in one step, and the state after it.
 func (s *Space) backlog(n int) (*Script, *state) {
-	empty := s.stateAfter(&Script{})
+	empty := s.stateAfter(emptyScript(""))
 	first := empty.appends()[0]
 	first.Ask.Payloads = empty.newMessages(n)
-	backlog := &Script{previous: &Script{}, step: first, reply: &empty.replies(first)[0], path: fmt.Sprint("backlog ", n)}
+	backlog := &Script{previous: emptyScript(""), edge: &edge{step: first, reply: &empty.replies(first)[0]}, path: fmt.Sprint("backlog ", n)}
 	return backlog, s.stateAfter(backlog)
 }
 
@@ -89,7 +89,7 @@ func (s *Space) continued(script *Script, steps ...Step) []*Script {
 			return nil
 		}
 		request := operation.Op{F: step.F, Ask: step.Ask}
-		script = &Script{previous: script, step: step, path: script.path + "; " + request.DescribeRequest()}
+		script = &Script{previous: script, edge: &edge{step: step}, path: script.path + "; " + request.DescribeRequest()}
 	}
 	return []*Script{script}
 }

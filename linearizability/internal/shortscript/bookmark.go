@@ -11,7 +11,7 @@ func (s *Space) BookmarkDeletions(n int) []*Script {
 	if n < bookmarkSteps {
 		return nil
 	}
-	scripts := []*Script{{}}
+	scripts := s.levels[0]
 	for length := 1; length <= n; length++ {
 		var longer []*Script
 		for _, script := range scripts {

@@ -1,10 +1,5 @@
 package shortscript
 
-import (
-	"fmt"
-	"slices"
-)
-
 // NovelSteps is the length of a theme's longest novel scripts. Storage has the fewest kinds of step.
 func NovelSteps(theme Theme) int {
 	switch theme {
@@ -36,7 +31,7 @@ type novelty struct {
 func (s *Space) Novel(n int) []*Script {
 	steps := NovelSteps(s.theme)
 	if s.novelty == nil {
-		s.novelty = &novelty{levels: [][]*Script{nil}, frontier: []*Script{{}}, covered: map[trait]bool{}, reached: map[string]bool{}}
+		s.novelty = &novelty{levels: [][]*Script{nil}, frontier: s.levels[0], covered: map[trait]bool{}, reached: map[string]bool{}}
 	}
 	if n > steps || s.Empty() {
 		return nil
@@ -45,19 +40,16 @@ func (s *Space) Novel(n int) []*Script {
 		var novel, frontier []*Script
 		for _, script := range v.frontier {
 			for _, next := range s.extensions(script) {
-				client := &state{Space: s}
-				for _, prefix := range next.prefixes() {
-					client.remember(prefix)
-				}
-				if client.appended > steps-removalSteps {
+				to := s.nodeAfter(next)
+				if to.client.appended > steps-removalSteps {
 					continue
 				}
-				next.traits = s.traits(next, client)
-				runs := slices.ContainsFunc(next.Steps(), s.completes) && addAll(v.covered, next.traits...)
+				next.traits = s.traits(next, to.client)
+				runs := s.isComplete(next) && addAll(v.covered, next.traits...)
 				if runs {
 					novel = append(novel, next)
 				}
-				if addAll(v.reached, fmt.Sprint(next.hash, client.messages, client.held, client.returned, client.redelivered, client.deleted, client.purgedNothing)) || runs && !next.idle {
+				if addAll(v.reached, to.outline) || runs && !next.idle {
 					frontier = append(frontier, next)
 				}
 			}

@@ -106,19 +106,14 @@ const (
 // Script is a sequence of steps. Scripts share the memory of their common beginnings.
 type Script struct {
 	previous *Script // nil for the empty script
-	step     Step
-	// reply is the answer that the model accepts, or nil if the broker refuses the step.
-	reply *operation.Answer
-	// idle is set if the step changes nothing.
-	idle bool
-	// stored and hash describe the model's state after the step; see storedSet and Contents.Hash.
-	stored uint32
-	hash   uint64
+	*edge            // the last step
 	// path holds, for each step, its index among the extensions of the steps before it.
 	path string
 	// traits describe the last step. Only Novel sets them.
 	traits []trait
 }
+
+func emptyScript(path string) *Script { return &Script{edge: &edge{}, path: path} }
 
 // Key identifies a script among all that its Space returns.
 func (s *Script) Key() string { return s.path }
@@ -155,6 +150,7 @@ type Space struct {
 	rules broker.Rules
 	// levels[n] holds all sequences of n steps, including those that are only beginnings of scripts.
 	levels [][]*Script
+	nodes  map[nodeKey]*node
 	// walking lifts the theme's bound on the number of purges.
 	walking     bool
 	novelty     *novelty            // nil until the first call of Novel
@@ -164,7 +160,7 @@ type Space struct {
 
 // New returns the scripts of a theme. It generates them on demand.
 func New(theme Theme, b Broker) *Space {
-	return &Space{Broker: b, theme: theme, rules: b.Contract.SequentialRules(), levels: [][]*Script{{{}}}, tiers: map[int][][]*Script{}, outageTiers: map[int][][]Divided{}}
+	return &Space{Broker: b, theme: theme, rules: b.Contract.SequentialRules(), levels: [][]*Script{{emptyScript("")}}, nodes: map[nodeKey]*node{}, tiers: map[int][][]*Script{}, outageTiers: map[int][][]Divided{}}
 }
 
 // Scripts returns the scripts of exactly n steps, in an order that depends only on the arguments of
@@ -181,36 +177,11 @@ func (s *Space) Scripts(n int) (scripts []*Script) {
 		s.levels = append(s.levels, longer)
 	}
 	for _, script := range s.levels[n] {
-		if slices.ContainsFunc(script.Steps(), s.completes) {
+		if s.isComplete(script) {
 			scripts = append(scripts, script)
 		}
 	}
 	return scripts
-}
-
-// extensions returns the sequences that continue a script by one step.
-func (s *Space) extensions(script *Script) (longer []*Script) {
-	type effect struct {
-		f, subject string
-		arguments  operation.Fields
-		place      Place
-		state      uint64
-	}
-	at, seen := s.stateAfter(script), map[effect]bool{}
-	for _, step := range s.candidates(at) {
-		reply, after := at.execute(step)
-		if reply != nil {
-			step.Delivered = len(reply.Records)
-		}
-		next := &Script{previous: script, step: step, reply: reply, idle: !after.Changed && at.observable(step)}
-		e := effect{step.F, step.Ask.Subject, step.Ask.Arguments(), step.Place, after.Hash}
-		if seen[e] && step.F != operation.Append && !isAck(step) || !s.permits(at, next) {
-			continue
-		}
-		next.stored, next.hash, next.path = storedSet(after), after.Hash, script.path+string(rune(len(longer)))
-		seen[e], longer = true, append(longer, next)
-	}
-	return longer
 }
 
 func (b *Broker) has(f operation.Feature) bool { return slices.Contains(b.Features, f) }

@@ -39,8 +39,11 @@ type message struct {
 }
 
 func (s *Space) stateAfter(script *Script) *state {
-	at := &state{Space: s}
+	at := &state{Space: s, ops: make([]operation.Op, 0, script.Len()+1)} // with room for the step that execute tries
 	for _, prefix := range script.prefixes() {
+		if prefix.reply != nil {
+			at.ops = append(at.ops, at.operation(prefix.step, *prefix.reply))
+		}
 		at.remember(prefix)
 	}
 	at.Contents, _ = broker.Execute(s.rules, at.ops) // the model has accepted each of these
@@ -50,9 +53,6 @@ func (s *Space) stateAfter(script *Script) *state {
 // remember updates the client's knowledge with the last step of a script.
 func (at *state) remember(script *Script) {
 	step := script.step
-	if script.reply != nil {
-		at.ops = append(at.ops, at.operation(step, *script.reply))
-	}
 	switch at.steps++; {
 	case isPurge(step):
 		at.purges, at.purgedNothing = at.purges+1, script.idle
@@ -126,7 +126,7 @@ func (at *state) execute(step Step) (*operation.Answer, broker.Contents) {
 		return nil, broker.Contents{Changed: true}
 	}
 	for _, reply := range at.replies(step) {
-		if after, ok := broker.Execute(at.rules, append(slices.Clip(at.ops), at.operation(step, reply))); ok {
+		if after, ok := broker.Execute(at.rules, append(at.ops, at.operation(step, reply))); ok {
 			return &reply, after
 		}
 	}
@@ -162,7 +162,7 @@ func (at *state) deliveries(pull Step) operation.Answer {
 				return false
 			}
 			longer := operation.Answer{Records: append(slices.Clip(reply.Records), at.record(m))}
-			_, ok := broker.Execute(at.rules, append(slices.Clip(at.ops), at.operation(shorter, longer)))
+			_, ok := broker.Execute(at.rules, append(at.ops, at.operation(shorter, longer)))
 			return ok
 		})
 		if n < 0 {

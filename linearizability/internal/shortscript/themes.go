@@ -23,6 +23,11 @@ func (s *Space) Empty() bool {
 	return !purges
 }
 
+// isComplete reports whether a sequence is a script of the theme.
+func (s *Space) isComplete(script *Script) bool {
+	return script.previous != nil && (s.completes(script.step) || s.isComplete(script.previous))
+}
+
 // completes reports whether a sequence with this step is a script of the theme.
 func (s *Space) completes(step Step) bool {
 	switch s.theme {
@@ -107,7 +112,7 @@ func isPlain(purge Step) bool {
 }
 
 // permits reports whether the theme has a step, judging by its outcome.
-func (s *Space) permits(at *state, next *Script) bool {
+func (s *Space) permits(at *state, next *edge) bool {
 	switch step := next.step; {
 	case next.reply == nil && (step.F == operation.Append || step.F == operation.Poll || isAck(step)):
 		return false

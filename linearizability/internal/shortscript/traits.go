@@ -74,11 +74,15 @@ func (s *Space) traits(script *Script, client *state) (all []trait) {
 
 // kind names the last step of a script without its values.
 func (s *Script) kind() string {
+	if s.kindName != "" {
+		return s.kindName
+	}
 	arguments := s.step.Ask.Arguments()
 	if s.step.F == operation.Append {
 		arguments &= operation.FieldRollup
 	}
-	return fmt.Sprintf("%s(%s)", s.step.F, arguments)
+	s.kindName = s.step.F + "(" + arguments.String() + ")"
+	return s.kindName
 }
 
 // visibleTraits returns the traits of a script's steps from its last removal on. A removal may destroy the

@@ -12,10 +12,10 @@ import (
 // number of purges, so they show the bugs that need more repetitions than a complete search can reach.
 func (s *Space) Walks(count, n int) (scripts []*Script) {
 	free := *s
-	free.walking = true
+	free.walking, free.nodes = true, map[nodeKey]*node{}
 	random := rand.New(rand.NewPCG(uint64(count), uint64(n)))
 	for len(scripts) < count && !s.Empty() {
-		script := &Script{path: fmt.Sprint("walk ", len(scripts), " ")}
+		script := emptyScript(fmt.Sprint("walk ", len(scripts), " "))
 		for range n {
 			if next := free.nextOfWalk(script, random); next != nil {
 				script = next
@@ -23,7 +23,7 @@ func (s *Space) Walks(count, n int) (scripts []*Script) {
 		}
 		scripts = append(scripts, script)
 	}
-	return slices.DeleteFunc(scripts, func(script *Script) bool { return !slices.ContainsFunc(script.Steps(), s.completes) })
+	return slices.DeleteFunc(scripts, func(script *Script) bool { return !s.isComplete(script) })
 }
 
 // nextOfWalk continues a script with a step that changes something, or returns nil. Each kind of step is equally
