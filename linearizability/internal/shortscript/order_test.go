@@ -31,3 +31,13 @@ func TestOrder(t *testing.T) {
 		"iggy": 0xa530baeb, "kafka": 0x1892f2cd, "nats": 0xc7a8e2f5, "pulsar": 0x33ddbdfd, "rabbitmq": 0x110b97c4, "redis": 0x3fd8e8f, "restart": 0xd0111755,
 	}, got)
 }
+
+func TestScriptsDependOnlyOnTheFeaturesOfTheirTheme(t *testing.T) {
+	for name := range brokers {
+		for _, theme := range Themes {
+			all, used := space(t, name, theme), space(t, name, theme)
+			used.Features = used.FeaturesOf(theme)
+			require.Equal(t, texts(all.Scripts(3)), texts(used.Scripts(3)), "%s, %s", name, theme)
+		}
+	}
+}

@@ -23,6 +23,21 @@ func (s *Space) Empty() bool {
 	return !purges
 }
 
+// FeaturesOf returns those of the broker's features on which the scripts of a theme depend.
+func (b *Broker) FeaturesOf(theme Theme) []operation.Feature {
+	used := []operation.Feature{operation.FeatureNegativeCutoff}
+	for _, k := range operation.Kinds {
+		stores := k.F == operation.Append || isPurge(Step{F: k.F})
+		if k.Writes && (stores || theme != Storage && theme != Transfer) {
+			used = append(used, k.Feature)
+			for _, option := range k.Options {
+				used = append(used, option.Feature)
+			}
+		}
+	}
+	return slices.DeleteFunc(used, func(f operation.Feature) bool { return !b.has(f) || f == operation.FeatureDedupID })
+}
+
 // isComplete reports whether a sequence is a script of the theme.
 func (s *Space) isComplete(script *Script) bool {
 	return script.previous != nil && (s.completes(script.step) || s.isComplete(script.previous))

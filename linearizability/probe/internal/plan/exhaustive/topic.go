@@ -98,10 +98,7 @@ func (p *Plan) space(theme shortscript.Theme, t *Topic) *shortscript.Space {
 			return theme != shortscript.Storage && (f == operation.FeatureAcks || f == operation.FeatureNaks)
 		})
 	}
-	b.Features = slices.DeleteFunc(slices.Clone(b.Features), func(f operation.Feature) bool { // these add no request to a space
-		return f == operation.FeatureDedupID || f == adapter.CumulativeAcks || f == adapter.BackgroundWork
-	})
-	key := fmt.Sprint(theme, profile.Semantics, b.Features, b.Batches, b.KeepsNewest)
+	key := fmt.Sprint(theme, profile.Semantics, b.Subjects, b.Channels, b.FeaturesOf(theme), b.Batches, b.KeepsNewest)
 	if p.spaces[key] == nil {
 		p.spaces[key] = shortscript.New(theme, b)
 	}
