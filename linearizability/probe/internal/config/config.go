@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/adapter/external"
@@ -38,6 +39,9 @@ type Config struct {
 	Chosen map[string]string
 	// Waived holds the deviations that a search has reported at its start, and accepts in all further scripts.
 	Waived []adapter.Deviation
+	// MaxTimeout and Replied are as in traffic.Options.
+	MaxTimeout time.Duration
+	Replied    func(time.Duration)
 }
 
 // New validates the options, and fills in those that follow from the others or from the seed.

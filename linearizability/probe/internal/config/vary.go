@@ -72,6 +72,7 @@ func (o *Config) draw(r *rand.Rand) {
 	}
 	if open("timeout") && o.Local() && !o.Adapter.SlowStart {
 		o.Timeout = time.Second // otherwise a request lost to a fault would outlast the probe
+		o.MaxTimeout = defaultSettleTimeout
 	}
 	settings := o.drawSettings(r)
 	maps.Copy(settings, o.Settings)

@@ -86,15 +86,16 @@ func (b *Batches) Playing() int { return int(b.playing.Load()) }
 func (b *Batches) SeeksCause() bool { return b.incidents.Load() > 0 }
 
 // Begin counts a batch as playing. The result plays it, and returns when each script has its outcome, or has been
-// taken back by its plan.
-func (b *Batches) Begin(cases []*exhaustive.Case) func(context.Context) {
+// taken back by its plan. It calls played when the batch has left its broker.
+func (b *Batches) Begin(cases []*exhaustive.Case, played func()) func(context.Context) {
 	var entries []*entry
 	for _, c := range cases {
 		entries = append(entries, &entry{Case: c, holds: 1})
 	}
 	b.playing.Add(1)
 	return func(ctx context.Context) {
-		entries = b.play(ctx, entries, play.Conditions{Placement: play.Together})
+		entries = b.play(ctx, entries, play.Conditions{Placement: play.Together, MayDefer: true})
+		played()
 		b.playing.Add(-1)
 		b.decideBatch(ctx, entries, 0)
 	}

@@ -68,6 +68,8 @@ type Conditions struct {
 	Placement Placement
 	// Impatient ends a batch after a short silence of its broker. That is only a suspicion of a hang.
 	Impatient bool
+	// MayDefer lets a script leave a batch that it would keep waiting. Its recording is then incomplete.
+	MayDefer bool
 
 	// The remaining fields apply to a script that is alone.
 

@@ -125,7 +125,13 @@ func (d *driver) startBatch(ctx context.Context) bool {
 		return false
 	}
 	d.running++
-	run, began := d.batches.Begin(cases), time.Now()
+	began := time.Now()
+	run := d.batches.Begin(cases, func() {
+		took := time.Since(began)
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.plan.Played(cases, took)
+	})
 	go func() {
 		run(ctx)
 		d.done <- func() { d.running, d.finished, d.spent = d.running-1, d.finished+1, d.spent+time.Since(began) }

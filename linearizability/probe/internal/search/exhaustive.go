@@ -76,6 +76,7 @@ type exploring struct {
 
 	// The lock of the search guards the remaining fields.
 	scripts   scripts
+	plan      *exhaustive.Plan
 	undecided []*undecidedScript
 	err       error
 	// changed is set if the result has changed since it was updated.

@@ -23,7 +23,8 @@ func (e *exploring) makePlan(ctx context.Context, s *play.Survey) error {
 		o.Faults = append(o.Faults, fault.OfStep(verb))
 	}
 	plan, profile := exhaustive.New(o), &o.Default.Profile
-	if e.scripts.source = plan; root.Needs(fault.Script) {
+	plan.BeginSmall()
+	if e.plan, e.scripts.source = plan, plan; root.Needs(fault.Script) {
 		e.calls = crashstate.NewPlan(plan)
 		e.scripts.source, e.calls.Window = e.calls, e.CallWindow
 		if e.calls.Store, e.calls.OnlySkews = root.Store != "", root.OnlySkews(); !root.Local() {

@@ -11,16 +11,20 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/decide/outcome"
 	"purgelab/linearizability/probe/internal/play"
+	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/verdict"
 )
+
+// sweepStall is the time without a reply after which further probes begin. The running ones may be shrinking failures.
+const sweepStall = 20 * time.Second
 
 // Sweep runs one probe for each seed in a range. Options.Seed, Log and Progress are not used.
 type Sweep struct {
 	config.Options
 	From, To uint64
-	// Jobs is the number of probes at a time. 0 selects one for a running broker and for one
-	// that is slow to start, and otherwise eight for each core, because probes mostly wait.
+	// Jobs bounds the probes at a time, whose number follows the broker's latency. 0 selects one for a running broker
+	// and for one that is slow to start, and otherwise eight for each core, because probes mostly wait.
 	Jobs int
 	// TimeLimit, if not 0, is the time after which no further probe begins.
 	TimeLimit time.Duration
@@ -35,6 +39,8 @@ type Sweep struct {
 type sweeping struct {
 	*Sweep
 	*search
+	// running has a place for each probe that has begun.
+	running *traffic.Window
 }
 
 // Run runs the probes and groups their violations. It keeps result.SearchFile up to date, and returns
@@ -60,6 +66,10 @@ func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
 			jobs = 1
 		}
 	}
+	s.running = traffic.NewWindow(traffic.Bounds{
+		Least: min(2, jobs), First: min(2*batch.Jobs(0), jobs), Most: jobs,
+		Slow: first.Timeout / 3, Slowest: first.Timeout * 2 / 3, Pace: time.Second / time.Duration(batch.Jobs(0)), Stall: sweepStall,
+	})
 	err = batch.Run(ctx, jobs, s.seeds, s.runSeed, func(uint64, struct{}) {})
 	if ctx.Err() != nil {
 		err = nil
@@ -77,15 +87,23 @@ func (w *Sweep) configure(seed uint64) (config.Config, error) {
 }
 
 func (s *sweeping) seeds(yield func(uint64) bool) {
-	for seed := s.From; yield(seed) && seed < s.To && (s.timeLimit == 0 || time.Since(s.began) < s.timeLimit); seed++ {
+	for seed := s.From; yield(seed) && seed < s.To && s.hasTime(); seed++ {
 	}
 }
+
+func (s *sweeping) hasTime() bool { return s.timeLimit == 0 || time.Since(s.began) < s.timeLimit }
 
 func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err error) {
 	c, err := s.configure(seed)
 	if err != nil {
 		return none, play.Usage(err)
 	}
+	s.running.Acquire()
+	defer s.running.Release()
+	if ctx.Err() != nil || seed != s.From && !s.hasTime() {
+		return none, nil
+	}
+	c.Replied = s.running.Replied
 	p, err := runProbe(ctx, c, s.precedents, s.explainer)
 	if err != nil {
 		return none, err

@@ -78,7 +78,7 @@ type Cluster struct {
 
 // New creates the directories of the nodes. The caller must Close the cluster.
 func New(o Options) (_ *Cluster, err error) {
-	c := &Cluster{stopTimeout: stopTimeout, closeTimeout: closeTimeout}
+	c := &Cluster{stopTimeout: StopTimeout, closeTimeout: closeTimeout}
 	if c.logs, err = filepath.Abs(o.Logs); err != nil {
 		return nil, err
 	}

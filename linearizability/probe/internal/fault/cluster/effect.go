@@ -45,7 +45,7 @@ func (c *Cluster) checkDown(interrupt <-chan struct{}, n *Node, p *Process) {
 	}
 	begin, alive := time.Now(), time.Now()
 	poll(interrupt, func() bool {
-		if len(p.group()) > 0 && time.Since(begin) < c.stopTimeout {
+		if len(p.group()) > 0 && time.Since(begin) < StopTimeout {
 			alive = time.Now() // a child is still dying
 		}
 		overdue := time.Since(alive) > c.closeTimeout

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// stopTimeout is how long a node may take to shut down cleanly. It gets twice that if it is still writing to its log.
-const stopTimeout = 30 * time.Second
+// StopTimeout is the default of SetStopTimeout.
+const StopTimeout = 30 * time.Second
 
 // ErrShutdown marks the error for a node that aborts or hangs at SIGTERM.
 var ErrShutdown = errors.New("did not shut down cleanly")
@@ -28,6 +28,9 @@ var (
 	// uncaughtLine matches the report of an exception that may have ended its process with the exit code 1.
 	uncaughtLine = regexp.MustCompile(`(?m)^(Traceback \(most recent call last\)|Exception in thread "main")`)
 )
+
+// SetStopTimeout says how long a node may take to shut down. It gets twice that if it is still writing to its log.
+func (c *Cluster) SetStopTimeout(d time.Duration) { c.stopTimeout = d }
 
 // Signal sends a signal to nodes, and returns how many of them were running.
 func (c *Cluster) Signal(nodes []int, signal syscall.Signal) (running int) {
@@ -94,17 +97,17 @@ func (c *Cluster) awaitShutdown(interrupt <-chan struct{}, logged map[int]int64)
 	var errs []error
 	for i, n := range c.Nodes {
 		from, signalled := logged[i]
-		var how string
+		var how error
 		switch p := n.process.Load(); {
 		case !signalled:
 		case !slices.Contains(hanging, i):
 			how = p.abort(c.LogFrom(i, from))
 		// A node may wait for peers that have stopped before it, as Kafka's controlled shutdown does.
 		case len(hanging) == len(logged):
-			how = fmt.Sprintf("it was still running %s after SIGTERM", c.stopTimeout)
+			how = fmt.Errorf("it was still running %s after SIGTERM (--settle-timeout raises that limit)", c.stopTimeout)
 		}
-		if how != "" {
-			errs = append(errs, fmt.Errorf("%s %w: %s; see logs/%s", n.Name, ErrShutdown, how, filepath.Base(n.log)))
+		if how != nil {
+			errs = append(errs, fmt.Errorf("%s %w: %w; see logs/%s", n.Name, ErrShutdown, how, filepath.Base(n.log)))
 		}
 	}
 	return errors.Join(errs...)
@@ -118,17 +121,17 @@ func (p *Process) shuttingDown() bool {
 
 func (p *Process) status() syscall.WaitStatus { return p.cmd.ProcessState.Sys().(syscall.WaitStatus) }
 
-// abort describes the end of a process that has crashed at SIGTERM, or returns "". output is what it has printed since
+// abort describes the end of a process that has crashed at SIGTERM, or returns nil. output is what it has printed since
 // that signal. An exit code other than 0 is not enough, because servers also use 143, 1 and others for a clean shutdown.
-func (p *Process) abort(output []byte) string {
+func (p *Process) abort(output []byte) error {
 	switch code := p.status().ExitStatus(); {
 	case code == goPanic, code == rustPanic, code == 1 && uncaughtLine.Match(output),
 		slices.Contains(crashSignals, p.status().Signal()), slices.Contains(crashSignals, syscall.Signal(code-128)):
-		return fmt.Sprintf("it aborted at SIGTERM (%s)", p.cmd.ProcessState)
+		return fmt.Errorf("it aborted at SIGTERM (%s)", p.cmd.ProcessState)
 	case code != 0 && fatalLine.Match(output):
-		return "it aborted at SIGTERM"
+		return errors.New("it aborted at SIGTERM")
 	}
-	return ""
+	return nil
 }
 
 // poll calls done until it returns true. It returns false if interrupt is closed first.

@@ -80,6 +80,9 @@ type Plan struct {
 	spaces   map[string]*shortscript.Space
 	issued   int // the scripts handed out
 	required []*requirement
+	// size is the part of Topics that a batch may have now, and quickest the shortest time of a batch (size.go).
+	size     int
+	quickest time.Duration
 	// protocol holds the scripts of the protocol cases, of which Next has yet to hand out those from the index issued on.
 	protocol []*Case
 }
@@ -114,7 +117,7 @@ const batchRanks = 0.6
 // file system calls, only Purgings lists its scripts.
 func New(o Options) *Plan {
 	o.Steps, o.Shard = cmp.Or(o.Steps, MaxSteps), cmp.Or(o.Shard, Shard{1, 1})
-	p := &Plan{Options: o, spaces: map[string]*shortscript.Space{}}
+	p := &Plan{Options: o, size: o.Topics, spaces: map[string]*shortscript.Space{}}
 	for _, shapes := range []*[]Topic{&p.Shapes, &p.LifecycleShapes} {
 		*shapes = slices.Clone(*shapes)
 		for i := range *shapes {
@@ -252,7 +255,7 @@ func (p *Plan) addLane(theme, requests shortscript.Theme, pattern *pattern, t To
 // have the same faults in the same order, and the same Topic.Server.
 func (p *Plan) Next() (batch []*Case) {
 	if p.issued < len(p.protocol) {
-		batch = slices.Clone(p.protocol[p.issued:min(p.issued+p.Topics, len(p.protocol))])
+		batch = slices.Clone(p.protocol[p.issued:min(p.issued+p.size, len(p.protocol))])
 	} else {
 		batch = p.nextOfLanes()
 	}
@@ -270,9 +273,9 @@ func (p *Plan) nextOfLanes() (batch []*Case) {
 			return nil
 		}
 		limit, queues := max(first.rank()+batchRanks, 0), p.queues(first.sharesBatch)
-		topics, joining := p.Topics, p.Topics/requiredShare
+		topics, joining := p.size, p.size/requiredShare
 		if first.lane.theme == shortscript.Transfer && p.Topics > 1 && !p.SlowStart {
-			topics, joining = transferTopics*p.Topics, transferTopics*p.Topics
+			topics, joining = transferTopics*topics, transferTopics*joining
 		}
 		for weight := 0; weight < topics; {
 			q := lowest(queues)

@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/play"
+	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/verdict"
@@ -23,6 +24,7 @@ const quickSettleTimeout = 2 * time.Second
 type build struct {
 	Pool
 	owner *Probe
+	stuck traffic.StuckCounters
 
 	mu      sync.Mutex
 	replays map[string]int // number of replays so far, by script

@@ -119,6 +119,10 @@ func (pl *Player) Play(ctx context.Context, c play.Conditions, scripts ...*scrip
 	on := pl.builds[c.Build]
 	b := on.newBatch(pl.sharing, scripts)
 	b.Probes[0].Impatient = c.Impatient
+	// Another batch costs little only on one node that starts quickly.
+	if c.MayDefer && len(scripts) > 1 && pl.root.Nodes == 1 && !pl.root.Adapter.SlowStart {
+		b.playing.Stuck = &on.stuck
+	}
 	pl.playing.Store(b, b.Waiting)
 	defer pl.playing.Delete(b)
 	on.playBatch(ctx, b)

@@ -39,6 +39,11 @@ func (p *Probe) target(nodes *Deployment, inBatch bool) *runner.Target {
 		}
 		return runner.Limit{Duration: limit + p.Timeout, Origin: "the limit for a recovery, which --settle-timeout raises"}
 	})
+	if nodes != nil && p.Impatient {
+		nodes.SetStopTimeout(p.Timeout)
+	} else if nodes != nil {
+		nodes.SetStopTimeout(max(cluster.StopTimeout, 3*p.SettleTimeout))
+	}
 	return &runner.Target{
 		Timeout: p.Timeout,
 		Nemesis: fault.Nemesis{

@@ -83,7 +83,7 @@ func (t *Topic) describe() runner.Topic {
 	return runner.Topic{Name: p.Result.Topic, Broker: t.Broker, Profile: &t.Profile, Secrets: p.Secrets(), Options: traffic.Options{
 		Clients: p.Clients, Rate: p.Rate, Timeout: p.Timeout, Seed: p.Seed, Replicas: p.Nodes, Varied: p.Vary,
 		PayloadBytes: p.PayloadBytes(), SettleTimeout: p.SettleTimeout, MaxPurgeDelay: p.MaxPurgeDelay,
-		Contract: &t.Contract,
+		Contract: &t.Contract, MaxTimeout: p.MaxTimeout, Replied: p.Replied,
 	}}
 }
 

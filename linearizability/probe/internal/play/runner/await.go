@@ -76,6 +76,9 @@ func (w *watchdog) expired(now time.Time, h traffic.Health, faultFree bool) stri
 	case now.Sub(w.answered) > w.patience.Duration:
 		return fmt.Sprint(silence, w.patience)
 	case failed > 0 && w.failures >= minFailedAttempts && now.Sub(w.firstFailure) > limit.Duration:
+		if h.Unrecorded {
+			return fmt.Sprintf("a connection or a query that the history does not record kept failing for %s", limit)
+		}
 		return fmt.Sprintf("requests kept failing for %s", limit)
 	}
 	return ""

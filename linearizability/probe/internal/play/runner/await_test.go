@@ -26,6 +26,9 @@ func TestWatchdog(t *testing.T) {
 		}, true, ""},
 		{"silent", func(n int) traffic.Health { return traffic.Health{Answers: min(n, 100)} }, true, "2m21s: no request succeeded for 40s (patience)"},
 		{"failing", func(n int) traffic.Health { return traffic.Health{Answers: n, FailedAttempts: n, LastError: lost} }, true, "42s: requests kept failing for 40s (patience)"},
+		{"failing outside the history", func(n int) traffic.Health {
+			return traffic.Health{Answers: n, FailedAttempts: n, LastError: lost, Unrecorded: true}
+		}, true, "42s: a connection or a query that the history does not record kept failing for 40s (patience)"},
 		{"refusing", func(n int) traffic.Health { return traffic.Health{Answers: n, FailedAttempts: n, LastError: refused} }, true, "12s: requests kept failing for 10s (refusals)"},
 		{"recovering", func(n int) traffic.Health { return traffic.Health{Answers: n, FailedAttempts: n, LastError: refused} }, false, "42s: requests kept failing for 40s (patience)"},
 	} {

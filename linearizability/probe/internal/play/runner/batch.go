@@ -23,6 +23,8 @@ type Batch struct {
 	Order script.Order
 	// Serves must be set if the scripts have faults at calls; see fault.Group.ShareCalls.
 	Serves func(context.Context) bool
+	// Stuck is as in traffic.Options.
+	Stuck *traffic.StuckCounters
 
 	group atomic.Pointer[fault.Group]
 	// answered is when a wait of a member last ended with an answer.
@@ -102,6 +104,7 @@ func (t *Target) PlayBatch(ctx context.Context, b *Batch) (recordings []*Recordi
 		if err != nil {
 			return unplayed(job.Script, err)
 		}
+		topic.Stuck = b.Stuck
 		s := t.connect(topic, job, m)
 		s.recording.Bystander = bystander
 		return s.Finish(ctx, adapter.Guard(func() error {

@@ -151,6 +151,7 @@ func (s *settling) ask(ctx context.Context, c adapter.Lagging) (bool, error) {
 	ok, err := c.CaughtUp(ctx)
 	if err != nil {
 		s.disconnect()
+		return false, s.describe("asking for the consumers' lag", err)
 	}
-	return ok, err
+	return ok, nil
 }

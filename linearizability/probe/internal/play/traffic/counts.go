@@ -3,62 +3,113 @@ package traffic
 import (
 	"bytes"
 	"context"
+	"reflect"
 	"slices"
 	"time"
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/judge"
 	"purgelab/model/operation"
 )
 
 // previewTimeout bounds the check of a history that is still being recorded.
 const previewTimeout = 2 * time.Second
 
-// awaitCounts calls send, which asks for counters in a settled period. A broker may update those in the
-// background, so awaitCounts repeats the call until the checker accepts the replies or Options.SettleTimeout
-// has passed. The history gets only the last replies.
+// counted is the checker's verdict on some counts.
+type counted struct {
+	countedState
+	line int // of the first count
+	// wrong holds the classes of their violations.
+	wrong []judge.Class
+}
+
+// countedState holds counts with what decides whether they are right.
+type countedState struct {
+	replies        []operation.Op
+	writes, stored int
+	bounds         [2]int64
+}
+
+// awaitCounts sends counts in a settled period, and fills in their replies. A broker may update its counters in the
+// background, so awaitCounts repeats them until the checker accepts the replies or Options.SettleTimeout
+// has passed. The history gets only the last replies. stuck, if not nil, may end the wait with ErrDeferred.
 //
 // If the history has grown too long to check it each time, awaitCounts waits twice as long as the counters have
 // ever lagged.
-func (t *Traffic) awaitCounts(ctx context.Context, send func() error) error {
-	if t.options.Contract == nil || t.recorder.recorded() == nil {
-		Sleep(ctx, 2*t.countDelay)
+func (c *client) awaitCounts(ctx context.Context, counts []operation.Op, stuck *StuckCounters) error {
+	requests := slices.Clone(counts)
+	send := func() (err error) {
+		copy(counts, requests)
+		for i := 0; i < len(counts) && err == nil; i++ {
+			err = c.do(ctx, &counts[i])
+		}
+		return err
+	}
+	if c.options.Contract == nil || c.recorder.recorded() == nil {
+		Sleep(ctx, 2*c.countDelay)
 		return send()
 	}
-	begin, kept := time.Now(), false
-	err := t.newWait(ctx).until(ctx, func() (_ bool, err error) {
-		delay, first := time.Since(begin), t.recorder.lineCount()+1
-		t.recorder.draft(func() bool {
-			err = send()
-			kept = err != nil || t.acceptsFrom(ctx, first)
+	var wrong []judge.Class
+	begin, w, kept, holdsUp := time.Now(), c.newWait(ctx), false, false
+	err := w.until(ctx, func() (_ bool, err error) {
+		delay, before := time.Since(begin), wrong
+		c.recorder.draft(func() bool {
+			if err = send(); err == nil {
+				wrong = c.checkCounts(ctx, counts)
+			}
+			kept = err != nil || wrong == nil
 			return kept
 		})
 		if kept && delay >= minLookPause {
-			t.countDelay = max(t.countDelay, delay)
+			c.countDelay = max(c.countDelay, delay)
 		}
-		return kept || t.violated && delay > t.options.SettleTimeout/failedShare, err
+		for _, class := range before {
+			if holdsUp && !slices.Contains(wrong, class) {
+				stuck.endedLate(class)
+			}
+		}
+		holdsUp = w.quietFor() > c.options.SettleTimeout/deferShare
+		if holdsUp && !kept && !c.violated && !slices.ContainsFunc(wrong, func(class judge.Class) bool { return !stuck.has(class) }) {
+			c.Stop(ErrDeferred)
+			return false, ErrDeferred
+		}
+		return kept || c.violated && delay > c.options.SettleTimeout/failedShare, err
 	})
 	if err != nil || kept {
 		return err
 	}
-	if !t.violated {
-		t.overdue++
+	if !c.violated {
+		c.overdue++
+		for _, class := range wrong {
+			stuck.outlasted(class)
+		}
 	}
 	return send()
 }
 
-// acceptsFrom reports whether the checker finds no violation in the replies from a line of the history on.
-func (t *Traffic) acceptsFrom(ctx context.Context, line int) bool {
-	accepted := true
-	for _, v := range t.violationsSoFar(ctx) {
-		if v.Shown[len(v.Shown)-1].Line >= line {
-			accepted = false
+// checkCounts returns the classes of the violations in the counts with which the history ends. The same replies in the
+// same state have the same verdict, unless time alone or a write of unknown outcome can change the right ones.
+func (c *client) checkCounts(ctx context.Context, counts []operation.Op) (wrong []judge.Class) {
+	state := countedState{writes: c.recorder.writeCount(), stored: len(c.stored), bounds: c.generator.bounds()}
+	for _, o := range counts {
+		state.replies = append(state.replies, operation.Op{Partition: o.Partition, Ask: o.Ask, Answer: o.Answer})
+	}
+	constant := !c.profile.Expires() && c.profile.AckWait == 0 && c.recorder.Counts().Unknown == 0
+	// A rejection holds only within one wait, because the history has that violation afterwards.
+	if last := &c.counted; constant && reflect.DeepEqual(state, last.countedState) && (last.wrong == nil || last.line == counts[0].Line) {
+		return last.wrong
+	}
+	for _, v := range c.violationsSoFar(ctx) {
+		if v.Shown[len(v.Shown)-1].Line >= counts[0].Line {
+			wrong = append(wrong, v.Class)
 		} else {
-			t.violated = true
+			c.violated = true
 		}
 	}
-	return accepted
+	c.counted = counted{state, counts[0].Line, wrong}
+	return wrong
 }
 
 // violationsSoFar checks the history up to now. It returns nil if it cannot tell quickly, and before the first
@@ -84,10 +135,10 @@ func (t *Traffic) violationsSoFar(ctx context.Context) (violations []check.Viola
 
 // sendCounts sends those of the counts that the broker supports, and waits for their replies to become right.
 func (s *settling) sendCounts(ctx context.Context, counts []operation.Op) error {
-	if !slices.ContainsFunc(counts, s.supports) {
+	if counts = slices.DeleteFunc(counts, func(o operation.Op) bool { return !s.supports(o) }); len(counts) == 0 {
 		return nil
 	}
-	return s.awaitCounts(ctx, func() error { return s.sendAll(ctx, slices.Clone(counts)) })
+	return s.awaitCounts(ctx, counts, s.options.Stuck)
 }
 
 func (s *settling) supports(o operation.Op) bool {

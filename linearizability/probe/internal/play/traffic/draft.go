@@ -69,3 +69,9 @@ func (r *Recorder) lineCount() int {
 	defer r.mu.Unlock()
 	return r.lines
 }
+
+func (r *Recorder) writeCount() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.writes
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -25,6 +26,8 @@ type Health struct {
 	// error of the latest, or nil if an attempt has succeeded since.
 	FailedAttempts int
 	LastError      error
+	// Unrecorded is set if that attempt had no failed request, because it failed to connect or in a query of the probe.
+	Unrecorded bool
 	// LastFaultFree is the latest error of a request in a fault-free period.
 	LastFaultFree error
 	// Refusal is the first such error with which the broker itself answered, and that it does not document as temporary.
@@ -47,6 +50,7 @@ func (t *Traffic) noteAttempt(err error) {
 	if t.health.LastError = err; err != nil {
 		t.health.FailedAttempts++
 	}
+	t.health.Unrecorded, t.requestFailed = err != nil && !t.requestFailed, false
 }
 
 // noteResult updates the Health after a request. An adapter program may exit when it loses its broker,
@@ -56,6 +60,7 @@ func (c *client) noteResult(err error) {
 	faults, faultFree := c.recorder.Faults()
 	c.healthMu.Lock()
 	defer c.healthMu.Unlock()
+	c.requestFailed = c.requestFailed || err != nil
 	if err != nil && faultFree {
 		if c.health.LastFaultFree = err; c.health.Refusal == nil && adapter.IsReply(err) {
 			c.health.Refusal = err
@@ -75,14 +80,21 @@ func (c *client) noteResult(err error) {
 	}
 }
 
-// noteLatency passes on the time that a request has taken, if the broker has replied.
+// noteLatency passes on the time that a request has taken.
 func (t *Traffic) noteLatency(latency time.Duration, err error) {
-	if err != nil && !adapter.IsReply(err) {
-		return
-	}
-	if t.options.Neighbours != nil {
+	replied := err == nil || adapter.IsReply(err)
+	if t.options.Neighbours != nil && replied {
 		t.options.Neighbours.Replied(latency)
 	}
+	if t.options.Replied != nil && (replied || isTimeout(err)) {
+		if _, faultFree := t.recorder.Faults(); faultFree {
+			t.options.Replied(latency)
+		}
+	}
+}
+
+func isTimeout(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // Stop makes err the result of Err, unless there is one already.

@@ -88,9 +88,12 @@ func (p *Player) Send(ctx context.Context, client int, o *operation.Op) (failure
 			ask.At = plain.At
 		}
 	case operation.Count:
-		if request := *o; !p.racing && p.period.settled {
+		if !p.racing && p.period.settled {
 			send = func() error {
-				return p.awaitCounts(ctx, func() error { *o = request; return c.do(ctx, o) })
+				counts := []operation.Op{*o}
+				err := c.awaitCounts(ctx, counts, nil)
+				*o = counts[0]
+				return err
 			}
 		}
 	case operation.DeleteConsumer:

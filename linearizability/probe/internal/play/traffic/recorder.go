@@ -53,6 +53,7 @@ type Recorder struct {
 	spool  *spool
 	last   int64
 	lines  int
+	writes int // the requests that may change the broker's state
 	counts Counts
 	fencer *fencer // nil if the history gets no fences
 	err    error
@@ -164,7 +165,9 @@ func (r *Recorder) AllDown() {
 func (r *Recorder) invoke(o *operation.Op) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.counts.Operations++
+	if r.counts.Operations++; o.Writes() {
+		r.writes++
+	}
 	r.write(jsonl.AppendInvocation(r.out.AvailableBuffer(), o, r.now()))
 	if o.Call, o.Line = r.last, r.lines; r.fencer != nil && o.Writes() {
 		r.fencer.invoked(o)

@@ -40,7 +40,7 @@ func (s *settling) compareReplicas(ctx context.Context) error {
 	agree := func() (bool, error) {
 		for node := range logs {
 			if logs[node], unread = s.readReplica(ctx, reader, node); unread != nil {
-				unread = fmt.Errorf("reading the replica on %s: %w", cluster.NodeName(node), unread)
+				unread = s.describe("reading the replica on "+cluster.NodeName(node), unread)
 				return false, s.Err()
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
@@ -86,8 +87,13 @@ func (t *Traffic) PurgeUnread(ctx context.Context) error {
 func (t *Traffic) settle(ctx context.Context, steps func(*settling, context.Context) error) error {
 	s := &settling{client: t.clients[0], canaries: adapter.Keys}
 	attempt := s.orDisagreement(ctx, func() error { return steps(s, ctx) })
+	o := &t.options
+	defer func(timeout time.Duration) { o.Timeout = timeout }(o.Timeout)
 	return s.retry(ctx, ctx, false, func() error {
 		err := attempt()
+		if isTimeout(err) {
+			o.Timeout = max(o.Timeout, min(2*o.Timeout, o.MaxTimeout))
+		}
 		if s.settled { // after an error the broker may be changing its leader
 			s.settled = false
 			s.recorder.Fault(unsettled, "a request failed")

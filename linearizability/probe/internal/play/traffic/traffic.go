@@ -25,7 +25,9 @@ type Options struct {
 	Rate int
 	// Timeout is how long a client waits for one answer.
 	Timeout time.Duration
-	Seed    uint64
+	// MaxTimeout, if longer, is what Timeout grows to while the attempts to settle time out.
+	MaxTimeout time.Duration
+	Seed       uint64
 	// Varied lets the seed also choose the frequency, cutoffs and timing of purges, and the order of
 	// acknowledgements.
 	Varied bool
@@ -43,6 +45,10 @@ type Options struct {
 	AssignsOverlaps bool
 	// Neighbours is nil unless other scripts share the broker.
 	Neighbours Neighbours
+	// Stuck, if not nil, lets a script leave those scripts rather than keep them waiting.
+	Stuck *StuckCounters
+	// Replied, if not nil, takes the latency of each request in a fault-free period.
+	Replied func(time.Duration)
 }
 
 // Traffic is the set of clients that send a probe's workload to the broker and record the history.
@@ -63,6 +69,7 @@ type Traffic struct {
 	canary, firstReader, overdue int
 	// countDelay is the longest time that the counters have lagged.
 	countDelay time.Duration
+	counted    counted
 	// violated is set once a wait has found a violation in the history so far.
 	violated bool
 	// down lists the nodes that a script has stopped while others keep running.
@@ -76,6 +83,8 @@ type Traffic struct {
 	fatal    atomic.Pointer[error]
 	healthMu sync.Mutex
 	health   Health
+	// requestFailed is set if a request has failed since the latest attempt ended.
+	requestFailed bool
 
 	appending chan struct{} // see announceAppend
 	waiter    atomic.Pointer[waiter]

@@ -82,6 +82,14 @@ func (w *wait) isOverdue() bool {
 	return !now.Before(w.deadline)
 }
 
+// quietFor returns the time for which the other scripts have been quiet, or 0 if there are none.
+func (w *wait) quietFor() time.Duration {
+	if !w.wasQuiet {
+		return 0
+	}
+	return w.limit - time.Until(w.deadline)
+}
+
 // sleep waits for d, or until the deadline. It returns false if ctx is done.
 func (w *wait) sleep(ctx context.Context, d time.Duration) bool {
 	return Sleep(ctx, min(d, time.Until(w.deadline)))

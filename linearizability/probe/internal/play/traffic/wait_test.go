@@ -11,8 +11,9 @@ import (
 // busyUntil stands for other scripts that keep the broker busy until a time.
 type busyUntil time.Time
 
-func (busyUntil) Yield() func() { return func() {} }
-func (b busyUntil) Quiet() bool { return time.Now().After(time.Time(b)) }
+func (busyUntil) Yield() func()         { return func() {} }
+func (busyUntil) Replied(time.Duration) {}
+func (b busyUntil) Quiet() bool         { return time.Now().After(time.Time(b)) }
 
 func TestBrokerGetsTheWholeWaitOnceTheOtherScriptsAreQuiet(t *testing.T) {
 	for catchesUp, expires := range map[time.Duration]bool{65 * time.Second: false, 75 * time.Second: true} {
