@@ -52,11 +52,8 @@ func socketsBetween(local, remote int) (links []string) {
 // because processes and files come and go.
 func holdsSocket(pid string, sockets []string) bool {
 	dir := filepath.Join("/proc", pid)
-	files, _ := filepath.Glob(dir + "/fd/*")
-	for _, file := range files {
-		if link, _ := os.Readlink(file); slices.Contains(sockets, link) {
-			return true
-		}
+	if hasOpen(dir, sockets) {
+		return true
 	}
 	lists, _ := filepath.Glob(dir + "/task/*/children")
 	for _, list := range lists {
@@ -66,4 +63,13 @@ func holdsSocket(pid string, sockets []string) bool {
 		}
 	}
 	return false
+}
+
+// hasOpen reports whether the process with a directory in /proc has one of the sockets open.
+func hasOpen(dir string, sockets []string) bool {
+	files, _ := filepath.Glob(dir + "/fd/*")
+	return slices.ContainsFunc(files, func(file string) bool {
+		link, _ := os.Readlink(file)
+		return slices.Contains(sockets, link)
+	})
 }

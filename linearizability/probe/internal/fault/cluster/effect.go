@@ -6,12 +6,12 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"syscall"
 	"time"
-
-	"github.com/prometheus/procfs"
 )
 
 // This file checks that faults reach the servers. A signal goes to the process group of a node's command, to which a
@@ -75,36 +75,35 @@ func (c *Cluster) Suspend(nodes []int) (running int, _ error) {
 	return running, nil
 }
 
-// group returns the live processes of p's process group. Without Linux's /proc it returns none.
-func (p *Process) group() (live []procfs.Proc) {
+// group returns the directories in /proc of the live processes of p's process group. It finds none except on Linux.
+func (p *Process) group() (live []string) {
 	if syscall.Kill(-p.cmd.Process.Pid, 0) == syscall.ESRCH {
 		return nil
 	}
-	all, _ := procfs.AllProcs()
-	for _, proc := range all {
-		if id, _ := syscall.Getpgid(proc.PID); id != p.cmd.Process.Pid {
+	dirs, _ := filepath.Glob("/proc/[1-9]*") // the pattern is valid
+	for _, dir := range dirs {
+		pid, _ := strconv.Atoi(filepath.Base(dir))
+		if id, _ := syscall.Getpgid(pid); id != p.cmd.Process.Pid {
 			continue
 		}
-		if s, err := proc.Stat(); err == nil && (s.State != "Z" || s.NumThreads > 1) {
-			live = append(live, proc)
+		if status, err := os.ReadFile(dir + "/status"); err == nil && !zombie.Match(status) {
+			live = append(live, dir)
 		}
 	}
 	return live
 }
 
+// zombie matches the status of a process whose threads have all ended.
+var zombie = regexp.MustCompile(`(?s)\nState:\tZ.*\nThreads:\t1\n`)
+
 // listensElsewhere reports whether a socket listens on the port of addr, and p's process group is known not to hold it.
 func (p *Process) listensElsewhere(addr string) bool {
-	var files []string
-	for _, proc := range p.group() {
-		own, err := proc.FileDescriptorTargets()
-		if errors.Is(err, fs.ErrPermission) {
-			return false
-		}
-		files = append(files, own...)
-	}
 	port, _ := strconv.Atoi(Port(addr)) // Addr has written it
-	listeners := socketsBetween(port, 0)
-	return len(files) > 0 && len(listeners) > 0 && !slices.ContainsFunc(listeners, func(l string) bool { return slices.Contains(files, l) })
+	listeners, group := socketsBetween(port, 0), p.group()
+	return len(listeners) > 0 && len(group) > 0 && !slices.ContainsFunc(group, func(dir string) bool {
+		_, hidden := os.Readlink(dir + "/exe") // it needs the same permission as the open files
+		return hidden != nil || hasOpen(dir, listeners)
+	})
 }
 
 // HasData reports whether the data directory of any node has an entry, or had one at an earlier call. It is safe for
