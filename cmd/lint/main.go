@@ -62,6 +62,7 @@ func lint(root string) ([]finding, error) {
 	}
 	for _, p := range m.packages {
 		found = append(found, checkArrows(m, p)...)
+		found = append(found, checkSeed(m, p)...)
 		selfChecks, err := checkSelfCheckImports(m, p)
 		if err != nil {
 			return nil, err
