@@ -97,6 +97,7 @@ test-race: ## the concurrent packages of the probe and the server, under the rac
 	  ./linearizability/probe/internal/{play/runner,play/traffic,fault/...,adapter/external}
 	$(GO) test -race -short -vet off ./linearizability/probe -run 'Baseline|OldFailure|Known|Exhaustive|NodeThat|Crash|Once|Search|Refusals'
 
+test-full: export PURGELAB_RACY_TESTS := 1
 test-full: tools ## all tests with their exhaustive cases, then teeth
 	$(GO) test -timeout 60m ./...
 	$(BIN) teeth --out $(OUT)/teeth.md

@@ -38,7 +38,9 @@ func TestScripts(t *testing.T) {
 		RequireExplicitExec: true,
 		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": cmdExits, "rerun": cmdRerun},
 		Condition: func(name string) (bool, error) {
-			if name != "long" {
+			if name == "racy" {
+				return longtest.Racy(), nil
+			} else if name != "long" {
 				return false, fmt.Errorf("unknown condition %q", name)
 			}
 			return longtest.Enabled(), nil

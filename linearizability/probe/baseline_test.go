@@ -151,6 +151,7 @@ func TestBaselineNeedsScriptsAndABuild(t *testing.T) {
 // A crash state gets other reads than a replay of its script, which is all that the baseline can run. The linked NATS
 // server shows nats-killed-purge only at such reads.
 func TestOldFailureOfACrashStateIsOnlyCounted(t *testing.T) {
+	longtest.MarkRacy(t)
 	t.Parallel()
 	if testing.Short() || !powerfs.Available() {
 		t.Skip("needs FUSE, and boots hundreds of crash states; make test-full runs it")

@@ -181,6 +181,7 @@ func TestProgramOfKafkaReportShowsTheBug(t *testing.T) {
 	if !slices.Contains(strings.Fields(*brokers), "kafka") {
 		t.Skip("needs -brokers kafka; make brokers runs it")
 	}
+	longtest.MarkRacy(t) // the kill must come before the next checkpoint
 	r, report := reportOf(t, "kafka", "set checkpoint-ms=60000\nattempts 3\nappend m1 m2\ndelete-records at=m2\nkill all\n")
 	cache, err := tlc.CacheDir()
 	require.NoError(t, err)

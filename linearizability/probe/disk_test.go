@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/verdict"
 )
@@ -20,6 +21,7 @@ const (
 )
 
 func replayOnDisk(t *testing.T, disk, steps string) *Result {
+	longtest.MarkRacy(t)
 	if err := powerfs.Check(powerfs.Ext4); err != nil || !powerfs.Available() {
 		t.Skip("needs FUSE and ext4:", err)
 	}
@@ -36,6 +38,20 @@ func TestPowerLossOnExt4(t *testing.T) {
 	t.Parallel()
 	r := replayOnDisk(t, powerfs.Ext4, undonePurge)
 	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+	require.Nil(t, r.DiskReplay)
+	require.Regexp(t, `(?s)--disk ext4.*Disk: ext4`, string(readFile(t, r.BugReport)))
+}
+
+func TestUnsyncedNameIsLostOnExt4(t *testing.T) {
+	t.Parallel()
+	if err := powerfs.Check(powerfs.Ext4); err != nil {
+		t.Skip(err)
+	}
+	o := fileOptions(t, neverSyncsNames)
+	o.Disk, o.Replay = powerfs.Ext4, workload(t, "append m1\npower all")
+	r := mustRun(t, o)
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+	require.Equal(t, powerfs.Ext4, r.Disk)
 	require.Nil(t, r.DiskReplay)
 	require.Regexp(t, `(?s)--disk ext4.*Disk: ext4`, string(readFile(t, r.BugReport)))
 }

@@ -16,6 +16,9 @@ import (
 // TestBrokersShowTheirBugs replays.
 var natsBugs = []string{"naks", "purge-below", "count-pending"}
 
+// natsRaces lists the requests that use a consumer. Its goroutines race with the purges of even a single client.
+var natsRaces = []string{"poll-next", "new-consumers"}
+
 func nextSequence(t *testing.T, sub *nats.Subscription) uint64 {
 	got, err := sub.Fetch(1)
 	require.NoError(t, err)

@@ -14,7 +14,7 @@ import (
 func TestNATSSettingsInScripts(t *testing.T) {
 	for name, c := range map[string]struct{ script, recorded string }{
 		"gauges": {
-			"append m1 m2 m3\npoll key=consumer-3 max=2 strategy=next\ndelete-message at=m2",
+			"append m1 m2 m3\ncatch-up\npoll key=consumer-3 max=2 strategy=next\ndelete-message at=m2",
 			`"count":1,"ack_floor":0,"unacked_count":1,"redelivered_count":0`,
 		},
 		"time of a removed message": {
@@ -26,7 +26,7 @@ func TestNATSSettingsInScripts(t *testing.T) {
 			`"records":[{"p":"m1","at":1}]`,
 		},
 		"lowered limit": {"set keep=limit\nappend m1 m2 m3\npurge keep=1\nappend m4 m5", `"type":"ok","f":"purge","time"`},
-		"lifetime":      {"set message-ttl-s=1\nappend m1 m2\npurge keep=1", `"age":"1000000"`},
+		"lifetime":      {"set message-ttl-s=1\nwithout poll-next new-consumers\nappend m1 m2\npurge keep=1", `"age":"1000000"`},
 		"rewritten block": {
 			"set encryption=aes\nset blocks=medium\nset payload-bytes=900000\nwithout poll-next\nappend m1 m2 m3\npurge at=m3\nrestart all",
 			`{"p":"m3",`,
@@ -57,7 +57,7 @@ func TestNATSConsumerSeeksBothWays(t *testing.T) {
 	const poll = "poll key=consumer-1 max=1 strategy=next\n"
 	o := Defaults("nats")
 	o.Out = t.TempDir()
-	o.Replay = workload(t, "set storage=memory\nset consumers=changing\nappend m1 m2 m3\n"+
+	o.Replay = workload(t, "set storage=memory\nset consumers=changing\nappend m1 m2 m3\ncatch-up\n"+
 		poll+"seek-consumer at=m3 key=consumer-1\n"+poll+"seek-consumer at=m1 key=consumer-1\n"+poll)
 	r := mustRun(t, o)
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)

@@ -8,7 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -26,7 +28,9 @@ func testOptions(t *testing.T, target string) Options {
 	o := Defaults(target)
 	o.Out, o.Clients, o.Duration, o.FaultInterval = t.TempDir(), 4, time.Second, 50*time.Millisecond
 	if target == "nats" {
-		o.Without = natsBugs
+		if o.Without = natsBugs; !longtest.Racy() {
+			o.Clients, o.Without = 1, slices.Concat(natsBugs, natsRaces)
+		}
 	}
 	scratch := t.TempDir()
 	t.Setenv("TMPDIR", scratch)
@@ -96,7 +100,7 @@ func TestNATSPassesUnderPauses(t *testing.T) {
 	require.Equal(t, r.Settled, bytes.Count(history, []byte(`"f":"settled"`)))
 	require.Zero(t, r.Fences, "a paused server keeps its requests")
 	for _, f := range []string{"append", "poll", "purge", "settle", "list-offsets"} {
-		require.Contains(t, string(history), `"type":"ok","f":"`+f+`"`)
+		require.Equal(t, f != "settle" || longtest.Racy(), strings.Contains(string(history), `"type":"ok","f":"`+f+`"`), f)
 	}
 	require.Equal(t, len(r.Faults), bytes.Count(readFile(t, o.Out, FaultsFile), []byte("\n")))
 	require.Contains(t, string(readFile(t, o.Out, ReportFile)), r.Version)
@@ -121,7 +125,9 @@ func TestFaultsTakeEffect(t *testing.T) {
 			o.Faults, o.Nodes, o.Duration = []string{c.fault}, c.nodes, 2*time.Second
 			r := mustRun(t, o)
 			require.Positive(t, r.Effective()[c.fault], r.Reason)
-			require.NotEqual(t, verdict.Undecided, r.Verdict, r.Reason)
+			if longtest.Racy() { // the fault races a write
+				require.NotEqual(t, verdict.Undecided, r.Verdict, r.Reason)
+			}
 			if c.nodes > 1 {
 				require.Zero(t, r.Fences, "a surviving node may hold a request")
 			} else if c.fault == "kill-purge" && r.Unknown > o.Clients { // so a restart followed one of them
@@ -155,7 +161,10 @@ func TestEveryRequestedFaultRuns(t *testing.T) {
 	o.Faults, o.FaultInterval, o.Duration = []string{"restart", "kill-all"}, 1000*time.Hour, time.Millisecond
 	r := mustRun(t, o)
 	require.Equal(t, map[string]int{"restart": 1, "kill-all": 1}, r.Effective(), r.Reason)
-	require.NotEqual(t, verdict.Undecided, r.Verdict, r.Reason)
+	require.NotContains(t, r.Reason, "never took effect")
+	if longtest.Racy() { // the kill races a write
+		require.NotEqual(t, verdict.Undecided, r.Verdict, r.Reason)
+	}
 }
 
 func TestFaultThatNeverFiresIsUndecided(t *testing.T) {

@@ -11,13 +11,17 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"purgelab/docs/bugs"
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/script/source"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
@@ -50,8 +54,8 @@ func TestBrokersShowTheirBugs(t *testing.T) {
 			switch {
 			case fault.Needing(s.Faults(), fault.Disk) != nil && !powerfs.Available():
 				t.Skip(powerfs.ErrUnavailable)
-			case testing.Short() && (s.Nodes > 1 || s.Attempts > 3):
-				t.Skip("waits for an election or for luck; make test-full runs it")
+			case s.Attempts > 1 || s.Nodes > 1 || !s.Sequential(): // an election is a race too
+				longtest.MarkRacy(t)
 			}
 			o := brokerOf(t, &s, version)
 			if o.Replay = s.File; broker.Class(class).OfCounter() {
@@ -69,6 +73,27 @@ func TestBrokersShowTheirBugs(t *testing.T) {
 				require.Contains(t, string(readFile(t, r.BugReport)), "In step ")
 			}
 		})
+	}
+}
+
+// Each file is the history.jsonl of a replay of the racy script with its name.
+func TestStoredHistoriesShowTheirBugs(t *testing.T) {
+	const extension = ".jsonl.zst"
+	files, err := filepath.Glob("testdata/racy/*" + extension)
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	scripts, _, err := source.Find(TrackRecord)
+	require.NoError(t, err)
+	for _, file := range files {
+		i := slices.IndexFunc(scripts, func(s source.Script) bool { return filepath.Base(s.File)+extension == filepath.Base(file) })
+		require.GreaterOrEqual(t, i, 0, file)
+		class, _, _ := strings.Cut(strings.TrimPrefix(scripts[i].Text, "# "), " on ")
+		h, err := contract.Load(foreign.Purgelab, file)
+		require.NoError(t, err)
+		c, err := contract.Declared(h.Declared)
+		require.NoError(t, err)
+		shown := triage.Classes(runner.Check(t.Context(), runner.Observations{Contract: &c, History: h}).Violations)
+		assert.True(t, triage.Shows(shown, broker.Class(class)), "%s shows %v", file, shown)
 	}
 }
 

@@ -46,7 +46,7 @@ func TestNATSRetriesAndCumulativeAcks(t *testing.T) {
 }
 
 func TestNATSFollowerCatchesUpBySnapshot(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkRacy(t)
 	t.Parallel()
 	o := Defaults("nats")
 	o.Out, o.Replay = t.TempDir(), workload(t, "nodes 3\nappend m1\nrestart follower\npurge\nappend m2 dedup_id=m2\n"+
