@@ -96,6 +96,15 @@ func (r Request) Reply() string {
 	}, text)
 }
 
+// Required returns the reply that a program must get to show the failure, or "" for any. In a race, a broker may create a
+// consumer and still answer with an error. The consumer's own replies then show whether it exists.
+func (r *Reproducer) Required(q Request) string {
+	if q.F == operation.CreateConsumer && q.Reply() == "ok" && r.Races() {
+		return ""
+	}
+	return q.Reply()
+}
+
 // Sends reports whether a step has a request of one of the given kinds.
 func (r *Reproducer) Sends(fs ...string) bool {
 	return r.HasRequest(func(o *operation.Op) bool { return slices.Contains(fs, o.F) })
