@@ -255,7 +255,7 @@ func (p *Plan) addLane(theme, requests shortscript.Theme, pattern *pattern, t To
 // have the same faults in the same order, and the same Topic.Server.
 func (p *Plan) Next() (batch []*Case) {
 	if p.issued < len(p.protocol) {
-		batch = slices.Clone(p.protocol[p.issued:min(p.issued+p.size, len(p.protocol))])
+		batch = slices.Clone(p.protocol[p.issued:min(p.issued+p.nextSize(), len(p.protocol))])
 	} else {
 		batch = p.nextOfLanes()
 	}
@@ -273,9 +273,9 @@ func (p *Plan) nextOfLanes() (batch []*Case) {
 			return nil
 		}
 		limit, queues := max(first.rank()+batchRanks, 0), p.queues(first.sharesBatch)
-		topics, joining := p.size, p.size/requiredShare
+		topics, joining := p.nextSize(), p.Topics/requiredShare
 		if first.lane.theme == shortscript.Transfer && p.Topics > 1 && !p.SlowStart {
-			topics, joining = transferTopics*topics, transferTopics*joining
+			topics *= transferTopics
 		}
 		for weight := 0; weight < topics; {
 			q := lowest(queues)

@@ -2,8 +2,8 @@ package exhaustive
 
 import "time"
 
-// A batch reports its scripts when all have ended. The first batches are therefore small, and later ones as large as the
-// broker has shown that it can play in a short time.
+// A batch reports its scripts when all have ended. The first batch is therefore small. The next ones are large enough for a
+// search that has time for no others, and later ones as large as the broker has shown that it can play in a short time.
 const (
 	firstTopics = 24
 	// A batch should take batchTime, or cheapBatchTime if its broker starts and recovers quickly.
@@ -14,7 +14,15 @@ const (
 
 // BeginSmall makes the batches small, until Played shows that the broker takes larger ones. The order of the scripts
 // then depends on those calls too.
-func (p *Plan) BeginSmall() { p.size = min(firstTopics, p.Topics) }
+func (p *Plan) BeginSmall() { p.size = min(max(firstTopics, p.Topics/requiredShare), p.Topics) }
+
+// nextSize returns the part of Options.Topics that the next batch may have.
+func (p *Plan) nextSize() int {
+	if p.issued == 0 && p.size < p.Topics {
+		return firstTopics
+	}
+	return p.size
+}
 
 // Played takes the time that a batch has spent on its broker.
 func (p *Plan) Played(batch []*Case, took time.Duration) {
