@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"purgelab/linearizability/batch"
@@ -41,6 +42,7 @@ type sweeping struct {
 	*search
 	// running has a place for each probe that has begun.
 	running *traffic.Window
+	begun   atomic.Uint64
 }
 
 // Run runs the probes and groups their violations. It keeps result.SearchFile up to date, and returns
@@ -93,15 +95,18 @@ func (s *sweeping) seeds(yield func(uint64) bool) {
 
 func (s *sweeping) hasTime() bool { return s.timeLimit == 0 || time.Since(s.began) < s.timeLimit }
 
-func (s *sweeping) runSeed(ctx context.Context, seed uint64) (none struct{}, err error) {
+// runSeed runs the lowest seed that has not begun. The jobs get their places in any order, and a time limit
+// must leave no gap among the seeds.
+func (s *sweeping) runSeed(ctx context.Context, _ uint64) (none struct{}, err error) {
+	s.running.Acquire()
+	defer s.running.Release()
+	if ctx.Err() != nil || s.begun.Load() > 0 && !s.hasTime() {
+		return none, nil
+	}
+	seed := s.From + s.begun.Add(1) - 1
 	c, err := s.configure(seed)
 	if err != nil {
 		return none, play.Usage(err)
-	}
-	s.running.Acquire()
-	defer s.running.Release()
-	if ctx.Err() != nil || seed != s.From && !s.hasTime() {
-		return none, nil
 	}
 	c.Replied = s.running.Replied
 	p, err := runProbe(ctx, c, s.precedents, s.explainer)
