@@ -169,8 +169,10 @@ func (d *driver) startTasks(ctx, limited context.Context, spare bool) {
 }
 
 // decideUnplanned counts runs as further scripts.
-func (e *exploring) decideUnplanned(ctx context.Context, runs []*play.Recording) {
-	for _, r := range runs {
-		e.Record(&exhaustive.Case{Script: r.Script}, e.judge.DecideOne(ctx, r))
+func (e *exploring) decideUnplanned(ctx context.Context, recordings []*play.Recording) {
+	var runs []decide.Run
+	for _, r := range recordings {
+		runs = append(runs, decide.Run{Recording: r, Report: func(o decide.Outcome) { e.Record(&exhaustive.Case{Script: r.Script}, o) }})
 	}
+	e.judge.Decide(ctx, runs...)
 }
