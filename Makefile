@@ -35,7 +35,7 @@ STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 RELEASE     := d66708ee
 
 # Compilers and tests are short-lived, so less garbage collection saves time.
-test test-long test-race test-full check crash-points: export GOGC ?= 400
+test test-long test-race test-full check crash-points linearizability: export GOGC ?= 400
 
 # make help prints these groups, and then every other target that has a description.
 EVERYDAY     := build install demo test spec prove linearizability traces sweep clean
@@ -83,9 +83,12 @@ demo: tools ## proofs, models, fault-injected runs, traces and broker recordings
 	$(BIN) demo --out $(OUT)/demo
 
 # Many tests wait for servers, so two more packages run than there are cores, and the longest start first.
-# make check runs vet.
+# Results appear in the order of the packages, so a quick one precedes those. make check runs vet.
+PACKAGES = ./...
+
 test: tools ## the quick tests of every layer
-	$(GO) test -short -timeout 40m -vet off -p $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 2)) ./linearizability/probe ./cmd/purgelab ./...
+	$(GO) test -short -timeout 40m -vet off -p $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 2)) \
+	  ./impl/record ./linearizability/probe ./cmd/purgelab $(PACKAGES)
 
 test-long: export PURGELAB_LONG_TESTS := 1
 test-long: test ## also the searches that take long in real time, and the replays of stored runs
@@ -95,11 +98,13 @@ test-long: test ## also the searches that take long in real time, and the replay
 test-race: ## the concurrent packages of the probe and the server, under the race detector
 	$(GO) test -race -short -vet off ./impl/node ./cmd/purgelabd/internal/{broker,peer,listen,httpapi,kafkaapi} \
 	  ./linearizability/probe/internal/{play/runner,play/traffic,fault/...,adapter/external}
-	$(GO) test -race -short -vet off ./linearizability/probe -run 'Baseline|OldFailure|Known|Exhaustive|NodeThat|Crash|Once|Search|Refusals'
+	PURGELAB_LONG_TESTS=1 $(GO) test -race -short -vet off ./linearizability/probe ./linearizability/probe/internal/search \
+	  -run 'AtAnyInterrupt|OldFailuresAre|NodeThatExits|CrashThatDoes|HappensOnce|KnownScriptsExcuse|HangIsReported|WorstHarm'
 
 test-full: export PURGELAB_RACY_TESTS := 1
-test-full: tools ## all tests with their exhaustive cases, then teeth
+test-full: tools ## all tests with their exhaustive cases, the demo from an archive, and teeth
 	$(GO) test -timeout 60m ./...
+	.ci/installed-demo
 	$(BIN) teeth --out $(OUT)/teeth.md
 
 test-browser: ## test the failure page in headless Chromium
@@ -164,8 +169,11 @@ spec-mutations: tools ## mutate guards and proved actions of the specification a
 	$(GO) test ./traces/guards -timeout 12h -run TestGuards -guards $(GUARDS) -guards-kept ../../$(OUT)/spec-mutations -guards-page testdata/mutations.md -v
 	$(GO) test ./traces/proof -timeout 2h -run TestMutants -mutants -v
 
-linearizability: ## linearizability tests over SEEDS seeds
-	$(GO) test ./linearizability/... -seeds $(SEEDS)
+# These tests check the histories of simulated runs, and compare the checkers on generated histories.
+SEEDED := ./linearizability/run ./linearizability/check ./linearizability/foreign/contract
+
+linearizability: tools ## linearizability tests over SEEDS seeds
+	$(GO) test -timeout 0 -vet off $(SEEDED) -seeds $(SEEDS)
 
 # RabbitMQ comes from conda-forge, unless it is on PATH. Iggy has no package: set PURGELAB_IGGY.
 RABBITMQ := $(abspath .tools/rabbitmq)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/traces/tlc"
 )
 
@@ -170,6 +171,7 @@ func TestModelIsSpec(t *testing.T) {
 // TestDriftIsSeen changes one guard of the specification at a time and checks that the
 // comparison detects it.
 func TestDriftIsSeen(t *testing.T) {
+	longtest.Mark(t)
 	for _, drift := range []struct{ cfg, module, rule, other string }{
 		{"MCPartitionFew.cfg", "Contract.tla", `q.pos.o < 0 \/ q.pos.o >= End(c)`, `q.pos.o < 0 \/ q.pos.o > End(c)`},
 		{"MCPartitionFew.cfg", "Contract.tla", `IF q.g <= c.gen THEN Gives`, `IF q.g < c.gen THEN Gives`},

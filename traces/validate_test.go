@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
+	"purgelab/linearizability/longtest"
 	"purgelab/traces/tlc"
 )
 
@@ -93,6 +94,7 @@ func TestRejectionInJSON(t *testing.T) {
 // Progress is reported after each part of a long trace, and after an interrupt the report says how
 // many steps were accepted.
 func TestInterruptedBetweenParts(t *testing.T) {
+	longtest.Mark(t)
 	tool := FindTLC(t)
 	ctx, stop := context.WithCancel(context.Background())
 	want := []int{20, 40, 60} // parts of the group piece, which is validated first

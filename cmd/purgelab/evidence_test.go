@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 )
@@ -58,6 +59,7 @@ func (e evidence) reproduces(t *testing.T) bool {
 // TestEvidence renders the embedded guarantee matrix outside the checkout, and runs a sample of the
 // commands that it cites. Each must violate the property for which it is cited.
 func TestEvidence(t *testing.T) {
+	longtest.Mark(t)
 	t.Chdir(t.TempDir())
 	require.Equal(t, exitPass, execute(context.Background(), []string{"matrix", "--embedded", "--out", "out/matrix.md"}, io.Discard, io.Discard))
 	page, err := os.ReadFile("out/matrix.md")

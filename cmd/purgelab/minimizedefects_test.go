@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/faults"
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/minimize"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
@@ -87,6 +88,7 @@ func strike(t *testing.T, file string) int {
 
 // The command minimize --defects saves the inputs of each minimized run beside the table.
 func TestTableKeepsSmallRuns(t *testing.T) {
+	longtest.Mark(t)
 	t.Chdir(t.TempDir())
 	var out bytes.Buffer
 	require.Equal(t, exitPass, execute(context.Background(), []string{"minimize", "--defects", "new/table.md", "concurrent-purge-proposals", "end-from-records"}, &out, io.Discard))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 )
@@ -53,6 +54,7 @@ func TestFailureGroupsArePrinted(t *testing.T) {
 // An interrupted sweep keeps its finished runs, and repeating the command gives the same result
 // as an uninterrupted one. If it has seen a violation, it fails and is not undecided.
 func TestInterruptedSweep(t *testing.T) {
+	longtest.Mark(t)
 	t.Chdir(t.TempDir())
 	sweep := func(ctx context.Context, args ...string) (code int, out, log string) {
 		var o, l bytes.Buffer

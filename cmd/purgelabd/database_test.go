@@ -18,6 +18,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
 	"purgelab/impl/engine/store"
 	"purgelab/impl/replica"
+	"purgelab/linearizability/longtest"
 	"purgelab/model/op"
 )
 
@@ -114,6 +115,7 @@ func testFullDatabase(t *testing.T, deletion, capacity int, o servertest.Options
 }
 
 func TestFullDatabaseFileComesBack(t *testing.T) {
+	longtest.Mark(t)
 	for i, engine := range fileEngines() {
 		for deletion, d := range deletions {
 			for _, nodes := range []int{1, 3} {
@@ -185,6 +187,7 @@ func TestDatabaseQuota(t *testing.T) {
 
 // A journal on the same disk needs the space that a purge frees in a database file.
 func TestPurgeShrinksTheDatabaseFile(t *testing.T) {
+	longtest.Mark(t)
 	for _, engine := range fileEngines() {
 		t.Run(engine, func(t *testing.T) {
 			t.Parallel()

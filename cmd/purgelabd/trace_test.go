@@ -23,6 +23,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/linearizability/longtest"
 	"purgelab/model/op"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
@@ -147,9 +148,7 @@ func TestLiveTraces(t *testing.T) {
 
 // A server is killed under load and restarted, twice, and its one trace is accepted.
 func TestTraceOfAKilledServer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes and TLC")
-	}
+	longtest.Mark(t)
 	var list []*traces.Trace
 	for _, c := range []struct{ design, storage string }{{"ordered", "turso:"}, {"advance", "turso:"}, {"ordered", ""}, {"reset-record", ""}} {
 		node, dir := servertest.New(t, servertest.Options{}).Nodes[0], t.TempDir()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
@@ -92,6 +93,7 @@ func (g *generator) goWrong(r *op.Request, before *model.State, reply op.Reply) 
 // TestBugsFail verifies the checker: it must detect each kind of injected bug, with and
 // without unknown outcomes.
 func TestBugsFail(t *testing.T) {
+	longtest.Mark(t)
 	for b := none + 1; b < bugs; b++ {
 		for _, unknown := range []float64{0, 0.1} {
 			count := map[verdict.Verdict]int{}

@@ -14,6 +14,7 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
 	"purgelab/linearizability/internal/shortscript"
+	"purgelab/linearizability/longtest"
 	"purgelab/model/op"
 )
 
@@ -44,6 +45,7 @@ func searches() (all []Options) {
 }
 
 func TestMatrix(t *testing.T) {
+	longtest.Mark(t)
 	for _, o := range searches() {
 		name := "guided"
 		if o.Setups == 0 {

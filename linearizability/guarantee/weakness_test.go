@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/faults"
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 )
@@ -75,6 +76,7 @@ func TestWeaknessesAreThoseOfTheDesign(t *testing.T) {
 // policy. A policy that is not simulated under process crashes therefore inherits the expected
 // violations of the policy that fsyncs first.
 func TestWeaknessesOfOtherPolicies(t *testing.T) {
+	longtest.Mark(t)
 	for _, c := range []struct {
 		seed       uint64
 		properties []string

@@ -67,6 +67,7 @@ func TestFurtherTopicIsChecked(t *testing.T) {
 }
 
 func TestClientLeavesTheKilledNode(t *testing.T) {
+	longtest.Mark(t)
 	t.Parallel()
 	o := pythonMock(t, "cluster.py {node} {port} {data} {addrs} bad-missed-purge", "fwd.py")
 	o.Replay = workload(t, "nodes 3\nappend m1 m2\ncatch-up\nkill follower\ndelete-records at=-1\nheal")

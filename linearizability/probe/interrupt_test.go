@@ -15,11 +15,9 @@ import (
 
 // Under the race detector, this test also covers the paths on which the scripts of a batch end early.
 func TestSearchOfACorrectBrokerIsUndecidedAtAnyInterrupt(t *testing.T) {
+	longtest.Mark(t)
 	t.Parallel()
-	rounds := 2
-	if longtest.Enabled() {
-		rounds = 8
-	}
+	const rounds = 8
 	random := rand.New(rand.NewPCG(77, 0))
 	for round := range rounds {
 		nodes, delay := 1+round%2*2, time.Duration(random.IntN(2000))*time.Millisecond

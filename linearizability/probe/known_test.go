@@ -21,6 +21,7 @@ import (
 )
 
 func TestKnownScriptsDoNotFailTheRun(t *testing.T) {
+	longtest.Mark(t)
 	t.Parallel()
 	first := exhaustiveMock(t, subjectProfile(), "blocks:ignores-keep", 2)
 	r := explore(t, first)
@@ -107,6 +108,7 @@ func TestSweepLooksPastAKnownBug(t *testing.T) {
 
 // One topic brings purged messages back after a power loss, and the others lose their messages.
 func TestSweepKeepsHarmsApartUnderDiskFaults(t *testing.T) {
+	longtest.Mark(t)
 	t.Parallel()
 	if !powerfs.Available() {
 		t.Skip(powerfs.ErrUnavailable)

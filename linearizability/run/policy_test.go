@@ -10,6 +10,7 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/impl/transfer"
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 )
@@ -17,6 +18,7 @@ import (
 // Under every durability policy, a partition keeps the data that the policy promises, and continues
 // after some or all replicas lose their state. The runs exercise every required event.
 func TestPolicies(t *testing.T) {
+	longtest.Mark(t)
 	const enough = 8 // seeds after which every required case has occurred
 	p := &Policies{Settings: Settings{Partitions: 2, Faults: "all"}, From: 1, To: seeds.OrShort(max(enough, seeds.Count()/5), 1)}
 	all, err := p.Run(context.Background())

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/tlc"
@@ -43,6 +44,7 @@ func TestSweepJudgesTraces(t *testing.T) {
 
 // A rejected trace fails its run, and the run directory holds the explanation.
 func TestSweepKeepsRejectedTraces(t *testing.T) {
+	longtest.Mark(t)
 	s := Settings{Faults: "all", Ops: 40, Defect: "local-boundary"}
 	w := &Sweep{Settings: s, From: 1, To: seeds.OrShort(uint64(4), 1), Out: t.TempDir(), Traces: traceJudge(t)}
 	sum, err := w.Run(context.Background())

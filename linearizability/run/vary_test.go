@@ -13,6 +13,7 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 )
@@ -357,6 +358,7 @@ func TestProbesLeaveTheRunUnchanged(t *testing.T) {
 
 // A run ends even if a defect makes two replicas reject each other's logs for ever.
 func TestLivelockEndsTheRun(t *testing.T) {
+	longtest.Mark(t)
 	r, err := Run(t.Context(), Settings{Seed: 181, Ops: 120, Faults: "all", Defect: "stale-candidate-elected", NoTrace: true})
 	require.NoError(t, err)
 	reason, _ := r.Violates("NoStuckReplica")

@@ -150,6 +150,7 @@ func TestRoundTrips(t *testing.T) {
 
 // TLC finds the stored counterexample again, or another one that reproduces the violation.
 func TestFoundAgain(t *testing.T) {
+	longtest.Mark(t)
 	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
 	require.NoError(t, err)
 	all, err := models.Load(specDir)

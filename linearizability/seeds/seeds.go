@@ -1,7 +1,7 @@
 // Package seeds defines the -seeds flag of the randomized tests below linearizability/. go test
 // passes a flag to every package that it tests, so each of them imports this one. For example:
 //
-//	go test ./linearizability/... -seeds 500
+//	go test ./linearizability/run -seeds 500
 //
 // Only tests import it.
 package seeds

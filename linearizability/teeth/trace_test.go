@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
@@ -54,6 +55,7 @@ func scripted(others tlc.Verdict) validateFunc {
 // A trace that is undecided because of silent disk corruption does not end the search. It counts
 // neither as catching the defect, nor as missing it, nor as a pass without the defect.
 func TestUndecidedTraceIsNoEvidence(t *testing.T) {
+	longtest.Mark(t)
 	ctx, h := context.Background(), corruptedRun(t)
 	search := func(v tlc.Verdict, failing []uint64) Cell {
 		one := *h

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/longtest"
 )
 
 // tool finds TLC as users do; without Java or Maven the test fails and says
@@ -55,6 +57,7 @@ func TestLiveRuns(t *testing.T) {
 
 // A liveness check runs with one TLC worker, but a safety PROPERTY keeps all its workers.
 func TestLivenessHasOneWorker(t *testing.T) {
+	longtest.Mark(t)
 	for _, c := range []struct {
 		module, config, property string
 		workers                  int

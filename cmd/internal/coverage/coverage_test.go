@@ -50,6 +50,7 @@ func TestCoverageGate(t *testing.T) {
 // situation, the test takes the first trace that contains it and removes one of the required kinds
 // of event at a time. The situation must then no longer be counted.
 func TestSituationsNeedTheirEvents(t *testing.T) {
+	longtest.Mark(t)
 	is := func(kind string, actions ...observe.Action) func(observe.Event) bool {
 		return func(e observe.Event) bool {
 			return slices.Contains(actions, e.Action) && (kind == "" || e.Kind == kind)

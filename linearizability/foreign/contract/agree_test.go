@@ -13,6 +13,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
@@ -173,6 +174,7 @@ func TestRightHistoriesPass(t *testing.T) {
 
 // The fast search, porcupine and a search without reductions agree under every contract.
 func TestCheckersAgree(t *testing.T) {
+	longtest.Mark(t)
 	for _, w := range slices.Concat(worlds, lifecycleWorlds) {
 		t.Run(w.name+w.limits.String(), func(t *testing.T) {
 			count, runs := map[bool]uint64{}, 60*seedCount()

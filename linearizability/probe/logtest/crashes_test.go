@@ -168,9 +168,7 @@ func (l *savedLog) DeleteBefore(offset int64) error {
 }
 
 func TestCrashesPassesACorrectLog(t *testing.T) {
-	if testing.Short() {
-		t.Skip("TestExampleCrashes runs the required trials")
-	}
+	longtest.Mark(t)
 	Config{Steps: 2, MaxFreeDelay: time.Second, SkipWithoutFUSE: true}.TestCrashes(t, openSaved(""))
 }
 
@@ -211,6 +209,7 @@ func TestCrashesKeepsMappedWritesAtAKill(t *testing.T) {
 }
 
 func TestCrashesReportsEachFlaw(t *testing.T) {
+	longtest.Mark(t)
 	for flaw, report := range map[string]string{
 		skipsDirectoryFsync: `(?s)purged message returned.*\n    power all keep=journaled\n.*4  rename +log.tmp to log\n.*an fsync of the data directory after the rename.*ext4 can leave`,
 		swallowsFsyncError:  `(?s)purged message returned.*\n    error-call all fsync \.\n.*fsync +\.   <== FAILED: EIO`,
@@ -261,6 +260,7 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 
 // The test program runs itself, to see a test fail.
 func TestCrashesNeverPassesWithoutFUSE(t *testing.T) {
+	longtest.Mark(t)
 	const variable = "LOGTEST_WITHOUT_FUSE"
 	if mode := os.Getenv(variable); mode != "" {
 		Config{Steps: 2, SkipWithoutFUSE: mode != "default"}.testCrashes(t, openSaved(mode), func() bool { return false })

@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/longtest"
 )
 
 // memoryLog has every optional method. It is correct unless it has a bug.
@@ -101,6 +103,7 @@ func (l *memoryLog) Reopen() error {
 }
 
 func TestCorrectLogsPass(t *testing.T) {
+	longtest.Mark(t)
 	for _, restarts := range []bool{false, true} {
 		Config{Steps: 3, RestartsOffsets: restarts, MessageBytes: 10}.Test(t, func(*testing.T) Log { return &memoryLog{restarts: restarts} })
 	}

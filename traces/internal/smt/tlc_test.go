@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
 )
@@ -44,6 +45,7 @@ var instances = []instance{
 // The translation allows exactly the initial states and the transitions that TLC generates. Z3
 // considers every next state, not only those of the bounded instance.
 func TestSameTransitionsAsTLC(t *testing.T) {
+	longtest.Mark(t)
 	for i, in := range instances {
 		if testing.Short() && i > 0 {
 			continue

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
+	"purgelab/linearizability/longtest"
 )
 
 // row is one test that runs on every storage engine, and one row of the table of results.
@@ -55,6 +56,7 @@ var rows = []row{
 // TestEngines runs every test of the suite on every storage engine. With -engines it prints a table
 // of the results.
 func TestEngines(t *testing.T) {
+	longtest.Mark(t)
 	t.Parallel()
 	engines := append([]storagetest.Engine{segments}, storagetest.Engines(t)...)
 	// The in-memory engine never compacts its journal, so it sends no snapshots.
