@@ -63,13 +63,16 @@ func (c *specCheck) runChanged(cmd *cobra.Command, dir string) error {
 func (c *changeCheck) arguments() []string {
 	var args []string
 	for _, o := range c.outcomes {
-		if isConfigFile(o.Model.Name) {
-			args = append(args, relativeToWorkDir(o.Model.Cfg))
-		} else {
-			args = append(args, o.Model.Name)
-		}
+		args = append(args, modelArgument(o.Model))
 	}
 	return args
+}
+
+func modelArgument(m models.Model) string {
+	if isConfigFile(m.Name) {
+		return relativeToWorkDir(m.Cfg)
+	}
+	return m.Name
 }
 
 // print writes one line: value with --json, and the formatted text otherwise.
@@ -113,7 +116,7 @@ func (c *changeCheck) check() (string, error) {
 	case err != nil:
 		return "", usageError("%s: %w", relativeToWorkDir(c.dir), err)
 	case len(plan.Changes)+len(plan.Models) == 0:
-		return "every definition has the same syntax tree as before", nil
+		return "only the layout changed: every token and syntax tree is as before", nil
 	}
 	c.printPlan(plan)
 	if err := c.checkModels(tool, plan); err != nil {
@@ -125,6 +128,9 @@ func (c *changeCheck) check() (string, error) {
 	}
 	if err := c.checkReach(tool, plan, proved); err != nil {
 		return "", err
+	}
+	if err := c.printBounds(plan); err != nil {
+		return "", undecidedError("%w", err)
 	}
 	reason := "no counterexample within the bounds of " + plural(len(plan.Models), "model")
 	if len(plan.Omitted) > 0 {
@@ -147,6 +153,27 @@ func (c *changeCheck) printPlan(plan *models.Plan) {
 			"checking %s, cheapest first: about %s of processor time if none fails",
 			plural(len(plan.Models), "model"), time.Duration(plan.Seconds())*time.Second)
 	}
+}
+
+// printBounds prints the bounds of the models, and the command that raises one of the cheapest model.
+func (c *changeCheck) printBounds(plan *models.Plan) error {
+	list, err := plan.Bounds()
+	if err != nil {
+		return err
+	}
+	for _, b := range list {
+		c.print(b, "%-8s %s: %s", "bounds", b.Model, cmp.Or(strings.Join(b.Limits, " "), "set in its module"))
+	}
+	if i := slices.IndexFunc(list, func(b models.Bounds) bool { return b.Raised != "" }); i >= 0 {
+		m := plan.Models[slices.IndexFunc(plan.Models, func(m models.Model) bool { return m.Name == list[i].Model })]
+		line := replayLine(c.cmd).Flag("set", list[i].Raised)
+		if isConfigFile(m.Name) {
+			line.Flag("module", strings.TrimSuffix(filepath.Base(m.Module), ".tla"))
+		}
+		command := line.Args(modelArgument(m)).String()
+		c.print(map[string]any{"raise_with": command}, "to raise a bound: %s", command)
+	}
+	return nil
 }
 
 func (c *changeCheck) checkModels(tool tlc.Tool, plan *models.Plan) error {
@@ -207,7 +234,9 @@ func (c *changeCheck) checkReach(tool tlc.Tool, plan *models.Plan, proved []stri
 	var missed []string
 	for _, r := range reaches {
 		c.print(r, "%s: %s", r.Name, cmp.Or(r.Note, fmt.Sprintf("taken %s in %s", plural(int(r.Steps), "time"), plural(r.Models, "model"))))
-		if !r.Reached {
+		if r.Line > 0 {
+			missed = append(missed, fmt.Sprintf("%s at line %d", r.Name, r.Line))
+		} else if !r.Reached {
 			missed = append(missed, r.Name)
 		}
 	}

@@ -27,6 +27,10 @@ func TestSpecCheckChanged(t *testing.T) {
 		{"early reclaim", "Ordered.tla", "    /\\ disk.marker.st = \"complete\"\n", "", true, exitViolated,
 			`(?s)changed  Ordered!Reclaim\n.*4  Reclaim\(g=0\).*verdict fail: ordered-local-demo violates Bootable`},
 		{"unused", "Recovery.tla", "Asked ==", "Spare == 1\nAsked ==", true, exitUndecided, "no model reaches Recovery!Spare"},
+		{"unevaluated", "models/MCKeepLast.tla", "After(follower, log[applied'])", "IF applied < 5 THEN After(follower, log[applied']) ELSE Empty",
+			true, exitUndecided, `no model evaluates MCKeepLast.tla:\d+ \(Empty\)`},
+		{"harmless", "models/MCKeepLast.tla", "applied < Len(log)", "applied # Len(log)", true, exitPass,
+			`(?s)bounds   keep-cutoff: .*Max.*to raise a bound: purgelab spec check .*--set Max\w+=\d.*verdict pass`},
 		{"syntax", "Recovery.tla", "Asked ==", "Asked == (", true, exitUsage, "syntax error in Recovery.tla"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -35,7 +35,8 @@ func newSpecCheckCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check [NAME | FILE.cfg]...",
 		Short: "Model-check the specification with TLC",
-		Long: `Run TLC on the named models, on your own configuration files, or on a tier.
+		Long: `Run TLC on the named models, on your own configuration files, or on a tier:
+one of the nested sets of models demo, smoke, full and nightly.
 
 A model passes if TLC finds what the manifest expects: no violation, or, for a
 defect, witness or limit, a violation of one particular property. The number of
@@ -45,8 +46,9 @@ A FILE.cfg that the manifest does not list is expected to have no violation.
 --changed finds the definitions in which --spec differs from the built-in
 specification. It runs the models of the full tier (or of --tier) that depend on
 them, the witnesses, and the proof of a changed proved module. It starts with the
-cheapest, and stops at the first failure. The result is undecided if no model
-reaches a changed definition, or if the change disables an action.
+cheapest, and stops at the first failure. An edit outside the definitions counts
+as a change of the whole module. The result is undecided if no model evaluates a
+changed expression, or if the change disables an action. A pass prints its bounds.
 
 A counterexample is printed as a table of steps when a model is named or fails;
 --html also writes a page that shows the replicas' states after each step.

@@ -64,8 +64,9 @@ func keysOfBoth[V any](a, b map[string]V) []string {
 func (e *Edit) Empty() bool { return len(e.Modules)+len(e.configured)+len(e.after.unlisted()) == 0 }
 
 // Change is a definition, declaration, assumption or theorem whose syntax tree differs from the original.
+// It is a whole module if other text of that module differs.
 type Change struct {
-	Name string `json:"definition"` // Module!Name
+	Name string `json:"definition"` // Module!Name, or Module
 	How  string `json:"change"`     // changed, added or removed
 }
 
@@ -78,7 +79,7 @@ type Plan struct {
 	Models, Omitted []Model
 
 	edit *Edit
-	uses map[string]map[string]bool // the IDs of the units on which each model depends
+	uses map[string]map[string]bool // see revision.usedBy
 }
 
 // Plan parses both copies, and selects the models that depend on a changed definition:
@@ -94,6 +95,10 @@ func (e *Edit) Plan(ctx context.Context, tool tlc.Tool, tier string) (*Plan, err
 	if err := e.parse(ctx, tool); err != nil {
 		return nil, err
 	}
+	return e.plan(tier)
+}
+
+func (e *Edit) plan(tier string) (*Plan, error) {
 	p := &Plan{edit: e, Changes: e.changes(), uses: map[string]map[string]bool{}}
 	list := slices.Clone(e.after.models)
 	for _, path := range e.after.unlisted() {
@@ -152,7 +157,7 @@ func (e *Edit) changes() []Change {
 	for _, id := range keysOfBoth(before, after) {
 		switch was, is := before[id], after[id]; {
 		case was != nil && is != nil:
-			if was.Digest != is.Digest {
+			if was.Tree.Digest != is.Tree.Digest {
 				changes = append(changes, Change{id, "changed"})
 			}
 		case !slices.Contains(e.Modules, cmp.Or(was, is).Body.Module): // only one copy imports the module
@@ -162,12 +167,22 @@ func (e *Edit) changes() []Change {
 			changes = append(changes, Change{id, "removed"})
 		}
 	}
-	return changes
+	return append(changes, e.unexplained(changes)...)
 }
 
-// touches reports whether one of the units with the given IDs has changed.
+// touches reports whether one of the units with the given IDs has changed, or belongs to a module that
+// has changed as a whole.
 func (p *Plan) touches(ids map[string]bool) bool {
-	return slices.ContainsFunc(p.Changes, func(c Change) bool { return ids[c.Name] })
+	return slices.ContainsFunc(p.Changes, func(c Change) bool {
+		if !strings.Contains(c.Name, "!") {
+			for id := range ids {
+				if strings.HasPrefix(id, c.Name+"!") {
+					return true
+				}
+			}
+		}
+		return ids[c.Name]
+	})
 }
 
 // users returns the models of a list that depend on the unit with the given ID.
@@ -175,9 +190,9 @@ func (p *Plan) users(id string, list []Model) []Model {
 	return slices.DeleteFunc(slices.Clone(list), func(m Model) bool { return !p.uses[m.Name][id] })
 }
 
-// Alters reports whether the edit changes the syntax tree of the module in the named file.
+// Alters reports whether the edit changes the module in the named file.
 func (p *Plan) Alters(file string) bool {
-	return slices.ContainsFunc(p.Changes, func(c Change) bool { return strings.HasPrefix(c.Name, moduleName(file)+"!") })
+	return slices.ContainsFunc(p.Changes, func(c Change) bool { return strings.HasPrefix(c.Name+"!", moduleName(file)+"!") })
 }
 
 // provedBy reports whether the proof of the module in the named file uses the unit with the given ID.

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
@@ -27,6 +26,8 @@ type Reach struct {
 	Models int   `json:"models,omitempty"`
 	// Note says which check reached a definition that has no Steps, or why none did.
 	Note string `json:"note,omitempty"`
+	// Line locates, in the definition's module, the first changed expression that no model evaluated.
+	Line int `json:"line,omitempty"`
 }
 
 func isAction(u *sany.Unit) bool { return u.Operator && u.Level == sany.ActionLevel }
@@ -71,88 +72,70 @@ func (p *Plan) taken(u *sany.Unit, outcomes []Outcome) Reach {
 func (p *Plan) Reach(ctx context.Context, tool tlc.Tool, o Options, outcomes []Outcome, proved []string) ([]Reach, error) {
 	var list []Reach
 	for _, c := range p.Changes {
-		u := p.edit.after.outline.Units[c.Name]
-		if u == nil {
+		if c.How == "removed" {
 			continue
 		}
-		r := p.taken(u, outcomes)
+		u, r := p.edit.after.outline.Units[c.Name], Reach{Name: c.Name}
+		var changed []tlc.Span
+		if u != nil {
+			r, changed = p.taken(u, outcomes), p.edit.changedExpressions(u)
+		}
 		switch users := p.users(c.Name, p.Models); {
-		case r.Reached || r.Note != "":
+		case r.Note != "":
 		case slices.ContainsFunc(proved, func(file string) bool { return p.provedBy(file, c.Name) }):
-			r.Reached, r.Note = true, "used by the proof"
+			if !r.Reached {
+				r.Reached, r.Note = true, "used by the proof"
+			}
 		case len(users) == 0 && len(p.users(c.Name, p.Omitted)) > 0:
 			r.Note = "only models of a larger tier use it"
 		case len(users) == 0:
 			r.Note = "no model uses it, or the configurations replace it"
-		case !u.Operator || u.Level == sany.TemporalLevel:
+		case len(changed) == 0:
 			r.Reached, r.Note = true, "used by "+users[0].Name
 		default:
-			model, err := p.evaluator(ctx, tool, o, u, outcomes)
-			if err != nil {
+			var model string
+			var err error
+			if changed, model, err = p.unevaluated(ctx, tool, o, c.Name, changed, outcomes); err != nil {
 				return nil, err
 			}
-			r.Note = "no model evaluates it"
-			if model != "" {
-				r.Reached, r.Note = true, "evaluated in "+model
+			if r.Reached = len(changed) == 0; !r.Reached {
+				r.Note = "no model evaluates " + p.edit.after.describe(changed[0])
+			} else if r.Steps == 0 {
+				r.Note = "evaluated in " + model
 			}
+		}
+		if !r.Reached && len(changed) > 0 {
+			r.Line = changed[0].From.Line
 		}
 		list = append(list, r)
 	}
 	return list, nil
 }
 
-// evaluator returns the name of a model that evaluates operator u, or "". TLC's coverage omits many
-// expressions. If it does not show u, the models run again on a copy in which evaluating u is an error.
-func (p *Plan) evaluator(ctx context.Context, tool tlc.Tool, o Options, u *sany.Unit, outcomes []Outcome) (string, error) {
-	inside := func(c tlc.ExpressionCount) bool { return c.Count > 0 && u.Body.Contains(c.Span) }
-	for _, passed := range outcomes {
-		if slices.ContainsFunc(passed.Result.Expressions, inside) {
-			return passed.Model.Name, nil
-		}
+// changedExpressions returns the expressions of unit u that a model must evaluate to exercise the edit.
+func (e *Edit) changedExpressions(u *sany.Unit) []tlc.Span {
+	var old *sany.Branch
+	if was := e.before.outline.Units[u.ID()]; was != nil {
+		old = was.Tree
 	}
-	scratch, err := os.MkdirTemp("", "purgelab-reach-")
-	if err != nil {
-		return "", err
-	}
-	defer os.RemoveAll(scratch)
-	for name, text := range p.edit.after.modules {
-		if name == u.Body.Module {
-			text = failBefore(text, u.Body.From)
-		}
-		if err := os.WriteFile(filepath.Join(scratch, name+".tla"), []byte(text), 0o666); err != nil {
-			return "", err
-		}
-	}
-	for _, m := range p.users(u.ID(), p.Models) {
-		m.Module, m.Cfg = filepath.Base(m.Module), tlc.Locate(p.edit.after.dir, m.Cfg)
-		again := checkOne(ctx, tool, m.Uncounted(), Options{Dir: scratch, Workers: o.Workers, Timeout: o.Timeout})
-		switch {
-		case again.Result != nil && again.Result.Code != tlc.CodeParse && len(again.Result.Errors) > 0:
-			return m.Name, nil
-		case again.Verdict != tlc.Pass:
-			return "", fmt.Errorf("cannot tell whether %s evaluates %s: %s", m.Name, u.ID(), again.Problem)
-		}
-	}
-	return "", nil
+	// TLC gives no value to a declaration, an instance or a temporal formula as a whole.
+	return slices.DeleteFunc(u.Tree.Changed(old), func(s tlc.Span) bool {
+		return s == u.Body && (!u.Operator || u.Level == sany.TemporalLevel)
+	})
 }
 
-// failBefore puts a condition that TLC cannot evaluate before the expression at a position. The
-// expression keeps its columns, on which its meaning depends.
-func failBefore(text string, at tlc.Position) string {
-	const tabWidth = 8 // as SANY counts it
-	lines := strings.SplitAfter(text, "\n")
-	line, column := lines[at.Line-1], 1
-	for i, c := range line {
-		if column >= at.Column {
-			lines[at.Line-1] = line[:i] + " IF (CHOOSE purgelab_none \\in {} : TRUE) THEN FALSE ELSE\n" + strings.Repeat(" ", column-1) + line[i:]
-			break
-		}
-		if c == '\t' {
-			column += tabWidth - 1 - (column-1)%tabWidth
-		}
-		column++
+// describe returns the place of an expression, and its first line.
+func (r *revision) describe(s tlc.Span) string {
+	text := r.modules[s.Module]
+	line := slices.DeleteFunc(tokensOf(text), func(t token) bool {
+		return t.at.Line != s.From.Line || !s.Contains(tlc.Span{Module: s.Module, From: t.at, To: t.at})
+	})
+	place := fmt.Sprintf("%s.tla:%d", s.Module, s.From.Line)
+	if len(line) == 0 {
+		return place
 	}
-	return strings.Join(lines, "")
+	last := line[len(line)-1]
+	return fmt.Sprintf("%s (%s)", place, oneLine(text[line[0].offset:last.offset+len(last.text)]))
 }
 
 // Disabled is an action that a model takes only in the original specification.

@@ -1,8 +1,11 @@
 package models
 
 import (
+	"os"
 	"regexp"
 	"strings"
+
+	"purgelab/traces/tlc"
 )
 
 // TLC accepts a value for every constant that a module declares, even if the model never uses it. A
@@ -14,6 +17,16 @@ import (
 // name is the first group. Only definitions that start a line without indentation begin a unit.
 var reUnit = regexp.MustCompile(`(?m)^(?:(?:LOCAL\s+)?(\w+)\s*(?:\([^()=]*\)|\[[^=\n]*\])?\s*==|` +
 	`(?:CONSTANTS?|VARIABLES?|ASSUME|ASSUMPTION|THEOREM|EXTENDS|RECURSIVE)\b)`)
+
+// Names returns the names on which model m of the specification in dir can depend.
+func (m Model) Names(dir string) (map[string]bool, error) {
+	cfg, err := os.ReadFile(tlc.Locate(dir, m.Cfg))
+	if err != nil {
+		return nil, err
+	}
+	dirs, root := searchPath(dir, m.Module)
+	return namesRead(dirs, root, string(cfg))
+}
 
 // namesRead returns the names on which the formulas of a TLC configuration depend, after the
 // configuration's replacements. The modules are root and those that it imports from dirs.

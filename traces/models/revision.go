@@ -18,9 +18,10 @@ import (
 type revision struct {
 	dir     string
 	models  []Model
-	modules map[string]string // the text of each module, by name
-	configs map[string]string // the text of each configuration, by path
-	outline *sany.Outline     // set by parse
+	modules map[string]string   // the text of each module, by name
+	configs map[string]string   // the text of each configuration, by path
+	imports map[string][]string // the words of each module's EXTENDS and INSTANCE clauses
+	outline *sany.Outline       // set by parse
 }
 
 func readRevision(dir string) (*revision, error) {
@@ -32,7 +33,7 @@ func readRevision(dir string) (*revision, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &revision{dir: dir, models: list, modules: map[string]string{}, configs: map[string]string{}}
+	r := &revision{dir: dir, models: list, modules: map[string]string{}, configs: map[string]string{}, imports: map[string][]string{}}
 	paths := map[string]bool{}
 	for _, m := range list {
 		paths[tlc.Locate(dir, m.Module)], paths[tlc.Locate(dir, m.Cfg)] = true, true
@@ -58,6 +59,7 @@ func readRevision(dir string) (*revision, error) {
 			return nil, fmt.Errorf("%s: the specification has a second module of this name; remove one", path)
 		default:
 			r.modules[moduleName(path)] = string(text)
+			r.imports[moduleName(path)] = reWord.FindAllString(imports(string(text)), -1)
 		}
 	}
 	return r, nil
@@ -79,8 +81,8 @@ func (r *revision) unlisted() []string {
 // parse outlines the named modules, and all that import one of them.
 func (r *revision) parse(ctx context.Context, tool tlc.Tool, names []string) (err error) {
 	importers := map[string][]string{}
-	for name, text := range r.modules {
-		for _, imported := range reWord.FindAllString(imports(text), -1) {
+	for name, list := range r.imports {
+		for _, imported := range list {
 			importers[imported] = append(importers[imported], name)
 		}
 	}
@@ -133,9 +135,11 @@ func (r *revision) uses(module, cfg string, names ...string) map[string]bool {
 	return ids
 }
 
-// usedBy returns the IDs of the units on which model m depends.
+// usedBy returns the IDs of the units on which model m depends, and the names of its modules.
 func (r *revision) usedBy(m Model) map[string]bool {
-	return r.uses(moduleName(m.Module), r.config(m), append(formulas(r.config(m)), sany.Assumptions)...)
+	ids := r.uses(moduleName(m.Module), r.config(m), append(formulas(r.config(m)), sany.Assumptions)...)
+	maps.Copy(ids, closure([]string{moduleName(m.Module)}, func(name string) []string { return r.imports[name] }))
+	return ids
 }
 
 // behaviourOf returns the IDs of the units that define the initial states and the steps of model m.

@@ -2,9 +2,7 @@ package sany
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -41,9 +39,9 @@ type Unit struct {
 	Body     tlc.Span
 	Operator bool // it is the definition of an operator
 	Level    int
-	// Digest identifies the syntax tree. Comments, layout and parentheses do not affect it.
-	Digest [sha256.Size]byte
-	Uses   map[*Unit]bool
+	Text     tlc.Span // the body, and the name and parameters before it
+	Tree     *Branch
+	Uses     map[*Unit]bool
 	// Assignments locates, for each branch of an action, its last assignment to a primed variable.
 	// It is empty if a branch has none of its own.
 	Assignments []tlc.Span
@@ -80,11 +78,7 @@ func ParseOutline(ctx context.Context, tool tlc.Tool, sources map[string]string,
 	for _, m := range modules {
 		out.Scopes[m.name()] = o.scope(m)
 		for _, u := range o.units[m.name()] {
-			h := sha256.New()
-			for _, e := range u.tree {
-				o.digest(h, u, e)
-			}
-			u.Digest, u.tree = [sha256.Size]byte(h.Sum(nil)), nil
+			u.Tree, u.tree = o.branch(u, u.Body, "", u.tree...), nil
 			out.Units[u.ID()] = u
 		}
 	}
@@ -113,7 +107,7 @@ func (o *outliner) declare(module *element) {
 	}
 	for _, e := range own {
 		body := e.first("body").last()
-		u := &Unit{Name: e.name(), Body: e.span(), Level: e.number("level"), Uses: map[*Unit]bool{}, tree: []*element{e}}
+		u := &Unit{Name: e.name(), Body: e.span(), Text: e.span(), Level: e.number("level"), Uses: map[*Unit]bool{}, tree: []*element{e}}
 		switch {
 		case o.owner(u.Body) != nil: // a further operator of an instance
 			continue
@@ -133,6 +127,9 @@ func (o *outliner) declare(module *element) {
 			})
 		default:
 			u.Operator, u.Body, u.Assignments = true, body.span(), o.assignments(body)
+			if !u.Text.Contains(u.Body) { // SANY locates a recursive operator at its declaration
+				u.Text = u.Body
+			}
 		}
 		o.units[module.name()] = append(o.units[module.name()], u)
 	}
@@ -173,32 +170,6 @@ func (o *outliner) resolve(e *element) []*Unit {
 		}
 	}
 	return units
-}
-
-// digest writes the tree e of unit u without its positions, and records the units that it uses.
-func (o *outliner) digest(w io.Writer, u *Unit, e *element) {
-	switch {
-	case e.tag == "location" || e.tag == "level" || e.tag == "leibniz": // the last two depend on other units
-	case strings.HasSuffix(e.tag, "Ref"):
-		fmt.Fprintf(w, "%q", o.entry(e).name())
-		for _, used := range o.resolve(o.entry(e)) {
-			u.Uses[used] = true
-			fmt.Fprintf(w, "%q", used.Body.Module)
-		}
-	default:
-		fmt.Fprintf(w, "(%s %q", e.tag, e.Text)
-		children := e.Children
-		if e.tag == "opDefs" { // the definitions of a LET belong to the unit
-			children = nil
-			for _, ref := range e.Children {
-				children = append(children, o.entry(ref))
-			}
-		}
-		for _, child := range children {
-			o.digest(w, u, child)
-		}
-		fmt.Fprint(w, ")")
-	}
 }
 
 func (o *outliner) operator(e *element) string { return o.entry(e.first("operator").last()).name() }

@@ -1,6 +1,6 @@
 ---- MODULE Tank ----
 (* A small specification for the tests of edits. *)
-EXTENDS Integers
+EXTENDS Integers, Sequences
 VARIABLE level
 
 Limits == INSTANCE Limits WITH value <- level
@@ -14,7 +14,8 @@ Leak     == level - 2
 Lower    == level - 1
 MayDrain == level > 0
 Replaced == TRUE
-Always   == level \in Int
+Whole(n) == n \in Int
+Always   == SelectSeq(<<level>>, LAMBDA n : Whole(n)) # <<>>
 
 Fill  == level < Capacity /\ level' = level + 1
 Drain == /\ MayDrain

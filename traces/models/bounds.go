@@ -1,0 +1,44 @@
+package models
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// Bounds says how far a model has searched.
+type Bounds struct {
+	Model string `json:"bounded"`
+	// Limits holds the numbers and sets of the configuration on which the model depends, as NAME=VALUE.
+	Limits []string `json:"bounds"`
+	// Raised is a setting for Override that raises one of them. It is empty if the model has no maximum.
+	Raised string `json:"raise,omitempty"`
+}
+
+// Bounds returns the bounds of the plan's models that must pass.
+func (p *Plan) Bounds() ([]Bounds, error) {
+	var list []Bounds
+	for _, m := range p.Models {
+		if m.Expect != ExpectPass {
+			continue
+		}
+		read, err := m.Names(p.edit.after.dir)
+		if err != nil {
+			return nil, err
+		}
+		b := Bounds{Model: m.Name}
+		for _, a := range assignments(p.edit.after.config(m)) {
+			n, err := strconv.Atoi(a.value)
+			maximum := err == nil && strings.HasPrefix(a.name, "Max")
+			if !read[a.name] || !maximum && n == 0 && !strings.HasPrefix(a.value, "{") {
+				continue
+			}
+			b.Limits = append(b.Limits, a.name+"="+strings.Join(strings.Fields(a.value), ""))
+			if maximum && b.Raised == "" {
+				b.Raised = fmt.Sprintf("%s=%d", a.name, n+1)
+			}
+		}
+		list = append(list, b)
+	}
+	return list, nil
+}
