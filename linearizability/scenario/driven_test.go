@@ -186,7 +186,7 @@ func TestFoundAgain(t *testing.T) {
 		if testing.Short() {
 			t.Skip("exhaustive: TLC explores the whole model")
 		}
-		holds.Cfg = "MCOrderedLocalFew.cfg"
+		holds.Cfg = "MCOrderedLocalDemo.cfg"
 		_, _, err := behaviours.Counterexample(context.Background(), tool, specDir, holds)
 		var none *behaviours.HoldsError
 		require.ErrorAs(t, err, &none)

@@ -1,10 +1,14 @@
 -------------------------- MODULE MCOrderedMutants --------------------------
 (* Wrong versions of operators of Ordered. A configuration substitutes one. *)
-EXTENDS MCOrderedLocal
+EXTENDS MCOrderedLocalLong
 
 (* For Checkpointed: the checkpoint omits the start offset. *)
 CheckpointWithoutStart(m) ==
     [applied |-> m.applied, boundary |-> m.boundary, start |-> 0, end |-> m.end, settled |-> m.settled]
+
+(* For Checkpointed: the checkpoint forgets a purge whose precondition failed. *)
+CheckpointWithoutRefusal(m) ==
+    [applied |-> m.applied, boundary |-> m.boundary, start |-> m.start, end |-> m.end, settled |-> m.gen]
 
 (* For Keep: the bookmark log stores the next offset, not the committed one. *)
 KeepNextOffset(entries, e) ==
