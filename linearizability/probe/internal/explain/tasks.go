@@ -50,7 +50,7 @@ func (x *Scripts) Next(left Time) Task {
 		}
 		// A failure of several topics takes many replays of a whole batch, so one of its kind is enough.
 		worth := f.leads() || f.New.Shrunk != nil || f.finding.Others == nil && (spare || x.followed[f.kind] < maxSimilar)
-		if worth && (best == nil || cmp.Or(x.rank(f)-x.rank(best), cmp.Compare(f.number, best.number)) < 0) {
+		if worth && (best == nil || cmp.Or(x.rank(f)-x.rank(best), f.New.Harm().Rank()-best.New.Harm().Rank(), cmp.Compare(f.number, best.number)) < 0) {
 			best = f
 		}
 	}

@@ -170,7 +170,9 @@ func WorstFirst(groups []*Group) []*Group {
 		return unlikely(g.Scripts...)
 	}
 	slices.SortStableFunc(groups, func(a, b *Group) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(broker.Class(a.Class).Rank(), broker.Class(b.Class).Rank()))
+		one, other := broker.Class(a.Class), broker.Class(b.Class)
+		shrunkFirst := min(len(b.Scripts), 1) - min(len(a.Scripts), 1)
+		return cmp.Or(rank(a)-rank(b), one.Harm().Rank()-other.Harm().Rank(), shrunkFirst, one.Rank()-other.Rank())
 	})
 	return groups
 }
