@@ -165,8 +165,9 @@ mutations: tools ## corrupt valid traces and count the rejections: out/mutations
 	$(GO) test ./traces -timeout 60m -v -run 'TestMutations|TestDefectsAreRejected' -mutations 1000 \
 	  -mutations-page $(abspath $(OUT))/mutations.md -defects-page $(abspath $(OUT))/trace-defects.md
 
-spec-mutations: tools ## mutate guards and proved actions of the specification and require a check to notice (GUARDS=all: every guard)
+spec-mutations: tools ## mutate guards, effects and proved actions of the specification and require a check to notice (GUARDS=all: every guard)
 	$(GO) test ./traces/guards -timeout 12h -run TestGuards -guards $(GUARDS) -guards-kept ../../$(OUT)/spec-mutations -guards-page testdata/mutations.md -v
+	$(GO) test ./traces/guards -timeout 2h -run TestEffects -effects . -guards-kept ../../$(OUT)/spec-mutations -v
 	$(GO) test ./traces/proof -timeout 2h -run TestMutants -mutants -v
 
 # These tests check the histories of simulated runs, and compare the checkers on generated histories.

@@ -11,6 +11,12 @@
 //	walk.go        the order of mutations and checks
 //	page.go        the report
 //	listed.go      mutations that no check is expected to detect
+//
+// It also mutates effects, the values that actions store, and requires a model to violate a property.
+//
+//	effects.go     finds the effects in the text of a module
+//	draw.go        the random sample
+//	violation.go   runs the models on one mutated effect
 package guards
 
 import "fmt"

@@ -25,8 +25,7 @@ var (
 	cacheDir = flag.String("guards-kept", "", "directory for cached results")
 )
 
-// asker returns an Asker for the project's specification, and the guards that it can mutate.
-func asker(t *testing.T, kept string) (*Asker, map[string][]Guard) {
+func newAsker(t *testing.T, kept string) *Asker {
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	tool, err := tlc.Find(context.Background(), filepath.Join(root, ".tools"), os.Stderr)
@@ -34,6 +33,12 @@ func asker(t *testing.T, kept string) (*Asker, map[string][]Guard) {
 	a, err := NewAsker(root, kept, tool)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, a.Close()) })
+	return a
+}
+
+// asker returns an Asker for the project's specification, and the guards that it can mutate.
+func asker(t *testing.T, kept string) (*Asker, map[string][]Guard) {
+	a := newAsker(t, kept)
 	of, err := a.Guards()
 	require.NoError(t, err)
 	return a, of
