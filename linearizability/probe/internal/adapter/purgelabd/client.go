@@ -170,7 +170,9 @@ func fieldsOf(o *operation.Op) map[string]any {
 	if ask.Key != "" {
 		fields["key"] = ask.Key
 	}
-	if ask.At != nil {
+	if ask.At != nil && ask.At.Incarnation != 0 {
+		fields["at"] = ask.At.String()
+	} else if ask.At != nil {
 		fields["at"] = ask.At.Offset
 	}
 	if ask.Timestamp != nil {
