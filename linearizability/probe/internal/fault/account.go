@@ -22,6 +22,9 @@ func Account(events []Event, history []operation.Op) (lines []string) {
 		if f := Named(e.Fault); f != nil && f.AtCall {
 			lines = append(lines, e.listCalls(e.request(history))...)
 		}
+		if e.Overlap != "" && slices.ContainsFunc(history, func(o operation.Op) bool { return o.Process < 0 }) {
+			lines = append(lines, "A request that overlapped the re-creation may have reached either topic. A violation counts only if neither fits.")
+		}
 		if e.Loss != nil {
 			lines = append(lines, strings.Split(strings.Join(e.Loss.Account(), "\n"), "\n")...)
 		}

@@ -17,8 +17,8 @@ const (
 	// RaceWindow is the time after a reply in which a request's calls can be held, unless Target.Window is set. A
 	// hold begins with a pause of that length, so that it meets no call of an earlier request.
 	RaceWindow = 150 * time.Millisecond
-	// maxHold bounds a hold, so that the held request does not time out.
-	maxHold = 2 * time.Second
+	// maxSilence bounds the time for which a request that waits for no other may make no call.
+	maxSilence = time.Second
 )
 
 // HoldCall suspends one call of a request while other requests run. Without a call, it lists those that it can hold.
@@ -44,6 +44,8 @@ type Race struct {
 	// A call of First is held while the elements of Second run in turn.
 	First  func()
 	Second []func()
+	// Timeout is that of a request. The hold ends before it.
+	Timeout time.Duration
 }
 
 // holdTiming holds the waits of a hold.
@@ -52,12 +54,14 @@ type holdTiming struct {
 	late time.Duration
 	// A side is waiting after stall without a request or a call. One that has ended has done its work after quiet.
 	stall, quiet time.Duration
+	// A stall also lasts for at least silence, and limit bounds a wait.
+	silence, limit time.Duration
 }
 
 // A replay must repeat on any machine. In a batch, each wait holds up all other scripts.
 var (
-	replayTiming = holdTiming{callTimeout, 500 * time.Millisecond, quietAfterHit}
-	batchTiming  = holdTiming{RaceWindow, 40 * time.Millisecond, 2 * time.Millisecond}
+	replayTiming = holdTiming{late: callTimeout, stall: 500 * time.Millisecond, quiet: quietAfterHit}
+	batchTiming  = holdTiming{late: RaceWindow, stall: 40 * time.Millisecond, quiet: 2 * time.Millisecond}
 )
 
 // Hold runs a race under the HoldCall of event e, and returns when both sides have ended. No fault may be active. If
@@ -87,6 +91,8 @@ func (m *Member) Hold(ctx context.Context, e Event, r Race) (err error) {
 // race returns when the broker is idle again. The caller must then call wait, because a request may get no reply.
 func (n *Nemesis) race(ctx context.Context, e Event, r Race, timing holdTiming, covers func(string) bool) (wait func() error) {
 	a := &active{Event: e, nodes: n.Choose(ctx, e.Role)}
+	// A request may pause by itself, as a fetch does that waits for records.
+	timing.silence, timing.limit = min(n.Recorder.EmptyPoll()*3/2, maxSilence), r.Timeout*3/4
 	a.Nodes = nodeNames(a.nodes)
 	a.From = n.Recorder.Fault(a.Fault, a.victims())
 	reached, released := make(chan struct{}), make(chan struct{})
@@ -141,17 +147,18 @@ func (n *Nemesis) race(ctx context.Context, e Event, r Race, timing holdTiming, 
 	}
 }
 
-// awaitIdle returns when some sides of a race have ended or are evidently waiting, and at the latest after maxHold.
+// awaitIdle returns when some sides of a race have ended or are evidently waiting, and at the latest after the limit.
 func (n *Nemesis) awaitIdle(ctx context.Context, a *active, timing holdTiming, sides ...chan struct{}) {
 	const tick = time.Millisecond
-	var lastCall time.Time
+	var lastCall, active time.Time
 	// Idle time is counted in ticks, which last longer on a busy machine.
-	for begin, idle, sent := time.Now(), time.Duration(0), 0; time.Since(begin) < maxHold && traffic.Sleep(ctx, tick); idle += tick {
+	for begin, idle, sent := time.Now(), time.Duration(0), 0; time.Since(begin) < timing.limit && traffic.Sleep(ctx, tick); idle += tick {
 		call, _ := a.progress()
 		if requests := n.Recorder.Counts().Operations; requests != sent || call != lastCall {
-			idle, sent, lastCall = 0, requests, call
+			idle, sent, lastCall, active = 0, requests, call, time.Now()
 		}
-		if sides = slices.DeleteFunc(sides, isClosed); idle >= timing.stall || len(sides) == 0 && idle >= timing.quiet {
+		waiting := idle >= timing.stall && time.Since(active) >= timing.silence
+		if sides = slices.DeleteFunc(sides, isClosed); waiting || len(sides) == 0 && idle >= timing.quiet {
 			return
 		}
 	}

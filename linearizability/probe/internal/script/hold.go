@@ -107,7 +107,7 @@ func (p *play) hold(ctx context.Context, from, to int) error {
 	if err := errors.Join(p.player.Connect(ctx, first, p.Nodes), p.player.Connect(ctx, second, p.Nodes)); err != nil {
 		return err
 	}
-	race := fault.Race{First: p.duringHold(ctx, first, from+1)}
+	race := fault.Race{First: p.duringHold(ctx, first, from+1), Timeout: p.Traffic.Timeout()}
 	for i := from + 2; i < to; i++ {
 		race.Second = append(race.Second, p.duringHold(ctx, second, i))
 	}

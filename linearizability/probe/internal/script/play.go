@@ -144,6 +144,9 @@ func (s *Script) newPlay(stage Stage, player *traffic.Player) *play {
 // run plays the steps from the first on, and then the final reads.
 func (p *play) run(ctx context.Context, first int) (err error) {
 	s, stage := p.Script, p.Stage
+	if s.Find(fault.HoldCall.Verb) != nil {
+		p.player.ExpectHold()
+	}
 	if s.Transfers() {
 		defer stage.Nemesis.EndTransfer()
 	}

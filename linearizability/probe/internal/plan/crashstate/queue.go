@@ -41,17 +41,3 @@ func (q queue) take(accept func(*exhaustive.Case) bool) (batch []*exhaustive.Cas
 	}
 	return batch
 }
-
-// postpone adds a delay to the rank of the selected cases.
-func (q *queue) postpone(delay int, selected func(*exhaustive.Case) bool) {
-	for rank, cases := range slices.Backward(*q) {
-		kept := slices.DeleteFunc(cases, func(c *exhaustive.Case) bool {
-			moves := selected(c)
-			if moves {
-				q.add(c, rank+delay)
-			}
-			return moves
-		})
-		(*q)[rank] = kept
-	}
-}

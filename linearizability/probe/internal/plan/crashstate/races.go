@@ -12,7 +12,6 @@ import (
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
 
@@ -24,7 +23,6 @@ const (
 	delayAfter     = 2 // the call is held after its effect, which often equals holding the next one before
 	delaySkew      = 4 // no call is held, so the race depends on luck
 	delayRaceShape = 4 // the topic has unusual settings; each further shape adds one
-	delayFailed    = 8 // the pair has failed at another call
 
 	// raceLength is the length at which races count among the scripts. Longer searches add the shapes.
 	raceLength = 2
@@ -37,8 +35,8 @@ var skews = []time.Duration{200 * time.Microsecond, 0, time.Millisecond}
 type pair struct {
 	second side
 	rank   int
-	// required is set if a pass needs one of the pair's trials, and failed once one has failed.
-	required, failed bool
+	// required is set if a pass needs one of the pair's trials.
+	required bool
 }
 
 // raceTopics returns the topics on which races run, the plainest first.
@@ -144,7 +142,7 @@ func (p *Plan) addHolds(s *site, calls []powerfs.Selector) {
 }
 
 // raced takes the run of a trial whose site has pairs. The caller holds the lock.
-func (p *Plan) raced(t *trial, r *Run, v verdict.Verdict) {
+func (p *Plan) raced(t *trial, r *Run) {
 	delete(p.tracing, t.site)
 	hold := slices.IndexFunc(r.Events, func(e fault.Event) bool { return e.Fault == fault.HoldCall.Name })
 	switch {
@@ -156,10 +154,6 @@ func (p *Plan) raced(t *trial, r *Run, v verdict.Verdict) {
 		t.overlap = r.Events[hold].Overlap
 	case t.pair != nil && t.calls == nil && r.overlaps(len(t.before)):
 		t.overlap = fault.Waited
-	}
-	if t.pair != nil && v == verdict.Fail && !t.pair.failed {
-		t.pair.failed = true
-		p.waiting.postpone(delayFailed, func(c *exhaustive.Case) bool { return p.trials[c].pair == t.pair && !p.trials[c].required })
 	}
 }
 

@@ -40,7 +40,7 @@ func (p *Plan) Absorbs(r *Run, v verdict.Verdict) bool {
 		return false
 	}
 	if t.pairs != nil {
-		p.raced(t, r, v)
+		p.raced(t, r)
 	}
 	missed := v == verdict.Undecided && r.Missed()
 	switch {

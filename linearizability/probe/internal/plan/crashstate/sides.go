@@ -75,8 +75,8 @@ func (s side) races(second side) bool {
 func (s side) related(second side) bool {
 	ofConsumer := func(s side) bool { return s[0].Ask.Key != "" && s[0].Ask.Key != operation.NewConsumer }
 	switch {
-	case len(second) > 1 && second[0].Verb == script.Read:
-		return false
+	case !second[0].Writes(): // each trial reads anyway, unless its second side waits
+		return s[0].Removes() && second[0].At.Message != ""
 	case s.has(operation.RecreateTopic):
 		return second.has(operation.CreateTopic, operation.Append, operation.StoreBookmark)
 	}

@@ -85,7 +85,7 @@ func (pl *Player) Capacity() play.Capacity {
 	case pl.topics == 0: // there is no plan
 	case pl.jobs > 0:
 		c.Batches = pl.jobs
-	case o.Needs(fault.Script) && !slices.Equal(o.Faults, []string{fault.HoldCall.Name}): // races wait less
+	case o.Needs(fault.Script) && !(o.Needs(fault.FUSE) && slices.Equal(o.Faults, []string{fault.HoldCall.Name})): // races on a disk wait less
 		c.Batches = callJobs * batch.Jobs(0)
 	case pl.topics == 1 || o.Nodes == 1:
 		c.Batches = 2 * batch.Jobs(0)

@@ -107,7 +107,8 @@ func (s *settling) restore(ctx context.Context, w *wait) error {
 			break
 		}
 		// Creating a consumer that exists may rewrite its files, which is slow while their calls can be held.
-		if _, deleted := s.deletedConsumers.LoadAndDelete(key); !deleted && s.raced && s.Health().FailedAttempts == 0 {
+		_, deleted := s.deletedConsumers.Load(key)
+		if last := s.Health().LastError; s.holds && !deleted && (last == nil || isTimeout(last)) {
 			continue
 		}
 		if err := s.do(ctx, &operation.Op{F: operation.CreateConsumer, Ask: operation.Ask{Key: key}}); err != nil {

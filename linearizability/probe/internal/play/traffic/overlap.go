@@ -32,21 +32,22 @@ type ambiguous struct {
 // All lines keep their numbers. moved maps the line of each request that counts for the new topic to that of its copy.
 func (t *Traffic) AssignOverlaps(ctx context.Context, history []byte) (assigned []byte, moved map[int]int) {
 	requests := t.topics.ambiguous[:min(len(t.topics.ambiguous), maxAssigned)]
-	if len(requests) == 0 || t.topics.repeated || t.firstViolation(ctx, history) < math.MaxInt {
+	if len(requests) == 0 || t.topics.repeated || t.firstViolation(ctx, history, nil) < math.MaxInt {
 		return history, nil
 	}
 	lines := slices.Collect(bytes.Lines(history))
 	for choice, latest := 0, -1; choice < 1<<len(requests) && latest < math.MaxInt; choice++ {
-		copies := map[int]int{}
+		copies, unreached := map[int]int{}, map[int]bool{}
 		for i, r := range requests {
 			reached := choice >> i & 1
+			unreached[r.ops[1-reached].Line] = true
 			r.complete(lines, reached, jsonl.Completion{Type: jsonl.OK, Answer: &r.answer, Again: r.ops[0].Again})
 			if r.complete(lines, 1-reached, jsonl.Completion{Type: jsonl.Fail, Note: otherTopicNote}); reached == 1 {
 				copies[r.ops[0].Line] = r.ops[1].Line
 			}
 		}
 		candidate := bytes.Join(lines, nil)
-		if line := t.firstViolation(ctx, candidate); line > latest {
+		if line := t.firstViolation(ctx, candidate, unreached); line > latest {
 			assigned, moved, latest = candidate, copies, line
 		}
 	}
@@ -59,8 +60,9 @@ func (a *ambiguous) complete(lines [][]byte, topic int, c jsonl.Completion) {
 }
 
 // firstViolation returns the line by which a history has shown a violation. It returns math.MaxInt if the checker
-// finds none or fails, which the final check then reports.
-func (t *Traffic) firstViolation(ctx context.Context, history []byte) int {
+// finds none or fails, which the final check then reports. It returns 0 if a violation cites a line in unreached: that
+// refutes the assignment, and would blame the broker for a failure that it never reported.
+func (t *Traffic) firstViolation(ctx context.Context, history []byte, unreached map[int]bool) int {
 	first := math.MaxInt
 	h, err := contract.LoadStream("history", bytes.NewReader(history))
 	if err != nil {
@@ -75,6 +77,9 @@ func (t *Traffic) firstViolation(ctx context.Context, history []byte) int {
 		for _, v := range partition.Violations {
 			last := 0
 			for _, shown := range v.Shown {
+				if unreached[shown.Line] {
+					return 0
+				}
 				last = max(last, shown.Line)
 			}
 			first = min(first, last)

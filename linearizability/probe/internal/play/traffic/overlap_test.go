@@ -46,7 +46,7 @@ func TestOverlappingRequestMustFitOneTopic(t *testing.T) {
 		send(0, operation.ListOffsets, latest)(operation.At(c.newEnd))
 		send(0, operation.Append, operation.Ask{Payloads: []op.Payload{"m3"}})(operation.At(c.newEnd))
 		require.NoError(t, recorder.Flush())
-		require.Equal(t, math.MaxInt, clients.firstViolation(t.Context(), history.Bytes()), name)
+		require.Equal(t, math.MaxInt, clients.firstViolation(t.Context(), history.Bytes(), nil), name)
 
 		assigned, _ := clients.AssignOverlaps(t.Context(), history.Bytes())
 		h, err := contract.LoadStream("history", bytes.NewReader(assigned))

@@ -312,10 +312,13 @@ func (p *Player) TryRead(ctx context.Context, client int) {
 	}
 }
 
+// ExpectHold tells the player that its script holds a call.
+func (p *Player) ExpectHold() { p.period.holds = true }
+
 // BeginRace must precede requests that overlap, and end must follow them. holds is set if a call is held meanwhile.
 func (p *Player) BeginRace(holds bool) (end func()) {
 	if p.racing = true; holds {
-		p.period.settled, p.period.raced = false, true
+		p.period.settled = false
 	}
 	return func() { p.racing, p.newest = false, message{} } // the order of the replies need not be that of the effects
 }

@@ -48,15 +48,16 @@ type Recorder struct {
 	start  time.Time
 	redact *strings.Replacer
 
-	mu     sync.Mutex
-	out    *bufio.Writer // keeps its first error for Flush
-	spool  *spool
-	last   int64
-	lines  int
-	writes int // the requests that may change the broker's state
-	counts Counts
-	fencer *fencer // nil if the history gets no fences
-	err    error
+	mu        sync.Mutex
+	out       *bufio.Writer // keeps its first error for Flush
+	spool     *spool
+	last      int64
+	lines     int
+	writes    int // the requests that may change the broker's state
+	counts    Counts
+	emptyPoll time.Duration
+	fencer    *fencer // nil if the history gets no fences
+	err       error
 	// faults counts the faults so far. faultFree is set if a fault-free period has begun since the latest.
 	faults    int
 	faultFree bool
@@ -80,6 +81,13 @@ func (r *Recorder) Counts() Counts {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.counts
+}
+
+// EmptyPoll returns the least time that a poll without messages has taken, or 0. A broker may wait for some.
+func (r *Recorder) EmptyPoll() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.emptyPoll
 }
 
 // Failures returns the errors that operations have got in place of a reply, by their line in the history.
@@ -195,6 +203,10 @@ func (r *Recorder) complete(o *operation.Op, failure error) moment {
 	defer r.mu.Unlock()
 	if end.Note != "" && len(r.failures) < maxFailures {
 		r.failures[o.Line] = end.Note
+	}
+	if failure == nil && o.F == operation.Poll && o.Answer.Code == op.OK && len(o.Answer.Records) == 0 {
+		took := time.Since(r.start) - time.Duration(o.Call)*time.Microsecond
+		r.emptyPoll = min(cmp.Or(r.emptyPoll, took), took)
 	}
 	acknowledged := end.Type == jsonl.OK && o.Answer.Code == op.OK
 	switch {

@@ -31,8 +31,8 @@ type settling struct {
 	canaries []string
 	// scripted is set if the reads belong to a script.
 	scripted bool
-	// raced is set if that script has held a call, and deletedConsumers holds the keys that it has asked to delete.
-	raced            bool
+	// holds is set if that script holds a call, and deletedConsumers holds the keys that it has asked to delete.
+	holds            bool
 	deletedConsumers sync.Map
 	// transferred is set if that script has forced a catch-up by snapshot.
 	transferred bool

@@ -154,6 +154,9 @@ func (t *Traffic) Recreate(ctx context.Context) error {
 // client went on to read the log and the consumer offsets from a broker that was still lagging.
 func (t *Traffic) Overdue() int { return t.overdue }
 
+// Timeout returns Options.Timeout.
+func (t *Traffic) Timeout() time.Duration { return t.options.Timeout }
+
 // Close closes all connections.
 func (t *Traffic) Close() {
 	for _, c := range t.clients {
