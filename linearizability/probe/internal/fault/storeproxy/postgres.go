@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 )
@@ -66,16 +67,19 @@ func (p *Proxy) relay(ctx context.Context, client net.Conn) {
 // readStartup declines encryption, and returns the first other message, or nil.
 func (s *session) readStartup() []byte {
 	for declined := false; ; declined = true {
-		// A client that has made plain connections before is not insisting on TLS, but has been killed.
-		if first, err := s.client.Peek(1); err == nil && first[0] == tlsHandshake || err != nil && declined && !s.Used() {
+		if first, err := s.client.Peek(1); err == nil && first[0] == tlsHandshake {
 			s.fail(ErrTLS)
 			return nil
 		}
 		m, err := readMessage(s.client, 0)
 		if err != nil {
+			if declined {
+				s.declined.CompareAndSwap(nil, new(time.Now()))
+			}
 			return nil
 		}
 		if new(pgproto3.SSLRequest).Decode(m[4:]) != nil && new(pgproto3.GSSEncRequest).Decode(m[4:]) != nil {
+			s.plain.Store(true)
 			return m
 		}
 		if s.client.WriteByte('N') != nil || s.client.Flush() != nil {

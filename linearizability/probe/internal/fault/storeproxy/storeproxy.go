@@ -14,12 +14,16 @@ import (
 	"net/url"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
 // tlsHandshake is the first byte of a TLS connection.
 const tlsHandshake = 0x16
+
+// fallbackTime is how long a client that only prefers TLS may take to connect again without it.
+const fallbackTime = 3 * time.Second
 
 // ErrTLS is the refusal of an encrypted connection.
 var ErrTLS = errors.New("the store's proxy must read each call, so it takes no TLS; use sslmode=disable or an http:// endpoint, on a server that allows that")
@@ -61,6 +65,9 @@ type Proxy struct {
 	stop     context.CancelFunc
 	used     atomic.Bool
 	failure  atomic.Pointer[error]
+	// declined is when a client of Postgres first left after it was denied TLS. plain is set once one has done without.
+	declined atomic.Pointer[time.Time]
+	plain    atomic.Bool
 }
 
 // Start starts a proxy. The caller must Close it.
@@ -85,8 +92,15 @@ func (p *Proxy) Addr() string { return p.listener.Addr().String() }
 // Used reports whether the proxy has seen a call.
 func (p *Proxy) Used() bool { return p.used.Load() }
 
-// Err returns the first reason for which the proxy could not serve a connection, or nil.
-func (p *Proxy) Err() error { return *cmp.Or(p.failure.Load(), new(error)) }
+// Err returns the first reason for which the proxy could not serve a connection, or nil. It may wait for fallbackTime.
+func (p *Proxy) Err() error {
+	for since := p.declined.Load(); since != nil && !p.plain.Load(); time.Sleep(10 * time.Millisecond) {
+		if time.Since(*since) > fallbackTime {
+			return ErrTLS
+		}
+	}
+	return *cmp.Or(p.failure.Load(), new(error))
+}
 
 // Close ends all connections.
 func (p *Proxy) Close() error {

@@ -102,6 +102,10 @@ func TestTLSIsRefused(t *testing.T) {
 	require.NoError(t, p.Err(), "the client may go on without TLS")
 	conn.Close()
 	require.Eventually(t, func() bool { return p.Err() == ErrTLS }, time.Minute, time.Millisecond)
+
+	// With sslmode=prefer, pgx opens a second connection.
+	send(t, dial(t, p), &pgproto3.StartupMessage{ProtocolVersion: pgproto3.ProtocolVersion30})
+	require.Eventually(t, func() bool { return p.Err() == nil }, time.Minute, time.Millisecond)
 }
 
 func send(t *testing.T, conn net.Conn, messages ...pgproto3.Message) (sent []byte) {
