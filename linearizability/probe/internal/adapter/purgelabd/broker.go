@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -105,6 +106,9 @@ func (b *broker) call(ctx context.Context, node int, method, path string, in, ou
 func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 	err := b.call(ctx, 0, http.MethodPut, b.path, b.settings(), nil)
 	if adapter.Status(err) == http.StatusBadRequest {
+		if strings.Contains(err.Error(), "needs segment files") { // a search then leaves that design out
+			err = fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
+		}
 		err = adapter.Setup(err)
 	}
 	if err != nil && adapter.Status(err) != http.StatusConflict {
