@@ -103,6 +103,11 @@ func brokerOf(t *testing.T, s *source.Script, version string) Options {
 	o.Out = t.TempDir()
 	switch program := map[string]string{"Redis": *redis, "Valkey": *valkey}[strings.Fields(version)[0]]; {
 	case version == "nats-server "+server.VERSION:
+	case strings.Contains(s.File, "nisshi-") && s.HasCallFault():
+		variable := "PURGELAB_NISSHI_" + strings.ToUpper(strings.Split(s.File, "-")[1])
+		if o.NodeCommand, o.Store, o.Allow = os.Getenv(variable), os.Getenv(variable+"_STORE"), []string{"empty-beyond-end"}; o.Store == "" {
+			t.Skipf("needs nisshi's node command in %s, and the URL of its store in %[1]s_STORE", variable)
+		}
 	case strings.HasPrefix(s.File, "nisshi-"):
 		if o.Addrs, o.Allow = strings.Fields(os.Getenv("PURGELAB_NISSHI")), []string{"empty-beyond-end"}; len(o.Addrs) == 0 {
 			t.Skip("needs the address of a running nisshi in PURGELAB_NISSHI")
