@@ -19,7 +19,8 @@ var (
 	// ErrKeepsFailing means that a request has got only retriable errors, although the server was not slow; see Stall.
 	ErrKeepsFailing = errors.New("each attempt fails at once")
 
-	errSlow = errors.New("the server is too slow to make progress; raise --timeout")
+	errNoResponse = errors.New("no response")
+	errSlow       = errors.New("the server is too slow to make progress; raise --timeout")
 )
 
 // IsClosed reports whether a request has failed because the server closed its connection.

@@ -105,7 +105,7 @@ func (c *command) exchange(node int32, req kmsg.Request) (kmsg.Response, error) 
 			}
 			time.Sleep(pingInterval)
 		}
-		cancel(lastAnswer(fmt.Sprint("no response within ", c.patience)))
+		cancel(fmt.Errorf("%w within %s", errNoResponse, c.patience))
 	})
 	defer watch.Stop()
 	to := c.conn.SeedBrokers()[0]

@@ -2,6 +2,7 @@ package kafkacase
 
 import (
 	"cmp"
+	"errors"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -110,8 +111,11 @@ func (c *command) endTxnBesideDeleteRecords() {
 	c.patience, deleting.patience = deadlockTimeouts*c.Timeout, deadlockTimeouts*c.Timeout
 	deleted := make(chan error, 1)
 	go func() { deleted <- deleting.run((*command).deleteRecords) }()
-	err := c.run((*command).sendEndTxn)
-	stop(cmp.Or(<-deleted, err))
+	endErr, deleteErr := c.run((*command).sendEndTxn), <-deleted
+	if errors.Is(endErr, errNoResponse) && errors.Is(deleteErr, errNoResponse) {
+		stop(lastAnswer(endErr.Error() + " to either request, while others are served"))
+	}
+	stop(cmp.Or(deleteErr, endErr))
 	c.awaitMarkers()
 	c.out = append(c.out, deleting.out...)
 }

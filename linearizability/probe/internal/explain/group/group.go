@@ -136,7 +136,7 @@ func Of(findings []*Finding, scripts []*triage.Known) (unknown, known []*Group) 
 			key = shown.KnownAs[0]
 		case shown.Workload && !shown.Reproduced(): // nothing says what it needs
 			key = fmt.Sprint(shown.Harm(), shown.Nodes > 1)
-		case shown.Reproduction == nil:
+		case shown.Reproduction == nil && shown.Case() == "":
 			key = fmt.Sprint(shown.Harm(), shown.Read(), shown.Nodes > 1)
 		}
 		if _, ok := byKey[key]; !ok {
