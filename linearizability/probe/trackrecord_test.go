@@ -109,8 +109,12 @@ func brokerOf(t *testing.T, s *source.Script, version string) Options {
 			t.Skipf("needs nisshi's node command in %s, and the URL of its store in %[1]s_STORE", variable)
 		}
 	case strings.HasPrefix(s.File, "nisshi-"):
-		if o.Addrs, o.Allow = strings.Fields(os.Getenv("PURGELAB_NISSHI")), []string{"empty-beyond-end"}; len(o.Addrs) == 0 {
-			t.Skip("needs the address of a running nisshi in PURGELAB_NISSHI")
+		variable := "PURGELAB_NISSHI"
+		if strings.Contains(s.File, "slatedb") {
+			variable += "_SLATEDB"
+		}
+		if o.Addrs, o.Allow = strings.Fields(os.Getenv(variable)), []string{"empty-beyond-end"}; len(o.Addrs) == 0 {
+			t.Skip("needs the address of a running nisshi in " + variable)
 		}
 	case strings.HasPrefix(s.File, "kfake-"):
 		if o.NodeCommand = os.Getenv("PURGELAB_KFAKE"); o.NodeCommand == "" {
