@@ -99,10 +99,11 @@ func (c *command) createTopicsConcurrently() {
 // awaitTopic finds the leaders of a new topic, and waits until they serve it.
 func (c *command) awaitTopic(name string, partitions int32) {
 	must(kmsg.ListOffsets, c.retry(func() int16 {
-		topic := only(send[*kmsg.MetadataResponse](c, anyNode, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}).Topics)
+		topic := c.metadataOf(name)
 		for _, p := range topic.Partitions {
-			c.leaders[partition{name, p.Partition}] = p.Leader
-			c.offsetMaps[partition{name, p.Partition}] = &offsetMap{gaps: Waives(c.waivers, holes)}
+			id := partition{name, p.Partition}
+			c.leaders[id], c.epochs[id] = p.Leader, p.LeaderEpoch
+			c.offsetMaps[id] = &offsetMap{gaps: Waives(c.waivers, holes)}
 		}
 		code := topic.ErrorCode
 		for i := int32(0); code == 0 && i < partitions; i++ {
@@ -110,6 +111,19 @@ func (c *command) awaitTopic(name string, partitions int32) {
 		}
 		return code
 	}))
+}
+
+func (c *command) metadataOf(topic string) kmsg.MetadataResponseTopic {
+	return only(send[*kmsg.MetadataResponse](c, anyNode, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}).Topics)
+}
+
+// stopAfterElection ends the case with a transient error if a topic has had an election since its creation.
+func (c *command) stopAfterElection(topic string) {
+	for _, p := range c.metadataOf(topic).Partitions {
+		if p.LeaderEpoch != c.epochs[partition{topic, p.Partition}] {
+			stop(kerr.FencedLeaderEpoch)
+		}
+	}
 }
 
 // deleteTopic deletes a topic, and waits until the metadata no longer lists it.

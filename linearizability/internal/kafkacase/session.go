@@ -35,8 +35,10 @@ type Session struct {
 	// offered holds the versions of each API that the server advertises.
 	offered map[kmsg.Key]kmsg.ApiVersionsResponseApiKey
 	// created lists the topics that may exist, with the prefix, and leaders the node of each of their partitions.
-	created  []string
-	leaders  map[partition]int32
+	created []string
+	leaders map[partition]int32
+	// epochs holds the leader epoch with which each partition began.
+	epochs   map[partition]int32
 	producer producer
 	// offsetMaps has an entry for each partition that was created.
 	offsetMaps map[partition]*offsetMap
@@ -51,7 +53,10 @@ type partition struct {
 // NewSession returns a session, which the caller must Close. It does not contact the server.
 func NewSession(server Server) (*Session, error) {
 	client, err := kgo.NewClient(server.Options...)
-	return &Session{Server: server, commands: commands, client: client, leaders: map[partition]int32{}, offsetMaps: map[partition]*offsetMap{}}, err
+	return &Session{
+		Server: server, commands: commands, client: client,
+		leaders: map[partition]int32{}, epochs: map[partition]int32{}, offsetMaps: map[partition]*offsetMap{},
+	}, err
 }
 
 // Run returns the server's answer to each step. It ends early with the answer to a request that the server will

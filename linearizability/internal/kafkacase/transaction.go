@@ -86,6 +86,7 @@ func (c *command) awaitMarkers() {
 			return stable >= c.end(p, readUncommitted)
 		}
 		if !c.eventually(complete) {
+			c.stopAfterElection(p.topic) // a marker can stay unwritten if Kafka fences a starved node
 			stop(lastAnswer("the last stable offset stays below the high watermark"))
 		}
 		c.offsetsOf(p).ended(stable)
