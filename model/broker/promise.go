@@ -50,7 +50,7 @@ var promises = map[Class]string{
 	NotPurged:         "an acknowledged purge removes every message that it selects",
 	WrongStart:        "a read or a new consumer begins at the message that its request names",
 	WrongEarliest:     "the earliest position is not beyond the oldest readable message",
-	NodeFailed:        "a node does not exit by itself, and starts again after a kill or a clean stop",
+	NodeFailed:        "a node does not exit by itself, shuts down cleanly at SIGTERM, and starts again after that or a kill",
 	ReplicasDiverged:  "the replicas of a settled cluster hold the same messages at the same positions",
 	ReplicaStuck:      "with no fault active, every replica catches up",
 	Oversized:         "a poll returns at most the requested number of messages",
