@@ -31,8 +31,11 @@ func (j *Judge) judgeEnding(ctx context.Context, q *inquiry) *play.Recording {
 		}
 		q.unclear = q.doubt
 	case (r.Alone || r.Unexplained) && ctx.Err() == nil:
-		if r = j.Blamed(r, play.NoReply); r != q.Recording {
-			q.unclear = q.ending()
+		// Most timeouts come from a busy machine, and one replay costs far less than a comparison.
+		if blamed := j.Blamed(r, play.NoReply); blamed != r {
+			if q.unclear = q.ending(); j.Play(ctx, alone, r.Script)[0].Unanswered() != nil {
+				return blamed
+			}
 		}
 	}
 	return r
