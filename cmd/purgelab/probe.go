@@ -83,7 +83,7 @@ func newProbeCmd() *cobra.Command {
 	fs.StringArrayVar(&f.scripts, "replay", nil, "run `scripts`: files, directories, "+probe.TrackRecord+", or names in it")
 	fs.DurationVar(&f.ShrinkTimeout, "shrink-timeout", 0, "how long to shrink a failure (default: 3m in a search)")
 	fs.StringToStringVar(&f.Settings, "set", nil, "one of the settings below, as `NAME=VALUE`; may be repeated")
-	fs.StringSliceVar(&f.Faults, "faults", nil, "faults to inject in turn, or none: "+strings.Join(probe.Faults(), ", "))
+	fs.StringSliceVar(&f.Faults, "faults", nil, "none, or any of "+strings.Join(probe.Faults(), ", "))
 	completeList(cmd, "faults", probe.Faults())
 	fs.StringVar(&f.Disk, "disk", probe.Disks()[0], "loses power: fuse, or as root "+strings.Join(probe.Disks()[1:], ", "))
 	completeList(cmd, "disk", probe.Disks())
@@ -113,7 +113,7 @@ func newProbeCmd() *cobra.Command {
 	fs.StringVar(&f.Out, "out", "", "output directory (default: out/TARGET-DATE-TIME)")
 	f.junit.add(cmd)
 	fs.BoolVar(&f.Force, "force", false, "replace an earlier probe in the output directory")
-	markSecret(fs, "storage", "store", "fault-command", "heal-command")
+	markSecret(fs, "storage", "fault-command", "heal-command")
 	markNotReplayed(fs, "out", "force", "seeds", "time-limit", "jobs", "shrink-timeout", "exhaustive", "steps", "call-window", "shard", "known", "max-free-delay")
 	// The script of a replay holds these, or its steps take their place.
 	markNotReplayed(fs, "nodes", "set", "design", "without", "vary", "clients", "duration", "rate", "faults", "fault-interval", "settle-interval")

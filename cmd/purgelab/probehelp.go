@@ -53,6 +53,7 @@ var probeFlagGroups = []struct {
 var targetFlags = map[string][]string{
 	"design": {"purgelabd"}, "defect": {"purgelabd"}, "storage": {"purgelabd"}, "server-arg": {"purgelabd"},
 	"sasl": {"kafka"}, "max-purge-delay": {"iggy", "exec"},
+	"store": {"kafka", "purgelabd", "exec"}, "cleanup-command": {"kafka", "purgelabd", "exec"},
 }
 
 // probeOverview returns the description of the probe command, for the help that names no target.

@@ -188,17 +188,23 @@ func TestTrialsShareOnlyABrokerThatIsolatesItsTopics(t *testing.T) {
 	}
 }
 
-// searchUntil ends a search as soon as its result satisfies a condition.
+// searchUntil ends a search as soon as its result satisfies a condition. It returns the groups of that moment, because
+// the batches that are still running may add others, which are not shrunk.
 func searchUntil(t *testing.T, x *Exhaustive, done func(*SweepResult) bool) *SweepResult {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+	var groups []*Group
 	x.Updated = func(r *SweepResult) {
-		if done(r) {
+		if ctx.Err() != nil {
+			return
+		}
+		if groups = r.Groups; done(r) {
 			cancel()
 		}
 	}
 	r, err := x.Run(ctx)
 	require.NoError(t, err)
+	r.Groups = groups
 	return r
 }
 

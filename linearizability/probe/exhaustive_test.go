@@ -43,15 +43,7 @@ func explore(t *testing.T, x *Exhaustive) *SweepResult {
 // exploreUntilFailure interrupts the probe once its first group has been shrunk.
 func exploreUntilFailure(t *testing.T, x *Exhaustive) *SweepResult {
 	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	x.Updated = func(r *SweepResult) {
-		if len(r.Groups) > 0 && len(r.Groups[0].Scripts) > 0 {
-			cancel()
-		}
-	}
-	r, err := x.Run(ctx)
-	require.NoError(t, err)
+	r := searchUntil(t, x, func(r *SweepResult) bool { return len(r.Groups) > 0 && len(r.Groups[0].Scripts) > 0 })
 	require.Equal(t, verdict.Fail, r.Verdict, "%v %s", r.Undecided, r.Reason)
 	return r
 }

@@ -20,8 +20,8 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-// worlds is the number of searches. Each takes some hundredths of a second.
-func worlds() uint64 { return seeds.OrShort(200+seeds.Count(), 60) }
+// worlds is the number of searches. Each takes about a quarter of a second.
+func worlds() uint64 { return seeds.OrShort(200+seeds.Count(), 30) }
 
 // generate returns builds and options. No two bugs of a build have one trigger, so that none hides another.
 func generate(seed uint64) (w *world, x Exhaustive, interrupt time.Duration) {
