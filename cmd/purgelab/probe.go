@@ -83,7 +83,7 @@ func newProbeCmd() *cobra.Command {
 	fs.StringArrayVar(&f.scripts, "replay", nil, "run `scripts`: files, directories, "+probe.TrackRecord+", or names in it")
 	fs.DurationVar(&f.ShrinkTimeout, "shrink-timeout", 0, "how long to shrink a failure (default: 3m in a search)")
 	fs.StringToStringVar(&f.Settings, "set", nil, "one of the settings below, as `NAME=VALUE`; may be repeated")
-	fs.StringSliceVar(&f.Faults, "faults", nil, "none, or any of "+strings.Join(probe.Faults(), ", "))
+	fs.StringSliceVar(&f.Faults, "faults", nil, "none, or "+strings.Join(probe.Faults(), ", "))
 	completeList(cmd, "faults", probe.Faults())
 	fs.StringVar(&f.Disk, "disk", probe.Disks()[0], "loses power: fuse, or as root "+strings.Join(probe.Disks()[1:], ", "))
 	completeList(cmd, "disk", probe.Disks())
