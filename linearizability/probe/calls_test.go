@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -229,9 +230,18 @@ func TestSearchFindsAnEarlyReply(t *testing.T) {
 	t.Parallel()
 	x := searchCalls(t, isolatedTopics+repliesFirst, 2, "kill-call")
 	x.CallWindow = 0
-	r := searchUntil(t, x, hasScript)
-	require.NotEmpty(t, r.Groups, r.Reason)
-	require.Regexp(t, `kill-call all \S+ \S+\npurge`, strings.Join(r.Groups[0].Scripts[0].StepLines(), "\n"))
+	// A plain kill right after a reply can show the bug too, and its group may come first.
+	scripts := func(r *SweepResult) (text string) {
+		for _, g := range r.Groups {
+			for _, s := range g.Scripts {
+				text += strings.Join(s.StepLines(), "\n") + "\n\n"
+			}
+		}
+		return text
+	}
+	atCall := regexp.MustCompile(`kill-call all \S+ \S+\npurge`)
+	r := searchUntil(t, x, func(r *SweepResult) bool { return atCall.MatchString(scripts(r)) })
+	require.Regexp(t, atCall, scripts(r), r.Reason)
 }
 
 func TestSearchCutsThePowerRightAfterAFailedCall(t *testing.T) {
