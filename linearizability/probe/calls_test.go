@@ -190,7 +190,7 @@ func TestTrialsShareOnlyABrokerThatIsolatesItsTopics(t *testing.T) {
 }
 
 // searchUntil ends a search as soon as its result satisfies a condition. It returns the groups of that moment, because
-// the batches that are still running may add others, which are not shrunk.
+// the batches that are still running may add others, which are not shrunk. A reproduced group comes first.
 func searchUntil(t *testing.T, x *Exhaustive, done func(*SweepResult) bool) *SweepResult {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -205,11 +205,16 @@ func searchUntil(t *testing.T, x *Exhaustive, done func(*SweepResult) bool) *Swe
 	}
 	r, err := x.Run(ctx)
 	require.NoError(t, err)
+	if i := slices.IndexFunc(groups, isReproduced); i > 0 {
+		groups[0], groups[i] = groups[i], groups[0]
+	}
 	r.Groups = groups
 	return r
 }
 
-func hasScript(r *SweepResult) bool { return len(r.Groups) > 0 && r.Groups[0].Reproduced }
+func isReproduced(g *Group) bool { return g.Reproduced }
+
+func hasScript(r *SweepResult) bool { return slices.ContainsFunc(r.Groups, isReproduced) }
 
 func TestSearchFindsAMissingBarrier(t *testing.T) {
 	longtest.Mark(t)
