@@ -158,10 +158,7 @@ func TestSearchFindsTheFaultyCall(t *testing.T) {
 		isolatedTopics + writesNoMarker: `kill-call all (fsync \*|unlink \*/bookmarks/consumer-\*)`,
 	} {
 		t.Run(quirk, func(t *testing.T) {
-			r := searchUntil(t, searchCalls(t, quirk, 3, strings.Fields(step)[0]), hasScript)
-			require.NotEmpty(t, r.Groups, r.Reason)
-			require.True(t, r.Groups[0].Reproduced, "%v %v", titles(r.Groups), r.Warnings)
-			require.Regexp(t, "(?m)^"+step+"$", strings.Join(r.Groups[0].Scripts[0].StepLines(), "\n"))
+			searchForScript(t, searchCalls(t, quirk, 3, strings.Fields(step)[0]), "(?m)^"+step+"$")
 		})
 	}
 }
@@ -212,6 +209,26 @@ func searchUntil(t *testing.T, x *Exhaustive, done func(*SweepResult) bool) *Swe
 	return r
 }
 
+// searchForScript requires a search to reproduce a script whose steps match a pattern. A bug can show in several
+// scripts, and the order in which those are shrunk depends on the timing of the batches.
+func searchForScript(t *testing.T, x *Exhaustive, pattern string) {
+	scripts := func(r *SweepResult) (text string) {
+		for _, g := range r.Groups {
+			for _, s := range g.Scripts {
+				if s.Reproduced > 0 {
+					text += strings.Join(s.StepLines(), "\n") + "\n\n"
+				}
+			}
+		}
+		return text
+	}
+	wanted := regexp.MustCompile(pattern)
+	r := searchUntil(t, x, func(r *SweepResult) bool { return wanted.MatchString(scripts(r)) })
+	t.Log(scripts(r))
+	require.Regexp(t, wanted, scripts(r), r.Reason)
+	require.Equal(t, verdict.Fail, r.Verdict)
+}
+
 func isReproduced(g *Group) bool { return g.Reproduced }
 
 func hasScript(r *SweepResult) bool { return slices.ContainsFunc(r.Groups, isReproduced) }
@@ -235,27 +252,13 @@ func TestSearchFindsAnEarlyReply(t *testing.T) {
 	t.Parallel()
 	x := searchCalls(t, isolatedTopics+repliesFirst, 2, "kill-call")
 	x.CallWindow = 0
-	// A plain kill right after a reply can show the bug too, and its group may come first.
-	scripts := func(r *SweepResult) (text string) {
-		for _, g := range r.Groups {
-			for _, s := range g.Scripts {
-				text += strings.Join(s.StepLines(), "\n") + "\n\n"
-			}
-		}
-		return text
-	}
-	atCall := regexp.MustCompile(`kill-call all \S+ \S+\npurge`)
-	r := searchUntil(t, x, func(r *SweepResult) bool { return atCall.MatchString(scripts(r)) })
-	require.Regexp(t, atCall, scripts(r), r.Reason)
+	searchForScript(t, x, `kill-call all \S+ \S+\npurge`)
 }
 
 func TestSearchCutsThePowerRightAfterAFailedCall(t *testing.T) {
 	longtest.Mark(t)
 	t.Parallel()
-	r := searchUntil(t, searchCalls(t, isolatedTopics+ignoresLastFsync, 2, "error-call"), hasScript)
-	require.NotEmpty(t, r.Groups, r.Reason)
-	steps := r.Groups[0].Scripts[0].StepLines()
-	require.Equal(t, "purge", steps[slices.IndexFunc(steps, func(s string) bool { return strings.HasPrefix(s, "power") })-1], steps)
+	searchForScript(t, searchCalls(t, isolatedTopics+ignoresLastFsync, 2, "error-call"), `(?m)^purge\npower`)
 }
 
 func TestRefusalsAreCountedApart(t *testing.T) {
