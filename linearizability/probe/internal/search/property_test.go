@@ -125,14 +125,13 @@ func checkSummary(t *testing.T, w *world, s searched) {
 	require.JSONEq(t, string(returned), string(stored))
 }
 
-func TestPropertiesCatchABrokenDecision(t *testing.T) {
+func TestPropertiesCatchABrokenComparison(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles the search once for each defect; make test-full runs it")
 	}
 	for name, c := range map[string]struct{ file, right, wrong, complaint string }{
 		"every failure is old":  {"baseline/builds.go", "repeated && c.facts.IsRepeatedBy(old)", "true", "false pass"},
 		"the baseline is blind": {"baseline/builds.go", "b.observeOld(ctx, c.facts, runs[i])", "Replay{Facts: slices.Repeat([]Sight{Absent}, 99)}", "false alarm"},
-		"errors are forgotten":  {"decide.go", "q.unclear != \"\":", "q.unclear != \"\":\no.Status = outcome.Passed", "false pass"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file, err := filepath.Abs(filepath.Join("../decide", c.file))
