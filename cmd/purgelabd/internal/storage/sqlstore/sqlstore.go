@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"purgelab/cmd/purgelabd/internal/storage/layout"
 	"purgelab/impl/engine/store"
@@ -47,9 +48,13 @@ type Store struct {
 	queries   sync.RWMutex // a query shares it; a statement that needs the whole file locks it
 }
 
-// Close closes the connections.
+// Close closes the connections. The files of an embedded database do not change after it has returned.
 func (s *Store) Close() error {
 	s.reclaimer.stop()
+	// The pool may still be opening a connection for a cancelled call, and sql.DB.Close does not wait for that.
+	for s.singleWriter && s.db.Stats().InUse > 0 {
+		time.Sleep(time.Millisecond)
+	}
 	return s.db.Close()
 }
 
