@@ -76,11 +76,12 @@ func (x *logStep) poll() bool {
 	if !x.startFits(atMost(e.offset)) {
 		return x.belowStart(e.message, e.offset)
 	}
-	if x.model.exhausts(x.Op) && x.remaining(last+1) > 0 {
-		return x.missing(last + 1)
-	}
 	if !x.beginsIn(span{x.lowestEquivalent(e.offset), e.offset}) {
 		return false
+	}
+	// The end comes last, because a concurrent append may be the only reason why it does not fit.
+	if x.model.exhausts(x.Op) && x.remaining(last+1) > 0 {
+		return x.missing(last + 1)
 	}
 	if x.Ask.AutoCommit && !x.model.SplitAutoCommit {
 		x.commit(exactly(last))
