@@ -49,17 +49,21 @@ func (c *Cluster) checkDown(interrupt <-chan struct{}, n *Node, p *Process) {
 			alive = time.Now() // a child is still dying
 		}
 		overdue := time.Since(alive) > c.closeTimeout
-		conn, err := net.DialTimeout("tcp", n.addr, c.closeTimeout)
-		if err == nil {
-			conn.Close()
-		}
-		// The connections of this loop may fill the backlog of a server that has survived.
-		open := err == nil || os.IsTimeout(err)
+		open := c.listens(n)
 		if open && overdue {
 			c.missed = Missed("the port of " + n.Name + " is still open after its command was killed")
 		}
 		return !open || c.missed != nil
 	})
+}
+
+// listens reports whether a node's port is open. A timeout counts as open, because repeated calls may fill the backlog.
+func (c *Cluster) listens(n *Node) bool {
+	conn, err := net.DialTimeout("tcp", n.addr, c.closeTimeout)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil || os.IsTimeout(err)
 }
 
 // Suspend sends nodes SIGSTOP, and returns how many were running. On Linux it returns an ErrMissed if a process

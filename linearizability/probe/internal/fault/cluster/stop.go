@@ -69,6 +69,18 @@ func (c *Cluster) Stop(interrupt <-chan struct{}, nodes []int, signal syscall.Si
 	return running, err
 }
 
+// AwaitExits waits for the nodes that are about to exit, so that Exited reports them. A client sees its connection
+// close before the server's port does, and that closes before the node's command ends.
+func (c *Cluster) AwaitExits(interrupt <-chan struct{}) {
+	const portDelay = 50 * time.Millisecond
+	begin := time.Now()
+	exiting := func(n *Node) bool {
+		p := n.process.Load()
+		return p != nil && p.Running() && n.addr != "" && (time.Since(begin) < portDelay || !c.listens(n))
+	}
+	poll(interrupt, func() bool { return time.Since(begin) > c.closeTimeout || !slices.ContainsFunc(c.Nodes, exiting) })
+}
+
 // awaitShutdown waits for nodes that have got SIGTERM. logged holds the sizes that their logs had before.
 func (c *Cluster) awaitShutdown(interrupt <-chan struct{}, logged map[int]int64) error {
 	begin := time.Now()

@@ -19,7 +19,7 @@ func (pl *Player) inspectShapes(ctx context.Context, o *play.Survey, lead *Probe
 		search.Shapes = slices.Concat(search.Shapes, search.OneNodeShapes)
 	}
 	if err := pl.surveyProtocol(ctx, o, &search, lead.Topic.Broker); err != nil {
-		return errors.Join(err, exited(nodes))
+		return errors.Join(err, exited(ctx, nodes))
 	}
 	if o.Shapes, err = pl.inspectTopics(ctx, lead, nodes, &o.Default, nil, search.Shapes); err != nil {
 		return err
@@ -54,10 +54,11 @@ func (pl *Player) surveyProtocol(ctx context.Context, o *play.Survey, search *ad
 }
 
 // exited returns an error for each node that has exited by itself.
-func exited(nodes *Deployment) error {
+func exited(ctx context.Context, nodes *Deployment) error {
 	if nodes == nil {
 		return nil
 	}
+	nodes.AwaitExits(ctx.Done())
 	return errors.Join(nodes.Exited()...)
 }
 

@@ -111,6 +111,9 @@ func (s *Session) play(ctx context.Context) (err error) {
 // incomplete takes the error of a script that has ended. It returns an error unless every step has run, and every
 // request without a fault has got its answer.
 func (s *Session) incomplete(ctx context.Context, err error) error {
+	if nodes := s.target.Nemesis.Cluster; nodes != nil && err != nil && !errors.Is(err, traffic.ErrDeferred) {
+		nodes.AwaitExits(ctx.Done())
+	}
 	if exit := s.exited(); err == nil {
 		err = cmp.Or(exit, s.job.Script.Incomplete(s.recording.Played))
 	} else if exit != nil {
