@@ -245,6 +245,18 @@ func TestKafkaMockHasOneGroupForEachDeviation(t *testing.T) {
 }
 
 func TestKafkaMockThatCrashesInACaseFails(t *testing.T) {
-	r := mustRun(t, buildKafkaMock(t).options(t, "snappy-fatal", "case inside-snappy-batch"))
+	o := buildKafkaMock(t).options(t, "snappy-fatal", "case inside-snappy-batch")
+	o.NodeCommand += " || sleep 0.3" // the command ends some time after its connections
+	r := mustRun(t, o)
 	require.Equal(t, []broker.Class{broker.NodeFailed}, triage.Classes(r.Violations), r.Reason)
+}
+
+func TestKafkaMockThatWaitsForALostRecordFails(t *testing.T) {
+	mock := buildKafkaMock(t)
+	t.Parallel()
+	for mode, want := range map[string]verdict.Verdict{"long-polls": verdict.Pass, "long-polls,straddle": verdict.Fail} {
+		r := mustRun(t, mock.options(t, mode, "append m1 m2\ndelete-records at=m2\nread"))
+		require.Equal(t, want, r.Verdict, r.Reason)
+		require.Equal(t, want == verdict.Fail, strings.Contains(r.Reason, "m2 at offset 1 is missing"), r.Reason)
+	}
 }

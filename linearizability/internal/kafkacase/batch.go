@@ -3,6 +3,7 @@ package kafkacase
 import (
 	"bytes"
 	"hash/crc32"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,14 +18,17 @@ var Codecs = []string{"none", "gzip", "snappy", "lz4", "zstd"}
 var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 	// compressors is indexed like Codecs.
-	compressors = []kgo.Compressor{
+	compressors = []func() kgo.Compressor{
 		nil, compressor(kgo.GzipCompression()), compressor(kgo.SnappyCompression()), compressor(kgo.Lz4Compression()), compressor(kgo.ZstdCompression()),
 	}
 )
 
-func compressor(codec kgo.CompressionCodec) kgo.Compressor {
-	c, _ := kgo.DefaultCompressor(codec) // only an unknown codec is an error
-	return c
+// compressor defers the creation, whose buffers would slow the start of every command.
+func compressor(codec kgo.CompressionCodec) func() kgo.Compressor {
+	return sync.OnceValue(func() kgo.Compressor {
+		c, _ := kgo.DefaultCompressor(codec) // only an unknown codec is an error
+		return c
+	})
 }
 
 // NewBatch returns the header of an uncompressed record batch without a producer ID.
@@ -44,7 +48,7 @@ func EncodeBatch(batch kmsg.RecordBatch, records []kmsg.Record) []byte {
 		batch.Records, batch.MaxTimestamp = r.AppendTo(batch.Records), max(batch.MaxTimestamp, batch.FirstTimestamp+r.TimestampDelta64)
 	}
 	if codec := batch.Attributes & codecBits; codec != 0 {
-		batch.Records, _ = compressors[codec].Compress(new(bytes.Buffer), batch.Records) // the second result is the codec
+		batch.Records, _ = compressors[codec]().Compress(new(bytes.Buffer), batch.Records) // the second result is the codec
 	}
 	// The length covers what follows its field, and so does the checksum.
 	const afterLength, afterChecksum = 12, 21

@@ -38,6 +38,7 @@ type broker struct {
 	exists, listed atomic.Bool
 	// withholds is set once a poll has waited in vain for a record of the topic. Later polls give up sooner.
 	withholds atomic.Bool
+	longPolls longPolls
 
 	// Create sets these. untuned is set if the server refuses the topic's tuning, and formed once all nodes have joined.
 	apis            *kversion.Versions

@@ -47,7 +47,7 @@ func (c *client) fetchSome(ctx context.Context, offset int64) (answer operation.
 	}
 	for {
 		sent := time.Now()
-		p, version, err := c.fetchOnce(ctx, offset, stall.MaxWaitMillis())
+		p, version, err := c.fetchOnce(ctx, offset, min(stall.MaxWaitMillis(), kafkacase.Millis(c.broker.longestWait())))
 		if err == nil {
 			answer, err = outcome(answer, p.ErrorCode)
 		}
@@ -60,10 +60,14 @@ func (c *client) fetchSome(ctx context.Context, offset int64) (answer operation.
 			return answer, progress{}, c.broker.noteUnparsable(&kafkacase.Unparsable{Key: kmsg.Fetch, Cause: fetched.Err})
 		}
 		if kafkacase.IsUnread(p) || next <= offset && offset < p.HighWatermark {
-			if stall.Again(sent) {
+			if err := c.noteEmptyFetch(ctx, p, offset, time.Since(sent)); err != nil {
+				return answer, progress{}, err
+			} else if !c.broker.longPolls.exhausted() && stall.Again(sent) {
 				continue
 			}
 			c.broker.withholds.Store(true)
+		} else {
+			c.broker.longPolls.forget(offset)
 		}
 		if c.checkReported(ctx, kmsg.Fetch, &c.end, p.HighWatermark); version >= kafkacase.LogStartVersion {
 			c.checkReported(ctx, kmsg.Fetch, &c.start, p.LogStartOffset)
