@@ -49,6 +49,32 @@ func (s *Script) racing() (steps []Step) {
 	return steps
 }
 
+// Removal names what the step removes, or returns "".
+func (s *Step) Removal() string {
+	if s.Removes() {
+		return "messages"
+	}
+	return map[string]string{
+		operation.RecreateTopic: "a topic", operation.DeleteConsumer: "a consumer",
+		operation.SeekConsumer: "a position", operation.DeleteBookmark: "a position",
+	}[s.Verb]
+}
+
+// RacingRemovals describes each removal that may overlap another request.
+func (s *Script) RacingRemovals() (names []string) {
+	steps := s.racing()
+	for i, step := range steps {
+		switch {
+		case step.Removal() == "" || s.Clients() == 1:
+		case i > 0 && steps[i-1].Holds():
+			names = append(names, "a held removal of "+step.Removal())
+		default:
+			names = append(names, "a racing removal of "+step.Removal())
+		}
+	}
+	return names
+}
+
 // RacesRecreation reports whether a request may overlap a re-creation of the topic.
 func (s *Script) RacesRecreation() bool {
 	return s.Clients() > 1 && slices.ContainsFunc(s.racing(), func(step Step) bool { return step.Verb == operation.RecreateTopic })

@@ -8,9 +8,10 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 )
 
-// needs lists what a failure needs besides its requests, sorted: a cluster, further topics, its faults and its
+// needs lists what a failure needs besides its requests, sorted: its races, a cluster, further topics, its faults and its
 // settings. Faults that usually show the same bugs have one name, and so have the limits of a topic.
-func (f *Failure) needs() (names []string) {
+func (f *Failure) needs() []string {
+	names := f.RacingRemovals()
 	if f.Nodes > 1 {
 		names = append(names, "a cluster")
 	}

@@ -199,3 +199,17 @@ func TestReducedScriptGetsThePausesOfItsCause(t *testing.T) {
 	require.Equal(t, [][]string{{"append m1", "purge", "append m2"}, {"append m1", "wait 700ms", "purge", "append m2"}}, reduced)
 	require.Len(t, f.Steps, 4)
 }
+
+func TestDifferentRacesDoNotResembleEachOther(t *testing.T) {
+	const held = lost + "append m1; hold-call all open *; "
+	races := []string{
+		"recreate-topic; create-topic", "append m2; recreate-topic", "purge; append m2",
+		"delete-consumer key=consumer-1; create-consumer key=consumer-1", "append m2; seek-consumer key=consumer-1 at=m1",
+	}
+	for _, a := range races {
+		for _, b := range races {
+			require.Equal(t, a == b, failure(t, held+a+"; heal; restart all").Resembles(failure(t, held+b)), "%s, and %s", a, b)
+		}
+	}
+	require.Equal(t, failure(t, held+"purge; append m2").Description(), failure(t, held+"delete-message at=m1; read").Description())
+}

@@ -14,7 +14,7 @@ import (
 )
 
 // Group is a set of failed probes that probably hit the same bug, because they do the same harm at the same read, and
-// need the same faults and settings. Their scripts may remove messages in different ways. Its title describes the best.
+// need the same faults, races and settings. Their scripts may remove messages in different ways. Its title describes the best.
 type Group struct {
 	// Class is that of the worst violation of the group's scripts, and Also lists those of the others.
 	Class string   `json:"class"`

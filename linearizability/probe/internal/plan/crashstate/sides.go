@@ -63,7 +63,7 @@ func (s side) has(verbs ...string) bool {
 
 // removes reports whether the side removes messages, a topic, a consumer or a consumer's position.
 func (s side) removes() bool {
-	return s[0].Removes() || s.has(operation.RecreateTopic, operation.DeleteConsumer, operation.SeekConsumer, operation.DeleteBookmark)
+	return slices.ContainsFunc(s, func(step script.Step) bool { return step.Removal() != "" })
 }
 
 // races reports whether the side makes a pair with a second one.
@@ -111,5 +111,10 @@ func appendTo(t *exhaustive.Topic, nth int, message op.Payload) script.Step {
 // beforeRace returns the steps that give a topic the state that raceSides expects.
 func beforeRace(t *exhaustive.Topic) []script.Step {
 	steps := []script.Step{appendTo(t, 0, "m1"), appendTo(t, 1, "m2")}
+	// If the race deletes the topic, this read may be the only evidence on it.
+	first := script.Step{Verb: operation.Poll, Ask: operation.Ask{Strategy: op.AtOffset, Max: new(uint32(1))}}
+	if first.At.Message = "m1"; supports(t, first) {
+		steps = append(steps, first)
+	}
 	return append(append(steps, storePosition(t, []op.Payload{"m1", "m2"})...), appendTo(t, 0, "m3"))
 }
