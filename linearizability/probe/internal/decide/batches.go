@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"iter"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -127,9 +129,9 @@ func (b *Batches) play(ctx context.Context, entries []*entry, c play.Conditions)
 	return played
 }
 
-// playParts plays entries again, side by side in batches of a size. With the size 1 they run alone.
-func (b *Batches) playParts(ctx context.Context, entries []*entry, size int, impatient bool) [][]*entry {
-	parts := slices.Collect(slices.Chunk(entries, size))
+// playParts plays batches again, side by side. The script of a batch of one runs alone.
+func (b *Batches) playParts(ctx context.Context, batches iter.Seq[[]*entry], impatient bool) [][]*entry {
+	parts := slices.Collect(batches)
 	play.SideBySide(b.Capacity().Brokers, len(parts), func(i int) {
 		if b.brokers.Acquire(ctx, 1) == nil {
 			defer b.brokers.Release(1)
@@ -159,11 +161,13 @@ func (b *Batches) decideBatch(ctx context.Context, entries []*entry, attempt int
 		b.incidents.Add(-1)
 	}
 	var runs []Run
-	var again []*entry
+	// Scripts that ended after the same number of faults run again together, so that their waits coincide.
+	again := map[int][]*entry{}
 	for _, e := range entries {
 		runs = append(runs, Run{Recording: e.last, Report: func(o Outcome) {
 			if o.Disturbed && !e.last.Alone && ctx.Err() == nil && !b.ledger.ResemblesUndecided(e.Case, o.Reason) {
-				again = append(again, e)
+				faults := len(e.last.Result.Faults)
+				again[faults] = append(again[faults], e)
 			} else {
 				b.release(e, o)
 			}
@@ -172,11 +176,11 @@ func (b *Batches) decideBatch(ctx context.Context, entries []*entry, attempt int
 	if b.Decide(ctx, runs...); len(again) == 0 {
 		return
 	}
-	size := len(again)
+	parts := maps.Values(again)
 	if attempt >= maxSharedAttempts || b.calls != nil {
-		size = 1
+		parts = slices.Chunk(slices.Concat(slices.Collect(parts)...), 1)
 	}
-	b.decideBatch(ctx, slices.Concat(b.playParts(ctx, again, size, false)...), attempt+1)
+	b.decideBatch(ctx, slices.Concat(b.playParts(ctx, parts, false)...), attempt+1)
 }
 
 // locate finds the scripts that have made a node fail, and gives them their outcomes. It returns the other entries,
@@ -210,7 +214,7 @@ func (b *Batches) locate(ctx context.Context, entries []*entry, recurred bool) (
 	// The failure counts against one of the scripts, unless a part of the batch accounts for it.
 	witness.holds++
 	size := 1 + (len(suspects)-1)/max(minParts, b.Capacity().Brokers)
-	parts := b.playParts(ctx, suspects, size, !errors.Is(crash.Incomplete, cluster.ErrExited))
+	parts := b.playParts(ctx, slices.Chunk(suspects, size), !errors.Is(crash.Incomplete, cluster.ErrExited))
 	all := slices.Concat(parts...)
 	if len(all) < len(suspects) || slices.ContainsFunc(all, lostNode) {
 		b.release(witness, Outcome{})

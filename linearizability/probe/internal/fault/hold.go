@@ -81,6 +81,8 @@ func (m *Member) Hold(ctx context.Context, e Event, r Race) (err error) {
 	turn := func() (wait func() error) {
 		g.racing.Lock()
 		defer g.racing.Unlock()
+		g.busy.Acquire()
+		defer g.busy.Release()
 		m.own.Rand = g.nemesis.Rand
 		return m.own.race(ctx, e, r, batchTiming, func(path string) bool { return outsideTopics(path) || strings.Contains(path, m.topic) })
 	}

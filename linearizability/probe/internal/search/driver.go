@@ -18,8 +18,8 @@ const (
 	tick, updateInterval = 100 * time.Millisecond, 5 * time.Second
 	// waitingPerJob is the number of further batches, for each job, that may be waiting for a broker.
 	waitingPerJob = 6
-	// clusterTasks is the number of failures that are shrunk at a time on a cluster, whose replays mostly wait for elections.
-	clusterTasks = 3
+	// waitingTasks is the number of failures that are shrunk at a time if their replays mostly wait, for elections or for calls.
+	waitingTasks = 3
 )
 
 // driver starts the batches and the tasks of an exhaustive probe, and ends them in time. It gives no outcome.
@@ -144,8 +144,8 @@ func (d *driver) startTasks(ctx, limited context.Context, spare bool) {
 	limit := 1
 	if d.judge.Capacity().Batches == 1 {
 		limit -= d.running
-	} else if d.root.Nodes > 1 {
-		limit = clusterTasks
+	} else if d.root.Nodes > 1 || d.calls != nil {
+		limit = waitingTasks
 	}
 	left := explain.SomeTime
 	if limited.Err() != nil {

@@ -33,7 +33,7 @@ func (pl *Player) PlayCalls(ctx context.Context, plan *crashstate.Plan, cases []
 		for _, p := range b.Probes {
 			p.Then = boot
 		}
-		on.playBatch(ctx, b)
+		pl.playPlanned(ctx, on, b)
 		probes, isolated = b.Probes, b.Isolated
 	}
 	take := func(played *crashstate.Run, r *play.Recording) {

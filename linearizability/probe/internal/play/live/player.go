@@ -3,7 +3,6 @@ package live
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 
 	"purgelab/linearizability/batch"
@@ -85,7 +84,7 @@ func (pl *Player) Capacity() play.Capacity {
 	case pl.topics == 0: // there is no plan
 	case pl.jobs > 0:
 		c.Batches = pl.jobs
-	case o.Needs(fault.Script) && !(o.Needs(fault.FUSE) && slices.Equal(o.Faults, []string{fault.HoldCall.Name})): // races on a disk wait less
+	case o.Needs(fault.Script):
 		c.Batches = callJobs * batch.Jobs(0)
 	case pl.topics == 1 || o.Nodes == 1:
 		c.Batches = 2 * batch.Jobs(0)
@@ -123,14 +122,19 @@ func (pl *Player) Play(ctx context.Context, c play.Conditions, scripts ...*scrip
 	if c.MayDefer && len(scripts) > 1 && pl.root.Nodes == 1 && !pl.root.Adapter.SlowStart {
 		b.playing.Stuck = &on.stuck
 	}
-	pl.playing.Store(b, b.Waiting)
-	defer pl.playing.Delete(b)
-	on.playBatch(ctx, b)
+	pl.playPlanned(ctx, on, b)
 	recordings := finished(b.Probes)
 	for _, r := range recordings {
 		r.Batch = scripts
 	}
 	return recordings
+}
+
+// playPlanned plays a batch that counts in Capacity.
+func (pl *Player) playPlanned(ctx context.Context, on *build, b *Batch) {
+	pl.playing.Store(b, b.Waiting)
+	defer pl.playing.Delete(b)
+	on.playBatch(ctx, b)
 }
 
 // pack plays scripts in as few batches as it may.
