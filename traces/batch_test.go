@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/traces/tlc"
 )
 
@@ -40,6 +41,7 @@ func inBatch(design string, replicas int, variant string) bool {
 // Reports returns, in order, the reports of the set's traces that this test run validates.
 func (s *TraceSet) Reports(t *testing.T) []Report {
 	t.Helper()
+	longtest.Mark(t)
 	if s.reports != nil {
 		return s.reports
 	}

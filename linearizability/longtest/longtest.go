@@ -1,4 +1,4 @@
-// Package longtest marks the tests that are too slow for make test, but that CI must run, and those that
+// Package longtest marks the tests that are too slow for make test, and those that
 // depend on a race in another project's server, which CI must not run.
 package longtest
 

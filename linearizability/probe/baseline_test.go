@@ -54,6 +54,7 @@ func oneIn(n, skipped int64, quirks string) func() string {
 }
 
 func TestOldFailuresAreOnlyCounted(t *testing.T) {
+	longtest.Mark(t)
 	t.Parallel()
 	for _, old := range []string{"stale-last ignores-erasures", "stale-last ignores-erasures times-need-the-newest"} { // a fix is no regression
 		x := twoBuilds(t, 2, always("stale-last ignores-erasures"), always(old))
@@ -113,6 +114,7 @@ func TestLastingRefusalIsOldOnlyIfTheBaselineHasIt(t *testing.T) {
 }
 
 func TestReplayIsComparedWithTheBaseline(t *testing.T) {
+	longtest.Mark(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		newQuirks, oldQuirks func() string

@@ -132,6 +132,7 @@ func TestWrongFirstRepliesEndTheProbe(t *testing.T) {
 }
 
 func TestDoubtfulResponsesGetAWarningAtOnce(t *testing.T) {
+	longtest.Mark(t)
 	for message, edit := range map[string][]string{
 		"response to poll, ignored fields: received":   {`{"records":`, `{"received":`},
 		"response to poll has no records":              {`return {"records":`, `return {} #`},
@@ -160,6 +161,7 @@ func TestMaxPurgeDelayNeedsALatePurge(t *testing.T) {
 // With --node-command the probe starts the nodes and can inject faults. Here the nodes only log
 // their placeholders, and the example adapter keeps its own database.
 func TestNodeCommandStartsNodesForFaults(t *testing.T) {
+	longtest.Mark(t)
 	o := exampleAdapter(t)
 	spaced := filepath.Join(t.TempDir(), "it's data")
 	require.NoError(t, os.Mkdir(spaced, 0o755))

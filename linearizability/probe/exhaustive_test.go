@@ -239,6 +239,7 @@ func TestProcessThatCreatesATopicServesItIfItCan(t *testing.T) {
 
 // The first append shows whether replies have positions, and the second is that of the trial.
 func TestLossDuringTheTrialOfAProcessFails(t *testing.T) {
+	longtest.Mark(t)
 	const reply = `        return {"position": end}`
 	o := exampleAdapter(t, `"many_topics": True,`, "", reply, `        with open(__file__ + ".appends", "a") as appends:
             appends.write(".")

@@ -28,6 +28,7 @@ func requirePass(t *testing.T, s Settings) *Result {
 }
 
 func TestVariedRunsPass(t *testing.T) {
+	longtest.Mark(t)
 	for seed := uint64(1); seed <= seeds.OrShort(seeds.Count(), 30); seed++ {
 		requirePass(t, Settings{Seed: seed, Vary: true, Variant: AnyVariant, NoTrace: true})
 	}
@@ -169,6 +170,7 @@ func TestReplayQuotesPaths(t *testing.T) {
 
 // Runs that once failed now pass. Each is listed with the settings that its seed chose at the time.
 func TestRegressions(t *testing.T) {
+	longtest.Mark(t)
 	for name, s := range map[string]Settings{
 		"a recreation is pending when the only replica stops": {
 			Seed: 5332, Replicas: 1, Ops: 150, Recreate: 2, Faults: "all",

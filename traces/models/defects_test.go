@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/traces/tlc"
 )
 
@@ -67,6 +68,7 @@ func TestMatchSwitches(t *testing.T) {
 // Check still finds the bug in such a configuration, even if its module does not import those
 // operators. TLC run directly refuses the configuration.
 func TestSwitchAloneIsEnough(t *testing.T) {
+	longtest.Mark(t)
 	tool, dir := findTLC(t), t.TempDir()
 	m := Model{Module: filepath.Join(dir, "Mine.tla"), Cfg: filepath.Join(dir, "mine.cfg"), Expect: "StartMonotone"}
 	module := strings.NewReplacer("MODULE MCAdvance", "MODULE Mine", ", MCAdvanceDefects", "").Replace(readFile(t, tlc.Locate(specDir, "MCAdvance.tla")))

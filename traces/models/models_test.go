@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/traces/tlc"
 )
 
@@ -44,6 +45,7 @@ const lampManifest = `[
 ]`
 
 func TestCheckComparesWithTheManifest(t *testing.T) {
+	longtest.Mark(t)
 	tool := findTLC(t)
 	dir := lamps(t, lampManifest)
 	list, err := Load(dir)

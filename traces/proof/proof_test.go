@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/traces/tlc"
 )
 
@@ -73,6 +74,7 @@ func problems(results []Result) (all []string) {
 }
 
 func TestFailures(t *testing.T) {
+	longtest.Mark(t)
 	const (
 		nothing = "fail: contradictory premise: "
 		from    = ", from a state that satisfies Inv"

@@ -13,6 +13,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/judge"
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"
@@ -21,6 +22,7 @@ import (
 
 // Recordings of real brokers, and cases reduced from them, get the listed verdict and reason.
 func TestCases(t *testing.T) {
+	longtest.Mark(t)
 	table, err := os.ReadFile("testdata/cases/cases.tsv")
 	require.NoError(t, err)
 	for _, line := range strings.Split(strings.TrimSpace(string(table)), "\n")[1:] {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/decide/baseline"
 	"purgelab/linearizability/probe/internal/play"
@@ -78,6 +79,7 @@ func TestShrinkTimeoutReplacesTheOvertime(t *testing.T) {
 }
 
 func TestKnownScriptsExcuseOnlyTheirOwnBug(t *testing.T) {
+	longtest.Mark(t)
 	known := always(emptying, forgets)
 	first := (&world{own: known}).search(t, Exhaustive{Steps: 2}, 0)
 	x := Exhaustive{Steps: 2, Known: []string{first.Out}}
