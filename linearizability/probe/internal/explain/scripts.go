@@ -47,6 +47,8 @@ type failed struct {
 	skipped int
 	// kind is equal for failures that are equally worth shrinking.
 	kind string
+	// family is equal for failures that are shrunk one at a time, because one may explain the others.
+	family string
 	// dir is nil unless the failure has files.
 	dir *bugreport.Directory
 	// tested is the number of causes that do not explain it. shrinking is set while it is being shrunk.
@@ -80,7 +82,7 @@ func (x *Scripts) Add(number int, o decide.Outcome) error {
 		}
 		return nil
 	}
-	f := &failed{Outcome: o, number: uint64(number)}
+	f := &failed{Outcome: o, number: uint64(number), family: fmt.Sprint(o.New.Harm(), o.New.RacingRemovals())}
 	x.failures[o.New], x.open = f, append(x.open, f)
 	return x.place(f)
 }

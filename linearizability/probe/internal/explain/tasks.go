@@ -12,7 +12,6 @@ import (
 	"purgelab/linearizability/probe/internal/explain/bugreport"
 	"purgelab/linearizability/probe/internal/explain/group"
 	"purgelab/linearizability/probe/internal/play"
-	"purgelab/model/broker"
 )
 
 // Task improves the findings by replays. It begins no further shrinking once limited has ended, and returns at once when ctx
@@ -36,13 +35,13 @@ func (x *Scripts) Next(left Time) Task {
 	defer x.mu.Unlock()
 	var best *failed
 	var untested []*failed
-	underWay := map[broker.Class]bool{}
+	underWay := map[string]bool{}
 	for _, f := range x.open {
-		underWay[f.New.Harm()] = underWay[f.New.Harm()] || f.shrinking
+		underWay[f.family] = underWay[f.family] || f.shrinking
 	}
 	spare := left == SpareTime && x.reducer.Baseline == "" && len(x.findings) < maxFindings
 	for _, f := range x.open {
-		if underWay[f.New.Harm()] || left == NoTime && f.New.Shrunk == nil {
+		if underWay[f.family] || left == NoTime && f.New.Shrunk == nil {
 			continue
 		}
 		if f.tested < len(x.causes) && f.New.Shrunk == nil {

@@ -51,6 +51,10 @@ func (k *Shrinker) Trim(ctx context.Context, s *Script, rounds int) *Script {
 		}
 		search = k.search(s, round+1) // the failure depends on timing
 	}
+	// The steps after a race go first, because each may wait long for a broker that the race has damaged.
+	if hold := slices.IndexFunc(search.Best.Steps, func(step Step) bool { return step.Holds() }); hold >= 0 {
+		search.Try(ctx, func(s *Script) *Script { return s.Keep(func(i int) bool { return i < s.RaceEnd(hold) }) })
+	}
 	if !k.FixedNodes && search.Best.Nodes > 1 {
 		search.Try(ctx, (*Script).OnOneNode)
 	}

@@ -28,7 +28,7 @@ func (c *client) manage(ctx context.Context, o *operation.Op) (operation.Answer,
 	case o.F == operation.CreateConsumer && hasCode(err, consumerNotCreated):
 		// The server rewrites the files of a consumer that exists, and refuses if it cannot.
 		if _, missing := c.api(ctx, "CONSUMER.INFO."+c.stream+"."+o.Ask.Key, nil); missing == nil {
-			c.broker.Warn("the server could not store %s, which exists: %v", o.Ask.Key, err)
+			c.broker.Warn("the server could not store %s, which exists (error %d)", o.Ask.Key, consumerNotCreated)
 			err = nil
 		}
 	case hasCode(err, consumerNotFound), hasCode(err, invalidReset):

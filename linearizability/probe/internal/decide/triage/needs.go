@@ -44,8 +44,11 @@ func (f *Failure) Description() string {
 }
 
 // Resembles reports whether a failure that has not been shrunk does the harm of one that has, and has all that
-// one needs. That excuses nothing.
+// one needs. If that is a held call, the same removals must race. That excuses nothing.
 func (f *Failure) Resembles(shrunk *Failure) bool {
 	own := f.needs()
+	if shrunk.Find(fault.HoldCall.Verb) != nil && !slices.Equal(f.RacingRemovals(), shrunk.RacingRemovals()) {
+		return false
+	}
 	return f.Harm() == shrunk.Harm() && !slices.ContainsFunc(shrunk.needs(), func(name string) bool { return !slices.Contains(own, name) })
 }

@@ -203,7 +203,7 @@ func TestReducedScriptGetsThePausesOfItsCause(t *testing.T) {
 func TestDifferentRacesDoNotResembleEachOther(t *testing.T) {
 	const held = lost + "append m1; hold-call all open *; "
 	races := []string{
-		"recreate-topic; create-topic", "append m2; recreate-topic", "purge; append m2",
+		"recreate-topic; create-topic", "append m2; recreate-topic", "purge; append m2", "purge; recreate-topic", "append m2; append m3",
 		"delete-consumer key=consumer-1; create-consumer key=consumer-1", "append m2; seek-consumer key=consumer-1 at=m1",
 	}
 	for _, a := range races {

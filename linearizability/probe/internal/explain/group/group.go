@@ -137,7 +137,7 @@ func Of(findings []*Finding, scripts []*triage.Known) (unknown, known []*Group) 
 		case shown.Workload && !shown.Reproduced(): // nothing says what it needs
 			key = fmt.Sprint(shown.Harm(), shown.Nodes > 1)
 		case shown.Reproduction == nil && shown.Case() == "":
-			key = fmt.Sprint(shown.Harm(), shown.Read(), shown.Nodes > 1)
+			key = fmt.Sprint(shown.Harm(), shown.Read(), shown.Nodes > 1, shown.RacingRemovals())
 		}
 		if _, ok := byKey[key]; !ok {
 			byKey[key], members = len(members), append(members, nil)
