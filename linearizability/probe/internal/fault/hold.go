@@ -19,6 +19,8 @@ const (
 	RaceWindow = 150 * time.Millisecond
 	// maxSilence bounds the time for which a request that waits for no other may make no call.
 	maxSilence = time.Second
+	// maxHold bounds a hold, in timeouts of a request. A slow broker needs several for the steps of the second side.
+	maxHold = 4
 )
 
 // HoldCall suspends one call of a request while other requests run. Without a call, it lists those that it can hold.
@@ -42,9 +44,9 @@ const (
 // Race holds the functions that send the requests of two clients, and wait for their replies.
 type Race struct {
 	// A call of First is held while the elements of Second run in turn.
-	First  func()
+	First  func(context.Context)
 	Second []func()
-	// Timeout is that of a request. The hold ends before it.
+	// Timeout is that of a request. It ends the context of First, but does not count while the call is held.
 	Timeout time.Duration
 }
 
@@ -94,7 +96,7 @@ func (m *Member) Hold(ctx context.Context, e Event, r Race) (err error) {
 func (n *Nemesis) race(ctx context.Context, e Event, r Race, timing holdTiming, covers func(string) bool) (wait func() error) {
 	a := &active{Event: e, nodes: n.Choose(ctx, e.Role)}
 	// A request may pause by itself, as a fetch does that waits for records.
-	timing.silence, timing.limit = min(n.Recorder.EmptyPoll()*3/2, maxSilence), r.Timeout*3/4
+	timing.silence, timing.limit = min(n.Recorder.EmptyPoll()*3/2, maxSilence), r.Timeout*maxHold
 	a.Nodes = nodeNames(a.nodes)
 	a.From = n.Recorder.Fault(a.Fault, a.victims())
 	reached, released := make(chan struct{}), make(chan struct{})
@@ -107,7 +109,9 @@ func (n *Nemesis) race(ctx context.Context, e Event, r Race, timing holdTiming, 
 	if lists {
 		late = cmp.Or(e.Target.Window, RaceWindow)
 	}
-	first := start(r.First)
+	limited, cancel := context.WithCancel(ctx)
+	timeout := time.AfterFunc(r.Timeout, cancel)
+	first := start(func() { r.First(limited) })
 	select {
 	case <-reached:
 	case <-first:
@@ -126,7 +130,9 @@ func (n *Nemesis) race(ctx context.Context, e Event, r Race, timing holdTiming, 
 		}
 	})
 	if held {
+		timeout.Stop()
 		n.awaitIdle(ctx, a, timing, second)
+		timeout.Reset(r.Timeout)
 	}
 	if held && n.Recorder.Counts().Operations > sent {
 		if a.Overlap = Waited; isClosed(overtook) {
@@ -135,6 +141,7 @@ func (n *Nemesis) race(ctx context.Context, e Event, r Race, timing holdTiming, 
 	}
 	a.To = n.now()
 	close(released)
+	timing.limit = r.Timeout
 	n.awaitIdle(ctx, a, timing, first, second)
 	n.collectCalls(a)
 	a.Effect = held || lists

@@ -133,7 +133,12 @@ func (p *play) hold(ctx context.Context, from, to int) error {
 	if err := errors.Join(p.player.Connect(ctx, first, p.Nodes), p.player.Connect(ctx, second, p.Nodes)); err != nil {
 		return err
 	}
-	race := fault.Race{First: p.duringHold(ctx, first, from+1), Timeout: p.Traffic.Timeout()}
+	race := fault.Race{Timeout: p.Traffic.Timeout(), First: func(limited context.Context) {
+		if p.Steps[from+1].Verb == operation.RecreateTopic { // it is repeated until the topic exists
+			limited = ctx
+		}
+		p.duringHold(limited, first, from+1)()
+	}}
 	for i := from + 2; i < to; i++ {
 		race.Second = append(race.Second, p.duringHold(ctx, second, i))
 	}

@@ -352,7 +352,9 @@ func (p *play) connect(ctx context.Context, from, to int) (clients []int) {
 func (p *play) send(ctx context.Context, client, step int, races bool) error {
 	// Requests that race may fail each other, as a poll does that races its consumer's deletion.
 	played, mayFail, send := &p.played[step], races || p.Nemesis.Active(), p.player.SendPatiently
-	if mayFail && (races || !p.Transfers()) { // see beginOutage
+	if step > 0 && p.Steps[step-1].Holds() {
+		send = p.player.SendDelayed
+	} else if mayFail && (races || !p.Transfers()) { // see beginOutage
 		send = p.player.Send
 	}
 	o, err := p.resolve(ctx, client, &p.Steps[step])

@@ -37,7 +37,7 @@ type client struct {
 	connectedTo op.Partition // the history partition that conn was opened for; see succession
 	// healthyAfter is the number of faults before the latest fault-free period in which conn got an answer.
 	healthyAfter int
-	// patient is set during a request whose timeout would leave a script undecided.
+	// patient is set during a request that gets more than Options.Timeout.
 	patient bool
 	// held are the deliveries that the client acknowledges next, and parked those that it
 	// keeps for a later step of Settle.

@@ -15,8 +15,8 @@ const (
 	maxCrashes = 3
 	// maxStartup bounds the time that a request gets for the start of its adapter program.
 	maxStartup = 30 * time.Second
-	// sharedPatience multiplies the timeout of a script's request if other scripts share the broker.
-	sharedPatience = 6
+	// patience multiplies the timeout of a script's request if other scripts share the broker, or its call is held.
+	patience = 6
 )
 
 // Health counts what the clients have met so far. It shows whether a broker makes progress.
@@ -111,8 +111,8 @@ func (t *Traffic) Guard(f func()) {
 // start of an adapter program. The programs of all clients may be starting, and competing for the CPU.
 func (c *client) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	timeout := c.options.Timeout
-	if c.patient && c.options.Neighbours != nil {
-		timeout *= sharedPatience
+	if c.patient {
+		timeout *= patience
 	}
 	if s, ok := c.conn.(adapter.Starting); ok {
 		timeout += min(s.Startup()*time.Duration(1+len(c.clients)), maxStartup)

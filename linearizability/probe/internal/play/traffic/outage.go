@@ -23,6 +23,14 @@ func (p *Player) Avoid(stopped []int) {
 // SendPatiently is like Send for a request that no fault disturbs. If other scripts share the broker, it waits
 // longer than Options.Timeout.
 func (p *Player) SendPatiently(ctx context.Context, client int, o *operation.Op) (failure, unsent error) {
+	if p.options.Neighbours == nil {
+		return p.Send(ctx, client, o)
+	}
+	return p.SendDelayed(ctx, client, o)
+}
+
+// SendDelayed is like Send for a request that the probe itself delays. It waits longer than Options.Timeout.
+func (p *Player) SendDelayed(ctx context.Context, client int, o *operation.Op) (failure, unsent error) {
 	c := p.clients[client]
 	c.patient = true
 	defer func() { c.patient = false }()
