@@ -49,7 +49,7 @@ var promises = map[Class]string{
 	ConsumerStuck:     "a consumer gets the stored messages that follow its position",
 	NotPurged:         "an acknowledged purge removes every message that it selects",
 	WrongStart:        "a read or a new consumer begins at the message that its request names",
-	WrongEarliest:     "the earliest position is not beyond the oldest readable message",
+	WrongEarliest:     "the earliest position is the start of the log, and not beyond the oldest readable message",
 	NodeFailed:        "a node does not exit by itself, shuts down cleanly at SIGTERM, and starts again after that or a kill",
 	ReplicasDiverged:  "the replicas of a settled cluster hold the same messages at the same positions",
 	ReplicaStuck:      "with no fault active, every replica catches up",
