@@ -2,6 +2,9 @@ package main
 
 import (
 	"flag"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"go/types"
 	"os"
 	"path/filepath"
@@ -70,13 +73,28 @@ func incompatibleChanges(t *testing.T, oldDir, newDir string) (changes []string)
 	return changes
 }
 
+// parseDeclarations replaces the body of each function by an endless loop. Checking the result is far quicker than compiling.
+func parseDeclarations(files *token.FileSet, name string, text []byte) (*ast.File, error) {
+	file, err := parser.ParseFile(files, name, text, parser.SkipObjectResolution)
+	for _, d := range file.Decls {
+		if f, ok := d.(*ast.FuncDecl); ok && f.Body != nil {
+			f.Body.List = []ast.Stmt{&ast.ForStmt{Body: &ast.BlockStmt{}}}
+		}
+	}
+	return file, err
+}
+
 // loadAPI type-checks the packages of a module that other programs can import.
 func loadAPI(t *testing.T, dir string) *apidiff.Module {
-	all, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports}, "./...")
+	const mode = packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedDeps
+	all, err := packages.Load(&packages.Config{Dir: dir, Mode: mode, ParseFile: parseDeclarations}, "./...")
 	require.NoError(t, err)
 	m := &apidiff.Module{Path: "purgelab"}
 	for _, p := range all {
-		require.Empty(t, p.Errors)
+		require.Len(t, p.Errors, len(p.TypeErrors))
+		for _, e := range p.TypeErrors {
+			require.True(t, e.Soft, e) // such as an import that only a body has used
+		}
 		if p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
 			m.Packages = append(m.Packages, p.Types)
 		}
