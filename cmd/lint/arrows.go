@@ -70,6 +70,9 @@ var arrows = []arrow{
 		From: []string{"linearizability/probe/internal/plan/...", "linearizability/probe/internal/play/...", "linearizability/probe/internal/decide/..."}, Never: []string{"linearizability/probe/internal/explain/..."},
 		Why: "an explanation cannot change an outcome",
 	}, {
+		From: []string{"linearizability/probe/internal/plan/...", "linearizability/probe/internal/play/..."}, Never: []string{"linearizability/probe/internal/decide/..."},
+		Why: "a recording does not depend on an outcome",
+	}, {
 		From: []string{"cmd/purgelab"}, Never: []string{"cmd/purgelabd/...", "database/sql", "github.com/jackc/pgx/v5/pgconn", "github.com/minio/minio-go/...", "github.com/prometheus/..."},
 		Why: "purgelab links no database driver or metrics client",
 	}, {

@@ -15,7 +15,7 @@ import (
 	"purgelab/linearizability/internal/kafkacase"
 	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )

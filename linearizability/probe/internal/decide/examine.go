@@ -7,7 +7,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/decide/baseline"
 	"purgelab/linearizability/probe/internal/decide/outcome"
-	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/triage"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/decide/baseline"
 	"purgelab/linearizability/probe/internal/decide/reduce"
-	"purgelab/linearizability/probe/internal/decide/triage"
+	"purgelab/linearizability/probe/internal/triage"
 )
 
 // Match is a violation that known scripts describe.

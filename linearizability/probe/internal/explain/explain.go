@@ -14,12 +14,12 @@ import (
 	"sync"
 
 	"purgelab/linearizability/probe/internal/decide/reduce"
-	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/explain/bugreport"
 	"purgelab/linearizability/probe/internal/explain/group"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script/source"
+	"purgelab/linearizability/probe/internal/triage"
 )
 
 // maxSimilar is how many failures are shrunk although an earlier one resembles them. They are worth some time,

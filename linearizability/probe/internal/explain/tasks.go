@@ -8,10 +8,10 @@ import (
 
 	"purgelab/linearizability/probe/internal/decide/baseline"
 	"purgelab/linearizability/probe/internal/decide/reduce"
-	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/explain/bugreport"
 	"purgelab/linearizability/probe/internal/explain/group"
 	"purgelab/linearizability/probe/internal/play"
+	"purgelab/linearizability/probe/internal/triage"
 )
 
 // Task improves the findings by replays. It begins no further shrinking once limited has ended, and returns at once when ctx

@@ -10,9 +10,9 @@ import (
 	"purgelab/linearizability/probe/internal/decide"
 	"purgelab/linearizability/probe/internal/decide/baseline"
 	"purgelab/linearizability/probe/internal/decide/outcome"
-	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play"
+	"purgelab/linearizability/probe/internal/triage"
 )
 
 // undecidedScript is one of the different scripts that a search lists as undecided.

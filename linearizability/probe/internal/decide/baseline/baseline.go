@@ -17,8 +17,8 @@ import (
 	"sync"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/play"
+	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/model/broker"
 )
 

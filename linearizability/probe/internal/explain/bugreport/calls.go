@@ -13,9 +13,13 @@ import (
 // describeFault returns the sentence of a bug report that begins a fault on some nodes.
 func describeFault(s *script.Step, nodes string) string {
 	t, failure := s.Target, string(s.Target.Failure)
-	call := fmt.Sprintf("the next %s of %s", t.Kind, code(t.Pattern))
+	kind, of := t.Kind, "of"
+	if name, ok := map[string]string{powerfs.SQL: "SQL statement", powerfs.HTTP: "HTTP request"}[kind]; ok {
+		kind, of = name, "that matches"
+	}
+	call := fmt.Sprintf("the next %s %s %s", kind, of, code(t.Pattern))
 	if t.Nth > 1 {
-		call = fmt.Sprintf("%s number %d of %s, counted from now", t.Kind, t.Nth, code(t.Pattern))
+		call = fmt.Sprintf("%s number %d %s %s, counted from now", kind, t.Nth, of, code(t.Pattern))
 	}
 	if t.Failure == powerfs.ShortWrite {
 		failure = "a short write of half its bytes"

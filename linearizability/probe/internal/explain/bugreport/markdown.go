@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/report"
 	"purgelab/model/broker"
 	"purgelab/model/excerpt"

@@ -9,8 +9,8 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/decide/baseline"
-	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/report"
 	"purgelab/model/broker"
 	"purgelab/model/op"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/model/broker"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/decide/triage"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/model/broker"
 )
 
