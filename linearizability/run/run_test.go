@@ -46,7 +46,7 @@ func TestSeeds(t *testing.T) {
 			s := Settings{Faults: string(class), Replicas: replicas}
 			n := seeds.OrShort(seeds.Count(), 1)
 			if replicas != 3 {
-				n = (n + 3) / 4
+				n = max((n+3)/4, seeds.OrShort(uint64(4), 1)) // a single run may leave the checkers nothing to judge
 			}
 			t.Run(fmt.Sprintf("%s-%d", class, replicas), func(t *testing.T) {
 				sum, err := (&Sweep{Settings: s, From: 1, To: n}).Run(context.Background())
