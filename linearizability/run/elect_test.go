@@ -12,14 +12,14 @@ import (
 
 // Varied runs keep every property while the leadership is transferred among their other faults.
 func TestLeadershipTransfers(t *testing.T) {
-	runs, transfers := seeds.OrShort(uint64(100), 20), 0
+	runs, transfers := seeds.OrShort(uint64(100), 8), 0
 	for seed := uint64(1); seed <= runs; seed++ {
 		s := Settings{Seed: seed, Vary: true, Replicas: 3 + 2*int(seed%4/3), Ops: 100, NoTrace: true}
 		require.NoError(t, s.Draw())
 		plan, err := s.draw()
 		require.NoError(t, err)
 		random := sim.Split(seed, "elect")
-		for at := int64(0); at < span(&s); at += random.Int64N(200) {
+		for at := int64(0); at < span(&s); at += random.Int64N(100) {
 			plan.Faults = append(plan.Faults, faults.Fault{At: at, For: 30, Kind: faults.Elect, Replicas: []int{1 + random.IntN(s.Replicas)}})
 		}
 		s.Plan = plan
