@@ -108,6 +108,10 @@ func brokerOf(t *testing.T, s *source.Script, version string) Options {
 		if o.NodeCommand, o.Store, o.Allow = os.Getenv(variable), os.Getenv(variable+"_STORE"), []string{"empty-beyond-end"}; o.Store == "" {
 			t.Skipf("needs nisshi's node command in %s, and the URL of its store in %[1]s_STORE", variable)
 		}
+	case strings.HasPrefix(s.File, "nisshi-") && len(s.Faults()) > 0:
+		if o.NodeCommand, o.Allow = os.Getenv("PURGELAB_NISSHI_SQLITE"), []string{"empty-beyond-end"}; o.NodeCommand == "" {
+			t.Skip("needs nisshi's node command in PURGELAB_NISSHI_SQLITE")
+		}
 	case strings.HasPrefix(s.File, "nisshi-"):
 		variable := "PURGELAB_NISSHI"
 		if strings.Contains(s.File, "slatedb") {
