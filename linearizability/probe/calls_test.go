@@ -285,9 +285,8 @@ func TestFailedControlIsAFailure(t *testing.T) {
 	require.Positive(t, r.Scopes[0].Calls.Hidden)
 	require.NotContains(t, r.Groups[0].Outline, "error-call")
 
-	r = searchUntil(t, searchCalls(t, isolatedTopics+neverSyncsNames, 2, "power-call"), hasScript)
-	require.NotEmpty(t, r.Groups, r.Reason)
-	require.Contains(t, r.Groups[0].Outline, "power", "the plainest fault that fails")
+	// The plainest fault that fails needs no call. Other harms do, and are shrunk at the same time.
+	searchForScript(t, searchCalls(t, isolatedTopics+neverSyncsNames, 2, "power-call"), `(?m)^power all`)
 }
 
 func TestSearchWithoutATrialOfEachFaultIsUndecided(t *testing.T) {
