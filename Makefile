@@ -8,7 +8,7 @@
 SHELL       := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help tools build install dist demo test test-long test-race test-full check apidiff prove spec spec-full spec-nightly
+.PHONY: help tools build install dist demo test test-integration test-e2e test-nightly test-long test-race test-full check apidiff prove spec spec-full spec-nightly
 .PHONY: test-browser server server-probe server-probe-quick planted redis engines engine-tools bench-engines kafka-clients
 .PHONY: brokers traces replay traces-all coverage mutations spec-mutations linearizability agree sweep policies crash-points teeth teeth-reasons minimize matrix bench benchmarks clean
 
@@ -23,6 +23,8 @@ PROBES      ?= 4
 RATE        ?= 1000
 PLANTED     ?= nats nats:3 kafka kafka:3
 ENGINES     ?= all
+ALL_ENGINES := memory libsql turso postgres s3 slatedb slatedb-s3
+SERVERS     ?= nats kafka kafka:3 redis valkey purgelabd $(ALL_ENGINES) kafka-clients chromium rust itf-py $(if $(PURGELAB_IGGY),iggy)
 CHROMIUM    ?= chromium
 SEEDS       ?= 200
 SWEEP       ?= 1..500
@@ -32,23 +34,21 @@ GROUPS      ?= 300
 GUARDS      ?= each
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
-RELEASE     := d66708ee
-
 # Compilers and tests are short-lived, so less garbage collection saves time.
-test test-long test-race test-full check crash-points linearizability: export GOGC ?= 400
+test test-integration test-e2e test-nightly test-race check crash-points linearizability: export GOGC ?= 400
 
 # make help prints these groups, and then every other target that has a description.
 EVERYDAY     := build install demo test spec prove linearizability traces sweep clean
-CONTRIBUTING := check apidiff test-full test-browser server tools dist spec-full spec-nightly bench benchmarks bench-engines
-SERVERS      := brokers redis planted server-probe-quick server-probe kafka-clients engines
+CONTRIBUTING := check apidiff test-integration test-e2e test-nightly test-race test-long test-full test-browser server tools dist spec-full spec-nightly bench benchmarks bench-engines
+REAL_SERVERS := brokers redis planted server-probe-quick server-probe kafka-clients engines
 
 help:
 	@described() { sed -n 's/^\([a-z-]*\):.*## /  \1\t/p' $(MAKEFILE_LIST); }; \
 	group() { echo "$$1"; for target in $$2; do described | grep "^  $$target"$$'\t'; done; echo; }; \
 	{ group 'Everyday:' '$(EVERYDAY)'; \
 	  group 'Working on purgelab:' '$(CONTRIBUTING)'; \
-	  group 'Tests with real servers:' '$(SERVERS)'; \
-	  echo 'Self-checks:'; described | grep -v $(foreach t,$(EVERYDAY) $(CONTRIBUTING) $(SERVERS),-e '^  $(t)[[:space:]]'); \
+	  group 'Tests with real servers:' '$(REAL_SERVERS)'; \
+	  echo 'Self-checks:'; described | grep -v $(foreach t,$(EVERYDAY) $(CONTRIBUTING) $(REAL_SERVERS),-e '^  $(t)[[:space:]]'); \
 	} | expand -t 22
 
 build: ## build bin/purgelab
@@ -82,33 +82,50 @@ tools: build ## find Java and TLC, and fetch TLC if it is missing
 demo: tools ## proofs, models, fault-injected runs, traces and broker recordings, in under a minute
 	$(BIN) demo --out $(OUT)/demo
 
-# Many tests wait for servers, so two more packages run than there are cores, and the longest start first.
-# Results appear in the order of the packages, so a quick one precedes those. make check runs vet.
-PACKAGES = ./...
+# Package linearizability/suite assigns each test to a suite. Many tests wait for servers, so two more
+# packages run than there are cores, and the longest start first. make check runs vet.
+PACKAGES  = ./impl/record ./linearizability/probe ./cmd/purgelab ./...
+TESTFLAGS = -vet off -p $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 2))
+SUITE     = $(GO) run ./cmd/internal/testsuite
 
-test: tools ## the quick tests of every layer
-	$(GO) test -short -timeout 40m -vet off -p $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 2)) \
-	  ./impl/record ./linearizability/probe ./cmd/purgelab $(PACKAGES)
+# .ci/install puts the servers into .tools.
+export PATH := $(PATH):$(abspath .tools/postgres/bin):$(abspath .tools/seaweedfs/bin):$(abspath .tools/rabbitmq/bin)
+export GO CHROMIUM
+test-e2e test-nightly engines bench-engines: export PURGELABD_SLATEDB := $(abspath .tools/slatedb-0.17.0)
 
-test-long: export PURGELAB_LONG_TESTS := 1
-test-long: test ## also the searches that take long in real time, and the replays of stored runs
-	$(GO) test -timeout 20m -vet off ./linearizability/scenario ./traces/behaviours ./traces/models ./cmd/purgelab \
-	  -run 'TestFoundAgain|TestCoversAreShort|TestEdits|TestSpecCheckChanged|TestOwnRuleExample'
+test: tools ## the quick suite: go test ./...
+	$(SUITE) quick $(PACKAGES) $(TESTFLAGS)
 
-test-race: ## the concurrent packages of the probe and the server, under the race detector
-	$(GO) test -race -short -vet off ./impl/node ./cmd/purgelabd/internal/{broker,peer,listen,httpapi,kafkaapi} \
-	  ./linearizability/probe/internal/{play/runner,play/traffic,fault/...,adapter/external}
-	PURGELAB_LONG_TESTS=1 $(GO) test -race -short -vet off ./linearizability/probe ./linearizability/probe/internal/search \
-	  -run 'AtAnyInterrupt|OldFailuresAre|NodeThatExits|CrashThatDoes|HappensOnce|KnownScriptsExcuse|HangIsReported|WorstHarm'
+test-integration: tools ## the integration suite: the other deterministic tests; some need FUSE
+	$(SUITE) integration $(PACKAGES) $(TESTFLAGS) -timeout 1h
 
-test-full: export PURGELAB_RACY_TESTS := 1
-test-full: tools ## all tests with their exhaustive cases, the demo from an archive, and teeth
-	$(GO) test -timeout 60m ./...
+test-e2e: tools ## the end-to-end suite: install the SERVERS, and test with them
+	.ci/install $(SERVERS)
+	PURGELAB_SERVERS="$(SERVERS)" $(SUITE) e2e $(PACKAGES) $(TESTFLAGS) -p 2 -timeout 1h
+
+test-nightly: tools ## the nightly suite: exhaustive cases, a new seed, and races in the SERVERS
+	.ci/install $(SERVERS)
+	PURGELAB_SERVERS="$(SERVERS)" $(SUITE) nightly $(PACKAGES) $(TESTFLAGS) -p 2 -timeout 4h
+
+test-long: test test-integration ## the quick and integration suites
+
+test-full: SERVERS = nats
+test-full: test-long test-nightly ## test-long, the nightly suite on NATS, the demo from an archive, and teeth
 	.ci/installed-demo
 	$(BIN) teeth --out $(OUT)/teeth.md
 
+test-race: ## the concurrent packages of the probe and the server, under the race detector
+	PURGELAB_SUITE=integration $(GO) test -race $(TESTFLAGS) ./impl/node ./cmd/purgelabd/internal/{broker,peer,listen,httpapi,kafkaapi} \
+	  ./linearizability/probe/internal/{search,play/...,fault/...,adapter/external}
+	$(GO) test -race $(TESTFLAGS) -timeout 30m ./linearizability/probe
+
+# These targets run a part of a suite, most of them with larger parameters.
+apidiff: export PURGELAB_SUITE := integration
+test-browser brokers engines bench-engines: export PURGELAB_SUITE := e2e
+prove replay mutations spec-mutations linearizability planted agree crash-points: export PURGELAB_SUITE := nightly
+
 test-browser: ## test the failure page in headless Chromium
-	$(GO) test ./linearizability/report -count 1 -run TestBrowser -browser $(CHROMIUM)
+	$(GO) test ./linearizability/report -count 1 -run TestBrowser
 
 check: ## gofmt, vet, staticcheck and the rules of ARCHITECTURE.md
 	@unformatted="$$(gofmt -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt: not formatted:" >&2; echo "$$unformatted" >&2; exit 1; }
@@ -116,10 +133,8 @@ check: ## gofmt, vet, staticcheck and the rules of ARCHITECTURE.md
 	$(GO) run $(STATICCHECK) ./...
 	$(GO) run ./cmd/lint
 
-apidiff: ## fail if the Go API is incompatible with that of the last release
-	release=$$(mktemp -d); trap 'rm -r "$$release"' EXIT; \
-	git archive $(RELEASE) | tar -x -C "$$release"; \
-	$(GO) test ./cmd/lint -count 1 -run TestReleasedAPI -release "$$release"
+apidiff: ## fail if the Go API is incompatible with that of RELEASE (default: the last release)
+	$(GO) test ./cmd/lint -count 1 -run TestReleasedAPI $(if $(RELEASE),-release $(RELEASE))
 
 # The number of random specifications on which the prover is compared with TLC.
 RANDOM_SPECS ?= 3000
@@ -176,31 +191,18 @@ SEEDED := ./linearizability/run ./linearizability/check ./linearizability/foreig
 linearizability: tools ## linearizability tests over SEEDS seeds
 	$(GO) test -timeout 0 -vet off $(SEEDED) -seeds $(SEEDS)
 
-# RabbitMQ comes from conda-forge, unless it is on PATH. Iggy has no package: set PURGELAB_IGGY.
-RABBITMQ := $(abspath .tools/rabbitmq)
-
+# Iggy has no package: set PURGELAB_IGGY.
 brokers: ## install and start the BROKERS, and require PROBES fault-free probes of each to pass
-	@if [[ " $(BROKERS) " == *" rabbitmq "* ]] && ! PATH="$$PATH:$(RABBITMQ)/bin" command -v rabbitmq-server >/dev/null; then \
-	  command -v micromamba >/dev/null || { echo "make: install RabbitMQ 4, or micromamba to fetch it" >&2; exit 3; }; \
-	  micromamba create --yes --quiet --prefix "$(RABBITMQ)" --channel conda-forge rabbitmq-server=4.2.5; \
-	fi
-	PATH="$$PATH:$(RABBITMQ)/bin" $(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run 'TestBrokers|TestProgramOfKafka' \
-	  -brokers "$(BROKERS)" -runs $(PROBES) -rate $(RATE) -out "$(abspath $(OUT))/brokers"
-
-REDIS  := $(abspath .tools/redis)
-VALKEY := $(abspath .tools/valkey)
+	.ci/install $(BROKERS)
+	PURGELAB_SERVERS="$(BROKERS)" $(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run TestBrokers \
+	  -runs $(PROBES) -rate $(RATE) -out "$(abspath $(OUT))/brokers"
 
 redis: ## install Redis and Valkey, and probe them through the example adapter
-	@[ -x "$(REDIS)/bin/redis-server" ] && [ -x "$(VALKEY)/bin/valkey-server" ] || { \
-	  command -v micromamba >/dev/null || { echo "make: install micromamba, which fetches Redis" >&2; exit 3; }; \
-	  micromamba create --yes --quiet --prefix "$(REDIS)" --channel conda-forge redis-server=8.8.0; \
-	  micromamba create --yes --quiet --prefix "$(VALKEY)" --channel conda-forge valkey-server=9.1.0; }
-	$(GO) test ./linearizability/probe -count 1 -v -run 'TestRedisExample|TestBrokersShowTheirBugs/^(redis|valkey)' \
-	  -redis "$(REDIS)/bin/redis-server" -valkey "$(VALKEY)/bin/valkey-server"
+	$(MAKE) test-e2e SERVERS="redis valkey" PACKAGES=./linearizability/probe
 
 planted: ## plant violations in passing probes of the PLANTED brokers, and require the checker to find all
-	$(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run TestPlantedViolations \
-	  -plant "$(PLANTED)" -out "$(abspath $(OUT))/planted"
+	PURGELAB_SERVERS="$(PLANTED)" $(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run TestPlantedViolations \
+	  -out "$(abspath $(OUT))/planted"
 
 server-probe-quick: build server ## run the shortest scripts on purgelabd, and probe three nodes under partitions and pauses
 	$(BIN) probe purgelabd --exhaustive --steps 2 --force --out $(OUT)/server-probe/exhaustive
@@ -215,53 +217,24 @@ server-probe: build server ## probe three purgelabd nodes under faults (needs FU
 	code=0; $(BIN) probe purgelabd --design advance --defect start-not-stored --duration 2s \
 	  --force --out $(OUT)/server-probe/defect || code=$$?; [ $$code = 1 ]
 
-CLIENT_SOURCES := cmd/purgelabd/internal/kafkaapi/testdata/clients
-CLIENTS        := $(abspath .tools/kafka-clients)
-
 kafka-clients: ## install Apache Kafka and seven clients; compare purgelabd with Kafka, and run the clients against it
-	@for need in kcat:kcat node:nodejs npm:npm pip3:python3-pip; do command -v $${need%:*} >/dev/null || missing+=" $${need#*:}"; done; \
-	if [ -z "$${missing-}" ]; then :; \
-	elif [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null; then apt-get update -qq; apt-get install -y -qq --no-install-recommends $$missing; \
-	else echo "make: install$$missing" >&2; exit 3; fi
-	mvn --batch-mode --quiet --strict-checksums -f $(CLIENT_SOURCES)/pom.xml \
-	  dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$(CLIENTS)/jars"
-	python3 -m pip install --quiet --upgrade --only-binary :all: --target "$(CLIENTS)/python" confluent-kafka==2.16.2 kafka-python==3.0.13 \
-	  lz4==4.4.5 python-snappy==0.7.3 zstandard==0.26.0
-	npm install --silent --ignore-scripts --no-audit --no-fund --no-update-notifier --prefix "$(CLIENTS)" kafkajs@2.2.4
-	$(GO) -C $(CLIENT_SOURCES) build -o "$(CLIENTS)/go-clients" .
-	$(GO) build -o "$(CLIENTS)/purgelab" ./cmd/purgelab
-	$(GO) test -count 1 -timeout 20m ./cmd/purgelabd/internal/kafkaapi -clients "$(CLIENTS)" \
-	  -run 'TestKafkaTools|TestKcat|TestClients|TestSarama|TestProbe'
-	$(GO) test -count 1 ./linearizability/internal/kafkacase -jars "$(CLIENTS)/jars"
+	$(MAKE) test-e2e SERVERS=kafka-clients PACKAGES="./cmd/purgelabd/internal/kafkaapi ./linearizability/internal/kafkacase"
 
-STORAGE   := ./cmd/purgelabd/internal/storage
-POSTGRES  := $(abspath .tools/postgres)
-SEAWEEDFS := $(abspath .tools/seaweedfs)
-SLATEDB   := $(abspath .tools/slatedb-0.17.0)
+STORAGE := ./cmd/purgelabd/internal/storage
+COMMA   := ,
 
-engine-tools engines bench-engines: export PATH := $(PATH):$(POSTGRES)/bin:$(SEAWEEDFS)/bin
-engines bench-engines: export PURGELABD_SLATEDB := $(SLATEDB)
+engine-tools engines bench-engines: export PURGELAB_SERVERS = purgelabd $(patsubst all,$(ALL_ENGINES),$(subst $(COMMA), ,$(ENGINES)))
 
-# Under root the tests run Postgres as nobody, who may be unable to read .tools.
 engine-tools:
-	@conda() { \
-	  command -v micromamba >/dev/null || { echo "make: install $$2, or micromamba to fetch it" >&2; exit 3; }; \
-	  micromamba create --yes --quiet --prefix "$$1" --channel conda-forge "$$2"; \
-	}; \
-	command -v weed >/dev/null || conda "$(SEAWEEDFS)" seaweedfs=4.18; \
-	if command -v initdb >/dev/null || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null; then :; \
-	elif [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null; then apt-get update -qq; apt-get install -y -qq postgresql; \
-	else conda "$(POSTGRES)" postgresql; fi
-	@[ -d "$(SLATEDB)/slatedb" ] || python3 -m pip install --quiet --no-deps --no-compile --only-binary :all: --target "$(SLATEDB)" slatedb==0.17.0
+	.ci/install $(PURGELAB_SERVERS)
 
 engines: engine-tools ## install and start what the storage ENGINES need; run scenarios and probes on each
-	$(GO) test $(STORAGE)/slatedb $(STORAGE)/slatestore -count 1 -library "$(SLATEDB)"
-	cd $(STORAGE) && $(GO) test -count 1 -timeout 30m -parallel 8 -engines $(ENGINES)
-	cd cmd/purgelabd && $(GO) test -count 1 -run FullPostgres -engines $(ENGINES)
+	cd $(STORAGE) && $(GO) test -count 1 -timeout 30m -parallel 8
+	$(SUITE) e2e $(STORAGE)/slatedb $(STORAGE)/slatestore ./cmd/purgelabd
 
 bench-engines: engine-tools ## measure deletion and appends on the storage ENGINES
-	cd $(STORAGE) && $(GO) test -run '^$$' -bench DeleteRecords -benchtime 5x -timeout 0 -engines $(ENGINES)
-	cd $(STORAGE) && $(GO) test -run '^$$' -bench Append -benchtime 4x -timeout 0 -engines $(ENGINES)
+	cd $(STORAGE) && $(GO) test -run '^$$' -bench DeleteRecords -benchtime 5x -timeout 0
+	cd $(STORAGE) && $(GO) test -run '^$$' -bench Append -benchtime 4x -timeout 0
 
 agree: ## compare both checkers with exhaustive searches on small random histories, and with each other on runs with defects
 	$(GO) test ./linearizability/check -run TestAgree$$ -v -timeout 0 -seeds 8400
@@ -296,7 +269,7 @@ matrix: tools ## recompute the guarantee matrix and its embedded data (about 45 
 	$(GO) run ./cmd/purgelab matrix --embedded --out $(OUT)/matrix.md >/dev/null
 
 benchmarks: ## measure the checker beside porcupine, and update docs/benchmarks.md
-	$(GO) test ./linearizability/foreign/contract -run TestFigures -timeout 0 -v -figures $(abspath docs/benchmarks.md)
+	$(GO) test ./linearizability/foreign/contract -run '^$$' -bench Figures -benchtime 1x -timeout 0 -figures $(abspath docs/benchmarks.md)
 
 bench: benchmarks ## all benchmarks: checker, simulator, storage and the replica on real files
 	$(GO) test -run '^$$' -bench AgainstBare -cpu 1 -benchtime 3x ./linearizability/run

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -16,7 +17,7 @@ func TestLogsThatBranch(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	logs, held := []log{{}}, [][]op.Record{nil}
 	appends := 3000
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		appends = 500
 	}
 	for n := range appends {

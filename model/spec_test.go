@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -138,7 +138,7 @@ func TestModelIsSpec(t *testing.T) {
 			require.Empty(t, difference, x.cfg)
 			t.Logf("%s: %d transitions replayed, %d aside", x.cfg, replayed, skipped)
 			require.NotZero(t, replayed, x.cfg)
-			if testing.Short() {
+			if !suite.Exhaustive() {
 				break
 			}
 			total += replayed
@@ -156,9 +156,7 @@ func TestModelIsSpec(t *testing.T) {
 		return
 	}
 	t.Run("enough", func(t *testing.T) {
-		if testing.Short() {
-			t.Skip("needs all four models; -short replays the smallest")
-		}
+		suite.Nightly(t)
 		require.Equal(t, allOutcomes, slices.Sorted(maps.Keys(outcomes)))
 		t.Logf("%d transitions replayed, %d distinct", total, len(distinct))
 		require.GreaterOrEqual(t, len(distinct), 40000)
@@ -171,7 +169,7 @@ func TestModelIsSpec(t *testing.T) {
 // TestDriftIsSeen changes one guard of the specification at a time and checks that the
 // comparison detects it.
 func TestDriftIsSeen(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for _, drift := range []struct{ cfg, module, rule, other string }{
 		{"MCPartitionFew.cfg", "Contract.tla", `q.pos.o < 0 \/ q.pos.o >= End(c)`, `q.pos.o < 0 \/ q.pos.o > End(c)`},
 		{"MCPartitionFew.cfg", "Contract.tla", `IF q.g <= c.gen THEN Gives`, `IF q.g < c.gen THEN Gives`},
@@ -179,7 +177,7 @@ func TestDriftIsSeen(t *testing.T) {
 		{"MCPartitionSuccessionFew.cfg", "Contract.tla", `c.began[j].o > p.o`, `c.began[j].o >= p.o`},
 	} {
 		sem := Semantics{}
-		if testing.Short() { // the first drift only, in the smallest model
+		if !suite.Exhaustive() { // the first drift only, in the smallest model
 			drift.cfg, sem = "MCPartitionContinue.cfg", Semantics{Numbering: Continue}
 		}
 		dir := t.TempDir()
@@ -192,7 +190,7 @@ func TestDriftIsSeen(t *testing.T) {
 		difference, _, _ := replayAll(sem, transitions(t, dir, drift.cfg))
 		require.NotEmpty(t, difference, drift.rule)
 		t.Logf("%s for %s: %s", drift.other, drift.rule, difference)
-		if testing.Short() {
+		if !suite.Exhaustive() {
 			break
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 	"purgelab/traces/tlc"
 )
@@ -68,7 +68,7 @@ var lookupTraces = NewTraceSet(func(*testing.T) (list []*Trace) {
 })
 
 func TestAbsenceDiffersFromOffsetZero(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for i, r := range lookupTraces.Reports(t) {
 		if c := lookups[i]; c.reason == "" {
 			require.Equal(t, tlc.Pass, r.Verdict, "%s: %s %v", r.Trace, r.Reason, r.Rejections)

@@ -9,12 +9,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
 // Starting TLC costs more than validating a test's traces, and Validate starts it for each
-// trace module, group size and variant. Under -short, all tests that only need reports
+// trace module, group size and variant. Outside the nightly suite, all tests that only need reports
 // therefore share one call of Validate, with one group size per design.
 
 // TraceSet is the traces that one test validates.
@@ -33,20 +33,20 @@ func NewTraceSet(build func(*testing.T) []*Trace) *TraceSet {
 }
 
 // inBatch reports whether this test run validates traces of the given design, group size and
-// variant. Under -short it validates only a few combinations.
+// variant. Outside the nightly suite it validates only a few combinations.
 func inBatch(design string, replicas int, variant string) bool {
-	return !testing.Short() || variant == "" && (replicas == 3 || replicas == 1 && design == "ordered")
+	return suite.Exhaustive() || variant == "" && (replicas == 3 || replicas == 1 && design == "ordered")
 }
 
 // Reports returns, in order, the reports of the set's traces that this test run validates.
 func (s *TraceSet) Reports(t *testing.T) []Report {
 	t.Helper()
-	longtest.Mark(t)
+	suite.Integration(t)
 	if s.reports != nil {
 		return s.reports
 	}
 	sets := []*TraceSet{s}
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		sets = traceSets
 	}
 	var list []*Trace

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -22,9 +23,7 @@ import (
 // only by its position in the trace (the VIEW), so two different successors would look like one. This
 // test removes the VIEW, so that TLC compares whole states.
 func TestAcceptedTracesAreDeterministic(t *testing.T) {
-	if testing.Short() {
-		t.Skip("exhaustive: counts the successors of every state of every accepted sample")
-	}
+	suite.Nightly(t)
 	own, err := fs.Sub(modules, "tla")
 	require.NoError(t, err)
 	whole := fstest.MapFS{}

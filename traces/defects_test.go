@@ -15,6 +15,7 @@ import (
 
 	"purgelab/impl/observe"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
@@ -85,11 +86,11 @@ func traceOf(t testing.TB, r *run.Result) *traces.Trace {
 	return tr
 }
 
-// inShortRun lists the defects whose traces are validated even under -short.
+// inShortRun lists the defects whose traces are validated in the quick suite.
 var inShortRun = []string{"local-boundary", "complete-early", "start-not-replayed"}
 
 func testedDefects() []shownDefect {
-	return slices.DeleteFunc(slices.Clone(shown), func(d shownDefect) bool { return testing.Short() && !slices.Contains(inShortRun, d.defect) })
+	return slices.DeleteFunc(slices.Clone(shown), func(d shownDefect) bool { return !suite.Exhaustive() && !slices.Contains(inShortRun, d.defect) })
 }
 
 var defectTraces = traces.NewTraceSet(func(t *testing.T) (list []*traces.Trace) {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -25,9 +26,7 @@ var traceOnly = map[observe.Action]bool{ChangeMembers: true, Joined: true, CopyS
 // trace takes next. To rule out a list that always names every action, the test also requires each
 // action to be absent from the list in some state.
 func TestEnabledActions(t *testing.T) {
-	if testing.Short() {
-		t.Skip("exhaustive: prints the enabled actions in every state of every accepted sample")
-	}
+	suite.Nightly(t)
 	paths, err := filepath.Glob("testdata/accepted/*.ndjson")
 	require.NoError(t, err)
 	tool := FindTLC(t)

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -58,7 +58,7 @@ var firstAttempts = NewTraceSet(func(t *testing.T) (list []*Trace) {
 })
 
 func TestWorkedExample(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	reports := firstAttempts.Reports(t)
 	require.Equal(t, 5, reports[0].Events)
 	for _, r := range reports[:2] {

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/suite"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
 )
@@ -175,9 +176,7 @@ func (x *text) order(t *testing.T, r *rand.Rand) mutant {
 // A valid trace is no longer accepted after one random change. The table named unnoticed lists the
 // exceptions, with their reasons.
 func TestMutations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("exhaustive: random corruptions of traces; TestSamples covers chosen ones")
-	}
+	suite.Nightly(t)
 	var texts []text
 	for _, s := range mutated {
 		texts = append(texts, textOf(t, s))

@@ -9,14 +9,14 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 // A sample trace, valid or not, gets the same report whether TLC validates it in one run or in
 // several short, consecutive runs. The samples cover every trace module.
 func TestPartsGiveTheSameReports(t *testing.T) {
-	if testing.Short() {
-		t.Skip("exhaustive: starts TLC once per part of every trace module; TestInterruptedBetweenParts covers parts")
-	}
+	suite.Nightly(t)
 	const parts = 2 // short parts after a long first one; each costs a TLC process
 	sizes := []int{1, 2, 3, 7}
 	good, err := filepath.Glob("testdata/accepted/*.ndjson")

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/suite"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
 )
@@ -83,7 +84,7 @@ func TestResumedCleanupIsNoRejoin(t *testing.T) {
 	require.Positive(t, resumed, "choose another seed")
 }
 
-// runTraces holds the traces of the simulated runs listed in the variable "judged". Under -short,
+// runTraces holds the traces of the simulated runs listed in the variable "judged". Outside the nightly suite,
 // it keeps only the first run and the runs that use compaction and no tuning.
 var runTraces = traces.NewTraceSet(func(t *testing.T) (list []*traces.Trace) {
 	seen := map[string]int{}
@@ -97,7 +98,7 @@ var runTraces = traces.NewTraceSet(func(t *testing.T) (list []*traces.Trace) {
 		for _, l := range tr.Lines {
 			seen[string(l.Action)]++
 		}
-		if !testing.Short() || s.CompactOps > 0 && s.Tune == "" || len(list) == 0 {
+		if suite.Exhaustive() || s.CompactOps > 0 && s.Tune == "" || len(list) == 0 {
 			list = append(list, tr)
 		}
 	}

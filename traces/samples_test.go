@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -247,11 +248,11 @@ func (tr *Trace) write(t *testing.T) {
 	require.NoError(t, os.WriteFile(tr.Name, b.Bytes(), 0o666))
 }
 
-// testedCorruptions returns the edits that make a sample trace invalid: all of them, or under -short
+// testedCorruptions returns the edits that make a sample trace invalid: all of them, or outside the nightly suite
 // every fourth.
 func testedCorruptions() (out []corruption) {
 	for i, c := range slices.Concat(corruptions, resetCorruptions, advanceCorruptions, memberCorruptions, transferCorruptions, leaderCorruptions, inPlaceCorruptions) {
-		if i%4 == 0 || !testing.Short() {
+		if i%4 == 0 || suite.Exhaustive() {
 			out = append(out, c)
 		}
 	}
@@ -275,7 +276,7 @@ var samples = NewTraceSet(func(t *testing.T) (list []*Trace) {
 })
 
 func TestSamples(t *testing.T) {
-	require.False(t, rewrite && testing.Short(), "REWRITE=1 needs all samples: drop -short")
+	require.False(t, rewrite && !suite.Exhaustive(), "REWRITE=1 needs all samples: set PURGELAB_SUITE=nightly")
 	lines := map[string]int{}
 	for _, c := range testedCorruptions() {
 		tr, line := corrupted(t, c)
@@ -305,7 +306,7 @@ func TestSamples(t *testing.T) {
 	}
 	want, err := os.ReadFile("testdata/rejected.txt")
 	require.NoError(t, err)
-	if !testing.Short() {
+	if suite.Exhaustive() {
 		require.Equal(t, string(want), strings.Join(messages, ""), "REWRITE=1 rewrites it")
 		return
 	}

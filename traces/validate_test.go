@@ -8,13 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
 var toyTraces = NewTraceSet(func(t *testing.T) (list []*Trace) {
 	seeds := uint64(12)
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		seeds = 2
 	}
 	for seed := range seeds {
@@ -36,7 +36,7 @@ var silentlyCorrupted = NewTraceSet(func(t *testing.T) []*Trace {
 		readSample(t, "testdata/rejected/reset-bookmark-back-at-boot.ndjson"),
 		readSample(t, "testdata/rejected/purge-begin-dropped.ndjson"),
 	}
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		list[1] = readSample(t, "testdata/rejected/marker-forgotten.ndjson") // also a boot, and inBatch
 	}
 	for _, tr := range list {
@@ -58,9 +58,7 @@ func TestSilentDisksAreNotBlamedOnReplicas(t *testing.T) {
 
 // After an interrupt, finished results are kept and the rest is undecided.
 func TestInterruptedValidation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts TLC once per piece; TestInterruptedBetweenParts covers interrupts")
-	}
+	suite.Integration(t)
 	tool := FindTLC(t)
 	one := readSample(t, "testdata/accepted/one-replica.ndjson")
 	ctx, stop := context.WithCancel(context.Background())
@@ -94,11 +92,11 @@ func TestRejectionInJSON(t *testing.T) {
 // Progress is reported after each part of a long trace, and after an interrupt the report says how
 // many steps were accepted.
 func TestInterruptedBetweenParts(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	tool := FindTLC(t)
 	ctx, stop := context.WithCancel(context.Background())
 	want := []int{20, 40, 60} // parts of the group piece, which is validated first
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		want = want[:2]
 	}
 	var reported []int

@@ -7,6 +7,7 @@ import (
 	"go/token"
 	"go/types"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,16 +16,21 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/exp/apidiff"
 	"golang.org/x/tools/go/packages"
+
+	"purgelab/linearizability/suite"
 )
 
-var release = flag.String("release", "", "`directory` with the source of the release whose API must keep working")
+var release = flag.String("release", "e89ffdba", "the released `commit` whose API must keep working")
 
 // TestReleasedAPI fails if a change breaks programs written against the release.
 func TestReleasedAPI(t *testing.T) {
-	if *release == "" {
-		t.Skip("run by make apidiff")
+	suite.Integration(t)
+	dir, archive := t.TempDir(), filepath.Join(t.TempDir(), "release.tar")
+	for _, args := range [][]string{{"git", "-C", "../..", "archive", "-o", archive, *release}, {"tar", "-xf", archive, "-C", dir}} {
+		out, err := exec.Command(args[0], args[1:]...).CombinedOutput()
+		require.NoError(t, err, "%s", out)
 	}
-	for _, change := range incompatibleChanges(t, *release, "../..") {
+	for _, change := range incompatibleChanges(t, dir, "../..") {
 		t.Error(change)
 	}
 }

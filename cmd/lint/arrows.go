@@ -31,7 +31,7 @@ var arrows = []arrow{
 		Why: "the implementation does not depend on its checkers",
 	}, {
 		From:  []string{"impl/replica/...", "impl/meta", "impl/consensus", "impl/engine/...", "impl/transfer", "impl/journal", "impl/segment", "impl/bookmark", "impl/record", "impl/framed", "impl/purge", "impl/vfs/...", "impl/observe", "impl/defect", "impl/raftlog"},
-		Never: []string{"linearizability/...", "impl/host", "impl/sim/...", "impl/node/..."}, Tests: true,
+		Never: []string{"linearizability/...", "impl/host", "impl/sim/...", "impl/node/..."}, Except: []string{"linearizability/suite"}, Tests: true,
 		Why: "a replica does not know whether it runs in the simulator or on a machine",
 	}, {
 		From: []string{"model/..."}, Only: []string{"model/...", "github.com/anishathalye/porcupine", "github.com/cespare/xxhash/v2"}, Never: []string{"linearizability/..."},

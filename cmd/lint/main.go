@@ -63,16 +63,13 @@ func lint(root string) ([]finding, error) {
 	for _, p := range m.packages {
 		found = append(found, checkArrows(m, p)...)
 		found = append(found, checkSeed(m, p)...)
-		selfChecks, err := checkSelfCheckImports(m, p)
-		if err != nil {
-			return nil, err
+		for _, check := range []func(*module, *listed) ([]finding, error){checkSuites, checkSelfCheckImports, checkPackage} {
+			more, err := check(m, p)
+			if err != nil {
+				return nil, err
+			}
+			found = append(found, more...)
 		}
-		found = append(found, selfChecks...)
-		inside, err := checkPackage(m, p)
-		if err != nil {
-			return nil, err
-		}
-		found = append(found, inside...)
 	}
 	sort.Slice(found, func(i, j int) bool {
 		a, b := found[i], found[j]

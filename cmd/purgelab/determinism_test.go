@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 // TestTwoBuildsOneRun checks that an optimized and an unoptimized build give the same history,
@@ -27,9 +29,9 @@ func TestTwoBuildsOneRun(t *testing.T) {
 		{"--seed", "13", "--faults", "all", "--replicas", "5", "--ops", "200", "--partitions", "3"},
 		{"--seed", "14", "--faults", "network", "--positions", "bare", "--ops", "200"},
 	}
-	// Under -short, compare processes of the test binary, which TestMain puts on PATH.
+	// Outside the nightly suite, compare processes of the test binary, which TestMain puts on PATH.
 	plain, slow := "purgelab", "purgelab"
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		cases = cases[:1]
 	} else {
 		plain, slow = build("plain"), build("slow", "-gcflags=purgelab/...=-N -l", "-ldflags=-s -w")

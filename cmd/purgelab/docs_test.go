@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 // Documents show commands with their real output in fenced blocks:
@@ -29,7 +31,7 @@ import (
 // lines. If the commands exit with a code other than 0, the fence says so:
 // ```console exit=1. The flag -update rewrites the blocks.
 //
-// For `$ make TARGET` the test only checks that the target exists. Under -short it
+// For `$ make TARGET` the test only checks that the target exists. Outside the nightly suite it
 // only parses the flags of slow commands and of commands that read their output.
 
 // block is one fenced block of shell commands in the documentation.
@@ -177,7 +179,7 @@ func testDoc(t *testing.T, root, name string) {
 			default:
 				continue
 			}
-			if testing.Short() && (isSlow(t, c.args[1:]) || readsAny(c.args, unwritten)) {
+			if !suite.Exhaustive() && (isSlow(t, c.args[1:]) || readsAny(c.args, unwritten)) {
 				if i := slices.Index(c.args, "--out"); i >= 0 {
 					unwritten = append(unwritten, c.args[i+1])
 				}

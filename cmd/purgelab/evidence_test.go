@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -59,7 +59,7 @@ func (e evidence) reproduces(t *testing.T) bool {
 // TestEvidence renders the embedded guarantee matrix outside the checkout, and runs a sample of the
 // commands that it cites. Each must violate the property for which it is cited.
 func TestEvidence(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Chdir(t.TempDir())
 	require.Equal(t, exitPass, execute(context.Background(), []string{"matrix", "--embedded", "--out", "out/matrix.md"}, io.Discard, io.Discard))
 	page, err := os.ReadFile("out/matrix.md")
@@ -70,7 +70,7 @@ func TestEvidence(t *testing.T) {
 	if *evidenceLines > 0 {
 		n = min(n, *evidenceLines)
 	}
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		n = min(n, 12)
 	}
 	for i := range n {

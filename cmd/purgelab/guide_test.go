@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 // guideSection returns the text under a heading of docs/verify.md.
@@ -26,9 +28,7 @@ func guideSection(t *testing.T, heading string) []byte {
 // TestOwnRuleExample exports the specification, edits it and checks it, as docs/verify.md does. TLC
 // must print the counterexample that the page shows.
 func TestOwnRuleExample(t *testing.T) {
-	if testing.Short() {
-		t.Skip("checks two models; TestEdits in package models checks a small one")
-	}
+	suite.Integration(t)
 	section := strings.Replace(string(guideSection(t, "Check your own rule")), "```text", "```console", 1)
 	blocks, err := parseDoc(strings.Split(section, "\n"))
 	require.NoError(t, err)
@@ -49,9 +49,7 @@ func TestOwnRuleExample(t *testing.T) {
 // TestTraceExample follows the worked example of docs/verify.md command by command, outside
 // a checkout. Each command must print the lines that the page shows before "…".
 func TestTraceExample(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts TLC six times; TestWorkedExample in package traces validates the same example in one batch")
-	}
+	suite.Integration(t)
 	page := guideSection(t, "Write your own trace")
 	t.Chdir(t.TempDir())
 	file := regexp.MustCompile("(?s)Save this as `(.*?)`:\n\n```json\n(.*?)```").FindSubmatch(page)

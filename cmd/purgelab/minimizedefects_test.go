@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/faults"
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/minimize"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -36,7 +36,7 @@ func violates(t *testing.T, command, property string) bool {
 // same name lists them in a table.
 const minimizedRuns = "linearizability/minimize/testdata/defects"
 
-// TestSmallRuns repeats the stored minimized runs, under -short every fourth. Each must violate its
+// TestSmallRuns repeats the stored minimized runs, outside the nightly suite every fourth. Each must violate its
 // property only with its defect enabled, and be as small as the table of those runs says.
 func TestSmallRuns(t *testing.T) {
 	t.Chdir("../..")
@@ -46,7 +46,7 @@ func TestSmallRuns(t *testing.T) {
 	require.Greater(t, len(rows), 50)
 	for i, r := range rows {
 		require.NotEmpty(t, r.Replay, r.Defect)
-		if testing.Short() && i%4 != 0 {
+		if !suite.Exhaustive() && i%4 != 0 {
 			continue
 		}
 		t.Run(r.Defect, func(t *testing.T) {
@@ -88,7 +88,7 @@ func strike(t *testing.T, file string) int {
 
 // The command minimize --defects saves the inputs of each minimized run beside the table.
 func TestTableKeepsSmallRuns(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Chdir(t.TempDir())
 	var out bytes.Buffer
 	require.Equal(t, exitPass, execute(context.Background(), []string{"minimize", "--defects", "new/table.md", "concurrent-purge-proposals", "end-from-records"}, &out, io.Discard))
@@ -105,9 +105,7 @@ func TestTableKeepsSmallRuns(t *testing.T) {
 // An interrupted minimize --defects keeps its finished rows and its progress on the next.
 // Repeating the command gives the same table as an uninterrupted one.
 func TestInterruptedTable(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the table four times; TestRowOfADefect and TestInterruptLosesNothing cover resuming")
-	}
+	suite.Integration(t)
 	t.Chdir(t.TempDir())
 	args := []string{"minimize", "--jobs", "1", "--defects", "table.md", "concurrent-purge-proposals", "end-from-records"}
 	var want, log bytes.Buffer

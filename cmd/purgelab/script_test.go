@@ -2,7 +2,6 @@ package main
 
 import (
 	"flag"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,7 +10,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -36,16 +35,9 @@ func TestScripts(t *testing.T) {
 		Dir:                 "testdata/script",
 		UpdateScripts:       *update,
 		RequireExplicitExec: true,
-		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": cmdExits, "rerun": cmdRerun},
-		Condition: func(name string) (bool, error) {
-			if name == "racy" {
-				return longtest.Racy(), nil
-			} else if name != "long" {
-				return false, fmt.Errorf("unknown condition %q", name)
-			}
-			return longtest.Enabled(), nil
-		},
+		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": cmdExits, "rerun": cmdRerun, "suite": cmdSuite},
 		Setup: func(e *testscript.Env) error {
+			e.Values[testKey{}] = e.T()
 			e.Setenv("ROOT", root)
 			e.Setenv("PYTHON", string(python))
 			e.Setenv("PURGELAB_CACHE", cache)
@@ -59,4 +51,16 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 	})
+}
+
+// testKey is the key under which a script finds its test.
+type testKey struct{}
+
+// cmdSuite assigns the rest of a script to a suite.
+func cmdSuite(ts *testscript.TestScript, neg bool, args []string) {
+	marks := map[string]func(testing.TB){"integration": suite.Integration, "nightly": suite.Nightly}
+	if neg || len(args) != 1 || marks[args[0]] == nil {
+		ts.Fatalf("usage: suite integration|nightly")
+	}
+	marks[args[0]](ts.Value(testKey{}).(testing.TB))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/spec"
 	"purgelab/traces/models"
 )
@@ -34,8 +35,8 @@ func TestSpecCheckChanged(t *testing.T) {
 		{"syntax", "Recovery.tla", "Asked ==", "Asked == (", true, exitUsage, "syntax error in Recovery.tla"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.java && testing.Short() {
-				t.Skip("parses the specification twice")
+			if c.java {
+				suite.Integration(t)
 			}
 			dir := t.TempDir()
 			_, err := models.Export(spec.Files, dir)

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -54,7 +54,7 @@ func TestFailureGroupsArePrinted(t *testing.T) {
 // An interrupted sweep keeps its finished runs, and repeating the command gives the same result
 // as an uninterrupted one. If it has seen a violation, it fails and is not undecided.
 func TestInterruptedSweep(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Chdir(t.TempDir())
 	sweep := func(ctx context.Context, args ...string) (code int, out, log string) {
 		var o, l bytes.Buffer

@@ -22,8 +22,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/suite"
 )
 
 const queuePatience = 3 * time.Minute
@@ -114,7 +114,7 @@ func sweepFiles(t *testing.T, dir string) map[string]string {
 // A sweep whose coordinator, server and worker are killed in turn prints and writes the
 // same as a local one.
 func TestQueueSurvivesKills(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	args := []string{"purgelab", "sweep", "--seeds", "1..350", "--vary", "--ops", "25", "--defect", "marker-no-dirsync", "--out", "out"}
 	localDir, dir, store := t.TempDir(), t.TempDir(), t.TempDir()

@@ -18,7 +18,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
 	"purgelab/impl/engine/store"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -115,11 +115,11 @@ func testFullDatabase(t *testing.T, deletion, capacity int, o servertest.Options
 }
 
 func TestFullDatabaseFileComesBack(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for i, engine := range fileEngines() {
 		for deletion, d := range deletions {
 			for _, nodes := range []int{1, 3} {
-				if testing.Short() && (nodes > 1 || deletion != i) {
+				if !suite.Exhaustive() && (nodes > 1 || deletion != i) {
 					continue
 				}
 				t.Run(fmt.Sprint(engine, "/", d.name, "/", nodes), func(t *testing.T) {
@@ -187,7 +187,7 @@ func TestDatabaseQuota(t *testing.T) {
 
 // A journal on the same disk needs the space that a purge frees in a database file.
 func TestPurgeShrinksTheDatabaseFile(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for _, engine := range fileEngines() {
 		t.Run(engine, func(t *testing.T) {
 			t.Parallel()

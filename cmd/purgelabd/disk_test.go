@@ -25,6 +25,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/impl/engine/store"
 	"purgelab/impl/replica"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -116,7 +117,7 @@ func withArgs(args ...string) func(int) []string { return func(int) []string { r
 
 func TestPurgeFreesTheDataDirectory(t *testing.T) {
 	megabytes := 600
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		megabytes = 30
 	}
 	for _, design := range []replica.Design{replica.Ordered, replica.Advance, replica.ResetRecord} {
@@ -162,7 +163,7 @@ const smallDiskBytes = 32 << 20
 func smallDisk(t *testing.T) string {
 	dir := t.TempDir()
 	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", fmt.Sprint("size=", smallDiskBytes), "tmpfs", dir).CombinedOutput(); err != nil {
-		t.Skipf("needs the privilege to mount a tmpfs: %s", out)
+		suite.Unsupported(t, "needs the privilege to mount a tmpfs:", string(out))
 	}
 	t.Cleanup(func() { require.NoError(t, exec.Command("umount", "-l", dir).Run()) })
 	return dir
@@ -195,7 +196,7 @@ func TestFullDiskComesBack(t *testing.T) {
 		}},
 	} {
 		for _, nodes := range []int{1, 3} {
-			if nodes > 1 && testing.Short() && x.name != "purge" {
+			if nodes > 1 && !suite.Exhaustive() && x.name != "purge" {
 				continue
 			}
 			t.Run(fmt.Sprint(x.name, "/", nodes), func(t *testing.T) {

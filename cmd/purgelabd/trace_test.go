@@ -23,7 +23,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
@@ -112,7 +112,7 @@ func TestLiveTraces(t *testing.T) {
 	list := alone.finish()
 	isSwitch := func(l traces.Line) bool { return l.Action == traces.PurgeSwitch }
 	require.True(t, slices.ContainsFunc(list[0].Lines, isSwitch))
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		return // TLC takes too long to start
 	}
 
@@ -148,7 +148,7 @@ func TestLiveTraces(t *testing.T) {
 
 // A server is killed under load and restarted, twice, and its one trace is accepted.
 func TestTraceOfAKilledServer(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	var list []*traces.Trace
 	for _, c := range []struct{ design, storage string }{{"ordered", "turso:"}, {"advance", "turso:"}, {"ordered", ""}, {"reset-record", ""}} {
 		node, dir := servertest.New(t, servertest.Options{}).Nodes[0], t.TempDir()

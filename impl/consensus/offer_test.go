@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"purgelab/impl/raftlog"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -75,7 +76,7 @@ func (c *cluster) fetch() {
 func TestClustersThatCompact(t *testing.T) {
 	var fetched, rejoined, compacted int
 	runs := 12
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		runs = 4
 	}
 	for seed := range uint64(runs) {

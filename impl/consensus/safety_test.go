@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
+	"purgelab/linearizability/suite"
 )
 
 var (
@@ -16,9 +17,9 @@ var (
 )
 
 // seedCount returns the number of runs per cluster: the value of the -seeds flag, or a quarter of
-// it under -short.
+// it outside the nightly suite.
 func seedCount() int {
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		return max(1, *seeds/4)
 	}
 	return *seeds

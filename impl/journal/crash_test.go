@@ -10,6 +10,7 @@ import (
 	"purgelab/impl/raftlog"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -153,7 +154,7 @@ func TestCrashDuringOpen(t *testing.T) {
 // survive with its term, unless a later append overwrote it.
 func TestManyLives(t *testing.T) {
 	seeds := uint64(400)
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		seeds = 50
 	}
 	for seed := range seeds {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -69,7 +70,7 @@ func outdated(t *testing.T, members, down int) (c *cluster, ids []int) {
 // compacts at every checkpoint. The leader's log then becomes short again.
 func TestCatchesUpUnderLoad(t *testing.T) {
 	loads := []struct{ members, down, rate int }{{3, 1, 1}, {3, 1, 2}, {3, 1, 4}, {5, 2, 2}}
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		loads = loads[1:2]
 	}
 	for _, x := range loads {

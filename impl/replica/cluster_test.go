@@ -15,6 +15,7 @@ import (
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -178,9 +179,9 @@ func (c *cluster) turn(stop func() bool, lost func(m *Message) bool) {
 }
 
 // callStride is the distance between the disk calls at which an exhaustive test injects a
-// crash: every call, or every fourth under -short.
+// crash: every call, or every fourth outside the nightly suite.
 func callStride() int {
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		return 4
 	}
 	return 1

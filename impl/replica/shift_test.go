@@ -17,6 +17,7 @@ import (
 	"purgelab/impl/journal"
 	"purgelab/impl/raftlog"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -28,7 +29,7 @@ import (
 // so a replica that rejoins takes another path. Schedules with rejoins use a base of one op instead.
 func TestBehaviourDoesNotDependOnTheLengthOfTheBase(t *testing.T) {
 	seeds := uint64(240)
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		seeds = 24
 	}
 	actions := map[string]bool{}

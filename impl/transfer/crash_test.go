@@ -14,6 +14,7 @@ import (
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
+	"purgelab/linearizability/suite"
 )
 
 // These tests inject every kind of fault at every disk call of an install, and again at calls of
@@ -358,7 +359,7 @@ func TestEveryCrashPoint(t *testing.T) {
 
 func everyCrashPoint(t *testing.T, l layout, b before) {
 	m := &matrix{l: l, before: b, every: *every, crashes: *crashes}
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		m.stride, m.every, m.crashes = 5, min(m.every, 101), min(m.crashes, 101)
 	}
 	m.run(t)

@@ -11,6 +11,7 @@ import (
 
 	"purgelab/impl/engine"
 	"purgelab/impl/record"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -122,7 +123,7 @@ func TestRandomTransfers(t *testing.T) {
 				moved++
 			})
 			least := 50
-			if testing.Short() {
+			if !suite.Exhaustive() {
 				least /= 5 // as rapid divides the number of cases
 			}
 			require.Greater(t, moved, least)

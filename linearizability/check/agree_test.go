@@ -53,7 +53,7 @@ func TestAgree(t *testing.T) {
 		for slice := range uint64(slicesOfSeeds) {
 			t.Run(fmt.Sprint(slice), func(t *testing.T) {
 				t.Parallel()
-				for seed := slice + 1; seed <= 4*seeds.OrShort(seeds.Count(), 8); seed += slicesOfSeeds {
+				for seed := slice + 1; seed <= 4*seeds.OrFewer(seeds.Count(), 8); seed += slicesOfSeeds {
 					for kind, list := range smallHistories(t, seed) {
 						v, class := everyVerdict(list.semantics, list.ops)
 						mu.Lock()

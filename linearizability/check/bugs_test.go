@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"
@@ -93,12 +93,12 @@ func (g *generator) goWrong(r *op.Request, before *model.State, reply op.Reply) 
 // TestBugsFail verifies the checker: it must detect each kind of injected bug, with and
 // without unknown outcomes.
 func TestBugsFail(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for b := none + 1; b < bugs; b++ {
 		for _, unknown := range []float64{0, 0.1} {
 			count := map[verdict.Verdict]int{}
 			fired := 0
-			for seed := uint64(1); seed <= seeds.OrShort(seeds.Count(), 4); seed++ {
+			for seed := uint64(1); seed <= seeds.OrFewer(seeds.Count(), 4); seed++ {
 				rec, _, did := generateWith(seed, shape{clients: 4, ops: 300, unknown: unknown, keys: 2, bug: b})
 				if !did {
 					continue

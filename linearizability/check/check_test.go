@@ -31,7 +31,7 @@ func TestGeneratedHistoriesPass(t *testing.T) {
 		{clients: 4, ops: 300, unknown: 0.05, keys: 2, begins: 3, loses: op.LosesMessages},
 		{clients: 4, ops: 300, unknown: 0.1, keys: 2, begins: 3},
 	} {
-		for seed := uint64(1); seed <= seeds.OrShort(seeds.Count(), 2); seed++ {
+		for seed := uint64(1); seed <= seeds.OrFewer(seeds.Count(), 2); seed++ {
 			rec, _ := generate(seed, s)
 			ops, err := rec.Ops()
 			require.NoError(t, err)

@@ -120,7 +120,7 @@ func distort(r *rand.Rand, events []history.Event) []history.Event {
 func TestAgreesWithNaive(t *testing.T) { agreeWithNaive(t, false) }
 
 func agreeWithNaive(t *testing.T, begins bool) {
-	n := 6 * seeds.OrShort(seeds.Count(), 5)
+	n := 6 * seeds.OrFewer(seeds.Count(), 5)
 	count := map[verdict.Verdict]int{}
 	begun := map[verdict.Verdict]int{}
 	for seed := uint64(1); seed <= n; seed++ {

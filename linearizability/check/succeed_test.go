@@ -56,7 +56,7 @@ func TestOrdersOfNewIncarnations(t *testing.T) {
 // TestForcedIncarnationsPass checks correct histories whose incarnations continue from any older
 // log, or from none. Check also replays the order that it finds on the reference model.
 func TestForcedIncarnationsPass(t *testing.T) {
-	for seed := uint64(1); seed <= seeds.OrShort(seeds.Count(), 40); seed++ {
+	for seed := uint64(1); seed <= seeds.OrFewer(seeds.Count(), 40); seed++ {
 		r := rand.New(rand.NewPCG(seed, 23))
 		s := shape{clients: 2 + r.IntN(4), ops: 8 + r.IntN(40), unknown: 0.3 * r.Float64(), keys: 1 + r.Uint32N(3), dense: r.IntN(2) == 0}
 		s.begins, s.loses, s.forced = 2+r.IntN(4), op.LosesSynced, true

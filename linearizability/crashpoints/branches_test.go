@@ -35,7 +35,7 @@ func reportErrorBranches(b *testing.B) {
 	simulated, tested := coverage{}, coverage{}
 	simulated.add(b, ".", "-run", "TestMatrix/guided", "-crash-points", "-jobs", fmt.Sprint(*jobs))
 	simulated.add(b, "../run", "-run", "TestVariedRunsPass", "-seeds", "400")
-	tested.add(b, "-short", "purgelab/impl/...")
+	tested.add(b, "purgelab/impl/...")
 	var total, missed, untested float64
 	for _, name := range slices.Sorted(maps.Keys(simulated)) {
 		source, err := os.ReadFile(path.Join("../..", name))

@@ -14,7 +14,7 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
 	"purgelab/linearizability/internal/shortscript"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -45,7 +45,7 @@ func searches() (all []Options) {
 }
 
 func TestMatrix(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for _, o := range searches() {
 		name := "guided"
 		if o.Setups == 0 {
@@ -60,7 +60,7 @@ func TestMatrix(t *testing.T) {
 			if !*full && o.Rare { // a setup has few cases
 				o.Every = 3
 			}
-			if testing.Short() {
+			if !*full && !suite.Exhaustive() {
 				o.Steps, o.Setups, o.Every = o.Steps-1, o.Setups/32, 97
 			}
 			r, err := Run(o)

@@ -11,14 +11,14 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/engine"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
 func TestTransfers(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for _, o := range designs {
-		if !o.Design.Agrees() || testing.Short() && o.Design != replica.Ordered {
+		if !o.Design.Agrees() || !suite.Exhaustive() && o.Design != replica.Ordered {
 			continue
 		}
 		t.Run(cmp.Or(o.Variants.String(), o.Design.String()), func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -206,7 +207,7 @@ func fakeModels(property string, outcome Outcome) func(context.Context, Subject,
 func TestHalvesThatDisagree(t *testing.T) {
 	o := few()
 	o.Subjects, o.Classes = []Subject{resets}, []faults.Class{faults.None}
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		o.Runs = 1
 	}
 	for _, c := range []struct {
@@ -329,7 +330,7 @@ func TestBadPlans(t *testing.T) {
 // Under each fault class, the fault that the class tests takes effect in nearly every run.
 func TestClassesAreMet(t *testing.T) {
 	n := 12
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		n = 2
 	}
 	for _, s := range []Subject{ordered, resets} {

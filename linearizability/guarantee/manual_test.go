@@ -15,6 +15,7 @@ import (
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/invariant"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/suite"
 )
 
 var update = flag.Bool("update", false, "rewrite the summary in the manual, and the violation messages in the embedded matrix")
@@ -135,7 +136,7 @@ func TestEvidenceStillHolds(t *testing.T) {
 		byFile[plans[i].File] = &plans[i]
 	}
 	for i, b := range m.Blocks {
-		if b.Simulated == nil || testing.Short() && !*update && i%23 != 0 {
+		if b.Simulated == nil || !suite.Exhaustive() && !*update && i%23 != 0 {
 			continue
 		}
 		for property, seen := range b.Simulated.Red {

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/faults"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -58,9 +58,7 @@ func outcomes(of map[string]Finding, o Outcome) []string {
 }
 
 func TestModels(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts TLC a dozen times; TestModelsFindEach checks one model")
-	}
+	suite.Integration(t)
 	m := NewModels(tool(t), ModelOptions{Dir: specDir, Timeout: 5 * time.Minute})
 
 	// A single ordered replica survives crashes during recovery. Bare positions cause only
@@ -95,13 +93,13 @@ func TestModels(t *testing.T) {
 
 // One TLC run with all properties finds the same violations as one run per property.
 func TestModelsFindEach(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	m := NewModels(tool(t), ModelOptions{Dir: specDir, Timeout: 5 * time.Minute})
 	s := Subject{"reset-record", "", "tagged", persisted, persisted, 0}
 	l := resetGroup(s, faults.None)[0]
 	l.set["MaxOps"] = number(2)
 	properties := []string{"BoundaryAgreement", "OffsetUnique", "BookmarkBound", "CommittedPrefixSafe"}
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		// Each violated property costs one more start of TLC.
 		l.only, properties = []string{"BoundaryAgreement", "BookmarkBound"}, properties[:1]
 	}

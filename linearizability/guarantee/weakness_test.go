@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/faults"
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -45,7 +45,7 @@ func TestWeaknessesAreThoseOfTheDesign(t *testing.T) {
 		for _, p := range w.Properties {
 			all[p] = true
 		}
-		if testing.Short() && i%12 != 0 {
+		if !suite.Exhaustive() && i%12 != 0 {
 			continue
 		}
 		shown, harmless := shows(t, w)
@@ -76,7 +76,7 @@ func TestWeaknessesAreThoseOfTheDesign(t *testing.T) {
 // policy. A policy that is not simulated under process crashes therefore inherits the expected
 // violations of the policy that fsyncs first.
 func TestWeaknessesOfOtherPolicies(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for _, c := range []struct {
 		seed       uint64
 		properties []string

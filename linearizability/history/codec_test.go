@@ -96,7 +96,7 @@ func fuzzKind(k op.Kind, c fuzz.Continue) *op.Request {
 }
 
 func TestRoundTrip(t *testing.T) {
-	for seed := int64(1); seed <= seeds.OrShort(int64(2000), 300); seed++ {
+	for seed := int64(1); seed <= seeds.OrFewer(int64(2000), 300); seed++ {
 		var e Event
 		fuzzer(seed).Fuzz(&e)
 		e.Time = seed

@@ -9,6 +9,7 @@ import (
 
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/scenario"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/teeth"
 )
 
@@ -112,7 +113,7 @@ func TestRunWithoutAViolationIsNotMinimized(t *testing.T) {
 // Some minimized runs convert to scenarios that reproduce their defect.
 func TestSmallRunIsAScenario(t *testing.T) {
 	names := []string{"end-from-records", "sessions-lost-at-purge", "start-not-stored", "poll-below-start-accepted"}
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		names = names[:1]
 	}
 	for _, name := range names {

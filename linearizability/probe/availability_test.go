@@ -15,6 +15,7 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -110,8 +111,8 @@ func refusingAdapter(t *testing.T, f, condition string) Options {
 func TestAdapterOfBrokerThatStopsWorkingFails(t *testing.T) {
 	for f, condition := range map[string]string{"append": "end > 20", "delete-records": "start > 10"} {
 		t.Run(f, func(t *testing.T) {
-			if testing.Short() && f != "append" {
-				t.Skip("restarts the adapter after each refusal")
+			if f != "append" {
+				suite.Integration(t)
 			}
 			o := refusingAdapter(t, f, condition)
 			o.Clients, o.Duration, o.SettleTimeout = 1, 200*time.Millisecond, 200*time.Millisecond

@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
@@ -54,7 +54,7 @@ func oneIn(n, skipped int64, quirks string) func() string {
 }
 
 func TestOldFailuresAreOnlyCounted(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	for _, old := range []string{"stale-last ignores-erasures", "stale-last ignores-erasures times-need-the-newest"} { // a fix is no regression
 		x := twoBuilds(t, 2, always("stale-last ignores-erasures"), always(old))
@@ -71,7 +71,7 @@ func TestOldFailuresAreOnlyCounted(t *testing.T) {
 
 // Each script that shows one bug shows the other too, with the same harm, so the checker reports only one.
 func TestOldFailureHidesNoOtherRead(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	for old, read := range map[string]string{"stale-last": "a new consumer's poll", "stale-new-consumers": "poll of the last message"} {
 		r := exploreUntilFailure(t, twoBuilds(t, 2, always("stale-last stale-new-consumers"), always(old)))
@@ -84,7 +84,7 @@ func TestOldFailureHidesNoOtherRead(t *testing.T) {
 
 // The checker reports only the harm of the old bug. The comparison finds that of the new one, and so must each replay.
 func TestRegressionBehindAnOldFailureIsReproduced(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	o := twoBuilds(t, 0, always("ignores-keep deletes-twice"), always("ignores-keep")).Options
 	o.Replay = workload(t, "append m1 m2 m3\npurge keep=2\ndelete-message at=m3")
@@ -114,7 +114,7 @@ func TestLastingRefusalIsOldOnlyIfTheBaselineHasIt(t *testing.T) {
 }
 
 func TestReplayIsComparedWithTheBaseline(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		newQuirks, oldQuirks func() string
@@ -153,10 +153,10 @@ func TestBaselineNeedsScriptsAndABuild(t *testing.T) {
 // A crash state gets other reads than a replay of its script, which is all that the baseline can run. The linked NATS
 // server shows nats-killed-purge only at such reads.
 func TestOldFailureOfACrashStateIsOnlyCounted(t *testing.T) {
-	longtest.MarkRacy(t)
+	suite.Nightly(t)
 	t.Parallel()
-	if testing.Short() || !powerfs.Available() {
-		t.Skip("needs FUSE, and boots hundreds of crash states; make test-full runs it")
+	if !powerfs.Available() {
+		suite.Unsupported(t, powerfs.ErrUnavailable)
 	}
 	self, err := os.Executable()
 	require.NoError(t, err)

@@ -128,6 +128,8 @@ func BenchmarkExhaustive(b *testing.B) {
 	}
 }
 
+var brokers = flag.String("brokers", "", "further brokers of BenchmarkRecording, each with an optional cluster size: kafka kafka:3 iggy")
+
 var kafkaPeer = flag.String("kafka-peer", "", "shell command that plays scripts on the Kafka at {port} and prints N scripts/s, as the peer of BenchmarkKafkaSearch")
 
 // BenchmarkKafkaSearch measures the scripts per second of an exhaustive probe of Apache Kafka without faults, from

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -19,24 +18,28 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
 var (
-	brokers = flag.String("brokers", "", "targets to run live, each with an optional cluster size: kafka kafka:3 iggy")
-	runs    = flag.Int("runs", 4, "fault-free probes per broker")
-	rate    = flag.Int("rate", 1000, "requests per second of those probes")
-	kept    = flag.String("out", "", "directory that keeps the output of the probes")
+	runs = flag.Int("runs", 4, "fault-free probes per broker")
+	rate = flag.Int("rate", 1000, "requests per second of those probes")
+	kept = flag.String("out", "", "directory that keeps the output of the probes")
 )
 
 // TestBrokers starts each broker once and requires fault-free probes with 1 to 16 clients
 // to pass. PURGELAB_IGGY names the Iggy server.
 func TestBrokers(t *testing.T) {
-	if *brokers == "" {
-		t.Skip("needs brokers that are not part of the module; make brokers runs this test")
+	names := []string{"nats", "kafka", "rabbitmq", "pulsar", "purgelabd", "iggy"}
+	for _, name := range suite.Servers() {
+		if strings.Contains(name, ":") {
+			names = append(names, name)
+		}
 	}
-	for name := range strings.FieldsSeq(*brokers) {
+	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
+			suite.E2E(t, name)
 			o := startBroker(t, brokerOptions(t, name))
 			out := o.Out
 			for i := range *runs {
@@ -76,7 +79,7 @@ func brokerOptions(t *testing.T, name string) Options {
 	case "nats":
 		o.Without = natsBugs
 	case "iggy":
-		o.ServerBin = os.Getenv("PURGELAB_IGGY")
+		o.ServerBin = located(t, "PURGELAB_IGGY")
 	case "purgelabd":
 		o.ServerBin = buildPurgelabd(t)
 	}
@@ -113,9 +116,7 @@ func launch(t testing.TB, target adapter.Target, logs string, c *adapter.Config)
 }
 
 func TestBrokersRecreateAKafkaTopicWhileANodeIsDown(t *testing.T) {
-	if !slices.Contains(strings.Fields(*brokers), "kafka:3") {
-		t.Skip("needs -brokers kafka:3; make brokers runs it")
-	}
+	suite.E2E(t, "kafka:3")
 	o := Defaults("kafka")
 	o.Out, o.Replay = t.TempDir(), filepath.Join(t.TempDir(), "script.txt")
 	const text = "purgelab script 1\nnodes 3\nset topic=recreated\n\nappend m1\nkill follower\nread\nrecreate-topic\nheal\nelect\n"

@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,9 +14,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script/source"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/tlc"
 )
@@ -104,9 +103,7 @@ func runProgram(t *testing.T, dir string, args ...string) string {
 }
 
 func TestProgramOfNATSReportShowsTheBug(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles programs")
-	}
+	suite.Integration(t)
 	for _, steps := range []string{secondPurge, ignoredNak, wrongPending, missedTime} {
 		_, report := reportOf(t, "nats", steps)
 		runOn := natsProgram(t, report)
@@ -132,12 +129,13 @@ func natsProgram(t *testing.T, report string) func(serverBin string) string {
 	}
 }
 
-// natsRelease builds a release of nats-server below dir, without optimizations to save time. It returns "" for the linked one.
-func natsRelease(t *testing.T, dir, version string) string {
+// natsRelease builds a release of nats-server in .tools, without optimizations to save time. It returns "" for the linked one.
+func natsRelease(t *testing.T, version string) string {
 	if version == server.VERSION {
 		return ""
 	}
 	const module = "github.com/nats-io/nats-server/v2"
+	dir := suite.ToolPath("nats")
 	install := exec.Command("go", "install", "-gcflags="+module+"/server=-N -l", "-ldflags=-s -w", module+"@v"+version)
 	install.Env = append(os.Environ(), "GOBIN="+filepath.Join(dir, version), "GOTOOLCHAIN=auto")
 	out, err := install.CombinedOutput()
@@ -148,23 +146,20 @@ func natsRelease(t *testing.T, dir, version string) string {
 var fixedNATSBug = regexp.MustCompile(`(?s)\A# [^\n]* on nats-server ([\d.]+).*\n# fixed in nats-server ([\d.]+)`)
 
 func TestBrokersProgramsTellFixedReleasesApart(t *testing.T) {
-	longtest.Mark(t)
+	suite.E2E(t, "nats")
 	scripts, _, err := source.Find(TrackRecord)
 	require.NoError(t, err)
-	builds := t.TempDir()
 	for _, s := range scripts {
 		versions := fixedNATSBug.FindStringSubmatch(s.Text)
-		if versions == nil {
+		if versions == nil || fault.Needing(s.Faults(), fault.Disk) != nil { // that program asks its user to cut the power
 			continue
 		}
 		t.Run(s.File, func(t *testing.T) {
-			if fault.Needing(s.Faults(), fault.Disk) != nil {
-				t.Skip("the program asks its user to cut the power")
-			} else if s.File != "nats-4853" && s.File != "nats-first-sequence" && !slices.Contains(strings.Fields(*brokers), "nats") {
-				t.Skip("builds further releases; make brokers runs it")
+			if needsLuck(&s) {
+				suite.Nightly(t)
 			}
 			o := Defaults("nats")
-			if o.Out, o.Replay, o.ServerBin = t.TempDir(), s.File, natsRelease(t, builds, versions[1]); s.Nodes == 1 {
+			if o.Out, o.Replay, o.ServerBin = t.TempDir(), s.File, natsRelease(t, versions[1]); s.Nodes == 1 {
 				o.SettleTimeout = 3 * time.Second
 			}
 			r := mustRun(t, o)
@@ -172,16 +167,14 @@ func TestBrokersProgramsTellFixedReleasesApart(t *testing.T) {
 			require.Equal(t, len(r.Violations[0].Shown) > 0, r.Check != "", "only a check that fails is suggested")
 			runOn := natsProgram(t, string(readFile(t, r.BugReport)))
 			require.Contains(t, runOn(o.ServerBin), "\nreproduced: ")
-			require.Contains(t, runOn(natsRelease(t, builds, versions[2])), "\nnot reproduced: ")
+			require.Contains(t, runOn(natsRelease(t, versions[2])), "\nnot reproduced: ")
 		})
 	}
 }
 
 func TestProgramOfKafkaReportShowsTheBug(t *testing.T) {
-	if !slices.Contains(strings.Fields(*brokers), "kafka") {
-		t.Skip("needs -brokers kafka; make brokers runs it")
-	}
-	longtest.MarkRacy(t) // the kill must come before the next checkpoint
+	suite.Nightly(t) // the kill must come before the next checkpoint
+	suite.E2E(t, "kafka")
 	r, report := reportOf(t, "kafka", "set checkpoint-ms=60000\nattempts 3\nappend m1 m2\ndelete-records at=m2\nkill all\n")
 	cache, err := tlc.CacheDir()
 	require.NoError(t, err)

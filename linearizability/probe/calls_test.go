@@ -13,11 +13,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )
@@ -26,7 +26,7 @@ const bookmarked = "append m1\nstore-bookmark key=consumer-1 at=m1\nwrite-back\n
 
 func fileOptions(t *testing.T, quirk string) Options {
 	if !powerfs.Available() {
-		t.Skip(powerfs.ErrUnavailable)
+		suite.Unsupported(t, powerfs.ErrUnavailable)
 	}
 	o := config.WithTarget(Defaults(""), fileTarget(quirk))
 	o.Out = t.TempDir()
@@ -148,7 +148,7 @@ func searchCalls(t *testing.T, quirk string, steps int, faults ...string) *Exhau
 }
 
 func TestSearchFindsTheFaultyCall(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	for quirk, step := range map[string]string{
 		ignoresFsyncError:                  `error-call all fsync bookmarks`,
@@ -164,7 +164,7 @@ func TestSearchFindsTheFaultyCall(t *testing.T) {
 }
 
 func TestTrialsShareOnlyABrokerThatIsolatesItsTopics(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	for layout, shares := range map[string]bool{isolatedTopics: true, coupledTopics: false} {
 		x := searchCalls(t, layout, 1, "error-call")
@@ -234,7 +234,7 @@ func isReproduced(g *Group) bool { return g.Reproduced }
 func hasScript(r *SweepResult) bool { return slices.ContainsFunc(r.Groups, isReproduced) }
 
 func TestSearchFindsAMissingBarrier(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	r := searchUntil(t, searchCalls(t, isolatedTopics+lacksBarrier, 3, "power-call"), hasScript)
 	require.NotEmpty(t, r.Groups, r.Reason)
@@ -248,7 +248,7 @@ func TestSearchFindsAMissingBarrier(t *testing.T) {
 
 // The reply is sent before the broker makes any call, and the recording must not miss that.
 func TestSearchFindsAnEarlyReply(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	x := searchCalls(t, isolatedTopics+repliesFirst, 2, "kill-call")
 	x.CallWindow = 0
@@ -256,13 +256,13 @@ func TestSearchFindsAnEarlyReply(t *testing.T) {
 }
 
 func TestSearchCutsThePowerRightAfterAFailedCall(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	searchForScript(t, searchCalls(t, isolatedTopics+ignoresLastFsync, 2, "error-call"), `(?m)^purge\npower`)
 }
 
 func TestRefusalsAreCountedApart(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	var undecided []Undecided // before the interrupt, which leaves the running scripts undecided
 	enough := false
@@ -278,7 +278,7 @@ func TestRefusalsAreCountedApart(t *testing.T) {
 }
 
 func TestFailedControlIsAFailure(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	r := searchUntil(t, searchCalls(t, isolatedTopics+neverSyncsNames, 2, "error-call"), hasScript)
 	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
@@ -290,7 +290,7 @@ func TestFailedControlIsAFailure(t *testing.T) {
 }
 
 func TestSearchWithoutATrialOfEachFaultIsUndecided(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	x := searchCalls(t, isolatedTopics, 2, "power-call", "error-call")
 	x.Jobs, x.TimeLimit = 1, time.Millisecond // only the first traces and their crash states run
@@ -301,7 +301,7 @@ func TestSearchWithoutATrialOfEachFaultIsUndecided(t *testing.T) {
 }
 
 func TestSearchWithoutCallsIsUndecided(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	r := explore(t, searchCalls(t, keepsFilesElsewhere, 2, "kill-call"))
 	require.Equal(t, verdict.Undecided, r.Verdict)
@@ -309,7 +309,7 @@ func TestSearchWithoutCallsIsUndecided(t *testing.T) {
 }
 
 func TestSearchOfCallsPassesACorrectBroker(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	r := explore(t, searchCalls(t, isolatedTopics, 2, "error-call", "kill-call", "power-call"))
 	require.Equal(t, verdict.Pass, r.Verdict, "%v %v %s", titles(r.Groups), r.Undecided, r.Reason)
@@ -323,7 +323,7 @@ func TestSearchOfCallsPassesACorrectBroker(t *testing.T) {
 // off, because NATS fails some of them.
 func BenchmarkCrashStates(b *testing.B) {
 	if !powerfs.Available() {
-		b.Skip(powerfs.ErrUnavailable)
+		suite.Unsupported(b, powerfs.ErrUnavailable)
 	}
 	states := 0
 	for b.Loop() {

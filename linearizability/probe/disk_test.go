@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -21,9 +21,9 @@ const (
 )
 
 func replayOnDisk(t *testing.T, disk, steps string) *Result {
-	longtest.MarkRacy(t)
+	suite.Nightly(t)
 	if err := powerfs.Check(powerfs.Ext4); err != nil || !powerfs.Available() {
-		t.Skip("needs FUSE and ext4:", err)
+		suite.Unsupported(t, "needs FUSE and ext4:", err)
 	}
 	o := Defaults("nats")
 	o.Out, o.Disk, o.Replay = t.TempDir(), disk, filepath.Join(t.TempDir(), "script.txt")
@@ -45,7 +45,7 @@ func TestPowerLossOnExt4(t *testing.T) {
 func TestUnsyncedNameIsLostOnExt4(t *testing.T) {
 	t.Parallel()
 	if err := powerfs.Check(powerfs.Ext4); err != nil {
-		t.Skip(err)
+		suite.Unsupported(t, err)
 	}
 	o := fileOptions(t, neverSyncsNames)
 	o.Disk, o.Replay = powerfs.Ext4, workload(t, "append m1\npower all")
@@ -57,9 +57,6 @@ func TestUnsyncedNameIsLostOnExt4(t *testing.T) {
 }
 
 func TestFailureOnFUSEIsReplayedOnExt4(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a dozen servers")
-	}
 	for steps, says := range map[string]string{undonePurge: "also reproduced on ext4", lostMessages: "not reproduced on ext4 in 10 replays"} {
 		r := replayOnDisk(t, powerfs.FUSE, steps)
 		require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
@@ -70,7 +67,7 @@ func TestFailureOnFUSEIsReplayedOnExt4(t *testing.T) {
 // No replay on ext4 can follow a fault at a call, so the script's comment must agree with the rules of ext4.
 func TestScriptIsMarkedFUSEOnlyUnlessExt4CanLeaveItsState(t *testing.T) {
 	if !powerfs.Available() {
-		t.Skip(powerfs.ErrUnavailable)
+		suite.Unsupported(t, powerfs.ErrUnavailable)
 	}
 	for name, marked := range map[string]bool{"nats-start-returns": false, "nats-power-sequence": true} {
 		o := Defaults("nats")

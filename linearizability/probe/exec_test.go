@@ -14,9 +14,9 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/play/live"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -30,7 +30,7 @@ var findPython = sync.OnceValues(exec.Command("python3", "-c", "import sqlite3, 
 func editedAdapter(t *testing.T, name string, edits ...string) Options {
 	python, err := findPython()
 	if err != nil {
-		t.Skip("the example adapter needs python3 with sqlite3")
+		suite.Unsupported(t, "the example adapter needs python3 with sqlite3")
 	}
 	source := string(readFile(t, "../../docs", name+"-adapter.py"))
 	for i := 0; i < len(edits); i += 2 {
@@ -72,7 +72,7 @@ func TestBrokenPurgeFails(t *testing.T) {
 }
 
 func TestNoAcknowledgedPurgeIsUndecided(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	const secret = "hunter2-hunter2"
 	o := exampleAdapter(t, `start = end if at == -1`, `raise sqlite3.OperationalError("denied for `+secret+`") #`)
 	o.Login.Password = secret
@@ -101,7 +101,7 @@ func TestFailedFaultCommandIsUndecided(t *testing.T) {
 }
 
 func TestInvalidResponsesAreUsageErrors(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for message, edit := range map[string][]string{
 		`unknown feature "poll"`:             {`"poll-offset"`, `"poll"`},
 		`"kafak"`:                            {`"continue"`, `"kafak"`},
@@ -132,7 +132,7 @@ func TestWrongFirstRepliesEndTheProbe(t *testing.T) {
 }
 
 func TestDoubtfulResponsesGetAWarningAtOnce(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for message, edit := range map[string][]string{
 		"response to poll, ignored fields: received":   {`{"records":`, `{"received":`},
 		"response to poll has no records":              {`return {"records":`, `return {} #`},
@@ -161,7 +161,7 @@ func TestMaxPurgeDelayNeedsALatePurge(t *testing.T) {
 // With --node-command the probe starts the nodes and can inject faults. Here the nodes only log
 // their placeholders, and the example adapter keeps its own database.
 func TestNodeCommandStartsNodesForFaults(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	o := exampleAdapter(t)
 	spaced := filepath.Join(t.TempDir(), "it's data")
 	require.NoError(t, os.Mkdir(spaced, 0o755))
@@ -192,9 +192,7 @@ func TestSecondResponseIsNotBookedOnTheNextRequest(t *testing.T) {
 }
 
 func TestStartOfAdapterIsNotPartOfTimeout(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a slow adapter three times")
-	}
+	suite.Integration(t)
 	o := exampleAdapter(t, "databases = {}", "import time\ntime.sleep(1.5)\ndatabases = {}")
 	o.Timeout, o.Clients, o.Duration = time.Second, 1, time.Millisecond
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -208,7 +206,7 @@ func TestStartOfAdapterIsNotPartOfTimeout(t *testing.T) {
 // Each node logs its view of the cluster, and keeps sending to its peers from a child process.
 func TestPartitionWithAdvertisedAddresses(t *testing.T) {
 	if !cluster.CanFindDialers() {
-		t.Skip("needs /proc")
+		suite.Unsupported(t, "needs /proc")
 	}
 	o := exampleAdapter(t)
 	t.Setenv("TMPDIR", t.TempDir()) // for the database, which no request deletes

@@ -12,11 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
@@ -56,7 +56,7 @@ func titles(groups []*Group) (all []string) {
 }
 
 func TestExhaustivePassesCorrectMocks(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	lifecycle := withFeatures(likeNATS, operation.FeatureDeleteConsumer, operation.FeatureSeekConsumer, operation.FeatureRecreateTopic)
 	var probes []*Exhaustive
 	for _, p := range []adapter.Profile{lifecycle, likeKafka, likePulsar, logProfile("restart"), logProfile("continue", "holes"), queueProfile()} {
@@ -87,7 +87,7 @@ func TestExhaustivePassesCorrectMocks(t *testing.T) {
 }
 
 func TestExhaustiveFindsTheShortestScript(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	stream, confirmedAcks, kill := streamProfile(), queueProfile(), []string{"kill"}
 	confirmedAcks.SilentAcks = false
 	cases := []struct {
@@ -214,7 +214,7 @@ func TestExhaustiveRefusesBadOptions(t *testing.T) {
 }
 
 func TestProcessThatCreatesATopicServesItIfItCan(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	const parse = "    request = json.loads(line)\n"
 	for reaction, kept := range map[string]bool{"pass": true, "sys.exit()": false, `request["value"]["payloads"] = ["wrong"]`: false} {
 		t.Run(reaction, func(t *testing.T) {
@@ -239,7 +239,7 @@ func TestProcessThatCreatesATopicServesItIfItCan(t *testing.T) {
 
 // The first append shows whether replies have positions, and the second is that of the trial.
 func TestLossDuringTheTrialOfAProcessFails(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	const reply = `        return {"position": end}`
 	o := exampleAdapter(t, `"many_topics": True,`, "", reply, `        with open(__file__ + ".appends", "a") as appends:
             appends.write(".")

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
@@ -21,7 +21,7 @@ import (
 func pythonMock(t *testing.T, node string, adapter ...string) Options {
 	python, err := findPython()
 	if err != nil {
-		t.Skip("the mock needs python3")
+		suite.Unsupported(t, "the mock needs python3")
 	}
 	mocks, err := filepath.Abs("testdata/mocks")
 	require.NoError(t, err)
@@ -34,7 +34,7 @@ func pythonMock(t *testing.T, node string, adapter ...string) Options {
 }
 
 func TestBugThatNeedsTwoTopicsGetsAScript(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	for bug, class := range map[string]string{"crash": "node failed", "stuck": "purged message returned"} {
 		t.Run(bug, func(t *testing.T) {
@@ -67,7 +67,7 @@ func TestFurtherTopicIsChecked(t *testing.T) {
 }
 
 func TestClientLeavesTheKilledNode(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	o := pythonMock(t, "cluster.py {node} {port} {data} {addrs} bad-missed-purge", "fwd.py")
 	o.Replay = workload(t, "nodes 3\nappend m1 m2\ncatch-up\nkill follower\ndelete-records at=-1\nheal")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -119,9 +120,7 @@ func (s *iggyWithoutPurge) deleteSegments(r *http.Request) (int, any) {
 }
 
 func TestIggyWithoutPurge(t *testing.T) {
-	if testing.Short() {
-		t.Skip("each message has 1 MiB")
-	}
+	suite.Integration(t)
 	for bug, want := range map[string]verdict.Verdict{
 		"": verdict.Pass, "deletes one more": verdict.Fail, "deletes nothing": verdict.Fail, "keeps a deleted topic": verdict.Fail,
 	} {

@@ -9,13 +9,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
 // Under the race detector, this test also covers the paths on which the scripts of a batch end early.
 func TestSearchOfACorrectBrokerIsUndecidedAtAnyInterrupt(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	const rounds = 8
 	random := rand.New(rand.NewPCG(77, 0))

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/internal/kafkacase"
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )
@@ -24,7 +24,7 @@ import (
 type kafkaMock string
 
 func buildKafkaMock(t *testing.T) kafkaMock {
-	longtest.Mark(t)
+	suite.Integration(t)
 	program := filepath.Join(t.TempDir(), "mock")
 	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, "../internal/kafkacase/testdata/mock").CombinedOutput()
 	require.NoError(t, err, "%s", out)
@@ -45,14 +45,18 @@ func (m kafkaMock) options(t *testing.T, mode, steps string) Options {
 	return o
 }
 
-// decideSlowly replays some steps on a mode behind random delays, short fetches and retriable errors. Such an error
-// of a step leaves its run undecided, so the result is that of the first seed that decides.
-func (m kafkaMock) decideSlowly(t *testing.T, mode, steps string) (r *Result) {
-	for seed := 0; r == nil || r.Verdict == verdict.Undecided && seed < 20; seed++ {
-		o := m.options(t, fmt.Sprintf("%s,slow -seed %d", mode, xxhash.Sum64String(fmt.Sprint(t.Name(), seed))), steps)
+// requireVerdict replays some steps on a mode behind random delays and short fetches, and returns the result. It then
+// adds retriable errors. Those may leave a step's outcome unknown, but must not give the opposite verdict.
+func (m kafkaMock) requireVerdict(t *testing.T, want verdict.Verdict, mode, steps string) *Result {
+	replay := func(disturbance string) *Result {
+		o := m.options(t, fmt.Sprintf("%s,%s -seed %d", mode, disturbance, xxhash.Sum64String(t.Name())), steps)
 		o.Timeout = 2 * time.Second
-		r = mustRun(t, o)
+		return mustRun(t, o)
 	}
+	r := replay("slow")
+	require.Equal(t, want, r.Verdict, r.Reason)
+	unclear := replay("slow,retriable")
+	require.Contains(t, []verdict.Verdict{want, verdict.Undecided}, unclear.Verdict, unclear.Reason)
 	return r
 }
 
@@ -63,11 +67,10 @@ func TestKafkaMockThatIsSlowNeverFails(t *testing.T) {
 		fmt.Fprintln(&all, "case", c.Name)
 	}
 	for mode, header := range map[string]string{"correct": "", "redpanda": "without produce-log-start\n"} {
-		r := mock.decideSlowly(t, mode, header+all.String())
-		require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+		mock.requireVerdict(t, verdict.Pass, mode, header+all.String())
 	}
 	for seed, settings := range []map[string]string{nil, {"partitions": "3"}, {"cleanup": "compact+delete", "compression": "snappy"}} {
-		o := mock.options(t, fmt.Sprint("slow -seed ", seed), "")
+		o := mock.options(t, fmt.Sprint("slow,retriable -seed ", seed), "")
 		o.Settings, o.Duration, o.Clients = settings, 500*time.Millisecond, 3
 		r := mustRun(t, o)
 		require.Empty(t, r.Violations)
@@ -140,12 +143,10 @@ func TestKafkaMockShowsItsDefects(t *testing.T) {
 	} {
 		t.Run(c.mode, func(t *testing.T) {
 			t.Parallel()
-			r := mock.decideSlowly(t, c.mode, c.steps)
-			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+			r := mock.requireVerdict(t, verdict.Fail, c.mode, c.steps)
 			require.Equal(t, c.class, triage.Classes(r.Violations)[0].Harm(), r.Reason)
 			require.NotContains(t, string(readFile(t, r.BugReport)), "kafka-server-start")
-			r = mock.decideSlowly(t, "correct", c.steps)
-			require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+			mock.requireVerdict(t, verdict.Pass, "correct", c.steps)
 		})
 	}
 }

@@ -13,15 +13,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
 
 func TestKnownScriptsDoNotFailTheRun(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	first := exhaustiveMock(t, subjectProfile(), "blocks:ignores-keep", 2)
 	r := explore(t, first)
@@ -108,10 +108,10 @@ func TestSweepLooksPastAKnownBug(t *testing.T) {
 
 // One topic brings purged messages back after a power loss, and the others lose their messages.
 func TestSweepKeepsHarmsApartUnderDiskFaults(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	if !powerfs.Available() {
-		t.Skip(powerfs.ErrUnavailable)
+		suite.Unsupported(t, powerfs.ErrUnavailable)
 	}
 	o := exhaustiveMock(t, streamProfile(), "", 0).Options
 	var second atomic.Bool
@@ -147,7 +147,7 @@ func TestReturnedMessageIsReportedAsSuch(t *testing.T) {
 
 // In the second search, no script without a purge runs to its end.
 func TestKnownFailureWithoutADecidedControlIsUndecided(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	x := exhaustiveMock(t, subjectProfile(), "ignores-keep", 2)
 	x.Known = knownDirectory(t, "lost append, wrong purge count", "append m1\npurge keep=1 # or: any removal")

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
@@ -78,7 +78,7 @@ func untilSeed(t *testing.T, profile adapter.Profile, quirk string, clients int,
 }
 
 func TestLifecycleMocks(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	var group sync.WaitGroup
 	defer group.Wait()
 	run := func(name string, f func(*testing.T)) { group.Go(func() { t.Run(name, f) }) }

@@ -13,11 +13,8 @@ import (
 // natsBugs lists the kinds of request that trigger known bugs in the built-in NATS server, which a
 // probe must leave out to pass. TestNATSBugs shows each bug without the probe. When that test fails,
 // NATS has fixed a bug: remove it here and in docs/bugs/README.md. A consumer's count shows nats-ack-floor, which
-// TestBrokersShowTheirBugs replays.
+// TestLinkedNATSShowsItsBugs replays.
 var natsBugs = []string{"naks", "purge-below", "count-pending"}
-
-// natsRaces lists the requests that use a consumer. Its goroutines race with the purges of even a single client.
-var natsRaces = []string{"poll-next", "new-consumers"}
 
 func nextSequence(t *testing.T, sub *nats.Subscription) uint64 {
 	got, err := sub.Fetch(1)

@@ -2,21 +2,18 @@ package probe
 
 import (
 	"bytes"
-	"flag"
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
-
-var plantIn = flag.String("plant", "", "brokers whose histories get planted violations: nats, nats:3, kafka, kafka:3")
 
 // plantings is the number of violations of each kind that a test edits into a broker's history.
 const plantings = 10
@@ -43,11 +40,10 @@ func plantersFor(target string) map[string]planter {
 // TestPlantedViolations records a passing probe under faults, and requires the checker to
 // reject it after each of many edits.
 func TestPlantedViolations(t *testing.T) {
-	if *plantIn == "" {
-		t.Skip("takes minutes; make planted runs this test")
-	}
-	for name := range strings.FieldsSeq(*plantIn) {
+	suite.Nightly(t) // the broker must meet none of its own races
+	for _, name := range []string{"nats", "nats:3", "kafka", "kafka:3"} {
 		t.Run(name, func(t *testing.T) {
+			suite.E2E(t, name)
 			r := passingProbe(t, name)
 			history := readFile(t, r.Out, HistoryFile)
 			check := func(t *testing.T, edited *recording) verdict.Result {

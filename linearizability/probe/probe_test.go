@@ -4,21 +4,20 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -28,9 +27,7 @@ func testOptions(t *testing.T, target string) Options {
 	o := Defaults(target)
 	o.Out, o.Clients, o.Duration, o.FaultInterval = t.TempDir(), 4, time.Second, 50*time.Millisecond
 	if target == "nats" {
-		if o.Without = natsBugs; !longtest.Racy() {
-			o.Clients, o.Without = 1, slices.Concat(natsBugs, natsRaces)
-		}
+		o.Without = natsBugs
 	}
 	scratch := t.TempDir()
 	t.Setenv("TMPDIR", scratch)
@@ -61,11 +58,13 @@ func operationLines(history []byte) int {
 	return bytes.Count(history, []byte("\n")) - bytes.Count(history, []byte(`{"process":"nemesis"`))
 }
 
-// requireServersEnded fails the test if a nats-server process whose ID appears in the log of node 1
+var serverStart = regexp.MustCompile(`(?m)^\[(\d+)\] .*Starting (?:nats-server|purgelabd)`)
+
+// requireServersEnded fails the test if a server process whose ID appears in the log of node 1
 // is still running.
 func requireServersEnded(t *testing.T, out string) {
 	t.Helper()
-	ids := regexp.MustCompile(`(?m)^\[(\d+)\] .*Starting nats-server`).FindAllSubmatch(readFile(t, out, LogsDir, "node-1.log"), -1)
+	ids := serverStart.FindAllSubmatch(readFile(t, out, LogsDir, "node-1.log"), -1)
 	require.NotEmpty(t, ids)
 	for _, id := range ids {
 		pid, err := strconv.Atoi(string(id[1]))
@@ -85,12 +84,31 @@ func requireNotWritten(t *testing.T, out, secret string) {
 	}))
 }
 
-func TestNATSPassesUnderPauses(t *testing.T) {
-	o := testOptions(t, "nats")
+// onServers runs a test on purgelabd. Only the nightly suite also runs it on NATS, whose own races can
+// change a verdict.
+func onServers(t *testing.T, test func(*testing.T, Options)) {
+	t.Run("purgelabd", func(t *testing.T) {
+		// The wrapper logs the process ID, as nats-server does.
+		wrapper := filepath.Join(t.TempDir(), "purgelabd")
+		text := fmt.Sprintf("#!/bin/sh\necho \"[$$] Starting purgelabd\" >&2\nexec '%s' \"$@\"\n", buildPurgelabd(t))
+		require.NoError(t, os.WriteFile(wrapper, []byte(text), 0o755))
+		o := testOptions(t, "purgelabd")
+		o.ServerBin, o.Rate = wrapper, 300
+		test(t, o)
+	})
+	t.Run("nats", func(t *testing.T) {
+		suite.Nightly(t)
+		test(t, testOptions(t, "nats"))
+	})
+}
+
+func TestServerPassesUnderPauses(t *testing.T) { onServers(t, testPassesUnderPauses) }
+
+func testPassesUnderPauses(t *testing.T, o Options) {
 	o.Faults, o.Duration = []string{"pause"}, 2*time.Second
 	r := mustRun(t, o)
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
-	require.Contains(t, r.Version, "nats-server 2.")
+	require.Contains(t, r.Version, o.Target)
 	require.Positive(t, r.Effective()["pause"])
 	requireServersEnded(t, o.Out)
 
@@ -99,8 +117,9 @@ func TestNATSPassesUnderPauses(t *testing.T) {
 	require.Equal(t, len(r.Faults), bytes.Count(history, []byte(`"f":"pause"`)))
 	require.Equal(t, r.Settled, bytes.Count(history, []byte(`"f":"settled"`)))
 	require.Zero(t, r.Fences, "a paused server keeps its requests")
-	for _, f := range []string{"append", "poll", "purge", "settle", "list-offsets"} {
-		require.Equal(t, f != "settle" || longtest.Racy(), strings.Contains(string(history), `"type":"ok","f":"`+f+`"`), f)
+	consumes := map[string]string{"nats": "settle", "purgelabd": "store-bookmark"}[o.Target]
+	for _, f := range []string{"append", "poll", "purge", consumes, "list-offsets"} {
+		require.True(t, bytes.Contains(history, []byte(`"type":"ok","f":"`+f+`"`)), f)
 	}
 	require.Equal(t, len(r.Faults), bytes.Count(readFile(t, o.Out, FaultsFile), []byte("\n")))
 	require.Contains(t, string(readFile(t, o.Out, ReportFile)), r.Version)
@@ -112,38 +131,35 @@ func TestNATSPassesUnderPauses(t *testing.T) {
 // Each kind of fault takes effect on a real broker. Pass or fail depends on the broker's bugs, so
 // these cases require only a verdict.
 func TestFaultsTakeEffect(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for _, c := range []struct {
 		fault string
 		nodes int
 	}{{"kill-purge", 1}, {"restart", 1}, {"kill-leader", 3}, {"partition", 3}} {
 		t.Run(c.fault, func(t *testing.T) {
-			if testing.Short() && c.nodes > 1 {
-				t.Skip("a cluster takes seconds to elect its leaders; make test-full runs this case")
-			}
-			o := testOptions(t, "nats")
-			o.Faults, o.Nodes, o.Duration = []string{c.fault}, c.nodes, 2*time.Second
-			r := mustRun(t, o)
-			require.Positive(t, r.Effective()[c.fault], r.Reason)
-			if longtest.Racy() { // the fault races a write
+			onServers(t, func(t *testing.T, o Options) {
+				o.Faults, o.Nodes, o.Duration = []string{c.fault}, c.nodes, 2*time.Second
+				r := mustRun(t, o)
+				require.Positive(t, r.Effective()[c.fault], r.Reason)
 				require.NotEqual(t, verdict.Undecided, r.Verdict, r.Reason)
-			}
-			if c.nodes > 1 {
-				require.Zero(t, r.Fences, "a surviving node may hold a request")
-			} else if c.fault == "kill-purge" && r.Unknown > o.Clients { // so a restart followed one of them
-				require.Positive(t, r.Fences)
-			}
-			if c.fault != "partition" {
-				starts := bytes.Count(readFile(t, o.Out, LogsDir, r.Faults[0].Nodes[0]+".log"), []byte("Starting nats-server"))
-				require.Greater(t, starts, 1)
-			}
-			requireServersEnded(t, o.Out)
+				if c.nodes > 1 {
+					require.Zero(t, r.Fences, "a surviving node may hold a request")
+				} else if c.fault == "kill-purge" && r.Unknown > o.Clients { // so a restart followed one of them
+					require.Positive(t, r.Fences)
+				}
+				if c.fault != "partition" {
+					starts := serverStart.FindAll(readFile(t, o.Out, LogsDir, r.Faults[0].Nodes[0]+".log"), -1)
+					require.Greater(t, len(starts), 1)
+				}
+				requireServersEnded(t, o.Out)
+			})
 		})
 	}
 }
 
-func TestInterruptCleansUp(t *testing.T) {
-	o := testOptions(t, "nats")
+func TestInterruptCleansUp(t *testing.T) { onServers(t, testInterruptCleansUp) }
+
+func testInterruptCleansUp(t *testing.T, o Options) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	o.Faults, o.Duration = []string{"pause"}, time.Hour
@@ -156,15 +172,14 @@ func TestInterruptCleansUp(t *testing.T) {
 	requireServersEnded(t, o.Out)
 }
 
-func TestEveryRequestedFaultRuns(t *testing.T) {
-	o := testOptions(t, "nats")
+func TestEveryRequestedFaultRuns(t *testing.T) { onServers(t, testEveryRequestedFaultRuns) }
+
+func testEveryRequestedFaultRuns(t *testing.T, o Options) {
 	o.Faults, o.FaultInterval, o.Duration = []string{"restart", "kill-all"}, 1000*time.Hour, time.Millisecond
 	r := mustRun(t, o)
 	require.Equal(t, map[string]int{"restart": 1, "kill-all": 1}, r.Effective(), r.Reason)
 	require.NotContains(t, r.Reason, "never took effect")
-	if longtest.Racy() { // the kill races a write
-		require.NotEqual(t, verdict.Undecided, r.Verdict, r.Reason)
-	}
+	require.NotEqual(t, verdict.Undecided, r.Verdict, r.Reason)
 }
 
 func TestFaultThatNeverFiresIsUndecided(t *testing.T) {

@@ -18,13 +18,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
+// buildPurgelabd returns the current server. All tests share its path, so that go links it only once.
 func buildPurgelabd(t testing.TB) string {
-	path := filepath.Join(t.TempDir(), "purgelabd")
-	out, err := exec.Command("go", "build", "-ldflags=-w", "-o", path, "purgelab/cmd/purgelabd").CombinedOutput()
+	path := suite.ToolPath("probe-tests", "purgelabd")
+	out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", path, "purgelab/cmd/purgelabd").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return path
 }
@@ -40,7 +41,7 @@ func probeUntil(t *testing.T, o Options, enough func(*Result) bool) *Result {
 }
 
 func TestPurgelabd(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	program := buildPurgelabd(t)
 	options := func(t *testing.T, nodes int, server Server, faults ...string) Options {
 		o := testOptions(t, "purgelabd")

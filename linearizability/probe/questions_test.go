@@ -7,15 +7,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
 )
 
 func TestExhaustiveAsksEveryQuestion(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	negative := withFeatures(logProfile("continue"), operation.FeatureNegativeCutoff, operation.FeatureCount)
 	queue, backlogs := withFeatures(queueProfile(), operation.FeatureCount), withFeatures(pulsarProfile(), operation.FeatureCountPending)
 	cases := []struct {
@@ -81,7 +81,7 @@ func TestExhaustiveAsksEveryQuestion(t *testing.T) {
 }
 
 func TestEveryThemeMeetsTheShapes(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	for quirk, profile := range map[string]adapter.Profile{
 		"keeps-bookmarks":           logProfile("restart"),

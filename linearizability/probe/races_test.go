@@ -11,10 +11,10 @@ import (
 	"al.essio.dev/pkg/shellescape"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -26,7 +26,7 @@ func raceOptions(t *testing.T, kind, quirk string) Options {
 	if kind != "disk" {
 		o.Store, place = startBlobStore(t, kind), "{store}"
 	} else if !powerfs.Available() {
-		t.Skip(powerfs.ErrUnavailable)
+		suite.Unsupported(t, powerfs.ErrUnavailable)
 	}
 	program, err := os.Executable()
 	require.NoError(t, err)
@@ -59,7 +59,7 @@ func TestHeldCallShowsItsRace(t *testing.T) {
 }
 
 func TestSearchFindsARace(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	for kind := range staleReads {
 		t.Run(kind, func(t *testing.T) {
@@ -80,7 +80,7 @@ func TestSearchFindsARace(t *testing.T) {
 }
 
 func TestSearchFailsAndKillsAtTheCallsToAStore(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	o := raceOptions(t, "s3", ignoresFailedPut)
 	o.Faults = []string{fault.ErrorCall.Name}
@@ -118,7 +118,7 @@ func TestCallMustSuitTheStore(t *testing.T) {
 // BenchmarkRaces measures the trials of hold-call that one NATS node gets through. NATS fails some of them.
 func BenchmarkRaces(b *testing.B) {
 	if !powerfs.Available() {
-		b.Skip(powerfs.ErrUnavailable)
+		suite.Unsupported(b, powerfs.ErrUnavailable)
 	}
 	trials := 0
 	for b.Loop() {

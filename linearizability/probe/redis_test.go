@@ -1,27 +1,26 @@
 package probe
 
 import (
-	"flag"
 	"testing"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
-var redis = flag.String("redis", "", "redis-server or valkey-server, to test the worked example of the target exec")
-
-func needRedis(t *testing.T) {
-	if *redis == "" {
-		t.Skip("needs a Redis server; make redis runs this test")
-	}
+// redisCommand returns the node command of the server "redis" or "valkey".
+func redisCommand(t *testing.T, server, settings string) string {
+	program := suite.Installed(t, server, "bin", server+"-server")
+	return shellescape.Quote(program) + " --bind 127.0.0.1 --port {port} --dir {data} " + settings
 }
 
 func redisOptions(t *testing.T, settings string, edits ...string) Options {
 	o := editedAdapter(t, "redis", edits...)
-	o.NodeCommand = *redis + " --bind 127.0.0.1 --port {port} --dir {data} " + settings
+	o.NodeCommand = redisCommand(t, "redis", settings)
 	o.Rate, o.Duration = 200, 3*time.Second
 	return o
 }
@@ -31,7 +30,7 @@ func redisOptions(t *testing.T, settings string, edits ...string) Options {
 // Redis writes its commands to the append-only file before it replies (beforeSleep in server.c), so a
 // kill loses nothing that a client has seen. Only "always" also syncs the file first.
 func TestRedisExample(t *testing.T) {
-	needRedis(t)
+	suite.E2E(t, "redis")
 	for _, c := range []struct {
 		settings, fault string
 		want            verdict.Verdict
@@ -45,7 +44,7 @@ func TestRedisExample(t *testing.T) {
 			if c.fault == "power" {
 				disk, err := powerfs.Mount(t.TempDir())
 				if err != nil {
-					t.Skip("a power loss needs FUSE: ", err)
+					suite.Unsupported(t, "a power loss needs FUSE: ", err)
 				}
 				require.NoError(t, disk.Unmount())
 			}
@@ -59,7 +58,7 @@ func TestRedisExample(t *testing.T) {
 }
 
 func TestRedisExampleWithBugsFails(t *testing.T) {
-	needRedis(t)
+	suite.E2E(t, "redis")
 	for name, edit := range map[string][]string{
 		"a read skips its first id":   {`request.get("at", request.get("timestamp", "-"))`, `"(" + request["at"] if "at" in request else "-"`},
 		"a read ignores its id":       {`request.get("at", request.get("timestamp", "-"))`, `"-"`},

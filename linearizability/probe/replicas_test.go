@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -104,7 +105,7 @@ func TestReplicasAreCompared(t *testing.T) {
 func TestExhaustiveComparesReplicas(t *testing.T) {
 	r := explore(t, followedMock(t, "slow"))
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		return
 	}
 	r = explore(t, followedMock(t, "purges late"))
@@ -157,9 +158,7 @@ func TestRandomProbeComparesReplicas(t *testing.T) {
 
 // The example adapter has one copy of its log, which it shows for every node unless an edit says otherwise.
 func TestAdapterReadsReplicasAndNamesItsLeader(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a process for each look at a node")
-	}
+	suite.Integration(t)
 	for second, want := range map[string]verdict.Verdict{"records": verdict.Pass, "records[1:]": verdict.Fail} {
 		elected := filepath.Join(t.TempDir(), "elected")
 		o := exampleAdapter(t, "tempfile.gettempdir()", strconv.Quote(t.TempDir()), `"delete-records"],`, `"delete-records", "replica-reads", "leader", "elect"],`, `    if f == "append":`, `    if f == "leader":

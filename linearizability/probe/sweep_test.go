@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
@@ -44,7 +44,7 @@ func mockTarget(t *testing.T) Options {
 }
 
 func TestSweepSeparatesTwoBugs(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	o := mockTarget(t)
 	o.Vary = true
 	w := Sweep{Options: o, From: 1, To: 24, Jobs: 4}
@@ -115,7 +115,7 @@ func streamTarget(t *testing.T, quirks func(n int64) string) Options {
 }
 
 func TestSweepListsTheVariantsOfAGroup(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	o := streamTarget(t, func(int64) string { return "purges-forget-naks ignores-naks-after-purges" })
 	o.Vary = true
 	w := Sweep{Options: o, From: 1, To: 40, Jobs: 4}

@@ -1,9 +1,7 @@
 package probe
 
 import (
-	"flag"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,62 +15,123 @@ import (
 	"purgelab/docs/bugs"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/script/source"
 	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )
 
-var valkey = flag.String("valkey", "", "valkey-server, to replay its scripts of the track record")
-
 // redisSettings holds the flags of the server for the scripts of the example adapter.
 var redisSettings = map[string]string{"redis-unloadable-rdb": "--save '3600 1'", "redis-torn-entry": "--appendonly yes --appendfsync always"}
 
-// TestBrokersShowTheirBugs replays every script of the track record on the release that its first line names, as
-// in "# CLASS on VERSION". make brokers and make redis provide the servers that are not part of the module. If a
-// newer broker passes a script, record that broker's version in docs/bugs/README.md.
-func TestBrokersShowTheirBugs(t *testing.T) {
-	longtest.Mark(t)
+// recordedBug is a script of the track record, whose first line is "# CLASS on VERSION".
+type recordedBug struct {
+	source.Script
+	class   broker.Class
+	version string
+}
+
+func trackRecord(t *testing.T) (all []recordedBug) {
 	scripts, _, err := source.Find(TrackRecord)
 	require.NoError(t, err)
-	manual := string(readFile(t, "../../docs/bugs/README.md"))
 	for _, s := range scripts {
-		t.Run(s.File, func(t *testing.T) {
-			before, _, listed := strings.Cut(manual, "("+s.File+source.Extension+")")
-			require.True(t, listed || strings.HasPrefix(s.File, "variants/"), "docs/bugs/README.md does not list the script")
-			if section := before[strings.LastIndex(before, "\n## "):]; listed && strings.HasPrefix(section, "\n## Fixed") {
-				require.Contains(t, s.Text, "\n# fixed in ")
-			} else if listed && strings.HasPrefix(section, "\n## Only on the FUSE disk") {
-				require.Contains(t, s.Text, "\n# only on the FUSE disk\n")
-			}
-			first, _, _ := strings.Cut(strings.TrimPrefix(s.Text, "# "), "\n")
-			class, version, _ := strings.Cut(first, " on ")
-			switch {
-			case fault.Needing(s.Faults(), fault.Disk) != nil && !powerfs.Available():
-				t.Skip(powerfs.ErrUnavailable)
-			case s.Attempts > 1 || s.Nodes > 1 || !s.Sequential(): // an election is a race too
-				longtest.MarkRacy(t)
-			}
-			o := brokerOf(t, &s, version)
-			if o.Replay = s.File; broker.Class(class).OfCounter() {
-				o.SettleTimeout = time.Second // the probe waits so long for the counter to become right
-			}
-			r := mustRun(t, o)
-			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
-			require.Equal(t, version, r.Version)
-			// What a fault of random timing breaks may vary. A snapshot only does its harm or not.
-			plain := len(s.Faults()) == 0 && s.Sequential() && len(s.Settings) == 0
-			if s.Attempts == 1 || plain || s.Find(fault.Snapshot) != nil {
-				require.True(t, triage.Shows(triage.Classes(r.Violations), broker.Class(class)), r.Reason)
-			}
-			if len(r.Violations[0].Shown) > 0 { // no reply shows that replicas differ
-				require.Contains(t, string(readFile(t, r.BugReport)), "In step ")
-			}
-		})
+		first, _, _ := strings.Cut(strings.TrimPrefix(s.Text, "# "), "\n")
+		class, version, _ := strings.Cut(first, " on ")
+		all = append(all, recordedBug{s, broker.Class(class), version})
+	}
+	return all
+}
+
+// needsLuck reports whether a script depends on a race in its broker. An election is a race too.
+func needsLuck(s *source.Script) bool { return s.Attempts > 1 || s.Nodes > 1 || !s.Sequential() }
+
+// linked reports whether the bug is in the NATS server that purgelab links.
+func (b *recordedBug) linked() bool { return b.version == "nats-server "+server.VERSION }
+
+// server returns the name with which SERVERS requests the bug's broker.
+func (b *recordedBug) server() string {
+	words := strings.Split(filepath.Base(b.File), "-")
+	switch name := words[0]; {
+	case name == "kafka" && b.Nodes > 1:
+		return "kafka:3"
+	case name == "nisshi" && (b.HasCallFault() || words[1] == "slatedb"):
+		return name + "-" + words[1]
+	case name == "nisshi" && len(b.Faults()) > 0:
+		return "nisshi-sqlite"
+	default:
+		return name
+	}
+}
+
+func (b *recordedBug) suiteName() suite.Name {
+	switch {
+	case needsLuck(&b.Script):
+		return suite.NightlySuite
+	case b.linked():
+		return suite.IntegrationSuite
+	}
+	return suite.E2ESuite
+}
+
+func TestTrackRecordIsListedAndHasSuites(t *testing.T) {
+	manual := string(readFile(t, "../../docs/bugs/README.md"))
+	for _, b := range trackRecord(t) {
+		require.NoError(t, suite.CheckServers(b.server()), "no suite can replay %s", b.File)
+		before, _, listed := strings.Cut(manual, "("+b.File+source.Extension+")")
+		require.True(t, listed || strings.HasPrefix(b.File, "variants/"), "docs/bugs/README.md does not list %s", b.File)
+		if section := before[strings.LastIndex(before, "\n## "):]; listed && strings.HasPrefix(section, "\n## Fixed") {
+			require.Contains(t, b.Text, "\n# fixed in ", b.File)
+		} else if listed && strings.HasPrefix(section, "\n## Only on the FUSE disk") {
+			require.Contains(t, b.Text, "\n# only on the FUSE disk\n", b.File)
+		}
+	}
+}
+
+// This test and the next two replay each script on the release that it names. If a newer broker passes
+// a script, record that broker's version in docs/bugs/README.md.
+func TestBrokersShowTheirBugs(t *testing.T) {
+	replayBugs(t, suite.E2ESuite, brokerOf)
+}
+
+func TestLinkedNATSShowsItsBugs(t *testing.T) {
+	suite.Integration(t)
+	replayBugs(t, suite.IntegrationSuite, func(*testing.T, *recordedBug) Options { return Defaults("nats") })
+}
+
+func TestBrokersShowTheirRaces(t *testing.T) {
+	suite.Nightly(t)
+	replayBugs(t, suite.NightlySuite, brokerOf)
+}
+
+func replayBugs(t *testing.T, name suite.Name, options func(*testing.T, *recordedBug) Options) {
+	for _, b := range trackRecord(t) {
+		if b.suiteName() == name {
+			t.Run(b.File, func(t *testing.T) { b.replay(t, options(t, &b)) })
+		}
+	}
+}
+
+func (b *recordedBug) replay(t *testing.T, o Options) {
+	if fault.Needing(b.Faults(), fault.Disk) != nil && !powerfs.Available() {
+		suite.Unsupported(t, powerfs.ErrUnavailable)
+	}
+	if o.Out, o.Replay = t.TempDir(), b.File; b.class.OfCounter() {
+		o.SettleTimeout = time.Second // the probe waits so long for the counter to become right
+	}
+	r := mustRun(t, o)
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+	require.Equal(t, b.version, r.Version)
+	// What a fault of random timing breaks may vary. A snapshot only does its harm or not.
+	plain := len(b.Faults()) == 0 && b.Sequential() && len(b.Settings) == 0
+	if b.Attempts == 1 || plain || b.Find(fault.Snapshot) != nil {
+		require.True(t, triage.Shows(triage.Classes(r.Violations), b.class), r.Reason)
+	}
+	if len(r.Violations[0].Shown) > 0 { // no reply shows that replicas differ
+		require.Contains(t, string(readFile(t, r.BugReport)), "In step ")
 	}
 }
 
@@ -97,53 +156,38 @@ func TestStoredHistoriesShowTheirBugs(t *testing.T) {
 	}
 }
 
-// brokerOf returns the options for the release of a script's broker, or skips the test.
-func brokerOf(t *testing.T, s *source.Script, version string) Options {
-	o, wanted := Defaults(s.Target), strings.Fields(*brokers)
-	o.Out = t.TempDir()
-	switch program := map[string]string{"Redis": *redis, "Valkey": *valkey}[strings.Fields(version)[0]]; {
-	case version == "nats-server "+server.VERSION:
-	case strings.Contains(s.File, "nisshi-") && s.HasCallFault():
-		variable := "PURGELAB_NISSHI_" + strings.ToUpper(strings.Split(s.File, "-")[1])
-		if o.NodeCommand, o.Store, o.Allow = os.Getenv(variable), os.Getenv(variable+"_STORE"), []string{"empty-beyond-end"}; o.Store == "" {
-			t.Skipf("needs nisshi's node command in %s, and the URL of its store in %[1]s_STORE", variable)
-		}
-	case strings.HasPrefix(s.File, "nisshi-") && len(s.Faults()) > 0:
-		if o.NodeCommand, o.Allow = os.Getenv("PURGELAB_NISSHI_SQLITE"), []string{"empty-beyond-end"}; o.NodeCommand == "" {
-			t.Skip("needs nisshi's node command in PURGELAB_NISSHI_SQLITE")
-		}
-	case strings.HasPrefix(s.File, "nisshi-"):
-		variable := "PURGELAB_NISSHI"
-		if strings.Contains(s.File, "slatedb") {
-			variable += "_SLATEDB"
-		}
-		if o.Addrs, o.Allow = strings.Fields(os.Getenv(variable)), []string{"empty-beyond-end"}; len(o.Addrs) == 0 {
-			t.Skip("needs the address of a running nisshi in " + variable)
-		}
-	case strings.HasPrefix(s.File, "kfake-"):
-		if o.NodeCommand = os.Getenv("PURGELAB_KFAKE"); o.NodeCommand == "" {
-			t.Skip("needs the node command of a kfake with a data directory in PURGELAB_KFAKE")
-		}
-	case s.Target == "exec" && program == "":
-		t.Skip("needs " + version + "; make redis runs this test")
-	case s.Target == "exec":
+// brokerOf returns the options for the release of a bug's broker. A server without a package is located
+// by a variable with its name, such as PURGELAB_NISSHI_POSTGRES.
+func brokerOf(t *testing.T, b *recordedBug) Options {
+	name := b.server()
+	suite.E2E(t, name)
+	o, variable := Defaults(b.Target), "PURGELAB_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
+	switch name {
+	case "nats":
+		o.ServerBin = natsRelease(t, strings.TrimPrefix(b.version, "nats-server "))
+	case "redis", "valkey":
 		o = editedAdapter(t, "redis")
-		o.NodeCommand = program + " --bind 127.0.0.1 --port {port} --dir {data} " + redisSettings[s.File]
-	case !slices.Contains(wanted, s.Target):
-		t.Skip("needs " + version + "; make brokers runs this test")
-	case s.Target == "kafka" && s.Nodes > 1 && !slices.Contains(wanted, "kafka:3"):
-		t.Skip("needs kafka:3 among the brokers")
-	case s.Target == "iggy":
-		o.ServerBin = os.Getenv("PURGELAB_IGGY")
-	case s.Target == "nats":
-		dir := t.TempDir()
-		install := exec.Command("go", "install", "github.com/nats-io/nats-server/v2@v"+strings.TrimPrefix(version, "nats-server "))
-		install.Env = append(os.Environ(), "GOBIN="+dir, "GOTOOLCHAIN=auto")
-		output, err := install.CombinedOutput()
-		require.NoError(t, err, "%s", output)
-		o.ServerBin = filepath.Join(dir, "nats-server")
+		o.NodeCommand = redisCommand(t, name, redisSettings[b.File])
+	case "iggy":
+		o.ServerBin = located(t, variable)
+	case "kfake", "nisshi-sqlite":
+		o.NodeCommand = located(t, variable)
+	case "nisshi-postgres", "nisshi-s3":
+		o.NodeCommand, o.Store = located(t, variable), located(t, variable+"_STORE")
+	case "nisshi", "nisshi-slatedb":
+		o.Addrs = strings.Fields(located(t, variable))
+	}
+	if strings.HasPrefix(name, "nisshi") {
+		o.Allow = []string{"empty-beyond-end"}
 	}
 	return o
+}
+
+// located returns the value of a variable that locates a requested server.
+func located(t *testing.T, variable string) string {
+	value := os.Getenv(variable)
+	require.NotEmpty(t, value, "a requested server is missing: set %s, as brokerOf reads it", variable)
+	return value
 }
 
 func TestEarlierNamesOfTheTrackRecordStillWork(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
@@ -46,7 +46,7 @@ func TestNATSRetriesAndCumulativeAcks(t *testing.T) {
 }
 
 func TestNATSFollowerCatchesUpBySnapshot(t *testing.T) {
-	longtest.MarkRacy(t)
+	suite.Nightly(t)
 	t.Parallel()
 	o := Defaults("nats")
 	o.Out, o.Replay = t.TempDir(), workload(t, "nodes 3\nappend m1\nrestart follower\npurge\nappend m2 dedup_id=m2\n"+

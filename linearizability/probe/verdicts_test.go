@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
@@ -147,7 +147,7 @@ func logOf(semantics string) func(...string) adapter.Profile {
 }
 
 func TestAllowancesCannotBeAbused(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	require.ElementsMatch(t, contract.OptionNames(), slices.Collect(maps.Keys(allowanceCases)))
 	var cases []mockCase
 	for name, c := range allowanceCases {

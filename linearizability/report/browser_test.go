@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -22,19 +23,15 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
-var (
-	browser = flag.String("browser", "", "run the browser tests with this Chromium `program`")
-	pages   = flag.String("pages", "", "also open the pages that match this `pattern`, and save a screenshot beside each")
-)
+var pages = flag.String("pages", "", "also open the pages that match this `pattern`, and save a screenshot beside each")
 
 func TestBrowser(t *testing.T) {
-	if *browser == "" {
-		t.Skip("needs -browser")
-	}
-	program, err := exec.LookPath(*browser)
+	suite.E2E(t, "chromium")
+	program, err := exec.LookPath(cmp.Or(os.Getenv("CHROMIUM"), "chromium"))
 	require.NoError(t, err)
 	options := slices.Concat(chromedp.DefaultExecAllocatorOptions[:], []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath(program), chromedp.DisableGPU, chromedp.Flag("no-sandbox", os.Geteuid() == 0),

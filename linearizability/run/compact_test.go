@@ -41,7 +41,7 @@ func TestRunsWithTransfers(t *testing.T) {
 // The runs of the durability sweeps (Policies) that compact by size really do compact their journals.
 func TestRunsCompactedByBytes(t *testing.T) {
 	drawn := 0
-	for seed := uint64(1); seed <= seeds.OrShort(uint64(40), 12); seed++ {
+	for seed := uint64(1); seed <= seeds.OrFewer(uint64(40), 12); seed++ {
 		s := Settings{Seed: seed, Faults: "all", CompactOps: compactOps, NoTrace: true}
 		require.NoError(t, s.Complete())
 		var o sim.Options
@@ -126,7 +126,7 @@ func TestCorruptTransfers(t *testing.T) {
 // second, and refuses it as outdated.
 func TestLateOffers(t *testing.T) {
 	for _, design := range []string{"ordered", "advance"} {
-		refused, completed, runs := 0, 0, seeds.OrShort(12, 3)
+		refused, completed, runs := 0, 0, seeds.OrFewer(12, 3)
 		for seed := uint64(1); seed <= uint64(runs); seed++ {
 			s := Settings{Seed: seed, Design: design, CompactOps: 6, Ops: 900, NoTrace: true}
 			s.Plan = &faults.Plan{Faults: []faults.Fault{

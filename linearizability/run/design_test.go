@@ -17,7 +17,7 @@ import (
 func TestSeedsAdvance(t *testing.T) {
 	for _, positions := range []string{"tagged", "bare"} {
 		s := Settings{Design: "advance", Faults: "all", Positions: positions}
-		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrShort(seeds.Count(), 2)}).Run(context.Background())
+		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrFewer(seeds.Count(), 2)}).Run(context.Background())
 		require.NoError(t, err)
 		for _, bad := range append(sum.Reds, sum.Undecided...) {
 			t.Errorf("%v %s: %s\nreplay: %s", bad.Verdict, bad.Property, bad.Reason, bad.Replay)
@@ -82,7 +82,7 @@ func TestDeletionDefects(t *testing.T) {
 func TestSeedsResetRecord(t *testing.T) {
 	for _, variant := range []string{"", "tagged-bookmarks"} {
 		s := Settings{Design: "reset-record", Replicas: 1, Faults: "all", Variant: variant}
-		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrShort(seeds.Count(), 2)}).Run(context.Background())
+		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrFewer(seeds.Count(), 2)}).Run(context.Background())
 		require.NoError(t, err)
 		for _, bad := range append(sum.Reds, sum.Undecided...) {
 			t.Errorf("%v %s: %s\nreplay: %s", bad.Verdict, bad.Property, bad.Reason, bad.Replay)
@@ -92,7 +92,7 @@ func TestSeedsResetRecord(t *testing.T) {
 
 // Three replicas of the reset-record design purge at different log indexes, and the checks detect it.
 func TestResetRecordIsNotAgreed(t *testing.T) {
-	sum, err := (&Sweep{Settings: Settings{Design: "reset-record"}, From: 1, To: seeds.OrShort(uint64(4), 2)}).Run(context.Background())
+	sum, err := (&Sweep{Settings: Settings{Design: "reset-record"}, From: 1, To: seeds.OrFewer(uint64(4), 2)}).Run(context.Background())
 	require.NoError(t, err)
 	require.NotEmpty(t, sum.Reds)
 	for _, failure := range sum.Reds {

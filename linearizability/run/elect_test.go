@@ -12,7 +12,7 @@ import (
 
 // Varied runs keep every property while the leadership is transferred among their other faults.
 func TestLeadershipTransfers(t *testing.T) {
-	runs, transfers := seeds.OrShort(uint64(100), 8), 0
+	runs, transfers := seeds.OrFewer(uint64(100), 8), 0
 	for seed := uint64(1); seed <= runs; seed++ {
 		s := Settings{Seed: seed, Vary: true, Replicas: 3 + 2*int(seed%4/3), Ops: 100, NoTrace: true}
 		require.NoError(t, s.Draw())

@@ -20,7 +20,7 @@ import (
 // detected.
 func TestBoundedLiveness(t *testing.T) {
 	for _, replicas := range []int{1, 3, 5} {
-		for seed := uint64(1); seed <= seeds.OrShort(uint64(4), 1); seed++ {
+		for seed := uint64(1); seed <= seeds.OrFewer(uint64(4), 1); seed++ {
 			s := Settings{Seed: seed, Replicas: replicas, Partitions: 2, Messages: "replicated", Bookmarks: "replicated", Faults: string(faults.PowerMajority), NoTrace: true}
 			r := mustRun(t, s)
 			require.Equal(t, "pass", r.Verdict.String())

@@ -22,7 +22,7 @@ func TestMemory(t *testing.T) {
 		{Messages: "replicated", Bookmarks: "persisted", Design: "advance"}, {Design: "ordered", Recreate: 3}, {PurgeAck: "accepted", Partitions: 3},
 	} {
 		s.Faults = string(faults.Memory)
-		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrShort(seeds.Count(), 2)}).Run(context.Background())
+		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrFewer(seeds.Count(), 2)}).Run(context.Background())
 		require.NoError(t, err)
 		for _, bad := range append(sum.Reds, sum.Undecided...) {
 			t.Errorf("%s: %s: %.300s", bad.Replay, bad.Property, bad.Reason)
@@ -83,7 +83,7 @@ func TestPlaneForgets(t *testing.T) {
 // machine has a copy. The partitions continue from the next best log.
 func TestLostBaseIsSurvived(t *testing.T) {
 	for _, compact := range []int{0, 6} {
-		for seed := uint64(1); seed <= seeds.OrShort(uint64(4), 1); seed++ {
+		for seed := uint64(1); seed <= seeds.OrFewer(uint64(4), 1); seed++ {
 			s := Settings{Seed: seed, Messages: "replicated", Bookmarks: "replicated", CompactOps: compact, NoTrace: true}
 			s.Plan = &faults.Plan{Faults: []faults.Fault{
 				{At: 400, For: 3000, Kind: faults.LoseBase},

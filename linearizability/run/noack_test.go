@@ -15,7 +15,7 @@ import (
 // They take effect at most once, and most do if no messages are lost.
 func TestUnacknowledgedRequests(t *testing.T) {
 	var sent, seen int
-	for seed := uint64(1); seed <= seeds.OrShort(uint64(12), 3); seed++ {
+	for seed := uint64(1); seed <= seeds.OrFewer(uint64(12), 3); seed++ {
 		r := mustRun(t, Settings{Seed: seed, Faults: "none", Ops: 400})
 		ops, err := history.Pair("history", r.History)
 		require.NoError(t, err)

@@ -13,7 +13,7 @@ import (
 // TestRecordedOperationsAreThoseOfTheFile checks that a run and a later check of its history file
 // give the checker the same operations.
 func TestRecordedOperationsAreThoseOfTheFile(t *testing.T) {
-	for seed := range seeds.OrShort(uint64(100), 12) {
+	for seed := range seeds.OrFewer(uint64(100), 12) {
 		r, err := Run(t.Context(), Settings{Seed: seed + 1, Vary: true})
 		require.NoError(t, err)
 		recorded, err := r.operations()

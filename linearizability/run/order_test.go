@@ -41,7 +41,7 @@ func TestRunsWithNewIncarnationsHaveOrders(t *testing.T) {
 // used with 64 clients are the hardest of the first 200.
 func TestCrowdedRunsAreDecided(t *testing.T) {
 	runs := []Settings{{Seed: 15, Clients: 16, Ops: 5000}, {Seed: 190, Clients: 64, Ops: 2000}, {Seed: 196, Clients: 64, Ops: 2000}}
-	for _, s := range seeds.OrShort(runs, runs[:1]) {
+	for _, s := range seeds.OrFewer(runs, runs[:1]) {
 		s.Faults, s.NoTrace, s.Checker = "all", true, "fast"
 		r, err := Run(t.Context(), s)
 		require.NoError(t, err)

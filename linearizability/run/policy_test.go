@@ -10,17 +10,17 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/impl/transfer"
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
 // Under every durability policy, a partition keeps the data that the policy promises, and continues
 // after some or all replicas lose their state. The runs exercise every required event.
 func TestPolicies(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	const enough = 8 // seeds after which every required case has occurred
-	p := &Policies{Settings: Settings{Partitions: 2, Faults: "all"}, From: 1, To: seeds.OrShort(max(enough, seeds.Count()/5), 1)}
+	p := &Policies{Settings: Settings{Partitions: 2, Faults: "all"}, From: 1, To: seeds.OrFewer(max(enough, seeds.Count()/5), 1)}
 	all, err := p.Run(context.Background())
 	require.NoError(t, err)
 	require.Len(t, all, 48)
@@ -85,7 +85,7 @@ func TestPowerOfAll(t *testing.T) {
 	lost := map[string]int{}
 	for _, p := range []string{"persisted", "replicated"} {
 		s := Settings{Replicas: 3, Faults: "power-all", Messages: p, Bookmarks: p}
-		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrShort(seeds.Count(), 4)}).Run(context.Background())
+		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrFewer(seeds.Count(), 4)}).Run(context.Background())
 		require.NoError(t, err)
 		for _, bad := range append(sum.Reds, sum.Undecided...) {
 			t.Errorf("%s: %s: %.300s", bad.Replay, bad.Property, bad.Reason)

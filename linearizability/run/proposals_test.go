@@ -15,7 +15,7 @@ import (
 func TestDroppedProposals(t *testing.T) {
 	var all sim.Effects
 	took := 0
-	for seed := uint64(1); seed <= seeds.OrShort(uint64(12), 4); seed++ {
+	for seed := uint64(1); seed <= seeds.OrFewer(uint64(12), 4); seed++ {
 		for _, design := range []string{"ordered", "advance"} {
 			r := mustRun(t, Settings{Seed: seed, Design: design, Faults: string(faults.Retry), NoTrace: true})
 			property, reason := r.Red()

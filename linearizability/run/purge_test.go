@@ -23,7 +23,7 @@ func TestSeedsAcceptedPurges(t *testing.T) {
 		{Faults: "all", PurgeAck: "accepted", Hold: true},
 		{Faults: "all", PurgeAck: "mixed", Partitions: 2, Positions: "bare"},
 	} {
-		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrShort((seeds.Count()+3)/4, 2)}).Run(context.Background())
+		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrFewer((seeds.Count()+3)/4, 2)}).Run(context.Background())
 		require.NoError(t, err)
 		onlyListed(t, s, sum)
 	}
@@ -37,7 +37,7 @@ func TestSeedsRecreatedPartitions(t *testing.T) {
 		{Faults: "power", Recreate: 6, Partitions: 3, PurgeAck: "mixed"},
 		{Faults: "process", Recreate: 4, Replicas: 1},
 	} {
-		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrShort((seeds.Count()+3)/4, 2)}).Run(context.Background())
+		sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrFewer((seeds.Count()+3)/4, 2)}).Run(context.Background())
 		require.NoError(t, err)
 		onlyListed(t, s, sum)
 		require.Positive(t, min(sum.Effects.Recreated, sum.Effects.Retired, sum.Effects.Stale))

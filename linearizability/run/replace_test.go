@@ -15,7 +15,7 @@ import (
 // that a quorum held is lost.
 func TestReplacedDisks(t *testing.T) {
 	var all sim.Effects
-	n := seeds.OrShort(seeds.Count(), 2)
+	n := seeds.OrFewer(seeds.Count(), 2)
 	for seed := uint64(1); seed <= n; seed++ {
 		for _, policy := range []string{"persisted", "replicated"} {
 			s := Settings{Seed: seed, Replicas: 3 + 2*int(seed%2), Partitions: 2, Messages: policy, Bookmarks: policy, NoTrace: true}

@@ -40,13 +40,13 @@ func TestSeeds(t *testing.T) {
 	for _, class := range faults.Classes {
 		sizes := []int{3, 1, 5}
 		if class != faults.All {
-			sizes = seeds.OrShort(sizes, sizes[:1])
+			sizes = seeds.OrFewer(sizes, sizes[:1])
 		}
 		for _, replicas := range sizes {
 			s := Settings{Faults: string(class), Replicas: replicas}
-			n := seeds.OrShort(seeds.Count(), 1)
+			n := seeds.OrFewer(seeds.Count(), 1)
 			if replicas != 3 {
-				n = max((n+3)/4, seeds.OrShort(uint64(4), 1)) // a single run may leave the checkers nothing to judge
+				n = max((n+3)/4, seeds.OrFewer(uint64(4), 1)) // a single run may leave the checkers nothing to judge
 			}
 			t.Run(fmt.Sprintf("%s-%d", class, replicas), func(t *testing.T) {
 				sum, err := (&Sweep{Settings: s, From: 1, To: n}).Run(context.Background())
@@ -66,7 +66,7 @@ func TestSeeds(t *testing.T) {
 // several partitions per disk.
 func TestSeedsBareAndPartitioned(t *testing.T) {
 	s := Settings{Faults: "all", Positions: "bare", Partitions: 3}
-	sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrShort((seeds.Count()+3)/4, 1)}).Run(context.Background())
+	sum, err := (&Sweep{Settings: s, From: 1, To: seeds.OrFewer((seeds.Count()+3)/4, 1)}).Run(context.Background())
 	require.NoError(t, err)
 	onlyListed(t, s, sum)
 }
@@ -86,7 +86,7 @@ func onlyListed(t *testing.T, s Settings, sum *Summary) {
 }
 
 func TestSameSeedSameBytes(t *testing.T) {
-	for _, class := range seeds.OrShort(faults.Classes, []faults.Class{faults.All, faults.Swarm}) {
+	for _, class := range seeds.OrFewer(faults.Classes, []faults.Class{faults.All, faults.Swarm}) {
 		s := Settings{Seed: 5, Faults: string(class), Partitions: 2}
 		a, b := mustRun(t, s), mustRun(t, s)
 		require.NotEmpty(t, a.History)

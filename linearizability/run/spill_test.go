@@ -20,7 +20,7 @@ func TestStreamEqualsRun(t *testing.T) {
 		{Seed: 2, Faults: "all", Defect: "sessions-lost-at-purge"},
 		{Seed: 3, Faults: "power", Design: "reset-record", Messages: "replicated"},
 	}
-	for seed := range seeds.OrShort(seeds.Count(), 6) {
+	for seed := range seeds.OrFewer(seeds.Count(), 6) {
 		list = append(list, Settings{Seed: seed, Vary: true})
 	}
 	failed := 0

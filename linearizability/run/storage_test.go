@@ -19,7 +19,7 @@ import (
 // damaged disk.
 func TestStorageFaults(t *testing.T) {
 	var total sim.Effects
-	runs := seeds.OrShort(40, 12)
+	runs := seeds.OrFewer(40, 12)
 	for seed := range uint64(runs) {
 		s := Settings{Seed: seed, Faults: string(faults.Storage), Ops: 200, NoTrace: true, Design: []string{"ordered", "advance"}[seed%2]}
 		if seed%6 == 5 {
@@ -54,7 +54,7 @@ func TestEachDamage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var total sim.Effects
-			took, least := 0, seeds.OrShort(uint64(8), 1)
+			took, least := 0, seeds.OrFewer(uint64(8), 1)
 			for seed := uint64(0); seed < 8 && (seed < least || took == 0); seed++ {
 				f := f
 				f.At, f.For, f.Draw, f.Replicas = 500, 600, seed, []int{1 + int(seed)%3}
@@ -120,7 +120,7 @@ func TestRottenSingletonTakesNoOther(t *testing.T) {
 		return &idler{Replica: m}, nil
 	}
 	whole, stuck := 0, 0
-	for seed := uint64(1); seed <= seeds.OrShort(uint64(10), 3); seed++ {
+	for seed := uint64(1); seed <= seeds.OrFewer(uint64(10), 3); seed++ {
 		s := Settings{Seed: seed, Replicas: 1, Partitions: 2, NoTrace: true, Ops: 200, Plan: &faults.Plan{Faults: []faults.Fault{
 			{At: 500, For: 50, Kind: faults.Rot, Replicas: []int{1}, Draw: seed},
 		}}}
@@ -157,7 +157,7 @@ func (m *idler) Step(in replica.Input) (replica.Output, error) {
 // Despite its inherent violations, reset-record becomes quiescent once its disks work
 // again.
 func TestResetRecordIsNotStuck(t *testing.T) {
-	for seed := uint64(1); seed <= seeds.OrShort(uint64(12), 3); seed++ {
+	for seed := uint64(1); seed <= seeds.OrFewer(uint64(12), 3); seed++ {
 		r, err := Run(context.Background(), Settings{Seed: seed, Design: "reset-record", Faults: string(faults.Storage), NoTrace: true, Timeout: time.Second})
 		require.NoError(t, err)
 		for _, x := range r.Results {

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/tlc"
 )
@@ -28,9 +28,7 @@ func traceJudge(t *testing.T) *TraceJudge {
 
 // The trace of every run is validated, and the sweep cannot be resumed without --traces.
 func TestSweepJudgesTraces(t *testing.T) {
-	if testing.Short() {
-		t.Skip("one more start of TLC; TestSweepKeepsRejectedTraces covers a sweep with traces")
-	}
+	suite.Integration(t)
 	s := Settings{Faults: "all", Ops: 40}
 	w := &Sweep{Settings: s, From: 1, To: 4, Jobs: 2, Out: t.TempDir(), Traces: traceJudge(t)}
 	sum, err := w.Run(context.Background())
@@ -44,9 +42,9 @@ func TestSweepJudgesTraces(t *testing.T) {
 
 // A rejected trace fails its run, and the run directory holds the explanation.
 func TestSweepKeepsRejectedTraces(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	s := Settings{Faults: "all", Ops: 40, Defect: "local-boundary"}
-	w := &Sweep{Settings: s, From: 1, To: seeds.OrShort(uint64(4), 1), Out: t.TempDir(), Traces: traceJudge(t)}
+	w := &Sweep{Settings: s, From: 1, To: seeds.OrFewer(uint64(4), 1), Out: t.TempDir(), Traces: traceJudge(t)}
 	sum, err := w.Run(context.Background())
 	require.NoError(t, err)
 	require.Equal(t, verdict.Fail, sum.Verdict())
@@ -60,9 +58,7 @@ func TestSweepKeepsRejectedTraces(t *testing.T) {
 // An undecided trace leaves its run undecided, and a TLC that cannot start leaves the
 // sweep undecided.
 func TestUndecidedTraces(t *testing.T) {
-	if testing.Short() {
-		t.Skip("one more start of TLC; TestSweepKeepsRejectedTraces covers a sweep with traces")
-	}
+	suite.Integration(t)
 	r := mustRun(t, Settings{Seed: 1, Ops: 20})
 	none := *r
 	none.Trace = []observe.Event{}

@@ -13,8 +13,8 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -28,8 +28,8 @@ func requirePass(t *testing.T, s Settings) *Result {
 }
 
 func TestVariedRunsPass(t *testing.T) {
-	longtest.Mark(t)
-	for seed := uint64(1); seed <= seeds.OrShort(seeds.Count(), 30); seed++ {
+	suite.Integration(t)
+	for seed := uint64(1); seed <= seeds.OrFewer(seeds.Count(), 30); seed++ {
 		requirePass(t, Settings{Seed: seed, Vary: true, Variant: AnyVariant, NoTrace: true})
 	}
 }
@@ -170,7 +170,6 @@ func TestReplayQuotesPaths(t *testing.T) {
 
 // Runs that once failed now pass. Each is listed with the settings that its seed chose at the time.
 func TestRegressions(t *testing.T) {
-	longtest.Mark(t)
 	for name, s := range map[string]Settings{
 		"a recreation is pending when the only replica stops": {
 			Seed: 5332, Replicas: 1, Ops: 150, Recreate: 2, Faults: "all",
@@ -360,7 +359,7 @@ func TestProbesLeaveTheRunUnchanged(t *testing.T) {
 
 // A run ends even if a defect makes two replicas reject each other's logs for ever.
 func TestLivelockEndsTheRun(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	r, err := Run(t.Context(), Settings{Seed: 181, Ops: 120, Faults: "all", Defect: "stale-candidate-elected", NoTrace: true})
 	require.NoError(t, err)
 	reason, _ := r.Violates("NoStuckReplica")

@@ -22,7 +22,7 @@ func volatile(replicas int, variant string) Settings {
 
 const fullVolatileSeeds = 40
 
-func volatileSeeds() int { return seeds.OrShort(fullVolatileSeeds, 5) }
+func volatileSeeds() int { return seeds.OrFewer(fullVolatileSeeds, 5) }
 
 // violatedIn counts the runs that violate each property.
 func violatedIn(t *testing.T, s Settings) map[string]int {
@@ -46,7 +46,7 @@ func violatedIn(t *testing.T, s Settings) map[string]int {
 // A single replica of the reset-record design violates nothing when a power loss restarts its log
 // indexes.
 func TestSeedsVolatile(t *testing.T) {
-	sum, err := (&Sweep{Settings: volatile(1, ""), From: 1, To: seeds.OrShort(seeds.Count(), 3)}).Run(context.Background())
+	sum, err := (&Sweep{Settings: volatile(1, ""), From: 1, To: seeds.OrFewer(seeds.Count(), 3)}).Run(context.Background())
 	require.NoError(t, err)
 	for _, bad := range append(sum.Reds, sum.Undecided...) {
 		t.Errorf("%v %s: %s\nreplay: %s", bad.Verdict, bad.Property, bad.Reason, bad.Replay)

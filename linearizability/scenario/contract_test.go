@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/behaviours"
 	"purgelab/traces/models"
 	"purgelab/traces/tlc"
@@ -59,9 +59,9 @@ func toured(t *testing.T, numbering string, steps ...string) *behaviours.Behavio
 // Replicas give the contract's reply and state for each kind of request. If a defect makes
 // them differ, the error names the first difference.
 func TestContractIsAsked(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	numberings := []string{"restart", "continue"}
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		numberings = numberings[:1] // each is a TLC run
 	}
 	for _, numbering := range numberings {

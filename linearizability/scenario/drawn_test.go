@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/traces"
 	"purgelab/traces/behaviours"
 	"purgelab/traces/models"
@@ -16,9 +17,7 @@ import (
 // Replicas that follow a random behaviour of the specification violate no invariant, and the
 // specification accepts their trace.
 func TestDrawnAreCalm(t *testing.T) {
-	if testing.Short() {
-		t.Skip("random behaviours from several TLC runs; TestRoundTrips takes the same path under -short")
-	}
+	suite.Nightly(t)
 	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
 	require.NoError(t, err)
 	all, err := models.Load(specDir)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 	"purgelab/traces/behaviours"
@@ -61,7 +61,7 @@ func generatedScenarios(t *testing.T) map[string]*Scenario {
 	return out
 }
 
-// shortRoundTrips are the models whose traces TLC validates under -short: a single replica,
+// shortRoundTrips are the models whose traces TLC validates outside the nightly suite: a single replica,
 // a group and a state transfer.
 var shortRoundTrips = []string{"defect-marker-no-dirsync", "defect-local-boundary", "defect-install-before-sync"}
 
@@ -69,7 +69,7 @@ var shortRoundTrips = []string{"defect-marker-no-dirsync", "defect-local-boundar
 // defect, and not without it. The specification accepts the trace of the run without the
 // defect. testdata/roundtrips.md lists the outcomes.
 func TestRoundTrips(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
 	require.NoError(t, err)
 	all, err := models.Load(specDir)
@@ -93,7 +93,7 @@ func TestRoundTrips(t *testing.T) {
 		if strings.HasPrefix(m.Name, "limit-") {
 			require.Equal(t, m.Expect, s.Listed[0], m.Name)
 		}
-		if testing.Short() && !slices.Contains(shortRoundTrips, m.Name) {
+		if !suite.Exhaustive() && !slices.Contains(shortRoundTrips, m.Name) {
 			continue
 		}
 		for _, defective := range []bool{false, true} {
@@ -135,12 +135,12 @@ func TestRoundTrips(t *testing.T) {
 	}
 	slices.Sort(rows)
 	table := "| scenario | steps | violated in the model | violated with the defect | trace with the defect |\n|---|---|---|---|---|\n" + strings.Join(rows, "")
-	if *update && !testing.Short() {
+	if *update && suite.Exhaustive() {
 		require.NoError(t, os.WriteFile(golden, []byte(table), 0o666))
 	}
 	want, err := os.ReadFile(golden)
 	require.NoError(t, err)
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		require.Len(t, rows, len(shortRoundTrips))
 		require.Subset(t, slices.Collect(strings.Lines(string(want))), rows)
 		return
@@ -150,7 +150,7 @@ func TestRoundTrips(t *testing.T) {
 
 // TLC finds the stored counterexample again, or another one that reproduces the violation.
 func TestFoundAgain(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
 	require.NoError(t, err)
 	all, err := models.Load(specDir)
@@ -160,8 +160,8 @@ func TestFoundAgain(t *testing.T) {
 	}
 	for _, name := range []string{"limit-reset-record-boundary", "defect-marker-no-dirsync", "defect-two-incarnations", "defect-settled-at-proposal", "defect-stale-pull-kept", "defect-suspects-unheard"} {
 		t.Run(name, func(t *testing.T) {
-			if testing.Short() && name != "defect-marker-no-dirsync" {
-				t.Skip("one TLC run per model; -short takes one model")
+			if name != "defect-marker-no-dirsync" {
+				suite.Nightly(t)
 			}
 			m := model(name)
 			b, property, err := behaviours.Counterexample(context.Background(), tool, specDir, m)
@@ -183,9 +183,7 @@ func TestFoundAgain(t *testing.T) {
 
 	holds := model("defect-marker-no-dirsync")
 	t.Run("a model that holds has no counterexample", func(t *testing.T) {
-		if testing.Short() {
-			t.Skip("exhaustive: TLC explores the whole model")
-		}
+		suite.Nightly(t)
 		holds.Cfg = "MCOrderedLocalDemo.cfg"
 		_, _, err := behaviours.Counterexample(context.Background(), tool, specDir, holds)
 		var none *behaviours.HoldsError

@@ -9,7 +9,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -41,7 +41,7 @@ var unseen = map[string]string{
 // The history checker accepts the expected outcome of every scenario. It rejects the wrong
 // outcome, whether that comes from the defect or from the bug report.
 func TestBothOutcomesAsHistories(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for _, s := range own(t) {
 		if s.driven {
 			continue // nobody asks
@@ -68,7 +68,7 @@ func TestBothOutcomesAsHistories(t *testing.T) {
 // Printing a reply and parsing the text gives the same reply. When a scenario's wrong answers are
 // parsed into its history, that history therefore changes only where those answers differ.
 func TestAnswersReadAsTheyPrint(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	answers := 0
 	for _, s := range own(t) {
 		r := Play(context.Background(), s, s.Ways()[0], false)

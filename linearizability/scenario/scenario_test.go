@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/suite"
 )
 
 func own(t *testing.T) []*Scenario {
@@ -62,7 +63,7 @@ func TestDefect(t *testing.T) {
 // Scenarios are deterministic.
 func TestSameAgain(t *testing.T) {
 	for i, s := range own(t) {
-		if testing.Short() && i%8 != 0 {
+		if !suite.Exhaustive() && i%8 != 0 {
 			continue
 		}
 		way := s.Ways()[0]

@@ -8,7 +8,8 @@ package seeds
 
 import (
 	"flag"
-	"testing"
+
+	"purgelab/linearizability/suite"
 )
 
 var count = flag.Int("seeds", 16, "number of seeds of each random test")
@@ -16,12 +17,15 @@ var count = flag.Int("seeds", 16, "number of seeds of each random test")
 // Count returns how many seeds a randomized test should run. The seeds are 1 to Count().
 func Count() uint64 { return uint64(max(1, *count)) }
 
-// OrShort returns full, or short under go test -short. An explicit -seeds overrides -short.
-func OrShort[T any](full, short T) T {
-	explicit := false
-	flag.Visit(func(f *flag.Flag) { explicit = explicit || f.Name == "seeds" })
-	if testing.Short() && !explicit {
-		return short
+// OrFewer returns full in the nightly suite or if -seeds is given, and otherwise fewer.
+func OrFewer[T any](full, fewer T) T {
+	if suite.Exhaustive() || explicit() {
+		return full
 	}
-	return full
+	return fewer
+}
+
+func explicit() (given bool) {
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "seeds" })
+	return given
 }

@@ -15,7 +15,7 @@ import (
 func TestCheckersAgreeOnDefects(t *testing.T) {
 	count := map[verdict.Verdict]int{}
 	for n, tooth := range Table {
-		if !tooth.ByRuns() || n%seeds.OrShort(1, 2) != 0 {
+		if !tooth.ByRuns() || n%seeds.OrFewer(1, 2) != 0 {
 			continue
 		}
 		for seed := range max(seeds.Count()/16, 1) {

@@ -11,14 +11,15 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
 	"purgelab/linearizability/scenario"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/models"
 	"purgelab/traces/tlc"
 )
 
-// sample returns the whole table, or under -short only the named defects.
+// sample returns the whole table, or outside the nightly suite only the named defects.
 func sample(t *testing.T, table []Tooth, names ...string) []Tooth {
-	if !testing.Short() {
+	if suite.Exhaustive() {
 		return table
 	}
 	some, err := Select(table, names)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
@@ -55,7 +55,7 @@ func scripted(others tlc.Verdict) validateFunc {
 // A trace that is undecided because of silent disk corruption does not end the search. It counts
 // neither as catching the defect, nor as missing it, nor as a pass without the defect.
 func TestUndecidedTraceIsNoEvidence(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	ctx, h := context.Background(), corruptedRun(t)
 	search := func(v tlc.Verdict, failing []uint64) Cell {
 		one := *h
@@ -83,9 +83,7 @@ func TestUndecidedTraceIsNoEvidence(t *testing.T) {
 // The trace layer catches a defect that shows only at startup, although its runs inject silent
 // corruption.
 func TestBootDefectIsCaughtDespiteCorruption(t *testing.T) {
-	if testing.Short() {
-		t.Skip("repeats TestUndecidedTraceIsNoEvidence with TLC")
-	}
+	suite.Integration(t)
 	one, err := Select(Table, []string{"boundary-not-rebased"})
 	require.NoError(t, err)
 	m := Make(context.Background(), Options{Teeth: one, Layers: []Layer{Trace}, Spec: "../../spec", Tool: func(ctx context.Context) (tlc.Tool, error) {

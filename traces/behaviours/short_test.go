@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/traces/models"
 	"purgelab/traces/tlc"
 )
@@ -22,9 +23,7 @@ var states = flag.Int("states", 5000, "take models of at most that many states")
 
 // The behaviours that cover all transitions of a single-replica model have few steps in total.
 func TestCoversAreShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("exhaustive: one TLC run per model; traces/replay covers one model under -short")
-	}
+	suite.Nightly(t)
 	list, err := models.Load("../../spec")
 	require.NoError(t, err)
 	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)

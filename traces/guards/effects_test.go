@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/batch"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 )
 
-var effects = flag.String("effects", "", "mutate the sampled effects whose number and name match this regular expression")
+var effects = flag.String("effects", "^1 ", "mutate the sampled effects whose number and name match this regular expression")
 
 const (
 	effectsSeed = 1
@@ -41,9 +41,7 @@ func survivors(t *testing.T) map[string][]string {
 
 // Each sampled mutation of an effect violates a property in the smoke tier, or survivorsPage explains it.
 func TestEffects(t *testing.T) {
-	if *effects == "" {
-		t.Skip("make spec-mutations runs this test")
-	}
+	suite.Nightly(t)
 	a := newAsker(t, *cacheDir)
 	checks, err := a.propertyChecks()
 	require.NoError(t, err)
@@ -98,7 +96,7 @@ lists as harmless runs on a single model.
 }
 
 func TestSurvivorsAreSampled(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	texts, _, err := modulesOf("../..")
 	require.NoError(t, err)
 	sample := drawEffects(texts, effectsSeed)[:firstSample+secondSample]

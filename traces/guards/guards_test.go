@@ -15,12 +15,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
 var (
-	which    = flag.String("guards", "few", "guards to mutate: few (one per kind of check), each (per module, until one is detected), all, or module names")
+	which    = flag.String("guards", "Recovery", "guards to mutate: each (per module, until one is detected), all, or module names")
 	pageFile = flag.String("guards-page", "", "file for the table")
 	cacheDir = flag.String("guards-kept", "", "directory for cached results")
 )
@@ -47,9 +47,7 @@ func asker(t *testing.T, kept string) (*Asker, map[string][]Guard) {
 // In each TLA+ module, the checks detect at least one mutation, and every undetected mutation is
 // listed with a reason. If the test times out, its next run resumes from the cached results.
 func TestGuards(t *testing.T) {
-	if *which == "few" {
-		t.Skip("TestKinds asks for few")
-	}
+	suite.Nightly(t)
 	a, of := asker(t, *cacheDir)
 	ctx := context.Background()
 	if end, ok := t.Deadline(); ok {
@@ -121,7 +119,7 @@ func testTiesThatReadTheLeastComeFirst(t *testing.T, a *Asker) {
 }
 
 func TestAsker(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	a, of := asker(t, t.TempDir()) // takes seconds
 	t.Run("listed", func(t *testing.T) { testListed(t, a, of) })
 	t.Run("replays", func(t *testing.T) { testReplays(t, a) })

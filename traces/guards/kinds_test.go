@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
 )
@@ -26,15 +26,15 @@ var noticed = []struct{ check, module, name, text, failure string }{
 
 // Each kind of check detects the mutation of the specification that the table noticed lists for it.
 func TestKinds(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	a, of := asker(t, t.TempDir())
 	dir := t.TempDir()
 	w, err := newWorkspace(a.root, dir, a.tool, &programs{root: a.root, dir: filepath.Join(dir, "tests")})
 	require.NoError(t, err)
 	for _, n := range noticed {
 		t.Run(n.check, func(t *testing.T) {
-			if testing.Short() && n.check != "liveness" {
-				t.Skip("exhaustive: -short mutates one guard; the cross-checks rebuild and rerun other packages' tests")
+			if n.check != "liveness" {
+				suite.Nightly(t)
 			}
 			i := slices.IndexFunc(of[n.module], func(g Guard) bool { return g.Name == n.name && strings.HasPrefix(g.Text, n.text) })
 			require.GreaterOrEqual(t, i, 0)
@@ -52,9 +52,7 @@ func TestKinds(t *testing.T) {
 
 // A check that names a Go test that does not exist is an error, not a pass.
 func TestNoSuchTest(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the test binary of another package")
-	}
+	suite.Integration(t)
 	a, _ := asker(t, t.TempDir())
 	dir := t.TempDir()
 	w, err := newWorkspace(a.root, dir, a.tool, &programs{root: a.root, dir: filepath.Join(dir, "tests")})

@@ -93,6 +93,7 @@ func (w *workspace) test(ctx context.Context, pkg, run string) (string, error) {
 	}
 	cmd := exec.CommandContext(ctx, program, "-test.v", "-test.run", run, "-test.timeout", testTimeout.String(), "-test.failfast")
 	cmd.Dir = w.in(filepath.FromSlash(pkg))
+	cmd.Env = append(cmd.Environ(), "PURGELAB_SUITE=nightly") // so that the test runs all its cases
 	cmd.WaitDelay = 5 * time.Second
 	out, err := cmd.CombinedOutput()
 	var exit *exec.ExitError

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -68,7 +68,7 @@ func TestMatchSwitches(t *testing.T) {
 // Check still finds the bug in such a configuration, even if its module does not import those
 // operators. TLC run directly refuses the configuration.
 func TestSwitchAloneIsEnough(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	tool, dir := findTLC(t), t.TempDir()
 	m := Model{Module: filepath.Join(dir, "Mine.tla"), Cfg: filepath.Join(dir, "mine.cfg"), Expect: "StartMonotone"}
 	module := strings.NewReplacer("MODULE MCAdvance", "MODULE Mine", ", MCAdvanceDefects", "").Replace(readFile(t, tlc.Locate(specDir, "MCAdvance.tla")))
@@ -77,7 +77,7 @@ func TestSwitchAloneIsEnough(t *testing.T) {
 	require.NoError(t, os.WriteFile(m.Cfg, []byte(cfg), 0o666))
 	o := Check(t.Context(), tool, []Model{m}, Options{Dir: specDir, Timeout: 5 * time.Minute}, nil)[0]
 	require.Equal(t, tlc.Pass, o.Verdict, o.Problem)
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		return
 	}
 	res, err := tlc.Run(t.Context(), tool, tlc.Options{Dir: specDir, Module: "MCAdvance.tla", Config: m.Cfg, Short: true})

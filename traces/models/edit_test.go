@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -91,7 +91,7 @@ func TestFingerprintFollowsImports(t *testing.T) {
 }
 
 func TestCountIsComparedOnlyForUnchangedModels(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	tool := findTLC(t)
 	dir, m := recordedLamp(t, 36)
 	check := func(o Options) Outcome {
@@ -230,7 +230,7 @@ func TestExportKeepsEdits(t *testing.T) {
 
 // Override refuses only what a model ignores: each bound in the manifest's models can be changed.
 func TestOverrideAcceptsBoundsThatAreRead(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	list, err := Load(specDir)
 	require.NoError(t, err)
 	set := func(name, setting string) (Model, error) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -45,7 +45,7 @@ const lampManifest = `[
 ]`
 
 func TestCheckComparesWithTheManifest(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	tool := findTLC(t)
 	dir := lamps(t, lampManifest)
 	list, err := Load(dir)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -97,8 +98,8 @@ func TestEdits(t *testing.T) {
 			[]string{"full.cfg: fail violated: NeverFull"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if testing.Short() && i > 0 {
-				t.Skip("starts Java several times; -short takes one edit")
+			if i > 0 {
+				suite.Nightly(t)
 			}
 			dir := t.TempDir()
 			require.NoError(t, os.CopyFS(dir, os.DirFS(tankDir)))

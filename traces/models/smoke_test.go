@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/spec"
 	"purgelab/traces/tlc"
 )
@@ -22,9 +23,7 @@ const specDir = "../../spec"
 // rule out vacuous passes, it also requires every action of the design modules to be taken in some
 // passing model.
 func TestSmokeTier(t *testing.T) {
-	if testing.Short() {
-		t.Skip("exhaustive: takes minutes; TestRepresentativeModel runs one model and 'make spec' the tier")
-	}
+	suite.Nightly(t)
 	list, err := Load(specDir)
 	require.NoError(t, err)
 	list, err = Select(list, "smoke", nil)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
 )
@@ -44,7 +45,7 @@ func requireChecked(t *testing.T, edit *Edit, description []any) {
 // An edit of any token is checked, even if the parser accepts it and shows no difference.
 func TestAnyTokenSelectsAModel(t *testing.T) {
 	dir := specDir
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		dir = tankDir
 	}
 	before, err := readRevision(dir)
@@ -59,9 +60,7 @@ func TestAnyTokenSelectsAModel(t *testing.T) {
 
 // With the real parser, an edit of any token is refused, selects a model, or is undecided.
 func TestAnyTokenIsRefusedOrChecked(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts Java for each edit")
-	}
+	suite.Nightly(t)
 	tool, random := findTLC(t), rand.New(rand.NewPCG(1, 0))
 	before, err := readRevision(tankDir)
 	require.NoError(t, err)
@@ -79,9 +78,7 @@ func TestAnyTokenIsRefusedOrChecked(t *testing.T) {
 
 // On the whole specification, a changed number lies in a changed definition, and every expression can hold a trap.
 func TestChangedExpressionsOfTheSpecification(t *testing.T) {
-	if testing.Short() {
-		t.Skip("parses the specification three times")
-	}
+	suite.Integration(t)
 	tool, random := findTLC(t), rand.New(rand.NewPCG(1, 0))
 	edit, err := ReadEdit(specDir, specDir)
 	require.NoError(t, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -69,9 +70,7 @@ var bugs = map[string][]bug{
 // Z3 refutes each planted bug with a counterexample. Where TLC's bounds reach the bug, TLC shows
 // that it breaks a theorem, and not merely the inductive invariant.
 func TestPlantedBugs(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes minutes; 'make prove' runs it")
-	}
+	suite.Nightly(t)
 	for file, list := range bugs {
 		for _, b := range list {
 			t.Run(b.name, func(t *testing.T) {

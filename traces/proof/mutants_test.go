@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/traces/internal/sany"
 	"purgelab/traces/internal/smt"
 	"purgelab/traces/tlc"
@@ -33,9 +34,7 @@ type mutant struct {
 // Z3 refutes every mutant of an action, except those that survivorsFile explains. Without -mutants, the
 // test only checks that the listed mutants exist.
 func TestMutants(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts Java for each module")
-	}
+	suite.Integration(t)
 	tool, _ := tools(t)
 	explained := readSurvivors(t)
 	// Without its last attempt the solver always ends, with the same answer on every machine.

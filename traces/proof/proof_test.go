@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -74,7 +74,7 @@ func problems(results []Result) (all []string) {
 }
 
 func TestFailures(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	const (
 		nothing = "fail: contradictory premise: "
 		from    = ", from a state that satisfies Inv"
@@ -111,7 +111,7 @@ func TestFailures(t *testing.T) {
 		{"an assumption outside the domain", []string{`Limit \in Nat`, `Limit \in Nat /\ <<1>>[Limit] = 1`}, []string{"fail: ASSUME" + applies}},
 		{"a bug in large states only", []string{"n + k <= Limit", `(n + k <= Limit \/ Len(past) > 1000)`}, []string{"fail: Add violates Below, from a state that satisfies Inv"}},
 	} {
-		if testing.Short() && i > 0 {
+		if !suite.Exhaustive() && i > 0 {
 			continue // each case starts Java
 		}
 		t.Run(c.name, func(t *testing.T) {
@@ -156,7 +156,7 @@ func TestRefusals(t *testing.T) {
 		{"Inv ==", "Invariant ==", "the module must define Inv"},
 		{"---- MODULE Counter ----", "", "no line of the form ---- MODULE"},
 	} {
-		if testing.Short() && i > 0 {
+		if !suite.Exhaustive() && i > 0 {
 			continue
 		}
 		_, err := Load(t.Context(), tool, edited(t, counter, c.old, c.new))
@@ -180,7 +180,7 @@ func TestFalseTheorems(t *testing.T) {
 		{"OpenVariable", "fail: Next does not assign y'"},
 		{"SelfReference", "fail: Next reads x' before assigning it"},
 	} {
-		if testing.Short() && i > 0 {
+		if !suite.Exhaustive() && i > 0 {
 			continue
 		}
 		m, err := Load(t.Context(), tool, "testdata/false/"+c.name+".tla")
@@ -195,9 +195,7 @@ func TestFalseTheorems(t *testing.T) {
 
 // The standard modules declare only one variable, but a user's Java may find other modules.
 func TestInheritance(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts Java")
-	}
+	suite.Integration(t)
 	tool, _ := tools(t)
 	library := t.TempDir()
 	tool.Jar += string(os.PathListSeparator) + library
@@ -224,9 +222,7 @@ func TestInheritance(t *testing.T) {
 
 // The order of evaluation guards an application, and strings keep their characters.
 func TestWellDefined(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts Java")
-	}
+	suite.Integration(t)
 	m, z3 := load(t, edited(t, counter,
 		"Safe == ", `Safe == "é" # "è" /\ (past = <<>> \/ past[1] >= 0) /\ [past EXCEPT ![0] = past[0]] = past /\ `,
 		"n' = n + k", "(IF n >= 0 THEN n' = n + k ELSE FALSE)",

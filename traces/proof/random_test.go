@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/internal/sany"
 	"purgelab/traces/internal/smt"
 	"purgelab/traces/tlc"
@@ -30,9 +30,9 @@ const batchSize = 100
 // Whatever Z3 proves of a random specification, TLC can neither violate nor fail to evaluate. TLC
 // stops at an open variable, at a function outside its domain and at most wrong types.
 func TestRandomSpecifications(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	count := *randomCount
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		count = 40
 	}
 	results := make([]string, count)
@@ -65,9 +65,7 @@ func TestRandomSpecifications(t *testing.T) {
 
 // TLC rejects each kind of specification that the prover must not prove.
 func TestRandomComparisonCanFail(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts TLC many times")
-	}
+	suite.Integration(t)
 	const right = `Init0 == pc = 0 /\ n = 0 /\ b = TRUE /\ w = "a" /\ s = {} /\ r = 0 /\ rs = {} /\ q = <<>> /\ f = <<>>
 Next0 == pc' = 1 /\ n' = 1 /\ UNCHANGED <<b, w, s, r, rs, q, f>>
 Claim0 == [](n < 2)

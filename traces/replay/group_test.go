@@ -13,7 +13,7 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/observe"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/behaviours"
 	"purgelab/traces/models"
 	"purgelab/traces/tlc"
@@ -60,7 +60,7 @@ func completed(b *behaviours.Behaviour, a *behaviours.Act) *behaviours.Act {
 // A group of three replicas matches the specification's behaviours, and deviates from them when a
 // replication defect is switched on.
 func TestGroups(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for _, c := range []struct {
 		model   string
 		count   int

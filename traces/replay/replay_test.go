@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/behaviours"
 	"purgelab/traces/models"
 	"purgelab/traces/tlc"
@@ -86,7 +86,7 @@ func explored(t *testing.T, module string, limits []string) *behaviours.Graph {
 // The implementation matches the specification on every transition of small models. It deviates when
 // a defect that affects a single replica is switched on.
 func TestEveryTransition(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for _, d := range Table {
 		design := title(d.Name, d.InPlace)
 		t.Run(design, func(t *testing.T) {

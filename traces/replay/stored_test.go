@@ -7,15 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/traces/behaviours"
 )
 
 // skipIfShort skips a test that starts TLC for each of its models.
 func skipIfShort(t *testing.T) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("one TLC run per model; under -short TestStoredBehaviours replays a sample of each")
-	}
+	suite.Nightly(t)
 }
 
 // stored reads the sample of a model's behaviours: 10 of a single replica, 4 of a group.

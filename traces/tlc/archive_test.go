@@ -11,13 +11,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 )
 
 // Java loads TLC from a class data sharing archive. An invalid archive changes no result, and one
 // that cannot be written is not attempted again.
 func TestArchive(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	found := tool(t)
 	require.NotEmpty(t, found.Archive)
 	elsewhere := filepath.Join(t.TempDir(), "linked")

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 func write(t *testing.T, path, text string, mode os.FileMode) string {
@@ -135,7 +137,7 @@ func TestJarSaysItsVersion(t *testing.T) {
 func TestCachedJarIsUsed(t *testing.T) {
 	real := tool(t)
 	if real.Source == envJar && filepath.Base(real.Jar) != officialBuild.file && filepath.Base(real.Jar) != mavenBuild.file {
-		t.Skip("TLA2TOOLS_JAR names a jar that the cache would not hold")
+		suite.Unsupported(t, "TLA2TOOLS_JAR names a jar that the cache would not hold")
 	}
 	fakeTools(t, true, false, "")
 	cache, err := CacheDir()

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 )
 
 // tool finds TLC as users do; without Java or Maven the test fails and says
@@ -34,7 +34,7 @@ func TestLiveRuns(t *testing.T) {
 		{"Blink.tla", "loop.cfg", Fail, "Settles"},
 		{"Syntax.tla", "syntax.cfg", Undecided, ""},
 	} {
-		if testing.Short() && c.module != "Lamp.tla" {
+		if !suite.Exhaustive() && c.module != "Lamp.tla" {
 			continue // TestRecordedVerdicts covers TLC's output for the others
 		}
 		keep := t.TempDir()
@@ -57,12 +57,12 @@ func TestLiveRuns(t *testing.T) {
 
 // A liveness check runs with one TLC worker, but a safety PROPERTY keeps all its workers.
 func TestLivenessHasOneWorker(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for _, c := range []struct {
 		module, config, property string
 		workers                  int
 	}{{"Blink.tla", "loop.cfg", "Settles", 1}, {"Lamp.tla", "refinement.cfg", "NeverUnplugged", 2}} {
-		if testing.Short() && c.workers > 1 {
+		if !suite.Exhaustive() && c.workers > 1 {
 			continue
 		}
 		keep := t.TempDir()

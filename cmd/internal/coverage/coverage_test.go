@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces"
 	"purgelab/traces/models"
 )
@@ -26,7 +26,7 @@ var fixedSet = sync.OnceValues(func() ([]*traces.Trace, error) { return Traces(c
 // a trace can contain. The golden file lists the rows of the coverage page and their exemptions, so
 // that neither changes unnoticed; counts and seeds vary with the code and are left out.
 func TestCoverageGate(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	actions, err := models.Actions("../../../spec")
 	require.NoError(t, err)
 	list, err := fixedSet()
@@ -50,7 +50,7 @@ func TestCoverageGate(t *testing.T) {
 // situation, the test takes the first trace that contains it and removes one of the required kinds
 // of event at a time. The situation must then no longer be counted.
 func TestSituationsNeedTheirEvents(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	is := func(kind string, actions ...observe.Action) func(observe.Event) bool {
 		return func(e observe.Event) bool {
 			return slices.Contains(actions, e.Action) && (kind == "" || e.Kind == kind)

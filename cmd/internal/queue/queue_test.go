@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/faults"
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -144,7 +144,7 @@ func (f *fixture) streams() (names []string) {
 // Invalid, foreign and repeated messages change no result, and a task that vanishes is
 // published again.
 func TestBadMessagesAreNotCounted(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	f := newFixture(t)
 	wait := f.coordinate(small)
@@ -177,7 +177,7 @@ func TestBadMessagesAreNotCounted(t *testing.T) {
 }
 
 func TestSweepEndsIfNoResultIsValid(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
 	f := newFixture(t)
 	wait := f.coordinate(run.Sweep{From: 1, To: 1})

@@ -9,6 +9,7 @@ import (
 
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -72,7 +73,7 @@ func TestScriptWithoutCrash(t *testing.T) {
 // It compares the engine with the model after recovery, and again at the end of the script.
 func TestEveryCrashPoint(t *testing.T) {
 	draws, intervals := uint64(3), []int{3, 7}
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		draws, intervals = 1, intervals[1:]
 	}
 	for _, every := range intervals {
@@ -92,7 +93,7 @@ func TestEveryCrashPoint(t *testing.T) {
 func TestCrashDuringRecovery(t *testing.T) {
 	r := rand.New(rand.NewPCG(11, 12))
 	runs := 2500
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		runs = 300
 	}
 	for range runs {

@@ -13,8 +13,8 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/decide"
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
@@ -152,7 +152,7 @@ func (l listing) String() string {
 	return b.String()
 }
 
-func seedCount() uint64 { return seeds.OrShort(seeds.Count(), 4) }
+func seedCount() uint64 { return seeds.OrFewer(seeds.Count(), 4) }
 
 // Histories of a correct simulated broker pass, whichever guarantees are waived.
 func TestRightHistoriesPass(t *testing.T) {
@@ -174,7 +174,7 @@ func TestRightHistoriesPass(t *testing.T) {
 
 // The fast search, porcupine and a search without reductions agree under every contract.
 func TestCheckersAgree(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for _, w := range slices.Concat(worlds, lifecycleWorlds) {
 		t.Run(w.name+w.limits.String(), func(t *testing.T) {
 			count, runs := map[bool]uint64{}, 60*seedCount()

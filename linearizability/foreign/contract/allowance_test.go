@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/internal/decide"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/op"
@@ -141,7 +141,7 @@ func damageAny(ops []operation.Op, r *rand.Rand) {
 // An allowance (a waived guarantee) hides only violations of that guarantee: a history that passes
 // with it also passes without it, once the replies that it concerns are erased.
 func TestAllowanceWaivesOnlyItsGuarantee(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for _, w := range worlds {
 		t.Run(w.name, func(t *testing.T) {
 			strict := find(t, w.name)

@@ -13,7 +13,6 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/judge"
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"
@@ -22,18 +21,12 @@ import (
 
 // Recordings of real brokers, and cases reduced from them, get the listed verdict and reason.
 func TestCases(t *testing.T) {
-	longtest.Mark(t)
 	table, err := os.ReadFile("testdata/cases/cases.tsv")
 	require.NoError(t, err)
 	for _, line := range strings.Split(strings.TrimSpace(string(table)), "\n")[1:] {
 		row := strings.Split(line, "\t")
 		t.Run(row[0], func(t *testing.T) {
 			t.Parallel()
-			info, err := os.Stat("testdata/cases/" + row[0])
-			require.NoError(t, err)
-			if testing.Short() && info.Size() > 50_000 {
-				t.Skip("a long recording; shorter ones of the same broker are checked")
-			}
 			c := find(t, row[1], strings.Fields(strings.ReplaceAll(row[2], ",", " "))...)
 			h, err := c.Read("testdata/cases/"+row[0], foreign.Auto)
 			require.NoError(t, err)

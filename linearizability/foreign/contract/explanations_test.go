@@ -9,6 +9,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -152,7 +153,7 @@ func TestRefusalDuringAPurgeIsBlamed(t *testing.T) {
 		"iggy-8-clients-kill":  {1759, 1771, 1783, 1787, 1793, 1779},
 		"iggy-8-clients-power": {855, 863, 865, 877, 881, 887, 873},
 	} {
-		if testing.Short() && file != "iggy-8-clients-kill" {
+		if !suite.Exhaustive() && file != "iggy-8-clients-kill" {
 			continue
 		}
 		all := violationsOf(reportOf(t, find(t, "iggy"), loadCase(t, "iggy/"+file+".jsonl.zst")))

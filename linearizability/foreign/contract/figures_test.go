@@ -24,7 +24,7 @@ import (
 	"purgelab/linearizability/verdict"
 )
 
-var figuresFile = flag.String("figures", "", "measure both checkers, and replace the checker table in this page")
+var figuresFile = flag.String("figures", "", "the `page` whose checker table BenchmarkFigures replaces")
 
 // The generated checker table is between these markers in docs/benchmarks.md.
 const (
@@ -39,7 +39,7 @@ const figuresHeader = `Measured on %d cores of %s/%s with %s.
 `
 
 // aroundTable returns the text of a page before and after the checker table.
-func aroundTable(t *testing.T, file string) (before, after string) {
+func aroundTable(t testing.TB, file string) (before, after string) {
 	page, err := os.ReadFile(file)
 	require.NoError(t, err)
 	before, rest, begins := strings.Cut(string(page), beginMark)
@@ -55,22 +55,18 @@ func TestFiguresKeepTheRestOfThePage(t *testing.T) {
 	require.NotContains(t, before+after, "| history |")
 }
 
-// TestFigures rewrites the checker table in docs/benchmarks.md.
-func TestFigures(t *testing.T) {
-	if *figuresFile == "" {
-		t.Skip("measured by make benchmarks")
-	}
-	before, after := aroundTable(t, *figuresFile)
-	program := filepath.Join(t.TempDir(), "purgelab")
+// BenchmarkFigures measures both checkers, for the table in docs/benchmarks.md.
+func BenchmarkFigures(b *testing.B) {
+	program := filepath.Join(b.TempDir(), "purgelab")
 	out, err := exec.Command("go", "build", "-o", program, "purgelab/cmd/purgelab").CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	require.NoError(b, err, "%s", out)
 	const cases = "testdata/cases/"
 	table := fmt.Sprintf(figuresHeader, runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, runtime.Version())
 	for _, h := range []struct{ name, file, flags string }{
-		{"simulator, 4 clients", simulated(t, 4, 300), ""},
-		{"simulator, 4 clients", simulated(t, 4, 5000), ""},
-		{"simulator, 16 clients", simulated(t, 16, 5000), ""},
-		{"simulator, 64 clients", simulated(t, 64, 2000), ""},
+		{"simulator, 4 clients", simulated(b, 4, 300), ""},
+		{"simulator, 4 clients", simulated(b, 4, 5000), ""},
+		{"simulator, 16 clients", simulated(b, 16, 5000), ""},
+		{"simulator, 64 clients", simulated(b, 64, 2000), ""},
 		{"Kafka, 3 nodes, 16 clients", cases + "kafka/k3-c16.jsonl.zst", "--semantics kafka"},
 		{"Kafka, kill -9, 4 clients", cases + "kafka/k1-kill-c4.jsonl.zst", "--semantics kafka"},
 		{"NATS, 16 clients", cases + "nats/r1-c16-5000.jsonl.zst", "--semantics nats --allow lagging-consumers"},
@@ -80,10 +76,10 @@ func TestFigures(t *testing.T) {
 		{"RabbitMQ, 16 clients", cases + "rabbitmq/r-c16-50000.jsonl.zst", "--semantics rabbitmq"},
 	} {
 		by := func(checker string) figure {
-			return measure(t, program, append([]string{"check", h.file, "--json", "--checker", checker}, strings.Fields(h.flags)...))
+			return measure(b, program, append([]string{"check", h.file, "--json", "--checker", checker}, strings.Fields(h.flags)...))
 		}
 		runs := []figure{by("fast"), by("fast"), by("fast")}
-		slices.SortFunc(runs, func(a, b figure) int { return cmp.Compare(a.seconds, b.seconds) })
+		slices.SortFunc(runs, func(x, y figure) int { return cmp.Compare(x.seconds, y.seconds) })
 		fast, porcupine := runs[1], by("porcupine")
 		ratio := fmt.Sprintf("%.1f", porcupine.seconds/fast.seconds)
 		if porcupine.Verdict == verdict.Undecided {
@@ -93,17 +89,22 @@ func TestFigures(t *testing.T) {
 			h.name, fast.Operations, fast.Verdict, fast.seconds, 1e6*fast.seconds/float64(fast.Operations), fast.peakKiB>>10,
 			porcupine.Verdict, porcupine.seconds, porcupine.peakKiB>>10, ratio)
 	}
-	require.NoError(t, os.WriteFile(*figuresFile, []byte(before+table+after), 0o644))
+	if *figuresFile == "" {
+		fmt.Print(table)
+		return
+	}
+	before, after := aroundTable(b, *figuresFile)
+	require.NoError(b, os.WriteFile(*figuresFile, []byte(before+table+after), 0o644))
 }
 
 // simulated generates a history with the simulator and returns the path of its file.
-func simulated(t *testing.T, clients, ops int) string {
-	file := filepath.Join(t.TempDir(), fmt.Sprintf("%d-clients-%d.jsonl", clients, ops))
-	r, err := run.Run(t.Context(), run.Settings{Seed: 1, Faults: "all", Clients: clients, Ops: ops, CompactOps: 1000, NoTrace: true})
-	require.NoError(t, err)
+func simulated(b *testing.B, clients, ops int) string {
+	file := filepath.Join(b.TempDir(), fmt.Sprintf("%d-clients-%d.jsonl", clients, ops))
+	r, err := run.Run(b.Context(), run.Settings{Seed: 1, Faults: "all", Clients: clients, Ops: ops, CompactOps: 1000, NoTrace: true})
+	require.NoError(b, err)
 	f, err := os.Create(file)
-	require.NoError(t, err)
-	require.NoError(t, errors.Join(history.Write(f, r.History), f.Close()))
+	require.NoError(b, err)
+	require.NoError(b, errors.Join(history.Write(f, r.History), f.Close()))
 	return file
 }
 
@@ -116,18 +117,18 @@ type figure struct {
 
 // measure runs a program and returns its result and cost. It samples the peak memory from /proc,
 // because rusage includes the memory of the parent process.
-func measure(t *testing.T, program string, args []string) (f figure) {
+func measure(b *testing.B, program string, args []string) (f figure) {
 	var out bytes.Buffer
 	cmd, start, done := exec.Command(program, args...), time.Now(), make(chan error)
 	cmd.Stdout = &out
-	require.NoError(t, cmd.Start())
+	require.NoError(b, cmd.Start())
 	go func() { done <- cmd.Wait() }()
 	for {
 		select {
 		case err := <-done:
 			f.seconds = time.Since(start).Seconds()
 			var line struct{ Partitions []check.Result }
-			require.NoError(t, json.Unmarshal(out.Bytes(), &line), "%v: %v", args, err)
+			require.NoError(b, json.Unmarshal(out.Bytes(), &line), "%v: %v", args, err)
 			f.Result = line.Partitions[0]
 			return f
 		case <-time.After(max(time.Millisecond, time.Since(start)/200)):

@@ -18,14 +18,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"purgelab/linearizability/longtest"
 	_ "purgelab/linearizability/seeds"
+	"purgelab/linearizability/suite"
 )
 
-var (
-	jars    = flag.String("jars", "", "`directory` with the jars of Apache Kafka; switches on the test with it")
-	rewrite = flag.Bool("rewrite", false, "record the answers of Apache Kafka")
-)
+var rewrite = flag.Bool("rewrite", false, "record the answers of Apache Kafka")
 
 const kafkaProperties = `process.roles=broker,controller
 node.id=1
@@ -46,10 +43,9 @@ group.initial.rebalance.delay.ms=0
 
 // TestCasesOnKafka checks that the expected answers are those of Apache Kafka. With -rewrite it records them.
 func TestCasesOnKafka(t *testing.T) {
-	if *jars == "" {
-		t.Skip("needs -jars; make kafka-clients runs it")
-	}
-	java := []string{"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", filepath.Join(*jars, "*")}
+	suite.E2E(t, "kafka-clients")
+	jars := suite.Installed(t, "kafka-clients", "jars")
+	java := []string{"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", filepath.Join(jars, "*")}
 	addrs, config := freeAddrs(t), filepath.Join(t.TempDir(), "kafka.properties")
 	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, kafkaProperties, addrs[0], addrs[1], t.TempDir()), 0o644))
 	out, err := exec.Command("java", append(java, "kafka.tools.StorageTool", "format", "--cluster-id", "cHVyZ2VsYWItY2x1c3Rlcg", "--config", config)...).CombinedOutput()
@@ -58,7 +54,7 @@ func TestCasesOnKafka(t *testing.T) {
 }
 
 func TestCasesOnPurgelabd(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	program, addrs := filepath.Join(t.TempDir(), "purgelabd"), freeAddrs(t)
 	out, err := exec.Command("go", "build", "-o", program, "purgelab/cmd/purgelabd").CombinedOutput()
 	require.NoError(t, err, "%s", out)

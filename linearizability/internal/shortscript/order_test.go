@@ -8,13 +8,13 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/model/operation"
 )
 
 // TestOrder pins the scripts that a search plays first, and their keys, which select their shards.
 func TestOrder(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	got := map[string]uint32{}
 	for name := range brokers {
 		digest := xxhash.New()

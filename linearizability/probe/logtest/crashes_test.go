@@ -16,8 +16,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/suite"
 )
 
 // briefWindow speeds up the traces of a log that makes all its calls before it replies.
@@ -82,7 +82,7 @@ func (l sharingLog) DeleteBefore(offset int64) error {
 }
 
 func TestCrashesPassesLogsThatShareAStore(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	Config{Steps: 2, TimeLimit: time.Second, CallWindow: briefWindow, SkipWithoutFUSE: true}.TestCrashes(t, func(t *testing.T, dir string) Log {
 		return sharingLog{openSaved("")(t, dir).(*savedLog), t}
 	})
@@ -168,7 +168,7 @@ func (l *savedLog) DeleteBefore(offset int64) error {
 }
 
 func TestCrashesPassesACorrectLog(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	Config{Steps: 2, MaxFreeDelay: time.Second, SkipWithoutFUSE: true}.TestCrashes(t, openSaved(""))
 }
 
@@ -209,7 +209,7 @@ func TestCrashesKeepsMappedWritesAtAKill(t *testing.T) {
 }
 
 func TestCrashesReportsEachFlaw(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for flaw, report := range map[string]string{
 		skipsDirectoryFsync: `(?s)purged message returned.*\n    power all keep=journaled\n.*4  rename +log.tmp to log\n.*an fsync of the data directory after the rename.*ext4 can leave`,
 		swallowsFsyncError:  `(?s)purged message returned.*\n    error-call all fsync \.\n.*fsync +\.   <== FAILED: EIO`,
@@ -228,10 +228,10 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 				Config{}.serve(t, call, openSaved(flaw))
 			}
 			if !powerfs.Available() {
-				t.Skip("needs FUSE")
+				suite.Unsupported(t, "needs FUSE")
 			}
 			if flaw != skipsDirectoryFsync && flaw != savesLazily {
-				longtest.Mark(t)
+				suite.Integration(t)
 			}
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
@@ -260,7 +260,7 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 
 // The test program runs itself, to see a test fail.
 func TestCrashesNeverPassesWithoutFUSE(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	const variable = "LOGTEST_WITHOUT_FUSE"
 	if mode := os.Getenv(variable); mode != "" {
 		Config{Steps: 2, SkipWithoutFUSE: mode != "default"}.testCrashes(t, openSaved(mode), func() bool { return false })

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/logtest"
+	"purgelab/linearizability/suite"
 )
 
 // TestExample tests a log that keeps its state in one file. Run it with
@@ -23,7 +24,7 @@ func TestExample(t *testing.T) {
 // TestExampleCrashes adds kills, power losses and I/O errors. To see a failure, remove an fsync from replaceFile.
 func TestExampleCrashes(t *testing.T) {
 	c := logtest.Config{SkipWithoutFUSE: true}
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		c.TimeLimit = time.Second
 	}
 	c.TestCrashes(t, openLog)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 )
 
 // memoryLog has every optional method. It is correct unless it has a bug.
@@ -103,7 +103,7 @@ func (l *memoryLog) Reopen() error {
 }
 
 func TestCorrectLogsPass(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for _, restarts := range []bool{false, true} {
 		Config{Steps: 3, RestartsOffsets: restarts, MessageBytes: 10}.Test(t, func(*testing.T) Log { return &memoryLog{restarts: restarts} })
 	}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/suite"
 )
 
 // lockedLog guards a savedLog. If racy is set, a deletion releases the lock to read its file, and then goes
@@ -61,7 +61,7 @@ func (l *lockedLog) DeleteBefore(offset int64) error {
 var concurrent = Config{Steps: 2, Concurrent: true, NoFsync: true, TimeLimit: time.Second, CallWindow: briefWindow, SkipWithoutFUSE: true}
 
 func TestCrashesPassesAConcurrentLog(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	concurrent.TestCrashes(t, openLocked(false))
 }
 
@@ -70,8 +70,8 @@ func TestCrashesFindsARace(t *testing.T) {
 	if c.TimeLimit = 5 * time.Minute; isChild() {
 		c.serve(t, call, openLocked(true))
 	}
-	if longtest.Mark(t); !powerfs.Available() {
-		t.Skip("needs FUSE")
+	if suite.Integration(t); !powerfs.Available() {
+		suite.Unsupported(t, "needs FUSE")
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
 )
@@ -45,15 +45,15 @@ var instances = []instance{
 // The translation allows exactly the initial states and the transitions that TLC generates. Z3
 // considers every next state, not only those of the bounded instance.
 func TestSameTransitionsAsTLC(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	for i, in := range instances {
-		if testing.Short() && i > 0 {
+		if !suite.Exhaustive() && i > 0 {
 			continue
 		}
 		t.Run(filepath.Base(in.file), func(t *testing.T) {
 			c := newComparison(t, in)
 			states := c.sample(in.perAction)
-			if testing.Short() {
+			if !suite.Exhaustive() {
 				states = c.states[:1]
 			}
 			require.Empty(t, c.differences(states))
@@ -64,9 +64,7 @@ func TestSameTransitionsAsTLC(t *testing.T) {
 
 // The comparison of the SMT translation with TLC detects a transition that only one of them allows.
 func TestComparisonCanFail(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts TLC and SANY again")
-	}
+	suite.Integration(t)
 	c := newComparison(t, instances[0])
 	first := c.states[0]
 	moves := c.moves[first]

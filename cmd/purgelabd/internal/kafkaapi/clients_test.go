@@ -81,7 +81,7 @@ func TestClients(t *testing.T) {
 				dial(t, addr).do(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}).(*kmsg.FindCoordinatorResponse).ErrorCode == 0
 		})
 	}
-	goClients := filepath.Join(*clientsDir, "go-clients")
+	goClients := filepath.Join(clientsDir, "go-clients")
 	kafkaGo := withArguments("kafka-go", goClients, "kafka-go")
 	kafkaGo.onlyEarliest = true
 	testConsumerGroups(t, c.KafkaAddrs(), func(id int) { kills[id-1]() },
@@ -104,12 +104,12 @@ func TestSaramaListsTopics(t *testing.T) {
 	needClients(t)
 	addr := servertest.Start(t, servertest.Options{}).Nodes[0].Kafka
 	dial(t, addr).create("t", 2)
-	require.Equal(t, "t 2\n", run(t, "", []string{filepath.Join(*clientsDir, "go-clients"), "sarama-topics", addr}))
+	require.Equal(t, "t 2\n", run(t, "", []string{filepath.Join(clientsDir, "go-clients"), "sarama-topics", addr}))
 }
 
 func TestProbeOfKafkaPasses(t *testing.T) {
 	needClients(t)
 	addrs := strings.Join(servertest.Start(t, servertest.Options{Nodes: 3}).KafkaAddrs(), ",")
-	out := run(t, "", []string{filepath.Join(*clientsDir, "purgelab"), "probe", "kafka", "--addr", addrs, "--duration", "5s", "--out", t.TempDir()})
+	out := run(t, "", []string{filepath.Join(clientsDir, "purgelab"), "probe", "kafka", "--addr", addrs, "--duration", "5s", "--out", t.TempDir()})
 	require.Regexp(t, `verdict +pass`, out)
 }

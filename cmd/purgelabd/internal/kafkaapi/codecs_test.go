@@ -119,7 +119,7 @@ func batchClients(addr string) map[string]batchClient {
 			return slices.Concat(command, []string{"read", addr, topic, count})
 		}}
 	}
-	goClients := filepath.Join(*clientsDir, "go-clients")
+	goClients := filepath.Join(clientsDir, "go-clients")
 	return map[string]batchClient{
 		"confluent-kafka": script(codecNames, "python3", "testdata/clients/batches.py", "confluent-kafka"),
 		"kafka-python":    script(codecNames, "python3", "testdata/clients/batches.py", "kafka-python"),

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"purgelab/cmd/purgelabd/internal/listen"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -109,7 +110,7 @@ var noises = []float64{0.01, 0, 0.1, 0.5, 1}
 // Every batch within the limit becomes an append whose payloads encode to the same records again.
 func TestEveryEncodingIsAccepted(t *testing.T) {
 	seeds, largest := 100, maxBatchBytes*0.9 // records add their own fields
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		seeds, largest = 40, 1<<20
 	}
 	for seed := range seeds {
@@ -135,7 +136,7 @@ func TestEveryEncodingIsAccepted(t *testing.T) {
 
 func TestDecompressionLimitIsExact(t *testing.T) {
 	for i, noise := range noises {
-		if testing.Short() && i > 0 {
+		if !suite.Exhaustive() && i > 0 {
 			break
 		}
 		data := noisyText(1, maxBatchBytes+1, noise)

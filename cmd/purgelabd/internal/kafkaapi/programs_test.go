@@ -3,7 +3,6 @@ package kafkaapi_test
 import (
 	"bytes"
 	"context"
-	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,27 +12,27 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/cmd/purgelabd/internal/servertest"
+	"purgelab/linearizability/suite"
 )
 
 // These tests run other people's programs. `make kafka-clients` installs them.
-var clientsDir = flag.String("clients", "", "`directory` with the programs of testdata/clients; switches on the tests with them, kcat and Apache Kafka")
+var clientsDir = suite.ToolPath("kafka-clients")
 
 var codecNames = []string{"none", "gzip", "snappy", "lz4", "zstd"}
 
 func needClients(t *testing.T) {
-	if *clientsDir == "" {
-		t.Skip("needs -clients; make kafka-clients runs it")
-	}
+	suite.E2E(t, "kafka-clients")
+	suite.Installed(t, "kafka-clients")
 }
 
 func clientEnv() []string {
-	return append(os.Environ(), "PYTHONPATH="+filepath.Join(*clientsDir, "python"), "NODE_PATH="+filepath.Join(*clientsDir, "node_modules"))
+	return append(os.Environ(), "PYTHONPATH="+filepath.Join(clientsDir, "python"), "NODE_PATH="+filepath.Join(clientsDir, "node_modules"))
 }
 
 func java(class string, args ...string) []string {
 	return append([]string{
 		"java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Djava.net.preferIPv4Stack=true",
-		"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", filepath.Join(*clientsDir, "jars", "*"), class,
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", filepath.Join(clientsDir, "jars", "*"), class,
 	}, args...)
 }
 

@@ -111,7 +111,7 @@ func percentile(samples []time.Duration, p int) float64 {
 // median latencies. It also compares the 99th percentile latency of appends while the million
 // records are being removed with that of the same number of appends afterwards.
 func BenchmarkDeleteRecords(b *testing.B) {
-	for _, e := range storagetest.Engines(b) {
+	for _, e := range storagetest.Engines() {
 		b.Run(e.Name, func(b *testing.B) {
 			x := newBench(b, e.New(b))
 			var small, large, removing, idle []time.Duration
@@ -146,7 +146,7 @@ func BenchmarkDeleteRecords(b *testing.B) {
 // the worst case of an object store.
 func BenchmarkRead(b *testing.B) {
 	const batches = 2000
-	for _, e := range storagetest.Engines(b) {
+	for _, e := range storagetest.Engines() {
 		b.Run(e.Name, func(b *testing.B) {
 			s, state := open(b, e.New(b)), store.State{Version: 1}
 			require.NoError(b, s.Commit(b.Context(), "log", state, nil))
@@ -190,7 +190,7 @@ func (t *throughput) rate() float64 { return float64(len(t.latencies)) / t.elaps
 // database has committed all its appends.
 func BenchmarkAppend(b *testing.B) {
 	daemon.PadHeap()
-	for _, e := range storagetest.Engines(b) {
+	for _, e := range storagetest.Engines() {
 		for _, inFlight := range []int{1, 32} {
 			b.Run(fmt.Sprintf("%s/%d", e.Name, inFlight), func(b *testing.B) {
 				runtime.GC()

@@ -30,7 +30,7 @@ func TestMain(m *testing.M) { os.Exit(storagetest.Main(m)) }
 // eachDatabase runs a test on a new database of each engine.
 func eachDatabase(t *testing.T, test func(*testing.T, storagetest.Database)) {
 	t.Parallel()
-	for _, e := range storagetest.Engines(t) {
+	for _, e := range storagetest.Engines() {
 		t.Run(e.Name, func(t *testing.T) {
 			t.Parallel()
 			test(t, e.New(t))

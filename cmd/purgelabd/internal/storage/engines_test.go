@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
-	"purgelab/linearizability/longtest"
+	"purgelab/linearizability/suite"
 )
 
 // row is one test that runs on every storage engine, and one row of the table of results.
@@ -53,12 +53,12 @@ var rows = []row{
 	mistake("end-from-records", highWatermark, "wrong Latest"),
 }
 
-// TestEngines runs every test of the suite on every storage engine. With -engines it prints a table
-// of the results.
+// TestEngines runs every test of the suite on every storage engine. The end-to-end suite prints
+// a table of the results.
 func TestEngines(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	t.Parallel()
-	engines := append([]storagetest.Engine{segments}, storagetest.Engines(t)...)
+	engines := append([]storagetest.Engine{segments}, storagetest.Engines()...)
 	// The in-memory engine never compacts its journal, so it sends no snapshots.
 	senders := slices.DeleteFunc(slices.Clone(engines), func(e storagetest.Engine) bool { return e.Name == "memory" })
 	var results sync.Map
@@ -84,7 +84,7 @@ func TestEngines(t *testing.T) {
 		}
 	}
 	require.NoError(t, group.Wait())
-	if storagetest.Requested() {
+	if len(suite.Servers()) > 0 {
 		printTable(engines, &results)
 	}
 }

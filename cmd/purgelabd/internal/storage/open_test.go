@@ -76,7 +76,7 @@ func TestRedactKeepsTheLocation(t *testing.T) {
 }
 
 func TestOpenWithAWrongPassword(t *testing.T) {
-	for _, e := range storagetest.Engines(t) {
+	for _, e := range storagetest.Engines() {
 		if e.Server != nil {
 			_, err := storage.Open(t.Context(), strings.Replace(e.New(t).URL(), storagetest.Password, "hunter2", 1))
 			require.Regexp(t, "(?i)password authentication failed|signature", err, e.Name)

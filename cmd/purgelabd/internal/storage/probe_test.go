@@ -19,6 +19,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/storage"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
 	"purgelab/linearizability/probe"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -27,13 +28,11 @@ import (
 // three nodes, the probe exercises state transfer. The test is not parallel, because it kills
 // database servers that other tests share.
 func TestProbe(t *testing.T) {
-	if !storagetest.Requested() {
-		t.Skip("needs -engines; make engines runs it")
-	}
+	suite.E2E(t, "purgelabd")
 	binary := servertest.Binary(t)
 	turns := map[*storagetest.Server]*sync.Mutex{} // the probes of one server take turns
 	var group errgroup.Group
-	for _, e := range append(storagetest.Engines(t), segments) {
+	for _, e := range append(storagetest.Engines(), segments) {
 		var server *storagetest.Server
 		if e.Server != nil {
 			server = e.Server(t)

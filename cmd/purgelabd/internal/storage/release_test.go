@@ -20,6 +20,7 @@ import (
 
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
+	"purgelab/linearizability/suite"
 )
 
 // The archives in releaseDir hold what the purgelabd of that release stored:
@@ -30,7 +31,7 @@ import (
 //
 // They must not change. This command wrote them, with the servers and libraries of make engines:
 //
-//	go test -run TestWriteRelease -engines all -release PURGELABD
+//	PURGELAB_SUITE=nightly go test -run TestWriteRelease -release PURGELABD
 const releaseDir = "testdata/b1f7674"
 
 var releaseBinary = flag.String("release", "", "the purgelabd `program` with which TestWriteRelease writes the fixtures")
@@ -47,7 +48,7 @@ type release struct {
 
 func releases(t *testing.T) []release {
 	all := []release{{name: "segments", engine: segments, nodes: 1}, {name: "segments-cluster", engine: segments, nodes: 3}}
-	for _, e := range storagetest.Engines(t) {
+	for _, e := range storagetest.Engines() {
 		all = append(all, release{name: e.Name, engine: e, nodes: 1})
 		if e.Name == "turso" {
 			all = append(all, release{name: "turso-sealed-cluster", engine: e, nodes: 3, sealed: true})
@@ -135,10 +136,10 @@ func on(topic, operation string) string {
 
 // run starts the earlier release of purgelabd on every node, and returns a function that stops
 // those processes with a signal.
-func (s *site) run(args func(id int) []string) (stop func(syscall.Signal)) {
+func (s *site) run(program string, args func(id int) []string) (stop func(syscall.Signal)) {
 	var processes []*exec.Cmd
 	for _, n := range s.Nodes {
-		cmd := exec.CommandContext(s.t.Context(), *releaseBinary, slices.Concat(n.Args, args(n.ID))...)
+		cmd := exec.CommandContext(s.t.Context(), program, slices.Concat(n.Args, args(n.ID))...)
 		require.NoError(s.t, cmd.Start())
 		processes = append(processes, cmd)
 	}
@@ -152,27 +153,33 @@ func (s *site) run(args func(id int) []string) (stop func(syscall.Signal)) {
 	}
 }
 
+// TestWriteRelease writes the fixtures with the program of -release. By default it writes temporary
+// ones with the current program.
 func TestWriteRelease(t *testing.T) {
-	if *releaseBinary == "" {
-		t.Skip("rewrites the stored fixtures; needs -release with a released purgelabd")
+	suite.Nightly(t)
+	program, dir := *releaseBinary, releaseDir
+	if program == "" {
+		program, dir = servertest.Binary(t), t.TempDir()
 	}
 	for _, r := range releases(t) {
 		t.Run(r.name, func(t *testing.T) {
 			s, same := newSite(t, r), func(int) []string { return nil }
-			stop := s.run(same)
+			stop := s.run(program, same)
 			clients := s.fill()
 			stop(syscall.SIGTERM)
-			stop = s.run(same)
+			stop = s.run(program, same)
 			s.useSessions(&clients)
 			if !r.sealed {
 				stop(syscall.SIGKILL) // the sessions are only in the journals
 			} else {
 				stop(syscall.SIGTERM)
-				stop = s.run(func(int) []string { return newBackend(t, r.engine).args() })
+				stop = s.run(program, func(int) []string { return newBackend(t, r.engine).args() })
 				s.awaitSeal()
 				stop(syscall.SIGTERM)
 			}
-			s.pack(r.archive(), clients)
+			archive := filepath.Join(dir, filepath.Base(r.archive()))
+			s.pack(archive, clients)
+			require.Equal(t, clients, newSite(t, r).unpack(archive))
 		})
 	}
 }
@@ -239,7 +246,7 @@ func (s *site) pack(archive string, clients issued) {
 	text, err := json.Marshal(clients)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "clients.json"), text, 0o644))
-	require.NoError(t, os.MkdirAll(releaseDir, 0o755))
+	require.NoError(t, os.MkdirAll(filepath.Dir(archive), 0o755))
 	file, err := os.Create(archive)
 	require.NoError(t, err)
 	w := zip.NewWriter(file)

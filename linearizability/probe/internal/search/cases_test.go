@@ -7,11 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/longtest"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/decide/baseline"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -79,7 +79,7 @@ func TestShrinkTimeoutReplacesTheOvertime(t *testing.T) {
 }
 
 func TestKnownScriptsExcuseOnlyTheirOwnBug(t *testing.T) {
-	longtest.Mark(t)
+	suite.Integration(t)
 	known := always(emptying, forgets)
 	first := (&world{own: known}).search(t, Exhaustive{Steps: 2}, 0)
 	x := Exhaustive{Steps: 2, Known: []string{first.Out}}

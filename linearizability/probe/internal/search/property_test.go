@@ -17,11 +17,12 @@ import (
 
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
 // worlds is the number of searches. Each takes about a quarter of a second.
-func worlds() uint64 { return seeds.OrShort(200+seeds.Count(), 30) }
+func worlds() uint64 { return seeds.OrFewer(200+seeds.Count(), 30) }
 
 // generate returns builds and options. No two bugs of a build have one trigger, so that none hides another.
 func generate(seed uint64) (w *world, x Exhaustive, interrupt time.Duration) {
@@ -126,9 +127,7 @@ func checkSummary(t *testing.T, w *world, s searched) {
 }
 
 func TestPropertiesCatchABrokenComparison(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the search once for each defect; make test-full runs it")
-	}
+	suite.Nightly(t)
 	for name, c := range map[string]struct{ file, right, wrong, complaint string }{
 		"every failure is old":  {"baseline/builds.go", "repeated && c.facts.IsRepeatedBy(old)", "true", "false pass"},
 		"the baseline is blind": {"baseline/builds.go", "b.observeOld(ctx, c.facts, runs[i])", "Replay{Facts: slices.Repeat([]Sight{Absent}, 99)}", "false alarm"},

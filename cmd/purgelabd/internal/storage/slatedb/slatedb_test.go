@@ -2,7 +2,6 @@ package slatedb
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,9 +9,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-)
 
-var libraryPath = flag.String("library", "", "the directory of the installed slatedb wheel")
+	"purgelab/linearizability/suite"
+)
 
 func TestLoadRefusesAnotherFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "libslatedb_uniffi.so")
@@ -24,10 +23,8 @@ func TestLoadRefusesAnotherFile(t *testing.T) {
 // Every object of the native library is freed, on every path that creates one, including those
 // that fail.
 func TestEveryHandleIsFreed(t *testing.T) {
-	if *libraryPath == "" {
-		t.Skip("needs -library; make engines runs it")
-	}
-	require.NoError(t, Load(*libraryPath))
+	suite.E2E(t, "slatedb")
+	require.NoError(t, Load(os.Getenv("PURGELABD_SLATEDB")))
 	ctx, at := t.Context(), Location{Dir: t.TempDir()}
 
 	_, err := OpenReader(ctx, at)

@@ -3,7 +3,6 @@ package slatestore
 import (
 	"crypto/rand"
 	"errors"
-	"flag"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -20,20 +19,16 @@ import (
 	"purgelab/cmd/purgelabd/internal/storage/slatedb"
 	"purgelab/impl/corrupt"
 	"purgelab/impl/engine/store"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
 const patience = 3 * time.Minute
 
-var (
-	libraryPath = flag.String("library", "", "the directory of the installed slatedb wheel")
-	loadLibrary = sync.OnceValue(func() error { return slatedb.Load(*libraryPath) })
-)
+var loadLibrary = sync.OnceValue(func() error { return slatedb.Load(os.Getenv("PURGELABD_SLATEDB")) })
 
 func open(t testing.TB, dir string) *Store {
-	if *libraryPath == "" {
-		t.Skip("needs -library; make engines runs it")
-	}
+	suite.E2E(t, "slatedb")
 	require.NoError(t, loadLibrary())
 	s, err := Open(t.Context(), slatedb.Location{Dir: dir})
 	require.NoError(t, err)

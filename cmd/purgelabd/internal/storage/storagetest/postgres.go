@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -16,6 +15,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 // startPostgres creates a cluster in a temporary directory and starts it.
@@ -97,11 +98,9 @@ func postgresURL(addr, database string) string {
 }
 
 // OwnPostgres starts a server for one test that changes its settings, and returns its URL and a
-// connection to it. It skips the test unless -engines selects Postgres.
+// connection to it. It assigns the test to the end-to-end suite.
 func OwnPostgres(t testing.TB) (url string, admin *pgx.Conn) {
-	if !slices.ContainsFunc(Engines(t), func(e Engine) bool { return e.Name == "postgres" }) {
-		t.Skip("needs -engines postgres; make engines runs it")
-	}
+	suite.E2E(t, "postgres")
 	s, err := startPostgres()
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Close()) })

@@ -5,11 +5,9 @@ package storagetest
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -18,6 +16,7 @@ import (
 
 	"purgelab/cmd/purgelabd/internal/storage"
 	"purgelab/cmd/purgelabd/internal/storage/sqlstore"
+	"purgelab/linearizability/suite"
 )
 
 // The login of the test servers.
@@ -25,8 +24,6 @@ const (
 	User     = "purgelab"
 	Password = "never-in-a-log"
 )
-
-var selected = flag.String("engines", "", "the storage engines to test, separated by commas, or all (default: those without a server or download)")
 
 // Database is a database for one test, initially empty.
 type Database interface {
@@ -66,19 +63,16 @@ var engines = []Engine{
 	{Name: "slatedb-s3", New: newSlateDBOnS3, Server: seaweedFS.get},
 }
 
-// Engines returns the engines that the flag -engines selects. A test of a
-// selected engine fails if its server or library is missing.
-func Engines(t testing.TB) []Engine {
-	names := strings.Split(*selected, ",")
-	chosen := slices.DeleteFunc(slices.Clone(engines), func(e Engine) bool {
-		return *selected != "all" && !slices.Contains(names, e.Name) && (Requested() || !e.builtIn)
+// Engines returns the requested engines, or in a suite without servers those that need no server or
+// download. A test of a requested engine fails if its server or library is missing.
+func Engines() []Engine {
+	return slices.DeleteFunc(slices.Clone(engines), func(e Engine) bool {
+		if len(suite.Servers()) == 0 {
+			return !e.builtIn
+		}
+		return !suite.Requested(e.Name)
 	})
-	require.True(t, !Requested() || *selected == "all" || len(chosen) == len(names), "-engines %s names an unknown engine", *selected)
-	return chosen
 }
-
-// Requested reports whether the flag -engines was given.
-func Requested() bool { return *selected != "" }
 
 // Main runs the tests of a package, stops the servers and returns the exit code.
 func Main(m *testing.M) int {

@@ -48,10 +48,10 @@ func (s *slowness) disturb(resp kmsg.Response) {
 	}
 }
 
-// fail replaces one in n error codes with a retriable one.
+// fail replaces one in n error codes with a retriable one, in the mode retriable.
 func (s *slowness) fail(n int, code *int16) {
 	retriable := []*kerr.Error{kerr.RequestTimedOut, kerr.RequestTimedOut, kerr.KafkaStorageError, kerr.NotLeaderForPartition}
-	if s.IntN(n) == 0 {
+	if is("retriable") && s.IntN(n) == 0 {
 		*code = retriable[s.IntN(len(retriable))].Code
 	}
 }

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 func TestDialerFindsTheNodeOfAConnection(t *testing.T) {
 	if _, err := exec.LookPath("bash"); err != nil || !CanFindDialers() {
-		t.Skip("needs bash and /proc")
+		suite.Unsupported(t, "needs bash and /proc")
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 // serve ends a node's script. The shell runs its traps between two sleeps.
@@ -33,7 +35,7 @@ func running(t *testing.T, scripts ...string) *Cluster {
 
 func needsProc(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("needs /proc")
+		suite.Unsupported(t, "needs /proc")
 	}
 }
 

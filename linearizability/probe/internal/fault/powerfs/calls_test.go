@@ -8,12 +8,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 // openOnDisk returns a new disk with one durable, empty file, which is open.
 func openOnDisk(t *testing.T) (*Disk, *os.File) {
 	if !Available() {
-		t.Skip(ErrUnavailable)
+		suite.Unsupported(t, ErrUnavailable)
 	}
 	d, err := Mount(t.TempDir())
 	require.NoError(t, err)

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 // zeros is a source of random numbers that makes LosePower drop every unsynced change.
@@ -20,7 +22,7 @@ func TestOnlySyncedChangesSurvive(t *testing.T) {
 	dir := t.TempDir()
 	d, err := Mount(dir)
 	if errors.Is(err, ErrUnavailable) {
-		t.Skip(err)
+		suite.Unsupported(t, err)
 	}
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, d.Unmount()) })
@@ -70,7 +72,7 @@ func TestAFailedFsyncSavesNothing(t *testing.T) {
 	dir := t.TempDir()
 	d, err := Mount(dir)
 	if errors.Is(err, ErrUnavailable) {
-		t.Skip(err)
+		suite.Unsupported(t, err)
 	}
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, d.Unmount()) })

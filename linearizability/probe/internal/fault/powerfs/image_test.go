@@ -9,18 +9,20 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 // mounted returns an empty disk of the given kind and its directory, or skips the test.
 func mounted(t *testing.T, kind string) (Volume, string) {
 	if err := Check(kind); err != nil {
-		t.Skip(err)
+		suite.Unsupported(t, err)
 	}
 	dir := filepath.Join(t.TempDir(), "data")
 	require.NoError(t, os.Mkdir(dir, 0o700))
 	v, err := MountKind(kind, dir, false)
 	if errors.Is(err, ErrUnavailable) || errors.Is(err, os.ErrPermission) {
-		t.Skip(err)
+		suite.Unsupported(t, err)
 	}
 	require.NoError(t, err)
 	t.Cleanup(func() {

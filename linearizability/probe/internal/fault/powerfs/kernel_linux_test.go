@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/vfs/crashfs"
+	"purgelab/linearizability/suite"
 )
 
 // The tests of this file compare the Disk with ext4.
@@ -152,7 +153,7 @@ func TestDiskAgreesWithExt4(t *testing.T) {
 	ours, ourDir := mounted(t, FUSE)
 	ext4, ext4Dir := mounted(t, Ext4)
 	d, seeds, compared := ours.(*Disk), uint64(300), 0
-	if testing.Short() {
+	if !suite.Exhaustive() {
 		seeds = 10
 	}
 	for seed := range seeds {

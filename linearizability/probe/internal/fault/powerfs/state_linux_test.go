@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"purgelab/linearizability/suite"
 )
 
 // afterShell runs shell commands on a disk whose files a and b are durable, and returns the disk afterwards.
@@ -118,7 +120,7 @@ func TestUnnamedFileAndExchange(t *testing.T) {
 	at := func(name string) string { return filepath.Join(d.dir, name) }
 	f, err := os.OpenFile(d.dir, os.O_WRONLY|unix.O_TMPFILE, 0o644)
 	if err != nil {
-		t.Skip("the kernel's FUSE has no O_TMPFILE:", err)
+		suite.Unsupported(t, "the kernel's FUSE has no O_TMPFILE:", err)
 	}
 	_, err = f.WriteString("cccc")
 	require.NoError(t, err)
@@ -134,7 +136,7 @@ func TestUnnamedFileAndExchange(t *testing.T) {
 
 func TestAnotherUserOwnsItsFiles(t *testing.T) {
 	if os.Geteuid() != 0 || !Available() {
-		t.Skip("needs root and FUSE")
+		suite.Unsupported(t, "needs root and FUSE")
 	}
 	const nobody = 65534
 	dir, err := os.MkdirTemp("", "purgelab-test-") // the parent of t.TempDir is closed to others

@@ -1,4 +1,4 @@
-<!-- Apache Kafka's broker and tools, for the tests that -clients switches on. -->
+<!-- Apache Kafka's broker and tools, for the tests of make kafka-clients. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <groupId>purgelab</groupId>
