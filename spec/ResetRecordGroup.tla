@@ -300,6 +300,21 @@ Next ==
 
 Spec == Init /\ [][Next]_vars
 
+TypeOK ==
+    /\ \A n \in 1 .. Len(log) :
+        /\ log[n].k \in {"append", "advance", "store"}
+        /\ log[n].id \in 0 .. ghost_made /\ log[n].era \in 0 .. intent
+    /\ commit \in 0 .. Len(log)
+    /\ leader \in Replicas
+    /\ progress.era \in 0 .. intent /\ progress.o >= -1
+    /\ \A r \in Replicas :
+        LET f == rep[r]
+        IN /\ f.up \in BOOLEAN
+           /\ f.held \in 0 .. Len(log) /\ f.applied \in 0 .. f.held
+           /\ f.gen \in 0 .. intent /\ f.floor \in Nat
+           /\ f.msgs \in Seq(Nat) /\ f.start \in 0 .. Len(f.msgs)
+           /\ f.bm.o >= -1
+
 -----------------------------------------------------------------------------
 (* The named properties, for several replicas and their clients. *)
 Up    == {r \in Replicas : rep[r].up}
@@ -386,4 +401,30 @@ Linearizable ==
     /\ GenerationMonotone /\ StartMonotone /\ LatestMonotone
     /\ Serves(leader) => \A x \in ghost_told :
             x.g = rep[leader].gen /\ x.o >= rep[leader].start => x \in Shown(rep[leader])
+
+(* The ops of kind k above the floor of state f, through op n. *)
+OpsAbove(f, k, n) == SelectSeq(SubSeq(log, f.floor + 1, n), LAMBDA e : e.k = k)
+
+(* A replica's journal is a prefix of the log. It has exactly the messages above
+   its floor, and starts behind those that the last deletion found. *)
+Exact ==
+    \A r \in Replicas :
+        LET f       == rep[r]
+            appends == OpsAbove(f, "append", f.applied)
+            cuts    == {0} \cup {n \in f.floor + 1 .. f.applied : log[n].k = "advance"}
+        IN /\ f.held \in f.applied .. Len(log)
+           /\ f.gen = 0 => f.floor = 0
+           /\ ghost_terms = 0 => f.floor <= Len(log)
+           /\ last.a = "PurgeLocally" /\ last.r = r => f.floor <= f.held
+           /\ f.msgs = [j \in DOMAIN appends |-> appends[j].id]
+           /\ f.start = Len(OpsAbove(f, "append", CHOOSE n \in cuts : \A m \in cuts : m <= n))
+
+(* A replica can boot, receive and apply the next op, and purge. *)
+CanCatchUp ==
+    \A r \in Replicas :
+        LET f == rep[r]
+        IN IF ~f.up THEN ENABLED (Boot(r) /\ rep'[r].up)
+           ELSE /\ rep[leader].up /\ f.held < Len(log) => ENABLED (Receive(r) /\ rep'[r].held > f.held)
+                /\ f.applied < Fewest(commit, f.held) => ENABLED (Apply(r) /\ rep'[r].applied > f.applied)
+                /\ f.gen < intent => ENABLED (PurgeLocally(r, intent) /\ rep'[r].gen = intent)
 =============================================================================

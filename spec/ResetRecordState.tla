@@ -190,4 +190,21 @@ CrashLeaving(s) ==
     /\ disk' = [disk EXCEPT !.segs.es = SubSeq(@, 1, s)]
     /\ last' = [a |-> "ProcessCrash"]
     /\ UNCHANGED <<log, ghost_reset, ghost_top, ghost_seqs>>
+
+-----------------------------------------------------------------------------
+TypeOK ==
+    /\ IsLog(log) /\ IsLog(held)
+    /\ up \in {"down", "replay", "serve"}
+    /\ Running => IsState(mem, Len(log)) /\ mem.orphan \in BOOLEAN
+    /\ work.step \in {"none", "reset", "unlinked", "empty", "clean", "cleaned"}
+    /\ {work.g, disk.ckpt.resetting, disk.reset.g, disk.done} \subseteq Generations \cup {0}
+    /\ work.floor \in Nat /\ disk.reset.floor \in Nat
+    /\ IsCheckpoint(disk.ckpt, Len(log))
+    /\ IsSegments(disk.segs.es, Len(log))
+    /\ disk.segs.synced \in 0 .. Len(disk.segs.es)
+    /\ \A k \in Keys :
+        LET f == disk.files[k]
+        IN f.synced \in 0 .. Len(f.es) /\ \A j \in DOMAIN f.es : IsBookmark(f.es[j], Len(log))
+    /\ disk.segsLost \in BOOLEAN /\ disk.lost \subseteq Keys
+    /\ disk.undo.k \in {"none", "ckpt", "reset", "done"}
 =============================================================================

@@ -337,4 +337,12 @@ TransferNext ==
     \/ OpenDataDir(disk.ckpt.applied)
 
 TransferSpec == TransferInit /\ [][TransferNext]_all
+
+(* TypeOK for the variables that this module adds. *)
+TransferTypeOK ==
+    /\ IsLog(common)
+    /\ first \in 0 .. Len(log)
+    /\ stage.x.n \in 0 .. Len(common) /\ stage.got \in 0 .. stage.x.n
+    /\ stage.synced \in BOOLEAN /\ stage.state \in {"no", "unsynced", "yes"}
+    /\ root.n \in Nat /\ root.there \in {"yes", "unsynced", "gone"}
 =============================================================================

@@ -6,5 +6,5 @@ import "embed"
 
 // Files holds the modules, the TLC configurations, manifest.json and the settings for VS Code.
 //
-//go:embed README.md manifest.json .vscode/settings.json *.tla */*.tla */*.cfg
+//go:embed README.md manifest.json .vscode/settings.json *.tla *.cfg */*.tla */*.cfg
 var Files embed.FS

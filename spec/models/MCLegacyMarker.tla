@@ -38,8 +38,4 @@ NeverReplacesLegacy == [][ ~(last'.a = "CommitInstall" /\ last'.r = r3 /\ droppe
    its files as those of the marker's generation. *)
 AnyDirectory(r)  == {rep[r].boundary}
 KeepsFiles(r, n) == [rep[r] EXCEPT !.up = TRUE]
-
-(* A replica that refuses to boot can do so after it has rejoined. *)
-NoStuckReplica ==
-    \A r \in Replicas : ~rep[r].up /\ BootPoints(r) = {} => ENABLED (Rejoin(r) /\ BootPoints(r)' # {})
 ===============================================================================

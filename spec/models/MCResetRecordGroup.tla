@@ -11,6 +11,10 @@ MCMayCrash(S)     == Cardinality(S) = 1 /\ ghost_down < MaxCrashes
 MCMayLosePower(S) == Cardinality(S) \in Sizes /\ ghost_down < MaxCrashes
 MCMayBegin        == ghost_seqs < MaxSeqs
 
+(* A deletion is the second and last op of its log. *)
+DeletionSecond(k) ==
+    MCMayPropose(k) /\ IF k = "advance" THEN Len(log) = 1 ELSE OpsAbove(Blank, "advance", Len(log)) = <<>>
+
 View == <<store, ghosts>>
 Symmetric == Permutations(Replicas)
 =============================================================================

@@ -1,6 +1,6 @@
 -------------------------- MODULE MCOrderedMutants --------------------------
 (* Wrong versions of operators of Ordered. A configuration substitutes one. *)
-EXTENDS MCOrderedLocalLong
+EXTENDS MCOrderedLocal
 
 (* For Checkpointed: the checkpoint omits the start offset. *)
 CheckpointWithoutStart(m) ==
@@ -9,6 +9,8 @@ CheckpointWithoutStart(m) ==
 (* For Checkpointed: the checkpoint forgets a purge whose precondition failed. *)
 CheckpointWithoutRefusal(m) ==
     [applied |-> m.applied, boundary |-> m.boundary, start |-> m.start, end |-> m.end, settled |-> m.gen]
+
+Refusals == {SettleOp(1)}
 
 (* For Keep: the bookmark log stores the next offset, not the committed one. *)
 KeepNextOffset(entries, e) ==
@@ -38,4 +40,10 @@ MarkerWithoutState(d) ==
     LET f == d.dirs[OpenedAtBoot(d)]
         c == IF f.ckpt.applied < d.marker.p THEN FreshState(d.marker.p, d.marker.g, d.marker.g) ELSE f.ckpt
     IN [gen |-> d.marker.g, bm |-> Loaded(f.bms, c.applied)] @@ c
+
+(* For SegsSyncedFor: an fsync counts an entry that does not exist. *)
+OneTooMany(n) == Len(Using.segs) + 1
+
+(* For Switched: the purge waits for a checkpoint of the op after it. *)
+AwaitsNextOp(n, g) == g \in Directories(disk) /\ disk.dirs[g].ckpt.applied = n + 1
 =============================================================================

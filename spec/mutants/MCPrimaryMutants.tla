@@ -35,4 +35,7 @@ WithoutGeneration(m, f) == [m EXCEPT !.g = f.gen]
 
 (* For WrittenIn: without the incarnation, the boot takes any marker for its own. *)
 WithoutIncarnation(m, i) == TRUE
+
+(* For ProposedAfterElection: the winner waits for an op that nobody has proposed. *)
+NextOpNumber == Len(log) + 1
 ===============================================================================

@@ -68,4 +68,15 @@ OffsetUnique == up = "serve" => Visible \subseteq Messages
 RetryIdempotent ==
     [][ last'.a = "Materialize" /\ last'.o.k = "advance" /\ last'.o.o >= 0 /\ last'.o.o <= mem.start =>
             mem'.start = mem.start /\ mem'.end = mem.end ]_<<mem, last>>
+
+(* The replica has exactly the contract's state as of its applied op. *)
+Exact == Running => HoldsExactly(mem, There, Truth)
+
+CatchUp ==
+    \/ Boot(disk.ckpt.applied)
+    \/ Serve
+    \/ mem.applied < Len(log) /\ Materialize(mem.applied + 1, log[mem.applied + 1])
+
+(* Until the replica serves the whole log, one of those steps changes its state. *)
+CanCatchUp == (up = "serve" /\ mem.applied = Len(log)) \/ ENABLED (CatchUp /\ store' # store)
 =============================================================================

@@ -78,6 +78,23 @@ AckDurable ==
 IncarnationIsolation ==
     [][ last'.a = "NewIncarnation" => \A r \in Replicas : rep'[r] = Carried(Newborn, log') ]_vars
 
+(* Each replica has exactly the contract's state as of its applied op. *)
+Exact ==
+    \A r \in Replicas : Serves(rep[r]) => HoldsExactly(rep[r], rep[r].segs, ghost_hist[rep[r].applied + 1])
+
+CatchUp(r) ==
+    \/ Boot(r, rep[r].boundary) /\ rep'[r].up
+    \/ BootPoints(r) = {} /\ Rejoin(r) /\ BootPoints(r)' # {}
+    \/ PurgeBegin(r, NextOf(r), PurgeAt(r)) /\ Cleaning(r)'
+    \/ /\ \/ Materialize(r, NextOf(r), Arriving(r))
+          \/ PurgeComplete(r, NextOf(r), PurgeAt(r))
+          \/ PurgeDuplicate(r, NextOf(r), PurgeAt(r))
+       /\ rep'[r].applied = NextOf(r)
+
+(* A replica that does not serve the whole log can boot, or apply its next op. One
+   that refuses to boot can rejoin. *)
+CanCatchUp == \A r \in Replicas : (Serves(rep[r]) /\ rep[r].applied = commit) \/ ENABLED CatchUp(r)
+
 -----------------------------------------------------------------------------
 (* Witnesses. Each says that the described situation never occurs, and its model
    must violate it. *)

@@ -62,6 +62,32 @@ CommittedPrefixSafe   == P!CommittedPrefixSafe
    them. In place, the only directory is never removed. *)
 Bootable == InPlace \/ ghost_top \in Directories(disk)
 
+(* The replica has exactly the contract's state as of its applied op, and the
+   bookmarks of its checkpoint are durable. Almost any wrong effect violates this,
+   so a configuration lists it after the properties that say more about the cause. *)
+Exact ==
+    MayWrite =>
+        /\ HoldsExactly(mem, Using.segs, ghost_hist[mem.applied + 1])
+        /\ Using.bmsSynced \in Covered(Using.bms, Using.ckpt.applied) .. Len(Using.bms)
+
+(* The steps with which a running replica catches up. *)
+CatchUp ==
+    \/ Serve
+    \/ PurgeComplete(disk.marker.p, disk.marker.g)
+    \/ PurgeSwitch(disk.marker.p, disk.marker.g)
+    \/ \E k \in Subdirs : Unlink(k) \/ SyncDir(k)
+    \/ /\ NextOp <= Len(log)
+       /\ LET o == log[NextOp]
+          IN IF o.k = "purge" THEN PurgeBegin(NextOp, o.g) \/ PurgeDuplicate(NextOp, o.g)
+             ELSE Materialize(NextOp, o)
+
+(* Until the replica serves the whole log, one of those steps or a boot changes
+   its state. *)
+CanCatchUp ==
+    CASE up = "fenced" -> TRUE
+      [] up = "down"   -> ENABLED (Boot(BootState(disk).applied, OpenedAtBoot(disk)) /\ Running')
+      [] OTHER         -> (up = "serve" /\ MayRead /\ mem.applied = Len(log)) \/ ENABLED (CatchUp /\ store' # store)
+
 -----------------------------------------------------------------------------
 (* Witnesses. Each says that the described situation never occurs, and its model
    must violate it. *)

@@ -13,10 +13,14 @@ Carried(m, n) ==
 
 Truth(n) == Carried(FreshState(ghost_reset.floor, ghost_reset.g, ghost_reset.g), n)
 
-(* The messages of the ops above a floor and up to n, with their offsets. *)
-Above(floor, n) ==
-    {<<Carried(FreshState(floor, ghost_reset.g, ghost_reset.g), x - 1).end, x>> :
-        x \in {y \in floor + 1 .. n : log[y].k = "append"}}
+(* The messages of the ops above a floor and up to n. Above pairs them with their
+   offsets. *)
+RECURSIVE PayloadsAbove(_, _)
+PayloadsAbove(floor, n) ==
+    IF n <= floor THEN <<>>
+    ELSE PayloadsAbove(floor, n - 1) \o IF log[n].k = "append" THEN [j \in 1 .. log[n].n |-> n] ELSE <<>>
+
+Above(floor, n) == LET msgs == PayloadsAbove(floor, n) IN {<<j - 1, msgs[j]>> : j \in DOMAIN msgs}
 
 Fresh1(n) == Above(ghost_reset.floor, n)
 
@@ -47,8 +51,10 @@ NoFreshLoss ==
         Above(IF KeepFloor THEN Max(ghost_reset.floor, disk.reset.floor) ELSE ghost_reset.floor,
               disk.ckpt.applied) \subseteq Stable
 
-(* The replica shows every message above its floor that it has applied. *)
-NoHiddenFresh == up = "serve" /\ ~Resetting => Fresh1(mem.applied) \subseteq Shown
+(* The replica shows every message above its floor that it has applied, unless a
+   deletion has removed it. *)
+NoHiddenFresh ==
+    up = "serve" /\ ~Resetting => \A x \in Fresh1(mem.applied) \ Shown : x[1] < Truth(mem.applied).start
 
 (* Once its reset is durable and in force, a purge keeps its floor however often
    it is retried. *)
@@ -104,4 +110,34 @@ NextContract ==
         LET floor == Max(ghost_reset.floor, mem.boundary)
             truth == Carried(FreshState(floor, ghost_reset.g, ghost_reset.g), mem.applied)
         IN \A k \in Keys : mem.bm[k].o = truth.bm[k].o
+
+(* The contract's state after the ops above the floor and up to op n. *)
+RECURSIVE Promised(_)
+Promised(n) ==
+    IF n <= ghost_reset.floor THEN [Fresh(<<>>) EXCEPT !.gen = ghost_reset.g, !.settled = mem.settled]
+    ELSE Upon(Promised(n - 1), n, log[n]).c
+
+(* A serving replica has exactly that state. A new floor covers every applied op,
+   and none that is journaled later. *)
+Exact ==
+    /\ up = "serve" /\ ~Resetting => HoldsExactly(mem, disk.segs.es, Promised(mem.applied))
+    /\ last.a = "ResetFrontier" => work.floor \in mem.applied .. Len(log)
+
+ContinuePurge ==
+    \/ UnlinkSegments \/ SyncSegments \/ ResetRecord(work.g, work.floor)
+    \/ (\E k \in Keys : UnlinkBookmarks(k)) \/ SyncBookmarks
+    \/ PurgeComplete(work.g) /\ work' = NoWork /\ ~Pending'
+
+(* The next step of a boot, a purge, replay or a held request is possible, and
+   has its effect. *)
+CanCatchUp ==
+    CASE ~Running -> ENABLED (Boot(disk.ckpt.applied) /\ Running')
+      [] Running /\ mem.orphan -> ENABLED (DropFloor /\ ~mem'.orphan)
+      [] OTHER ->
+            IF work.step # "none" THEN ENABLED (ContinuePurge /\ store' # store)
+            ELSE IF Resetting THEN \E g \in Generations : ENABLED (ResetFrontier(g) /\ work' # work)
+            ELSE IF Pending THEN ENABLED (RetryPurge(mem.gen) /\ work' # work)
+            ELSE IF NextOp <= Len(log) THEN ENABLED ((Filtered(NextOp) \/ Materialize(NextOp)) /\ mem'.applied = NextOp)
+            ELSE IF up # "serve" THEN ENABLED (Serve /\ up' = "serve")
+            ELSE held # <<>> => ENABLED (Release /\ log' = Append(log, Head(held)))
 =============================================================================

@@ -20,6 +20,21 @@ NoRewindInstall ==
 OfferFreshness ==
     [][ last'.a = "CommitInstall" => pull[last'.r].i = Incarnation /\ last'.n > known[last'.r] ]_all
 
+(* A replica sends the messages of the snapshot that it offers, and not what a purge
+   or an install has put in their place. *)
+OfferIntact == \A s \in Replicas : pin[s] # NoOffer /\ OfThisIncarnation(pin[s]) => SentSegments(s) = pin[s].f.segs
+
+Download(r) ==
+    \/ \E s \in Replicas : StageChunk(r, s) /\ pull'[r].got = pull[r].got + 1
+    \/ CommitInstall(r, pull[r].n)
+
+(* A download can begin, it continues unless it is stale, and it can be abandoned. *)
+CanDownload ==
+    \A r \in Replicas :
+        /\ \A s \in Replicas : pin[s].n > known[r] => ~ENABLED (StageManifest(r, s) /\ pull'[r].n # pin[s].n)
+        /\ pull[r] # NoPull => ENABLED (DropTransfer(r) /\ pull'[r] = NoPull)
+        /\ pull[r] # NoPull /\ rep[r].up /\ ~Stale(r) => ENABLED Download(r)
+
 -----------------------------------------------------------------------------
 (* Witnesses. Each says that the described situation never occurs, and its model
    must violate it. *)

@@ -29,6 +29,11 @@ OfferFreshness ==
 AckDurable == first <= CHOOSE n \in {disk.ckpt.applied, Undone(disk).ckpt.applied} :
                             n <= disk.ckpt.applied /\ n <= Undone(disk).ckpt.applied
 
+Download == StageChunk(stage.got + 1) \/ SyncPiece \/ StageState \/ CommitInstall(stage.x)
+
+(* The download of a newer snapshot continues. *)
+CanDownload == Running /\ stage # NoStage /\ Newer(stage.x) => ENABLED (Download /\ stage' # stage)
+
 -----------------------------------------------------------------------------
 (* Witnesses. Each says that the described situation never occurs, and its model
    must violate it. *)

@@ -31,7 +31,7 @@ var (
 	// wholeState matches the values that replace all fields of a running replica's state.
 	wholeState = regexp.MustCompile(`^(?:FreshState\(|\[GenerationStart\(|pull\[r\]\.f$)`)
 	// noEffect matches the definitions of initial values, properties and clients' requests.
-	noEffect = regexp.MustCompile(`Init$|^No[A-Zw]|^NotSeen$|^Blank|^Never|^(?:Answer|Shown|Placed|AsContract|InstallAtomic|RefinesAgreement)$`)
+	noEffect = regexp.MustCompile(`Init$|TypeOK$|^No[A-Zw]|^NotSeen$|^Blank|^Never|^(?:Answer|Shown|Placed|AsContract|InstallAtomic|RefinesAgreement)$`)
 )
 
 // findEffects returns the mutations of the values that the actions of a module store. It skips `last` and

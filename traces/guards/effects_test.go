@@ -22,7 +22,7 @@ var effects = flag.String("effects", "^1 ", "mutate the sampled effects whose nu
 const (
 	effectsSeed = 1
 	// The first sample guides the design of the models, and the second one measures them.
-	firstSample, secondSample = 60, 30
+	firstSample, secondSample = 90, 30
 
 	effectsPage   = "testdata/effects.md"
 	survivorsPage = "testdata/survivors.md"

@@ -31,7 +31,7 @@ func ties(root string, list []models.Model) ([]check, error) {
 		} else if !strings.Contains(m.Module, "Group") {
 			continue
 		}
-		if m.Mode == "simulate" {
+		if m.Samples() && strings.HasPrefix(m.Module, "SIM") {
 			out = append(out, testCheck("replay of "+m.Name, "traces/replay", pattern(test, m.Name, follows), m.Module, m.Cfg))
 		}
 	}

@@ -46,7 +46,7 @@ func (a *Asker) propertyChecks() ([]check, error) {
 			return nil, err
 		}
 		c := modelCheck(m)
-		c.expect += " with its properties"
+		c.expect += fmt.Sprintln(" with its properties", m.Count, m.Steps, m.Seed)
 		c.applies = func(g *Guard) bool { return names[g.Name] }
 		c.run = func(ctx context.Context, w *workspace) (string, error) { return checkProperties(ctx, w, m) }
 		if err := c.prepare(a, imports); err != nil {
@@ -102,12 +102,12 @@ type finding struct {
 func (f *finding) violation() bool { return strings.HasPrefix(f.result, violates) }
 
 // findViolation runs the checks that use a mutated effect, until one violates a property. It begins with
-// the check that did so last time, and then takes those with the long logs, which catch the most. A
+// the check that did so last time, and then takes the simulations, which catch the most. A
 // mutation that is known to be harmless gets only the first check.
 func (a *Asker) findViolation(ctx context.Context, w *workspace, checks []check, g Guard, harmless bool) (finding, error) {
 	key := "violation of " + g.String()
 	last, _ := a.results.Get(key)
-	rank := func(c check) int { return slices.Index([]bool{c.name == last, c.reads["MCLongLogs"], true}, true) }
+	rank := func(c check) int { return slices.Index([]bool{c.name == last, c.reads["MCWeights"], true}, true) }
 	checks = slices.DeleteFunc(slices.Clone(checks), func(c check) bool { return !c.canDetect(&g) })
 	slices.SortStableFunc(checks, func(x, y check) int { return cmp.Or(rank(x)-rank(y), len(x.reads)-len(y.reads)) })
 	if harmless {

@@ -10,8 +10,10 @@ import (
 type Bounds struct {
 	Model string `json:"bounded"`
 	// Limits holds the numbers and sets of the configuration on which the model depends, as NAME=VALUE.
+	// Those of a simulation begin with the size and the seed of its sample.
 	Limits []string `json:"bounds"`
-	// Raised is a setting for Override that raises one of them. It is empty if the model has no maximum.
+	// Raised is a setting for Override that raises one of them. It is empty if the model has no maximum,
+	// or only samples.
 	Raised string `json:"raise,omitempty"`
 }
 
@@ -27,6 +29,9 @@ func (p *Plan) Bounds() ([]Bounds, error) {
 			return nil, err
 		}
 		b := Bounds{Model: m.Name}
+		if m.Samples() {
+			b.Limits = []string{fmt.Sprint("behaviours=", m.Count), fmt.Sprint("steps=", m.Steps), fmt.Sprint("seed=", m.Seed)}
+		}
 		for _, a := range assignments(p.edit.after.config(m)) {
 			n, err := strconv.Atoi(a.value)
 			maximum := err == nil && strings.HasPrefix(a.name, "Max")
@@ -34,7 +39,7 @@ func (p *Plan) Bounds() ([]Bounds, error) {
 				continue
 			}
 			b.Limits = append(b.Limits, a.name+"="+strings.Join(strings.Fields(a.value), ""))
-			if maximum && b.Raised == "" {
+			if maximum && !m.Samples() && b.Raised == "" {
 				b.Raised = fmt.Sprintf("%s=%d", a.name, n+1)
 			}
 		}

@@ -23,6 +23,7 @@ type Options struct {
 	// its recorded count.
 	Enough   bool
 	Coverage bool     // count how often each action is taken, in models that must pass
+	Shorten  bool     // shorten the counterexample of a simulation, which takes a second run
 	Observer Observer // receives interim reports; may be nil
 }
 
@@ -48,6 +49,10 @@ type Outcome struct {
 	// Modified reports that the model's files differ from those that its state count was
 	// recorded for.
 	Modified bool
+	// Sample is set for a simulation.
+	Sample *Sample
+	// NotRun reports that the check ended before this model's turn.
+	NotRun bool
 }
 
 // Got returns the result in the format of Model.Expect: "pass", or the name of the violated
@@ -120,7 +125,7 @@ func (m Model) short() bool { return m.Seconds > 0 && m.Seconds <= shortSeconds 
 
 func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	if ctx.Err() != nil {
-		return Outcome{Model: m, Problem: "not started: " + context.Cause(ctx).Error()}
+		return Outcome{Model: m, NotRun: true, Problem: "not started: " + context.Cause(ctx).Error()}
 	}
 	modified, err := m.modified(o.Dir)
 	if err != nil {
@@ -142,10 +147,13 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	if o.Enough {
 		opt.Most = m.Distinct
 	}
-	if m.Mode == "simulate" {
-		opt.Simulate, opt.Depth, opt.Seed = m.Count, m.Steps, m.Seed
+	var res *tlc.Result
+	var sample *Sample
+	if m.Samples() {
+		res, sample, err = simulate(ctx, tool, m, opt, o.Shorten)
+	} else {
+		res, err = runExtended(ctx, tool, opt, extension{})
 	}
-	res, err := runWithSwitches(ctx, tool, opt)
 	if err != nil {
 		return Outcome{Model: m, Problem: err.Error()}
 	}
@@ -153,10 +161,12 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	switch dirs, root := searchPath(o.Dir, m.Module); {
 	case verdict == tlc.Fail && res.Property == tlc.Assumption:
 		problem = describeAssumption(dirs, res.Reason)
+	case verdict == tlc.Pass && sample != nil && sample.Actions != nil && sample.Ops == 0:
+		verdict, problem = tlc.Undecided, "no behaviour added an op to the log, so the sample shows nothing"
 	case evaluationFailed(res):
 		problem = describeEvaluation(dirs, root, res)
 	}
-	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, Modified: modified}
+	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, Modified: modified, Sample: sample}
 }
 
 // Compare compares TLC's result for model m with what the manifest expects. It also compares the
@@ -171,7 +181,7 @@ func Compare(m Model, res *tlc.Result, several bool) (tlc.Verdict, string) {
 		return tlc.Fail, "violated: " + got
 	case got != m.Expect:
 		return tlc.Fail, fmt.Sprintf("expected %s to be violated, got %s", m.Expect, got)
-	case got != ExpectPass || m.Mode == "simulate" || m.Distinct == 0:
+	case got != ExpectPass || m.Samples() || m.Distinct == 0:
 		return tlc.Pass, ""
 	case res.Distinct != m.Distinct:
 		return tlc.Fail, fmt.Sprintf("%d distinct states, but the manifest records %d", res.Distinct, m.Distinct)

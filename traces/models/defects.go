@@ -1,16 +1,12 @@
 package models
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-
-	"purgelab/traces/tlc"
 )
 
 // A defect switch takes effect through operator overrides, as spec/models/MCDefects.tla
@@ -21,14 +17,16 @@ import (
 // way.
 const overridden = "Overridden"
 
-// rootWithDefects is the name of a generated TLA+ module that TLC checks in place of a model's own
-// module. It extends that module and those that define the faulty operators of the defects.
-const rootWithDefects = "ModelWithDefects"
-
 var (
 	reExtends = regexp.MustCompile(`\bEXTENDS\s+\w+(?:\s*,\s*\w+)*`)
 	reVariant = regexp.MustCompile(`(?m)^([[:alnum:]]+)_(\w+)(?:\([^)]*\))?\s*==`)
 )
+
+// extendedOnly is a reading that drops comments, and does not follow instances.
+func extendedOnly(text string) (code, imports string) {
+	code = blankComments(text)
+	return code, strings.Join(reExtends.FindAllString(code, -1), " ")
+}
 
 // A variant is a deliberately wrong version of a TLA+ operator, which a defect switch selects.
 type variant struct{ module, switchName, operator string }
@@ -44,10 +42,7 @@ func variantsOf(dirs []string, root string) ([]variant, error) {
 		return nil, err
 	}
 	var candidates []string
-	extended := func(text string) (string, string) {
-		return "", strings.Join(reExtends.FindAllString(blankComments(text), -1), " ")
-	}
-	err = walkModules(dirs, root, extended, func(name, _ string) { candidates = append(candidates, "MC"+name+"Defects") })
+	err = walkModules(dirs, root, extendedOnly, func(name, _ string) { candidates = append(candidates, "MC"+name+"Defects") })
 	if err != nil {
 		return nil, err
 	}
@@ -107,36 +102,4 @@ func matchSwitches(cfg string, variants []variant) (text string, modules []strin
 		text += fmt.Sprintf("%s <- %s\n", operator, overrides[operator])
 	}
 	return text, slices.Compact(modules)
-}
-
-// runWithSwitches is like tlc.Run, but first substitutes the faulty TLA+ operators of the defects
-// that the configuration switches on.
-func runWithSwitches(ctx context.Context, tool tlc.Tool, o tlc.Options) (*tlc.Result, error) {
-	cfg, err := os.ReadFile(tlc.Locate(o.Dir, o.Config))
-	if err != nil {
-		return nil, err
-	}
-	dirs, root := searchPath(o.Dir, o.Module)
-	variants, err := variantsOf(dirs, root)
-	if err != nil {
-		return nil, err
-	}
-	text, modules := matchSwitches(string(cfg), variants)
-	if text == string(cfg) {
-		return tlc.Run(ctx, tool, o)
-	}
-	scratch, err := os.MkdirTemp("", "purgelab-defects-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(scratch)
-	// A user's module may not import the defect modules, so a generated root module extends both.
-	module := fmt.Sprintf("---- MODULE %s ----\nEXTENDS %s\n====\n", rootWithDefects, strings.Join(append([]string{root}, modules...), ", "))
-	o.Dir, o.Library, o.Module, o.Config = scratch, dirs, rootWithDefects+".tla", rootWithDefects+".cfg"
-	for name, text := range map[string]string{o.Module: module, o.Config: text} {
-		if err := os.WriteFile(filepath.Join(scratch, name), []byte(text), 0o666); err != nil {
-			return nil, err
-		}
-	}
-	return tlc.Run(ctx, tool, o)
 }

@@ -11,6 +11,9 @@
 // behaviours are the same, because TLC's reduction depends on its internal order of variables.
 // Compare such models without SYMMETRY.
 //
+// A simulation checks random behaviours instead of all states. For one that uses the module MCWeights,
+// Check counts the steps, and can shorten a counterexample.
+//
 // Each tier includes those before it: demo, smoke, full, nightly.
 //
 // To check an edited copy, ReadEdit compares its text with the original, Edit.Plan selects models
@@ -59,6 +62,8 @@ type Model struct {
 	Why      string  `json:"why"`
 	// Subjects holds elements of the variable Subjects, separated by spaces.
 	Subjects string `json:"subjects,omitempty"`
+	// Aliases holds further names that select the model, separated by spaces.
+	Aliases string `json:"aliases,omitempty"`
 
 	// Count and Steps apply only to a simulation.
 	Count int   `json:"count,omitempty"` // the number of behaviours
@@ -107,10 +112,12 @@ func Load(dir string) ([]Model, error) {
 		if err := m.check(dir); err != nil {
 			return nil, fmt.Errorf("%s: model %d (%s): %w", path, i+1, m.Name, err)
 		}
-		if seen[m.Name] {
-			return nil, fmt.Errorf("%s: model %d: duplicate name %s", path, i+1, m.Name)
+		for _, name := range m.allNames() {
+			if seen[name] {
+				return nil, fmt.Errorf("%s: model %d: duplicate name %s", path, i+1, name)
+			}
+			seen[name] = true
 		}
-		seen[m.Name] = true
 	}
 	return list, nil
 }
@@ -182,27 +189,11 @@ func Select(list []Model, tier string, names []string) ([]Model, error) {
 	}
 	var out []Model
 	for _, name := range names {
-		i := slices.IndexFunc(list, func(m Model) bool { return m.Name == name })
+		i := slices.IndexFunc(list, func(m Model) bool { return slices.Contains(m.allNames(), name) })
 		if i < 0 {
 			return nil, unknownModel(list, name)
 		}
 		out = append(out, list[i])
 	}
 	return out, nil
-}
-
-// unknownModel returns the error for an unknown model name. It suggests a few models whose names
-// contain that name or are contained in it.
-func unknownModel(list []Model, name string) error {
-	var similar []string
-	for _, m := range list {
-		if name != "" && len(similar) < 5 && (strings.Contains(m.Name, name) || strings.Contains(name, m.Name)) {
-			similar = append(similar, m.Name)
-		}
-	}
-	hint := ""
-	if len(similar) > 0 {
-		hint = " (similar: " + strings.Join(similar, ", ") + ")"
-	}
-	return fmt.Errorf("unknown model %q%s; 'purgelab spec list' shows all models", name, hint)
 }

@@ -45,6 +45,7 @@ func ReadEdit(original, dir string) (*Edit, error) {
 	for _, m := range after.models {
 		same := func(old Model) bool {
 			return old.Name == m.Name && old.Module == m.Module && old.Expect == m.Expect && old.Mode == m.Mode &&
+				old.Count == m.Count && old.Steps == m.Steps && old.Seed == m.Seed &&
 				significant(before.config(old)) == significant(after.config(m))
 		}
 		if !slices.ContainsFunc(before.models, same) {
@@ -222,20 +223,28 @@ func (p *Plan) testsChangedProperty(m Model) bool {
 // sort puts the cheapest models first: by tier, and then by time. Of two equally cheap models, the one
 // with simpler steps has the clearer counterexample. The tests of a changed property come before all
 // tiers, and the other models that must fail follow the quick ones, which can give a counterexample.
+// The quick simulations precede the tiers too, because they meet most wrong rules within seconds. They keep
+// the order of the manifest, which begins with the simplest.
 func (p *Plan) sort() {
+	const samplesRank = -1
 	rank, size := map[string]int{}, map[string]int{}
 	for _, m := range p.Models {
 		size[m.Name] = len(p.edit.after.behaviourOf(m))
 		switch {
+		case m.Expect == ExpectPass && m.Samples() && m.quick():
+			rank[m.Name] = samplesRank
 		case m.Expect == ExpectPass:
-			rank[m.Name] = 2 * slices.Index(Tiers, m.Tier)
+			rank[m.Name] = 3 * slices.Index(Tiers, m.Tier)
 		case p.testsChangedProperty(m):
-			rank[m.Name] = -1
+			rank[m.Name] = samplesRank - 1
 		default:
-			rank[m.Name] = 2*slices.Index(Tiers, "smoke") + 1
+			rank[m.Name] = 3*slices.Index(Tiers, "smoke") + 1
 		}
 	}
 	slices.SortStableFunc(p.Models, func(a, b Model) int {
+		if rank[a.Name] == samplesRank && rank[b.Name] == samplesRank {
+			return 0
+		}
 		return cmp.Or(rank[a.Name]-rank[b.Name], cmp.Compare(a.Seconds, b.Seconds), size[a.Name]-size[b.Name])
 	})
 }

@@ -3,6 +3,7 @@ package models
 import (
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -19,7 +20,7 @@ func TestTableOfSubjects(t *testing.T) {
 	require.NoError(t, err)
 	page := strings.ReplaceAll(readFile(t, filepath.Join(specDir, "README.md")), "`", "")
 	for _, subject := range Subjects {
-		row := regexp.MustCompile(`(?m)^\| ` + subject + ` \| (\w+): (.+) \| (\w+) \| (\S+) \| (\S+) \| (\S+) \|$`).FindStringSubmatch(page)
+		row := regexp.MustCompile(`(?m)^\| ` + subject + ` \| \[[^|]+ \| (\w+): (.+) \| (\w+) \| (\S+) \| (\S+) \| (\S+) \|$`).FindStringSubmatch(page)
 		require.NotNil(t, row, subject)
 		module, actions, property, function := row[1], strings.Split(row[2], ", "), row[3], row[4]
 		pair, err := Select(list, "full", row[5:])
@@ -49,4 +50,16 @@ func TestTableOfSubjects(t *testing.T) {
 		require.NotEmpty(t, m.Subjects, m.Name)
 	}
 	require.ErrorContains(t, Model{Subjects: "purge retries"}.checkSubjects(), `subject "retries"`)
+}
+
+// Each link from spec/README.md into Purge.tla leads to the definition that it names.
+func TestLinksIntoPurge(t *testing.T) {
+	lines := strings.Split(readFile(t, filepath.Join(specDir, "Purge.tla")), "\n")
+	links := regexp.MustCompile(`\[.(\w+).\]\(Purge.tla#L(\d+)\)`).FindAllStringSubmatch(readFile(t, filepath.Join(specDir, "README.md")), -1)
+	require.NotEmpty(t, links)
+	for _, link := range links {
+		n, err := strconv.Atoi(link[2])
+		require.NoError(t, err)
+		require.Regexp(t, "^"+link[1]+`\b.*==`, lines[n-1])
+	}
 }

@@ -107,7 +107,7 @@ func Models(ctx context.Context, tool tlc.Tool, specDir string, progress func(do
 	if list, err = models.Select(list, "smoke", nil); err != nil {
 		return nil, err
 	}
-	list = slices.DeleteFunc(list, func(m models.Model) bool { return m.Expect != models.ExpectPass })
+	list = slices.DeleteFunc(list, func(m models.Model) bool { return m.Expect != models.ExpectPass || m.Samples() })
 	cache, err := tlc.CacheDir()
 	if err != nil {
 		return nil, err

@@ -1,0 +1,14 @@
+--------------------------- MODULE MCRandomOrdered --------------------------
+(* Random behaviours of one replica, with crashes, power losses and failed fsyncs. *)
+EXTENDS MCOrderedLocal, MCEveryOp
+
+RandomOps               == OpsByKind(Ops)
+RandomBeforeStep(label) == DrawShortlist(RandomOps)
+
+RandomMayCrash == Shortlisted("faults", "crash") /\ MCMayCrash
+
+RandomAsked      == EveryRequest(MaxOps)
+RandomMayGrow(o) == ShortlistedOp(o) /\ Len(log) < MaxOps /\ Plausible(o, ghost_hist[Len(ghost_hist)])
+
+RandomSpec == WeightedInit(Init) /\ [][\E luck \in Luck : Weighted(luck, Next, last, log)]_vars
+=============================================================================

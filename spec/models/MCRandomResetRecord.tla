@@ -1,0 +1,15 @@
+------------------------- MODULE MCRandomResetRecord ------------------------
+(* Random behaviours of one replica, with crashes, power losses, failed steps and
+   fsyncs, held requests and re-creation. *)
+EXTENDS MCResetRecord, MCEveryOp
+
+RandomOps               == OpsByKind(Ops)
+RandomBeforeStep(label) == DrawShortlist(RandomOps)
+
+RandomMayCrash == Shortlisted("faults", "crash") /\ MCMayCrash
+
+RandomMayFailSync   == Shortlisted("faults", "crash") /\ MCMayFailSync
+RandomMayJournal(o) == ShortlistedOp(o) /\ Len(log) < MaxOps
+
+RandomSpec == WeightedInit(Init) /\ [][\E luck \in Luck : Weighted(luck, Next, last, log)]_vars
+=============================================================================

@@ -1,0 +1,24 @@
+------------------------ MODULE MCRandomTransferReset -----------------------
+(* Random behaviours of one replica that installs snapshots. Any step or fault of
+   ResetRecord may interrupt a download. *)
+EXTENDS MCTransferReset, MCEveryOp
+
+RandomOps               == OpsByKind(Ops)
+RandomBeforeStep(label) == DrawShortlist(RandomOps)
+
+RandomMayCrash == Shortlisted("faults", "crash") /\ MCMayCrash
+
+(* The replica journals committed ops, or else an append that may never commit. *)
+RandomMayJournal(o) ==
+    IF Len(log) < Len(common) THEN o = common[Len(log) + 1] ELSE Len(log) = Len(common) /\ o = AppendOp(NoSession, 1)
+
+RandomMayLag == Len(common) < MaxOps /\ Len(common) - Len(log) < MaxLag
+
+(* A peer offers the last op or the one before. Its floor may lie above that op. *)
+RandomOffers ==
+    LET ns == {Len(common) - 1, Len(common)}
+    IN [n : ns, g : {0}, floor : {0}]
+       \cup [n : ns, g : Generations \cap {ghost_reset.g, ghost_reset.g + 1}, floor : {Len(common) \div 3, Len(common)}]
+
+RandomSpec == WeightedInit(TransferInit) /\ [][\E luck \in Luck : Weighted(luck, TransferNext, last, common)]_all
+=============================================================================

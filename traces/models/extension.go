@@ -1,0 +1,60 @@
+package models
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"purgelab/traces/tlc"
+)
+
+// extendedRoot is the name of a generated TLA+ module that TLC checks in place of a model's own
+// module. It extends that module and those that define the faulty operators of the defects.
+const extendedRoot = "ExtendedModel"
+
+// An extension is text that is added to a model for one run.
+type extension struct {
+	definitions    string // in TLA+
+	config         string // appended to the configuration
+	dropProperties bool   // the configuration's own invariants and properties are not checked
+}
+
+// runExtended is like tlc.Run, but first substitutes the faulty TLA+ operators of the defects
+// that the configuration switches on, and adds the extension e.
+func runExtended(ctx context.Context, tool tlc.Tool, o tlc.Options, e extension) (*tlc.Result, error) {
+	cfg, err := os.ReadFile(tlc.Locate(o.Dir, o.Config))
+	if err != nil {
+		return nil, err
+	}
+	dirs, root := searchPath(o.Dir, o.Module)
+	variants, err := variantsOf(dirs, root)
+	if err != nil {
+		return nil, err
+	}
+	text, modules := matchSwitches(string(cfg), variants)
+	if e.dropProperties {
+		text = tlc.WithoutProperties(text)
+	}
+	if e.config != "" {
+		text += "\n" + e.config + "\n"
+	}
+	if text == string(cfg) {
+		return tlc.Run(ctx, tool, o)
+	}
+	scratch, err := os.MkdirTemp("", "purgelab-model-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(scratch)
+	// A user's module may not import the defect modules, so a generated root module extends both.
+	module := fmt.Sprintf("---- MODULE %s ----\nEXTENDS %s\n%s====\n", extendedRoot, strings.Join(append([]string{root}, modules...), ", "), e.definitions)
+	o.Dir, o.Library, o.Module, o.Config = scratch, dirs, extendedRoot+".tla", extendedRoot+".cfg"
+	for name, text := range map[string]string{o.Module: module, o.Config: text} {
+		if err := os.WriteFile(filepath.Join(scratch, name), []byte(text), 0o666); err != nil {
+			return nil, err
+		}
+	}
+	return tlc.Run(ctx, tool, o)
+}
