@@ -23,7 +23,7 @@ func newSpecListCmd() *cobra.Command {
 	subject := newChoice("", models.Subjects...)
 	cmd := &cobra.Command{
 		Use:     "list",
-		Short:   "List the bounded models and their expected results",
+		Short:   "List the bounded models with their descriptions and expected results",
 		Example: "  purgelab spec list\n  purgelab spec list --subject retry",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -45,9 +45,12 @@ func newSpecListCmd() *cobra.Command {
 				}
 				return nil
 			}
-			t := table{header: []string{"model", "module", "expected", "states", "tier"}}
+			t := table{header: []string{"model", "module", "expected", "states", "tier", "description"}}
 			for _, m := range list {
-				t.add(m.Name, m.Module, m.Expect, orDash(m.Distinct), m.Tier)
+				if m.Aliases != "" {
+					m.Why += " (also: " + m.Aliases + ")"
+				}
+				t.add(m.Name, m.Module, m.Expect, orDash(m.Distinct), m.Tier, m.Why)
 			}
 			return t.write(cmd.OutOrStdout())
 		},

@@ -118,6 +118,7 @@ func (c *changeCheck) check() (string, error) {
 	case len(plan.Changes)+len(plan.Models) == 0:
 		return "only the layout changed: every token and syntax tree is as before", nil
 	}
+	c.reseed(c.cmd, plan.Models)
 	c.printPlan(plan)
 	if err := c.checkModels(tool, plan); err != nil {
 		return "", err
@@ -150,7 +151,7 @@ func (c *changeCheck) printPlan(plan *models.Plan) {
 	}
 	if len(plan.Models) > 0 {
 		c.print(map[string]any{"planned": len(plan.Models), "estimated_seconds": plan.Seconds()},
-			"checking %s, cheapest first: about %s of processor time if none fails",
+			"checking %s, samples and cheap ones first: about %s of processor time if none fails",
 			plural(len(plan.Models), "model"), time.Duration(plan.Seconds())*time.Second)
 	}
 }
@@ -166,7 +167,7 @@ func (c *changeCheck) printBounds(plan *models.Plan) error {
 	}
 	if i := slices.IndexFunc(list, func(b models.Bounds) bool { return b.Raised != "" }); i >= 0 {
 		m := plan.Models[slices.IndexFunc(plan.Models, func(m models.Model) bool { return m.Name == list[i].Model })]
-		line := replayLine(c.cmd).Flag("set", list[i].Raised)
+		line := replayLine(c.cmd, "seed").Flag("set", list[i].Raised)
 		if isConfigFile(m.Name) {
 			line.Flag("module", strings.TrimSuffix(filepath.Base(m.Module), ".tla"))
 		}
@@ -181,7 +182,7 @@ func (c *changeCheck) checkModels(tool tlc.Tool, plan *models.Plan) error {
 		return nil
 	}
 	p := newSpecPrinter(c.cmd, tool, plan.Models, false)
-	p.workers, c.options.Observer = c.options.Workers, p
+	p.workers, p.raw, c.options.Observer = c.options.Workers, c.raw, p
 	shown := map[string]bool{}
 	c.outcomes = plan.Check(c.cmd.Context(), tool, c.options, func(o models.Outcome) {
 		if o.Verdict == tlc.Undecided && shown[o.Problem] {

@@ -26,7 +26,7 @@ func TestSpecCheckChanged(t *testing.T) {
 		{"nothing", "Ordered.tla", "", "", false, exitPass, "no module or model differs"},
 		{"comment", "Ordered.tla", "read it first", "read\n   that first", false, exitPass, "only comments"},
 		{"early reclaim", "Ordered.tla", "    /\\ disk.marker.st = \"complete\"\n", "", true, exitViolated,
-			`(?s)changed  Ordered!Reclaim\n.*4  Reclaim\(g=0\).*verdict fail: ordered-local-demo violates Bootable`},
+			`(?s)changed  Ordered!Reclaim\n.*4  Reclaim +deletes .*generation 0.*verdict fail: random-ordered violates Bootable`},
 		{"unused", "Recovery.tla", "Asked ==", "Spare == 1\nAsked ==", true, exitUndecided, "no model reaches Recovery!Spare"},
 		{"unevaluated", "models/MCKeepLast.tla", "After(follower, log[applied'])", "IF applied < 5 THEN After(follower, log[applied']) ELSE Empty",
 			true, exitUndecided, `no model evaluates MCKeepLast.tla:\d+ \(Empty\)`},

@@ -27,11 +27,13 @@ type specCheck struct {
 	html     string
 	update   bool
 	changed  bool
+	raw      bool
+	seed     int64
 	junit    junitFlag
 }
 
 func newSpecCheckCmd() *cobra.Command {
-	c := &specCheck{tier: newChoice("smoke", models.Tiers...)}
+	c := &specCheck{options: models.Options{Shorten: true}, tier: newChoice("smoke", models.Tiers...)}
 	cmd := &cobra.Command{
 		Use:   "check [NAME | FILE.cfg]...",
 		Short: "Model-check the specification with TLC",
@@ -43,19 +45,25 @@ defect, witness or limit, a violation of one particular property. The number of
 states is compared too, unless you have changed the model's files or constants.
 A FILE.cfg that the manifest does not list is expected to have no violation.
 
+The random-* models sample long logs instead of trying every short one. Each says
+how much it has sampled; --seed draws another sample.
+
 --changed finds the definitions in which --spec differs from the built-in
 specification. It runs the models of the full tier (or of --tier) that depend on
 them, the witnesses, and the proof of a changed proved module. It starts with the
-cheapest, and stops at the first failure. An edit outside the definitions counts
+samples, and stops at the first failure. An edit outside the definitions counts
 as a change of the whole module. The result is undecided if no model evaluates a
 changed expression, or if the change disables an action. A pass prints its bounds.
 
-A counterexample is printed as a table of steps when a model is named or fails;
---html also writes a page that shows the replicas' states after each step.
+A counterexample is printed step by step when a model is named or fails. That of
+a sample is shortened first. --raw prints the TLA+ values, and
+--html writes a page that shows the replicas' states after each step.
 Progress (states, depth, queue) goes to standard error once a minute.
 
 Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
 		Example: `  purgelab spec check --tier demo
+  purgelab spec check iggy-3793
+  purgelab spec check random-ordered --seed 2
   purgelab spec check agreed-log --set MaxTerm=3
   purgelab spec check defect-duplicate-purge-wipes --html why.html
   purgelab spec check mine.cfg --module MCOrderedLocal --workers 2
@@ -70,8 +78,10 @@ Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
 	f.StringArrayVar(&c.settings, "set", nil, "override a constant of the configuration or switch on a defect, as `NAME=VALUE` (repeatable)")
 	f.StringVar(&c.module, "module", "", "the `MODULE` that FILE.cfg configures (default: inferred from the file name)")
 	f.BoolVar(&c.changed, "changed", false, "check the definitions that differ from the built-in specification")
+	f.Int64Var(&c.seed, "seed", 0, "random seed of the models that sample (default: the manifest's)")
+	f.BoolVar(&c.raw, "raw", false, "print a counterexample as changes of TLA+ variables")
 	f.BoolVar(&c.update, "update", false, "record the state counts of passing models in the manifest")
-	f.IntVar(&c.options.Workers, "workers", 1, "TLC worker threads per model; a liveness check always has one")
+	f.IntVar(&c.options.Workers, "workers", 1, "TLC worker threads per model; a liveness check or a sample always has one")
 	f.IntVar(&c.options.Jobs, "jobs", 0, "models to check in parallel (default: enough to keep the processors busy)")
 	f.DurationVar(&c.options.Timeout, "timeout", 30*time.Minute, "time limit per model, after which it is undecided")
 	f.StringVar(&c.options.Keep, "keep", "", "save TLC's raw output in `DIR`")
@@ -107,6 +117,10 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return &exitError{exitUsage, err}
 	}
+	if cmd.Flags().Changed("seed") && !slices.ContainsFunc(list, models.Model.Samples) {
+		return usageError("--seed: none of these models samples; the random-* models do")
+	}
+	c.reseed(cmd, list)
 	scratch, err := os.MkdirTemp("", "purgelab-spec-")
 	if err != nil {
 		return err
@@ -124,8 +138,11 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 
+	if len(args) == 0 {
+		c.printEstimate(cmd.ErrOrStderr(), list)
+	}
 	p := newSpecPrinter(cmd, tool, list, len(args) > 0)
-	p.workers = c.options.Workers
+	p.workers, p.raw = c.options.Workers, c.raw
 	c.options.Dir, c.options.Observer = dir, p
 	// A module that refuses the values of --set says nothing about the design, so that is no failure.
 	refused := func(o models.Outcome) bool {
@@ -165,6 +182,29 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 	return err
 }
 
+// reseed gives the models that sample the seed of --seed, if that flag is set.
+func (c *specCheck) reseed(cmd *cobra.Command, list []models.Model) {
+	for i := range list {
+		if cmd.Flags().Changed("seed") && list[i].Samples() {
+			list[i].Seed = c.seed
+		}
+	}
+}
+
+// printEstimate says how long the models of the tier will take, from the times in the manifest.
+func (c *specCheck) printEstimate(w io.Writer, list []models.Model) {
+	var seconds float64
+	for _, m := range list {
+		seconds += m.Seconds
+	}
+	hint := ""
+	if c.tier.value != "demo" {
+		hint = "; --tier demo is the quickest"
+	}
+	fmt.Fprintf(w, "checking %s of the %s tier: about %s of processor time%s\n",
+		plural(len(list), "model"), c.tier.value, time.Duration(seconds)*time.Second, hint)
+}
+
 // modelCase returns the JUnit test case of a model check, with TLC's counterexample if any.
 func modelCase(o models.Outcome) junit.Case {
 	c := junit.Case{Name: o.Model.Name, Reason: o.Problem, Output: fmt.Sprintf("expected %s, got %s\n", o.Model.Expect, o.Got())}
@@ -194,7 +234,7 @@ func specPage(cmd *cobra.Command, outcomes []models.Outcome, args []string) repo
 		if len(args) == len(outcomes) {
 			name = args[i]
 		}
-		page.Runs = append(page.Runs, report.Counterexample(o, modelReplay(cmd, name)))
+		page.Runs = append(page.Runs, report.Counterexample(o, modelReplay(cmd, o.Model, name)))
 	}
 	if len(outcomes) == 1 {
 		page.Title = "purgelab spec check: " + outcomes[0].Model.Name
@@ -206,10 +246,14 @@ func specPage(cmd *cobra.Command, outcomes []models.Outcome, args []string) repo
 }
 
 // modelReplay returns the command that checks one model again, given its name or its .cfg file.
-func modelReplay(cmd *cobra.Command, name string) string {
-	line, enclosed := replayLine(cmd, "module"), false
+func modelReplay(cmd *cobra.Command, m models.Model, name string) string {
+	var unused []string
+	if !m.Samples() {
+		unused = []string{"seed"}
+	}
+	line, enclosed := replayLine(cmd, append(unused, "module")...), false
 	if isConfigFile(name) {
-		line = replayLine(cmd)
+		line = replayLine(cmd, unused...)
 		if abs, err := filepath.Abs(name); err == nil {
 			_, enclosed = models.Enclosing(abs)
 		}
@@ -303,7 +347,7 @@ func completeModels(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.S
 	if dir, _, err := resolveSpec(cmd); err == nil {
 		list, _ := models.Load(dir) // without a manifest there is nothing to offer
 		for _, m := range list {
-			names = append(names, m.Name)
+			names = append(append(names, m.Name), strings.Fields(m.Aliases)...)
 		}
 	}
 	return names, cobra.ShellCompDirectiveDefault

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/linearizability/report"
 	"purgelab/traces/models"
 	"purgelab/traces/tlc"
 )
@@ -19,6 +20,7 @@ type specPrinter struct {
 	out, log io.Writer
 	json     bool
 	named    bool // print the counterexamples of expected violations too
+	raw      bool // print counterexamples as TLA+ values
 	workers  int  // number of TLC workers that the user asked for
 	// Column widths.
 	nameWidth, resultWidth int
@@ -49,11 +51,12 @@ func (p *specPrinter) Progress(m models.Model, at tlc.Progress) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	// When checking a whole tier, skip TLC's first progress report, which comes after three seconds.
-	if !p.named && !p.reported[m.Name] {
+	// That of a short simulation comes at its end.
+	if (!p.named || m.Samples()) && !p.reported[m.Name] {
 		p.reported[m.Name] = true
 		return
 	}
-	if m.Mode == "simulate" {
+	if m.Samples() {
 		fmt.Fprintf(p.log, "%s: %d states generated\n", m.Name, at.Generated)
 		return
 	}
@@ -61,41 +64,59 @@ func (p *specPrinter) Progress(m models.Model, at tlc.Progress) {
 }
 
 type specLine struct {
-	Name     string      `json:"name"`
-	Verdict  tlc.Verdict `json:"verdict"`
-	Expected string      `json:"expected"`
-	Got      string      `json:"got"`
-	Distinct int64       `json:"distinct"`
-	Depth    int         `json:"depth"`
-	Seconds  float64     `json:"seconds"`
-	Workers  int         `json:"workers,omitempty"`
-	Modified bool        `json:"modified,omitempty"`
-	Problem  string      `json:"problem,omitempty"`
-	Trace    []string    `json:"trace,omitempty"`
+	Name     string         `json:"name"`
+	Verdict  tlc.Verdict    `json:"verdict"`
+	Expected string         `json:"expected"`
+	Got      string         `json:"got"`
+	Distinct int64          `json:"distinct"`
+	Depth    int            `json:"depth"`
+	Seconds  float64        `json:"seconds"`
+	Workers  int            `json:"workers,omitempty"`
+	Modified bool           `json:"modified,omitempty"`
+	Problem  string         `json:"problem,omitempty"`
+	Trace    []string       `json:"trace,omitempty"`
+	Sample   *models.Sample `json:"sample,omitempty"`
+	NotRun   bool           `json:"not_run,omitempty"`
 }
 
 func (p *specPrinter) print(o models.Outcome) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l := specLine{Name: o.Model.Name, Verdict: o.Verdict, Expected: o.Model.Expect, Got: o.Got(), Modified: o.Modified, Problem: o.Problem}
+	l.Sample, l.NotRun = o.Sample, o.NotRun
 	if o.Result != nil {
 		l.Distinct, l.Depth, l.Seconds = o.Result.Distinct, o.Result.Depth, o.Result.Seconds
-		if l.Workers = o.Result.Workers; l.Workers == 1 && p.workers > 1 {
+		if l.Workers = o.Result.Workers; l.Workers == 1 && p.workers > 1 && o.Sample == nil {
 			fmt.Fprintf(p.log, "%s: checked with one worker, because TLC can miss a liveness violation with several\n", l.Name)
 		}
 		if len(o.Result.Trace) > 0 && (p.named || o.Verdict != tlc.Pass) {
-			l.Trace = strings.Split(strings.TrimRight(tlc.Table(o.Result.Trace), "\n"), "\n")
+			l.Trace = p.steps(o.Result.Trace)
 		}
 	}
 	if p.json {
 		p.err = cmp.Or(p.err, writeJSON(p.out, l))
 		return
 	}
+	if o.NotRun {
+		return // the summary counts it
+	}
 	if !p.started {
 		p.started = true
 		p.row("model", "verdict", "expected", "got", "states", "depth", "seconds")
 	}
 	p.row(l.Name, l.Verdict.String(), l.Expected, l.Got, orDash(l.Distinct), orDash(int64(l.Depth)), fmt.Sprintf("%.1f", l.Seconds))
+	if o.Model.Why != "" && (p.named || l.Trace != nil) {
+		fmt.Fprintf(p.out, "  %s\n", o.Model.Why)
+	}
+	switch s := o.Sample; {
+	case s == nil:
+	case o.Got() == models.ExpectPass:
+		fmt.Fprintf(p.out, "  %s\n", s)
+	case s.ShortenedFrom > 0:
+		fmt.Fprintf(p.out, "  found with seed %d, and shortened from %d steps\n", s.Seed, s.ShortenedFrom)
+	case l.Trace != nil:
+		fmt.Fprintf(p.out, "  found with seed %d, and not shortened\n", s.Seed)
+	}
 	if l.Modified {
 		fmt.Fprintln(p.out, "  modified model: the state count is not compared with the manifest")
 	}
@@ -111,6 +132,15 @@ func (p *specPrinter) print(o models.Outcome) {
 	}
 }
 
+// steps returns the lines of a counterexample.
+func (p *specPrinter) steps(trace []tlc.Step) []string {
+	format := report.CounterexampleText
+	if p.raw || p.json {
+		format = tlc.Table
+	}
+	return strings.Split(strings.TrimRight(format(trace), "\n"), "\n")
+}
+
 func (p *specPrinter) row(name, verdict, expected, got, states, depth, seconds string) {
 	fmt.Fprintf(p.out, "%-*s  %-9s  %-*s  %-*s  %10s  %5s  %7s\n", p.nameWidth, name, verdict, p.resultWidth, expected, p.resultWidth, got, states, depth, seconds)
 }
@@ -120,15 +150,23 @@ func (p *specPrinter) row(name, verdict, expected, got, states, depth, seconds s
 func (p *specPrinter) finish(outcomes []models.Outcome) error {
 	count := map[tlc.Verdict]int{}
 	var seconds float64
+	var notRun int
 	for _, o := range outcomes {
 		count[o.Verdict]++
+		if o.NotRun {
+			notRun++
+		}
 		if o.Result != nil {
 			seconds += o.Result.Seconds
 		}
 	}
 	total := plural(len(outcomes), "model")
 	if !p.json {
-		fmt.Fprintf(p.out, "\n%s: %d as expected, %d not, %d undecided; %.0f s of TLC\n", total, count[tlc.Pass], count[tlc.Fail], count[tlc.Undecided], seconds)
+		fmt.Fprintf(p.out, "\n%s: %d as expected, %d not, %d undecided", total, count[tlc.Pass], count[tlc.Fail], count[tlc.Undecided]-notRun)
+		if notRun > 0 {
+			fmt.Fprintf(p.out, ", %d not run", notRun)
+		}
+		fmt.Fprintf(p.out, "; %.0f s of TLC\n", seconds)
 	}
 	switch {
 	case p.err != nil:

@@ -53,7 +53,7 @@ func Counterexample(o models.Outcome, replay string) Run {
 // replica states. A counterexample thus has the same rows, in the same order, as a simulated run.
 var fieldRows = []struct{ field, row string }{
 	{"up", "status"}, {"gen", "generation"}, {"boundary", "boundary"}, {"floor", "boundary"},
-	{"applied", "applied op"}, {"start", "start"}, {"end", "end"}, {"bm", "bookmarks"},
+	{"applied", "applied op"}, {"start", "start"}, {"end", "end"}, {"bm", "bookmarks"}, {"bookmark", "bookmarks"},
 }
 
 // modelState is one state of a TLC counterexample as table cells: a column for each replica, and
@@ -68,25 +68,36 @@ func (c *collector) readCounterexample() {
 	if len(trace) == 0 {
 		return
 	}
+	c.layOut(trace)
+	for i, s := range trace {
+		c.states.offer(int64(len(trace)-i), func() (step, int) { return c.modelStep(i+1, s) })
+	}
+	for i, name := range d.Columns {
+		d.Columns[i] = replicaLabel(name)
+	}
+}
+
+// modelRows are the rows of a counterexample's main table.
+var modelRows = append(slices.Clone(replicaRows), messagesRow)
+
+// layOut sets the columns and rows of the tables that show the states of a counterexample.
+func (c *collector) layOut(trace []tlc.Step) {
+	d := &c.data
 	d.Counterexample, d.Columns, d.Rows = true, replicaNames(trace[0]), nil
 	for _, s := range trace {
 		c.splitState(s) // collects the names of all rows
 	}
 	rank := func(row string) uint {
-		return uint(slices.Index(replicaRows, row)) // unlisted rows have index -1, so they sort last
+		return uint(slices.Index(modelRows, row)) // unlisted rows have index -1, so they sort last
 	}
 	slices.SortStableFunc(d.Rows, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
 	slices.Sort(d.Shared)
-	for i, s := range trace {
-		c.states.offer(int64(len(trace)-i), func() (step, int) { return c.modelStep(i+1, s) })
-	}
-	for i, name := range d.Columns {
-		d.Columns[i] = numberedReplica.ReplaceAllString(name, "replica $1")
-	}
 }
 
 // numberedReplica matches the names that the models give their replicas.
 var numberedReplica = regexp.MustCompile(`^r(\d+)$`)
+
+func replicaLabel(name string) string { return numberedReplica.ReplaceAllString(name, "replica $1") }
 
 // replicaNames returns the names of the replicas in a state of a TLC counterexample. They are the
 // domain of the TLA+ variable "rep", which maps each replica to its state. A single-replica model
@@ -133,10 +144,17 @@ func (c *collector) splitState(s tlc.Step) modelState {
 			for k, field := range v.Keys {
 				putField("replica", field.Text, v.Items[k])
 			}
+			disk, _ := s.Lookup("disk")
+			if stored, ok := segmentsInUse(v, disk); ok {
+				putField("replica", messagesRow, tlc.Value{Text: modelMessages(v, stored)})
+			}
 		case perReplica && b.Name == "rep":
 			for r, key := range v.Keys {
 				for k, field := range v.Items[r].Keys {
 					putField(key.String(), field.Text, v.Items[r].Items[k])
+					if field.Text == "msgs" || field.Text == "segs" {
+						putField(key.String(), messagesRow, tlc.Value{Text: modelMessages(v.Items[r], v.Items[r].Items[k])})
+					}
 				}
 			}
 		case perReplica:
@@ -183,7 +201,7 @@ func modelBookmarks(v tlc.Value) string {
 		return strings.TrimPrefix(offset.Text, "-1")
 	}
 	if v.Shape != tlc.Function {
-		return plain(v)
+		return strings.TrimPrefix(plain(v), "-1")
 	}
 	var list []string
 	for i, key := range v.Keys {
@@ -195,7 +213,13 @@ func modelBookmarks(v tlc.Value) string {
 }
 
 // opFields gives readable names to the fields of the specification's log entries.
-var opFields = map[string]string{"purge.g": "generation", "append.n": "messages", "store.o": "offset"}
+var opFields = map[string]string{
+	"purge.g": "generation", "append.n": "messages", "store.o": "offset",
+	"settle.g": "generation", "store.g": "generation", "commit.n": "messages", "advance.o": "offset",
+}
+
+// unsetFields holds the values with which the fields of a log entry say nothing.
+var unsetFields = map[string]string{"append.id": "NoSession", "commit.at": "-1", "store.g": "-1"}
 
 // plain prints a value without TLA+ notation. An op, which is a record whose field k
 // is its kind, becomes kind(fields).
@@ -212,7 +236,7 @@ func plain(v tlc.Value) string {
 			parts = append(parts, plain(item))
 		case !isOp:
 			parts = append(parts, plain(v.Keys[i])+"="+plain(item))
-		case v.Keys[i].Text != "k":
+		case v.Keys[i].Text != "k" && plain(item) != unsetFields[plain(kind)+"."+v.Keys[i].Text]:
 			parts = append(parts, cmp.Or(opFields[plain(kind)+"."+v.Keys[i].Text], v.Keys[i].Text)+"="+plain(item))
 		}
 	}
@@ -231,9 +255,19 @@ func plain(v tlc.Value) string {
 // parameters.
 var parameterWords = map[string]string{"n": "op ", "g": "generation ", "o": "", "k": ""}
 
+// actionName returns the name of a step's action. TLC reports the outermost definition, which may stand for
+// many actions, so the name in the variable "last" takes the place of one that the page cannot describe.
+func actionName(s tlc.Step) string {
+	last, _ := s.Lookup("last")
+	if inner, _ := last.Field("a"); actions[s.Action].text == "" && actions[plain(inner)].text != "" {
+		return plain(inner)
+	}
+	return s.Action
+}
+
 func (c *collector) modelStep(number int, s tlc.Step) (step, int) {
-	d, a := &c.data, actions[s.Action]
-	out := step{Number: number, Time: int64(number), Action: excerpt.Name(s.Action), Kind: a.kind, States: map[int][]string{}}
+	d, a := &c.data, actions[actionName(s)]
+	out := step{Number: number, Time: int64(number), Action: excerpt.Name(actionName(s)), Kind: a.kind, States: map[int][]string{}}
 	var facts []string
 	if last, _ := s.Lookup("last"); last.Shape == tlc.Record && s.Back == 0 {
 		last = last.Sorted()

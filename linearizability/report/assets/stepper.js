@@ -5,6 +5,7 @@ const LISTED_STEPS = 11;
 const ROW_HINTS = new Map([
   ['status', ''], ['incarnation', 'life of the partition'], ['generation', 'counts purges'], ['boundary', 'last op purged'],
   ['applied op', 'Raft index'], ['start', 'first offset'], ['end', 'next offset'], ['bookmarks', 'consumer offsets'],
+  ['messages', 'readable, with their offsets'],
 ]);
 const SHARED_HINTS = new Map([['commit', 'last committed op'], ['intent', 'requested generation'], ['log', 'replicated ops']]);
 
