@@ -117,7 +117,7 @@ var errTimeout = errors.New("the check timed out")
 const unevaluable = "TLC cannot evaluate it"
 
 const (
-	// maxSeconds excludes models whose time in the manifest is longer.
+	// maxSeconds excludes the models above the smoke tier whose time in the manifest is longer.
 	maxSeconds = 30
 	// The timeout of a model is generous, so that a loaded machine still gets results.
 	minTimeout       = 10 * time.Minute
@@ -138,7 +138,7 @@ func (a *Asker) allChecks(list []models.Model) ([]check, error) {
 		return 0
 	}
 	out, err := ties(a.root, list)
-	list = slices.DeleteFunc(slices.Clone(list), func(m models.Model) bool { return m.Mode != "check" || m.Seconds > maxSeconds })
+	list = slices.DeleteFunc(slices.Clone(list), func(m models.Model) bool { return m.Mode != "check" || rank(&m) == 2 && m.Seconds > maxSeconds })
 	slices.SortStableFunc(list, func(a, b models.Model) int {
 		return cmp.Or(cmp.Compare(rank(&a), rank(&b)), cmp.Compare(a.Seconds, b.Seconds))
 	})
