@@ -89,13 +89,15 @@ func generateTrace(cmd *cobra.Command, s run.Settings, dir string) error {
 func newTraceValidateCmd() *cobra.Command {
 	o := traces.Options{Jobs: runtime.NumCPU()}
 	cmd := &cobra.Command{
-		Use:   "validate FILE...",
+		Use:   "validate (FILE | DIR)...",
 		Short: "Check with TLC that the specification accepts traces",
 		Long: `Check with TLC that each trace is a behaviour of the specification. Every replica is
 validated against the module of its design (Ordered.tla, ResetRecord.tla or
 Advance.tla), including each durable step and crash. The replicas of a partition are
 also validated together against the design's group module. Each such validation
 counts as one "piece" of the trace.
+
+A directory stands for the *.ndjson files in it and in its subdirectories.
 
 For a rejected trace, the output shows the first line that the specification does not
 allow, the state before it, and the actions that were enabled there.

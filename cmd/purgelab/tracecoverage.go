@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/coverage"
+	"purgelab/cmd/internal/tracefiles"
 	"purgelab/traces"
 	"purgelab/traces/models"
 )
@@ -89,7 +90,11 @@ func modelCoverage(cmd *cobra.Command, dir string) ([]models.Took, error) {
 }
 
 // readTraces reads trace files. A malformed one is a usage error that names the line.
-func readTraces(files []string) ([]*traces.Trace, error) {
+func readTraces(paths []string) ([]*traces.Trace, error) {
+	files, err := tracefiles.Find(paths)
+	if err != nil {
+		return nil, &exitError{exitUsage, err}
+	}
 	var list []*traces.Trace
 	for _, name := range files {
 		t, err := traces.ReadFile(name)
