@@ -14,15 +14,22 @@ import (
 type behavioursFlags struct {
 	tracefiles.Selection
 	model, out     string
+	vectors        string
 	counterexample bool
 }
 
 func newTraceBehavioursCmd() *cobra.Command {
 	var o behavioursFlags
 	cmd := &cobra.Command{
-		Use:   "behaviours --model NAME (--count N | --cover | --counterexample) --out DIR",
-		Short: "Write behaviours of the specification for replay on the implementation",
-		Long: `Generate behaviours of a sim-* model (see 'purgelab spec list') with TLC. --count
+		Use:     "behaviours (--vectors SUITE | --model NAME (--count N | --cover | --counterexample)) --out DIR",
+		Aliases: []string{"behaviors"},
+		Short:   "Write test vectors for your broker, or behaviours for purgelab's replica",
+		Long: `--vectors writes a test suite for any broker, as one ITF file per case, and prints
+what it covers. The suite "purge" is for offsets that restart at 0, and
+"delete-records" for a start offset that moves. TLC generates both from the proved
+modules. In the manual, docs/vectors.md says how to run them, with a driver in Rust.
+
+--model generates behaviours of a sim-* model (see 'purgelab spec list'). --count
 writes random behaviours to <model>-<seed>.ndjson; the same --seed gives the same ones.
 --cover writes a set that takes every transition to <model>-cover.ndjson. Each action
 is recorded with its parameters and the resulting state. 'purgelab trace replay' runs
@@ -32,13 +39,17 @@ these files on the implementation. In the manual, docs/traces.md describes the f
 (defect-stale-read) or because of a limit of its design (limit-reset-record-offset).
 It converts TLC's counterexample into a scenario, tlc-<defect>.txt, runs the scenario
 with and without the defect of the same name, and validates the resulting traces.`,
-		Example: "  purgelab trace behaviours --model sim-ordered --count 100 --seed 7 --out out/behaviours\n" +
+		Example: "  purgelab trace behaviours --vectors purge --out out/vectors\n" +
+			"  purgelab trace behaviours --model sim-ordered --count 100 --seed 7 --out out/behaviours\n" +
 			"  purgelab trace behaviours --model sim-ordered --cover --out out/behaviours\n" +
 			"  purgelab trace behaviours --model defect-marker-no-dirsync --counterexample --out out/behaviours",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("vectors") {
+				return writeVectors(cmd, o.vectors, o.out)
+			}
 			if o.model == "" || o.out == "" {
-				return usageError("--model and --out are required")
+				return usageError("--model and --out are required, or --vectors and --out")
 			}
 			kinds := 0
 			for _, x := range []bool{o.Count > 0, o.Cover, o.counterexample} {
@@ -56,13 +67,14 @@ with and without the defect of the same name, and validates the resulting traces
 		},
 	}
 	f := cmd.Flags()
+	f.StringVar(&o.vectors, "vectors", "", "write this `suite` of test vectors: purge or delete-records")
 	f.StringVar(&o.model, "model", "", "`name` of the model")
 	f.IntVar(&o.Count, "count", 0, "number of random behaviours")
 	f.IntVar(&o.Steps, "steps", 30, "maximum number of actions in a random behaviour")
 	f.Int64Var(&o.Seed, "seed", 1, "seed for random behaviours")
 	f.BoolVar(&o.Cover, "cover", false, "cover every transition of the model")
 	f.BoolVar(&o.counterexample, "counterexample", false, "convert the model's counterexample into a scenario")
-	f.StringVar(&o.out, "out", "", "`directory` for the output file")
+	f.StringVar(&o.out, "out", "", "`directory` for the output files")
 	addSpecFlag(cmd)
 	return cmd
 }

@@ -24,6 +24,10 @@ action, the state of the replica and its disk must equal the specification's sta
 field by field. Replay of a file stops at the first difference. In the manual,
 docs/verify.md#replay-the-specification has an example.
 
+A file named *.itf.json is a test vector. The replica runs it once with process crashes
+and once with power losses, and only what clients see is compared. A crash during a
+step falls at one of its disk calls, not at each in turn.
+
 Exit codes: 0 the states agree, 1 they differ, 2 undecided, 3 bad usage or a
 malformed file.`,
 		Example: "  purgelab trace replay out/behaviours/sim-ordered-7.ndjson",

@@ -230,21 +230,22 @@ func (v *Drive) Rest() error {
 		if err := d.acknowledgeAll(); err != nil {
 			return err
 		}
-		const most = 1000 // more than any scenario needs
-		for n := 0; ; n++ {
-			out, err := d.Step(replica.Input{Work: true})
-			if err != nil {
-				return err
-			}
-			if !out.Work {
-				break
-			}
-			if n == most {
-				return fmt.Errorf("replay: the replica is still busy after %d work steps", most)
-			}
+		if err := d.finishWork(); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// finishWork lets the replica choose and do its disk work until none is left.
+func (d *driver) finishWork() error {
+	const most = 1000 // more than any scenario or test vector needs
+	for range most {
+		if out, err := d.Step(replica.Input{Work: true}); err != nil || !out.Work {
+			return err
+		}
+	}
+	return fmt.Errorf("replay: the replica is still busy after %d work steps", most)
 }
 
 const patience = 15

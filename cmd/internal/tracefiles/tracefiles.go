@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"purgelab/cmd/internal/atomicfile"
 	"purgelab/impl/defect"
@@ -18,6 +19,7 @@ import (
 	"purgelab/traces/models"
 	"purgelab/traces/replay"
 	"purgelab/traces/tlc"
+	"purgelab/traces/vectors"
 )
 
 // Generate executes one run and writes its trace into dir.
@@ -90,8 +92,13 @@ type Replayed struct {
 var errDiffers = errors.New("the implementation differs from the specification")
 
 // Replay replays a file's TLA+ behaviours on the implementation until the two differ, and calls step
-// after each behaviour. An error means that the file is unreadable or that ctx has ended.
+// after each behaviour. A test vector counts as one behaviour. An error means that the file is unreadable
+// or that ctx has ended.
 func Replay(ctx context.Context, file string, defects defect.Set, step func()) (Replayed, error) {
+	if strings.HasSuffix(file, vectors.Extension) {
+		defer step()
+		return replayVector(ctx, file, defects)
+	}
 	out := Replayed{File: file}
 	f, err := os.Open(file)
 	if err != nil {

@@ -1,0 +1,186 @@
+------------------------------- MODULE Vectors -------------------------------
+(* What the two suites of test vectors share. docs/vectors.md describes them.
+
+   A step is something that every broker can do, and it commits zero or more
+   ops. A move is a few steps that leave the replica running and up to date,
+   such as crash, recover and replay. A situation is a move together with the
+   facts about the state that change what it has to do.
+
+   A suite's module turns each step into actions of a proved module. TLC runs it
+   twice. Without plans, TLC takes every move in every class of states, and
+   prints that graph. With plans, which are paths of the graph, it follows each
+   and prints what clients must see after every step. *)
+EXTENDS Integers, Sequences, TLC
+
+VARIABLES
+    plan,      \* the index of the plan that is followed, or 0
+    script,    \* that plan
+    taken,     \* the number of moves begun
+    move,      \* the latest move, and the class of the state in which it began
+    todo,      \* the tasks that remain of that move
+    clock,     \* the number of transitions since it began
+    journal,   \* the committed ops
+    views,     \* views[n + 1] is what clients see after op n
+    durable    \* no crash may undo the ops up to this one
+
+(* The generator replaces these. A plan is a sequence of names of moves. *)
+Plans        == <<>>
+Emit(record) == TRUE
+
+Max(a, b) == IF a > b THEN a ELSE b
+Min(a, b) == IF a < b THEN a ELSE b
+When(condition, set) == IF condition THEN set ELSE {}
+
+RECURSIVE Concat(_)
+Concat(seqs) == IF seqs = <<>> THEN <<>> ELSE Head(seqs) \o Concat(Tail(seqs))
+
+------------------------------------------------------------------------------
+(* OPS, STEPS AND MOVES. *)
+Op(kind, n, g, o) == [kind |-> kind, count |-> n, generation |-> g, offset |-> o]
+Batch(n)          == Op("append", n, 0, 0)
+Store(g, o)       == Op("storeBookmark", 0, g, o)
+
+(* Enough to fill several small segments, and to reach offsets of two digits. *)
+ManyBatches == <<Batch(3), Batch(2), Batch(4), Batch(3)>>
+
+Step(action, list) == <<[action |-> action, ops |-> list]>>
+Apply(op)          == Step("apply", <<op>>)
+ApplyEach(list)    == Concat([i \in DOMAIN list |-> Apply(list[i])])
+Restart            == Step("crash", <<>>) \o Step("recover", <<>>)
+Interrupt(op)      == Step("crashDuringApply", <<op>>) \o Step("recover", <<>>)
+Replay             == Step("replay", <<>>)
+
+Move(name, facts, steps) == [name |-> name, situation |-> name \o facts, steps |-> steps]
+Snapshot(name, facts, missed) == Move("install after " \o name, facts, Step("install", missed))
+
+Now         == views[Len(views)]
+HasMessages == Now.start < Now.end
+HasBookmark == Now.bookmark # -1
+Volatile    == durable < Len(journal)
+
+Emptiness  == IF HasMessages THEN "" ELSE ", empty log"
+Bookmarked == IF HasBookmark THEN ", with a bookmark" ELSE ""
+Volatility == IF Volatile THEN ", ops not checkpointed" ELSE ""
+
+CommonMoves ==
+    {Move("append a message", Emptiness, Apply(Batch(1))),
+     Move("append a batch", Emptiness, Apply(Batch(3))),
+     Move("append many batches", "", ApplyEach(ManyBatches)),
+     Move("checkpoint", Volatility, Step("checkpoint", <<>>)),
+     Move("rewind the bookmark", "",
+          ApplyEach(<<Batch(3), Store(Now.generation, Now.end + 2)>>) \o Step("checkpoint", <<>>)
+          \o Apply(Store(Now.generation, Now.end))),
+     Snapshot("an append", "", <<Batch(3)>>),
+     Snapshot("a store", "", <<Batch(1), Store(Now.generation, Now.end)>>)}
+    \cup When(HasMessages,
+        {Move("store the first offset", "", Apply(Store(Now.generation, Now.start))),
+         Move("store the last offset", Bookmarked, Apply(Store(Now.generation, Now.end - 1)))})
+
+(* The crashes around op, which removes messages. *)
+CrashMoves(name, op) ==
+    {Move("crash before " \o name, "", Step("crash", <<op>>) \o Step("recover", <<>>) \o Replay),
+     Move("crash during " \o name, Bookmarked \o Volatility, Interrupt(op) \o Replay),
+     Move("crash twice during " \o name, "", Interrupt(op) \o Restart \o Replay),
+     Move("install during " \o name, "", Interrupt(op) \o Step("install", <<Batch(3)>>)),
+     Move("crash during an install", "",
+          Step("crashDuringInstall", <<op, Batch(3)>>) \o Step("recover", <<>>) \o Replay)}
+
+(* Replicas that show the same state can have different files. A case therefore
+   begins with one of these histories, in which the move remove removes messages. *)
+Openings(remove) == <<
+    <<"append a batch", "store the last offset", "checkpoint">>,
+    <<"append a batch", remove, "append a batch", "store the first offset", "checkpoint", remove,
+      "append a batch", "store the last offset">>,
+    <<"append a batch", "store the first offset", remove, "append a batch", "crash">>,
+    <<"append a batch", "store the first offset", "checkpoint", "append a message", "crash">>,
+    <<"append a batch", remove, "install after a store">> >>
+
+(* A step can leave damage that no client sees yet, such as a stale file. Each
+   situation is therefore followed by each of these sequences of moves. A move
+   that is not possible is left out. *)
+Endings(remove) ==
+    LET late == <<"retry an older request", "retry", "store a removed offset">> IN
+    << <<"crash", "append a message", "checkpoint", "crash", "retry">>,
+       <<"checkpoint", "crash", "crash", "append a batch">> \o late,
+       <<"append a batch", "crash">> \o late \o <<"store the last offset", "checkpoint", "crash">>,
+       <<"append many batches", "checkpoint", "crash", "retry", "install after an append">>,
+       <<"install after an append", "crash">> \o late,
+       <<"crash", "append a batch", remove, "append a batch", "store the first offset", "crash">> >>
+
+------------------------------------------------------------------------------
+(* TAKING A MOVE. A task is the name of an action, and its argument. *)
+Task(name, arg) == <<[name |-> name, arg |-> arg]>>
+Due(name)       == todo # <<>> /\ todo[1].name = name
+Arg             == todo[1].arg
+
+Continue(tasks) == todo' = tasks /\ clock' = clock + 1 /\ UNCHANGED <<plan, script, taken, move>>
+Done            == Continue(Tail(todo)) /\ UNCHANGED <<journal, views, durable>>
+Again           == Continue(todo) /\ UNCHANGED <<journal, views, durable>>
+
+VectorsInit(shown, first, remove) ==
+    /\ \E all \in {Plans} : IF all = <<>> THEN plan = 0 /\ script = <<>> ELSE plan \in DOMAIN all /\ script = all[plan]
+    /\ plan = 0 => Emit([openings |-> Openings(remove), endings |-> Endings(remove)])
+    /\ taken = 0 /\ clock = 0 /\ move = [name |-> "", situation |-> "", from |-> <<>>, simple |-> TRUE]
+    /\ todo = first \o Task("report", Step("init", <<>>)[1])
+    /\ journal = <<>> /\ views = <<shown>> /\ durable = 0
+
+Choose(moves, class, OpTasks(_), StepTasks(_)) ==
+    LET Commits(list) == Concat([i \in DOMAIN list |-> OpTasks(list[i]) \o Task("record", list[i])])
+        Tasks(s)      == Commits(s.ops) \o StepTasks(s.action) \o Task("report", s) IN
+    /\ todo = <<>>
+    /\ plan > 0 => taken < Len(script)
+    /\ \E m \in moves :
+        /\ plan > 0 => m.name = script[taken + 1]
+        /\ move' = [name |-> m.name, situation |-> m.situation, from |-> class,
+                    simple |-> Len(m.steps) = 1 /\ m.steps[1].action # "install"]
+        /\ todo' = Concat([i \in DOMAIN m.steps |-> Tasks(m.steps[i])]) \o Task("finish", 0)
+    /\ taken' = taken + 1 /\ clock' = 0
+    /\ UNCHANGED <<plan, script, journal, views, durable>>
+
+(* The proved module has committed an op, after which clients see shown. *)
+Record(shown) ==
+    /\ Due("record") /\ Continue(Tail(todo)) /\ UNCHANGED durable
+    /\ views' = Append(views, shown)
+    /\ LET all == views'[Len(views')].messages IN
+       journal' = Append(journal, Arg @@ [number   |-> Len(journal) + 1,
+                                          messages |-> SubSeq(all, Len(all) - Arg.count + 1, Len(all))])
+
+(* Both proved modules have the theorem Forward: no step undoes a removal. *)
+Removes(n) == views[n + 1].generation > views[n].generation \/ views[n + 1].start > views[n].start
+
+RECURSIVE LastRemoval(_)
+LastRemoval(n) == IF n = durable \/ Removes(n) THEN n ELSE LastRemoval(n - 1)
+
+DurableAfter(action) ==
+    CASE action \in {"checkpoint", "install"} -> Len(journal)
+      [] action \in {"apply", "replay"}       -> LastRemoval(Len(journal))
+      [] OTHER                                -> durable
+
+(* A recovery may keep or replay any number of the ops that were not durable. *)
+Allowed(action) ==
+    LET From(n) == [i \in 1 .. Len(views) - n |-> views[n + i] @@ [applied |-> n + i - 1]] IN
+    CASE action \in {"crash", "crashDuringApply", "crashDuringInstall"} -> <<>>
+      [] action = "recover" -> From(durable)
+      [] OTHER              -> From(Len(journal))
+
+Report ==
+    /\ Due("report") /\ Continue(Tail(todo)) /\ UNCHANGED <<journal, views>>
+    /\ durable' = DurableAfter(Arg.action)
+    /\ plan > 0 => Emit([plan |-> plan, move |-> taken, step |->
+           [action  |-> Arg.action, situation |-> move.situation, allowed |-> Allowed(Arg.action),
+            ops     |-> SubSeq(journal, Len(journal) - Len(Arg.ops) + 1, Len(journal))]])
+
+Finish(class) ==
+    /\ Due("finish") /\ Done
+    /\ plan = 0 => Emit([edge |-> [from |-> ToString(move.from), to |-> ToString(class),
+                                   move |-> move.name, situation |-> move.situation, simple |-> move.simple]])
+
+(* TLC explores one state of each class. The class must therefore decide which
+   situations are possible, and the class to which each leads. *)
+ViewBy(class) == IF plan > 0 THEN <<plan, taken, clock>> ELSE IF todo = <<>> THEN class ELSE <<move, clock>>
+
+(* Only the end of a plan may lack a successor. *)
+Ended ==
+    /\ plan > 0 /\ todo = <<>> /\ taken = Len(script)
+    /\ UNCHANGED <<plan, script, taken, move, todo, clock, journal, views, durable>>
+==============================================================================
