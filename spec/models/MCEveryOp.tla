@@ -57,7 +57,7 @@ ShortlistedRead(q) == Shortlisted("reads", q)
 (* Op o is worth proposing in the contract's state c. A purge skips at most one
    generation. A store's generation stands for a position of the first incarnation. *)
 Plausible(o, c) ==
-    CASE o.k \in {"purge", "settle"} -> o.g <= c.settled + 2
+    CASE o.k \in {"purge", "settle"} -> o.g > c.settled + 2 => Scripted("ops", o)
       [] o.k = "store"               -> o.g = -1 \/ c.inc = 1
       [] OTHER                       -> TRUE
 

@@ -86,7 +86,7 @@ func simulate(ctx context.Context, tool tlc.Tool, m Model, o tlc.Options, shorte
 	counted := *sample
 	counted.Actions = map[string]int{}
 	var output []string
-	res, err := runExtended(ctx, tool, o, counting)
+	res, err := runWeighted(ctx, tool, o, counting)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -105,6 +105,22 @@ func simulate(ctx context.Context, tool tlc.Tool, m Model, o tlc.Options, shorte
 	}
 	nameActions(res.Trace)
 	return res, sample, nil
+}
+
+// printAttempts limits the runs of runWeighted.
+const printAttempts = 3
+
+// runWeighted is runExtended for a model that uses MCWeights. TLC's worker goes on drawing steps while its main
+// thread prints a counterexample, and both use the same registers. In rare cases the main thread then misses a
+// step and crashes. The seed gives the same counterexample again, so the run is repeated.
+func runWeighted(ctx context.Context, tool tlc.Tool, o tlc.Options, e extension) (res *tlc.Result, err error) {
+	for range printAttempts {
+		res, err = runExtended(ctx, tool, o, e)
+		if err != nil || len(res.Trace) == 0 || !strings.Contains(res.Reason, "NullPointerException") {
+			break
+		}
+	}
+	return res, err
 }
 
 // nameActions takes the name of each step from the variable "last", because TLC sees only one action in a

@@ -52,16 +52,19 @@ ShortenTake(s, steps, i, done) ==
         TLCSet(ShortenRegister, [s EXCEPT !.taken = IF chosen = 0 THEN @ ELSE Append(@, steps[chosen].label),
                                           !.rest = SubSeq(@, done + 1, Len(@))])
 
+(* Takes the first possible step of the script. After the last pass a behaviour goes
+   on beyond the script, because Retracing needs a drawn step. *)
 ShortenFollow(s, steps) ==
     LET possible(j) == \E i \in DOMAIN steps : ShortenAlike(steps[i].label, s.rest[j])
     IN IF s.pass = 0 THEN ShortenTake(s, steps, DrawStep(steps), 0)
-       ELSE IF ~\E j \in DOMAIN s.rest : possible(j) THEN ShortenTake(s, steps, 0, Len(s.rest))
+       ELSE IF ~\E j \in DOMAIN s.rest : possible(j)
+       THEN ShortenTake(s, steps, IF s.pass \in DOMAIN ShortenPasses THEN 0 ELSE DrawStep(steps), Len(s.rest))
        ELSE CHOOSE i \in {ShortenTake(s, steps, ShortenClosest(steps, s.rest[next]), next) :
                              next \in {CHOOSE j \in DOMAIN s.rest : possible(j)}} : TRUE
 
 ShortenChoose(steps, label, entries) ==
-    LET before == TLCGet(ShortenRegister)
-    IN CHOOSE i \in {ShortenFollow(s, steps) : s \in {IF label.a = "Init" THEN ShortenRestart(before) ELSE before}} : TRUE
+    LET state == {IF label.a = "Init" THEN ShortenRestart(s) ELSE s : s \in {TLCGet(ShortenRegister)}}
+    IN CHOOSE i \in {ShortenFollow(s, steps) : s \in state} : TRUE
 
 ShortenScripted(part, x) == x \in TLCGet(ShortenRegister)[part]
 
