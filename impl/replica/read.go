@@ -7,6 +7,7 @@ import (
 	"purgelab/impl/engine"
 	"purgelab/impl/replica/internal/contract"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
 
@@ -35,6 +36,7 @@ type read struct {
 	op         op.Number // of an auto-commit poll; 0 for other reads
 	planned    op.Number // last applied op when the read was planned
 	pending    bool      // the read waits for the store
+	unlinked   bool      // the purge in progress has removed a file that the read needs
 	stale      bool      // the request targets an earlier incarnation and is only refused
 }
 
@@ -140,7 +142,7 @@ func (r *Replica) failReads() {
 // canAdvance reports whether a read waits for nothing: not for an op to be applied, for the store, or
 // for a purge that is deleting the messages.
 func (r *Replica) canAdvance(rd *read) bool {
-	return rd.index <= r.applied && !rd.pending && !r.erasing()
+	return rd.index <= r.applied && !rd.pending && !r.erasing() && !(rd.unlinked && r.purger.Exclusive())
 }
 
 func (r *Replica) erasing() bool { return r.design.Erases && r.purger.Started() }
@@ -164,6 +166,8 @@ func (r *Replica) readStep() error {
 			var err error
 			if done, err = r.advanceRead(rd); errors.Is(err, engine.ErrPending) {
 				rd.pending = true
+			} else if errors.Is(err, vfs.ErrNotExist) && r.purger.Exclusive() {
+				rd.unlinked = true // it is planned again in the new generation
 			} else if err != nil {
 				if !datadir.Retryable(err) {
 					r.reads.active = append(kept, r.reads.active[i:]...)

@@ -240,7 +240,7 @@ func (e *Engine) Backlog() int64 { return e.segs.BytesBelow(e.facts.Start) }
 // Check implements engine.Engine. Open skips checkpointed messages to start quickly, and each call
 // of Check verifies the checksums of some of them. It reports whether more remain.
 func (e *Engine) Check() (more bool, err error) {
-	if e.o.InPlace && e.wiping {
+	if e.wiping {
 		return false, nil // the messages are being removed
 	}
 	return e.segs.Check()
