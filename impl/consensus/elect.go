@@ -11,4 +11,7 @@ func (n *Node) Elect() {
 	}
 }
 
+// Transferring reports whether this member is transferring its leadership, and so drops proposals.
+func (n *Node) Transferring() bool { return n.raw.BasicStatus().LeadTransferee != 0 }
+
 func (n *Node) mayCampaign() bool { return !n.abstains && !n.defectOnlyAcks() }

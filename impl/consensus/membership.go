@@ -119,6 +119,14 @@ func (n *Node) ProposeChange(c Change) error {
 	return nil
 }
 
+// resumeLeavingJoint proposes the end of joint consensus after a failed transfer of leadership. Raft drops
+// its own proposal during a transfer, and repeats it only after the next entry, which an idle group lacks.
+func (n *Node) resumeLeavingJoint() {
+	if n.members.Joint() {
+		_ = n.ProposeChange(Change{}) // it fails only if this member has stepped down, and then the next leader proposes it
+	}
+}
+
 // Match returns the last op that a member is known to share with this leader. It returns false if
 // this member does not lead, or has not heard from the other recently.
 func (n *Node) Match(id uint64) (match op.Number, ok bool) {

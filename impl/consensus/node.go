@@ -105,7 +105,11 @@ func (n *Node) Tick() {
 	if n.role == Leader {
 		if n.beat++; n.beat == n.heartbeat {
 			n.beat = 0
+			transferring := n.Transferring()
 			n.raw.Tick()
+			if transferring && !n.Transferring() {
+				n.resumeLeavingJoint()
+			}
 			n.ageOffers()
 			n.changed()
 		}
