@@ -311,10 +311,23 @@ func (c *Cluster) answer(from, p int, m Member, a *replica.Answer) {
 			c.o.Watch.Answered(c.now/Millisecond, from, call.Request, &a.Reply, m.View().Facts.Applied, call.Asked)
 		}
 	}
+	if c.losesPurgeReply(cl, a) {
+		c.Effects.Lost++
+		return
+	}
 	first, _ := c.net.route(from, 0, false, &c.Effects)
 	if first != lostInTransit {
 		c.schedule(first, event{kind: evAnswer, who: uint16(id), slot: c.answers.put(answerPacket{a.Token, a.Reply, a.Leader})})
 	}
+}
+
+// losesPurgeReply decides whether Options.LostPurgeReplies drops a reply. The other clients keep
+// appending while this one waits, so its retry finds new messages.
+func (c *Cluster) losesPurgeReply(cl *client, a *replica.Answer) bool {
+	if c.o.LostPurgeReplies == 0 || cl.token != a.Token || cl.call == nil {
+		return false
+	}
+	return cl.call.Request.Kind == op.Purge && a.Reply.Code == op.OK && cl.rand.IntN(100) < c.o.LostPurgeReplies
 }
 
 // deliverAnswer gives a replica's reply to a client, which then ends its call or retries it.

@@ -60,16 +60,18 @@ type machine struct {
 // for it.
 type slot struct {
 	*host.Node[Member]
-	config     *replica.Config // of the last boot
-	working    bool            // a work event is scheduled
-	syncing    Member          // the replica that awaits an fsync; it may be of an earlier boot
-	exists     bool
-	unsettled  bool           // it was joining, sealed or copying when it was last inspected, or may be now
-	damaged    error          // the corruption that stopped it
-	verified   bool           // see checkVerified
-	sealProbed op.Incarnation // see probeSeal
-	bootedAt   int64
-	intents    []meta.Intent // the latest purge intents from the plane since bootedAt
+	config      *replica.Config // of the last boot
+	working     bool            // a work event is scheduled
+	syncing     Member          // the replica that awaits an fsync; it may be of an earlier boot
+	exists      bool
+	unsettled   bool           // it was joining, sealed or copying when it was last inspected, or may be now
+	damaged     error          // the corruption that stopped it
+	verified    bool           // see checkVerified
+	sealProbed  op.Incarnation // see probeSeal
+	ackProbed   uint64         // the last term whose first acknowledgement was probed
+	lostEntries []packet       // see lateentries.go
+	bootedAt    int64
+	intents     []meta.Intent // the latest purge intents from the plane since bootedAt
 }
 
 // metaSlotNumber is passed in place of a partition number to mean the metadata replica.
@@ -427,8 +429,8 @@ func (c *Cluster) Heal() {
 	n := c.net.Network
 	n.Loss, n.Duplicate, n.Slow = 0, 0, 0
 	c.net.Network = n
-	c.transfers.Spoil, c.transfers.late = Spoil{}, nil
-	c.o.Disk.Slow, c.o.Stores.Failures, c.o.FullDisks = 0, 0, 0
+	c.transfers.Spoil, c.transfers.late, c.o.LateEntries = Spoil{}, nil, false
+	c.o.Disk.Slow, c.o.Stores.Failures, c.o.FullDisks, c.o.LostPurgeReplies = 0, 0, 0, 0
 	for id := 1; id <= c.o.Replicas; id++ {
 		m := &c.machines[id]
 		m.aim, m.recovery = nil, nil

@@ -46,7 +46,8 @@ type metaReply struct {
 func (c *Cluster) metaConfig(m *machine) meta.Config {
 	cfg := meta.Config{
 		ID: m.ID, Members: host.Members(c.o.Replicas), Cluster: host.ClusterID, FS: m.FS(), Dir: metaDir, Damaged: m.meta.damaged,
-		Sessions: c.o.PlaneSessions, GapEvery: gapEvery, HeartbeatTicks: 10, ElectionTicks: 40, JournalBytes: c.o.JournalBytes,
+		Sessions: c.o.PlaneSessions, GapEvery: gapEvery, JournalBytes: c.o.JournalBytes,
+		HeartbeatTicks: c.o.PlaneHeartbeat, ElectionTicks: 4 * c.o.PlaneHeartbeat,
 		Rand: Split(c.o.Seed, fmt.Sprintf("meta-%d-%d", m.ID, m.meta.boots)), Defects: c.o.Defects,
 	}
 	if c.o.Topics {

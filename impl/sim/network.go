@@ -115,6 +115,8 @@ func (c *Cluster) send(h int, m replica.Message) {
 	first, second := c.net.route(m.From, m.To, true, &c.Effects)
 	if first != lostInTransit {
 		c.schedule(first, event{kind: evMessage, slot: c.messages.put(p)})
+	} else {
+		c.keepLostEntries(p)
 	}
 	if second != lostInTransit {
 		c.schedule(second, event{kind: evMessage, slot: c.messages.put(p)})

@@ -92,9 +92,9 @@ func (c *Cluster) probeCall(m *machine, h int, stepErr error) {
 }
 
 // probeStep may test recovery from a power loss, on a copy of the disk, after a replica has handled
-// an input and sent its messages. It tests after every vote. It tests after a random sample of
-// checkpoints and purges, less often as the run goes on. With Options.TransferCrashes it also tests
-// after every snapshot install.
+// an input and sent its messages. It tests after every vote, and after the first acknowledgement of a
+// term. It tests after a random sample of checkpoints and purges, less often as the run goes on. With
+// Options.TransferCrashes it also tests after every snapshot install.
 func (c *Cluster) probeStep(m *machine, h int, out *replica.Output) {
 	p := &c.prober
 	due := p.due
@@ -104,7 +104,11 @@ func (c *Cluster) probeStep(m *machine, h int, out *replica.Output) {
 		p.changes++
 	}
 	for i := range out.Messages {
-		due = due || out.Messages[i].Raft.GetType() == raftpb.MsgVoteResp
+		x, s := out.Messages[i].Raft, &m.members[h]
+		if _, ok := host.Acknowledges(x); ok && x.GetTerm() != s.ackProbed {
+			due, s.ackProbed = true, x.GetTerm()
+		}
+		due = due || x.GetType() == raftpb.MsgVoteResp
 	}
 	if due {
 		c.probe(m, h, m.Disk.Clone())

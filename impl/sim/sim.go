@@ -102,6 +102,8 @@ type Options struct {
 	CheckpointOps, Sessions, SegmentBytes, JournalBytes int
 	// PlaneSessions limits the session table of the metadata plane. The default is Sessions.
 	PlaneSessions int
+	// PlaneHeartbeat is the heartbeat interval of the metadata plane in ticks, a quarter of its election timeout.
+	PlaneHeartbeat int // 10
 	// SyncBeside, JournalRoom and ElectionTicks are passed to the replicas. WriteBuffer is how
 	// many bytes of a segment or bookmark log a replica buffers before it writes them.
 	SyncBeside, JournalRoom    bool
@@ -147,6 +149,10 @@ type Options struct {
 	PlaneCommands, Repairs int
 	// TransferCrashes is the number of snapshot transfers that a process crash may interrupt.
 	TransferCrashes int
+	// LostPurgeReplies is the percentage of the replicas' successful replies to purges that are lost, until Heal.
+	LostPurgeReplies int
+	// LateEntries delivers lost log entries during a snapshot transfer, until Heal.
+	LateEntries bool
 	// Stalls is the number of times that a replica's work may hang; see stall.go.
 	Stalls int
 	// DiskFaults lets disks fail: see BreakDisk and Rot.
@@ -288,6 +294,7 @@ func New(o Options, s Script) (*Cluster, error) {
 	def(&o.CheckpointOps, 40)
 	def(&o.Sessions, 64)
 	def(&o.PlaneSessions, o.Sessions)
+	def(&o.PlaneHeartbeat, 10)
 	def(&o.SegmentBytes, 2<<10)
 	def(&o.JournalBytes, 16<<10)
 	o.Topics = o.Topics || o.PlaneCommands > 0

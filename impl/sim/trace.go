@@ -78,6 +78,9 @@ func (s *source) Observe(e observe.Event) {
 	if r.c.o.TransferCrashes > 0 {
 		r.c.followTransfer(&e)
 	}
+	if r.c.o.LateEntries {
+		r.c.releaseLostEntries(&e)
+	}
 	if r.c.o.Compact.On() {
 		r.c.Effects.Moves.note(&e, &r.pulling[e.Partition], r.c.o.Design)
 	}
