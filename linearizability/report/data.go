@@ -50,6 +50,16 @@ type violationData struct {
 	// Action is the kind of event that the reason describes, if the text identifies one.
 	Action string `json:"action,omitempty"`
 	read   string // if Action is "Answer", the name of the operation answered
+	// Purge is the removal that lastPurges chose. The page keeps it, however far away it is.
+	Purge *purgeKey `json:"purge,omitempty"`
+}
+
+// purgeKey holds the fields of opData that identify a removal.
+type purgeKey struct {
+	Client    string `json:"client"`
+	Partition int    `json:"partition"`
+	Start     int64  `json:"start"`
+	End       int64  `json:"end"`
 }
 
 type opData struct {
@@ -113,8 +123,6 @@ type collector struct {
 	faults     *nearest[Fault]
 	events     *nearest[tracedEvent]
 	states     *nearest[step] // of a counterexample
-	// purges holds the last purge before each violation, however far away it is.
-	purges []Operation
 }
 
 // encodeRun returns the JSON of a run, in at most budget bytes.
@@ -155,7 +163,7 @@ var (
 
 func newCollector(r *Run, budget int) *collector {
 	c := &collector{
-		run: r, data: runData{Unit: r.Timeline.Unit}, purges: make([]Operation, len(r.Violations)),
+		run: r, data: runData{Unit: r.Timeline.Unit},
 		operations: newNearest[opData](budget * 40 / 100), faults: newNearest[Fault](budget * 3 / 100),
 		events: newNearest[tracedEvent](budget * 50 / 100), states: newNearest[step](budget * 50 / 100),
 	}
@@ -200,6 +208,7 @@ func stream[T any](read iter.Seq2[T, error], list []T) iter.Seq2[T, error] {
 }
 
 func (c *collector) readOperations() error {
+	purges := newLastPurges(c.run.Violations)
 	for o, err := range stream(c.run.Timeline.ReadOperations, c.run.Timeline.Operations) {
 		if err != nil {
 			return err
@@ -211,20 +220,24 @@ func (c *collector) readOperations() error {
 			distance = pinned
 		}
 		c.offerOperation(&o, distance, involved)
-		for i := range c.run.Violations {
-			if v := &c.run.Violations[i]; o.mayPurge() && v.concerns(o.Partition) && c.purges[i].Start <= o.Start && o.Start <= v.At {
-				c.purges[i] = o
-			}
-		}
+		purges.add(&o)
 	}
 	c.data.Operations.Total = c.operations.offered
-	for _, o := range c.purges {
-		same := func(d opData) bool { return d.Purge && d.Start == o.Start && d.Partition == o.Partition }
-		if o.mayPurge() && !c.operations.pin(same) {
+	for i, o := range purges.found {
+		if !o.mayPurge() {
+			continue
+		}
+		key := purgeKey{o.client(), o.Partition, o.Start, max(o.End, o.Start)}
+		c.data.Violations[i].Purge = &key
+		if !c.operations.pin(func(d opData) bool { return d.Purge && key == purgeKey{d.Client, d.Partition, d.Start, d.End} }) {
 			c.offerOperation(&o, pinned, nil)
 		}
 	}
 	return nil
+}
+
+func (o *Operation) client() string {
+	return excerpt.Name(cmp.Or(o.ProcessName, strconv.Itoa(o.Process)))
 }
 
 func (v *Violation) concerns(partition int) bool {
@@ -269,7 +282,7 @@ func (c *collector) offerOperation(o *Operation, distance int64, involved map[in
 			request, reply = o.Name+" "+request, strings.TrimPrefix(reply, "→ ")
 		}
 		d := opData{
-			Client: excerpt.Name(cmp.Or(o.ProcessName, strconv.Itoa(o.Process))), Partition: o.Partition, PartitionName: excerpt.Name(o.PartitionName),
+			Client: o.client(), Partition: o.Partition, PartitionName: excerpt.Name(o.PartitionName),
 			Name: excerpt.Name(o.Name), Start: o.Start, End: max(o.End, o.Start), Outcome: excerpt.Name(o.Outcome),
 			Request: excerpt.Message(request), Reply: excerpt.Message(reply),
 			Call: excerpt.Name(o.CallTime), Return: excerpt.Name(o.ReturnTime), Involved: involved, Purge: o.mayPurge(),

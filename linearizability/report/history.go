@@ -96,7 +96,7 @@ func recorded(h *contract.History, x *operation.Op, unit Unit, clock func(int64)
 	outcome, code := x.Outcome, x.Answer.Code
 	o := Operation{
 		Process: x.Process, Partition: int(x.Partition), Name: x.F, Line: x.Line, Start: x.Call, End: x.Return,
-		Request: x.DescribeRequest(), Reply: x.DescribeAnswer(), Purges: x.F == operation.DeleteRecords,
+		Request: x.DescribeRequest(), Reply: x.DescribeAnswer(), Purges: x.F == operation.DeleteRecords, removal: removalOf(x, &x.Answer),
 	}
 	o.Generation, o.ProcessName, o.PartitionName = -1, h.ProcessName(o.Process), h.PartitionName(op.Partition(o.Partition))
 	if o.File, o.Line = h.Locate(o.Line); o.File == h.Path {

@@ -12,7 +12,7 @@ var promises = map[string]string{
 	"AtMostOnce":             "A request is not executed again, even if a purge has removed its first result.",
 	"AutoCommitMonotone":     "An auto-commit never moves a consumer's bookmark backwards.",
 	"BookmarkBound":          "A bookmark never points at or beyond the end of the log.",
-	"BoundaryAgreement":      "Every replica cuts the log at the same op when it purges.",
+	"BoundaryAgreement":      "A purge has one place in the log, and every replica cuts the log there.",
 	"BoundaryScope":          "A purge discards only the ops that precede it in its own log.",
 	"CommittedOnlyDurable":   "A bookmark on disk holds only a value that was committed.",
 	"CommittedPrefixSafe":    "A committed op is never dropped or replaced within an incarnation.",

@@ -194,6 +194,8 @@ type Operation struct {
 	Line int
 	// These hold the history file's own text, where it differs from the numbers above.
 	ProcessName, PartitionName, CallTime, ReturnTime string
+
+	removal removal
 }
 
 // Fault is an injected fault and its duration.

@@ -194,7 +194,7 @@ func TestCheckedHistory(t *testing.T) {
 	require.NotContains(t, html, "<img")
 	require.Contains(t, html, "A message that a purge or a deletion removed is never read again.")
 	d := dataOf(t, html)
-	require.Equal(t, []violationData{{At: 8, Partition: 1}}, d.Violations)
+	require.Equal(t, []violationData{{At: 8, Partition: 1, Purge: &purgeKey{"1", 1, 5, 6}}}, d.Violations)
 	var rows []int
 	for _, o := range d.Operations.Items {
 		rows = append(rows, o.Involved[0])

@@ -87,7 +87,7 @@ func simulated(call, end *clientEvent, outcome string) Operation {
 	o := Operation{
 		Process: call.Process, Partition: int(call.Partition), Name: call.F, Line: call.Line, Generation: -1,
 		Start: call.micros / 1000, End: end.micros / 1000, Outcome: outcome, Purges: call.F == operation.DeleteRecords,
-		Request: model.DescribeRequest(&request), Reply: cmp.Or(end.note, unknownReply),
+		Request: model.DescribeRequest(&request), Reply: cmp.Or(end.note, unknownReply), removal: removalOf(&call.Op, &end.Answer),
 	}
 	if end.replied {
 		o.Reply = model.DescribeReply(&request, new(end.ReplicaReply(nil)))

@@ -69,11 +69,12 @@ class Viewer {
       this.timeline && 'The rest is shaded and left out, but the overview counts every operation.');
   }
 
-  // purgeOf returns the purge among a violation's operations, or else the last one before it.
+  // purgeOf returns the purge among a violation's operations, or else the one that lastpurge.go chose.
   purgeOf(index) {
     const v = this.data.violations[index];
     const purges = this.data.operations.items.filter(op => op.purge && op.start <= v.at && (v.partition < 0 || op.partition === v.partition));
-    return purges.findLast(op => this.isInvolved(op, index)) ?? purges.at(-1);
+    const chosen = op => v.purge && Object.entries(v.purge).every(([field, value]) => op[field] === value);
+    return purges.findLast(op => this.isInvolved(op, index)) ?? purges.find(chosen);
   }
 
   // completeCard adds the nearby purge and faults to a violation, and links its rows to the timeline.
