@@ -81,6 +81,10 @@ func (r *Replica) View() View {
 	return v
 }
 
+// TransfersLeadership reports whether the replica is handing its leadership to another. It cannot
+// propose until the other takes over or an election timeout has passed.
+func (r *Replica) TransfersLeadership() bool { return r.running() && r.node.Transferring() }
+
 // Bookmarks returns the bookmarks of the current generation, sorted by key.
 func (r *Replica) Bookmarks() []engine.BookmarkEntry {
 	if r.eng == nil {

@@ -201,7 +201,7 @@ func (a *Audit) Ticked(at int64, id int, part op.Partition, m Subject, intents [
 	if o.leader == nil || hindered || !v.Idle || v.Facts.Applied != v.Last {
 		return
 	}
-	if pending == 0 {
+	if x, ok := m.(interface{ TransfersLeadership() bool }); pending == 0 || ok && x.TransfersLeadership() {
 		o.idleTicks = 0
 	} else if o.idleTicks++; o.idleTicks == maxIdleTicks {
 		c.report(p, id, "PurgeEventuallyApplied", "leads and is idle, but does not propose the purge of intent %d", pending)

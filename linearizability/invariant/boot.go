@@ -78,7 +78,7 @@ func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 		r.gen, r.applied = max(r.gen, f.Generation), max(r.applied, f.Boundary)
 		if p.boundary(f.Generation) == 0 {
 			if asked := p.opRecord(f.Boundary).asked; asked.kind != "purge" || asked.gen != f.Generation {
-				c.report(p, id, "GenerationMonotone", "restarted in generation %d, whose purge is not committed", f.Generation)
+				c.report(p, id, "GenerationMonotone", "restarted in generation %d with the boundary op %d, which is not a committed purge to that generation", f.Generation, f.Boundary)
 			}
 			c.recordEffect(p, f.Boundary, effect{kind: "purge", gen: f.Generation})
 		}
@@ -126,7 +126,7 @@ func (c *Checker) Stepped(at int64, id int, part op.Partition, m Subject) {
 func (c *Checker) checkState(p *reference, id int, m Subject, v *replica.View) {
 	f := &v.Facts
 	if b := p.boundary(f.Generation); b != 0 && b != f.Boundary {
-		c.report(p, id, "BoundaryAgreement", "the boundary of generation %d is op %d on this replica and op %d on another", f.Generation, f.Boundary, b)
+		c.report(p, id, "BoundaryAgreement", "the boundary of generation %d is op %d, but its purge was first applied at op %d", f.Generation, f.Boundary, b)
 	}
 	if c.resets != nil {
 		c.resetCheckGeneration(p, id, v)
@@ -136,6 +136,16 @@ func (c *Checker) checkState(p *reference, id int, m Subject, v *replica.View) {
 		c.audit.checkTable(p, id, m, f.Applied)
 	}
 	bookmarks := m.Bookmarks()
+	c.checkBookmarkEra(p, id, v, bookmarks)
+	if !v.Serving || v.Purging || f.Applied < 2 || int(f.Applied) >= len(p.ops) || p.ops[f.Applied].did.kind == "" {
+		return
+	}
+	c.checkBookmarks(p, id, f.Applied, bookmarks)
+}
+
+// checkBookmarkEra checks that every bookmark was stored after the last purge, and lies within the log.
+func (c *Checker) checkBookmarkEra(p *reference, id int, v *replica.View, bookmarks []engine.BookmarkEntry) {
+	f := &v.Facts
 	for _, b := range bookmarks {
 		at := b.Position
 		switch {
@@ -149,10 +159,6 @@ func (c *Checker) checkState(p *reference, id int, m Subject, v *replica.View) {
 			c.report(p, id, "BookmarkBound", "bookmark %s of %s is not below the end offset %d", at, b.Key, f.End)
 		}
 	}
-	if !v.Serving || v.Purging || f.Applied < 2 || int(f.Applied) >= len(p.ops) || p.ops[f.Applied].did.kind == "" {
-		return
-	}
-	c.checkBookmarks(p, id, f.Applied, bookmarks)
 }
 
 // checkBookmarks compares a replica's stored consumer offsets with those expected after log entry n.
@@ -182,7 +188,7 @@ func (c *Checker) checkBookmarks(p *reference, id int, n op.Number, got []engine
 		}
 	}
 	if here < want {
-		c.report(p, id, "AckDurable", "only %d of %d stored bookmarks exist after op %d", here, want, n)
+		c.report(p, id, "AckDurable", "only %d of %d bookmarks have their stored offset after op %d", here, want, n)
 	}
 }
 
@@ -200,7 +206,8 @@ func last(marks []bookmarkChange, n op.Number) (bookmarkChange, bool) {
 func (c *Checker) Rest(at int64, part op.Partition, ms []Subject) {
 	p := c.parts[part]
 	c.now = at
-	var first []op.Record
+	var first []op.Record // the messages of replica firstID; at rest, all replicas have the same bounds
+	firstID := 0
 	for i, m := range ms {
 		if m == nil {
 			continue // permanently stopped
@@ -222,12 +229,13 @@ func (c *Checker) Rest(at int64, part op.Partition, ms []Subject) {
 		for j, rec := range recs {
 			where := op.Position{Incarnation: f.Incarnation, Generation: f.Generation, Offset: f.Start + op.Offset(j)}
 			c.checkPayload(p, i+1, where, rec.Payload)
-			if c.resets == nil && first != nil && j < len(first) && first[j] != rec {
-				c.report(p, i+1, "OffsetUnique", "position %s holds %.20s on this replica and %.20s on another", where, rec.Payload, first[j].Payload)
+			if c.resets == nil && j < len(first) && first[j] != rec {
+				c.report(p, i+1, "OffsetUnique", "position %s holds %.20s with timestamp %d, but replica %d has %.20s with timestamp %d there",
+					where, rec.Payload, rec.Timestamp, firstID, first[j].Payload, first[j].Timestamp)
 			}
 		}
 		if first == nil {
-			first = recs
+			first, firstID = recs, i+1
 		}
 		if c.resets != nil && v.Role == consensus.Leader {
 			for _, b := range m.Bookmarks() {

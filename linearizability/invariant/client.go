@@ -74,7 +74,7 @@ func (c *Checker) checkPayload(p *reference, replica int, at op.Position, payloa
 	case first.Generation > at.Generation && c.resets != nil:
 		c.report(p, replica, "NoResurrectedMessage", "message %.20s, purged from %s, is visible again at %s", payload, at, first)
 	default:
-		c.report(p, replica, "SessionOnce", "message %.20s is stored twice, at %s and at %s", payload, first, at)
+		c.report(p, replica, "SessionOnce", "message %.20s was seen twice, at %s and at %s", payload, first, at)
 	}
 }
 

@@ -16,6 +16,7 @@ type digest struct {
 	members   consensus.Membership
 	settled   op.Generation
 	timestamp op.Timestamp
+	replica   int // that reported it
 }
 
 // sameDigest checks that replicas with the same applied log index agree on the Raft membership, the
@@ -27,16 +28,16 @@ func (c *Checker) sameDigest(p *reference, id int, m Subject, v *replica.View) {
 	if !ok || c.resets != nil || v.Purging || f.Pending != nil || f.Applied < f.Front {
 		return
 	}
-	got, want := digest{x.Members(), f.Settled, f.LastTimestamp}, p.digests[f.Applied]
+	got, want := digest{x.Members(), f.Settled, f.LastTimestamp, id}, p.digests[f.Applied]
 	switch {
 	case want == nil:
 		p.digests[f.Applied] = new(got)
 	case !sameMembers(&got.members, &want.members):
-		c.report(p, id, "HistoryAgreement", "after op %d the members are %+v, but they were %+v", f.Applied, got.members, want.members)
+		c.report(p, id, "HistoryAgreement", "after op %d the members are %+v, but replica %d had %+v", f.Applied, got.members, want.replica, want.members)
 	case got.settled != want.settled:
-		c.report(p, id, "RetryIdempotent", "after op %d the last settled purge is %d, but it was %d", f.Applied, got.settled, want.settled)
+		c.report(p, id, "RetryIdempotent", "after op %d the last settled purge is %d, but replica %d had %d", f.Applied, got.settled, want.replica, want.settled)
 	case got.timestamp != want.timestamp:
-		c.report(p, id, "HistoryAgreement", "after op %d the last timestamp is %d, but it was %d", f.Applied, got.timestamp, want.timestamp)
+		c.report(p, id, "HistoryAgreement", "after op %d the last timestamp is %d, but replica %d had %d", f.Applied, got.timestamp, want.replica, want.timestamp)
 	}
 }
 

@@ -70,8 +70,29 @@ func (c *Checker) incarnationStarted(p *reference, e *observe.Event) {
 	p.before, p.aside = nil, nil
 	if !old.forced {
 		c.checkSurvivors(p, old, e)
+		c.checkAgreed(p, old, e)
 	}
 	p.clients.keep(&old.clients, *p.agreed)
+}
+
+// lifetime identifies one incarnation of a partition.
+type lifetime struct {
+	partition   op.Partition
+	incarnation op.Incarnation
+}
+
+// checkAgreed checks that the positions which stay valid in a new incarnation were committed in the
+// previous one. Another leader may have given an uncommitted position to a different message.
+func (c *Checker) checkAgreed(p, old *reference, e *observe.Event) {
+	previous := max(1, old.incarnation)
+	n, known := c.replicated[lifetime{p.id, previous}]
+	if n = max(n, old.committed); !known || p.agreed.Incarnation != previous || int(n) >= len(p.ops) || p.ops[n].did.kind == "" {
+		return
+	}
+	if at, most := *p.agreed, p.ops[n].after; at.Generation > most.gen || at.Generation == most.gen && at.Offset > most.end {
+		c.report(p, e.Replica, "IncarnationIsolation", "incarnation %d treats the log up to %s as committed, but no follower had acknowledged an op after op %d, which left %v",
+			p.incarnation, at, n, most)
+	}
 }
 
 // checkSurvivors checks, after a restart with data loss, that the new log lacks only a suffix of

@@ -70,7 +70,7 @@ func (c *Checker) booting(p *reference, r *replicaState, e *observe.Event) {
 // index, and advances the checker's record of the replica to that index.
 func (c *Checker) adoptState(p *reference, r *replicaState, e *observe.Event) {
 	if f := p.opRecord(e.Op); f.did.kind != "" {
-		c.compare(p, e, f.after, state{e.Generation, e.Start, e.End}, "the replica that applied it has")
+		c.compareWithFirst(p, e, f)
 	}
 	r.last, r.applied = e.Op, max(r.applied, e.Op)
 	r.gen, r.switched = max(r.gen, e.Generation), max(r.switched, e.Generation)

@@ -45,11 +45,18 @@ type Violation struct {
 	Replica   int          `json:"replica,omitempty"`
 	Partition op.Partition `json:"partition"`
 	Text      string       `json:"text"`
+	// Cluster is set if neither one replica nor a reply to a client shows the violation.
+	Cluster bool `json:"cluster,omitempty"`
 }
+
+// wholeCluster takes the place of the replica in a report that sets Violation.Cluster.
+const wholeCluster = -1
 
 func (v Violation) String() string {
 	who := "a client"
-	if v.Replica != 0 {
+	if v.Cluster {
+		who = "the cluster"
+	} else if v.Replica != 0 {
 		who = fmt.Sprintf("replica %d", v.Replica)
 	}
 	return fmt.Sprintf("%s: %s, partition %d, at %d ms: %s", v.Property, who, v.Partition, v.At, v.Text)
@@ -71,13 +78,15 @@ type Checker struct {
 	// machines.
 	promises [2]bool
 	promised [][]promises // by partition and replica
-	evicted  map[session]bool
-	policy   replica.Policy
-	sound    bool
-	audit    *Audit // nil if the run has none
-	list     []Violation
-	now      int64
-	quiet    bool // the workload has ended
+	// replicated holds the highest op that any follower has acknowledged. No later op can be committed.
+	replicated map[lifetime]op.Number
+	evicted    map[session]bool
+	policy     replica.Policy
+	sound      bool
+	audit      *Audit // nil if the run has none
+	list       []Violation
+	now        int64
+	quiet      bool // the workload has ended
 }
 
 // reference is the expected log of one partition, against which all its replicas are checked. The
@@ -118,6 +127,8 @@ type opRecord struct {
 	// after is the state when the op was materialized.
 	after    state
 	executed *executed // set only with an Audit
+	// These replicas first reported the commit and the effect. After a restart, a replica may contradict itself.
+	committedBy, appliedBy int
 }
 
 // request describes what a log entry asks for; the type effect describes what it did. An empty kind
@@ -148,6 +159,14 @@ func (r request) String() string {
 		return r.kind
 	}
 	return fmt.Sprintf("%s (%s)", r.kind, strings.Join(fields, ", "))
+}
+
+// of names the client's request in place of the kind "other", which stands for several.
+func (r request) of(asks op.Kind) request {
+	if r.kind == "other" && asks != 0 {
+		r.kind = asks.String()
+	}
+	return r
 }
 
 type effect = request
@@ -197,6 +216,7 @@ type replicaState struct {
 // New returns an invariant checker for a cluster of the given size.
 func New(replicas, partitions, clients int) *Checker {
 	c := &Checker{planned: map[uint64][]meta.Result{}, intents: map[intent]uint64{}, last: map[op.Partition]intent{}, evicted: map[session]bool{}}
+	c.replicated = map[lifetime]op.Number{}
 	for p := 0; p < partitions; p++ {
 		c.parts = append(c.parts, newReference(op.Partition(p), replicas, clients))
 		c.promised = append(c.promised, make([]promises, replicas+1))
@@ -230,7 +250,9 @@ func (c *Checker) report(p *reference, replica int, property, format string, arg
 		}
 	}
 	if seen < maxViolations {
-		c.list = append(c.list, Violation{Property: property, At: c.now, Replica: replica, Partition: p.id, Text: fmt.Sprintf(format, args...)})
+		c.list = append(c.list, Violation{
+			Property: property, At: c.now, Replica: max(replica, 0), Cluster: replica == wholeCluster, Partition: p.id, Text: fmt.Sprintf(format, args...),
+		})
 	}
 }
 

@@ -22,7 +22,7 @@ func (c *Checker) Planned(at int64, token uint64, reply *meta.Reply, s *meta.Sta
 	if !again {
 		c.planned[token] = slices.Clone(reply.Results)
 	} else if !slices.Equal(first, reply.Results) {
-		c.report(c.parts[reply.Results[0].Partition], 0, "RetryIdempotent", "the metadata plane answered a command with %v and its retry with %v", first, reply.Results)
+		c.report(c.parts[reply.Results[0].Partition], wholeCluster, "RetryIdempotent", "the metadata plane answered a command with %v and its retry with %v", first, reply.Results)
 	}
 	if len(reply.Results) == 1 {
 		return
@@ -31,7 +31,7 @@ func (c *Checker) Planned(at int64, token uint64, reply *meta.Reply, s *meta.Sta
 		// A partition in its first incarnation has never been deleted.
 		refused := r.Code == op.UnknownPartition || r.Code == op.StaleIncarnation
 		if p := s.Partition(r.Partition); refused && p != nil && !p.Deleted && p.Incarnation == 1 {
-			c.report(c.parts[r.Partition], 0, "SiblingsIndependent", "a topic purge was refused for this partition, although it exists: %v", reply.Results)
+			c.report(c.parts[r.Partition], wholeCluster, "SiblingsIndependent", "a topic purge was refused for this partition, although it exists: %v", reply.Results)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func (c *Checker) recordIntent(token uint64, r meta.Result) {
 	}
 	in := intent{r.Partition, r.Incarnation, r.Generation}
 	if by, again := c.intents[in]; again && by != token {
-		c.report(c.parts[r.Partition], 0, "AckDurable", "the metadata plane assigned purge intent %d of incarnation %d to two commands, so it lost the first", r.Generation, r.Incarnation)
+		c.report(c.parts[r.Partition], wholeCluster, "AckDurable", "the metadata plane assigned purge intent %d of incarnation %d to two commands, so it lost the first", r.Generation, r.Incarnation)
 	}
 	c.intents[in] = token
 }
@@ -74,7 +74,7 @@ func (c *Checker) Promised(at int64, s *meta.State) {
 	s.Each(func(p *meta.Partition) {
 		last := c.last[p.ID]
 		if p.Incarnation < last.incarnation || p.Incarnation == last.incarnation && !p.Deleted && p.Highest() < last.generation {
-			c.report(c.parts[p.ID], 0, "AckDurable", "the metadata plane acknowledged incarnation %d and purge intent %d, but now has incarnation %d and intent %d", last.incarnation, last.generation, p.Incarnation, p.Highest())
+			c.report(c.parts[p.ID], wholeCluster, "AckDurable", "the metadata plane acknowledged incarnation %d and purge intent %d, but now has incarnation %d and intent %d", last.incarnation, last.generation, p.Incarnation, p.Highest())
 		}
 	})
 }

@@ -184,7 +184,7 @@ func (a *Audit) PlaneOutput(at int64, id int, answers []meta.Answer, changed boo
 func (a *Audit) Rest(at int64, state *meta.State) {
 	a.c.now = at
 	if diff := a.plane.model.difference(state); diff != "" {
-		a.reportPlane(0, "AckDurable", "differs from its committed commands: %s", diff)
+		a.reportPlane(wholeCluster, "AckDurable", "differs from its committed commands: %s", diff)
 	}
 }
 

@@ -40,6 +40,8 @@ func (c *Checker) probedMember(p *reference, id int, r *sim.Recovery) error {
 	c.stateKept(p, id, x, &v)
 	if c.resets == nil {
 		c.checkState(p, id, r.Member, &v)
+	} else {
+		c.checkBookmarkEra(p, id, &v, r.Member.Bookmarks())
 	}
 	// A replica may acknowledge its whole log as soon as it has started.
 	if was := r.Restarted; was != nil && was.Member == v.Member && v.Last < was.Last {

@@ -72,6 +72,8 @@ func (c *Checker) Sent(part op.Partition, m *replica.Message, shift op.Number) {
 	r.term = max(r.term, term)
 	switch kind {
 	case raftpb.MsgAppResp:
+		of := lifetime{part, max(1, m.Incarnation)}
+		c.replicated[of] = max(c.replicated[of], op.Number(x.GetIndex())+shift)
 		if term > r.ackTerm {
 			r.ackTerm, r.acked = term, 0
 		}

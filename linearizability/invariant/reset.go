@@ -26,7 +26,7 @@ import (
 // resetPart is the checker's state for one partition under the reset-record design, in which each
 // replica purges on its own.
 type resetPart struct {
-	floors   map[op.Generation]op.Number // first floor seen in each generation
+	floors   map[op.Generation]floorChoice // first floor seen in each generation
 	chosen   []floorChoice
 	executed [][]execution // by op number: appends
 	replicas []resetReplica
@@ -85,7 +85,7 @@ func (c *Checker) Design(d replica.Design) {
 	}
 	for _, p := range c.parts {
 		c.resets = append(c.resets, &resetPart{
-			floors:   map[op.Generation]op.Number{},
+			floors:   map[op.Generation]floorChoice{},
 			replicas: make([]resetReplica, len(p.replicas)),
 		})
 	}
@@ -134,6 +134,9 @@ func (c change) String() string {
 	if c.kind == "store" {
 		return fmt.Sprintf("store of %s at offset %d", c.key, c.at)
 	}
+	if c.key == "" {
+		return c.kind + " request"
+	}
 	return c.kind + " of " + c.key
 }
 
@@ -145,10 +148,14 @@ func (c *Checker) resetFloor(p *reference, id int, g op.Generation, floor op.Num
 		return
 	}
 	a := c.resets[p.id]
-	if first, ok := a.floors[g]; !ok {
-		a.floors[g] = floor
-	} else if first != floor {
-		c.report(p, id, "BoundaryAgreement", "the floor of generation %d is op %d on this replica and op %d on another", g, floor, first)
+	switch first, ok := a.floors[g]; {
+	case !ok:
+		a.floors[g] = floorChoice{id, g, floor}
+	case first.floor == floor:
+	case first.replica == id:
+		c.report(p, id, "BoundaryAgreement", "the floor of generation %d is op %d, but was op %d earlier on this replica", g, floor, first.floor)
+	default:
+		c.report(p, id, "BoundaryAgreement", "the floor of generation %d is op %d on this replica and op %d on another", g, floor, first.floor)
 	}
 }
 
@@ -159,7 +166,7 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 	r := &a.replicas[e.Replica]
 	if r.over && e.Action != "Release" && e.Action != "Refuse" && e.Action != "Answer" && e.Action != "Serve" {
 		if len(r.held) > 0 {
-			c.report(p, e.Replica, "HeldCommits", "the %v was deferred during the cleanup of generation %d and then dropped", r.held[0], r.done)
+			c.report(p, e.Replica, "HeldCommits", "the %v was deferred during the cleanup of generation %d, but not released when the purge completed", r.held[0], r.done)
 		}
 		r.over, r.held = false, nil
 	}
@@ -234,7 +241,7 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 		r.held = append(r.held, changeOf(e))
 	case "Release", "Refuse": // proposed, or refused without effect
 		if len(r.held) == 0 || r.held[0] != changeOf(e) {
-			c.report(p, e.Replica, "HeldCommits", "the %v was released out of order; the deferred changes are %v", changeOf(e), r.held)
+			c.report(p, e.Replica, "HeldCommits", "the %v was released late or out of order; the changes that were due are %v", changeOf(e), r.held)
 			return
 		}
 		r.held = r.held[1:]

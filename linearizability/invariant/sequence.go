@@ -19,10 +19,10 @@ func (c *Checker) SequenceLost(at int64, from, to op.Partition, g op.Generation)
 	c.now = at
 	p, next := c.parts[from], c.parts[to]
 	if end := p.clients.end(g); c.promises[0] && end > 0 {
-		c.report(p, 0, "AckDurable", "a power loss on all machines lost the acknowledged messages of generation %d up to offset %d", g, end-1)
+		c.report(p, wholeCluster, "AckDurable", "a power loss on all machines lost the acknowledged messages of generation %d up to offset %d", g, end-1)
 	}
 	if b := p.clients.stored; c.promises[1] && b.Incarnation != 0 && b.Generation == g {
-		c.report(p, 0, "AckDurable", "a power loss on all machines lost the acknowledged bookmark %s", b)
+		c.report(p, wholeCluster, "AckDurable", "a power loss on all machines lost the acknowledged bookmark %s", b)
 	}
 	if c.resets == nil {
 		return

@@ -21,6 +21,7 @@ const batchWindow = 5
 type executed struct {
 	req   *op.Request
 	reply op.Reply
+	by    int // the replica that first executed it
 }
 
 // owner is the key of an entry in the session table: a session, or a Kafka producer if session is 0.
@@ -151,11 +152,11 @@ func (a *Audit) Executed(id int, part op.Partition, i op.Incarnation, n op.Numbe
 	f := p.opRecord(n)
 	if f.executed != nil {
 		if !sameReply(&f.executed.reply, &reply) {
-			c.report(p, id, "HistoryAgreement", "the reply to op %d is %s on this replica and %s on another", n, describe(&reply), describe(&f.executed.reply))
+			c.report(p, id, "HistoryAgreement", "the reply to op %d is %s, but replica %d had computed %s", n, describe(&reply), f.executed.by, describe(&f.executed.reply))
 		}
 		return
 	}
-	f.executed = &executed{new(*r), reply}
+	f.executed = &executed{new(*r), reply, id}
 	if !a.wellFormed(r) {
 		c.report(p, id, "SessionOnce", "op %d is a malformed %v request", n, r.Kind)
 	}
@@ -163,7 +164,7 @@ func (a *Audit) Executed(id int, part op.Partition, i op.Incarnation, n op.Numbe
 		c.report(p, id, "IncarnationIsolation", "op %d of incarnation %d registered session %d, a number that another incarnation may use", n, i, reply.Session)
 	}
 	if x := a.copiesOf(part, r); x != nil && !x.executedAs(n) {
-		c.report(p, id, "SessionOnce", "op %d is a request that was refused", n)
+		c.report(p, id, "SessionOnce", "op %d is a request that was refused, or is in the log more often than it was delivered", n)
 	}
 	a.advance(p, id)
 }
@@ -194,7 +195,7 @@ func (a *Audit) execute(p *reference, id int, n op.Number, f *opRecord) {
 	c, t, r, reply := a.c, &p.table, f.executed.req, f.executed.reply
 	if r.Kind == op.Register {
 		if _, used := t.versions[owner{session: reply.Session}]; used || reply.Session.Op() != n {
-			c.report(p, id, "SessionOnce", "op %d registered session %d", n, reply.Session)
+			c.report(p, id, "SessionOnce", "op %d registered session %d, a number that is in use or belongs to another op", n, reply.Session)
 		}
 		t.put(owner{session: reply.Session}, entry{used: n}, a.sessions)
 		return
@@ -211,7 +212,7 @@ func (a *Audit) execute(p *reference, id int, n op.Number, f *opRecord) {
 	}
 	b := r.Batch
 	if b != nil && (reply.Timestamp != max(b.Timestamp, t.timestamp) || reply.Start != f.after.start) {
-		c.report(p, id, "HistoryAgreement", "op %d, a batch with timestamp %d after timestamp %d and with start offset %d, had the reply %s", n, b.Timestamp, t.timestamp, f.after.start, describe(&reply))
+		c.report(p, id, "HistoryAgreement", "op %d is a batch that must get timestamp %d and start offset %d, but had the reply %s", n, max(b.Timestamp, t.timestamp), f.after.start, describe(&reply))
 	}
 	if r.Kind == op.Append {
 		t.timestamp = reply.Timestamp

@@ -84,7 +84,7 @@ func Groups(list []Red) []Group {
 // circumstances matches the incidental details in a failure message whose numbers have been replaced
 // by "#". Removing them lets failures of the same check be grouped. The details are the replica or
 // client, the time, the kinds of crash and request, file names, and text in brackets.
-var circumstances = regexp.MustCompile(`^\w+: (a client|replica #), partition #, at # ms: (after [^:]* at this point: )?` +
+var circumstances = regexp.MustCompile(`^\w+: (a client|the cluster|replica #), partition #, at # ms: (after [^:]* at this point: )?` +
 	`|from [^:]* at this point| ?\([^)]*\)| ?\{.*| ?\S*/\S*|\b(consumer|group)-?#` +
 	`|\b(append|poll|store|delete|get|list|advance|earliest|latest|register|other)(-\w+)?\b`)
 
