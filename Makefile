@@ -188,7 +188,8 @@ spec-mutations: tools ## mutate guards, effects and proved actions of the specif
 # These tests check the histories of simulated runs, and compare the checkers on generated histories.
 SEEDED := ./linearizability/run ./linearizability/check ./linearizability/foreign/contract
 
-linearizability: tools ## linearizability tests over SEEDS seeds
+linearizability: tools ## the default sweep, and linearizability tests over SEEDS seeds
+	$(BIN) sweep --fresh --out $(OUT)/sweep-default
 	$(GO) test -timeout 0 -vet off $(SEEDED) -seeds $(SEEDS)
 
 # Iggy has no package: set PURGELAB_IGGY.

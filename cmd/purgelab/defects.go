@@ -8,6 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/impl/defect"
+	"purgelab/impl/sim"
+	"purgelab/linearizability/run"
+	"purgelab/linearizability/teeth"
+	"purgelab/linearizability/verdict"
 )
 
 func newDefectsCmd() *cobra.Command {
@@ -20,7 +24,7 @@ run, sweep, trace generate or trace replay.
 
 Many defects need particular settings to have an effect. For example, those of the
 reset-record design need --design reset-record, and those of state transfer need
---compact-ops. 'purgelab teeth NAME' chooses suitable settings.`,
+--compact-ops. A run or sweep that misses its defect prints a command that shows it.`,
 		Example: "  purgelab defects\n  purgelab defects --json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -62,6 +66,20 @@ func printDefects(w io.Writer) error {
 		}
 	}
 	return tw.Flush()
+}
+
+// warnUncaught explains a pass with a defect switched on, and prints a command that shows the defect.
+func warnUncaught(cmd *cobra.Command, s *run.Settings, v verdict.Verdict, e *sim.Effects) {
+	if s.Defect == "" || v != verdict.Pass {
+		return
+	}
+	list, err := teeth.Select(teeth.Table, []string{s.Defect})
+	if err != nil {
+		return
+	}
+	t, w := &list[0], cmd.ErrOrStderr()
+	fmt.Fprintf(w, "purgelab: defect %s was not caught: %s\n", t.Name, t.WhyUncaught(s, e))
+	fmt.Fprintf(w, "purgelab: this command shows it: %s\n", t.Example())
 }
 
 // addDefect gives a command the flag --defect. The empty name selects no defect.

@@ -135,13 +135,14 @@ func TestRunReplayCarriesEverySetting(t *testing.T) {
 	require.NoError(t, os.WriteFile("-a plan.json", []byte(`{"faults":[],"shows":{"says":"","class":"none","properties":[],"settings":
 		{"design":"reset-record","ops":20,"hold":true,"defect":"sessions-lost-at-purge","tune":"sessions=4","replicas":5}}}`), 0o644))
 	// TestScripts/rerun covers the flags that only a sweep has.
-	used, changed := []string{"--seeds", "--traces", "--spec"}, []string{"Vary", "Fixed", "NoTrace"} // Draw clears the first two
+	used, changed := []string{"--seeds", "--traces", "--spec"}, []string{"Vary", "Explore", "Fixed", "NoTrace"} // Draw clears the first three
 	defaults := reflect.ValueOf(settingsOf(t, []string{"--seed", "0"}))
 	for _, flags := range [][]string{
 		strings.Fields("--replicas 5 --partitions 2 --messages replicated --bookmarks replicated --positions bare --clients 2 --ops 9"),
 		strings.Fields("--purge-ack mixed --hold --recreate 1 --compact-ops 4 --faults all --defect sessions-lost-at-purge --tune sessions=4"),
 		{"--design", "reset-record", "--variant", replica.VariantNames[0], "--timeout", "1ns", "--checker", "fast"},
 		{"--vary", "--recreate", "0"},
+		{"--explore"},
 		{"--faults", "elections"},
 		{"--workload", "-it's a workload"},
 		{"--faults", "-a plan.json"},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/cmd/internal/effects"
 	"purgelab/cmd/internal/rundir"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
@@ -31,7 +32,9 @@ the invariants while they run. The same seed and flags reproduce the run exactly
 With --vary, the seed also chooses every setting that no flag fixes: design, policies,
 sizes, faults, compaction, limits, clock skew and fsync mode. The run prints them as
 flags, which reproduce it without --vary. Add --variant any to include the variant
-in-place in that choice.
+in-place in that choice. With --explore, the seed chooses as in the default sweep.
+
+The line "tested" counts the situations that 'purgelab sweep --help' describes.
 
 With --out, the directory receives:
 
@@ -87,11 +90,12 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 					Listed map[string]string `json:"listed,omitempty"`
 				}{rec, listings(&s, r.Violated())})
 			} else {
-				err = printRun(cmd.OutOrStdout(), rec, out, f.vary)
+				err = printRun(cmd.OutOrStdout(), rec, out, f.vary || f.explore)
 			}
 			if err != nil {
 				return err
 			}
+			warnUncaught(cmd, &s, r.Verdict, &r.Effects)
 			return exitWith(r.Verdict.ExitCode())
 		},
 	}
@@ -137,11 +141,12 @@ func printRun(w io.Writer, r *run.Record, dir string, varied bool) error {
 	}
 	line("executed", "%s in %s of simulated time, digest %s", plural(r.Operations, "operation"), seconds(r.Millis), r.Digest)
 	line("faults", "%s", faultWords(r.Faults))
-	var bad []verdict.Result
+	line("tested", "%s", effects.Tested(&s, r.Coverage))
+	bad := r.Failures()
 	count := map[verdict.Verdict]int{}
 	for _, x := range r.Results {
 		count[x.Verdict]++
-		if x.Verdict != verdict.Pass {
+		if x.Verdict == verdict.Undecided {
 			bad = append(bad, x)
 		}
 	}

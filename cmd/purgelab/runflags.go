@@ -21,7 +21,7 @@ import (
 type runFlags struct {
 	seed                                                                       uint64
 	replicas, design, messages, bookmarks, positions, purgeAck, faults, defect *choice
-	hold, vary                                                                 bool
+	hold, vary, explore                                                        bool
 	partitions, clients, ops, recreate, compactOps                             int
 	timeout                                                                    time.Duration
 
@@ -71,6 +71,7 @@ func (f *runFlags) add(cmd *cobra.Command) {
 	fs.IntVar(&f.compactOps, "compact-ops", 0, "compact the journal when it exceeds this many ops, so that lagging replicas need state transfer (0 disables compaction)")
 	fs.BoolVar(&f.hold, "hold", false, "delay appends and bookmark changes while a purge is in progress")
 	fs.BoolVar(&f.vary, "vary", false, "let the seed choose every setting that no flag fixes, instead of using its default")
+	fs.BoolVar(&f.explore, "explore", false, "like --vary, but as the default sweep does: over every design and variant, with faults aimed at purges, recoveries and installs")
 	fs.StringVar(&f.tune, "tune", "", "comma-separated low-level parameters, `NAME=NUMBER`: "+strings.Join(run.TuningNames(), ", "))
 	fs.DurationVar(&f.timeout, "timeout", 30*time.Second, "time limit for checking one history")
 }
@@ -131,7 +132,7 @@ func (f *runFlags) settings(cmd *cobra.Command) (run.Settings, error) {
 	}
 	s.Replicas = int(f.replicas.value[0] - '0')
 	s.Variant, s.Workload, s.Tune, s.Checker = f.variant, f.workload, f.tune, f.checker.value
-	if f.vary {
+	if s.Explore = f.explore; f.vary || f.explore {
 		leaveOpen(&s, cmd.Flags().Changed)
 	}
 	if flag := cmd.Flags().Lookup("seed"); flag != nil && !flag.Changed {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -16,6 +17,7 @@ import (
 	"purgelab/cmd/internal/effects"
 	"purgelab/cmd/internal/junit"
 	"purgelab/cmd/internal/queue"
+	"purgelab/cmd/internal/rundir"
 	"purgelab/cmd/internal/sweeps"
 	"purgelab/cmd/internal/text"
 	"purgelab/impl/sim"
@@ -23,6 +25,8 @@ import (
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 )
+
+var defaultSeeds = fmt.Sprintf("1..%d", run.DefaultSeeds)
 
 func newSweepCmd() *cobra.Command {
 	var f runFlags
@@ -32,12 +36,21 @@ func newSweepCmd() *cobra.Command {
 	var jobs int
 	var fresh, withTraces bool
 	cmd := &cobra.Command{
-		Use:   "sweep --seeds A..B",
+		Use:   "sweep [--seeds A..B]",
 		Short: "Simulate and check many seeds in parallel",
 		Long: `Simulate one run per seed, in parallel, and check each as 'purgelab run' does. The
 output directory gets one line per run in runs.jsonl and a run directory for each run
 that did not pass. Runs that violate the same property for a similar reason are
-grouped, and each group shows its shortest run. --json counts every fault and event.
+grouped, and each group shows its shortest run, with the path of its HTML page.
+
+Without --seeds, this is the default sweep, --explore --seeds ` + defaultSeeds + `, which takes
+about a minute on two cores. Each seed chooses a design, a variant and all other
+settings that no flag fixes, but none with expected violations. With --seeds alone,
+every setting has its default, so there are no faults.
+
+The summary counts purges that removed messages, retries after a fresh append,
+recoveries in the middle of a purge, and snapshots installed across one. --json also
+counts every fault and event.
 
 With --traces, TLC also validates the trace of every run. A rejected trace violates
 the property TraceAccepted.
@@ -49,12 +62,17 @@ Repeating the command resumes an interrupted sweep and restarts a finished one.
 
 Exit codes: 0 every run passed, 1 a property is violated, 2 a run is undecided or
 was not executed, 3 bad usage.`,
-		Example: `  purgelab sweep --seeds 1..500 --replicas 3 --faults all --clients 4 --ops 300
+		Example: `  purgelab sweep
+  purgelab sweep --explore --seeds 10001..30000
+  purgelab sweep --seeds 1..500 --replicas 3 --faults all --clients 4 --ops 300
   purgelab sweep --seeds 1..2000 --faults power --defect marker-no-dirsync
   purgelab sweep --seeds 1..200 --faults all --ops 60 --traces
   purgelab sweep --seeds 1..1000000 --vary --queue nats://localhost:4222`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if given := cmd.Flags().Changed; !given("seeds") {
+				seeds, f.explore = defaultSeeds, f.explore || !given("explore") && !given("vary")
+			}
 			from, to, err := parseSeeds(seeds)
 			if err != nil {
 				return err
@@ -109,21 +127,24 @@ was not executed, 3 bad usage.`,
 				return queueError(err)
 			}
 			recordSweep(&cases, sum, time.Since(begin))
+			pages := writePages(cmd, sum, validator)
 			if jsonWanted(cmd) {
-				err = sweepJSON(cmd.OutOrStdout(), &s, sum, validator)
+				err = sweepJSON(cmd.OutOrStdout(), &s, sum, validator, pages)
 			} else {
-				err = printSweep(cmd.OutOrStdout(), &s, sum, validator)
+				err = printSweep(cmd.OutOrStdout(), &s, sum, validator, pages)
 			}
 			if err != nil {
 				return err
 			}
+			warnOneSeed(cmd, seeds, from, &s)
+			warnUncaught(cmd, &s, sum.Verdict(), &sum.Effects)
 			if left := len(sum.Done) - sum.Runs; left > 0 {
 				return &exitError{sum.Verdict().ExitCode(), fmt.Errorf("interrupted: %s left; repeat the command to resume", plural(left, "run"))}
 			}
 			return exitWith(sum.Verdict().ExitCode())
 		},
 	}
-	cmd.Flags().StringVar(&seeds, "seeds", "", "inclusive range of seeds, `A..B`")
+	cmd.Flags().StringVar(&seeds, "seeds", "", "inclusive range of seeds, `A..B` (default: "+defaultSeeds+", with --explore)")
 	f.add(cmd)
 	cmd.Flags().IntVar(&jobs, "jobs", 0, "number of parallel runs (default: one per core)")
 	cmd.Flags().StringVar(&out, "out", "", "`directory` for saved progress and runs that did not pass (default: out/sweep-*)")
@@ -174,6 +195,51 @@ func parseSeeds(arg string) (from, to uint64, err error) {
 	return from, to, nil
 }
 
+// warnOneSeed points out that --seeds N is one seed, because it reads like a count.
+func warnOneSeed(cmd *cobra.Command, arg string, seed uint64, s *run.Settings) {
+	if strings.Contains(arg, "..") || seed < 2 {
+		return
+	}
+	without, explore := "", ""
+	if s.Faults == string(faults.None) {
+		without = ", without faults"
+		if !cmd.Flags().Changed("faults") {
+			explore = " --explore"
+		}
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: --seeds %d ran only seed %[1]d%s; for %[1]d seeds, use --seeds 1..%[1]d%[3]s\n", seed, without, explore)
+}
+
+// writePages writes the HTML page of the shortest run of each group of failures, and returns the paths
+// by seed. A page that cannot be written is only a warning, because the verdict does not depend on it.
+func writePages(cmd *cobra.Command, s *run.Summary, validator *run.TraceJudge) map[uint64]string {
+	_, secondary := sweeps.CountTraces(s, validator)
+	pages := map[uint64]string{}
+	for _, g := range slices.Concat(run.Groups(s.Reds), run.Groups(secondary)) {
+		if r := &g.Cheapest; pages[r.Seed] == "" {
+			if err := rundir.WriteReport(r.Dir); err != nil {
+				fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: cannot write the page of seed %d: %v\n", r.Seed, err)
+				continue
+			}
+			pages[r.Seed] = filepath.Join(r.Dir, rundir.ReportFile)
+		}
+	}
+	return pages
+}
+
+// coverageTable has one row for each situation that a sweep should test.
+func coverageTable(of *run.Settings, c run.Coverage) *table {
+	t := &table{header: []string{"tested", "count", "what happened"}}
+	for _, x := range effects.Situations(of, c) {
+		if x.Count > 0 {
+			t.add(x.Name, x.Count, x.Counted)
+		} else {
+			t.add(x.Name, "not tested", fmt.Sprintf("no %s; try %s", x.Counted, x.Remedy))
+		}
+	}
+	return t
+}
+
 // traceValidator locates the specification and TLC, and returns a validator of traces that uses them.
 func traceValidator(cmd *cobra.Command) (*run.TraceJudge, error) {
 	spec, err := specDir(cmd)
@@ -187,7 +253,7 @@ func traceValidator(cmd *cobra.Command) (*run.TraceJudge, error) {
 	return &run.TraceJudge{Tool: tool, Spec: spec, SpecFlag: cmd.Flag("spec").Value.String()}, nil
 }
 
-func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.TraceJudge) error {
+func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.TraceJudge, pages map[uint64]string) error {
 	events := table{header: []string{"event", "count"}}
 	for _, c := range effects.Summary(&s.Effects) {
 		events.add(c.Name, c.N)
@@ -199,6 +265,10 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.Tr
 		}
 		b.WriteByte('\n')
 	}
+	if err := coverageTable(of, s.Coverage).write(&b); err != nil {
+		return err
+	}
+	b.WriteByte('\n')
 	if idle := effects.Ineffective(of, s.Faults); idle != nil {
 		fmt.Fprintf(&b, "faults that never took effect: %s\n", strings.Join(idle, ", "))
 	}
@@ -210,9 +280,9 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.Tr
 		fmt.Fprintf(&b, "traces: %d accepted, %d rejected, %d undecided, by %s\n", traced.Accepted, traced.Rejected, traced.Undecided, traced.Tool)
 	}
 	groups := run.Groups(s.Reds)
-	printGroups(&b, groups)
-	printGroups(&b, run.Groups(s.Undecided))
-	printGroups(&b, run.Groups(secondary))
+	printGroups(&b, groups, pages)
+	printGroups(&b, run.Groups(s.Undecided), pages)
+	printGroups(&b, run.Groups(secondary), pages)
 	if len(s.Reds) > 0 {
 		b.WriteByte('\n')
 		if err := byProperty(of, s.Reds).write(&b); err != nil {
@@ -242,11 +312,14 @@ func printGroup(b *bytes.Buffer, g *run.Group) {
 }
 
 // printGroups prints each group of similar runs: its shortest run, and then the other runs' seeds.
-func printGroups(b *bytes.Buffer, groups []run.Group) {
+func printGroups(b *bytes.Buffer, groups []run.Group, pages map[uint64]string) {
 	for _, g := range groups {
 		r := g.Cheapest
 		b.WriteByte('\n')
 		printGroup(b, &g)
+		if page := pages[r.Seed]; page != "" {
+			fmt.Fprintf(b, "  %s\n", page)
+		}
 		if len(g.Others) > 0 {
 			fmt.Fprintf(b, "  some of these runs first violate %s\n", strings.Join(g.Others, ", "))
 		}
@@ -262,7 +335,7 @@ func recordSweep(cases *junitFlag, s *run.Summary, took time.Duration) {
 	cases.record(junit.Case{Name: fmt.Sprintf("seeds %d..%d", s.From, s.To), Verdict: s.Verdict(), Reason: runCounts(s), Output: runCounts(s), Time: took})
 	for _, g := range slices.Concat(run.Groups(s.Reds), run.Groups(s.Undecided)) {
 		var b bytes.Buffer
-		printGroups(&b, []run.Group{g})
+		printGroups(&b, []run.Group{g}, nil)
 		cases.record(junit.Case{Name: fmt.Sprintf("seed %d: %s", g.Cheapest.Seed, g.Property), Verdict: g.Verdict, Reason: g.Cheapest.Reason, Output: b.String()})
 	}
 }
@@ -281,14 +354,15 @@ func manyRuns() {
 }
 
 // sweepJSON prints each run that did not pass, then the totals.
-func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary, validator *run.TraceJudge) error {
+func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary, validator *run.TraceJudge, pages map[uint64]string) error {
 	for _, list := range [][]run.Red{s.Reds, s.Undecided} {
 		for _, r := range list {
 			if err := writeJSON(w, struct {
 				run.Red
 				// Listed says, for each violated property, whether the guarantee matrix expects it.
 				Listed map[string]string `json:"listed,omitempty"`
-			}{r, listings(of, r.Violated)}); err != nil {
+				Page   string            `json:"page,omitempty"` // of the shortest run of a group
+			}{r, listings(of, r.Violated), pages[r.Seed]}); err != nil {
 				return err
 			}
 		}
@@ -311,5 +385,6 @@ func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary, validator *run.Tra
 		Groups     []run.Group         `json:"groups,omitempty"` // of failing runs, the shortest first
 		Traces     *sweeps.TraceCounts `json:"traces,omitempty"`
 		Checkers   map[string]int      `json:"checkers"`
-	}{s.From, s.To, s.Verdict(), s.Runs, len(s.Done) - s.Runs, len(s.Reds), len(s.Undecided), s.Operations, s.Millis, s.Rested, s.Served, s.Faults, s.Effects, run.Groups(s.Reds), traced, s.Checkers})
+		Coverage   run.Coverage        `json:"coverage"`
+	}{s.From, s.To, s.Verdict(), s.Runs, len(s.Done) - s.Runs, len(s.Reds), len(s.Undecided), s.Operations, s.Millis, s.Rested, s.Served, s.Faults, s.Effects, run.Groups(s.Reds), traced, s.Checkers, s.Coverage})
 }

@@ -25,7 +25,7 @@ func TestFailureGroupsArePrinted(t *testing.T) {
 	}
 	failures = append(failures, run.Red{Seed: 31, Verdict: verdict.Fail, Property: "AckDurable", Reason: "op 9 is gone", Steps: 1, Replay: "purgelab run --seed 31", Dir: "out/seed-31"})
 	var b bytes.Buffer
-	printGroups(&b, run.Groups(failures))
+	printGroups(&b, run.Groups(failures), nil)
 	require.Equal(t, `
 1 run: fail AckDurable, shortest is seed 31
   op 9 is gone

@@ -8,8 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/cmd/internal/effects"
 	"purgelab/cmd/internal/tracefiles"
+	"purgelab/impl/sim"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
 )
@@ -34,9 +37,12 @@ func newTraceGenerateCmd() *cobra.Command {
 replicas to trace-<seed>.ndjson. 'purgelab trace validate' checks these files. In the
 manual, docs/traces.md describes the format.
 
+With --explore, each seed chooses its settings as in the default sweep. The line
+"tested" counts the situations that 'purgelab sweep --help' describes.
+
 A trace records what happened, correct or not, so with --defect it shows the bug. An
 interrupt keeps the traces that are already complete.`,
-		Example: "  purgelab trace generate --seed 7 --faults all --count 3 --out out/traces",
+		Example: "  purgelab trace generate --explore --seed 1 --count 20 --out out/traces",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if out == "" {
@@ -52,16 +58,20 @@ interrupt keeps the traces that are already complete.`,
 			if err := makeDir("out", out); err != nil {
 				return err
 			}
+			worst, seen := verdict.Pass, sim.Effects{}
 			for made := range count {
-				err := generateTrace(cmd, s, out)
+				r, err := generateTrace(cmd, s, out)
 				if err != nil && interrupted(cmd.Context(), err) {
 					return undecidedError("interrupted at seed %d: %d of %s written to %s", s.Seed, made, plural(count, "trace"), out)
 				}
 				if err != nil {
 					return err
 				}
+				worst = verdict.Worst(worst, r.Verdict)
+				seen.Add(r.Effects)
 				s.Seed++
 			}
+			warnUncaught(cmd, &s, worst, &seen)
 			return nil
 		},
 	}
@@ -73,17 +83,21 @@ interrupt keeps the traces that are already complete.`,
 	return cmd
 }
 
-// generateTrace writes the trace of one run and prints its path.
-func generateTrace(cmd *cobra.Command, s run.Settings, dir string) error {
-	path, events, err := tracefiles.Generate(cmd.Context(), s, dir)
+// generateTrace writes the trace of one run, and prints its path and what the run tested.
+func generateTrace(cmd *cobra.Command, s run.Settings, dir string) (*run.Result, error) {
+	g, err := tracefiles.Generate(cmd.Context(), s, dir)
 	if err != nil {
-		return outError(err)
+		return nil, outError(err)
 	}
+	if g.Replaced {
+		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: replaced a different trace in %s\n", g.File)
+	}
+	w, events := cmd.OutOrStdout(), len(g.Trace)
 	if jsonWanted(cmd) {
-		return writeJSON(cmd.OutOrStdout(), map[string]any{"file": path, "seed": s.Seed, "events": events})
+		return g.Result, writeJSON(w, map[string]any{"file": g.File, "seed": s.Seed, "events": events, "coverage": g.Coverage, "replaced": g.Replaced})
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s  seed %d, %s\n", path, s.Seed, plural(events, "event"))
-	return err
+	_, err = fmt.Fprintf(w, "%s  seed %d, %s\n  tested: %s\n", g.File, s.Seed, plural(events, "event"), effects.Tested(&g.Settings, g.Coverage))
+	return g.Result, err
 }
 
 func newTraceValidateCmd() *cobra.Command {

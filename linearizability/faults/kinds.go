@@ -10,15 +10,19 @@ import (
 // list to keep up to date.
 func (c Class) Kinds(n int) []Kind {
 	seen := map[Kind]bool{}
-	for seed := range uint64(40) {
-		p, err := Draw(c, n, 20_000, rand.New(rand.NewPCG(seed, 0)))
+	plans, span := uint64(40), int64(20_000)
+	if c == Aimed { // each of its plans has only a few of many kinds
+		plans, span = 400, 2000
+	}
+	for seed := range plans {
+		p, err := Draw(c, n, span, rand.New(rand.NewPCG(seed, 0)))
 		if err != nil {
 			return nil
 		}
-		p.LoseMemory(c, n, 20_000, rand.New(rand.NewPCG(seed, 1)))
-		p.LoseBases(c, 20_000, rand.New(rand.NewPCG(seed, 4)))
-		p.LoseProposals(c, n, 20_000, rand.New(rand.NewPCG(seed, 2)))
-		p.SpoilTransfers(c, 20_000, rand.New(rand.NewPCG(seed, 3)))
+		p.LoseMemory(c, n, span, rand.New(rand.NewPCG(seed, 1)))
+		p.LoseBases(c, span, rand.New(rand.NewPCG(seed, 4)))
+		p.LoseProposals(c, n, span, rand.New(rand.NewPCG(seed, 2)))
+		p.SpoilTransfers(c, span, rand.New(rand.NewPCG(seed, 3)))
 		p.addKinds(seen)
 	}
 	return slices.DeleteFunc(slices.Clone(Kinds), func(k Kind) bool { return !seen[k] })

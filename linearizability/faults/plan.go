@@ -85,7 +85,7 @@ const (
 	DropProposals Kind = "drop-proposals"
 	// SpoilTransfer corrupts or delays the messages of state transfers.
 	SpoilTransfer Kind = "spoil-transfer"
-	// Elect transfers the leadership to one replica, as an operator would. No class draws it, so that a seed keeps its run.
+	// Elect transfers the leadership to one replica, as an operator would. Only the class Aimed draws it.
 	Elect Kind = "elect"
 )
 

@@ -53,9 +53,9 @@ func (p *Plan) LoseMemory(class Class, n int, span int64, r *rand.Rand) {
 // LoseBases adds a fault that strikes while a partition recovers from data loss: it wipes the
 // machine whose log the other replicas are about to copy. The fault stays pending until the time
 // given by span. It is added with probability 1/3, and only if the class argument is All, Storage,
-// Memory or Mixed. Pass a separate random generator, so that the other faults do not change.
+// Memory, Mixed or Aimed. Pass a separate random generator, so that the other faults do not change.
 func (p *Plan) LoseBases(class Class, span int64, r *rand.Rand) {
-	if class != All && class != Storage && class != Memory && class != Mixed || r.IntN(3) > 0 {
+	if class != All && class != Storage && class != Memory && class != Mixed && class != Aimed || r.IntN(3) > 0 {
 		return
 	}
 	p.Faults = append(p.Faults, Fault{At: warmUp, For: max(1, span-warmUp), Kind: LoseBase})

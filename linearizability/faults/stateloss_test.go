@@ -27,7 +27,7 @@ func TestLoseMemory(t *testing.T) {
 			losing += len(p.Losing())
 			require.Empty(t, p.Keeping().Losing())
 		}
-		require.Equal(t, class == Memory || class == All || class == Storage || class == Swarm || class == Mixed || class == Dense, losing > 0, class)
+		require.Equal(t, class == Memory || class == All || class == Storage || class == Swarm || class == Mixed || class == Aimed || class == Dense, losing > 0, class)
 		want := 0
 		if class == All || class == Storage || class == Swarm {
 			want = 4
@@ -51,7 +51,7 @@ func TestLoseBases(t *testing.T) {
 				n++
 			}
 		}
-		if class == All || class == Storage || class == Memory || class == Mixed {
+		if class == All || class == Storage || class == Memory || class == Mixed || class == Aimed {
 			require.InDelta(t, 33, n, 15, class)
 		} else {
 			require.Zero(t, n, class)

@@ -7,10 +7,10 @@ import (
 )
 
 // SpoilTransfers adds a fault that corrupts or delays snapshot transfer messages. It does so for
-// three in four plans, and only if class is All, Swarm or Mixed. Pass a separate random generator,
+// three in four plans, and only if class is All, Swarm, Mixed or Aimed. Pass a separate random generator,
 // so that the rest of the plan does not change.
 func (p *Plan) SpoilTransfers(class Class, span int64, r *rand.Rand) {
-	if class != All && class != Swarm && class != Mixed || r.IntN(4) == 0 {
+	if class != All && class != Swarm && class != Mixed && class != Aimed || r.IntN(4) == 0 {
 		return
 	}
 	p.Faults = append(p.Faults, Fault{

@@ -32,6 +32,6 @@ func TestSpoilTransfers(t *testing.T) {
 				require.Equal(t, p.Faults[n:], got.Faults[n:])
 			}
 		}
-		require.Equal(t, class == All || class == Swarm || class == Mixed, added > 20, class)
+		require.Equal(t, class == All || class == Swarm || class == Mixed || class == Aimed, added > 20, class)
 	}
 }

@@ -24,6 +24,7 @@ type Outcome struct {
 	Steps      uint64              `json:"steps"`
 	Millis     int64               `json:"simulatedMilliseconds"`
 	Effects    sim.Effects         `json:"effects"`
+	Coverage   Coverage            `json:"coverage"`
 	Faults     map[faults.Kind]int `json:"faultsInEffect,omitempty"`
 	Rested     int64               `json:"restedTicks"`
 	Served     int64               `json:"servedTicks"`
@@ -41,7 +42,7 @@ type Executor func(ctx context.Context, seeds iter.Seq[uint64], report func(*Out
 func (r *Result) outcome() *Outcome {
 	o := &Outcome{
 		Seed: r.Settings.Seed, Operations: r.Ops, Steps: r.Steps, Millis: r.Millis, Effects: r.Effects, Faults: r.Faults,
-		Rested: r.Rested, Served: r.Served, Checker: check.DecidedBy(r.Checked),
+		Coverage: r.Coverage, Rested: r.Rested, Served: r.Served, Checker: check.DecidedBy(r.Checked),
 	}
 	if r.Verdict == verdict.Pass {
 		return o

@@ -53,6 +53,7 @@ type Record struct {
 	Steps      uint64                `json:"steps"`
 	Millis     int64                 `json:"simulatedMilliseconds"`
 	Effects    sim.Effects           `json:"effects"`
+	Coverage   Coverage              `json:"coverage"`
 	Faults     map[faults.Kind]int   `json:"faultsInEffect"`
 	// Checker names the checkers that decided the history. It is empty if none did.
 	Checker string `json:"checker,omitempty"`
@@ -224,7 +225,7 @@ func (r *Result) Record() (*Record, error) {
 		Settings: r.Settings, Versions: Versions(), Replay: r.replay(), Digest: d,
 		Verdict: r.Verdict, Results: r.Results, Violations: r.Violations,
 		Operations: r.Ops, Steps: r.Steps, Millis: r.Millis, Effects: r.Effects, Faults: r.Faults,
-		Checker: check.DecidedBy(r.Checked), Replays: r.replays(),
+		Coverage: r.Coverage, Checker: check.DecidedBy(r.Checked), Replays: r.replays(),
 	}, nil
 }
 

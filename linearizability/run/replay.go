@@ -19,7 +19,9 @@ func (s *Settings) Flags() []string { return s.flags(nil) }
 // flags is Flags, but keeps the defaults of the flags that explicit contains.
 func (s *Settings) flags(explicit []string) []string {
 	var out []string
-	if s.Vary {
+	if s.Explore {
+		out = append(out, "--explore")
+	} else if s.Vary {
 		out = append(out, "--vary")
 	}
 	num := func(name string, v, d int) {

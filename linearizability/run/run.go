@@ -1,10 +1,10 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 
 	"purgelab/impl/defect"
@@ -45,6 +45,8 @@ type Result struct {
 	Steps   uint64 // inputs given to replicas
 	Millis  int64  // simulated
 	Effects sim.Effects
+	// Coverage counts the situations that the run tested.
+	Coverage Coverage
 	// Faults counts the planned faults that took effect.
 	Faults map[faults.Kind]int
 	// Rested and Served are the ticks that the phases bounded by RestTicks and ServeTicks
@@ -149,15 +151,11 @@ func simulateTo(ctx context.Context, s *Settings, open func(replica.Config) (sim
 		m.watch.Sound()
 	}
 	m.trace = &tracer{check: m.watch, keep: !s.NoTrace, first: make([][]committed, shards), in: make([]int, shards)}
-	var swarm *rand.Rand
-	if s.Plan == nil && s.Faults == string(faults.Swarm) {
-		swarm = sim.Split(s.Seed, "swarm")
-	}
+	m.trace.coverage = newCoverageCounter(s, shards)
 	m.script = &script{
 		work: workload.New(s.tuneWorkload(workload.Options{
-			Swarm:   swarm,
 			Clients: s.Clients, Partitions: s.Partitions, Ops: s.Ops, Bare: s.Positions == "bare",
-			Unknown: max(2, s.Ops/40), MaxThink: maxThink, Accepted: acceptedShare[s.PurgeAck], Recreate: s.Recreate,
+			Unknown: max(2, s.Ops/40), MaxThink: s.maxThink() * sim.Millisecond, Accepted: acceptedShare[s.PurgeAck], Recreate: s.Recreate,
 		}), sim.Split(s.Seed, "workload")),
 		check: m.watch, purges: map[op.Partition][]*sim.Call{}, timeouts: make([]int64, s.Clients),
 	}
@@ -176,7 +174,7 @@ func simulateTo(ctx context.Context, s *Settings, open func(replica.Config) (sim
 	if design == replica.ResetRecord {
 		m.script.work.WithoutConditions()
 	}
-	o.Sink, o.Watch = m.trace, m.watch
+	o.Sink, o.Watch = m.trace, watcher{m.watch, m.trace.coverage}
 	if design.Agrees() && s.tuning().audited() {
 		m.audit = m.watch.Audit(design, o.Sessions)
 		o.Audit = m.audit
@@ -218,7 +216,7 @@ func (m *simulation) preallocate(ops, replicas int) {
 func (m *simulation) result(s *Settings) *Result {
 	r := &Result{
 		Settings: *s, Plan: m.plan, History: m.script.rec.Events(), Trace: m.trace.events,
-		Ops: m.script.ended, Steps: m.cluster.Steps,
+		Ops: m.script.ended, Steps: m.cluster.Steps, Coverage: m.trace.coverage.Coverage,
 		Millis: m.cluster.Now() / sim.Millisecond, Effects: m.cluster.Effects, Faults: map[faults.Kind]int{},
 		Partitions: m.cluster.Created(), Workload: &workload.Script{Steps: m.script.steps},
 	}
@@ -230,8 +228,8 @@ func (m *simulation) result(s *Settings) *Result {
 	return r
 }
 
-// maxThink is the longest pause of a client, in microseconds.
-const maxThink = 30 * sim.Millisecond
+// maxThink is the longest pause of a client, in milliseconds.
+func (s *Settings) maxThink() int64 { return int64(cmp.Or(s.tuning()["think-ms"], 30)) }
 
 // acceptedShare maps each value of Settings.PurgeAck to the percentage of purges that are
 // acknowledged as soon as they are accepted, before they are applied.
@@ -243,7 +241,7 @@ func span(s *Settings) int64 {
 	if s.Script != nil {
 		return s.Script.Last() / sim.Millisecond
 	}
-	return 300 + int64(s.Ops/s.Clients)*30
+	return 300 + int64(s.Ops/s.Clients)*s.maxThink()
 }
 
 // phases runs the clients under faults, waits for quiescence, and reads everything. If the
@@ -273,9 +271,7 @@ func (m *simulation) phases(ctx context.Context, s *Settings) (stuck string, err
 		return stuck, err
 	}
 	m.script.resolveAbandoned(c)
-	m.script.startFinalReads()
-	c.Resume()
-	if stuck, err = m.quiesce(ctx); stuck != "" || err != nil {
+	if stuck, err = m.finalReads(ctx, s); stuck != "" || err != nil {
 		return stuck, err
 	}
 	if m.audit != nil {
@@ -299,6 +295,36 @@ func (m *simulation) phases(ctx context.Context, s *Settings) (stuck string, err
 	}
 	return "", nil
 }
+
+// finalReads lets a client read everything from the leader. With the parameter read-back, every other
+// replica then takes over and is read too, so that the history shows damage on a follower.
+func (m *simulation) finalReads(ctx context.Context, s *Settings) (stuck string, err error) {
+	c := m.cluster
+	read := func() (string, error) {
+		m.script.startFinalReads()
+		c.Resume()
+		return m.quiesce(ctx)
+	}
+	if stuck, err = read(); s.tuning()["read-back"] == 0 {
+		return stuck, err
+	}
+	first := c.Leader(c.Latest(0))
+	for id := 1; id <= s.Replicas && stuck == "" && err == nil; id++ {
+		if id == first && s.Partitions == 1 {
+			continue
+		}
+		c.Elect(id)
+		// A replica that has stopped on corruption never takes over, which is no violation.
+		if _, err = m.within(ctx, handoverTicks, func() (bool, string) { return c.Leader(c.Latest(0)) == id, "" }); err != nil {
+			return "", err
+		}
+		stuck, err = read()
+	}
+	return stuck, err
+}
+
+// handoverTicks bounds the wait for a replica that was asked to become the leader.
+const handoverTicks = 20
 
 // abandonUnavailable ends the calls to partitions that are unavailable because of damaged
 // disks, since no reply will come.

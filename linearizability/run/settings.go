@@ -5,9 +5,11 @@
 //	settings.go  the inputs of a run; the same flags reproduce it byte for byte
 //	replay.go    those flags, and the replay commands
 //	vary.go      settings chosen by the seed; tuning.go has the low-level ones
+//	explore.go   the choices of the default sweep
 //	run.go       the phases of a run
 //	script.go    the clients and their history
 //	tracer.go    the trace
+//	coverage.go  which situations a run reached
 //	verdict.go   the verdicts
 //	validate.go  trace validation with TLC
 //	files.go     run.json, history.jsonl, trace.ndjson
@@ -68,6 +70,9 @@ type Settings struct {
 	// choose; see Draw. Fixed names the flags whose zero value is meant, as in "hold,recreate".
 	Vary  bool   `json:"vary,omitempty"`
 	Fixed string `json:"fixed,omitempty"`
+	// Explore is Vary over every design and variant that has no expected violation, with short runs
+	// whose faults aim at the steps of a purge. It implies Vary. Its choices may change between releases.
+	Explore bool `json:"explore,omitempty"`
 
 	// Plan, if not nil, is used instead of what Faults names.
 	Plan *faults.Plan `json:"-"`
@@ -84,7 +89,7 @@ type Settings struct {
 // Complete fills in the defaults and validates every value. Its errors name the legal values. If
 // Vary is set, it leaves zero the settings that each seed will choose.
 func (s *Settings) Complete() error {
-	if s.Vary {
+	if s.Vary = s.Vary || s.Explore; s.Vary {
 		return s.completeVaried()
 	}
 	if err := s.loadScript(); err != nil {
@@ -210,10 +215,11 @@ func (s *Settings) inPlace() bool { return s.Variant == replica.VariantInPlace }
 func (s *Settings) rejoins() bool { return s.Design != "reset-record" }
 
 // draw generates a fault plan for the fault class that s.Faults names.
-func (s *Settings) draw() (*faults.Plan, error) {
+func (s *Settings) draw() (p *faults.Plan, err error) {
 	class := faults.Class(s.Faults)
-	p, err := faults.Draw(class, s.Replicas, span(s), sim.Split(s.Seed, "faults"))
-	if err != nil {
+	if r := sim.Split(s.Seed, "faults"); class == faults.Aimed {
+		p = faults.DrawAimed(s.target(), span(s), r)
+	} else if p, err = faults.Draw(class, s.Replicas, span(s), r); err != nil {
 		return nil, err
 	}
 	if s.CompactOps > 0 {

@@ -77,6 +77,7 @@ type Summary struct {
 	Steps      uint64              `json:"steps"`
 	Millis     int64               `json:"simulatedMilliseconds"`
 	Effects    sim.Effects         `json:"effects"`
+	Coverage   Coverage            `json:"coverage"`
 	Faults     map[faults.Kind]int `json:"faultsInEffect"`
 	// Rested and Served are the maxima over all runs; see RestTicks.
 	Rested int64 `json:"restedTicks"`
@@ -184,6 +185,7 @@ func (w *Sweep) add(sum *Summary, o *Outcome) error {
 	sum.Steps += o.Steps
 	sum.Millis += o.Millis
 	sum.Effects.Add(o.Effects)
+	sum.Coverage.add(o.Coverage)
 	sum.Rested, sum.Served = max(sum.Rested, o.Rested), max(sum.Served, o.Served)
 	for _, k := range faults.Kinds {
 		if n := o.Faults[k]; n > 0 {

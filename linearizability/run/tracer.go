@@ -10,11 +10,12 @@ import (
 // is reported many times: by every replica, and again after each restart. tracer records the first
 // report, and a later one only if it disagrees with the first.
 type tracer struct {
-	check  *invariant.Checker
-	keep   bool
-	events []observe.Event
-	first  [][]committed // the first commit seen, by partition and op number
-	in     []int         // current incarnation, by partition
+	check    *invariant.Checker
+	coverage *coverageCounter
+	keep     bool
+	events   []observe.Event
+	first    [][]committed // the first commit seen, by partition and op number
+	in       []int         // current incarnation, by partition
 }
 
 // committed holds the fields of a committed log entry on which all replicas must agree.
@@ -29,6 +30,7 @@ type committed struct {
 // t.keep is set, records the run's trace.
 func (t *tracer) Observe(e observe.Event) {
 	t.check.Observe(e)
+	t.coverage.observe(&e)
 	if !t.keep {
 		return
 	}

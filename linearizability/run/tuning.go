@@ -21,6 +21,14 @@ type parameter struct {
 	varied   []int // what a varied run draws from; repeats add weight
 }
 
+// values returns what a seed chooses the parameter from, with or without Settings.Explore.
+func (p *parameter) values(explore bool) []int {
+	if values, ok := exploredTuning[p.name]; ok && explore {
+		return values
+	}
+	return p.varied
+}
+
 // parameters lists the low-level settings that Settings.Tune accepts. The value 0 selects the
 // default, which is given in parentheses unless it is "off".
 //
@@ -51,6 +59,15 @@ type parameter struct {
 //	failing-steps     retryable steps that get I/O errors throughout a plan that has disk errors
 //	stalls            how often a replica's disk work hangs for longer than an election
 //	transfer-crashes  how often the receiver of a snapshot crashes before an fsync, and resumes
+//	late-entries      1: log entries that the network lost arrive during a later snapshot transfer
+//	plane-heartbeat   the metadata plane's heartbeat in ticks, a quarter of its election timeout (10)
+//	think-ms          the longest pause of a client between two requests (30)
+//	fill-first        1: before most purges, clients make sure that there are messages and a bookmark
+//	purge-weight      a factor on the frequency of purges (1)
+//	omit-requests     1: the workload leaves out a random half of the kinds of request
+//	purge-retries     the percentage of replies to purges that are lost, so that the client retries
+//	read-back         1: clients read the messages and every bookmark after each fault, and at the end
+//	                  from each replica in turn, which becomes the leader for that
 //
 // The rest add traffic that a history cannot describe, and switch on invariant.Audit. The design
 // reset-record ignores them, and stores.
@@ -89,6 +106,14 @@ var parameters = []parameter{
 	{"failing-steps", 1, 20, []int{0, 3}},
 	{"stalls", 1, 100, []int{0, 0, 3}},
 	{"transfer-crashes", 1, 100, []int{0, 3}},
+	{"late-entries", 1, 1, []int{0}},
+	{"plane-heartbeat", 2, 20, []int{0}},
+	{"think-ms", 1, 100, []int{0}},
+	{"fill-first", 1, 1, []int{0}},
+	{"purge-weight", 1, 1000, []int{0}},
+	{"omit-requests", 1, 1, []int{0}},
+	{"purge-retries", 1, 90, []int{0}},
+	{"read-back", 1, 1, []int{0}},
 	{"audit", 1, 1, []int{0, 1}},
 	{"producers", 1, 100, []int{0, 30, 70, 100}},
 	{"stray-requests", 1, 100, []int{0, 5, 15, 30}},
@@ -183,7 +208,7 @@ func (t tuning) drawn(s *Settings) tuning {
 	for _, p := range parameters {
 		n, fixed := t[p.name]
 		if !fixed && s.mayDraw(p.name) {
-			choose(s, p.name, &n, p.varied...)
+			choose(s, p.name, &n, p.values(s.Explore)...)
 		}
 		if n != 0 {
 			out[p.name] = n
@@ -199,9 +224,9 @@ func (s *Settings) mayDraw(name string) bool {
 	switch name {
 	case "compact-bytes":
 		return s.CompactOps > 0
-	case "failing-steps", "stalls":
+	case "failing-steps", "stalls", "purge-retries":
 		return faulty
-	case "transfer-crashes":
+	case "transfer-crashes", "late-entries":
 		return faulty && s.CompactOps > 0
 	case "stores", "store-failures":
 		return !s.inPlace()
@@ -239,11 +264,17 @@ func (t tuning) apply(o *sim.Options) {
 		o.Compact.Ops, o.Compact.Bytes, o.CheckpointBytes = 0, int64(n), int64(n)/8
 	}
 	o.PromptRemoval, o.FullDisks = t["prompt-removal"] == 1, t["full-disks"]
+	o.LateEntries = t["late-entries"] == 1
+	o.LostPurgeReplies, o.PlaneHeartbeat = t["purge-retries"], t["plane-heartbeat"]
 }
 
 // tuneWorkload overrides the workload's options with the low-level parameters in s.Tune.
 func (s *Settings) tuneWorkload(o workload.Options) workload.Options {
 	t := s.tuning()
 	o.Padding, o.Keys, o.StoreWeight = t["payload-bytes"], t["keys"], t["bookmark-weight"]
+	o.PurgeWeight, o.ReadBack, o.FillFirst = t["purge-weight"], t["read-back"] == 1, t["fill-first"] == 1
+	if t["omit-requests"] == 1 || s.Plan == nil && s.Faults == string(faults.Swarm) {
+		o.Swarm = sim.Split(s.Seed, "swarm")
+	}
 	return o
 }

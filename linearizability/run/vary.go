@@ -53,11 +53,14 @@ func (s *Settings) completeVaried() error {
 	if err := s.loadScript(); err != nil {
 		return err
 	}
+	if s.Explore {
+		s.narrowExplored()
+	}
 	d := s.drawn()
 	if err := d.Complete(); err != nil {
 		return err
 	}
-	if s.Plan, s.Timeout = d.Plan, d.Timeout; s.Variant != AnyVariant {
+	if s.Plan, s.Timeout = d.Plan, d.Timeout; s.Variant != AnyVariant && s.Variant != "" {
 		s.Variant = d.Variant
 	}
 	return nil
@@ -65,6 +68,12 @@ func (s *Settings) completeVaried() error {
 
 // fixed reports whether the user fixed the flag's value, so that --vary must not choose it.
 func (s *Settings) fixed(flag string) bool { return slices.Contains(strings.Split(s.Fixed, ","), flag) }
+
+// planned reports whether the faults come from a plan and not from a class. A plan is written for one
+// cluster size, and under reset-record for one policy.
+func (s *Settings) planned() bool {
+	return s.Plan != nil || s.Faults != "" && !slices.Contains(faults.Classes, faults.Class(s.Faults))
+}
 
 // choose lets the seed pick one of the values for a setting that the user did not fix. Each setting
 // has its own random generator, so that fixing one does not change the others.
@@ -76,23 +85,25 @@ func choose[T comparable](s *Settings, flag string, v *T, values ...T) {
 }
 
 // drawn returns a copy of s in which the seed has chosen every setting that the user did not fix.
-// It avoids the two choices that have known violations: the purge design "reset-record", and
+// Vary alone avoids the two choices that have known violations: the purge design "reset-record", and
 // offsets without a generation in a design whose purge restarts the offsets.
 func (s *Settings) drawn() Settings {
 	d := *s
+	if s.Explore {
+		d = s.explored()
+	}
 	if !d.inPlace() && (d.PurgeAck == "" || d.PurgeAck == "applied") {
 		choose(s, "design", &d.Design, "ordered", "advance")
 	}
 	if d.Design = cmp.Or(d.Design, "ordered"); d.Design != "advance" {
 		choose(s, "purge-ack", &d.PurgeAck, "applied", "applied", "mixed", "mixed", "accepted")
 	}
-	if s.Variant == AnyVariant {
+	if d.Variant == AnyVariant {
 		if d.Variant = ""; d.Design == "ordered" && d.tuning()["stores"] == 0 { // in-place has no stores
 			choose(s, "variant", &d.Variant, "", replica.VariantInPlace)
 		}
 	}
-	// A plan file is written for one cluster size, and under reset-record for one policy.
-	planned := d.Plan != nil || d.Faults != "" && !slices.Contains(faults.Classes, faults.Class(d.Faults))
+	planned := d.planned()
 	if !planned {
 		choose(s, "replicas", &d.Replicas, 1, 3, 3, 3, 3, 3, 3, 5)
 		choose(s, "faults", (*faults.Class)(&d.Faults), variedFaults...)
@@ -126,6 +137,6 @@ func (s *Settings) drawn() Settings {
 	}
 	choose(s, "compact-ops", &d.CompactOps, 0, 0, 0, 4, 8, 16, 40)
 	d.Tune = d.tuning().drawn(&d).String()
-	d.Vary, d.Fixed = false, ""
+	d.Vary, d.Explore, d.Fixed = false, false, ""
 	return d
 }

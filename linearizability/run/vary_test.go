@@ -98,7 +98,7 @@ func TestEveryParameterIsDrawn(t *testing.T) {
 	set := map[string]int{}
 	const runs = 300
 	for seed := range uint64(runs) {
-		s := Settings{Seed: seed, Vary: true}
+		s := Settings{Seed: seed, Vary: true, Explore: seed%2 == 0}
 		require.NoError(t, s.Draw())
 		for name := range s.tuning() {
 			set[name]++
@@ -126,6 +126,9 @@ func TestEveryParameterChangesTheRun(t *testing.T) {
 	plain := map[string]string{"persisted": outcome("persisted", ""), "replicated": outcome("replicated", "")}
 	for _, p := range parameters {
 		tune := tuning{p.name: p.varied[len(p.varied)-1]}
+		if tune[p.name] == 0 {
+			tune[p.name] = slices.Max(p.values(true))
+		}
 		if p.name == "sessions" {
 			tune[p.name] = 2
 		}
@@ -136,6 +139,9 @@ func TestEveryParameterChangesTheRun(t *testing.T) {
 		before := plain[messages]
 		if slices.Contains([]string{"audit", "failing-steps", "stalls", "topic-commands", "plane-sessions", "transfer-crashes"}, p.name) {
 			continue // this run has nothing for them to change; see audit_test.go
+		}
+		if p.name == "late-entries" {
+			continue // see TestLateEntriesOvertakeSnapshots
 		}
 		if p.name == "store-failures" {
 			tune["stores"], before = 1, outcome(messages, "stores=1")

@@ -127,6 +127,25 @@ func (r *Result) Violates(property string) (reason string, violated bool) {
 	return "", false
 }
 
+// Failures returns the results of the violated properties in the order in which all output lists them. It
+// begins with the one that Result.Red returns: invariants come first, in the order of their violation.
+func (rec *Record) Failures() []verdict.Result {
+	rank := func(x verdict.Result) int {
+		if i := slices.IndexFunc(rec.Violations, func(v invariant.Violation) bool { return v.Property == x.Property }); i >= 0 {
+			return i
+		}
+		return len(rec.Violations)
+	}
+	failed := slices.DeleteFunc(slices.Clone(rec.Results), func(x verdict.Result) bool { return x.Verdict != verdict.Fail })
+	slices.SortStableFunc(failed, func(a, b verdict.Result) int { return rank(a) - rank(b) })
+	for i := range failed {
+		if k := rank(failed[i]); k < len(rec.Violations) {
+			failed[i].Reason = rec.Violations[k].String() // a liveness property may have failed again at the end
+		}
+	}
+	return failed
+}
+
 // Red returns the first violated property and the reason, or empty strings. Invariant
 // violations come first, because the other failures usually follow from them.
 func (r *Result) Red() (property, reason string) {

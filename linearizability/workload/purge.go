@@ -12,6 +12,26 @@ func samplePurge(w *Workload, p *partition) *op.Request {
 	return r
 }
 
+// fillFirst returns the request to send in place of r. It turns three purges in four into an append if the
+// log is empty, then a valid bookmark, and then the purge.
+func (w *Workload) fillFirst(p *partition, r *op.Request) *op.Request {
+	if !p.purgeDue && (r.Kind != op.Purge || w.rand.IntN(4) == 0) {
+		return r
+	}
+	switch p.purgeDue = true; {
+	case p.start >= p.end:
+		return sampleAppend(w, p)
+	case !p.marked:
+		p.marked = true
+		store := sampleStore(w, p)
+		store.At = p.latest
+		store.At.Offset = p.end - 1
+		return store
+	}
+	p.purgeDue, p.marked = false, false
+	return samplePurge(w, p)
+}
+
 // learnPurge remembers the last position before the purge, for reuse as a stale position.
 func learnPurge(w *Workload, p *partition, reply *op.Reply) {
 	if reply.Code != op.OK {

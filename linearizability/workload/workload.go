@@ -22,6 +22,7 @@ package workload
 import (
 	"cmp"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 
 	"purgelab/model/op"
@@ -57,6 +58,13 @@ type Options struct {
 	Keys int
 	// StoreWeight multiplies the frequency of StoreBookmark; 0 means 1.
 	StoreWeight int
+	// PurgeWeight multiplies the frequency of purges; 0 means 1.
+	PurgeWeight int
+	// ReadBack makes the clients share one read of all messages and bookmarks after a fault, in addition
+	// to Ops. Without it, each client reads only the messages.
+	ReadBack bool
+	// FillFirst postpones most purges until the partition has messages and a bookmark to remove.
+	FillFirst bool
 }
 
 // Workload generates the client requests of one run, and learns from their replies.
@@ -72,7 +80,8 @@ type Workload struct {
 	payloads    int
 	// unconditional turns off expected positions in purges.
 	unconditional bool
-	reread        []int // per client: partitions still to be read after a fault
+	reread        []int         // per client: partitions still to be read after a fault
+	readBack      []*op.Request // the reads that Options.ReadBack still asks for
 }
 
 // partition is the generator's knowledge of one partition.
@@ -82,8 +91,10 @@ type partition struct {
 	start, end op.Offset
 	old        []op.Position // a bounded sample of the positions seen
 	times      []op.Timestamp
-	race       int // operations still to be sent without a pause
-	settled    int // operations since the last purge
+	race       int  // operations still to be sent without a pause
+	settled    int  // operations since the last purge
+	marked     bool // a bookmark was sent since the last purge, for Options.FillFirst
+	purgeDue   bool // Options.FillFirst has postponed a purge
 }
 
 const maxOld = 24
@@ -121,8 +132,12 @@ func (w *Workload) WithoutConditions() { w.unconditional = true }
 // Issued returns the number of operations generated.
 func (w *Workload) Issued() int { return w.issued }
 
-// Fault tells the workload that a fault began or ended. Every client then rereads every partition.
+// Fault tells the workload that a fault began or ended. The clients then reread every partition.
 func (w *Workload) Fault() {
+	if w.o.ReadBack {
+		w.readBack = slices.DeleteFunc(w.Quiet(), func(r *op.Request) bool { return r.Kind == op.ListOffsets })
+		return
+	}
 	for i := range w.reread {
 		w.reread[i] = w.o.Partitions
 	}
@@ -135,9 +150,8 @@ type family struct {
 	sample     func(*Workload, *partition) *op.Request
 }
 
-// stores is the index of the consumer offset commit in the table of request types below:
-// families[stores].
-const stores = 2
+// stores and purges are the indexes of the consumer offset commit and of the purge in families.
+const stores, purges = 2, 7
 
 var families = []family{
 	{26, 24, sampleAppend},
@@ -163,6 +177,9 @@ func (w *Workload) drawMix() {
 		}
 		if i == stores && w.o.StoreWeight > 0 {
 			f.calm *= w.o.StoreWeight
+		}
+		if i == purges && w.o.PurgeWeight > 0 {
+			f.calm *= w.o.PurgeWeight
 		}
 		w.mix = append(w.mix, f)
 	}
@@ -200,6 +217,11 @@ func (w *Workload) Next(client int) (Choice, bool) {
 	if w.issued >= w.o.Ops {
 		return Choice{}, false
 	}
+	if len(w.readBack) > 0 {
+		r := w.readBack[0]
+		w.readBack = w.readBack[1:]
+		return Choice{Request: r, Patience: w.timeout(false)}, true
+	}
 	w.issued++
 	if n := w.reread[client]; n > 0 {
 		w.reread[client] = n - 1
@@ -219,6 +241,9 @@ func (w *Workload) Next(client int) (Choice, bool) {
 		if w.o.MaxThink > 0 {
 			c.Think = w.rand.Int64N(w.o.MaxThink)
 		}
+	}
+	if w.o.FillFirst {
+		c.Request = w.fillFirst(p, c.Request)
 	}
 	p.settled++
 	if c.Request.Kind == op.Purge {
@@ -347,6 +372,7 @@ func (w *Workload) Moved(from, to op.Partition, incarnation op.Incarnation) {
 	last := p.latest
 	last.Offset = max(0, p.end-1)
 	w.keep(p, last)
+	w.readBack = nil // it names the old partition
 	p.id, p.latest, p.start, p.end = to, op.Position{Incarnation: incarnation}, 0, 0
 	p.race = 4 * w.o.Clients
 }

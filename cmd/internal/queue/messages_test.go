@@ -55,13 +55,13 @@ func TestReplayHasTheFlagsOfTheCoordinator(t *testing.T) {
 	own := &run.TraceJudge{Spec: t.TempDir(), SpecFlag: "worker"}
 	fingerprint, err := Fingerprint(own)
 	require.NoError(t, err)
-	sent := &run.Sweep{Settings: run.Settings{Checker: "fast"}, Traces: &run.TraceJudge{SpecFlag: "my spec"}}
+	sent := &run.Sweep{Settings: run.Settings{Checker: "fast", Explore: true}, Traces: &run.TraceJudge{SpecFlag: "my spec"}}
 	data, err := encodeJob(header{version, "a", rand.Text()}, sent, fingerprint)
 	require.NoError(t, err)
 	w := Worker{queue: &Queue{build: "a"}, Validator: func() (*run.TraceJudge, error) { return own, nil }}
 	got, err := w.parseJob(data)
 	require.NoError(t, err)
-	require.Equal(t, "purgelab sweep --seeds 0..0 --traces --checker fast --spec 'my spec'", got.Traces.Replay(&got.Settings))
+	require.Equal(t, "purgelab sweep --seeds 0..0 --traces --explore --checker fast --spec 'my spec'", got.Traces.Replay(&got.Settings))
 }
 
 func TestResultsAreValidated(t *testing.T) {

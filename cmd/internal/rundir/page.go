@@ -74,8 +74,9 @@ func (r *Run) Section() report.Run {
 	if s.Defect != "" {
 		out.Settings = append(out.Settings, report.Setting{Name: "defect", Value: s.Defect})
 	}
-	if i := slices.IndexFunc(r.record.Results, func(x verdict.Result) bool { return x.Verdict != verdict.Pass }); i >= 0 {
-		x := r.record.Results[i]
+	results := append(r.record.Failures(), r.record.Results...)
+	if i := slices.IndexFunc(results, func(x verdict.Result) bool { return x.Verdict != verdict.Pass }); i >= 0 {
+		x := results[i]
 		out.Property, out.Reason = x.Property, text.Reason(x.Property, x.Reason)
 	}
 	out.Faults = effects.Counters(r.record.Faults, &r.record.Effects)

@@ -46,11 +46,25 @@ func TestViolationsArePlacedInTime(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s at %d, partition %d, replica %d, event %d, %t %q", v.Property, v.At, v.Partition, v.Replica, v.Event, v.Answered, v.Promise))
 	}
 	require.Equal(t, []string{
-		`TraceAccepted at 5, partition 1, replica 2, event 2, false ""`,
-		`Linearizable at 9, partition 2, replica 0, event 0, false "an append stores each message once"`,
 		`OffsetUnique at 40, partition 0, replica 0, event 0, true ""`,
 		`NoStuckReplica at 99, partition -1, replica 0, event 0, false ""`,
+		`Linearizable at 9, partition 2, replica 0, event 0, false "an append stores each message once"`,
+		`TraceAccepted at 5, partition 1, replica 2, event 2, false ""`,
 	}, got)
+}
+
+// The run violates two properties in the same millisecond.
+func TestPageLeadsWithTheSweepsViolation(t *testing.T) {
+	r, err := run.Run(t.Context(), run.Settings{Seed: 17, Faults: "all", Defect: "duplicate-purge-wipes"})
+	require.NoError(t, err)
+	dir := t.TempDir()
+	require.NoError(t, r.Write(dir))
+	page, err := Page([]string{dir})
+	require.NoError(t, err)
+	first, _ := r.Red()
+	require.Equal(t, "RetryIdempotent", first)
+	require.Equal(t, first, page.Runs[0].Property)
+	require.Equal(t, first, page.Runs[0].Violations[0].Property)
 }
 
 func TestSameSeedGivesTheSamePage(t *testing.T) {

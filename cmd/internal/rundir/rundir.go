@@ -71,6 +71,11 @@ func Write(_ context.Context, dir string, r *run.Result) error {
 	if err := r.Write(dir); err != nil {
 		return fmt.Errorf("run: %w", err)
 	}
+	return WriteReport(dir)
+}
+
+// WriteReport adds ReportFile to the directory of a run.
+func WriteReport(dir string) error {
 	page, err := Page([]string{dir})
 	if err != nil {
 		return err

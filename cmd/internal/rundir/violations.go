@@ -1,7 +1,6 @@
 package rundir
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
@@ -24,15 +23,12 @@ var (
 	traceReason   = regexp.MustCompile(`^line (\d+) of `)
 )
 
-// violations returns the first violation of each property, the earliest first. One
+// violations returns the first violation of each property, in the terminal's order. One
 // without a time, such as a stuck replica, is placed at the end of the run.
 func (r *Run) violations() []report.Violation {
 	s := &r.record.Settings
 	var out []report.Violation
-	for _, x := range r.record.Results {
-		if x.Verdict != verdict.Fail {
-			continue
-		}
+	for _, x := range r.record.Failures() {
 		v := report.Violation{
 			Property: x.Property, Reason: text.Reason(x.Property, x.Reason), Replay: r.record.ReplayOf(x.Property),
 			Expected: guarantee.Listed(guarantee.SubjectOf(s), x.Property), At: r.record.Millis, Partition: report.AnyPartition,
@@ -41,8 +37,7 @@ func (r *Run) violations() []report.Violation {
 		switch {
 		case i >= 0:
 			seen := r.record.Violations[i]
-			v.Reason = text.Reason(x.Property, seen.String())
-			v.At, v.Partition, v.Replica, v.Answered = seen.At, int(seen.Partition), seen.Replica, seen.Replica == 0
+			v.At, v.Partition, v.Replica, v.Answered = seen.At, int(seen.Partition), seen.Replica, seen.Replica == 0 && !seen.Cluster
 		case x.Property == run.TraceAccepted:
 			r.placeInTrace(&v)
 		case len(x.Shown) > 0:
@@ -50,7 +45,6 @@ func (r *Run) violations() []report.Violation {
 		}
 		out = append(out, v)
 	}
-	slices.SortStableFunc(out, func(a, b report.Violation) int { return cmp.Compare(a.At, b.At) })
 	return out
 }
 

@@ -14,26 +14,12 @@ import (
 
 	"purgelab/cmd/internal/atomicfile"
 	"purgelab/impl/defect"
-	"purgelab/linearizability/run"
 	"purgelab/traces/behaviours"
 	"purgelab/traces/models"
 	"purgelab/traces/replay"
 	"purgelab/traces/tlc"
 	"purgelab/traces/vectors"
 )
-
-// Generate executes one run and writes its trace into dir.
-func Generate(ctx context.Context, s run.Settings, dir string) (file string, events int, err error) {
-	r, err := run.Run(ctx, s)
-	if err != nil {
-		return "", 0, fmt.Errorf("seed %d: %w", s.Seed, err)
-	}
-	if err := ctx.Err(); err != nil {
-		return "", 0, err
-	}
-	file = filepath.Join(dir, fmt.Sprintf("trace-%d.ndjson", s.Seed))
-	return file, len(r.Trace), atomicfile.Write(file, r.WriteTrace)
-}
 
 // Selection says which behaviours of a TLA+ model to write to files: random ones, or a set that takes
 // every transition.

@@ -1,0 +1,71 @@
+package effects
+
+import (
+	"fmt"
+	"strings"
+
+	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run"
+)
+
+// Situation is one of the four situations of run.Coverage, ready for printing.
+type Situation struct {
+	Name  string
+	Count int
+	// Counted says what Count counts, and Remedy which flags would make it positive.
+	Counted, Remedy string
+}
+
+// Situations describes the coverage of runs with the settings s.
+func Situations(s *run.Settings, c run.Coverage) []Situation {
+	var aimed, transfer []string
+	if s.Faults != string(faults.Aimed) && (s.Faults != "" || !s.Explore) {
+		aimed = []string{"--faults aimed"}
+	}
+	if s.Replicas == 1 {
+		transfer = append(transfer, "--replicas 3")
+	}
+	if s.CompactOps == 0 || s.CompactOps > shortJournal {
+		transfer = append(transfer, fmt.Sprintf("--compact-ops %d", shortJournal))
+	}
+	var retry []string
+	if !strings.Contains(s.Tune, "purge-retries=") || strings.Contains(s.Tune, "purge-retries=0") {
+		retry = append(retry, "--tune purge-retries=50")
+	}
+	if s.PurgeAck == "accepted" {
+		retry = append(retry, "--purge-ack applied")
+	}
+	remedy := func(flags []string) string {
+		switch {
+		case s.Workload != "" && (c.Purges == 0 || len(flags) == 0):
+			return "another --workload"
+		case c.Purges == 0 && strings.Contains(s.Tune, "omit-requests=1"):
+			return "--tune omit-requests=0"
+		case len(flags) == 0:
+			return fmt.Sprintf("--ops %d", max(1000, 2*s.Ops))
+		}
+		return strings.Join(flags, " ")
+	}
+	return []Situation{
+		{"purge", c.Purges, "purges that removed messages", remedy(nil)},
+		{"retry", c.Retries, "retries of a purge after a fresh append", remedy(retry)},
+		{"recovery", c.Recoveries, "recoveries in the middle of a purge", remedy(aimed)},
+		{"state transfer", c.Installs, "snapshots installed across a purge", remedy(append(transfer, aimed...))},
+	}
+}
+
+// shortJournal is a value of --compact-ops with which a replica soon needs a snapshot.
+const shortJournal = 6
+
+// Tested describes the coverage of one run in one line.
+func Tested(s *run.Settings, c run.Coverage) string {
+	var parts []string
+	for _, x := range Situations(s, c) {
+		if x.Count > 0 {
+			parts = append(parts, fmt.Sprintf("%s %d", x.Name, x.Count))
+		} else {
+			parts = append(parts, fmt.Sprintf("%s not tested (try %s)", x.Name, x.Remedy))
+		}
+	}
+	return strings.Join(parts, ", ")
+}

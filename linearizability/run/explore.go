@@ -1,0 +1,145 @@
+package run
+
+import (
+	"cmp"
+	"slices"
+
+	"purgelab/impl/replica"
+	"purgelab/linearizability/faults"
+)
+
+// DefaultSeeds is the number of seeds of the default sweep, which runs them with Settings.Explore.
+const DefaultSeeds = 3000
+
+// exploredFaults are the fault classes of the explored runs that do not use faults.Aimed.
+var exploredFaults = slices.Concat(variedFaults, faults.Matrix[1:])
+
+// exploredTuning replaces the values from which Vary draws these parameters. Fast elections and small
+// messages make a run cheap, and frequent purges with few keys make its requests conflict.
+var exploredTuning = map[string][]int{
+	"election-ticks":  {10, 10, 10, 10, 15, 0},
+	"fsync-ms":        {0, 0, 0, 0, 0, 0, 8, 20},
+	"disk-work-ms":    {0, 0, 0, 0, 1, 3},
+	"power-probes":    {0, 0, 1},
+	"payload-bytes":   append(make([]int, 60), 600, 600, 600, 1<<14),
+	"bookmark-weight": {0, 0, 0, 3, 3, 10},
+	"keys":            {1, 2, 2, 2, 3, 0},
+	"plane-commands":  {0, 0, 0, 0, 0, 0, 0, 50},
+	"full-disks":      {0, 0, 0, 0, 0, 0, 10, 30},
+	"failing-steps":   {0, 0, 0, 3},
+	"repairs":         {0, 0, 0, 0, 0, 0, 1, 3},
+	"late-entries":    {0, 1},
+	"journal-bytes":   {0, 256},
+	"plane-heartbeat": {3, 3, 3, 3, 3, 0},
+	"think-ms":        {0, 0, 60},
+	"fill-first":      {0, 1, 1, 1},
+	"purge-weight":    {0, 0, 2, 3},
+	"omit-requests":   {0, 0, 1},
+	"purge-retries":   {0, 0, 20, 40},
+	"read-back":       {0, 1, 1, 1},
+}
+
+// explored returns a copy of s in which the seed has made the choices in which Explore differs from
+// Vary. None of them depends on s.Defect.
+func (s *Settings) explored() Settings {
+	d := *s
+	choose(s, "design", &d.Design, s.exploredDesigns()...)
+	if d.rejoins() {
+		choose(s, "variant", &d.Variant, AnyVariant)
+	} else {
+		d.exploreResetRecord()
+	}
+	if !d.planned() {
+		if !d.rejoins() && !d.volatile() { // these classes aim at the steps and the records of reset-record
+			choose(s, "reset-faults", (*faults.Class)(&d.Faults), faults.Cleanup, faults.Cleanup, faults.Damaged, "", "", "", "", "", "", "", "", "")
+		}
+		choose(s, "replicas", &d.Replicas, 1, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5)
+		choose(s, "aimed", (*faults.Class)(&d.Faults), faults.Aimed, faults.Aimed, faults.Aimed, "")
+		choose(s, "faults", (*faults.Class)(&d.Faults), exploredFaults...)
+	}
+	if d.Script == nil {
+		choose(s, "clients", &d.Clients, 1, 2, 3, 3, 3, maxClientsWithIncarnations, maxClientsWithIncarnations, 0)
+		if d.Replicas == 1 { // its operations cost a third
+			choose(s, "ops", &d.Ops, 150, 200, 300)
+		}
+		choose(s, "ops", &d.Ops, 60, 100, 100, 150)
+	}
+	if !s.fixed("compact-ops") {
+		choose(s, "short-journal", &d.CompactOps, 0, 0, 4, compactOps) // 0 leaves the choice to Vary
+	}
+	return d
+}
+
+// exploredDesigns returns the designs that are compatible with the settings that the user fixed, and
+// have no expected violation with them. A design that is listed twice is chosen twice as often.
+func (s *Settings) exploredDesigns() []string {
+	designs := []string{"ordered", "ordered", "ordered", "ordered"}
+	if s.inPlace() {
+		return designs
+	}
+	if s.PurgeAck == "" || s.PurgeAck == "applied" {
+		designs = append(designs, "advance", "advance")
+	}
+	replicated := s.Messages == "replicated" || s.Bookmarks == "replicated"
+	mixed := replicated && (s.Messages == "persisted" || s.Bookmarks == "persisted")
+	if s.Replicas <= 1 && s.Positions != "bare" && !s.planned() && !mixed && (!replicated || !s.recreates()) {
+		designs = append(designs, "reset-record", "reset-record")
+	}
+	return designs
+}
+
+// exploreResetRecord chooses settings in which the design reset-record has no expected violation: one
+// replica, one policy for messages and bookmarks, keep-floor only if that is persisted, and never
+// retry-sync.
+func (s *Settings) exploreResetRecord() {
+	if !s.planned() {
+		choose(s, "replicas", &s.Replicas, 1)
+	}
+	policy := cmp.Or(s.Messages, s.Bookmarks)
+	if variants, _ := replica.ParseVariants(s.Variant); s.planned() || s.recreates() || variants.KeepFloor {
+		choose(s, "policy", &policy, "persisted")
+	}
+	choose(s, "policy", &policy, "persisted", "persisted", "persisted", "persisted", "replicated")
+	s.Messages, s.Bookmarks = cmp.Or(s.Messages, policy), cmp.Or(s.Bookmarks, policy)
+
+	variants := []string{"", "", "", "tagged-bookmarks"}
+	if !s.volatile() {
+		variants = append(variants, "keep-floor")
+	}
+	if s.Variant == AnyVariant {
+		s.Variant = ""
+	}
+	choose(s, "variant", &s.Variant, variants...)
+}
+
+// narrowExplored fills in what the user's settings imply for every seed, so that the sweep's own settings
+// say which violations are expected.
+func (s *Settings) narrowExplored() {
+	if variants, _ := replica.ParseVariants(s.Variant); s.Design == "" && variants.Check(replica.Ordered) != nil {
+		s.Design = "reset-record"
+	}
+	if !s.rejoins() && s.Replicas == 0 && !s.planned() {
+		s.Replicas = 1
+	}
+}
+
+// recreates reports whether the user's settings or workload recreate a partition.
+func (s *Settings) recreates() bool {
+	return s.Recreate > 0 || s.Script != nil && s.Script.Recreations() > 0
+}
+
+// target describes the run's cluster to the fault class that aims at its steps.
+func (s *Settings) target() faults.Target {
+	t := faults.Target{Replicas: s.Replicas, Compacts: s.CompactOps > 0, Unsynced: s.Messages == "replicated" || s.Bookmarks == "replicated"}
+	switch {
+	case s.Design == "advance":
+		t.Steps = []string{"checkpoint", "checkpoint.record", "segment", "segment.reclaim", "journal.compact"}
+	case s.Design == "reset-record":
+		t.Steps = []string{"purge.frontier", "purge.segment", "purge.reset", "purge.bookmark.unlink", "purge.bookmark.dirsync", "purge.gen"}
+	case s.inPlace():
+		t.Steps = []string{"purge.begin", "purge.segment", "purge.bookmark", "purge.switch", "purge.complete"}
+	default:
+		t.Steps = []string{"purge.begin", "purge.switch", "purge.switch.checkpoint", "purge.complete", "purge.reclaim"}
+	}
+	return t
+}

@@ -1,0 +1,129 @@
+package run
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/impl/sim"
+	"purgelab/impl/transfer"
+	"purgelab/linearizability/faults"
+	"purgelab/linearizability/suite"
+)
+
+func TestExploreDrawsEveryDesignWhateverTheDefect(t *testing.T) {
+	drawn := map[string]bool{}
+	for seed := range uint64(200) {
+		s, broken := Settings{Seed: seed, Explore: true}, Settings{Seed: seed, Explore: true, Defect: "held-dropped"}
+		require.NoError(t, s.Draw())
+		require.NoError(t, broken.Draw())
+		broken.Defect = ""
+		require.Equal(t, s, broken)
+		drawn[s.Design+" "+s.Variant] = true
+	}
+	require.Equal(t, []string{
+		"advance ", "ordered ", "ordered in-place", "reset-record ", "reset-record keep-floor", "reset-record tagged-bookmarks",
+	}, slices.Sorted(maps.Keys(drawn)))
+}
+
+// Every seed chooses valid settings that keep those of the user and have no expected violation.
+func TestExploreKeepsFixedSettings(t *testing.T) {
+	for _, fixed := range []Settings{
+		{}, {Replicas: 3}, {Replicas: 1}, {Design: "reset-record"}, {Design: "advance"}, {PurgeAck: "mixed"},
+		{Variant: "keep-floor"}, {Variant: "in-place"}, {Messages: "replicated"}, {Messages: "replicated", Bookmarks: "persisted"},
+		{Recreate: 1}, {Recreate: 1, Bookmarks: "replicated"}, {Faults: "none"}, {Fixed: "compact-ops"}, {Ops: 7, Clients: 5},
+		{Plan: &faults.Plan{}},
+	} {
+		fixed.Explore = true
+		require.NoError(t, fixed.Complete())
+		for seed := range uint64(100) {
+			s := fixed
+			s.Seed = seed
+			require.NoError(t, s.Draw())
+			if s.Design == "reset-record" {
+				require.True(t, s.Replicas == 1 && s.Messages == s.Bookmarks && !(s.volatile() && s.Variant == "keep-floor"), s.Replay())
+			}
+			s.Vary, s.Fixed = true, fixed.Fixed // so that Flags lists defaults too
+			flags := s.Flags()
+			for pair := range slices.Chunk(fixed.Flags()[1:], 2) {
+				require.Equal(t, pair[1], flags[slices.Index(flags, pair[0])+1], pair[0])
+			}
+		}
+	}
+}
+
+// The first seeds of the default sweep pass, and reach the rare situations that Policies requires.
+func TestExploredRunsPass(t *testing.T) {
+	suite.Integration(t)
+	last, required := uint64(200), wholeLogEffects
+	if suite.Exhaustive() {
+		last, required = 20_000, slices.Concat(required, compactedLogEffects())
+	}
+	sum, err := (&Sweep{Settings: Settings{Explore: true}, From: 1, To: last}).Run(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, slices.Concat(sum.Reds, sum.Undecided))
+	c := sum.Coverage
+	require.Greater(t, min(c.Purges, c.Retries, c.Recoveries, c.Installs), sum.Runs/5, "%+v", c)
+	sum.Effects.Each(func(name string, n int) {
+		require.False(t, n == 0 && slices.Contains(required, name), "never reached: %s", name)
+	})
+}
+
+func TestLateEntriesOvertakeSnapshots(t *testing.T) {
+	obsolete := func(tune string) int {
+		plan := &faults.Plan{Faults: []faults.Fault{{At: 900, For: 150, Kind: faults.Partition, Replicas: []int{1}}}}
+		sum, err := (&Sweep{Settings: Settings{Plan: plan, CompactOps: 4, Tune: tune}, From: 1, To: 10}).Run(t.Context())
+		require.NoError(t, err)
+		require.Empty(t, sum.Reds)
+		if refused := sum.Effects.Moves.Refused; refused != nil {
+			return refused[slices.Index(transfer.Reasons, transfer.NotAbove)]
+		}
+		return 0
+	}
+	require.Greater(t, obsolete("late-entries=1"), obsolete(""))
+}
+
+func TestExploredRegressions(t *testing.T) {
+	diskFault := func(at, lasts int64, rule string, replicas ...int) faults.Fault {
+		return faults.Fault{At: at, For: lasts, Kind: faults.DiskFault, Replicas: replicas, Rule: rule}
+	}
+	for name, s := range map[string]Settings{
+		"a poll opens a segment that a reset has unlinked": {
+			Seed: 58, Replicas: 1, Design: "reset-record", Faults: "process", Tune: "checkpoint-ops=1,segment-bytes=64",
+		},
+		"a clean shutdown precedes the power loss that restarts op numbers": {
+			Seed: 1, Replicas: 1, Design: "reset-record", Messages: "replicated", Bookmarks: "replicated", Ops: 1000,
+			Faults: "power", Tune: "clean-shutdown=1",
+		},
+		"two resets overtake the same appends": {
+			Seed: 1864, Replicas: 1, Design: "reset-record", Variant: "tagged-bookmarks", Clients: 8, PurgeAck: "mixed",
+			Tune: "write-buffer=100,preallocate=1,fsync-ms=20,clock-skew-ms=2000,clock-drift=30,election-ticks=10,checkpoint-ops=1," +
+				"segment-bytes=65536,bookmark-weight=3,keys=2,prompt-removal=1,plane-heartbeat=3,think-ms=60,fill-first=1," +
+				"omit-requests=1,purge-retries=20,read-back=1",
+			Plan: &faults.Plan{Network: sim.Network{Duplicate: 0.05}, Faults: []faults.Fault{
+				{At: 195, For: 3, Kind: faults.CrashAt, Replicas: []int{1}, Label: "purge.bookmark.dirsync", Call: 6},
+				diskFault(494, 151, "fail-after label=purge.reset nth=5", 1),
+			}},
+		},
+		"a transfer of leadership fails during joint consensus": {
+			Seed: 340, Partitions: 3, Messages: "replicated", Bookmarks: "replicated", Variant: "in-place", Clients: 2, Ops: 100,
+			PurgeAck: "accepted", CompactOps: 6,
+			Tune: "async-fsync=1,write-buffer=65536,disk-work-ms=1,clock-skew-ms=3600000,clock-drift=5,sessions=3,segment-bytes=128," +
+				"journal-bytes=256,bookmark-slack=1,keys=2,full-disks=10,transfer-crashes=3,purge-weight=3,purge-retries=40," +
+				"read-back=1,producers=70,stray-requests=5,topic-commands=1",
+			Plan: &faults.Plan{Faults: []faults.Fault{
+				diskFault(265, 226, "fail-before label=purge.complete nth=4 times=0", 3),
+				{At: 491, For: 2, Kind: faults.PowerLoss, Replicas: []int{3}},
+				diskFault(717, 200, "fail-before label=purge.reclaim times=2", 3, 2, 1),
+				diskFault(982, 200, "fail-after label=replica nth=3", 3, 2, 1),
+				{At: 1194, For: 30, Kind: faults.Elect, Replicas: []int{3}},
+				diskFault(1369, 200, "fail-before label=checkpoint.record nth=2 times=2", 1, 3, 2),
+				{At: 1647, For: 30, Kind: faults.Elect, Replicas: []int{1}},
+			}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) { requirePass(t, s) })
+	}
+}
