@@ -8,10 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/sim"
-	"purgelab/linearizability/run"
-	"purgelab/linearizability/teeth"
-	"purgelab/linearizability/verdict"
 )
 
 func newDefectsCmd() *cobra.Command {
@@ -66,20 +62,6 @@ func printDefects(w io.Writer) error {
 		}
 	}
 	return tw.Flush()
-}
-
-// warnUncaught explains a pass with a defect switched on, and prints a command that shows the defect.
-func warnUncaught(cmd *cobra.Command, s *run.Settings, v verdict.Verdict, e *sim.Effects) {
-	if s.Defect == "" || v != verdict.Pass {
-		return
-	}
-	list, err := teeth.Select(teeth.Table, []string{s.Defect})
-	if err != nil {
-		return
-	}
-	t, w := &list[0], cmd.ErrOrStderr()
-	fmt.Fprintf(w, "purgelab: defect %s was not caught: %s\n", t.Name, t.WhyUncaught(s, e))
-	fmt.Fprintf(w, "purgelab: this command shows it: %s\n", t.Example())
 }
 
 // addDefect gives a command the flag --defect. The empty name selects no defect.

@@ -6,8 +6,8 @@
 // that enforces the rule, and the correct path calls it through a one-line hook
 // whose name begins with "defect". A hook costs one comparison when the defect is off.
 //
-// To add a defect, add its switch here and a row to linearizability/teeth/table.go, with a seed in
-// example.go beside it. Then update the two stored tables, from the repository root:
+// To add a defect, add its switch here and a row to linearizability/teeth/table.go, and a command to
+// cmd/purgelab/uncaught.go. Then update the two stored tables, from the repository root:
 //
 //	purgelab teeth NAME --out linearizability/teeth/testdata/matrix.md
 //	purgelab minimize --defects linearizability/minimize/testdata/defects.md NAME

@@ -10,7 +10,6 @@
 //	spec.go       spec layer: check the model that has the defect
 //	scenario.go   scenario layer: run the scenarios that name the defect
 //	reasons.go    how the history checker must classify each defect
-//	example.go    a command that shows each defect
 //	matrix.go     all layers together: the matrix of defects and layers
 //	print.go      the matrix as text; markdown.go, as a page
 //
