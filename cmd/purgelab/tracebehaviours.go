@@ -40,7 +40,7 @@ these files on the implementation. In the manual, docs/traces.md describes the f
 It converts TLC's counterexample into a scenario, tlc-<defect>.txt, runs the scenario
 with and without the defect of the same name, and validates the resulting traces.`,
 		Example: "  purgelab trace behaviours --vectors purge --out out/vectors\n" +
-			"  purgelab trace behaviours --model sim-ordered --count 100 --seed 7 --out out/behaviours\n" +
+			"  purgelab trace behaviours --model sim-ordered-long --count 100 --seed 7 --out out/behaviours\n" +
 			"  purgelab trace behaviours --model sim-ordered --cover --out out/behaviours\n" +
 			"  purgelab trace behaviours --model defect-marker-no-dirsync --counterexample --out out/behaviours",
 		Args: cobra.NoArgs,
@@ -70,7 +70,7 @@ with and without the defect of the same name, and validates the resulting traces
 	f.StringVar(&o.vectors, "vectors", "", "write this `suite` of test vectors: purge or delete-records")
 	f.StringVar(&o.model, "model", "", "`name` of the model")
 	f.IntVar(&o.Count, "count", 0, "number of random behaviours")
-	f.IntVar(&o.Steps, "steps", 30, "maximum number of actions in a random behaviour")
+	f.IntVar(&o.Steps, "steps", 30, "maximum number of actions in a random behaviour; if not set, a sampled model uses its own")
 	f.Int64Var(&o.Seed, "seed", 1, "seed for random behaviours")
 	f.BoolVar(&o.Cover, "cover", false, "cover every transition of the model")
 	f.BoolVar(&o.counterexample, "counterexample", false, "convert the model's counterexample into a scenario")
@@ -87,6 +87,9 @@ func writeBehaviours(cmd *cobra.Command, o behavioursFlags) error {
 	m, err := o.selectModel(list)
 	if err != nil {
 		return usageError("--model: %w", err)
+	}
+	if m.Steps > 0 && !cmd.Flags().Changed("steps") {
+		o.Steps = m.Steps
 	}
 	tool, err := locateTLC(cmd)
 	if err != nil {

@@ -30,7 +30,7 @@ step falls at one of its disk calls, not at each in turn.
 
 Exit codes: 0 the states agree, 1 they differ, 2 undecided, 3 bad usage or a
 malformed file.`,
-		Example: "  purgelab trace replay out/behaviours/sim-ordered-7.ndjson",
+		Example: "  purgelab trace replay out/behaviours/sim-ordered-long-7.ndjson",
 		Args:    someOf("FILE"),
 		RunE: func(cmd *cobra.Command, files []string) error {
 			defects, err := defect.Parse(chosen.value)

@@ -167,33 +167,16 @@ Track ==
                [] rep'[r] # rep[r] /\ ~Begun -> 0
                [] OTHER -> still[r]]
 
-(* The weight of a step in random simulation. A model substitutes DrawnLots,
-   which favours growing and applying the log, and purges that remove something. *)
-Lots == 1
-
-Holding(r) == rep[r].end > rep[r].start
-Marking(r) == \E k \in Keys : rep[r].bm[k].o # -1
-
-DrawnLots ==
-    LET a == last'.a IN
-    CASE a = "Commit" -> 16
-      [] a \in Applying -> IF InPlace /\ a = "PurgeComplete" THEN 2 ELSE 8
-      [] a = "Reconcile" -> IF \E r \in Replicas : Marking(r) THEN 16 ELSE 4
-      [] a = "Propose" ->
-            CASE last'.o.k = "append" -> 6
-              [] last'.o.k \in {"commit", "store"} -> IF \E r \in Replicas : Holding(r) THEN 6 ELSE 1
-              [] OTHER -> 1
-      [] a = "RequestPurge" -> IF \E r \in Replicas : Marking(r) THEN 4 ELSE 1
-      [] a = "Boot" -> 4
-      [] a \in {"ProcessCrash", "PowerLoss"} /\ Cleaning(last'.r) -> 3
-      [] OTHER -> 1
-
 SimStep ==
     /\ \/ Next
        \/ \E r \in Replicas : BecomeLeader(r, Len(log) - commit)
        \/ \E r \in Replicas : BecomeLeader(r, held[r] - commit)
     /\ Drivable
-    /\ \E lot \in 1 .. Lots : Track
+    /\ Track
+
+(* For SIMWeights: a purge would remove something. *)
+HasMessages ==
+    \E n \in DOMAIN log : log[n].k = "append" /\ \A m \in n .. Len(log) : log[m].k \notin {"purge", "advance"}
 
 (* Prints each state that TLC continues from, for the generator of behaviours. *)
 Taken == TRUE

@@ -92,10 +92,13 @@ func explore(ctx context.Context, tool tlc.Tool, spec string, m models.Model, o 
 		return fmt.Errorf("behaviours: model %s: %w", m.Name, err)
 	}
 	module := fmt.Sprintf(printing, strings.TrimSuffix(m.Module, ".tla"), state)
+	text := string(cfg) + "\nCONSTANT Taken <- PrintFrom\n" + more
+	if drawnModule, drawnCfg, ok := withWeights(spec, m.Module, string(cfg)); ok && o.Simulate > 0 {
+		module, text = drawnModule, drawnCfg
+	}
 	if err := os.WriteFile(filepath.Join(dir, "Behaviours.tla"), []byte(module), 0o666); err != nil {
 		return fmt.Errorf("behaviours: %w", err)
 	}
-	text := string(cfg) + "\nCONSTANT Taken <- PrintFrom\n" + more
 	if err := os.WriteFile(filepath.Join(dir, "Behaviours.cfg"), []byte(text), 0o666); err != nil {
 		return fmt.Errorf("behaviours: %w", err)
 	}
