@@ -81,7 +81,7 @@ var errDiffers = errors.New("the implementation differs from the specification")
 // after each behaviour. A test vector counts as one behaviour. An error means that the file is unreadable
 // or that ctx has ended.
 func Replay(ctx context.Context, file string, defects defect.Set, step func()) (Replayed, error) {
-	if strings.HasSuffix(file, vectors.Extension) {
+	if strings.HasSuffix(strings.ToLower(file), vectors.Extension) {
 		defer step()
 		return replayVector(ctx, file, defects)
 	}
