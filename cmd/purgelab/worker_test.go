@@ -116,7 +116,7 @@ func sweepFiles(t *testing.T, dir string) map[string]string {
 func TestQueueSurvivesKills(t *testing.T) {
 	suite.Integration(t)
 	t.Parallel()
-	args := []string{"purgelab", "sweep", "--seeds", "1..350", "--vary", "--ops", "25", "--defect", "marker-no-dirsync", "--out", "out"}
+	args := []string{"purgelab", "sweep", "--seeds", "1..350", "--explore", "--ops", "25", "--defect", "marker-no-dirsync", "--out", "out"}
 	localDir, dir, store := t.TempDir(), t.TempDir(), t.TempDir()
 	local := startChild(t, localDir, nil, args...)
 	url, startServer := natsProcess(t)
