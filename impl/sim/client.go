@@ -386,14 +386,16 @@ func (c *Cluster) deliverAnswer(id int, slot int32) {
 	c.finish(cl, call, Answered, a.reply)
 }
 
-// GiveUp makes clients abandon all their open calls to partition p.
+// GiveUp makes clients abandon all their open calls to partition p. That includes calls to the deleted
+// partitions of the same name, because the replicas of p would have to refuse them.
 func (c *Cluster) GiveUp(p int) {
+	needsP := func(h op.Partition) bool { return int(h) <= p && c.shards[h].partition == c.shards[p].partition }
 	for i := range c.clients {
 		cl := &c.clients[i]
 		switch cl.state {
 		case asking, waiting, pausing:
 			// A recreation waits for the metadata plane, not for the partition.
-			if call := cl.current(); call != nil && int(call.Request.Partition) == p && cl.order.Renew == NoRenewal {
+			if call := cl.current(); call != nil && needsP(call.Request.Partition) && cl.order.Renew == NoRenewal {
 				c.giveUp(cl)
 			}
 		}

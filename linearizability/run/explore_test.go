@@ -97,6 +97,10 @@ func TestExploredRegressions(t *testing.T) {
 			Seed: 1, Replicas: 1, Design: "reset-record", Messages: "replicated", Bookmarks: "replicated", Ops: 1000,
 			Faults: "power", Tune: "clean-shutdown=1",
 		},
+		"a request names a deleted partition whose successor has stopped on corruption": {
+			Seed: 10218, Replicas: 1, Design: "reset-record", Clients: 8, Ops: 150, Faults: "damaged-record", Recreate: 2, CompactOps: 8, Hold: true,
+			Tune: "write-buffer=100,clock-drift=5,election-ticks=15,journal-bytes=256,keys=2,prompt-removal=1,fill-first=1,purge-retries=40",
+		},
 		"two resets overtake the same appends": {
 			Seed: 1864, Replicas: 1, Design: "reset-record", Variant: "tagged-bookmarks", Clients: 8, PurgeAck: "mixed",
 			Tune: "write-buffer=100,preallocate=1,fsync-ms=20,clock-skew-ms=2000,clock-drift=30,election-ticks=10,checkpoint-ops=1," +
