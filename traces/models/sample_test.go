@@ -40,18 +40,21 @@ func TestSampleFindsAndShortens(t *testing.T) {
 	for _, c := range []struct {
 		name, model, file string
 		edits             []string
+		seed              int64
 		lastAction        string
 		mostStates        int
 	}{
 		{"a boot raises a bookmark to the start", "random-advance", "Advance.tla",
-			[]string{"o |-> mine[Len(mine)].o]", "o |-> IF mine[Len(mine)].o = -1 THEN -1 ELSE Max(mine[Len(mine)].o, disk.ckpt.start - 1)]"}, "Boot", 9},
+			[]string{"o |-> mine[Len(mine)].o]", "o |-> IF mine[Len(mine)].o = -1 THEN -1 ELSE Max(mine[Len(mine)].o, disk.ckpt.start - 1)]"}, 1, "Boot", 9},
 		{"a refused purge runs when it is retried", "random-ordered", "Ordered.tla",
-			[]string{"g > mem.settled", "g > mem.gen", "g <= mem.settled", "g <= mem.gen"}, "PurgeComplete", 6},
+			[]string{"g > mem.settled", "g > mem.gen", "g <= mem.settled", "g <= mem.gen"}, 1, "PurgeComplete", 6},
 		{"a stale read, which violates only an action property", "random-ordered", "Ordered.tla",
-			[]string{"    /\\ mem.applied = Len(log)\n", ""}, "Answer", 9},
+			[]string{"    /\\ mem.applied = Len(log)\n", ""}, 2, "Answer", 5},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			o := checkOne(t.Context(), findTLC(t), modelNamed(t, c.model), Options{Dir: editedSpec(t, c.file, c.edits...), Shorten: true})
+			m := modelNamed(t, c.model)
+			m.Seed = c.seed
+			o := checkOne(t.Context(), findTLC(t), m, Options{Dir: editedSpec(t, c.file, c.edits...), Shorten: true})
 			require.Equal(t, tlc.Fail, o.Verdict, o.Problem)
 			trace := o.Result.Trace
 			require.LessOrEqual(t, len(trace), c.mostStates, tlc.Table(trace))

@@ -28,7 +28,8 @@ ShortenWithout(best, omitted) ==
 (* Search state s at the start of the next behaviour. *)
 ShortenRestart(s) ==
     IF s.pass \notin DOMAIN ShortenPasses THEN [s EXCEPT !.taken = <<>>, !.rest = s.best]
-    ELSE IF s.at >= Len(s.best) THEN [s EXCEPT !.pass = @ + 1, !.at = 0, !.rest = <<>>]
+    ELSE IF s.at >= Len(s.best)
+    THEN [s EXCEPT !.pass = @ + 1, !.at = 0, !.rest = IF s.pass = Len(ShortenPasses) THEN s.best ELSE <<>>]
     ELSE LET omitted == ShortenOmitted(s.best, ShortenPasses[s.pass], s.at + 1)
          IN [s EXCEPT !.at = @ + 1, !.taken = <<>>,
                       !.rest = IF \E j \in omitted : j <= s.at THEN <<>> ELSE ShortenWithout(s.best, omitted)]
