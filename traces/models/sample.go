@@ -71,9 +71,13 @@ func (s *Sample) count(line string) bool {
 	return true
 }
 
+// shortSampleSeconds is shortSeconds for a simulation, which keeps no states and often ends early.
+const shortSampleSeconds = 60
+
 // simulate checks random behaviours of model m. It uses one worker, so that the seed determines them.
 func simulate(ctx context.Context, tool tlc.Tool, m Model, o tlc.Options, shortened bool) (*tlc.Result, *Sample, error) {
 	o.Simulate, o.Depth, o.Seed, o.Workers, o.Coverage = m.Count, m.Steps, m.Seed, 1, false
+	o.Short = m.Seconds <= shortSampleSeconds
 	sample := &Sample{Behaviours: m.Count, Length: m.Steps, Seed: m.Seed}
 	names, err := m.Names(o.Dir)
 	if err != nil {
