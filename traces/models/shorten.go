@@ -33,7 +33,8 @@ func shorten(ctx context.Context, tool tlc.Tool, o tlc.Options, res *tlc.Result)
 ShortenInvariant == ShortenInit(last) /\ (%s \/ ShortenFound(last))
 ShortenAction == [][(%s) \/ ShortenFound(last)]_last
 `, shortening, invariant, action),
-		config:         "CONSTANTS ChooseStep <- ShortenChoose Scripted <- ShortenScripted INVARIANT ShortenInvariant PROPERTY ShortenAction",
+		config: "CONSTANTS ChooseStep <- ShortenChoose Scripted <- ShortenScripted\n" +
+			"CONSTRAINT ShortenGoesOn INVARIANT ShortenInvariant PROPERTY ShortenAction",
 		dropProperties: true,
 	})
 	if err != nil || !strings.HasPrefix(short.Property, "Shorten") || len(short.Trace) == 0 || len(short.Trace) >= len(res.Trace) {

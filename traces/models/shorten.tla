@@ -80,3 +80,11 @@ ShortenFound(label) ==
                      [s EXCEPT !.pass = IF @ = 0 THEN 1 ELSE @, !.at = IF @ = 0 THEN 0 ELSE @ - 1,
                                !.best = s.taken, !.rest = <<>>, !.ops = values("o"), !.reads = values("q"),
                                !.faults = IF begins = {} THEN {"crash"} ELSE {"crash", "incarnation"}])
+
+(* A replay ends with its script, or with a violation: the next-state action may have
+   no value in such a state. *)
+ShortenGoesOn ==
+    \/ last.a = "Init"
+    \/ TLCGet(ShortenRegister).pass \notin DOMAIN ShortenPasses
+    \/ TLCGet(ShortenRegister).rest # <<>>
+    \/ TLCSet(LevelRegister, 1) /\ FALSE
