@@ -58,7 +58,7 @@ func outcomes(of map[string]Finding, o Outcome) []string {
 }
 
 func TestModels(t *testing.T) {
-	suite.Integration(t)
+	suite.Nightly(t) // TLC explores a dozen models whole
 	m := NewModels(tool(t), ModelOptions{Dir: specDir, Timeout: 5 * time.Minute})
 
 	// A single ordered replica survives crashes during recovery. Bare positions cause only

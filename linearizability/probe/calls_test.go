@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -209,24 +208,14 @@ func searchUntil(t *testing.T, x *Exhaustive, done func(*SweepResult) bool) *Swe
 	return r
 }
 
-// searchForScript requires a search to reproduce a script whose steps match a pattern. A bug can show in several
-// scripts, and the order in which those are shrunk depends on the timing of the batches.
+// searchForScript requires that the first script which a search reports has steps that match a pattern. With one
+// job, the order of the failures does not depend on the timing of the batches.
 func searchForScript(t *testing.T, x *Exhaustive, pattern string) {
-	scripts := func(r *SweepResult) (text string) {
-		for _, g := range r.Groups {
-			for _, s := range g.Scripts {
-				if s.Reproduced > 0 {
-					text += strings.Join(s.StepLines(), "\n") + "\n\n"
-				}
-			}
-		}
-		return text
-	}
-	wanted := regexp.MustCompile(pattern)
-	r := searchUntil(t, x, func(r *SweepResult) bool { return wanted.MatchString(scripts(r)) })
-	t.Log(scripts(r))
-	require.Regexp(t, wanted, scripts(r), r.Reason)
-	require.Equal(t, verdict.Fail, r.Verdict)
+	x.Jobs = 1
+	r := searchUntil(t, x, hasScript)
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+	require.True(t, r.Groups[0].Reproduced, "%v %v", titles(r.Groups), r.Warnings)
+	require.Regexp(t, pattern, strings.Join(r.Groups[0].Scripts[0].StepLines(), "\n"), titles(r.Groups))
 }
 
 func isReproduced(g *Group) bool { return g.Reproduced }
@@ -285,7 +274,7 @@ func TestFailedControlIsAFailure(t *testing.T) {
 	require.Positive(t, r.Scopes[0].Calls.Hidden)
 	require.NotContains(t, r.Groups[0].Outline, "error-call")
 
-	// The plainest fault that fails needs no call. Other harms do, and are shrunk at the same time.
+	// The plainest fault that fails needs no call.
 	searchForScript(t, searchCalls(t, isolatedTopics+neverSyncsNames, 2, "power-call"), `(?m)^power all`)
 }
 

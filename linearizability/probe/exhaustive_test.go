@@ -129,6 +129,7 @@ func TestExhaustiveFindsTheShortestScript(t *testing.T) {
 	for i, c := range cases {
 		probes[i] = exhaustiveMock(t, c.profile, c.quirks, c.steps)
 		probes[i].Nodes, probes[i].Faults, probes[i].Jobs = c.nodes, c.faults, 1
+		probes[i].ShrinkTimeout = time.Hour // so that the script does not depend on the machine's load
 	}
 	var group sync.WaitGroup
 	defer group.Wait()

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -48,6 +49,9 @@ func TestRunningBrokerKeepsItsData(t *testing.T) {
 
 	o := testOptions(t, "nats")
 	o.Addrs, o.TLS, o.Login = []string{addr}, secure, Login{User: "tester", Password: password}
+	if !suite.Exhaustive() { // a random workload can meet a race in NATS, and no other server has this login
+		o.Replay = workload(t, "append m1 m2 subject=a\npoll key=consumer-1 max=1 strategy=next\ncatch-up\npurge\ncatch-up\nappend m3 subject=a")
+	}
 	r := mustRun(t, o)
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
 	requireNotWritten(t, o.Out, password)

@@ -13,6 +13,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/judge"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"
@@ -27,6 +28,9 @@ func TestCases(t *testing.T) {
 		row := strings.Split(line, "\t")
 		t.Run(row[0], func(t *testing.T) {
 			t.Parallel()
+			if row[3] == "fail" && row[4] == "" { // the search for a cause runs until its limit
+				suite.Integration(t)
+			}
 			c := find(t, row[1], strings.Fields(strings.ReplaceAll(row[2], ",", " "))...)
 			h, err := c.Read("testdata/cases/"+row[0], foreign.Auto)
 			require.NoError(t, err)

@@ -125,7 +125,7 @@ func (l *savedLog) save(deletes bool) error {
 	case l.flaw == keepsDamagedFile && deletes:
 		swallowed = 1
 	case l.flaw == cleansUpLate && deletes:
-		time.AfterFunc(time.Second, func() { _ = os.WriteFile(path, text, 0o644) })
+		time.AfterFunc(2*time.Second, func() { _ = os.WriteFile(path, text, 0o644) }) // well after the next request
 	case l.flaw == leaksSpace && deletes:
 		l.broken = os.Link(path, fmt.Sprint(path, l.Start))
 	}
@@ -229,9 +229,6 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 			}
 			if !powerfs.Available() {
 				suite.Unsupported(t, "needs FUSE")
-			}
-			if flaw != skipsDirectoryFsync && flaw != savesLazily {
-				suite.Integration(t)
 			}
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
