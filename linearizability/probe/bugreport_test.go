@@ -155,7 +155,7 @@ func TestBrokersProgramsTellFixedReleasesApart(t *testing.T) {
 			continue
 		}
 		t.Run(s.File, func(t *testing.T) {
-			if needsLuck(&s) {
+			if s.File != "nats-4853" && s.File != "nats-first-sequence" { // most others need a further build
 				suite.Nightly(t)
 			}
 			o := Defaults("nats")

@@ -30,7 +30,7 @@ const (
 	needsUnsyncedLog    = "does-not-fsync-the-log-that-it-needs-to-start"
 	lacksBarrier        = "unlinks-before-the-marker-is-durable"
 	repliesFirst        = "replies-before-it-purges"
-	ignoresLastFsync    = "ignores-the-error-of-fsyncs-of-its-log's-name"
+	ignoresLastFsync    = "ignores-the-error-of-a-purge's-last-fsync"
 	neverSyncsNames     = "never-fsyncs-a-directory"
 	refusesDamage       = "refuses-to-start-beside-a-temporary-file"
 	keepsFilesElsewhere = "keeps-its-files-elsewhere"
@@ -182,7 +182,8 @@ func (s *fileServer) purge() {
 			}
 		}
 	}
-	if s.quirk == ignoresLastFsync { // a second write would repair the first
+	// Without bookmarks a purge needs no marker. A second write would repair the first.
+	if bookmarks, _ := filepath.Glob(filepath.Join(s.dir, "bookmarks/*")); s.quirk == ignoresLastFsync && len(bookmarks) == 0 {
 		s.log = fileLog{}
 		s.write("log", s.log)
 		return
@@ -228,10 +229,12 @@ func (s *fileServer) write(name string, v any) {
 	}
 	stopOn(err)
 	stopOn(os.Rename(path+".tmp", path))
-	if log, _ := v.(fileLog); s.quirk == neverSyncsNames || s.quirk == lacksBarrier && log.Purging {
+	log, isLog := v.(fileLog)
+	if s.quirk == neverSyncsNames || s.quirk == lacksBarrier && log.Purging {
 		return
 	}
-	if err := s.sync(filepath.Dir(name)); s.quirk != ignoresLastFsync {
+	endsPurge := isLog && len(log.Messages) == 0 && !log.Purging
+	if err := s.sync(filepath.Dir(name)); s.quirk != ignoresLastFsync || !endsPurge {
 		stopOn(err)
 	}
 }

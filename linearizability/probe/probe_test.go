@@ -125,6 +125,9 @@ func testPassesUnderPauses(t *testing.T, o Options) {
 	require.Contains(t, string(readFile(t, o.Out, ReportFile)), r.Version)
 	var stored Result
 	require.NoError(t, json.Unmarshal(readFile(t, o.Out, ResultFile), &stored))
+	if len(r.Evidence.Excused) == 0 { // the file omits an empty map
+		r.Evidence.Excused = nil
+	}
 	require.Equal(t, *r, stored)
 }
 
