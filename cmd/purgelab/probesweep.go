@@ -164,7 +164,7 @@ func (r *sweepOutput) groupText(g *probe.Group) string {
 	}
 	probeRow(&b, "violation", "%s", g.Reason)
 	if g.Precedent() != "" {
-		probeRow(&b, "matches", "%s", g.Precedent())
+		probeRow(&b, "resembles", "%s", g.Precedent())
 	}
 	if g.Command != "" {
 		probeRow(&b, "replay", "%s", g.Command)

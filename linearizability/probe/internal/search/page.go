@@ -191,7 +191,7 @@ func (o overview) groups(groups []*group.Group, verdict string) (cards []report.
 			note += " Also seen: " + strings.Join(g.Also, ", ") + "."
 		}
 		if g.Precedent() != "" {
-			note += " It matches " + g.Precedent() + "."
+			note += " It resembles " + g.Precedent() + "."
 		}
 		if len(g.KnownAs) > 0 {
 			note += " Known as " + strings.Join(g.KnownAs, ", ") + "."
