@@ -37,6 +37,9 @@ func (l *Limits) bySize() bool { return l.Messages > 0 || l.Bytes > 0 || l.PerSu
 
 func (l *Limits) isSet() bool { return l.bySize() || l.Aged != nil }
 
+// RemovesByItself reports whether the broker may remove messages without a request.
+func (r *Rules) RemovesByItself() bool { return r.Retention || r.Limits.isSet() }
+
 // volume is the number and size of some messages.
 type volume struct{ messages, bytes int64 }
 

@@ -117,7 +117,7 @@ func (p *Partition) leastRemoved(i int32) (n int) {
 	purge := &p.Ops[i]
 	earlier := p.effectiveByCall(func(o *operation.Op) bool { return o != purge && o.Removes() && !refused(o) && o.Call <= purge.Return })
 	for _, m := range p.all {
-		mayBeGone := (p.Retention || p.Limits.isSet()) && m.needed < purge.Call || slices.ContainsFunc(earlier, func(j int32) bool {
+		mayBeGone := p.RemovesByItself() && m.needed < purge.Call || slices.ContainsFunc(earlier, func(j int32) bool {
 			o := &p.Ops[j]
 			return m.append == noOp || o.Return >= p.Ops[m.append].Call && (o.F != operation.Purge || m.at == unknown || purgeSelects(o, m))
 		})

@@ -306,6 +306,9 @@ func (x *outages) violation(s *streak, lasts bool) *check.Violation {
 	}
 	// The decisive operation, which is the last error, ends the list.
 	last := cited[len(cited)-1]
+	if removal := x.removalBefore(s); removal != nil {
+		cited = slices.Insert(cited, 0, removal)
+	}
 	if s.success != nil {
 		cited = slices.Insert(cited, 0, s.success)
 	}
@@ -322,6 +325,19 @@ func (x *outages) violation(s *streak, lasts bool) *check.Violation {
 		v.Shown = append(v.Shown, shown)
 	}
 	return v
+}
+
+// removalBefore returns the last removal between a streak's success and its first failure, or nil.
+func (x *outages) removalBefore(s *streak) *operation.Op {
+	for _, o := range slices.Backward(x.ops) {
+		if o == s.success {
+			break
+		}
+		if o.Call < s.failures[0].Call && o.Removes() && o.Outcome != operation.NoEffect && o.Answer.Code == op.OK {
+			return o
+		}
+	}
+	return nil
 }
 
 // errorsBetween returns the first repeatedFailures error replies that alternate with selected

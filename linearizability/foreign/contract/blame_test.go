@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/check"
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -38,9 +40,21 @@ func corruptReply(o, other *operation.Op, r *rand.Rand) {
 // If one corrupted reply makes a correct history fail, the explanation cites that operation. With one client, the
 // first violation also blames the first reply at which the history can no longer be right.
 func TestCorruptedReplyIsBlamed(t *testing.T) {
+	requireBlame(t, worlds, func(w kept) Contract { return find(t, w.name) })
+}
+
+func TestCorruptedReplyIsBlamedUnderRetention(t *testing.T) {
+	suite.Integration(t)
+	requireBlame(t, lifecycleWorlds, func(w kept) Contract { return w.with(find(t, w.name)) })
+	// The allowance excuses only the removal of the oldest messages, which a limit per subject is not.
+	oldestFirst := slices.DeleteFunc(slices.Clone(lifecycleWorlds), func(w kept) bool { return w.limits.PerSubject > 0 })
+	requireBlame(t, oldestFirst, func(w kept) Contract { return find(t, w.name, "retention") })
+}
+
+func requireBlame(t *testing.T, worlds []kept, contractOf func(kept) Contract) {
 	failing := 0
 	for _, w := range worlds {
-		c := find(t, w.name)
+		c := contractOf(w)
 		judge := func(ops []operation.Op) *Report {
 			report, err := c.Judge(t.Context(), &History{Foreign: ops}, Options{Checker: "fast"})
 			require.NoError(t, err)
@@ -112,4 +126,21 @@ func TestLookUpByTimeProvesNoRemoval(t *testing.T) {
 			assert.Contains(t, reason(missed+"poll strategy=first max=1\n"+read), "purged message returned", "%s: %s", name, missed)
 		}
 	}
+}
+
+func TestOneReadProvesNoRemoval(t *testing.T) {
+	for read, want := range map[string]string{
+		"last":  `read began at the wrong message: two replies contradict each other: "poll last max 1" missed`,
+		"first": `that rests on the reply to "poll first max 1", which may be the wrong one`,
+	} {
+		script := "append payloads=a position=1\npoll max=1 strategy=" + read + "\npoll strategy=offset at=1 max=1 records=1=a"
+		assert.Contains(t, reportOf(t, find(t, "nats", "retention"), loadScript(t, script)).Total.Reason, want)
+	}
+}
+
+func TestFailingRequestsCiteTheRemovalBeforeThem(t *testing.T) {
+	c := find(t, "iggy")
+	h, err := c.Read("testdata/cases/iggy/stores-fail-after-purge.csv", foreign.Auto)
+	require.NoError(t, err)
+	require.Equal(t, []int{4, 5, 10, 11, 12, 13, 14}, citedLines(violationsOf(reportOf(t, c, h))[0]))
 }

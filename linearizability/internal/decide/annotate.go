@@ -55,7 +55,7 @@ func citing(cited []int32, more ...int32) []int32 {
 const maxCandidates = 3
 
 // bothOrders explains a read that overlaps a purge and is wrong whether it came before or after the
-// purge. It gives the reason for each order.
+// purge. It gives the reason for each order, unless the other replies show that the purge came first.
 func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Violation {
 	last := decisive(&f)
 	candidates := slices.DeleteFunc(slices.Concat(v.Between([]int32{last}, kind), f.Ops), func(i int32) bool {
@@ -80,7 +80,8 @@ func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Vi
 		if both, _ := v.check(with, kind, nil); both != verdict.Fail {
 			continue // with the purge, the cited operations would not show the violation
 		}
-		without, ok := v.noteInWhole(&before[0], func(_ *broker.Rules, find func(int32) *operation.Op) { find(purge).Outcome = operation.NoEffect })
+		skipped := func(_ *broker.Rules, find func(int32) *operation.Op) { find(purge).Outcome = operation.NoEffect }
+		without, ok := v.noteInWhole(&before[0], skipped)
 		afterwards, alsoOK := v.noteInWhole(&after[0], applied)
 		if !ok || !alsoOK {
 			continue
@@ -88,13 +89,27 @@ func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Vi
 		if f.Ops = citing(f.Ops, purge); v.Ops[purge].Outcome != operation.Answered || read != last || f.Class != after[0].Class {
 			f.Class = before[0].Class
 		}
+		f.Note = fmt.Sprintf("if the %s had not taken effect, %s; if it had, %s", v.Ops[purge].F, without, afterwards)
 		if v.WasBeingPurged(&before[0]) {
 			f.Class = broker.PartialPurge
+		} else if after[0].Class != "" && v.othersSupport(applied, &after[0]) && !v.othersSupport(skipped, &before[0]) {
+			f.Class, f.Note = after[0].Class, fmt.Sprintf("%s; the other replies show that the %s took effect", afterwards, v.Ops[purge].F)
 		}
-		f.Note = fmt.Sprintf("if the %s had not taken effect, %s; if it had, %s", v.Ops[purge].F, without, afterwards)
 		break
 	}
 	return f
+}
+
+// othersSupport reports whether the whole history passes under one reading of a removal, but for the
+// replies like the one that is wrong under that reading.
+func (v *verifier) othersSupport(reading edit, wrong *broker.Violation) bool {
+	ops, ok := withoutRepliesLike(v.Partition, &v.Ops[decisive(wrong)])
+	if !ok {
+		return false
+	}
+	rules := v.Rules
+	reading(&rules, func(i int32) *operation.Op { return &ops[i] })
+	return passesWithout(context.Background(), rules, ops, func(int32) bool { return false })
 }
 
 // noteInWhole takes a violation of an edited excerpt, and returns its note in the whole history up to

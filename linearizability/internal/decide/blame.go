@@ -82,8 +82,8 @@ func passesWithout(ctx context.Context, rules broker.Rules, ops []operation.Op, 
 const maxSuspects, suspectOps = 24, 5000
 
 // citeOtherSuspects adds to v each recent reply that could be the only wrong one in the history. An excerpt can fail
-// without it: to omit a poll also says that it consumed nothing, and to omit a purge that it removed nothing. Only a reply
-// to a concurrent request is suspected, because any other fails at once.
+// without it: to omit a poll also says that it consumed nothing, and to omit a purge that it removed nothing. Without retention,
+// only a reply to a concurrent request is suspected, because any other fails at once.
 func citeOtherSuspects(ctx context.Context, p *broker.Partition, v *broker.Violation) {
 	var suspects []int32
 	blamed, busyUntil := &p.Ops[decisive(v)], int64(0)
@@ -93,7 +93,7 @@ func citeOtherSuspects(ctx context.Context, p *broker.Partition, v *broker.Viola
 			continue
 		}
 		concurrent := o.Call < busyUntil || int(i)+1 < len(p.Ops) && p.Ops[i+1].Call < o.Return || p.AcceptedPurges && !o.Settled()
-		if busyUntil = max(busyUntil, o.Return); concurrent && !slices.Contains(v.Ops, i) {
+		if busyUntil = max(busyUntil, o.Return); (concurrent || p.RemovesByItself()) && !slices.Contains(v.Ops, i) {
 			suspects = append(suspects, i)
 		}
 	}
@@ -105,22 +105,42 @@ func citeOtherSuspects(ctx context.Context, p *broker.Partition, v *broker.Viola
 	}
 }
 
-func looksUpTime(o *operation.Op) bool {
-	return o.F == operation.ListOffsets && o.Ask.Which == op.OffsetForTimestamp || o.F == operation.Poll && o.Ask.Strategy == op.AtTimestamp && !o.Ask.AutoCommit
+// classOfMiss returns the class of a reply to o that overlooks a stored message. A read by position has
+// broker.PurgedReturned, because it is the best evidence of a removal that a history can have.
+func classOfMiss(o *operation.Op) broker.Class {
+	reads := o.F == operation.Poll && !o.Ask.AutoCommit
+	switch {
+	case o.F == operation.ListOffsets && o.Ask.Which == op.OffsetForTimestamp, reads && o.Ask.Strategy == op.AtTimestamp:
+		return broker.WrongLookup
+	case reads && o.Ask.Strategy == op.Last:
+		return broker.WrongStart
+	}
+	return broker.PurgedReturned
 }
 
-// contradictedLookup corrects a violation which claims that a removed message came back, if only a look-up by time
-// suggests that it was ever gone. Where retention is allowed, a search explains a look-up that misses a message by
-// removing that message, and then fails at the next reply that shows it.
-func contradictedLookup(ctx context.Context, p *broker.Partition, v *broker.Violation) {
-	last := decisive(v)
-	n := slices.IndexFunc(v.Ops, func(i int32) bool { return i != last && looksUpTime(&p.Ops[i]) })
-	if n < 0 || v.Class.Harm() != broker.PurgedReturned {
+// contradictedRead corrects a violation which claims that a removed message came back, if only reads suggest that
+// it was ever gone. Where retention is allowed, a search explains a read that misses a message by removing that
+// message, and then fails at the next reply that shows it.
+func contradictedRead(ctx context.Context, p *broker.Partition, v *broker.Violation) {
+	if v.Class.Harm() != broker.PurgedReturned {
 		return
 	}
-	if passesWithout(ctx, p.Rules, until(p.Ops, p.Ops[last].Return), func(i int32) bool { return i != last && looksUpTime(&p.Ops[i]) }) {
-		v.Class = broker.WrongLookup
-		v.Note = fmt.Sprintf("two replies contradict each other: %q missed a message that %q then shows to be stored",
-			p.Ops[v.Ops[n]].DescribeRequest(), p.Ops[last].DescribeRequest())
+	last := decisive(v)
+	passes := func(erased func(int32) bool) bool {
+		return passesWithout(ctx, p.Rules, until(p.Ops, p.Ops[last].Return), erased)
+	}
+	for _, cited := range v.Ops[:len(v.Ops)-1] {
+		read := &p.Ops[cited]
+		switch class := classOfMiss(read); {
+		case read.F != operation.Poll && read.Writes():
+		case class != broker.PurgedReturned && passes(func(i int32) bool { return i != last && classOfMiss(&p.Ops[i]) == class }):
+			v.Class = class
+			v.Note = fmt.Sprintf("two replies contradict each other: %q missed a message that %q then shows to be stored",
+				read.DescribeRequest(), p.Ops[last].DescribeRequest())
+			return
+		case p.RemovesByItself() && passes(func(i int32) bool { return i == cited }):
+			v.Note += fmt.Sprintf("; that rests on the reply to %q, which may be the wrong one", read.DescribeRequest())
+			return
+		}
 	}
 }

@@ -73,7 +73,7 @@ func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Viol
 	}
 	for i := range list {
 		whole.Reclassify(&list[i].Violation)
-		contradictedLookup(ctx, whole, &list[i].Violation)
+		contradictedRead(ctx, whole, &list[i].Violation)
 	}
 	list = slices.DeleteFunc(slices.Clone(list), func(v Violation) bool {
 		return slices.ContainsFunc(list, func(loss Violation) bool { return retriesLost(&v.Violation, &loss.Violation) })
