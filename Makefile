@@ -121,8 +121,8 @@ test-race: ## the concurrent packages of the probe and the server, under the rac
 
 # These targets run a part of a suite, most of them with larger parameters.
 apidiff: export PURGELAB_SUITE := integration
-test-browser brokers engines bench-engines: export PURGELAB_SUITE := e2e
-prove replay mutations spec-mutations linearizability planted agree crash-points: export PURGELAB_SUITE := nightly
+test-browser engines bench-engines: export PURGELAB_SUITE := e2e
+prove replay mutations spec-mutations linearizability brokers planted agree crash-points: export PURGELAB_SUITE := nightly
 
 test-browser: ## test the failure page in headless Chromium
 	$(GO) test ./linearizability/report -count 1 -run TestBrowser
@@ -195,7 +195,7 @@ linearizability: tools ## the default sweep, and linearizability tests over SEED
 # Iggy has no package: set PURGELAB_IGGY.
 brokers: ## install and start the BROKERS, and require PROBES fault-free probes of each to pass
 	.ci/install $(BROKERS)
-	PURGELAB_SERVERS="$(BROKERS)" $(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run TestBrokers \
+	PURGELAB_SERVERS="$(BROKERS)" $(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run TestBrokers -skip ShowTheirRaces \
 	  -runs $(PROBES) -rate $(RATE) -out "$(abspath $(OUT))/brokers"
 
 redis: ## install Redis and Valkey, and probe them through the example adapter

@@ -39,6 +39,9 @@ func TestBrokers(t *testing.T) {
 	}
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
+			if strings.HasPrefix(name, "nats") {
+				suite.Nightly(t) // its consumers race with the purges of a random workload
+			}
 			suite.E2E(t, name)
 			o := startBroker(t, brokerOptions(t, name))
 			out := o.Out
