@@ -28,7 +28,7 @@ func (w *interruptAt) Write(p []byte) (int, error) {
 // An interrupted trace generate keeps the traces that it has written, and reports their number.
 func TestTraceGenerateInterrupted(t *testing.T) {
 	ctx, stop := context.WithCancel(context.Background())
-	out, dir := &interruptAt{n: 2, stop: stop}, t.TempDir()
+	out, dir := &interruptAt{n: 4, stop: stop}, t.TempDir() // each trace prints two lines
 	var log bytes.Buffer
 	code := execute(ctx, []string{"trace", "generate", "--seed", "3", "--ops", "30", "--count", "5", "--out", dir}, out, &log)
 	require.Equal(t, exitUndecided, code)
