@@ -40,6 +40,7 @@ var promises = map[string]string{
 	"NoStuckReplica":         "After the faults stop, every replica catches up.",
 	"OfferFreshness":         "A replica installs only a snapshot that is newer than its own state.",
 	"OffsetUnique":           "Within a generation, an offset never names two different messages.",
+	"Passes":                 "The replica of the proved module shows what each step of the test vectors allows.",
 	"OnePurgeOutstanding":    "A leader proposes each purge once per term.",
 	"PurgedNeverTravels":     "State transfer never sends purged or deleted messages.",
 	"PurgeEventuallyApplied": "Every accepted purge is carried out on every replica that stays up.",
