@@ -40,7 +40,11 @@ func probeMocks(t *testing.T, cases []mockCase) {
 		name := strings.Join(slices.Concat([]string{c.profile.Semantics}, c.profile.Allow, strings.Fields(c.quirks)), ",")
 		group.Go(func() {
 			t.Run(name, func(t *testing.T) {
-				r := probeMock(t, c.profile, c.quirks)
+				r := probeMock(t, c.profile, c.quirks, func(o *Options) {
+					if slices.Equal(c.want, passes) { // the other mocks may starve a correct one for longer than the default
+						o.SettleTimeout = 10 * time.Second
+					}
+				})
 				// On a busy machine the probe may have ended before the requests that show the quirk.
 				for times := time.Duration(2); times <= 8 && r.Verdict == verdict.Pass && !slices.Contains(c.want, r.Verdict); times *= 2 {
 					r = probeMock(t, c.profile, c.quirks, func(o *Options) { o.Duration *= times })
