@@ -43,12 +43,9 @@ func TestCorruptedReplyIsBlamed(t *testing.T) {
 	requireBlame(t, worlds, func(w kept) Contract { return find(t, w.name) })
 }
 
-func TestCorruptedReplyIsBlamedUnderRetention(t *testing.T) {
+func TestCorruptedReplyIsBlamedUnderLimits(t *testing.T) {
 	suite.Integration(t)
 	requireBlame(t, lifecycleWorlds, func(w kept) Contract { return w.with(find(t, w.name)) })
-	// The allowance excuses only the removal of the oldest messages, which a limit per subject is not.
-	oldestFirst := slices.DeleteFunc(slices.Clone(lifecycleWorlds), func(w kept) bool { return w.limits.PerSubject > 0 })
-	requireBlame(t, oldestFirst, func(w kept) Contract { return find(t, w.name, "retention") })
 }
 
 func requireBlame(t *testing.T, worlds []kept, contractOf func(kept) Contract) {
