@@ -45,7 +45,7 @@ Answer(q) ==
 (* The request for the implementation, and the state that it must show. *)
 SimShown == [log |-> log, up |-> up, mem |-> mem, disk |-> disk, undoable |-> undoable]
 
-(* For SIMWeights: a purge would remove something. *)
+(* For MCReplayWeights: a purge would remove something. *)
 HasMessages == mem.start < mem.end
 
 (* Prints each state that TLC continues from, for the generator of behaviours. *)

@@ -26,7 +26,7 @@ Drivable ==
 (* The request for the implementation, and the state that it must show. *)
 SimShown == WithVariant([log |-> log, up |-> up, mem |-> mem, disk |-> disk, undoable |-> undoable])
 
-(* For SIMWeights: a purge would remove something. *)
+(* For MCReplayWeights: a purge would remove something. *)
 HasMessages == mem.start < mem.end
 
 (* Prints each state that TLC continues from, for the generator of behaviours. *)

@@ -174,7 +174,7 @@ SimStep ==
     /\ Drivable
     /\ Track
 
-(* For SIMWeights: a purge would remove something. *)
+(* For MCReplayWeights: a purge would remove something. *)
 HasMessages ==
     \E n \in DOMAIN log : log[n].k = "append" /\ \A m \in n .. Len(log) : log[m].k \notin {"purge", "advance"}
 

@@ -15,7 +15,7 @@ Drivable ==
 SimShown == [log |-> log, up |-> up, mem |-> mem, work |-> work, disk |-> disk, undoable |-> undoable, finishing |-> finishing,
              found |-> found, cut |-> cut]
 
-(* For SIMWeights: a purge would remove something. *)
+(* For MCReplayWeights: a purge would remove something. *)
 HasMessages == mem.start < mem.end
 
 (* Prints each state that TLC continues from, for the generator of behaviours. *)

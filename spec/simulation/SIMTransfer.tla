@@ -55,7 +55,7 @@ SimShown == WithVariant(
     [log |-> log, up |-> up, mem |-> mem, disk |-> disk, undoable |-> undoable, journal |-> journal,
      root |-> root, stage |-> stage, kept |-> kept])
 
-(* For SIMWeights: a purge would remove something. *)
+(* For MCReplayWeights: a purge would remove something. *)
 HasMessages == LET m == peers[Len(peers)].m IN m.start < m.end
 
 (* Prints each state that TLC continues from, for the generator of behaviours. *)

@@ -10,7 +10,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// weighted lists the modules whose random behaviours use SIMWeights.tla. The others steer their
+// weighted lists the modules whose random behaviours use MCReplayWeights.tla. The others steer their
 // behaviours towards rarer events, such as a new incarnation, or have no purge.
 var weighted = []string{
 	"SIMOrdered.tla", "SIMTransfer.tla", "SIMOrderedGroup.tla",
@@ -23,7 +23,7 @@ var simSpec = regexp.MustCompile(`(?m)^SPECIFICATION\s+SimSpec\b`)
 // weightedPrinting is like printing, but draws each step by weight. It does not use the hook Taken,
 // because Weighted evaluates the next-state action twice.
 const weightedPrinting = `---- MODULE Behaviours ----
-EXTENDS %s, SIMWeights
+EXTENDS %s, MCReplayWeights
 PrintFrom == IF Retrying THEN TRUE ELSE PrintT(ToString(<<"FROM", last, SimShown>>))
 DrawnWeightOf(name) == ShiftedWeightOf(name, HasMessages)
 DrawnInit == WeightedInit(SimInit)
@@ -34,7 +34,7 @@ DrawnNext == \E luck \in Luck : PrintFrom /\ Weighted(luck, SimNext, last, log)
 // withWeights returns the module and the configuration that draw weighted behaviours of a module with
 // the configuration cfg. It returns false if they have no weights, as in an older export.
 func withWeights(spec, module, cfg string) (newModule, newCfg string, ok bool) {
-	if _, err := os.Stat(tlc.Locate(spec, "SIMWeights.tla")); err != nil || !slices.Contains(weighted, module) || !simSpec.MatchString(cfg) {
+	if _, err := os.Stat(tlc.Locate(spec, "MCReplayWeights.tla")); err != nil || !slices.Contains(weighted, module) || !simSpec.MatchString(cfg) {
 		return "", "", false
 	}
 	newModule = fmt.Sprintf(weightedPrinting, strings.TrimSuffix(module, ".tla"))

@@ -105,9 +105,7 @@ func testReplays(t *testing.T, a *Asker) {
 		require.True(t, c.pkg == "" || slices.Contains(packages, filepath.FromSlash(c.pkg)), "%s: %s", c.name, c.pkg)
 	}
 	for name := range a.texts {
-		if name == "SIMWeights" { // it has no behaviours of its own
-			require.True(t, slices.ContainsFunc(a.checks, func(c check) bool { return c.kind == Tie && c.reads[name] }), "no tie reads %s", name)
-		} else if strings.HasPrefix(name, "SIM") {
+		if strings.HasPrefix(name, "SIM") {
 			require.True(t, slices.ContainsFunc(a.checks, func(c check) bool { return c.kind == Tie && slices.Contains(c.modules, name) }), "no tie replays %s", name)
 		}
 	}

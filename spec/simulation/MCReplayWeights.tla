@@ -1,4 +1,4 @@
------------------------------ MODULE SIMWeights -----------------------------
+-------------------------- MODULE MCReplayWeights ---------------------------
 (* The weights of random behaviours for replay. These are much shorter than the
    samples that check properties, and have few ops and generations to spend. The
    weights of MCWeights are therefore shifted: an empty log is filled first, and
