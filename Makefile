@@ -43,7 +43,7 @@ CONTRIBUTING := check apidiff test-integration test-e2e test-nightly test-race t
 REAL_SERVERS := brokers redis planted server-probe-quick server-probe kafka-clients engines
 
 help:
-	@described() { sed -n 's/^\([a-z-]*\):.*## /  \1\t/p' $(MAKEFILE_LIST); }; \
+	@described() { sed -n 's/^\([a-z0-9-]*\):.*## /  \1\t/p' $(MAKEFILE_LIST); }; \
 	group() { echo "$$1"; for target in $$2; do described | grep "^  $$target"$$'\t'; done; echo; }; \
 	{ group 'Everyday:' '$(EVERYDAY)'; \
 	  group 'Working on purgelab:' '$(CONTRIBUTING)'; \
