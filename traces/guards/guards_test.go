@@ -1,6 +1,7 @@
 package guards
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"maps"
@@ -30,7 +31,7 @@ func newAsker(t *testing.T, kept string) *Asker {
 	require.NoError(t, err)
 	tool, err := tlc.Find(context.Background(), filepath.Join(root, ".tools"), os.Stderr)
 	require.NoError(t, err)
-	a, err := NewAsker(root, kept, tool)
+	a, err := NewAsker(root, cmp.Or(kept, t.TempDir()), tool)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, a.Close()) })
 	return a
