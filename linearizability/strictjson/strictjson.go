@@ -1,5 +1,6 @@
 // Package strictjson parses hand-written JSON. It rejects unknown fields, repeated fields and
-// trailing data. Its errors name the line, and use JSON's terms instead of Go's.
+// trailing data. Its errors name the line, and use JSON's terms instead of Go's. An integer may be
+// written as 120.0.
 package strictjson
 
 import (
@@ -45,7 +46,7 @@ func decode(text []byte, v any, known bool) error {
 	if rest := bytes.TrimSpace(text[end:]); len(rest) > 0 {
 		return at(bytes.Index(text[end:], rest[:1])+end, fmt.Errorf("unexpected text after the JSON value: %s", shorten(rest)))
 	}
-	current, err := withoutVersion(text)
+	current, err := withoutVersion(withoutZeroFractions(text))
 	if err != nil {
 		return at(0, err)
 	}
@@ -140,13 +141,7 @@ func scan(b []byte) keys {
 		case ',':
 			name = open[len(open)-1] != nil
 		case '"':
-			end := i + 1
-			for b[end] != '"' {
-				if b[end] == '\\' {
-					end++
-				}
-				end++
-			}
+			end := closingQuote(b, i)
 			if name {
 				k.note(b[i:end+1], i, open[len(open)-1])
 			}
@@ -154,6 +149,18 @@ func scan(b []byte) keys {
 		}
 	}
 	return k
+}
+
+// closingQuote returns the index of the quote that ends the well-formed string at b[start].
+func closingQuote(b []byte, start int) int {
+	end := start + 1
+	for b[end] != '"' {
+		if b[end] == '\\' {
+			end++
+		}
+		end++
+	}
+	return end
 }
 
 // note records one field name of an object. seen holds that object's earlier names.

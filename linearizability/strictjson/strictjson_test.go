@@ -76,3 +76,16 @@ func TestWritten(t *testing.T) {
 		require.Equal(t, in, out)
 	})
 }
+
+func TestZeroFractions(t *testing.T) {
+	const text = `{"one": {"at": 9007199254740993.0, "who": [120.0,-2.00], "kind": "\" 1.0", "loss": 0.01}, "list": [{"loss": 1.0e-2}, {"loss": 1.0}]}`
+	var v outer
+	input := []byte(text)
+	require.NoError(t, Decode(input, &v))
+	require.Equal(t, outer{
+		One:  inner{At: 9007199254740993, Who: []int{120, -2}, Kind: `" 1.0`, Loss: 0.01},
+		List: []inner{{Loss: 0.01}, {Loss: 1}},
+	}, v)
+	require.Equal(t, text, string(input), "Decode changed its input")
+	require.EqualError(t, Decode([]byte("{\"one\": {\"call\": 1.0,\n\"at\": 120.05}}"), &v), "line 2: one.at: expected a whole number, got number 120.05")
+}
