@@ -27,6 +27,9 @@ func TestDetect(t *testing.T) {
 		{`{"process":1,"type":"invoke","f":"append","value":{"payloads":["a"]},"time":1}`, Purgelab},
 		{"\n{\"process\":1}", Purgelab},
 		{"", Purgelab},
+		{"# run 7\r\n\r\n// node 1\n{\"process\":1}", Purgelab},
+		{"# run 7\n[{\"process\": 0}]", Jepsen},
+		{"# {\"process\":1}\nprocess,call,return,f\n", CSV},
 		{`{:process 0, :type :ok}`, Jepsen},
 		{"; made by hand\n{:process 0}", Jepsen},
 		{`[{:process 0}]`, Jepsen},
@@ -49,6 +52,26 @@ func TestDetect(t *testing.T) {
 		_, _ = r.Read(rest)
 		require.Equal(t, x.text, string(rest))
 	}
+}
+
+// A comment line in a JSON history is read like a blank line, so later lines keep their numbers.
+func TestJSONComments(t *testing.T) {
+	for _, events := range [][2]string{
+		{`{"process":0,"type":"invoke","f":"append","value":{"payloads":["#a//"]},"time":1}`, `{"process":0,"type":"ok","f":"append","time":2}`},
+		{`{"process":0,"type":"invoke","f":"send","value":[["send",5,1]]}`, `{"process":0,"type":"ok","f":"send","value":[["send",5,[0,1]]]}`},
+	} {
+		lines := []string{"", "\n" + events[0] + "\n", "\n" + events[1] + "\n", ""}
+		want, err := read(t, Auto, strings.Join(lines, ""))
+		require.NoError(t, err)
+		require.Len(t, want, 1)
+		for _, comment := range []string{`# a 5" {comment}`, "// run 7\r", "#", "//"} {
+			got, err := read(t, Auto, strings.Join(lines, comment))
+			require.NoError(t, err, comment)
+			require.Equal(t, want, got, comment)
+		}
+	}
+	_, err := read(t, Auto, "# run 7\n{\"process\":0, # inside an event\n}")
+	require.ErrorContains(t, err, "f:2:")
 }
 
 // TestJepsen checks how the micro-operations of a Jepsen transaction become operations.
@@ -109,7 +132,7 @@ func TestErrors(t *testing.T) {
 		format     Format
 		text, want string
 	}{
-		{Auto, "// run 7\n" + line, "f:2:1: expected a table, got JSON or EDN: remove any text before"},
+		{Auto, "run 7\n" + line, "f:2:1: expected a table, got JSON or EDN: remove any text before"},
 		{CSV, "", "f:1:1: expected a header"},
 		{CSV, "process,call,return\n", "f:1:1: expected the columns process, call, return and f, got no f"},
 		{CSV, "process,call,return,f,f\n", `f:1:23: column "f" is given twice`},

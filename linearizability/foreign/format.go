@@ -33,8 +33,10 @@ const (
 )
 
 var (
-	ednStart  = regexp.MustCompile(`^([\s,\[(]|;.*\n)*(\{\s*:|#jepsen|#_)`)
-	jsonStart = regexp.MustCompile(`^(\{|\[\s*[{\]])`)
+	ednStart = regexp.MustCompile(`^([\s,\[(]|;.*\n)*(\{\s*:|#jepsen|#_)`)
+	// jsonComments matches the comment lines before the first JSON value.
+	jsonComments = regexp.MustCompile(`^((#|//).*\s*)*`)
+	jsonStart    = regexp.MustCompile(`^(\{|\[\s*[{\]])`)
 )
 
 // Detect returns the format of a stream, and a reader that starts again at its beginning.
@@ -45,11 +47,16 @@ func Detect(r io.Reader) (Format, *bufio.Reader) {
 		return Jepsen, b
 	case len(text) == 0:
 		return Purgelab, b
-	case jsonStart.Match(text):
-		return detectJSON(text), b
+	case isJSON(text):
+		return detectJSON(afterComments(text)), b
 	}
 	return CSV, b
 }
+
+// isJSON reports whether the first bytes of a stream are JSON, and neither EDN nor a table.
+func isJSON(text []byte) bool { return !ednStart.Match(text) && jsonStart.Match(afterComments(text)) }
+
+func afterComments(text []byte) []byte { return text[len(jsonComments.Find(text)):] }
 
 // head returns the first bytes of a stream, without leading white space.
 func head(b *bufio.Reader) []byte {

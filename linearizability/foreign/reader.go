@@ -9,6 +9,9 @@
 //
 // An event may have 1,000,000 values and 100 levels of nesting, and a table 16,384 columns and 100 title rows.
 // The contract event of a minimized history has the field excerpt, whose values are those of broker.Excerpt.
+//
+// A probe records a write that overlaps a recreate-topic once for the old partition and once for the new
+// one. The second copy has a negative process number, because a process runs one operation at a time.
 package foreign
 
 import (
@@ -120,7 +123,7 @@ func (r *Reader) Add(file string, format Format, in io.Reader) error {
 		err = jsonl.NewReader(in, &r.decoder).Each(r.jsonLine)
 	case format != Jepsen:
 		return fmt.Errorf("format %q: expected one of %v", format, Formats)
-	case jsonStart.Match(head(b)) && !ednStart.Match(head(b)):
+	case isJSON(head(b)):
 		err = form.NewJSON(b).Each(r.jepsenEvent)
 	default:
 		err = form.NewEDN(b).Each(r.jepsenEvent)

@@ -4,8 +4,8 @@
 // The EDN parser accepts the data that Clojure prints: nil, booleans, numbers (with N, M and
 // ratios), strings, characters, keywords, symbols, lists, vectors, maps, sets, tagged values
 // (ignoring the tag), comments and #_. It also accepts what printed exceptions contain:
-// hexadecimal numbers, regular expressions, vars and namespaced maps. JSON is parsed strictly.
-// Byte order marks between values are skipped.
+// hexadecimal numbers, regular expressions, vars and namespaced maps. JSON is parsed strictly, except
+// that # or // begins a comment between top-level values. Byte order marks between values are skipped.
 package form
 
 import (

@@ -151,13 +151,8 @@ func (r *Reader) skip() (byte, error) {
 		switch {
 		case c == ' ' || c == '\t' || c == '\n' || c == '\r', !r.json && (c == ',' || c == '\f'):
 			r.take()
-		case !r.json && c == ';':
-			for c != '\n' {
-				r.take()
-				if c, err = r.peek(); err != nil {
-					break
-				}
-			}
+		case !r.json && c == ';', r.json && r.depth == 0 && (c == '#' || c == '/' && r.accept("//")):
+			r.until(endsLine)
 		case c == byteOrderMark[0] && r.accept(byteOrderMark):
 		case !r.json && c == '#' && r.accept("#_"):
 			if err := r.leaveOut(); err != nil {

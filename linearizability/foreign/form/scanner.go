@@ -15,7 +15,8 @@ const (
 type byteSet [256]bool
 
 var (
-	maySkip       = setOf(" \t\n\r\f,;#" + byteOrderMark[:1])
+	maySkip       = setOf(" \t\n\r\f,;#/" + byteOrderMark[:1])
+	endsLine      = setOf("\n")
 	endsWord      = setOf(" \t\n\r\f,;\"()[]{}")
 	endsJSONWord  = setOf(" \t\n\r\f,;\"()[]{}:")
 	endsPlainText = setOf(`"\`).withControls()
