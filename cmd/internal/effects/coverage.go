@@ -28,27 +28,32 @@ func Situations(s *run.Settings, c run.Coverage) []Situation {
 	if s.CompactOps == 0 || s.CompactOps > shortJournal {
 		transfer = append(transfer, fmt.Sprintf("--compact-ops %d", shortJournal))
 	}
-	var retry []string
+	var retry, retryTuning []string
 	if !strings.Contains(s.Tune, "purge-retries=") || strings.Contains(s.Tune, "purge-retries=0") {
-		retry = append(retry, "--tune purge-retries=50")
+		retryTuning = []string{"purge-retries=50"}
 	}
 	if s.PurgeAck == "accepted" {
 		retry = append(retry, "--purge-ack applied")
 	}
-	remedy := func(flags []string) string {
+	// Every situation needs a purge, so a run without one needs that remedy as well.
+	remedy := func(flags []string, tuning ...string) string {
+		needsRequests := c.Purges == 0 || len(flags)+len(tuning) == 0
 		switch {
-		case s.Workload != "" && (c.Purges == 0 || len(flags) == 0):
+		case needsRequests && s.Workload != "":
 			return "another --workload"
 		case c.Purges == 0 && strings.Contains(s.Tune, "omit-requests=1"):
-			return "--tune omit-requests=0"
-		case len(flags) == 0:
-			return fmt.Sprintf("--ops %d", max(1000, 2*s.Ops))
+			tuning = append(tuning, "omit-requests=0")
+		case needsRequests:
+			flags = append(flags, fmt.Sprintf("--ops %d", max(1000, 2*s.Ops)))
+		}
+		if len(tuning) > 0 { // a second --tune would replace the first
+			flags = append(flags, "--tune "+strings.Join(tuning, ","))
 		}
 		return strings.Join(flags, " ")
 	}
 	return []Situation{
 		{"purge", c.Purges, "purges that removed messages", remedy(nil)},
-		{"retry", c.Retries, "retries of a purge after a fresh append", remedy(retry)},
+		{"retry", c.Retries, "retries of a purge after a fresh append", remedy(retry, retryTuning...)},
 		{"recovery", c.Recoveries, "recoveries in the middle of a purge", remedy(aimed)},
 		{"state transfer", c.Installs, "snapshots installed across a purge", remedy(append(transfer, aimed...))},
 	}

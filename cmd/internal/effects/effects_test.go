@@ -26,3 +26,16 @@ func TestTablesNameExistingCounters(t *testing.T) {
 		require.True(t, names[name], "no counter is called %q", name)
 	}
 }
+
+func TestRemediesOfARunWithoutAPurge(t *testing.T) {
+	var remedies []string
+	for _, x := range Situations(&run.Settings{Replicas: 1, Faults: "aimed", Tune: "omit-requests=1"}, run.Coverage{}) {
+		remedies = append(remedies, x.Remedy)
+	}
+	require.Equal(t, []string{
+		"--tune omit-requests=0",
+		"--tune purge-retries=50,omit-requests=0",
+		"--tune omit-requests=0",
+		"--replicas 3 --compact-ops 6 --tune omit-requests=0",
+	}, remedies)
+}
