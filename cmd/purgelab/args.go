@@ -36,7 +36,8 @@ func group(cmd *cobra.Command, of ...*cobra.Command) *cobra.Command {
 	cmd.Example = strings.Join(examples, "\n")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 {
-			return usageError("%s %s: unknown subcommand; must be one of %s", subcommandPath(cmd), args[0], strings.Join(names, ", "))
+			return usageError("%s %s: unknown subcommand; must be one of %s%s",
+				subcommandPath(cmd), args[0], strings.Join(names, ", "), suggestCommand(cmd, args[0]))
 		}
 		return nil
 	}

@@ -53,13 +53,14 @@ func newRootCmd() *cobra.Command {
 model-checks a TLA+ specification with TLC, runs replicas under injected faults and
 checks their client histories for linearizability, and validates traces of those
 runs against the specification. It also checks histories recorded from real brokers.
+In the manual, start with docs/tutorial.md.
 
 Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 		Example: `  purgelab demo
   purgelab run --seed 7 --replicas 3 --faults all --out out/seven
   purgelab check history.jsonl --semantics kafka
   purgelab spec check --tier smoke`,
-		Args:          cobra.NoArgs,
+		Args:          rejectUnknownCommand,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -88,14 +89,12 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 		newTraceCmd(),
 	)
 	addGroup(root, "self-check", "Self-checks of purgelab:", newTeethCmd(), newDefectsCmd(), newPoliciesCmd(), newMatrixCmd())
-	addGroup(root, "setup", "Setup and help:", newToolsCmd(), newAdapterCmd())
+	addGroup(root, "setup", "Setup and help:", newToolsCmd(), newAdapterCmd(), newVersionCmd())
 	root.SetHelpCommandGroupID("setup")
 	root.SetCompletionCommandGroupID("setup")
 	exemplifyCompletion(root)
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", helpWidth)))
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return usageError("%w\nSee '%s --help'", flagError(err), cmd.CommandPath())
-	})
+	root.SetFlagErrorFunc(explainFlagError)
 	return root
 }
 
@@ -118,7 +117,17 @@ func exemplifyCompletion(root *cobra.Command) {
 	}
 }
 
-// build is the output of --version.
+func newVersionCmd() *cobra.Command {
+	return &cobra.Command{
+		Use:     "version",
+		Short:   "Print the version, the revision and the Go and TLC versions",
+		Example: "  purgelab version",
+		Args:    cobra.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return printVersion(cmd) },
+	}
+}
+
+// build is the output of the version command and of --version.
 type build struct {
 	Revision string `json:"revision"`
 	Modified bool   `json:"modified"`
