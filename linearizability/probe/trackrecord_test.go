@@ -83,9 +83,9 @@ func TestTrackRecordIsListedAndHasSuites(t *testing.T) {
 		require.NoError(t, suite.CheckServers(b.server()), "no suite can replay %s", b.File)
 		before, _, listed := strings.Cut(manual, "("+b.File+source.Extension+")")
 		require.True(t, listed || strings.HasPrefix(b.File, "variants/"), "docs/bugs/README.md does not list %s", b.File)
-		if section := before[strings.LastIndex(before, "\n## "):]; listed && strings.HasPrefix(section, "\n## Fixed") {
+		if section := before[strings.LastIndex(before, "\n### "):]; listed && strings.HasPrefix(section, "\n### Fixed") {
 			require.Contains(t, b.Text, "\n# fixed in ", b.File)
-		} else if listed && strings.HasPrefix(section, "\n## Only on the FUSE disk") {
+		} else if listed && strings.HasPrefix(section, "\n### Only on the FUSE disk") {
 			require.Contains(t, b.Text, "\n# only on the FUSE disk\n", b.File)
 		}
 	}
