@@ -110,17 +110,20 @@ func masked(l string) string {
 const anyLines = "…"
 
 // agree reports whether a command's output matches what the document shows.
-func agree(shown, printed []string) bool {
+func agree(shown, printed []string) bool { return agreeAfter(masked, shown, printed) }
+
+// agreeAfter is agree with another function that removes what may vary in a line.
+func agreeAfter(mask func(string) string, shown, printed []string) bool {
 	for i, s := range shown {
 		if s == anyLines {
 			for k := range len(printed) - i + 1 {
-				if agree(shown[i+1:], printed[i+k:]) {
+				if agreeAfter(mask, shown[i+1:], printed[i+k:]) {
 					return true
 				}
 			}
 			return false
 		}
-		if i >= len(printed) || masked(s) != masked(printed[i]) {
+		if i >= len(printed) || mask(s) != mask(printed[i]) {
 			return false
 		}
 	}
@@ -148,6 +151,7 @@ func TestDocs(t *testing.T) {
 	require.NoError(t, err)
 	files, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
 	require.NoError(t, err)
+	files = slices.DeleteFunc(files, func(name string) bool { return filepath.Base(name) == tutorialPage }) // see TestTutorial
 	files = append(files, filepath.Join(root, "docs", "bugs", "README.md"))
 	for _, name := range append(files, filepath.Join(root, "README.md"), filepath.Join(root, "ARCHITECTURE.md"), filepath.Join(root, "spec", "README.md")) {
 		t.Run(filepath.Base(name), func(t *testing.T) { testDoc(t, root, name) })

@@ -3,6 +3,14 @@
 //
 // They come from the modules SIM*.tla, which resolve the specification's nondeterminism in the
 // same way as the implementation.
+//
+// # Rules for generating and reading behaviours
+//
+// A behaviour omits the op that creates the partition, so its op 1 is op 2 of a trace.
+//
+// A sampled behaviour draws its steps with the weights of spec/simulation/MCReplayWeights.tla, so that
+// most behaviours purge a message and append afterwards. The group models with transfers, membership
+// changes or reset-record favour their own rare events instead.
 package behaviours
 
 import (

@@ -1,5 +1,5 @@
 // Package vectors generates test vectors for other brokers from the proved modules of the
-// specification, and reads and writes them in the Informal Trace Format (ITF). docs/vectors.md says
+// specification, and reads and writes them in the Informal Trace Format (ITF). docs/vector-format.md says
 // how a broker runs them, and spec/vectors/Vectors.tla defines moves and situations.
 //
 // TLC prints the graph of all situations (graph.go). This package chooses paths that cover it
@@ -31,7 +31,7 @@ type Step struct {
 // Action is the kind of a step.
 type Action string
 
-// The actions, which docs/vectors.md defines.
+// The actions, which docs/vector-format.md defines.
 const (
 	Init               Action = "init"
 	Apply              Action = "apply"
@@ -61,7 +61,7 @@ type Op struct {
 // Kind is the kind of an op.
 type Kind string
 
-// The kinds of ops, which docs/vectors.md defines.
+// The kinds of ops, which docs/vector-format.md defines.
 const (
 	Append         Kind = "append"
 	StoreBookmark  Kind = "storeBookmark"
