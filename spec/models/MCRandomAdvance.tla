@@ -9,5 +9,7 @@ RandomMayCrash == Shortlisted("faults", "crash") /\ MCMayCrash
 
 RandomMayGrow(o) == ShortlistedOp(o) /\ Len(log) < MaxOps
 
+StepChecked == Checked(last)
+
 RandomSpec == WeightedInit(Init) /\ [][\E luck \in Luck : Weighted(luck, Next, last, log)]_vars
 =============================================================================

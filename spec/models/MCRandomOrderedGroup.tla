@@ -12,5 +12,7 @@ RandomAsked         == EveryRequest(MaxOps + 1)
 RandomMayPropose(o) == ShortlistedOp(o) /\ Len(log) < MaxOps /\ Plausible(o, Current)
 RandomMayBegin      == Shortlisted("faults", "incarnation") /\ commit > 2 /\ Len(log) < MaxOps
 
+StepChecked == Checked(last)
+
 RandomSpec == WeightedInit(Init) /\ [][\E luck \in Luck : Weighted(luck, Next, last, log)]_vars
 =============================================================================

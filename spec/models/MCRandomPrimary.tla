@@ -10,5 +10,7 @@ RandomMayCrash(r) == Shortlisted("faults", "crash") /\ MCMayCrash(r)
 RandomAsked         == EveryRequest(MaxOps)
 RandomMayPropose(o) == ShortlistedOp(o) /\ Len(log) < MaxOps /\ Plausible(o, Current)
 
+StepChecked == Checked(last)
+
 RandomSpec == WeightedInit(PrimaryInit) /\ [][\E luck \in Luck : Weighted(luck, PrimaryNext, last, log)]_everything
 =============================================================================

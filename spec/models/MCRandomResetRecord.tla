@@ -11,5 +11,7 @@ RandomMayCrash == Shortlisted("faults", "crash") /\ MCMayCrash
 RandomMayFailSync   == Shortlisted("faults", "crash") /\ MCMayFailSync
 RandomMayJournal(o) == ShortlistedOp(o) /\ Len(log) < MaxOps
 
+StepChecked == Checked(last)
+
 RandomSpec == WeightedInit(Init) /\ [][\E luck \in Luck : Weighted(luck, Next, last, log)]_vars
 =============================================================================

@@ -8,5 +8,7 @@ RandomWeightOf(name) == IF name \in {"Answer", "store"} THEN 60 ELSE UsualWeight
 (* A counterexample can be shortened only if there is one initial state. *)
 RandomInit == Init /\ leader = r1
 
+StepChecked == Checked(last)
+
 RandomSpec == WeightedInit(RandomInit) /\ [][\E luck \in Luck : Weighted(luck, Next, last, log)]_vars
 =============================================================================

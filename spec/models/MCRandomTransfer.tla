@@ -12,5 +12,7 @@ RandomAsked      == EveryRequest(MaxOps)
 RandomMayGrow(o) == ShortlistedOp(o) /\ Len(log) < MaxOps /\ Plausible(o, ghost_hist[Len(ghost_hist)])
 RandomMayLag     == Len(log) - journal.held < MaxLag
 
+StepChecked == Checked(last)
+
 RandomSpec == WeightedInit(TransferInit) /\ [][\E luck \in Luck : Weighted(luck, TransferNext, last, log)]_all
 =============================================================================

@@ -20,5 +20,7 @@ RandomOffers ==
     IN [n : ns, g : {0}, floor : {0}]
        \cup [n : ns, g : Generations \cap {ghost_reset.g, ghost_reset.g + 1}, floor : {Len(common) \div 3, Len(common)}]
 
+StepChecked == Checked(last)
+
 RandomSpec == WeightedInit(TransferInit) /\ [][\E luck \in Luck : Weighted(luck, TransferNext, last, common)]_all
 =============================================================================

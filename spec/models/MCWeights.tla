@@ -10,7 +10,8 @@
    them. It knows no design: an action that is not named here has OtherWeight.
 
    Next is evaluated twice, so it must neither print nor draw random values. The
-   quantifier must be the outermost part of the next-state action; see Luck. *)
+   quantifier must be the outermost part of the next-state action; see Luck.
+   A model that checks properties needs Checked(last) as its first CONSTRAINT. *)
 EXTENDS Integers, Sequences, TLC
 
 (* A step has the weight of its action, for each replica that can take it. One that
@@ -48,7 +49,10 @@ StepsRegister     == 11   \* the possible steps, each [label, class, kind]
 CountdownRegister == 12   \* the number of steps up to the chosen one
 FactorsRegister   == 13   \* each behaviour scales each weight by its own factor
 SlowRegister      == 14   \* the slow replica
-LevelRegister     == 15   \* the level that the behaviour has reached; negative if it is stuck
+StuckRegister     == 15   \* the level of the last state if it had no step, or else 0
+PhaseRegister     == 17   \* see Checked
+
+MovePhase(from, to) == TLCGet(PhaseRegister) = from => TLCSet(PhaseRegister, to)
 
 (* The step with this label, which turns the log `before` into `after`. Its class is
    the name of its weight, and its replica. *)
@@ -113,25 +117,35 @@ WeightedStep(Action, label, ops) ==
                 /\ Action
                 /\ TLCSet(CountdownRegister, TLCGet(CountdownRegister) - 1)
                 /\ TLCGet(CountdownRegister) = 0
-             \/ /\ TLCSet(LevelRegister, IF chosen > 0 THEN TLCGet("level") + 1 ELSE -TLCGet("level"))
+             \/ /\ TLCSet(StuckRegister, IF chosen > 0 THEN 0 ELSE TLCGet("level"))
+                /\ chosen = 0 => MovePhase("stepping", "checked")
                 /\ FALSE
 
 (* TLC's -seed does not reach RandomElement, but it does decide between the cases of
    an outermost quantifier. Each step therefore discards `luck` random values. *)
 Luck == 0 .. 7
 
-(* To print a counterexample, TLC looks for each of its steps again, and tries every
-   `luck` in turn. Every step must be possible then. That search shows in a state
-   which does not follow from the last drawn step, at the latest on its second try.
-   The parameter keeps TLC from caching the result. *)
-Retracing(any) ==
-    \E level \in {TLCGet("level")}, reached \in {TLCGet(LevelRegister)} :
-        IF level = 1 THEN reached = 2 ELSE reached # level /\ reached # -level
+(* To print a counterexample, TLC looks for each of its steps again, so every step
+   must be possible then. It does so in a second thread, which shares the registers
+   with the one that samples.
 
-WeightedInit(Initial) == Initial /\ TLCSet(LevelRegister, 1)
+   TLC evaluates a constraint only after a step has satisfied all properties. The
+   phase therefore alternates between "stepping" and "checked" until a step fails.
+   From then on no behaviour begins, and neither thread draws a step. Without the
+   constraint, the phase stays "unchecked". *)
+Checked(label) ==
+    /\ MovePhase(IF label.a = "Init" THEN "unchecked" ELSE "stepping", "checked")
+    /\ TLCGet(PhaseRegister) = "checked"
+
+(* The parameter keeps TLC from caching the result. *)
+Retracing(any) == TLCGet(PhaseRegister) = "retracing"
+
+WeightedInit(Initial) == Initial /\ TLCSet(StuckRegister, 0) /\ TLCSet(PhaseRegister, "unchecked")
 
 Weighted(luck, Action, label, ops) ==
-    IF Retracing(label) THEN Action
-    ELSE /\ {RandomElement(Delays) : n \in 0 .. luck} # {}
-         /\ WeightedStep(Action, label, ops)
+    /\ MovePhase("stepping", "retracing")
+    /\ MovePhase("checked", "stepping")
+    /\ IF Retracing(label) THEN Action
+       ELSE /\ {RandomElement(Delays) : n \in 0 .. luck} # {}
+            /\ WeightedStep(Action, label, ops)
 =============================================================================

@@ -19,5 +19,5 @@ ShiftedWeightOf(name, filled) ==
       [] OTHER                       -> UsualWeightOf(name)
 
 (* TLC has found no step in this state, and is trying another value of Luck. *)
-Retrying == TLCGet(LevelRegister) = -TLCGet("level")
+Retrying == TLCGet(StuckRegister) = TLCGet("level")
 =============================================================================

@@ -163,6 +163,8 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 		problem = describeAssumption(dirs, res.Reason)
 	case verdict == tlc.Pass && sample != nil && sample.Actions != nil && sample.Ops == 0:
 		verdict, problem = tlc.Undecided, "no behaviour added an op to the log, so the sample shows nothing"
+	case verdict == tlc.Pass && sample != nil && sample.Actions != nil && sample.begun < sample.Behaviours:
+		verdict, problem = tlc.Undecided, fmt.Sprintf("only %d of %d behaviours took a step; StepChecked must be the first CONSTRAINT", sample.begun, sample.Behaviours)
 	case evaluationFailed(res):
 		problem = describeEvaluation(dirs, root, res)
 	}

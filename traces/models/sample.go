@@ -22,6 +22,8 @@ type Sample struct {
 
 	// ShortenedFrom is the number of states that the counterexample had, if it has been shortened.
 	ShortenedFrom int `json:"shortened_from,omitempty"`
+
+	begun int // the behaviours that took a step; set with Actions
 }
 
 // Samples reports whether TLC checks random behaviours of the model, instead of all its states.
@@ -52,19 +54,22 @@ func (s *Sample) String() string {
 // counting makes a model that uses MCWeights print each step that it takes.
 var counting = extension{
 	definitions: `CountedStep(steps, label, entries) ==
-    CHOOSE i \in {DrawStep(steps)} : i = 0 \/ PrintT(<<"step", steps[i].label.a, steps[i].kind, Len(entries)>>)
+    CHOOSE i \in {DrawStep(steps)} : i = 0 \/ PrintT(<<"step", label.a, steps[i].label.a, steps[i].kind, Len(entries)>>)
 `,
 	config: "CONSTANT ChooseStep <- CountedStep",
 }
 
 // count adds the step that a line of TLC's output describes, and reports whether it describes one.
 func (s *Sample) count(line string) bool {
-	var action, opKind string
+	var previous, action, opKind string
 	var length int
-	if _, err := fmt.Sscanf(line, `<<"step", %q, %q, %d>>`, &action, &opKind, &length); err != nil {
+	if _, err := fmt.Sscanf(line, `<<"step", %q, %q, %q, %d>>`, &previous, &action, &opKind, &length); err != nil {
 		return false
 	}
 	s.Actions[action]++
+	if previous == "Init" {
+		s.begun++
+	}
 	if opKind != "" {
 		s.Ops, s.LongestLog = s.Ops+1, max(s.LongestLog, length+1)
 	}
@@ -90,7 +95,7 @@ func simulate(ctx context.Context, tool tlc.Tool, m Model, o tlc.Options, shorte
 	counted := *sample
 	counted.Actions = map[string]int{}
 	var output []string
-	res, err := runWeighted(ctx, tool, o, counting)
+	res, err := runExtended(ctx, tool, o, counting)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -109,22 +114,6 @@ func simulate(ctx context.Context, tool tlc.Tool, m Model, o tlc.Options, shorte
 	}
 	nameActions(res.Trace)
 	return res, sample, nil
-}
-
-// printAttempts limits the runs of runWeighted.
-const printAttempts = 3
-
-// runWeighted is runExtended for a model that uses MCWeights. TLC's worker goes on drawing steps while its main
-// thread prints a counterexample, and both use the same registers. In rare cases the main thread then misses a
-// step and crashes. The seed gives the same counterexample again, so the run is repeated.
-func runWeighted(ctx context.Context, tool tlc.Tool, o tlc.Options, e extension) (res *tlc.Result, err error) {
-	for range printAttempts {
-		res, err = runExtended(ctx, tool, o, e)
-		if err != nil || len(res.Trace) == 0 || !strings.Contains(res.Reason, "NullPointerException") {
-			break
-		}
-	}
-	return res, err
 }
 
 // nameActions takes the name of each step from the variable "last", because TLC sees only one action in a

@@ -89,6 +89,21 @@ func TestSampleWithoutOpsIsUndecided(t *testing.T) {
 	require.Contains(t, o.Problem, "no behaviour added an op")
 }
 
+// A constraint that hides a step from StepChecked ends the sample, which must not count as a pass.
+func TestSampleWithAnotherConstraint(t *testing.T) {
+	suite.Integration(t)
+	m := modelNamed(t, "random-advance")
+	m.Count = 4
+	for constraints, want := range map[string]tlc.Verdict{"StepChecked Short": tlc.Pass, "Short StepChecked": tlc.Undecided} {
+		dir := editedSpec(t, "models/MCRandomAdvance.tla", "StepChecked ==", "Short == Len(log) < 2\nStepChecked ==")
+		cfg := tlc.Locate(dir, m.Cfg)
+		require.NoError(t, os.WriteFile(cfg, []byte(strings.Replace(readFile(t, cfg), "StepChecked", constraints, 1)), 0o666))
+		o := checkOne(t.Context(), findTLC(t), m, Options{Dir: dir})
+		require.Equal(t, want, o.Verdict, o.Problem)
+		require.Equal(t, tlc.Pass, o.Result.Verdict)
+	}
+}
+
 // Each weight has the name of an action or a kind of op, so a renamed action cannot lose its weight unnoticed.
 func TestWeightsNameActions(t *testing.T) {
 	actions, err := Actions(specDir)

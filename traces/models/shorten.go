@@ -28,7 +28,7 @@ func shorten(ctx context.Context, tool tlc.Tool, o tlc.Options, res *tlc.Result)
 		return res.Trace
 	}
 	o.Simulate, o.Keep, o.Progress, o.Line = o.Simulate+replaysPerStep*len(res.Trace), "", nil, nil
-	short, err := runWeighted(ctx, tool, o, extension{
+	short, err := runExtended(ctx, tool, o, extension{
 		definitions: fmt.Sprintf(`%s
 ShortenInvariant == ShortenInit(last) /\ (%s \/ ShortenFound(last))
 ShortenAction == [][(%s) \/ ShortenFound(last)]_last

@@ -7,9 +7,11 @@ ShortenRegister == 20
 ShortenInit(label) ==
     label.a = "Init" =>
         TLCSet(ShortenRegister, [pass |-> 0, at |-> 0, best |-> <<>>, rest |-> <<>>, taken |-> <<>>,
-                                 ops |-> {}, reads |-> {}, faults |-> {}])
+                                 before |-> 0, ops |-> {}, reads |-> {}, faults |-> {}])
 
-(* What each pass tries to omit. Pass 0 samples, and the one after these shows the result. *)
+(* What each pass tries to omit. Pass 0 samples, and the one after these shows the result.
+   One omission can allow another, so the last pass is repeated while it makes `best` shorter
+   than it was `before`. *)
 ShortenPasses == <<"action", "replica", "step", "pair", "step">>
 
 ShortenReplica(label) == IF "r" \in DOMAIN label /\ label.a # "Answer" THEN ToString(label.r) ELSE ""
@@ -29,7 +31,9 @@ ShortenWithout(best, omitted) ==
 ShortenRestart(s) ==
     IF s.pass \notin DOMAIN ShortenPasses THEN [s EXCEPT !.taken = <<>>, !.rest = s.best]
     ELSE IF s.at >= Len(s.best)
-    THEN [s EXCEPT !.pass = @ + 1, !.at = 0, !.rest = IF s.pass = Len(ShortenPasses) THEN s.best ELSE <<>>]
+    THEN LET next == IF s.pass = Len(ShortenPasses) /\ Len(s.best) < s.before THEN s.pass ELSE s.pass + 1
+         IN [s EXCEPT !.pass = next, !.at = 0, !.before = Len(s.best),
+                      !.rest = IF next \in DOMAIN ShortenPasses THEN <<>> ELSE s.best]
     ELSE LET omitted == ShortenOmitted(s.best, ShortenPasses[s.pass], s.at + 1)
          IN [s EXCEPT !.at = @ + 1, !.taken = <<>>,
                       !.rest = IF \E j \in omitted : j <= s.at THEN <<>> ELSE ShortenWithout(s.best, omitted)]
@@ -53,13 +57,11 @@ ShortenTake(s, steps, i, done) ==
         TLCSet(ShortenRegister, [s EXCEPT !.taken = IF chosen = 0 THEN @ ELSE Append(@, steps[chosen].label),
                                           !.rest = SubSeq(@, done + 1, Len(@))])
 
-(* Takes the first possible step of the script. After the last pass a behaviour goes
-   on beyond the script, because Retracing needs a drawn step. *)
+(* Takes the first possible step of the script. *)
 ShortenFollow(s, steps) ==
     LET possible(j) == \E i \in DOMAIN steps : ShortenAlike(steps[i].label, s.rest[j])
     IN IF s.pass = 0 THEN ShortenTake(s, steps, DrawStep(steps), 0)
-       ELSE IF ~\E j \in DOMAIN s.rest : possible(j)
-       THEN ShortenTake(s, steps, IF s.pass \in DOMAIN ShortenPasses THEN 0 ELSE DrawStep(steps), Len(s.rest))
+       ELSE IF ~\E j \in DOMAIN s.rest : possible(j) THEN ShortenTake(s, steps, 0, Len(s.rest))
        ELSE CHOOSE i \in {ShortenTake(s, steps, ShortenClosest(steps, s.rest[next]), next) :
                              next \in {CHOOSE j \in DOMAIN s.rest : possible(j)}} : TRUE
 
@@ -87,4 +89,3 @@ ShortenGoesOn ==
     \/ last.a = "Init"
     \/ TLCGet(ShortenRegister).pass \notin DOMAIN ShortenPasses
     \/ TLCGet(ShortenRegister).rest # <<>>
-    \/ TLCSet(LevelRegister, 1) /\ FALSE
