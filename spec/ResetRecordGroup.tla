@@ -6,23 +6,24 @@
 
    The log is that of the latest leader (see AgreedLog), and clients ask the
    leader. One consumer reads, and may store its progress at any later time:
-   with its generation or, if Bare, as a plain offset.
+   with its generation or, if Bare, as a plain offset. A second consumer polls
+   with auto-commit. Each session has one append, which it may repeat.
 
    A purge and a boot are one step each, because ResetRecord shows that a crash
    leaves a replica either unchanged or purged. A retry after the reset changes
    nothing and is left out. Of the losses under the `replicated` policy, only
    that of all journals at once is modelled (BeginSequence). *)
-EXTENDS Integers, Sequences, FiniteSets
+EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS
     Replicas,
     Ops,         \* the ops that clients may propose besides stores: "append",
-                 \* "advance"
+                 \* "advance", "commit", "delete", "other"
     Bare,        \* whether clients send plain offsets
     KeepFloor    \* variant: the floor is kept when op numbers restart
 
 VARIABLES
-    log,         \* ops that the leader journaled: [k, id, era, o, ids]
+    log,         \* ops that the leader journaled: see Entries
     commit,      \* how many of them a majority has journaled
     leader,
     intent,      \* highest generation on the metadata plane
@@ -46,9 +47,11 @@ Nowhere == [era |-> 0, o |-> -1, ids |-> {}]
 
 (* `msgs` holds the generation's messages from offset 0, and `start` hides a
    prefix. `old` is the previous generation with its end offset; ops at or below
-   the floor are answered as if they belonged to it. *)
+   the floor are answered as if they belonged to it. `bm` and `auto` are the two
+   consumers' bookmarks, and `seen` holds the sessions whose append is applied. *)
 Blank == [up |-> TRUE, held |-> 0, applied |-> 0, gen |-> 0, floor |-> 0,
-          msgs |-> <<>>, start |-> 0, bm |-> Nowhere, old |-> [g |-> 0, end |-> 0]]
+          msgs |-> <<>>, start |-> 0, bm |-> Nowhere, old |-> [g |-> 0, end |-> 0],
+          auto |-> -1, seen |-> {}]
 
 (* A model replaces these operators to bound its state space. *)
 MayPropose(k)   == TRUE
@@ -57,6 +60,7 @@ MayLead(r)      == TRUE
 MayCrash(S)     == TRUE
 MayLosePower(S) == TRUE
 MayBegin        == TRUE
+Sessions        == {}
 
 Init ==
     /\ log = <<>>
@@ -84,16 +88,26 @@ Journaled(e) ==
     /\ rep' = [rep EXCEPT ![leader].held = Len(log) + 1]
     /\ UNCHANGED <<commit, leader, intent>>
 
+(* The ops of kind k that the leader may journal now. *)
+Entries(k) ==
+    LET e == [k |-> k, id |-> ghost_made + 1, era |-> rep[leader].gen, o |-> -1, ids |-> {}]
+    IN CASE k = "append" -> {e} \cup {e @@ [session |-> s] : s \in Sessions}
+         [] k = "delete" -> {e @@ [key |-> key] : key \in {"bm", "auto"}}
+         [] OTHER        -> {e}
+
+(* The session of op e, as a set of at most one. *)
+SessionOf(e) == IF "session" \in DOMAIN e THEN {e.session} ELSE {}
+
 -----------------------------------------------------------------------------
 (* ACTION Propose
-   The leader journals a client's append of one message, or a deletion of all
-   records.
+   The leader journals a client's append of one message, a deletion of all
+   records, an auto-commit poll of all messages, or the deletion of a bookmark.
    Go: impl/replica.propose *)
 Propose(k) ==
     /\ Leads(leader)
     /\ MayPropose(k)
     /\ ghost_made' = ghost_made + 1
-    /\ Journaled([k |-> k, id |-> ghost_made + 1, era |-> rep[leader].gen, o |-> -1, ids |-> {}])
+    /\ \E e \in Entries(k) : Journaled(e)
     /\ last' = [a |-> "Propose", k |-> k]
     /\ UNCHANGED <<progress, ghost_told, ghost_seen, ghost_seqs, ghost_down, ghost_terms>>
 
@@ -148,6 +162,9 @@ Upon(f, e) ==
       [] e.k = "store"   ->
             IF (Bare \/ e.era = f.gen) /\ e.o < Len(f.msgs)
             THEN [f EXCEPT !.bm = [era |-> e.era, o |-> e.o, ids |-> e.ids]] ELSE f
+      [] e.k = "commit"  -> IF f.start < Len(f.msgs) THEN [f EXCEPT !.auto = Len(f.msgs) - 1] ELSE f
+      [] e.k = "delete"  -> IF e.key = "bm" THEN [f EXCEPT !.bm = Nowhere] ELSE [f EXCEPT !.auto = -1]
+      [] e.k = "other"   -> f
 
 (* The position that replica f gives to the append e at op n. *)
 Placed(f, n, e) ==
@@ -156,7 +173,8 @@ Placed(f, n, e) ==
 
 (* ACTION Apply
    Replica r applies the next committed op, or skips it if it is at or below the
-   floor. The leader tells the client of an append its position.
+   floor. The leader tells the client of an append its position. A repeated
+   append has no effect, even if the first was skipped; its reply is left out.
    Go: impl/replica.apply *)
 Apply(r) ==
     /\ rep[r].up
@@ -164,10 +182,12 @@ Apply(r) ==
     /\ LET f == rep[r]
            n == f.applied + 1
            e == log[n]
-           h == IF n > f.floor THEN Upon(f, e)
+           again == SessionOf(e) \cap f.seen # {}
+           h == IF again THEN f
+                ELSE IF n > f.floor THEN Upon(f, e)
                 ELSE IF e.k = "append" THEN [f EXCEPT !.old.end = @ + 1] ELSE f
-       IN /\ rep' = [rep EXCEPT ![r] = [h EXCEPT !.applied = n]]
-          /\ ghost_told' = IF r = leader /\ e.k = "append" THEN ghost_told \cup {Placed(f, n, e)}
+       IN /\ rep' = [rep EXCEPT ![r] = [h EXCEPT !.applied = n, !.seen = @ \cup SessionOf(e)]]
+          /\ ghost_told' = IF r = leader /\ e.k = "append" /\ ~again THEN ghost_told \cup {Placed(f, n, e)}
                            ELSE ghost_told
     /\ last' = [a |-> "Apply", r |-> r]
     /\ UNCHANGED <<log, commit, leader, intent, progress, ghost_made, ghost_seen, ghost_seqs, ghost_down, ghost_terms>>
@@ -186,7 +206,8 @@ PurgeLocally(r, g) ==
     /\ g > rep[r].gen
     /\ LET f == rep[r]
        IN rep' = [rep EXCEPT ![r] = [f EXCEPT !.gen = g, !.floor = FloorOf(f), !.msgs = <<>>, !.start = 0,
-                                             !.bm = Nowhere, !.old = [g |-> f.gen, end |-> Len(f.msgs)]]]
+                                             !.bm = Nowhere, !.auto = -1,
+                                             !.old = [g |-> f.gen, end |-> Len(f.msgs)]]]
     /\ last' = [a |-> "PurgeLocally", r |-> r, g |-> g]
     /\ UNCHANGED <<log, commit, leader, intent, progress, ghosts>>
 
@@ -302,7 +323,7 @@ Spec == Init /\ [][Next]_vars
 
 TypeOK ==
     /\ \A n \in 1 .. Len(log) :
-        /\ log[n].k \in {"append", "advance", "store"}
+        /\ log[n].k \in {"append", "advance", "store", "commit", "delete", "other"}
         /\ log[n].id \in 0 .. ghost_made /\ log[n].era \in 0 .. intent
     /\ commit \in 0 .. Len(log)
     /\ leader \in Replicas
@@ -313,13 +334,16 @@ TypeOK ==
            /\ f.held \in 0 .. Len(log) /\ f.applied \in 0 .. f.held
            /\ f.gen \in 0 .. intent /\ f.floor \in Nat
            /\ f.msgs \in Seq(Nat) /\ f.start \in 0 .. Len(f.msgs)
-           /\ f.bm.o >= -1
+           /\ f.bm.o >= -1 /\ f.auto >= -1 /\ f.seen \subseteq Sessions
 
 -----------------------------------------------------------------------------
 (* The named properties, for several replicas and their clients. *)
 Up    == {r \in Replicas : rep[r].up}
 Shows == UNION {Shown(rep[r]) : r \in Up}
 Ids(f) == {f.msgs[i] : i \in DOMAIN f.msgs}
+
+(* Op n repeats an earlier append of its session. *)
+Repeats(n) == \E s \in SessionOf(log[n]) : \E m \in 1 .. n - 1 : s \in SessionOf(log[m])
 
 (* No replica is in an uncommitted generation, and no reply returns to an older
    one. *)
@@ -338,7 +362,7 @@ NoHiddenFresh ==
         LET e == log[n]
         IN e.k = "append" /\ (e.era = rep[r].gen
                                \/ \E s \in Up : rep[s].gen = rep[r].gen /\ e.id \in Ids(rep[s]))
-           => e.id \in Ids(rep[r])
+           => e.id \in Ids(rep[r]) \/ Repeats(n)
 
 (* For each generation all replicas discard the same ops. *)
 BoundaryAgreement ==
@@ -383,7 +407,7 @@ LatestMonotone ==
     Serves(leader) /\ rep[leader].gen = ghost_seen.g => Len(rep[leader].msgs) >= ghost_seen.end
 
 (* A bookmark lies below the end offset. *)
-BookmarkBound == \A r \in Up : rep[r].bm.o < Most(Len(rep[r].msgs), 0)
+BookmarkBound == \A r \in Up : Most(rep[r].bm.o, rep[r].auto) < Len(rep[r].msgs)
 
 (* An offset that was read in one generation is never committed in another. *)
 NoLateProgress == \A r \in Up : rep[r].bm.o # -1 => rep[r].bm.era = rep[r].gen
@@ -402,22 +426,39 @@ Linearizable ==
     /\ Serves(leader) => \A x \in ghost_told :
             x.g = rep[leader].gen /\ x.o >= rep[leader].start => x \in Shown(rep[leader])
 
-(* The ops of kind k above the floor of state f, through op n. *)
-OpsAbove(f, k, n) == SelectSeq(SubSeq(log, f.floor + 1, n), LAMBDA e : e.k = k)
+(* The numbers of the ops of kind k above the floor of state f, through op n. *)
+OpsAbove(f, k, n) == SelectSeq([m \in 1 .. n |-> m], LAMBDA m : m > f.floor /\ log[m].k = k /\ ~Repeats(m))
 
-(* A replica's journal is a prefix of the log. It has exactly the messages above
-   its floor, and starts behind those that the last deletion found. *)
+(* State f has exactly the messages above its floor, and starts behind those that
+   the last deletion found. Each bookmark is that of the last op that could change
+   it. Sessions do not depend on the floor. *)
+FollowsLog(f) ==
+    LET Last(S)    == CHOOSE n \in S \cup {0} : \A m \in S : m <= n
+        EndAt(n)   == Len(OpsAbove(f, "append", n))
+        StartAt(n) == EndAt(Last({m \in f.floor + 1 .. n : log[m].k = "advance"}))
+        Of(k)      == {n \in f.floor + 1 .. f.applied : log[n].k = k}
+        Deleted(b) == Last({n \in Of("delete") : log[n].key = b})
+        appends    == OpsAbove(f, "append", f.applied)
+        stored     == Last({n \in Of("store") : (Bare \/ log[n].era = f.gen) /\ log[n].o < EndAt(n)})
+        polled     == Last({n \in Of("commit") : StartAt(n) < EndAt(n)})
+    IN /\ f.msgs = [j \in DOMAIN appends |-> log[appends[j]].id]
+       /\ f.start = StartAt(f.applied)
+       /\ f.bm.o = IF stored > Deleted("bm") THEN log[stored].o ELSE -1
+       /\ f.auto = IF polled > Deleted("auto") THEN EndAt(polled) - 1 ELSE -1
+       /\ f.seen = UNION {SessionOf(log[n]) : n \in 1 .. f.applied}
+
+(* The log is the journal of the last winner of an election. Every other journal
+   is a prefix of it, and each replica's state follows from it. *)
 Exact ==
-    \A r \in Replicas :
-        LET f       == rep[r]
-            appends == OpsAbove(f, "append", f.applied)
-            cuts    == {0} \cup {n \in f.floor + 1 .. f.applied : log[n].k = "advance"}
+    /\ last.a \in {"BecomeLeader", "BeginSequence"} => leader = last.r
+    /\ rep[leader].held = Len(log)
+    /\ \A r \in Replicas :
+        LET f == rep[r]
         IN /\ f.held \in f.applied .. Len(log)
            /\ f.gen = 0 => f.floor = 0
-           /\ ghost_terms = 0 => f.floor <= Len(log)
+           /\ ghost_terms = 0 /\ (KeepFloor => ghost_seqs = 0) => f.floor <= Len(log)
            /\ last.a = "PurgeLocally" /\ last.r = r => f.floor <= f.held
-           /\ f.msgs = [j \in DOMAIN appends |-> appends[j].id]
-           /\ f.start = Len(OpsAbove(f, "append", CHOOSE n \in cuts : \A m \in cuts : m <= n))
+           /\ FollowsLog(f)
 
 (* A replica can boot, receive and apply the next op, and purge. *)
 CanCatchUp ==

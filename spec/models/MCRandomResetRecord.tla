@@ -11,7 +11,10 @@ RandomMayCrash == Shortlisted("faults", "crash") /\ MCMayCrash
 RandomMayFailSync   == Shortlisted("faults", "crash") /\ MCMayFailSync
 RandomMayJournal(o) == ShortlistedOp(o) /\ Len(log) < MaxOps
 
+(* Next takes a checkpoint only of the last applied op. A real one may lag. *)
+RandomNext == Next \/ \E lag \in 1 .. 2 : Checkpoint(mem.applied - lag)
+
 StepChecked == Checked(last)
 
-RandomSpec == WeightedInit(Init) /\ [][\E luck \in Luck : Weighted(luck, Next, last, log)]_vars
+RandomSpec == WeightedInit(Init) /\ [][\E luck \in Luck : Weighted(luck, RandomNext, last, log)]_vars
 =============================================================================

@@ -1,9 +1,12 @@
 ---------------------- MODULE MCRandomResetRecordGroup ----------------------
-(* Random behaviours of a group, with elections, crashes and lost journals. The
-   module has one consumer, whose reads lead to its stores. *)
+(* Random behaviours of a group, with elections, crashes and lost journals.
+   Reads are frequent, because a store needs one. *)
 EXTENDS MCResetRecordGroup, MCWeights
 
-RandomWeightOf(name) == IF name \in {"Answer", "store"} THEN 60 ELSE UsualWeightOf(name)
+RandomWeightOf(name) ==
+    CASE name \in {"Answer", "store", "append"} -> 60
+      [] name = "BeginSequence" /\ KeepFloor    -> 3
+      [] OTHER                                  -> UsualWeightOf(name)
 
 (* A counterexample can be shortened only if there is one initial state. *)
 RandomInit == Init /\ leader = r1

@@ -12,7 +12,10 @@ RandomAsked      == EveryRequest(MaxOps)
 RandomMayGrow(o) == ShortlistedOp(o) /\ Len(log) < MaxOps /\ Plausible(o, ghost_hist[Len(ghost_hist)])
 RandomMayLag     == Len(log) - journal.held < MaxLag
 
+(* TransferNext takes a checkpoint only of the last applied op. A real one may lag. *)
+RandomNext == TransferNext \/ \E lag \in 1 .. 2 : Checkpoint(mem.applied - lag) /\ Beside
+
 StepChecked == Checked(last)
 
-RandomSpec == WeightedInit(TransferInit) /\ [][\E luck \in Luck : Weighted(luck, TransferNext, last, log)]_all
+RandomSpec == WeightedInit(TransferInit) /\ [][\E luck \in Luck : Weighted(luck, RandomNext, last, log)]_all
 =============================================================================
