@@ -85,6 +85,21 @@ func TestLiveSimulation(t *testing.T) {
 	require.EqualValues(t, 41, res.Generated)
 }
 
+func TestInfiniteRecursionEndsASimulation(t *testing.T) {
+	suite.Integration(t)
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"Loop.tla": "---- MODULE Loop ----\nVARIABLE x\nRECURSIVE F(_)\nF(n) == F(x)\nInit == x = 0\nNext == x' = F(x)\n====\n",
+		"Loop.cfg": "INIT Init NEXT Next",
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o666))
+	}
+	res, err := Run(t.Context(), tool(t), Options{Dir: dir, Module: "Loop.tla", Config: "Loop.cfg", Short: true, Timeout: time.Minute, Simulate: 1})
+	require.NoError(t, err)
+	require.Equal(t, Undecided, res.Verdict)
+	require.Contains(t, res.Reason, "StackOverflowError")
+}
+
 func TestTimeoutIsUndecided(t *testing.T) {
 	res, err := Run(context.Background(), tool(t), Options{
 		Dir: "testdata", Module: "Lamp.tla", Config: "pass.cfg", Heap: "512m", Short: true, Timeout: 20 * time.Millisecond,

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
@@ -115,7 +116,10 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 	cmd := exec.CommandContext(ctx, tool.Java, o.arguments(tool, meta)...)
 	cmd.Dir = o.Dir
 	cmd.WaitDelay = 5 * time.Second
-	var stderr bytes.Buffer
+	var stderr errorOutput
+	if o.Simulate > 0 {
+		stderr.stop = stop
+	}
 	cmd.Stderr = &stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -149,12 +153,36 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 		return nil, fmt.Errorf("tlc: read output: %w", readErr)
 	}
 	res.Code = cmd.ProcessState.ExitCode()
-	if ctx.Err() != nil {
+	if cause := context.Cause(ctx); errors.Is(cause, errThreadDied) {
+		res.Errors = append(res.Errors, cause.Error())
+	} else if cause != nil {
 		res.Reason = fmt.Sprintf("no verdict after %.0f s: %v (%d distinct states so far)", res.Seconds, context.Cause(ctx), res.Distinct)
 		return res, nil
 	}
-	rd.decide(config, o.Simulate > 0, strings.TrimSpace(stderr.String()))
+	rd.decide(config, o.Simulate > 0, strings.TrimSpace(stderr.text.String()))
 	return res, nil
+}
+
+var (
+	errThreadDied = errors.New("TLC's simulation stopped with an error of Java")
+	reUncaught    = regexp.MustCompile(`Exception in thread "[^"]*" (.*)\n`)
+)
+
+// errorOutput collects Java's standard error. If stop is set, it ends the run when a thread dies. A
+// simulation would wait for ever for that thread, for example after an infinite recursion.
+type errorOutput struct {
+	text bytes.Buffer
+	stop context.CancelCauseFunc
+}
+
+func (e *errorOutput) Write(p []byte) (int, error) {
+	e.text.Write(p)
+	if e.stop != nil {
+		if match := reUncaught.FindSubmatch(e.text.Bytes()); match != nil {
+			e.stop(fmt.Errorf("%w: %s", errThreadDied, match[1]))
+		}
+	}
+	return len(p), nil
 }
 
 // shortRunFlags tune the JVM for a run of a few seconds. Most of such a run is start-up, and the largest
