@@ -20,6 +20,10 @@ RandomOffers ==
     IN [n : ns, g : {0}, floor : {0}]
        \cup [n : ns, g : Generations \cap {ghost_reset.g, ghost_reset.g + 1}, floor : {Len(common) \div 3, Len(common)}]
 
+(* The fault that a variant handles differently is more frequent. *)
+RandomWeightOf(name) ==
+    ShortlistWeightOf(name) * IF (KeepFloor /\ name = "BeginSequence") \/ (RetrySync /\ name = "SyncFails") THEN 15 ELSE 1
+
 StepChecked == Checked(last)
 
 RandomSpec == WeightedInit(TransferInit) /\ [][\E luck \in Luck : Weighted(luck, TransferNext, last, common)]_all
