@@ -36,12 +36,30 @@ func (g *Guard) subject() string {
 	return "purge"
 }
 
+// readsUnknownField reports whether a mutation reads a field that no record in the modules of scope has.
+// Such a mutation is malformed, and says nothing about the models.
+func (g *Guard) readsUnknownField(texts map[string]string, scope map[string]bool) bool {
+	field, isField := strings.CutPrefix(g.instead, ".")
+	for module := range scope {
+		if isField && strings.Contains(texts[module], field+" |->") {
+			return false
+		}
+	}
+	return isField
+}
+
 // drawEffects returns all mutations of effects in a random order, in which the subjects take turns. The
 // order comes from a hash of each name, so an edit of the specification replaces little of a sample.
 func drawEffects(texts map[string]string, seed int) []Guard {
 	bySubject, total := map[string][]Guard{}, 0
+	imports := importsOf(texts)
 	for _, module := range designModules {
+		scope := map[string]bool{}
+		read(imports, module, scope)
 		for _, g := range findEffects(module, texts[module]) {
+			if g.readsUnknownField(texts, scope) {
+				continue
+			}
 			bySubject[g.subject()] = append(bySubject[g.subject()], g)
 			total++
 		}

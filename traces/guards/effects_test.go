@@ -22,7 +22,7 @@ var effects = flag.String("effects", "^1 ", "mutate the sampled effects whose nu
 const (
 	effectsSeed = 1
 	// The first sample guides the design of the models, and the second one measures them.
-	firstSample, secondSample = 90, 30
+	firstSample, secondSample = 120, 30
 
 	effectsPage   = "testdata/effects.md"
 	survivorsPage = "testdata/survivors.md"
@@ -103,6 +103,16 @@ func TestSurvivorsAreSampled(t *testing.T) {
 	for name, row := range survivors(t) {
 		assert.True(t, slices.ContainsFunc(sample, func(g Guard) bool { return g.String() == name }), name)
 		assert.Contains(t, []string{"undecided", "missed", "harmless"}, row[1], name)
+	}
+}
+
+func TestDrawOmitsUnknownFields(t *testing.T) {
+	for fields, want := range map[string]bool{"gen |-> 0": false, "gen |-> 0, settled |-> 0": true} {
+		drawn := drawEffects(map[string]string{
+			"Effects": "Blank == [" + fields + "]\n====\n",
+			"Ordered": "EXTENDS Effects\nStep == x' = mem.gen\n====\n",
+		}, effectsSeed)
+		require.Equal(t, want, slices.ContainsFunc(drawn, func(g Guard) bool { return g.Change == wrongSide }), fields)
 	}
 }
 
