@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -173,14 +174,17 @@ func TestManualNamesModels(t *testing.T) {
 		_, err := Select(list, "full", match[1:])
 		require.NoError(t, err)
 	}
-	_, table, found := strings.Cut(findings, "| Rule | Evidence | Without the rule |\n|---|---|---|\n")
-	require.True(t, found)
-	table, _, _ = strings.Cut(table, "\n\n")
-	for row := range strings.Lines(table) {
-		evidence := name.FindStringSubmatch(strings.Split(row, "|")[2])
-		require.NotNil(t, evidence, row)
-		chosen, _ := Select(list, "full", evidence[1:])
-		require.Equal(t, ExpectPass, chosen[0].Expect, row)
+	sections := regexp.MustCompile(`### Rules for .*\n((?:[^#\n].*\n|\n)+)`).FindAllStringSubmatch(findings, -1)
+	require.NotEmpty(t, sections)
+	for _, section := range sections {
+		rules := strings.Split(section[1], "\n* ")[1:]
+		require.NotEmpty(t, rules, section[0])
+		for _, rule := range rules {
+			require.True(t, slices.ContainsFunc(name.FindAllStringSubmatch(rule, -1), func(match []string) bool {
+				chosen, _ := Select(list, "full", match[1:])
+				return chosen[0].Expect == ExpectPass
+			}), rule)
+		}
 	}
 }
 
