@@ -116,7 +116,7 @@ test-full: test-long test-nightly ## test-long, the nightly suite on NATS, the d
 
 test-race: ## the concurrent packages of the probe and the server, under the race detector
 	PURGELAB_SUITE=integration $(GO) test -race $(TESTFLAGS) ./impl/node ./cmd/purgelabd/internal/{broker,peer,listen,httpapi,kafkaapi} \
-	  ./linearizability/probe/internal/{search,play/...,fault/...,adapter/external}
+	  ./linearizability/probe/internal/{search,traffic,play/...,fault/...,adapter/external}
 	$(GO) test -race $(TESTFLAGS) -timeout 30m ./linearizability/probe
 
 # These targets run a part of a suite, most of them with larger parameters.

@@ -21,7 +21,7 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/adapter/nats"
 	"purgelab/linearizability/probe/internal/config"
-	"purgelab/linearizability/probe/internal/play/traffic"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/operation"
 )
 

@@ -10,10 +10,10 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/play"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script/source"
 	"purgelab/linearizability/probe/internal/search"
+	"purgelab/linearizability/probe/internal/traffic"
 )
 
 // The options and results. The packages that define them document their fields.

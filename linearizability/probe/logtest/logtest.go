@@ -32,8 +32,8 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play/runner"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/play/traffic"
+	"purgelab/linearizability/probe/internal/traffic"
 )
 
 // Elect is the value of Event.Fault for a transfer of leadership to the node that a fault has hit.

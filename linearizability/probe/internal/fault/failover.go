@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/play/traffic"
+	"purgelab/linearizability/probe/internal/traffic"
 )
 
 // sharedFailovers bounds the leaders that a Group stops for one election. Each of its topics may have a leader of

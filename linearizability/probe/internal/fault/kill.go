@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/play/traffic"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/operation"
 )
 

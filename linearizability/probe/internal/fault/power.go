@@ -8,7 +8,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
-	"purgelab/linearizability/probe/internal/play/traffic"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

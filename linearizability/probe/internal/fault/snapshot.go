@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/play/traffic"
+	"purgelab/linearizability/probe/internal/traffic"
 )
 
 // These values of Event.Fault are what can happen while one node is down.

@@ -8,7 +8,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/play/traffic"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/verdict"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"purgelab/linearizability/probe/internal/play/traffic"
+	"purgelab/linearizability/probe/internal/traffic"
 )
 
 // ErrNoRecovery marks the error for a broker that does not answer again after a fault.

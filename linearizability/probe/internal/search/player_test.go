@@ -23,9 +23,9 @@ import (
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/runner"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/verdict"
 )
 

@@ -12,8 +12,8 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/decide/outcome"
 	"purgelab/linearizability/probe/internal/play"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/verdict"
 )
 

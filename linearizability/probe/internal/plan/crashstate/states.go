@@ -10,8 +10,8 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/traffic"
 )
 
 // recording is what a trace has seen.

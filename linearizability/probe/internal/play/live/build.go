@@ -11,9 +11,9 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/play"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/verdict"
 )
 

@@ -14,8 +14,8 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/play/runner"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/traffic"
 )
 
 // progressInterval is how often the probe reports its progress.

@@ -17,8 +17,8 @@ import (
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/runner"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

@@ -6,8 +6,8 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )

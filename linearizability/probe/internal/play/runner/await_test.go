@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/play/traffic"
+	"purgelab/linearizability/probe/internal/traffic"
 )
 
 func TestWatchdog(t *testing.T) {

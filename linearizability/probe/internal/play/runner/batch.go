@@ -12,8 +12,8 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/traffic"
 )
 
 // Batch holds scripts that have the same faults. Each runs on its own topic of one broker.

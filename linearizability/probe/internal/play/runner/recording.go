@@ -11,9 +11,9 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/operation"
 )
 

@@ -14,8 +14,8 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/operation"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/traffic"
 )
 
 // Session holds the clients of one topic while they record its history. A random workload drives it directly.

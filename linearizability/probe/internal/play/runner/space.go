@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/play/traffic"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/probe/internal/traffic"
 )
 
 // sizeInterval is the time between two measurements of the data directories.
