@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -46,6 +47,13 @@ func TestCorruptedReplyIsBlamed(t *testing.T) {
 func TestCorruptedReplyIsBlamedUnderLimits(t *testing.T) {
 	suite.Integration(t)
 	requireBlame(t, lifecycleWorlds, func(w kept) Contract { return w.with(find(t, w.name)) })
+}
+
+func TestCorruptedReplyIsBlamedUnderRetention(t *testing.T) {
+	suite.Integration(t)
+	// The allowance removes only the oldest messages, and a limit for each subject removes others too.
+	oldestFirst := slices.DeleteFunc(slices.Clone(lifecycleWorlds), func(w kept) bool { return w.with(find(t, w.name)).Limits.PerSubject > 0 })
+	requireBlame(t, oldestFirst, func(w kept) Contract { return find(t, w.name, "retention") })
 }
 
 func requireBlame(t *testing.T, worlds []kept, contractOf func(kept) Contract) {
@@ -140,4 +148,15 @@ func TestFailingRequestsCiteTheRemovalBeforeThem(t *testing.T) {
 	h, err := c.Read("testdata/cases/iggy/stores-fail-after-purge.csv", foreign.Auto)
 	require.NoError(t, err)
 	require.Equal(t, []int{4, 5, 10, 11, 12, 13, 14}, citedLines(violationsOf(reportOf(t, c, h))[0]))
+}
+
+func TestUndonePurgeOfALongStreamHasAClass(t *testing.T) {
+	var appends, reads strings.Builder
+	for n := 1; n <= 1027; n++ {
+		if fmt.Fprintf(&appends, "append payloads=m%d position=%[1]d\n", n); n > 3 {
+			fmt.Fprintf(&reads, "poll strategy=offset at=%d max=1 records=%[1]d=m%[1]d\n", n)
+		}
+	}
+	script := appends.String() + "purge keep=1024\nlist-offsets which=earliest position=4\n" + reads.String() + "list-offsets which=earliest position=1"
+	assert.Contains(t, reportOf(t, find(t, "nats"), loadScript(t, script)).Total.Reason, "start moved back")
 }

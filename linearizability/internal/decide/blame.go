@@ -43,6 +43,22 @@ func beforeRules(ctx context.Context, p *broker.Partition) (earliest Violation, 
 	return earliest, found
 }
 
+// earliestDeadEnd returns the point at which the history before a dead end fails, or else that dead end. A search may
+// refute the log's own reads before it looks at a consumer. The next round erases those reads, and under the allowance
+// retention they are the only evidence against an earlier reply to that consumer.
+func earliestDeadEnd(ctx context.Context, p *broker.Partition, deadEnd broker.Violation) broker.Violation {
+	rules := p.Rules
+	rules.Complete, rules.ReadsEverything = false, false
+	for round := 0; round < maxRounds && p.Retention && len(p.Violations) == 0; round++ {
+		earlier, ok := deadEndOf(ctx, broker.New(rules, until(p.Ops, p.Ops[decisive(&deadEnd)].Call-1)))
+		if !ok {
+			break
+		}
+		deadEnd = earlier
+	}
+	return deadEnd
+}
+
 // withEarlier adds v to a list, in place of a later violation of its class. A read of a purged message keeps its place
 // before the delivery of one: both replies are wrong, but the delivery may depend on timing.
 func withEarlier(ops []operation.Op, list []Violation, v Violation) []Violation {

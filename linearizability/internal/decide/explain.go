@@ -57,7 +57,7 @@ func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Viol
 		} else if err != nil {
 			return nil, err
 		}
-		v := Violation{Violation: p.Explain(d)}
+		v := Violation{Violation: earliestDeadEnd(ctx, p, p.Explain(d))}
 		if v.Class == broker.WrongCount || !isKnown(ops, list, &v.Violation) {
 			if v = firstViolation(ctx, p, v.Violation, limits); v.Class != "" || len(list) == 0 {
 				list = merge(ops, list, v)

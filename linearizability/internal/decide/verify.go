@@ -112,6 +112,9 @@ func (v *verifier) withMore(horizon int64) (Violation, bool) {
 // message, which shows that the search stopped in an order that did not happen.
 func (v *verifier) growFaithfully(kind broker.Excerpt, horizon int64) (broker.Violation, bool) {
 	grown, ok := v.grow(kind, horizon, false)
+	if !ok && v.citesLongPurge() { // the latest operations need not include the appends that it keeps
+		return v.grow(kind, horizon, true)
+	}
 	if !ok || grown.Note == v.found.Note && !slices.ContainsFunc(grown.Ops, v.isOtherCause) {
 		return grown, ok
 	}
@@ -123,6 +126,11 @@ func (v *verifier) growFaithfully(kind broker.Excerpt, horizon int64) (broker.Vi
 	}
 	grown.Note = v.found.Note
 	return grown, true
+}
+
+// citesLongPurge reports whether a cited purge keeps more messages than an explanation can show.
+func (v *verifier) citesLongPurge() bool {
+	return slices.ContainsFunc(v.found.Ops, func(i int32) bool { return v.Ops[i].Ask.Keep != nil && *v.Ops[i].Ask.Keep > maxCited })
 }
 
 // isOtherCause reports whether citing operation i would suggest that it removed a message that
@@ -256,7 +264,7 @@ func (v *verifier) inContext(cited []int32, kind broker.Excerpt, blame *broker.V
 func (v *verifier) grow(kind broker.Excerpt, horizon int64, exact bool) (broker.Violation, bool) {
 	v.steps = 0
 	// What a purge removes depends only on the stored messages.
-	onlyAppends := exact && v.found.Class == broker.PurgedReturned
+	onlyAppends := exact && (v.found.Class == broker.PurgedReturned || v.citesLongPurge())
 	if onlyAppends && len(v.found.Ops) > 1 {
 		horizon = min(horizon, v.Ops[v.found.Ops[len(v.found.Ops)-2]].Return)
 	}
