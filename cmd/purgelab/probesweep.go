@@ -167,6 +167,10 @@ func (r *sweepOutput) groupText(g *probe.Group) string {
 		probeRow(&b, "resembles", "%s", g.Precedent())
 	}
 	if g.Command != "" {
+		probeRow(&b, "script", "%s, not shrunk", plural(len(g.Steps), "step"))
+		for _, step := range g.Steps {
+			probeRow(&b, "", "  %s", step)
+		}
 		probeRow(&b, "replay", "%s", g.Command)
 	}
 	if len(g.Scripts) == 0 {

@@ -188,7 +188,7 @@ func TestKafkaMockIsSearchedForWhatItSupports(t *testing.T) {
 	}{
 		{"correct-old", "correct-old", []string{"offset-delete", "zstd", "delete-records-v1", "delete-records-v2"}, verdict.Pass},
 		{"correct-no-groups", "correct-no-groups", []string{"committed-offsets", "offset-delete"}, verdict.Pass},
-		{"snappy-fatal", "", []string{"offset-delete", "snappy"}, verdict.Pass},
+		{"snappy-fatal", "", []string{"offset-delete", "snappy"}, verdict.Fail},
 		{"correct-strict", "correct", []string{"offset-delete", "segment-bytes"}, verdict.Fail},
 	} {
 		t.Run(c.mode, func(t *testing.T) {
@@ -201,7 +201,7 @@ func TestKafkaMockIsSearchedForWhatItSupports(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, []any{c.lacks, c.want}, []any{r.Lacks, r.Verdict}, r.Reason)
 			for _, g := range r.Groups {
-				require.Equal(t, []string{"case supports-segment-bytes"}, g.Outline)
+				require.Equal(t, []string{"case supports-" + c.lacks[1]}, g.Outline)
 			}
 		})
 	}

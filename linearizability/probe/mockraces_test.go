@@ -11,10 +11,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/require"
@@ -31,6 +35,11 @@ const (
 	locksEachRequest = "correct"
 	deletesUnlocked  = "deletes-without-the-topic's-lock" // and so overwrites an append
 	ignoresFailedPut = "ignores-a-failed-write"
+	deadlocks        = "never-answers-a-deletion-once-two-have-overlapped"
+	repeatsAppend    = "repeats-an-append-whose-write-failed"
+	ignoresFailedGet = "takes-a-failed-read-for-an-empty-log"
+	hasHeartbeat     = "rewrites-a-blob-every-20-ms"
+	exitsWithOne     = "exits-with-1-at-SIGTERM"
 )
 
 func init() {
@@ -42,7 +51,15 @@ func init() {
 // serveRaces is a broker that speaks the protocol of fileServer. It stores each topic as one blob, which lists its writes.
 func serveRaces(addr string, store blobs, quirk string) {
 	var locks sync.Map
+	var deleting atomic.Int32
+	go workInBackground(store, quirk)
 	serve := func(r fileRequest) (operation.Answer, error) {
+		if quirk == deadlocks && r.F == operation.DeleteRecords {
+			if deleting.Add(1) > 1 {
+				select {}
+			}
+			defer deleting.Add(-1)
+		}
 		if lock, _ := locks.LoadOrStore(r.Topic, new(sync.Mutex)); quirk != deletesUnlocked || r.F != operation.DeleteRecords {
 			lock.(*sync.Mutex).Lock()
 			defer lock.(*sync.Mutex).Unlock()
@@ -50,6 +67,9 @@ func serveRaces(addr string, store blobs, quirk string) {
 		var requests []fileRequest
 		var answer operation.Answer
 		blob, err := store.get(r.Topic)
+		if quirk == ignoresFailedGet && r.F == operation.Poll {
+			err = nil
+		}
 		if err == nil && len(blob) > 0 {
 			err = json.Unmarshal(blob, &requests)
 		}
@@ -71,11 +91,28 @@ func serveRaces(addr string, store blobs, quirk string) {
 	acceptEach(l, func(conn net.Conn) {
 		in := json.NewDecoder(conn)
 		for r := (fileRequest{}); in.Decode(&r) == nil; r = (fileRequest{}) {
-			if answer, err := serve(r); err != nil || json.NewEncoder(conn).Encode(answer) != nil {
+			answer, err := serve(r)
+			if err != nil && quirk == repeatsAppend && r.F == operation.Append {
+				answer, err = serve(r)
+			}
+			if err != nil || json.NewEncoder(conn).Encode(answer) != nil {
 				return
 			}
 		}
 	})
+}
+
+func workInBackground(store blobs, quirk string) {
+	for quirk == hasHeartbeat {
+		_ = store.put("alive", []byte("1"))
+		time.Sleep(20 * time.Millisecond)
+	}
+	if quirk == exitsWithOne {
+		stopped := make(chan os.Signal, 1)
+		signal.Notify(stopped, syscall.SIGTERM)
+		<-stopped
+		os.Exit(1)
+	}
 }
 
 func acceptEach(l net.Listener, serve func(net.Conn)) {
@@ -97,8 +134,11 @@ func (b blobs) get(name string) ([]byte, error) {
 	case "s3":
 		return b.request(http.MethodGet, name, nil)
 	}
-	blob, _ := os.ReadFile(filepath.Join(b.place, name)) // a new topic has no file
-	return blob, nil
+	blob, err := os.ReadFile(filepath.Join(b.place, name))
+	if errors.Is(err, os.ErrNotExist) { // the topic is new
+		return nil, nil
+	}
+	return blob, err
 }
 
 func (b blobs) put(name string, blob []byte) (err error) {
@@ -143,6 +183,8 @@ func (b blobs) query(sql string) (value []byte, err error) {
 		switch m, err = client.Receive(); m := m.(type) {
 		case *pgproto3.DataRow:
 			value = bytes.Clone(m.Values[0])
+		case *pgproto3.ErrorResponse:
+			return nil, errors.New(m.Message)
 		case *pgproto3.CommandComplete:
 			return value, nil
 		}
@@ -178,6 +220,11 @@ func startBlobStore(t *testing.T, kind string) string {
 		if m, err := server.Receive(); err == nil {
 			parts := strings.Split(m.(*pgproto3.Query).String+"''", "'")
 			server.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
+			if !strings.Contains(parts[0], "topics") {
+				server.Send(&pgproto3.ErrorResponse{Message: parts[0]})
+				_ = server.Flush()
+				return
+			}
 			server.Send(&pgproto3.DataRow{Values: [][]byte{access(parts[1], []byte(parts[3]))}})
 			server.Send(&pgproto3.CommandComplete{})
 			_ = server.Flush()

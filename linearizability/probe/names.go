@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/adapter/kafka"
 	"purgelab/linearizability/probe/internal/config"
+	_ "purgelab/linearizability/probe/internal/config/builtin" // the targets
 	"purgelab/linearizability/probe/internal/explain/group"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
@@ -96,7 +96,7 @@ func Faults() []string { return fault.Names() }
 func Disks() []string { return slices.Clone(powerfs.Kinds) }
 
 // Mechanisms lists Kafka's SASL mechanisms. The first is the default.
-func Mechanisms() []string { return slices.Clone(kafka.Mechanisms) }
+func Mechanisms() []string { return slices.Clone(adapter.Mechanisms) }
 
 // Optional lists the kinds of request that Options.Without can exclude. Only append cannot be excluded.
 func Optional() []string { return config.Optional() }

@@ -50,8 +50,10 @@ type Page struct {
 	Sections []Section
 	// Script, if not nil, follows the first run.
 	Script *Script
-	// Calls lists the file system calls that the faults of a probe have seen, as plain text.
+	// Calls lists the calls that the faults of a probe have seen, as plain text.
 	Calls string
+	// CallsTitle, if not empty, replaces their heading "File system calls".
+	CallsTitle string
 }
 
 // Script is a script of a probe, with the command that replays it and a sentence about it.

@@ -131,5 +131,5 @@ func (p *Partition) leastRemoved(i int32) (n int) {
 // purgeSelects reports whether message m matches the subject and the cutoff of a purge.
 func purgeSelects(purge *operation.Op, m *message) bool {
 	below := offsetOf(purge.Ask.At)
-	return matches(purge.Ask.Subject, m.subject) && (below <= 0 || m.at != unknown && m.at < below)
+	return Matches(purge.Ask.Subject, m.subject) && (below <= 0 || m.at != unknown && m.at < below)
 }

@@ -355,9 +355,9 @@ func (m *streamModel) addPurge(s search.Step) {
 	}
 }
 
-// matches reports whether a NATS filter selects a subject. The token * stands for one
+// Matches reports whether a NATS filter selects a subject. The token * stands for one
 // token, and > for all that follow.
-func matches(filter, subject string) bool {
+func Matches(filter, subject string) bool {
 	for !selectsAll(filter) {
 		want, filterRest, filterGoesOn := strings.Cut(filter, ".")
 		got, subjectRest, subjectGoesOn := strings.Cut(subject, ".")
@@ -369,11 +369,11 @@ func matches(filter, subject string) bool {
 	return true
 }
 
-// matcher returns a function that tests subjects against one NATS filter, as matches does. Most
+// matcher returns a function that tests subjects against one NATS filter, as Matches does. Most
 // filters have no wildcard.
 func matcher(filter string) func(subject string) bool {
 	literal := filter != "" && !strings.ContainsAny(filter, "*>")
-	return func(subject string) bool { return subject == filter || !literal && matches(filter, subject) }
+	return func(subject string) bool { return subject == filter || !literal && Matches(filter, subject) }
 }
 
 func selectsAll(filter string) bool { return filter == "" || filter == ">" }

@@ -95,12 +95,12 @@ func (p *Partition) interruptedPurge(lost *message, read int32) int32 {
 		}
 		newer := uint32(0)
 		for _, other := range p.placed {
-			if other.at > lost.at && other.stored < o.Call && matches(o.Ask.Subject, other.subject) {
+			if other.at > lost.at && other.stored < o.Call && Matches(o.Ask.Subject, other.subject) {
 				newer++
 			}
 		}
 		below := offsetOf(o.Ask.At)
-		if matches(o.Ask.Subject, lost.subject) && (below <= 0 || lost.at < below) && (o.Ask.Keep == nil || newer >= *o.Ask.Keep) {
+		if Matches(o.Ask.Subject, lost.subject) && (below <= 0 || lost.at < below) && (o.Ask.Keep == nil || newer >= *o.Ask.Keep) {
 			return i
 		}
 	}
@@ -129,7 +129,7 @@ func (m *streamModel) mayHaveRemoved(lost *message, get int32, purges []int32) b
 		below := offsetOf(o.Ask.At)
 		between := o.Return > m.Ops[lost.append].Call && o.Call < m.Ops[get].Return
 		removed := o.Answer.Count == nil || *o.Answer.Count > 0
-		return between && removed && matches(o.Ask.Subject, lost.subject) && (below <= 0 || lost.at < below)
+		return between && removed && Matches(o.Ask.Subject, lost.subject) && (below <= 0 || lost.at < below)
 	})
 }
 

@@ -280,7 +280,7 @@ func (x *streamStep) find(m *message) (at int64, live bool) {
 func (x *streamStep) readable(m *message, behind bool) (at int64, ok bool) {
 	at, live := x.find(m)
 	switch {
-	case m.subject != "" && !matches(x.Ask.Subject, m.subject):
+	case m.subject != "" && !Matches(x.Ask.Subject, m.subject):
 		return at, x.reject(Invented, by(m.append), "%s has the subject %s", m, operation.Printable(m.subject))
 	case m.append == noOp && at >= x.oldEnd:
 		return at, x.reject(Invented, by(), "%s was read, but no operation appended it", m)
@@ -304,7 +304,7 @@ func (x *streamStep) readable(m *message, behind bool) (at int64, ok bool) {
 func (x *streamStep) removedBy(m *message, at int64) int32 {
 	purge := int32(noOp)
 	for r := x.purges; r != nil && x.violation != nil; r = r.earlier {
-		if (at >= r.from || r.from == 0) && at < min(r.below, r.end) && matches(r.filter, m.subject) && (at != unknown || purge == noOp) {
+		if (at >= r.from || r.from == 0) && at < min(r.below, r.end) && Matches(r.filter, m.subject) && (at != unknown || purge == noOp) {
 			purge = r.op
 		}
 	}

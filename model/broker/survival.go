@@ -31,7 +31,7 @@ func (p *Partition) mayBeRemovedBy(m *message, time int64) bool {
 func (p *Partition) mayFollow(m *message, purge *operation.Op) (n int) {
 	for _, other := range p.all {
 		if (other.at == unknown || other.at > m.at) &&
-			(other.append == noOp || p.Ops[other.append].Call <= purge.Return && matches(purge.Ask.Subject, other.subject)) {
+			(other.append == noOp || p.Ops[other.append].Call <= purge.Return && Matches(purge.Ask.Subject, other.subject)) {
 			n++
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/search"
 	"purgelab/linearizability/suite"
 )
 
@@ -241,15 +242,15 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 			case leaksSpace:
 				c.MaxFreeDelay = time.Millisecond
 			}
-			s, err := c.newCrashSearch(ctx, &child{Config: c, test: t.Name(), call: call, disk: powerfs.FUSE})
-			require.NoError(t, err)
+			log := &child{Config: c, test: t.Name(), call: call, disk: powerfs.FUSE}
 			var reports []string
-			s.run(ctx, func(text string) {
-				text += "\n" + s.summary()
+			_, err := log.search(ctx, func(text string, r *search.SweepResult) {
+				text += "\n" + log.summary(r)
 				if reports = append(reports, text); regexp.MustCompile(report).MatchString(text) {
 					stop()
 				}
 			})
+			require.NoError(t, err)
 			require.Regexp(t, report, strings.Join(reports, "\n\n"))
 		})
 	}

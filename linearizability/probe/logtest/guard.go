@@ -1,11 +1,13 @@
 package logtest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -17,13 +19,15 @@ var errBlocked = errors.New("the call did not return")
 type guard struct {
 	timeout time.Duration
 	// blocked is the error of a call that may still be running. No further call is made.
-	blocked error
+	blocked atomic.Pointer[error]
 }
+
+func (g *guard) blockedCall() error { return *cmp.Or(g.blocked.Load(), new(error)) }
 
 // do runs f. After an error, f may still be running, so the caller must not read what f writes.
 func (g *guard) do(f func() error) error {
-	if g.blocked != nil {
-		return g.blocked
+	if err := g.blockedCall(); err != nil {
+		return err
 	}
 	done, timer := make(chan error, 1), time.NewTimer(g.timeout)
 	defer timer.Stop()
@@ -32,8 +36,8 @@ func (g *guard) do(f func() error) error {
 	case err := <-done:
 		return err
 	case <-timer.C:
-		g.blocked = fmt.Errorf("%w within %v (Config.CallTimeout)\n%s", errBlocked, g.timeout, runningCalls())
-		return g.blocked
+		g.blocked.Store(new(fmt.Errorf("%w within %v (Config.CallTimeout)\n%s", errBlocked, g.timeout, runningCalls())))
+		return g.blockedCall()
 	}
 }
 

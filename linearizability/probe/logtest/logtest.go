@@ -8,7 +8,7 @@
 //	}
 //
 // The file example_test.go has a complete log. Each script gets a new log and its own subtest. Test
-// calls one method at a time; for races, see Config.Concurrent.
+// calls one method at a time, unless Config.Concurrent is set.
 //
 // TestCrashes takes a function that opens the log in a directory, and adds kills, power losses and I/O errors:
 //
@@ -30,6 +30,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/plan/crashstate"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/script"
@@ -103,15 +104,16 @@ type Config struct {
 	// 0 selects 30 seconds.
 	CallTimeout time.Duration
 
-	// The remaining fields concern only TestCrashes.
+	// The remaining fields concern only TestCrashes, apart from Concurrent.
 
-	// TimeLimit is the time after which no further script begins. The scripts most likely to fail come first.
-	// 0 selects 30 seconds.
+	// TimeLimit is the time after which only the scripts that a pass requires still begin. The scripts most likely
+	// to fail come first. 0 selects 30 seconds.
 	TimeLimit time.Duration
 	// NoFsync is set if the log does not promise that what it has acknowledged survives a power loss. The test then only kills it.
 	NoFsync bool
-	// Concurrent declares the log safe for concurrent use. The test then also races each deletion against the other
-	// methods: it suspends one of the two at each of its file system calls, and calls the other meanwhile.
+	// Concurrent declares the log safe for concurrent use. Both tests then also race each deletion against the other
+	// methods. Test calls the two at about the same time, so run it with -race. TestCrashes suspends one at each of its
+	// file system calls, and calls the other meanwhile.
 	Concurrent bool
 	// CallWindow is the time after a reply in which the log's file system calls still get faults. Raise it for a log
 	// that cleans up in the background. 0 selects 400 milliseconds.
@@ -144,7 +146,12 @@ func (c Config) Test(t *testing.T, newLog func(*testing.T) Log) {
 	}
 	var failed []*script.Script
 	blocked := false
-	for batch := plan.Next(); batch != nil && !blocked; batch = plan.Next() {
+	next := plan.Next
+	if c.Concurrent {
+		t.Log("logtest: the races of Test depend on timing; TestCrashes also suspends a request at each file system call")
+		next = thenRaces(plan)
+	}
+	for batch := next(); batch != nil && !blocked; batch = next() {
 		s := batch[0].Script
 		if slices.ContainsFunc(failed, func(part *script.Script) bool {
 			return triage.Compare(&triage.Failure{Script: part}, &triage.Failure{Script: s}) >= triage.Contains
@@ -162,6 +169,22 @@ func (c Config) Test(t *testing.T, newLog func(*testing.T) Log) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+// thenRaces returns a function that hands out the scripts of a plan, and then the races that need no held call.
+func thenRaces(plan *exhaustive.Plan) func() []*exhaustive.Case {
+	o := plan.Options
+	o.Faults = []*fault.Fault{fault.HoldCall}
+	races := crashstate.NewPlan(exhaustive.New(o))
+	if races.OnlySkews = true; len(plan.Faults) == 0 {
+		races.Restart = nil
+	}
+	return func() []*exhaustive.Case {
+		if batch := plan.Next(); batch != nil {
+			return batch
+		}
+		return races.Next()
 	}
 }
 
@@ -218,7 +241,7 @@ func (c Config) play(ctx context.Context, s *script.Script, profile *adapter.Pro
 			text.WriteString("\n    " + step.String())
 		}
 	}
-	return s, &failure{text.String(), broker.guard.blocked}
+	return s, &failure{text.String(), broker.guard.blockedCall()}
 }
 
 // job returns a script for the runner, on a log that exists.

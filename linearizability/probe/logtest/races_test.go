@@ -1,16 +1,19 @@
 package logtest
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/search"
 	"purgelab/linearizability/suite"
 )
 
@@ -75,9 +78,39 @@ func TestCrashesFindsARace(t *testing.T) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	s, err := c.newCrashSearch(ctx, &child{Config: c, test: t.Name(), call: call, disk: powerfs.FUSE})
+	report, log := "", &child{Config: c, test: t.Name(), call: call, disk: powerfs.FUSE}
+	_, err := log.search(ctx, func(text string, _ *search.SweepResult) { report = cmp.Or(report, text); stop() })
 	require.NoError(t, err)
-	report := ""
-	s.run(ctx, func(text string) { report = text; stop() })
 	require.Regexp(t, `(?s)hold-call all \w+ log.*The request "delete.*" stopped \w+ its call`, report)
+}
+
+// overlapLog counts the deletions during which another call began.
+type overlapLog struct {
+	*lockedLog
+	deleting atomic.Bool
+	overlaps *atomic.Int32
+}
+
+func (l *overlapLog) Append(messages [][]byte) (int64, error) {
+	if l.deleting.Load() {
+		l.overlaps.Add(1)
+	}
+	return l.lockedLog.Append(messages)
+}
+
+func (l *overlapLog) DeleteBefore(offset int64) error {
+	l.deleting.Store(true)
+	defer l.deleting.Store(false)
+	time.Sleep(20 * time.Millisecond)
+	return l.lockedLog.DeleteBefore(offset)
+}
+
+func TestOnlyAConcurrentLogGetsOverlappingCalls(t *testing.T) {
+	for _, concurrent := range []bool{false, true} {
+		var overlaps atomic.Int32
+		Config{Steps: 2, Concurrent: concurrent}.Test(t, func(t *testing.T) Log {
+			return &overlapLog{lockedLog: openLocked(false)(t, t.TempDir()).(*lockedLog), overlaps: &overlaps}
+		})
+		require.Equal(t, concurrent, overlaps.Load() > 0)
+	}
 }

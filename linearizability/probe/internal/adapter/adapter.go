@@ -34,6 +34,8 @@ type Target struct {
 	// each other or with the faults.
 	Settings []Setting
 	Check    func(*Config) error
+	// CheckServer validates Config.Server. It is nil if the target takes none.
+	CheckServer func(*Server) error
 	// ServerKey, if not nil, returns equal strings for configurations whose nodes are equal. By
 	// default, nodes differ with the presence of faults and with each setting of the server.
 	ServerKey func(*Config) string
@@ -62,6 +64,10 @@ type Search struct {
 	Shapes []Settings
 	// OneNodeShapes holds further shapes, under which a cluster does not promise the contract.
 	OneNodeShapes []Settings
+	// RaceShapes holds the settings that give the races of one node a further side.
+	RaceShapes []Settings
+	// WildcardShapes holds the settings under which the topic has WildcardSubjects.
+	WildcardShapes []Settings
 	// Lifecycle holds the settings that enable the requests which create or delete something.
 	Lifecycle Settings
 	// Idle is the pause in which the broker's background work can run. 0 selects a second.
@@ -128,6 +134,9 @@ type Server struct {
 	Storage string   // a URL, which is never written to a file or to the output
 	Args    []string // further flags of the server
 }
+
+// Mechanisms lists the SASL mechanisms with which the probe can log in; the first is the default.
+var Mechanisms = []string{"plain", "scram-sha-256", "scram-sha-512"}
 
 // Login holds credentials. They are never written to a file or to the output.
 type Login struct {

@@ -98,13 +98,17 @@ type Survey struct {
 	Deviations []Deviation
 }
 
-// TrialError ends a survey at the trial of a feature that a server may lack by crashing. No other request was in flight.
+// TrialError ends a survey whose trials of some features got no answer. One of them may have made the node fail.
 type TrialError struct {
-	Feature string
-	Err     error
+	// Cases holds, for each of those features, the case that repeats its trial.
+	Cases map[string]string
+	// Alone is set if there is one, and no other request was in flight.
+	Alone bool
+	Err   error
 }
 
-func (e *TrialError) Error() string { return "the trial of " + e.Feature + ": " + e.Err.Error() }
+func (e *TrialError) Error() string { return e.Err.Error() }
+func (e *TrialError) Unwrap() error { return e.Err }
 
 // Deviation is a violation that a survey has seen, with the case that tests for it. If it has a Waiver, nearly
 // every script would show it too.

@@ -11,7 +11,7 @@ const (
 	// Channels means that a consumer is a connection, whose unsettled messages return to
 	// the queue when it closes.
 	Channels operation.Feature = "channels"
-	// MessageKeys means that each message has a key from AllSubjects or CompactionKeys, but that
+	// MessageKeys means that each message has a key from PlainSubjects or CompactionKeys, but that
 	// requests cannot filter by key.
 	MessageKeys operation.Feature = "message-keys"
 	// CumulativeAcks means that an ack also covers the consumer's messages at lower positions.

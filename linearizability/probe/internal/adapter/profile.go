@@ -48,6 +48,10 @@ type Profile struct {
 	Checkpoint time.Duration `json:"-"`
 	// ReportsLag means that the clients implement Lagging.
 	ReportsLag bool `json:"-"`
+	// LowersLimit means that a purge with keep and no subject is sent as a limit that is lowered for a moment.
+	LowersLimit bool `json:"-"`
+	// Naming, if not nil, replaces PlainSubjects.
+	Naming *Subjects `json:"-"`
 	// KeepsNewest means that the cutoff of a deletion must be the offset of a message.
 	KeepsNewest bool `json:"-"`
 }
@@ -120,13 +124,6 @@ func (p *Profile) TopicContract(paddedTo int) (contract.Contract, error) {
 // Keys lists the names of the consumers that the workload uses.
 var Keys = []string{"consumer-1", "consumer-2", "consumer-3"}
 
-// AllSubjects lists the subjects to which the workload publishes. Consumers may filter by subject,
-// but all of them receive the messages of subject "a".
-var AllSubjects = []string{"a", "b"}
-
 // CompactionKeys are additional message keys for compacted topics. They are used so rarely that
 // their messages survive compaction longer than the others.
 var CompactionKeys = []string{"c", "d", "e", "f", "g", "h"}
-
-// Filters maps a consumer that reads only one subject to that subject.
-var Filters = map[string]string{"consumer-3": "a"}

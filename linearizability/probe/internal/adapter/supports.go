@@ -37,8 +37,5 @@ func (p *Profile) Supports(o *operation.Op) error {
 	case ask.At != nil && ask.Keep != nil:
 		return errors.New("a purge takes at or keep, not both")
 	}
-	if ask.Subject != "" && !slices.Contains(AllSubjects, ask.Subject) {
-		return fmt.Errorf("the subjects are %v, not %s", AllSubjects, ask.Subject)
-	}
-	return nil
+	return p.Subjects().check(o)
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/cmdline"
-	"purgelab/linearizability/probe/internal/adapter/kafka"
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
 )
@@ -45,7 +45,7 @@ func (o *Config) ReplayCommand(s *script.Script, file string) string {
 		withhold("tls-cert", len(o.TLS.Certificates) > 0)
 		withhold("tls-key", len(o.TLS.Certificates) > 0)
 	}
-	if o.Login.Mechanism != kafka.Mechanisms[0] {
+	if o.Login.Mechanism != adapter.Mechanisms[0] {
 		line.Optional("sasl", o.Login.Mechanism)
 	}
 	for i, word := range o.Command {

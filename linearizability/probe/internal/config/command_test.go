@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/adapter/kafka"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
 )
@@ -28,7 +27,7 @@ func fullOptions() Config {
 		Server: adapter.Server{Defect: "start-not-stored", Storage: "s3://a:hunter2@b", Args: []string{"--messages=replicated", "--storage=s3://hunter2"}},
 		Addrs:  []string{"127.0.0.1:1", "127.0.0.1:2"},
 		TLS:    &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{{}}},
-		Login:  adapter.Login{User: "u", Password: "hunter3", Token: "hunter4", Mechanism: kafka.Mechanisms[1]},
+		Login:  adapter.Login{User: "u", Password: "hunter3", Token: "hunter4", Mechanism: adapter.Mechanisms[1]},
 		Command: []string{
 			"python3", "it's here.py", "--password=hunter3", "hunter4", "redis://u:hunter2@127.0.0.1",
 		},

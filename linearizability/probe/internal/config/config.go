@@ -11,12 +11,6 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/adapter/external"
-	"purgelab/linearizability/probe/internal/adapter/iggy"
-	"purgelab/linearizability/probe/internal/adapter/kafka"
-	"purgelab/linearizability/probe/internal/adapter/nats"
-	"purgelab/linearizability/probe/internal/adapter/pulsar"
-	"purgelab/linearizability/probe/internal/adapter/purgelabd"
-	"purgelab/linearizability/probe/internal/adapter/rabbitmq"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/script"
@@ -24,7 +18,11 @@ import (
 )
 
 // targets lists the kinds of broker.
-var targets = []adapter.Target{nats.Target, kafka.Target, iggy.Target, rabbitmq.Target, pulsar.Target, purgelabd.Target, external.Target}
+var targets []adapter.Target
+
+// Register adds kinds of broker, and must be called during initialization. This package imports none of their
+// clients, so that package logtest can use the stages without linking them.
+func Register(kinds ...adapter.Target) { targets = append(targets, kinds...) }
 
 // Config holds options that are valid and complete.
 type Config struct {

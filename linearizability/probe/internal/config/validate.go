@@ -13,13 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/impl/defect"
-	"purgelab/impl/replica"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/adapter/external"
-	"purgelab/linearizability/probe/internal/adapter/kafka"
-	"purgelab/linearizability/probe/internal/adapter/purgelabd"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
@@ -65,8 +61,8 @@ func (o *Config) complete() error {
 		return fmt.Errorf("--max-purge-delay must be at least 1µs, not %s", o.MaxPurgeDelay)
 	case o.MaxPurgeDelay > o.SettleTimeout:
 		return fmt.Errorf("--max-purge-delay %s exceeds --settle-timeout %s, after which every purge must have applied", o.MaxPurgeDelay, o.SettleTimeout)
-	case !slices.Contains(kafka.Mechanisms, cmp.Or(o.Login.Mechanism, kafka.Mechanisms[0])):
-		return fmt.Errorf("unknown SASL mechanism %q; the mechanisms are %s", o.Login.Mechanism, strings.Join(kafka.Mechanisms, ", "))
+	case !slices.Contains(adapter.Mechanisms, cmp.Or(o.Login.Mechanism, adapter.Mechanisms[0])):
+		return fmt.Errorf("unknown SASL mechanism %q; the mechanisms are %s", o.Login.Mechanism, strings.Join(adapter.Mechanisms, ", "))
 	case o.External() && len(o.Command) == 0:
 		return errors.New("the target exec needs an adapter program: purgelab probe exec -- PROGRAM [ARG...]")
 	case !o.External() && len(o.Command) > 0:
@@ -137,18 +133,16 @@ func (o *Config) checkServer() error {
 	embedded := slices.Contains([]string{"libsql", "turso", "slatedb"}, scheme)
 	perNode := strings.Contains(s.Storage, "{node}") || strings.Contains(s.Storage, "{data}")
 	switch {
-	case (launches || s.Design != "") && o.Target != purgelabd.Target.Name:
+	case (launches || s.Design != "") && o.Adapter.CheckServer == nil:
 		return errors.New("--design, --defect, --storage and --server-arg apply only to the target purgelabd")
 	case launches && !o.configuresNodes():
 		return errors.New("--defect, --storage and --server-arg apply to a server that the probe starts and configures")
 	case embedded && !perNode && o.Nodes > 1:
 		return errors.New("--storage must contain {node} or {data}, because each node needs an embedded store of its own")
+	case o.Adapter.CheckServer != nil:
+		return o.Adapter.CheckServer(s)
 	}
-	_, err := defect.Parse(s.Defect)
-	if err == nil && s.Design != "" {
-		_, err = replica.ParseDesign(s.Design)
-	}
-	return err
+	return nil
 }
 
 func (o *Config) completeLocal() (err error) {

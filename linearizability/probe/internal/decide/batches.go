@@ -96,7 +96,7 @@ func (b *Batches) Begin(cases []*exhaustive.Case, played func()) func(context.Co
 	}
 	b.playing.Add(1)
 	return func(ctx context.Context) {
-		entries = b.play(ctx, entries, play.Conditions{Placement: play.Together, MayDefer: true})
+		entries = b.play(ctx, entries, play.Conditions{Placement: play.Together, Hurried: b.Baseline != ""})
 		played()
 		b.playing.Add(-1)
 		b.decideBatch(ctx, entries, 0)
@@ -112,12 +112,12 @@ func (b *Batches) play(ctx context.Context, entries []*entry, c play.Conditions)
 		cases[i], byCase[e.Case] = e.Case, e
 	}
 	if b.calls == nil || len(cases) == 0 || cases[0].Theme == "" {
-		for i, r := range b.Play(ctx, c, exhaustive.Scripts(cases)...) {
+		for i, r := range b.replays.Player.Play(ctx, c, exhaustive.Scripts(cases)...) {
 			entries[i].last = r
 		}
 		return entries
 	}
-	for _, t := range b.PlayCalls(ctx, b.calls, cases) {
+	for _, t := range b.playCalls(ctx, cases) {
 		e := cmp.Or(byCase[t.Case], &entry{Case: t.Case, holds: 1})
 		e.last, played = t.Recording, append(played, e)
 	}

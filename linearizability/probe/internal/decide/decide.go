@@ -4,9 +4,10 @@
 //   - A script passes only by a complete run without a violation. No later run undoes a violation, an unexplained
 //     error or a node's failure; only the baseline or a known script can excuse them.
 //   - A script fails under its worst violation that nothing excuses.
+//   - A harm that only a replay has shown gets an outcome too.
 //   - An outcome is final. The verdict follows from the outcomes; see outcome.Tally.
 //
-// Read the files in this order: decide.go, examine.go, known.go, nodefailure.go, batches.go.
+// Read the files in this order: decide.go, examine.go, known.go, nodefailure.go, replays.go, batches.go, calls.go.
 package decide
 
 import (
@@ -49,6 +50,7 @@ type Outcome struct {
 // Judge gives outcomes to the runs of one pair of builds. Its methods are safe for concurrent use.
 type Judge struct {
 	*reduce.Reducer
+	replays    *watchedReplays
 	precedents *Precedents
 	// turn lets one examination run at a time. Its replays are enough to load the machine, and its result
 	// may spare the others theirs. backlog counts those that run or wait.
@@ -58,9 +60,12 @@ type Judge struct {
 	fruitless map[string]int
 }
 
-// NewJudge returns a judge that shares its precedents with the other judges of a sweep.
+// NewJudge returns a judge that shares its precedents with the other judges of a sweep. It watches all
+// further replays of r.
 func NewJudge(r *reduce.Reducer, p *Precedents) *Judge {
-	return &Judge{Reducer: r, precedents: p, turn: semaphore.NewWeighted(1), fruitless: map[string]int{}}
+	replays := &watchedReplays{Player: r.Player, settleTimeout: r.SettleTimeout}
+	r.Player = replays
+	return &Judge{Reducer: r, replays: replays, precedents: p, turn: semaphore.NewWeighted(1), fruitless: map[string]int{}}
 }
 
 // Backlog counts the calls of Decide that need many further replays.
@@ -100,9 +105,17 @@ type suspect struct {
 	cause      *cause
 }
 
-// DecideOne is Decide for a run that is no part of a batch.
+// DecideOne is Decide for a run that is no part of a batch. If the run is excused, it takes the worst outcome of the
+// replays that have met another harm.
 func (j *Judge) DecideOne(ctx context.Context, r *play.Recording) (o Outcome) {
 	j.Decide(ctx, Run{Recording: r, Report: func(final Outcome) { o = final }})
+	for due := j.Unexamined(); len(due) > 0 && o.Status != outcome.Failed; due = append(due[1:], j.Unexamined()...) {
+		j.Decide(ctx, Run{Recording: due[0], Report: func(other Outcome) {
+			if other.Status > max(o.Status, outcome.Known) {
+				o.Status, o.New, o.Reason = other.Status, other.New, other.Reason
+			}
+		}})
+	}
 	return o
 }
 
@@ -113,6 +126,7 @@ func (j *Judge) Decide(ctx context.Context, runs ...Run) {
 		if r.Result.Verdict == verdict.Pass {
 			r.Report(Outcome{Status: outcome.Passed, Run: r.Recording})
 		} else {
+			j.replays.noteDecided(r.Recording)
 			all = append(all, &inquiry{Run: r})
 		}
 	}
@@ -139,7 +153,7 @@ func (j *Judge) Decide(ctx context.Context, runs ...Run) {
 }
 
 func (j *Judge) addSuspects(q *inquiry, from *baseline.Compared, needsComparison bool) {
-	if from.Status != outcome.Open {
+	if j.replays.noteDecided(from.Recording); from.Status != outcome.Open {
 		return
 	}
 	for _, s := range reduce.Suspects(from.Recording) {

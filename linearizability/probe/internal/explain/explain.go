@@ -10,6 +10,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -34,7 +35,7 @@ type Explainer struct {
 
 	mu       sync.Mutex
 	findings []*group.Finding
-	// followed counts the failures of each kind that have been shrunk.
+	// followed counts the failures of each kind, and of each class, that have been shrunk.
 	followed map[string]int
 }
 
@@ -72,6 +73,14 @@ func (x *Explainer) like(f *triage.Failure) (best *group.Finding) {
 	return best
 }
 
+// recorded returns the scripts of the track record that have a failure's steps, or else its race.
+func (x *Explainer) recorded(f *triage.Failure) []*triage.Known {
+	if same := triage.Recognize(x.trackRecord(), f); same != nil {
+		return same
+	}
+	return slices.DeleteFunc(slices.Clone(x.trackRecord()), func(k *triage.Known) bool { return !k.SharesRace(f) })
+}
+
 func files(known []*triage.Known) (names []string) {
 	for _, k := range known {
 		names = append(names, k.File)
@@ -104,7 +113,10 @@ func (x *Explainer) write(d *bugreport.Directory, s *reduce.Suspect, shrunk *red
 			v.Reason += "; before the script was shrunk, " + old.Comparison
 		}
 	}
-	f := &group.Finding{Failure: *shrunk.Failure, Reproduction: r, Reason: v.Reason, Recorded: triage.Recognize(x.trackRecord(), shrunk.Failure)}
+	f := &group.Finding{Failure: *shrunk.Failure, Reproduction: r, Reason: v.Reason, Recorded: x.recorded(shrunk.Failure)}
+	if s.Run.InSearch {
+		f.Run = cmp.Or(shrunk.Run, s.Run)
+	}
 	err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(r.Script, []byte(triage.Comments(&f.Failure, r)+shrunk.Steps.String()), 0o644))
 	if run := cmp.Or(shrunk.Run, s.Run); err == nil && (shrunk.Run != nil || run.History != d.History) {
 		shown, err = bugreport.Create(filepath.Join(dir, result.ReplayDir), run, cmp.Or(d.Owner, d.Output))

@@ -13,7 +13,6 @@ import (
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/broker"
 )
 
 const (
@@ -35,8 +34,6 @@ type Scripts struct {
 	causes []cause
 	// numbers holds those of the directories.
 	numbers map[uint64]bool
-	// met holds the harms that have gone back to the search.
-	met map[broker.Class]bool
 }
 
 // failed is a script that counts under a finding, together with the scripts that were skipped because of it.
@@ -64,7 +61,7 @@ type cause struct {
 
 // Scripts returns the explainer of the scripts that a reducer can replay.
 func (x *Explainer) Scripts(r *reduce.Reducer) *Scripts {
-	return &Scripts{Explainer: x, reducer: r, failures: map[*reduce.Suspect]*failed{}, numbers: map[uint64]bool{}, met: map[broker.Class]bool{}}
+	return &Scripts{Explainer: x, reducer: r, failures: map[*reduce.Suspect]*failed{}, numbers: map[uint64]bool{}}
 }
 
 // Add counts a script that has failed, is known, or was skipped for one of those. It replays nothing. A failure that
@@ -96,7 +93,7 @@ func (x *Scripts) place(f *failed) error {
 	}
 	err := x.store(f)
 	command := f.dir.ReplayCommand(s.Run.Script, f.dir.Path(result.ScriptFile))
-	x.findings = append(x.findings, &group.Finding{Failure: *s.Failure, Number: f.number, Reason: s.Violation.Reason, Command: command})
+	x.findings = append(x.findings, &group.Finding{Failure: *s.Failure, Number: f.number, Reason: s.Violation.Reason, Command: command, Run: s.Run, Recorded: x.recorded(s.Failure)})
 	if x.move(f, x.findings[len(x.findings)-1]); err != nil {
 		return err
 	}

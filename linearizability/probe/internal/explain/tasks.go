@@ -10,13 +10,12 @@ import (
 	"purgelab/linearizability/probe/internal/decide/reduce"
 	"purgelab/linearizability/probe/internal/explain/bugreport"
 	"purgelab/linearizability/probe/internal/explain/group"
-	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/triage"
 )
 
 // Task improves the findings by replays. It begins no further shrinking once limited has ended, and returns at once when ctx
-// ends. met holds runs with a harm that no finding has; the caller must have them decided.
-type Task func(ctx, limited context.Context) (met []*play.Recording, err error)
+// ends.
+type Task func(ctx, limited context.Context) error
 
 // Time says how much time a search has for tasks.
 type Time int
@@ -60,7 +59,8 @@ func (x *Scripts) Next(left Time) Task {
 	}
 	best.shrinking = true
 	x.followed[best.kind]++
-	return func(ctx, limited context.Context) ([]*play.Recording, error) {
+	x.followed[string(best.New.Classes[0])]++
+	return func(ctx, limited context.Context) error {
 		shrunk := best.New.Shrunk
 		if shrunk == nil {
 			shrunk = x.reducer.Shrink(ctx, limited, best.New)
@@ -73,6 +73,8 @@ func (x *Scripts) Next(left Time) Task {
 func (x *Scripts) rank(f *failed) int {
 	switch {
 	case f.New.Shrunk != nil:
+		return -2
+	case f.leads() && x.followed[string(f.New.Classes[0])] == 0: // each class gets a script before any gets a second
 		return -1
 	case f.leads():
 		return 0
@@ -89,7 +91,7 @@ func (x *Scripts) attribution(failures []*failed) Task {
 	for _, f := range failures {
 		f.shrinking = true
 	}
-	return func(_, limited context.Context) ([]*play.Recording, error) {
+	return func(_, limited context.Context) error {
 		found := map[*failed]*group.Finding{}
 		x.reducer.WithControls(limited, func(controls *reduce.Controls) {
 			for _, f := range failures {
@@ -105,7 +107,7 @@ func (x *Scripts) attribution(failures []*failed) Task {
 				x.close(f, found[f])
 			}
 		}
-		return nil, x.placeOpen()
+		return x.placeOpen()
 	}
 }
 
@@ -131,18 +133,12 @@ func findingOf(s *reduce.Suspect, causes []cause, controls *reduce.Controls) *gr
 
 // addShrunk takes the result of shrinking a failure, which is nil after an internal error. hurried is set if the
 // search has cut that short.
-func (x *Scripts) addShrunk(f *failed, shrunk *reduce.Shrunk, hurried bool) (met []*play.Recording, err error) {
+func (x *Scripts) addShrunk(f *failed, shrunk *reduce.Shrunk, hurried bool) (err error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if f.shrinking = false; shrunk == nil || hurried && shrunk.Reproduced == 0 {
 		x.close(f, f.finding)
-		return nil, nil
-	}
-	for _, r := range shrunk.Met {
-		harm := r.Classes()[0].Harm()
-		if !x.met[harm] && !slices.ContainsFunc(x.findings, func(f *group.Finding) bool { return triage.Shows(f.Classes, r.Classes()[0]) || f.Harm() == harm }) {
-			x.met[harm], met = true, append(met, r)
-		}
+		return nil
 	}
 	finding := f.finding
 	same := slices.IndexFunc(x.findings, func(other *group.Finding) bool {
@@ -154,10 +150,10 @@ func (x *Scripts) addShrunk(f *failed, shrunk *reduce.Shrunk, hurried bool) (met
 	case f.ByResemblance && !f.leads() && (shrunk.Reproduced < shrunk.Replays || triage.Recognize(x.known, shrunk.Failure) != nil):
 		// Its script may be that of an old or a known bug, so it gets no report.
 		x.close(f, finding)
-		return met, nil
+		return nil
 	default:
 		if err = x.store(f); err != nil {
-			return nil, err
+			return err
 		}
 		finding, err = x.write(f.dir, f.New, shrunk)
 		finding.Number, x.findings = f.number, append(x.findings, finding)
@@ -165,7 +161,7 @@ func (x *Scripts) addShrunk(f *failed, shrunk *reduce.Shrunk, hurried bool) (met
 	}
 	x.causes = append(x.causes, cause{f.New.Failure, finding})
 	x.close(f, finding)
-	return met, errors.Join(err, x.placeOpen())
+	return errors.Join(err, x.placeOpen())
 }
 
 // close gives a failure its final finding. If it has led another, the failures under that one follow it.

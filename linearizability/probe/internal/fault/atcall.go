@@ -45,13 +45,13 @@ var (
 	// ErrorCall ends with a restart, because a node may exit or refuse requests after an I/O error.
 	ErrorCall = &Fault{
 		Name: "error-call", Verb: "error-call", Needs: atCallNeeds, Roles: anyRole, Stops: true, AtCall: true, FailsCall: true,
-		Report: Report{"On {}, make {call} fail once, with {failure}.", "Kill {} with SIGKILL, reboot its machine if an fsync has failed, start it again on the same data", adapter.Manual},
+		Report: Report{"On {}, make {call} fail once, with {failure}.", "Kill {} with SIGKILL, {reboot}start it again on the same data", adapter.Manual},
 		begin:  watchCalls(false, nil),
 	}
 	// TraceCalls breaks nothing. It lists the calls that the others can hit.
 	TraceCalls = &Fault{
 		Name: "trace-calls", Verb: "trace-calls", Needs: atCallNeeds, Roles: anyRole, Stops: true, AtCall: true, KeepsData: true, Traces: true,
-		Report: Report{"Record the file system calls of {}.", "Stop recording", adapter.Manual},
+		Report: Report{"Record the calls of {}.", "Stop recording", adapter.Manual},
 		begin:  watchCalls(false, nil),
 	}
 )
@@ -72,6 +72,8 @@ type Target struct {
 	// Window, if not 0, replaces QuietInTrace as the time after the reply in which calls belong to the request.
 	Window time.Duration
 }
+
+func (t Target) window() time.Duration { return cmp.Or(t.Window, QuietInTrace) }
 
 // When returns "before" or "after", according to After.
 func (t Target) When() string {
@@ -109,8 +111,11 @@ func watchCalls(kills bool, afterKill func(*Nemesis, *active) error) func(contex
 		if n.shared {
 			trap = powerfs.Trap{Covers: outsideTopics, Records: trap.Records}
 		}
+		if n.shared && n.Cluster.HasStore() { // the members take turns, and each sees all calls
+			trap.Covers = func(string) bool { return false }
+		}
 		for _, node := range a.nodes {
-			a.watches = append(a.watches, n.Cluster.Watch(node, trap))
+			n.watch(a, node, trap)
 		}
 		if a.Target.Recovery {
 			err = n.Cluster.StartAll()
@@ -151,7 +156,7 @@ func newTrap(a *active, alone bool) powerfs.Trap {
 		case <-time.After(limit):
 		}
 	}
-	a.ended = ended
+	a.ended, t.Reads = ended, a.OfRead || slices.Contains(powerfs.ReadKinds, t.Kind)
 	if f := Named(a.Fault); f.KillsAtCall() {
 		t.Kill = func() { hold(holdAtHit) }
 	} else if f.Traces {
@@ -222,7 +227,7 @@ func (n *Nemesis) AwaitCall(ctx context.Context, recovers func(context.Context) 
 
 // awaitQuiet waits for the fault's call, and then until the disk is quiet.
 func (a *active) awaitQuiet(ctx context.Context) {
-	quiet, window := quietAfterHit, cmp.Or(a.Target.Window, QuietInTrace)
+	quiet, window := quietAfterHit, a.Target.window()
 	if Named(a.Fault).Traces {
 		quiet = min(window, QuietInTrace)
 		traffic.Sleep(ctx, window)

@@ -83,7 +83,7 @@ type Fault struct {
 	random schedule
 }
 
-// Report is how a bug report spells a fault. {} stands for the nodes, and {call}, {when} and {failure} for
+// Report is how a bug report spells a fault. {} stands for the nodes, and {call}, {when}, {failure} and {reboot} for
 // the parts of a Target.
 type Report struct {
 	// Begin is a sentence, and End a clause.

@@ -27,9 +27,9 @@ const (
 type Group struct {
 	busy     *traffic.Window // has a place for each member that is not waiting
 	recovery atomic.Pointer[recovery]
-	// racing is locked during a member's turn to hold a call.
-	racing   sync.Mutex
-	failover failover
+	// exclusive is locked during a member's turn to hold a call, or to have a fault at the store.
+	exclusive sync.Mutex
+	failover  failover
 
 	mu      sync.Mutex
 	nemesis *Nemesis
@@ -118,6 +118,8 @@ type Member struct {
 	topic   string
 	// stopsAll is set if that fault has stopped every node.
 	stopsAll bool
+	// hasStore is set during its turn at the store, which its next meeting ends.
+	hasStore bool
 	// turn is set from TakeTurn to the end of that turn.
 	turn *turn
 	// Events lists the faults that have ended. Their roles are those that the nodes had for the
@@ -127,7 +129,7 @@ type Member struct {
 
 // Join adds a script, and returns when it may send requests. The caller must call Leave.
 func (g *Group) Join() *Member {
-	m := &Member{group: g, own: Nemesis{Cluster: g.nemesis.Cluster}}
+	m := &Member{group: g, own: Nemesis{Cluster: g.nemesis.Cluster, Background: g.nemesis.Background}}
 	m.own.Record = func(e Event) { m.Events = append(m.Events, e) }
 	g.busy.Acquire()
 	return m
@@ -153,7 +155,7 @@ func (m *Member) Leave() {
 // meet waits for all other members. It returns the error of action, which runs once for all of them. Only
 // after a meeting without an error may a member read the group's nemesis, which cannot change before the next one.
 func (m *Member) meet(ctx context.Context, action func() error) error {
-	if ctx.Err() != nil {
+	if m.releaseStore(); ctx.Err() != nil {
 		return ctx.Err()
 	}
 	g := m.group
@@ -190,8 +192,11 @@ func (m *Member) WriteBack(ctx context.Context) error {
 }
 
 // Approach waits until all members are about to send their last request before a fault. The fault
-// then follows those requests closely.
+// then follows those requests closely. A request whose calls to a store are watched has its turn instead.
 func (m *Member) Approach(ctx context.Context) error {
+	if m.hasStore {
+		return nil
+	}
 	m.endTurn(ctx)
 	return m.Gather(ctx)
 }

@@ -14,9 +14,6 @@ import (
 )
 
 const (
-	// RaceWindow is the time after a reply in which a request's calls can be held, unless Target.Window is set. A
-	// hold begins with a pause of that length, so that it meets no call of an earlier request.
-	RaceWindow = 150 * time.Millisecond
 	// maxSilence bounds the time for which a request that waits for no other may make no call.
 	maxSilence = time.Second
 	// maxHold bounds a hold, in timeouts of a request. A slow broker needs several for the steps of the second side.
@@ -63,13 +60,14 @@ type holdTiming struct {
 // A replay must repeat on any machine. In a batch, each wait holds up all other scripts.
 var (
 	replayTiming = holdTiming{late: callTimeout, stall: 500 * time.Millisecond, quiet: quietAfterHit}
-	batchTiming  = holdTiming{late: RaceWindow, stall: 40 * time.Millisecond, quiet: 2 * time.Millisecond}
+	batchTiming  = holdTiming{late: QuietInTrace, stall: 40 * time.Millisecond, quiet: 2 * time.Millisecond}
 )
 
 // Hold runs a race under the HoldCall of event e, and returns when both sides have ended. No fault may be active. If
-// the call does not come, the sides run in turn, and Hold returns ErrNoCall.
+// the call does not come, the sides run in turn, and Hold returns ErrNoCall. It begins with a pause, so
+// that it meets no call of an earlier request.
 func (n *Nemesis) Hold(ctx context.Context, e Event, r Race) error {
-	traffic.Sleep(ctx, RaceWindow)
+	traffic.Sleep(ctx, e.Target.window())
 	return n.race(ctx, e, r, replayTiming, nil)()
 }
 
@@ -77,12 +75,12 @@ func (n *Nemesis) Hold(ctx context.Context, e Event, r Race) error {
 // topic, and a held lock delays no other race.
 func (m *Member) Hold(ctx context.Context, e Event, r Race) (err error) {
 	g := m.group
-	if err := m.meet(ctx, func() error { traffic.Sleep(ctx, RaceWindow); return nil }); err != nil {
+	if err := m.meet(ctx, func() error { traffic.Sleep(ctx, e.Target.window()); return nil }); err != nil {
 		return err
 	}
 	turn := func() (wait func() error) {
-		g.racing.Lock()
-		defer g.racing.Unlock()
+		g.exclusive.Lock()
+		defer g.exclusive.Unlock()
 		g.busy.Acquire()
 		defer g.busy.Release()
 		m.own.Rand = g.nemesis.Rand
@@ -97,17 +95,17 @@ func (n *Nemesis) race(ctx context.Context, e Event, r Race, timing holdTiming, 
 	a := &active{Event: e, nodes: n.Choose(ctx, e.Role)}
 	// A request may pause by itself, as a fetch does that waits for records.
 	timing.silence, timing.limit = min(n.Recorder.EmptyPoll()*3/2, maxSilence), r.Timeout*maxHold
-	a.Nodes = nodeNames(a.nodes)
+	a.Nodes, n.victims = nodeNames(a.nodes), a.nodes
 	a.From = n.Recorder.Fault(a.Fault, a.victims())
 	reached, released := make(chan struct{}), make(chan struct{})
 	reach := sync.OnceFunc(func() { close(reached) })
-	trap := powerfs.Trap{Selector: e.Target.Selector, After: e.Target.After, Covers: covers, Suspend: func() { reach(); <-released }}
+	trap := powerfs.Trap{Selector: e.Target.Selector, After: e.Target.After, Covers: covers, Reads: true, Suspend: func() { reach(); <-released }}
 	for _, node := range a.nodes {
-		a.watches = append(a.watches, n.Cluster.Watch(node, trap))
+		n.watch(a, node, trap)
 	}
 	lists, late := e.Target.Kind == "", e.Target.Window+timing.late
 	if lists {
-		late = cmp.Or(e.Target.Window, RaceWindow)
+		late = e.Target.window()
 	}
 	limited, cancel := context.WithCancel(ctx)
 	timeout := time.AfterFunc(r.Timeout, cancel)

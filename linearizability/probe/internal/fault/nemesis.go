@@ -39,6 +39,10 @@ type Event struct {
 	// Target is that of the fault's step, and Calls lists the calls that the node made meanwhile.
 	Target Target `json:"-"`
 	Calls  []Call `json:"calls,omitempty"`
+	// OfRead is set for the trace of a read, which also lists the calls that change nothing.
+	OfRead bool `json:"-"`
+	// Background names the calls that Calls leaves out, because the idle broker makes them too.
+	Background []string `json:"background,omitempty"`
 	// Overlap is empty unless a request was sent while a call was held, which ended at To.
 	Overlap Overlap `json:"overlap,omitempty"`
 	// After is the disk after the last call of a trace. If other topics shared the node, it lacks their files, and Others
@@ -62,6 +66,9 @@ type Nemesis struct {
 
 	// PortsUnknown is set if the nodes do not listen at the addresses that the probe has chosen.
 	PortsUnknown bool
+
+	// Background, if not nil, is shared by all brokers of one build.
+	Background *Background
 
 	Cluster  *cluster.Cluster
 	Broker   adapter.Broker

@@ -87,6 +87,9 @@ func Excused(events []Event, history []operation.Op, nodes int) bool {
 		case f.ErasesNode || f.Needs&UserCommand != 0:
 			return true
 		}
+		if slices.Contains(slices.Concat(powerfs.StoreKinds, powerfs.ReadKinds), e.Target.Kind) { // such a failure damages no data
+			return false
+		}
 		damaged := e.Loss != nil && e.Loss.Torn || e.Effect && (f.FailsCall || f == FsyncError)
 		return damaged && (nodes > 1 || !e.accepted(history)) // in a cluster, another node may have answered
 	})

@@ -5,11 +5,11 @@ import (
 	"strings"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
 // Traces and failed calls can share a node if the broker keeps each topic in paths that have its name. Each member
-// of the Group then has a trap on its own paths, and the group watches all other paths.
+// of the Group then has a trap on its own paths, and the group watches all other paths. A call to a store need not name
+// its topic, so there the members take turns, from Begin until their calls have ended.
 
 // ShareCalls prepares a group on one node for faults at calls that kill no node. serves must test a topic that has no fault.
 func (g *Group) ShareCalls(serves func(context.Context) bool) {
@@ -33,9 +33,22 @@ func (g *Group) checkIsolation(ctx context.Context) {
 // setTrap begins the member's part of its active fault.
 func (m *Member) setTrap() {
 	trap := newTrap(m.active, false)
-	trap.Covers = func(path string) bool { return strings.Contains(path, m.topic) }
-	trap.Omit = func(name string) bool { return !outsideTopics(name) && !trap.Covers(name) }
-	m.active.watches = []*powerfs.Watch{m.own.Cluster.Watch(0, trap)}
+	if m.hasStore = m.own.Cluster.HasStore(); m.hasStore {
+		m.pause(m.group.exclusive.Lock)
+	} else {
+		trap.Covers = func(path string) bool { return strings.Contains(path, m.topic) }
+		trap.Omit = func(name string) bool { return !outsideTopics(name) && !trap.Covers(name) }
+	}
+	m.own.watch(m.active, 0, trap)
+}
+
+// releaseStore ends the member's turn at the store, if it has one.
+func (m *Member) releaseStore() {
+	if m.hasStore {
+		m.own.collectCalls(m.active)
+		m.hasStore = false
+		m.group.exclusive.Unlock()
+	}
 }
 
 // AwaitCall is like Nemesis.AwaitCall for the call of a request.
@@ -43,7 +56,9 @@ func (m *Member) AwaitCall(ctx context.Context, _ func(context.Context) error) e
 	g, a := m.group, m.active
 	close(a.ended)
 	m.pause(func() { a.awaitQuiet(ctx) })
-	m.own.collectCalls(a)
+	if m.own.collectCalls(a); m.hasStore {
+		_ = m.Gather(ctx) // fails only with ctx
+	}
 	for _, c := range a.Calls {
 		if c.To != "" && !strings.Contains(c.To, m.topic) {
 			g.mu.Lock()

@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/plan/crashstate"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
+	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/script"
 )
 
@@ -31,9 +32,7 @@ type Player interface {
 	Survey(context.Context) (*Survey, error)
 	// Play returns a recording for each script.
 	Play(context.Context, Conditions, ...*script.Script) []*Recording
-	// PlayCalls plays a batch of a plan with faults at calls, and then the crash states of its traces. It returns
-	// the trials that the plan has not accounted for; see crashstate.Plan.Absorbs. With a baseline, it also returns
-	// those with a Recording.Refusal.
+	// PlayCalls plays a batch of a plan with faults at calls, and then the crash states of its traces.
 	PlayCalls(context.Context, *crashstate.Plan, []*exhaustive.Case) []Trial
 	// PlayAlternatives plays the scripts of crashstate.Alternatives.
 	PlayAlternatives(context.Context, Build, *script.Script) []*Recording
@@ -68,8 +67,9 @@ type Conditions struct {
 	Placement Placement
 	// Impatient ends a batch after a short silence of its broker. That is only a suspicion of a hang.
 	Impatient bool
-	// MayDefer lets a script leave a batch that it would keep waiting. Its recording is then incomplete.
-	MayDefer bool
+	// Hurried shortens the wait for a kind of wrong counter that has already outlasted a whole wait. It needs a
+	// baseline, because only the comparison repeats such a violation with the whole wait before it counts.
+	Hurried bool
 
 	// The remaining fields apply to a script that is alone.
 
@@ -85,6 +85,10 @@ type Conditions struct {
 type Trial struct {
 	Case *exhaustive.Case
 	*Recording
+	// Calls is the form of the recording from which the plan derives further trials.
+	Calls *runner.Recording
+	// Interfered is set if a fault of another script in its batch may have affected it.
+	Interfered bool
 }
 
 // Survey describes the build under test.

@@ -1,12 +1,15 @@
 package play
 
 import (
+	"bytes"
+	"context"
 	"slices"
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
+	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/triage"
@@ -62,6 +65,31 @@ type Topic struct {
 
 // Logs holds log files and configurations in memory, by name.
 type Logs map[string][]byte
+
+// Checked checks what the runner has recorded of the script of c, which is part of a search and has no secrets.
+func Checked(ctx context.Context, c config.Config, played *runner.Recording) *Recording {
+	checked := played.Judge(ctx)
+	r := &Recording{
+		Config: c, Played: played.Played, Errors: played.Errors, Text: played.History, Partitions: checked.Report.Partitions, InSearch: true,
+		Incomplete: played.Incomplete, Unexplained: played.Unexplained, Missed: played.Missed(), RefusedToStart: played.Refused(),
+		Result: &result.Result{
+			Topic: played.Topic.Name, Faults: played.Events, Verdict: checked.Verdict, Violations: checked.Violations, Evidence: checked.Report.Evidence,
+		},
+	}
+	if t := played.Topic; played.Counts.Operations > 0 {
+		r.Topic, r.Result.Version, r.Result.Semantics = Topic{Profile: *t.Profile, Contract: *t.Contract}, t.Profile.Version, t.Profile.Semantics
+		r.History, _ = contract.LoadStream(result.HistoryFile, bytes.NewReader(played.History)) // checked has any error
+	}
+	if checked.Verdict == verdict.Fail {
+		r.Result.Reason = checked.Violations[0].Reason
+	} else if checked.Err != nil {
+		r.Result.Reason = checked.Err.Error()
+	}
+	if r.Incomplete != nil {
+		r.Ending = r.Incomplete.Error()
+	}
+	return r
+}
 
 // Copy returns a recording that shares everything with r but its result.
 func (r *Recording) Copy() *Recording {

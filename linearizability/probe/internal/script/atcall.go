@@ -7,12 +7,10 @@ import (
 	"fmt"
 	"math"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
@@ -29,6 +27,11 @@ func (s *Script) HasCallFault() bool {
 
 // hitsRequest reports whether the step is a fault at a call of the request that follows it.
 func (s *Step) hitsRequest() bool { return s.AtCall() && !s.Target.Recovery }
+
+// tracesRead reports whether step i is the trace of a request that changes nothing.
+func (s *Script) tracesRead(i int) bool {
+	return s.Steps[i].hitsRequest() && s.Steps[i].Fault().Traces && s.Steps[i+1].isRead()
+}
 
 // Replaces reports whether the fault s ends the active one without a restart in between.
 func (s *Step) Replaces(active *Step, nodes int) bool {
@@ -68,6 +71,8 @@ func (s *Step) parseTarget(args []string) (err error) {
 	hitsCall, kinds := f.AtCall && !f.Traces, slices.Concat(powerfs.CallKinds, powerfs.StoreKinds)
 	if f.Holds {
 		hitsCall, kinds = len(args) > 0 && !strings.Contains(args[0], "="), append(kinds, powerfs.ReadKinds...)
+	} else if f.FailsCall {
+		kinds = append(kinds, powerfs.Open, powerfs.Read)
 	}
 	if hitsCall {
 		if len(args) < 2 || !slices.Contains(kinds, args[0]) {
@@ -120,20 +125,11 @@ func checkPattern(pattern string) error {
 	return nil
 }
 
-// variable matches the parts of a path that may differ between runs or releases: a random identifier, and any number.
-var variable = regexp.MustCompile(adapter.ClusterNames + `|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|[A-Za-z0-9]*(?:[0-9][A-Za-z]+[0-9]|[A-Z][a-z]*[0-9])[A-Za-z0-9]*|[0-9]+`)
-
-// unwritable matches a character that a script or a pattern cannot hold as it is.
-var unwritable = regexp.MustCompile(`[^!-~]|[#?\[\]\\]`)
-
-var wildcards = regexp.MustCompile(`\*(?:[-_]?\*)+`)
-
 // Selectors returns a selector for each of the calls that a broker made on a topic. It selects that call
 // in another run too, which has another topic and other numbers in its paths.
 func Selectors(calls []powerfs.Call, topic string) (selectors []powerfs.Selector) {
 	for i, c := range calls {
-		pattern := variable.ReplaceAllString(strings.ReplaceAll(c.Path, topic, "*"), "*")
-		s := powerfs.Selector{Kind: c.Kind, Pattern: unwritable.ReplaceAllString(wildcards.ReplaceAllString(pattern, "*"), "?")}
+		s := powerfs.Selector{Kind: c.Kind, Pattern: fault.Pattern(strings.ReplaceAll(c.Path, topic, "*"))}
 		for _, earlier := range calls[:i+1] {
 			if s.Matches(earlier) {
 				s.Nth++

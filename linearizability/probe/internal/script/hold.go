@@ -75,10 +75,26 @@ func (s *Script) RacingRemovals() (names []string) {
 	return names
 }
 
+// RacingPair returns the sorted verbs of the first two requests that overlap, or nil. A second deletion of a consumer
+// only prepares its creation.
+func (s *Script) RacingPair() []string {
+	requests := slices.DeleteFunc(s.racing(), func(step Step) bool { return !step.IsRequest() })
+	if len(requests) > 2 && requests[0].Verb == operation.DeleteConsumer && requests[1].Verb == operation.DeleteConsumer {
+		requests = requests[1:]
+	}
+	if len(requests) < 2 {
+		return nil
+	}
+	return slices.Sorted(slices.Values([]string{requests[0].Verb, requests[1].Verb}))
+}
+
 // RacesRecreation reports whether a request may overlap a re-creation of the topic.
 func (s *Script) RacesRecreation() bool {
 	return s.Clients() > 1 && slices.ContainsFunc(s.racing(), func(step Step) bool { return step.Verb == operation.RecreateTopic })
 }
+
+// KeepsNewest reports whether the step is a purge that keeps the newest messages of the whole topic.
+func (s *Step) KeepsNewest() bool { return s.Ask.Keep != nil && s.Ask.Subject == "" }
 
 // MayLowerLimit reports whether a purge that keeps some messages equals a limit that is lowered for a moment. No
 // append, creation, other such purge or fault may overlap it then.
@@ -86,7 +102,7 @@ func (s *Script) MayLowerLimit() bool {
 	keeps := 0
 	return fault.First(s.Faults(), func(f *fault.Fault) bool { return f.Delays && !f.Holds }) == nil &&
 		!slices.ContainsFunc(s.racing(), func(step Step) bool {
-			if step.Ask.Keep != nil {
+			if step.KeepsNewest() {
 				keeps++
 			}
 			return keeps > 1 || step.IsFault() && !step.Holds() ||
@@ -153,7 +169,7 @@ func (p *play) duringHold(ctx context.Context, client, step int) func() {
 		if err := p.player.Connect(ctx, client, p.Nodes); err != nil { // the other side may have deleted the topic
 			played.Skipped, played.Excused = "could not connect: "+err.Error(), true
 		} else if p.Steps[step].Verb == Read {
-			_ = p.note(step, func() error { p.player.TryRead(ctx, client); return nil })
+			played.failInRace(nil, p.note(step, func() error { return p.player.TryRead(ctx, client) }))
 		} else if err := p.send(ctx, client, step, true); err != nil {
 			played.Skipped = err.Error()
 		}

@@ -31,7 +31,7 @@ func TestInvalidHolds(t *testing.T) {
 		"hold-call all open *\npurge\n+1ms kill all": "cannot race while a call is held",
 		"hold-call all open *" + pull + pull:         "share one connection",
 		"kill-call all open *\npurge":                "one of the calls",
-		"error-call all sql commit error=EIO\npurge": "[before after]",
+		"error-call all sql commit error=EIO\npurge": "[before after abort]",
 	} {
 		_, err := Parse("script", header+"\n"+steps)
 		require.ErrorContains(t, err, want, steps)

@@ -8,6 +8,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/model/broker"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -29,18 +30,17 @@ func (s *Script) Sequential() bool {
 // position is replaced by its place among the messages that were appended before. The kind of a step that
 // changes nothing is empty, unless its call is held.
 func (s *Script) Kinds() []string {
-	kinds, order, subjects := make([]string, len(s.Steps)), map[op.Payload]int{}, map[string]uint32{}
+	kinds, order, subjects := make([]string, len(s.Steps)), map[op.Payload]int{}, []string{}
 	for i := range s.Steps {
 		step := &s.Steps[i]
 		if step.Verb == operation.Append {
 			for _, m := range step.Ask.Payloads {
 				order[m] = len(order)
-				subjects[cmp.Or(step.Ask.Subject, adapter.AllSubjects[0])]++
+				subjects = append(subjects, step.Ask.Subject)
 			}
-			subjects[""] = uint32(len(order))
 		}
 		if step.changes() {
-			kinds[i] = step.kind() + step.qualifier(int64(order[step.At.Message]), int64(len(order)), subjects[step.Ask.Subject])
+			kinds[i] = step.kind() + step.qualifier(int64(order[step.At.Message]), int64(len(order)), countSelected(step.Ask.Subject, subjects))
 		}
 		if s.isRetry(i) {
 			kinds[i] = "retry"
@@ -56,6 +56,20 @@ func (s *Script) Kinds() []string {
 		}
 	}
 	return kinds
+}
+
+// countSelected counts the subjects of appends that a filter selects. An append without one has the topic's first.
+func countSelected(filter string, subjects []string) (n uint32) {
+	first := adapter.PlainSubjects.Names[0]
+	if strings.Contains(filter, ".") {
+		first = adapter.WildcardSubjects.Names[0]
+	}
+	for _, subject := range subjects {
+		if broker.Matches(filter, cmp.Or(subject, first)) {
+			n++
+		}
+	}
+	return n
 }
 
 // qualifier classifies the step's argument. The step follows a number of appended messages, of which some have its

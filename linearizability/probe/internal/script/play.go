@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,6 +51,7 @@ type Injector interface {
 	AwaitCall(ctx context.Context, recovers func(context.Context) error) error
 	Hold(context.Context, fault.Event, fault.Race) error
 	WriteBack(context.Context) error
+	WatchIdle(context.Context) error
 	// Idle waits for the length of a wait step.
 	Idle(context.Context, time.Duration)
 }
@@ -67,6 +69,11 @@ type Played struct {
 	Failed error
 	// Unanswered is the error of a purge that a fault kept from the broker, although it was not aimed at that purge.
 	Unanswered error
+	// RaceError is the error that the step got while it raced with another request, and no other fault was active.
+	RaceError error
+
+	// unserved is the request that serveAgain must send, or nil.
+	unserved *operation.Op
 }
 
 // IncompleteError says that a script ran to its end, although one of its steps did not run or failed.
@@ -160,6 +167,9 @@ func (p *play) run(ctx context.Context, first int) (err error) {
 			break
 		} else if s.Steps[from].Holds() {
 			err = p.hold(ctx, from, to)
+		} else if s.interruptsRecreation(from, to) {
+			err = cmp.Or(p.recreateUnderFault(ctx, from), ctx.Err(), stage.Traffic.Err())
+			continue
 		} else if s.beginsTransfer(from) {
 			err = p.beginOutage(ctx, from)
 		} else if s.Steps[from].IsRequest() || s.Steps[from].IsFault() {
@@ -169,6 +179,9 @@ func (p *play) run(ctx context.Context, first int) (err error) {
 		}
 		if failure := p.played[from].Failed; err == nil && failure != nil && !adapter.IsReply(failure) {
 			err = p.Await(ctx, p.player.Recover) // the node may hang, and each further step would wait for its timeout
+		}
+		if err == nil && stage.Traffic.Err() == nil {
+			err = p.serveAgain(ctx, from, to)
 		}
 		if err == nil && from > 0 && s.Steps[from-1].hitsRequest() {
 			err = p.awaitCall(ctx, from-1)
@@ -231,7 +244,11 @@ func (p *play) control(ctx context.Context, step int) error {
 	case Bystander, CheckSpace:
 		return nil
 	case Case:
-		return p.player.RunCase(ctx, s.Name)
+		err := p.player.RunCase(ctx, s.Name)
+		if err != nil && !errors.Is(err, adapter.ErrSetup) && ctx.Err() == nil { // the case may have made the node hang
+			return errors.Join(err, p.Await(ctx, p.player.Recover))
+		}
+		return err
 	case Snapshot:
 		return p.snapshot(ctx)
 	case KillCatchUp:
@@ -240,7 +257,7 @@ func (p *play) control(ctx context.Context, step int) error {
 		return p.writeBack(ctx)
 	case Read:
 		if p.afterIOError() {
-			p.player.TryRead(ctx, 0)
+			_ = p.player.TryRead(ctx, 0) // the history records it
 			return nil
 		}
 		return p.Await(ctx, p.player.Read)
@@ -309,7 +326,7 @@ func (p *play) race(ctx context.Context, from, to int) (err error) {
 		}
 		if at := begin; s.IsFault() {
 			fault.SleepUntil(at)
-			p.fault, err = s, p.Nemesis.Begin(ctx, victims, fault.Event{Fault: s.Verb, Role: s.Role, Target: s.Target})
+			p.fault, err = s, p.Nemesis.Begin(ctx, victims, fault.Event{Fault: s.Verb, Role: s.Role, Target: s.Target, OfRead: p.tracesRead(i)})
 		} else if p.played[i].Skipped == "" {
 			send := func() {
 				fault.SleepUntil(at)
@@ -379,9 +396,13 @@ func (p *play) send(ctx context.Context, client, step int, races bool) error {
 		if failure != nil && mayFail && !races && o.Removes() {
 			p.purgeDuringFault(ctx, played, o, failure)
 		} else if failure != nil && !mayFail {
-			played.Failed = failure
+			if played.Failed = failure; p.followsRace(step) && !adapter.IsReply(failure) {
+				played.unserved = &sent
+			}
 			disturbed := slices.ContainsFunc(p.Steps[step+1:], func(s Step) bool { return s.ofFault() || s.isPurge() })
 			return p.note(step, func() error { p.player.Repeat(ctx, sent, failure, disturbed); return nil })
+		} else if races && !p.Steps[p.RaceEnd(step)-1].IsFault() && !p.Nemesis.Active() {
+			played.failInRace(&sent, failure)
 		}
 		p.mu.Lock()
 		for _, m := range storedBy(&sent) {

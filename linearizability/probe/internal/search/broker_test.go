@@ -1,7 +1,6 @@
 package search
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -10,15 +9,14 @@ import (
 	"time"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/runner"
-	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/traffic"
-	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -39,6 +37,8 @@ type (
 const (
 	// emptying deletes all messages of a log that has some, and trimming only some of them.
 	emptying, trimming trigger = "emptying", "trimming"
+	// A deletion is disturbed if it races, or if one of its calls has failed.
+	disturbed trigger = "disturbed"
 
 	// forgets does its harm at the next restart.
 	ignores, overshoots, forgets, losesBookmarks, answersOldStart effect = "ignores", "overshoots", "forgets", "loses bookmarks", "answers the old start"
@@ -66,6 +66,9 @@ type topic struct {
 	bugs []bug
 	// struck holds the bugs that a request has met.
 	struck []bug
+	// disturbed is set during a fault at a call.
+	disturbed bool
+	mu        sync.Mutex
 
 	messages           []op.Payload
 	start, storedStart int64
@@ -76,6 +79,8 @@ func (l *topic) Connect(context.Context, int) (adapter.Client, error) { return l
 func (l *topic) Close()                                               {}
 
 func (l *topic) Do(_ context.Context, o *operation.Op) (a operation.Answer, _ error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if has(l.struck, exits) || has(l.struck, hangs) {
 		return a, io.EOF
 	}
@@ -113,7 +118,9 @@ func (l *topic) Do(_ context.Context, o *operation.Op) (a operation.Answer, _ er
 
 func (l *topic) deleteBefore(cutoff int64) (a operation.Answer, _ error) {
 	end := int64(len(l.messages))
-	met := slices.DeleteFunc(slices.Clone(l.bugs), func(b bug) bool { return cutoff == l.start || (b.trigger == emptying) != (cutoff == end) })
+	met := slices.DeleteFunc(slices.Clone(l.bugs), func(b bug) bool {
+		return cutoff == l.start || !map[trigger]bool{emptying: cutoff == end, trimming: cutoff < end, disturbed: l.disturbed}[b.trigger]
+	})
 	switch l.struck = append(l.struck, met...); {
 	case has(met, exits) || has(met, hangs) || has(met, staysSilent):
 		return a, context.DeadlineExceeded
@@ -147,9 +154,31 @@ type restarts struct {
 func (r *restarts) Active() bool { return r.active }
 
 func (r *restarts) Begin(_ context.Context, _ []int, e fault.Event) error {
-	r.Recorder.Fault(e.Fault, "")
-	r.active, r.topic.start = true, r.topic.storedStart
+	e.From, e.Effect, e.Overlap = r.Recorder.Fault(e.Fault, ""), true, fault.Waited
+	if f := fault.Named(e.Fault); f.AtCall { // each request makes one call to a store
+		e.Calls, r.topic.disturbed = []fault.Call{{Call: powerfs.Call{Kind: powerfs.HTTP, Path: "PUT/log"}}}, e.Target.Kind != ""
+		r.Record(e)
+	} else {
+		r.topic.start = r.topic.storedStart
+	}
+	r.active = true
 	return nil
+}
+
+func (r *restarts) AwaitCall(context.Context, func(context.Context) error) error {
+	r.topic.disturbed = false
+	return nil
+}
+
+func (r *restarts) Hold(ctx context.Context, e fault.Event, race fault.Race) error {
+	_ = r.Begin(ctx, nil, e)
+	r.active = false
+	race.First(ctx)
+	for _, step := range race.Second {
+		step()
+	}
+	r.Recorder.FaultFree()
+	return r.AwaitCall(ctx, nil)
 }
 
 func (r *restarts) Heal(context.Context) error {
@@ -159,7 +188,8 @@ func (r *restarts) Heal(context.Context) error {
 
 // recorded is what the real runner and the real checker make of a script on a topic with some bugs.
 type recorded struct {
-	play.Recording
+	*play.Recording
+	calls  *runner.Recording
 	struck []bug
 }
 
@@ -169,7 +199,13 @@ var recordings sync.Map
 func record(s *script.Script, bugs []bug) *recorded {
 	ctx, profile, l := context.Background(), profileOf(bugs), &topic{bugs: bugs, bookmarks: map[string]int64{}}
 	rules, limit := profile.Contract(), runner.Limit{Duration: 100 * time.Millisecond}
+	describe := func(l *topic) runner.Topic {
+		return runner.Topic{Name: "purgelab-generated", Broker: l, Profile: &profile, Options: traffic.Options{Clients: s.Clients(), Timeout: time.Second, Contract: &rules}}
+	}
 	target := runner.Target{
+		Bystander: func(context.Context) (runner.Topic, error) {
+			return describe(&topic{bookmarks: map[string]int64{}}), nil
+		},
 		Patience: runner.Patience{Start: limit, Refusals: limit, Recovery: func() runner.Limit { return limit }},
 		Inject:   func(n *fault.Nemesis) script.Injector { return &restarts{Nemesis: n, topic: l} },
 	}
@@ -177,27 +213,12 @@ func record(s *script.Script, bugs []bug) *recorded {
 		if err = s.Check(&profile); err != nil {
 			err = play.Usage(err)
 		}
-		return runner.Topic{Broker: l, Profile: &profile, Options: traffic.Options{Clients: 1, Timeout: time.Second, Contract: &rules}}, err
+		return describe(l), err
 	}})
 	if has(bugs, deviates) {
 		played.Observed = []check.Violation{(&adapter.Violation{Class: adapter.MinorDifference, Promise: "as Kafka", Reason: "no log start"}).Checked()}
 	}
-	checked := played.Judge(ctx)
-	r := &recorded{struck: l.struck, Recording: play.Recording{
-		Topic: play.Topic{Profile: profile, Contract: rules}, Played: played.Played, Errors: played.Errors, Text: played.History,
-		Incomplete: played.Incomplete, Unexplained: played.Unexplained, InSearch: true,
-		Result: &result.Result{
-			Version: profile.Version, Semantics: profile.Semantics, Topic: "purgelab-generated",
-			Verdict: checked.Verdict, Violations: checked.Violations, Evidence: checked.Report.Evidence,
-		},
-	}}
-	if len(played.History) > 0 {
-		r.History, _ = contract.LoadStream("history", bytes.NewReader(played.History)) // Judge has read it
-	}
-	if checked.Verdict == verdict.Fail {
-		r.Result.Reason = checked.Violations[0].Reason
-	} else if checked.Err != nil {
-		r.Result.Reason = checked.Err.Error()
-	}
-	return r
+	r := play.Checked(ctx, config.Config{}, played)
+	r.Result.Topic, r.Result.Semantics = "purgelab-generated", profile.Semantics
+	return &recorded{r, played, l.struck}
 }

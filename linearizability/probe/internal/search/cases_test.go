@@ -1,7 +1,10 @@
 package search
 
 import (
+	"fmt"
+	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -109,4 +112,35 @@ func TestReplayMayReplaceThePageOfASearch(t *testing.T) {
 	require.NoError(t, result.Claim(s.Out, true))
 	require.FileExists(t, s.Groups[0].Scripts[0].Script)
 	require.NoError(t, result.ClaimSearch(s.Out, true))
+}
+
+func TestHarmThatOnlyAReplayShowsIsDecided(t *testing.T) {
+	known := always(emptying, ignores)
+	x := Exhaustive{Steps: 2}
+	for _, g := range (&world{own: known}).search(t, x, 0).Groups {
+		for _, s := range g.Scripts { // with this comment, a failure is known only once it has been shrunk
+			text, err := os.ReadFile(s.Script)
+			require.NoError(t, err)
+			require.NoError(t, os.WriteFile(s.Script, append(text, "# only on the FUSE disk\n"...), 0o644))
+			x.Known = append(x.Known, s.Script)
+		}
+	}
+	s := (&world{own: known}).search(t, x, 0)
+	require.Equal(t, verdict.Pass, s.Verdict, s.String())
+	s = (&world{own: known, inReplays: always(emptying, deviates)}).search(t, x, 0)
+	require.Equal(t, verdict.Fail, s.Verdict, s.String())
+	require.Equal(t, "minor protocol difference", s.Groups[0].Class)
+}
+
+func TestErrorsDuringARaceAreCounted(t *testing.T) {
+	s := (&world{own: always(disturbed, refuses), fault: "hold-call"}).search(t, Exhaustive{Steps: 2}, 0)
+	require.Equal(t, verdict.Pass, s.Verdict, s.String())
+	require.Len(t, s.RaceErrors, 1)
+	require.Contains(t, fmt.Sprint(s.Coverage()), "requests failed during a race: delete-records: storage error")
+}
+
+func TestGroupThatIsNotShrunkHasItsSteps(t *testing.T) {
+	s := (&world{own: always(emptying, ignores), pace: 10 * time.Second}).search(t, Exhaustive{Steps: 2, TimeLimit: time.Second}, 0)
+	require.False(t, s.Groups[0].Reproduced)
+	require.Contains(t, strings.Join(s.Groups[0].Steps, "; "), "delete-records")
 }

@@ -2,7 +2,9 @@ package search
 
 import (
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strings"
 
 	"purgelab/linearizability/probe/internal/explain/group"
@@ -52,6 +54,9 @@ func (r *SweepResult) Coverage() (lines []report.Setting) {
 		for _, line := range s.Calls.Exceptions() {
 			add("", "%s", line)
 		}
+	}
+	for _, text := range slices.Sorted(maps.Keys(r.RaceErrors)) {
+		add("warning", "%s failed during a race: %s", plural(r.RaceErrors[text], "request"), text)
 	}
 	if r.CatchUps.Snapshots > 0 {
 		add("snapshots", "%s", r.CatchUps)

@@ -50,6 +50,9 @@ func (e *exploring) drive(ctx context.Context) {
 			stop()
 		}
 		if !certain && e.hasFailed() && e.timeLimit > 0 {
+			if d.harness != nil {
+				d.timeLimit = min(d.timeLimit, time.Since(d.began)+d.harness.AfterFailure)
+			}
 			// The rest of the time is for confirming the scripts, and then for stopping the brokers.
 			from, grace := d.overtime()
 			cancelAt(ctx, from.Add(grace*6/10), hurry)
@@ -60,6 +63,10 @@ func (e *exploring) drive(ctx context.Context) {
 		for limited.Err() == nil && d.hasRoom() && d.startBatch(limited) {
 		}
 		if d.running+d.explaining == 0 {
+			if met := d.judge.Unexamined(); met != nil {
+				d.decideUnplanned(limited, met)
+				continue
+			}
 			if d.startTasks(ctx, limited, !d.isPast(e.timeLimit)); d.explaining == 0 {
 				return
 			}
@@ -115,7 +122,7 @@ func (d *driver) startBatch(ctx context.Context) bool {
 	defer d.mu.Unlock()
 	late, open := d.isPast(d.timeLimit-d.spent/time.Duration(2*d.finished+1)), d.tally[outcome.Failed] == 0
 	if late && open && d.scripts.RequiredLeft() { // the default limit does not apply to those
-		late = d.TimeLimit > 0 && d.isPast(d.timeLimit)
+		late = d.TimeLimit > 0 && d.harness == nil && d.isPast(d.timeLimit)
 	}
 	if late && d.running+d.finished > 0 || open && len(d.undecided) == decide.MaxUndecided {
 		return false
@@ -160,9 +167,8 @@ func (d *driver) startTasks(ctx, limited context.Context, spare bool) {
 		}
 		d.explaining++
 		go func() {
-			met, err := task(ctx, limited)
-			d.noteChange(err)
-			d.decideUnplanned(limited, met)
+			d.noteChange(task(ctx, limited))
+			d.decideUnplanned(limited, d.judge.Unexamined())
 			d.done <- func() { d.explaining-- }
 		}()
 	}

@@ -73,6 +73,8 @@ type exploring struct {
 	// calls is nil unless the faults are at calls.
 	calls *crashstate.Plan
 	basis outcome.Basis
+	// harness is nil unless the subject is no broker.
+	harness *Harness
 
 	// The lock of the search guards the remaining fields.
 	scripts   scripts
@@ -90,16 +92,23 @@ func (x *Exhaustive) Run(ctx context.Context) (*SweepResult, error) {
 	return x.run(ctx, live.NewPlayer)
 }
 
-func (x *Exhaustive) run(ctx context.Context, newPlayer func(config.Config, *play.Output, int) play.Player) (*SweepResult, error) {
+type playerFactory func(c config.Config, out *play.Output, jobs int) play.Player
+
+func (x *Exhaustive) run(ctx context.Context, newPlayer playerFactory) (*SweepResult, error) {
 	root, err := x.configure()
 	if err != nil {
 		return nil, play.Usage(err)
 	}
+	return x.explore(ctx, root, newPlayer, nil)
+}
+
+// explore leads the scripts through the four stages. h may be nil.
+func (x *Exhaustive) explore(ctx context.Context, root *config.Config, newPlayer playerFactory, h *Harness) (_ *SweepResult, err error) {
 	limit := x.TimeLimit
 	if x.Steps == 0 && limit == 0 {
 		limit = DefaultTimeLimit
 	}
-	e := &exploring{Exhaustive: x, root: root, out: play.NewOutput(&root.Options), updated: time.Now()}
+	e := &exploring{Exhaustive: x, harness: h, root: root, out: play.NewOutput(&root.Options), updated: time.Now()}
 	if e.search, err = begin(root, x.Jobs, limit, x.Known); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"purgelab/linearizability/check"
@@ -13,6 +14,7 @@ import (
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/model/excerpt"
 )
 
 // undecidedScript is one of the different scripts that a search lists as undecided.
@@ -33,6 +35,7 @@ func (e *exploring) Record(c *exhaustive.Case, o decide.Outcome) {
 		return
 	}
 	e.tally[o.Status]++
+	e.countRaceErrors(o.Run)
 	e.summary.Grid.add(c.Script, o.Status)
 	switch e.changed = true; o.Status {
 	case outcome.Undecided:
@@ -54,6 +57,24 @@ func (e *exploring) Record(c *exhaustive.Case, o decide.Outcome) {
 		evidence = baseline.Of(o.Run).Evidence()
 	}
 	e.summary.Evidence = check.TotalEvidence([]check.Result{{Evidence: total}, {Evidence: evidence}})
+}
+
+// maxRaceErrors bounds the different texts in SweepResult.RaceErrors.
+const maxRaceErrors = 20
+
+func (e *exploring) countRaceErrors(r *play.Recording) {
+	for _, step := range r.Played {
+		if step.RaceError == nil {
+			continue
+		}
+		text := excerpt.Message(strings.ReplaceAll(e.out.Redact(step.RaceError), r.Result.Topic, "TOPIC"))
+		if counts := e.summary.RaceErrors; counts == nil {
+			e.summary.RaceErrors = map[string]int{}
+		} else if len(counts) >= maxRaceErrors && counts[text] == 0 {
+			text = "other errors"
+		}
+		e.summary.RaceErrors[text]++
+	}
 }
 
 // MaySkip implements decide.Ledger. A required script must run even if it will make a node fail in a known way.

@@ -24,10 +24,12 @@ func (e *exploring) makePlan(ctx context.Context, s *play.Survey) error {
 	}
 	plan, profile := exhaustive.New(o), &o.Default.Profile
 	plan.BeginSmall()
-	if e.plan, e.scripts.source = plan, plan; root.Needs(fault.Script) {
+	if e.plan, e.scripts.source = plan, plan; root.Needs(fault.Script) || e.harness != nil {
 		e.calls = crashstate.NewPlan(plan)
 		e.scripts.source, e.calls.Window = e.calls, e.CallWindow
-		if e.calls.Store, e.calls.OnlySkews = root.Store != "", root.OnlySkews(); !root.Local() {
+		if e.calls.Store, e.calls.OnlySkews = root.Store != "", root.OnlySkews(); e.harness != nil {
+			e.harness.Configure(e.calls)
+		} else if !root.Local() {
 			e.calls.Restart = nil
 		} else if e.calls.OnlySkews && slices.Contains(o.Faults, fault.HoldCall) {
 			e.out.Warn("without FUSE or --store no call can be held, so the races depend on timing")

@@ -20,6 +20,7 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault/cluster"
+	"purgelab/linearizability/probe/internal/plan/crashstate"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/runner"
@@ -38,6 +39,10 @@ type world struct {
 	seed uint64
 	// own holds the bugs of the build under test. old is nil if there is no baseline.
 	own, old []bug
+	// inReplays holds further bugs of the former, which only the replays of shrinking meet.
+	inReplays []bug
+	// fault replaces the fault kill.
+	fault string
 	// busy is the share of the runs that a busy machine leaves incomplete, and pace the time that a batch takes.
 	busy float64
 	pace time.Duration
@@ -53,6 +58,9 @@ type world struct {
 	returned map[*play.Recording]result.Result
 	// harmed holds the bugs that were alone in keeping a script of the plan from passing.
 	harmed []bug
+	// failed holds the runs of any stage in which the build under test had a violation, and calls the source of each recording.
+	failed []*recorded
+	calls  map[*play.Recording]*runner.Recording
 	// active counts the running calls of Play.
 	active, mostActive int
 }
@@ -82,9 +90,9 @@ func (w *world) Play(ctx context.Context, c play.Conditions, scripts ...*script.
 	}
 	endings := make([]error, len(scripts))
 	for i, s := range scripts {
-		var disturbed bool
+		var busy bool
 		var lost error
-		switch runs[i], disturbed = w.draw(c.Build, s); {
+		switch runs[i], busy = w.draw(c, s); {
 		case has(runs[i].struck, exits):
 			lost = cluster.ErrExited
 		case has(runs[i].struck, hangs):
@@ -93,7 +101,7 @@ func (w *world) Play(ctx context.Context, c play.Conditions, scripts ...*script.
 			} else if c.Placement == play.Alone {
 				took = hangAlone
 			}
-		case disturbed:
+		case busy:
 			endings[i] = cmp.Or(endings[i], errors.New("the machine is busy"))
 		}
 		for k := range scripts {
@@ -125,9 +133,30 @@ func (w *world) Play(ctx context.Context, c play.Conditions, scripts ...*script.
 		}
 		// On one node, the real runner knows no excuse for a step without a reply.
 		r.Unexplained = r.Unexplained || finished && has(runs[i].struck, staysSilent)
+		if w.calls[r] = runs[i].calls; c.Build == play.UnderTest && r.Result.Verdict == verdict.Fail {
+			w.failed = append(w.failed, runs[i])
+		}
 		all, w.returned[r] = append(all, r), *r.Copy().Result
 	}
 	return all
+}
+
+func (w *world) PlayCalls(ctx context.Context, plan *crashstate.Plan, cases []*exhaustive.Case) (trials []play.Trial) {
+	c := play.Conditions{Placement: play.Together}
+	if len(cases) == 1 {
+		c.Placement = play.Alone
+	}
+	for i, r := range w.Play(ctx, c, exhaustive.Scripts(cases)...) {
+		w.mu.Lock()
+		calls := *w.calls[r]
+		w.mu.Unlock()
+		calls.Incomplete, r.Batch = r.Incomplete, nil
+		for range plan.Rounds([]*crashstate.Run{{Case: cases[i], Recording: &calls}}, false) {
+			panic("a store has no crash states")
+		}
+		trials = append(trials, play.Trial{Case: cases[i], Recording: r, Calls: &calls, Interfered: len(cases) > 1 && r.LostNode()})
+	}
+	return trials
 }
 
 func (w *world) enter(c play.Conditions, scripts []*script.Script) {
@@ -143,17 +172,20 @@ func (w *world) enter(c play.Conditions, scripts []*script.Script) {
 }
 
 // draw plays a script on a new topic. Its luck depends on the seed and on the script's earlier runs.
-func (w *world) draw(on play.Build, s *script.Script) (_ *recorded, disturbed bool) {
-	key := fmt.Sprint(on, s.Key())
+func (w *world) draw(c play.Conditions, s *script.Script) (_ *recorded, busy bool) {
+	key := fmt.Sprint(c.Build, s.Key())
 	w.mu.Lock()
 	w.runs[key]++
 	random := rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, w.seed, key, w.runs[key]))))
 	w.mu.Unlock()
 	var bugs []bug
-	for _, b := range [...][]bug{w.own, w.old}[on] {
+	for _, b := range [...][]bug{w.own, w.old}[c.Build] {
 		if random.Float64() < b.chance {
 			bugs = append(bugs, bug{b.trigger, b.effect, 1})
 		}
+	}
+	if c.Build == play.UnderTest && c.Quick {
+		bugs = append(bugs, w.inReplays...)
 	}
 	return recordAtOnce(s, bugs), random.Float64() < w.busy
 }
@@ -200,8 +232,12 @@ func (w *world) search(t *testing.T, x Exhaustive, interrupt time.Duration) (s s
 	shrinkTimeout := cmp.Or(x.ShrinkTimeout, DefaultShrinkTimeout)
 	x.Options = config.WithTarget(config.Defaults(""), adapter.Target{Name: "generated", Nodes: []int{1}})
 	x.Out, x.Log, x.Faults, x.ShrinkTimeout, x.NodeCommand = t.TempDir(), &log, []string{"kill"}, shrinkTimeout, "new {port}"
+	w.calls = map[*play.Recording]*runner.Recording{}
+	if w.fault != "" {
+		x.Faults, x.Store, x.NodeCommand = []string{w.fault}, "http://127.0.0.1:1", "new {port} {store}"
+	}
 	if w.old != nil {
-		x.Baseline = "old {port}"
+		x.Baseline = strings.Replace(x.NodeCommand, "new", "old", 1)
 	}
 	w.runs, w.planned, w.returned = map[string]int{}, map[*script.Script]time.Duration{}, map[*play.Recording]result.Result{}
 	synctest.Test(t, func(t *testing.T) {

@@ -66,13 +66,36 @@ func TestSearchKeepsItsPromises(t *testing.T) {
 	require.Len(t, met, 3, "the worlds should lead to every verdict")
 }
 
+func TestFaultsAtCallsKeepThePromises(t *testing.T) {
+	met := map[verdict.Verdict]bool{}
+	for seed := range worlds() / 3 {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 99))
+			w := &world{seed: seed, fault: pick(random, "hold-call", "error-call"), busy: pick(random, 0, 0, 0.05)}
+			b := bug{pick(random, disturbed, trimming), pick(random, ignores, answersOldStart, exits), pick(random, 1, 1, 0.1)}
+			w.own, w.old = pick(random, nil, []bug{b}, []bug{b}), pick(random, nil, []bug{}, []bug{b})
+			s := w.search(t, Exhaustive{Steps: 2}, 0)
+			t.Logf("%s, new %v, old %v (%t), busy %v\n%s", w.fault, w.own, w.old, w.old != nil, w.busy, s)
+			met[s.Verdict] = true
+			checkVerdict(t, w, s, w.busy == 0 && (w.own == nil || w.isNew(b) || b.effect != exits))
+			checkSummary(t, w, s)
+		})
+	}
+	require.True(t, met[verdict.Pass] && met[verdict.Fail])
+}
+
 // checkVerdict takes unhindered if nothing but the broker can keep the search from its end.
 func checkVerdict(t *testing.T, w *world, s searched, unhindered bool) {
 	switch s.Verdict.ExitCode() {
 	case 0:
 		require.False(t, slices.ContainsFunc(w.harmed, w.isNew), "false pass: a script has met a new bug")
 		require.False(t, s.Interrupted || len(s.Missing)+len(s.Undecided) > 0 || s.Passed == 0 || s.Evidence.PurgesSeen == 0, "empty pass")
-		require.Len(t, w.planned, s.Probes, "a script that began has no outcome, or two")
+		for _, r := range w.failed {
+			require.False(t, slices.ContainsFunc(r.struck, w.isNew), "false pass: a run has shown %s", r.Result.Reason)
+		}
+		if w.fault == "" { // a trace has no outcome
+			require.Len(t, w.planned, s.Probes, "a script that began has no outcome, or two")
+		}
 	case 1:
 		require.True(t, slices.ContainsFunc(w.own, w.isNew), "false alarm: the build has no new bug")
 	}

@@ -52,6 +52,8 @@ type SweepResult struct {
 	// Grid counts those scripts by their removals and faults, and OldFailures describes the ones that count as Old.
 	Grid        *Grid        `json:"grid,omitempty"`
 	OldFailures []OldFailure `json:"old_groups,omitempty"`
+	// RaceErrors counts, by their text, the errors that requests have got during a race.
+	RaceErrors map[string]int `json:"race_errors,omitempty"`
 	// CatchUps counts the state transfers that the scripts have forced.
 	CatchUps fault.CatchUps `json:"catch_ups,omitzero"`
 	// Missing names the scripts that a pass requires and that are not decided. Lacks names what the server does not support.

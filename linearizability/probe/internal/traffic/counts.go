@@ -34,7 +34,7 @@ type countedState struct {
 
 // awaitCounts sends counts in a settled period, and fills in their replies. A broker may update its counters in the
 // background, so awaitCounts repeats them until the checker accepts the replies or Options.SettleTimeout
-// has passed. The history gets only the last replies. stuck, if not nil, may end the wait with ErrDeferred.
+// has passed. The history gets only the last replies. stuck, if not nil, may shorten the wait.
 //
 // If the history has grown too long to check it each time, awaitCounts waits twice as long as the counters have
 // ever lagged.
@@ -70,10 +70,10 @@ func (c *client) awaitCounts(ctx context.Context, counts []operation.Op, stuck *
 				stuck.endedLate(class)
 			}
 		}
-		holdsUp = w.quietFor() > c.options.SettleTimeout/deferShare
+		holdsUp = w.quietFor() > c.stuckAfter()
 		if holdsUp && !kept && !c.violated && !slices.ContainsFunc(wrong, func(class judge.Class) bool { return !stuck.has(class) }) {
-			c.Stop(ErrDeferred)
-			return false, ErrDeferred
+			c.violated = true
+			return true, nil
 		}
 		return kept || c.violated && delay > c.options.SettleTimeout/failedShare, err
 	})

@@ -64,22 +64,22 @@ func countLate(t *testing.T, lag time.Duration, stuck *StuckCounters) (violation
 	return len(traffic.violationsSoFar(t.Context())), time.Since(begin), err
 }
 
-func TestOnlyAStuckCounterDefersAScript(t *testing.T) {
+func TestOnlyAStuckCounterIsRecordedEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stuck, lagging := &StuckCounters{}, &StuckCounters{}
 		for i, c := range []struct {
 			lag        time.Duration
 			stuck      *StuckCounters
 			violations int
-			err        error
+			early      bool
 		}{
-			{time.Hour, stuck, 1, nil}, {time.Hour, stuck, 0, ErrDeferred}, {50 * time.Millisecond, stuck, 0, nil}, {time.Hour, nil, 1, nil},
-			{3 * time.Second, lagging, 0, nil}, {time.Hour, lagging, 1, nil}, {3 * time.Second, lagging, 0, nil},
+			{time.Hour, stuck, 1, false}, {time.Hour, stuck, 1, true}, {50 * time.Millisecond, stuck, 0, true}, {time.Hour, nil, 1, false},
+			{3 * time.Second, lagging, 0, false}, {time.Hour, lagging, 1, false}, {3 * time.Second, lagging, 0, false},
 		} {
 			violations, took, err := countLate(t, c.lag, c.stuck)
-			require.Equal(t, c.err, err, i)
+			require.NoError(t, err, i)
 			require.Equal(t, c.violations, violations, i)
-			require.True(t, err == nil || took < time.Second, took)
+			require.Equal(t, c.early, took < time.Second, "%d: %s", i, took)
 		}
 	})
 }

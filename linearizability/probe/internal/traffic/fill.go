@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -23,7 +22,7 @@ var ErrNoFullPurge = errors.New("the workload has no purge that removes messages
 // purges them. Neither is recorded, so the history must have ended.
 func (t *Traffic) Fill(ctx context.Context) (bytes int64, purge func() error, err error) {
 	fullPurge := func(last *operation.Position) []operation.Op {
-		return slices.DeleteFunc(t.generator.purgeKinds(adapter.AllSubjects[0], last, 1), func(o operation.Op) bool { return o.Ask.Key != "" })
+		return slices.DeleteFunc(t.generator.purgeKinds(t.profile.Subjects().Names[0], last, 1), func(o operation.Op) bool { return o.Ask.Key != "" })
 	}
 	if t.profile.RefusesPurges || len(fullPurge(operation.At(0))) == 0 {
 		return 0, nil, ErrNoFullPurge
@@ -35,7 +34,7 @@ func (t *Traffic) Fill(ctx context.Context) (bytes int64, purge func() error, er
 		size = min(size, limit)
 	}
 	for ; bytes < total; bytes += int64(size) {
-		o, noise := t.generator.single(adapter.AllSubjects[0]), make([]byte, size)
+		o, noise := t.generator.single(t.profile.Subjects().Names[0]), make([]byte, size)
 		_, _ = rand.Read(noise) // never fails
 		o.Ask.Payloads[0] = op.Payload(base64.RawURLEncoding.EncodeToString(noise)[:size])
 		answer, err := t.clients[0].sendUnrecorded(ctx, &o)

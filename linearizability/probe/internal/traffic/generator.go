@@ -238,7 +238,7 @@ func pollRequest(p *adapter.Profile, strategy op.Strategy, key string, at *opera
 	case op.Next:
 		ask.Key, ask.Max = key, new(uint32(bounded(limit, p.MaxPull)))
 		if p.Has(operation.FeatureSubjects) {
-			ask.Subject = adapter.Filters[key]
+			ask.Subject = p.Subjects().Filters[key]
 		}
 	case op.AtOffset:
 		if ask.At = at; p.Has(operation.FeatureSubjects) && at.Offset < 1 {
@@ -249,7 +249,8 @@ func pollRequest(p *adapter.Profile, strategy op.Strategy, key string, at *opera
 }
 
 func (g *generator) subject() string {
-	return adapter.AllSubjects[g.rand.IntN(len(adapter.AllSubjects))]
+	names := g.profile.Subjects().Names
+	return names[g.rand.IntN(len(names))]
 }
 
 func bounded(n, limit int) int {

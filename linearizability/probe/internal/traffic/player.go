@@ -128,7 +128,7 @@ func (p *Player) Send(ctx context.Context, client int, o *operation.Op) (failure
 // defaultSubject is the subject of an append that names none. Every consumer reads it.
 func (p *Player) defaultSubject() string {
 	if p.profile.Has(operation.FeatureSubjects) {
-		return adapter.AllSubjects[0]
+		return p.profile.Subjects().Names[0]
 	}
 	return ""
 }
@@ -148,7 +148,7 @@ func (p *Player) sent(o *operation.Op, failure error) {
 	p.remember(o, failure)
 	p.trackReturns(o)
 	switch {
-	case o.F == operation.Append && failure == nil && !o.Again && o.Answer.Code == op.OK && (o.Ask.Subject == "" || o.Ask.Subject == adapter.AllSubjects[0]):
+	case o.F == operation.Append && failure == nil && !o.Again && o.Answer.Code == op.OK && (o.Ask.Subject == "" || o.Ask.Subject == p.profile.Subjects().Names[0]):
 		p.newest = message{payload: o.Ask.Payloads[len(o.Ask.Payloads)-1]}
 	case o.Writes() && o.F != operation.Settle && o.F != operation.Return && o.F != operation.StoreBookmark:
 		p.newest = message{}
@@ -305,11 +305,12 @@ func (p *Player) Read(ctx context.Context) error {
 	})
 }
 
-// TryRead reads the log and the consumer offsets once. The history records any error.
-func (p *Player) TryRead(ctx context.Context, client int) {
+// TryRead reads the log and the consumer offsets once, if it can connect.
+func (p *Player) TryRead(ctx context.Context, client int) error {
 	if c := p.clients[client]; c.connect(ctx) == nil {
-		_ = c.inspect(ctx, false)
+		return c.inspect(ctx, false)
 	}
+	return nil
 }
 
 // ExpectHold tells the player that its script holds a call.

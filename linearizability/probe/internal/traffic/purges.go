@@ -98,7 +98,7 @@ func (g *generator) edgePurge() (operation.Op, bool) {
 func (g *generator) settlingPurge(cutoff *operation.Position, newest uint32) (operation.Op, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	kinds := g.purgeKinds(adapter.AllSubjects[0], cutoff, newest)
+	kinds := g.purgeKinds(g.profile.Subjects().Names[0], cutoff, newest)
 	if len(kinds) == 0 {
 		return operation.Op{}, false
 	}

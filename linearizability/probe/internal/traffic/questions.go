@@ -36,7 +36,7 @@ func (s *settling) askAll(ctx context.Context, purged *operation.Position, times
 	}
 	reads = append(reads, pollRequest(s.profile, op.Last, "", nil, readSize))
 	reads = append(reads, s.boundPolls()...)
-	for _, subject := range adapter.AllSubjects {
+	for _, subject := range s.profile.Subjects().Read() {
 		polls := []operation.Op{pollRequest(s.profile, op.First, "", nil, 1), pollRequest(s.profile, op.Last, "", nil, readSize)}
 		for _, r := range sample[min(len(sample), 1):] {
 			if r.At != nil {
@@ -119,7 +119,7 @@ func (s *settling) newConsumerPolls(purged *operation.Position, stored []operati
 	if !s.profile.Has(operation.FeatureSubjects) {
 		add(op.Last, nil, 1)
 	}
-	for _, subject := range adapter.AllSubjects {
+	for _, subject := range s.profile.Subjects().Read() {
 		add(op.Last, nil, 1).Subject = subject
 	}
 	return polls
@@ -131,7 +131,7 @@ func (s *settling) inspectAndCount(ctx context.Context) error {
 		return err
 	}
 	counts := []operation.Op{{F: operation.Count}}
-	for _, subject := range adapter.AllSubjects {
+	for _, subject := range s.profile.Subjects().Read() {
 		counts = append(counts, operation.Op{F: operation.Count, Ask: operation.Ask{Subject: subject}})
 	}
 	return s.sendCounts(ctx, append(counts, s.pendingCounts()...))

@@ -15,7 +15,8 @@ import (
 const recreateTimeout = time.Minute
 
 var (
-	errOverlap  = errors.New("the request overlapped the re-creation of the topic, and may have reached either topic")
+	// ErrOverlap takes the place of a reply that has come, so it is no failure of the broker.
+	ErrOverlap  = errors.New("the request overlapped the re-creation of the topic, and may have reached either topic")
 	errOldTopic = errors.New("the message was delivered from a deleted topic")
 	// errNotRecreated stops the clients, because their next requests could reach either topic.
 	errNotRecreated = fmt.Errorf("the topic could not be deleted and created again within %s", recreateTimeout)
@@ -47,6 +48,8 @@ type succession struct {
 	// so that a request may have reached a topic that the history lacks.
 	ambiguous []ambiguous
 	repeated  bool
+	// stalled is the argument of OnStalledRecreation.
+	stalled func()
 }
 
 // flight is a request in flight, which may overlap a re-creation of the topic.
@@ -100,7 +103,7 @@ func (c *client) invoke(o *operation.Op) {
 			}
 		}
 		for _, write := range s.timedOut {
-			c.recorder.complete(c.invokeCopy(write), errOverlap)
+			c.recorder.complete(c.invokeCopy(write), ErrOverlap)
 		}
 	}
 	f := &flight{op: o}
@@ -138,12 +141,12 @@ func (c *client) leave(o *operation.Op, answer operation.Answer, err error) erro
 	f := s.inFlight[c]
 	delete(s.inFlight, c)
 	if o.Answer = answer; f.overlaps && err == nil && o.F != operation.RecreateTopic {
-		o.Answer, err = operation.Answer{}, errOverlap
+		o.Answer, err = operation.Answer{}, ErrOverlap
 	}
 	if end := c.recorder.complete(o, err); f.copy != nil {
 		a := ambiguous{[2]operation.Op{*o, *f.copy}, [2]moment{end, c.recorder.complete(f.copy, err)}, answer}
 		// A re-creation creates the consumers last, which may undo a request that has moved one.
-		if c.options.AssignsOverlaps && err == errOverlap && f.copy.Partition == o.Partition+1 && !o.Repositions() && o.F != operation.CreateTopic {
+		if c.options.AssignsOverlaps && err == ErrOverlap && f.copy.Partition == o.Partition+1 && !o.Repositions() && o.F != operation.CreateTopic {
 			s.ambiguous = append(s.ambiguous, a)
 		}
 	}
@@ -178,7 +181,7 @@ func (s *succession) connectsTo() op.Partition {
 func (c *client) sendRecreation(ctx context.Context, o *operation.Op) (operation.Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, recreateTimeout)
 	defer cancel()
-	for {
+	for attempt := 1; ; attempt++ {
 		answer, err := c.conn.Do(ctx, o)
 		if err == nil {
 			return answer, nil
@@ -186,8 +189,21 @@ func (c *client) sendRecreation(ctx context.Context, o *operation.Op) (operation
 		c.topics.mu.Lock()
 		c.topics.repeated = true
 		c.topics.mu.Unlock()
+		if attempt == attemptsUnderFault && c.topics.stalled != nil {
+			c.topics.stalled()
+		}
 		if !Sleep(ctx, maxBackoff) {
 			return answer, fmt.Errorf("%v", err) // drops ErrNoEffect: an earlier attempt may have applied
 		}
+		if conn, err := c.broker.Connect(ctx, c.id+c.connections); err == nil { // otherwise the next attempt fails too
+			c.conn.Close()
+			c.conn = conn
+		}
 	}
 }
+
+// attemptsUnderFault lets a client repeat a re-creation once before the node is restarted.
+const attemptsUnderFault = 2
+
+// OnStalledRecreation makes a re-creation call f when its first attempts have failed, and before the next. f may be nil.
+func (p *Player) OnStalledRecreation(f func()) { p.topics.stalled = f }

@@ -56,7 +56,7 @@ type message struct {
 func (t *Traffic) Settle(ctx context.Context) error {
 	for _, c := range t.clients {
 		if c.acknowledge(ctx, 0, false) == nil && len(c.unconfirmed) > 0 {
-			o := c.generator.single(adapter.AllSubjects[0])
+			o := c.generator.single(t.profile.Subjects().Names[0])
 			_ = c.do(ctx, &o) // confirms the acks; the history records any error
 		}
 	}
@@ -154,12 +154,12 @@ func (s *settling) purgeAndRead(ctx context.Context, bookmark *operation.Positio
 	return err
 }
 
-// append sends n append requests with one message each, and returns the messages. It cycles through
-// the test's subjects (NATS-style routing keys).
+// append sends n append requests with one message each, and returns the messages. It alternates between
+// the first two subjects (NATS-style routing keys).
 func (s *settling) append(ctx context.Context, n int) (messages []message, err error) {
 	s.settled = false
 	for i := range n {
-		o := s.generator.single(adapter.AllSubjects[i%len(adapter.AllSubjects)])
+		o := s.generator.single(s.profile.Subjects().Names[i%2])
 		if err := s.do(ctx, &o); err != nil {
 			return nil, err
 		}

@@ -86,7 +86,7 @@ func (p *Player) DeleteBeyondFollower(ctx context.Context) error {
 		start, end, err := p.clients[0].readBounds(ctx)
 		cutoff := min(p.endAtOutage, end) + 1 // the topic may have been created again
 		if err == nil && end < cutoff {
-			err = send(p.generator.single(adapter.AllSubjects[0]))
+			err = send(p.generator.single(p.profile.Subjects().Names[0]))
 		}
 		if err == nil && start < cutoff {
 			err = send(operation.Op{F: operation.DeleteRecords, Ask: operation.Ask{At: operation.At(cutoff)}})

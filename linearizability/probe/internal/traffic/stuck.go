@@ -1,17 +1,19 @@
 package traffic
 
 import (
-	"errors"
 	"sync"
+	"time"
 
 	"purgelab/linearizability/judge"
 )
 
-// ErrDeferred ends a script that has left its batch. It must be played again without Options.Stuck.
-var ErrDeferred = errors.New("the script left its batch, which it would have kept waiting for a wrong counter")
+// stuckShare is the share of Options.SettleTimeout for which a script keeps its batch waiting for a stuck counter.
+const stuckShare = 20
 
-// deferShare is the share of Options.SettleTimeout for which a script may keep its batch waiting for a stuck counter.
-const deferShare = 40
+// stuckAfter returns that time. A counter may also become right when a message expires.
+func (t *Traffic) stuckAfter() time.Duration {
+	return t.options.SettleTimeout/stuckShare + 2*t.profile.MaxAge
+}
 
 // StuckCounters holds what the batches of a search have learnt about wrong counters. A class of violation is stuck if it
 // has outlasted a whole wait, and has never ended late. The first script that shows a class always gets the whole

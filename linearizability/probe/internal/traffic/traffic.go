@@ -45,7 +45,7 @@ type Options struct {
 	AssignsOverlaps bool
 	// Neighbours is nil unless other scripts share the broker.
 	Neighbours Neighbours
-	// Stuck, if not nil, lets a script leave those scripts rather than keep them waiting.
+	// Stuck, if not nil, lets a script record a wrong counter early, rather than keep those scripts waiting.
 	Stuck *StuckCounters
 	// Replied, if not nil, takes the latency of each request in a fault-free period.
 	Replied func(time.Duration)

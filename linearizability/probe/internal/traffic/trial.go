@@ -68,7 +68,7 @@ func example(p *adapter.Profile, k *operation.Kind, arguments operation.Fields, 
 		case operation.FieldAt:
 			a.At = at
 		case operation.FieldSubject:
-			a.Subject = adapter.AllSubjects[0]
+			a.Subject = p.Subjects().Names[0]
 		case operation.FieldKeep:
 			a.Keep = new(uint32(trialMessages - 2))
 		}
@@ -95,7 +95,7 @@ func (t *Traffic) Try(ctx context.Context, unanswered func(feature operation.Fea
 	var second *operation.Position
 	for n := range trialMessages {
 		err := try(operation.Append, func() error {
-			o := c.generator.single(adapter.AllSubjects[0])
+			o := c.generator.single(t.profile.Subjects().Names[0])
 			err := c.do(ctx, &o)
 			if at := o.Answer.Position; n == 1 && at != nil {
 				second = plain(at)

@@ -8,7 +8,7 @@ import (
 const (
 	// The pause between two checks of a lagging broker quadruples within these bounds. From yieldPause on, the
 	// client lets another script use the broker in its place.
-	minLookPause, yieldPause, maxLookPause = time.Millisecond, 64 * time.Millisecond, time.Second
+	minLookPause, yieldPause, maxLookPause = time.Millisecond, 64 * time.Millisecond, 500 * time.Millisecond
 	// failedShare is the share of Options.SettleTimeout that a wait gets once the history has a violation.
 	failedShare = 10
 )

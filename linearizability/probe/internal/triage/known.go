@@ -147,5 +147,14 @@ func (k *Known) Suggests(f *Failure) bool {
 	return k.mayExplain(f) && slices.Equal(k.needs(), f.needs())
 }
 
+// SharesRace reports whether the script races the same two kinds of request as a failure, and has its harm or a sign
+// of that. This excuses nothing.
+func (k *Known) SharesRace(f *Failure) bool {
+	harmed := slices.ContainsFunc(k.Classes, func(c broker.Class) bool {
+		return c.Harm() == f.Harm() || FollowsFrom(f.Harm(), c) || FollowsFrom(c, f.Harm())
+	})
+	return harmed && k.Target == f.Target && k.covers.hasVersion(f.Version) && f.RacingPair() != nil && slices.Equal(k.RacingPair(), f.RacingPair())
+}
+
 // FixedIn returns the release that has fixed the bug, or "".
 func (k *Known) FixedIn() string { return k.covers.fixed }

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/script"
@@ -136,7 +137,11 @@ func (f *Failure) conditions(other *Failure) []string {
 }
 
 // hasSettings reports whether f has each setting of the cause, or one that may take its place. Numbers may differ.
+// A wildcard in a purge counts as a setting.
 func (f *Failure) hasSettings(cause *Failure) bool {
+	if slices.ContainsFunc(cause.Steps, hasWildcard) && !slices.ContainsFunc(f.Steps, hasWildcard) {
+		return false
+	}
 	for _, name := range cause.conditions(f) {
 		own, ok := f.Settings[name]
 		_, err := strconv.Atoi(own)
@@ -146,6 +151,10 @@ func (f *Failure) hasSettings(cause *Failure) bool {
 		}
 	}
 	return true
+}
+
+func hasWildcard(step script.Step) bool {
+	return step.Removes() && strings.ContainsAny(step.Ask.Subject, "*>")
 }
 
 // isChange reports whether a kind of step changes the broker's state, and is no append.

@@ -255,7 +255,9 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 	}
 	b.features = d.Features
 	b.fences, b.needsPositions = d.Fences, b.contract.HasOpaquePositions() && (d.Has(operation.FeaturePollOffset) || d.Has(operation.FeaturePurgeBelow))
-	if !b.Sequential { // nothing shows that a delayed request for the old topic cannot reach the new one
+	// A script on one node knows which requests overlap a re-creation. Elsewhere, nothing shows that a delayed request for
+	// the old topic cannot reach the new one.
+	if !b.Sequential && (!b.Races || b.Replicas > 1) {
 		d.Omitted = append(d.Omitted, string(operation.FeatureRecreateTopic))
 	}
 	return d.Profile, nil

@@ -20,9 +20,6 @@ import (
 	"purgelab/model/operation"
 )
 
-// Mechanisms lists the SASL mechanisms with which the probe can log in; the first is the default.
-var Mechanisms = []string{"plain", "scram-sha-256", "scram-sha-512"}
-
 // retryPause separates two attempts of a request that no history records.
 const retryPause = 20 * time.Millisecond
 

@@ -86,13 +86,15 @@ func (b *broker) runTrials(ctx context.Context, untried []string) (answers [][]s
 		trials[name] = b.forCase(name)
 		return trials[name]
 	}
+	failed := make([]bool, len(kafkacase.Features))
 	for i, feature := range kafkacase.Features {
-		if slices.Contains(risky, feature.Name) {
+		if slices.Contains(risky, feature.Name) || slices.Contains(untried, feature.Name) {
 			continue
 		}
 		own := begin(demand + feature.Name)
 		running.Go(func() (err error) {
 			if answers[i], err = own.try(ctx, feature.Under(b.waivers())); err != nil {
+				failed[i] = true
 				return fmt.Errorf("the trial of %s: %w", feature.Name, err)
 			}
 			return nil
@@ -106,12 +108,23 @@ func (b *broker) runTrials(ctx context.Context, untried []string) (answers [][]s
 		})
 	}
 	err := running.Wait()
+	if err != nil {
+		cases := map[string]string{}
+		for i, feature := range kafkacase.Features {
+			if failed[i] {
+				cases[feature.Name] = demand + feature.Name
+			}
+		}
+		err = &adapter.TrialError{Cases: cases, Err: err}
+	}
 	for i, feature := range kafkacase.Features {
 		if err != nil || !slices.Contains(risky, feature.Name) || slices.Contains(untried, feature.Name) {
 			continue
 		}
 		if answers[i], err = begin(demand+feature.Name).try(ctx, feature); err != nil && feature.Steps[len(answers[i])].Has(feature.Name) {
-			err = &adapter.TrialError{Feature: feature.Name, Err: err}
+			err = &adapter.TrialError{
+				Cases: map[string]string{feature.Name: demand + feature.Name}, Alone: true, Err: fmt.Errorf("the trial of %s: %w", feature.Name, err),
+			}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(trials)) {

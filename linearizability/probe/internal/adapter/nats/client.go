@@ -207,7 +207,7 @@ func (c *client) CaughtUp(ctx context.Context) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		stored, err := c.countAfter(ctx, info.Delivered.Seq, adapter.Filters[key])
+		stored, err := c.countAfter(ctx, info.Delivered.Seq, c.broker.subjects().Filters[key])
 		if err != nil || stored != info.Pending {
 			return false, err
 		}

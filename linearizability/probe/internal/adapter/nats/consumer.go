@@ -52,22 +52,35 @@ func (b *broker) consumerRequest(o *operation.Op) streamRequest {
 	return streamRequest{"CONSUMER.DURABLE.CREATE." + name, request}
 }
 
-// consumerConfig returns the configuration of a pull consumer. The workload's first consumer has no
-// subject filter. Each of the others has one filter or a list of all subjects, because the server
-// has separate code for those cases.
+// filtersOf returns the filters that together select what a consumer reads. The server has separate code for
+// none, one and several.
+func (b *broker) filtersOf(key string) []string {
+	filter, lists := b.subjects().Filters[key], b.Settings["subjects"] == "lists"
+	switch {
+	case filter == "" && lists:
+		return []string{"a.*", "b.>"}
+	case filter == "" && slices.Index(adapter.Keys, key) <= 0:
+		return nil
+	case filter == "" || lists:
+		return b.subjects().Selected(filter)
+	}
+	return []string{filter}
+}
+
+// consumerConfig returns the configuration of a pull consumer.
 func (b *broker) consumerConfig(ask *operation.Ask) map[string]any {
 	config := map[string]any{
 		"durable_name": ask.Key, "ack_policy": cmp.Or(b.Settings["ack-policy"], "explicit"), "max_ack_pending": cmp.Or(b.window(), -1),
 		"ack_wait": cmp.Or(b.Settings.Millis("ack-wait-ms"), longAckWait),
 	}
-	if filter, ok := adapter.Filters[ask.Key]; ok {
-		config["filter_subject"] = b.Topic + "." + filter
-	} else if slices.Index(adapter.Keys, ask.Key) > 0 {
-		var all []string
-		for _, s := range adapter.AllSubjects {
-			all = append(all, b.Topic+"."+s)
-		}
-		config["filter_subjects"] = all
+	filters := b.filtersOf(ask.Key)
+	for i := range filters {
+		filters[i] = b.Topic + "." + filters[i]
+	}
+	if len(filters) == 1 {
+		config["filter_subject"] = filters[0]
+	} else if filters != nil {
+		config["filter_subjects"] = filters
 	}
 	if ask.At != nil {
 		config["deliver_policy"], config["opt_start_seq"] = "by_start_sequence", max(ask.At.Offset, 1)

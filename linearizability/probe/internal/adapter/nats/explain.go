@@ -37,7 +37,7 @@ func (b *broker) setupRequests(consumers []string) []streamRequest {
 
 // Explain describes request o as NATS publishes and JetStream API calls, for a bug report.
 func (b *broker) Explain(o *operation.Op) string {
-	c := &client{stream: b.Topic}
+	c := &client{broker: b, stream: b.Topic}
 	switch ask := &o.Ask; {
 	case o.F == operation.CreateTopic:
 		return explainAPI(b.createAgain().api, b.createAgain().config)

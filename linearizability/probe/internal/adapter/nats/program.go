@@ -61,7 +61,7 @@ func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 
 // programCall returns the method call with which the program sends a request.
 func (b *broker) programCall(r adapter.Request) string {
-	c := &client{stream: b.Topic}
+	c := &client{broker: b, stream: b.Topic}
 	switch ask := &r.Ask; {
 	case r.F == operation.Append:
 		return fmt.Sprintf("publish(%q, %q, %q, %q)", c.subject(ask.Subject), ask.Payloads[0], rollupValues[ask.Rollup], ask.DedupID)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -33,7 +32,11 @@ func (c *client) count(ctx context.Context, ask *operation.Ask) (operation.Answe
 			operation.DeliveryCount: r.Delivered.Delivery, operation.DeliveryFloor: r.AckFloor.Delivery,
 		}}, err
 	case ask.Subject != "":
-		return operation.Answer{Count: new(r.State.Subjects[c.subject(ask.Subject)])}, err
+		var total uint32
+		for _, n := range r.State.Subjects {
+			total += n
+		}
+		return operation.Answer{Count: &total}, err
 	}
 	s := &r.State
 	gauges := map[operation.Gauge]int64{
@@ -78,7 +81,7 @@ func (c *client) newConsumerConfig(ask *operation.Ask) map[string]any {
 		config["deliver_policy"], config["opt_start_seq"] = "by_start_sequence", max(ask.At.Offset, 1)
 	case ask.Strategy == op.AtTimestamp:
 		config["deliver_policy"], config["opt_start_time"] = "by_start_time", startTime(ask)
-	case ask.Strategy == op.Last && ask.Subject == adapter.AllSubjects[1]:
+	case ask.Strategy == op.Last && ask.Subject == c.broker.subjects().Names[1]:
 		config["deliver_policy"] = "last_per_subject"
 	case ask.Strategy == op.Last:
 		config["deliver_policy"] = "last"

@@ -30,6 +30,10 @@ var settings = []adapter.Setting{
 	{Name: "keep", Help: "limit: in a script without racing appends, a purge with keep lowers max_msgs for a moment", Values: []string{"purge", "limit"}, Rare: true},
 	{Name: "ack-policy", Help: "all: in a script without races, an ack covers the earlier messages too", Values: []string{"explicit"}, Undrawn: []string{"all"}},
 	{Name: "sync-interval-ms", Help: "time between the runs of the task that syncs and compacts blocks (default: two minutes)", Values: []string{"0"}, Min: 10, Max: 1 << 30, Server: true},
+	{
+		Name: "subjects", Help: "wildcards: subjects have two tokens, as in a.x, and filters may be a.* or *.x; lists: also gives each consumer several filters",
+		Values: []string{"plain"}, Undrawn: []string{"wildcards", "lists"}, Enables: true,
+	},
 }
 
 // blockSizes holds, for each value of the setting blocks, the max_bytes from which the server derives that size.
@@ -70,6 +74,12 @@ var search = adapter.Search{
 		{"keep": "limit", "blocks": "small", "payload-bytes": "12000"},
 		{"keep": "limit", "storage": "memory"},
 	},
+	RaceShapes: []adapter.Settings{{"keep": "limit"}},
+	WildcardShapes: []adapter.Settings{
+		{"subjects": "wildcards"},
+		{"subjects": "lists", "blocks": "small", "payload-bytes": "12000"},
+		{"subjects": "wildcards", "storage": "memory"},
+	},
 	Lifecycle: adapter.Settings{"consumers": "changing", "topic": "recreated"},
 }
 
@@ -109,6 +119,7 @@ func check(c *adapter.Config) error {
 // enable.
 func (b *broker) describeSettings(p *adapter.Profile) {
 	s := b.Settings
+	p.Naming, p.LowersLimit = b.subjects(), s["keep"] != ""
 	p.Limits = history.Limits{Messages: uint32(s.Int("max-msgs")), Bytes: uint32(s.Int("max-bytes")), PerSubject: uint32(s.Int("max-msgs-per-subject"))}
 	p.MaxAge, p.AckWait = cmp.Or(s.Millis("max-age-ms"), b.lifetime()), s.Millis("ack-wait-ms")
 	if p.AckWait == 0 && !b.Faults { // after a fault, a new leader may not know of a delivery
@@ -121,7 +132,7 @@ func (b *broker) describeSettings(p *adapter.Profile) {
 		if s["storage"] == "memory" {
 			overhead = memoryOverhead
 		}
-		p.Limits.MessageOverhead = uint32(overhead + len(b.Topic+"."+adapter.AllSubjects[0]))
+		p.Limits.MessageOverhead = uint32(overhead + len(b.Topic+"."+b.subjects().Names[0]))
 	}
 	if s["consumers"] != "" {
 		p.Features = append(p.Features, operation.FeatureDeleteConsumer, operation.FeatureSeekConsumer)
@@ -144,6 +155,13 @@ func (b *broker) describeSettings(p *adapter.Profile) {
 	if s["rollup"] != "" {
 		p.Features = append(p.Features, operation.FeatureRollup)
 	}
+}
+
+func (b *broker) subjects() *adapter.Subjects {
+	if b.Settings["subjects"] != "" {
+		return adapter.WildcardSubjects
+	}
+	return adapter.PlainSubjects
 }
 
 // streamRequest is a JetStream API call that configures the probe's stream.

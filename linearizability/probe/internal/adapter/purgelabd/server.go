@@ -12,12 +12,14 @@ import (
 	"strconv"
 	"strings"
 
+	"purgelab/impl/defect"
+	"purgelab/impl/replica"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 )
 
 // Target probes purgelabd, on one node or on a cluster.
-var Target = adapter.Target{Name: "purgelabd", Nodes: []int{1, 3, 5}, Settings: settings, Search: search, Launch: launch, Open: open}
+var Target = adapter.Target{Name: "purgelabd", Nodes: []int{1, 3, 5}, Settings: settings, CheckServer: checkServer, Search: search, Launch: launch, Open: open}
 
 var search = adapter.Search{
 	Topics: 240, ClusterTopics: 120,
@@ -40,6 +42,14 @@ var settings = []adapter.Setting{
 var compaction = []string{"--compact-ops", strconv.Itoa(compactOps), "--file-kib", strconv.Itoa(fileKiB)}
 
 const compactOps, fileKiB = 16, 2
+
+func checkServer(s *adapter.Server) error {
+	_, err := defect.Parse(s.Defect)
+	if err == nil && s.Design != "" {
+		_, err = replica.ParseDesign(s.Design)
+	}
+	return err
+}
 
 func launch(_ context.Context, c *cluster.Cluster, config *adapter.Config) (err error) {
 	program := config.ServerBin

@@ -12,6 +12,7 @@ import (
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/decide/outcome"
 	"purgelab/linearizability/probe/internal/play"
+	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/triage"
@@ -73,8 +74,10 @@ func (b *Builds) Blamed(r *play.Recording, class broker.Class) *play.Recording {
 	return r.WithViolations(append(slices.Clip(r.Result.Violations), *v))
 }
 
-// OfEnding reports whether only Blamed gives a class of violation.
-func OfEnding(class broker.Class) bool { return class == broker.NodeFailed || class == play.NoReply }
+// OfEnding reports whether a class of violation is a way in which a run ends. Only a script that is alone shows it.
+func OfEnding(class broker.Class) bool {
+	return class == broker.NodeFailed || class == play.NoReply || class == runner.TopicNotServed
+}
 
 // endingOf returns the class for which a run has been blamed, or "".
 func endingOf(r *play.Recording) broker.Class {
@@ -145,7 +148,7 @@ func (b *Builds) Screen(ctx context.Context, runs []*play.Recording) []*Compared
 		for _, i := range members[key] {
 			scripts = append(scripts, runs[i].Script)
 		}
-		for k, old := range b.playFor(ctx, key.ending, play.Conditions{Build: play.Baseline}, scripts...) {
+		for k, old := range b.playFor(ctx, key.ending, play.Conditions{Build: play.Baseline, Hurried: key.number == 0}, scripts...) {
 			olds[members[key][k]][key.number] = old
 		}
 	})

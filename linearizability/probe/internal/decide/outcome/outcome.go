@@ -1,5 +1,5 @@
 // Package outcome turns the outcomes of scripts into a verdict. Searches, sweeps and package logtest have no other way
-// to one. It links no broker.
+// to one.
 package outcome
 
 import (

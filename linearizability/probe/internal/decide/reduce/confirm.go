@@ -77,7 +77,7 @@ func (k *shrinking) preferExt4(ctx context.Context, s *script.Script) *script.Sc
 // OnRealDisk replays a failing script on ext4 if it lost power on the FUSE disk. Otherwise it returns nil.
 // faults are those of a run that has failed.
 func (r *Reducer) OnRealDisk(ctx context.Context, s *script.Script, faults []fault.Event) *result.DiskReplay {
-	if r.HasRealDisk() || !fault.HarmsDisk(s.Faults()) {
+	if r.HasRealDisk() || !fault.HarmsDisk(s.Faults()) || r.Store != "" && s.HasCallFault() {
 		return nil
 	}
 	d := &result.DiskReplay{Disk: powerfs.Ext4, OnlyPOSIX: fault.OnlyPOSIX(faults)}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"purgelab/linearizability/probe/internal/decide/baseline"
 	"purgelab/linearizability/probe/internal/decide/outcome"
@@ -45,8 +44,6 @@ type Shrunk struct {
 	DiskReplay          *result.DiskReplay
 	// Warning says why the script is not shrunk, or is empty.
 	Warning string
-	// Met holds a replay for each other harm that the smaller scripts have shown.
-	Met []*play.Recording
 }
 
 // shrinking is one call of Shrink.
@@ -54,7 +51,6 @@ type shrinking struct {
 	*Reducer
 	suspect *Suspect
 	class   broker.Class
-	met     sync.Map // by harm
 }
 
 // Shrink shrinks a suspect until --shrink-timeout has passed or limited ends, and then confirms the result on new
@@ -69,9 +65,6 @@ func (r *Reducer) Shrink(ctx, limited context.Context, s *Suspect) (shrunk *Shru
 		} else {
 			shrunk = k.trim(ctx, limited)
 		}
-		for _, other := range k.met.Range {
-			shrunk.Met = append(shrunk.Met, other.(*play.Recording))
-		}
 		return nil
 	})
 	return shrunk
@@ -80,13 +73,8 @@ func (r *Reducer) Shrink(ctx, limited context.Context, s *Suspect) (shrunk *Shru
 // replay returns a replay that shows the violation's class or a stronger sign of the same harm, or nil. With any
 // other violation, a rare bug would shrink into a common one.
 func (k *shrinking) replay(ctx context.Context, s *script.Script, c play.Conditions) *play.Recording {
-	r := k.Seek(ctx, k.class, c, s)
-	if r == nil || triage.Shows(r.Classes(), k.class) {
+	if r := k.Seek(ctx, k.class, c, s); r != nil && triage.Shows(r.Classes(), k.class) {
 		return r
-	}
-	// A broker that was not given its time to catch up may be right.
-	if other := r.Classes()[0]; other.Harm() != k.class.Harm() && (!r.Overdue || r.SettleTimeout == k.SettleTimeout) {
-		k.met.LoadOrStore(other.Harm(), r)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package bugreport
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -10,9 +11,26 @@ import (
 	"purgelab/model/excerpt"
 )
 
+var failureTexts = map[powerfs.Failure]string{
+	powerfs.ShortWrite:  "a short write of half its bytes",
+	powerfs.FailsBefore: "an error before it takes effect",
+	powerfs.FailsAfter:  "an error after it takes effect",
+	powerfs.Aborts:      "an SQL error that aborts its transaction",
+	powerfs.SlowsDown:   "the status 503 (SlowDown)",
+	powerfs.FailsKeys:   "the status 200 and an error for each of its keys",
+}
+
+// callsTitle returns the heading of describeCalls.
+func (p probe) callsTitle() string {
+	if p.Store != "" {
+		return "Calls to the store"
+	}
+	return "File system calls"
+}
+
 // describeFault returns the sentence of a bug report that begins a fault on some nodes.
 func describeFault(s *script.Step, nodes string) string {
-	t, failure := s.Target, string(s.Target.Failure)
+	t, failure := s.Target, cmp.Or(failureTexts[s.Target.Failure], string(s.Target.Failure))
 	kind, of := t.Kind, "of"
 	if name, ok := map[string]string{powerfs.SQL: "SQL statement", powerfs.HTTP: "HTTP request"}[kind]; ok {
 		kind, of = name, "that matches"
@@ -20,11 +38,6 @@ func describeFault(s *script.Step, nodes string) string {
 	call := fmt.Sprintf("the next %s %s %s", kind, of, code(t.Pattern))
 	if t.Nth > 1 {
 		call = fmt.Sprintf("%s number %d %s %s, counted from now", kind, t.Nth, of, code(t.Pattern))
-	}
-	if t.Failure == powerfs.ShortWrite {
-		failure = "a short write of half its bytes"
-	} else if t.Failure == powerfs.FailsBefore || t.Failure == powerfs.FailsAfter {
-		failure = "an error " + failure + " it takes effect"
 	}
 	text := strings.NewReplacer("{}", nodes, "{call}", call, "{when}", t.When(), "{failure}", failure).Replace(s.Fault().Report.Begin)
 	if s.Fault().NamesState {

@@ -23,7 +23,7 @@ func (f *failure) markdown() []byte {
 		writeSection(&out, s)
 	}
 	if calls := f.describeCalls(); calls != "" {
-		writeSection(&out, report.Section{Title: "File system calls", Listing: calls})
+		writeSection(&out, report.Section{Title: f.callsTitle(), Listing: calls})
 	}
 	if program := f.program(); program != "" {
 		fmt.Fprintf(&out, "## Program\n\n%s\n", f.anonymous(program))

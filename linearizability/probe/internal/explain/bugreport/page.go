@@ -51,7 +51,7 @@ func (p probe) page(violations []check.Violation) report.Page {
 	if r.Evidence != nil {
 		line.Detail = r.DescribeEvidence()
 	}
-	page.Checks, page.Calls = []report.Check{line}, p.describeCalls()
+	page.Checks, page.Calls, page.CallsTitle = []report.Check{line}, p.describeCalls(), p.callsTitle()
 	if p.Script != nil {
 		page.Script = &report.Script{Text: p.Script.String(), Command: p.ReplayCommand(p.Script, cmp.Or(p.Replay, p.Path(result.ScriptFile)))}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/model/operation"
 )
@@ -155,7 +156,11 @@ func (l *stepList) endFault() {
 	if l.Nodes > 1 && l.fault.Role != fault.All {
 		who = "that node"
 	}
-	step := adapter.ReportStep{Text: strings.ReplaceAll(texts.End, "{}", who) + ", and wait until the broker answers."}
+	reboot := ""
+	if l.fault.Target.Kind == powerfs.Fsync {
+		reboot = "reboot its machine, "
+	}
+	step := adapter.ReportStep{Text: strings.NewReplacer("{}", who, "{reboot}", reboot).Replace(texts.End) + ", and wait until the broker answers."}
 	if texts.Action != adapter.Manual {
 		step.Action = adapter.Resume
 	}

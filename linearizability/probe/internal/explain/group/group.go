@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/triage"
@@ -34,6 +35,8 @@ type Group struct {
 	Reason  string `json:"reason"`
 	// Command replays the example, if the group has no Scripts and that is a script.
 	Command string `json:"command,omitempty"`
+	// Steps holds the lines of the script that Command replays.
+	Steps []string `json:"steps,omitempty"`
 	// Seeds lists the group's probes, including those without a script that resemble one with a script.
 	// In an exhaustive probe it lists the numbers of the scripts that have a directory.
 	Seeds []uint64 `json:"seeds"`
@@ -51,7 +54,13 @@ type Group struct {
 	// that has fixed that bug. Neither excuses the group.
 	TrackRecord string `json:"track_record,omitempty"`
 	FixedIn     string `json:"fixed_in,omitempty"`
+
+	run *play.Recording
 }
+
+// RunOf returns the run that the report on a group of an exhaustive probe describes. It is no method, because other
+// programs can use Group.
+func RunOf(g *Group) *play.Recording { return g.run }
 
 // Title describes the group in a line.
 func (g *Group) Title() string {
@@ -101,6 +110,8 @@ type Finding struct {
 	Reason string
 	// Command replays a script that has not been shrunk.
 	Command string
+	// Run is the run that its report describes, or nil for a workload.
+	Run *play.Recording
 	// Count is the number of failed probes or scripts that are counted under the finding.
 	Count int
 	// Skipped is the number of scripts that were not run, because they contain this one and a node would fail.
@@ -111,7 +122,7 @@ type Finding struct {
 	like     *Finding
 	// KnownAs lists the files of the known scripts that are the same bug.
 	KnownAs []string
-	// Recorded holds the scripts of the track record that are.
+	// Recorded holds the scripts of the track record that it resembles.
 	Recorded []*triage.Known
 }
 
@@ -134,6 +145,8 @@ func Of(findings []*Finding, scripts []*triage.Known) (unknown, known []*Group) 
 		switch {
 		case shown.KnownAs != nil:
 			key = shown.KnownAs[0]
+		case len(shown.Recorded) > 0 && shown.RacingPair() != nil && !shown.Workload: // one race shows at many calls and reads
+			key = fmt.Sprint(shown.Reproduced(), shown.Recorded[0].File)
 		case shown.Workload && !shown.Reproduced(): // nothing says what it needs
 			key = fmt.Sprint(shown.Harm(), shown.Nodes > 1)
 		case shown.Reproduction == nil && shown.Case() == "":
@@ -218,6 +231,9 @@ func newGroup(members []*Finding) *Group {
 	}
 	first := append(scripts, members[0].shown())[0]
 	g.Example, g.Reason, g.Command = first.Number, first.Reason, first.Command
+	if g.run = first.Run; g.Command != "" {
+		g.Steps = g.run.Script.Lines()
+	}
 	g.Class, g.Also = triage.Names(triage.Ranked(classes))
 	if len(first.Recorded) > 0 {
 		g.TrackRecord, g.FixedIn = first.Recorded[0].File, first.Recorded[0].FixedIn()

@@ -34,6 +34,8 @@ type Options struct {
 	Disk string
 	// AnyUser lets nodes that root starts change to another user. Every local user can then write to the data directories.
 	AnyUser bool
+	// Warn, if not nil, takes what is suspicious about a node but no failure.
+	Warn func(format string, args ...any)
 }
 
 // Command is a program with its arguments, and additions to its environment.
@@ -69,6 +71,7 @@ type Cluster struct {
 	ports     []net.PacketConn
 	helpers   []*Process
 	cleanups  []func() error
+	warn      func(format string, args ...any)
 
 	stopTimeout, closeTimeout time.Duration
 	// missed is the ErrMissed of a server that has survived Stop, or nil.
@@ -78,7 +81,7 @@ type Cluster struct {
 
 // New creates the directories of the nodes. The caller must Close the cluster.
 func New(o Options) (_ *Cluster, err error) {
-	c := &Cluster{stopTimeout: StopTimeout, closeTimeout: closeTimeout}
+	c := &Cluster{stopTimeout: StopTimeout, closeTimeout: closeTimeout, warn: o.Warn}
 	if c.logs, err = filepath.Abs(o.Logs); err != nil {
 		return nil, err
 	}

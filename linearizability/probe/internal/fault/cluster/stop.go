@@ -113,7 +113,9 @@ func (c *Cluster) awaitShutdown(interrupt <-chan struct{}, logged map[int]int64)
 		switch p := n.process.Load(); {
 		case !signalled:
 		case !slices.Contains(hanging, i):
-			how = p.abort(c.LogFrom(i, from))
+			if how = p.abort(c.LogFrom(i, from)); how == nil && p.status().ExitStatus() == 1 && c.warn != nil {
+				c.warn("a node exited with the code 1 at SIGTERM; its shutdown has failed, unless the server always exits that way")
+			}
 		// A node may wait for peers that have stopped before it, as Kafka's controlled shutdown does.
 		case len(hanging) == len(logged):
 			how = fmt.Errorf("it was still running %s after SIGTERM (--settle-timeout raises that limit)", c.stopTimeout)

@@ -22,3 +22,6 @@ func (c *Cluster) UnusedStore() error {
 	}
 	return errors.New("the broker never used the proxy of --store; it must reach its store at {store}")
 }
+
+// HasStore reports whether the nodes have proxies for a store.
+func (c *Cluster) HasStore() bool { return c.Nodes[0].Store != nil }

@@ -88,19 +88,19 @@ func (f *file) Setattr(_ context.Context, _ fs.FileHandle, in *fuse.SetAttrIn, o
 
 func (f *file) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
 	defer f.lock()()
-	f.read(Open)
-	return &handle{flags: flags}, 0, fs.OK
+	return &handle{flags: flags}, 0, f.read(Open)
 }
 
 func (f *file) Flush(context.Context, fs.FileHandle) syscall.Errno {
 	defer f.lock()()
-	f.read(Close)
-	return fs.OK
+	return f.read(Close)
 }
 
 func (f *file) Read(_ context.Context, _ fs.FileHandle, buf []byte, offset int64) (fuse.ReadResult, syscall.Errno) {
 	defer f.lock()()
-	f.read(Read)
+	if status := f.read(Read); status != fs.OK {
+		return nil, status
+	}
 	n, err := f.content.ReadAt(buf, offset)
 	if errors.Is(err, io.EOF) {
 		err = nil

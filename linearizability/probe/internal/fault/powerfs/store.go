@@ -1,5 +1,7 @@
 package powerfs
 
+import "cmp"
+
 // The kinds of call to a store. The path of a statement is its verb and its first table, as in delete/record. That of
 // an HTTP request is its method and its own path, as in PUT/bucket/key.
 const (
@@ -10,11 +12,17 @@ const (
 // StoreKinds lists the kinds of call to a store.
 var StoreKinds = []string{SQL, HTTP}
 
-// A call to a store fails before it takes effect, or afterwards.
+// The failures of a call to a store. Only after FailsAfter has it taken effect.
 const (
 	FailsBefore Failure = "before"
 	FailsAfter  Failure = "after"
+	Aborts      Failure = "abort" // an SQL error, which aborts the transaction
+	SlowsDown   Failure = "503"
+	FailsKeys   Failure = "keys" // DeleteObjects answers 200, with an error for each key
 )
+
+// abortable lists the verbs of the statements at which Postgres can report a conflict with another transaction.
+var abortable = []string{"select", "insert", "update", "delete", "merge", "with", "copy", "truncate", "lock", "call", "do", "create", "alter", "drop", "commit", "end"}
 
 // Store applies traps to the calls that a proxy passes on to an external store. Its zero value is ready for use.
 type Store struct{ watchList }
@@ -25,9 +33,9 @@ func (s *Store) Watch(t Trap) *Watch {
 	return s.add(&Watch{trap: t})
 }
 
-// Intercept must precede each call, and may block. The call must not reach the store unless forward is set. If answered
+// Intercept must precede each call, and may block. The call must fail without effect unless failure is empty. If answered
 // is not nil, the proxy must call it once the store has answered, and pass the answer on only if it returns true.
-func (s *Store) Intercept(c Call) (forward bool, answered func() bool) {
+func (s *Store) Intercept(c Call) (failure Failure, answered func() bool) {
 	s.mu.Lock()
 	w := s.watchOf(c)
 	killed := w != nil && w.hit && w.trap.Kill != nil
@@ -37,15 +45,17 @@ func (s *Store) Intercept(c Call) (forward bool, answered func() bool) {
 	}
 	s.mu.Unlock()
 	switch {
+	case killed:
+		return FailsBefore, nil
 	case !hit:
-		return !killed, nil
+		return "", nil
 	case w.trap.Suspend != nil && w.trap.After:
-		return true, func() bool { w.trap.Suspend(); return true }
+		return "", func() bool { w.trap.Suspend(); return true }
 	case w.trap.Suspend != nil:
 		w.trap.Suspend()
-		return true, nil
+		return "", nil
 	case w.trap.Failure == FailsAfter:
-		return true, func() bool { return false }
+		return "", func() bool { return false }
 	}
-	return false, nil
+	return cmp.Or(w.trap.Failure, FailsBefore), nil
 }

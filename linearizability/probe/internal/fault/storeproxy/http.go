@@ -2,6 +2,7 @@ package storeproxy
 
 import (
 	"context"
+	"encoding/xml"
 	"errors"
 	"io"
 	"log"
@@ -9,6 +10,8 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"path"
+
+	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
 // idleConnections bounds the connections to the store that the proxy keeps for later requests.
@@ -27,12 +30,11 @@ func (p *Proxy) serveHTTP(ctx context.Context) {
 	_ = server.Serve(plainListener{p.listener, p}) // ends with the listener
 }
 
-// forward passes on one request. A client does not retry the error of a call that fails before its effect, which thus
-// stands for exhausted retries too. It may retry one that fails afterwards.
+// forward passes on one request.
 func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, transport http.RoundTripper) {
-	forward, answered := p.intercept(requestName(r))
-	if !forward {
-		writeError(w, http.StatusBadRequest, "InvalidRequest")
+	failure, answered := p.intercept(powerfs.Call{Path: requestName(r)})
+	if failure != "" {
+		refuse(w, r, failure)
 		return
 	}
 	(&httputil.ReverseProxy{
@@ -53,10 +55,37 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, transport http.R
 	}).ServeHTTP(w, r)
 }
 
+// refuse answers a request that does not reach the store. A client does not retry the status 400, which thus stands
+// for exhausted retries too.
+//
+// DeleteObjects fails for all its keys. The signature covers the body, so the proxy cannot pass on only some of them.
+func refuse(w http.ResponseWriter, r *http.Request, failure powerfs.Failure) {
+	type keyError struct{ Key, Code, Message string }
+	var deletion struct {
+		Keys []string `xml:"Object>Key"`
+	}
+	var result struct {
+		XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ DeleteResult"`
+		Error   []keyError
+	}
+	switch {
+	case failure == powerfs.SlowsDown:
+		writeError(w, http.StatusServiceUnavailable, "SlowDown")
+	case failure == powerfs.FailsKeys && r.URL.Query().Has("delete") && xml.NewDecoder(r.Body).Decode(&deletion) == nil:
+		for _, key := range deletion.Keys {
+			result.Error = append(result.Error, keyError{key, "InternalError", injectedText})
+		}
+		w.Header().Set("Content-Type", "application/xml")
+		_ = xml.NewEncoder(w).Encode(result) // the client may be gone
+	default:
+		writeError(w, http.StatusBadRequest, "InvalidRequest")
+	}
+}
+
 func writeError(w http.ResponseWriter, status int, code string) {
 	w.Header().Set("Content-Type", "application/xml")
 	w.WriteHeader(status)
-	_, _ = io.WriteString(w, "<Error><Code>"+code+"</Code><Message>from purgelab's proxy</Message></Error>") // the client may be gone
+	_, _ = io.WriteString(w, "<Error><Code>"+code+"</Code><Message>"+injectedText+"</Message></Error>") // the client may be gone
 }
 
 // requestName returns the method and the path. A listing has the method LIST, and its prefix follows the bucket.

@@ -14,10 +14,12 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
 // session relays one connection to Postgres. A call is a Query or a Bind, at which a statement takes its snapshot. A
-// call fails by the loss of its connection, which rolls back an open transaction.
+// call fails by the loss of its connection, which rolls back an open transaction, or by an SQL error; see abort.
 //
 // Messages are framed here and passed on as they came, because pgproto3 can decode those of a login only if it
 // follows the authentication method.
@@ -27,6 +29,8 @@ type session struct {
 	// answered holds the results of Intercept that await their reply, by round. A round ends with ReadyForQuery, and
 	// the login is round 0.
 	answered sync.Map
+	// aborted holds, by round, the statements that abort has replaced.
+	aborted sync.Map
 }
 
 func (p *Proxy) servePostgres(ctx context.Context) {
@@ -89,7 +93,8 @@ func (s *session) readStartup() []byte {
 }
 
 func (s *session) relayRequests() {
-	prepared, round, copyRound := map[string]string{}, 1, 1
+	prepared, round, copyRound := map[string]statement{}, 1, 1
+	var open transaction
 	for {
 		m, err := readMessage(s.client, 1)
 		if err != nil {
@@ -98,14 +103,14 @@ func (s *session) relayRequests() {
 		var parse pgproto3.Parse
 		var bind pgproto3.Bind
 		var query pgproto3.Query
-		name, own := "", round
+		sql, own := statement{}, round
 		switch tag, body := m[0], m[5:]; {
 		case tag == 'P' && parse.Decode(body) == nil:
-			prepared[parse.Name] = statementName(parse.Query)
+			prepared[parse.Name] = newStatement(parse.Query)
 		case tag == 'B' && bind.Decode(body) == nil:
-			name, copyRound = prepared[bind.PreparedStatement], round
+			sql, copyRound = prepared[bind.PreparedStatement], round
 		case tag == 'Q' && query.Decode(body) == nil:
-			name, round, copyRound = statementName(query.String), round+1, round+1
+			sql, round, copyRound = newStatement(query.String), round+1, round+1
 		case tag == 'C' && bytes.HasPrefix(body, []byte("S")): // Close of a statement
 			delete(prepared, strings.TrimSuffix(string(body[1:]), "\x00"))
 		case tag == 'S' || tag == 'F': // Sync, FunctionCall
@@ -113,22 +118,30 @@ func (s *session) relayRequests() {
 		case tag == 'c' || tag == 'f': // the end of a COPY, during which the server has ignored each Sync
 			round = copyRound
 		}
-		if name != "" && !s.admit(name, own) || !pass(m, s.client, s.server) {
+		if sql.name != "" {
+			m = s.admit(m, sql, open.next(sql, bind.Parameters), own)
+		}
+		if m == nil || !pass(m, s.client, s.server) {
 			return
 		}
 	}
 }
 
-// admit applies the faults to a call, and reports whether it may reach the server.
-func (s *session) admit(name string, round int) bool {
+// admit applies the faults to the call of message m. It returns what the server gets, or nil to end the connection.
+func (s *session) admit(m []byte, sql statement, c powerfs.Call, round int) []byte {
 	if s.server.Flush() != nil { // the earlier statements of a pipeline do not wait
-		return false
+		return nil
 	}
-	forward, answered := s.intercept(name)
-	if answered != nil {
+	switch failure, answered := s.intercept(c); {
+	case failure == powerfs.Aborts:
+		s.aborted.Store(round, sql)
+		return abort(m, sql)
+	case failure != "":
+		return nil
+	case answered != nil:
 		s.answered.Store(round, answered)
 	}
-	return forward
+	return m
 }
 
 func (s *session) relayReplies() {
@@ -147,6 +160,9 @@ func (s *session) relayReplies() {
 			}
 			if answered, ok := s.answered.LoadAndDelete(round); ok && !answered.(func() bool)() {
 				return
+			}
+			if sql, ok := s.aborted.Load(round); ok {
+				m = asConflict(m, sql.(statement))
 			}
 		}
 		if !pass(m, s.server, s.client) {
@@ -176,21 +192,4 @@ func pass(m []byte, from, to *bufio.ReadWriter) bool {
 	return err == nil && (from.Reader.Buffered() > 0 || to.Flush() == nil)
 }
 
-var (
-	demandsTLS = regexp.MustCompile(`no encryption|SSL off|SSL.* required`)
-	comment    = regexp.MustCompile(`(?s)--[^\n]*|/\*.*?\*/`)
-	// literal matches the first string constant, and all that follows it.
-	literal = regexp.MustCompile(`(?s)('|\$([a-z_]\w*)?\$).*`)
-	verb    = regexp.MustCompile(`[a-z]+`)
-	table   = regexp.MustCompile(`\b(?:from|into|update|copy|table)\s+(?:"?\w+"?\.)?"?([a-z_]\w*)`)
-)
-
-// statementName returns the verb of a statement and, if that precedes all constants, its first table. It returns ""
-// for an empty statement.
-func statementName(sql string) string {
-	sql = literal.ReplaceAllString(comment.ReplaceAllString(strings.ToLower(sql), " "), "")
-	if match := table.FindStringSubmatch(sql); match != nil {
-		return verb.FindString(sql) + "/" + match[1]
-	}
-	return verb.FindString(sql)
-}
+var demandsTLS = regexp.MustCompile(`no encryption|SSL off|SSL.* required`)

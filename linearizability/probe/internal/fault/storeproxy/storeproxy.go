@@ -22,6 +22,9 @@ import (
 // tlsHandshake is the first byte of a TLS connection.
 const tlsHandshake = 0x16
 
+// injectedText is the message of each error that the proxy makes up.
+const injectedText = "from purgelab's proxy"
+
 // fallbackTime is how long a client that only prefers TLS may take to connect again without it.
 const fallbackTime = 3 * time.Second
 
@@ -110,9 +113,10 @@ func (p *Proxy) Close() error {
 
 func (p *Proxy) fail(err error) { p.failure.CompareAndSwap(nil, &err) }
 
-func (p *Proxy) intercept(name string) (forward bool, answered func() bool) {
+func (p *Proxy) intercept(c powerfs.Call) (failure powerfs.Failure, answered func() bool) {
 	p.used.Store(true)
-	return p.Intercept(powerfs.Call{Kind: p.server.Kind, Path: name})
+	c.Kind = p.server.Kind
+	return p.Intercept(c)
 }
 
 // dial connects to the store, which is the only address that the proxy ever dials.

@@ -143,3 +143,42 @@ func TestOnlyTheReplyToTheFailedStatementIsLost(t *testing.T) {
 	rest, _ := io.ReadAll(client)
 	require.Empty(t, rest)
 }
+
+func TestQueryWithSeveralStatementsIsMarked(t *testing.T) {
+	for sql, want := range map[string]bool{
+		"select 1; update t set a = 1": true, "do $$ begin delete from t; delete from u; end $$": true, "call purge(1)": true,
+		"select ';' -- ;\n;": false, `select "a;b" from t; `: false,
+	} {
+		require.Equal(t, want, newStatement(sql).compound, sql)
+	}
+}
+
+func TestFailedCommitEndsItsTransaction(t *testing.T) {
+	store := listen(t)
+	p := startFor(t, powerfs.SQL, store)
+	p.Watch(powerfs.Trap{Selector: powerfs.Selector{Kind: powerfs.SQL, Pattern: "commit", Nth: 1}, Failure: powerfs.Aborts})
+	conn := dial(t, p)
+	send(t, conn, &pgproto3.StartupMessage{ProtocolVersion: pgproto3.ProtocolVersion30, Parameters: map[string]string{"user": "test"}}, &pgproto3.Query{String: "COMMIT"})
+	accepted, err := store.Accept()
+	require.NoError(t, err)
+	client, server := pgproto3.NewFrontend(conn, conn), pgproto3.NewBackend(accepted, accepted)
+	_, err = server.ReceiveStartupMessage()
+	require.NoError(t, err)
+	query, err := server.Receive()
+	require.NoError(t, err)
+	require.Equal(t, &pgproto3.Query{String: "rollback; select " + missingColumn}, query)
+
+	send(t, accepted, &pgproto3.ReadyForQuery{TxStatus: 'I'}, &pgproto3.CommandComplete{}, &pgproto3.ErrorResponse{Message: missingColumn})
+	_, err = client.Receive() // the end of the login
+	require.NoError(t, err)
+	reply, err := client.Receive()
+	require.NoError(t, err)
+	require.Equal(t, "40001", reply.(*pgproto3.ErrorResponse).Code)
+}
+
+func TestDeleteObjectsFailsInItsBody(t *testing.T) {
+	w := httptest.NewRecorder()
+	refuse(w, httptest.NewRequest(http.MethodPost, "/bucket?delete", strings.NewReader("<Delete><Object><Key>a&amp;b</Key></Object></Delete>")), powerfs.FailsKeys)
+	require.Equal(t, http.StatusOK, w.Code)
+	require.Contains(t, w.Body.String(), "<Error><Key>a&amp;b</Key><Code>InternalError</Code>")
+}

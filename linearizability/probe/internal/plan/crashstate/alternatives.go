@@ -37,7 +37,7 @@ func Alternatives(s *script.Script, trace func(*script.Script) *runner.Recording
 			return scripts
 		}
 		for _, call := range r.calls {
-			for _, failure := range powerfs.Failures(call.Kind) {
+			for _, failure := range call.Failures() {
 				scripts = append(scripts, with(at.withFault(f, fault.Target{Selector: call, Failure: failure}), rest))
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"
 )
@@ -26,11 +25,17 @@ type ending struct {
 // endings lists the ways in which a failed call can do harm later.
 func (s *site) endings() []ending {
 	fresh, wait := s.Append(s.appends), func(d time.Duration) script.Step { return script.Step{Verb: script.Wait, Delay: d} }
-	if s.store { // later appends show whether the broker's cache and its store still agree
-		return []ending{
-			{[]script.Step{fresh, s.Append(s.appends + 1), read}, 0},
-			{[]script.Step{read, s.retry(), fresh, read}, delayVariation},
+	switch {
+	case s.variant == readVariant:
+		return []ending{{[]script.Step{fresh, read}, 0}}
+	case s.variant == recreationVariant: // the node may have been restarted before the new topic existed
+		return []ending{{[]script.Step{fresh, read, heal, killAll, heal}, 0}}
+	case s.store: // later appends show whether the broker's cache and its store still agree
+		endings := []ending{{[]script.Step{fresh, s.Append(s.appends + 1), read}, 0}}
+		if !s.request.Removes() {
+			return endings
 		}
+		return append(endings, ending{[]script.Step{read, s.retry(), fresh, read}, delayVariation})
 	}
 	endings := []ending{
 		// What the broker has acknowledged may not be durable, and a later write may repair that.
@@ -56,6 +61,7 @@ func (p *Plan) addFailedCalls(s *site, r *recording) {
 	for i := range r.calls {
 		ranks[i] = s.rank + p.novelty(s, own, fault.ErrorCall.Name, r.around(i)).delay()
 	}
+	eachFailure := s.store || s.variant != recreationVariant // a new topic has many files
 	for n, then := range s.endings() {
 		losesPower := then.steps[len(then.steps)-1].IsFault()
 		if !losesPower && s.variant == unsyncedVariant {
@@ -63,9 +69,9 @@ func (p *Plan) addFailedCalls(s *site, r *recording) {
 		}
 		var cases []*exhaustive.Case
 		for i, call := range r.calls {
-			for k, failure := range powerfs.Failures(call.Kind) {
+			for k, failure := range call.Failures() {
 				t := &trial{site: s, rank: ranks[i] + max(then.delay, min(k, 1)*delayVariation), fault: fault.ErrorCall, calls: r.calls[i : i+1], place: i}
-				if s.requiresEachCall() && then.delay == 0 && (n == 0 || k == 0) || s.Example && s.variant == "" && n+i+k == 0 {
+				if s.requiresEachCall() && then.delay == 0 && (n == 0 && eachFailure || k == 0) || s.Example && s.variant == "" && n+i+k == 0 {
 					t.require()
 				}
 				cases = append(cases, p.newCase(t, slices.Concat(s.withFault(fault.ErrorCall, fault.Target{Selector: call, Failure: failure}), then.steps)))

@@ -1,8 +1,8 @@
-// Package crashstate plans and runs a search with faults at file system calls. It links no broker.
+// Package crashstate plans a search with faults at calls. It starts no broker, and judges no run.
 //
 // Each short script that ends with a purge first runs as a trace, which records the purge's calls and takes a
 // snapshot of the disk before each. The crash states are derived from those snapshots, as in ALICE (Pillai et al.,
-// OSDI 2014) and CrashMonkey (Mohan et al., OSDI 2018). Plan.Boot starts the broker on each state, and continues the
+// OSDI 2014) and CrashMonkey (Mohan et al., OSDI 2018). Package play starts the broker on each state, and continues the
 // history with the replies that the client had by then. Topics whose paths differ share a boot.
 //
 // A failed call changes what the broker does next, and a cluster's other nodes live on after a crash. A kill
@@ -104,6 +104,8 @@ type trial struct {
 	pair    *pair
 	overlap fault.Overlap
 	alone   bool
+	// again is set if both sides are sent again after the race, and elected once the held follower has become the leader.
+	again, elected bool
 	// tier is the last novelty whose crash states a trace boots.
 	tier novelty
 	// guarded holds the trials that run only if this control passes.
@@ -223,6 +225,9 @@ func (p *Plan) batchLimit(t *trial) int {
 	} else if t.pairs != nil { // each trace takes its turn for a whole window
 		return min(p.scripts.Topics, maxBatch/4)
 	}
+	if p.Store { // these take turns too
+		return min(p.scripts.Topics, p.batch, maxBatch/4)
+	}
 	return min(p.scripts.Topics, p.batch)
 }
 
@@ -237,7 +242,7 @@ func (p *Plan) shares(t *trial) bool {
 		return !t.alone
 	}
 	kills := t.recovery || t.fault != nil && t.fault.KillsAtCall()
-	return t.confined && !p.Store && !kills && p.scripts.Nodes == 1 && !p.separate[t.batchKey]
+	return t.confined && t.variant != recreationVariant && !kills && p.scripts.Nodes == 1 && !p.separate[t.batchKey]
 }
 
 // newCase returns a case with the given steps, which counts as open until it is decided.
@@ -256,9 +261,11 @@ func batchKey(t *trial, steps []script.Step) string {
 		key += fmt.Sprint(" ", t.sequel)
 	}
 	for _, s := range steps {
-		if s.IsFault() || s.Verb == script.Heal || s.Verb == script.WriteBack || s.Verb == script.Wait {
+		if s.IsFault() || s.Verb == script.Heal || s.Verb == script.WriteBack || s.Verb == script.Wait || s.Verb == script.Elect {
 			reboots := s.Target.Failure != "" && s.Target.Kind == powerfs.Fsync
-			key += fmt.Sprint(" ", s.Verb, s.Target.Failure, s.Target.Window, reboots)
+			if key += fmt.Sprint(" ", s.Verb, s.Target.Window, reboots); !t.store {
+				key += string(s.Target.Failure)
+			}
 		}
 	}
 	return key

@@ -12,7 +12,6 @@ import (
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
 
@@ -85,7 +84,7 @@ func TestEachFailureOfEachCallOfOneRemovalIsRequired(t *testing.T) {
 		if step := c.Find(fault.ErrorCall.Verb); step != nil {
 			failed[step.String()]++
 		}
-		require.False(t, p.Absorbs(&Run{Case: c, Recording: &runner.Recording{}}, verdict.Pass))
+		require.False(t, p.Observe(&Run{Case: c, Recording: &runner.Recording{}}, false))
 		p.Decided(c)
 	}
 	require.Equal(t, map[string]int{

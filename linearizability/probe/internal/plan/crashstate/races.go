@@ -21,6 +21,7 @@ import (
 const (
 	delayUnrelated = 3 // the sides work on different things
 	delayAfter     = 2 // the call is held after its effect, which often equals holding the next one before
+	delayAgain     = 2 // both sides are sent again, which destroys evidence for the restart
 	delaySkew      = 4 // no call is held, so the race depends on luck
 	delayRaceShape = 4 // the topic has unusual settings; each further shape adds one
 
@@ -47,44 +48,71 @@ func (p *Plan) raceTopics() []exhaustive.Topic {
 		topics = slices.Concat([]exhaustive.Topic{o.Default}, o.Shapes)
 	}
 	if o.Steps <= raceLength {
-		return topics[:1]
+		topics = topics[:1]
 	}
-	return append(topics[:1], slices.DeleteFunc(topics[1:], func(t exhaustive.Topic) bool {
+	return slices.Concat(topics[:1], o.RaceShapes, slices.DeleteFunc(topics[1:], func(t exhaustive.Topic) bool {
 		return t.Large() || t.Profile.Has(adapter.CumulativeAcks) || t.Profile.RefusesPurges
-	})...)
+	}))
 }
 
 // listRaces adds a subject for each request that can be the first side of a race. Its site gets a trace, which is a
 // hold without a call.
 func (p *Plan) listRaces(length int) {
-	role, listed := fault.All, 0
-	if p.scripts.Nodes > 1 {
-		role = fault.Leader
-	}
+	listed := 0
 	for shape, t := range p.raceTopics() {
-		sides, rank := sidesOf(&t), requiredRank+1+min(shape, 1)*delayRaceShape+max(shape-1, 0)
+		if shape <= len(p.scripts.RaceShapes) {
+			shape = 0 // its races are those of a further side
+		}
+		sides := sidesOf(&t)
+		if shape == 0 && t.Profile.Has(adapter.Recreate) {
+			p.leaveOut("the races of a topic's deletion, which no request can overlap on this target")
+		}
 		for _, first := range sides {
 			if listed++; len(first) > 1 || listed%p.scripts.Shard.Count != p.scripts.Shard.Number%p.scripts.Shard.Count {
 				continue
 			}
-			of := &subject{Purging: exhaustive.Purging{Topic: &t, Theme: shortscript.Faults, Length: length, Purge: first[0]}}
-			s := &site{subject: of, role: role, before: beforeRace(&t), request: first[0], window: p.Window}
-			for _, second := range sides {
-				if first.races(second) && first.related(second) {
-					s.pairs = append(s.pairs, &pair{second: second, rank: rank, required: shape == 0})
-				} else if first.races(second) {
-					s.pairs = append(s.pairs, &pair{second: second, rank: rank + delayUnrelated})
-				}
-			}
-			if s.pairs == nil {
-				continue
-			}
-			if p.subjects[length] = append(p.subjects[length], of); p.OnlySkews {
-				p.addSkews(s, 0)
-			} else {
-				p.addRace(&trial{site: s, rank: rank}, shape == 0, append(s.withHold(fault.Target{}), heal))
+			for _, role := range p.heldRoles(first) {
+				of := &subject{Purging: exhaustive.Purging{Topic: &t, Theme: shortscript.Faults, Length: length, Purge: first[0]}}
+				p.addPairs(&site{subject: of, role: role, before: beforeRace(&t), request: first[0], window: p.Window}, sides, shape)
 			}
 		}
+	}
+}
+
+// heldRoles returns the nodes on which a side is held. A follower is held only while it applies a removal.
+func (p *Plan) heldRoles(first side) []fault.Role {
+	switch {
+	case p.scripts.Nodes == 1:
+		return []fault.Role{fault.All}
+	case first.removes() && !p.OnlySkews && p.scripts.Nodes > 2:
+		return []fault.Role{fault.Leader, fault.Follower}
+	}
+	return []fault.Role{fault.Leader}
+}
+
+// addPairs pairs a site with the sides that can race it, and queues its trace. shape is 0 for the plainest topic.
+func (p *Plan) addPairs(s *site, sides []side, shape int) {
+	first, rank := side{s.request}, requiredRank+1+min(shape, 1)*delayRaceShape+max(shape-1, 0)
+	for _, second := range sides {
+		related := first.related(second)
+		if s.role == fault.Follower { // the leader orders the requests, so what matters is that it goes on
+			related = second[0].Verb == operation.Append
+		}
+		switch {
+		case !first.races(second, s.Topic) || s.role == fault.Follower && !second[0].Writes():
+		case related:
+			s.pairs = append(s.pairs, &pair{second: second, rank: rank, required: shape == 0})
+		default:
+			s.pairs = append(s.pairs, &pair{second: second, rank: rank + delayUnrelated})
+		}
+	}
+	if s.pairs == nil {
+		return
+	}
+	if p.subjects[s.Length] = append(p.subjects[s.Length], s.subject); p.OnlySkews {
+		p.addSkews(s, 0)
+	} else {
+		p.addRace(&trial{site: s, rank: rank}, shape == 0, append(s.withHold(fault.Target{}), heal))
 	}
 }
 
@@ -102,7 +130,13 @@ func (p *Plan) addRace(t *trial, required bool, steps []script.Step) {
 	if t.pair == nil && required {
 		p.tracing[t.site] = true
 	} else if t.pair != nil {
-		if steps = append(steps, catchUp, read, appendTo(t.Topic, 0, "last")); p.Restart != nil && !t.Topic.Faultless {
+		if t.role == fault.Follower {
+			steps = append(steps, script.Step{Verb: script.Elect})
+		}
+		if steps = append(steps, catchUp, read); t.again {
+			steps = slices.Concat(steps, side{t.request}.again(t.Topic, "first_again"), t.pair.second.again(t.Topic, "second_again"))
+		}
+		if steps = append(steps, appendTo(t.Topic, 0, "last")); p.Restart != nil && !t.Topic.Faultless {
 			steps = append(steps, script.Step{Verb: p.Restart.Verb, Role: fault.All})
 		}
 	}
@@ -112,10 +146,10 @@ func (p *Plan) addRace(t *trial, required bool, steps []script.Step) {
 func (p *Plan) addSkews(s *site, delay int) {
 	for _, pair := range s.pairs {
 		for i, skew := range skews {
-			if second := pair.second.asSecond(s.Topic); second[0].IsRequest() {
+			if second := pair.second.asSecond(s.Topic); second[0].IsRequest() && s.role != fault.Follower {
 				second[0].Races, second[0].Delay = true, skew
-				t := &trial{site: s, pair: pair, rank: pair.rank + delay + i, fault: fault.HoldCall}
-				p.addRace(t, p.OnlySkews && pair.required && i == 0, slices.Concat(s.before, []script.Step{s.request}, second))
+				t := &trial{site: s, pair: pair, rank: pair.rank + delay + i, fault: fault.HoldCall, again: skew == 0}
+				p.addRace(t, p.OnlySkews && pair.required && (i == 0 || t.again), slices.Concat(s.before, []script.Step{s.request}, second))
 			}
 		}
 	}
@@ -128,14 +162,15 @@ func (p *Plan) addHolds(s *site, calls []powerfs.Selector) {
 		s.hit[call] = false
 		depth := min(bits.Len(uint(len(calls)))-1-bits.TrailingZeros(uint(i+1)), 1+min(i, len(calls)-1-i))
 		for _, pair := range s.pairs {
-			add := func(after bool, delay int) {
-				t := &trial{site: s, pair: pair, rank: pair.rank + delay, fault: fault.HoldCall, calls: calls[i : i+1], place: i}
+			add := func(after, again bool, delay int) {
+				t := &trial{site: s, pair: pair, rank: pair.rank + delay, fault: fault.HoldCall, calls: calls[i : i+1], place: i, again: again}
 				steps := slices.Concat(s.withHold(fault.Target{Selector: call, After: after}), pair.second.asSecond(s.Topic))
-				p.addRace(t, pair.required && delay == 0, append(steps, read, heal))
+				p.addRace(t, pair.required && depth == 0 && !after, append(steps, read, heal))
 			}
-			if add(false, depth); powerfs.SuspendsAfter(call.Kind) {
-				add(true, depth+delayAfter)
+			if add(false, false, depth); powerfs.SuspendsAfter(call.Kind) {
+				add(true, false, depth+delayAfter)
 			}
+			add(false, true, depth+delayAgain)
 		}
 	}
 	p.scope.Seen += len(s.hit)
@@ -148,10 +183,12 @@ func (p *Plan) raced(t *trial, r *Run) {
 	switch {
 	case t.pair == nil && hold >= 0 && !t.expanded:
 		t.expanded = true
+		p.noteUnreachedCalls(&r.Events[hold])
 		p.addHolds(t.site, script.Selectors(r.Events[hold].DiskCalls(), r.Topic.Name))
 		p.addSkews(t.site, delaySkew)
 	case hold >= 0:
 		t.overlap = r.Events[hold].Overlap
+		t.elected = slices.ContainsFunc(r.Events, func(e fault.Event) bool { return e.Fault == fault.Elect && e.Effect })
 	case t.pair != nil && t.calls == nil && r.overlaps(len(t.before)):
 		t.overlap = fault.Waited
 	}
@@ -168,7 +205,14 @@ func (r *Run) overlaps(step int) bool {
 
 // countRace adds a decided trial of a pair to the evidence. The caller holds the lock.
 func (p *Plan) countRace(t *trial) {
-	switch races := &p.scope.Races; {
+	races := &p.scope.Races
+	if t.role == fault.Follower {
+		races.Followers++
+	}
+	if t.elected {
+		races.Elected++
+	}
+	switch {
 	case t.overlap == "":
 		races.Apart++
 	case t.calls == nil:

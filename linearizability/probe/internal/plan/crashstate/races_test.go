@@ -7,11 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/verdict"
+	"purgelab/model/operation"
 )
 
 // passRaces lets every script of a plan pass, on a broker whose requests all make three calls.
@@ -25,9 +27,8 @@ func passRaces(t *testing.T, p *Plan, overlap fault.Overlap) (scripts []string) 
 		if r.HasCallFault() {
 			r.Events = []fault.Event{hold}
 		}
-		if !p.Absorbs(r, verdict.Pass) {
-			p.Decided(r.Case)
-		}
+		p.Observe(r, false)
+		p.Decided(r.Case)
 		_, err := script.Parse("script", "purgelab script 1\n"+strings.Join(r.Lines(), "\n"))
 		require.NoError(t, err)
 		scripts = append(scripts, strings.Join(r.Lines(), "; "))
@@ -55,5 +56,30 @@ func TestRacesThatNeverOverlapDoNotPass(t *testing.T) {
 		p.OnlySkews = skews
 		require.Equal(t, !skews, strings.Contains(strings.Join(passRaces(t, p, ""), " "), fault.HoldCall.Verb))
 		require.Equal(t, []string{"a trial of hold-call in which the two requests overlapped"}, p.Missing())
+	}
+}
+
+func TestBothSidesAreSentAgainBeforeTheRestart(t *testing.T) {
+	require.Regexp(t, `delete-records at=m3; delete-records at=m3\+1; .*heal; .*delete-records at=m5; .*delete-records at=m6\+1; .*restart all`,
+		strings.Join(passRaces(t, planOf(0, fault.HoldCall), fault.Waited), "\n"))
+}
+
+func TestHeldFollowerIsElected(t *testing.T) {
+	p := planOf(0, fault.HoldCall)
+	p.scripts.Nodes = 3
+	require.Contains(t, strings.Join(passRaces(t, p, fault.Overtook), "\n"), "hold-call follower read log; delete-records at=m3; append m4; read; heal; elect")
+}
+
+func TestLoweredLimitRacesTheOtherRemovals(t *testing.T) {
+	p := planOf(0, fault.HoldCall)
+	limited := exhaustive.Topic{Faultless: true, Profile: adapter.Profile{
+		Semantics: "nats", LowersLimit: true, Features: []operation.Feature{operation.FeaturePurge, operation.FeatureSubjects, operation.FeatureDeleteMessage},
+	}}
+	limited.Profile.Select(nil)
+	p.scripts.RaceShapes = []exhaustive.Topic{limited}
+	scripts := strings.Join(passRaces(t, p, fault.Waited), "\n")
+	for _, other := range []string{"purge", "purge keep=1 subject=a", "purge subject=b", "delete-message at=m2"} {
+		require.Contains(t, scripts, "log; purge keep=1; "+other+"; read; heal")
+		require.Contains(t, scripts, "log; "+other+"; purge keep=1; read; heal")
 	}
 }

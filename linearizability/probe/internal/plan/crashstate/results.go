@@ -1,14 +1,13 @@
 package crashstate
 
 import (
-	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/linearizability/verdict"
 )
 
 // Separate takes back a case of a batch whose faults have affected other topics. It, and all with such
@@ -25,47 +24,50 @@ func (p *Plan) Separate(c *exhaustive.Case) {
 	p.waiting.add(c, t.rank)
 }
 
-// Absorbs takes the verdict on a run, and reports whether the plan has accounted for it. Otherwise the caller
-// must count or examine the run, and then call Decided. The plan accounts for these kinds of run:
-//
-//   - A trace has recorded its calls without a violation. Only its crash states and trials can pass.
-//   - The fault's call did not come. The trial runs once more, and is then only counted, because a broker's
-//     background work differs between runs.
-//   - The node refused to run after a failed call or a torn write, as a correct one may.
-func (p *Plan) Absorbs(r *Run, v verdict.Verdict) bool {
+// Observe adds the trials that follow from a run. broken is set if it has a violation, or its broker did not
+// recover. Observe reports whether the run is a trace whose calls the plan now knows.
+func (p *Plan) Observe(r *Run, broken bool) (traced bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	t := p.trials[r.Case]
-	if t == nil {
-		return false
-	}
-	if t.pairs != nil {
-		p.raced(t, r)
-	}
-	missed := v == verdict.Undecided && r.Missed()
 	switch {
+	case t == nil:
+		return false
+	case t.pairs != nil:
+		p.raced(t, r)
 	case t.guarded != nil:
-		p.controlled(r, t, v)
-		return false
-	case t.isTrace() && t.expanded && v != verdict.Fail && r.Incomplete == nil:
-		t.traced = true
-	case missed && !t.repeated:
-		t.repeated = true
-		p.waiting.add(r.Case, t.rank)
-		return true
-	case missed:
-		p.scope.Missed++
-	case v == verdict.Undecided && r.Refused():
-		if p.scope.Refusals == nil {
-			p.scope.Refusals = map[string]int{}
-		}
-		p.scope.Refusals[excuse(r.Script)]++
-	default:
-		return false
+		p.controlled(t, broken)
 	}
-	p.close(r.Case)
-	return true
+	return t.isTrace() && t.expanded
 }
+
+// Missed takes a case whose call did not come. It runs once more, and is then only counted, because a
+// broker's calls differ between runs.
+func (p *Plan) Missed(c *exhaustive.Case) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if t := p.trials[c]; !t.repeated {
+		t.repeated = true
+		p.waiting.add(c, t.rank)
+		return
+	}
+	p.scope.Missed++
+	p.close(c)
+}
+
+// Refused closes and counts a case after whose fault the node refused to run.
+func (p *Plan) Refused(c *exhaustive.Case) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.scope.Refusals == nil {
+		p.scope.Refusals = map[string]int{}
+	}
+	p.scope.Refusals[excuse(c.Script)]++
+	p.close(c)
+}
+
+// IsOpen reports whether a case still awaits its result.
+func (p *Plan) IsOpen(c *exhaustive.Case) bool { return p.trialOf(c) != nil }
 
 // excuse returns the step that has failed a call or torn a write, without the number of that call.
 func excuse(s *script.Script) (text string) {
@@ -79,9 +81,9 @@ func excuse(s *script.Script) (text string) {
 }
 
 // controlled releases the trials that wait for a control, or counts them as hidden if it has failed.
-func (p *Plan) controlled(r *Run, t *trial, v verdict.Verdict) {
+func (p *Plan) controlled(t *trial, broken bool) {
 	guarded := t.guarded
-	if t.guarded = guarded[:0]; v != verdict.Fail && !errors.Is(r.Incomplete, script.ErrNoRecovery) {
+	if t.guarded = guarded[:0]; !broken {
 		p.release(guarded)
 		return
 	}
@@ -119,6 +121,25 @@ func (p *Plan) Decided(c *exhaustive.Case) {
 		if hit, seen := t.hit[call]; seen && !hit {
 			t.hit[call] = true
 			p.scope.Hit++
+		}
+	}
+}
+
+// leaveOut tells the user of something that gets no fault. The caller holds the lock.
+func (p *Plan) leaveOut(what string) {
+	if !slices.Contains(p.scope.LeftOut, what) {
+		p.scope.LeftOut = append(slices.Clip(p.scope.LeftOut), what)
+	}
+}
+
+// noteUnreachedCalls lists what a trace has seen, but no fault can hit.
+func (p *Plan) noteUnreachedCalls(trace *fault.Event) {
+	if trace.Background != nil {
+		p.leaveOut("the calls that the idle broker repeats (" + strings.Join(trace.Background, ", ") + ")")
+	}
+	for _, c := range trace.Calls {
+		if c.Compound {
+			p.leaveOut("the inside of a query with several statements (" + fault.Pattern(c.Path) + "), where only a random workload can meet a race")
 		}
 	}
 }
@@ -165,7 +186,7 @@ func (p *Plan) Missing() (missing []string) {
 		}
 		for _, f := range p.scripts.Faults {
 			if f == t.fault || t.isTrace() && f == p.crash(t.site) || t.fault == nil && t.failsCalls && f.FailsCall {
-				missing = append(missing, t.Purge.Kind()+" with "+f.Name)
+				missing = append(missing, t.request.Kind()+" with "+f.Name)
 			}
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // two of them. No poll asks for more than those, because a broker may serve one in several reads of its log, and so
 // return records from both before a removal and after a later append.
 var raceSides = []string{
-	"purge", "purge keep=1", "purge at=m3", "purge subject=b", "purge key=consumer-1",
+	"purge", "purge keep=1", "purge keep=1 subject=a", "purge at=m3", "purge subject=b", "purge key=consumer-1",
 	"delete-records at=m3", "delete-records at=m3+1", "delete-message at=m2", "erase-message at=m3",
 	"append new subject=b rollup=subject", "append new subject=b rollup=all",
 	"recreate-topic", "read; recreate-topic",
@@ -47,6 +47,7 @@ func sidesOf(t *exhaustive.Topic) (sides []side) {
 		case !supports(t, s...):
 		case s.has(operation.RecreateTopic) && !profile.Has(operation.FeatureRecreateTopic): // adapter.Recreating takes no other client
 		case s.has(operation.Settle, operation.Return) && profile.MaxPull == 1:
+		case s[0].Ask.Keep != nil && !s[0].KeepsNewest() && !profile.LowersLimit: // it stands in for the purge that lowers the limit
 		case s[0].At.Offset > 0 && profile.KeepsNewest:
 		case s[0].Verb == operation.Append && !s[0].Removes():
 			sides = append(sides, side{appendTo(t, 0, "new")})
@@ -66,9 +67,31 @@ func (s side) removes() bool {
 	return slices.ContainsFunc(s, func(step script.Step) bool { return step.Removal() != "" })
 }
 
-// races reports whether the side makes a pair with a second one.
-func (s side) races(second side) bool {
+// races reports whether the side makes a pair with a second one. On a topic whose limit is lowered, one of the two must
+// do that. No message may arrive meanwhile, because the limit would remove another.
+func (s side) races(second side, t *exhaustive.Topic) bool {
+	if both := slices.Concat(s, second); t.Profile.LowersLimit {
+		return s[0].KeepsNewest() != second[0].KeepsNewest() && !both.has(operation.Append, operation.CreateTopic, operation.RecreateTopic)
+	}
 	return (s.removes() || second.removes()) && !(s.has(operation.RecreateTopic) && second.has(operation.RecreateTopic))
+}
+
+// again returns the steps that append a message with a name, and then send the side's requests for that message. An ack
+// and a nak need a delivery, and are left to the final reads.
+func (s side) again(t *exhaustive.Topic, name op.Payload) []script.Step {
+	steps := []script.Step{appendTo(t, 0, name)}
+	for _, step := range s {
+		if step.At.Message != "" {
+			step.At.Message = name
+		}
+		if step.Verb == operation.Append {
+			step.Ask.Payloads = []op.Payload{name + "_own"}
+		}
+		if step.Verb != operation.Settle && step.Verb != operation.Return {
+			steps = append(steps, step)
+		}
+	}
+	return append(steps, catchUp) // which also restores a deleted consumer
 }
 
 // related reports whether the second side works on what s does: the topic, the consumer or the messages.
@@ -91,6 +114,7 @@ func (s side) asSecond(t *exhaustive.Topic) []script.Step {
 		steps[0].Ask.Payloads = []op.Payload{"second"}
 	}
 	switch {
+	case t.Profile.LowersLimit:
 	case s.has(operation.RecreateTopic): // the positions that the first side names exist again
 		return append(steps, appendTo(t, 0, "fresh1"), appendTo(t, 1, "fresh2"), appendTo(t, 0, "fresh3"))
 	case s.has(operation.CreateTopic) || s[0].Removes():
@@ -103,7 +127,7 @@ func (s side) asSecond(t *exhaustive.Topic) []script.Step {
 func appendTo(t *exhaustive.Topic, nth int, message op.Payload) script.Step {
 	step := script.Step{Verb: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{message}}}
 	if t.Profile.Has(adapter.MessageKeys) || t.Profile.Has(operation.FeatureSubjects) && nth > 0 {
-		step.Ask.Subject = adapter.AllSubjects[nth]
+		step.Ask.Subject = t.Profile.Subjects().Names[nth]
 	}
 	return step
 }

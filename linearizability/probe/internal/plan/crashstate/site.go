@@ -93,8 +93,11 @@ type site struct {
 // kind is equal for the sites of different scripts whose calls run the same code of the broker.
 func (s *site) kind() string { return fmt.Sprint(s.Topic.Settings, s.role, s.variant, s.harmsDisk) }
 
-// requiresEachCall reports whether a pass needs a trial at each of the site's calls.
-func (s *site) requiresEachCall() bool { return s.main && (s.variant == "" || s.sequel == thenOther) }
+// requiresEachCall reports whether a pass needs a trial at each of the site's calls. Those are the calls of one
+// removal, one append, one read and one deletion of the topic.
+func (s *site) requiresEachCall() bool {
+	return s.main && (s.sequel == thenOther || s.appends == 1 || slices.Contains([]string{"", readVariant, recreationVariant}, s.variant))
+}
 
 // crash returns the fault whose crash states or races the site gets, or nil.
 func (p *Plan) crash(s *site) *fault.Fault {
@@ -102,7 +105,7 @@ func (p *Plan) crash(s *site) *fault.Fault {
 		return fault.HoldCall
 	} else if !s.harmsDisk {
 		return fault.KillCall
-	} else if p.asked(fault.PowerCall) {
+	} else if p.asked(fault.PowerCall) && s.variant != readVariant {
 		return fault.PowerCall
 	}
 	return nil
@@ -111,10 +114,7 @@ func (p *Plan) crash(s *site) *fault.Fault {
 // firstSites returns the sites of a script's purge. The disks are written back before it, so that what its earlier
 // requests left unsynced hides no other bug.
 func (p *Plan) firstSites(s *subject, role fault.Role, rank int) (sites []*site) {
-	first := site{subject: s, role: role, rank: rank, before: append(slices.Clip(s.Before), writeBack), request: s.Purge, window: p.Window, confined: true, store: p.Store}
-	if p.Store {
-		first.before = s.Before
-	}
+	first := site{subject: s, role: role, rank: rank, before: p.writtenBack(s.Before), request: s.Purge, window: p.Window, confined: true, store: p.Store}
 	if p.asked(fault.PowerCall) || p.asked(fault.ErrorCall) {
 		harming := first
 		harming.harmsDisk, harming.failsCalls = true, p.asked(fault.ErrorCall)
@@ -124,6 +124,14 @@ func (p *Plan) firstSites(s *subject, role fault.Role, rank int) (sites []*site)
 		sites = append(sites, &first)
 	}
 	return sites
+}
+
+// writtenBack returns some steps, after which all that they have written is durable.
+func (p *Plan) writtenBack(steps []script.Step) []script.Step {
+	if p.Store {
+		return steps
+	}
+	return append(slices.Clip(steps), writeBack)
 }
 
 // newTrace returns the case that records a site's calls, and then boots its crash states up to a novelty.

@@ -176,7 +176,8 @@ func (s *state) steps(at *site, crash *fault.Fault) []script.Step {
 }
 
 // traced takes the run of a trace, and returns the crash states to boot now. Each state instead becomes a case that
-// the caller plays if the broker is a cluster or has a store, or if it is killed and has written through a memory mapping.
+// the caller plays if the broker is a cluster or has a store, if the topic is deleted,
+// or if the broker is killed and has written through a memory mapping.
 func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 	t := p.trialOf(run.Case)
 	if t == nil || !t.isTrace() {
@@ -194,6 +195,9 @@ func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 		return nil
 	}
 	states := r.states(crash, cluster)
+	if t.variant == recreationVariant { // each needs a broker of its own
+		states = slices.DeleteFunc(states, func(s *state) bool { return s.NamesChange() })
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	own, earlier := map[string]bool{}, t.pending
@@ -219,7 +223,7 @@ func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 			s.trial.require()
 			n, t.requiredStates[s.key] = novel, true
 		}
-		if cluster || t.store || mapped && crash == fault.KillCall {
+		if cluster || t.store || t.variant == recreationVariant || mapped && crash == fault.KillCall {
 			p.waiting.add(p.handOut(s), s.trial.rank)
 		} else if t.pending[s.key] = n; n <= t.tier {
 			due = append(due, s)

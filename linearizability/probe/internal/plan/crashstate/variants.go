@@ -8,20 +8,25 @@ import (
 	"time"
 
 	"purgelab/linearizability/internal/shortscript"
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
 // The variants that need a treatment of their own.
-const unsyncedVariant, appendVariant, lookoutVariant = "unsynced", "append", "lookout"
+const (
+	unsyncedVariant, lookoutVariant               = "unsynced", "lookout"
+	appendVariant, readVariant, recreationVariant = "append", "read", "recreation"
+)
 
 // expand takes the first recording of a site. It adds the trials that fail its calls, and the script's further sites.
 func (p *Plan) expand(s *site, r *recording) {
 	s.expanded, s.late, s.hit, s.booted = true, r.late, map[powerfs.Selector]bool{}, map[string]bool{}
-	if len(r.Calls) > 0 {
-		s.confined = !slices.ContainsFunc(r.Calls, func(c fault.Call) bool {
+	if p.noteUnreachedCalls(r.Event); len(r.Calls) > 0 {
+		s.confined = s.store || !slices.ContainsFunc(r.Calls, func(c fault.Call) bool {
 			return !c.Within(func(path string) bool { return strings.Contains(path, r.topic) })
 		})
 		if s.confined && !s.recovery {
@@ -46,6 +51,9 @@ func (p *Plan) expand(s *site, r *recording) {
 	if s.redundant {
 		return
 	}
+	if len(r.calls) == 0 && s.requiresEachCall() {
+		p.leaveOut(fmt.Sprintf("faults within the required %s, in which the broker made no call", s.request.Kind()))
+	}
 	for _, call := range r.calls {
 		s.hit[call] = false
 	}
@@ -59,7 +67,7 @@ func (p *Plan) noteLaterCall(r *recording) bool {
 	lag, window := r.lag(), cmp.Or(p.Window, fault.QuietInTrace)
 	if lag > max(window, p.lag) {
 		last := r.calls[len(r.calls)-1]
-		p.lag, p.scope.Later = lag, fmt.Sprintf("a call (%s %s) came %s after a reply, but most scripts watch the disk for only %s; %s raises that",
+		p.lag, p.scope.Later = lag, fmt.Sprintf("a call (%s %s) came %s after a reply, but most scripts watch for calls for only %s; %s raises that",
 			last.Kind, last.Pattern, lag.Round(10*time.Millisecond), window, p.WindowOption)
 	}
 	return lag > window
@@ -90,6 +98,36 @@ func (p *Plan) addAppends(first *site, rank, n int) {
 	}
 }
 
+// addRead adds the site of a poll of two messages, if calls are to fail.
+func (p *Plan) addRead(first *site, rank int) {
+	fresh := []script.Step{first.Append(0), first.Append(1)}
+	poll := script.Step{Verb: operation.Poll, Ask: operation.Ask{Strategy: op.AtOffset, Max: new(uint32(len(fresh)))}}
+	if poll.At.Message = fresh[0].Ask.Payloads[0]; !supports(first.Topic, poll) {
+		poll.At, poll.Ask.Strategy = script.Reference{}, op.First
+	}
+	switch {
+	case !first.failsCalls:
+	case !supports(first.Topic, poll):
+		p.leaveOut("the calls of a read, because only a consumer can read this broker")
+	default:
+		p.addSite(first, readVariant, rank, func(s *site) { s.before, s.request, s.appends = append(first.completed(), fresh...), poll, len(fresh) })
+	}
+}
+
+// addRecreation adds the site that deletes the topic in the place of the purge, and creates it again.
+func (p *Plan) addRecreation(first *site, rank int) {
+	t := &p.scripts.Lifecycle
+	if !t.Profile.Has(operation.FeatureRecreateTopic) || t.Faultless || p.scripts.Nodes > 1 {
+		if t.Profile.Has(operation.FeatureRecreateTopic) || t.Profile.Has(adapter.Recreate) {
+			p.leaveOut("the calls of a topic's deletion, which need one node and the request " + operation.RecreateTopic)
+		}
+		return
+	}
+	of := &subject{Purging: first.Purging, main: true}
+	of.Topic, p.subjects[of.Length] = t, append(p.subjects[of.Length], of)
+	p.addSite(first, recreationVariant, rank, func(s *site) { s.subject, s.request = of, script.Step{Verb: operation.RecreateTopic} })
+}
+
 // addEarlierWrites adds a site for each write before the purge, unless another script begins in the same way. An
 // earlier removal is the purge of a shorter script.
 func (p *Plan) addEarlierWrites(first *site) {
@@ -97,7 +135,7 @@ func (p *Plan) addEarlierWrites(first *site) {
 		if step.Verb == operation.Append { // a crash may keep a part of a longer append, which no contract describes
 			step.Ask.Payloads = step.Ask.Payloads[:1]
 		}
-		before := append(slices.Clone(first.Before[:i]), writeBack)
+		before := p.writtenBack(first.Before[:i])
 		key := fmt.Sprint((&script.Script{Steps: before}).Key(), step.String())
 		if step.Writes() && !step.Removes() && p.novelty(first, map[string]bool{}, key) == novel {
 			p.addSite(first, "earlier "+step.Kind(), first.rank+delayVariation, func(s *site) { s.before, s.request = before, step })
@@ -119,6 +157,10 @@ func (p *Plan) addVariants(first *site, r *recording) {
 	}
 	if len(r.calls) == 0 && !first.hasMessages() {
 		return
+	}
+	if first.main {
+		p.addRead(first, rank+delayAppend)
+		p.addRecreation(first, rank+delayVariation)
 	}
 	if p.addAppends(first, rank+delayAppend, appends); len(r.calls) == 0 {
 		return
@@ -163,7 +205,7 @@ func (p *Plan) addSequels(first *site, r *recording, rank int) {
 // addKills adds a trial for each request of a script and for the append after it, which kills the node after the
 // reply. Such trials need no trace, and so no simulated disk.
 func (p *Plan) addKills(of *subject, rank int) {
-	s := &site{subject: of, appends: 1}
+	s := &site{subject: of, request: of.Purge, appends: 1}
 	steps := append(slices.Clone(of.Before), of.Purge, of.Append(0))
 	for i := range steps {
 		t := &trial{site: s, rank: rank, fault: fault.Kill}

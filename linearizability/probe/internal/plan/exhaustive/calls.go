@@ -115,6 +115,8 @@ type CallScope struct {
 	Refusals map[string]int `json:"refusals,omitempty"`
 	// Hidden counts the trials that were left out, because their scripts fail even without the failed call.
 	Hidden int `json:"hidden,omitempty"`
+	// LeftOut describes the calls and the races that get no trial.
+	LeftOut []string `json:"left_out,omitempty"`
 	// Later describes the latest call that came after the window in which calls get faults, if one was seen.
 	Later string     `json:"later_call,omitempty"`
 	Races RaceCounts `json:"races,omitzero"`
@@ -128,6 +130,9 @@ type RaceCounts struct {
 	// Skewed requests were both in flight without a held call. Those that were Apart are not known to have overlapped.
 	Skewed int `json:"skewed"`
 	Apart  int `json:"apart"`
+	// Followers counts the races that held a follower, and Elected those after which that node led.
+	Followers int `json:"followers,omitempty"`
+	Elected   int `json:"elected,omitempty"`
 }
 
 func (c *CallScope) String() string {
@@ -149,6 +154,12 @@ func (c *CallScope) Exceptions() (lines []string) {
 	if r := c.Races; r != (RaceCounts{}) {
 		lines = append(lines, fmt.Sprintf("the requests overlapped in %d races: %d overtook a held call, %d waited for it, and %d had only a skew",
 			r.Overtook+r.Waited+r.Skewed, r.Overtook, r.Waited, r.Skewed))
+	}
+	if r := c.Races; r.Followers > 0 {
+		lines = append(lines, fmt.Sprintf("%d races held a follower, which became the leader after %d of them", r.Followers, r.Elected))
+	}
+	for _, what := range c.LeftOut {
+		lines = append(lines, "left out: "+what)
 	}
 	if c.Later != "" {
 		lines = append(lines, "warning: "+c.Later)

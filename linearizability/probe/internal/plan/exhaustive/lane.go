@@ -25,6 +25,8 @@ type lane struct {
 	queues []*queue
 	// required holds the scripts that precede all others.
 	required []placed
+	// onlyExtras is set if the lane lacks the scripts of its space.
+	onlyExtras bool
 
 	// These count the scripts by length: all of them, if known, and those that are decided. extras counts the
 	// decided scripts of the queues that are extra.
@@ -65,7 +67,7 @@ func (l *lane) placeAt(requests *shortscript.Script, at span) []placed {
 
 // count returns the number of the lane's scripts of one length that belong to the plan's shard, without the extra ones.
 func (l *lane) count(length int) int {
-	if _, known := l.total[length]; !known && !l.pattern.sampled {
+	if _, known := l.total[length]; !known && !l.pattern.sampled && !l.onlyExtras {
 		l.total[length] = len(l.place(l.space.Scripts(length), true, true))
 	}
 	return l.total[length]

@@ -46,6 +46,8 @@ type Options struct {
 	// whose settings enable its requests.
 	Default, Lifecycle      Topic
 	Shapes, LifecycleShapes []Topic
+	// These are as in adapter.Search.
+	RaceShapes, WildcardShapes []Topic
 }
 
 // Shard is one of Count disjoint parts of about equal size. They are numbered from 1.
@@ -80,6 +82,8 @@ type Plan struct {
 	spaces   map[string]*shortscript.Space
 	issued   int // the scripts handed out
 	required []*requirement
+	// aftermaths holds the patterns of the theme Storage, by Topic.Faultless.
+	aftermaths map[bool]*pattern
 	// size is the part of Topics that a batch may have now, and quickest the shortest time of a batch (size.go).
 	size     int
 	quickest time.Duration
@@ -134,11 +138,12 @@ func New(o Options) *Plan {
 	p.addUndisturbed(shortscript.Lifecycle, lifecyclePace, p.Lifecycle, p.LifecycleShapes)
 	p.addTransfer()
 	p.addRequired()
+	p.addWildcards()
 	return p
 }
 
 func (p *Plan) addStorage() {
-	aftermaths := map[bool]*pattern{false: p.aftermath(false), true: p.aftermath(true)}
+	p.aftermaths = map[bool]*pattern{false: p.aftermath(false), true: p.aftermath(true)}
 	for i, t := range p.storageTopics() {
 		speed := shapePace
 		switch {
@@ -147,10 +152,10 @@ func (p *Plan) addStorage() {
 		case t.shape > 0 && t.shape <= mainShapes:
 			speed = mainShapePace
 		}
-		if p.SlowStart && len(aftermaths[t.Faultless].faults()) > 0 {
+		if p.SlowStart && len(p.aftermaths[t.Faultless].faults()) > 0 {
 			p.addLane(shortscript.Storage, shortscript.Storage, preview, t, speed)
 		}
-		switch l := p.addLane(shortscript.Storage, shortscript.Storage, aftermaths[t.Faultless], t, speed); {
+		switch l := p.addLane(shortscript.Storage, shortscript.Storage, p.aftermaths[t.Faultless], t, speed); {
 		case l == nil:
 		case t.Large():
 			l.add(extra, mainShapePace, 0, true, true, l.space.Reclaims).pauses = true // the broker may compress a full file
@@ -195,6 +200,7 @@ func (p *Plan) addFaults() {
 		}
 		if l := p.addLane(theme, theme, pattern, p.Default, speed); l != nil && pattern.sampled {
 			l.addWalks(speed)
+			l.addWithLastFaults(speed, l.space.Layers)
 		}
 		if !pattern.long && !p.Lifecycle.Faultless {
 			p.addLane(shortscript.Lifecycle, shortscript.Lifecycle, pattern, p.Lifecycle, otherThemePace)
@@ -205,7 +211,9 @@ func (p *Plan) addFaults() {
 			case !pattern.long:
 				p.addLane(theme, theme, pattern, t, remotePace)
 			case pattern.sampled && t.shape <= mainShapes:
-				p.addLane(theme, shortscript.Storage, pattern, t.withoutConsumers(), longFaultPace)
+				if l := p.addLane(theme, shortscript.Storage, pattern, t.withoutConsumers(), longFaultPace); l != nil {
+					l.addWithLastFaults(longFaultPace, l.space.Layers)
+				}
 			case pattern.sampled && !t.onlyForConsumers():
 				p.addLane(theme, shortscript.Storage, pattern, t.withoutConsumers(), remotePace)
 			}

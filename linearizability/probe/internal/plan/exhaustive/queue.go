@@ -21,6 +21,9 @@ const (
 	loneWalkLevel, walkLevel = 0.5, 3
 )
 
+// openingRank bounds the rank of the scripts of one step if batches are cheap, so that a default search completes them.
+const openingRank = 0.8
+
 // walks is the number of random scripts of a lane that has any. They have more steps than any novel script.
 const walks, shortestWalk = 60, 7
 
@@ -108,7 +111,11 @@ func (l *lane) addQueues(p pace) {
 	if l.topic.shape == 0 && !l.pattern.interior {
 		opening = 2
 	}
-	first := l.add(novel, pace{p.delay, 0}, 0, true, true, func() []*shortscript.Script {
+	delay := p.delay
+	if l.plan.CheapBatches {
+		delay = min(delay, openingRank)
+	}
+	first := l.add(novel, pace{delay, 0}, 0, true, true, func() []*shortscript.Script {
 		if opening == 1 {
 			return l.space.Scripts(1)
 		}
@@ -155,14 +162,19 @@ func (l *lane) addWalks(p pace) {
 
 // addRetries adds a queue of scripts that end by sending all their appends again, after a removal and the lane's faults.
 func (l *lane) addRetries(p pace) {
+	l.addWithLastFaults(p, func() []*shortscript.Script { return l.space.Removals(l.plan.Steps) }).retries = true
+}
+
+// addWithLastFaults adds a queue that opens the lane, and whose scripts have the faults at their last place.
+func (l *lane) addWithLastFaults(p pace, sequences func() []*shortscript.Script) *queue {
 	q := l.add(extra, pace{p.delay, 0}, 0, true, true, nil)
-	q.retries = true
 	q.list = func() (scripts []placed) {
-		for _, requests := range l.space.Removals(l.plan.Steps) {
+		for _, requests := range sequences() {
 			if spans := l.pattern.spans(requests.Steps()); len(spans) > 0 {
 				scripts = append(scripts, l.placeAt(requests, spans[len(spans)-1])...)
 			}
 		}
 		return scripts
 	}
+	return q
 }

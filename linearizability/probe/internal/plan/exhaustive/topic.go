@@ -9,6 +9,7 @@ import (
 	"purgelab/linearizability/internal/shortscript"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/model/broker"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -88,7 +89,7 @@ func (p *Plan) space(theme shortscript.Theme, t *Topic) *shortscript.Space {
 		Batches: profile.MaxAppend != 1, Channels: profile.Has(adapter.Channels), KeepsNewest: profile.KeepsNewest,
 	}
 	if profile.Has(operation.FeatureSubjects) || profile.Has(adapter.MessageKeys) {
-		b.Subjects = adapter.AllSubjects
+		b.Subjects = profile.Subjects().Names[:2]
 	}
 	if profile.Has(adapter.Recreate) {
 		b.Features = append(slices.Clip(b.Features), operation.FeatureRecreateTopic)
@@ -153,9 +154,9 @@ func (t *Topic) forEachConsumer(steps []script.Step, earlier []shortscript.Step)
 			continue
 		}
 		for _, step.Ask.Key = range adapter.Keys[1:] {
-			filter := adapter.Filters[step.Ask.Key]
+			filter := t.Profile.Subjects().Filters[step.Ask.Key]
 			filteredOut := filter != "" && len(step.Ask.Payloads) > 0 && slices.ContainsFunc(earlier, func(s shortscript.Step) bool {
-				return s.F == operation.Append && s.Ask.Subject != filter && slices.Contains(s.Ask.Payloads, step.Ask.Payloads[0])
+				return s.F == operation.Append && !broker.Matches(filter, s.Ask.Subject) && slices.Contains(s.Ask.Payloads, step.Ask.Payloads[0])
 			})
 			if !filteredOut {
 				all = append(all, step)

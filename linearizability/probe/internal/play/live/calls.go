@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/plan/crashstate"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play"
@@ -36,31 +35,14 @@ func (pl *Player) PlayCalls(ctx context.Context, plan *crashstate.Plan, cases []
 		pl.playPlanned(ctx, on, b)
 		probes, isolated = b.Probes, b.Isolated
 	}
-	take := func(played *crashstate.Run, r *play.Recording) {
-		interrupted := ctx.Err() != nil && r.Result.Verdict == verdict.Undecided
-		if interrupted || !plan.Absorbs(played, r.Result.Verdict) || pl.root.Baseline != "" && r.RefusedToStart {
-			trials = append(trials, play.Trial{Case: played.Case, Recording: r})
-		}
+	for i, p := range probes {
+		trials = append(trials, play.Trial{Case: cases[i], Recording: p.Finished(), Calls: p.Recording, Interfered: !isolated})
 	}
-	// The scripts of a batch that was not isolated run again, each alone. One keeps a failure of the node, which
-	// may not repeat that way. After a failed call, another topic's fault may excuse it.
-	recordings, witness := finished(probes), -1
-	if cases[0].Find(fault.ErrorCall.Verb) == nil {
-		witness = slices.IndexFunc(recordings, func(r *play.Recording) bool { return r.NodeFailure() != nil || r.Unexplained })
-	}
-	for i, r := range recordings {
-		if isolated || r.Result.Verdict == verdict.Fail || i == witness {
-			take(&crashstate.Run{Case: cases[i], Recording: probes[i].Recording}, r)
-		} else {
-			plan.Separate(cases[i])
-		}
-	}
-	firstState := len(trials)
-	for i, r := range finished(states) {
-		take(runs[i], r)
+	for i, p := range states {
+		trials = append(trials, play.Trial{Case: runs[i].Case, Recording: p.Finished(), Calls: p.Recording})
 	}
 	if pl.root.Baseline != "" {
-		pl.replayFailedStates(ctx, trials[firstState:])
+		pl.replayFailedStates(ctx, trials[len(probes):])
 	}
 	return trials
 }

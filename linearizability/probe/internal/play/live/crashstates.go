@@ -16,7 +16,7 @@ import (
 var sharedRefusals = runner.Limit{Duration: time.Second, Origin: "the limit for one of several crash states"}
 
 // BootCrashStates starts the broker on the crash states that the traces among some probes have recorded; see
-// crashstate.Plan.Boot. It returns a run and a decided probe for each state. Those that do not pass keep the
+// play.BootCrashStates. It returns a run and a decided probe for each state. Those that do not pass keep the
 // broker's logs in memory.
 func (d *Deployment) BootCrashStates(ctx context.Context, plan *crashstate.Plan, cases []*exhaustive.Case, probes []*Probe) (runs []*crashstate.Run, states []*Probe) {
 	traces := make([]*crashstate.Run, len(probes))
@@ -29,7 +29,7 @@ func (d *Deployment) BootCrashStates(ctx context.Context, plan *crashstate.Plan,
 	if target.Straggler, target.Refusals = brief, brief; len(probes) > 1 {
 		target.Refusals = sharedRefusals
 	}
-	runs = plan.Boot(ctx, target, traces)
+	runs = play.BootCrashStates(ctx, plan, target, traces)
 	d.spent = true
 	var logs play.Logs
 	for _, r := range runs {

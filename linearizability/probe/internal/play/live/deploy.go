@@ -37,7 +37,10 @@ type Deployment struct {
 
 // Deploy starts the nodes that p needs, with their logs in a directory. The caller must Close them.
 func Deploy(ctx context.Context, p *Probe, logs string) (*Deployment, error) {
-	nodes, err := cluster.New(cluster.Options{Nodes: p.Nodes, Logs: logs, Proxy: p.Needs(fault.Proxy), Disk: p.DiskKind(), AnyUser: p.NodeCommand != "" && os.Geteuid() == 0})
+	nodes, err := cluster.New(cluster.Options{
+		Nodes: p.Nodes, Logs: logs, Proxy: p.Needs(fault.Proxy), Disk: p.DiskKind(), AnyUser: p.NodeCommand != "" && os.Geteuid() == 0,
+		Warn: cmp.Or(p.Owner, p.Output).WarnNow,
+	})
 	if err != nil {
 		return nil, err
 	}

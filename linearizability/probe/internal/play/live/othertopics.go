@@ -18,7 +18,7 @@ import (
 func (p *Probe) Sibling(s *script.Script) (*Probe, error) {
 	c, err := p.ForScript(s)
 	sibling := New(c)
-	sibling.Owner = cmp.Or(p.Owner, p.Output)
+	sibling.Owner, sibling.background = cmp.Or(p.Owner, p.Output), p.background
 	return sibling, err
 }
 

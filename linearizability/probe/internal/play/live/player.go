@@ -10,6 +10,7 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/linearizability/probe/internal/traffic"
 )
 
 const (
@@ -36,8 +37,9 @@ type Player struct {
 	// Survey sets topics, the number of topics without consumers that a batch may have, and sharing.
 	topics  int
 	sharing Sharing
-	// lacking lists the features whose trials have ended a survey.
+	// lacking lists the features whose trials have ended a survey, and fatal the runs in which those made the node fail.
 	lacking []string
+	fatal   []*play.Recording
 
 	// turn is held by the one call at a time that a running or a slow broker gets.
 	turn sync.Mutex
@@ -118,16 +120,21 @@ func (pl *Player) Play(ctx context.Context, c play.Conditions, scripts ...*scrip
 	on := pl.builds[c.Build]
 	b := on.newBatch(pl.sharing, scripts)
 	b.Probes[0].Impatient = c.Impatient
-	// Another batch costs little only on one node that starts quickly.
-	if c.MayDefer && len(scripts) > 1 && pl.root.Nodes == 1 && !pl.root.Adapter.SlowStart {
-		b.playing.Stuck = &on.stuck
-	}
+	b.playing.Stuck = pl.stuckCounters(c)
 	pl.playPlanned(ctx, on, b)
 	recordings := finished(b.Probes)
 	for _, r := range recordings {
 		r.Batch = scripts
 	}
 	return recordings
+}
+
+// stuckCounters returns nil if each wrong counter gets its whole wait, as it does in a cluster, whose counters may lag for seconds.
+func (pl *Player) stuckCounters(c play.Conditions) *traffic.StuckCounters {
+	if !c.Hurried || pl.root.Nodes > 1 || pl.root.Adapter.SlowStart {
+		return nil
+	}
+	return &pl.builds[c.Build].stuck
 }
 
 // playPlanned plays a batch that counts in Capacity.
@@ -154,6 +161,7 @@ func (pl *Player) pack(ctx context.Context, c play.Conditions, scripts []*script
 		key := fmt.Sprint(p.DeploymentKey(), s.FaultSteps())
 		if byKey[key] == nil || byKey[key].weight >= pl.topics {
 			b := &Batch{Sharing: pl.sharing}
+			b.playing.Stuck = pl.stuckCounters(c)
 			byKey[key], tasks = &open{Batch: b}, append(tasks, func() { on.playBatch(ctx, b) })
 		}
 		b := byKey[key]

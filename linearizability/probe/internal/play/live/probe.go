@@ -54,6 +54,8 @@ type Probe struct {
 	Errors map[int]string
 	// Unexplained is set if a script met an error that neither a fault nor a busy broker explains.
 	Unexplained bool
+	// background is shared by the probe and its siblings.
+	background *fault.Background
 	// alone is set unless the probe is one of a batch.
 	alone bool
 	// elsewhere holds the violations of a script's further topics.
@@ -68,7 +70,7 @@ type Probe struct {
 
 // New returns a probe with a new random topic name.
 func New(c config.Config) *Probe {
-	p := &Probe{Config: c, Recording: &runner.Recording{}, Result: &result.Result{
+	p := &Probe{Config: c, Recording: &runner.Recording{}, background: &fault.Background{}, Result: &result.Result{
 		Format: result.Format, Target: c.Target, Topic: adapter.TopicPrefix + strings.ToLower(rand.Text()[:12]),
 		Nodes: c.Nodes, Clients: c.Clients, Seed: c.Seed, Without: c.Without, Settings: c.Settings,
 		Faults: []fault.Event{}, Disk: c.DiskKind(), Attempts: c.Attempt, Out: c.Out,

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play"
 )
@@ -22,6 +23,14 @@ func (pl *Player) inspectShapes(ctx context.Context, o *play.Survey, lead *Probe
 		return errors.Join(err, exited(ctx, nodes))
 	}
 	if o.Shapes, err = pl.inspectTopics(ctx, lead, nodes, &o.Default, nil, search.Shapes); err != nil {
+		return err
+	}
+	if !pl.root.Needs(fault.Script) {
+		o.WildcardShapes, err = pl.inspectTopics(ctx, lead, nodes, &o.Default, nil, search.WildcardShapes)
+	} else if lead.Nodes == 1 {
+		o.RaceShapes, err = pl.inspectTopics(ctx, lead, nodes, &o.Default, nil, search.RaceShapes)
+	}
+	if err != nil {
 		return err
 	}
 	own, err := pl.inspectTopics(ctx, lead, nodes, &o.Default, nil, []adapter.Settings{search.Lifecycle})

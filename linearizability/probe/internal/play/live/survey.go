@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
@@ -39,9 +41,7 @@ func (pl *Player) Survey(ctx context.Context) (*play.Survey, error) {
 		return nil, err
 	}
 	s, err := pl.inspect(ctx, New(c))
-	for trial := new(adapter.TrialError); errors.As(err, &trial) && ctx.Err() == nil; {
-		root.WarnNow("the broker stopped serving in the trial of %s, so the search leaves that out", trial.Feature)
-		pl.lacking = append(pl.lacking, trial.Feature)
+	for pl.leaveOutFatalTrials(ctx, err) {
 		s, err = pl.inspect(ctx, New(c))
 	}
 	if err != nil {
@@ -49,6 +49,9 @@ func (pl *Player) Survey(ctx context.Context) (*play.Survey, error) {
 			err = fmt.Errorf("%w (in %s)", err, c.Out)
 		}
 		return nil, err
+	}
+	for _, r := range pl.fatal {
+		s.Violations, s.Cases = append(s.Violations, r), slices.DeleteFunc(s.Cases, func(name string) bool { return name == r.Script.Case() })
 	}
 	profile := &s.Default.Profile
 	if pl.sharing = SharingOf(profile); root.External() && !profile.ManyTopics {
@@ -60,6 +63,32 @@ func (pl *Player) Survey(ctx context.Context) (*play.Survey, error) {
 	pl.tryKeepingProcesses(ctx, s)
 	pl.reportDeviations(ctx, s)
 	return s, result.Remove(c.Out)
+}
+
+// leaveOutFatalTrials takes the error of a survey, and repeats each failed trial on a new broker. A trial that makes
+// the node fail counts as a script of the search. It reports whether another survey would leave out a further feature.
+func (pl *Player) leaveOutFatalTrials(ctx context.Context, err error) (again bool) {
+	trials, ok := errors.AsType[*adapter.TrialError](err)
+	if !ok || !pl.root.Local() {
+		return false
+	}
+	for _, feature := range slices.Sorted(maps.Keys(trials.Cases)) {
+		r := pl.Play(ctx, play.Conditions{Placement: play.Alone}, pl.caseScript(trials.Cases[feature]))[0]
+		if r.LostNode() {
+			pl.fatal = append(pl.fatal, r)
+		} else if !trials.Alone || errors.Is(err, cluster.ErrExited) {
+			continue
+		}
+		pl.root.WarnNow("the broker did not answer the trial of %s, so the search leaves that feature out", feature)
+		pl.lacking, again = append(pl.lacking, feature), true
+	}
+	return again && ctx.Err() == nil
+}
+
+func (pl *Player) caseScript(name string) *script.Script {
+	s := pl.root.EmptyScript(pl.root.Settings)
+	s.Steps = []script.Step{{Verb: script.Case, Name: name}}
+	return s
 }
 
 func (pl *Player) inspect(ctx context.Context, lead *Probe) (s *play.Survey, err error) {
@@ -92,8 +121,7 @@ func (pl *Player) inspect(ctx context.Context, lead *Probe) (s *play.Survey, err
 func (pl *Player) reportDeviations(ctx context.Context, s *play.Survey) {
 	var cases []*script.Script
 	for _, d := range s.Deviations {
-		own := pl.root.EmptyScript(pl.root.Settings)
-		own.Steps, cases = []script.Step{{Verb: script.Case, Name: d.Case}}, append(cases, own)
+		cases = append(cases, pl.caseScript(d.Case))
 		if d.Waiver == "" {
 			continue
 		}

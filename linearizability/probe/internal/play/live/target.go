@@ -15,6 +15,7 @@ import (
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/model/excerpt"
 )
 
 // target describes the probe's broker to the runner. nodes is nil unless the probe has started it. A broker that
@@ -48,11 +49,19 @@ func (p *Probe) target(nodes *Deployment, inBatch bool) *runner.Target {
 		Timeout: p.Timeout,
 		Nemesis: fault.Nemesis{
 			FaultCommand: p.FaultCommand, HealCommand: p.HealCommand, Logs: p.Path(result.LogsDir), Cluster: nodes.Processes(),
-			Rand: rand.New(rand.NewPCG(p.Seed, config.FaultStream)), Record: p.RecordFault,
+			Rand: rand.New(rand.NewPCG(p.Seed, config.FaultStream)), Record: p.RecordFault, Background: p.background,
 			PortsUnknown: p.NodeCommand != "" && !strings.Contains(p.NodeCommand, "{port}") && !strings.Contains(p.NodeCommand, "{addr"),
 		},
 		Patience: runner.Patience{Start: startLimit, Recovery: recovery, Refusals: runner.Limit{Duration: p.SettleTimeout, Origin: "--settle-timeout"}},
 		Waiting:  p.Remind,
+		ServesNewTopic: func(ctx context.Context) bool {
+			ctx, cancel := context.WithTimeout(ctx, AttemptTimeout)
+			defer cancel()
+			other, create := p.companion(p.Adapter.Open, nodes)
+			defer other.Discard(ctx)
+			topic, err := create(ctx)
+			return err == nil && topic.Works(ctx)
+		},
 	}
 }
 
@@ -95,6 +104,11 @@ func (p *Probe) take(r *runner.Recording) {
 	}
 	if r.Health.Crashes > 0 && !errors.Is(r.Incomplete, adapter.ErrCrashed) {
 		p.Warn("with no fault active, %v", r.Health.LastCrash)
+	}
+	for _, step := range r.Played {
+		if step.RaceError != nil {
+			p.Warn("a request failed during a race: %s", excerpt.Message(step.RaceError.Error()))
+		}
 	}
 	if r.Overdue {
 		p.warnOfOverdue()

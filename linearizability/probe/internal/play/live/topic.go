@@ -171,7 +171,7 @@ func (t *Topic) TryAppend(ctx context.Context) (_ *operation.Position, acknowled
 	defer conn.Close()
 	o := operation.Op{F: operation.Append, Ask: operation.Ask{Payloads: []op.Payload{"m1"}}}
 	if t.Profile.Has(operation.FeatureSubjects) {
-		o.Ask.Subject = adapter.AllSubjects[0]
+		o.Ask.Subject = t.Profile.Subjects().Names[0]
 	}
 	answer, err := conn.Do(ctx, &o)
 	return answer.Position, err == nil && answer.Code == op.OK

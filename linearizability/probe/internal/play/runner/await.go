@@ -101,8 +101,8 @@ func (s *Session) Await(ctx context.Context, f func(context.Context) error) erro
 	return s.watch(ctx, f)
 }
 
-func (s *Session) watch(ctx context.Context, f func(context.Context) error) error {
-	ctx, cancel := context.WithCancel(ctx)
+func (s *Session) watch(parent context.Context, f func(context.Context) error) error {
+	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
 	t, begin, done := s.target, time.Now(), make(chan error, 1)
 	w := watchdog{patience: s.patience, refusals: t.Refusals, inBatch: s.member != nil, seen: s.Clients.Health(), answered: begin}
@@ -135,6 +135,8 @@ func (s *Session) watch(ctx context.Context, f func(context.Context) error) erro
 				return nil
 			case t.Nemesis.Cluster != nil && !straggles && strings.HasPrefix(reason, silence) && !errors.Is(err, adapter.ErrReply):
 				return fmt.Errorf("%w: %s; the last error: %w", ErrSilent, reason, err)
+			case faults > 0 && (!faultFree || w.answered.Equal(begin)) && s.refusesOnlyThisTopic(parent):
+				return topicNotServed(reason, err)
 			default:
 				return fmt.Errorf("%s; the last error: %w", reason, err)
 			}

@@ -102,7 +102,7 @@ func (t *Target) PlayBatch(ctx context.Context, b *Batch) (recordings []*Recordi
 			})
 		}
 		if err != nil {
-			return unplayed(job.Script, err)
+			return Unplayed(job.Script, err)
 		}
 		topic.Stuck = b.Stuck
 		s := t.connect(topic, job, m)
@@ -139,7 +139,7 @@ func (t *Target) playTogether(ctx context.Context, b *Batch, play func(context.C
 			m := &member{Member: group.Join(), batch: b, index: i, stop: stop}
 			defer m.Leave()
 			if err := adapter.Guard(func() error { recordings[i] = play(playing, m); return nil }); err != nil {
-				recordings[i] = unplayed(job.Script, err)
+				recordings[i] = Unplayed(job.Script, err)
 			}
 			if hang := context.Cause(playing); errors.Is(hang, ErrSilent) {
 				recordings[i].endWith(hang)

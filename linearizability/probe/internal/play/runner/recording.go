@@ -44,8 +44,8 @@ type Recording struct {
 	Past func() (*traffic.Past, error)
 }
 
-// unplayed returns the recording of a script that could not begin.
-func unplayed(s *script.Script, err error) *Recording {
+// Unplayed returns the recording of a script that could not begin.
+func Unplayed(s *script.Script, err error) *Recording {
 	return &Recording{Played: make([]script.Played, len(s.Steps)+1), Incomplete: err}
 }
 
@@ -85,5 +85,5 @@ func (r *Recording) Refused() bool {
 
 // NodeFailed reports whether an error says that a node has exited by itself, hangs, or has not shut down cleanly.
 func NodeFailed(err error) bool {
-	return errors.Is(err, cluster.ErrExited) || errors.Is(err, cluster.ErrShutdown) || errors.Is(err, ErrSilent)
+	return errors.Is(err, cluster.ErrExited) || errors.Is(err, cluster.ErrShutdown) || errors.Is(err, ErrSilent) || errors.Is(err, traffic.ErrStuck)
 }

@@ -34,7 +34,7 @@ func (t *Target) Resume(ctx context.Context, crashes []Crash, boot func() error)
 	}
 	return t.playTogether(ctx, b, func(ctx context.Context, m *member) *Recording {
 		if err != nil {
-			return unplayed(crashes[m.index].Script, err)
+			return Unplayed(crashes[m.index].Script, err)
 		}
 		return t.resume(ctx, crashes[m.index], m)
 	})
@@ -43,7 +43,7 @@ func (t *Target) Resume(ctx context.Context, crashes []Crash, boot func() error)
 func (t *Target) resume(ctx context.Context, c Crash, m *member) *Recording {
 	past, err := c.From.Past()
 	if err != nil {
-		return unplayed(c.Script, err)
+		return Unplayed(c.Script, err)
 	}
 	s := &Session{target: t, job: Job{Script: c.Script}, member: m, patience: t.Recovery()}
 	s.recording = Recording{Topic: c.From.Topic, Bystander: c.From.Bystander, Events: slices.Clone(c.Events)}

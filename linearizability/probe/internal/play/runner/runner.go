@@ -30,6 +30,8 @@ type Target struct {
 	Waiting func(waited time.Duration, limit Limit, lastError error)
 	// Bystander creates the second topic of a script that has the step script.Bystander.
 	Bystander func(context.Context) (Topic, error)
+	// ServesNewTopic, if not nil, creates a further topic, and returns the result of Topic.Works.
+	ServesNewTopic func(context.Context) bool
 }
 
 // Topic is a topic that exists on a Target.
@@ -58,7 +60,7 @@ type Job struct {
 func (t *Target) Play(ctx context.Context, job Job) *Recording {
 	topic, err := job.Create(ctx)
 	if err != nil {
-		return unplayed(job.Script, err)
+		return Unplayed(job.Script, err)
 	}
 	s := t.connect(topic, job, nil)
 	return s.Finish(ctx, adapter.Guard(func() (err error) {

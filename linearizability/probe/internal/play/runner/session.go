@@ -104,6 +104,11 @@ func (s *Session) stage() script.Stage {
 }
 
 func (s *Session) play(ctx context.Context) (err error) {
+	if s.job.Script.HasCallFault() {
+		if err := s.stage().Nemesis.WatchIdle(ctx); err != nil {
+			return err
+		}
+	}
 	s.recording.Played, err = s.job.Script.Play(ctx, s.stage())
 	return s.incomplete(ctx, err)
 }
@@ -111,7 +116,7 @@ func (s *Session) play(ctx context.Context) (err error) {
 // incomplete takes the error of a script that has ended. It returns an error unless every step has run, and every
 // request without a fault has got its answer.
 func (s *Session) incomplete(ctx context.Context, err error) error {
-	if nodes := s.target.Nemesis.Cluster; nodes != nil && err != nil && !errors.Is(err, traffic.ErrDeferred) {
+	if nodes := s.target.Nemesis.Cluster; nodes != nil && err != nil {
 		nodes.AwaitExits(ctx.Done())
 	}
 	if exit := s.exited(); err == nil {

@@ -1,0 +1,3 @@
+package config_test
+
+import _ "purgelab/linearizability/probe/internal/config/builtin"

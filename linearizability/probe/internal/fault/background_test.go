@@ -1,0 +1,24 @@
+package fault
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/probe/internal/fault/powerfs"
+)
+
+func TestOnlyPeriodicCallsAreIgnored(t *testing.T) {
+	beat, sync := powerfs.Call{Kind: powerfs.Write, Path: "1.wal", Bytes: 8}, powerfs.Call{Kind: powerfs.Fsync, Path: "1.wal"}
+	record := powerfs.Call{Kind: powerfs.Write, Path: "1.wal", Bytes: 40}
+	idle := periodicCalls{shapeOf(beat): {8}, shapeOf(sync): {0}}
+	var counted []powerfs.Call
+	ignores := idle.filter(powerfs.Selector{})
+	for _, c := range []powerfs.Call{beat, sync, record, sync, beat, sync} {
+		if !ignores(c) {
+			counted = append(counted, c)
+		}
+	}
+	require.Equal(t, []powerfs.Call{record, sync}, counted)
+	require.False(t, idle.filter(powerfs.Selector{Kind: powerfs.Fsync, Pattern: "*.wal"})(sync), "a script may name a periodic call")
+}

@@ -1,0 +1,101 @@
+package probe
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"testing"
+	"time"
+
+	"al.essio.dev/pkg/shellescape"
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/probe/internal/play/runner"
+	"purgelab/linearizability/probe/internal/triage"
+	"purgelab/linearizability/suite"
+	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
+)
+
+func TestRequestThatHangsAfterARaceFails(t *testing.T) {
+	suite.Integration(t)
+	t.Parallel()
+	o := withSteps(t, raceOptions(t, "s3", deadlocks), "append m1 m2 m3\nhold-call all http PUT/bucket/*\ndelete-records at=m2\ndelete-records at=m3\nheal\nrestart all\n")
+	o.Timeout, o.SettleTimeout = 2*time.Second, time.Second
+	r := mustRun(t, o)
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+	require.Contains(t, r.Reason, "after a race, 3 attempts of delete-records timed out")
+}
+
+func TestRequiredTrialsIncludeAnAppendAndARead(t *testing.T) {
+	suite.Integration(t)
+	t.Parallel()
+	for quirk, want := range map[string]verdict.Verdict{repeatsAppend: verdict.Fail, ignoresFailedGet: verdict.Fail, locksEachRequest: verdict.Pass} {
+		o := raceOptions(t, "s3", quirk)
+		o.Faults = []string{fault.ErrorCall.Name}
+		r := searchUntil(t, &Exhaustive{Options: o, Steps: 2, CallWindow: 10 * time.Millisecond}, func(r *SweepResult) bool { return len(r.Missing) == 0 })
+		require.Equal(t, want == verdict.Fail, len(r.Groups) > 0, quirk)
+		require.Positive(t, r.Evidence.PurgesSeen, quirk)
+	}
+}
+
+func TestFailedReadIsReportedInTheTermsOfItsStore(t *testing.T) {
+	t.Parallel()
+	for kind, call := range map[string]string{"disk": "open *", "postgres": "sql select/topics error=abort", "s3": "http GET/bucket/* error=503"} {
+		t.Run(kind, func(t *testing.T) {
+			steps := "append m1\nerror-call all " + call + "\npoll strategy=offset at=m1 max=1\n"
+			r := mustRun(t, withSteps(t, raceOptions(t, kind, locksEachRequest), steps))
+			require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+			r = mustRun(t, withSteps(t, raceOptions(t, kind, ignoresFailedGet), steps))
+			require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+			require.Equal(t, kind == "disk", regexp.MustCompile(`(?i)ext4|file system|fsync`).Match(readFile(t, r.BugReport)))
+		})
+	}
+}
+
+func TestHeartbeatIsNoCallOfARequest(t *testing.T) {
+	suite.Integration(t)
+	for kind := range staleReads {
+		t.Run(kind, func(t *testing.T) {
+			const steps = "append m1 m2\nhold-call all\ndelete-records at=m2\n"
+			plain, beating := mustRun(t, withSteps(t, raceOptions(t, kind, locksEachRequest), steps)), mustRun(t, withSteps(t, raceOptions(t, kind, hasHeartbeat), steps))
+			require.Len(t, beating.Faults[0].Calls, len(plain.Faults[0].Calls))
+			require.NotEmpty(t, beating.Faults[0].Background)
+			require.Empty(t, plain.Faults[0].Background)
+		})
+	}
+}
+
+func TestExitCodeOneAtShutdownGetsAWarning(t *testing.T) {
+	t.Parallel()
+	r := mustRun(t, withSteps(t, raceOptions(t, "s3", exitsWithOne), "append m1 m2\ndelete-records at=m2\nrestart all\n"))
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+	require.Contains(t, fmt.Sprint(r.Warnings), "exited with the code 1 at SIGTERM")
+}
+
+// The node's command gives NATS an empty directory at each start.
+func TestTopicThatVanishesAtARestartFails(t *testing.T) {
+	suite.Integration(t)
+	t.Parallel()
+	program, err := os.Executable()
+	require.NoError(t, err)
+	o := withSteps(t, Defaults("nats"), "append m1\nrestart all\n")
+	o.Out, o.SettleTimeout = t.TempDir(), time.Second
+	o.NodeCommand = `printf 'listen: %s\njetstream: true\n' {addr} >nats.conf; TMPDIR=$(mktemp -d -p "$PWD") PURGELAB_NATS_SERVER_CONFIG=nats.conf exec ` + shellescape.Quote(program)
+	r := mustRun(t, o)
+	require.Equal(t, []broker.Class{runner.TopicNotServed}, triage.Classes(r.Violations), r.Reason)
+}
+
+func TestInterruptedDeletionOfATopicIsRepeated(t *testing.T) {
+	suite.Integration(t)
+	if t.Parallel(); !powerfs.Available() {
+		suite.Unsupported(t, powerfs.ErrUnavailable)
+	}
+	o := withSteps(t, Defaults("nats"), "set topic=recreated\nappend m1\nkill-call all mkdir jetstream/$G/streams/*\nrecreate-topic\nappend m2\n")
+	o.Out = t.TempDir()
+	r := mustRun(t, o)
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+	require.True(t, r.Faults[0].Effect)
+}
