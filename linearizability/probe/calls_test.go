@@ -286,7 +286,7 @@ func TestSearchWithoutATrialOfEachFaultIsUndecided(t *testing.T) {
 	r := explore(t, x)
 	require.Positive(t, r.Scopes[0].Calls.Trials["power-call"])
 	require.Equal(t, verdict.Undecided, r.Verdict)
-	require.Contains(t, r.Reason, "purge with error-call")
+	require.Subset(t, r.Missing, []string{"purge with error-call", "append with error-call", "poll with error-call"})
 }
 
 func TestSearchWithoutCallsIsUndecided(t *testing.T) {

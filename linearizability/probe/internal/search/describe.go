@@ -47,7 +47,11 @@ func (r *SweepResult) Coverage() (lines []report.Setting) {
 		add("assumed", "%s, so that each of those deviations fails only its own case", strings.Join(r.Assumed, " "))
 	}
 	for _, s := range r.Scopes {
-		if add(s.Theme, "%s", describeScope(s)); s.Calls == nil {
+		add(s.Theme, "%s", describeScope(s))
+		if s.Remaining != "" {
+			add("", "left out: %s", s.Remaining)
+		}
+		if s.Calls == nil {
 			continue
 		}
 		add("injected", "%s", s.Calls)

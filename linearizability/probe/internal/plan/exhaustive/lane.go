@@ -119,6 +119,10 @@ func (l *lane) requestSteps(requests []shortscript.Step, i int) []script.Step {
 		}
 	}
 	if l.theme == shortscript.Consumers {
+		// A pull that comes too soon gets nothing. A later removal then meets another state, in which a failure would not replay.
+		if steps[0].Verb == operation.Poll && l.topic.Profile.ReportsLag && slices.ContainsFunc(requests[i+1:], isRemoval) {
+			steps = slices.Insert(steps, 0, script.Step{Verb: script.CatchUp})
+		}
 		steps = l.topic.forEachConsumer(steps, requests[:i])
 	}
 	return steps

@@ -112,6 +112,25 @@ func TestScopeCountsOnlyDecidedScripts(t *testing.T) {
 	require.False(t, slices.ContainsFunc(p.Scopes(), func(s Scope) bool { return s.Steps != 3 }))
 }
 
+func TestScopeNamesTheShortestScriptsThatRemain(t *testing.T) {
+	p := New(streamOptions(1))
+	for _, c := range slices.Concat(allBatches(p)...) {
+		if c.Theme != "storage" || c.Settings["sync"] == "" {
+			p.Decided(c)
+		}
+	}
+	require.Regexp(t, `^\d+ of the \d+ scripts with 1 request, under sync=on$`, p.Scopes()[0].Remaining)
+	require.Empty(t, p.Scopes()[1].Remaining)
+}
+
+func TestPullBeforeARemovalWaitsForItsMessages(t *testing.T) {
+	o := streamOptions(3)
+	o.Default.Profile.ReportsLag = true
+	require.True(t, slices.ContainsFunc(slices.Concat(allBatches(New(o))...), func(c *Case) bool {
+		return strings.Contains(c.String(), "\ncatch-up\npoll ") && strings.HasSuffix(c.String(), "strategy=next\npurge\n")
+	}))
+}
+
 func TestShardsShareTheScriptsOfOneSearch(t *testing.T) {
 	texts := func(p *Plan) (all []string) {
 		for _, c := range slices.Concat(allBatches(p)...) {
