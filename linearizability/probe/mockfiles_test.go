@@ -300,7 +300,8 @@ type fileClient struct {
 
 func (c fileClient) Close() { _ = c.conn.Close() }
 
-func (c fileClient) Do(_ context.Context, o *operation.Op) (answer operation.Answer, err error) {
+func (c fileClient) Do(ctx context.Context, o *operation.Op) (answer operation.Answer, err error) {
+	defer context.AfterFunc(ctx, c.Close)()
 	if err = json.NewEncoder(c.conn).Encode(fileRequest{c.topic, o.F, o.Ask}); err == nil {
 		err = json.NewDecoder(c.conn).Decode(&answer)
 	}
