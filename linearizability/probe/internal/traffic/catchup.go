@@ -134,10 +134,10 @@ func (s *settling) awaitReads(ctx context.Context, w *wait, last op.Payload) (er
 // report that, until one of s.canaries has got the last message.
 func (s *settling) awaitConsumers(ctx context.Context, w *wait, last op.Payload) error {
 	s.canary++
+	if c, ok := s.conn.(adapter.Lagging); ok {
+		return s.options.Stuck.awaitLag(ctx, w, s.stuckAfter(), func() (bool, error) { return s.ask(ctx, c) })
+	}
 	return w.until(ctx, func() (bool, error) {
-		if c, ok := s.conn.(adapter.Lagging); ok {
-			return s.ask(ctx, c)
-		}
 		got, err := s.drain(ctx, s.canaries[s.canary%len(s.canaries)], 0)
 		return got[last], err
 	})

@@ -85,8 +85,12 @@ func (p *Player) sendAgain(ctx context.Context, o operation.Op, disturbed bool) 
 	if o.F == operation.Append { // payloads must be unique
 		again.Ask.Payloads = p.generator.single("").Ask.Payloads
 	}
+	begin := time.Now()
 	failure = c.do(ctx, &again)
 	p.sent(&again, failure)
+	if failure != nil && !isTimeout(failure) && !adapter.IsReply(failure) && time.Since(begin) >= p.options.Timeout {
+		failure = fmt.Errorf("%w: %w", context.DeadlineExceeded, failure) // a client may end its wait by closing the connection
+	}
 	return failure, nil
 }
 

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -40,4 +41,23 @@ func (s *StuckCounters) endedLate(class judge.Class) {
 	if s != nil {
 		s.classes.Store(class, false)
 	}
+}
+
+// awaitLag waits until the broker reports that its consumers have caught up. That report is a counter too, so once it
+// has been stuck, the wait ends when the other scripts have been quiet for the given time.
+func (s *StuckCounters) awaitLag(ctx context.Context, w *wait, patience time.Duration, caughtUp func() (bool, error)) error {
+	const lag judge.Class = "reported lag"
+	holdsUp := false
+	err := w.until(ctx, func() (bool, error) {
+		ok, err := caughtUp()
+		if ok && holdsUp {
+			s.endedLate(lag)
+		}
+		holdsUp = w.quietFor() > patience
+		return ok || holdsUp && s.has(lag), err
+	})
+	if w.expired && holdsUp {
+		s.outlasted(lag)
+	}
+	return err
 }
