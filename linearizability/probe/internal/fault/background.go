@@ -16,8 +16,7 @@ import (
 	"purgelab/linearizability/probe/internal/traffic"
 )
 
-// A call is background work if the idle broker makes it in each of idlePeriods periods of idlePeriod. Work that is
-// left over from the creation of a topic ends sooner.
+// A call is background work if the idle broker makes it in each of idlePeriods periods of idlePeriod.
 const idlePeriods, idlePeriod = 3, 500 * time.Millisecond
 
 // sizeMargin is the number of bytes by which a periodic write may differ from those that were seen, as a counter grows.
@@ -60,15 +59,7 @@ func (n *Nemesis) WatchIdle(ctx context.Context) error {
 	if b.calls.Load() != nil {
 		return nil
 	}
-	calls := n.callsOfPeriod(ctx)
-	for period := 1; period < idlePeriods && len(calls) > 0; period++ {
-		again := n.callsOfPeriod(ctx)
-		for shape, sizes := range calls {
-			if calls[shape] = append(sizes, again[shape]...); again[shape] == nil {
-				delete(calls, shape)
-			}
-		}
-	}
+	calls := findPeriodic(func() [][]powerfs.Call { return n.callsOfPeriod(ctx) })
 	if ctx.Err() == nil {
 		b.calls.Store(&calls)
 	}
@@ -80,21 +71,47 @@ func (m *Member) WatchIdle(ctx context.Context) error {
 	return m.meet(ctx, func() error { return m.own.WatchIdle(ctx) })
 }
 
-func (n *Nemesis) callsOfPeriod(ctx context.Context) periodicCalls {
+// findPeriodic returns the calls that one node makes for one topic, or for none, in every period. Work that is left over
+// from the creation of many topics may last as long, but goes on from one topic to the next.
+func findPeriodic(nextPeriod func() (byNode [][]powerfs.Call)) periodicCalls {
+	type source struct {
+		callShape
+		node  int
+		topic string
+	}
+	var sizes map[source][]int
+	for period := 0; period == 0 || period < idlePeriods && len(sizes) > 0; period++ {
+		repeated := map[source][]int{}
+		for node, calls := range nextPeriod() {
+			for _, c := range calls {
+				if from := (source{shapeOf(c), node, topicName.FindString(c.Path)}); period == 0 || sizes[from] != nil {
+					repeated[from] = append(repeated[from], c.Bytes)
+				}
+			}
+		}
+		for from := range repeated {
+			repeated[from] = append(repeated[from], sizes[from]...)
+		}
+		sizes = repeated
+	}
+	periodic := periodicCalls{}
+	for from := range sizes {
+		periodic[from.callShape] = append(periodic[from.callShape], sizes[from]...)
+	}
+	return periodic
+}
+
+func (n *Nemesis) callsOfPeriod(ctx context.Context) (byNode [][]powerfs.Call) {
 	var watches []*powerfs.Watch
 	for node := range n.Cluster.Nodes {
 		watches = append(watches, n.Cluster.Watch(node, powerfs.Trap{Reads: true}))
 	}
 	traffic.Sleep(ctx, idlePeriod)
-	seen := periodicCalls{}
 	for _, w := range watches {
 		calls, _ := w.Close()
-		for _, c := range calls {
-			shape := shapeOf(c)
-			seen[shape] = append(seen[shape], c.Bytes)
-		}
+		byNode = append(byNode, calls)
 	}
-	return seen
+	return byNode
 }
 
 // watch adds a watch of one node to a fault. Unless the fault is in a recovery, the watch ignores the background work.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
@@ -21,4 +22,13 @@ func TestOnlyPeriodicCallsAreIgnored(t *testing.T) {
 	}
 	require.Equal(t, []powerfs.Call{record, sync}, counted)
 	require.False(t, idle.filter(powerfs.Selector{Kind: powerfs.Fsync, Pattern: "*.wal"})(sync), "a script may name a periodic call")
+}
+
+func TestWorkThatMovesFromTopicToTopicIsNotPeriodic(t *testing.T) {
+	topic := adapter.TopicPrefix
+	found := findPeriodic(func() [][]powerfs.Call {
+		topic += "a"
+		return [][]powerfs.Call{{{Kind: powerfs.Write, Path: "alive"}, {Kind: powerfs.Write, Path: topic + "/state"}}}
+	})
+	require.Equal(t, []string{"write alive"}, found.names())
 }
