@@ -92,11 +92,11 @@ func printProbeHelp(cmd *cobra.Command, _ []string) {
 	fmt.Fprintf(out, "Test the purge of %s. Begin with:\n  %s %s %s\n", t.broker, cmd.CommandPath(), t.name, t.example)
 	for _, group := range probeFlagGroups {
 		fmt.Fprintf(out, "\n%s:\n%s", group.title, flagUsages(cmd, t.name, group.flags))
+		if t.login != "" && slices.Contains(group.flags, "addr") {
+			fmt.Fprintf(out, "  Login for --addr: %s.\n", t.login)
+		}
 	}
 	fmt.Fprintf(out, "\nSettings for --set:\n%s", settingsHelp(t.name))
-	if t.login != "" {
-		fmt.Fprintf(out, "\nLogin for --addr: %s.\n", t.login)
-	}
 }
 
 // flagUsages describes those of the named flags that concern a target.
