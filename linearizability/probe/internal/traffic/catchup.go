@@ -58,7 +58,7 @@ func (s *settling) beginPeriod(ctx context.Context, w *wait, last message) error
 
 // markSettled records the start of a settled period, which follows the wait w.
 func (s *settling) markSettled(w *wait) {
-	if w.expired && !s.violated {
+	if w.expired && !w.shortened && !s.violated {
 		s.overdue++
 	}
 	s.settled = true

@@ -54,7 +54,11 @@ func (s *StuckCounters) awaitLag(ctx context.Context, w *wait, patience time.Dur
 			s.endedLate(lag)
 		}
 		holdsUp = w.quietFor() > patience
-		return ok || holdsUp && s.has(lag), err
+		if !ok && holdsUp && s.has(lag) {
+			w.expired, w.shortened = true, true // the reads that follow must be those of a replay, which waits in full
+			return true, err
+		}
+		return ok, err
 	})
 	if w.expired && holdsUp {
 		s.outlasted(lag)

@@ -15,6 +15,7 @@ func TestLagIsStuckOnlyIfItHasNeverEndedLate(t *testing.T) {
 			begin := time.Now()
 			w := &wait{limit: limit, deadline: begin.Add(limit), wasQuiet: true}
 			require.NoError(t, stuck.awaitLag(t.Context(), w, time.Second, func() (bool, error) { return time.Since(begin) >= lag, nil }))
+			require.Equal(t, lag > limit, w.expired)
 			return time.Since(begin)
 		}
 		var stuck, slow StuckCounters

@@ -28,9 +28,10 @@ type Neighbours interface {
 //
 // A broker that serves other scripts may only be slow, so it gets the whole limit once they are quiet.
 type wait struct {
-	limit    time.Duration
-	deadline time.Time
-	expired  bool // the deadline passed before a condition held
+	limit     time.Duration
+	deadline  time.Time
+	expired   bool // the deadline passed before a condition held
+	shortened bool // it has expired before its deadline
 
 	neighbours Neighbours // nil if the script has the broker to itself
 	wasQuiet   bool
