@@ -21,6 +21,7 @@ const (
 	violates   = "violates " // followed by the property
 	otherCount = "changes only the number of states"
 	unbounded  = "exceeds the limit on states"
+	vacuous    = "leaves a sample without the steps that it must check"
 )
 
 // maxGrowth limits the states of a mutated model, as a multiple of the manifest's count. A counter that
@@ -66,6 +67,8 @@ func checkProperties(ctx context.Context, w *workspace, m models.Model) (string,
 	case r == nil || ctx.Err() != nil:
 	case r.Verdict == tlc.Fail:
 		return violates + r.Property, nil
+	case r.Verdict == tlc.Pass && o.Verdict == tlc.Undecided:
+		return vacuous, nil
 	case r.Verdict == tlc.Pass && r.Distinct == recorded:
 		return "", nil
 	case r.Verdict == tlc.Pass:
@@ -113,7 +116,7 @@ func (a *Asker) findViolation(ctx context.Context, w *workspace, checks []check,
 	if harmless {
 		checks = checks[:min(1, len(checks))]
 	}
-	strength := []string{"", otherCount, unbounded, unevaluable}
+	strength := []string{"", otherCount, unbounded, vacuous, unevaluable}
 	best := finding{mutation: g}
 	for _, c := range checks {
 		result, err := a.resultOf(ctx, w, &c, &g)

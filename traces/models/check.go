@@ -161,10 +161,10 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	switch dirs, root := searchPath(o.Dir, m.Module); {
 	case verdict == tlc.Fail && res.Property == tlc.Assumption:
 		problem = describeAssumption(dirs, res.Reason)
-	case verdict == tlc.Pass && sample != nil && sample.Actions != nil && sample.Ops == 0:
-		verdict, problem = tlc.Undecided, "no behaviour added an op to the log, so the sample shows nothing"
-	case verdict == tlc.Pass && sample != nil && sample.Actions != nil && sample.begun < sample.Behaviours:
-		verdict, problem = tlc.Undecided, fmt.Sprintf("only %d of %d behaviours took a step; StepChecked must be the first CONSTRAINT", sample.begun, sample.Behaviours)
+	case verdict == tlc.Pass && sample != nil:
+		if problem = sample.shortfall(m); problem != "" {
+			verdict = tlc.Undecided
+		}
 	case evaluationFailed(res):
 		problem = describeEvaluation(dirs, root, res)
 	}

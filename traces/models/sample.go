@@ -42,7 +42,7 @@ func (s *Sample) String() string {
 	}{
 		{"purges", s.Actions["PurgeComplete"] + s.Actions["PurgeLocally"]},
 		{"crashes", s.Actions["ProcessCrash"] + s.Actions["PowerLoss"]},
-		{"installs", s.Actions["CommitInstall"]},
+		{"installs", s.installs()},
 	} {
 		if events.count > 0 {
 			text += fmt.Sprintf(", %d %s", events.count, events.name)
@@ -50,6 +50,24 @@ func (s *Sample) String() string {
 	}
 	return text
 }
+
+// shortfall returns the reason why the sample cannot support a pass of model m, or "". A specification
+// that takes no steps violates no safety property.
+func (s *Sample) shortfall(m Model) string {
+	switch {
+	case s.Actions == nil:
+		return ""
+	case s.begun < s.Behaviours:
+		return fmt.Sprintf("only %d of %d behaviours took a step; StepChecked must be the first CONSTRAINT", s.begun, s.Behaviours)
+	case 2*s.Ops < s.Behaviours:
+		return fmt.Sprintf("most behaviours added no op to the log (%d ops in %d behaviours), so the sample shows too little", s.Ops, s.Behaviours)
+	case m.About("transfer") && s.installs() == 0:
+		return "no behaviour installed a snapshot, so the sample shows nothing about state transfer"
+	}
+	return ""
+}
+
+func (s *Sample) installs() int { return s.Actions["CommitInstall"] }
 
 // counting makes a model that uses MCWeights print each step that it takes.
 var counting = extension{

@@ -86,7 +86,22 @@ func TestSampleWithoutOpsIsUndecided(t *testing.T) {
 	m.Count = 2
 	o := checkOne(t.Context(), findTLC(t), m, Options{Dir: specDir})
 	require.Equal(t, tlc.Undecided, o.Verdict)
-	require.Contains(t, o.Problem, "no behaviour added an op")
+	require.Contains(t, o.Problem, "added no op to the log (0 ops in 2 behaviours)")
+}
+
+// An action that has lost its effect violates no safety property.
+func TestSampleWithoutProgressIsUndecided(t *testing.T) {
+	suite.Integration(t)
+	for _, c := range []struct{ model, file, effect, noEffect, problem string }{
+		{"random-ordered-transfer", "Transfer.tla", "[NoStage EXCEPT !.n = n]", "stage", "no behaviour installed a snapshot"},
+		{"random-reset-record", "ResetRecord.tla", "log' = Append(log, o)", "log' = log", "most behaviours added no op"},
+	} {
+		m := modelNamed(t, c.model)
+		m.Count /= 5
+		o := checkOne(t.Context(), findTLC(t), m, Options{Dir: editedSpec(t, c.file, c.effect, c.noEffect)})
+		require.Equal(t, tlc.Undecided, o.Verdict, c.model)
+		require.Contains(t, o.Problem, c.problem)
+	}
 }
 
 // A constraint that hides a step from StepChecked ends the sample, which must not count as a pass.
