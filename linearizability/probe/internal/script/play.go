@@ -131,6 +131,9 @@ type play struct {
 	player *traffic.Player
 	played []Played
 	fault  *Step // the step of the active fault, or nil
+	// readDuring is the fault that was active at the latest read. For the rest of that fault, a consumer's
+	// request waits until the consumers have leaders.
+	readDuring *Step
 
 	mu     sync.Mutex
 	stored map[op.Payload]stored
@@ -260,6 +263,7 @@ func (p *play) control(ctx context.Context, step int) error {
 			_ = p.player.TryRead(ctx, 0) // the history records it
 			return nil
 		}
+		p.readDuring = p.fault
 		return p.Await(ctx, p.player.Read)
 	case Close:
 		p.player.CloseConnection()

@@ -65,6 +65,11 @@ func (p *play) awaitMajority(ctx context.Context) error {
 
 // prepare waits for what a request needs besides the leader of the topic.
 func (p *play) prepare(ctx context.Context, s *Step) error {
+	if p.readDuring != nil && p.readDuring == p.fault && s.Ask.Key != "" {
+		if err := p.Await(ctx, p.player.AwaitLeaders); err != nil {
+			return err
+		}
+	}
 	switch s.Verb {
 	case operation.CreateConsumer, operation.DeleteConsumer, operation.CreateTopic, operation.RecreateTopic:
 		if p.Nodes > 1 && p.fault != nil && p.fault.stopsOne() {

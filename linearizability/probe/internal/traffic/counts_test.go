@@ -42,7 +42,7 @@ func (b *lateCounter) Do(_ context.Context, o *operation.Op) (operation.Answer, 
 	return operation.Answer{Count: &count}, nil
 }
 
-func lateTraffic(b *lateCounter, o Options) *Traffic {
+func lateTraffic(b adapter.Broker, o Options) *Traffic {
 	profile := &adapter.Profile{Semantics: "nats", Features: []operation.Feature{operation.FeatureCount}}
 	o.Clients, o.Timeout, o.SettleTimeout, o.Contract = 1, time.Second, 10*time.Second, new(profile.Contract())
 	return New(b, profile, NewRecorder(io.Discard, strings.NewReplacer()), o)

@@ -223,10 +223,7 @@ func (p *Player) unsettle() {
 // retry calls f on the first client until it succeeds or ctx is done.
 func (p *Player) retry(ctx context.Context, f func() error) error {
 	return p.clients[0].retry(ctx, ctx, false, func() error {
-		err := p.checkLeaders(ctx)
-		if err == nil {
-			err = f()
-		}
+		err := f()
 		if err != nil {
 			p.unsettle()
 		}
@@ -234,9 +231,19 @@ func (p *Player) retry(ctx context.Context, f func() error) error {
 	})
 }
 
-// retryHealed is retry for a time at which no fault is active.
+// retryWithLeaders is like retry, but calls f only when the topic and its consumers have leaders.
+func (p *Player) retryWithLeaders(ctx context.Context, f func() error) error {
+	return p.retry(ctx, func() error {
+		if err := p.checkLeaders(ctx); err != nil {
+			return err
+		}
+		return f()
+	})
+}
+
+// retryHealed is retryWithLeaders for a time at which no fault is active.
 func (p *Player) retryHealed(ctx context.Context, f func() error) error {
-	return p.retry(ctx, p.period.orDisagreement(ctx, f))
+	return p.retryWithLeaders(ctx, p.period.orDisagreement(ctx, f))
 }
 
 // Recover waits until the broker answers after a fault, by retrying a read of its log and consumer
@@ -289,6 +296,7 @@ func (p *Player) catchUp(ctx context.Context, needsMessage bool) error {
 }
 
 // Read reads the log and the consumer offsets in every way that the broker offers, and changes nothing.
+// It does not wait for the consumers' elections, so the next removal can meet a consumer without a leader.
 func (p *Player) Read(ctx context.Context) error {
 	return p.retry(ctx, func() error {
 		err := p.settleIfQuiet(ctx)

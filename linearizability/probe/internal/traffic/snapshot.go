@@ -51,13 +51,18 @@ func (p *Player) checkLeaders(ctx context.Context) error {
 	return err
 }
 
+// AwaitLeaders waits until the topic and its consumers have leaders among the running nodes, if the broker can tell.
+func (p *Player) AwaitLeaders(ctx context.Context) error {
+	return p.retryWithLeaders(ctx, func() error { return nil })
+}
+
 // AwaitMetadata waits until the broker can create and delete topics and consumers, if it can tell.
 func (p *Player) AwaitMetadata(ctx context.Context) error {
 	b, ok := p.broker.(adapter.MetadataLeading)
 	if !ok {
 		return nil
 	}
-	return p.retry(ctx, func() error {
+	return p.retryWithLeaders(ctx, func() error {
 		ctx, cancel := context.WithTimeout(ctx, leadersTimeout)
 		defer cancel()
 		return b.CheckMetadata(ctx)
