@@ -37,15 +37,14 @@ func plantersFor(target string) map[string]planter {
 	return planters
 }
 
-// TestPlantedViolations records a passing probe under faults, and requires the checker to
+// TestPlantedViolations records a passing history under faults, and requires the checker to
 // reject it after each of many edits.
 func TestPlantedViolations(t *testing.T) {
-	suite.Nightly(t) // the broker must meet none of its own races
+	suite.Nightly(t) // no write of the broker may meet one of its own races
 	for _, name := range []string{"nats", "nats:3", "kafka", "kafka:3"} {
 		t.Run(name, func(t *testing.T) {
 			suite.E2E(t, name)
-			r := passingProbe(t, name)
-			history := readFile(t, r.Out, HistoryFile)
+			r, history := passingHistory(t, name)
 			check := func(t *testing.T, edited *recording) verdict.Result {
 				report, err := contract.Check(t.Context(), bytes.NewReader(edited.encode(t)), r.Semantics, r.Allow...)
 				require.NoError(t, err)
@@ -70,10 +69,10 @@ func TestPlantedViolations(t *testing.T) {
 	}
 }
 
-// passingProbe returns a passing probe in whose history violations can be planted. It tries a few
-// seeds, because the brokers have bugs under these faults, and because a purge whose outcome stays
+// passingHistory returns a probe, and a passing history of it in which violations can be planted. It tries a few
+// seeds, because the brokers' writes have bugs under these faults, and because a purge whose outcome stays
 // unknown leaves few places where an edit is certainly a violation.
-func passingProbe(t *testing.T, name string) *Result {
+func passingHistory(t *testing.T, name string) (*Result, []byte) {
 	o := brokerOptions(t, name)
 	o.Clients, o.Rate, o.Duration, o.SettleInterval = 4, 60, 30*time.Second, 250*time.Millisecond
 	o.Faults, o.FaultInterval = []string{"kill-one", "pause", "restart"}, 500*time.Millisecond
@@ -89,16 +88,45 @@ func passingProbe(t *testing.T, name string) *Result {
 	for o.Seed = 1; ; o.Seed++ {
 		r := mustRun(t, o)
 		t.Logf("seed %d: %s %s; %+v; faults %v", o.Seed, r.Verdict, r.Reason, r.Counts, r.Effective())
-		usable := r.Verdict == verdict.Pass
+		history, usable := withoutStaleReads(t, r)
 		for _, plant := range plantersFor(o.Target) {
-			usable = usable && len(plant(parseRecording(t, readFile(t, r.Out, HistoryFile)))) >= plantings
+			usable = usable && len(plant(parseRecording(t, history))) >= plantings
 		}
 		if usable {
-			return r
+			return r, history
 		}
 		keep(t, readFile(t, r.Out, HistoryFile), name+"-seed-"+strconv.Itoa(int(o.Seed)))
 		require.Less(t, o.Seed, uint64(5), "no probe passed with enough sites")
 	}
+}
+
+// withoutStaleReads returns a probe's history, and whether it passes. From that of a Kafka cluster it first removes
+// the reads that the checker rejects, up to one operation in a hundred. A paused leader and a new coordinator both
+// answer from old state (docs/bugs/README.md), and on a busy machine nearly every probe meets one of them.
+func withoutStaleReads(t *testing.T, r *Result) (history []byte, passes bool) {
+	history = readFile(t, r.Out, HistoryFile)
+	if r.Verdict != verdict.Fail || r.Target != "kafka" || r.Nodes == 1 {
+		return history, r.Verdict == verdict.Pass
+	}
+	for range r.Operations / 100 {
+		report, err := contract.Check(t.Context(), bytes.NewReader(history), r.Semantics, r.Allow...)
+		require.NoError(t, err)
+		line := report.Partitions[0].Line
+		if line == 0 {
+			return history, report.Total.Verdict == verdict.Pass
+		}
+		edited := parseRecording(t, history)
+		reads := edited.where(func(o *recordedOp) bool {
+			return o.call == edited.events[line-1] && (o.is("poll") || o.is("list-offsets") || o.is("get-bookmark"))
+		})
+		if len(reads) == 0 {
+			break
+		}
+		t.Logf("removing the %s at time %d: %s", reads[0].call.F, reads[0].call.Time, report.Total.Reason)
+		reads[0].call.Type, reads[0].reply.Type = "", ""
+		history = edited.encode(t)
+	}
+	return history, false
 }
 
 // stored is an acknowledged message.
