@@ -2,6 +2,7 @@ package storage_test
 
 import (
 	"archive/zip"
+	"context"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -169,9 +170,13 @@ func TestWriteRelease(t *testing.T) {
 			stop(syscall.SIGTERM)
 			stop = s.run(program, same)
 			s.useSessions(&clients)
-			if !r.sealed {
+			switch {
+			case !r.sealed:
 				stop(syscall.SIGKILL) // the sessions are only in the journals
-			} else {
+			case *releaseBinary == "":
+				stop(syscall.SIGTERM)
+				s.requireRefusalOfEmptyDatabases(program, r.engine)
+			default:
 				stop(syscall.SIGTERM)
 				stop = s.run(program, func(int) []string { return newBackend(t, r.engine).args() })
 				s.awaitSeal()
@@ -220,6 +225,18 @@ func (s *site) useSessions(clients *issued) {
 	for _, name := range []string{"ordered", "again", "second"} {
 		clients.Sessions[name] = s.ok(on(name, "register"), ``).Session
 		s.ok(on(name, "append"), sessionAppend, clients.Sessions[name], 1)
+	}
+}
+
+// requireRefusalOfEmptyDatabases checks that the current program does not start where the release sealed its partitions.
+func (s *site) requireRefusalOfEmptyDatabases(program string, engine storagetest.Engine) {
+	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	defer cancel()
+	for _, n := range s.Nodes {
+		out, err := exec.CommandContext(ctx, program, slices.Concat(n.Args, newBackend(s.t, engine).args())...).CombinedOutput()
+		require.Error(s.t, err)
+		require.NoError(s.t, ctx.Err())
+		require.Contains(s.t, string(out), "the store has no stamp of this node")
 	}
 }
 
