@@ -86,7 +86,10 @@ func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Vi
 		if !ok || !alsoOK {
 			continue
 		}
-		if f.Ops = citing(f.Ops, purge); v.Ops[purge].Outcome != operation.Answered || read != last || f.Class != after[0].Class {
+		switch f.Ops = citing(f.Ops, purge); {
+		case after[0].Class != "" && v.Ops[decisive(&after[0])].Call > v.Ops[read].Return:
+			f.Class = after[0].Class // the purge explains the read, and only a later reply contradicts it
+		case v.Ops[purge].Outcome != operation.Answered || read != last || f.Class != after[0].Class:
 			f.Class = before[0].Class
 		}
 		f.Note = fmt.Sprintf("if the %s had not taken effect, %s; if it had, %s", v.Ops[purge].F, without, afterwards)
