@@ -183,7 +183,6 @@ func TestFoundAgain(t *testing.T) {
 
 	holds := model("defect-marker-no-dirsync")
 	t.Run("a model that holds has no counterexample", func(t *testing.T) {
-		suite.Nightly(t)
 		holds.Cfg = "MCOrderedLocalDemo.cfg"
 		_, _, err := behaviours.Counterexample(context.Background(), tool, specDir, holds)
 		var none *behaviours.HoldsError

@@ -2,6 +2,7 @@ package fault
 
 import (
 	"regexp"
+	"strings"
 
 	"purgelab/linearizability/probe/internal/adapter"
 )
@@ -17,4 +18,16 @@ var wildcards = regexp.MustCompile(`\*(?:[-_]?\*)+`)
 // Pattern returns a pattern that matches a path in other runs too.
 func Pattern(path string) string {
 	return unwritable.ReplaceAllString(wildcards.ReplaceAllString(variable.ReplaceAllString(path, "*"), "*"), "?")
+}
+
+var consumerName = regexp.MustCompile(`(?:` + strings.Join(adapter.Keys, "|") + `)\b`)
+
+// PatternWithConsumers is like Pattern, but keeps the names of the probe's consumers, which are the same in every
+// run. A broker may write its consumers' files concurrently, so the third such call can be any consumer's.
+func PatternWithConsumers(path string) string {
+	name := consumerName.FindStringIndex(path)
+	if name == nil {
+		return Pattern(path)
+	}
+	return Pattern(path[:name[0]]) + path[name[0]:name[1]] + PatternWithConsumers(path[name[1]:])
 }

@@ -129,7 +129,7 @@ func checkPattern(pattern string) error {
 // in another run too, which has another topic and other numbers in its paths.
 func Selectors(calls []powerfs.Call, topic string) (selectors []powerfs.Selector) {
 	for i, c := range calls {
-		s := powerfs.Selector{Kind: c.Kind, Pattern: fault.Pattern(strings.ReplaceAll(c.Path, topic, "*"))}
+		s := powerfs.Selector{Kind: c.Kind, Pattern: fault.PatternWithConsumers(strings.ReplaceAll(c.Path, topic, "*"))}
 		for _, earlier := range calls[:i+1] {
 			if s.Matches(earlier) {
 				s.Nth++

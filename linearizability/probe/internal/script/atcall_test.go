@@ -60,3 +60,12 @@ func TestSelectorsSurviveOtherNames(t *testing.T) {
 		{Kind: "unlink", Pattern: "*.*-delete/a?b??", Nth: 1}, {Kind: "unlink", Pattern: "*/meta", Nth: 1},
 	}, Selectors(calls, "t-x7"))
 }
+
+func TestSelectorOfAConsumersCallDoesNotDependOnOtherConsumers(t *testing.T) {
+	first := powerfs.Call{Kind: powerfs.Rename, Path: "topic/7/consumer-1/12.tmp"}
+	second := powerfs.Call{Kind: powerfs.Rename, Path: "topic/7/consumer-2/13.tmp"}
+	want := powerfs.Selector{Kind: powerfs.Rename, Pattern: "*/*/consumer-1/*.tmp", Nth: 1}
+	require.Equal(t, want, Selectors([]powerfs.Call{first, second}, "topic")[0])
+	require.Equal(t, want, Selectors([]powerfs.Call{second, first}, "topic")[1])
+	require.Equal(t, "consumer-*", Selectors([]powerfs.Call{{Path: "consumer-1234"}}, "topic")[0].Pattern)
+}

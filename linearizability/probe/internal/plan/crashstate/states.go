@@ -46,7 +46,7 @@ func newRecording(s *site, run *Run) *recording {
 // around describes the place before call i by that call and its predecessor, without their numbers.
 func (r *recording) around(i int) (text string) {
 	for _, call := range r.calls[max(i-1, 0):min(i+1, len(r.calls))] {
-		text += fmt.Sprint(call.Kind, " ", call.Pattern, "; ")
+		text += fmt.Sprint(call.Kind, " ", fault.Pattern(call.Pattern), "; ")
 	}
 	return text
 }
@@ -206,7 +206,7 @@ func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 	for i, s := range states {
 		steps := s.steps(t.site, crash)
 		s.key = (&script.Script{Steps: steps}).Key()
-		n := p.novelty(t.site, own, r.around(s.place), s.lines == r.past.Lines(r.To), s.Rule, s.Change.Kind, s.Change.Pattern)
+		n := p.novelty(t.site, own, r.around(s.place), s.lines == r.past.Lines(r.To), s.Rule, s.Change.Kind, fault.Pattern(s.Change.Pattern))
 		if first, known := earlier[s.key]; known {
 			n = first
 		} else if t.variant == "" && (s.place == len(r.calls) && s.Rule <= powerfs.KeepNone || i == 0) {
