@@ -68,7 +68,8 @@ Bootable == InPlace \/ ghost_top \in Directories(disk)
 Exact ==
     MayWrite =>
         /\ HoldsExactly(mem, Using.segs, ghost_hist[mem.applied + 1])
-        /\ Using.bmsSynced \in Covered(Using.bms, Using.ckpt.applied) .. Len(Using.bms)
+        /\ Using.bmsSynced \in 0 .. Len(Using.bms)
+        /\ \A j \in DOMAIN Using.bms : Using.bms[j].op <= Using.ckpt.applied => j <= Using.bmsSynced
 
 (* The steps with which a running replica catches up. *)
 CatchUp ==
