@@ -20,6 +20,8 @@ type broker struct {
 	getsByTime atomic.Bool
 	// lowered is set while the stream may still have the limit that lowerLimit gave it.
 	lowered atomic.Bool
+	// lowerings counts the calls of lowerLimit, each after it has set lowered.
+	lowerings atomic.Int64
 	// duplicateWindow is that setting of the stream, and firstSent holds the time of the first append with each identity.
 	duplicateWindow atomic.Int64
 	firstSent       sync.Map

@@ -55,6 +55,7 @@ func (b *broker) limitedConfig(messages uint32) map[string]any {
 // lowerLimit removes all but the newest messages, by limiting the stream to their number for a moment.
 func (c *client) lowerLimit(ctx context.Context, keep uint32) error {
 	c.broker.lowered.Store(true)
+	c.broker.lowerings.Add(1)
 	if _, err := c.api(ctx, "STREAM.UPDATE."+c.stream, c.broker.limitedConfig(keep)); err != nil {
 		return err
 	}
