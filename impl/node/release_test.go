@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -200,8 +201,11 @@ func TestReadersTellNewerFormatsFromCorruption(t *testing.T) {
 	}
 }
 
-func TestAppendLimits(t *testing.T) {
-	config := replica.Config{Cluster: 7, ElectionTicks: 300} // the largest append is slow on a busy machine
+// The test's clock stands still while a replica works, so the largest append outlasts no election timeout.
+func TestAppendLimits(t *testing.T) { synctest.Test(t, testAppendLimits) }
+
+func testAppendLimits(t *testing.T) {
+	config := replica.Config{Cluster: 7, ElectionTicks: 300}
 	p, err := node.OpenPartition(node.Options{Root: t.TempDir(), Replica: config}, 3)
 	require.NoError(t, err)
 	defer p.Close()
