@@ -1,0 +1,11 @@
+<!-- The jars that KafkaAdapter.java needs. -->
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>purgelab</groupId>
+  <artifactId>kafka-vector-adapter</artifactId>
+  <version>1</version>
+  <dependencies>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>4.4.0</version></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>
+  </dependencies>
+</project>

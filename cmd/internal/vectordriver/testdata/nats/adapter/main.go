@@ -1,0 +1,124 @@
+// Command adapter connects NATS's file store to the delete-records vectors. Build it with ../build.sh:
+//
+//	build.sh out
+//	purgelab vectors run DIR --suite delete-records --waive atomic-removal -- out/nats-adapter
+//
+// It injects crashes and I/O errors at each call that changes a file. Consumers, snapshots and the
+// deletion of a stream belong to layers above the store, and are left out.
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"os"
+
+	"github.com/nats-io/nats-server/v2/faultos"
+)
+
+type request struct {
+	Do    string
+	From  uint64
+	Fault *faultos.Fault
+	Op    struct {
+		Kind     string
+		Messages []string
+		Offset   int64
+	}
+}
+
+type reply map[string]any
+
+func main() {
+	if err := run(); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run() error {
+	root, err := os.MkdirTemp("", "nats-vectors")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(root)
+
+	r := &replica{root: root}
+	requests, replies := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
+	for {
+		var req request
+		if err := requests.Decode(&req); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if err := replies.Encode(answer(r, req)); err != nil {
+			return err
+		}
+	}
+}
+
+// answer serves a request under its fault, and turns an error into a result.
+func answer(r *replica, req request) reply {
+	out := reply{"result": "ok"}
+	var err error
+	if call := faultos.Inject(req.Fault, func() { err = serve(r, req, out) }); call != "" {
+		out["reached"], out["call"] = true, call
+	}
+	switch {
+	case err == nil:
+	case errors.Is(err, errOutOfRange):
+		out["result"] = "invalid"
+	case r.needsRestart():
+		out["result"], out["why"] = "stopped", err.Error()
+	default:
+		out["result"], out["why"] = "error", err.Error()
+	}
+	return out
+}
+
+func serve(r *replica, req request, out reply) (err error) {
+	switch req.Do {
+	case "hello":
+		out["suites"] = []string{"delete-records"}
+		out["features"] = []string{"durable-appends", "crash-points", "io-errors"}
+	case "create":
+		err = r.create()
+	case "apply":
+		err = apply(r, req, out)
+	case "checkpoint":
+		err = r.store.RunTimers()
+	case "crash":
+		r.crash()
+	case "recover":
+		err = r.start()
+	case "view":
+		start, end := r.bounds()
+		view := reply{"start": start, "end": end}
+		view["messages"], err = r.read(start)
+		out["view"] = view
+	case "read":
+		out["messages"], err = r.read(req.From)
+	default:
+		err = fmt.Errorf("unknown request %q", req.Do)
+	}
+	return err
+}
+
+func apply(r *replica, req request, out reply) error {
+	switch req.Op.Kind {
+	case "append":
+		return r.append(req.Op.Messages)
+	case "noop":
+		return nil
+	case "deleteRecords":
+		if err := r.deleteRecords(req.Op.Offset); err != nil {
+			return err
+		}
+		out["start"], _ = r.bounds()
+		return nil
+	default:
+		return fmt.Errorf("unknown op %q", req.Op.Kind)
+	}
+}
