@@ -225,6 +225,7 @@ func isSlow(t *testing.T, args []string) bool {
 	require.NoError(t, cmd.ParseFlags(rest), "%v", args)
 	return slices.Contains([]string{
 		"demo", "sweep", "policies", "minimize", "teeth", "matrix", "spec check", "trace validate", "trace behaviours", "trace coverage",
+		"vectors generate", "vectors run",
 	}, subcommandPath(cmd))
 }
 

@@ -87,6 +87,7 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 		newScenarioCmd(),
 		newSpecCmd(),
 		newTraceCmd(),
+		newVectorsCmd(),
 	)
 	addGroup(root, "self-check", "Self-checks of purgelab:", newTeethCmd(), newDefectsCmd(), newPoliciesCmd(), newMatrixCmd())
 	addGroup(root, "setup", "Setup and help:", newToolsCmd(), newAdapterCmd(), newVersionCmd())

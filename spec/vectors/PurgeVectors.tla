@@ -1,6 +1,7 @@
 ---------------------------- MODULE PurgeVectors ----------------------------
 (* Test vectors for a purge that restarts offsets at 0. Every step consists of
-   actions of Purge. A batch is several of its appends. *)
+   actions of Purge. A batch is several of its appends, and a re-created
+   partition shows what a purged one does. *)
 EXTENDS Purge, Vectors
 
 ManyGens == 0 .. 60
@@ -11,7 +12,7 @@ Written(g, o) == \E m \in Messages : Gen(m) = g /\ Offset(m) = o
 
 Shown(v) == [generation |-> v.gen, start |-> 0, end |-> Len(v.msgs), messages |-> v.msgs, bookmark |-> v.bookmark]
 
-PurgeTo(g)     == Op("purge", 0, g, 0)
+PurgeTo(g)     == IF g \in Creations THEN Recreate(g) ELSE Op("purge", 0, g, 0)
 NextPurge      == PurgeTo(Now.generation + 1)
 DeleteBookmark == Op("deleteBookmark", 0, 0, 0)
 
@@ -21,9 +22,10 @@ LastPurged == CHOOSE g \in PurgedGens : \A h \in PurgedGens : h <= g
 LongLog  == 7
 Contents == Emptiness \o Bookmarked
 Length   == IF Now.end >= LongLog THEN ", long log" ELSE ""
+Purged   == Now.generation \notin Creations
 
 Moves ==
-    CommonMoves \cup
+    CommonMoves \cup LaterMoves(NextPurge, IF Purged THEN ", purged before" ELSE "") \cup
     {Move("purge", IF HasMessages THEN Length \o Bookmarked \o Volatility ELSE Emptiness, Apply(NextPurge)),
      \* After 9, the order of the numbers differs from that of their names.
      Move("purge and skip generations", "", Apply(PurgeTo(Max(Now.generation + 2, 9)))),
@@ -44,7 +46,7 @@ Moves ==
         {Move("crash during a retry", "", Interrupt(PurgeTo(Now.generation)) \o Replay)})
     \cup When(Now.generation > 1, {Move("retry an older request", Emptiness, Apply(PurgeTo(Now.generation - 1)))})
 
-Class == <<Min(Now.generation, 2), Min(Now.end, LongLog), HasBookmark, Volatile, PurgedGens # {}>>
+Class == <<Min(Now.generation, 2), Min(Now.end, LongLog), HasBookmark, Volatile, PurgedGens # {}, Purged>>
 
 ------------------------------------------------------------------------------
 OpTasks(op) ==
@@ -52,10 +54,11 @@ OpTasks(op) ==
     CASE op.kind = "append"         -> Concat([i \in 1 .. op.count |-> Entry("append", 0, -1)])
       [] op.kind = "storeBookmark"  -> Entry("store", op.generation, op.offset)
       [] op.kind = "deleteBookmark" -> Entry("store", Now.generation, -1)
-      [] op.kind = "purge"          -> Entry("purge", op.generation, -1)
+      [] op.kind \in {"purge", "recreate"} -> Entry("purge", op.generation, -1)
 
 StepTasks(action) ==
     CASE action \in {"apply", "replay"} -> Task("CatchUp", 0)
+      [] action = "send"                -> <<>>
       [] action = "checkpoint"          -> Task("Checkpoint", 0)
       [] action = "recover"             -> Task("Boot", 0)
       [] action = "install"             -> Task("Install", 0) \o Task("Boot", 0)

@@ -9,8 +9,11 @@
    A suite's module turns each step into actions of a proved module. TLC runs it
    twice. Without plans, TLC takes every move in every class of states, and
    prints that graph. With plans, which are paths of the graph, it follows each
-   and prints what clients must see after every step. *)
-EXTENDS Integers, Sequences, TLC
+   and prints what clients must see after every step.
+
+   In version 1 of the files, a crash within a step is a step of its own. In
+   version 2 the driver injects such faults, and Outcomes says what may follow. *)
+EXTENDS FiniteSets, Integers, Outcomes, Sequences, TLC
 
 VARIABLES
     plan,      \* the index of the plan that is followed, or 0
@@ -21,10 +24,13 @@ VARIABLES
     clock,     \* the number of transitions since it began
     journal,   \* the committed ops
     views,     \* views[n + 1] is what clients see after op n
-    durable    \* no crash may undo the ops up to this one
+    marks      \* the last op that was checkpointed, that completed a removal, and that was acknowledged
 
-(* The generator replaces these. A plan is a sequence of names of moves. *)
+(* The generator replaces these. A plan is a sequence of names of moves, and
+   Faults(p)[i] is the number of faults that a driver injects into move i of plan p. *)
+Version      == 1
 Plans        == <<>>
+Faults(p)    == <<>>
 Emit(record) == TRUE
 
 Max(a, b) == IF a > b THEN a ELSE b
@@ -39,6 +45,10 @@ Concat(seqs) == IF seqs = <<>> THEN <<>> ELSE Head(seqs) \o Concat(Tail(seqs))
 Op(kind, n, g, o) == [kind |-> kind, count |-> n, generation |-> g, offset |-> o]
 Batch(n)          == Op("append", n, 0, 0)
 Store(g, o)       == Op("storeBookmark", 0, g, o)
+
+(* Here a re-creation counts as a new generation. Shipped numbers the two apart. *)
+Recreate(g) == Op("recreate", 0, g, 0)
+Creations   == {0} \cup {journal[i].generation : i \in {j \in DOMAIN journal : journal[j].kind = "recreate"}}
 
 (* Enough to fill several small segments, and to reach offsets of two digits. *)
 ManyBatches == <<Batch(3), Batch(2), Batch(4), Batch(3)>>
@@ -56,7 +66,7 @@ Snapshot(name, facts, missed) == Move("install after " \o name, facts, Step("ins
 Now         == views[Len(views)]
 HasMessages == Now.start < Now.end
 HasBookmark == Now.bookmark # -1
-Volatile    == durable < Len(journal)
+Volatile    == marks.removal < Len(journal)
 
 Emptiness  == IF HasMessages THEN "" ELSE ", empty log"
 Bookmarked == IF HasBookmark THEN ", with a bookmark" ELSE ""
@@ -76,6 +86,27 @@ CommonMoves ==
         {Move("store the first offset", "", Apply(Store(Now.generation, Now.start))),
          Move("store the last offset", Bookmarked, Apply(Store(Now.generation, Now.end - 1)))})
 
+(* The moves that only version 2 has, where the op removal removes every message
+   after one more batch. The facts are empty unless this incarnation has had a
+   removal. *)
+LaterMoves(removal, facts) ==
+    LET Send == Apply(Batch(3)) \o Step("send", <<>>)
+        next == Recreate(Now.generation + 1) IN
+    When(Version > 1,
+        {Move("send two snapshots", "", Send \o Apply(removal) \o Send),
+         Move("install two snapshots", "", Step("install", <<Batch(3)>>) \o Step("install", <<removal, Batch(1)>>)),
+         Move("crash twice", Volatility, Restart \o Restart \o Replay),
+         Move("re-create", IF HasMessages THEN facts \o Bookmarked ELSE Emptiness, Apply(next)),
+         Move("crash before a re-creation", "", Step("crash", <<next>>) \o Step("recover", <<>>) \o Replay),
+         Snapshot("a re-creation", facts, <<next, Batch(1)>>)}
+        \cup When(facts # "",
+            {Move("re-create between a checkpoint and an append", facts,
+                  Step("checkpoint", <<>>) \o Apply(next) \o Apply(Batch(1)))}))
+
+Contains(m, kind) == \E i \in DOMAIN m.steps : \E j \in DOMAIN m.steps[i].ops : m.steps[i].ops[j].kind = kind
+
+Supported(m) == Version = 1 \/ \A i \in DOMAIN m.steps : m.steps[i].action \notin {"crashDuringApply", "crashDuringInstall"}
+
 (* The crashes around op, which removes messages. *)
 CrashMoves(name, op) ==
     {Move("crash before " \o name, "", Step("crash", <<op>>) \o Step("recover", <<>>) \o Replay),
@@ -84,6 +115,10 @@ CrashMoves(name, op) ==
      Move("install during " \o name, "", Interrupt(op) \o Step("install", <<Batch(3)>>)),
      Move("crash during an install", "",
           Step("crashDuringInstall", <<op, Batch(3)>>) \o Step("recover", <<>>) \o Replay)}
+    \cup When(Version > 1,
+        {Move("install directly after " \o name, "", Apply(op) \o Step("install", <<Batch(3)>>)),
+         Move("install after a crash before " \o name, "",
+              Step("crash", <<op>>) \o Step("recover", <<>>) \o Step("install", <<Batch(3)>>))})
 
 (* Replicas that show the same state can have different files. A case therefore
    begins with one of these histories, in which the move remove removes messages. *)
@@ -97,11 +132,14 @@ Openings(remove) == <<
 
 (* A step can leave damage that no client sees yet, such as a stale file. Each
    situation is therefore followed by each of these sequences of moves. A move
-   that is not possible is left out. *)
+   that is not possible is left out. The quick run has the first two. *)
 Endings(remove) ==
     LET late == <<"retry an older request", "retry", "store a removed offset">> IN
-    << <<"crash", "append a message", "checkpoint", "crash", "retry">>,
-       <<"checkpoint", "crash", "crash", "append a batch">> \o late,
+    << <<"crash", "append a message", "checkpoint", "crash", "retry">> >>
+    \o (IF Version = 1 THEN <<>>
+        ELSE << <<"append a batch", "store the first offset", "checkpoint", "append a message", "store the last offset",
+                  "crash", "retry", remove, "append a message", "crash">> >>) \o
+    << <<"checkpoint", "crash", "crash", "append a batch">> \o late,
        <<"append a batch", "crash">> \o late \o <<"store the last offset", "checkpoint", "crash">>,
        <<"append many batches", "checkpoint", "crash", "retry", "install after an append">>,
        <<"install after an append", "crash">> \o late,
@@ -114,15 +152,15 @@ Due(name)       == todo # <<>> /\ todo[1].name = name
 Arg             == todo[1].arg
 
 Continue(tasks) == todo' = tasks /\ clock' = clock + 1 /\ UNCHANGED <<plan, script, taken, move>>
-Done            == Continue(Tail(todo)) /\ UNCHANGED <<journal, views, durable>>
-Again           == Continue(todo) /\ UNCHANGED <<journal, views, durable>>
+Done            == Continue(Tail(todo)) /\ UNCHANGED <<journal, views, marks>>
+Again           == Continue(todo) /\ UNCHANGED <<journal, views, marks>>
 
 VectorsInit(shown, first, remove) ==
     /\ \E all \in {Plans} : IF all = <<>> THEN plan = 0 /\ script = <<>> ELSE plan \in DOMAIN all /\ script = all[plan]
     /\ plan = 0 => Emit([openings |-> Openings(remove), endings |-> Endings(remove)])
-    /\ taken = 0 /\ clock = 0 /\ move = [name |-> "", situation |-> "", from |-> <<>>, simple |-> TRUE]
+    /\ taken = 0 /\ clock = 0 /\ move = [name |-> "", situation |-> "", from |-> <<>>, simple |-> TRUE, recreates |-> FALSE]
     /\ todo = first \o Task("report", Step("init", <<>>)[1])
-    /\ journal = <<>> /\ views = <<shown>> /\ durable = 0
+    /\ journal = <<>> /\ views = <<shown>> /\ marks = [checkpoint |-> 0, removal |-> 0, acked |-> 0]
 
 Choose(moves, class, OpTasks(_), StepTasks(_)) ==
     LET Commits(list) == Concat([i \in DOMAIN list |-> OpTasks(list[i]) \o Task("record", list[i])])
@@ -131,15 +169,16 @@ Choose(moves, class, OpTasks(_), StepTasks(_)) ==
     /\ plan > 0 => taken < Len(script)
     /\ \E m \in moves :
         /\ plan > 0 => m.name = script[taken + 1]
-        /\ move' = [name |-> m.name, situation |-> m.situation, from |-> class,
+        /\ Supported(m)
+        /\ move' = [name |-> m.name, situation |-> m.situation, from |-> class, recreates |-> Contains(m, "recreate"),
                     simple |-> Len(m.steps) = 1 /\ m.steps[1].action # "install"]
         /\ todo' = Concat([i \in DOMAIN m.steps |-> Tasks(m.steps[i])]) \o Task("finish", 0)
     /\ taken' = taken + 1 /\ clock' = 0
-    /\ UNCHANGED <<plan, script, journal, views, durable>>
+    /\ UNCHANGED <<plan, script, journal, views, marks>>
 
 (* The proved module has committed an op, after which clients see shown. *)
 Record(shown) ==
-    /\ Due("record") /\ Continue(Tail(todo)) /\ UNCHANGED durable
+    /\ Due("record") /\ Continue(Tail(todo)) /\ UNCHANGED marks
     /\ views' = Append(views, shown)
     /\ LET all == views'[Len(views')].messages IN
        journal' = Append(journal, Arg @@ [number   |-> Len(journal) + 1,
@@ -149,30 +188,64 @@ Record(shown) ==
 Removes(n) == views[n + 1].generation > views[n].generation \/ views[n + 1].start > views[n].start
 
 RECURSIVE LastRemoval(_)
-LastRemoval(n) == IF n = durable \/ Removes(n) THEN n ELSE LastRemoval(n - 1)
+LastRemoval(n) == IF n = marks.removal \/ Removes(n) THEN n ELSE LastRemoval(n - 1)
 
-DurableAfter(action) ==
-    CASE action \in {"checkpoint", "install"} -> Len(journal)
-      [] action \in {"apply", "replay"}       -> LastRemoval(Len(journal))
-      [] OTHER                                -> durable
+MarksAfter(action) ==
+    LET n == Len(journal) IN
+    CASE action \in {"checkpoint", "install"} -> [checkpoint |-> n, removal |-> n, acked |-> n]
+      [] action \in {"apply", "replay"}       -> [marks EXCEPT !.removal = LastRemoval(n), !.acked = n]
+      [] OTHER                                -> marks
 
-(* A recovery may keep or replay any number of the ops that were not durable. *)
+StepOps == SubSeq(journal, Len(journal) - Len(Arg.ops) + 1, Len(journal))
+
+(* VERSION 1. A recovery may keep or replay any number of the ops that were not durable. *)
 Allowed(action) ==
     LET From(n) == [i \in 1 .. Len(views) - n |-> views[n + i] @@ [applied |-> n + i - 1]] IN
     CASE action \in {"crash", "crashDuringApply", "crashDuringInstall"} -> <<>>
-      [] action = "recover" -> From(durable)
+      [] action = "recover" -> From(marks.removal)
       [] OTHER              -> From(Len(journal))
+
+StepOfVersion1 == [action |-> Arg.action, situation |-> move.situation, ops |-> StepOps, allowed |-> Allowed(Arg.action)]
+
+(* VERSION 2. Each incarnation of the partition counts its generations from 0. *)
+Shipped(op) ==
+    LET g       == IF op.kind \in {"append", "deleteBookmark"} THEN views[op.number + 1].generation ELSE op.generation
+        earlier == {c \in Creations : c <= g}
+        created == CHOOSE c \in earlier : \A d \in earlier : d <= c IN
+    [incarnation |-> Cardinality(earlier),
+     generation  |-> IF op.kind \in {"purge", "storeBookmark"} THEN g - created ELSE 0] @@ op
+
+Window(m, installing) ==
+    [views |-> [i \in m.checkpoint .. Len(journal) |-> views[i + 1]], journal |-> journal,
+     removal |-> m.removal, acked |-> m.acked, installing |-> installing]
+
+AfterCrash(installing) == Outcomes(Window(marks, installing))
+UpToDate               == Outcomes(Window(MarksAfter("checkpoint"), FALSE))
+
+Applies(kinds) == Arg.action = "apply" /\ Arg.ops[1].kind \in kinds
+OutOfRange     == Applies({"deleteRecords"}) /\ Arg.ops[1].offset \notin -1 .. Now.end
+
+Reply == IF OutOfRange THEN [result |-> "invalid", start |-> -1]
+         ELSE [result |-> "ok", start |-> IF Applies({"deleteRecords"}) THEN Now.start ELSE -1]
+
+StepOfVersion2 ==
+    LET action  == Arg.action
+        removal == Applies({"purge", "deleteRecords", "recreate"}) /\ ~OutOfRange
+        faults  == IF removal \/ action \in {"checkpoint", "install", "recover"} THEN Faults(plan)[taken] ELSE 0 IN
+    [action |-> action, situation |-> move.situation, ops |-> [i \in DOMAIN StepOps |-> Shipped(StepOps[i])],
+     reply |-> Reply, faults |-> faults,
+     outcomes    |-> IF action = "crash" THEN {} ELSE IF action = "recover" THEN AfterCrash(FALSE) ELSE UpToDate,
+     interrupted |-> IF faults = 0 \/ action = "recover" THEN {} ELSE AfterCrash(action = "install"),
+     retry       |-> IF faults > 0 /\ removal THEN <<Resend(Window(marks, FALSE), Len(journal), 0)>> ELSE <<>>]
 
 Report ==
     /\ Due("report") /\ Continue(Tail(todo)) /\ UNCHANGED <<journal, views>>
-    /\ durable' = DurableAfter(Arg.action)
-    /\ plan > 0 => Emit([plan |-> plan, move |-> taken, step |->
-           [action  |-> Arg.action, situation |-> move.situation, allowed |-> Allowed(Arg.action),
-            ops     |-> SubSeq(journal, Len(journal) - Len(Arg.ops) + 1, Len(journal))]])
+    /\ marks' = MarksAfter(Arg.action)
+    /\ plan > 0 => Emit([plan |-> plan, move |-> taken, step |-> IF Version = 1 THEN StepOfVersion1 ELSE StepOfVersion2])
 
 Finish(class) ==
     /\ Due("finish") /\ Done
-    /\ plan = 0 => Emit([edge |-> [from |-> ToString(move.from), to |-> ToString(class),
+    /\ plan = 0 => Emit([edge |-> [from |-> ToString(move.from), to |-> ToString(class), recreates |-> move.recreates,
                                    move |-> move.name, situation |-> move.situation, simple |-> move.simple]])
 
 (* TLC explores one state of each class. The class must therefore decide which
@@ -182,5 +255,5 @@ ViewBy(class) == IF plan > 0 THEN <<plan, taken, clock>> ELSE IF todo = <<>> THE
 (* Only the end of a plan may lack a successor. *)
 Ended ==
     /\ plan > 0 /\ todo = <<>> /\ taken = Len(script)
-    /\ UNCHANGED <<plan, script, taken, move, todo, clock, journal, views, durable>>
+    /\ UNCHANGED <<plan, script, taken, move, todo, clock, journal, views, marks>>
 ==============================================================================

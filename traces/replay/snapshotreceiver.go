@@ -91,6 +91,11 @@ func (d *driver) offer(x snapshotPoint, action observe.Action) error {
 		return err
 	}
 	d.reportOffer(m)
+	return d.announce(s, m, action)
+}
+
+// announce offers the replica the snapshot that sender s has under manifest m; see offer.
+func (d *driver) announce(s *transfer.Sender, m *transfer.Manifest, action observe.Action) error {
 	if err := d.heartbeat(); err != nil {
 		return err
 	}

@@ -14,16 +14,16 @@ import (
 	"purgelab/traces/vectors"
 )
 
-// Vector runs a test vector on a replica, once with process crashes and once with power losses, and
+// Vector runs a test vector of version 1 on a replica, once with process crashes and once with power losses, and
 // returns the first difference. The design is ordered for the purge suite, and advance for DeleteRecords.
 func Vector(c *vectors.Case, variants replica.Variants, defects defect.Set) (*Difference, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	design := replica.Ordered
-	if c.Suite == vectors.DeleteRecordsSuite {
-		design = replica.Advance
+	if c.Version > 1 {
+		return nil, errors.New("a case of version 2 needs 'purgelab vectors run --replica'")
 	}
+	design := vectorDesign(c.Suite)
 	random := rand.New(rand.NewPCG(uint64(len(c.Steps)), uint64(len(c.Description))))
 	for _, failure := range []host.Failure{host.ProcessCrash(), host.RandomPowerLoss(random)} {
 		d, err := newDriver(design, defects)
@@ -44,6 +44,13 @@ func Vector(c *vectors.Case, variants replica.Variants, defects defect.Set) (*Di
 		}
 	}
 	return nil, nil
+}
+
+func vectorDesign(suite string) replica.Design {
+	if suite == vectors.DeleteRecordsSuite {
+		return replica.Advance
+	}
+	return replica.Ordered
 }
 
 // A vectorRun takes a follower through the steps of a test vector.
@@ -141,6 +148,11 @@ func (r vectorRun) install() error {
 	if err := r.offer(snapshotPoint{Op: len(r.log)}, "StageManifest"); err != nil {
 		return err
 	}
+	return r.download()
+}
+
+// download completes the transfer of a snapshot that the replica has accepted.
+func (r vectorRun) download() error {
 	for r.incoming.asked != nil && r.incoming.asked.Offer != 0 {
 		if err := r.deliverChunk(); err != nil {
 			return err

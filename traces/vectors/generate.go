@@ -26,11 +26,28 @@ type Situation struct {
 	Count int    `json:"count"`
 }
 
-// Generate returns the named suite for the specification in the directory spec. The result depends on
-// nothing else. Generate fails unless the cases cover every situation and every pair.
+// Generate returns version 1 of the named suite; see Generator.
 func Generate(ctx context.Context, tool tlc.Tool, spec, name string) (*Suite, error) {
+	return Generator{Tool: tool, Spec: spec, Version: 1}.Generate(ctx, name)
+}
+
+// Generator generates suites from a specification.
+type Generator struct {
+	Tool    tlc.Tool
+	Spec    string // the directory of the specification
+	Version int    // 1 or 2
+	// Progress, if set, is called with the number of moves that TLC has followed, and their total.
+	Progress func(done, total int)
+}
+
+// Generate returns the named suite, which depends only on the specification and the version. It fails
+// unless the cases cover every situation and every pair.
+func (gen Generator) Generate(ctx context.Context, name string) (*Suite, error) {
+	if gen.Version != 1 && gen.Version != 2 {
+		return nil, fmt.Errorf("vectors: version %d: must be 1 or 2", gen.Version)
+	}
 	var g graph
-	err := runTLC(ctx, tool, spec, name, nil, func(line tlc.Value) {
+	err := gen.runTLC(ctx, name, nil, func(line tlc.Value) {
 		if e, ok := line.Field("edge"); ok {
 			g.add(edgeOf(e))
 		} else if endings, ok := line.Field("endings"); ok {
@@ -40,22 +57,36 @@ func Generate(ctx context.Context, tool tlc.Tool, spec, name string) (*Suite, er
 	if err != nil {
 		return nil, err
 	}
-	if len(g.out) == 0 || len(g.openings) == 0 || len(g.endings) == 0 || len(g.endings[0]) == 0 {
+	quickEndings := gen.Version
+	if len(g.out) == 0 || len(g.openings) == 0 || len(g.endings) < quickEndings || len(g.endings[0]) == 0 {
 		return nil, errors.New("vectors: the specification lacks moves, openings or endings")
 	}
 
-	plans := g.plans()
+	plans := g.plans(quickEndings)
+	done, total := 0, 0
+	for _, p := range plans {
+		total += len(p.path)
+	}
 	suite := &Suite{Cases: make([]Case, len(plans)), Endings: len(g.endings)}
-	met := make([][]string, len(plans)) // the situations of each case, according to TLC
-	err = runTLC(ctx, tool, spec, name, plans, func(line tlc.Value) {
+	met := make([][]string, len(plans))  // the situations of each case, according to TLC
+	journals := make([][]Op, len(plans)) // the ops of each case
+	err = gen.runTLC(ctx, name, plans, func(line tlc.Value) {
 		printed, ok := line.Field("step")
 		if !ok {
 			return
 		}
 		i, step := number(line, "plan")-1, stepOf(printed)
+		journals[i] = append(journals[i], step.Ops...)
+		if gen.Version > 1 {
+			addOutcomes(&step, printed, journals[i])
+		}
 		suite.Cases[i].Steps = append(suite.Cases[i].Steps, step)
 		if int(number(line, "move")) > len(met[i]) {
 			met[i] = append(met[i], step.Situation)
+			done++
+			if gen.Progress != nil {
+				gen.Progress(done, total)
+			}
 		}
 	})
 	if err != nil {
@@ -63,7 +94,7 @@ func Generate(ctx context.Context, tool tlc.Tool, spec, name string) (*Suite, er
 	}
 	for i, p := range plans {
 		c := &suite.Cases[i]
-		c.Suite, c.Description = name, p.description
+		c.Suite, c.Description, c.Version, c.Quick = name, p.description, gen.Version, gen.Version > 1 && p.quick
 		if !slices.EqualFunc(p.path, met[i], func(e edge, s string) bool { return e.situation == s }) {
 			return nil, fmt.Errorf("vectors: case %d left its plan, so Class omits a fact on which a situation depends: %q", i+1, met[i])
 		}

@@ -10,6 +10,7 @@ import (
 type edge struct {
 	from, to, move, situation string
 	simple                    bool // the move is one op or a checkpoint
+	recreates                 bool // the move deletes and re-creates the partition, or retries that
 }
 
 // A pair is two consecutive situations.
@@ -36,6 +37,23 @@ func (g *graph) add(e edge) {
 // find returns the position of a move among the edges that leave a class.
 func (g *graph) find(class, move string) (int, bool) {
 	return slices.BinarySearchFunc(g.out[class], move, func(e edge, move string) int { return strings.Compare(e.move, move) })
+}
+
+// withoutRecreation returns the part of the graph that a log reaches if it cannot be re-created.
+func (g *graph) withoutRecreation() *graph {
+	part := &graph{openings: g.openings, endings: g.endings}
+	for queue := []string{g.initial}; len(queue) > 0; queue = queue[1:] {
+		if _, visited := part.out[queue[0]]; visited {
+			continue
+		}
+		for _, e := range g.out[queue[0]] {
+			if !e.recreates {
+				part.add(e)
+				queue = append(queue, e.to)
+			}
+		}
+	}
+	return part
 }
 
 // situations returns all situations in sorted order, with the simple ones first.

@@ -2,41 +2,23 @@ package vectors
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strconv"
 )
 
-// Extension ends the name of a case's file.
+// Extension ends the name of a case's file. The files of version 2 are compressed, and add ".gz".
 const Extension = ".itf.json"
 
 // FileName returns the name of the file for the case with index i of a suite.
 func FileName(suite string, i int) string { return fmt.Sprintf("%s-%03d%s", suite, i+1, Extension) }
 
-// version changes when the meaning of a step or a field does.
-const version = "1"
-
-// Int is an integer, which ITF writes as {"#bigint": "7"}.
-type Int int
-
-// MarshalJSON implements json.Marshaler.
-func (n Int) MarshalJSON() ([]byte, error) { return fmt.Appendf(nil, `{"#bigint":"%d"}`, n), nil }
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (n *Int) UnmarshalJSON(data []byte) error {
-	var big struct {
-		Digits string `json:"#bigint"`
-	}
-	if json.Unmarshal(data, &big) == nil {
-		if i, err := strconv.ParseInt(big.Digits, 10, 32); err == nil {
-			*n = Int(i)
-			return nil
-		}
-	}
-	return fmt.Errorf(`expected a 32-bit integer such as {"#bigint": "7"}, found %.40q`, data)
-}
+// MaxFileBytes limits the text of a case, after decompression.
+const MaxFileBytes = 32 << 20
 
 // traceMeta has only strings, because the crate itf accepts no other values of unknown keys.
 type traceMeta struct {
@@ -44,9 +26,11 @@ type traceMeta struct {
 	Source      string `json:"source"`
 	Description string `json:"description"`
 	Suite       string `json:"suite"`
-	Version     string `json:"version"`
+	Version     string `json:"version"` // changes when the meaning of a step or a field does
+	Quick       string `json:"quick,omitempty"`
 }
 
+// state is a step as ITF stores it. The fields that its version lacks are nil.
 type state struct {
 	Meta struct {
 		Index     int    `json:"index"`
@@ -61,36 +45,111 @@ type state struct {
 			Value []Op   `json:"value"`
 		} `json:"ops"`
 	} `json:"mbt::nondetPicks"`
-	Allowed []View `json:"allowed"`
+	Allowed     []View    `json:"allowed,omitzero"`
+	Reply       *Reply    `json:"reply,omitzero"`
+	Faults      *Int      `json:"faults,omitzero"`
+	Resend      []Op      `json:"resend,omitzero"`
+	Retry       []Int     `json:"retry,omitzero"`
+	Outcomes    []Outcome `json:"outcomes,omitzero"`
+	Interrupted []Outcome `json:"interrupted,omitzero"`
 }
 
 // Write writes the case as an ITF trace, with one state per line.
 func (c *Case) Write(w io.Writer) error {
-	meta, err := json.Marshal(traceMeta{"ITF", modules[c.Suite] + ".tla", c.Description, c.Suite, version})
+	head := traceMeta{Format: "ITF", Source: modules[c.Suite] + ".tla", Description: c.Description, Suite: c.Suite, Version: "1"}
+	vars := `"allowed"`
+	if c.Version > 1 {
+		head.Version, head.Quick = strconv.Itoa(c.Version), strconv.FormatBool(c.Quick)
+		vars = `"reply","faults","resend","retry","outcomes","interrupted"`
+	}
+	meta, err := json.Marshal(head)
 	if err != nil {
 		return err
 	}
 	lines := make([][]byte, len(c.Steps))
 	for i, step := range c.Steps {
-		s := state{Action: step.Action, Allowed: step.Allowed}
+		s := state{Action: step.Action}
 		s.Meta.Index, s.Meta.Situation = i, step.Situation
-		s.Picks.Ops.Tag, s.Picks.Ops.Value = "Some", step.Ops
+		s.Picks.Ops.Tag, s.Picks.Ops.Value = "Some", orEmpty(step.Ops)
+		if c.Version > 1 {
+			s.Reply, s.Faults, s.Resend, s.Retry = &step.Reply, &step.Faults, orEmpty(step.Resend), orEmpty(step.Retry)
+			s.Outcomes, s.Interrupted = orEmpty(step.Outcomes), orEmpty(step.Interrupted)
+		} else {
+			s.Allowed = orEmpty(step.Allowed)
+		}
 		if lines[i], err = json.Marshal(s); err != nil {
 			return err
 		}
 	}
 	const layout = `{"#meta":%s,
-"vars":["mbt::actionTaken","mbt::nondetPicks","allowed"],
+"vars":["mbt::actionTaken","mbt::nondetPicks",%s],
 "states":[
 %s
 ]}
 `
-	_, err = fmt.Fprintf(w, layout, meta, bytes.Join(lines, []byte(",\n")))
+	_, err = fmt.Fprintf(w, layout, meta, vars, bytes.Join(lines, []byte(",\n")))
 	return err
 }
 
+// orEmpty replaces nil, because ITF has no null.
+func orEmpty[T any](list []T) []T {
+	if list == nil {
+		return []T{}
+	}
+	return list
+}
+
+// WriteCompressed writes the case as Write does, compressed with gzip.
+func (c *Case) WriteCompressed(w io.Writer) error {
+	compressor, err := gzip.NewWriterLevel(w, gzip.BestCompression)
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.Write(compressor), compressor.Close())
+}
+
+// ReadFile reads a case of either version from a file, which may be compressed with gzip. If wanted is not
+// nil, it sees the case without its steps, and ReadFile returns that unless wanted reports true.
+func ReadFile(name string, wanted func(*Case) bool) (*Case, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	data, err := readLimited(f)
+	if err == nil && bytes.HasPrefix(data, []byte("\x1f\x8b")) {
+		var text io.Reader
+		if text, err = gzip.NewReader(bytes.NewReader(data)); err == nil {
+			data, err = readLimited(text)
+		}
+	}
+	var c *Case
+	if err == nil {
+		c, err = parse(data, wanted)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return c, nil
+}
+
+var errTooLarge = fmt.Errorf("the case exceeds the limit of %d MiB", MaxFileBytes>>20)
+
+func readLimited(r io.Reader) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, MaxFileBytes+1))
+	if len(data) > MaxFileBytes {
+		return nil, errTooLarge
+	}
+	return data, err
+}
+
 // Parse reads the text of a case's file, and checks that a replica can take its steps.
-func Parse(data []byte) (*Case, error) {
+func Parse(data []byte) (*Case, error) { return parse(data, nil) }
+
+func parse(data []byte, wanted func(*Case) bool) (*Case, error) {
+	if len(data) > MaxFileBytes {
+		return nil, errTooLarge
+	}
 	var trace struct {
 		Meta   traceMeta         `json:"#meta"`
 		States []json.RawMessage `json:"states"`
@@ -98,19 +157,58 @@ func Parse(data []byte) (*Case, error) {
 	if err := json.Unmarshal(bytes.TrimPrefix(data, []byte("\ufeff")), &trace); err != nil {
 		return nil, fmt.Errorf("not an ITF trace: %w", err)
 	}
-	if modules[trace.Meta.Suite] == "" {
-		return nil, errors.New("not a test vector: #meta names no suite of 'purgelab trace behaviours --vectors'")
+	meta := trace.Meta
+	if modules[meta.Suite] == "" {
+		return nil, errors.New("not a test vector: #meta names no suite of 'purgelab vectors generate'")
 	}
-	if trace.Meta.Version != version {
-		return nil, fmt.Errorf("unsupported version %.40q: expected %q", trace.Meta.Version, version)
+	c := &Case{Suite: meta.Suite, Description: meta.Description, Version: 1, Quick: meta.Quick == "true"}
+	switch {
+	case meta.Version == "2" && meta.Quick != "true" && meta.Quick != "false":
+		return nil, errors.New(`#meta needs the field "quick", which is "true" or "false"`)
+	case meta.Version == "2":
+		c.Version = 2
+	case meta.Version != "1":
+		return nil, fmt.Errorf(`unsupported version %.40q: expected "1" or "2"`, meta.Version)
 	}
-	c := &Case{Suite: trace.Meta.Suite, Description: trace.Meta.Description}
+	if wanted != nil && !wanted(c) {
+		return c, nil
+	}
 	for i, raw := range trace.States {
-		var s state
-		if err := json.Unmarshal(raw, &s); err != nil {
+		step, err := parseStep(raw, c.Version)
+		if err != nil {
 			return nil, fmt.Errorf("step %d: %w", i, err)
 		}
-		c.Steps = append(c.Steps, Step{s.Action, s.Meta.Situation, s.Picks.Ops.Value, s.Allowed})
+		c.Steps = append(c.Steps, step)
 	}
 	return c, c.Validate()
+}
+
+func parseStep(raw []byte, version int) (Step, error) {
+	var s state
+	if err := json.Unmarshal(raw, &s); err != nil {
+		return Step{}, err
+	}
+	for _, f := range []struct {
+		name    string
+		missing bool
+	}{
+		{"mbt::nondetPicks.ops.value", s.Picks.Ops.Value == nil},
+		{"allowed", version == 1 && s.Allowed == nil},
+		{"reply", version > 1 && s.Reply == nil},
+		{"faults", version > 1 && s.Faults == nil},
+		{"resend", version > 1 && s.Resend == nil},
+		{"retry", version > 1 && s.Retry == nil},
+		{"outcomes", version > 1 && s.Outcomes == nil},
+		{"interrupted", version > 1 && s.Interrupted == nil},
+	} {
+		if f.missing {
+			return Step{}, fmt.Errorf("the field %q is missing", f.name)
+		}
+	}
+	step := Step{Action: s.Action, Situation: s.Meta.Situation, Ops: s.Picks.Ops.Value, Allowed: s.Allowed}
+	if version > 1 {
+		step.Reply, step.Faults, step.Resend, step.Retry = *s.Reply, *s.Faults, s.Resend, s.Retry
+		step.Outcomes, step.Interrupted = s.Outcomes, s.Interrupted
+	}
+	return step, nil
 }

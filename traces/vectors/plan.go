@@ -2,6 +2,7 @@ package vectors
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 )
@@ -10,27 +11,57 @@ import (
 type plan struct {
 	path        []edge
 	description string
+	quick       bool
+	faults      []int // the number of faults for each move of the path
+	ending      int   // the index of the ending
+	subject     int   // the position in the path of the situation that the case is about, or -1
 }
 
 // plans returns paths in which every situation is followed by every ending, and which together contain
 // every pair. A path consists of an opening, simple moves that lead to its situation, the ending, and its
-// share of the pairs. The paths of the first ending have no opening and no share, so that a simple bug
-// has a short failure.
-func (g *graph) plans() []plan {
-	p := planner{graph: g, missing: g.pairs(), random: rand.New(rand.NewPCG(1, 1))}
-	situations := g.situations()
-	for i, ending := range g.endings {
+// share of the pairs. The paths of the first quick endings have no share, so that a simple bug has a short
+// failure. The first of them has no opening either. The second has the first opening, which leaves durable
+// messages and a bookmark for a fault to damage.
+//
+// The paths that re-create the partition come last, so that a log that leaves them out loses no other
+// situation or pair.
+func (g *graph) plans(quick int) []plan {
+	basic := g.withoutRecreation()
+	p := planner{graph: basic, missing: basic.pairs(), random: rand.New(rand.NewPCG(1, 1))}
+	p.cover(basic.situations(), quick)
+
+	p.graph, p.missing = g, g.pairs()
+	maps.DeleteFunc(p.missing, hasKey(basic.pairs()))
+	covered := basic.situations()
+	p.cover(slices.DeleteFunc(g.situations(), func(s string) bool { return slices.Contains(covered, s) }), quick)
+	assignFaults(p.plans)
+	return p.plans
+}
+
+func hasKey(set map[pair]bool) func(pair, bool) bool {
+	return func(x pair, _ bool) bool { return set[x] }
+}
+
+// cover adds the paths of some situations, and those that the missing pairs need.
+func (p *planner) cover(situations []string, quick int) {
+	firstLong := len(p.plans) + quick*len(situations)
+	for i, ending := range p.endings {
 		for j, situation := range situations {
-			if p.path = nil; i > 0 {
-				p.follow(g.openings[(i+j)%len(g.openings)])
+			p.path = nil
+			if i >= quick {
+				p.follow(p.openings[(i+j)%len(p.openings)])
+			} else if i > 0 {
+				p.follow(p.openings[0])
 			}
 			p.reach(situation)
+			subject := len(p.path) - 1
 			p.follow(ending)
-			p.plans = append(p.plans, plan{p.path, fmt.Sprintf("%s; then ending %d", situation, i+1)})
+			description := fmt.Sprintf("%s; then ending %d", situation, i+1)
+			p.plans = append(p.plans, plan{path: p.path, description: description, quick: i < quick, ending: i, subject: subject})
 			p.markCovered()
 		}
 	}
-	for i := len(situations); i < len(p.plans); i++ {
+	for i := firstLong; i < len(p.plans); i++ {
 		p.path = p.plans[i].path
 		p.coverPairs(1 + len(p.missing)/(len(p.plans)-i))
 		p.plans[i].path = p.path
@@ -39,9 +70,30 @@ func (g *graph) plans() []plan {
 	for len(p.missing) > 0 {
 		p.path = nil
 		p.coverPairs(pairsPerExtraCase)
-		p.plans = append(p.plans, plan{p.path, "further pairs of situations"})
+		p.plans = append(p.plans, plan{path: p.path, description: "further pairs of situations", subject: -1})
 	}
-	return p.plans
+}
+
+// assignFaults gives faults to the subject of each plan, and to the second move of each pair where it
+// first occurs. Each situation also gets a second fault, in the recovery, once. That multiplies its runs, so
+// only a simple one gets it in a quick plan.
+func assignFaults(plans []plan) {
+	assigned := map[pair]bool{}
+	for i := range plans {
+		p := &plans[i]
+		p.faults = make([]int, len(p.path))
+		previous := ""
+		for k, e := range p.path {
+			x := pair{previous, e.situation}
+			switch {
+			case k == p.subject && (e.simple && p.ending == 1 || !e.simple && p.ending == 2):
+				p.faults[k] = 2
+			case k == p.subject, !assigned[x]:
+				p.faults[k] = 1
+			}
+			assigned[x], previous = true, e.situation
+		}
+	}
 }
 
 const pairsPerExtraCase = 8

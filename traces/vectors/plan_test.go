@@ -14,13 +14,13 @@ func drawGraph(t *rapid.T) *graph {
 	g := &graph{openings: [][]string{{"next", "a"}, {"b"}}, endings: [][]string{{"a"}, {"b", "a"}, {"next"}}}
 	classes := rapid.IntRange(1, 5).Draw(t, "classes")
 	for from := range classes {
-		for _, move := range []string{"next", "a", "b"} {
+		for _, move := range []string{"next", "a", "b", "recreate"} {
 			to := min(from+1, classes-1)
 			if move != "next" {
 				to = rapid.IntRange(0, classes-1).Draw(t, "to")
 			}
 			situation := fmt.Sprint(move, rapid.IntRange(0, 2).Draw(t, "fact"))
-			g.add(edge{fmt.Sprint(from), fmt.Sprint(to), move, situation, move == "a"})
+			g.add(edge{fmt.Sprint(from), fmt.Sprint(to), move, situation, move == "a", move == "recreate"})
 		}
 	}
 	return g
@@ -29,8 +29,8 @@ func drawGraph(t *rapid.T) *graph {
 func TestPlansCoverPairsAndEndings(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := drawGraph(t)
-		plans := g.plans()
-		require.Equal(t, plans, g.plans())
+		plans := g.plans(1)
+		require.Equal(t, plans, g.plans(1))
 		pairs, ended := map[pair]bool{}, map[string]bool{}
 		for _, p := range plans {
 			class := g.initial

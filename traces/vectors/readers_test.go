@@ -2,9 +2,9 @@ package vectors_test
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,25 +32,6 @@ func output(t *testing.T, program string, args ...string) string {
 	return string(out)
 }
 
-func TestRustExample(t *testing.T) {
-	suite.E2E(t, "rust")
-	t.Setenv("PURGELAB_VECTORS", generatedDir(t))
-	t.Setenv("CARGO_TARGET_DIR", suite.ToolPath("rust-example"))
-	// Cargo writes a lock file, so it runs on a copy.
-	crate := t.TempDir()
-	for _, dir := range []string{"src", "tests"} {
-		require.NoError(t, os.CopyFS(filepath.Join(crate, dir), os.DirFS("../rust-example/"+dir)))
-	}
-	manifest, err := os.ReadFile("../rust-example/Cargo.toml")
-	require.NoError(t, err)
-	t.Chdir(crate)
-	require.NoError(t, os.WriteFile("Cargo.toml", manifest, 0o666))
-
-	out := output(t, "cargo", "test", "--test", "vectors")
-	require.Contains(t, out, "5 passed; 0 failed; 0 ignored")
-	output(t, "cargo", "clippy", "--all-targets", "--", "--deny", "warnings")
-}
-
 func TestPythonReadsSameValues(t *testing.T) {
 	suite.E2E(t, "itf-py")
 	packages := t.TempDir()
@@ -64,11 +45,11 @@ func TestPythonReadsSameValues(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 
+	files = append(files, "testdata/delete-records-2.itf.json.gz")
+
 	var want strings.Builder
 	for _, file := range files {
-		data, err := os.ReadFile(file)
-		require.NoError(t, err)
-		c, err := vectors.Parse(data)
+		c, err := vectors.ReadFile(file, nil)
 		require.NoError(t, err)
 		for _, s := range c.Steps {
 			fmt.Fprintln(&want, s.Action)
@@ -77,6 +58,9 @@ func TestPythonReadsSameValues(t *testing.T) {
 			}
 			for _, v := range s.Allowed {
 				fmt.Fprintln(&want, v.Applied, v.Generation, v.Start, v.End, v.Bookmark, strings.Join(v.Messages, ","))
+			}
+			for _, o := range slices.Concat(s.Outcomes, s.Interrupted) {
+				fmt.Fprintln(&want, o.Start, o.MaxStart, o.End, o.Bookmark, strings.Join(o.Messages, ","), len(o.Needs), len(o.Redo))
 			}
 		}
 	}

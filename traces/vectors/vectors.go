@@ -1,6 +1,9 @@
 // Package vectors generates test vectors for other brokers from the proved modules of the
 // specification, and reads and writes them in the Informal Trace Format (ITF). docs/vector-format.md says
-// how a broker runs them, and spec/vectors/Vectors.tla defines moves and situations.
+// how a driver runs them, and spec/vectors/Vectors.tla defines moves and situations.
+//
+// A case of version 1 lists the views that our own design allows. A case of version 2 lists every
+// outcome that some log may show, with the guarantees that it gives up.
 //
 // TLC prints the graph of all situations (graph.go). This package chooses paths that cover it
 // (plan.go), and TLC follows them (generate.go). Every expected value therefore comes from the
@@ -18,6 +21,8 @@ type Case struct {
 	Suite       string
 	Description string
 	Steps       []Step
+	Version     int  // 1 or 2; zero means 1
+	Quick       bool // the case belongs to the quick run
 }
 
 // Step is one thing that a replica does, and what its clients may see afterwards.
@@ -25,13 +30,57 @@ type Step struct {
 	Action    Action
 	Situation string // for people only
 	Ops       []Op   // the ops that are committed at the start of this step
-	Allowed   []View // by rising Applied; empty while the replica is down
+	Allowed   []View // only in version 1: by rising Applied; empty while the replica is down
+
+	// The other fields are set only in version 2.
+	Outcomes    []Outcome // after the step, by rising number of Needs; empty while the replica is down
+	Interrupted []Outcome // after a crash within the step and a recovery; set if the step has Faults
+	Resend      []Op      // the ops that Retry and each outcome's Redo refer to
+	Retry       []Int     // the op to send after a removal has failed; set if the step has Faults
+	Reply       Reply
+	Faults      Int // 1 to inject a fault at each call, and 2 to add one in the recovery that follows
 }
+
+// Reply is the expected reply to a step.
+type Reply struct {
+	Result string `json:"result"` // "ok" or "invalid"
+	Start  Int    `json:"start"`  // the low watermark of a valid DeleteRecords, or else -1
+}
+
+// Outcome is a state that clients may see. It stands for one view for each start offset from Start to
+// MaxStart.
+type Outcome struct {
+	Start    Int         `json:"start"`
+	MaxStart Int         `json:"maxStart"`
+	End      Int         `json:"end"`
+	Messages []string    `json:"messages"` // from Start to End - 1
+	Bookmark Int         `json:"bookmark"` // -1 if there is none
+	Needs    []Guarantee `json:"needs"`    // the guarantees that a log in this state has not kept
+	Redo     []Int       `json:"redo"`     // the ops that bring such a log up to date, as indexes of Step.Resend
+}
+
+// Guarantee names a promise that a log may make.
+type Guarantee string
+
+// The guarantees, which docs/vectors.md defines. Only those from DurableRemoval on appear in Outcome.Needs.
+const (
+	Opens          Guarantee = "opens"
+	Messages       Guarantee = "messages"
+	Bookmarks      Guarantee = "bookmarks"
+	Replies        Guarantee = "replies"
+	DurableRemoval Guarantee = "durable-removal"
+	AtomicRemoval  Guarantee = "atomic-removal"
+	AtomicAppend   Guarantee = "atomic-append"
+	SameInstant    Guarantee = "same-instant"
+	BookmarkStays  Guarantee = "bookmark-stays"
+	DurableAppends Guarantee = "durable-appends"
+)
 
 // Action is the kind of a step.
 type Action string
 
-// The actions, which docs/vector-format.md defines.
+// The actions, which docs/vector-format.md defines. CrashDuringApply and CrashDuringInstall exist only in
+// version 1, and Send only in version 2.
 const (
 	Init               Action = "init"
 	Apply              Action = "apply"
@@ -42,6 +91,7 @@ const (
 	CrashDuringInstall Action = "crashDuringInstall"
 	Recover            Action = "recover"
 	Replay             Action = "replay"
+	Send               Action = "send"
 )
 
 // Crashes reports whether the replica is down after the action.
@@ -56,19 +106,25 @@ type Op struct {
 	Messages   []string `json:"messages"`
 	Generation Int      `json:"generation"`
 	Offset     Int      `json:"offset"`
+	// Incarnation counts from 1. It is zero in version 1.
+	Incarnation Int `json:"incarnation,omitempty"`
 }
 
 // Kind is the kind of an op.
 type Kind string
 
-// The kinds of ops, which docs/vector-format.md defines.
+// The kinds of ops, which docs/vector-adapter.md defines.
 const (
 	Append         Kind = "append"
 	StoreBookmark  Kind = "storeBookmark"
 	DeleteBookmark Kind = "deleteBookmark"
 	Purge          Kind = "purge"
 	DeleteRecords  Kind = "deleteRecords"
+	Recreate       Kind = "recreate" // only in version 2
 )
+
+// Removes reports whether an op of this kind can remove messages.
+func (k Kind) Removes() bool { return k == Purge || k == DeleteRecords || k == Recreate }
 
 // View is what clients see of a replica that has applied the ops up to Applied.
 type View struct {

@@ -3,6 +3,7 @@ package tracefiles
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -10,7 +11,6 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
 	"purgelab/traces/replay"
-	"purgelab/traces/tlc"
 	"purgelab/traces/vectors"
 )
 
@@ -23,22 +23,36 @@ type WrittenVectors struct {
 	Situations []vectors.Situation `json:"situations"`
 	Pairs      int                 `json:"pairs"`
 	Endings    int                 `json:"endings"`
+	Quick      int                 `json:"quick"` // the cases of the quick run
+	Bytes      int64               `json:"bytes"`
 }
 
-// WriteVectors writes the named suite into dir, one file per case.
-func WriteVectors(ctx context.Context, tool tlc.Tool, spec, name, dir string) (WrittenVectors, error) {
-	suite, err := vectors.Generate(ctx, tool, spec, name)
+// WriteVectors writes the named suite into dir, one file per case. It compresses the files of version 2.
+func WriteVectors(ctx context.Context, gen vectors.Generator, name, dir string) (WrittenVectors, error) {
+	suite, err := gen.Generate(ctx, name)
 	if err != nil {
 		return WrittenVectors{}, err
 	}
+	suffix, write := "", (*vectors.Case).Write
+	if gen.Version > 1 {
+		suffix, write = ".gz", (*vectors.Case).WriteCompressed
+	}
 	out := WrittenVectors{
-		Files: filepath.Join(dir, name+"-*"+vectors.Extension), Cases: len(suite.Cases),
+		Files: filepath.Join(dir, name+"-*"+vectors.Extension+suffix), Cases: len(suite.Cases),
 		Situations: suite.Situations, Pairs: suite.Pairs, Endings: suite.Endings,
 	}
 	for i, c := range suite.Cases {
-		file := filepath.Join(dir, vectors.FileName(name, i))
-		if err := atomicfile.Write(file, c.Write); err != nil {
+		file := filepath.Join(dir, vectors.FileName(name, i)+suffix)
+		if err := atomicfile.Write(file, func(w io.Writer) error { return write(&c, w) }); err != nil {
 			return out, err
+		}
+		info, err := os.Stat(file)
+		if err != nil {
+			return out, err
+		}
+		out.Bytes += info.Size()
+		if c.Quick {
+			out.Quick++
 		}
 		out.Steps += len(c.Steps) - 1
 		out.Longest = max(out.Longest, len(c.Steps)-1)
@@ -52,15 +66,13 @@ func replayVector(ctx context.Context, file string, defects defect.Set) (Replaye
 	if err := ctx.Err(); err != nil {
 		return out, err
 	}
-	data, err := os.ReadFile(file)
+	c, err := vectors.ReadFile(file, nil)
 	if err != nil {
 		return out, err
 	}
-	c, err := vectors.Parse(data)
-	if err != nil {
+	out.Behaviours, out.Actions = 1, len(c.Steps)-1
+	if out.Difference, err = replay.Vector(c, replica.Variants{}, defects); err != nil {
 		return out, fmt.Errorf("%s: %w", file, err)
 	}
-	out.Behaviours, out.Actions = 1, len(c.Steps)-1
-	out.Difference, err = replay.Vector(c, replica.Variants{}, defects)
-	return out, err
+	return out, nil
 }

@@ -1,0 +1,96 @@
+package vectordriver
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+// Suites lists the names of the suites.
+var Suites = []string{vectors.PurgeSuite, vectors.DeleteRecordsSuite}
+
+// Case is a case of version 2, and the name of its file without the extension.
+type Case struct {
+	Name string
+	*vectors.Case
+}
+
+// Files returns the files that the paths name. A directory stands for the cases in it.
+func Files(paths []string) ([]string, error) {
+	var files []string
+	for _, path := range paths {
+		info, err := os.Stat(path)
+		if err != nil {
+			return nil, err
+		}
+		if !info.IsDir() {
+			files = append(files, path)
+			continue
+		}
+		entries, err := os.ReadDir(path)
+		if err != nil {
+			return nil, err
+		}
+		found := len(files)
+		for _, e := range entries {
+			if CaseName(e.Name()) != e.Name() {
+				files = append(files, filepath.Join(path, e.Name()))
+			}
+		}
+		if len(files) == found {
+			return nil, fmt.Errorf("%s has no file named *%s or *%[2]s.gz", path, vectors.Extension)
+		}
+	}
+	return files, nil
+}
+
+// CaseName returns the name of the case in a file.
+func CaseName(file string) string {
+	name := filepath.Base(file)
+	for _, extension := range []string{vectors.Extension + ".gz", vectors.Extension} {
+		if cut := len(name) - len(extension); cut > 0 && strings.EqualFold(name[cut:], extension) {
+			return name[:cut]
+		}
+	}
+	return name
+}
+
+// Load reads the wanted cases in some files, and sorts them by name. The function wanted sees each case
+// before its steps are read.
+func Load(files []string, wanted func(*vectors.Case) bool) ([]Case, error) {
+	var cases []Case
+	named := map[string]string{}
+	for _, file := range files {
+		c, err := vectors.ReadFile(file, func(c *vectors.Case) bool { return c.Version == adapter.Version && wanted(c) })
+		if err != nil {
+			return nil, err
+		}
+		if c.Version != adapter.Version {
+			return nil, fmt.Errorf("%s is a case of version 1, which lists no guarantees: "+
+				"run it with 'purgelab trace replay', or write version 2 with 'purgelab vectors generate'", file)
+		}
+		if c.Steps == nil {
+			continue
+		}
+		name := CaseName(file)
+		if other, taken := named[name]; taken {
+			return nil, fmt.Errorf("%s and %s are both the case %s", other, file, name)
+		}
+		named[name] = file
+		cases = append(cases, Case{name, c})
+	}
+	slices.SortFunc(cases, func(a, b Case) int { return cmp.Compare(a.Name, b.Name) })
+	return cases, nil
+}
+
+func (c Case) recreates() bool {
+	return slices.ContainsFunc(c.Steps, func(s vectors.Step) bool {
+		return slices.ContainsFunc(s.Ops, func(o vectors.Op) bool { return o.Kind == vectors.Recreate })
+	})
+}

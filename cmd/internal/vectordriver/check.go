@@ -1,0 +1,212 @@
+package vectordriver
+
+import (
+	"fmt"
+	"slices"
+
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+// A finding is a guarantee that one run has not kept.
+type finding struct {
+	step            int
+	guarantee       vectors.Guarantee
+	symptom         string // the same words for every finding of a kind
+	expected, found string
+	exchanges       int // the length of the run's story so far
+}
+
+func (f finding) sameAs(g finding) bool {
+	return f.step == g.step && f.guarantee == g.guarantee && f.symptom == g.symptom
+}
+
+// note records a finding. Those before the step of the fault belong to the runs without a fault.
+func (r *run) note(g vectors.Guarantee, symptom, expected, found string) {
+	f := finding{r.step, g, symptom, expected, found, len(r.story)}
+	if r.step >= r.plan.step && !slices.ContainsFunc(r.findings, f.sameAs) {
+		r.findings = append(r.findings, f)
+	}
+}
+
+// stop records a finding after which the replica's state is unknown.
+func (r *run) stop(g vectors.Guarantee, symptom, expected, found string) error {
+	r.note(g, symptom, expected, found)
+	return errViolated
+}
+
+// failed records a request that should have succeeded.
+func (r *run) failed(request adapter.Request, reply adapter.Reply) error {
+	return r.stop(vectors.Opens, fmt.Sprintf("the request %s fails", request.Do), "ok", resultText(reply))
+}
+
+// checkReply compares the reply to an op with the expected one.
+func (r *run) checkReply(op adapter.Op, want vectors.Reply, got adapter.Reply) error {
+	deletes := op.Kind == vectors.DeleteRecords
+	if want.Result == string(adapter.OK) && got.Result != adapter.OK && (!deletes || got.Result != adapter.Invalid) {
+		return r.failed(adapter.Request{Do: adapter.Apply}, got)
+	}
+	if !deletes {
+		return nil
+	}
+	r.tested[vectors.Replies] = true
+	switch {
+	case got.Result != adapter.Result(want.Result):
+		r.note(vectors.Replies, "a deletion gets the wrong result", want.Result, resultText(got))
+	case got.Result != adapter.OK:
+		r.checkNoWatermark(got)
+	case got.Start == nil:
+		return &ProtocolError{adapter.Apply, `a successful deleteRecords needs the field "start"`}
+	case *got.Start != int(want.Start):
+		r.note(vectors.Replies, "a deletion gets the wrong watermark", fmt.Sprint("start ", want.Start), fmt.Sprint("start ", *got.Start))
+	}
+	return nil
+}
+
+func (r *run) checkNoWatermark(got adapter.Reply) {
+	if got.Start != nil && *got.Start != -1 {
+		r.note(vectors.Replies, "an error comes with a watermark", "no start, or -1", fmt.Sprintf("%s with start %d", got.Result, *got.Start))
+	}
+}
+
+// check looks up a replica's view in a table, and returns its outcome.
+func (r *run) check(replica int, t table) (*vectors.Outcome, error) {
+	v, err := r.view(replica)
+	if err != nil {
+		return nil, err
+	}
+	r.tested[vectors.Opens], r.tested[vectors.Messages] = true, true
+	if t.outcomes[0].Bookmark != noBookmark {
+		r.tested[vectors.Bookmarks] = true
+	}
+	for _, g := range t.tests {
+		r.tested[g] = true
+	}
+	outcome := t.lookUp(v, r.waived)
+	if outcome == nil {
+		g, symptom := t.diagnose(v)
+		return nil, r.stop(g, symptom, t.expected(v), v.String())
+	}
+	for _, g := range outcome.Needs {
+		r.note(g, symptoms[g], t.expected(v), v.String())
+	}
+	return outcome, r.checkReads(replica, v)
+}
+
+// symptoms describes an outcome that needs a guarantee to be waived.
+var symptoms = map[vectors.Guarantee]string{
+	vectors.DurableRemoval: "a completed removal is undone",
+	vectors.AtomicRemoval:  "a removal or an install is half done",
+	vectors.AtomicAppend:   "only a part of a batch survives",
+	vectors.SameInstant:    "the start, the end and the bookmark recover to different ops",
+	vectors.BookmarkStays:  "a deletion moves the bookmark",
+	vectors.DurableAppends: "an acknowledged append is lost",
+}
+
+func (r *run) view(replica int) (view, error) {
+	reply, err := r.must(adapter.Request{Do: adapter.GetView, Replica: replica})
+	if err != nil {
+		return view{}, err
+	}
+	v, bookmarks := reply.View, r.declared.has(adapter.Bookmarks)
+	missing := ""
+	switch {
+	case v == nil:
+		missing = "view"
+	case v.Start == nil:
+		missing = "view.start"
+	case v.End == nil:
+		missing = "view.end"
+	case v.Messages == nil:
+		missing = "view.messages"
+	case v.Bookmark == nil && bookmarks:
+		missing = "view.bookmark"
+	case bookmarks:
+		return view{*v.Start, *v.End, v.Messages, *v.Bookmark}, nil
+	default:
+		return view{*v.Start, *v.End, v.Messages, noBookmark}, nil
+	}
+	return view{}, &ProtocolError{adapter.GetView, fmt.Sprintf("the field %q is missing or null", missing)}
+}
+
+// checkReads compares reads with a view. A run without a fault reads from every offset after each step. The
+// other runs do that at their end, and otherwise read only at both ends of the log, from the fault on.
+func (r *run) checkReads(replica int, v view) error {
+	if r.step < r.plan.step {
+		return nil
+	}
+	everywhere := r.plan.step == 0 || r.step == len(r.Steps)-1
+	for from := max(v.start-1, 0); from <= v.end; from++ {
+		if !everywhere && from != v.start-1 && from != v.end-1 {
+			continue
+		}
+		reply, err := r.ask(adapter.Request{Do: adapter.Read, Replica: replica, From: &from})
+		want := v.messages[max(from-v.start, 0):]
+		found := resultText(reply)
+		switch {
+		case err != nil:
+			return err
+		case reply.Result == adapter.Refused && from < v.start:
+			continue
+		case reply.Result != adapter.OK:
+		case reply.Messages == nil:
+			return &ProtocolError{adapter.Read, `the field "messages" is missing or null`}
+		case slices.Equal(reply.Messages, want):
+			continue
+		default:
+			found = messagesText(reply.Messages)
+		}
+		return r.stop(vectors.Messages, "a read disagrees with the view", fmt.Sprintf("from offset %d: %s", from, messagesText(want)), found)
+	}
+	return nil
+}
+
+// diagnose returns the guarantee that a view without an outcome violates, and its symptom.
+func (t table) diagnose(v view) (vectors.Guarantee, string) {
+	if slices.ContainsFunc(t.outcomes, func(o vectors.Outcome) bool { return v.sameLog(&o) }) {
+		switch {
+		case v.bookmark >= v.end:
+			return vectors.Bookmarks, "the bookmark is at or beyond the end"
+		case v.bookmark == noBookmark:
+			return vectors.Bookmarks, "the bookmark is lost"
+		}
+		return vectors.Bookmarks, "the bookmark is wrong"
+	}
+	required := map[string]int{} // the number of outcomes that have a message at every start
+	allowed := map[string]bool{}
+	for _, o := range t.outcomes {
+		for i, m := range o.Messages {
+			allowed[m] = true
+			if i >= int(o.MaxStart-o.Start) {
+				required[m]++
+			}
+		}
+	}
+	if slices.ContainsFunc(v.messages, func(m string) bool { return !allowed[m] }) {
+		return vectors.Messages, "a message is readable that must not be"
+	}
+	for m, outcomes := range required {
+		if outcomes == len(t.outcomes) && !slices.Contains(v.messages, m) {
+			return vectors.Messages, "a message is lost"
+		}
+	}
+	return vectors.Messages, "the offsets and messages form no allowed state"
+}
+
+// expected describes the outcomes that need no waiver. It shows the one that is most like a view.
+func (t table) expected(v view) string {
+	nearest, others := t.outcomes[0], 0
+	for _, o := range t.outcomes[1:] {
+		if len(o.Needs) > 0 {
+			break
+		}
+		others++
+		if v.sameLog(&o) || !v.sameLog(&nearest) && o.End >= nearest.End {
+			nearest = o
+		}
+	}
+	if others == 0 {
+		return viewOf(nearest).String()
+	}
+	return fmt.Sprintf("one of %d states, such as %s", others+1, viewOf(nearest))
+}

@@ -1,0 +1,130 @@
+// Package vectordriver runs test vectors on a log through its adapter, and reports which guarantees the
+// log keeps.
+//
+// The driver holds no model. It injects a fault, looks up what the adapter shows in the outcomes that TLC
+// has computed, and sends the ops that the outcome lists. traces/rust-example has the same driver in Rust,
+// and TestRustExample requires the same table from both.
+//
+// Read the files in this order: faults.go chooses the runs of a case, run.go follows one run, check.go
+// compares replies and views, and report.go sums up the failures.
+package vectordriver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"purgelab/model/excerpt"
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+// Adapter answers the requests of the protocol. A Process is one, and so is purgelab's own replica.
+type Adapter interface {
+	// Ask returns a *ExitError if the adapter has ended, and a *TimeoutError if it did not reply in time.
+	// It must accept a Create after either. Any other error ends all runs.
+	Ask(context.Context, adapter.Request) (adapter.Reply, error)
+}
+
+// Func is an adapter in this process.
+type Func func(adapter.Request) adapter.Reply
+
+// Ask implements Adapter.
+func (f Func) Ask(ctx context.Context, request adapter.Request) (adapter.Reply, error) {
+	return f(request), ctx.Err()
+}
+
+// ProtocolError means that an adapter broke the protocol, so that its replies say nothing about its log.
+type ProtocolError struct {
+	Request adapter.Do
+	Cause   string
+}
+
+func (e *ProtocolError) Error() string {
+	return fmt.Sprintf("the adapter's reply to %q: %s", e.Request, e.Cause)
+}
+
+// Waivable lists the guarantees that a user may waive.
+var Waivable = []vectors.Guarantee{
+	vectors.DurableRemoval, vectors.AtomicRemoval, vectors.AtomicAppend, vectors.SameInstant, vectors.BookmarkStays,
+}
+
+// Options are the user's choices for a run of a suite.
+type Options struct {
+	Waive    []vectors.Guarantee
+	Known    Known
+	Progress func() // if set, it is called after each case, from any goroutine
+}
+
+// Declaration is an adapter's reply to Hello.
+type Declaration struct {
+	Suites   []string
+	Features []adapter.Feature
+}
+
+func (d Declaration) has(f adapter.Feature) bool { return slices.Contains(d.Features, f) }
+
+// Hello asks an adapter what it supports.
+func Hello(ctx context.Context, a Adapter) (Declaration, error) {
+	reply, err := a.Ask(ctx, adapter.Request{Do: adapter.Hello, Version: adapter.Version})
+	if err != nil {
+		return Declaration{}, err
+	}
+	fail := func(format string, args ...any) (Declaration, error) {
+		return Declaration{}, &ProtocolError{adapter.Hello, fmt.Sprintf(format, args...)}
+	}
+	if reply.Result != adapter.OK {
+		return fail("expected the result ok, found %s", resultText(reply))
+	}
+	if len(reply.Suites) == 0 {
+		return fail(`"suites" must list %s, %s or both`, vectors.PurgeSuite, vectors.DeleteRecordsSuite)
+	}
+	for _, s := range reply.Suites {
+		if !slices.Contains(Suites, s) {
+			return fail("unknown suite %s: expected one of %v", excerpt.Value(s), Suites)
+		}
+	}
+	for _, f := range reply.Features {
+		if !slices.Contains(adapter.Features(), f) {
+			return fail("unknown feature %s: expected one of %v", excerpt.Value(string(f)), adapter.Features())
+		}
+	}
+	return Declaration{reply.Suites, reply.Features}, nil
+}
+
+// maxTimeouts is the number of requests without a reply after which no further case begins.
+const maxTimeouts = 3
+
+// Run runs the cases of one suite, each on whichever of the adapters is free. The report does not depend on
+// the number of adapters.
+func Run(ctx context.Context, adapters []Adapter, declared Declaration, cases []Case, o Options) (*Report, error) {
+	results := make([]*caseResult, len(cases))
+	var next, timeouts atomic.Int64
+	group, ctx := errgroup.WithContext(ctx)
+	for _, a := range adapters {
+		group.Go(func() error {
+			for i := next.Add(1) - 1; int(i) < len(cases) && timeouts.Load() < maxTimeouts; i = next.Add(1) - 1 {
+				result, err := runCase(ctx, a, declared, o.Waive, cases[i])
+				if _, late := errors.AsType[*TimeoutError](err); late {
+					timeouts.Add(1)
+					result.undecided = err.Error()
+				} else if err != nil {
+					return fmt.Errorf("%s: %w", cases[i].Name, err)
+				}
+				results[i] = result
+				if o.Progress != nil {
+					o.Progress()
+				}
+			}
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	return newReport(declared, cases, results, o), nil
+}

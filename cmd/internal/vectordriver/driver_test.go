@@ -1,0 +1,216 @@
+package vectordriver_test
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/cmd/internal/vectordriver"
+	"purgelab/impl/replica"
+	"purgelab/linearizability/verdict"
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+// storedCases has a few generated cases, so that the quick tests need no TLC.
+const storedCases = "testdata/cases"
+
+// altered returns the replica's adapter, with a function that changes its replies.
+func altered(t *testing.T, alter func(adapter.Request, *adapter.Reply)) vectordriver.Func {
+	answer := ownReplica(t, replica.Variants{}, "")
+	return func(q adapter.Request) adapter.Reply {
+		reply := answer(q)
+		alter(q, &reply)
+		return reply
+	}
+}
+
+// without returns an adapter that does not declare some features, and fails the test if it is asked for them.
+func without(t *testing.T, a vectordriver.Func, features ...adapter.Feature) vectordriver.Func {
+	lacks := func(f adapter.Feature) bool { return slices.Contains(features, f) }
+	return func(q adapter.Request) adapter.Reply {
+		require.False(t, lacks(adapter.Snapshots) && (q.Do == adapter.Install || q.Replica != 0))
+		require.False(t, lacks(adapter.Bookmarks) && q.Op != nil && q.Op.Kind == vectors.StoreBookmark)
+		require.False(t, lacks(adapter.PowerLoss) && q.Power != nil && *q.Power)
+		require.False(t, lacks(adapter.CrashPoints) && q.Fault != nil && q.Fault.Kind == adapter.CrashAtCall)
+		require.False(t, lacks(adapter.IOErrors) && q.Fault != nil && q.Fault.Kind == adapter.ErrorAtCall)
+		reply := a(q)
+		reply.Features = slices.DeleteFunc(reply.Features, lacks)
+		return reply
+	}
+}
+
+func withoutFaults(t *testing.T, a vectordriver.Func) vectordriver.Func {
+	return without(t, a, adapter.CrashPoints, adapter.IOErrors)
+}
+
+func status(r *vectordriver.Report, g vectors.Guarantee) vectordriver.Status {
+	return r.Guarantees[slices.IndexFunc(r.Guarantees, func(row vectordriver.Row) bool { return row.Guarantee == g })].Status
+}
+
+func TestReportDoesNotDependOnTheNumberOfAdapters(t *testing.T) {
+	cases := only(vectors.PurgeSuite, load(t, storedCases))
+	buggy := func() vectordriver.Adapter {
+		return without(t, ownReplica(t, replica.Variants{}, "marker-no-dirsync"), adapter.IOErrors)
+	}
+	one := run(t, cases, vectordriver.Options{}, buggy())
+	require.Equal(t, verdict.Fail, one.Verdict)
+	require.Equal(t, one.String(), run(t, cases, vectordriver.Options{}, buggy(), buggy(), buggy()).String())
+}
+
+func TestUndeclaredFeaturesAreNotTested(t *testing.T) {
+	a := without(t, withoutFaults(t, ownReplica(t, replica.Variants{}, "")), adapter.Bookmarks, adapter.Snapshots, adapter.PowerLoss)
+	report := run(t, only(vectors.PurgeSuite, load(t, storedCases)), vectordriver.Options{}, a)
+	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+	require.Equal(t, vectordriver.Held, status(report, vectors.Messages))
+	for _, g := range []vectors.Guarantee{vectors.Bookmarks, vectors.Replies, vectors.SameInstant, vectors.DurableAppends} {
+		require.Equal(t, vectordriver.NotTested, status(report, g), g)
+	}
+	require.Equal(t, 1, report.LeftOut)
+	require.Contains(t, report.String(), "does not declare bookmarks, snapshots, recreate,")
+}
+
+func TestEmptyDeclarationsDoNotPass(t *testing.T) {
+	cases := only(vectors.PurgeSuite, load(t, storedCases))
+	report := run(t, cases, vectordriver.Options{}, altered(t, func(_ adapter.Request, r *adapter.Reply) { r.Reached = false }))
+	require.Equal(t, verdict.Undecided, report.Verdict)
+	require.Contains(t, report.String(), `never answered the fault crash with "reached"`)
+
+	answer := withoutFaults(t, ownReplica(t, replica.Variants{}, ""))
+	report = run(t, cases, vectordriver.Options{}, vectordriver.Func(func(q adapter.Request) adapter.Reply {
+		if q.Do == adapter.Install {
+			return adapter.Reply{Result: adapter.Refused}
+		}
+		return answer(q)
+	}))
+	require.Empty(t, report.Kinds, "the driver applies the ops of a refused snapshot")
+	require.Equal(t, []string{"the adapter declares snapshots, but refused every one"}, report.Undecided)
+}
+
+func TestWrongRepliesAreViolations(t *testing.T) {
+	cases := only(vectors.DeleteRecordsSuite, load(t, storedCases))
+	for symptom, alter := range map[string]func(adapter.Request, *adapter.Reply){
+		"a deletion gets the wrong result": func(_ adapter.Request, r *adapter.Reply) {
+			if r.Result == adapter.Invalid {
+				r.Result = adapter.OK
+			}
+		},
+		"an error comes with a watermark": func(_ adapter.Request, r *adapter.Reply) {
+			if r.Result == adapter.Invalid {
+				r.Start = new(0)
+			}
+		},
+		"a deletion gets the wrong watermark": func(_ adapter.Request, r *adapter.Reply) {
+			if r.Start != nil {
+				*r.Start++
+			}
+		},
+		"a read disagrees with the view": func(q adapter.Request, r *adapter.Reply) {
+			if q.Do == adapter.Read && r.Result == adapter.Refused {
+				r.Result, r.Messages = adapter.OK, []string{"deleted"}
+			}
+		},
+		"a message is lost": func(_ adapter.Request, r *adapter.Reply) {
+			if r.View != nil && len(r.View.Messages) > 0 {
+				r.View.Messages = r.View.Messages[1:]
+			}
+		},
+		"the request recover fails": func(q adapter.Request, r *adapter.Reply) {
+			if q.Do == adapter.Recover {
+				r.Result = adapter.Error
+			}
+		},
+	} {
+		report := run(t, cases, vectordriver.Options{Waive: vectordriver.Waivable}, withoutFaults(t, altered(t, alter)))
+		require.Equal(t, verdict.Fail, report.Verdict, symptom)
+		require.Len(t, report.Kinds, 1, report.String())
+		require.Equal(t, symptom, report.Kinds[0].Shortest.Symptom)
+	}
+}
+
+func TestMissingFieldsAreErrors(t *testing.T) {
+	cases := only(vectors.DeleteRecordsSuite, load(t, storedCases))
+	for want, alter := range map[string]func(*adapter.Reply){
+		`"view.bookmark" is missing`: func(r *adapter.Reply) {
+			if r.View != nil {
+				r.View.Bookmark = nil
+			}
+		},
+		`"view" is missing`:       func(r *adapter.Reply) { r.View = nil },
+		`"messages" is missing`:   func(r *adapter.Reply) { r.Messages = nil },
+		`needs the field "start"`: func(r *adapter.Reply) { r.Start = nil },
+	} {
+		a := withoutFaults(t, altered(t, func(_ adapter.Request, r *adapter.Reply) { alter(r) }))
+		declared, err := vectordriver.Hello(t.Context(), a)
+		require.NoError(t, err)
+		_, err = vectordriver.Run(t.Context(), []vectordriver.Adapter{a}, declared, cases, vectordriver.Options{})
+		require.ErrorContains(t, err, want)
+	}
+}
+
+// A replica whose every snapshot install fails must still get the faults of the steps that follow one.
+func TestEarlyFailureDoesNotHideLaterFaults(t *testing.T) {
+	cases := slices.DeleteFunc(load(t, storedCases), func(c vectordriver.Case) bool {
+		return c.Suite != vectors.PurgeSuite || c.Steps[1].Action != vectors.Install
+	})
+	require.NotEmpty(t, cases)
+	report := run(t, cases, vectordriver.Options{}, altered(t, func(q adapter.Request, r *adapter.Reply) {
+		if q.Do == adapter.Install {
+			r.Result = adapter.Error
+		}
+	}))
+	require.Equal(t, vectordriver.Violated, status(report, vectors.Opens))
+	require.Positive(t, report.Blocked)
+	require.Positive(t, report.Faults[0].Runs)
+}
+
+func TestKnownFailuresHideNoNewOne(t *testing.T) {
+	cases := only(vectors.PurgeSuite, load(t, storedCases))
+	old := withoutFaults(t, ownReplica(t, replica.Variants{}, "duplicate-purge-wipes"))
+	first := run(t, cases, vectordriver.Options{}, old)
+	require.Equal(t, verdict.Fail, first.Verdict)
+
+	var list bytes.Buffer
+	require.NoError(t, vectordriver.WriteKnown(&list, []*vectordriver.Report{first}))
+	file := filepath.Join(t.TempDir(), "known.txt")
+	require.NoError(t, os.WriteFile(file, []byte("\ufeff"+strings.ReplaceAll(list.String(), "\n", "\r\n")), 0o666))
+	known, err := vectordriver.ReadKnown(file)
+	require.NoError(t, err)
+	options := vectordriver.Options{Known: known}
+
+	again := run(t, cases, options, old)
+	require.Equal(t, verdict.Pass, again.Verdict)
+	require.Contains(t, again.String(), "violated (known)")
+
+	fixed := run(t, cases, options, withoutFaults(t, ownReplica(t, replica.Variants{}, "")))
+	require.Equal(t, verdict.Pass, fixed.Verdict)
+	require.Equal(t, len(known), fixed.Fixed)
+
+	other := run(t, cases, options, withoutFaults(t, ownReplica(t, replica.Variants{}, "marker-no-dirsync")))
+	require.Equal(t, verdict.Fail, other.Verdict)
+}
+
+// hangsInRecovery is an adapter whose every recovery times out.
+type hangsInRecovery struct{ vectordriver.Func }
+
+func (h hangsInRecovery) Ask(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
+	if q.Do == adapter.Recover {
+		return adapter.Reply{}, &vectordriver.TimeoutError{Request: q.Do, After: time.Second}
+	}
+	return h.Func.Ask(ctx, q)
+}
+
+func TestTimeoutsLeaveTheRunUndecided(t *testing.T) {
+	a := hangsInRecovery{ownReplica(t, replica.Variants{}, "")}
+	report := run(t, only(vectors.PurgeSuite, load(t, storedCases)), vectordriver.Options{}, a)
+	require.Equal(t, verdict.Undecided, report.Verdict)
+	require.Contains(t, report.Undecided[0], `purge-009, step 5: no reply to "recover" within 1s; the requests were: append`)
+	require.Contains(t, report.Undecided, "2 of the cases did not run after 3 timeouts")
+}

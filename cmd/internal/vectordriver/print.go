@@ -1,0 +1,148 @@
+package vectordriver
+
+import (
+	"fmt"
+	"strings"
+	"text/tabwriter"
+
+	"purgelab/cmd/internal/junit"
+	"purgelab/cmd/internal/text"
+	"purgelab/linearizability/verdict"
+	"purgelab/traces/vectors/adapter"
+)
+
+// String returns the report for a terminal. The failures come first, so that the table is at the end.
+func (r *Report) String() string {
+	var b strings.Builder
+	for _, k := range r.Kinds {
+		if !k.Known {
+			fmt.Fprintf(&b, "%s\n", k)
+		}
+	}
+	fmt.Fprintf(&b, "%s: %s, %s\n\n", r.Suite, text.Plural(r.Cases, "case"), text.Plural(r.Runs, "run"))
+
+	var rows strings.Builder
+	table := tabwriter.NewWriter(&rows, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "guarantee\tresult\tcases\tshortest case")
+	for _, row := range r.Guarantees {
+		fmt.Fprintf(table, "%s\t%s\n", row.Guarantee, row.cells())
+	}
+	_ = table.Flush() // a strings.Builder does not fail
+	for line := range strings.Lines(rows.String()) {
+		fmt.Fprintln(&b, strings.TrimRight(line, " \n"))
+	}
+
+	b.WriteString("\n")
+	for _, line := range r.notes() {
+		fmt.Fprintf(&b, "%-11s%s\n", line[0], line[1])
+	}
+	return b.String()
+}
+
+func (row Row) cells() string {
+	status := string(row.Status)
+	switch {
+	case row.Status == NotTested:
+		return status + "\t\t"
+	case row.Status == Held:
+		return fmt.Sprintf("%s\t%d\t", status, row.Tested)
+	case row.Status == Violated && row.New == 0:
+		status += " (known)"
+	}
+	return fmt.Sprintf("%s\t%d of %d\t%s, step %d", status, row.Broken, row.Tested, row.Shortest.Case, row.Shortest.Step)
+}
+
+// notes returns the labelled lines below the table.
+func (r *Report) notes() [][2]string {
+	var notes [][2]string
+	add := func(label, format string, args ...any) {
+		notes = append(notes, [2]string{label, fmt.Sprintf(format, args...)})
+	}
+	var injected, untested []string
+	for _, f := range r.Faults {
+		if f.Runs > 0 {
+			injected = append(injected, fmt.Sprintf("%s %d", f.Fault, f.Runs))
+		}
+	}
+	for _, f := range adapter.Features() {
+		if f != adapter.Replays && !(Declaration{Features: r.Features}).has(f) {
+			untested = append(untested, string(f))
+		}
+	}
+	if len(injected) > 0 {
+		add("faults", "%s", strings.Join(injected, ", "))
+	}
+	if r.Installed+r.Refused > 0 {
+		add("snapshots", "%d installed, %d refused", r.Installed, r.Refused)
+	}
+	if len(untested) > 0 {
+		add("not tested", "the adapter does not declare %s", strings.Join(untested, ", "))
+	}
+	if r.LeftOut > 0 {
+		add("left out", "%s with a re-creation", text.Plural(r.LeftOut, "case"))
+	}
+	if r.Blocked > 0 {
+		add("blocked", "%s not injected, because the case fails by then without one", text.Plural(r.Blocked, "fault"))
+	}
+	if known := r.knownKinds(); known > 0 || r.Fixed > 0 {
+		add("known", "%s of failure occurred; %s of the list did not", text.Plural(known, "kind"), text.Plural(r.Fixed, "line"))
+	}
+	for _, reason := range r.Undecided {
+		add("undecided", "%s", reason)
+	}
+	add("verdict", "%s", r.Verdict)
+	return notes
+}
+
+func (r *Report) knownKinds() int {
+	known := 0
+	for _, k := range r.Kinds {
+		if k.Known {
+			known++
+		}
+	}
+	return known
+}
+
+// mostCalls is the number of calls that a kind of failure lists in a terminal.
+const mostCalls = 6
+
+func (k Kind) String() string {
+	f := k.Shortest
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s: %s (%s)\n", f.Guarantee, f.Symptom, text.Plural(k.Cases, "case"))
+	fmt.Fprintf(&b, "  faults    %s\n", strings.Join(k.Faults, ", "))
+	if len(k.Calls) > mostCalls {
+		fmt.Fprintf(&b, "  calls     %s; and %d more\n", strings.Join(k.Calls[:mostCalls], "; "), len(k.Calls)-mostCalls)
+	} else if len(k.Calls) > 0 {
+		fmt.Fprintf(&b, "  calls     %s\n", strings.Join(k.Calls, "; "))
+	}
+	fmt.Fprintf(&b, "  shortest  %s, step %d, %s\n", f.Case, f.Step, f.Conditions)
+	fmt.Fprintf(&b, "  requests  %s\n  expected  %s\n  found     %s\n", f.Requests, f.Expected, f.Found)
+	return b.String()
+}
+
+// JUnit returns a test case for each guarantee that was tested, and one for each reason that leaves the run
+// undecided. A waived or known violation is written as a skipped case.
+func (r *Report) JUnit() []junit.Case {
+	var cases []junit.Case
+	for _, row := range r.Guarantees {
+		c := junit.Case{Name: r.Suite + "/" + string(row.Guarantee), Verdict: verdict.Pass}
+		if row.Shortest != nil {
+			c.Verdict, c.Known = verdict.Fail, row.New == 0
+			c.Reason = fmt.Sprintf("%s in %d of %s", row.Status, row.Broken, text.Plural(row.Tested, "case"))
+		}
+		for _, k := range r.Kinds {
+			if k.Shortest.Guarantee == row.Guarantee && !k.Known {
+				c.Output += k.String()
+			}
+		}
+		if row.Status != NotTested {
+			cases = append(cases, c)
+		}
+	}
+	for _, reason := range r.Undecided {
+		cases = append(cases, junit.Case{Name: r.Suite, Verdict: verdict.Undecided, Reason: reason})
+	}
+	return cases
+}

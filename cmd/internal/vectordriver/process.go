@@ -1,0 +1,182 @@
+package vectordriver
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"sync"
+	"syscall"
+	"time"
+
+	"purgelab/model/excerpt"
+	"purgelab/traces/vectors/adapter"
+)
+
+const (
+	maxReplyBytes = 1 << 20
+	// exitGrace is the time that an adapter has to exit after its input has ended.
+	exitGrace = 5 * time.Second
+)
+
+// ExitError means that the adapter ended instead of replying.
+type ExitError struct {
+	Status string // such as "exit status 1"
+	Stderr string // the end of its standard error
+}
+
+func (e *ExitError) Error() string {
+	if e.Stderr == "" {
+		return "the adapter ended with " + e.Status
+	}
+	return fmt.Sprintf("the adapter ended with %s: %s", e.Status, excerpt.Message(e.Stderr))
+}
+
+// TimeoutError means that the adapter did not reply in time, and was killed.
+type TimeoutError struct {
+	Request adapter.Do
+	After   time.Duration
+}
+
+func (e *TimeoutError) Error() string {
+	return fmt.Sprintf("no reply to %q within %s", e.Request, e.After)
+}
+
+// Process is an adapter that runs as a child process. It starts at the first request, and again at the first
+// request after it has ended.
+type Process struct {
+	Command []string
+	Timeout time.Duration // for each request; the first includes the start of the process
+
+	cmd     *exec.Cmd // nil unless the process runs
+	input   *os.File
+	output  *os.File
+	replies *bufio.Reader
+	stderr  *lastWrites
+}
+
+// Ask implements Adapter.
+func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Reply, error) {
+	if p.cmd == nil {
+		if err := p.start(); err != nil {
+			return adapter.Reply{}, err
+		}
+		if request.Do != adapter.Hello {
+			if _, err := Hello(ctx, p); err != nil {
+				return adapter.Reply{}, err
+			}
+		}
+	}
+	line, err := p.exchange(ctx, request)
+	switch {
+	case ctx.Err() != nil:
+		return adapter.Reply{}, ctx.Err()
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		p.end(0)
+		return adapter.Reply{}, &TimeoutError{request.Do, p.Timeout}
+	case errors.Is(err, bufio.ErrBufferFull):
+		return adapter.Reply{}, &ProtocolError{request.Do, fmt.Sprintf("the line exceeds the limit of %d MiB", maxReplyBytes>>20)}
+	case err != nil:
+		return adapter.Reply{}, p.end(exitGrace)
+	}
+	var reply adapter.Reply
+	if err := json.Unmarshal(line, &reply); err != nil {
+		cause := fmt.Sprintf("%v, in the line %s; other output belongs on standard error", err, excerpt.Name(string(bytes.TrimSpace(line))))
+		return adapter.Reply{}, &ProtocolError{request.Do, cause}
+	}
+	return reply, nil
+}
+
+// exchange writes a request, and returns the next line that is not empty.
+func (p *Process) exchange(ctx context.Context, request adapter.Request) ([]byte, error) {
+	text, err := json.Marshal(request)
+	if err != nil {
+		return nil, err
+	}
+	input, output, deadline := p.input, p.output, time.Now().Add(p.Timeout)
+	if err := errors.Join(input.SetWriteDeadline(deadline), output.SetReadDeadline(deadline)); err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = output.SetReadDeadline(time.Now()) })()
+	if _, err := input.Write(append(text, '\n')); err != nil {
+		return nil, err
+	}
+	for {
+		line, err := p.replies.ReadSlice('\n')
+		if err != nil || len(bytes.TrimSpace(line)) > 0 {
+			return bytes.TrimPrefix(line, []byte("\ufeff")), err
+		}
+	}
+}
+
+func (p *Process) start() error {
+	childInput, input, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer childInput.Close()
+	output, childOutput, err := os.Pipe()
+	if err != nil {
+		return errors.Join(err, input.Close())
+	}
+	defer childOutput.Close()
+
+	stderr := &lastWrites{}
+	cmd := exec.Command(p.Command[0], p.Command[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = childInput, childOutput, stderr, time.Second
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that the children of a script end with it
+	if err := cmd.Start(); err != nil {
+		return errors.Join(fmt.Errorf("starting the adapter: %w", err), input.Close(), output.Close())
+	}
+	p.cmd, p.input, p.output, p.stderr = cmd, input, output, stderr
+	p.replies = bufio.NewReaderSize(output, maxReplyBytes)
+	return nil
+}
+
+// Close ends the adapter's input, and kills it unless it exits soon.
+func (p *Process) Close() {
+	if p.cmd != nil {
+		p.end(exitGrace)
+	}
+}
+
+// end closes the adapter's input, waits until it closes its output or the grace period is over, and then
+// kills its process group.
+func (p *Process) end(grace time.Duration) *ExitError {
+	_ = p.input.Close() // the adapter may have closed its end
+	_ = p.output.SetReadDeadline(time.Now().Add(grace))
+	_, _ = io.Copy(io.Discard, p.output)
+	_ = p.output.Close()
+	// The process is not reaped yet, so its ID still names its group.
+	_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
+	_ = p.cmd.Wait() // ProcessState has the outcome
+	exit := &ExitError{p.cmd.ProcessState.String(), p.stderr.String()}
+	p.cmd = nil
+	return exit
+}
+
+// lastWrites keeps the end of what is written to it.
+type lastWrites struct {
+	mu   sync.Mutex
+	text []byte
+}
+
+func (w *lastWrites) Write(p []byte) (int, error) {
+	const keep = 4096
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.text = append(w.text, p...)
+	w.text = w.text[max(len(w.text)-keep, 0):]
+	return len(p), nil
+}
+
+func (w *lastWrites) String() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return string(bytes.TrimSpace(w.text))
+}

@@ -1,0 +1,117 @@
+package vectordriver
+
+import (
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+func (r *run) crash(replica int, power bool) error {
+	_, err := r.must(adapter.Request{Do: adapter.Crash, Replica: replica, Power: &power})
+	return err
+}
+
+// restart crashes and recovers the replica after a fault within the current step.
+func (r *run) restart() error {
+	if err := r.crash(subject, r.plan.fault.power); err != nil {
+		return err
+	}
+	return r.recover(r.interrupted[r.step], r.plan.second)
+}
+
+// recover starts the replica, and finds out from the table which ops it lacks.
+func (r *run) recover(t table, fault *adapter.Fault) error {
+	request := adapter.Request{Do: adapter.Recover, Journal: r.journal, Lost: new(false), Fault: fault}
+	reply, err := r.ask(request)
+	switch {
+	case err != nil:
+		return err
+	case needsRestart(fault, reply), reply.Reached && reply.Result != adapter.OK:
+		if err := r.crash(subject, r.plan.fault.power); err != nil {
+			return err
+		}
+		return r.recover(t, nil)
+	case reply.Result != adapter.OK:
+		return r.failed(request, reply)
+	}
+	return r.resume(t, r.declared.has(adapter.Replays))
+}
+
+// resume checks the view after a recovery. Unless the replica replays the journal, resume commits the ops
+// that the view lacks again.
+func (r *run) resume(t table, replays bool) error {
+	outcome, err := r.check(subject, t)
+	if err != nil {
+		return err
+	}
+	r.pending, r.replays, r.offTable = nil, replays, len(outcome.Needs) > 0
+	if !replays {
+		known := len(r.peerPending)
+		r.pending = r.commit(t.ops(outcome.Redo))
+		// The peer has the originals of these ops.
+		for i, o := range r.pending {
+			r.peerPending[known+i] = numbered(noop(o.Incarnation), o.Number)
+		}
+	}
+	return nil
+}
+
+func noop(incarnation int) vectors.Op {
+	return vectors.Op{Kind: adapter.Noop, Messages: []string{}, Incarnation: vectors.Int(incarnation)}
+}
+
+// catchUp gives the replica every committed op that it lacks.
+func (r *run) catchUp() error {
+	var err error
+	if r.replays {
+		_, err = r.must(adapter.Request{Do: adapter.Replay, Journal: r.journal})
+	} else {
+		err = r.applyAll(subject, r.pending)
+	}
+	if err == nil && r.offTable {
+		err = r.checkpoint(nil)
+	}
+	r.pending, r.replays, r.offTable = nil, false, false
+	return err
+}
+
+// recoverWithoutJournal recovers the replica after it and its peer have lost their journals.
+func (r *run) recoverWithoutJournal() error {
+	if err := r.restartNumbers(); err != nil {
+		return err
+	}
+	if err := r.bootWithoutJournal(subject); err != nil {
+		return err
+	}
+	return r.resume(r.after[r.step], false)
+}
+
+// restartNumbers empties the journal. The peer keeps the effects of all its ops.
+func (r *run) restartNumbers() error {
+	r.calls = append(r.calls, "")
+	if r.declared.has(adapter.Snapshots) {
+		if err := r.catchUpPeer(); err != nil {
+			return err
+		}
+		if err := r.dropJournal(peer); err != nil {
+			return err
+		}
+	}
+	r.journal, r.peerPending = []adapter.Op{}, nil
+	return nil
+}
+
+// dropJournal makes a running replica lose its journal, and nothing else.
+func (r *run) dropJournal(replica int) error {
+	if _, err := r.must(adapter.Request{Do: adapter.Checkpoint, Replica: replica}); err != nil {
+		return err
+	}
+	if err := r.crash(replica, false); err != nil {
+		return err
+	}
+	return r.bootWithoutJournal(replica)
+}
+
+func (r *run) bootWithoutJournal(replica int) error {
+	_, err := r.must(adapter.Request{Do: adapter.Recover, Replica: replica, Journal: []adapter.Op{}, Lost: new(true)})
+	return err
+}

@@ -1,0 +1,242 @@
+package vectordriver
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"purgelab/linearizability/verdict"
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+// Report is the result of running one suite on one adapter.
+type Report struct {
+	Suite      string            `json:"suite"`
+	Verdict    verdict.Verdict   `json:"verdict"`
+	Features   []adapter.Feature `json:"features"`
+	Cases      int               `json:"cases"`    // those that ran
+	LeftOut    int               `json:"left_out"` // the cases that need the feature recreate
+	Runs       int               `json:"runs"`
+	Guarantees []Row             `json:"guarantees"`
+	Faults     []FaultCount      `json:"faults"`
+	Kinds      []Kind            `json:"failures"` // of the guarantees that are not waived
+	Installed  int               `json:"snapshots_installed"`
+	Refused    int               `json:"snapshots_refused"`
+	// Blocked counts the faults that a step did not get, because the case fails by then without them.
+	Blocked int `json:"blocked"`
+	// Undecided says why the run cannot pass, even if it has no new failure.
+	Undecided []string `json:"undecided,omitempty"`
+	// Fixed counts the known failures of these cases that did not occur.
+	Fixed int `json:"known_not_seen"`
+
+	failures []Failure // of the guarantees that are not waived
+}
+
+// Status is the result for one guarantee.
+type Status string
+
+// The statuses. A waived guarantee that the log has kept is Held.
+const (
+	Held      Status = "held"
+	Violated  Status = "violated"
+	Waived    Status = "waived"
+	NotTested Status = "not tested"
+)
+
+// Row is the result for one guarantee.
+type Row struct {
+	Guarantee vectors.Guarantee `json:"guarantee"`
+	Status    Status            `json:"status"`
+	Tested    int               `json:"tested"` // the cases that could have shown a violation
+	Broken    int               `json:"broken"` // those that did
+	New       int               `json:"new"`    // the failures that are neither waived nor known
+	Shortest  *Failure          `json:"shortest,omitempty"`
+}
+
+// FaultCount is the number of runs that reached a kind of fault.
+type FaultCount struct {
+	Fault   string          `json:"fault"`
+	Runs    int             `json:"runs"`
+	Missing adapter.Feature `json:"missing_feature,omitempty"`
+}
+
+// Failure is a guarantee that one run of a case has not kept.
+type Failure struct {
+	Case       string            `json:"case"`
+	Step       int               `json:"step"`
+	Guarantee  vectors.Guarantee `json:"guarantee"`
+	Symptom    string            `json:"symptom"`
+	Fault      string            `json:"fault"`
+	FaultStep  int               `json:"fault_step,omitempty"`
+	Call       string            `json:"call,omitempty"`
+	Conditions string            `json:"conditions"`
+	Expected   string            `json:"expected"`
+	Found      string            `json:"found"`
+	Requests   string            `json:"requests"` // set in the examples of a Report
+
+	story []exchange
+	cause string // the kind of step that has the fault, and whether that is a crash, an error or neither
+}
+
+// Kind groups the failures that have the same guarantee and symptom, and the same sort of fault in the same
+// kind of step. Known failures form kinds of their own.
+type Kind struct {
+	Shortest Failure  `json:"shortest"`
+	Cases    int      `json:"cases"`
+	Faults   []string `json:"faults"`
+	Calls    []string `json:"calls,omitempty"` // those at which the first fault causes it
+	Known    bool     `json:"known"`
+}
+
+var guarantees = slices.Concat(
+	[]vectors.Guarantee{vectors.Opens, vectors.Messages, vectors.Bookmarks, vectors.Replies}, Waivable,
+	[]vectors.Guarantee{vectors.DurableAppends})
+
+// newReport sums up the results of the cases. A result is nil if its case did not begin.
+func newReport(declared Declaration, cases []Case, results []*caseResult, o Options) *Report {
+	r := &Report{Suite: cases[0].Suite, Features: declared.Features, Kinds: []Kind{}}
+	var failures []Failure
+	tested, injected, ran, notRun := map[vectors.Guarantee]int{}, map[*fault]int{}, map[string]bool{}, 0
+	for i, result := range results {
+		switch {
+		case result == nil:
+			notRun++
+			continue
+		case result.leftOut:
+			r.LeftOut++
+			continue
+		case result.undecided != "":
+			r.Undecided = append(r.Undecided, cases[i].Name+", "+result.undecided)
+		default:
+			ran[cases[i].Name] = true
+		}
+		r.Cases++
+		r.Runs += result.runs
+		r.Blocked += result.blocked
+		r.Installed += result.installed
+		r.Refused += result.refused
+		failures = append(failures, result.failures...)
+		for _, f := range result.failures {
+			result.tested[f.Guarantee] = true
+		}
+		for g := range result.tested {
+			tested[g]++
+		}
+		for f, runs := range result.injected {
+			injected[f] += runs
+		}
+	}
+	slices.SortStableFunc(failures, func(a, b Failure) int { return cmp.Compare(a.Step, b.Step) })
+	for _, g := range guarantees {
+		r.addGuarantee(g, tested[g], failures, o)
+	}
+	for _, f := range faults {
+		r.Faults = append(r.Faults, FaultCount{f.name, injected[f], f.missing(declared)})
+	}
+	r.Fixed = o.Known.notSeen(r.failures, ran)
+	r.addDoubts(notRun, faultsRemoval(cases, results))
+
+	r.Verdict = verdict.Pass
+	if slices.ContainsFunc(r.Guarantees, func(row Row) bool { return row.New > 0 }) {
+		r.Verdict = verdict.Fail
+	} else if len(r.Undecided) > 0 {
+		r.Verdict = verdict.Undecided
+	}
+	return r
+}
+
+// addGuarantee adds the row of a guarantee, and the kinds of its failures. The failures are sorted by length.
+func (r *Report) addGuarantee(g vectors.Guarantee, tested int, failures []Failure, o Options) {
+	type key struct {
+		symptom, cause string
+		known          bool
+	}
+	row := Row{Guarantee: g, Tested: tested}
+	waived := slices.Contains(o.Waive, g)
+	broken, kinds, kindCases := map[string]bool{}, map[key]int{}, map[key]map[string]bool{}
+	for _, f := range failures {
+		if f.Guarantee != g {
+			continue
+		}
+		broken[f.Case] = true
+		if row.Shortest == nil {
+			row.Shortest = new(f.withRequests())
+		}
+		if waived {
+			continue
+		}
+		r.failures = append(r.failures, f)
+		k := key{f.Symptom, f.cause, o.Known.has(f)}
+		if !k.known {
+			row.New++
+		}
+		if kindCases[k] == nil {
+			kinds[k], kindCases[k] = len(r.Kinds), map[string]bool{}
+			r.Kinds = append(r.Kinds, Kind{Shortest: f.withRequests(), Known: k.known})
+		}
+		kindCases[k][f.Case] = true
+		kind := &r.Kinds[kinds[k]]
+		kind.Cases = len(kindCases[k])
+		if !slices.Contains(kind.Faults, f.Fault) {
+			kind.Faults = append(kind.Faults, f.Fault)
+		}
+		if first, _, _ := strings.Cut(f.Call, nextCall); first != "" && !slices.Contains(kind.Calls, first) {
+			kind.Calls = append(kind.Calls, first)
+		}
+	}
+	switch row.Broken = len(broken); {
+	case row.Broken > 0 && waived:
+		row.Status = Waived
+	case row.Broken > 0:
+		row.Status = Violated
+	case tested > 0:
+		row.Status = Held
+	default:
+		row.Status = NotTested
+	}
+	r.Guarantees = append(r.Guarantees, row)
+}
+
+func (f Failure) withRequests() Failure {
+	f.Requests = storyText(f.story)
+	return f
+}
+
+// faultsRemoval reports whether a case that ran has faults in a removal of messages, in which every log makes
+// a storage call.
+func faultsRemoval(cases []Case, results []*caseResult) bool {
+	for i, c := range cases {
+		if results[i] == nil || results[i].leftOut {
+			continue
+		}
+		for k, s := range c.Steps {
+			if s.Faults > 0 && s.Action == vectors.Apply && len(s.Outcomes[0].Messages) < messagesBefore(c, k) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func messagesBefore(c Case, step int) int { return len(c.Steps[step-1].Outcomes[0].Messages) }
+
+// addDoubts adds the reasons for which the absence of failures would not mean a pass.
+func (r *Report) addDoubts(notRun int, removals bool) {
+	doubt := func(format string, args ...any) { r.Undecided = append(r.Undecided, fmt.Sprintf(format, args...)) }
+	switch {
+	case notRun > 0:
+		doubt("%d of the cases did not run after %d timeouts", notRun, maxTimeouts)
+	case r.Cases == 0:
+		doubt("every case needs the feature %s", adapter.Recreation)
+	}
+	for i, f := range r.Faults {
+		if f.Missing == "" && f.Runs == 0 && faults[i].atCall != "" && removals && r.Blocked == 0 {
+			doubt(`the adapter declares %s, but never answered the fault %s with "reached"`, faults[i].needs[0], f.Fault)
+		}
+	}
+	if r.Refused > 0 && r.Installed == 0 {
+		doubt("the adapter declares %s, but refused every one", adapter.Snapshots)
+	}
+}

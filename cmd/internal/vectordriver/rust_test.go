@@ -1,0 +1,98 @@
+package vectordriver_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/cmd/internal/vectordriver"
+	"purgelab/linearizability/suite"
+	"purgelab/traces/vectors"
+)
+
+// cargo runs a command of Cargo or of the crate that must succeed, and returns its standard output.
+func cargo(t *testing.T, crate, program string, args ...string) string {
+	var stderr strings.Builder
+	cmd := exec.CommandContext(t.Context(), program, args...)
+	cmd.Dir, cmd.Stderr = crate, &stderr
+	out, err := cmd.Output()
+	require.NoError(t, err, "%v\n%s%s", cmd, out, &stderr)
+	return string(out)
+}
+
+// tableRows returns the words in each row of a printed table of guarantees.
+func tableRows(t *testing.T, report string) [][]string {
+	_, table, found := strings.Cut("\n"+report, "\nguarantee ")
+	require.True(t, found, report)
+	table, _, _ = strings.Cut(table, "\n\n")
+	var rows [][]string
+	for line := range strings.Lines(table) {
+		rows = append(rows, strings.Fields(line))
+	}
+	return rows
+}
+
+func TestRustExample(t *testing.T) {
+	suite.E2E(t, "rust")
+	generated(t, vectors.PurgeSuite)
+	target := suite.ToolPath("rust-example")
+	t.Setenv("PURGELAB_VECTORS", cacheDir())
+	t.Setenv("CARGO_TARGET_DIR", target)
+	if suite.Exhaustive() {
+		t.Setenv("PURGELAB_ALL_CASES", "1")
+	}
+	// Cargo writes a lock file, so it runs on a copy.
+	const example = "../../../traces/rust-example"
+	crate := t.TempDir()
+	for _, dir := range []string{"src", "tests"} {
+		require.NoError(t, os.CopyFS(filepath.Join(crate, dir), os.DirFS(filepath.Join(example, dir))))
+	}
+	manifest, err := os.ReadFile(filepath.Join(example, "Cargo.toml"))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(crate, "Cargo.toml"), manifest, 0o666))
+
+	require.Contains(t, cargo(t, crate, "cargo", "test", "--test", "vectors"), "6 passed; 0 failed; 0 ignored")
+	cargo(t, crate, "cargo", "clippy", "--all-targets", "--", "--deny", "warnings")
+
+	// Both drivers must print the same table. Each row names the suite, and the example's options, bug and waivers.
+	for _, settings := range []string{
+		"purge",
+		"purge resend purges-before-install durable-appends append-not-durable",
+		"purge generation-advances-after-failed-cleanup",
+		"purge marker-not-durable",
+		"purge cutoff-restored-without-journal",
+		"purge resend bookmark-stored-before-checkpoint same-instant",
+		"delete-records resend start-stored-lazily",
+		"delete-records deletion-raises-bookmark bookmark-stays",
+		"delete-records negative-offset-deletes-everything",
+	} {
+		t.Run(settings, func(t *testing.T) {
+			words := strings.Fields(settings)
+			cases := sample(13, quick(generated(t, words[0])))
+			dir := t.TempDir()
+			for _, c := range cases {
+				file := c.Name + vectors.Extension + ".gz"
+				require.NoError(t, os.Symlink(filepath.Join(cacheDir(), file), filepath.Join(dir, file)))
+			}
+			var options vectordriver.Options
+			command := []string{filepath.Join(target, "debug", "adapter")}
+			for _, word := range words[1:] {
+				if g := vectors.Guarantee(word); slices.Contains(vectordriver.Waivable, g) {
+					options.Waive = append(options.Waive, g)
+				} else {
+					command = append(command, word)
+				}
+			}
+			inRust := cargo(t, crate, filepath.Join(target, "debug", "table"), append([]string{dir}, words...)...)
+			report := runCommand(t, cases, options, command...)
+			require.Equal(t, tableRows(t, report.String()), tableRows(t, inRust))
+			broken := slices.ContainsFunc(report.Guarantees, func(row vectordriver.Row) bool { return row.Broken > 0 })
+			require.Equal(t, len(words) > 1, broken, "the sample must show the bug\n%s", report)
+		})
+	}
+}

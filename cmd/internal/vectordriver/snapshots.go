@@ -1,0 +1,134 @@
+package vectordriver
+
+import (
+	"slices"
+
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+// install brings the replica up to date with a snapshot of the peer, which has applied the step's ops.
+func (r *run) install(s vectors.Step) error {
+	restarted := r.losesJournal()
+	if restarted {
+		if err := r.restartNumbers(); err != nil {
+			return err
+		}
+	}
+	missed := r.commit(s.Ops)
+	r.pending = append(r.pending, missed...)
+	if !r.declared.has(adapter.Snapshots) || r.skips() {
+		return r.applyInsteadOfSnapshot()
+	}
+	if len(missed) == 0 {
+		r.commitNoop()
+	}
+	return r.offerSnapshot(r.fault(), restarted)
+}
+
+// offerSnapshot offers the peer's snapshot until the replica is up to date. If restarted is set, the peer's
+// op numbers have restarted, and the replica's have not.
+func (r *run) offerSnapshot(fault *adapter.Fault, restarted bool) error {
+	if err := r.catchUpPeer(); err != nil {
+		return err
+	}
+	request := adapter.Request{Do: adapter.Install, Fault: fault}
+	reply, err := r.ask(request)
+	switch {
+	case err != nil:
+		return err
+	case needsRestart(fault, reply):
+		if err := r.restart(); err != nil {
+			return err
+		}
+		r.commitNoop()
+		return r.offerSnapshot(nil, false)
+	case reply.Result == adapter.OK:
+		r.installed++
+		r.pending, r.replays, r.offTable = nil, false, false
+		return nil
+	case reply.Reached:
+		r.commitNoop()
+		return r.offerSnapshot(nil, false)
+	case reply.Result != adapter.Refused:
+		return r.failed(request, reply)
+	}
+
+	r.refused++
+	removal := slices.IndexFunc(r.pending, func(o adapter.Op) bool { return o.Kind.Removes() })
+	switch {
+	case restarted:
+		err = r.dropJournal(subject)
+	case removal < 0 || removal == len(r.pending)-1 || r.replays:
+		if fault != nil {
+			return errUnreached
+		}
+		return r.applyInsteadOfSnapshot()
+	default:
+		err = r.applyAll(subject, r.pending[:removal+1])
+		r.pending = r.pending[removal+1:]
+	}
+	if err != nil {
+		return err
+	}
+	return r.offerSnapshot(fault, false)
+}
+
+func (r *run) applyInsteadOfSnapshot() error {
+	r.offTable = true // which makes catchUp end with a checkpoint
+	return r.catchUp()
+}
+
+// commitNoop makes the peer's next snapshot newer than the replica, however far that has got.
+func (r *run) commitNoop() {
+	incarnation := 1
+	for _, s := range r.Steps[:r.step+1] {
+		for _, o := range s.Ops {
+			incarnation = max(incarnation, int(o.Incarnation))
+		}
+	}
+	r.pending = append(r.pending, r.commit([]vectors.Op{noop(incarnation)})...)
+}
+
+// send makes the peer install a snapshot of the replica, and checks the peer's view.
+func (r *run) send() error {
+	if !r.declared.has(adapter.Snapshots) {
+		return nil
+	}
+	if err := r.createPeer(); err != nil {
+		return err
+	}
+	request := adapter.Request{Do: adapter.Install, Replica: peer}
+	reply, err := r.ask(request)
+	switch {
+	case err != nil:
+		return err
+	case reply.Result == adapter.Refused:
+		r.refused++
+		return nil
+	case reply.Result != adapter.OK:
+		return r.failed(request, reply)
+	}
+	r.installed++
+	r.peerPending = nil
+	_, err = r.check(peer, r.after[r.step])
+	return err
+}
+
+// createPeer creates the peer when a run first needs it.
+func (r *run) createPeer() error {
+	if r.peerCreated {
+		return nil
+	}
+	r.peerCreated = true
+	return r.create(peer)
+}
+
+func (r *run) catchUpPeer() error {
+	if err := r.createPeer(); err != nil {
+		return err
+	}
+	ops := r.peerPending
+	r.peerPending = nil
+	return r.applyAll(peer, ops)
+}

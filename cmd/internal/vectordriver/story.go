@@ -1,0 +1,147 @@
+package vectordriver
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"purgelab/cmd/internal/text"
+	"purgelab/model/excerpt"
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+// An exchange is a request of a run, and its reply.
+type exchange struct {
+	request adapter.Request
+	reply   adapter.Reply
+}
+
+// storyText lists the requests that can have changed the replica under test.
+func storyText(story []exchange) string {
+	var parts []string
+	for i, x := range story {
+		do := x.request.Do
+		looks := do == adapter.GetView || do == adapter.Read
+		if x.request.Replica == peer && do != adapter.Install && do != adapter.Recover || looks && i < len(story)-1 {
+			continue
+		}
+		parts = append(parts, x.String())
+	}
+	return strings.Join(parts, "; ")
+}
+
+func (x exchange) String() string {
+	q := x.request
+	what := string(q.Do)
+	switch {
+	case q.Do == adapter.Apply:
+		what = opText(*q.Op)
+	case q.Do == adapter.Crash && *q.Power:
+		what = "power loss"
+	case q.Do == adapter.Recover && *q.Lost:
+		what = "recover without a journal"
+	case q.Do == adapter.Read:
+		what = fmt.Sprint("read from ", *q.From)
+	}
+	if q.Replica == peer {
+		what = "peer: " + what
+	}
+	switch result := x.reply.Result; {
+	case x.reply.Reached && q.Fault.Kind == adapter.CrashAtCall:
+		return fmt.Sprintf("%s [stops at %s]", what, callName(q.Fault, x.reply))
+	case x.reply.Reached:
+		return fmt.Sprintf("%s [%s fails, result %s]", what, callName(q.Fault, x.reply), cmp.Or(result, "none"))
+	case result != adapter.OK && knownResult(result):
+		return fmt.Sprintf("%s [%s]", what, result)
+	}
+	return what
+}
+
+func opText(o adapter.Op) string {
+	what := string(o.Kind)
+	switch o.Kind {
+	case vectors.Append:
+		what = "append " + text.Plural(len(o.Messages), "message")
+	case vectors.StoreBookmark:
+		what = fmt.Sprint("store offset ", o.Offset)
+		if o.Generation > 0 {
+			what += fmt.Sprint(" of generation ", o.Generation)
+		}
+	case vectors.DeleteBookmark:
+		what = "delete the bookmark"
+	case vectors.Purge:
+		what = fmt.Sprint("purge to generation ", o.Generation)
+	case vectors.DeleteRecords:
+		what = fmt.Sprint("delete records below ", o.Offset)
+	case vectors.Recreate:
+		return fmt.Sprint("re-create as incarnation ", o.Incarnation)
+	}
+	if o.Incarnation > 1 && o.Kind != vectors.Append {
+		what += fmt.Sprint(" in incarnation ", o.Incarnation)
+	}
+	return what
+}
+
+// callName returns the adapter's name for the call of a fault, or else its number.
+func callName(f *adapter.Fault, reply adapter.Reply) string {
+	if name := strings.Join(strings.Fields(reply.Call), " "); name != "" {
+		return excerpt.Message(name)
+	}
+	return fmt.Sprint("call ", f.Call)
+}
+
+func resultText(reply adapter.Reply) string {
+	result := excerpt.Message(cmp.Or(string(reply.Result), "no result"))
+	if reply.Why == "" {
+		return result
+	}
+	return result + ": " + excerpt.Message(reply.Why)
+}
+
+func messagesText(messages []string) string {
+	return "[" + excerpt.Message(strings.Join(messages, " ")) + "]"
+}
+
+// stepName names the kind of a step, or that of its op.
+func stepName(s vectors.Step) string {
+	if s.Action == vectors.Apply {
+		return string(s.Ops[0].Kind)
+	}
+	return string(s.Action)
+}
+
+// nextCall separates the calls of two faults.
+const nextCall = ", then "
+
+// failure describes a finding of the run for the report.
+func (r *run) failure(f finding) Failure {
+	out := Failure{
+		Case: r.Name, Step: f.step, Guarantee: f.guarantee, Symptom: f.symptom, Expected: f.expected, Found: f.found,
+		Fault: "none", Conditions: "without a fault", story: r.story[:f.exchanges],
+	}
+	if !r.plan.armed {
+		for _, x := range out.story {
+			if x.request.Do == adapter.Crash && *x.request.Power {
+				out.Fault, out.Conditions = "power-loss-between-steps", "after a power loss between steps"
+				break
+			} else if x.request.Do == adapter.Crash {
+				out.Fault, out.Conditions = "crash-between-steps", "after a crash between steps"
+			}
+		}
+		return out
+	}
+	out.Fault, out.FaultStep, out.Call = r.plan.fault.name, r.plan.step, strings.Join(r.calls, nextCall)
+	out.Conditions = fmt.Sprintf("after %s in step %d (%s)", r.plan.fault.text, r.plan.step, stepName(r.Steps[r.plan.step]))
+	out.cause = stepName(r.Steps[r.plan.step]) + " " + string(r.plan.fault.atCall)
+	if second := r.plan.second; second != nil {
+		out.Fault += "+" + string(second.Kind)
+		out.Conditions += map[adapter.FaultKind]string{
+			adapter.CrashAtCall: " and another in the recovery", adapter.ErrorAtCall: " and an I/O error in the recovery",
+		}[second.Kind]
+	}
+	if r.plan.fault == crashThenPowerLoss {
+		out.Conditions += ", where later crashes lose power"
+	}
+	return out
+}

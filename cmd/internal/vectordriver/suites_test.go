@@ -1,0 +1,180 @@
+package vectordriver_test
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/cmd/internal/tracefiles"
+	"purgelab/cmd/internal/vectordriver"
+	"purgelab/impl/defect"
+	"purgelab/impl/replica"
+	"purgelab/linearizability/suite"
+	"purgelab/linearizability/verdict"
+	"purgelab/traces/replay"
+	"purgelab/traces/tlc"
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+// wantDigest identifies the text of both suites. After changing them on purpose, take the new value from the
+// failure, copy the cases of testdata/cases again, and update the figures in docs/vectors.md.
+const wantDigest = "0e4a753159de7717"
+
+// cacheDir keeps the generated files, so that the end-to-end tests need not run TLC again.
+func cacheDir() string { return suite.ToolPath("vectors-2") }
+
+func load(t *testing.T, paths ...string) []vectordriver.Case {
+	files, err := vectordriver.Files(paths)
+	require.NoError(t, err)
+	cases, err := vectordriver.Load(files, func(*vectors.Case) bool { return true })
+	require.NoError(t, err)
+	return cases
+}
+
+func textOf(t *testing.T, c vectordriver.Case) string {
+	var text bytes.Buffer
+	require.NoError(t, c.Write(&text))
+	return text.String()
+}
+
+func digest(t *testing.T, cases []vectordriver.Case) string {
+	hash := sha256.New()
+	for _, c := range cases {
+		require.NoError(t, c.Write(hash))
+	}
+	return fmt.Sprintf("%x", hash.Sum(nil)[:8])
+}
+
+// bothSuites holds the cases of the cache once a test has read them.
+var bothSuites []vectordriver.Case
+
+// generate writes both suites into the cache.
+func generate(t *testing.T) {
+	tool, err := tlc.Find(t.Context(), suite.ToolPath(), os.Stderr)
+	require.NoError(t, err)
+	require.NoError(t, os.RemoveAll(cacheDir()))
+	require.NoError(t, os.MkdirAll(cacheDir(), 0o777))
+	for _, name := range vectordriver.Suites {
+		gen := vectors.Generator{Tool: tool, Spec: "../../../spec", Version: adapter.Version}
+		written, err := tracefiles.WriteVectors(t.Context(), gen, name, cacheDir())
+		require.NoError(t, err)
+		require.Less(t, written.Bytes, int64(2<<20), "a suite must stay small enough to commit")
+	}
+	bothSuites = load(t, cacheDir())
+	require.Equal(t, wantDigest, digest(t, bothSuites))
+}
+
+// generated returns all cases of a suite.
+func generated(t *testing.T, name string) []vectordriver.Case {
+	if bothSuites == nil {
+		if files, err := vectordriver.Files([]string{cacheDir()}); err == nil {
+			bothSuites, _ = vectordriver.Load(files, func(*vectors.Case) bool { return true })
+		}
+		if digest(t, bothSuites) != wantDigest {
+			generate(t)
+		}
+	}
+	return only(name, bothSuites)
+}
+
+func only(name string, cases []vectordriver.Case) []vectordriver.Case {
+	return slices.DeleteFunc(slices.Clone(cases), func(c vectordriver.Case) bool { return c.Suite != name })
+}
+
+func quick(cases []vectordriver.Case) []vectordriver.Case {
+	return slices.DeleteFunc(slices.Clone(cases), func(c vectordriver.Case) bool { return !c.Quick })
+}
+
+// every returns every nth case.
+func every(n int, cases []vectordriver.Case) []vectordriver.Case {
+	var some []vectordriver.Case
+	for i := n / 2; i < len(cases); i += n {
+		some = append(some, cases[i])
+	}
+	return some
+}
+
+// sample returns every nth case, or all of them in the nightly suite.
+func sample(n int, cases []vectordriver.Case) []vectordriver.Case {
+	if suite.Exhaustive() {
+		return cases
+	}
+	return every(n, cases)
+}
+
+func run(t *testing.T, cases []vectordriver.Case, o vectordriver.Options, adapters ...vectordriver.Adapter) *vectordriver.Report {
+	declared, err := vectordriver.Hello(t.Context(), adapters[0])
+	require.NoError(t, err)
+	report, err := vectordriver.Run(t.Context(), adapters, declared, cases, o)
+	require.NoError(t, err)
+	return report
+}
+
+func runCommand(t *testing.T, cases []vectordriver.Case, o vectordriver.Options, command ...string) *vectordriver.Report {
+	process := &vectordriver.Process{Command: command, Timeout: 5 * time.Minute}
+	defer process.Close()
+	return run(t, cases, o, process)
+}
+
+func ownReplica(t *testing.T, variants replica.Variants, bug string) vectordriver.Func {
+	defects, err := defect.Parse(bug)
+	require.NoError(t, err)
+	return replay.NewVectorAdapter(variants, defects)
+}
+
+func TestGeneratedSuites(t *testing.T) {
+	suite.Integration(t)
+	generate(t)
+
+	t.Run("stored cases are current", func(t *testing.T) {
+		for _, stored := range load(t, storedCases) {
+			fresh := load(t, filepath.Join(cacheDir(), stored.Name+vectors.Extension+".gz"))
+			require.Equal(t, textOf(t, fresh[0]), textOf(t, stored))
+		}
+	})
+	t.Run("every outcome leads back", func(t *testing.T) {
+		for _, c := range bothSuites {
+			checkRedo(t, c)
+		}
+	})
+	t.Run("waivers cover a lazy log", func(t *testing.T) {
+		for _, name := range vectordriver.Suites {
+			checkLazyLog(t, sample(5, generated(t, name)))
+		}
+	})
+	t.Run("the replica passes", func(t *testing.T) {
+		for _, name := range vectordriver.Suites {
+			cases, variants := sample(41, generated(t, name)), []replica.Variants{{}}
+			if name == vectors.PurgeSuite && suite.Exhaustive() {
+				variants = append(variants, replica.Variants{InPlace: true})
+			}
+			for _, v := range variants {
+				report := run(t, cases, vectordriver.Options{}, ownReplica(t, v, ""), ownReplica(t, v, ""))
+				require.Equal(t, verdict.Pass, report.Verdict, "%+v\n%s", v, report)
+			}
+		}
+	})
+	for bug, name := range map[string]string{
+		"duplicate-purge-wipes":                vectors.PurgeSuite,
+		"marker-no-dirsync":                    vectors.PurgeSuite,
+		"replay-below-boundary":                vectors.PurgeSuite,
+		"old-generation-bookmarks-transferred": vectors.PurgeSuite,
+		"start-not-stored":                     vectors.DeleteRecordsSuite,
+		"whole-batch-deleted":                  vectors.DeleteRecordsSuite,
+	} {
+		t.Run(bug, func(t *testing.T) {
+			a := ownReplica(t, replica.Variants{}, bug)
+			require.True(t, slices.ContainsFunc(quick(generated(t, name)), func(c vectordriver.Case) bool {
+				return run(t, []vectordriver.Case{c}, vectordriver.Options{}, a).Verdict == verdict.Fail
+			}), "the quick run passes")
+		})
+	}
+}

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"purgelab/cmd/internal/tracefiles"
+	"purgelab/cmd/internal/vectordriver"
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+// defaultVectors is the directory that "vectors generate" writes and "vectors run" reads.
+const defaultVectors = "vectors"
+
+func newVectorsCmd() *cobra.Command {
+	return group(&cobra.Command{
+		Use:   "vectors",
+		Short: "Generate test vectors, and run them on your own log",
+	}, newVectorsGenerateCmd(), newVectorsRunCmd())
+}
+
+func newVectorsGenerateCmd() *cobra.Command {
+	suite := newChoice("", vectordriver.Suites...)
+	var out string
+	cmd := &cobra.Command{
+		Use:   "generate",
+		Short: "Write a suite of test vectors",
+		Long: `Let TLC compute test cases from the specification, and write each to a compressed ITF
+file. The suite purge is for a purge that restarts offsets at 0, and delete-records
+for one that moves the start offset. The same specification gives the same files.
+In the manual, docs/vectors.md is the guide.`,
+		Example: "  purgelab vectors generate --suite purge --out vectors",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			for _, name := range vectordriver.Suites {
+				if suite.value != "" && suite.value != name {
+					continue
+				}
+				if err := generateVectors(cmd, adapter.Version, name, out); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+	}
+	cmd.Flags().Var(suite, "suite", "one of "+suite.list()+" (default both)")
+	completeChoices(cmd, "suite", suite)
+	cmd.Flags().StringVar(&out, "out", defaultVectors, "write the cases into this `directory`")
+	addSpecFlag(cmd)
+	return cmd
+}
+
+// generateVectors writes one version of a suite, and prints what it covers.
+func generateVectors(cmd *cobra.Command, version int, suite, out string) error {
+	spec, err := specDir(cmd)
+	if err != nil {
+		return err
+	}
+	tool, err := locateTLC(cmd)
+	if err != nil {
+		return err
+	}
+	if err := makeDir("out", out); err != nil {
+		return err
+	}
+	b := newBar(cmd.ErrOrStderr(), -1, suite)
+	gen := vectors.Generator{Tool: tool, Spec: spec, Version: version, Progress: b.of}
+	if b.b == nil && version > 1 && !jsonWanted(cmd) {
+		gen.Progress = printQuarters(cmd.ErrOrStderr(), suite)
+	}
+	w, err := tracefiles.WriteVectors(cmd.Context(), gen, suite, out)
+	b.done()
+	switch {
+	case errors.Is(err, vectors.ErrNoModule):
+		return usageError("%w", err)
+	case err != nil && interrupted(cmd.Context(), err):
+		return undecidedError("interrupted")
+	case err != nil:
+		return outError(err)
+	case jsonWanted(cmd):
+		return writeJSON(cmd.OutOrStdout(), w)
+	}
+	var text strings.Builder
+	text.WriteString("count  situation\n")
+	for _, s := range w.Situations {
+		fmt.Fprintf(&text, "%5d  %s\n", s.Count, s.Name)
+	}
+	fmt.Fprintf(&text, "\n%s  %s, %s, at most %d in a case\n", w.Files, plural(w.Cases, "case"), plural(w.Steps, "step"), w.Longest)
+	fmt.Fprintf(&text, "covered: all %s, all %s of consecutive ones, and %s after each situation\n",
+		plural(len(w.Situations), "situation"), plural(w.Pairs, "pair"), plural(w.Endings, "ending"))
+	if version > 1 {
+		text.WriteString("not covered: concurrent requests, faults within an append, several consumers or partitions\n")
+		fmt.Fprintf(&text, "the files take %.1f MB, and the quick run has %s\n", float64(w.Bytes)/1e6, plural(w.Quick, "case"))
+	} else {
+		text.WriteString("not covered: concurrent requests, I/O errors, several consumers or partitions, deleted topics\n")
+	}
+	_, err = fmt.Fprint(cmd.OutOrStdout(), text.String())
+	return err
+}
+
+// printQuarters returns a function that prints a line for each quarter of the work, where no bar is drawn.
+func printQuarters(w io.Writer, what string) func(done, total int) {
+	return func(done, total int) {
+		if quarter := 4 * done / total; quarter > 4*(done-1)/total {
+			fmt.Fprintf(w, "%s: %d%%\n", what, 25*quarter)
+		}
+	}
+}

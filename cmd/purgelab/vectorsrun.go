@@ -1,0 +1,254 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"purgelab/cmd/internal/atomicfile"
+	"purgelab/cmd/internal/vectordriver"
+	"purgelab/impl/defect"
+	"purgelab/impl/replica"
+	"purgelab/traces/replay"
+	"purgelab/traces/vectors"
+)
+
+// vectorsRun holds the flags of "purgelab vectors run".
+type vectorsRun struct {
+	suite, defect     *choice
+	cases, waive      []string
+	known, writeKnown string
+	quick, replica    bool
+	jobs              int
+	timeout           time.Duration
+	junit             junitFlag
+}
+
+func newVectorsRunCmd() *cobra.Command {
+	f := vectorsRun{suite: newChoice("", vectordriver.Suites...)}
+	cmd := &cobra.Command{
+		Use:   "run [DIR | FILE]... -- ADAPTER [ARGUMENT]...",
+		Short: "Run test vectors on a log, and print the guarantees that it keeps",
+		Long: `Run the cases in the given directories or files, by default in "` + defaultVectors + `", on the log
+behind the program ADAPTER. Each case is repeated with a crash, a power loss and an
+I/O error at each storage call. The result is a table of guarantees, and the shortest
+case of each kind of failure. In the manual, docs/vectors.md is the guide, and
+docs/vector-adapter.md defines the adapter's protocol.
+
+Exit codes: 0 no new failure, 1 a guarantee is violated, 2 undecided, 3 bad usage, a
+malformed file or a malformed reply.`,
+		Example: `  purgelab vectors run --quick -- ./my-adapter
+  purgelab vectors run --waive durable-removal --known known.txt --junit report.xml -- ./my-adapter
+  purgelab vectors run --quick --replica --defect marker-no-dirsync`,
+		RunE: f.run,
+	}
+	flags := cmd.Flags()
+	flags.Var(f.suite, "suite", "run only this suite: "+f.suite.list()+" (default those that the adapter supports)")
+	completeChoices(cmd, "suite", f.suite)
+	flags.BoolVar(&f.quick, "quick", false, "run only the short cases")
+	flags.StringSliceVar(&f.cases, "case", nil, "run only the cases with these `names`, such as purge-017")
+	flags.StringSliceVar(&f.waive, "waive", nil, "accept violations of these `guarantees`: "+waivableList())
+	flags.StringVar(&f.known, "known", "", "accept the failures that this `file` lists")
+	flags.StringVar(&f.writeKnown, "write-known", "", "list this run's failures in a `file`, for --known")
+	flags.DurationVar(&f.timeout, "timeout", time.Minute, "the time that the adapter has for each reply")
+	flags.IntVar(&f.jobs, "jobs", 1, "the number of adapter processes, which must not share files")
+	flags.BoolVar(&f.replica, "replica", false, "test purgelab's own replica instead of an adapter")
+	f.defect = addDefect(cmd)
+	f.junit.add(cmd)
+	return cmd
+}
+
+func waivableList() string {
+	names := make([]string, len(vectordriver.Waivable))
+	for i, g := range vectordriver.Waivable {
+		names[i] = string(g)
+	}
+	return strings.Join(names, ", ")
+}
+
+func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
+	paths, command := args, []string(nil)
+	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
+		paths, command = args[:dash], args[dash:]
+	}
+	options, err := f.options()
+	if err != nil {
+		return err
+	}
+	adapters, err := f.adapters(command)
+	if err != nil {
+		return err
+	}
+	defer closeAdapters(adapters)
+	files, err := f.files(paths)
+	if err != nil {
+		return err
+	}
+	declared, err := vectordriver.Hello(cmd.Context(), adapters[0])
+	if err != nil {
+		return adapterError(cmd, err)
+	}
+	suites, err := f.load(files, declared)
+	if err != nil {
+		return err
+	}
+
+	var reports []*vectordriver.Report
+	for _, cases := range suites {
+		b := newBar(cmd.ErrOrStderr(), len(cases), cases[0].Suite)
+		options.Progress = b.step
+		report, err := vectordriver.Run(cmd.Context(), adapters, declared, cases, options)
+		b.done()
+		if err != nil {
+			return adapterError(cmd, err)
+		}
+		if err := printVectorsReport(cmd, report, len(reports) == 0); err != nil {
+			return err
+		}
+		reports = append(reports, report)
+		for _, c := range report.JUnit() {
+			f.junit.record(c)
+		}
+	}
+	if f.writeKnown != "" {
+		if err := atomicfile.Write(f.writeKnown, func(w io.Writer) error { return vectordriver.WriteKnown(w, reports) }); err != nil {
+			return usageError("--write-known: %w", err)
+		}
+	}
+	code := exitPass
+	for _, r := range reports {
+		code = worse(code, r.Verdict.ExitCode())
+	}
+	return exitWith(code)
+}
+
+func (f *vectorsRun) options() (o vectordriver.Options, err error) {
+	for _, name := range f.waive {
+		if !slices.Contains(vectordriver.Waivable, vectors.Guarantee(name)) {
+			return o, usageError("--waive %q: only these guarantees can be waived: %s", name, waivableList())
+		}
+		o.Waive = append(o.Waive, vectors.Guarantee(name))
+	}
+	if f.writeKnown != "" {
+		// Reading the file first keeps a mistyped name from replacing something else.
+		if _, err := vectordriver.ReadKnown(f.writeKnown); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return o, usageError("--write-known: the file exists and is not replaced: %w", err)
+		}
+	}
+	if f.known != "" {
+		if o.Known, err = vectordriver.ReadKnown(f.known); err != nil {
+			return o, usageError("--known: %w", err)
+		}
+	}
+	return o, nil
+}
+
+func (f *vectorsRun) adapters(command []string) ([]vectordriver.Adapter, error) {
+	defects, err := defect.Parse(f.defect.value)
+	switch {
+	case err != nil:
+		return nil, usageError("--defect: %w", err)
+	case f.replica == (len(command) > 0):
+		return nil, usageError("vectors run: give either the adapter's command after --, or --replica")
+	case f.defect.value != "" && !f.replica:
+		return nil, usageError("--defect needs --replica")
+	case f.jobs < 1 || f.jobs > 256:
+		return nil, usageError("--jobs %d: must be from 1 to 256", f.jobs)
+	case f.timeout == 0:
+		return nil, usageError("--timeout: must be above 0")
+	}
+	adapters := make([]vectordriver.Adapter, f.jobs)
+	for i := range adapters {
+		if f.replica {
+			adapters[i] = vectordriver.Func(replay.NewVectorAdapter(replica.Variants{}, defects))
+		} else {
+			adapters[i] = &vectordriver.Process{Command: command, Timeout: f.timeout}
+		}
+	}
+	return adapters, nil
+}
+
+func closeAdapters(adapters []vectordriver.Adapter) {
+	for _, a := range adapters {
+		if p, ok := a.(*vectordriver.Process); ok {
+			p.Close()
+		}
+	}
+}
+
+// files returns the files of the chosen cases.
+func (f *vectorsRun) files(paths []string) ([]string, error) {
+	if len(paths) == 0 {
+		paths = []string{defaultVectors}
+	}
+	files, err := vectordriver.Files(paths)
+	if err != nil {
+		return nil, usageError("%w; 'purgelab vectors generate' writes the cases", err)
+	}
+	for _, name := range f.cases {
+		if !slices.ContainsFunc(files, func(file string) bool { return vectordriver.CaseName(file) == name }) {
+			return nil, usageError("--case %q: there is no such case in %s", name, strings.Join(paths, ", "))
+		}
+	}
+	return slices.DeleteFunc(files, func(file string) bool {
+		return len(f.cases) > 0 && !slices.Contains(f.cases, vectordriver.CaseName(file))
+	}), nil
+}
+
+// load returns the cases to run, by suite.
+func (f *vectorsRun) load(files []string, declared vectordriver.Declaration) ([][]vectordriver.Case, error) {
+	names := declared.Suites
+	if f.suite.value != "" {
+		if !slices.Contains(names, f.suite.value) {
+			return nil, usageError("--suite %s: the adapter supports only %s", f.suite.value, strings.Join(names, " and "))
+		}
+		names = []string{f.suite.value}
+	}
+	all, err := vectordriver.Load(files, func(c *vectors.Case) bool {
+		return slices.Contains(names, c.Suite) && (c.Quick || !f.quick)
+	})
+	if err != nil {
+		return nil, usageError("%w", err)
+	}
+	if len(all) == 0 {
+		return nil, usageError("none of the %s is chosen by the flags and belongs to the suite %s",
+			plural(len(files), "case"), strings.Join(names, " or "))
+	}
+	var suites [][]vectordriver.Case
+	for _, name := range vectordriver.Suites {
+		cases := slices.DeleteFunc(slices.Clone(all), func(c vectordriver.Case) bool { return c.Suite != name })
+		if len(cases) > 0 {
+			suites = append(suites, cases)
+		}
+	}
+	return suites, nil
+}
+
+// adapterError gives an exit code to an error that has ended the runs.
+func adapterError(cmd *cobra.Command, err error) error {
+	if interrupted(cmd.Context(), err) {
+		return undecidedError("interrupted")
+	}
+	if _, late := errors.AsType[*vectordriver.TimeoutError](err); late {
+		return undecidedError("%w; does the adapter flush its output? --timeout sets the limit", err)
+	}
+	return usageError("%w", err)
+}
+
+func printVectorsReport(cmd *cobra.Command, r *vectordriver.Report, first bool) error {
+	if jsonWanted(cmd) {
+		return writeJSON(cmd.OutOrStdout(), r)
+	}
+	text := r.String()
+	if !first {
+		text = "\n" + text
+	}
+	_, err := fmt.Fprint(cmd.OutOrStdout(), text)
+	return err
+}
