@@ -1,9 +1,8 @@
 //! Runs purgelab's test vectors on a small log. `docs/vectors.md` is the manual.
 //!
-//! Copy [`case`] and [`driver`], and implement [`driver::Partition`] for your own partition.
-//! [`log`] and [`disk`] are an example of such an implementation.
+//! Copy the directory of [`driver`], and implement [`driver::Partition`] for your own partition. [`log`] is an
+//! example of such an implementation. [`serve`] turns any partition into an adapter for `purgelab vectors run`.
 
-pub mod case;
-pub mod disk;
 pub mod driver;
 pub mod log;
+pub mod serve;

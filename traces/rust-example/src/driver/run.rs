@@ -1,0 +1,253 @@
+//! Takes a replica through the steps of a case once.
+
+use std::mem;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use anyhow::Result;
+
+use super::case::{Action, Step};
+use super::faults::{CaseResult, Context, Injection, Plan};
+use super::{Failure, Fault, FaultKind, Feature, Op, Partition, Reply};
+
+pub const SUBJECT: usize = 0;
+pub const PEER: usize = 1;
+
+/// Why a run ends before its last step.
+pub enum Stop {
+    Violated,
+    Unreached,
+    CannotCreate(anyhow::Error),
+}
+
+pub type Flow<T = ()> = Result<T, Stop>;
+
+pub struct Ending {
+    /// The number of faults that the run has reached.
+    pub faults: usize,
+    failed: Option<usize>,
+}
+
+impl Ending {
+    pub fn failed_by(&self, step: usize) -> bool {
+        self.failed.is_some_and(|failed| failed <= step)
+    }
+}
+
+/// The reply to a request that may have had a fault.
+pub enum Answer<T> {
+    /// The fault has stopped the replica.
+    Down,
+    /// The fault has made the request fail, and the replica lives on.
+    Failed(Failure),
+    Replied(Reply<T>),
+}
+
+pub struct Run<'a, P> {
+    pub context: &'a Context<'a, P>,
+    pub result: &'a mut CaseResult,
+    pub plan: Plan,
+    pub step: usize,
+    pub replicas: Vec<P>,
+    /// The committed ops as the driver numbers them, and those that the replica and its peer lack.
+    pub journal: Vec<Op>,
+    pub pending: Vec<Op>,
+    pub peer_pending: Vec<Op>,
+    /// The replica has recovered, and finds its pending ops in the journal.
+    pub replays: bool,
+    /// The replica is catching up through states that the case does not list, so a checkpoint follows.
+    pub off_table: bool,
+    /// A removal that has failed, and the ops that the replica has refused since.
+    owed: Vec<Op>,
+    /// The names of the calls at which faults were reached.
+    pub calls: Vec<String>,
+}
+
+impl<'a, P: Partition> Run<'a, P> {
+    pub fn new(context: &'a Context<'a, P>, result: &'a mut CaseResult, plan: Plan) -> Self {
+        Self {
+            context,
+            result,
+            plan,
+            step: 0,
+            replicas: Vec::new(),
+            journal: Vec::new(),
+            pending: Vec::new(),
+            peer_pending: Vec::new(),
+            replays: false,
+            off_table: false,
+            owed: Vec::new(),
+            calls: Vec::new(),
+        }
+    }
+
+    pub fn follow(mut self) -> Result<Ending> {
+        let flow = self.context.case.steps.iter().enumerate().try_for_each(|(index, step)| {
+            self.step = index;
+            self.take(step)
+        });
+        let failed = match flow {
+            Err(Stop::CannotCreate(error)) => return Err(error),
+            Err(Stop::Violated) => Some(self.step),
+            _ => None,
+        };
+        Ok(Ending { faults: self.calls.len(), failed })
+    }
+
+    fn take(&mut self, step: &Step) -> Flow {
+        let after = &self.context.after[self.step];
+        match step.action {
+            Action::Init => self.create()?,
+            Action::Crash => {
+                let ops = self.commit(step.ops());
+                self.pending.extend(ops);
+                return if self.skips() { Ok(()) } else { self.crash(SUBJECT, self.loses_power()) };
+            }
+            Action::Recover | Action::Send if self.skips() => return Ok(()),
+            Action::Recover if self.loses_journal() => return self.recover_without_journal(),
+            Action::Recover => return self.recover(after, self.fault()),
+            Action::Replay => self.catch_up()?,
+            Action::Apply => self.apply(step)?,
+            Action::Checkpoint => self.checkpoint(self.fault())?,
+            Action::Install => self.install(step)?,
+            Action::Send => self.send()?,
+        }
+        let next_is_write = self.next().is_some_and(|next| next.action == Action::Apply && !next.ops()[0].removes());
+        if !self.owed.is_empty() && !next_is_write {
+            self.retry()?;
+        }
+        // The same run without the fault has checked the early steps.
+        let early = self.plan.call.is_some() && self.step + 1 < self.plan.step;
+        if self.owed.is_empty() && self.pending.is_empty() && !self.replays && !early {
+            self.check(SUBJECT, after)?;
+        }
+        Ok(())
+    }
+
+    pub fn has(&self, feature: Feature) -> bool {
+        self.context.options.has(feature)
+    }
+
+    fn next(&self) -> Option<&'a Step> {
+        self.context.case.steps.get(self.step + 1)
+    }
+
+    /// Returns whether the plan replaces the crash or the snapshot of the current step.
+    pub fn skips(&self) -> bool {
+        self.plan.direct && self.step < self.plan.step && !self.precedes_fault()
+    }
+
+    /// Returns whether the current step is the crash before the recovery that has the fault.
+    fn precedes_fault(&self) -> bool {
+        self.step + 1 == self.plan.step && self.context.case.steps[self.step].action == Action::Crash
+    }
+
+    fn loses_power(&self) -> bool {
+        let later = self.step > self.plan.step && self.plan.injection != Injection::Crash;
+        self.has(Feature::PowerLoss) && (later || self.precedes_fault() && self.plan.injection.loses_power())
+    }
+
+    pub fn fault(&self) -> Option<Fault> {
+        let call = self.plan.call.filter(|_| self.step == self.plan.step)?;
+        Some(Fault { kind: self.plan.injection.at_call()?, call })
+    }
+
+    pub fn loses_journal(&self) -> bool {
+        self.plan.call.is_some() && self.step == self.plan.step && self.plan.injection == Injection::JournalLoss
+    }
+
+    /// Numbers the ops that the partition supports, and adds them to the journal.
+    pub fn commit(&mut self, ops: &[Op]) -> Vec<Op> {
+        let first = self.journal.len();
+        for op in ops {
+            if self.has(Feature::Bookmarks) || !op.kind.ends_with("Bookmark") {
+                self.journal.push(Op { number: self.journal.len() + 1, ..op.clone() });
+            }
+        }
+        self.peer_pending.extend_from_slice(&self.journal[first..]);
+        self.journal[first..].to_vec()
+    }
+
+    fn apply(&mut self, step: &Step) -> Flow {
+        let Some(op) = self.commit(step.ops()).pop() else { return Ok(()) };
+        if !self.owed.is_empty() {
+            if self.owed.len() > 1 || self.ask(SUBJECT, |p| p.apply(&op))?.is_err() {
+                self.owed.push(op);
+            }
+            return Ok(());
+        }
+        match self.ask_with(self.fault(), |p| p.apply(&op))? {
+            Answer::Down => {
+                self.restart()?;
+                // A snapshot replaces whatever the crash has left.
+                if self.next().is_some_and(|next| next.action == Action::Install) { Ok(()) } else { self.catch_up() }
+            }
+            Answer::Failed(Failure::Error(_)) => {
+                self.owed.push(Op { number: op.number, ..step.resend[step.retry[0]].clone() });
+                Ok(())
+            }
+            Answer::Failed(failure) => self.check_reply(&op, &step.reply, Err(failure)),
+            Answer::Replied(reply) => self.check_reply(&op, &step.reply, reply),
+        }
+    }
+
+    /// Sends the failed removal again, and then the ops that were refused.
+    fn retry(&mut self) -> Flow {
+        let owed = mem::take(&mut self.owed);
+        let reply = self.ask(SUBJECT, |p| p.apply(&owed[0]))?;
+        self.check_reply(&owed[0], &self.context.case.steps[self.plan.step].reply, reply)?;
+        self.apply_all(SUBJECT, &owed[1..])
+    }
+
+    pub fn apply_all(&mut self, replica: usize, ops: &[Op]) -> Flow {
+        ops.iter().try_for_each(|op| match self.ask(replica, |p| p.apply(op))? {
+            Ok(_) | Err(Failure::Invalid { .. }) => Ok(()),
+            Err(failure) => self.failed(failure),
+        })
+    }
+
+    pub fn checkpoint(&mut self, fault: Option<Fault>) -> Flow {
+        match self.ask_with(fault, P::checkpoint)? {
+            Answer::Down => {
+                self.restart()?;
+                self.catch_up()?;
+                self.checkpoint(None)
+            }
+            Answer::Failed(_) => self.checkpoint(None),
+            Answer::Replied(reply) => reply.or_else(|failure| self.failed(failure)),
+        }
+    }
+
+    pub fn create(&mut self) -> Flow {
+        self.replicas.push((self.context.create)().map_err(Stop::CannotCreate)?);
+        Ok(())
+    }
+
+    /// Sends a request that has to succeed.
+    pub fn must<T>(&mut self, replica: usize, request: impl FnOnce(&mut P) -> Reply<T>) -> Flow<T> {
+        self.ask(replica, request)?.or_else(|failure| self.failed(failure))
+    }
+
+    pub fn ask<T>(&mut self, replica: usize, request: impl FnOnce(&mut P) -> Reply<T>) -> Flow<Reply<T>> {
+        catch_unwind(AssertUnwindSafe(|| request(&mut self.replicas[replica])))
+            .or_else(|_| self.stop("opens", || "the partition panicked".into()))
+    }
+
+    /// Sends a request to the replica under test. It ends the run unless the request reaches its fault.
+    pub fn ask_with<T>(&mut self, fault: Option<Fault>, request: impl FnOnce(&mut P) -> Reply<T>) -> Flow<Answer<T>> {
+        let Some(fault) = fault else { return self.ask(SUBJECT, request).map(Answer::Replied) };
+        self.replicas[SUBJECT].arm(fault);
+        let reply = self.ask(SUBJECT, request);
+        // The same request has succeeded without its fault, so a partition that panics has reached the fault.
+        let call = if reply.is_ok() { self.replicas[SUBJECT].disarm() } else { Some(format!("call {}", fault.call)) };
+        let reached = call.is_some();
+        self.calls.extend(call);
+        Ok(match reply? {
+            refusal @ Err(Failure::Refused) if !reached => Answer::Replied(refusal),
+            _ if !reached => return Err(Stop::Unreached),
+            Err(Failure::Stopped(_)) => Answer::Down,
+            _ if fault.kind == FaultKind::Crash => Answer::Down,
+            Err(failure) => Answer::Failed(failure),
+            reply => Answer::Replied(reply),
+        })
+    }
+}
