@@ -23,13 +23,8 @@ func newTraceBehavioursCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "behaviours (--vectors SUITE | --model NAME (--count N | --cover | --counterexample)) --out DIR",
 		Aliases: []string{"behaviors"},
-		Short:   "Write test vectors for your broker, or behaviours for purgelab's replica",
-		Long: `--vectors writes a test suite for any broker, as one ITF file per case, and prints
-what it covers. The suite "purge" is for offsets that restart at 0, and
-"delete-records" for a start offset that moves. TLC generates both from the proved
-modules. In the manual, docs/vectors.md says how to run them, with a driver in Rust.
-
---model generates behaviours of a sim-* model (see 'purgelab spec list'). --count
+		Short:   "Write behaviours of the specification for purgelab's replica",
+		Long: `--model generates behaviours of a sim-* model (see 'purgelab spec list'). --count
 writes random behaviours to <model>-<seed>.ndjson; the same --seed gives the same ones.
 --cover writes a set that takes every transition to <model>-cover.ndjson. Each action
 is recorded with its parameters and the resulting state. 'purgelab trace replay' runs
@@ -38,9 +33,11 @@ these files on the implementation. In the manual, docs/traces.md describes the f
 --counterexample takes a model that violates a property, either because of a defect
 (defect-stale-read) or because of a limit of its design (limit-reset-record-offset).
 It converts TLC's counterexample into a scenario, tlc-<defect>.txt, runs the scenario
-with and without the defect of the same name, and validates the resulting traces.`,
-		Example: "  purgelab trace behaviours --vectors purge --out out/vectors\n" +
-			"  purgelab trace behaviours --model sim-ordered-long --count 100 --seed 7 --out out/behaviours\n" +
+with and without the defect of the same name, and validates the resulting traces.
+
+--vectors writes version 1 of a suite of test vectors, for drivers that read only that.
+'purgelab vectors generate' writes the current version.`,
+		Example: "  purgelab trace behaviours --model sim-ordered-long --count 100 --seed 7 --out out/behaviours\n" +
 			"  purgelab trace behaviours --model sim-ordered --cover --out out/behaviours\n" +
 			"  purgelab trace behaviours --model defect-marker-no-dirsync --counterexample --out out/behaviours",
 		Args: cobra.NoArgs,
@@ -67,7 +64,7 @@ with and without the defect of the same name, and validates the resulting traces
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.vectors, "vectors", "", "write this `suite` of test vectors: purge or delete-records")
+	f.StringVar(&o.vectors, "vectors", "", "write version 1 of this `suite` of test vectors: purge or delete-records")
 	f.StringVar(&o.model, "model", "", "`name` of the model")
 	f.IntVar(&o.Count, "count", 0, "number of random behaviours")
 	f.IntVar(&o.Steps, "steps", 30, "maximum number of actions in a random behaviour; if not set, a sampled model uses its own")
