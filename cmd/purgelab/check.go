@@ -141,6 +141,8 @@ type checkLine struct {
 	AcceptedWith []string `json:"accepted_with,omitempty"`
 	// Readings says how synonyms of field names and other undefined forms were understood.
 	Readings []string `json:"readings,omitempty"`
+	// WithNextOffset is the verdict under --commits next-offset, if that differs and the history declares no convention.
+	WithNextOffset string `json:"with_next_offset_commits,omitempty"`
 	verdict.Result
 	contract.Findings
 
@@ -171,9 +173,18 @@ func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string,
 	if err == nil && f.certificate != "" {
 		err = writeCertificate(cmd, f.certificate, c, h, found.Partitions)
 	}
+	withNextOffset := ""
+	if err == nil && !f.declaresCommits(cmd, h) {
+		if other, differs := c.WithNextOffsetCommits(cmd.Context(), h, found); differs {
+			withNextOffset = other.String()
+		}
+	}
 	if err == nil && page != "" {
-		replay := replayCommand(cmd, paths)
-		err = writeHTML(cmd, page, checkPage(h, c, found, replay))
+		content := checkPage(h, c, found, replayCommand(cmd, paths))
+		if withNextOffset != "" {
+			content.Lead += " Note: " + commitsHint(withNextOffset) + "."
+		}
+		err = writeHTML(cmd, page, content)
 	}
 	if err != nil {
 		return nil, err
@@ -186,9 +197,16 @@ func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string,
 	line := &checkLine{
 		File: h.Path, Partitions: found.Partitions, NotJudged: found.NotJudged, Checker: check.DecidedBy(found.Partitions),
 		Contract: c.Declaration(), Evidence: found.Evidence, AcceptedBy: acceptors, Result: found.Total, Findings: found.Findings,
-		AcceptedWith: c.AcceptingAllowances(cmd.Context(), h, found), Readings: h.Readings, defaultContract: unchosen,
+		AcceptedWith: c.AcceptingAllowances(cmd.Context(), h, found), Readings: h.Readings, WithNextOffset: withNextOffset,
+		defaultContract: unchosen,
 	}
 	return line, printCheck(text, h, c, found, line)
+}
+
+// commitsHint words checkLine.WithNextOffset for a user.
+func commitsHint(other string) string {
+	return "this verdict reads a bookmark as the last offset read; if it is the next one, as in Kafka, the verdict is " + other +
+		": choose with --commits next-offset or --commits last-read"
 }
 
 func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report *contract.Report, line *checkLine) error {
@@ -199,6 +217,9 @@ func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report
 	}
 	fmt.Fprintf(out, "%s: %s %s: %s in %s, %d of unknown outcome\n",
 		name, total.Verdict, total.Property, plural(checked, "operation"), plural(len(report.Partitions), "partition"), unknown)
+	if line.WithNextOffset != "" {
+		fmt.Fprintf(out, "  %s\n", commitsHint(line.WithNextOffset))
+	}
 	if replies == 0 && total.Verdict == verdict.Undecided {
 		fmt.Fprintln(out, "  the history contains no reply that can be checked; record outcomes and return times")
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,7 +16,7 @@ type contractFlags struct {
 	semantics, format, commits *choice
 	allow, limits              []string
 	deliveryLimit              uint16
-	maxPurgeDelay              string
+	maxPurgeDelay, timeUnit    string
 }
 
 func (f *contractFlags) add(cmd *cobra.Command) {
@@ -28,18 +29,23 @@ func (f *contractFlags) add(cmd *cobra.Command) {
 	}
 	f.semantics = addChoice("semantics", "contract to check against, in place of one that the file declares", contract.Names()...)
 	f.format = addChoice("format", "format of the history file", foreign.Formats...)
-	f.commits = addChoice("commits", "which offset a recorded commit stores", contract.LastRead, contract.NextOffset)
+	f.commits = addChoice("commits", "which offset store-bookmark and get-bookmark record; Kafka commits the next one", contract.LastRead, contract.NextOffset)
 	fs.StringSliceVar(&f.allow, "allow", nil, "behaviours to tolerate because the broker permits them: "+strings.Join(contract.OptionNames(), ", "))
 	completeList(cmd, "allow", contract.OptionNames())
 	fs.Uint16Var(&f.deliveryLimit, "delivery-limit", contract.DefaultDeliveryLimit, "the queue's delivery limit, for --allow delivery-limit")
 	fs.StringSliceVar(&f.limits, "limits", nil, "the topic's limits, as `name=value`: messages, bytes, padded_to, message_overhead, append_overhead, per_subject, age, ack_wait, unacked")
 	fs.StringVar(&f.maxPurgeDelay, "max-purge-delay", "",
-		"maximum `delay` between a purge's acknowledgement and its effect: a number in the history's time unit, or a duration for ISO-8601 times")
+		"maximum `delay` between a purge's acknowledgement and its effect: a number in the history's time unit, or a duration")
+	fs.StringVar(&f.timeUnit, "time-unit", "", "`unit` of the history's numeric times, which a duration such as age=5s needs: "+strings.Join(foreign.TimeUnits, ", "))
+	completeList(cmd, "time-unit", foreign.TimeUnits)
 }
 
 // read reads a history and returns the contract to check it against. Without --semantics, it uses
 // the contract that the file declares, and the other flags override individual settings.
 func (f *contractFlags) read(cmd *cobra.Command, paths []string) (*contract.History, *contract.Contract, error) {
+	if f.timeUnit != "" && !slices.Contains(foreign.TimeUnits, f.timeUnit) {
+		return nil, nil, usageError("--time-unit %q: expected one of %s", f.timeUnit, strings.Join(foreign.TimeUnits, ", "))
+	}
 	if _, err := f.contract(cmd, nil); err != nil && !f.defersToFile(cmd) {
 		return nil, nil, err
 	}
@@ -71,6 +77,12 @@ func (f *contractFlags) contract(cmd *cobra.Command, h *contract.History) (contr
 		}
 		d = *h.Declared
 	}
+	if named, _ := contract.Find(d.Semantics); h != nil && h.Declared != nil && named.HasCommits() {
+		d.Commits = h.Declared.Commits // the convention belongs to the file, under any contract
+	}
+	if given("time-unit") {
+		d.TimeUnit = f.timeUnit
+	}
 	if given("allow") {
 		d.Allow = f.allow
 	}
@@ -96,4 +108,9 @@ func (f *contractFlags) contract(cmd *cobra.Command, h *contract.History) (contr
 		return c, usageError("--allow: %w", err)
 	}
 	return c, nil
+}
+
+// declaresCommits reports whether a flag or the history says which offset its bookmarks hold.
+func (f *contractFlags) declaresCommits(cmd *cobra.Command, h *contract.History) bool {
+	return cmd.Flags().Changed("commits") || h.Declared != nil && h.Declared.Commits != ""
 }

@@ -46,6 +46,22 @@ func TestOwnRuleExample(t *testing.T) {
 	require.Equal(t, []int{exitPass, exitViolated}, codes)
 }
 
+// TestHistoryExamples checks each history of docs/brokers.md. The command must print the lines that the page shows before "…".
+func TestHistoryExamples(t *testing.T) {
+	page, err := os.ReadFile("../../docs/brokers.md")
+	require.NoError(t, err)
+	examples := regexp.MustCompile("(?s)```csv\n(.*?)```\n\n```text\n\\$ purgelab (.*?)\n(.*?)…").FindAllStringSubmatch(string(page), -1)
+	require.Len(t, examples, 2)
+	t.Chdir(t.TempDir())
+	for _, example := range examples {
+		args := strings.Fields(example[2])
+		require.NoError(t, os.WriteFile(args[1], []byte(example[1]), 0o644))
+		var out bytes.Buffer
+		require.Equal(t, exitViolated, execute(t.Context(), args, &out, &out), out.String())
+		require.Regexp(t, "^"+regexp.QuoteMeta(example[3]), out.String())
+	}
+}
+
 // TestTraceExample follows the worked example of docs/verify.md command by command, outside
 // a checkout. Each command must print the lines that the page shows before "…".
 func TestTraceExample(t *testing.T) {

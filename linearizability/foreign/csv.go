@@ -36,7 +36,8 @@ type table struct {
 	columns   []string // canonical names
 	written   []string // the names as the header has them
 
-	process, call, end, f int // indexes of the required columns
+	process, call, end, f int   // indexes of the required columns
+	labelColumns          []int // indexes of the columns that name the topic, or may name the log
 	hasRecords            bool
 	outcomeName           string // "outcome", or its synonym in the header
 	points                pointUsage
@@ -123,6 +124,9 @@ func (t *table) checkHeader() error {
 		if t.absent &^= fields.Named(name); fields.CanonicalName(t.written[i]) != name {
 			t.notes.rename(t.written[i], name)
 		}
+		if !slices.Contains(knownColumns, name) && fields.RoleOf(t.written[i]) != fields.Unrelated {
+			t.labelColumns = append(t.labelColumns, i)
+		}
 		switch cell := &t.rows.cells[i]; {
 		case name == "": // an unnamed column is reported as ignored only if a row fills it
 		case operation.IsGauge(name): // only a count reads it
@@ -160,7 +164,9 @@ func (t *table) resemblesOperation() bool {
 	return named && timed && len(t.rows.cells) >= len(requiredColumns)
 }
 
-func isFunction(text string) bool { return slices.Contains(tableFunctions, strings.ToLower(text)) }
+func isFunction(text string) bool {
+	return slices.Contains(tableFunctions, strings.ToLower(text)) || fields.KafkaRequest(text) != ""
+}
 
 // readLine handles one line below the header.
 func (t *table) readLine() error {

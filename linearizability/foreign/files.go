@@ -1,6 +1,7 @@
 package foreign
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -35,7 +36,7 @@ func (r *Reader) addFile(path string, format Format) error {
 	defer f.Close()
 	r.file, _ = f.(progress)
 	defer func() { r.file = nil }()
-	return r.Add(path, format, f)
+	return r.Add(path, format, bufio.NewReaderSize(f, headSize))
 }
 
 // progress is a file that knows which fraction of it has been read.

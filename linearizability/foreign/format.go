@@ -3,6 +3,7 @@ package foreign
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"io"
 	"regexp"
 	"slices"
@@ -53,6 +54,24 @@ func Detect(r io.Reader) (Format, *bufio.Reader) {
 	return CSV, b
 }
 
+// otherFiles maps the field format in the header of purgelab's other JSON-lines files to the command that reads them.
+var otherFiles = map[string]string{
+	"purgelab-trace":     "this is a trace, not a client history: check it with 'purgelab trace validate'",
+	"purgelab-behaviour": "this is a behaviour of the specification, not a client history: replay it with 'purgelab trace replay'",
+}
+
+// checkIsHistory returns an error if the first bytes of a stream are the header of one of otherFiles.
+func checkIsHistory(text []byte) error {
+	if !isJSON(text) {
+		return nil
+	}
+	header, err := form.NewJSON(bytes.NewReader(afterComments(text))).Next()
+	if other := otherFiles[fields.Where(&header, "format").Text]; err == nil && other != "" {
+		return errors.New(other)
+	}
+	return nil
+}
+
 // isJSON reports whether the first bytes of a stream are JSON, and neither EDN nor a table.
 func isJSON(text []byte) bool { return !ednStart.Match(text) && jsonStart.Match(afterComments(text)) }
 
@@ -83,7 +102,7 @@ func detectJSON(text []byte) Format {
 			guess = Jepsen
 		case f == operation.Poll && fields.Where(&v, "value").Kind == form.Seq:
 			return Jepsen
-		case slices.Contains(jsonl.Functions, f):
+		case slices.Contains(jsonl.Functions, f), fields.KafkaRequest(f) != "":
 			return Purgelab
 		case slices.Contains(jepsenFunctions, f):
 			return Jepsen

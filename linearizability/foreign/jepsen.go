@@ -23,7 +23,17 @@ type workload struct {
 // consumer maps each key (a partition, in Jepsen's terms) to the position at which the consumer's
 // next poll of that key must begin. It is nil for a consumer that subscribed instead of assigning
 // its keys: a rebalance can move such a consumer at any time, so its positions are unknown.
-type consumer map[int]cursor
+type consumer map[topicKey]cursor
+
+// topicKey identifies a partition by the topic of its operation, which is usually empty, and by its key.
+type topicKey struct {
+	topic string
+	key   int
+}
+
+func (w *workload) keyOf(s span, key int) topicKey {
+	return topicKey{w.topics.name(w.topics.ofSpan(s)), key}
+}
 
 // cursor is where a consumer's next poll of a key must begin. The zero value allows any position.
 type cursor struct {
@@ -32,7 +42,7 @@ type cursor struct {
 }
 
 type message struct {
-	key     int
+	key     topicKey
 	payload op.Payload
 }
 
@@ -126,7 +136,7 @@ func (w *workload) findFailedSends(spans []span) {
 	for _, s := range spans {
 		for _, step := range w.event(s.call).steps {
 			if step.send && s.outcome() == history.Fail {
-				w.failed[message{step.batches[0].key, step.batches[0].records[0].Payload}] = true
+				w.failed[message{w.keyOf(s, step.batches[0].key), step.batches[0].records[0].Payload}] = true
 			}
 		}
 	}
@@ -142,8 +152,8 @@ func (w *workload) assign(s span) {
 	}
 	rewinds := e.rewinds || s.end != nil && w.event(s.end).rewinds
 	next := consumer{}
-	for _, key := range e.assigned {
-		if rewinds {
+	for _, assigned := range e.assigned {
+		if key := w.keyOf(s, assigned); rewinds {
 			next[key] = cursor{atStart: done}
 		} else {
 			next[key] = old[key]
@@ -196,6 +206,7 @@ func (w *workload) transaction(s span) error {
 }
 
 func (w *workload) add(s span, f string, key int) *operation.Op {
+	w.topics.assign(len(w.ops), w.topics.ofSpan(s))
 	w.ops = append(w.ops, operation.Op{
 		Process: w.processes.number(s.call.process), F: f, Partition: op.Partition(w.partitions.number(key)),
 		Call: s.call.instant, Return: operation.Never, Line: s.call.line, Column: s.call.column,
@@ -220,12 +231,13 @@ func (w *workload) send(s span, b batch, follows bool) {
 // Polls of uncommitted transactions are added too. Such a poll is skipped if it read the record of
 // a failed send, because an uncommitted transaction is allowed to do that.
 func (w *workload) poll(s span, b batch, moved consumer) {
-	from, ok := moved[b.key]
+	key := w.keyOf(s, b.key)
+	from, ok := moved[key]
 	if !ok {
-		from = w.consumers[s.call.process][b.key]
+		from = w.consumers[s.call.process][key]
 	}
-	moved[b.key] = cursor{after: b.records[len(b.records)-1].At}
-	failed := func(r operation.Record) bool { return w.failed[message{b.key, r.Payload}] }
+	moved[key] = cursor{after: b.records[len(b.records)-1].At}
+	failed := func(r operation.Record) bool { return w.failed[message{key, r.Payload}] }
 	if s.outcome() != history.OK && slices.ContainsFunc(b.records, failed) {
 		w.notes.count(abortedReads)
 		return

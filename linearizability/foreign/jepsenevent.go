@@ -79,6 +79,7 @@ func (r *Reader) jepsenEvent(v *form.Value) error {
 	if err != nil {
 		return err
 	}
+	m.labels = r.eventLabels(v, "value", "rebalance_log")
 	function, err := fields.OneOf("f", f, jepsenFunctions)
 	if err != nil {
 		return err

@@ -21,10 +21,11 @@ func (r *Reader) jsonLine(e *jsonl.Event) error {
 	if e.OfNemesis {
 		return r.nemesisLine(e.Object)
 	}
-	m, err := r.addMark(e.Object, e.Process, history.Type(e.Type), e.Time)
+	m, err := r.addMark(e.Object, e.Process, completionType(history.Type(e.Type), &e.Values), e.Time)
 	if err != nil {
 		return err
 	}
+	m.labels = r.eventLabels(e.Object, "partition")
 	m.f, m.partition = uint8(e.Function), e.Op.Partition
 	for len(r.unanswered) <= m.process {
 		r.unanswered = append(r.unanswered, noItem)
@@ -49,6 +50,16 @@ func (r *Reader) jsonLine(e *jsonl.Event) error {
 		r.errorTexts[m.line] = e.ErrorReply
 	}
 	return nil
+}
+
+// eventLabels returns the labels of the JSON or EDN event that was just decoded, except under some of its keys. Only
+// an event with a field that the decoder has skipped can have any.
+func (r *Reader) eventLabels(event *form.Value, except ...string) labelSet {
+	if r.notes.skipped {
+		r.notes.skipped = false
+		r.topics.addNested(event, except...)
+	}
+	return r.topics.endEvent()
 }
 
 // noItem stands for "no operation" where an index into the list of parsed operations is expected.
@@ -103,6 +114,7 @@ func (r *Reader) finishLines() ([]operation.Op, error) {
 			*o = r.ops[s.call.item]
 		}
 		o.Process, o.Call = r.processes.number(s.call.process), s.call.instant
+		r.topics.assign(i, r.topics.ofSpan(s))
 		if s.end == nil {
 			o.Answer = operation.Answer{}
 		} else if err := r.join(o, s.call, s.end); err != nil {

@@ -124,7 +124,7 @@ func (r *Reader) applyNemesis(ops []operation.Op) error {
 	return nil
 }
 
-var declarationFields = [...]string{"semantics", "allow", "commits", "max_purge_delay", "delivery_limit", "limits", "excerpt"}
+var declarationFields = [...]string{"semantics", "allow", "commits", "max_purge_delay", "delivery_limit", "limits", "time_unit", "excerpt"}
 
 // declare reads the event in which a history declares its contract. It refuses unknown fields,
 // because ignoring one could change the verdict.
@@ -146,6 +146,9 @@ func (r *Reader) declare(v *form.Value) error {
 			err = fields.Text(x, &d.Commits)
 		case name == "max_purge_delay":
 			err = fields.Text(x, &d.MaxPurgeDelay)
+		case name == "time_unit":
+			_, err = fields.OneOf(name, x, TimeUnits)
+			d.TimeUnit = strings.ToLower(strings.Clone(x.Text))
 		case name == "excerpt":
 			_, err = fields.OneOf(name, x, []string{"contiguous", "sparse"})
 			d.Excerpt = strings.ToLower(strings.Clone(x.Text))

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/linearizability/internal/fields"
 	"purgelab/model/excerpt"
 )
 
@@ -38,6 +39,8 @@ type notes struct {
 	commas  string      // how a table's cells with commas were read
 	order   []Note
 	counts  map[Note]int
+	// skipped is set by each call of ignore.
+	skipped bool
 }
 
 func (n *notes) count(kind Note) {
@@ -50,6 +53,7 @@ func (n *notes) count(kind Note) {
 }
 
 func (n *notes) ignore(field string) {
+	n.skipped = true
 	if len(n.ignored) <= maxListed && !slices.Contains(n.ignored, field) {
 		n.ignored = append(n.ignored, field)
 	}
@@ -78,18 +82,18 @@ func (n *notes) readings() (out []string) {
 
 func (n *notes) list() []Note {
 	var out []Note
-	var fields []string
+	var listed []string
 	for i, name := range n.ignored {
-		if n.isRenamed(name) {
-			continue // it is unused only on some operations
+		if n.isRenamed(name) || fields.RoleOf(name) == fields.NamesTopic {
+			continue // the former is unused only on some operations, and topics.go reads the latter
 		}
 		if i == maxListed {
 			name = "and more"
 		}
-		fields = append(fields, excerpt.Escape(excerpt.Value(name)))
+		listed = append(listed, excerpt.Escape(excerpt.Value(name)))
 	}
-	if fields != nil {
-		out = append(out, Note{"ignored fields", strings.Join(fields, ", ")})
+	if listed != nil {
+		out = append(out, Note{"ignored fields", strings.Join(listed, ", ")})
 	}
 	for _, kind := range n.order {
 		out = append(out, Note{kind.What, fmt.Sprintf(kind.Why, n.counts[kind])})

@@ -18,6 +18,7 @@ type mark struct {
 	process      int   // index in Reader.processes
 	item         int   // index of the event's other data in Reader.ops or Reader.jepsen
 	line, column int
+	labels       labelSet
 	kind         history.Type
 
 	// The remaining fields are used for JSON lines.

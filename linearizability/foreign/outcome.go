@@ -4,9 +4,22 @@ import (
 	"fmt"
 
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/fields"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
+
+// completionType returns the type of a completion whose code may be a Kafka error. A recorded fail stands, because its
+// author may know more than the error says.
+func completionType(recorded history.Type, v *fields.Values) history.Type {
+	switch failed, noEffect := v.Failure(); {
+	case !failed || recorded != history.OK:
+		return recorded
+	case noEffect:
+		return history.Fail
+	}
+	return history.Info
+}
 
 // complete classifies an operation as answered, accepted, unknown or without effect, and sets
 // o.Outcome. It goes by the type of the return event (ok, fail or info) and by the reply's error

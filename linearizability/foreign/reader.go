@@ -19,6 +19,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
@@ -61,6 +62,7 @@ type Reader struct {
 	clock      clock
 	processes  names
 	partitions names
+	topics     topics
 	notes      notes
 
 	nemesis      []nemesisEvent
@@ -99,10 +101,13 @@ func (r *Reader) Add(file string, format Format, in io.Reader) error {
 	r.lineBase, r.decoder.Ignore, r.decoder.Renamed, r.decoder.Opaque = r.lastLine, r.notes.ignore, r.notes.rename, true
 	r.source.files = append(r.source.files, sourceFile{file, r.lineBase})
 	r.processes.newScope(file)
-	var b *bufio.Reader
-	if format != Purgelab { // an adapter's many short responses need no buffer
+	b, buffered := in.(*bufio.Reader)
+	if format != Purgelab || buffered { // an adapter's many short responses need no buffer
 		b = bufio.NewReaderSize(in, headSize)
 		in = b
+		if err := checkIsHistory(head(b)); err != nil {
+			return &Error{file, 1, 1, err}
+		}
 	}
 	if format == Auto {
 		if _, err := b.Peek(headSize); err == io.EOF && len(head(b)) == 0 {
@@ -158,6 +163,9 @@ func (r *Reader) Finish() (*Recording, error) {
 		}
 	}
 	if err == nil {
+		err = r.separateTopics(out.Ops)
+	}
+	if err == nil {
 		err = r.applyNemesis(out.Ops)
 	}
 	if err == nil && !r.Protocol {
@@ -168,6 +176,9 @@ func (r *Reader) Finish() (*Recording, error) {
 	}
 	out.Notes, out.Source, out.Declared = r.notes.list(), r.source, r.declared
 	out.Availability, out.Readings = r.availability(), r.notes.readings()
+	if slices.ContainsFunc(out.Ops, func(o operation.Op) bool { return o.Ask.NextOffset }) {
+		out.Readings = append(out.Readings, "the offsets of OffsetCommit and OffsetFetch as the next offset to read")
+	}
 	return out, nil
 }
 

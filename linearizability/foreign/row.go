@@ -19,11 +19,10 @@ const unknownCell = "?"
 
 // readOperation reads one operation from a CSV row that has a cell for every column.
 func (t *table) readOperation(cells []form.Value) error {
-	f, err := fields.OneOf("f", &cells[t.f], tableFunctions)
-	if err != nil {
+	values := fields.Values{Op: operation.Op{Return: operation.Never, Line: t.line(cells[0].Line), Column: cells[0].Column}}
+	if _, err := t.decoder.Function(&cells[t.f], tableFunctions, &values); err != nil {
 		return err
 	}
-	values := fields.Values{Op: operation.Op{F: tableFunctions[f], Return: operation.Never, Line: t.line(cells[0].Line), Column: cells[0].Column}}
 	var outcome *form.Value
 	recorded := t.hasRecords
 	for i, column := range t.columns {
@@ -48,13 +47,19 @@ func (t *table) readOperation(cells []form.Value) error {
 			return err
 		}
 	}
-	item := t.addOp()
-	e := &t.ops[item]
-	*e = values.Op
-	kind, err := t.rowOutcome(e, outcome, end)
+	values.Finish()
+	kind, err := t.rowOutcome(&values.Op, outcome, end)
 	if err != nil {
 		return err
 	}
+	kind = completionType(kind, &values)
+	item := t.addOp()
+	e := &t.ops[item]
+	*e = values.Op
+	for _, i := range t.labelColumns {
+		t.topics.add(t.written[i], &cells[i])
+	}
+	t.topics.assign(item, t.topics.endEvent())
 	if err := t.complete(e, kind, values.Accepted); err != nil {
 		return cells[0].Errorf("%w", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 	"strconv"
+	"strings"
 	"time"
 
 	"purgelab/model/op"
@@ -17,6 +18,7 @@ import (
 type Source struct {
 	files                 []sourceFile
 	processes, partitions map[int]string
+	topics                map[op.Partition]string
 	clock                 clock
 	times                 []stamp // time of each instant, from 1; nil if instants equal times
 	untimed               bool    // instants are event numbers, not times
@@ -45,6 +47,9 @@ func (s *Source) ProcessName(process int) string { return nameOf(s.processes, pr
 // PartitionName returns the name that the history files use for a partition.
 func (s *Source) PartitionName(p op.Partition) string { return nameOf(s.partitions, int(p)) }
 
+// TopicName returns the topic, stream or queue of a partition, or "" if the history names none.
+func (s *Source) TopicName(p op.Partition) string { return s.topics[p] }
+
 func nameOf(names map[int]string, number int) string {
 	if name, ok := names[number]; ok {
 		return name
@@ -70,9 +75,19 @@ func (s *Source) hasTime(instant int64) bool { return 1 <= instant && instant <=
 // within it. The argument is the delay: a number in the file's time unit, or a Go duration if the
 // file has ISO-8601 times.
 func (s *Source) Delayed(by string) (func(instant int64) int64, error) {
-	delay, err := s.parseDelay(by)
+	delayed, err := s.After(by, "")
 	if err != nil {
 		return nil, fmt.Errorf("delay %q: %w", by, err)
+	}
+	return delayed, nil
+}
+
+// After is like Delayed for a history whose numeric times have a known unit, such as "ms". It then takes a Go duration
+// too. The unit may be empty.
+func (s *Source) After(by, unit string) (func(instant int64) int64, error) {
+	delay, err := s.parseDelay(by, unit)
+	if err != nil {
+		return nil, err
 	}
 	return func(instant int64) int64 {
 		if !s.hasTime(instant) {
@@ -102,20 +117,32 @@ func (s *Source) instantBefore(t stamp) int64 {
 	return int64(sort.Search(len(s.times), func(i int) bool { return s.times[i].compare(t) >= 0 }))
 }
 
-func (s *Source) parseDelay(by string) (stamp, error) {
-	if s.untimed {
+// TimeUnits lists the units that numeric times may have.
+var TimeUnits = []string{"ns", "us", "ms", "s"}
+
+// parseDelay converts a number or a duration to the unit of the history's times.
+func (s *Source) parseDelay(by, unit string) (stamp, error) {
+	iso := s.clock.kind == zonedTime || s.clock.kind == localTime
+	number, isNumber := parseDecimal(by)
+	d, notDuration := time.ParseDuration(by)
+	switch {
+	case s.untimed:
 		return stamp{}, errors.New("the history's events have no times, or times that contradict their indexes")
+	case iso && (notDuration != nil || d < 0):
+		return stamp{}, errors.New("expected a duration of 0 or more, such as 250ms, because the history has ISO-8601 times")
+	case iso:
+		unit = "s"
+	case isNumber && number.whole >= 0:
+		return number, nil
+	case notDuration != nil || d < 0:
+		return stamp{}, errors.New("expected a number of 0 or more, in the unit of the history's times, or a duration such as 250ms")
+	case unit == "":
+		return stamp{}, fmt.Errorf("the history's times are numbers of an unknown unit: name it with --time-unit (%s), or give a plain number in that unit",
+			strings.Join(TimeUnits, ", "))
 	}
-	if s.clock.kind == zonedTime || s.clock.kind == localTime {
-		d, err := time.ParseDuration(by)
-		if err != nil || d < 0 {
-			return stamp{}, errors.New("expected a duration of 0 or more, such as 250ms, because the history has ISO-8601 times")
-		}
-		return stamp{whole: int64(d / time.Second), fraction: int64(d%time.Second) * nanosecond}, nil
+	tick, err := time.ParseDuration("1" + unit)
+	if err != nil || !slices.Contains(TimeUnits, unit) {
+		return stamp{}, fmt.Errorf("time unit %q: expected one of %s", unit, strings.Join(TimeUnits, ", "))
 	}
-	delay, ok := parseDecimal(by)
-	if !ok || delay.whole < 0 {
-		return stamp{}, errors.New("expected a number of 0 or more, in the unit of the history's times")
-	}
-	return delay, nil
+	return stamp{whole: int64(d / tick), fraction: int64(d%tick) * (wholeUnit / int64(tick))}, nil
 }

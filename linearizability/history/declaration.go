@@ -17,6 +17,8 @@ type Declaration struct {
 	MaxPurgeDelay string   `json:"max_purge_delay,omitempty"`
 	DeliveryLimit *uint32  `json:"delivery_limit,omitempty"`
 	Limits        Limits   `json:"limits,omitzero"`
+	// TimeUnit is the unit of the file's numeric times: ns, us, ms or s. It is empty if that is unknown.
+	TimeUnit string `json:"time_unit,omitempty"`
 	// Excerpt is "contiguous" or "sparse" if the file holds only some operations of a history.
 	Excerpt string `json:"excerpt,omitempty"`
 }

@@ -32,10 +32,10 @@ const (
 	bookmarkCases
 )
 
-// lastRead converts a consumer offset from the history file to the last offset read. Some brokers
+// lastRead converts the consumer offset in the request or the reply of o to the last offset read. Some brokers
 // record the next offset to read instead.
-func (m *logModel) lastRead(recorded int64) int64 {
-	if m.NextOffsetCommits {
+func (m *logModel) lastRead(o *operation.Op, recorded int64) int64 {
+	if m.NextOffsetCommits || o.Ask.NextOffset {
 		return recorded - 1
 	}
 	return recorded
@@ -48,7 +48,10 @@ func (m *logModel) describeBookmark(b span) string {
 	if b.hi == absent {
 		return "no bookmark"
 	}
-	shift := -m.lastRead(0)
+	shift := int64(0)
+	if m.NextOffsetCommits || m.any(func(o *operation.Op) bool { return o.Ask.NextOffset }) {
+		shift = 1
+	}
 	if b.lo < 0 && b.hi == infinite {
 		return "a bookmark"
 	}
@@ -167,7 +170,7 @@ func (m *logModel) queuedUntil(o *operation.Op) int64 {
 }
 
 func (x *logStep) storeBookmark() bool {
-	at := x.model.lastRead(x.Ask.At.Offset)
+	at := x.model.lastRead(x.Op, x.Ask.At.Offset)
 	switch {
 	case x.model.UncheckedCommits:
 	case x.Ask.At.Offset < 0:
@@ -186,7 +189,7 @@ func (x *logStep) getBookmark() bool {
 	case x.Answer.Position == nil:
 		return x.bookmarkIn(atLeast(absent + 1))
 	}
-	return x.bookmarkIn(exactly(x.model.lastRead(x.Answer.Position.Offset)))
+	return x.bookmarkIn(exactly(x.model.lastRead(x.Op, x.Answer.Position.Offset)))
 }
 
 func (x *logStep) deleteBookmark() bool {

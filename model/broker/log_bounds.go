@@ -62,7 +62,7 @@ func (m *logModel) neededEnd(i int32) span {
 		if o.F == operation.StoreBookmark {
 			at = asked
 		}
-		return atLeast(m.lastRead(max(at, -1)) + 1)
+		return atLeast(m.lastRead(o, max(at, -1)) + 1)
 	}
 	return atLeast(0)
 }

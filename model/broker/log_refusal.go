@@ -98,7 +98,7 @@ func (x *logStep) refusalHolds() bool {
 	case code == op.Mismatch:
 		return x.Ask.Intent != 0 && !exact || x.Removes() && x.unexpected()
 	case code == op.InvalidOffset && x.F == operation.StoreBookmark:
-		return at < 0 || x.model.lastRead(at) >= x.end && !x.model.UncheckedCommits
+		return at < 0 || x.model.lastRead(x.Op, at) >= x.end && !x.model.UncheckedCommits
 	case code != op.OffsetOutOfRange:
 	case x.F == operation.DeleteRecords:
 		return (at < -1 || at > x.end) && (!exact || x.expectationHolds())

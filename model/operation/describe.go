@@ -15,7 +15,7 @@ func Printable[T ~string](name T) string { return excerpt.Name(string(name)) }
 // DescribeRequest describes the request, using the names and positions of the history file.
 func (o *Op) DescribeRequest() string {
 	a := &o.Ask
-	words := []string{o.F}
+	words := []string{o.Name()}
 	add := func(present bool, format string, args ...any) {
 		if present {
 			words = append(words, fmt.Sprintf(format, args...))

@@ -49,13 +49,16 @@ const (
 	// Further fields of a request.
 	FieldRollup
 	FieldDedupID
+	FieldGradual
 )
 
 // RequestFields is the set of the request fields that precede those of a reply.
 const RequestFields = FieldCode - 1
 
 // OfRequest reports whether s contains a field of a request.
-func (s Fields) OfRequest() bool { return s.Has(RequestFields | FieldRollup | FieldDedupID) }
+func (s Fields) OfRequest() bool {
+	return s.Has(RequestFields | FieldRollup | FieldDedupID | FieldGradual)
+}
 
 // FieldNames holds the name of each field, in the order of the constants. These are the columns of
 // a table and the keys of a JSON event, except that a JSON request calls at_time "timestamp".
@@ -63,7 +66,7 @@ var FieldNames = []string{
 	"payloads", "key", "at", "at_time", "strategy", "reset", "max", "auto_commit", "which", "subject", "keep",
 	"session", "sequence", "intent", "expected", "before", "from_start", "follows", "incarnation", "may_lose",
 	"code", "position", "records", "count", "found", "timestamp", "start", "end", "accepted", "again", "agreed", "note",
-	"error_reply", "rollup", "dedup_id",
+	"error_reply", "rollup", "dedup_id", "gradual",
 }
 
 // Has reports whether s contains at least one of the given fields.

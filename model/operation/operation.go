@@ -83,11 +83,16 @@ type Ask struct {
 	Strategy   op.Strategy // for poll
 	Reset      op.Reset
 	AutoCommit bool
-	Rollup     Rollup    // for append
-	Which      op.Which  // for list-offsets and create-consumer
-	MayLose    op.Losses // for new-incarnation
-	Subject    string    // the message subject, for append, poll and purge
-	Keep       *uint32   // for purge: number of newest messages to keep
+	// NextOffset marks Kafka's OffsetCommit and OffsetFetch. Their bookmark is the next offset to read, whichever
+	// convention the rest of the history follows.
+	NextOffset bool
+	// Gradual marks a purge with Keep that removes one message at a time, as a lowered limit does.
+	Gradual bool
+	Rollup  Rollup    // for append
+	Which   op.Which  // for list-offsets and create-consumer
+	MayLose op.Losses // for new-incarnation
+	Subject string    // the message subject, for append, poll and purge
+	Keep    *uint32   // for purge: number of newest messages to keep
 
 	Timestamp *op.Timestamp // for a poll or list-offsets by time, or as set by a producer
 	Session   op.Session    // the producer; 0 is a valid id
@@ -114,6 +119,17 @@ type Answer struct {
 	Agreed     *Position  // for new-incarnation: the last committed end of the previous incarnation
 	// Gauges holds the further numbers of the reply to a count.
 	Gauges map[Gauge]int64
+}
+
+// Name returns the name under which a history records the request. It differs from F only if Ask.NextOffset is set.
+func (o *Op) Name() string {
+	switch {
+	case o.Ask.NextOffset && o.F == StoreBookmark:
+		return "OffsetCommit"
+	case o.Ask.NextOffset && o.F == GetBookmark:
+		return "OffsetFetch"
+	}
+	return o.F
 }
 
 // Repositions reports whether the operation creates, deletes or seeks a consumer.

@@ -52,6 +52,27 @@ func (c *Contract) AcceptingAllowances(ctx context.Context, h *History, report *
 	return accepting
 }
 
+// WithNextOffsetCommits returns the verdict that a history gets if its bookmarks hold the next offset to read, and reports
+// whether a short search finds that it differs from that of the report. The report is that of Judge for h. Iggy and
+// purgelab's replicas define their bookmarks, so no other verdict is sought for them.
+func (c *Contract) WithNextOffsetCommits(ctx context.Context, h *History, report *Report) (other verdict.Verdict, differs bool) {
+	next := *c
+	next.NextOffsetCommits = true
+	ambiguous := func(o operation.Op) bool {
+		return (o.F == operation.StoreBookmark || o.F == operation.GetBookmark) && !o.Ask.NextOffset
+	}
+	rules, ops, err := next.prepare(h)
+	if err != nil || c.NextOffsetCommits || c.id == operation.Iggy || rules.Protocol || !slices.ContainsFunc(ops, ambiguous) {
+		return other, false
+	}
+	if report.Total.Verdict != verdict.Pass && next.passes(ctx, h, report.Partitions) {
+		return verdict.Pass, true
+	}
+	return verdict.Fail, report.Total.Verdict != verdict.Fail && slices.ContainsFunc(operation.ByPartition(ops), func(part []operation.Op) bool {
+		return slices.ContainsFunc(part, ambiguous) && decide.Refutes(ctx, broker.New(h.Excerpt.Weaken(rules, part)))
+	})
+}
+
 // AllowanceHint words the result of AcceptingAllowances for a user.
 func AllowanceHint(names []string) string {
 	return "the history passes if " + strings.Join(names, " or ") + " is allowed; allow that only if the broker documents it"

@@ -29,6 +29,9 @@ type Contract struct {
 	// Limits are those of the topic. Unlike the allowance retention, they excuse only the
 	// removal of messages that exceed them.
 	Limits history.Limits
+	// TimeUnit is the unit of a history's numeric times, one of foreign.TimeUnits. With it, MaxPurgeDelay and the
+	// limits may be durations. Empty: the unit that the history declares, if any.
+	TimeUnit string
 
 	id      operation.Contracts // selects its requests in operation.Kinds
 	base    broker.Rules

@@ -26,6 +26,7 @@ func Declared(d *history.Declaration) (Contract, error) {
 		return c, fmt.Errorf("commits %q: expected %s or %s", commits, LastRead, NextOffset)
 	}
 	c.NextOffsetCommits, c.MaxPurgeDelay, c.Limits = d.Commits == NextOffset, d.MaxPurgeDelay, d.Limits
+	c.TimeUnit = d.TimeUnit
 	if d.DeliveryLimit != nil {
 		c.DeliveryLimit = new(int(*d.DeliveryLimit))
 	}
@@ -35,7 +36,7 @@ func Declared(d *history.Declaration) (Contract, error) {
 // Declaration returns the header line with which a history file asks to be checked against contract
 // c. It holds the contract's name and options. Declared converts it back.
 func (c *Contract) Declaration() *history.Declaration {
-	d := &history.Declaration{Semantics: c.Name, MaxPurgeDelay: c.MaxPurgeDelay, Limits: c.Limits}
+	d := &history.Declaration{Semantics: c.Name, MaxPurgeDelay: c.MaxPurgeDelay, Limits: c.Limits, TimeUnit: c.TimeUnit}
 	for _, a := range c.allowances() {
 		d.Allow = append(d.Allow, string(a))
 	}

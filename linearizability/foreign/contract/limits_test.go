@@ -39,7 +39,7 @@ func TestInvalidLimits(t *testing.T) {
 		`"semantics":"nats","limits":5`:                                 "expected an object",
 		`"semantics":"nats","limits":{"size":5}`:                        `unknown limit "size"`,
 		`"semantics":"nats","limits":{"bytes":-1}`:                      "expected a whole number",
-		`"semantics":"nats","limits":{"age":"5s"}`:                      "in the unit of the history's times",
+		`"semantics":"nats","limits":{"age":"5s"}`:                      "name it with --time-unit",
 		`"semantics":"nats","limits":{"message_overhead":5}`:            "need the limit bytes",
 		`"semantics":"kafka","limits":{"ack_wait":5}`:                   "kafka has no ack_wait",
 		`"semantics":"iggy","limits":{"age":5}`:                         "use --allow retention",

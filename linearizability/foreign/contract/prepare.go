@@ -88,9 +88,7 @@ func (c *Contract) rules(h *History) (broker.Rules, error) {
 	case !r.AcceptedPurges:
 		err = errors.New("--max-purge-delay needs --semantics iggy or --allow accepted-purges")
 	default:
-		if r.PurgeDeadline, err = h.delayed(c.MaxPurgeDelay); err != nil {
-			err = fmt.Errorf("--max-purge-delay: %w", err)
-		}
+		r.PurgeDeadline, err = c.after(h, "--max-purge-delay", c.MaxPurgeDelay)
 	}
 	if err == nil {
 		if r.Limits, err = c.limits(h); err != nil {
@@ -98,6 +96,15 @@ func (c *Contract) rules(h *History) (broker.Rules, error) {
 		}
 	}
 	return r, err
+}
+
+// after returns a function that adds the value of a setting to a logical time; see foreign.Source.After.
+func (c *Contract) after(h *History, setting, value string) (func(instant int64) int64, error) {
+	later, err := h.source.After(value, cmp.Or(c.TimeUnit, h.TimeUnit()))
+	if err != nil {
+		return nil, fmt.Errorf("%s %q: %w", setting, value, err)
+	}
+	return later, nil
 }
 
 // limits returns the topic's retention and redelivery limits, with their durations converted to the
@@ -119,10 +126,10 @@ func (c *Contract) limits(h *History) (l broker.Limits, err error) {
 	case l.Bytes == 0 && l.PaddedTo+l.MessageOverhead+l.AppendOverhead > 0:
 		err = errors.New("padded_to and the overheads need the limit bytes")
 	case c.Limits.Age != "":
-		l.Aged, err = h.delayed(c.Limits.Age)
+		l.Aged, err = c.after(h, "age", c.Limits.Age)
 	}
 	if err == nil && c.Limits.AckWait != "" {
-		l.AckDeadline, err = h.delayed(c.Limits.AckWait)
+		l.AckDeadline, err = c.after(h, "ack_wait", c.Limits.AckWait)
 	}
 	return l, err
 }

@@ -94,10 +94,13 @@ func (h *History) WriteWithTimes(w io.Writer, ops []operation.Op) error {
 	return h.source.Write(w, ops)
 }
 
-// delayed returns a function that adds a delay to a logical time, an event's rank in the history.
-// The delay is measured by the history's recorded timestamps, and the result is the rank of the
-// last event within it. It gives deadlines, such as that of a purge which a broker may apply late.
-func (h *History) delayed(by string) (func(instant int64) int64, error) { return h.source.Delayed(by) }
+// TimeUnit returns the unit that the history declares for its numeric times, or "".
+func (h *History) TimeUnit() string {
+	if h.Declared == nil {
+		return ""
+	}
+	return h.Declared.TimeUnit
+}
 
 // Operations returns the history's operations in the broker-independent form. If a deprecated
 // reader stored them in the form of purgelab's own replicas (h.Ours), it converts them.

@@ -151,11 +151,11 @@ func TestDelayedInstants(t *testing.T) {
 	} {
 		h, err := readInputs(x.name)
 		require.NoError(t, err)
-		later, err := h.delayed(x.by)
+		later, err := h.source.Delayed(x.by)
 		require.NoError(t, err)
 		require.Equal(t, x.want, h.TimeText(later(h.Foreign[0].Call)))
 		require.EqualValues(t, operation.Never, later(operation.Never))
-		_, err = h.delayed(x.wrongUnit)
+		_, err = h.source.Delayed(x.wrongUnit)
 		require.Error(t, err)
 	}
 }
@@ -164,7 +164,7 @@ func TestHistoryBuiltByHand(t *testing.T) {
 	h := &History{Path: "p"}
 	file, line := h.Locate(7)
 	require.Equal(t, []any{"p", 7, "3", "4", "5"}, []any{file, line, h.ProcessName(3), h.PartitionName(4), h.TimeText(5)})
-	later, err := h.delayed("2")
+	later, err := h.source.Delayed("2")
 	require.NoError(t, err)
 	require.EqualValues(t, 7, later(5))
 }

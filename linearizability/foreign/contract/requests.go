@@ -53,10 +53,14 @@ func (c *Contract) Accepts(o *operation.Op) error {
 	case !c.definesKind(k):
 		defined := operation.Functions(func(k *operation.Kind) bool { return c.definesKind(k) && !k.ReplicaOnly })
 		return fmt.Errorf("f: expected one of %v under %s, got %s", defined, c.Name, o.F)
+	case a.NextOffset && c.base.Kind != broker.Log:
+		return fmt.Errorf("f: %s has no committed offsets, and so no %s", c.Name, o.Name())
 	case undefined != 0 && a.Arguments().Has(undefined):
 		return fmt.Errorf("%s: a %s under %s supports none of these fields", undefined, o.F, c.Name)
 	case o.F == operation.Purge && a.Keep != nil && *a.Keep > 0 && a.At != nil && (a.At.Offset > 0 || c.base.Opaque):
 		return errors.New("keep, at: a purge can have only one of these fields")
+	case o.F == operation.Purge && a.Gradual && (c.id != operation.NATS || a.Keep == nil || *a.Keep == 0 || a.Subject != "" || o.Answer.Count != nil):
+		return errors.New("gradual: allowed only under nats, on a purge that has keep, and neither a subject nor a count")
 	case o.F == operation.CreateConsumer && (a.Which == op.OffsetForTimestamp || a.Which == op.LatestOffset && a.At != nil):
 		return errors.New("which, at: a consumer begins at a position, or else at earliest or latest")
 	case o.F == operation.Poll && a.AutoCommit && a.Key == "":

@@ -5,6 +5,9 @@ import "purgelab/model/broker"
 // RestartsOffsets reports whether a purge restarts the offsets at 0.
 func (c Contract) RestartsOffsets() bool { return c.base.Restarts }
 
+// HasCommits reports whether consumers commit offsets, so that NextOffsetCommits applies.
+func (c Contract) HasCommits() bool { return c.base.Kind == broker.Log }
+
 // HasOpaquePositions reports whether positions are opaque IDs instead of numeric offsets.
 func (c Contract) HasOpaquePositions() bool { return c.base.Opaque }
 

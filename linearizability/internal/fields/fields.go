@@ -29,6 +29,11 @@ type Values struct {
 	Accepted   bool
 	Note       string
 	ErrorReply string
+
+	// kafkaRequest is set if the request has Kafka's name. The other two describe its error; see Failure.
+	kafkaRequest   bool
+	kafkaError     KafkaError
+	kafkaErrorName string
 }
 
 // Decoder decodes the request and reply fields of the events in one history.
@@ -93,6 +98,8 @@ func (d *Decoder) requestField(field operation.Fields, x *form.Value, o *operati
 		return Unsigned(x, d.counts.Fill(&a.Max))
 	case operation.FieldAutoCommit:
 		return Truth(x, &a.AutoCommit)
+	case operation.FieldGradual:
+		return Truth(x, &a.Gradual)
 	case operation.FieldRollup:
 		return named(x, operation.ParseRollup, &a.Rollup)
 	case operation.FieldWhich:
@@ -127,7 +134,7 @@ func (d *Decoder) requestField(field operation.Fields, x *form.Value, o *operati
 func (d *Decoder) replyField(field operation.Fields, x *form.Value, v *Values) error {
 	switch a := &v.Op.Answer; field {
 	case operation.FieldCode:
-		return named(x, op.ParseCode, &a.Code)
+		return d.code(x, v)
 	case operation.FieldPosition:
 		return d.position(x, &a.Position)
 	case operation.FieldRecords:

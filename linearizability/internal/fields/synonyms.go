@@ -146,11 +146,12 @@ func (d *Decoder) ReadSynonyms(extras []Extra, o *operation.Op, missing, unsure 
 			if required != 0 {
 				field = required
 			}
+			unclear := doubtful && (field != operation.FieldCode || KafkaErrorNamed(x.Value.Text) == NoKafkaError)
 			switch {
 			case field == 0:
 				d.Ignore(x.Name.Text)
 				continue
-			case field.Has(taken), bits.OnesCount64(uint64(field)) > 1, required == 0 && (doubtful || field.Has(unsure)):
+			case field.Has(taken), bits.OnesCount64(uint64(field)) > 1, required == 0 && (unclear || field.Has(unsure)):
 				return ambiguous(x.Name, o.F, field)
 			}
 			taken |= field

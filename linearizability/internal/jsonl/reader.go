@@ -135,10 +135,10 @@ func (r *Reader) decode(v *form.Value) error {
 	if err != nil {
 		return err
 	}
-	if e.Function, err = fields.OneOf("f", f, Functions); err != nil {
+	if e.Function, err = r.decoder.Function(f, Functions, &e.Values); err != nil {
 		return err
 	}
-	e.Type, e.Op.F = Type(typeIndex), Functions[e.Function]
+	e.Type = Type(typeIndex)
 	if partition != nil {
 		if err := fields.Unsigned(partition, &e.Op.Partition); err != nil {
 			return fields.About("partition", err)
@@ -152,6 +152,7 @@ func (r *Reader) decode(v *form.Value) error {
 	if err == nil && extra && r.decoder.Renamed != nil {
 		err = e.checkMisplaced()
 	}
+	e.Finish()
 	return err
 }
 

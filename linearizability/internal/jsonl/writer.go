@@ -100,7 +100,7 @@ func beginLine(b []byte, o *operation.Op, t Type) object {
 	line := begin(b)
 	line.number("process", int64(o.Process))
 	line.text("type", Types[t])
-	line.text("f", o.F)
+	line.text("f", o.Name())
 	return line
 }
 
@@ -138,6 +138,7 @@ func AppendRequest(b []byte, o *operation.Op) []byte {
 	}
 	v.nonEmpty("subject", a.Subject)
 	optional(&v, "keep", a.Keep)
+	v.flag("gradual", a.Gradual)
 	if a.Rollup != operation.NoRollup {
 		v.text("rollup", a.Rollup.String())
 	}

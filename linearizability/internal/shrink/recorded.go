@@ -1,6 +1,7 @@
 package shrink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -70,7 +71,9 @@ func Of(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *
 	return r, func(w io.Writer, small *HistoryResult) error {
 		d, write := c.Declaration(), foreign.Write
 		if d.Excerpt = string(max(small.excerpt, h.Excerpt)); c.IsTimed() {
-			write = h.WriteWithTimes
+			write, d.TimeUnit = h.WriteWithTimes, cmp.Or(d.TimeUnit, h.TimeUnit())
+		} else {
+			d.TimeUnit = "" // the file numbers its events
 		}
 		return errors.Join(write(w, cut(ops, small.Ops, small.Until)), d.Write(w))
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/jsonl"
 	"purgelab/linearizability/probe/internal/adapter"
@@ -63,7 +64,7 @@ type Recorder struct {
 	faultFree bool
 	// failures holds the errors of the first maxFailures failed operations, by their line.
 	failures map[int]string
-	// unsureCuts holds, for each partition, the highest cutoff of the deletions of unknown outcome.
+	// unsureCuts holds, for each partition, the highest cutoff among the deletions that got no reply.
 	unsureCuts map[op.Partition]int64
 }
 
@@ -83,7 +84,7 @@ func (r *Recorder) Counts() Counts {
 	return r.counts
 }
 
-// EmptyPoll returns the least time that a poll without messages has taken, or 0. A broker may wait for some.
+// EmptyPoll returns the shortest duration of an empty poll, or 0. It shows how long the broker waits for new messages.
 func (r *Recorder) EmptyPoll() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -104,11 +105,14 @@ func (r *Recorder) Flush() error {
 	return errors.Join(r.err, r.out.Flush())
 }
 
-// Declare writes the first line of a history, which says how to check it.
+// Declare writes the first line of a history, which says how to check it. It adds the recorder's own conventions
+// for times and bookmarks.
 func (r *Recorder) Declare(d *history.Declaration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.err = cmp.Or(r.err, d.Write(r.out))
+	declared := *d
+	declared.TimeUnit, declared.Commits = "us", cmp.Or(d.Commits, contract.LastRead)
+	r.err = cmp.Or(r.err, declared.Write(r.out))
 	r.lines++
 }
 

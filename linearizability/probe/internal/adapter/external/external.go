@@ -201,6 +201,9 @@ func (b *broker) parseAnswer(f string, o *operation.Op, response json.RawMessage
 	if err != nil {
 		return nil, invalid(f, err)
 	}
+	if !recording.Ops[0].HasAnswer() {
+		return nil, invalid(f, errors.New("code: expected a reply code of the contract; report any other error as the request's failure"))
+	}
 	for _, note := range recording.Notes {
 		b.Warn("in the adapter's response to %s, %s: %s", f, note.What, note.Why)
 	}
@@ -223,7 +226,7 @@ func (b *broker) request(ctx context.Context, node int, f string, value []byte) 
 		return nil, err
 	}
 	response, err := c.program.call(ctx, b, f, f, value)
-	// A process is bound to its node, and the end of ctx closes its output.
+	// The first client can reuse this process only if there is one node, and if ctx has not ended and closed its output.
 	if f == "create" && err == nil && ctx.Err() == nil && b.creator != nil && len(b.Addrs) <= 1 {
 		b.creator <- c.program
 	} else {
@@ -255,8 +258,8 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 	}
 	b.features = d.Features
 	b.fences, b.needsPositions = d.Fences, b.contract.HasOpaquePositions() && (d.Has(operation.FeaturePollOffset) || d.Has(operation.FeaturePurgeBelow))
-	// A script on one node knows which requests overlap a re-creation. Elsewhere, nothing shows that a delayed request for
-	// the old topic cannot reach the new one.
+	// Concurrent clients may re-create the topic only in a script on one node, where the probe knows which requests overlap
+	// the re-creation. Otherwise a delayed request for the old topic could reach the new one unnoticed.
 	if !b.Sequential && (!b.Races || b.Replicas > 1) {
 		d.Omitted = append(d.Omitted, string(operation.FeatureRecreateTopic))
 	}
