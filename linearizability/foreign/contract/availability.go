@@ -17,22 +17,20 @@ import (
 	"purgelab/model/operation"
 )
 
-// A request that fails constrains no linearization, so a broker that stops working stays linearizable.
-// This file finds such a broker. A correct one also fails requests, and none of these is accused:
+// A request that fails constrains no linearization, so a broker that stops working stays linearizable. This file and
+// stalled.go find such a broker by one rule: once no fault is active, the broker must serve each kind of request, for
+// each session. The history violates that rule if
 //
-//	a fault is active, or the history      only failures in a period that the history declares
-//	logs no faults                         fault-free count
-//	the client timed out or lost its       only the broker's own error replies count, and the broker
-//	connection                             must have served other requests since the first
-//	the broker elects a leader by itself   the errors must last until the history ends, or else be
-//	                                       those of purges between acknowledged appends
-//	a limit, a missing permission, or a    the history does not record those as error replies
-//	release that lacks the request
-//	the request is invalid                 that reply counts only if such a request succeeded before
-//	the topic or the consumer is deleted   their requests do not count
+//   - the broker itself answers with errors, repeatedly, and
+//   - it serves other requests in between or afterwards, so that it is neither down nor slow, and
+//   - no election explains the errors: they last until the history ends, or they are those of removals between
+//     acknowledged appends. One session's errors must last, and alternate with the same request of other sessions.
 //
-// Acks, changes of consumers and Iggy's deletions are not checked.
-// Other failures that last until the end of a fault-free history leave it undecided; see stalled.go.
+// If requests only time out or never return, a slow machine may be to blame, and the history is undecided.
+//
+// The rule covers the requests that are valid in every state (see mustServe). A history does not record a limit, a
+// missing permission or a request that the release lacks as an error reply. The reply bad-request counts only if such a
+// request has succeeded before.
 
 // AvailabilityProperty is the property that a broker violates if it keeps failing a valid request.
 const AvailabilityProperty = "Available"
@@ -49,13 +47,34 @@ type requestShape struct {
 	arguments operation.Fields
 }
 
-// streak holds the failures of one shape of request, in one fault-free period, since its last success.
+// session identifies the sender of a request: its producer if the history names one, and otherwise its process.
+type session struct {
+	producer bool
+	id       int64
+}
+
+func sessionOf(o *operation.Op) session {
+	if o.Ask.Session != 0 || o.Ask.Sequence != nil {
+		return session{true, int64(o.Ask.Session)}
+	}
+	return session{false, int64(o.Process)}
+}
+
+// sessionRequest groups the requests of one session that have the same name.
+type sessionRequest struct {
+	session
+	f string
+}
+
+func sessionRequestOf(o *operation.Op) sessionRequest { return sessionRequest{sessionOf(o), o.F} }
+
+// streak holds the failures of one group of requests, in one fault-free period, since its last success.
 type streak struct {
 	failures []*operation.Op
 	period   foreign.Period
 	// success is the latest success before the failures with the same f, or nil.
 	success *operation.Op
-	// servedUntil is the latest return of a success with this shape.
+	// servedUntil is the latest return of a success in the group.
 	servedUntil int64
 	// earlier counts the failures since that success that precede the period.
 	earlier int
@@ -68,7 +87,7 @@ type outages struct {
 	ops   []*operation.Op // by call
 	// witnesses holds, by call, the operations that can show that the broker serves other requests.
 	witnesses []*operation.Op
-	// lastCreation is the return of the history's last recreate-topic, or 0.
+	// lastCreation is the return of the topic's last recreate-topic, or 0.
 	lastCreation int64
 	// managed holds the consumers that are deleted, created or moved.
 	managed map[string]bool
@@ -85,7 +104,9 @@ func (h *History) outage(rules *broker.Rules, part []operation.Op) (verdict.Resu
 	for i := range h.Foreign {
 		o := &h.Foreign[i]
 		if o.F == operation.RecreateTopic && o.Outcome != operation.NoEffect {
-			x.lastCreation, deleted = max(x.lastCreation, o.Return), deleted+1
+			if deleted++; h.source.TopicName(o.Partition) == h.source.TopicName(part[0].Partition) {
+				x.lastCreation = max(x.lastCreation, o.Return)
+			}
 		}
 		if o.Outcome != operation.NoEffect {
 			partitions[o.Partition], x.witnesses = true, append(x.witnesses, o)
@@ -102,20 +123,12 @@ func (h *History) outage(rules *broker.Rules, part []operation.Op) (verdict.Resu
 	byCall := func(a, b *operation.Op) int { return cmp.Compare(a.Call, b.Call) }
 	slices.SortStableFunc(x.ops, byCall)
 	slices.SortStableFunc(x.witnesses, byCall)
-	var stalled *streak
-	for _, s := range x.streaks() {
-		if s.success == nil && s.failures[0].Removes() && rules.Kind == broker.Log && rules.Limits.PerSubject > 0 {
-			continue // Kafka refuses deletions in a topic that is only compacted
-		}
-		lasts := s.period.To == operation.Never && s.servedUntil < s.failures[0].Call
-		if v := x.violation(s, lasts); v != nil {
-			return verdict.Result{Verdict: verdict.Fail, Property: AvailabilityProperty}, v
-		}
-		if lasts && (stalled == nil || s.failures[0].Call < stalled.failures[0].Call) && x.repeats(s.failures, max(repeatedFailures-s.earlier, minFaultFree)) {
-			stalled = s
-		}
+	ofAll, ofSessions := streaks(x, x.shapeOf), streaks(x, sessionRequestOf)
+	if v := x.firstViolation(ofAll, ofSessions); v != nil {
+		return verdict.Result{Verdict: verdict.Fail, Property: AvailabilityProperty}, v
 	}
-	if reason := cmp.Or(x.describeStall(h, stalled), x.describeUnreadEnd(h)); reason != "" {
+	reason := cmp.Or(x.describeStall(h, ofAll), x.describeUnservedSession(h, ofSessions), x.describeUnreadEnd(h), x.describePending(h))
+	if reason != "" {
 		return verdict.Result{Verdict: verdict.Undecided, Property: AvailabilityProperty, Reason: reason}, nil
 	}
 	return verdict.Result{Verdict: verdict.Pass}, nil
@@ -195,10 +208,14 @@ func (x *outages) end(o *operation.Op) int64 {
 	return o.Return
 }
 
-// streaks returns the streaks of at least minFaultFree failures. A streak
-// that a success ended has a servedUntil after its failures.
-func (x *outages) streaks() (all []*streak) {
-	current, successes := map[requestShape]*streak{}, map[string]*operation.Op{}
+// lasts reports whether neither a success nor a fault has ended the streak.
+func (s *streak) lasts() bool {
+	return s.period.To == operation.Never && s.servedUntil < s.failures[0].Call
+}
+
+// streaks returns the streaks of at least minFaultFree failures in each group of requests.
+func streaks[Group comparable](x *outages, groupOf func(*operation.Op) Group) (all []*streak) {
+	current, successes := map[Group]*streak{}, map[string]*operation.Op{}
 	periods := x.FaultFree
 	for _, o := range x.ops {
 		if !x.mustServe(o) {
@@ -207,11 +224,11 @@ func (x *outages) streaks() (all []*streak) {
 		for len(periods) > 0 && periods[0].To < o.Call {
 			periods = periods[1:]
 		}
-		shape := x.shapeOf(o)
-		s := current[shape]
+		group := groupOf(o)
+		s := current[group]
 		if s == nil {
 			s = &streak{}
-			current[shape] = s
+			current[group] = s
 		}
 		if served(x.rules, o) {
 			if s.servedUntil = max(s.servedUntil, o.Return); o.Answer.Code == op.OK {
@@ -231,7 +248,7 @@ func (x *outages) streaks() (all []*streak) {
 			if s.servedUntil < s.failures[0].Call {
 				next.earlier = s.earlier + len(s.failures)
 			}
-			s, current[shape] = next, next
+			s, current[group] = next, next
 		}
 		if !faultFree {
 			s.earlier++
@@ -244,7 +261,9 @@ func (x *outages) streaks() (all []*streak) {
 			all = append(all, s)
 		}
 	}
-	return all
+	return slices.DeleteFunc(all, func(s *streak) bool { // Kafka refuses deletions in a topic that is only compacted
+		return s.success == nil && s.failures[0].Removes() && x.rules.Kind == broker.Log && x.rules.Limits.PerSubject > 0
+	})
 }
 
 // servedBetween returns a selected operation that was called and answered between two times, or nil.
@@ -260,8 +279,7 @@ func (x *outages) servedBetween(from, to int64, selects func(*operation.Op) bool
 	return nil
 }
 
-// repeats reports whether enough failures follow each other. Requests that were all pending when the
-// recording ended do not.
+// repeats reports whether enough failures follow each other. Requests that were sent at the same time do not.
 func (x *outages) repeats(failures []*operation.Op, enough int) bool {
 	count, last, byProcess := 0, int64(0), map[int]int{}
 	for _, o := range failures {
@@ -278,9 +296,26 @@ func (x *outages) repeats(failures []*operation.Op, enough int) bool {
 	return count >= enough
 }
 
-// violation returns the violation that a streak shows, or nil. The argument lasts says that the
-// request never succeeded again, and no fault followed.
-func (x *outages) violation(s *streak, lasts bool) *check.Violation {
+// firstViolation returns the violation that a streak of all sessions shows, or else a streak of one. It may return nil.
+func (x *outages) firstViolation(ofAll, ofSessions []*streak) *check.Violation {
+	for _, s := range ofAll {
+		if v := x.violation(s); v != nil {
+			return v
+		}
+	}
+	for _, s := range ofSessions {
+		if first := s.failures[0]; s.lasts() && s.success != nil && first.Call > x.lastCreation {
+			alike := func(o *operation.Op) bool { return o.Partition == first.Partition && x.shapeOf(o) == x.shapeOf(first) }
+			if cited := x.errorsBetween(s.failures, alike); cited != nil {
+				return x.describeViolation(s, cited, "the broker never served that session again, although it served such requests of others in between")
+			}
+		}
+	}
+	return nil
+}
+
+// violation returns the violation that a streak of all sessions shows, or nil.
+func (x *outages) violation(s *streak) *check.Violation {
 	failures := s.failures
 	if s.success == nil {
 		failures = slices.DeleteFunc(slices.Clone(failures), (*operation.Op).HasAnswer)
@@ -292,7 +327,7 @@ func (x *outages) violation(s *streak, lasts bool) *check.Violation {
 			return o.F == operation.Append && o.Answer.Code == op.OK && o.Partition == s.success.Partition
 		})
 	}
-	if cited == nil && lasts && s.failures[0].Call > x.lastCreation {
+	if cited == nil && s.lasts() && s.failures[0].Call > x.lastCreation {
 		suffix = "it never succeeded again, although the broker served other requests"
 		if s.success == nil {
 			suffix = "it never succeeded, although the broker served other requests"
@@ -304,7 +339,11 @@ func (x *outages) violation(s *streak, lasts bool) *check.Violation {
 	if cited == nil {
 		return nil
 	}
-	// The decisive operation, which is the last error, ends the list.
+	return x.describeViolation(s, cited, suffix)
+}
+
+// describeViolation words the violation of a streak. The cited operations end with the decisive error.
+func (x *outages) describeViolation(s *streak, cited []*operation.Op, suffix string) *check.Violation {
 	last := cited[len(cited)-1]
 	if removal := x.removalBefore(s); removal != nil {
 		cited = slices.Insert(cited, 0, removal)
