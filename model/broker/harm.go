@@ -1,6 +1,9 @@
 package broker
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // harms lists the classes of violation by the harm that they show, the worst harm first. The first class of
 // a row states the harm itself, and the others are ever weaker signs of it.
@@ -9,6 +12,10 @@ var harms = [][]Class{
 	{PurgedReturned, NotPurged, StartBack, IgnoredDeletion, LimitExceeded},
 	{ReplicasDiverged, ReplicaStuck},
 }
+
+// variants maps a class to the one that the same wrong reply has in a history without a certain other reply. Whether
+// a test records that other reply is a matter of chance, so the two classes have the same harm and rank.
+var variants = map[Class]Class{MissedMessage: LostAppend, LateDelivery: ConsumerStuck, StaleStart: IgnoredDeletion}
 
 // minor holds the classes that rank below all others, because no message is affected.
 var minor = append([]Class{WrongCount, WrongCounter}, ofGauges...)
@@ -27,6 +34,7 @@ func (c Class) OfCounter() bool { return c != WrongCount && slices.Contains(mino
 
 // Harm returns the class that states the harm of which c is a sign. That may be c itself.
 func (c Class) Harm() Class {
+	c = cmp.Or(variants[c], c)
 	for _, row := range harms {
 		if slices.Contains(row, c) {
 			return row[0]
@@ -42,6 +50,7 @@ func (c Class) Includes(other Class) bool {
 
 // Rank orders the classes, the worst first.
 func (c Class) Rank() (rank int) {
+	c = cmp.Or(variants[c], c)
 	for _, row := range harms {
 		if i := slices.Index(row, c); i >= 0 {
 			return rank + i

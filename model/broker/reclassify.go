@@ -12,20 +12,29 @@ import (
 // violation by the state that one reply contradicts, but only the other replies show whether a
 // consumer went on to skip a message, whether a message ever left the log, and whether it is lost.
 func (p *Partition) Reclassify(v *Violation) {
-	if p.Kind == Queue || p.Protocol {
+	if p.Protocol {
 		return
 	}
 	if v.Class == StartBack || v.Class == IgnoredDeletion {
 		p.reclassifyLookup(v)
 	}
-	if len(v.names) != 1 {
+	if v.Class == IgnoredDeletion {
+		p.reclassifyIgnored(v)
+	}
+	if len(v.names) == 0 {
 		return
 	}
-	n := slices.IndexFunc(p.all, func(m *message) bool { return m.payload == v.names[0] })
-	if n < 0 || p.all[n].append == noOp {
-		return
+	if m := p.named(v.names[0]); m != nil {
+		if len(v.names) == 1 && p.Kind != Queue {
+			p.reclassifyMessage(v, m)
+		}
+		p.reclassifyReturned(v, m)
 	}
-	m, wrong := p.all[n], &p.Ops[v.Ops[len(v.Ops)-1]]
+}
+
+// reclassifyMessage handles a violation of a log or a stream whose note names only message m.
+func (p *Partition) reclassifyMessage(v *Violation, m *message) {
+	wrong := &p.Ops[v.decisive()]
 	switch {
 	case v.Class == FreshSkipped && consumes(wrong) && !p.deliversBeyond(wrong, m):
 		v.Class = ConsumerStuck
@@ -105,7 +114,7 @@ func (p *Partition) reclassifySpared(v *Violation, m *message) {
 		if purge.F != operation.Purge || !granted(purge) || purge.Answer.Count == nil || !purgeSelects(purge, m) {
 			continue
 		}
-		if count := int(*purge.Answer.Count); count < p.leastRemoved(i) {
+		if count := int(*purge.Answer.Count); count < p.leastRemoved(i) && p.readOfEffect(i, &p.Ops[v.decisive()], m.at) == noOp {
 			v.Class, v.Note = NotPurged, fmt.Sprintf("%s was read although the purge had to remove it; the purge counted only %d", m, count)
 		}
 		return

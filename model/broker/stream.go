@@ -32,6 +32,7 @@ type streamModel struct {
 	repositions map[string]activity
 	// onlyPurges is set if no other request removes messages.
 	onlyPurges bool
+	gradual    bool // some purge is gradual
 	ordered    bool // see timesRise
 }
 
@@ -60,9 +61,10 @@ type streamBounds struct {
 	// expired is the position below which messages have been removed without a request.
 	expired int64
 	// aged is the position below which messages may have reached the limit on their age.
-	aged    int64
-	content uint64 // hash of live
-	time    int64  // see timeClock
+	aged     int64
+	trimming trimming
+	content  uint64 // hash of live
+	time     int64  // see timeClock
 }
 
 // removal records what an operation removed, for explanations.
@@ -105,7 +107,7 @@ func (s *streamState) selectLive(from, to int64, filter string, n int) []entry {
 }
 
 func (s *streamState) Hash(key search.Key) uint64 {
-	h := mix(s.content, s.end, s.start(), s.oldEnd, s.expirable, s.expired, s.aged)
+	h := mix(s.content, s.end, s.start(), s.oldEnd, s.expirable, s.expired, s.aged, s.trimming.below, int64(s.trimming.running))
 	for _, c := range selected(s.cursors, key) {
 		h = mix(mix(h, c.next, c.cleared, c.acked, int64(c.existence), int64(len(c.unacked)), int64(len(c.returned))), c.unacked...)
 		h = mix(h, c.returned...)
@@ -149,7 +151,7 @@ func newStream(p *Partition) *streamModel {
 			m.repositions[key] = p.activityOf(func(o *operation.Op) bool { return o.Repositions() && o.Ask.Key == key })
 		}
 	}
-	m.onlyPurges = !p.any(removesOutOfOrder)
+	m.onlyPurges, m.gradual = !p.any(removesOutOfOrder), p.any(isGradual)
 	if p.Opaque {
 		m.prepareOpaque()
 	}
@@ -198,7 +200,7 @@ func (m *streamModel) canWait(from search.State, optional, required int32) bool 
 	switch {
 	case !m.Steps[optional].Is(search.Forced) || m.firstBlindPurge <= m.Steps[required].Return || m.Retention || m.Limits.isSet() || m.Limits.Unacked > 0 || s.end < need.lo:
 		return false
-	case !m.onlyPurges || o.F == operation.Count:
+	case !m.onlyPurges || m.gradual || o.F == operation.Count:
 		return false
 	case o.F != operation.Purge:
 		return need.lo == need.hi || o.F != operation.Append && o.F != operation.StoreBookmark && o.F != operation.CreateConsumer && !isBlind(o)
@@ -264,6 +266,8 @@ func (m *streamModel) add(i int32) {
 			s.Flags = search.Observes
 			m.push(s, part{})
 		}
+	case isGradual(o):
+		m.addGradualPurge(s)
 	case o.F == operation.Purge:
 		m.addPurge(s)
 	case o.F == operation.Append:

@@ -64,5 +64,16 @@ func (x *streamStep) rollUp() {
 	}
 }
 
+// kindOfRemoval names a request that removes messages, for a violation's note.
+func kindOfRemoval(o *operation.Op) string {
+	switch o.F {
+	case operation.Purge:
+		return "a purge"
+	case operation.Append:
+		return "a rollup"
+	}
+	return "a deletion"
+}
+
 // removesOutOfOrder reports whether an operation may remove a message that no purge would remove at that time.
 func removesOutOfOrder(o *operation.Op) bool { return o.Removes() && o.F != operation.Purge }

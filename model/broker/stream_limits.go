@@ -61,7 +61,10 @@ func (x *streamStep) enforceLimits() {
 }
 
 // mayExpire reports whether a message may be removed without a request.
-func (x *streamStep) mayExpire(e entry) bool { return e.offset < max(x.expirable, x.aged) }
+func (x *streamStep) mayExpire(e entry) bool { return e.offset < x.removable() }
+
+// removable returns the position below which a limit or a gradual purge may have removed messages.
+func (s *streamState) removable() int64 { return max(s.expirable, s.aged, s.trimming.below) }
 
 // expiresApart reports whether poll o may miss messages that have reached their maximum age although
 // the leader still stores them. A consumer may read from another replica, and each replica expires

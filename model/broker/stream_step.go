@@ -63,6 +63,8 @@ func (x *streamStep) run() bool {
 		return x.append()
 	case x.F == operation.ListOffsets:
 		return x.listOffsets()
+	case isGradual(x.Op):
+		x.gradualPurge()
 	case x.F == operation.Purge && !x.model.Cursors:
 		return x.purge()
 	case x.F == operation.Purge && x.phase == secondary:
@@ -124,6 +126,7 @@ func (x *streamStep) append() bool {
 	}
 	x.endBy = x.index
 	x.exceedLimits()
+	x.extendTrimming()
 	return true
 }
 
@@ -178,11 +181,17 @@ func (x *streamStep) startIsRemoved(at int64) bool {
 		return x.reject(PurgedReturned, by(appended, purge),
 			"the reply shows the start at %s, but other replies need a purge that removes that message", x.model.position(at))
 	}
+	if latest := x.latestPurge(); shown == noOp && (latest == noOp || !x.model.Ops[latest].Removes()) && (appended == noOp || purge == noOp) {
+		return x.reject(StaleStart, by(appended, latest, x.endBy), "the reply shows the start at %s, where no message is stored", x.model.position(at))
+	}
 	if shown == noOp && (appended == noOp || purge == noOp) {
 		return x.reject(IgnoredDeletion, by(appended, x.latestPurge()), "the reply shows the start at %s, but the earlier requests moved it beyond that", x.model.position(at))
 	}
+	if shown == noOp && !x.model.Ops[purge].Removes() {
+		return x.reject(StaleStart, by(appended, purge), "the reply shows the start at %s, but an earlier reply needs that message to be gone", x.model.position(at))
+	}
 	if shown == noOp {
-		return x.reject(IgnoredDeletion, by(appended, purge), "the reply shows the start at %s, but a purge had to remove that message", x.model.position(at))
+		return x.reject(IgnoredDeletion, by(appended, purge), "the reply shows the start at %s, but %s had to remove that message", x.model.position(at), kindOfRemoval(&x.model.Ops[purge]))
 	}
 	return x.reject(StartBack, by(appended, purge, shown), "the reply shows the start at %s, after it was at %s", x.model.position(at), x.model.Ops[shown].Answer.Position)
 }
@@ -438,7 +447,7 @@ func (x *streamStep) wrongCount(selected []entry, old int64) bool {
 		return false
 	}
 	count, bound, n := int64(*x.Answer.Count), "", int64(len(selected))
-	expirable := int64(seek(selected, max(x.expirable, x.aged)))
+	expirable := int64(seek(selected, x.removable()))
 	switch {
 	case old == 0 && expirable == 0:
 	case count < n:

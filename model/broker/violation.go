@@ -77,6 +77,9 @@ const (
 	NotPurged         Class = "message not purged"
 	WrongStart        Class = "read began at the wrong message"
 	WrongEarliest     Class = "wrong earliest position"
+	MissedMessage     Class = "stored message missed"
+	LateDelivery      Class = "message delivered late"
+	StaleStart        Class = "stale start"
 	// These are no violations of linearizability. Package contract finds the first, and a probe the others.
 	KeepsFailing     Class = "valid request keeps failing"
 	NodeFailed       Class = "node failed"

@@ -262,7 +262,7 @@ func TestExplanationsClaimOnlyWhatTheHistoryShows(t *testing.T) {
 	}{
 		{
 			loadCase(t, "verdicts/start-after-keep.jsonl.zst"), find(t, "nats", "redelivery", "lagging-consumers"),
-			"deletion had no effect: the reply shows the start at 3, but a purge had to remove that message; this also rests on 16 appends that are not shown",
+			"stale start: the reply shows the start at 3, but a purge had to remove that message; this also rests on 16 appends that are not shown",
 		},
 		{loadCase(t, "verdicts/stuck-consumer.csv"), find(t, "nats", "lagging-consumers", "short-polls"), "consumer stuck: worker did not get job2 at 2"},
 		{loadScript(t, emptied), find(t, "nats"), "consumer stuck: c did not get a at 1"},

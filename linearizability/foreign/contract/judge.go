@@ -78,6 +78,7 @@ func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, e
 		p := broker.New(h.Excerpt.Weaken(rules, part))
 		recorded.unchecked += p.Unchecked
 		r, order := check.Partition(ctx, p, c.allowances(), check.Options{Semantics: c.Semantics(), Timeout: o.Timeout, Checker: o.Checker})
+		h.citeForeignAppends(&r, part, ops)
 		h.addOutage(&r, &rules, part)
 		rep.Partitions = append(rep.Partitions, r)
 		rep.add(p, order)

@@ -80,7 +80,7 @@ func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Vi
 		if both, _ := v.check(with, kind, nil); both != verdict.Fail {
 			continue // with the purge, the cited operations would not show the violation
 		}
-		skipped := func(_ *broker.Rules, find func(int32) *operation.Op) { find(purge).Outcome = operation.NoEffect }
+		skipped := func(_ *broker.Rules, find func(int32) *operation.Op) { omit(find(purge)) }
 		without, ok := v.noteInWhole(&before[0], skipped)
 		afterwards, alsoOK := v.noteInWhole(&after[0], applied)
 		if !ok || !alsoOK {
@@ -92,7 +92,7 @@ func (v *verifier) bothOrders(f broker.Violation, kind broker.Excerpt) broker.Vi
 		case v.Ops[purge].Outcome != operation.Answered || read != last || f.Class != after[0].Class:
 			f.Class = before[0].Class
 		}
-		f.Note = fmt.Sprintf("if the %s had not taken effect, %s; if it had, %s", v.Ops[purge].F, without, afterwards)
+		f.Note = fmt.Sprintf("%s%s had not taken effect, %s; if it had, %s", ifNot, v.Ops[purge].F, without, afterwards)
 		if v.WasBeingPurged(&before[0]) {
 			f.Class = broker.PartialPurge
 		} else if after[0].Class != "" && v.othersSupport(applied, &after[0]) && !v.othersSupport(skipped, &before[0]) {
@@ -112,7 +112,7 @@ func (v *verifier) othersSupport(reading edit, wrong *broker.Violation) bool {
 	}
 	rules := v.Rules
 	reading(&rules, func(i int32) *operation.Op { return &ops[i] })
-	return passesWithout(context.Background(), rules, ops, func(int32) bool { return false })
+	return passesWithout(context.Background(), rules, ops, noReply)
 }
 
 // noteInWhole takes a violation of an edited excerpt, and returns its note in the whole history up to

@@ -74,6 +74,7 @@ func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Viol
 	for i := range list {
 		whole.Reclassify(&list[i].Violation)
 		contradictedRead(ctx, whole, &list[i].Violation)
+		whole.CiteNamed(&list[i].Violation)
 	}
 	list = slices.DeleteFunc(slices.Clone(list), func(v Violation) bool {
 		return slices.ContainsFunc(list, func(loss Violation) bool { return retriesLost(&v.Violation, &loss.Violation) })
@@ -86,6 +87,7 @@ func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Viol
 		return cmp.Compare(ops[decisive(&a.Violation)].Return, ops[decisive(&b.Violation)].Return)
 	})
 	if len(list) > 0 {
+		bothReadings(ctx, whole, &list[0].Violation)
 		citeOtherSuspects(ctx, whole, &list[0].Violation)
 	}
 	return list, nil
@@ -232,12 +234,18 @@ func until(ops []operation.Op, instant int64) []operation.Op {
 	for i := range ops {
 		switch o := &ops[i]; {
 		case o.Call > instant:
-			*o = operation.Op{F: operation.ListOffsets, Partition: o.Partition, Outcome: operation.NoEffect, Call: o.Call, Return: o.Call}
+			omit(o)
 		case o.Return > instant && o.Outcome != operation.NoEffect && o.F != operation.NewIncarnation:
 			o.Outcome, o.Return, o.Answer = operation.Unknown, operation.Never, operation.Answer{}
 		}
 	}
 	return ops
+}
+
+// omit replaces an operation by one that does nothing. To mark it as failed is not enough, because a Pulsar truncation
+// that failed may still have moved a subscription.
+func omit(o *operation.Op) {
+	*o = operation.Op{F: operation.ListOffsets, Partition: o.Partition, Outcome: operation.NoEffect, Call: o.Call, Return: o.Call}
 }
 
 // merge adds violation v to a list, unless it duplicates an entry. Two violations are duplicates if
