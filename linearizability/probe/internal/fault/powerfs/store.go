@@ -21,9 +21,6 @@ const (
 	FailsKeys   Failure = "keys" // DeleteObjects answers 200, with an error for each key
 )
 
-// abortable lists the verbs of the statements at which Postgres can report a conflict with another transaction.
-var abortable = []string{"select", "insert", "update", "delete", "merge", "with", "copy", "truncate", "lock", "call", "do", "create", "alter", "drop", "commit", "end"}
-
 // Store applies traps to the calls that a proxy passes on to an external store. Its zero value is ready for use.
 type Store struct{ watchList }
 

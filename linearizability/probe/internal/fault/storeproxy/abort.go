@@ -2,6 +2,7 @@ package storeproxy
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 )
@@ -10,18 +11,30 @@ import (
 // transaction, and its error names the column.
 const missingColumn = "purgelab_injected_error"
 
-// abort returns the message that replaces a Query or a Bind. A commit that fails also ends its transaction. No single
-// message does that for a Bind, so abort returns nil, and the connection is lost instead.
+// abortable lists the verbs of the statements that take locks, so that Postgres can end them with a deadlock error at any
+// isolation level.
+var abortable = []string{"select", "insert", "update", "delete", "merge", "with", "copy", "truncate", "lock", "call", "do", "create", "alter", "drop"}
+
+// canAbort reports whether Postgres can end the Query or Bind m with a conflict, and the proxy can imitate that.
+//
+// A commit can get a serialization failure only under Repeatable Read or Serializable. The failure must also end the
+// transaction, which no single message does in the place of a Bind.
+func canAbort(m []byte, sql statement, t *transaction) bool {
+	if sql.commits() {
+		return m[0] == 'Q' && t.open && t.snapshotIsolated
+	}
+	return slices.Contains(abortable, verb.FindString(sql.name))
+}
+
+// abort returns the message that replaces a Query or a Bind for which canAbort holds.
 func abort(m []byte, sql statement) []byte {
 	const failing = "select " + missingColumn
 	var replacement pgproto3.Message
-	switch simple := m[0] == 'Q'; {
-	case simple && sql.commits():
-		replacement = &pgproto3.Query{String: "rollback; " + failing}
-	case simple:
-		replacement = &pgproto3.Query{String: failing}
+	switch {
 	case sql.commits():
-		return nil
+		replacement = &pgproto3.Query{String: "rollback; " + failing}
+	case m[0] == 'Q':
+		replacement = &pgproto3.Query{String: failing}
 	default: // the server then skips all messages up to the next Sync
 		replacement = &pgproto3.Parse{Name: missingColumn, Query: failing}
 	}

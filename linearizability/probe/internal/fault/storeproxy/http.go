@@ -32,7 +32,7 @@ func (p *Proxy) serveHTTP(ctx context.Context) {
 
 // forward passes on one request.
 func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, transport http.RoundTripper) {
-	failure, answered := p.intercept(powerfs.Call{Path: requestName(r)})
+	failure, answered := p.intercept(callOf(r))
 	if failure != "" {
 		refuse(w, r, failure)
 		return
@@ -55,8 +55,8 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, transport http.R
 	}).ServeHTTP(w, r)
 }
 
-// refuse answers a request that does not reach the store. A client does not retry the status 400, which thus stands
-// for exhausted retries too.
+// refuse answers a request that does not reach the store. The default status is 400, because S3 clients do not retry
+// it: the broker sees the error at once, as it would after its client had exhausted its retries.
 //
 // DeleteObjects fails for all its keys. The signature covers the body, so the proxy cannot pass on only some of them.
 func refuse(w http.ResponseWriter, r *http.Request, failure powerfs.Failure) {
@@ -71,7 +71,7 @@ func refuse(w http.ResponseWriter, r *http.Request, failure powerfs.Failure) {
 	switch {
 	case failure == powerfs.SlowsDown:
 		writeError(w, http.StatusServiceUnavailable, "SlowDown")
-	case failure == powerfs.FailsKeys && r.URL.Query().Has("delete") && xml.NewDecoder(r.Body).Decode(&deletion) == nil:
+	case failure == powerfs.FailsKeys && xml.NewDecoder(r.Body).Decode(&deletion) == nil:
 		for _, key := range deletion.Keys {
 			result.Error = append(result.Error, keyError{key, "InternalError", injectedText})
 		}
@@ -86,6 +86,16 @@ func writeError(w http.ResponseWriter, status int, code string) {
 	w.Header().Set("Content-Type", "application/xml")
 	w.WriteHeader(status)
 	_, _ = io.WriteString(w, "<Error><Code>"+code+"</Code><Message>"+injectedText+"</Message></Error>") // the client may be gone
+}
+
+// callOf returns the call of a request. Only DeleteObjects can fail for its keys; the other POST requests, such as those
+// of a multipart upload, cannot.
+func callOf(r *http.Request) powerfs.Call {
+	c := powerfs.Call{Path: requestName(r)}
+	if r.Method != http.MethodPost || !r.URL.Query().Has("delete") {
+		c.Impossible = powerfs.FailsKeys
+	}
+	return c
 }
 
 // requestName returns the method and the path. A listing has the method LIST, and its prefix follows the bucket.

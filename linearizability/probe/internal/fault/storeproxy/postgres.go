@@ -26,8 +26,8 @@ import (
 type session struct {
 	*Proxy
 	client, server *bufio.ReadWriter
-	// answered holds the results of Intercept that await their reply, by round. A round ends with ReadyForQuery, and
-	// the login is round 0.
+	// answered holds, by round, the functions that Intercept wants called when the server has replied. A round is the
+	// exchange up to one ReadyForQuery message, and the login is round 0.
 	answered sync.Map
 	// aborted holds, by round, the statements that abort has replaced.
 	aborted sync.Map
@@ -64,7 +64,7 @@ func (p *Proxy) relay(ctx context.Context, client net.Conn) {
 			defer cancel()
 			s.relayReplies()
 		}()
-		s.relayRequests()
+		s.relayRequests(newTransaction(startup))
 	}
 }
 
@@ -92,9 +92,8 @@ func (s *session) readStartup() []byte {
 	}
 }
 
-func (s *session) relayRequests() {
+func (s *session) relayRequests(open *transaction) {
 	prepared, round, copyRound := map[string]statement{}, 1, 1
-	var open transaction
 	for {
 		m, err := readMessage(s.client, 1)
 		if err != nil {
@@ -119,7 +118,12 @@ func (s *session) relayRequests() {
 			round = copyRound
 		}
 		if sql.name != "" {
-			m = s.admit(m, sql, open.next(sql, bind.Parameters), own)
+			possible := canAbort(m, sql, open)
+			c := open.next(sql, bind.Parameters)
+			if !possible {
+				c.Impossible = powerfs.Aborts
+			}
+			m = s.admit(m, sql, c, own)
 		}
 		if m == nil || !pass(m, s.client, s.server) {
 			return

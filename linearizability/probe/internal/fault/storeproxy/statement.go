@@ -18,7 +18,9 @@ var (
 	// quoted matches a comment, a string constant or a quoted name. A body in dollar quotes has statements of its own.
 	quoted = regexp.MustCompile(comment.String() + `|'[^']*'|"[^"]*"`)
 	verb   = regexp.MustCompile(`[a-z]+`)
-	table  = regexp.MustCompile(`\b(?:from|into|update|copy|table)\s+(?:"?\w+"?\.)?"?([a-z_]\w*)`)
+	// isolation matches a change of the isolation level. Its first group is empty unless the change is of the default.
+	isolation = regexp.MustCompile(`(session\s+characteristics[^;]*?|default_)?(?:isolation\s+level|transaction_isolation)(?:\s+to\b|[\s='"])*(\w*)`)
+	table     = regexp.MustCompile(`\b(?:from|into|update|copy|table)\s+(?:"?\w+"?\.)?"?([a-z_]\w*)`)
 )
 
 // statement is the text of a Query or a Parse.
@@ -39,12 +41,36 @@ func (s statement) commits() bool { return s.name == "commit" || s.name == "end"
 type transaction struct {
 	text string
 	open bool
+	// snapshotIsolated is set under Repeatable Read and Serializable, and byDefault if the connection's transactions begin
+	// at such a level. The proxy knows only what the client sends, and otherwise assumes Read Committed.
+	snapshotIsolated, byDefault bool
+}
+
+// newTransaction returns the state of a connection after its startup message, whose parameters may set a default.
+func newTransaction(startup []byte) *transaction {
+	t := &transaction{}
+	t.noteIsolation(strings.NewReplacer("\x00", " ", `\`, "").Replace(string(startup)))
+	return t
+}
+
+// noteIsolation applies the changes of the isolation level in a text.
+func (t *transaction) noteIsolation(sql string) {
+	for _, match := range isolation.FindAllStringSubmatch(strings.ToLower(sql), -1) {
+		if isolated := match[2] == "serializable" || match[2] == "repeatable"; match[1] == "" {
+			t.snapshotIsolated = isolated
+		} else {
+			t.byDefault = isolated
+		}
+	}
 }
 
 // next returns the call that runs a statement with some values. It leaves out the values that are not text.
 func (t *transaction) next(s statement, values [][]byte) powerfs.Call {
 	if !t.open {
-		t.text = ""
+		t.text, t.snapshotIsolated = "", t.byDefault
+	}
+	if first := verb.FindString(s.name); first == "begin" || first == "start" || first == "set" || first == "reset" {
+		t.noteIsolation(s.text)
 	}
 	t.text += s.text
 	for _, v := range values {
@@ -53,7 +79,7 @@ func (t *transaction) next(s statement, values [][]byte) powerfs.Call {
 		}
 	}
 	t.text = t.text[:min(len(t.text), maxTransaction)]
-	t.open = (t.open || s.name == "begin" || s.name == "start") && !s.commits() && s.name != "rollback"
+	t.open = (t.open || strings.HasPrefix(s.name, "begin") || strings.HasPrefix(s.name, "start")) && !s.commits() && s.name != "rollback"
 	return powerfs.Call{Path: s.name, Compound: s.compound, Transaction: t.text}
 }
 

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -158,19 +159,25 @@ func TestFailedCommitEndsItsTransaction(t *testing.T) {
 	p := startFor(t, powerfs.SQL, store)
 	p.Watch(powerfs.Trap{Selector: powerfs.Selector{Kind: powerfs.SQL, Pattern: "commit", Nth: 1}, Failure: powerfs.Aborts})
 	conn := dial(t, p)
-	send(t, conn, &pgproto3.StartupMessage{ProtocolVersion: pgproto3.ProtocolVersion30, Parameters: map[string]string{"user": "test"}}, &pgproto3.Query{String: "COMMIT"})
+	send(t, conn, &pgproto3.StartupMessage{ProtocolVersion: pgproto3.ProtocolVersion30, Parameters: map[string]string{"user": "test"}},
+		&pgproto3.Query{String: "BEGIN ISOLATION LEVEL SERIALIZABLE"}, &pgproto3.Query{String: "COMMIT"})
 	accepted, err := store.Accept()
 	require.NoError(t, err)
 	client, server := pgproto3.NewFrontend(conn, conn), pgproto3.NewBackend(accepted, accepted)
 	_, err = server.ReceiveStartupMessage()
 	require.NoError(t, err)
+	_, err = server.Receive()
+	require.NoError(t, err)
 	query, err := server.Receive()
 	require.NoError(t, err)
 	require.Equal(t, &pgproto3.Query{String: "rollback; select " + missingColumn}, query)
 
-	send(t, accepted, &pgproto3.ReadyForQuery{TxStatus: 'I'}, &pgproto3.CommandComplete{}, &pgproto3.ErrorResponse{Message: missingColumn})
-	_, err = client.Receive() // the end of the login
-	require.NoError(t, err)
+	ready := &pgproto3.ReadyForQuery{TxStatus: 'I'}
+	send(t, accepted, ready, ready, &pgproto3.CommandComplete{}, &pgproto3.ErrorResponse{Message: missingColumn})
+	for range 2 { // the ends of the login and of BEGIN
+		_, err = client.Receive()
+		require.NoError(t, err)
+	}
 	reply, err := client.Receive()
 	require.NoError(t, err)
 	require.Equal(t, "40001", reply.(*pgproto3.ErrorResponse).Code)
@@ -181,4 +188,46 @@ func TestDeleteObjectsFailsInItsBody(t *testing.T) {
 	refuse(w, httptest.NewRequest(http.MethodPost, "/bucket?delete", strings.NewReader("<Delete><Object><Key>a&amp;b</Key></Object></Delete>")), powerfs.FailsKeys)
 	require.Equal(t, http.StatusOK, w.Code)
 	require.Contains(t, w.Body.String(), "<Error><Key>a&amp;b</Key><Code>InternalError</Code>")
+}
+
+func TestOnlyAnIsolatedCommitCanFailToSerialize(t *testing.T) {
+	for statements, want := range map[string]bool{
+		"|begin":                                 false,
+		"|BEGIN ISOLATION LEVEL READ COMMITTED":  false,
+		"|begin isolation level repeatable read": true,
+		"|start transaction isolation level serializable, read write":                                 true,
+		"|begin|set transaction isolation level serializable":                                         true,
+		"|begin; set local transaction_isolation = 'serializable'":                                    true,
+		"|begin isolation level serializable|commit|begin":                                            false,
+		"|begin|insert into t values ('isolation level serializable')":                                false,
+		"|set session characteristics as transaction isolation level serializable|begin":              true,
+		"|set default_transaction_isolation to 'repeatable read'|begin|commit|begin":                  true,
+		"|set default_transaction_isolation = serializable":                                           false,
+		"default_transaction_isolation\x00serializable\x00|begin":                                     true,
+		"options\x00-c default_transaction_isolation=repeatable\\ read\x00|begin":                     true,
+		"default_transaction_isolation\x00serializable\x00|reset default_transaction_isolation|begin": false,
+		"default_transaction_isolation\x00serializable\x00|begin isolation level read committed":      false,
+	} {
+		sent := strings.Split(statements, "|")
+		open := newTransaction([]byte(sent[0]))
+		for _, sql := range sent[1:] {
+			open.next(newStatement(sql), nil)
+		}
+		require.Equal(t, want, canAbort([]byte("Q"), newStatement("commit"), open), statements)
+		require.False(t, canAbort([]byte("B"), newStatement("commit"), open), statements)
+		require.True(t, canAbort([]byte("B"), newStatement("delete from t"), open), statements)
+	}
+}
+
+func TestOnlyDeleteObjectsFailsForItsKeys(t *testing.T) {
+	for target, want := range map[string]bool{"/bucket?delete": true, "/bucket/key?uploads": false, "/bucket/key?uploadId=1": false} {
+		c := callOf(httptest.NewRequest(http.MethodPost, target, nil))
+		c.Kind = powerfs.HTTP
+		require.Equal(t, want, slices.Contains(c.Failures(), powerfs.FailsKeys), target)
+
+		var store powerfs.Store
+		store.Watch(powerfs.Trap{Selector: powerfs.Selector{Kind: c.Kind, Pattern: c.Path, Nth: 1}, Failure: powerfs.FailsKeys})
+		failure, _ := store.Intercept(c)
+		require.Equal(t, want, failure != "", target)
+	}
 }

@@ -9,9 +9,9 @@ import (
 	"purgelab/linearizability/probe/internal/script"
 )
 
-// Alternatives serves a build that never makes the call, or the change, that a fault of s names. It returns a script
-// for each crash state or failed call of the same request on that build, which goes on as s does. trace must play a
-// script on that build up to the end of its trace. The result is nil if the request could not be traced.
+// Alternatives adapts script s to another build, which never makes the call or the change that a fault of s names. It
+// traces the same request on that build, and returns a copy of s for each crash state or failed call in that trace. The
+// function trace must play a script on that build up to the end of its trace. The result is nil if that fails.
 func Alternatives(s *script.Script, trace func(*script.Script) *runner.Recording) (scripts []*script.Script) {
 	with := func(parts ...[]script.Step) *script.Script {
 		c := *s
@@ -36,8 +36,8 @@ func Alternatives(s *script.Script, trace func(*script.Script) *runner.Recording
 			}
 			return scripts
 		}
-		for _, call := range r.calls {
-			for _, failure := range call.Failures() {
+		for n, call := range r.calls {
+			for _, failure := range r.Calls[n].Failures() {
 				scripts = append(scripts, with(at.withFault(f, fault.Target{Selector: call, Failure: failure}), rest))
 			}
 		}
@@ -46,7 +46,8 @@ func Alternatives(s *script.Script, trace func(*script.Script) *runner.Recording
 	return nil
 }
 
-// otherHolds returns the script with each call of the same request in the place of the one that step i holds, and with none.
+// otherHolds is Alternatives for step i, which holds a call. It returns a copy of s for each call that the request makes
+// on the other build, and one that holds no call.
 func otherHolds(s *script.Script, i int, trace func(*script.Script) *runner.Recording) (scripts []*script.Script) {
 	holding := func(call powerfs.Selector, steps int) *script.Script {
 		c := *s

@@ -16,13 +16,13 @@ const (
 	applyPause = 300 * time.Millisecond
 )
 
-// ending is what follows the request in which a call has failed.
+// ending holds the steps after the request in which a call has failed. A higher delay puts its trials later in the search.
 type ending struct {
 	steps []script.Step
 	delay int
 }
 
-// endings lists the ways in which a failed call can do harm later.
+// endings lists the steps to run after the request with the failed call. Each list exposes another kind of harm.
 func (s *site) endings() []ending {
 	fresh, wait := s.Append(s.appends), func(d time.Duration) script.Step { return script.Step{Verb: script.Wait, Delay: d} }
 	switch {
@@ -53,8 +53,9 @@ func (s *site) endings() []ending {
 	)
 }
 
-// addFailedCalls adds the trials that fail each of a site's calls. Those that end with a power loss wait for a
-// control: the same script without the failed call. If that fails, they would all fail for its reason.
+// addFailedCalls adds a trial for each call of a site, each error that the call can have, and each ending. Trials that end
+// with a power loss run only after a control has passed, which is the same script without the failed call. If the power loss
+// alone breaks the broker, they would all report that bug again.
 func (p *Plan) addFailedCalls(s *site, r *recording) {
 	own := map[string]bool{}
 	ranks := make([]int, len(r.calls))
@@ -69,7 +70,7 @@ func (p *Plan) addFailedCalls(s *site, r *recording) {
 		}
 		var cases []*exhaustive.Case
 		for i, call := range r.calls {
-			for k, failure := range call.Failures() {
+			for k, failure := range r.Calls[i].Failures() {
 				t := &trial{site: s, rank: ranks[i] + max(then.delay, min(k, 1)*delayVariation), fault: fault.ErrorCall, calls: r.calls[i : i+1], place: i}
 				if s.requiresEachCall() && then.delay == 0 && (n == 0 && eachFailure || k == 0) || s.Example && s.variant == "" && n+i+k == 0 {
 					t.require()

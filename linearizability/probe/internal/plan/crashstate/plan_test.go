@@ -45,7 +45,7 @@ func TestCallsThatDifferInANumberComeLast(t *testing.T) {
 	for _, path := range []string{"1.log", "2.log", "3.log", "4.log", "index"} {
 		calls = append(calls, powerfs.Call{Kind: powerfs.Unlink, Path: path})
 	}
-	p.addFailedCalls(s, &recording{calls: script.Selectors(calls, "topic")})
+	p.addFailedCalls(s, recordingOf(calls))
 	var order []string
 	for batch := p.Next(); batch != nil; batch = p.Next() {
 		if t := p.trials[batch[0]]; t.fault != nil {
@@ -54,6 +54,14 @@ func TestCallsThatDifferInANumberComeLast(t *testing.T) {
 	}
 	require.Equal(t, []string{"1.log", "2.log", "index", "3.log", "4.log"}, order)
 	require.Zero(t, p.Scopes()[0].Steps)
+}
+
+func recordingOf(calls []powerfs.Call) *recording {
+	r := &recording{Event: &fault.Event{}, calls: script.Selectors(calls, "topic")}
+	for _, c := range calls {
+		r.Calls = append(r.Calls, fault.Call{Call: c})
+	}
+	return r
 }
 
 func TestRequiredTracesComeFirst(t *testing.T) {
@@ -75,7 +83,7 @@ func TestEachFailureOfEachCallOfOneRemovalIsRequired(t *testing.T) {
 	trace := p.Next()[0]
 	require.NotNil(t, trace.Find(operation.StoreBookmark))
 	calls := []powerfs.Call{{Kind: powerfs.Write, Path: "start"}, {Kind: powerfs.Unlink, Path: "1.log"}, {Kind: powerfs.Unlink, Path: "2.log"}}
-	p.addFailedCalls(p.trials[trace].site, &recording{calls: script.Selectors(calls, "topic")})
+	p.addFailedCalls(p.trials[trace].site, recordingOf(calls))
 	p.Decided(trace)
 	failed := map[string]int{}
 	for p.RequiredLeft() {
