@@ -26,7 +26,7 @@ func TestRequestThatHangsAfterARaceFails(t *testing.T) {
 	o.Timeout, o.SettleTimeout = 2*time.Second, time.Second
 	r := mustRun(t, o)
 	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
-	require.Contains(t, r.Reason, "after a race, 3 attempts of delete-records timed out")
+	require.Contains(t, r.Reason, "with no fault active, 3 attempts of delete-records timed out")
 }
 
 func TestRequiredTrialsIncludeAnAppendAndARead(t *testing.T) {

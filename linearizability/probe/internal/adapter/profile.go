@@ -28,7 +28,7 @@ type Profile struct {
 	ManyTopics bool `json:"many_topics"`
 	// DeliveryLimit, if not nil, overrides the default limit of the delivery-limit allowance.
 	DeliveryLimit *int `json:"delivery_limit"`
-	// Limits are the topic's limits, except for the durations that a probe waits for, which are MaxAge and AckWait.
+	// Limits are the topic's limits. MaxAge and AckWait are separate, because the probe also waits for them to pass.
 	Limits          history.Limits `json:"-"`
 	MaxAge, AckWait time.Duration  `json:"-"`
 	// MaxMessageBytes, if not 0, is the largest payload that the topic's settings allow.
@@ -50,6 +50,8 @@ type Profile struct {
 	ReportsLag bool `json:"-"`
 	// LowersLimit means that a purge with keep and no subject is sent as a limit that is lowered for a moment.
 	LowersLimit bool `json:"-"`
+	// GradualKeep is set if that applies to this topic, whose script may rule it out. The history marks those purges as gradual.
+	GradualKeep bool `json:"-"`
 	// Naming, if not nil, replaces PlainSubjects.
 	Naming *Subjects `json:"-"`
 	// KeepsNewest means that the cutoff of a deletion must be the offset of a message.

@@ -19,7 +19,7 @@ import (
 	"purgelab/model/operation"
 )
 
-// Stage is what a script runs on.
+// Stage holds the clients and the fault injector with which a script runs.
 type Stage struct {
 	Traffic *traffic.Traffic
 	Nemesis Injector
@@ -37,8 +37,8 @@ type Stage struct {
 // Injector injects the faults of a script and keeps its time. A fault.Nemesis does so for one script,
 // and a fault.Member for a script that shares its broker with others.
 type Injector interface {
-	// Approach is called once for each fault: before the request that directly precedes it, or else
-	// before the fault itself.
+	// Approach lets the scripts of a batch reach a fault together. It is called before the request that
+	// directly precedes the fault or, if there is none, before the fault itself.
 	Approach(context.Context) error
 	Choose(context.Context, fault.Role) []int
 	Begin(ctx context.Context, nodes []int, e fault.Event) error
@@ -67,12 +67,14 @@ type Played struct {
 	Excused bool
 	// Failed is the error that a request got although no fault was active or raced with it.
 	Failed error
-	// Unanswered is the error of a purge that a fault kept from the broker, although it was not aimed at that purge.
+	// Unanswered is the error of a purge that the script sent during a fault, and that the running nodes never answered.
 	Unanswered error
 	// RaceError is the error that the step got while it raced with another request, and no other fault was active.
 	RaceError error
+	// Hang is the timeout that the step met between a failed call and the node's restart.
+	Hang error
 
-	// unserved is the request that serveAgain must send, or nil.
+	// unserved is the request that repeatUnserved must send, or nil.
 	unserved *operation.Op
 }
 
@@ -131,9 +133,10 @@ type play struct {
 	player *traffic.Player
 	played []Played
 	fault  *Step // the step of the active fault, or nil
-	// readDuring is the fault that was active at the latest read. For the rest of that fault, a consumer's
-	// request waits until the consumers have leaders.
+	// readDuring is the fault that was active at the latest read step. A script uses that step to wait for the
+	// running nodes, so until that fault ends, a consumer's request first waits for the consumers' elections.
 	readDuring *Step
+	progress
 
 	mu     sync.Mutex
 	stored map[op.Payload]stored
@@ -166,6 +169,9 @@ func (p *play) run(ctx context.Context, first int) (err error) {
 		if to = s.RaceEnd(from); s.approachesFault(from, to) {
 			err = stage.Nemesis.Approach(ctx)
 		}
+		if f := s.Steps[from].Fault(); to-from > 1 || f != nil && !f.Traces {
+			p.noteDisturbance(s.Steps[from].Holds() || to-from > 1 && !s.Steps[to-1].IsFault())
+		}
 		if err != nil {
 			break
 		} else if s.Steps[from].Holds() {
@@ -180,11 +186,8 @@ func (p *play) run(ctx context.Context, first int) (err error) {
 		} else {
 			err = p.note(from, func() error { return p.control(ctx, from) })
 		}
-		if failure := p.played[from].Failed; err == nil && failure != nil && !adapter.IsReply(failure) {
-			err = p.Await(ctx, p.player.Recover) // the node may hang, and each further step would wait for its timeout
-		}
 		if err == nil && stage.Traffic.Err() == nil {
-			err = p.serveAgain(ctx, from, to)
+			err = p.repeatUnserved(ctx, from, to)
 		}
 		if err == nil && from > 0 && s.Steps[from-1].hitsRequest() {
 			err = p.awaitCall(ctx, from-1)
@@ -203,11 +206,13 @@ func (p *play) run(ctx context.Context, first int) (err error) {
 	if err == nil {
 		err = p.note(len(s.Steps), func() error { return p.afterHeal(ctx, readBack) })
 	}
+	if err == nil {
+		err = p.note(len(s.Steps), func() error { return p.requireRemoval(ctx) })
+	}
 	return err
 }
 
-// approachesFault reports whether the concurrent steps [from, to) are the requests that directly
-// precede a fault, or have a fault that no request directly precedes.
+// approachesFault reports whether Injector.Approach is due before the concurrent steps [from, to).
 func (s *Script) approachesFault(from, to int) bool {
 	if s.Steps[from].IsFault() {
 		return from == 0 || !s.Steps[from-1].IsRequest()
@@ -260,11 +265,13 @@ func (p *play) control(ctx context.Context, step int) error {
 		return p.writeBack(ctx)
 	case Read:
 		if p.afterIOError() {
-			_ = p.player.TryRead(ctx, 0) // the history records it
+			p.played[step].noteHang(p.player.TryRead(ctx, 0))
 			return nil
 		}
-		p.readDuring = p.fault
-		return p.Await(ctx, p.player.Read)
+		if p.readDuring = p.fault; p.Nemesis.Active() {
+			return p.Await(ctx, p.player.Read)
+		}
+		return p.require(ctx, p.player.Read)
 	case Close:
 		p.player.CloseConnection()
 		return nil
@@ -292,7 +299,7 @@ func (p *play) afterHeal(ctx context.Context, f func(context.Context) error) err
 	if err := p.heal(ctx); err != nil {
 		return err
 	}
-	return p.Await(ctx, f)
+	return p.require(ctx, f)
 }
 
 // race runs the concurrent steps [from, to): requests, each on its own connection, and optionally a
@@ -362,14 +369,17 @@ func (p *play) connect(ctx context.Context, from, to int) (clients []int) {
 		}
 		if err := p.player.Connect(ctx, client, p.Nodes); err != nil {
 			p.played[from+i].Skipped, p.played[from+i].Excused = "could not connect: "+err.Error(), p.afterIOError()
+			if p.afterIOError() {
+				p.played[from+i].noteHang(fmt.Errorf("connect: %w", err))
+			}
 		}
 		clients = append(clients, client)
 	}
 	return clients
 }
 
-// send sends the request of a step. It splits an append that exceeds the broker's batch limit. Unless
-// the request races or meets a fault, send repeats it after an error reply, because only repeated errors are a violation.
+// send sends the request of a step. It splits an append that exceeds the broker's batch limit. races is set if the
+// request overlaps another step.
 func (p *play) send(ctx context.Context, client, step int, races bool) error {
 	// Requests that race may fail each other, as a poll does that races its consumer's deletion.
 	played, mayFail, send := &p.played[step], races || p.Nemesis.Active(), p.player.SendPatiently
@@ -397,16 +407,13 @@ func (p *play) send(ctx context.Context, client, step int, races bool) error {
 		if errors.Is(failure, adapter.ErrUnmodelled) {
 			failure = nil
 		}
-		if failure != nil && mayFail && !races && o.Removes() {
-			p.purgeDuringFault(ctx, played, o, failure)
-		} else if failure != nil && !mayFail {
-			if played.Failed = failure; p.followsRace(step) && !adapter.IsReply(failure) {
-				played.unserved = &sent
-			}
-			disturbed := slices.ContainsFunc(p.Steps[step+1:], func(s Step) bool { return s.ofFault() || s.isPurge() })
-			return p.note(step, func() error { p.player.Repeat(ctx, sent, failure, disturbed); return nil })
-		} else if races && !p.Steps[p.RaceEnd(step)-1].IsFault() && !p.Nemesis.Active() {
-			played.failInRace(&sent, failure)
+		if failure != nil {
+			p.noteFailure(ctx, step, &sent, failure, races)
+		} else if !mayFail && o.Removes() {
+			p.owesRemoval.Store(false)
+		}
+		if played.Failed != nil {
+			return nil
 		}
 		p.mu.Lock()
 		for _, m := range storedBy(&sent) {
@@ -417,9 +424,9 @@ func (p *play) send(ctx context.Context, client, step int, races bool) error {
 	return nil
 }
 
-// purgeDuringFault follows up a purge that has failed while a fault is active. A failing disk call is meant to
-// interrupt it, and a fault that holds requests back may release it later. Otherwise the script tests
-// nothing unless the remaining nodes answer.
+// purgeDuringFault handles a purge that has failed while a fault is active. That is expected if the fault is aimed at
+// one of its calls, and a pause or a partition may still deliver it later. In any other case the script tests nothing
+// without that purge, so purgeDuringFault retries it on the running nodes.
 func (p *play) purgeDuringFault(ctx context.Context, played *Played, purge operation.Op, failure error) {
 	f := p.fault.Fault()
 	if f.Needs&fault.FUSE != 0 || f.Delays && !errors.Is(failure, adapter.ErrNoEffect) {

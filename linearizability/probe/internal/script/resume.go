@@ -23,6 +23,7 @@ func (s *Script) Resume(ctx context.Context, stage Stage, fork *traffic.Fork, ea
 	stage.Traffic = fork.Traffic
 	p := s.newPlay(stage, fork.Player)
 	copy(p.played, earlier)
+	p.noteDisturbance(false)
 	for _, o := range fork.Answered {
 		for _, m := range storedBy(&o) {
 			p.stored[m.name] = m

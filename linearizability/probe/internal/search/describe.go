@@ -62,6 +62,9 @@ func (r *SweepResult) Coverage() (lines []report.Setting) {
 	for _, text := range slices.Sorted(maps.Keys(r.RaceErrors)) {
 		add("warning", "%s failed during a race: %s", plural(r.RaceErrors[text], "request"), text)
 	}
+	for _, text := range slices.Sorted(maps.Keys(r.Hangs)) {
+		add("warning", "%s hung between a failed call and the restart: %s", plural(r.Hangs[text], "request"), text)
+	}
 	if r.CatchUps.Snapshots > 0 {
 		add("snapshots", "%s", r.CatchUps)
 	}

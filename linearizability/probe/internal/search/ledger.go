@@ -35,7 +35,7 @@ func (e *exploring) Record(c *exhaustive.Case, o decide.Outcome) {
 		return
 	}
 	e.tally[o.Status]++
-	e.countRaceErrors(o.Run)
+	e.countWarnings(o.Run)
 	e.summary.Grid.add(c.Script, o.Status)
 	switch e.changed = true; o.Status {
 	case outcome.Undecided:
@@ -52,28 +52,34 @@ func (e *exploring) Record(c *exhaustive.Case, o decide.Outcome) {
 	e.scripts.Decided(c)
 	e.summary.CatchUps.Add(o.Run.Result.Faults)
 	total, evidence := e.summary.Evidence, o.Run.Result.Evidence
-	// Every script with a purge may have an excused failure, such as a wrong counter.
+	// A failing run has no evidence of its own. If every script with a purge has an excused failure, such as a wrong
+	// counter, the search would have none either, so it takes the evidence of this run's correct replies.
 	if (o.Status == outcome.Old || o.Status == outcome.Known) && (total.Messages == 0 || total.PurgesSeen == 0 && !e.basis.Retention) {
 		evidence = baseline.Of(o.Run).Evidence()
 	}
 	e.summary.Evidence = check.TotalEvidence([]check.Result{{Evidence: total}, {Evidence: evidence}})
 }
 
-// maxRaceErrors bounds the different texts in SweepResult.RaceErrors.
-const maxRaceErrors = 20
+// maxErrorTexts bounds the different texts in SweepResult.RaceErrors, and in SweepResult.Hangs.
+const maxErrorTexts = 20
 
-func (e *exploring) countRaceErrors(r *play.Recording) {
-	for _, step := range r.Played {
-		if step.RaceError == nil {
-			continue
+// countWarnings adds the errors that a run has met during races and after failed calls to the summary.
+func (e *exploring) countWarnings(r *play.Recording) {
+	count := func(counts *map[string]int, err error) {
+		if err == nil {
+			return
 		}
-		text := excerpt.Message(strings.ReplaceAll(e.out.Redact(step.RaceError), r.Result.Topic, "TOPIC"))
-		if counts := e.summary.RaceErrors; counts == nil {
-			e.summary.RaceErrors = map[string]int{}
-		} else if len(counts) >= maxRaceErrors && counts[text] == 0 {
+		text := excerpt.Message(strings.ReplaceAll(e.out.Redact(err), r.Result.Topic, "TOPIC"))
+		if *counts == nil {
+			*counts = map[string]int{}
+		} else if len(*counts) >= maxErrorTexts && (*counts)[text] == 0 {
 			text = "other errors"
 		}
-		e.summary.RaceErrors[text]++
+		(*counts)[text]++
+	}
+	for _, step := range r.Played {
+		count(&e.summary.RaceErrors, step.RaceError)
+		count(&e.summary.Hangs, step.Hang)
 	}
 }
 
@@ -91,8 +97,8 @@ func (e *exploring) ResemblesUndecided(c *exhaustive.Case, reason string) bool {
 	return e.likeUndecided(c, reason) != nil
 }
 
-// likeUndecided returns a listed script that has the same reason, is part of c, or has its fault at the same call. Once the
-// list is full, its last script stands for all others.
+// likeUndecided returns an earlier undecided script under which to count c, or nil. That script has the same reason, is
+// contained in c, or has its fault at the same call. Once the list is full, every further script counts under its last entry.
 func (e *exploring) likeUndecided(c *exhaustive.Case, reason string) *undecidedScript {
 	for i, u := range e.undecided {
 		if i == decide.MaxUndecided-1 || reason == u.Reason || e.calls != nil && e.calls.Neighbours(c, u.Case) ||
@@ -136,7 +142,7 @@ func (e *exploring) hasFailed() bool {
 	return e.tally[outcome.Failed] > 0
 }
 
-// failure returns the error that ends the search like an interrupt, or nil.
+// failure returns the first error of the search itself, such as a usage error. The search stops once there is one.
 func (e *exploring) failure() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -150,7 +156,7 @@ func (e *exploring) noteChange(err error) {
 	e.changed, e.err = true, cmp.Or(e.err, err)
 }
 
-// publish calls update if that is due.
+// publish calls update at most once a tick if the result has changed, and otherwise once every updateInterval.
 func (e *exploring) publish() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -159,7 +165,7 @@ func (e *exploring) publish() {
 	}
 }
 
-// update writes the result so far, and passes it on.
+// update saves the result so far, and reports it to the caller of the search.
 func (e *exploring) update(unfinished bool) error {
 	r, b := &e.summary, e.basis
 	r.Undecided, r.Warnings = []Undecided{}, e.out.Warnings()

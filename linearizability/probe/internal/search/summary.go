@@ -1,6 +1,5 @@
-// Package search leads probes through the stages plan, play, decide and explain, and sums them up.
-// A Sweep runs one random workload for each seed, and
-// Exhaustive runs every short script.
+// Package search runs many probes through the stages plan, play, decide and explain, and summarizes their results.
+// A Sweep runs one random workload for each seed, and Exhaustive runs every short script.
 package search
 
 import (
@@ -46,7 +45,7 @@ type SweepResult struct {
 	Undecided []Undecided    `json:"undecided"`
 	// Known holds the groups that do not count towards the verdict; see Sweep.Known.
 	Known []*group.Group `json:"known,omitempty"`
-	// Scopes says which scripts an exhaustive probe has decided, and Evidence what their right replies show.
+	// Scopes says which scripts an exhaustive probe has decided, and Evidence how many messages and purges they have verified.
 	Scopes   []Scope         `json:"scopes,omitempty"`
 	Evidence *check.Evidence `json:"evidence,omitempty"`
 	// Grid counts those scripts by their removals and faults, and OldFailures describes the ones that count as Old.
@@ -54,12 +53,14 @@ type SweepResult struct {
 	OldFailures []OldFailure `json:"old_groups,omitempty"`
 	// RaceErrors counts, by their text, the errors that requests have got during a race.
 	RaceErrors map[string]int `json:"race_errors,omitempty"`
+	// Hangs counts, by their text, the timeouts of requests between a failed call and the node's restart.
+	Hangs map[string]int `json:"hangs,omitempty"`
 	// CatchUps counts the state transfers that the scripts have forced.
 	CatchUps fault.CatchUps `json:"catch_ups,omitzero"`
 	// Missing names the scripts that a pass requires and that are not decided. Lacks names what the server does not support.
 	Missing []string `json:"missing,omitempty"`
 	Lacks   []string `json:"lacks,omitempty"`
-	// Assumed holds the flags that the search has added, because the trials at its start showed a deviation.
+	// Assumed holds the flags that the search has added, because the server deviated from Kafka in the protocol cases.
 	Assumed []string `json:"assumed,omitempty"`
 	// Shard is set if the probe ran only that part of the scripts, to which Scopes then refer.
 	Shard string `json:"shard,omitempty"`
@@ -80,12 +81,12 @@ type Undecided struct {
 	Similar int `json:"similar,omitempty"`
 }
 
-// OldFailure stands for the scripts that do one harm at one read, on the baseline too.
+// OldFailure groups the scripts that also fail on the baseline, with the same class of violation at the same kind of read.
 type OldFailure struct {
 	Class    string `json:"class"`
 	Read     string `json:"read,omitempty"`
 	Failures int    `json:"failures"`
-	// Script is the text of the shortest, and Reason its violation.
+	// Script is the text of the shortest of those scripts, and Reason its violation.
 	Script string `json:"script"`
 	Reason string `json:"reason"`
 }

@@ -39,6 +39,8 @@ type client struct {
 	healthyAfter int
 	// patient is set during a request that gets more than Options.Timeout.
 	patient bool
+	// failed is the latest request that got an error in place of a reply.
+	failed *operation.Op
 	// held are the deliveries that the client acknowledges next, and parked those that it
 	// keeps for a later step of Settle.
 	held, parked []delivery
@@ -132,6 +134,7 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 	if pull && c.profile.Has(adapter.Channels) {
 		o.Ask.Key = fmt.Sprintf("channel-%d.%d", c.id, c.connections)
 	}
+	o.Ask.Gradual = c.profile.GradualKeep && o.F == operation.Purge && o.Ask.Subject == "" && o.Ask.Keep != nil && *o.Ask.Keep > 0
 	if err := c.enter(ctx, o); err != nil {
 		return fmt.Errorf("%s: %w", o.F, err)
 	}
@@ -162,6 +165,11 @@ func (c *client) do(ctx context.Context, o *operation.Op) (err error) {
 			c.Stop(err)
 		} else if o.F == operation.RecreateTopic {
 			c.Stop(fmt.Errorf("%w; the last error: %w", errNotRecreated, err))
+		} else if errors.Is(limited.Err(), context.DeadlineExceeded) && !IsTimeout(err) && !adapter.IsReply(err) {
+			err = fmt.Errorf("%w: %w", context.DeadlineExceeded, err) // a client may end its wait by closing the connection
+		}
+		if ctx.Err() == nil {
+			c.failed = &operation.Op{F: o.F, Ask: o.Ask}
 		}
 		return c.describe(o.F, err)
 	}

@@ -42,8 +42,8 @@ func (r *Recorder) recorded() []byte {
 	return r.spool.text
 }
 
-// draft calls f, which sends reads, and removes them from the history again unless f returns true. No other
-// event may be recorded meanwhile, and the latest call of recorded must have returned a history.
+// draft calls f, and removes its requests from the history again unless f returns true. They must be reads, or the last
+// requests of the history. No other event may be recorded meanwhile, and the latest call of recorded must have returned a history.
 func (r *Recorder) draft(f func() (keep bool)) {
 	r.mu.Lock()
 	_ = r.out.Flush()

@@ -19,14 +19,14 @@ const (
 	patience = 6
 )
 
-// Health counts what the clients have met so far. It shows whether a broker makes progress.
+// Health counts the clients' replies and errors so far. It shows whether a broker makes progress.
 type Health struct {
 	Answers int
 	// FailedAttempts counts the attempts that a retry loop has given up and begun again. LastError is the
 	// error of the latest, or nil if an attempt has succeeded since.
 	FailedAttempts int
 	LastError      error
-	// Unrecorded is set if that attempt had no failed request, because it failed to connect or in a query of the probe.
+	// Unrecorded is set if the history does not show that attempt's error, because a connection or a query of the probe failed.
 	Unrecorded bool
 	// LastFaultFree is the latest error of a request in a fault-free period.
 	LastFaultFree error
@@ -80,20 +80,21 @@ func (c *client) noteResult(err error) {
 	}
 }
 
-// noteLatency passes on the time that a request has taken.
+// noteLatency reports the duration of a request to the batch's limit on its load, and to Options.Replied.
 func (t *Traffic) noteLatency(latency time.Duration, err error) {
 	replied := err == nil || adapter.IsReply(err)
 	if t.options.Neighbours != nil && replied {
 		t.options.Neighbours.Replied(latency)
 	}
-	if t.options.Replied != nil && (replied || isTimeout(err)) {
+	if t.options.Replied != nil && (replied || IsTimeout(err)) {
 		if _, faultFree := t.recorder.Faults(); faultFree {
 			t.options.Replied(latency)
 		}
 	}
 }
 
-func isTimeout(err error) bool {
+// IsTimeout reports whether a request got no reply in time.
+func IsTimeout(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 

@@ -108,7 +108,7 @@ func (s *settling) restore(ctx context.Context, w *wait) error {
 		}
 		// Creating a consumer that exists may rewrite its files, which is slow while their calls can be held.
 		_, deleted := s.deletedConsumers.Load(key)
-		if last := s.Health().LastError; s.holds && !deleted && (last == nil || isTimeout(last)) {
+		if last := s.Health().LastError; s.holds && !deleted && (last == nil || IsTimeout(last)) {
 			continue
 		}
 		if err := s.do(ctx, &operation.Op{F: operation.CreateConsumer, Ask: operation.Ask{Key: key}}); err != nil {

@@ -19,7 +19,7 @@ import (
 type Player struct {
 	*Traffic
 	mu sync.Mutex
-	// newest is the last message if every consumer has yet to get it, and otherwise empty.
+	// newest is the last appended message, as long as no consumer can have got it. CatchUp waits until it is readable.
 	newest message
 	period settling
 	racing bool // see BeginRace
@@ -165,7 +165,7 @@ func (p *Player) remember(o *operation.Op, failure error) {
 		p.uncertain = true
 	case o.Answer.Code == op.OK && !p.isDuplicate(o):
 		write := operation.Op{F: o.F, Ask: o.Ask, Outcome: operation.Answered}
-		write.Ask.DedupID = ""
+		write.Ask.DedupID, write.Ask.Gradual = "", false
 		if o.F == operation.Append && o.Answer.Position != nil {
 			write.Answer.Position = plain(o.Answer.Position)
 		}
@@ -296,7 +296,7 @@ func (p *Player) catchUp(ctx context.Context, needsMessage bool) error {
 }
 
 // Read reads the log and the consumer offsets in every way that the broker offers, and changes nothing.
-// It does not wait for the consumers' elections, so the next removal can meet a consumer without a leader.
+// It does not wait for the consumers' elections, so that a script can remove messages while a consumer has no leader.
 func (p *Player) Read(ctx context.Context) error {
 	return p.retry(ctx, func() error {
 		err := p.settleIfQuiet(ctx)
@@ -321,7 +321,7 @@ func (p *Player) TryRead(ctx context.Context, client int) error {
 	return nil
 }
 
-// ExpectHold tells the player that its script holds a call.
+// ExpectHold tells the player that its script has a hold-call step.
 func (p *Player) ExpectHold() { p.period.holds = true }
 
 // BeginRace must precede requests that overlap, and end must follow them. holds is set if a call is held meanwhile.

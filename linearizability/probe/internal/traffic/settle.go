@@ -91,7 +91,7 @@ func (t *Traffic) settle(ctx context.Context, steps func(*settling, context.Cont
 	defer func(timeout time.Duration) { o.Timeout = timeout }(o.Timeout)
 	return s.retry(ctx, ctx, false, func() error {
 		err := attempt()
-		if isTimeout(err) {
+		if IsTimeout(err) {
 			o.Timeout = max(o.Timeout, min(2*o.Timeout, o.MaxTimeout))
 		}
 		if s.settled { // after an error the broker may be changing its leader

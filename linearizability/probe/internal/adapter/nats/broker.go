@@ -20,9 +20,7 @@ type broker struct {
 	getsByTime atomic.Bool
 	// lowered is set while the stream may still have the limit that lowerLimit gave it.
 	lowered atomic.Bool
-	// lowerings counts the calls of lowerLimit, each after it has set lowered.
-	lowerings atomic.Int64
-	// duplicateWindow is that setting of the stream, and firstSent holds the time of the first append with each identity.
+	// duplicateWindow is the stream's duplicate_window. firstSent holds the time of the first append with each Nats-Msg-Id.
 	duplicateWindow atomic.Int64
 	firstSent       sync.Map
 	// shared is nil if each client has a connection of its own.

@@ -155,14 +155,8 @@ func (c *client) purgeRequest(ask *operation.Ask) map[string]any {
 	return request
 }
 
-// purge omits the count if a lowered limit may have overlapped the request. A limit removes one message at a
-// time (enforceMsgLimit), whereas the history records it as one purge, so a correct count could fit no order.
 func (c *client) purge(ctx context.Context, ask *operation.Ask) (operation.Answer, error) {
-	lowerings, lowered := c.broker.lowerings.Load(), c.broker.lowered.Load()
 	r, err := c.api(ctx, "STREAM.PURGE."+c.stream, c.purgeRequest(ask))
-	if lowered || lowerings != c.broker.lowerings.Load() {
-		return operation.Answer{}, err
-	}
 	return operation.Answer{Count: &r.Purged}, err
 }
 

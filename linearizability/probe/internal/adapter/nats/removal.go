@@ -20,7 +20,7 @@ var rollupValues = map[operation.Rollup]string{operation.RollupSubject: nats.Msg
 // ttlHeader gives one message a lifetime.
 const ttlHeader = "Nats-TTL"
 
-// lifetime returns the value of that header, or 0.
+// lifetime returns the TTL that the probe gives each message, or 0.
 func (b *broker) lifetime() time.Duration {
 	return time.Duration(b.Settings.Int("message-ttl-s")) * time.Second
 }
@@ -40,8 +40,8 @@ func (b *broker) header(ask *operation.Ask) nats.Header {
 	return h
 }
 
-// lowersLimit reports whether the adapter serves a purge with lowerLimit. That equals a purge only if no
-// append overlaps it.
+// lowersLimit reports whether the adapter sends a purge as a lowered limit; see lowerLimit. The history records such a
+// purge as gradual, because the server removes one message at a time (enforceMsgLimit).
 func (b *broker) lowersLimit(o *operation.Op) bool {
 	return b.Settings["keep"] != "" && b.MayLowerLimit && o.F == operation.Purge && o.Ask.Subject == "" && o.Ask.Keep != nil && *o.Ask.Keep > 0
 }
@@ -55,7 +55,6 @@ func (b *broker) limitedConfig(messages uint32) map[string]any {
 // lowerLimit removes all but the newest messages, by limiting the stream to their number for a moment.
 func (c *client) lowerLimit(ctx context.Context, keep uint32) error {
 	c.broker.lowered.Store(true)
-	c.broker.lowerings.Add(1)
 	if _, err := c.api(ctx, "STREAM.UPDATE."+c.stream, c.broker.limitedConfig(keep)); err != nil {
 		return err
 	}
@@ -74,7 +73,7 @@ func (c *client) restoreLimit(ctx context.Context) (err error) {
 	return err
 }
 
-// widened replaces the largest number that a history can hold by the largest that the API takes.
+// widened maps the largest number that a history can hold to math.MaxUint64, so that a script can test that boundary.
 func widened(n, largest int64) any {
 	if n == largest {
 		return uint64(math.MaxUint64)

@@ -13,7 +13,7 @@ import (
 	"purgelab/model/operation"
 )
 
-func TestOnlyAPurgeThatOverlapsALoweredLimitHasNoCount(t *testing.T) {
+func TestPurgeThatOverlapsALoweredLimitKeepsItsCount(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	s, jetStream := coreServer(t)
@@ -51,8 +51,8 @@ func TestOnlyAPurgeThatOverlapsALoweredLimitHasNoCount(t *testing.T) {
 	one := new(uint32(1))
 
 	finishEarlierPurge, finishLimit := begin(nil), begin(one)
-	require.Nil(t, begin(nil)())
+	require.Equal(t, one, begin(nil)())
 	finishLimit()
-	require.Nil(t, finishEarlierPurge())
+	require.Equal(t, one, finishEarlierPurge())
 	require.Equal(t, one, begin(nil)())
 }

@@ -42,8 +42,9 @@ var blockSizes = map[string]struct {
 	maxBytes int
 }{"small": {"32 KB", 100_000}, "medium": {"4 MB", 8_000_000}}
 
-// search has shapes with two, one and three messages in a block, one for each kind of limit in each store, and
-// the pairs with compression and encryption. The file store rewrites a block after a purge only if it is larger than
+// search lists the stream settings that an exhaustive probe tries: two, one or three messages in a block, each kind of
+// limit in each store, and compression and encryption.
+// The file store rewrites a block after a purge only if it is larger than
 // 2 MiB (compactMinimum), which an encrypted one is only with blocks=medium.
 var search = adapter.Search{
 	Topics: 400, ClusterTopics: 150,
@@ -120,6 +121,7 @@ func check(c *adapter.Config) error {
 func (b *broker) describeSettings(p *adapter.Profile) {
 	s := b.Settings
 	p.Naming, p.LowersLimit = b.subjects(), s["keep"] != ""
+	p.GradualKeep = p.LowersLimit && b.MayLowerLimit
 	p.Limits = history.Limits{Messages: uint32(s.Int("max-msgs")), Bytes: uint32(s.Int("max-bytes")), PerSubject: uint32(s.Int("max-msgs-per-subject"))}
 	p.MaxAge, p.AckWait = cmp.Or(s.Millis("max-age-ms"), b.lifetime()), s.Millis("ack-wait-ms")
 	if p.AckWait == 0 && !b.Faults { // after a fault, a new leader may not know of a delivery

@@ -92,7 +92,7 @@ func (p *Probe) companion(open func(adapter.Config) (adapter.Broker, error), nod
 	}
 }
 
-// take gives the probe its recording.
+// take copies a recording's results into the probe, and reports its warnings.
 func (p *Probe) take(r *runner.Recording) {
 	p.Recording, p.Played, p.Errors, p.Unexplained, p.Incomplete = r, r.Played, r.Errors, r.Unexplained, r.Incomplete
 	p.Result.Counts, p.Result.Space, p.Result.Faults = r.Counts, r.Space, append([]fault.Event{}, r.Events...)
@@ -108,6 +108,9 @@ func (p *Probe) take(r *runner.Recording) {
 	for _, step := range r.Played {
 		if step.RaceError != nil {
 			p.Warn("a request failed during a race: %s", excerpt.Message(step.RaceError.Error()))
+		}
+		if step.Hang != nil {
+			p.Warn("a request hung between a failed call and the restart: %s", excerpt.Message(step.Hang.Error()))
 		}
 	}
 	if r.Overdue {

@@ -25,7 +25,7 @@ const silence = "no request succeeded for "
 // ErrSilent marks the error for nodes that are running, but answer nothing.
 var ErrSilent = errors.New("the broker stopped answering")
 
-// Limit is a limit on a wait. Its Origin tells the user where it comes from.
+// Limit bounds a wait. Origin names the flag or the rule that sets it, for error messages.
 type Limit struct {
 	time.Duration
 	Origin string
@@ -42,8 +42,8 @@ type Patience struct {
 	Recovery func() Limit
 	// Refusals applies while the broker itself refuses a request.
 	Refusals Limit
-	// Straggler, if not zero, applies to a topic of a batch that keeps failing although the broker has answered for
-	// another, because it holds up all others.
+	// Straggler, if not zero, is a shorter limit for a topic that keeps failing while the broker serves others of its
+	// batch. All scripts of the batch wait for that topic.
 	Straggler Limit
 }
 
@@ -53,8 +53,8 @@ type watchdog struct {
 	// patience bounds the time without an answer, and the time for which attempts may keep failing.
 	// refusals replaces it while the broker itself refuses a request with no fault active.
 	patience, refusals Limit
-	// inBatch makes refusals apply during a recovery too, because other scripts are waiting. A script that ends
-	// that way is played again, at last alone.
+	// inBatch applies the shorter limit refusals during a recovery too, because other scripts are waiting. A script
+	// that exceeds it is played again, and finally on a broker of its own.
 	inBatch bool
 
 	seen                   traffic.Health
@@ -137,6 +137,8 @@ func (s *Session) watch(parent context.Context, f func(context.Context) error) e
 				return fmt.Errorf("%w: %s; the last error: %w", ErrSilent, reason, err)
 			case faults > 0 && (!faultFree || w.answered.Equal(begin)) && s.refusesOnlyThisTopic(parent):
 				return topicNotServed(reason, err)
+			case s.member == nil:
+				return unservedError{fmt.Errorf("%s; the last error: %w", reason, err)}
 			default:
 				return fmt.Errorf("%s; the last error: %w", reason, err)
 			}
@@ -147,7 +149,13 @@ func (s *Session) watch(parent context.Context, f func(context.Context) error) e
 	}
 }
 
-// isStraggler reports whether Patience.Straggler applies to a topic whose requests have failed since some time.
+// unservedError makes an error match traffic.ErrUnserved, and leaves its text as it is.
+type unservedError struct{ error }
+
+func (e unservedError) Unwrap() []error { return []error{e.error, traffic.ErrUnserved} }
+
+// isStraggler reports whether the broker has answered for another topic of the batch since this topic's requests
+// began to fail. Patience.Straggler then applies.
 func (s *Session) isStraggler(since time.Time) bool {
 	if s.member == nil || s.target.Straggler.Duration == 0 {
 		return false
