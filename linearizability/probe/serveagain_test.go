@@ -83,7 +83,7 @@ func TestTopicThatVanishesAtARestartFails(t *testing.T) {
 	require.NoError(t, err)
 	o := withSteps(t, Defaults("nats"), "append m1\nrestart all\n")
 	o.Out, o.SettleTimeout = t.TempDir(), time.Second
-	o.NodeCommand = `printf 'listen: %s\njetstream: true\n' {addr} >nats.conf; TMPDIR=$(mktemp -d -p "$PWD") PURGELAB_NATS_SERVER_CONFIG=nats.conf exec ` + shellescape.Quote(program)
+	o.NodeCommand = "cd " + shellescape.Quote(t.TempDir()) + `; printf 'listen: %s\njetstream: true\n' {addr} >nats.conf; TMPDIR=$(mktemp -d -p "$PWD") PURGELAB_NATS_SERVER_CONFIG=nats.conf exec ` + shellescape.Quote(program)
 	r := mustRun(t, o)
 	require.Equal(t, []broker.Class{runner.TopicNotServed}, triage.Classes(r.Violations), r.Reason)
 }
