@@ -8,6 +8,7 @@ import (
 
 	"purgelab/impl/corrupt"
 	"purgelab/impl/engine"
+	"purgelab/impl/observe"
 	"purgelab/impl/record"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
@@ -258,4 +259,34 @@ func TestCheckpointDuringReplay(t *testing.T) {
 	require.NoError(t, store(5))
 	finish(t, e.Checkpoint(nil))
 	require.Equal(t, e.Bookmarks(), mustOpen(t, options(d)).Bookmarks())
+}
+
+// A startup scan that is still under way must not open a segment file that a purge has unlinked.
+func TestScanDuringAPurge(t *testing.T) {
+	for _, inPlace := range []bool{false, true} {
+		o := options(crashfs.New())
+		o.SegmentBytes, o.InPlace = 64, inPlace
+		e := mustOpen(t, o)
+		for n := op.Number(2); n < 9; n++ {
+			require.NoError(t, e.Apply(n, engine.Effect{Kind: engine.Append, Payloads: []op.Payload{"a message that fills its segment"}}))
+		}
+		finish(t, e.Checkpoint(nil))
+		e.Close()
+		e, found, err := Open(o)
+		require.NoError(t, err)
+		require.Positive(t, found.Segments.Unread, "the scan has work")
+
+		purge := e.Purge(9, 1, nil)
+		for done := false; !done; {
+			var did observe.Action
+			done, did, err = purge.Step()
+			require.NoError(t, err)
+			names, err := o.FS.List(o.segments())
+			require.NoError(t, err)
+			if len(names) == 0 {
+				_, err = e.Check()
+				require.NoError(t, err, "in place: %t, after %q", inPlace, did)
+			}
+		}
+	}
 }
