@@ -83,7 +83,16 @@ func (r *Replica) warnRetry(msg string, err error) {
 	if r.now >= r.quietUntil {
 		level, r.quietUntil = hclog.Warn, r.now+warnMillis
 	}
+	r.sched.retried, r.sched.retriedAt = err, r.now
 	r.logError(level, msg, err)
+}
+
+// Retrying returns the error of work that has failed within the last second and will be tried again, or nil.
+func (r *Replica) Retrying() error {
+	if r.now-r.sched.retriedAt > 1000 {
+		return nil
+	}
+	return r.sched.retried
 }
 
 func (r *Replica) retryUpkeep(err error) error { return r.retryLater(&r.sched.upkeepDelay, err) }

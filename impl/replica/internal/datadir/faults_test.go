@@ -118,7 +118,7 @@ func TestDiskErrorIsNoFinding(t *testing.T) {
 	queries := map[string]func(*Dir) (string, error){
 		"SurveyWithPast": func(d *Dir) (string, error) { h, err := survey(d); return fmt.Sprint(h), err },
 		"BestLog": func(d *Dir) (string, error) {
-			return loaded(d, func(d *Dir) (string, error) { e, name, err := d.BestLog(); return fmt.Sprint(e, name), err })
+			return loaded(d, func(d *Dir) (string, error) { l, err := d.BestLog(); return fmt.Sprint(l.Evidence, l.DataDir), err })
 		},
 		"OpenSource": func(d *Dir) (string, error) {
 			return loaded(d, func(d *Dir) (string, error) { return describe(d.OpenSource(log5)) })

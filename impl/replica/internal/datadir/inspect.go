@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"errors"
+	"fmt"
 
 	"purgelab/impl/corrupt"
 	"purgelab/impl/engine"
@@ -51,46 +52,57 @@ func (d *Dir) Past(p Past) Dir {
 // inspect describes the log in a data directory. A missing or corrupt log gives a result that is
 // not Intact; an error means that the disk could not be read.
 func (d *Dir) inspect(name string) (Evidence, error) {
+	e, err := d.examine(name)
+	return e, IOError(err)
+}
+
+// examine is like inspect, but returns an error whenever the log is not intact.
+func (d *Dir) examine(name string) (Evidence, error) {
 	if _, err := d.FS.List(d.journalPath(name)); err != nil {
-		return Evidence{}, IOError(err)
+		return Evidence{}, err
 	}
 	jr, err := d.openJournal(d.journalPath(name))
 	if err != nil {
-		return Evidence{}, IOError(err)
+		return Evidence{}, err
 	}
 	defer jr.Close()
-	if ok, err := d.hasSnapshot(name, jr); err != nil || !ok {
+	if err := d.checkSnapshot(name, jr); err != nil {
 		return Evidence{}, err
+	}
+	if _, err := jr.Term(jr.Last()); err != nil {
+		return EvidenceOf(jr), fmt.Errorf("the term of the last op, %d, is unknown: %s", jr.Last(), err.Error())
 	}
 	return EvidenceOf(jr), nil
 }
 
-// hasSnapshot reports whether the given data directory has an intact checkpoint that covers every
-// op that log compaction has dropped, including ops of earlier incarnations. It is true if none was
-// dropped.
-func (d *Dir) hasSnapshot(name string, jr *journal.Journal) (bool, error) {
+// checkSnapshot returns an error unless the given data directory has an intact checkpoint that covers
+// every op that log compaction has dropped, including ops of earlier incarnations.
+func (d *Dir) checkSnapshot(name string, jr *journal.Journal) error {
 	spans, complete, err := d.ReadBase()
 	if err != nil {
-		return false, IOError(err)
+		return err
 	}
 	compacted, shift := op.Number(0), Shift(spans)
 	if complete {
 		if compacted, err = journal.Begins(d.FS, d.baseLogPath(), d.Identity); err != nil {
-			return false, IOError(err)
+			return err
 		}
 	}
 	if jr.First() > journal.Bootstrap+1 {
 		compacted = jr.First() - 1 + shift
 	}
 	if compacted <= journal.Bootstrap {
-		return true, nil
+		return nil
 	}
 	e, err := d.openVerified(name, jr.Last()+shift)
 	if err != nil {
-		return false, IOError(err)
+		return err
 	}
 	defer e.Close()
-	return e.Facts().Applied >= compacted, nil
+	if applied := e.Facts().Applied; applied < compacted {
+		return fmt.Errorf("the journal was compacted up to op %d, but the checkpoint covers only op %d", compacted, applied)
+	}
+	return nil
 }
 
 // openVerified opens the engine in a data directory whose log ends at op last, and
@@ -130,30 +142,44 @@ func (d *Dir) FindCorruption(name string) error {
 	return nil
 }
 
-// BestLog finds the log to keep when a replica that may have lost data gives up its Raft ID. It
-// returns where that log ends, and the name of its data directory.
+// BestLog finds the log to keep when a replica that may have lost data gives up its Raft ID.
 //
 // That is normally the directory in use. But the replica falls back to its initial directory (Root)
 // if it cannot read which one is in use. For Root, BestLog therefore inspects all data directories
 // and picks the most up-to-date log.
-func (d *Dir) BestLog() (best Evidence, name string, err error) {
-	name = d.Member.DataDir
-	candidates := []string{name}
-	if name == Root {
+func (d *Dir) BestLog() (best FoundLog, err error) {
+	best.DataDir = d.Member.DataDir
+	candidates := []string{best.DataDir}
+	if best.DataDir == Root {
 		if candidates, err = d.dataDirs(); err != nil {
-			return best, name, err
+			return best, err
 		}
 	}
+	var unusable error
 	for _, candidate := range candidates {
-		e, err := d.inspect(candidate)
-		if err != nil {
-			return best, name, err
+		e, err := d.examine(candidate)
+		if IOError(err) != nil {
+			return best, err
 		}
-		if e.Above(best) {
-			best, name = e, candidate
+		if err != nil && candidate == d.Member.DataDir {
+			unusable = err
+		}
+		if e.Above(best.Evidence) {
+			best.Evidence, best.DataDir = e, candidate
 		}
 	}
-	return best, name, nil
+	if !best.Evidence.Intact {
+		best.Unusable = unusable
+	}
+	return best, nil
+}
+
+// FoundLog is the result of BestLog.
+type FoundLog struct {
+	Evidence Evidence
+	DataDir  string
+	// Unusable says what is wrong with the log in use, if no log is intact.
+	Unusable error
 }
 
 // Holdings describes the most up-to-date log on a machine, from which a new incarnation could
