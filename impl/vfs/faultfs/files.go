@@ -230,6 +230,10 @@ func (f *file) Sync(label vfs.Label) error {
 	switch e.Rule.Action {
 	case FailAfter:
 		err = f.under.Sync(label)
+	case FailBefore:
+		if f.s.LossySyncs {
+			err = f.Forget()
+		}
 	case SyncForget:
 		err = f.Forget()
 	case SyncEvict:

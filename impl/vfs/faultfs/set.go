@@ -32,7 +32,10 @@ func (e *Error) Is(target error) bool {
 type Set struct {
 	rules []counted
 	// Hit, if not nil, is called before each injected fault.
-	Hit  func(*Error)
+	Hit func(*Error)
+	// LossySyncs makes a fail-before of a file's sync act as sync-forget.
+	LossySyncs bool
+
 	hits int
 	last map[string]change // last write by path, kept only while a stale-read rule exists
 }
