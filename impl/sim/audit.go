@@ -30,6 +30,11 @@ type Auditor interface {
 	Forced(p op.Partition)
 	Rebuilt()
 
+	PlaneAuditor
+}
+
+// PlaneAuditor sees the commands of the metadata plane, and its replies.
+type PlaneAuditor interface {
 	// PlaneCreated is called first, with the configuration of one of the plane's replicas.
 	PlaneCreated(cfg *meta.Config)
 	// PlaneInput precedes each step of a replica of the plane; call is nil for other inputs.
@@ -76,8 +81,8 @@ func (c *Cluster) executedBy(id, h int, i op.Incarnation) func(op.Number, *op.Re
 // planeExecuted is called for each command that a metadata replica applies, also during a boot. It
 // passes the command to the auditor and records the outcome.
 func (c *Cluster) planeExecuted(id int, n op.Number, r *meta.Request, reply meta.Reply, s *meta.State) {
-	c.o.Audit.PlaneExecuted(c.now/Millisecond, id, n, r, reply, s)
-	if reply.Code != op.OK || len(reply.Results) == 0 {
+	c.o.PlaneAudit.PlaneExecuted(c.now/Millisecond, id, n, r, reply, s)
+	if c.o.Audit == nil || reply.Code != op.OK || len(reply.Results) == 0 {
 		return
 	}
 	if r.Kind == meta.CreateTopic && r.Name == topicName {
@@ -106,8 +111,16 @@ func (c *Cluster) auditTick(m *machine, h int, dropped bool) {
 	}
 	c.o.Audit.Ticked(c.now/Millisecond, m.ID, op.Partition(h), s.Replica, s.intents, dropped || s.syncing == s.Replica)
 	v := s.Replica.View()
-	if err := errors.Join(c.checkStaging(m, h, &v), c.checkVerified(m, h, &v), c.probeSeal(m, h, &v), c.checkReadable(m, h, &v)); err != nil {
-		c.fail(m.ID, op.Partition(h), err)
+	for _, x := range [...]struct {
+		check string
+		err   error
+	}{
+		{"staged-snapshot-removed", c.checkStaging(m, h, &v)}, {"corruption-not-found", c.checkVerified(m, h, &v)},
+		{"seal-not-durable", c.probeSeal(m, h, &v)}, {"unreadable-during-purge", c.checkReadable(m, h, &v)},
+	} {
+		if x.err != nil {
+			c.fail(m.ID, op.Partition(h), x.check, x.err)
+		}
 	}
 }
 

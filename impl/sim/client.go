@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math/rand/v2"
 
 	"purgelab/impl/meta"
@@ -50,6 +51,7 @@ type client struct {
 	copies   int // copies of the request that are still unanswered
 	sent     int // copies sent in total
 	wait     uint32
+	refusal  op.Code // the last one of the current call, other than NotLeader
 }
 
 type clientState uint8
@@ -168,7 +170,7 @@ func (c *Cluster) byIntent(r *op.Request) bool {
 func (c *Cluster) invoke(cl *client, call *Call) {
 	c.setIncarnation(cl, call.Request)
 	call.Asked = c.trace.committed[call.Request.Partition]
-	cl.began, cl.sent, cl.copies = c.now, 0, 0
+	cl.began, cl.sent, cl.copies, cl.refusal = c.now, 0, 0, op.OK
 	cl.epoch++
 	c.newToken(cl)
 	c.script.Invoked(c.now, call)
@@ -214,6 +216,9 @@ func (c *Cluster) attempt(cl *client) {
 		cl.copies = 0
 	}
 	to := cl.leader[r.Partition]
+	if cl.sent == 0 {
+		to = cmp.Or(c.staleLeader(), to)
+	}
 	if to == 0 {
 		to = 1 + cl.rand.IntN(c.o.Replicas)
 	}
@@ -350,6 +355,8 @@ func (c *Cluster) deliverAnswer(id int, slot int32) {
 			if a.leader == 0 {
 				pause = electionPause
 			}
+		} else {
+			cl.refusal = a.reply.Code
 		}
 		cl.state = pausing
 		c.schedule(pause+cl.rand.Int64N(pause), event{kind: evWake, who: uint16(id), epoch: cl.epoch})

@@ -12,7 +12,7 @@ func (c *Cluster) syncBeside(m *machine, h int, fsync func() error) {
 	s := &m.members[h]
 	member := s.Replica
 	s.syncing = member
-	c.After(c.diskDelay(true), func() {
+	c.afterOn(m, c.diskDelay(true), func() {
 		if s.Replica == member {
 			s.syncing = nil
 			c.step(m.ID, h, replica.Input{Sync: &replica.SyncResult{Err: fsync()}})

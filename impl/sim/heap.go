@@ -19,7 +19,7 @@ const (
 	evMetaWork                     // machine: one sync of the metadata plane's replica
 	evMetaMessage                  // deliver a message between metadata replicas
 	evRestart                      // machine: boot
-	evCall                         // run a scheduled function
+	evCall                         // machine, or 0: run a scheduled function
 )
 
 // event is one entry of the heap. Events are ordered by (at, seq); seq is

@@ -51,9 +51,14 @@ type machine struct {
 	recovery *Aim
 	store    *machineStore // see storeOf
 	amid     func()        // the crash that CrashAmidTopic armed, or nil
-	booting  bool
-	steps    int
-	clock    clock
+	pause    *pause        // armed or in effect; nil if there is none
+	// delayedIntents counts the active calls of DelayIntents, and intentDelayed is the callback of the last.
+	delayedIntents int
+	intentDelayed  func()
+	lastFault      lastFault
+	booting        bool
+	steps          int
+	clock          clock
 }
 
 // slot holds one partition replica on a machine: a host.Node plus the simulator's scheduling state
@@ -70,6 +75,9 @@ type slot struct {
 	sealProbed  op.Incarnation // see probeSeal
 	ackProbed   uint64         // the last term whose first acknowledgement was probed
 	lostEntries []packet       // see lateentries.go
+	gate        gate           // see floors.go
+	probeNext   bool           // its next checkpoint, purge or install follows a rare step
+	withheld    bool           // the machine knows of intents that it has not passed on; see intents.go
 	bootedAt    int64
 	intents     []meta.Intent // the latest purge intents from the plane since bootedAt
 }
@@ -123,8 +131,8 @@ func (c *Cluster) initMachines() error {
 		if err := meta.Format(plane); err != nil {
 			return err
 		}
-		if c.o.Audit != nil && id == 1 {
-			c.o.Audit.PlaneCreated(&plane)
+		if c.o.PlaneAudit != nil && id == 1 {
+			c.o.PlaneAudit.PlaneCreated(&plane)
 		}
 		c.boot(m)
 		c.schedule(phase.Int64N(Tick), event{kind: evTick, who: uint16(id), epoch: m.epoch})
@@ -161,6 +169,7 @@ func (c *Cluster) stopped(m *machine, p int, err error) {
 	if (errors.Is(err, vfs.ErrCrashed) || m.Disk.Crashed()) && m.aim != nil {
 		a := m.aim
 		c.Effects.AtCall++
+		m.lastFault = lastFault{c.now, "a crash", err}
 		if m.booting {
 			c.Effects.InRecovery++
 		}
@@ -211,6 +220,7 @@ func (c *Cluster) down(m *machine, power bool) {
 	}
 	m.up = false
 	m.epoch++
+	c.endPause(m)
 	m.aim, m.recovery, m.amid = nil, nil, nil
 	m.Disk.Arm(nil)
 	var action observe.Action
@@ -252,6 +262,7 @@ func (c *Cluster) tick(id int, epoch uint32) {
 	}
 	c.schedule(m.clock.tick, event{kind: evTick, who: uint16(id), epoch: epoch})
 	c.stepMeta(id, meta.Input{Tick: true})
+	c.releaseIntents(m)
 	for p := range m.members {
 		dropped := c.Effects.Dropped
 		c.step(id, p, replica.Input{Tick: true})
@@ -272,6 +283,7 @@ func (c *Cluster) work(id, p int, epoch uint32) {
 	}
 	m.members[p].working = false
 	c.step(id, p, replica.Input{Work: true})
+	c.releaseIntents(m)
 }
 
 // step gives one input to a replica, if it is up, and schedules its outputs.
@@ -288,7 +300,7 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 	if join {
 		was = s.Replica.View().Member
 	}
-	probed := c.o.PowerProbes && c.mayProbe(m)
+	probed := (c.o.PowerProbes || c.o.RareProbes) && c.mayProbe(m)
 	if probed {
 		c.watchCalls(m)
 	}
@@ -310,6 +322,7 @@ func (c *Cluster) step(id, p int, in replica.Input) {
 			c.listener.Sent(op.Partition(p), &out.Messages[i], s.Shift)
 		}
 		c.send(p, out.Messages[i])
+		c.triggerPause(m, &out.Messages[i])
 	}
 	for i := range out.Answers {
 		if !refused(out.Answers[i].Reply.Code) {
@@ -436,6 +449,7 @@ func (c *Cluster) Heal() {
 		m.aim, m.recovery = nil, nil
 		m.Disk.Arm(nil)
 		c.MendDisk(id)
+		c.endPause(m)
 		if !m.up {
 			c.schedule(0, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
 		}

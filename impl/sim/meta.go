@@ -53,7 +53,7 @@ func (c *Cluster) metaConfig(m *machine) meta.Config {
 	if c.o.Topics {
 		cfg.InitialName = topicName
 	}
-	if c.o.Audit != nil {
+	if c.o.PlaneAudit != nil {
 		cfg.Executed = func(n op.Number, r *meta.Request, reply meta.Reply, s *meta.State) {
 			c.planeExecuted(m.ID, n, r, reply, s)
 		}
@@ -92,16 +92,16 @@ func (c *Cluster) stepMeta(id int, in meta.Input) {
 		return
 	}
 	c.Steps++
-	if c.o.Audit != nil {
-		c.o.Audit.PlaneInput(id, in.Call, s.plane)
+	if c.o.PlaneAudit != nil {
+		c.o.PlaneAudit.PlaneInput(id, in.Call, s.plane)
 	}
 	out, err := stepMetaSafely(s.plane, in)
 	if err = m.stepError(err); err != nil {
 		c.stopped(m, metaSlotNumber, err)
 		return
 	}
-	if c.o.Audit != nil {
-		c.o.Audit.PlaneOutput(c.now/Millisecond, id, out.Answers, out.Changed)
+	if c.o.PlaneAudit != nil {
+		c.o.PlaneAudit.PlaneOutput(c.now/Millisecond, id, out.Answers, out.Changed)
 		c.probePlane(m, &out)
 	}
 	if c.o.PlaneCommands > 0 {
@@ -407,14 +407,14 @@ func (c *Cluster) Granted(call *Call) op.Generation {
 	return c.resultOf(reply.Results, call.Request.Partition).Generation
 }
 
-// metaAtRest reports whether all metadata replicas have caught up and no command is in flight.
-func (c *Cluster) metaAtRest() (bool, string) {
+// metaObstacle returns nil if all metadata replicas have caught up and no command is in flight.
+func (c *Cluster) metaObstacle() *Obstacle {
 	if c.asking > 0 {
-		return false, "a metadata plane command is still in flight"
+		return planeObstacle("command-in-flight", 0, "a metadata plane command is still in flight")
 	}
 	leader := c.MetaLeader()
 	if leader == 0 {
-		return false, "the metadata plane has no leader"
+		return planeObstacle("plane-has-no-leader", 0, "the metadata plane has no leader")
 	}
 	lead := c.machines[leader].meta.plane.View()
 	for id := 1; id <= c.o.Replicas; id++ {
@@ -422,11 +422,12 @@ func (c *Cluster) metaAtRest() (bool, string) {
 			continue
 		}
 		if !c.machines[id].meta.trusted() {
-			return false, fmt.Sprintf("replica %d of the metadata plane has not rejoined its group", id)
+			return planeObstacle("plane-not-rejoined", id, "replica %d of the metadata plane has not rejoined its group", id)
 		}
 		if v := c.machines[id].meta.plane.View(); v.Applied != v.Last || v.Last != lead.Last || v.Pending {
-			return false, fmt.Sprintf("replica %d of the metadata plane has not caught up: applied op %d, last journaled op %d; leader %d has journaled op %d", id, v.Applied, v.Last, leader, lead.Last)
+			return planeObstacle("plane-not-caught-up", id,
+				"replica %d of the metadata plane has not caught up: applied op %d, last journaled op %d; leader %d has journaled op %d", id, v.Applied, v.Last, leader, lead.Last)
 		}
 	}
-	return true, ""
+	return nil
 }

@@ -130,7 +130,7 @@ func (c *Cluster) deliver(slot int32) {
 		return
 	}
 	c.inMessage = p.m
-	if h := c.machines[p.m.To].current[p.m.Partition]; h != noShard && !c.superseded(p.shard) {
+	if h := c.machines[p.m.To].current[p.m.Partition]; h != noShard && !c.superseded(p.shard) && (c.floors == nil || c.admitEntries(h, &c.inMessage)) {
 		c.step(p.m.To, h, replica.Input{Message: &c.inMessage})
 	}
 }

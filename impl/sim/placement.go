@@ -175,8 +175,9 @@ func (c *Cluster) followPlane(m *machine) {
 		s, p := &m.members[h], c.planned(state, op.Partition(partition))
 		_ = s.FollowSeal(p)
 		if c.latestOf(int(p.Serial)) == h {
-			_ = s.FollowIntents(p)
-			s.intents = p.Intents
+			admitted := c.admitIntents(m, h, p)
+			_ = s.FollowIntents(admitted)
+			s.intents = admitted.Intents
 		}
 		if !m.up {
 			return
@@ -340,6 +341,10 @@ func (c *Cluster) crashed(m *machine, action observe.Action) {
 func (c *Cluster) serve(m *machine, q requestPacket) {
 	if c.superseded(int(q.req.Partition)) {
 		return // the connection did not survive the power loss
+	}
+	if m.delayedIntents > 0 && q.req.Intent != 0 {
+		m.intentDelayed()
+		return
 	}
 	asked := c.shards[q.req.Partition]
 	if h := m.current[asked.partition]; h != noShard {

@@ -11,9 +11,17 @@ import (
 // Unsettled describes a committed purge request that an idle, caught-up leader has not completed,
 // or returns "".
 func (c *Cluster) Unsettled() string {
+	if o := c.IdleLeader(); o != nil {
+		return o.Text
+	}
+	return ""
+}
+
+// IdleLeader is like Unsettled, but returns the leader and its progress, or nil.
+func (c *Cluster) IdleLeader() *Obstacle {
 	plane := c.Plane()
 	if plane == nil {
-		return ""
+		return nil
 	}
 	for _, h := range c.Live() {
 		id := c.Leader(h)
@@ -23,10 +31,11 @@ func (c *Cluster) Unsettled() string {
 		v, at := c.machines[id].members[h].Replica.View(), c.shards[h]
 		intended := c.planned(plane, at.partition).Highest()
 		if v.Idle && v.Facts.Applied == v.Committed && v.Facts.Settled < intended {
-			return fmt.Sprintf("partition %d: leader %d is idle but has completed purge intents only up to generation %d of %d", at.partition, id, v.Facts.Settled, intended)
+			return c.replicaObstacle("leader-ignores-intent", id, h,
+				"partition %d: leader %d is idle but has completed purge intents only up to generation %d of %d", at.partition, id, v.Facts.Settled, intended)
 		}
 	}
-	return ""
+	return nil
 }
 
 // Plane returns the metadata plane's state on its leader, or nil if it has none.

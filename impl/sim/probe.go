@@ -8,6 +8,7 @@ import (
 
 	"purgelab/impl/host"
 	"purgelab/impl/meta"
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -43,6 +44,7 @@ type prober struct {
 	image    *crashfs.Disk     // copy taken in the current step; nil if none
 	promises int               // metadata replica steps that acknowledged an op so far
 	due      bool              // a copy is to be taken after the current step
+	saved    bool              // the current step has completed a checkpoint or a purge
 }
 
 const (
@@ -66,6 +68,9 @@ func (c *Cluster) mayProbe(m *machine) bool {
 // has a chance of about 1/n. Rare call sites are thus tested nearly as often as common ones.
 func (c *Cluster) watchCalls(m *machine) {
 	p := &c.prober
+	if !c.o.PowerProbes {
+		return
+	}
 	m.Disk.Watch(func(label vfs.Label) {
 		p.calls[label]++
 		switch p.rand.IntN(2 * (1 + p.calls[label])) {
@@ -99,6 +104,16 @@ func (c *Cluster) probeStep(m *machine, h int, out *replica.Output) {
 	p := &c.prober
 	due := p.due
 	p.due = false
+	if s := &m.members[h]; c.o.RareProbes && s.probeNext && p.saved {
+		due, s.probeNext = true, false
+	}
+	p.saved = false
+	if !c.o.PowerProbes {
+		if due {
+			c.probe(m, h, m.Disk.Clone())
+		}
+		return
+	}
 	if c.trace.changed {
 		due = p.rand.IntN(earlyChanges+p.changes) < earlyChanges || due
 		p.changes++
@@ -112,6 +127,21 @@ func (c *Cluster) probeStep(m *machine, h int, out *replica.Output) {
 	}
 	if due {
 		c.probe(m, h, m.Disk.Clone())
+	}
+}
+
+// noteRareStep asks for the probes of Options.RareProbes. One follows each step that replaces a replica's state.
+// Another follows the first checkpoint or purge after such a step, a boot or a failed disk call, because that
+// relies on whatever they have left on the disk.
+func (c *Cluster) noteRareStep(e *observe.Event) {
+	s := &c.machines[e.Replica].members[e.Partition]
+	switch e.Action {
+	case "CommitInstall", "CopyState", "NewIncarnation", "Joined":
+		c.prober.due, s.probeNext = true, true
+	case "Boot":
+		s.probeNext = s.probeNext || c.now > 0
+	case "Checkpoint", "PurgeComplete":
+		c.prober.saved = true
 	}
 }
 
@@ -259,6 +289,6 @@ func (c *Cluster) probePlane(m *machine, out *meta.Output) {
 		}
 	}
 	if err != nil {
-		c.fail(m.ID, meta.OwnPartition, fmt.Errorf("would not recover from a power loss at this point: %w", exportPanic(err)))
+		c.fail(m.ID, meta.OwnPartition, "plane-recovery-fails", fmt.Errorf("would not recover from a power loss at this point: %w", exportPanic(err)))
 	}
 }

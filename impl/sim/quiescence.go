@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"fmt"
-
 	"purgelab/impl/host"
 )
 
@@ -10,16 +8,24 @@ import (
 // crashed permanently. All replicas must serve the same committed state, with every committed purge
 // request completed. If not, AtRest also returns the first reason.
 func (c *Cluster) AtRest() (bool, string) {
+	if o := c.Obstacle(); o != nil {
+		return false, o.Text
+	}
+	return true, ""
+}
+
+// Obstacle returns the first reason why the cluster is not at rest, or nil.
+func (c *Cluster) Obstacle() *Obstacle {
 	if len(c.Refusals) > 0 {
-		return false, c.Refusals[0].String()
+		return c.Refusals[0].obstacle()
 	}
 	for id := 1; id <= c.o.Replicas; id++ {
 		if m := &c.machines[id]; !m.up && !m.left {
-			return false, fmt.Sprintf("machine %d is down", id)
+			return obstacle("machine-down", id, 0, "machine %d is down", id)
 		}
 	}
-	if ok, why := c.metaAtRest(); !ok {
-		return false, why
+	if o := c.metaObstacle(); o != nil {
+		return o
 	}
 	plane := c.Plane()
 	for _, p := range c.Live() {
@@ -28,12 +34,12 @@ func (c *Cluster) AtRest() (bool, string) {
 		}
 		for id := 1; id <= c.o.Replicas; id++ {
 			if m := &c.machines[id]; !m.left && m.current[c.shards[p].partition] != p {
-				return false, fmt.Sprintf("machine %d does not run partition %d", id, p)
+				return obstacle("partition-not-placed", id, p, "machine %d does not run partition %d", id, p)
 			}
 		}
 		leader := c.Leader(p)
 		if leader == 0 {
-			return false, fmt.Sprintf("partition %d has no leader", p)
+			return obstacle("no-leader", 0, p, "partition %d has no leader", p)
 		}
 		lead := c.machines[leader].members[p].Replica.View()
 		intended := c.planned(plane, c.shards[p].partition).Highest()
@@ -45,26 +51,33 @@ func (c *Cluster) AtRest() (bool, string) {
 			f := v.Facts
 			switch {
 			case v.Sealed || v.Copying || v.Incarnation != 0 && v.Incarnation != c.planned(plane, c.shards[p].partition).Incarnation:
-				return false, fmt.Sprintf("replica %d of partition %d has not reached incarnation %d", id, p, c.planned(plane, c.shards[p].partition).Incarnation)
+				return c.replicaObstacle("incarnation-not-reached", id, p,
+					"replica %d of partition %d has not reached incarnation %d", id, p, c.planned(plane, c.shards[p].partition).Incarnation)
 			case v.Joining:
-				return false, fmt.Sprintf("replica %d of partition %d has not rejoined its group", id, p)
+				return c.replicaObstacle("not-rejoined", id, p,
+					"replica %d of partition %d has not rejoined its group", id, p)
 			case !v.Serving:
-				return false, fmt.Sprintf("replica %d of partition %d is still recovering: applied op %d, but its disk reflects op %d", id, p, f.Applied, f.Front)
+				return c.replicaObstacle("still-recovering", id, p,
+					"replica %d of partition %d is still recovering: applied op %d, but its disk reflects op %d", id, p, f.Applied, f.Front)
 			case f.Applied != v.Committed || v.Committed != lead.Committed || v.Committed != v.Last:
-				return false, fmt.Sprintf("replica %d of partition %d has not caught up: applied op %d, committed op %d, last journaled op %d; leader %d has committed op %d", id, p, f.Applied, v.Committed, v.Last, leader, lead.Committed)
+				return c.replicaObstacle("not-caught-up", id, p,
+					"replica %d of partition %d has not caught up: applied op %d, committed op %d, last journaled op %d; leader %d has committed op %d", id, p, f.Applied, v.Committed, v.Last, leader, lead.Committed)
 			case c.o.Design.Agrees() && (f.Generation != lead.Facts.Generation || f.Start != lead.Facts.Start || f.End != lead.Facts.End):
-				return false, fmt.Sprintf("replica %d of partition %d has generation %d, offsets %d..%d, but leader %d has generation %d, offsets %d..%d", id, p, f.Generation, f.Start, f.End, leader, lead.Facts.Generation, lead.Facts.Start, lead.Facts.End)
+				return c.replicaObstacle("differs-from-leader", id, p,
+					"replica %d of partition %d has generation %d, offsets %d..%d, but leader %d has generation %d, offsets %d..%d", id, p, f.Generation, f.Start, f.End, leader, lead.Facts.Generation, lead.Facts.Start, lead.Facts.End)
 			case f.Settled < intended:
-				return false, fmt.Sprintf("replica %d of partition %d has completed purge intents only up to generation %d of %d", id, p, f.Settled, intended)
+				return c.replicaObstacle("intent-not-settled", id, p,
+					"replica %d of partition %d has completed purge intents only up to generation %d of %d", id, p, f.Settled, intended)
 			}
 			if s := c.machines[id].store; s != nil {
 				if why := host.StoreAtRest(&s.Store, c.shards[p].partition, &v); why != "" {
-					return false, fmt.Sprintf("the store of replica %d of partition %d has not caught up: %s", id, p, why)
+					return c.replicaObstacle("store-not-caught-up", id, p,
+						"the store of replica %d of partition %d has not caught up: %s", id, p, why)
 				}
 			}
 		}
 	}
-	return true, ""
+	return nil
 }
 
 // LeaveDown crashes a minority of machines permanently. It does nothing and returns false

@@ -17,6 +17,8 @@
 //	          cut. So can clients' links, but a request that a replica cannot deduplicate is
 //	          never duplicated. Only snapshot transfers are corrupted; see transferfaults.go.
 //	process   A process crash drops the replicas of a machine. Every completed write survives.
+//	pause     A process takes no step for a while, and then reads what has arrived; see pause.go.
+//	intents   A machine passes purge intents to its replicas late; see intents.go.
 //	power     A power loss keeps a random subset of the unsynced writes and directory changes,
 //	          torn at 512 bytes. It may hit several machines at once.
 //	at a call Either crash can occur before or after the nth disk call whose label has a
@@ -112,6 +114,8 @@ type Options struct {
 	BookmarkSlack int
 	// PowerProbes recovers replicas from copies of their disks; see probe.go.
 	PowerProbes bool
+	// RareProbes does so only after rare steps, which costs less.
+	RareProbes bool
 	// CleanShutdowns lets some planned crashes follow an orderly shutdown.
 	CleanShutdowns bool
 	// ClockSkew is the largest difference between two wall clocks, in microseconds, and
@@ -137,6 +141,8 @@ type Options struct {
 	Policy replica.Policy
 	// Watch, if not nil, inspects the replicas. It must not change them.
 	Watch Watch
+	// PlaneAudit, if not nil, sees the commands of the metadata plane. Audit takes its place if it is set.
+	PlaneAudit PlaneAuditor
 	// Audit, if not nil, sees every request, command and reply. The five options after it need one.
 	Audit Auditor
 	// Producers is the percentage of appends that are sent as Kafka batches, and Strays the
@@ -157,6 +163,11 @@ type Options struct {
 	Stalls int
 	// DiskFaults lets disks fail: see BreakDisk and Rot.
 	DiskFaults bool
+	// LossySyncs makes every injected failure of a file's fsync lose the data, unless the fsync took effect.
+	LossySyncs bool
+	// AgreedFloors delays purge intents and log entries so that the replicas of the reset-record design
+	// usually choose the same floors; see floors.go.
+	AgreedFloors bool
 	// Stores replace segment files on some machines; not in the reset-record design.
 	Stores Stores
 	// Open boots a replica; replica.Open when nil.
@@ -235,6 +246,8 @@ type Cluster struct {
 	producers producers
 	strays    strays
 	stalls    stalls
+	pauses    pauses
+	floors    []floors // by shard; nil without Options.AgreedFloors
 	admin     admin
 	operator  operator
 	creations []creation                // of the topic, with Options.Topics
@@ -261,6 +274,7 @@ type Refusal struct {
 	Replica   int
 	Partition op.Partition
 	Err       error
+	check     string // the simulator's check that ended the run, or "" if the replica returned Err
 }
 
 func (r Refusal) String() string {
@@ -301,6 +315,9 @@ func New(o Options, s Script) (*Cluster, error) {
 	if o.Audit == nil && (o.Topics || o.Producers > 0 || o.Strays > 0 || o.Repairs > 0) {
 		return nil, errors.New("sim: Topics, Producers, Strays, PlaneCommands and Repairs need Options.Audit")
 	}
+	if o.Audit != nil {
+		o.PlaneAudit = o.Audit
+	}
 	o.Network.defaults()
 	o.Disk.defaults()
 	if o.Open == nil {
@@ -326,6 +343,7 @@ func New(o Options, s Script) (*Cluster, error) {
 	c.transfers.rand = Split(o.Seed, "spoil")
 	c.initAudit()
 	c.initStalls()
+	c.initFloors()
 	if err := c.initMachines(); err != nil {
 		return nil, err
 	}
@@ -382,6 +400,9 @@ func (c *Cluster) RunUntil(ctx context.Context, limit int64, done func() bool) e
 }
 
 func (c *Cluster) handle(e *event) {
+	if c.pauses.count > 0 && c.holdIfPaused(e) {
+		return
+	}
 	switch e.kind {
 	case evTick:
 		c.tick(int(e.who), e.epoch)

@@ -34,6 +34,7 @@ type armedRule struct {
 func (c *Cluster) initStorage(m *machine) {
 	if c.o.DiskFaults {
 		m.Faults = faultfs.NewSet()
+		m.Faults.LossySyncs = c.o.LossySyncs
 		m.Faults.Hit = func(e *faultfs.Error) { c.brokeCall(m, e) }
 	}
 }
@@ -71,6 +72,10 @@ func (c *Cluster) brokeCall(m *machine, e *faultfs.Error) {
 		n = &c.Effects.FlippedWrites
 	}
 	*n++
+	m.lastFault = lastFault{c.now, "a disk fault", e}
+	for h := range m.members {
+		m.members[h].probeNext = true
+	}
 	for _, x := range m.armed {
 		if x.rule == e.Rule && x.hit != nil {
 			x.hit()

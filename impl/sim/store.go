@@ -77,7 +77,7 @@ func (c *Cluster) runCall(m *machine, h int, call *engine.Call) {
 		}
 		call.Run(context.Background())
 		s.Inject = nil
-		c.After(1+s.rand.Int64N(maxStoreLatency), func() {
+		c.afterOn(m, 1+s.rand.Int64N(maxStoreLatency), func() {
 			if m.members[h].Replica == member {
 				c.step(m.ID, h, replica.Input{Call: call})
 			}

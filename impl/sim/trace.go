@@ -78,6 +78,12 @@ func (s *source) Observe(e observe.Event) {
 	if r.c.o.TransferCrashes > 0 {
 		r.c.followTransfer(&e)
 	}
+	if r.c.floors != nil {
+		r.c.followFloors(&e)
+	}
+	if r.c.o.RareProbes {
+		r.c.noteRareStep(&e)
+	}
 	if r.c.o.LateEntries {
 		r.c.releaseLostEntries(&e)
 	}

@@ -1,0 +1,129 @@
+package sim
+
+import (
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"purgelab/impl/observe"
+	"purgelab/impl/replica"
+	"purgelab/model/op"
+)
+
+// In the reset-record design, a replica's floor is the end of its journal when it learns of a purge, so under
+// load the floors nearly always differ. Most checks then prove nothing about the rest of the run. With
+// Options.AgreedFloors the simulator picks schedules in which they agree: the leader learns of a purge first, a
+// follower learns of it when its journal ends at the leader's floor, and later entries wait until it has purged.
+//
+// That only delays and shortens messages, as a real network and a real leader may. Floors still differ in some
+// runs, as when a follower is elected before it has purged.
+
+// floor is the last op that the purge to a generation discards.
+type floor struct {
+	generation op.Generation
+	op         op.Number
+}
+
+// floors holds the floors that a partition's followers should choose.
+type floors struct {
+	recorded []floor // by ascending generation
+	begun    floor   // of a reset that no replica has recorded yet; zero if there is none
+}
+
+// gate describes the log entries that the simulator withholds from one replica.
+type gate struct {
+	floor floor            // they lie above it
+	since int64            // when that began
+	last  *replica.Message // the last message that lost entries
+}
+
+// maxGateWait limits the time for which entries are withheld, because a purge may be waiting for their commit.
+const maxGateWait = 500 * Millisecond
+
+func (c *Cluster) initFloors() {
+	if c.o.AgreedFloors && !c.o.Design.Agrees() && c.o.Replicas > 1 {
+		c.floors = make([]floors, len(c.shards))
+	}
+}
+
+func (f *floors) record(x floor) {
+	if n := len(f.recorded); x.generation > 0 && (n == 0 || f.recorded[n-1].generation < x.generation) {
+		f.recorded = append(f.recorded, x)
+	}
+}
+
+// next returns the first recorded floor after generation g.
+func (f *floors) next(g op.Generation) (floor, bool) {
+	if i := slices.IndexFunc(f.recorded, func(x floor) bool { return x.generation > g }); i >= 0 {
+		return f.recorded[i], true
+	}
+	return floor{}, false
+}
+
+// followFloors learns the floors from a replica's events.
+func (c *Cluster) followFloors(e *observe.Event) {
+	f := &c.floors[e.Partition]
+	switch e.Action {
+	case "ResetFrontier":
+		if _, known := f.next(e.Generation - 1); !known {
+			f.begun = floor{e.Generation, e.Op}
+		}
+	case "BecomeLeader":
+		f.begun = floor{}
+	case "ResetRecord":
+		f.record(floor{e.Generation, e.Op})
+		if g := &c.machines[e.Replica].members[e.Partition].gate; g.last != nil {
+			// The follower rejects this message if it lacks earlier entries, and the leader then resends them.
+			c.schedule(1, event{kind: evMessage, slot: c.messages.put(packet{*g.last, int(e.Partition)})})
+			g.last = nil
+		}
+	}
+}
+
+// lastAgreeable returns the latest generation whose purge machine m's replica may learn of now.
+func (c *Cluster) lastAgreeable(m *machine, h int) op.Generation {
+	s, leader := &m.members[h], c.Leader(h)
+	if leader == m.ID || c.machines[leader].delayedIntents > 0 {
+		return anyGeneration
+	}
+	f, v := &c.floors[h], s.Replica.View()
+	reachable := ^op.Number(0)
+	if leader != 0 {
+		lead := c.Member(leader, h).View()
+		f.record(floor{lead.Facts.Generation, lead.Facts.Boundary}) // a crash may have hidden the event
+		reachable = lead.Last
+	}
+	if next, ok := f.next(v.Facts.Generation); ok && v.Last >= min(next.op, reachable) {
+		return next.generation
+	}
+	return v.Facts.Generation
+}
+
+// admitEntries removes from a message the log entries above its receiver's next floor. It returns false if
+// the message had only such entries.
+func (c *Cluster) admitEntries(h int, m *replica.Message) bool {
+	s, f, entries := &c.machines[m.To].members[h], &c.floors[h], m.Raft.GetEntries()
+	if len(entries) == 0 || s.Replica == nil {
+		return true
+	}
+	generation := s.Replica.View().Facts.Generation
+	next, ok := f.next(generation)
+	if !ok {
+		next = f.begun
+	}
+	n := slices.IndexFunc(entries, func(e *raftpb.Entry) bool { return op.Number(e.GetIndex()) > next.op })
+	if next.generation <= generation || n < 0 {
+		return true
+	}
+	g := &s.gate
+	if g.floor != next {
+		g.floor, g.since = next, c.now
+	}
+	if c.now-g.since > maxGateWait {
+		return true
+	}
+	g.last = new(*m)
+	x := m.Raft
+	m.Raft = &raftpb.Message{Type: x.Type, To: x.To, From: x.From, Term: x.Term, LogTerm: x.LogTerm, Index: x.Index, Commit: x.Commit, Entries: entries[:n]}
+	return n > 0
+}

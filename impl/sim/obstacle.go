@@ -1,0 +1,131 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/meta"
+	"purgelab/model/op"
+)
+
+// Obstacle is the reason why a cluster has not converged, or has not answered a client. A field that does
+// not apply is zero.
+type Obstacle struct {
+	Check     string // names the condition, as in "no-leader"
+	Text      string
+	Replica   int
+	Partition op.Partition
+	Plane     bool // it concerns the metadata plane
+	// Op and Generation are the replica's last applied op and its generation.
+	Op         op.Number
+	Generation op.Generation
+	Request    *op.Request
+	// Err is the error on which the replica has stopped, or that makes it retry its work.
+	Err error
+}
+
+func obstacle(check string, id, p int, format string, args ...any) *Obstacle {
+	return &Obstacle{Check: check, Replica: id, Partition: op.Partition(p), Text: fmt.Sprintf(format, args...)}
+}
+
+func planeObstacle(check string, id int, format string, args ...any) *Obstacle {
+	return &Obstacle{Check: check, Replica: id, Plane: true, Text: fmt.Sprintf(format, args...)}
+}
+
+// replicaObstacle returns an obstacle that includes the progress of a running replica, and the error that
+// keeps it from making more.
+func (c *Cluster) replicaObstacle(check string, id, p int, format string, args ...any) *Obstacle {
+	o, m := obstacle(check, id, p, format, args...), c.Member(id, p)
+	v := m.View()
+	o.Op, o.Generation, o.Err = v.Facts.Applied, v.Facts.Generation, v.Outage
+	if r, ok := m.(interface{ Retrying() error }); ok && o.Err == nil {
+		o.Err = r.Retrying()
+	}
+	if o.Err != nil {
+		o.Text += fmt.Sprintf("; replica %d keeps failing with: %v", id, o.Err)
+	}
+	return o
+}
+
+func (r *Refusal) obstacle() *Obstacle {
+	o := &Obstacle{Check: r.check, Text: r.String(), Replica: r.Replica, Partition: r.Partition, Err: r.Err}
+	if r.Partition == meta.OwnPartition {
+		o.Partition, o.Plane = 0, true
+	}
+	switch _, panicked := errors.AsType[*PanicError](r.Err); {
+	case o.Check != "":
+	case panicked:
+		o.Check = "replica-panics"
+	case errors.Is(r.Err, corrupt.ErrCorrupt):
+		o.Check = "replica-finds-corruption"
+	default:
+		o.Check = "replica-stops"
+	}
+	return o
+}
+
+// Waiting describes the request of a client that waits for its reply, and the state of the leader that
+// owes it. It returns nil if no client waits.
+func (c *Cluster) Waiting() *Obstacle {
+	var cl *client
+	for i := range c.clients {
+		if x := &c.clients[i]; x.state != finished && x.current() != nil && (cl == nil || x.began < cl.began) {
+			cl = x
+		}
+	}
+	if cl == nil {
+		return nil
+	}
+	r := cl.current().Request
+	p := int(r.Partition)
+	check, outcome := "request-ignored", "no leader has answered it"
+	if cl.refusal != op.OK {
+		check, outcome = "request-refused", fmt.Sprintf("its last refusal by a leader was %v", cl.refusal)
+	}
+	text := fmt.Sprintf("client %d has waited %d ms for its %v request to partition %d; %s", cl.id, (c.now-cl.began)/Millisecond, r.Kind, p, outcome)
+	var o *Obstacle
+	switch id := c.Leader(p); {
+	case cl.asked != nil:
+		o = planeObstacle("command-unanswered", c.MetaLeader(), "%s; it awaits the metadata plane's reply to a %v command", text, cl.asked.Kind)
+	case id == 0:
+		o = obstacle(check, 0, p, "%s; the partition has no leader", text)
+	default:
+		o = c.replicaObstacle(check, id, p, "%s; replica %d leads, and %s", text, id, c.describeLeader(id, p))
+	}
+	o.Request = r
+	return o
+}
+
+// describeLeader lists the parts of a leader's state that can make it delay or refuse a request.
+func (c *Cluster) describeLeader(id, p int) string {
+	v := c.Member(id, p).View()
+	parts := []string{fmt.Sprintf("has applied op %d of %d in generation %d", v.Facts.Applied, v.Last, v.Facts.Generation)}
+	for _, x := range []struct {
+		holds bool
+		text  string
+	}{{!v.Serving, "is recovering"}, {v.Purging, "is purging"}, {v.DiskFull, "reports a full disk"}, {v.Idle, "is idle"}} {
+		if x.holds {
+			parts = append(parts, x.text)
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// lastFault is the last injected fault that hit one of a machine's disk calls.
+type lastFault struct {
+	at   int64
+	what string
+	err  error // names the call, and what the replica was doing
+}
+
+// LastFault describes the last injected crash or error that hit a disk call of a machine, or returns "". If a
+// replica cannot recover, the bug is often in the code that made this call.
+func (c *Cluster) LastFault(id int) string {
+	f := &c.machines[id].lastFault
+	if f.err == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s at %d ms (%v)", f.what, f.at/Millisecond, f.err)
+}
