@@ -25,6 +25,8 @@ type Target struct {
 	Compacts bool
 	// Unsynced means that some writes are acknowledged before their fsync.
 	Unsynced bool
+	// Unordered means that each replica purges on its own, when it learns of the intent.
+	Unordered bool
 }
 
 // weighted is a generator with its relative chance of being part of a plan.
@@ -34,7 +36,7 @@ type weighted struct {
 }
 
 // generators returns the generators that can affect t, each as many times as its weight.
-func (t Target) generators() (out []generator) {
+func (t Target) generators() []generator {
 	list := []weighted{
 		{5, t.crashInPurge}, {4, t.failInPurge}, {2, t.crashInRetry}, {1, drawTwoCrashes}, {1, drawWriteErrors},
 		{1, single(drawSyncError)}, {1, single(drawCorruption)}, {2, single(drawBadReads)}, {1, single(drawDamage)}, {1, single(drawRetry)},
@@ -50,6 +52,10 @@ func (t Target) generators() (out []generator) {
 	if t.Unsynced {
 		list = append(list, []weighted{{4, crash(everyone, true)}, {5, drawDivergedOutage}, {1, crash(minority, true)}}...)
 	}
+	return byWeight(list)
+}
+
+func byWeight(list []weighted) (out []generator) {
 	for _, g := range list {
 		out = append(out, slices.Repeat([]generator{g.draw}, g.weight)...)
 	}
@@ -59,15 +65,29 @@ func (t Target) generators() (out []generator) {
 // DrawAimed generates a plan of the class Aimed for clients that would need span milliseconds
 // without faults.
 func DrawAimed(t Target, span int64, r *rand.Rand) *Plan {
-	if len(t.Steps) == 0 {
-		t.Steps = purgeSteps
-	}
-	p := &Plan{Network: sim.Network{Loss: pick(r, 0, 0, 0, 0.01), Duplicate: pick(r, 0, 0.05), Slow: pick(r, 0, 0, 0.02)}}
+	t.defaults()
+	p := drawAimedNetwork(r)
 	all := t.generators()
 	enabled := make([]generator, 1+r.IntN(3))
 	for i := range enabled {
 		enabled[i] = oneOf(r, all...)
 	}
+	t.repeat(p, enabled, span, r)
+	return p
+}
+
+func (t *Target) defaults() {
+	if len(t.Steps) == 0 {
+		t.Steps = purgeSteps
+	}
+}
+
+func drawAimedNetwork(r *rand.Rand) *Plan {
+	return &Plan{Network: sim.Network{Loss: pick(r, 0, 0, 0, 0.01), Duplicate: pick(r, 0, 0.05), Slow: pick(r, 0, 0, 0.02)}}
+}
+
+// repeat fills a plan with faults from the enabled generators, one after another.
+func (t Target) repeat(p *Plan, enabled []generator, span int64, r *rand.Rand) {
 	for at := warmUp/2 + r.Int64N(minPause); at < denseSpans*span; at += minPause/2 + r.Int64N(2*minPause) {
 		drawn := oneOf(r, enabled...)(t.Replicas, at, r)
 		for _, f := range drawn {
@@ -82,7 +102,6 @@ func DrawAimed(t Target, span int64, r *rand.Rand) *Plan {
 		p.Faults = append(p.Faults, drawn...)
 	}
 	slices.SortStableFunc(p.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
-	return p
 }
 
 // crashAt returns a short crash at one of the first disk calls that have the label. One in three is

@@ -23,7 +23,7 @@ const (
 
 // Classes lists the fault classes: the named sets of faults from which Draw can generate a random
 // fault schedule.
-var Classes = append([]Class{None, Network, Process, PowerOff, All, Elections, Storage, Cleanup, Memory, Swarm, Mixed, Dense, Aimed}, Matrix[1:]...)
+var Classes = append([]Class{None, Network, Process, PowerOff, All, Elections, Storage, Cleanup, Memory, Swarm, Mixed, Dense, Aimed, Rare}, Matrix[1:]...)
 
 // crashSteps lists the places at which a random crash may be injected. Each is a prefix of the
 // labels with which the replica's code tags its disk calls. The disk calls of a purge match several
@@ -68,6 +68,8 @@ func Draw(class Class, n int, span int64, r *rand.Rand) (*Plan, error) {
 		return drawDense(n, span, r), nil
 	case Aimed:
 		return DrawAimed(Target{Replicas: n, Compacts: true, Unsynced: true}, span, r), nil
+	case Rare:
+		return DrawRare(Target{Replicas: n, Compacts: true, Unsynced: true, Unordered: true}, span, r), nil
 	case Cleanup:
 		p.Faults = drawCleanups(n, span, r)
 		return p, nil

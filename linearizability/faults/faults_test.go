@@ -53,7 +53,9 @@ func TestClassesUseTheirKinds(t *testing.T) {
 	require.Zero(t, seen[Process][DiskFault]+seen[PowerOff][DiskFault]+seen[PowerOff][Rot])
 	require.Positive(t, seen[Storage][Rot])
 	for _, k := range Kinds {
-		if k != CrashAmid && !k.Forgets() && k != LoseBase && k != DropProposals && k != SpoilTransfer && k != Elect { // for several partitions only; see LoseMemory, LoseBases, LoseProposals, SpoilTransfers
+		if k.spec().draw.weight > 0 {
+			require.Positive(t, seen[Rare][k], k)
+		} else if k != CrashAmid && !k.Forgets() && k != LoseBase && k != DropProposals && k != SpoilTransfer && k != Elect { // for several partitions only; see LoseMemory, LoseBases, LoseProposals, SpoilTransfers
 			require.Positive(t, seen[All][k], k)
 		}
 		require.Equal(t, k.Forgets(), seen[Memory][k] > 0 && k != Partition && k != ProcessCrash && k != PowerLoss && k != CrashAt, k)

@@ -91,68 +91,62 @@ func (in *Injection) begin(f *Fault) {
 	if in.stopped {
 		return
 	}
-	ids := in.replicas(f)
-	down := f.For * sim.Millisecond
-	switch f.Kind {
-	case Partition:
-		in.cut(f, in.linksAcross(ids, f.OneWay))
-	case Isolate:
-		var links [][2]int
-		for _, id := range ids {
-			if f.OneWay != "out" {
-				links = append(links, [2]int{0, id})
-			}
-			if f.OneWay != "in" {
-				links = append(links, [2]int{id, 0})
-			}
-		}
-		in.cut(f, links)
-	case Storm:
-		in.storm(f)
-	case SlowDisk:
-		slow := in.base
-		slow.Slow = 0.3
-		in.c.SetDiskSpeed(slow)
-		before := in.c.Effects.SlowSyncs
-		in.scheduleRepair(f, func() {
-			in.c.SetDiskSpeed(in.base)
-			if in.c.Effects.SlowSyncs > before {
-				in.countEffect(SlowDisk)
-			}
-		})
-	case ProcessCrash, PowerLoss:
-		if in.c.Crash(ids, f.Kind == PowerLoss, down) > 0 {
-			in.countEffect(f.Kind)
-		}
-		in.scheduleRepair(f, func() {})
-	case SpoilTransfer:
-		in.corruptTransfers(f)
-	case DropProposals:
-		in.scheduleRepair(f, in.c.DropProposals(ids[0], in.once(DropProposals)))
-	case Elect:
-		in.elect(f, ids[0])
-	case ReplaceDisk, ForeignDisk, ReplacePlane, RotPlane:
-		in.loseState(f, ids[0])
-	case LoseBase:
-		in.loseBase(f)
-	case DiskFault:
-		in.breakDisks(f, ids)
-	case Rot, Misdirect, FlipRead:
-		in.corrupt(f, ids[0])
-	case Lie:
-		in.lie(f, ids[0])
-	case CrashAt:
-		in.crashAtCall(f, ids)
-	case CrashAmid:
-		in.c.CrashAmidTopic(ids[0], f.Power, down, f.Within*sim.Millisecond, func() { in.countEffect(CrashAmid); in.changed() })
+	if k := f.Kind.spec(); k.inject != nil {
+		k.inject(in, f, in.replicas(f))
 	}
 	in.changed()
 }
 
+func (in *Injection) partition(f *Fault, ids []int) { in.cut(f, in.linksAcross(ids, f.OneWay)) }
+
+func (in *Injection) isolate(f *Fault, ids []int) {
+	var links [][2]int
+	for _, id := range ids {
+		if f.OneWay != "out" {
+			links = append(links, [2]int{0, id})
+		}
+		if f.OneWay != "in" {
+			links = append(links, [2]int{id, 0})
+		}
+	}
+	in.cut(f, links)
+}
+
+func (in *Injection) slowDisks(f *Fault, _ []int) {
+	slow := in.base
+	slow.Slow = 0.3
+	in.c.SetDiskSpeed(slow)
+	before := in.c.Effects.SlowSyncs
+	in.scheduleRepair(f, func() {
+		in.c.SetDiskSpeed(in.base)
+		if in.c.Effects.SlowSyncs > before {
+			in.countEffect(SlowDisk)
+		}
+	})
+}
+
+func (in *Injection) crash(f *Fault, ids []int) {
+	if in.c.Crash(ids, f.Kind == PowerLoss, f.For*sim.Millisecond) > 0 {
+		in.countEffect(f.Kind)
+	}
+	in.scheduleRepair(f, func() {})
+}
+
+func (in *Injection) crashAmidTopic(f *Fault, ids []int) {
+	in.c.CrashAmidTopic(ids[0], f.Power, f.For*sim.Millisecond, f.Within*sim.Millisecond, func() {
+		in.countEffect(CrashAmid)
+		in.changed()
+	})
+}
+
+func (in *Injection) dropProposals(f *Fault, ids []int) {
+	in.scheduleRepair(f, in.c.DropProposals(ids[0], in.once(DropProposals)))
+}
+
 // elect transfers the leadership to a replica. That counts as an effect if the replica has taken over partition 0 when
 // the fault ends.
-func (in *Injection) elect(f *Fault, id int) {
-	before := in.c.Leader(in.c.Latest(0))
+func (in *Injection) elect(f *Fault, ids []int) {
+	id, before := ids[0], in.c.Leader(in.c.Latest(0))
 	in.c.Elect(id)
 	in.scheduleRepair(f, func() {
 		if before != id && in.c.Leader(in.c.Latest(0)) == id {
@@ -235,7 +229,7 @@ func (in *Injection) cut(f *Fault, links [][2]int) {
 	})
 }
 
-func (in *Injection) storm(f *Fault) {
+func (in *Injection) storm(f *Fault, _ []int) {
 	before := in.c.Effects
 	in.c.SetNetwork(*f.Network)
 	in.scheduleRepair(f, func() {

@@ -11,7 +11,7 @@ import (
 func (c Class) Kinds(n int) []Kind {
 	seen := map[Kind]bool{}
 	plans, span := uint64(40), int64(20_000)
-	if c == Aimed { // each of its plans has only a few of many kinds
+	if c == Aimed || c == Rare { // each of their plans has only a few of many kinds
 		plans, span = 400, 2000
 	}
 	for seed := range plans {

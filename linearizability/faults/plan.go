@@ -18,7 +18,7 @@
 // Times are simulated milliseconds. Replica 0 means the leader of partition 0 at the time
 // when the fault begins. The object network holds probabilities per message, and optionally
 // minDelay, maxDelay and slowDelay in microseconds. If the plan has an object shows, its
-// settings become the run's defaults. The constants of Kind describe the kinds of fault, and
+// settings become the run's defaults. The table in table.go describes the kinds of fault, and
 // Fault describes their fields. Package transfer lists the labels of a snapshot's disk calls.
 package faults
 
@@ -35,62 +35,6 @@ import (
 	"purgelab/linearizability/internal/textfile"
 	"purgelab/linearizability/strictjson"
 )
-
-// Kind is a type of fault.
-type Kind string
-
-const (
-	// Partition cuts the links between Replicas and all others, in one or both directions.
-	// Links within each side are unaffected.
-	Partition Kind = "partition"
-	// Isolate cuts Replicas off from clients only.
-	Isolate Kind = "isolate"
-	// Storm makes the network lose, duplicate and delay more messages.
-	Storm Kind = "storm"
-	// ProcessCrash and PowerLoss take Replicas down at the same instant, for the duration
-	// For.
-	ProcessCrash Kind = "process-crash"
-	PowerLoss    Kind = "power-loss"
-	// CrashAt takes one replica down at a disk call.
-	CrashAt Kind = "crash-at"
-	// CrashAmid takes one replica down when it has purged some partitions of a topic but
-	// not all.
-	CrashAmid Kind = "crash-amid-topic"
-	// SlowDisk makes fsync slow.
-	SlowDisk Kind = "slow-disk"
-	// DiskFault fails the disk calls of Replicas that match Rule.
-	DiskFault Kind = "disk-fault"
-	// Rot corrupts a byte that a replica has synced, or one of its small records if Record
-	// is set, and restarts its process. The replica must detect the corruption.
-	Rot Kind = "rot"
-	// Misdirect overwrites synced data with another synced write. FlipRead flips a bit in
-	// one read of synced data. Lie applies Rule to a replica's disk calls without
-	// returning an error.
-	Misdirect Kind = "misdirect"
-	FlipRead  Kind = "flip-read"
-	Lie       Kind = "lie"
-	// ReplaceDisk takes one replica down and restarts it with an empty partition disk.
-	// LoseBase does that, within For, to the machine whose log is the base of a new
-	// incarnation, before any other has a copy. ForeignDisk gives a replica another
-	// replica's disk, and returns its own after For.
-	ReplaceDisk Kind = "replace-disk"
-	LoseBase    Kind = "lose-base"
-	ForeignDisk Kind = "foreign-disk"
-	// ReplacePlane takes one machine down and restarts it with an empty metadata disk.
-	// RotPlane corrupts a synced byte of its metadata journal, and restarts its process
-	// unless Live is set.
-	ReplacePlane Kind = "replace-plane-disk"
-	RotPlane     Kind = "rot-plane-disk"
-	// DropProposals makes one replica drop the proposals that it makes as leader.
-	DropProposals Kind = "drop-proposals"
-	// SpoilTransfer corrupts or delays the messages of state transfers.
-	SpoilTransfer Kind = "spoil-transfer"
-	// Elect transfers the leadership to one replica, as an operator would. Only the class Aimed draws it.
-	Elect Kind = "elect"
-)
-
-// Kinds lists all kinds of fault, in the order in which reports print them.
-var Kinds = []Kind{Partition, Isolate, Storm, SlowDisk, ProcessCrash, PowerLoss, CrashAt, CrashAmid, DiskFault, Rot, Misdirect, FlipRead, Lie, ReplaceDisk, LoseBase, ForeignDisk, ReplacePlane, RotPlane, DropProposals, SpoilTransfer, Elect}
 
 // Fault is one entry of a Plan, the fault schedule of a simulation: what goes wrong, when, for how
 // long and on which replicas.
@@ -120,6 +64,9 @@ type Fault struct {
 	Power  bool   `json:"power,omitempty"`
 	Again  int    `json:"again,omitempty"`
 	Within int64  `json:"within,omitempty"`
+
+	// Trigger makes a pause wait until the replica has sent such a message.
+	Trigger sim.Trigger `json:"trigger,omitempty"`
 
 	// Rule configures a disk-fault or a lie, in the syntax of package faultfs.
 	Rule string `json:"rule,omitempty"`
@@ -184,11 +131,8 @@ func (f *Fault) check(n int) error {
 	if f.At < 0 || f.For < 0 {
 		return fmt.Errorf("at %d, for %d: times cannot be negative", f.At, f.For)
 	}
-	known := false
-	for _, k := range Kinds {
-		known = known || k == f.Kind
-	}
-	if !known {
+	k := f.Kind.spec()
+	if k.name == "" {
 		return fmt.Errorf("kind %q: expected one of %v", f.Kind, Kinds)
 	}
 	for _, r := range f.Replicas {
@@ -196,25 +140,43 @@ func (f *Fault) check(n int) error {
 			return fmt.Errorf("replica %d: expected 0 (the leader) to %d", r, n)
 		}
 	}
-	whole := f.Kind == Storm || f.Kind == SlowDisk || f.Kind == SpoilTransfer || f.Kind == LoseBase
 	switch {
-	case !whole && len(f.Replicas) == 0:
+	case k.replicas != noReplicas && len(f.Replicas) == 0:
 		return fmt.Errorf("kind %s: replicas must list at least one replica", f.Kind)
 	case f.OneWay != "" && f.OneWay != "in" && f.OneWay != "out":
 		return fmt.Errorf("oneWay %q: expected in or out; omit it to cut both directions", f.OneWay)
-	case (f.Kind.corrupts() || f.Kind.Forgets() || f.Kind == DropProposals || f.Kind == Elect) && len(f.Replicas) != 1:
+	case k.replicas == oneReplica && len(f.Replicas) != 1:
 		return fmt.Errorf("kind %s: replicas must list exactly one replica, not %d", f.Kind, len(f.Replicas))
-	case f.Kind == Storm && f.Network == nil:
-		return fmt.Errorf("kind storm: the field network is required")
-	case f.Kind == SpoilTransfer && f.Transfers == nil:
-		return fmt.Errorf("kind spoil-transfer: the field transfers is required")
-	case f.Kind == ForeignDisk && !slices.Contains(sim.Whoses, f.Whose):
-		return fmt.Errorf("kind foreign-disk: whose %q: expected one of %v", f.Whose, sim.Whoses)
-	case f.Kind == CrashAt && (f.Call < 1 || f.Within < 0):
-		return fmt.Errorf("kind crash-at: call must be at least 1 and within cannot be negative, got call %d and within %d", f.Call, f.Within)
+	case k.check != nil:
+		return k.check(f)
 	}
-	if f.Kind == DiskFault || f.Kind == Lie {
-		return f.checkRule()
+	return nil
+}
+
+func (f *Fault) checkStorm() error {
+	if f.Network == nil {
+		return errors.New("kind storm: the field network is required")
+	}
+	return nil
+}
+
+func (f *Fault) checkTransfers() error {
+	if f.Transfers == nil {
+		return errors.New("kind spoil-transfer: the field transfers is required")
+	}
+	return nil
+}
+
+func (f *Fault) checkWhose() error {
+	if !slices.Contains(sim.Whoses, f.Whose) {
+		return fmt.Errorf("kind foreign-disk: whose %q: expected one of %v", f.Whose, sim.Whoses)
+	}
+	return nil
+}
+
+func (f *Fault) checkCall() error {
+	if f.Call < 1 || f.Within < 0 {
+		return fmt.Errorf("kind crash-at: call must be at least 1 and within cannot be negative, got call %d and within %d", f.Call, f.Within)
 	}
 	return nil
 }
@@ -222,7 +184,7 @@ func (f *Fault) check(n int) error {
 // Storage reports whether the plan has disk faults.
 func (p *Plan) Storage() bool {
 	for i := range p.Faults {
-		if k := p.Faults[i].Kind; k == DiskFault || k == ReplaceDisk || k == LoseBase || k.corrupts() {
+		if p.Faults[i].Kind.spec().storage {
 			return true
 		}
 	}

@@ -21,10 +21,6 @@ const stateLoss Kind = "loss"
 // is listed twice is drawn twice as often.
 var stateLosses = []Kind{ReplaceDisk, ReplaceDisk, ForeignDisk, ReplacePlane, RotPlane}
 
-// Forgets reports whether a kind destroys a machine's stored state or replaces it with
-// another machine's.
-func (k Kind) Forgets() bool { return slices.Contains(stateLosses, k) }
-
 // drawLoss generates a fault that destroys or replaces a machine's stored state.
 func drawLoss(n int, at int64, r *rand.Rand) Fault {
 	f := Fault{At: at, For: 20 + r.Int64N(400), Kind: stateLosses[r.IntN(len(stateLosses))], Replicas: pickReplicas(n, 1, r)}
@@ -63,7 +59,7 @@ func (p *Plan) LoseBases(class Class, span int64, r *rand.Rand) {
 
 // loseBase injects a second data loss while a partition recovers from a first. In that recovery, all
 // replicas copy the log of one machine. The fault wipes that machine's disk before any copy is complete.
-func (in *Injection) loseBase(f *Fault) {
+func (in *Injection) loseBase(f *Fault, _ []int) {
 	stop := in.c.LoseBase(lostBaseDown, in.once(LoseBase))
 	in.scheduleRepair(f, stop)
 }
@@ -86,9 +82,9 @@ func (p *Plan) Keeping() *Plan {
 	return &kept
 }
 
-// loseState executes a fault that destroys or replaces the stored state of machine id.
-func (in *Injection) loseState(f *Fault, id int) {
-	down := f.For * sim.Millisecond
+// loseState executes a fault that destroys or replaces the stored state of one machine.
+func (in *Injection) loseState(f *Fault, ids []int) {
+	id, down := ids[0], f.For*sim.Millisecond
 	switch f.Kind {
 	case ReplaceDisk:
 		if in.c.ReplaceDisk(id, down) {

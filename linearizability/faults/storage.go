@@ -14,10 +14,6 @@ import (
 // crashes and power losses expose the damage.
 const Storage Class = "storage"
 
-// corrupts reports whether a kind damages durable data. Package sim limits such faults to
-// a minority of the machines.
-func (k Kind) corrupts() bool { return k == Rot || k == Misdirect || k == FlipRead || k == Lie }
-
 // silent lists the disk faults that do damage without returning an error.
 var silent = []faultfs.Action{faultfs.DropWrite, faultfs.Misdirect, faultfs.BitFlip, faultfs.StaleRead}
 
@@ -72,16 +68,16 @@ func (in *Injection) once(k Kind) func() {
 }
 
 // lie injects a silent disk fault.
-func (in *Injection) lie(f *Fault, id int) {
-	if undo := in.c.Deceive(id, 0, mustParse(f.Rule), in.once(Lie)); undo != nil {
+func (in *Injection) lie(f *Fault, ids []int) {
+	if undo := in.c.Deceive(ids[0], 0, mustParse(f.Rule), in.once(Lie)); undo != nil {
 		in.scheduleRepair(f, undo)
 	}
 }
 
 // corrupt damages a replica's synced data, or the metadata file that f.Record names. It then
 // restarts the replica's process, unless f.Live is set.
-func (in *Injection) corrupt(f *Fault, id int) {
-	r := rand.New(rand.NewPCG(f.Draw, 0))
+func (in *Injection) corrupt(f *Fault, ids []int) {
+	id, r := ids[0], rand.New(rand.NewPCG(f.Draw, 0))
 	what := ""
 	switch {
 	case f.Kind == FlipRead:

@@ -26,7 +26,7 @@ func TestDrawnStoragePlans(t *testing.T) {
 		require.NoError(t, err, b.String())
 		require.Equal(t, p.Faults, again.Faults)
 		for _, f := range p.Faults {
-			if f.Kind.corrupts() && f.Kind != Lie {
+			if f.Kind == Rot || f.Kind == Misdirect || f.Kind == FlipRead {
 				n := live[f.Kind]
 				n[b2i(f.Live)]++
 				live[f.Kind] = n

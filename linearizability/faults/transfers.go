@@ -21,7 +21,7 @@ func (p *Plan) SpoilTransfers(class Class, span int64, r *rand.Rand) {
 
 // corruptTransfers corrupts and delays snapshot transfer messages for the duration of fault f. The
 // run's fault statistics include the fault only if some message was affected.
-func (in *Injection) corruptTransfers(f *Fault) {
+func (in *Injection) corruptTransfers(f *Fault, _ []int) {
 	before := in.c.Effects.Moves
 	in.c.SpoilTransfers(*f.Transfers)
 	in.scheduleRepair(f, func() {

@@ -5,31 +5,7 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/impl/transfer"
-	"purgelab/linearizability/faults"
 )
-
-// FaultLabel returns the text that a timeline shows for a kind of fault.
-func FaultLabel(k faults.Kind) string { return cmp.Or(faultLabels[k], string(k)) }
-
-var faultLabels = map[faults.Kind]string{
-	faults.Partition:     "network partition",
-	faults.Isolate:       "clients cut off",
-	faults.Storm:         "lossy network",
-	faults.SlowDisk:      "slow fsync",
-	faults.DiskFault:     "disk errors",
-	faults.Rot:           "corrupted file",
-	faults.Misdirect:     "misdirected write",
-	faults.FlipRead:      "corrupted read",
-	faults.Lie:           "silent disk fault",
-	faults.ReplaceDisk:   "disk replaced",
-	faults.LoseBase:      "source disk lost",
-	faults.ForeignDisk:   "wrong disk inserted",
-	faults.ReplacePlane:  "metadata disk replaced",
-	faults.RotPlane:      "metadata corrupted",
-	faults.DropProposals: "proposals dropped",
-	faults.SpoilTransfer: "transfers corrupted",
-	faults.Elect:         "leadership transferred",
-}
 
 // Label returns the text that output shows for a counter of sim.Effects. The
 // counter's own name is a key that also appears in JSON output, so it cannot change.

@@ -9,7 +9,6 @@ import (
 	"purgelab/cmd/internal/atomicfile"
 	"purgelab/cmd/internal/effects"
 	"purgelab/cmd/internal/text"
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
@@ -128,11 +127,7 @@ func layerOf(property string) string {
 func (r *Run) faultIntervals() []report.Fault {
 	var out []report.Fault
 	for _, f := range r.plan.Faults {
-		switch f.Kind {
-		case faults.ProcessCrash, faults.PowerLoss, faults.CrashAt, faults.CrashAmid:
-			continue
-		}
-		if r.record.Faults[f.Kind] == 0 {
+		if f.Kind.Crashes() || r.record.Faults[f.Kind] == 0 {
 			continue
 		}
 		var targets []string
@@ -143,7 +138,7 @@ func (r *Run) faultIntervals() []report.Fault {
 				targets = append(targets, fmt.Sprintf("replica %d", id))
 			}
 		}
-		name := effects.FaultLabel(f.Kind)
+		name := f.Kind.Label()
 		if f.OneWay != "" {
 			name += ", " + f.OneWay + "bound"
 		}

@@ -1,0 +1,96 @@
+package faults
+
+import (
+	"math/rand/v2"
+
+	"purgelab/impl/vfs/faultfs"
+)
+
+// Rare is the fault class for the paths that the other classes seldom reach: paused processes, late intents, lost
+// fsyncs, and recoveries and installs that fail or meet the leftovers of an earlier attempt. Each plan repeats one
+// such fault, and sometimes one of the class Aimed. Its plans may change between releases.
+const Rare Class = "rare"
+
+// DrawRare is like DrawAimed for the class Rare.
+func DrawRare(t Target, span int64, r *rand.Rand) *Plan {
+	t.defaults()
+	list := []weighted{{2, drawLostSync}, {2, drawFailedRecovery}}
+	if t.Replicas > 1 {
+		for _, k := range table {
+			list = append(list, k.draw)
+		}
+	}
+	if t.Replicas > 1 && t.Compacts {
+		list = append(list, []weighted{{5, drawAbandonedInstall}, {2, drawFailedInstall}}...)
+	}
+	if t.Replicas > 1 && t.Compacts && t.Unsynced {
+		list = append(list, weighted{2, drawOutageAfterBadReads})
+	}
+	if t.Replicas > 1 && t.Compacts && t.Unordered {
+		list = append(list, weighted{6, drawLateLeader})
+	}
+	p, own := drawAimedNetwork(r), oneOf(r, byWeight(list)...)
+	enabled := []generator{own, own}
+	if r.IntN(2) == 0 {
+		enabled = append(enabled, oneOf(r, t.generators()...))
+	}
+	t.repeat(p, enabled, span, r)
+	return p
+}
+
+// drawLostSync lets one fsync lose its data, and cuts the power when a replica that carried on would have
+// come to rely on that data.
+func drawLostSync(n int, at int64, r *rand.Rand) []Fault {
+	rule := faultfs.New(oneOf(r, faultfs.SyncForget, faultfs.SyncForget, faultfs.SyncEvict))
+	rule.Label, rule.Nth = oneOf(r, "segment", "segment", "bookmark", "checkpoint", "journal", "purge", "transfer"), 1+r.IntN(2)
+	failure := Fault{At: at, For: 100 + r.Int64N(150), Kind: DiskFault, Replicas: []int{1 + r.IntN(n)}, Rule: rule.String()}
+	return []Fault{failure, {At: at + failure.For, For: 1 + r.Int64N(30), Kind: PowerLoss, Replicas: failure.Replicas}}
+}
+
+// drawFailedRecovery interrupts a replica's writes, and fails one disk call of the recovery that follows.
+func drawFailedRecovery(n int, at int64, r *rand.Rand) []Fault {
+	down := Fault{At: at, For: 5, Kind: oneOf(r, ProcessCrash, PowerLoss), Replicas: []int{1 + r.IntN(n)}}
+	rule := faultfs.New(oneOf(r, faultfs.FailBefore, faultfs.FailBefore, faultfs.FailAfter))
+	rule.Nth = 1 + r.IntN(oneOf(r, 15, 60))
+	return []Fault{down, {At: at + 1, For: 20, Kind: DiskFault, Replicas: down.Replicas, Rule: rule.String()}}
+}
+
+// lastInstallSteps are the labels of the disk calls that a receiver makes when it has staged all messages.
+var lastInstallSteps = []string{"transfer.names", "transfer.checkpoint", "journal.begin", "replica.member"}
+
+// drawAbandonedInstall crashes a replica that has staged a whole snapshot, and keeps it down until the leader has
+// another. The next install finds files of the first in its directory, and sometimes a corrupt manifest.
+func drawAbandonedInstall(n int, at int64, r *rand.Rand) []Fault {
+	behind := drawShortLag(n, at, r)[0]
+	crash := Fault{At: at + behind.For, For: 50 + r.Int64N(250), Kind: CrashAt, Replicas: behind.Replicas, Label: oneOf(r, lastInstallSteps...), Call: 1}
+	if r.IntN(8) > 0 {
+		return []Fault{behind, crash}
+	}
+	return []Fault{behind, crash, {At: crash.At + crash.For, Kind: Rot, Replicas: behind.Replicas, Record: "offer", Draw: r.Uint64N(1 << 30), Live: true}}
+}
+
+// drawFailedInstall fails one disk call of a replica that installs a snapshot.
+func drawFailedInstall(n int, at int64, r *rand.Rand) []Fault {
+	behind := drawShortLag(n, at, r)[0]
+	rule := faultfs.New(oneOf(r, faultfs.FailBefore, faultfs.FailAfter, faultfs.NoSpace))
+	rule.Label, rule.Nth = "transfer", 1+r.IntN(30)
+	if r.IntN(2) == 0 {
+		rule.Label, rule.Nth = oneOf(r, lastInstallSteps...), 1+r.IntN(4)
+	}
+	return []Fault{behind, {At: at + behind.For, For: 150, Kind: DiskFault, Replicas: behind.Replicas, Rule: rule.String()}}
+}
+
+// drawOutageAfterBadReads makes a replica give up an intact log because of corrupt reads, and cuts all power
+// before it has rejoined. The next incarnation may then need that log.
+func drawOutageAfterBadReads(n int, at int64, r *rand.Rand) []Fault {
+	const rejoining = 350
+	ids := []int{1 + r.IntN(n)}
+	rule := faultfs.New(faultfs.BitFlip)
+	rule.Op, rule.Path, rule.Times, rule.Arg = "read", oneOf(r, partitionDir+"gen-*/seg-*.log", partitionDir+"segments/seg-*.log"), 0, r.IntN(400)
+	return []Fault{
+		{At: at, For: rejoining, Kind: Lie, Replicas: ids, Rule: rule.String()},
+		{At: at, For: rejoining + 20, Kind: Partition, Replicas: ids},
+		{At: at + r.Int64N(50), For: 5, Kind: ProcessCrash, Replicas: ids},
+		{At: at + rejoining + 10, For: 20, Kind: PowerLoss, Replicas: pickReplicas(n, n, r)},
+	}
+}

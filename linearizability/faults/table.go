@@ -1,0 +1,141 @@
+package faults
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Kind is a type of fault.
+type Kind string
+
+const (
+	// Partition cuts the links between Replicas and all others, in one or both directions.
+	// Links within each side are unaffected.
+	Partition Kind = "partition"
+	// Isolate cuts Replicas off from clients only.
+	Isolate Kind = "isolate"
+	// Storm makes the network lose, duplicate and delay more messages.
+	Storm Kind = "storm"
+	// ProcessCrash and PowerLoss take Replicas down at the same instant, for the duration
+	// For.
+	ProcessCrash Kind = "process-crash"
+	PowerLoss    Kind = "power-loss"
+	// CrashAt takes one replica down at a disk call.
+	CrashAt Kind = "crash-at"
+	// CrashAmid takes one replica down when it has purged some partitions of a topic but
+	// not all.
+	CrashAmid Kind = "crash-amid-topic"
+	// SlowDisk makes fsync slow.
+	SlowDisk Kind = "slow-disk"
+	// DiskFault fails the disk calls of Replicas that match Rule.
+	DiskFault Kind = "disk-fault"
+	// Rot corrupts a byte that a replica has synced, or one of its small records if Record
+	// is set, and restarts its process. The replica must detect the corruption.
+	Rot Kind = "rot"
+	// Misdirect overwrites synced data with another synced write. FlipRead flips a bit in
+	// one read of synced data. Lie applies Rule to a replica's disk calls without
+	// returning an error.
+	Misdirect Kind = "misdirect"
+	FlipRead  Kind = "flip-read"
+	Lie       Kind = "lie"
+	// ReplaceDisk takes one replica down and restarts it with an empty partition disk.
+	// LoseBase does that, within For, to the machine whose log is the base of a new
+	// incarnation, before any other has a copy. ForeignDisk gives a replica another
+	// replica's disk, and returns its own after For.
+	ReplaceDisk Kind = "replace-disk"
+	LoseBase    Kind = "lose-base"
+	ForeignDisk Kind = "foreign-disk"
+	// ReplacePlane takes one machine down and restarts it with an empty metadata disk.
+	// RotPlane corrupts a synced byte of its metadata journal, and restarts its process
+	// unless Live is set.
+	ReplacePlane Kind = "replace-plane-disk"
+	RotPlane     Kind = "rot-plane-disk"
+	// DropProposals makes one replica drop the proposals that it makes as leader.
+	DropProposals Kind = "drop-proposals"
+	// SpoilTransfer corrupts or delays the messages of state transfers.
+	SpoilTransfer Kind = "spoil-transfer"
+	// Elect transfers the leadership to one replica, as an operator would.
+	Elect Kind = "elect"
+	// Pause stops the process of one replica's machine, at once or at Trigger, and lets it continue after For.
+	Pause Kind = "pause"
+	// DelayIntents keeps one replica from learning of purges, as if its copy of the metadata lagged.
+	DelayIntents Kind = "delay-intents"
+)
+
+// kind is all that plans, runs and reports know about a Kind.
+type kind struct {
+	name     Kind
+	label    string // on a report's timeline; empty for a crash, which the trace shows at its true time
+	replicas arity
+	storage  bool // it fails disk calls or damages a partition's data
+	forgets  bool // it destroys a machine's stored state, or replaces it with another's
+	// check, if not nil, validates the fields that only this kind uses.
+	check func(*Fault) error
+	// inject begins a fault on the given machines, counts it if it takes effect, and schedules its end.
+	inject func(in *Injection, f *Fault, ids []int)
+	// draw, if it has a weight, adds the kind to the class Rare, and so to the default sweep, for clusters of several
+	// replicas. The other classes keep their plans.
+	draw weighted
+}
+
+// arity says how many replicas a fault must list.
+type arity uint8
+
+const (
+	someReplicas arity = iota
+	oneReplica
+	noReplicas // it affects the whole cluster
+)
+
+// table has the kinds of fault, in the order in which reports print them.
+var table = []kind{
+	{name: Partition, label: "network partition", inject: (*Injection).partition},
+	{name: Isolate, label: "clients cut off", inject: (*Injection).isolate},
+	{name: Storm, label: "lossy network", replicas: noReplicas, check: (*Fault).checkStorm, inject: (*Injection).storm},
+	{name: SlowDisk, label: "slow fsync", replicas: noReplicas, inject: (*Injection).slowDisks},
+	{name: ProcessCrash, inject: (*Injection).crash},
+	{name: PowerLoss, inject: (*Injection).crash},
+	{name: CrashAt, check: (*Fault).checkCall, inject: (*Injection).crashAtCall},
+	{name: CrashAmid, inject: (*Injection).crashAmidTopic},
+	{name: DiskFault, label: "disk errors", storage: true, check: (*Fault).checkRule, inject: (*Injection).breakDisks},
+	{name: Rot, label: "corrupted file", replicas: oneReplica, storage: true, inject: (*Injection).corrupt},
+	{name: Misdirect, label: "misdirected write", replicas: oneReplica, storage: true, inject: (*Injection).corrupt},
+	{name: FlipRead, label: "corrupted read", replicas: oneReplica, storage: true, inject: (*Injection).corrupt},
+	{name: Lie, label: "silent disk fault", replicas: oneReplica, storage: true, check: (*Fault).checkRule, inject: (*Injection).lie},
+	{name: ReplaceDisk, label: "disk replaced", replicas: oneReplica, storage: true, forgets: true, inject: (*Injection).loseState},
+	{name: LoseBase, label: "source disk lost", replicas: noReplicas, storage: true, inject: (*Injection).loseBase},
+	{name: ForeignDisk, label: "wrong disk inserted", replicas: oneReplica, forgets: true, check: (*Fault).checkWhose, inject: (*Injection).loseState},
+	{name: ReplacePlane, label: "metadata disk replaced", replicas: oneReplica, forgets: true, inject: (*Injection).loseState},
+	{name: RotPlane, label: "metadata corrupted", replicas: oneReplica, forgets: true, inject: (*Injection).loseState},
+	{name: DropProposals, label: "proposals dropped", replicas: oneReplica, inject: (*Injection).dropProposals},
+	{name: SpoilTransfer, label: "transfers corrupted", replicas: noReplicas, check: (*Fault).checkTransfers, inject: (*Injection).corruptTransfers},
+	{name: Elect, label: "leadership transferred", replicas: oneReplica, inject: (*Injection).elect},
+	{name: Pause, label: "process paused", replicas: oneReplica, check: (*Fault).checkTrigger, inject: (*Injection).pause, draw: weighted{4, drawPause}},
+	{name: DelayIntents, label: "purge intents delayed", replicas: oneReplica, inject: (*Injection).delayIntents, draw: weighted{2, drawLateLeader}},
+}
+
+// Kinds lists all kinds of fault, in the order in which reports print them.
+var Kinds = func() (names []Kind) {
+	for _, k := range table {
+		names = append(names, k.name)
+	}
+	return names
+}()
+
+// spec returns the table's entry for k, or a zero entry if k is unknown.
+func (k Kind) spec() kind {
+	if i := slices.IndexFunc(table, func(x kind) bool { return x.name == k }); i >= 0 {
+		return table[i]
+	}
+	return kind{}
+}
+
+// Label returns the text that a timeline shows for a kind of fault.
+func (k Kind) Label() string { return cmp.Or(k.spec().label, string(k)) }
+
+// Crashes reports whether a kind does nothing but take machines down, which their traces record.
+func (k Kind) Crashes() bool { return k.spec().label == "" }
+
+// Forgets reports whether a kind destroys a machine's stored state or replaces it with
+// another machine's.
+func (k Kind) Forgets() bool { return k.spec().forgets }
