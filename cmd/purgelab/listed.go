@@ -1,56 +1,79 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 
 	"purgelab/linearizability/guarantee"
+	"purgelab/linearizability/invariant"
 	"purgelab/linearizability/run"
 )
 
-// listing returns the label that is printed with a violated property: "expected" if the guarantee
-// matrix lists the violation for the run's configuration, and otherwise "unexpected".
-func listing(s *run.Settings, property string) string {
-	if guarantee.Listed(guarantee.SubjectOf(s), property) {
-		return "expected (see " + guarantee.Document + ")"
+// expectedLabel is printed with a violation that a documented cause explains.
+const expectedLabel = "expected (see " + guarantee.Document + ")"
+
+// listing returns the label of a violated property, given the name of its cause or "".
+func listing(cause string) string {
+	if cause != "" {
+		return expectedLabel
 	}
 	return "unexpected"
 }
 
-// listings returns the JSON field "listed", which says for each violated property whether the
-// guarantee matrix expects the violation. Other programs depend on the exact text of the values.
-func listings(s *run.Settings, properties []string) map[string]string {
+// listings returns the JSON field "listed", which says for each violated property whether its
+// violations are expected. Other programs depend on the exact text of the values.
+func listings(causes map[string]string, properties []string) map[string]string {
 	if len(properties) == 0 {
 		return nil
 	}
 	out := map[string]string{}
 	for _, p := range properties {
 		out[p] = "NOT listed"
-		if guarantee.Listed(guarantee.SubjectOf(s), p) {
+		if causes[p] != "" {
 			out[p] = "as listed in " + guarantee.Document
 		}
 	}
 	return out
 }
 
-// byProperty counts the failing runs that violate each property.
-func byProperty(s *run.Settings, failures []run.Red) *table {
-	count, first := map[string]int{}, map[string]uint64{}
-	var names []string
+// byProperty counts the failing runs that violate each property, with and without a documented cause.
+func byProperty(failures []run.Red) *table {
+	type row struct{ property, label string }
+	count, first := map[row]int{}, map[row]uint64{}
+	var rows []row
 	for _, r := range failures {
 		for _, p := range r.Violated {
-			if count[p]++; count[p] == 1 {
-				names = append(names, p)
-				first[p] = r.Seed
+			x := row{p, listing(r.Causes[p])}
+			if count[x]++; count[x] == 1 {
+				rows = append(rows, x)
+				first[x] = r.Seed
 			}
 		}
 	}
-	slices.Sort(names)
-	sort.SliceStable(names, func(i, j int) bool { return count[names[i]] > count[names[j]] })
+	sort.SliceStable(rows, func(i, j int) bool { return rows[i].property < rows[j].property })
+	sort.SliceStable(rows, func(i, j int) bool { return count[rows[i]] > count[rows[j]] })
 	t := &table{header: []string{"violated", "runs", "first seed", "for this design"}}
-	for _, p := range names {
-		t.add(p, fmt.Sprint(count[p]), fmt.Sprint(first[p]), listing(s, p))
+	for _, x := range rows {
+		t.add(x.property, fmt.Sprint(count[x]), fmt.Sprint(first[x]), x.label)
 	}
 	return t
+}
+
+const whyUnanswered = "injected corruption stopped the partition before its first reply"
+
+// printAllowed explains what a sweep has seen and does not count as a failure.
+func printAllowed(b *bytes.Buffer, s *run.Summary) {
+	if s.Effects.LostAcked > 0 {
+		b.WriteString("acknowledged operations may be lost only under a replicated policy, or when an operator forces a new incarnation; any other loss violates AckDurable\n")
+	}
+	for _, cause := range slices.Sorted(maps.Keys(s.Expected)) {
+		t := s.Expected[cause]
+		fmt.Fprintf(b, "%s with expected violations, first seed %d: %s (see %s)\n", plural(t.Runs, "run"), t.Seed, invariant.Explain(cause), guarantee.Document)
+	}
+	if t := s.Unanswered; t.Runs > 0 {
+		fmt.Fprintf(b, "%s without a reply, first seed %d: %s\n", plural(t.Runs, "run"), t.Seed, whyUnanswered)
+	}
 }

@@ -132,6 +132,9 @@ func printPolicies(w io.Writer, all []run.PolicySweep) error {
 		}
 	}
 	printTicks(&b, total.Rested, total.Served)
+	if total.Unanswered > 0 {
+		fmt.Fprintf(&b, "%s without a reply: %s\n", plural(total.Unanswered, "run"), whyUnanswered)
+	}
 	fmt.Fprintf(&b, "verdict %s: %d of %s started, %d of %d runs completed, %d fail, %d undecided\n",
 		v, total.Started, plural(len(all), "sweep"), total.Runs, total.Planned, len(total.Fail), len(total.Undecided))
 	_, err := b.WriteTo(w)

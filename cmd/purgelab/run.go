@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,6 +16,7 @@ import (
 	"purgelab/cmd/internal/effects"
 	"purgelab/cmd/internal/rundir"
 	"purgelab/linearizability/faults"
+	"purgelab/linearizability/invariant"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 )
@@ -47,8 +50,9 @@ With --out, the directory receives:
 
 --log-level debug logs every client operation, and trace adds every replica step.
 
-A violation is marked "expected" if it is a known limit of the chosen design and
-durability policy. It still fails the run.
+A violation is marked "expected" if a documented weakness of the design, such as
+floors that differ, had occurred in the run by then. It still fails the run. A run in
+which no request gets a reply is undecided.
 
 Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 		Example: `  purgelab run --seed 7 --replicas 3 --faults all --out out/seven
@@ -86,9 +90,9 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 			if jsonWanted(cmd) {
 				err = writeJSON(cmd.OutOrStdout(), struct {
 					*run.Record
-					// Listed says, for each violated property, whether the guarantee matrix expects it.
+					// Listed says, for each violated property, whether a documented cause explains it.
 					Listed map[string]string `json:"listed,omitempty"`
-				}{rec, listings(&s, r.Violated())})
+				}{rec, listings(r.Causes, r.Violated())})
 			} else {
 				err = printRun(cmd.OutOrStdout(), rec, out, f.vary || f.explore)
 			}
@@ -155,7 +159,7 @@ func printRun(w io.Writer, r *run.Record, dir string, varied bool) error {
 		x, first := bad[i], i
 		name := x.Property
 		if x.Verdict == verdict.Fail {
-			name += ", " + listing(&s, x.Property)
+			name += ", " + listing(r.Causes[x.Property])
 		}
 		// Merge undecided properties that have the same reason, as all do after an interrupt.
 		for x.Verdict == verdict.Undecided && i+1 < len(bad) && bad[i+1].Verdict == x.Verdict && bad[i+1].Reason == x.Reason {
@@ -169,8 +173,11 @@ func printRun(w io.Writer, r *run.Record, dir string, varied bool) error {
 			return err
 		}
 	}
-	if r.Checker != "" || r.Verdict == verdict.Pass {
-		line("checker", "%s", cmp.Or(r.Checker, "none: no client received a reply"))
+	for _, cause := range slices.Compact(slices.Sorted(maps.Values(r.Causes))) {
+		line("cause", "%s", invariant.Explain(cause))
+	}
+	if r.Checker != "" {
+		line("checker", "%s", r.Checker)
 	}
 	if r.Verdict != verdict.Pass {
 		line("replay", "%s", r.Replay)

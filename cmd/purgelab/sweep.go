@@ -34,19 +34,23 @@ func newSweepCmd() *cobra.Command {
 	var cases junitFlag
 	var seeds, out string
 	var jobs int
-	var fresh, withTraces bool
+	var fresh, withTraces, failFast bool
 	cmd := &cobra.Command{
 		Use:   "sweep [--seeds A..B]",
 		Short: "Simulate and check many seeds in parallel",
 		Long: `Simulate one run per seed, in parallel, and check each as 'purgelab run' does. The
 output directory gets one line per run in runs.jsonl and a run directory for each run
-that did not pass. Runs that violate the same property for a similar reason are
+that did not pass. Runs that fail the same check are
 grouped, and each group shows its shortest run, with the path of its HTML page.
 
 Without --seeds, this is the default sweep, --explore --seeds ` + defaultSeeds + `, which takes
 about a minute on two cores. Each seed chooses a design, a variant and all other
-settings that no flag fixes, but none with expected violations. With --seeds alone,
-every setting has its default, so there are no faults.
+settings that no flag fixes. With --seeds alone, every setting has its default, so
+there are no faults.
+
+A run in which no request gets a reply is counted apart. With --explore, so is a run
+whose violations all have a documented cause, such as floors that differ. Neither
+passes, and neither fails the sweep.
 
 The summary counts purges that removed messages, retries after a fresh append,
 recoveries in the middle of a purge, and snapshots installed across one. --json also
@@ -58,11 +62,13 @@ the property TraceAccepted.
 With --queue, the runs are made by 'purgelab worker' processes that share a NATS
 server with this command. The result is the same as without it.
 
-Repeating the command resumes an interrupted sweep and restarts a finished one.
+Repeating the command resumes an interrupted sweep and restarts a finished one. A
+sweep that --fail-fast has stopped counts as finished.
 
-Exit codes: 0 every run passed, 1 a property is violated, 2 a run is undecided or
+Exit codes: 0 pass, 1 a property is violated, 2 a run is undecided or
 was not executed, 3 bad usage.`,
 		Example: `  purgelab sweep
+  purgelab sweep --fail-fast
   purgelab sweep --explore --seeds 10001..30000
   purgelab sweep --seeds 1..500 --replicas 3 --faults all --clients 4 --ops 300
   purgelab sweep --seeds 1..2000 --faults power --defect marker-no-dirsync
@@ -87,7 +93,7 @@ was not executed, 3 bad usage.`,
 					return err
 				}
 			}
-			sweep := &run.Sweep{Settings: s, From: from, To: to, Jobs: jobs, Traces: validator}
+			sweep := &run.Sweep{Settings: s, From: from, To: to, Jobs: jobs, Traces: validator, StopAtRed: failFast}
 			disconnect, err := distribute(cmd, &remote, sweep)
 			if err != nil {
 				return err
@@ -129,7 +135,7 @@ was not executed, 3 bad usage.`,
 			recordSweep(&cases, sum, time.Since(begin))
 			pages := writePages(cmd, sum, validator)
 			if jsonWanted(cmd) {
-				err = sweepJSON(cmd.OutOrStdout(), &s, sum, validator, pages)
+				err = sweepJSON(cmd.OutOrStdout(), sum, validator, pages)
 			} else {
 				err = printSweep(cmd.OutOrStdout(), &s, sum, validator, pages)
 			}
@@ -138,7 +144,7 @@ was not executed, 3 bad usage.`,
 			}
 			warnOneSeed(cmd, seeds, from, &s)
 			warnUncaught(cmd, &s, sum.Verdict(), &sum.Effects)
-			if left := len(sum.Done) - sum.Runs; left > 0 {
+			if left := len(sum.Done) - sum.Runs; left > 0 && (!failFast || len(sum.Reds) == 0) {
 				return &exitError{sum.Verdict().ExitCode(), fmt.Errorf("interrupted: %s left; repeat the command to resume", plural(left, "run"))}
 			}
 			return exitWith(sum.Verdict().ExitCode())
@@ -151,7 +157,8 @@ was not executed, 3 bad usage.`,
 	cmd.Flags().BoolVar(&withTraces, "traces", false, "also validate the trace of every run with TLC")
 	addSpecFlag(cmd)
 	cmd.Flags().BoolVar(&fresh, "fresh", false, "discard the saved progress of an interrupted sweep")
-	markNotReplayed(cmd.Flags(), "jobs", "out", "fresh")
+	cmd.Flags().BoolVar(&failFast, "fail-fast", false, "stop at the first run that fails")
+	markNotReplayed(cmd.Flags(), "jobs", "out", "fresh", "fail-fast")
 	remote.add(cmd, "hand the seeds to workers through the queue at this `URL`, nats://HOST[:PORT][/NAME]")
 	cases.add(cmd)
 	return cmd
@@ -279,13 +286,14 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.Tr
 	if traced != nil {
 		fmt.Fprintf(&b, "traces: %d accepted, %d rejected, %d undecided, by %s\n", traced.Accepted, traced.Rejected, traced.Undecided, traced.Tool)
 	}
+	printAllowed(&b, s)
 	groups := run.Groups(s.Reds)
 	printGroups(&b, groups, pages)
 	printGroups(&b, run.Groups(s.Undecided), pages)
 	printGroups(&b, run.Groups(secondary), pages)
 	if len(s.Reds) > 0 {
 		b.WriteByte('\n')
-		if err := byProperty(of, s.Reds).write(&b); err != nil {
+		if err := byProperty(s.Reds).write(&b); err != nil {
 			return err
 		}
 	}
@@ -341,8 +349,14 @@ func recordSweep(cases *junitFlag, s *run.Summary, took time.Duration) {
 }
 
 func runCounts(s *run.Summary) string {
-	pass := s.Runs - len(s.Reds) - len(s.Undecided)
-	return fmt.Sprintf("%d pass, %d fail, %d undecided, %d not run", pass, len(s.Reds), len(s.Undecided), len(s.Done)-s.Runs)
+	counts := fmt.Sprintf("%d pass, %d fail, %d undecided, %d not run", s.Passed(), len(s.Reds), len(s.Undecided), len(s.Done)-s.Runs)
+	if n := s.ExpectedRuns(); n > 0 {
+		counts += fmt.Sprintf(", %d with expected violations", n)
+	}
+	if n := s.Unanswered.Runs; n > 0 {
+		counts += fmt.Sprintf(", %d without a reply", n)
+	}
+	return counts
 }
 
 // manyRuns makes garbage collection less frequent, unless GOGC is set. A command calls it before it
@@ -354,37 +368,43 @@ func manyRuns() {
 }
 
 // sweepJSON prints each run that did not pass, then the totals.
-func sweepJSON(w io.Writer, of *run.Settings, s *run.Summary, validator *run.TraceJudge, pages map[uint64]string) error {
+func sweepJSON(w io.Writer, s *run.Summary, validator *run.TraceJudge, pages map[uint64]string) error {
 	for _, list := range [][]run.Red{s.Reds, s.Undecided} {
 		for _, r := range list {
 			if err := writeJSON(w, struct {
 				run.Red
-				// Listed says, for each violated property, whether the guarantee matrix expects it.
+				// Listed says, for each violated property, whether a documented cause explains it.
 				Listed map[string]string `json:"listed,omitempty"`
 				Page   string            `json:"page,omitempty"` // of the shortest run of a group
-			}{r, listings(of, r.Violated), pages[r.Seed]}); err != nil {
+			}{r, listings(r.Causes, r.Violated), pages[r.Seed]}); err != nil {
 				return err
 			}
 		}
 	}
 	traced, _ := sweeps.CountTraces(s, validator)
 	return writeJSON(w, struct {
-		From       uint64              `json:"from"`
-		To         uint64              `json:"to"`
-		Verdict    verdict.Verdict     `json:"verdict"`
-		Runs       int                 `json:"runs"`
-		NotMade    int                 `json:"notMade"`
-		Fail       int                 `json:"fail"`
-		Undecided  int                 `json:"undecided"`
-		Operations int                 `json:"operations"`
-		Millis     int64               `json:"simulatedMilliseconds"`
-		Rested     int64               `json:"restedTicks"`
-		Served     int64               `json:"servedTicks"`
-		Faults     map[faults.Kind]int `json:"faultsInEffect"`
-		Effects    sim.Effects         `json:"effects"`
-		Groups     []run.Group         `json:"groups,omitempty"` // of failing runs, the shortest first
-		Traces     *sweeps.TraceCounts `json:"traces,omitempty"`
-		Checkers   map[string]int      `json:"checkers"`
-		Coverage   run.Coverage        `json:"coverage"`
-	}{s.From, s.To, s.Verdict(), s.Runs, len(s.Done) - s.Runs, len(s.Reds), len(s.Undecided), s.Operations, s.Millis, s.Rested, s.Served, s.Faults, s.Effects, run.Groups(s.Reds), traced, s.Checkers, s.Coverage})
+		From       uint64               `json:"from"`
+		To         uint64               `json:"to"`
+		Verdict    verdict.Verdict      `json:"verdict"`
+		Runs       int                  `json:"runs"`
+		NotMade    int                  `json:"notMade"`
+		Fail       int                  `json:"fail"`
+		Undecided  int                  `json:"undecided"`
+		Operations int                  `json:"operations"`
+		Millis     int64                `json:"simulatedMilliseconds"`
+		Rested     int64                `json:"restedTicks"`
+		Served     int64                `json:"servedTicks"`
+		Faults     map[faults.Kind]int  `json:"faultsInEffect"`
+		Effects    sim.Effects          `json:"effects"`
+		Groups     []run.Group          `json:"groups,omitempty"` // of failing runs, the shortest first
+		Traces     *sweeps.TraceCounts  `json:"traces,omitempty"`
+		Checkers   map[string]int       `json:"checkers"`
+		Coverage   run.Coverage         `json:"coverage"`
+		Pass       int                  `json:"pass"`
+		Expected   map[string]run.Tally `json:"expected,omitempty"` // by cause
+		Unanswered run.Tally            `json:"unanswered,omitzero"`
+	}{
+		s.From, s.To, s.Verdict(), s.Runs, len(s.Done) - s.Runs, len(s.Reds), len(s.Undecided), s.Operations, s.Millis, s.Rested, s.Served,
+		s.Faults, s.Effects, run.Groups(s.Reds), traced, s.Checkers, s.Coverage, s.Passed(), s.Expected, s.Unanswered,
+	})
 }

@@ -126,10 +126,10 @@ func (m *Simulated) add(class faults.Class, r *run.Result) {
 	}
 }
 
-// answered reports whether a simulated run has any operation to check. A run has none, and is
+// answered reports whether a simulated run has any reply to check. A run has none, and is
 // ignored, if its only replica stops on disk corruption before its first reply.
 func answered(r *run.Result) bool {
-	return slices.ContainsFunc(r.Checked, func(p check.Result) bool { return p.Operations > 0 })
+	return !r.Unanswered() && slices.ContainsFunc(r.Checked, func(p check.Result) bool { return p.Operations > 0 })
 }
 
 // unchecked lists the properties for which the simulator has no check of their own. Each maps to a

@@ -1,6 +1,7 @@
 package invariant
 
 import (
+	"fmt"
 	"slices"
 
 	"purgelab/impl/consensus"
@@ -138,9 +139,10 @@ func (a *Audit) Delivered(id int, part op.Partition, q *replica.Request, m Subje
 // Replied implements sim.Auditor. It checks a replica's reply against the request that it answers.
 func (a *Audit) Replied(at int64, id int, part op.Partition, answer *replica.Answer) {
 	c, p, r, code := a.c, a.c.parts[part], a.requests[answer.Token], answer.Reply.Code
-	c.now = at
+	c.now, c.during = at, occasion{request: r}
+	defer c.leave()
 	if r == nil {
-		c.report(p, id, "SessionOnce", "answered %v to a request that nobody sent", code)
+		c.report(p, id, "SessionOnce", "unrequested-reply", "answered %v to a request that nobody sent", code)
 		return
 	}
 	o := &a.owed[part][id]
@@ -151,10 +153,10 @@ func (a *Audit) Replied(at int64, id int, part op.Partition, answer *replica.Ans
 		o.unanswered = slices.Delete(o.unanswered, i, i+1)
 	}
 	if x := a.copiesOf(r.Partition, r); x != nil && (code.Retriable() || code == op.StorageError) && !x.refused() {
-		c.report(p, id, "SessionOnce", "refused a request with %v after it took effect as op %d", code, x.ops[len(x.ops)-1])
+		c.report(p, id, "SessionOnce", "refused-after-effect", "refused a request with %v after it took effect as op %d", code, x.ops[len(x.ops)-1])
 	}
 	if code == op.BadRequest && a.wellFormed(r) {
-		c.report(p, id, "NoStuckReplica", "refused a well-formed %v request as malformed", r.Kind)
+		c.report(p, id, "NoStuckReplica", "refused-as-malformed", "refused a well-formed %v request as malformed", r.Kind)
 	}
 }
 
@@ -163,7 +165,8 @@ func (a *Audit) checkBoundedPoll(p *reference, id int, d *delivery, reply *op.Re
 	size, at := 0, reply.Position
 	for i, record := range reply.Records {
 		if size >= int(d.req.MaxBytes) || i == int(d.req.Max) {
-			a.c.report(p, id, "NoHiddenFresh", "a poll of at most %d records and %d bytes went on after %d records and %d bytes", d.req.Max, d.req.MaxBytes, i, size)
+			a.c.report(p, id, "NoHiddenFresh", "poll-exceeds-limit",
+				"a poll of at most %d records and %d bytes went on after %d records and %d bytes", d.req.Max, d.req.MaxBytes, i, size)
 			return
 		}
 		if p.incarnation == 0 || p.incarnation == at.Incarnation {
@@ -174,7 +177,8 @@ func (a *Audit) checkBoundedPoll(p *reference, id int, d *delivery, reply *op.Re
 	}
 	short := size < int(d.req.MaxBytes) && reply.Count < d.req.Max && at.Generation == d.then.gen && at.Offset < d.then.end
 	if short || int(reply.Count) != len(reply.Records) {
-		a.c.report(p, id, "NoHiddenFresh", "a poll of at most %d records and %d bytes counted %d and returned %d records of %d bytes from %v", d.req.Max, d.req.MaxBytes, reply.Count, len(reply.Records), size, d.then)
+		a.c.report(p, id, "NoHiddenFresh", "poll-ends-early",
+			"a poll of at most %d records and %d bytes counted %d and returned %d records of %d bytes from %v", d.req.Max, d.req.MaxBytes, reply.Count, len(reply.Records), size, d.then)
 	}
 }
 
@@ -204,11 +208,11 @@ func (a *Audit) Ticked(at int64, id int, part op.Partition, m Subject, intents [
 	if x, ok := m.(interface{ TransfersLeadership() bool }); pending == 0 || ok && x.TransfersLeadership() {
 		o.idleTicks = 0
 	} else if o.idleTicks++; o.idleTicks == maxIdleTicks {
-		c.report(p, id, "PurgeEventuallyApplied", "leads and is idle, but does not propose the purge of intent %d", pending)
+		c.report(p, id, "PurgeEventuallyApplied", "intent-not-proposed", "leads and is idle, but does not propose the purge of intent %d", pending)
 	}
 	for _, d := range o.unanswered {
 		if r := d.req; r.Mutates() && r.Intent <= v.Facts.Settled && (r.Incarnation == 0 || r.Incarnation == v.Incarnation) && r.Partition == part {
-			c.report(p, id, "NoStuckReplica", "leads and is idle, but has not answered a %v request of its term", r.Kind)
+			c.report(p, id, "NoStuckReplica", "write-not-answered", "leads and is idle, but has not answered a %v request of its term", r.Kind)
 		}
 	}
 }
@@ -231,7 +235,8 @@ func (a *Audit) checkIntents(p *reference, id int, m Subject, v *replica.View, g
 			return in.Generation == want.Generation && sameCondition(in.Expected, want.Expected) && (in.Expected == nil || in.Previous == want.Previous)
 		}
 		if want.Generation > settled && !slices.ContainsFunc(known, same) {
-			a.c.report(p, id, "PurgeEventuallyApplied", "has forgotten or changed the purge intent %d, and has settled only %d", want.Generation, v.Facts.Settled)
+			a.c.report(p, id, "PurgeEventuallyApplied", "intent-forgotten",
+				"has forgotten or changed the purge intent %d, and has settled only %d", want.Generation, v.Facts.Settled)
 		}
 	}
 	return given[len(given)-1].Generation
@@ -243,14 +248,25 @@ func sameCondition(a, b *op.Position) bool { return a == b || a != nil && b != n
 // It returns a description of one, or "" if there is none. The callback must return the replica of
 // a partition that is running on a machine, or nil.
 func (a *Audit) Unanswered(live func(id, part int) Subject) string {
+	if o := a.Obstacle(live); o != nil {
+		return o.Text
+	}
+	return ""
+}
+
+// Obstacle is like Unanswered, but returns the request and its leader, or nil.
+func (a *Audit) Obstacle(live func(id, part int) Subject) *sim.Obstacle {
 	for part, list := range a.owed {
 		for id, o := range list {
 			if len(o.unanswered) > 0 && o.leader == live(id, part) {
-				return "a leader has not answered a " + o.unanswered[0].req.Kind.String() + " request of its term"
+				return &sim.Obstacle{
+					Check: "request-not-answered", Replica: id, Partition: op.Partition(part), Request: o.unanswered[0].req,
+					Text: fmt.Sprintf("replica %d leads partition %d, but has not answered a %v request of its term", id, part, o.unanswered[0].req.Kind),
+				}
 			}
 		}
 	}
-	return ""
+	return nil
 }
 
 // LostData implements sim.Auditor. It reports a violation when a replica has lost data although no
@@ -258,9 +274,9 @@ func (a *Audit) Unanswered(live func(id, part int) Subject) string {
 func (a *Audit) LostData(at int64, id int, part op.Partition, reason error) {
 	const text = "lost data on a disk that no fault has damaged: %v"
 	if a.c.now = at; part == meta.OwnPartition {
-		a.reportPlane(id, "AckDurable", text, reason)
+		a.reportPlane(id, "AckDurable", "data-lost-on-sound-disk", text, reason)
 	} else {
-		a.c.report(a.c.parts[part], id, "AckDurable", text, reason)
+		a.c.report(a.c.parts[part], id, "AckDurable", "data-lost-on-sound-disk", text, reason)
 	}
 }
 

@@ -29,7 +29,8 @@ func (c *Checker) Voted(id int, part op.Partition, term uint64) {
 func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 	p := c.parts[part]
 	r := &p.replicas[id]
-	c.now = at
+	c.now, c.during = at, occasion{action: "Boot"}
+	defer c.leave()
 	c.promised[part][id].subject, c.promised[part][id].recovering = m, true
 	v := m.View()
 	if !p.concerns(&v) {
@@ -50,10 +51,11 @@ func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 	r.member, r.copied, r.dataDir = v.Member, false, v.Home
 	r.up, r.last = true, f.Applied
 	if promised := min(r.acked, p.committed); v.Last < promised {
-		c.report(p, id, "AckDurable", "the journal ends at op %d after a restart, but this replica had acknowledged committed op %d", v.Last, promised)
+		c.report(p, id, "AckDurable", "boot-loses-committed-op",
+			"the journal ends at op %d after a restart, but this replica had acknowledged committed op %d", actual(v.Last), expected(promised))
 	}
 	if v.Term < r.voted {
-		c.report(p, id, "AckDurable", "restarted in term %d after voting in term %d", v.Term, r.voted)
+		c.report(p, id, "AckDurable", "boot-loses-term", "restarted in term %d after voting in term %d", actual(v.Term), expected(r.voted))
 	}
 	if c.resets != nil {
 		c.resetBooted(p, id, &v)
@@ -62,15 +64,17 @@ func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 		return
 	}
 	if f.Generation < r.gen {
-		c.report(p, id, "GenerationMonotone", "restarted in generation %d after completing the purge to generation %d", f.Generation, r.gen)
+		c.report(p, id, "GenerationMonotone", "boot-loses-generation",
+			"restarted in generation %d after completing the purge to generation %d", actual(f.Generation), expected(r.gen))
 	}
 	// A boot that resumes a purge in place may switch, and crash before it reports that. The purge must
 	// have been the replica's next op.
-	if c.inPlace && f.Boundary <= max(r.applied, 1)+1 {
+	if c.variants.InPlace && f.Boundary <= max(r.applied, 1)+1 {
 		r.switched = max(r.switched, f.Generation)
 	}
 	if f.Generation > r.switched {
-		c.report(p, id, "NoErrorNoAdvance", "restarted in generation %d, but no purge had switched to that generation", f.Generation)
+		c.report(p, id, "NoErrorNoAdvance", "boot-invents-generation",
+			"restarted in generation %d, but no purge had switched to that generation", f.Generation)
 	}
 	if f.Generation > 0 {
 		// The completion may have become durable just before the crash, without being
@@ -78,21 +82,25 @@ func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 		r.gen, r.applied = max(r.gen, f.Generation), max(r.applied, f.Boundary)
 		if p.boundary(f.Generation) == 0 {
 			if asked := p.opRecord(f.Boundary).asked; asked.kind != "purge" || asked.gen != f.Generation {
-				c.report(p, id, "GenerationMonotone", "restarted in generation %d with the boundary op %d, which is not a committed purge to that generation", f.Generation, f.Boundary)
+				c.report(p, id, "GenerationMonotone", "boot-boundary-is-no-purge",
+					"restarted in generation %d with the boundary op %d, which is not a committed purge to that generation", f.Generation, f.Boundary)
 			}
 			c.recordEffect(p, f.Boundary, effect{kind: "purge", gen: f.Generation})
 		}
 		if f.Applied < f.Boundary {
-			c.report(p, id, "BoundaryScope", "restarted with op %d as the last applied op, but generation %d begins at op %d", f.Applied, f.Generation, f.Boundary)
+			c.report(p, id, "BoundaryScope", "boot-applied-below-boundary",
+				"restarted with op %d as the last applied op, but generation %d begins at op %d", actual(f.Applied), f.Generation, expected(f.Boundary))
 		}
 	}
 	// Op 1 is the bootstrap entry, which is never applied.
 	if m := f.Pending; m != nil && max(r.applied, 1)+1 < m.Boundary {
-		c.report(p, id, "NoErrorNoAdvance", "the purge at op %d had started, but the last applied op was %d", m.Boundary, r.applied)
+		c.report(p, id, "NoErrorNoAdvance", "boot-purge-out-of-order",
+			"the purge at op %d had started, but the last applied op was %d", m.Boundary, r.applied)
 	}
 	for _, b := range m.Bookmarks() {
 		if b.Op > p.committed && b.Position.Incarnation == f.Incarnation {
-			c.report(p, id, "CommittedOnlyDurable", "the bookmark of %s is on disk with uncommitted op %d; the last committed op is %d", b.Key, b.Op, p.committed)
+			c.report(p, id, "CommittedOnlyDurable", "uncommitted-bookmark-on-disk",
+				"the bookmark of %s is on disk with uncommitted op %d; the last committed op is %d", b.Key, b.Op, p.committed)
 		}
 	}
 	c.checkState(p, id, m, &v)
@@ -106,7 +114,8 @@ func (c *Checker) checkRejoinedLog(p *reference, r *replicaState, id int, v *rep
 	}
 	for n := v.Kept + 1; n <= min(r.acked, p.committed); n++ {
 		if f := p.opRecord(n); !c.mayLose(f) {
-			c.report(p, id, "AckDurable", "the log on disk ends at op %d, but op %d, %v, was acknowledged and committed, and its policy requires fsync", v.Kept, n, f.asked)
+			c.report(p, id, "AckDurable", "kept-log-loses-op",
+				"the log on disk ends at op %d, but op %d, %v, was acknowledged and committed, and its policy requires fsync", actual(v.Kept), expected(n), f.asked)
 		}
 	}
 }
@@ -126,7 +135,8 @@ func (c *Checker) Stepped(at int64, id int, part op.Partition, m Subject) {
 func (c *Checker) checkState(p *reference, id int, m Subject, v *replica.View) {
 	f := &v.Facts
 	if b := p.boundary(f.Generation); b != 0 && b != f.Boundary {
-		c.report(p, id, "BoundaryAgreement", "the boundary of generation %d is op %d, but its purge was first applied at op %d", f.Generation, f.Boundary, b)
+		c.report(p, id, "BoundaryAgreement", "boundary-differs",
+			"the boundary of generation %d is op %d, but its purge was first applied at op %d", f.Generation, actual(f.Boundary), expected(b))
 	}
 	if c.resets != nil {
 		c.resetCheckGeneration(p, id, v)
@@ -150,13 +160,14 @@ func (c *Checker) checkBookmarkEra(p *reference, id int, v *replica.View, bookma
 		at := b.Position
 		switch {
 		case at.Incarnation != f.Incarnation:
-			c.report(p, id, "IncarnationIsolation", "bookmark %s of %s survived into incarnation %d", at, b.Key, f.Incarnation)
+			c.report(p, id, "IncarnationIsolation", "bookmark-of-old-incarnation", "bookmark %s of %s survived into incarnation %d", at, b.Key, f.Incarnation)
 		case at.Generation != f.Generation:
-			c.report(p, id, "NoResurrectedBookmark", "bookmark %s of %s is visible in generation %d", at, b.Key, f.Generation)
+			c.report(p, id, "NoResurrectedBookmark", "bookmark-of-old-generation", "bookmark %s of %s is visible in generation %d", at, b.Key, f.Generation)
 		case c.resets != nil && f.Generation > 0 && b.Op <= f.Boundary:
-			c.report(p, id, "NoResurrectedBookmark", "bookmark %s of %s was stored by op %d, but generation %d discards all ops up to its floor, op %d", at, b.Key, b.Op, f.Generation, f.Boundary)
+			c.report(p, id, "NoResurrectedBookmark", "bookmark-below-floor",
+				"bookmark %s of %s was stored by op %d, but generation %d discards all ops up to its floor, op %d", at, b.Key, b.Op, f.Generation, f.Boundary)
 		case v.Serving && at.Offset >= f.End:
-			c.report(p, id, "BookmarkBound", "bookmark %s of %s is not below the end offset %d", at, b.Key, f.End)
+			c.report(p, id, "BookmarkBound", "bookmark-beyond-end", "bookmark %s of %s is not below the end offset %d", at, b.Key, f.End)
 		}
 	}
 }
@@ -174,9 +185,11 @@ func (c *Checker) checkBookmarks(p *reference, id int, n op.Number, got []engine
 		m, ok := last(p.keys[b.Key], n)
 		switch {
 		case !ok || !m.present || m.op < since:
-			c.report(p, id, "NoResurrectedBookmark", "bookmark %s of %s is visible after op %d, although it was deleted, purged or never stored", b.Position, b.Key, n)
+			c.report(p, id, "NoResurrectedBookmark", "bookmark-not-stored",
+				"bookmark %s of %s is visible after op %d, although it was deleted, purged or never stored", b.Position, b.Key, n)
 		case m.offset != b.Position.Offset:
-			c.report(p, id, "HistoryAgreement", "the bookmark of %s is %d after op %d, but op %d stored %d", b.Key, b.Position.Offset, n, m.op, m.offset)
+			c.report(p, id, "HistoryAgreement", "bookmark-differs",
+				"the bookmark of %s is %d after op %d, but op %d stored %d", b.Key, actual(b.Position.Offset), n, m.op, expected(m.offset))
 		default:
 			here++
 		}
@@ -188,7 +201,7 @@ func (c *Checker) checkBookmarks(p *reference, id int, n op.Number, got []engine
 		}
 	}
 	if here < want {
-		c.report(p, id, "AckDurable", "only %d of %d bookmarks have their stored offset after op %d", here, want, n)
+		c.report(p, id, "AckDurable", "bookmark-missing", "only %d of %d bookmarks have their stored offset after op %d", actual(here), expected(want), n)
 	}
 }
 
@@ -220,18 +233,19 @@ func (c *Checker) Rest(at int64, part op.Partition, ms []Subject) {
 		c.checkState(p, i+1, m, &v)
 		recs, err := m.Records(f.Start, int(f.End-f.Start))
 		if err != nil {
-			c.report(p, i+1, "NoHiddenFresh", "cannot read offsets [%d, %d): %v", f.Start, f.End, err)
+			c.report(p, i+1, "NoHiddenFresh", "messages-unreadable", "cannot read offsets [%d, %d): %v", f.Start, f.End, err)
 			continue
 		}
 		if len(recs) != int(f.End-f.Start) {
-			c.report(p, i+1, "NoHiddenFresh", "found %d messages between start offset %d and end offset %d", len(recs), f.Start, f.End)
+			c.report(p, i+1, "NoHiddenFresh", "message-count-differs", "found %d messages between start offset %d and end offset %d", len(recs), f.Start, f.End)
 		}
 		for j, rec := range recs {
 			where := op.Position{Incarnation: f.Incarnation, Generation: f.Generation, Offset: f.Start + op.Offset(j)}
 			c.checkPayload(p, i+1, where, rec.Payload)
 			if c.resets == nil && j < len(first) && first[j] != rec {
-				c.report(p, i+1, "OffsetUnique", "position %s holds %.20s with timestamp %d, but replica %d has %.20s with timestamp %d there",
-					where, rec.Payload, rec.Timestamp, firstID, first[j].Payload, first[j].Timestamp)
+				c.report(p, i+1, "OffsetUnique", "replicas-hold-different-messages",
+					"position %s holds %.20s with timestamp %d, but replica %d has %.20s with timestamp %d there",
+					where, actual(rec.Payload), rec.Timestamp, firstID, expected(first[j].Payload), first[j].Timestamp)
 			}
 		}
 		if first == nil {
@@ -246,7 +260,8 @@ func (c *Checker) Rest(at int64, part op.Partition, ms []Subject) {
 			}
 		}
 		if want := p.clients.end(f.Generation); f.End < want {
-			c.report(p, i+1, "AckDurable", "the log ends at offset %d, but messages up to offset %d of generation %d were acknowledged or read", f.End, want-1, f.Generation)
+			c.report(p, i+1, "AckDurable", "seen-message-missing",
+				"the log ends at offset %d, but messages up to offset %d of generation %d were acknowledged or read", f.End, want-1, f.Generation)
 		}
 	}
 }

@@ -79,7 +79,8 @@ func (c *Checker) checkBounds(p *reference, client int, b bounds) {
 		before = fresh
 	}
 	if at.Generation < before.gen {
-		c.report(p, 0, "GenerationMonotone", "%s reported generation %d after an earlier reply had reported generation %d", b.what, at.Generation, before.gen)
+		c.report(p, 0, "GenerationMonotone", "reply-lowers-generation",
+			"%s reported generation %d after an earlier reply had reported generation %d", b.what, actual(at.Generation), expected(before.gen))
 		return
 	}
 	if at.Generation > before.gen {
@@ -89,10 +90,12 @@ func (c *Checker) checkBounds(p *reference, client int, b bounds) {
 		a.now = fresh
 	}
 	if b.start >= 0 && b.start < before.start {
-		c.report(p, 0, "StartMonotone", "%s reported start offset %d in generation %d after an earlier reply had reported %d", b.what, b.start, at.Generation, before.start)
+		c.report(p, 0, "StartMonotone", "reply-lowers-start",
+			"%s reported start offset %d in generation %d after an earlier reply had reported %d", b.what, actual(b.start), at.Generation, expected(before.start))
 	}
 	if b.end >= 0 && b.end < before.end {
-		c.report(p, 0, "LatestMonotone", "%s reported end offset %d in generation %d after an earlier reply had reported %d", b.what, b.end, at.Generation, before.end)
+		c.report(p, 0, "LatestMonotone", "reply-lowers-end",
+			"%s reported end offset %d in generation %d after an earlier reply had reported %d", b.what, actual(b.end), at.Generation, expected(before.end))
 	}
 	if at.Generation == a.now.gen {
 		a.now.start, a.now.end = max(a.now.start, b.start), max(a.now.end, b.atLeast)

@@ -61,7 +61,7 @@ func (c *Checker) checkPayload(p *reference, replica int, at op.Position, payloa
 		if replica == 0 && !c.quiet {
 			p.clients.also[at] = append(p.clients.also[at], payload)
 		}
-		c.report(p, replica, "OffsetUnique", "position %s holds %.20s, but held %.20s earlier", at, payload, old)
+		c.report(p, replica, "OffsetUnique", "position-reused", "position %s holds %.20s, but held %.20s earlier", at, actual(payload), expected(old))
 		return
 	}
 	k.payloads[at.Offset] = payload
@@ -70,11 +70,11 @@ func (c *Checker) checkPayload(p *reference, replica int, at op.Position, payloa
 	case !again:
 		p.clients.where[payload] = at
 	case first.Generation < at.Generation:
-		c.report(p, replica, "NoResurrectedMessage", "message %.20s, purged from %s, is visible again at %s", payload, first, at)
+		c.report(p, replica, "NoResurrectedMessage", "purged-message-visible", "message %.20s, purged from %s, is visible again at %s", payload, first, at)
 	case first.Generation > at.Generation && c.resets != nil:
-		c.report(p, replica, "NoResurrectedMessage", "message %.20s, purged from %s, is visible again at %s", payload, at, first)
+		c.report(p, replica, "NoResurrectedMessage", "purged-message-visible", "message %.20s, purged from %s, is visible again at %s", payload, at, first)
 	default:
-		c.report(p, replica, "SessionOnce", "message %.20s was seen twice, at %s and at %s", payload, first, at)
+		c.report(p, replica, "SessionOnce", "message-duplicated", "message %.20s was seen twice, at %s and at %s", payload, expected(first), actual(at))
 	}
 }
 
@@ -92,7 +92,8 @@ func (c *Checker) Invoked(client int, r *op.Request) {
 // and sessions. The last argument is the commit index at the time the request was sent. A read is
 // stale if the replica's applied index is below it.
 func (c *Checker) Answered(at int64, id int, r *op.Request, reply *op.Reply, applied, asked op.Number) {
-	c.now = at
+	c.now, c.during = at, occasion{action: "Answer", request: r}
+	defer c.leave()
 	c.checkProgress(c.parts[r.Partition], id, r, reply, applied, asked)
 	c.noteSession(c.parts[r.Partition], id, r, reply, applied, asked)
 	if r.Mutates() || reply.Code.Retriable() || reply.Code == op.StorageError || applied >= asked {
@@ -103,15 +104,23 @@ func (c *Checker) Answered(at int64, id int, r *op.Request, reply *op.Reply, app
 	if reply.Code == op.OK && (r.Kind == op.Poll && reply.Count == 0 || r.Kind != op.Poll && !reply.Found) {
 		name = "NoPhantomEmpty"
 	}
-	c.report(p, id, name, "served %s from the state at op %d, but op %d was committed before the request was sent", r.Kind, applied, asked)
+	// The leader's last ReadIndex round tells whether the confirmation or the wait after it is missing.
+	why := ""
+	if round := c.promised[p.id][id].round; round.committed < asked && len(p.replicas) > 2 {
+		why = "; it has sent no new ReadIndex round since that commit, so none confirmed its leadership for this read"
+	}
+	c.report(p, id, name, "stale-read",
+		"served %s from the state at op %d, but op %d was committed before the request was sent%s", r.Kind, actual(applied), expected(asked), why)
 }
 
 // Returned checks a reply that a client received.
 func (c *Checker) Returned(at int64, client int, r *op.Request, reply *op.Reply) {
 	p := c.parts[r.Partition]
-	c.now = at
+	c.now, c.during = at, occasion{request: r}
+	defer c.leave()
 	if r.Kind == op.Purge && r.Expected == nil && r.Intent != 0 && reply.Code == op.Mismatch {
-		c.report(p, 0, "PurgeEventuallyApplied", "the unconditional purge of intent %d was refused with a mismatch at %v", r.Intent, reply.Position)
+		c.report(p, 0, "PurgeEventuallyApplied", "unconditional-purge-refused",
+			"the unconditional purge of intent %d was refused with a mismatch at %v", r.Intent, reply.Position)
 	}
 	in := r.Incarnation
 	if reply.Code == op.StaleIncarnation {

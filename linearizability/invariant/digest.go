@@ -33,11 +33,14 @@ func (c *Checker) sameDigest(p *reference, id int, m Subject, v *replica.View) {
 	case want == nil:
 		p.digests[f.Applied] = new(got)
 	case !sameMembers(&got.members, &want.members):
-		c.report(p, id, "HistoryAgreement", "after op %d the members are %+v, but replica %d had %+v", f.Applied, got.members, want.replica, want.members)
+		c.report(p, id, "HistoryAgreement", "members-differ",
+			"after op %d the members are %+v, but replica %d had %+v", f.Applied, actual(got.members), want.replica, expected(want.members))
 	case got.settled != want.settled:
-		c.report(p, id, "RetryIdempotent", "after op %d the last settled purge is %d, but replica %d had %d", f.Applied, got.settled, want.replica, want.settled)
+		c.report(p, id, "RetryIdempotent", "settled-purge-differs",
+			"after op %d the last settled purge is %d, but replica %d had %d", f.Applied, actual(got.settled), want.replica, expected(want.settled))
 	case got.timestamp != want.timestamp:
-		c.report(p, id, "HistoryAgreement", "after op %d the last timestamp is %d, but replica %d had %d", f.Applied, got.timestamp, want.replica, want.timestamp)
+		c.report(p, id, "HistoryAgreement", "timestamp-differs",
+			"after op %d the last timestamp is %d, but replica %d had %d", f.Applied, actual(got.timestamp), want.replica, expected(want.timestamp))
 	}
 }
 

@@ -58,7 +58,7 @@ func (c *Checker) incarnationStarted(p *reference, e *observe.Event) {
 	}
 	at, err := op.ParsePosition(e.Key)
 	if err != nil {
-		c.report(p, e.Replica, "IncarnationIsolation", "agreed position %q: %v", e.Key, err)
+		c.report(p, e.Replica, "IncarnationIsolation", "agreed-position-malformed", "agreed position %q: %v", e.Key, err)
 		return
 	}
 	if p.agreed == nil {
@@ -90,7 +90,8 @@ func (c *Checker) checkAgreed(p, old *reference, e *observe.Event) {
 		return
 	}
 	if at, most := *p.agreed, p.ops[n].after; at.Generation > most.gen || at.Generation == most.gen && at.Offset > most.end {
-		c.report(p, e.Replica, "IncarnationIsolation", "incarnation %d treats the log up to %s as committed, but no follower had acknowledged an op after op %d, which left %v",
+		c.report(p, e.Replica, "IncarnationIsolation", "agreed-position-uncommitted",
+			"incarnation %d treats the log up to %s as committed, but no follower had acknowledged an op after op %d, which left %v",
 			p.incarnation, at, n, most)
 	}
 }
@@ -108,9 +109,11 @@ func (c *Checker) checkSurvivors(p, old *reference, e *observe.Event) {
 		persisted := !c.mayLose(was)
 		switch {
 		case !kept && persisted:
-			c.report(p, e.Replica, "AckDurable", "op %d, %v, was committed in the previous incarnation but is missing from incarnation %d, which begins after op %d", n, was.asked, p.incarnation, e.Op)
+			c.report(p, e.Replica, "AckDurable", "incarnation-loses-durable-op",
+				"op %d, %v, was committed in the previous incarnation but is missing from incarnation %d, which begins after op %d", n, was.asked, p.incarnation, e.Op)
 		case !kept && later > 0:
-			c.report(p, e.Replica, "AckDurable", "op %d, %v, was committed in the previous incarnation but is missing from incarnation %d, although the later op %d survived or had to survive", n, was.asked, p.incarnation, later)
+			c.report(p, e.Replica, "AckDurable", "incarnation-skips-op",
+				"op %d, %v, was committed in the previous incarnation but is missing from incarnation %d, although the later op %d survived or had to survive", n, was.asked, p.incarnation, later)
 		}
 		if later == 0 && (kept || persisted) {
 			later = n

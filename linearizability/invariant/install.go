@@ -4,11 +4,9 @@ import (
 	"slices"
 
 	"purgelab/impl/observe"
+	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
-
-// Installs lists the additional properties that a run with state transfers checks.
-var Installs = []string{"NoRewindInstall", "OfferFreshness"}
 
 // installed checks an installed snapshot. It must be ahead of the replica's previous state, and
 // equal to the state of other replicas at the same log index.
@@ -16,19 +14,38 @@ func (c *Checker) installed(p *reference, r *replicaState, e *observe.Event) {
 	got := state{e.Generation, e.Start, e.End}
 	f := p.opRecord(e.Op)
 	if f.term == 0 {
-		c.report(p, e.Replica, "OfferFreshness", "installed a snapshot at op %d, which is not committed", e.Op)
+		c.report(p, e.Replica, "OfferFreshness", "snapshot-uncommitted", "installed a snapshot at op %d, which is not committed", e.Op)
 	} else if f.term != e.Term {
-		c.report(p, e.Replica, "OfferFreshness", "installed a snapshot at op %d of term %d, but that op was committed in term %d", e.Op, e.Term, f.term)
+		c.report(p, e.Replica, "OfferFreshness", "snapshot-term-differs",
+			"installed a snapshot at op %d of term %d, but that op was committed in term %d", e.Op, actual(e.Term), expected(f.term))
 	}
 	if e.Op <= r.last {
-		c.report(p, e.Replica, "OfferFreshness", "installed a snapshot at op %d after applying op %d", e.Op, r.last)
+		c.report(p, e.Replica, "OfferFreshness", "snapshot-not-newer", "installed a snapshot at op %d after applying op %d", e.Op, r.last)
 	}
 	if before := p.ops[r.last].after; p.ops[r.last].did.kind != "" && (got.gen < before.gen || got.gen == before.gen && (got.end < before.end || got.start < before.start)) {
-		c.report(p, e.Replica, "NoRewindInstall", "a snapshot moved the log back to %v at op %d, from %v at op %d", got, e.Op, before, r.last)
+		c.report(p, e.Replica, "NoRewindInstall", "snapshot-rewinds-log",
+			"a snapshot moved the log back to %v at op %d, from %v at op %d", actual(got), e.Op, expected(before), r.last)
 	}
 	c.adoptState(p, r, e)
 	r.dataDir = e.Key
 }
+
+// checkLeftovers checks that an installed snapshot has no segment files but its own. Opening it may cope with
+// those of an earlier download, but a later state can make them part of the log.
+func (c *Checker) checkLeftovers(p *reference, e *observe.Event) {
+	m, ok := c.promised[p.id][e.Replica].subject.(reporter)
+	if !ok {
+		return
+	}
+	if found := m.Report().Engine.Segments; found.Removed > 0 || found.Files > 0 && found.Lowest < e.Start {
+		c.report(p, e.Replica, "HistoryAgreement", "snapshot-has-leftovers",
+			"installed the snapshot at op %d with segment files that an earlier download had left in %s: it starts at offset %d, the first file at %d, and opening it removed %d files",
+			e.Op, e.Key, expected(e.Start), actual(found.Lowest), found.Removed)
+	}
+}
+
+// reporter is a replica that tells what it found on its disk when it was opened.
+type reporter interface{ Report() replica.Report }
 
 // copied checks the state with which a replica starts a new incarnation after data loss. The
 // replica copied that state from a surviving replica. It must equal the state that applying the log

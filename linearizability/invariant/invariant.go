@@ -6,6 +6,8 @@
 // Compared with the linearizability check, it reports a violation earlier, names the violated
 // property, and sees state that no client reads.
 //
+//	violation.go    a violation and its fields; properties.go lists what a design is checked for
+//	cause.go        the documented causes that make a violation expected
 //	log.go          committed ops and their effects agree on all replicas
 //	boot.go         generations and bookmarks after a restart
 //	recovery.go     votes, acknowledgements, offsets and sessions after a restart or install
@@ -38,42 +40,15 @@ import (
 	"purgelab/model/op"
 )
 
-// Violation is one violation of a property.
-type Violation struct {
-	Property  string       `json:"property"`
-	At        int64        `json:"at"` // simulated milliseconds
-	Replica   int          `json:"replica,omitempty"`
-	Partition op.Partition `json:"partition"`
-	Text      string       `json:"text"`
-	// Cluster is set if neither one replica nor a reply to a client shows the violation.
-	Cluster bool `json:"cluster,omitempty"`
-}
-
-// wholeCluster takes the place of the replica in a report that sets Violation.Cluster.
-const wholeCluster = -1
-
-func (v Violation) String() string {
-	who := "a client"
-	if v.Cluster {
-		who = "the cluster"
-	} else if v.Replica != 0 {
-		who = fmt.Sprintf("replica %d", v.Replica)
-	}
-	return fmt.Sprintf("%s: %s, partition %d, at %d ms: %s", v.Property, who, v.Partition, v.At, v.Text)
-}
-
-// maxViolations limits the violations that are kept per property.
-const maxViolations = 4
-
 // Checker checks the invariants of one run.
 type Checker struct {
 	parts []*reference
 	// resets is nil unless the design is reset-record.
-	resets  []*resetPart
-	inPlace bool                     // see Variants
-	planned map[uint64][]meta.Result // the metadata plane's first reply, by token
-	intents map[intent]uint64        // the token that received each intent
-	last    map[op.Partition]intent  // highest acknowledged intent of the latest incarnation
+	resets   []*resetPart
+	variants replica.Variants
+	planned  map[uint64][]meta.Result // the metadata plane's first reply, by token
+	intents  map[intent]uint64        // the token that received each intent
+	last     map[op.Partition]intent  // highest acknowledged intent of the latest incarnation
 	// promises records whether messages, and bookmarks, must survive a power loss on all
 	// machines.
 	promises [2]bool
@@ -85,6 +60,9 @@ type Checker struct {
 	sound      bool
 	audit      *Audit // nil if the run has none
 	list       []Violation
+	causes     []occurrence
+	lastFault  func(replica int) string // nil if it is not known
+	during     occasion
 	now        int64
 	quiet      bool // the workload has ended
 }
@@ -201,16 +179,17 @@ type bookmarkChange struct {
 // replicaState is what the checker knows of one replica: its progress, and what it has
 // acknowledged.
 type replicaState struct {
-	up       bool
-	member   uint64        // its latest raft member ID
-	last     op.Number     // last op that took effect since the boot
-	applied  op.Number     // highest op that took effect in any boot
-	gen      op.Generation // highest generation whose purge it completed
-	switched op.Generation // highest generation it switched to
-	acked    op.Number     // last op that it acknowledged
-	voted    uint64        // term of its last vote
-	copied   bool          // it copied a state and has not booted since
-	dataDir  string        // directory of its files at the last boot or install
+	up         bool
+	member     uint64        // its latest raft member ID
+	last       op.Number     // last op that took effect since the boot
+	applied    op.Number     // highest op that took effect in any boot
+	gen        op.Generation // highest generation whose purge it completed
+	switched   op.Generation // highest generation it switched to
+	acked      op.Number     // last op that it acknowledged
+	voted      uint64        // term of its last vote
+	syncFailed bool          // an fsync of a purge has failed; see syncRetried
+	copied     bool          // it copied a state and has not booted since
+	dataDir    string        // directory of its files at the last boot or install
 }
 
 // New returns an invariant checker for a cluster of the given size.
@@ -237,24 +216,7 @@ func newReference(id op.Partition, replicas, clients int) *reference {
 }
 
 // Variants tells the checker which variants of the design the replicas run.
-func (c *Checker) Variants(v replica.Variants) { c.inPlace = v.InPlace }
-
-// Violations returns the violations in the order in which they were found.
-func (c *Checker) Violations() []Violation { return c.list }
-
-func (c *Checker) report(p *reference, replica int, property, format string, args ...any) {
-	seen := 0
-	for i := range c.list {
-		if c.list[i].Property == property {
-			seen++
-		}
-	}
-	if seen < maxViolations {
-		c.list = append(c.list, Violation{
-			Property: property, At: c.now, Replica: max(replica, 0), Cluster: replica == wholeCluster, Partition: p.id, Text: fmt.Sprintf(format, args...),
-		})
-	}
-}
+func (c *Checker) Variants(v replica.Variants) { c.variants = v }
 
 func (p *reference) opRecord(n op.Number) *opRecord {
 	if int(n) >= cap(p.ops) {
@@ -274,29 +236,4 @@ func (p *reference) boundary(g op.Generation) op.Number {
 		}
 	}
 	return 0
-}
-
-// For returns the properties that are checked for a purge design. The design replica.Advance purges
-// by moving the start offset only, so the properties about generations and purge boundaries do not
-// apply to it.
-func For(d replica.Design) []string {
-	switch d {
-	case replica.Ordered:
-		return Names
-	case replica.ResetRecord:
-		return append(slices.Clone(Names), "HeldCommits")
-	}
-	return slices.DeleteFunc(slices.Clone(Names), func(name string) bool {
-		return slices.Contains([]string{"BoundaryAgreement", "BoundaryScope", "GenerationMonotone", "CompletionLast", "NoErrorNoAdvance", "OnePurgeOutstanding", "SiblingsIndependent"}, name)
-	})
-}
-
-// Names lists the properties that are checked on the replicas of a simulated run. For
-// NoStuckReplica, a liveness property, the main check is in package run.
-var Names = []string{
-	"CommittedPrefixSafe", "AckDurable", "BoundaryAgreement", "BoundaryScope", "HistoryAgreement",
-	"NoFreshLoss", "NoHiddenFresh", "NoResurrectedMessage", "NoResurrectedBookmark", "RetryIdempotent",
-	"GenerationMonotone", "CompletionLast", "NoErrorNoAdvance", "CommittedOnlyDurable", "BookmarkBound",
-	"NextContract", "NoLateProgress", "OffsetUnique", "SessionOnce", "StartMonotone", "LatestMonotone", "NoPhantomEmpty",
-	"PurgeEventuallyApplied", "OnePurgeOutstanding", "SiblingsIndependent", "IncarnationIsolation", "NoStuckReplica",
 }

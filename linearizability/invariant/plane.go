@@ -22,7 +22,8 @@ func (c *Checker) Planned(at int64, token uint64, reply *meta.Reply, s *meta.Sta
 	if !again {
 		c.planned[token] = slices.Clone(reply.Results)
 	} else if !slices.Equal(first, reply.Results) {
-		c.report(c.parts[reply.Results[0].Partition], wholeCluster, "RetryIdempotent", "the metadata plane answered a command with %v and its retry with %v", first, reply.Results)
+		c.report(c.parts[reply.Results[0].Partition], wholeCluster, "RetryIdempotent", "plane-retry-differs",
+			"the metadata plane answered a command with %v and its retry with %v", expected(first), actual(reply.Results))
 	}
 	if len(reply.Results) == 1 {
 		return
@@ -31,7 +32,8 @@ func (c *Checker) Planned(at int64, token uint64, reply *meta.Reply, s *meta.Sta
 		// A partition in its first incarnation has never been deleted.
 		refused := r.Code == op.UnknownPartition || r.Code == op.StaleIncarnation
 		if p := s.Partition(r.Partition); refused && p != nil && !p.Deleted && p.Incarnation == 1 {
-			c.report(c.parts[r.Partition], wholeCluster, "SiblingsIndependent", "a topic purge was refused for this partition, although it exists: %v", reply.Results)
+			c.report(c.parts[r.Partition], wholeCluster, "SiblingsIndependent", "topic-purge-refused",
+				"a topic purge was refused for this partition, although it exists: %v", reply.Results)
 		}
 	}
 }
@@ -62,7 +64,8 @@ func (c *Checker) recordIntent(token uint64, r meta.Result) {
 	}
 	in := intent{r.Partition, r.Incarnation, r.Generation}
 	if by, again := c.intents[in]; again && by != token {
-		c.report(c.parts[r.Partition], wholeCluster, "AckDurable", "the metadata plane assigned purge intent %d of incarnation %d to two commands, so it lost the first", r.Generation, r.Incarnation)
+		c.report(c.parts[r.Partition], wholeCluster, "AckDurable", "plane-reuses-intent",
+			"the metadata plane assigned purge intent %d of incarnation %d to two commands, so it lost the first", r.Generation, r.Incarnation)
 	}
 	c.intents[in] = token
 }
@@ -74,7 +77,8 @@ func (c *Checker) Promised(at int64, s *meta.State) {
 	s.Each(func(p *meta.Partition) {
 		last := c.last[p.ID]
 		if p.Incarnation < last.incarnation || p.Incarnation == last.incarnation && !p.Deleted && p.Highest() < last.generation {
-			c.report(c.parts[p.ID], wholeCluster, "AckDurable", "the metadata plane acknowledged incarnation %d and purge intent %d, but now has incarnation %d and intent %d", last.incarnation, last.generation, p.Incarnation, p.Highest())
+			c.report(c.parts[p.ID], wholeCluster, "AckDurable", "plane-loses-intent",
+				"the metadata plane acknowledged incarnation %d and purge intent %d, but now has incarnation %d and intent %d", last.incarnation, expected(last.generation), p.Incarnation, actual(p.Highest()))
 		}
 	})
 }

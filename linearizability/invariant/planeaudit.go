@@ -62,8 +62,27 @@ type planeCall struct {
 	answered op.Number
 }
 
-func (a *Audit) reportPlane(id int, property, format string, args ...any) {
-	a.c.report(a.c.parts[0], id, property, "the metadata plane "+format, args...)
+func (a *Audit) reportPlane(id int, property, check, format string, args ...any) {
+	a.c.during = occasion{plane: true}
+	defer a.c.leave()
+	a.c.report(a.c.parts[0], id, property, check, "the metadata plane "+format, args...)
+}
+
+// PlaneAudit returns the part of an Audit that checks the metadata plane. It suits every design.
+func (c *Checker) PlaneAudit() *Audit { return &Audit{c: c} }
+
+// planeCommand prints a command of the metadata plane with the incarnations that its client named.
+type planeCommand struct{ *meta.Request }
+
+func (r planeCommand) String() string {
+	text := fmt.Sprintf("%v command", r.Kind)
+	if r.Incarnation != 0 {
+		text += fmt.Sprintf(" for incarnation %d of partition %d", r.Incarnation, r.Partition)
+	}
+	if len(r.Believed) > 0 {
+		text += fmt.Sprintf(" with Believed %+v", r.Believed[:min(len(r.Believed), briefResults)])
+	}
+	return text
 }
 
 // PlaneCreated implements sim.Auditor. It starts the model against which the metadata plane is
@@ -104,19 +123,22 @@ func (a *Audit) PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, re
 		s.log[n], s.last = loggedCommand{key, want, s.model.changed == n}, n
 		a.checkSeal(id, r, d != nil)
 		if !wellFormedCommand(r) || r.Session != 0 && (d == nil || !d.executedAs(n)) {
-			a.reportPlane(id, "RetryIdempotent", "has a %v command as op %d that was malformed or refused", r.Kind, n)
+			a.reportPlane(id, "RetryIdempotent", "plane-executes-refused-command", "has a %v command as op %d that was malformed or refused", r.Kind, n)
 		}
 	}
 	want := s.log[n]
 	s.changed[id] = s.changed[id] || want.changed
 	switch {
 	case want.id != key:
-		a.reportPlane(id, "CommittedPrefixSafe", "has different commands as op %d: %v here and %v before", n, r.Kind, want.id.kind)
+		a.reportPlane(id, "CommittedPrefixSafe", "plane-op-differs",
+			"has different commands as op %d: %v here and %v before", n, actual(r.Kind), expected(want.id.kind))
 	case !sameCommandReply(&reply, &want.reply):
-		a.reportPlane(id, "HistoryAgreement", "replied %+v to op %d, a %v command, but its rules give %+v", brief(reply), n, r.Kind, brief(want.reply))
+		got, right := replyDifference(&reply, &want.reply)
+		a.reportPlane(id, "HistoryAgreement", "plane-reply-differs",
+			"answered op %d, a %v, with %s, but its rules give %s", n, planeCommand{r}, actual(got), expected(right))
 	case n == s.last:
 		if diff := s.model.difference(state); diff != "" {
-			a.reportPlane(id, "HistoryAgreement", "differs from its rules after op %d, a %v command: %s", n, r.Kind, diff)
+			a.reportPlane(id, "HistoryAgreement", "plane-state-differs", "differs from its rules after op %d, a %v: %s", n, planeCommand{r}, diff)
 		}
 	}
 }
@@ -127,7 +149,7 @@ func (a *Audit) PlaneExecuted(at int64, id int, n op.Number, r *meta.Request, re
 func (a *Audit) checkSeal(id int, r *meta.Request, asked bool) {
 	s := &a.plane
 	if r.Kind == meta.SealPartition && !asked && !s.ailing[idOf(r)] {
-		a.reportPlane(id, "IncarnationIsolation", "sealed incarnation %d of a partition that could continue", r.Incarnation)
+		a.reportPlane(id, "IncarnationIsolation", "plane-seals-without-cause", "sealed incarnation %d of a partition that could continue", r.Incarnation)
 	}
 	p := s.model.partition(r.Partition)
 	if p != nil && (s.model.lacksQuorum(p) || slices.ContainsFunc(p.Standings, func(x meta.Standing) bool { return x.Baseless })) {
@@ -135,9 +157,23 @@ func (a *Audit) checkSeal(id int, r *meta.Request, asked bool) {
 	}
 }
 
+// replyDifference describes two replies of the metadata plane by the first partition in which they differ,
+// or else as a whole.
+func replyDifference(a, b *meta.Reply) (ofA, ofB string) {
+	for i := range min(len(a.Results), len(b.Results)) {
+		if a.Results[i] != b.Results[i] {
+			return fmt.Sprintf("%+v", a.Results[i]), fmt.Sprintf("%+v", b.Results[i])
+		}
+	}
+	return fmt.Sprintf("%+v", brief(*a)), fmt.Sprintf("%+v", brief(*b))
+}
+
+// briefResults limits the partitions that a message lists.
+const briefResults = 4
+
 // brief shortens a metadata reply about a topic with many partitions.
 func brief(r meta.Reply) meta.Reply {
-	r.Results = r.Results[:min(len(r.Results), 4)]
+	r.Results = r.Results[:min(len(r.Results), briefResults)]
 	return r
 }
 
@@ -152,28 +188,30 @@ func (a *Audit) PlaneOutput(at int64, id int, answers []meta.Answer, changed boo
 	s := &a.plane
 	a.c.now = at
 	if s.changed[id] && !changed {
-		a.reportPlane(id, "PurgeEventuallyApplied", "changed a topic without telling its machine")
+		a.reportPlane(id, "PurgeEventuallyApplied", "plane-hides-change", "changed a topic without telling its machine")
 	}
 	for i := range answers {
 		x := &answers[i]
 		call, ok := s.calls[x.Token]
 		if !ok {
-			a.reportPlane(id, "RetryIdempotent", "answered a command that nobody sent")
+			a.reportPlane(id, "RetryIdempotent", "plane-unrequested-reply", "answered a command that nobody sent")
 			continue
 		}
 		key, logged := idOf(call.req), s.log[x.Op]
 		switch code := x.Reply.Code; {
 		case code.Retriable():
 			if !s.commands[key].refused() {
-				a.reportPlane(id, "RetryIdempotent", "refused a %v command after it took effect", key.kind)
+				a.reportPlane(id, "RetryIdempotent", "plane-refuses-after-effect", "refused a %v command after it took effect", key.kind)
 			}
 		case code == op.BadRequest && !wellFormedCommand(call.req):
 		case key.kind == meta.Barrier:
 			if code != op.OK || x.Op < call.answered {
-				a.reportPlane(id, "NoHiddenFresh", "answered a barrier with %v at op %d after it had answered op %d", code, x.Op, call.answered)
+				a.reportPlane(id, "NoHiddenFresh", "plane-stale-barrier",
+					"answered a barrier with %v at op %d after it had answered op %d", code, actual(x.Op), expected(call.answered))
 			}
 		case logged.id != key || !sameCommandReply(&logged.reply, &x.Reply):
-			a.reportPlane(id, "RetryIdempotent", "answered a %v command with %+v as op %d, which is a %v command with the reply %+v", key.kind, brief(x.Reply), x.Op, logged.id.kind, brief(logged.reply))
+			a.reportPlane(id, "RetryIdempotent", "plane-answer-differs",
+				"answered a %v command with %+v as op %d, which is a %v command with the reply %+v", key.kind, actual(brief(x.Reply)), x.Op, logged.id.kind, expected(brief(logged.reply)))
 		}
 		s.answered = max(s.answered, x.Op)
 	}
@@ -184,7 +222,7 @@ func (a *Audit) PlaneOutput(at int64, id int, answers []meta.Answer, changed boo
 func (a *Audit) Rest(at int64, state *meta.State) {
 	a.c.now = at
 	if diff := a.plane.model.difference(state); diff != "" {
-		a.reportPlane(wholeCluster, "AckDurable", "differs from its committed commands: %s", diff)
+		a.reportPlane(wholeCluster, "AckDurable", "plane-loses-command", "differs from its committed commands: %s", diff)
 	}
 }
 

@@ -1,6 +1,9 @@
 package invariant
 
 import (
+	"cmp"
+	"errors"
+
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
 	"purgelab/model/op"
@@ -9,17 +12,15 @@ import (
 // Probed checks the result r of a trial recovery: the simulator copied a running replica's disk,
 // applied a failure such as a power loss to the copy, and booted a replica from it.
 func (c *Checker) Probed(at int64, id int, part op.Partition, r *sim.Recovery) {
-	p, found := c.parts[part], len(c.list)
-	c.now = at
+	p := c.parts[part]
+	c.now, c.during = at, occasion{trial: r.Failure}
+	defer c.leave()
 	err := r.Err
 	if err == nil {
 		err = c.probedMember(p, id, r)
 	}
-	for i := found; i < len(c.list); i++ {
-		c.list[i].Text = "after " + r.Failure + " at this point: " + c.list[i].Text
-	}
 	if err != nil {
-		c.report(p, id, "AckDurable", "would not recover from %s at this point: %v", r.Failure, err)
+		c.report(p, id, "AckDurable", "recovery-fails", "would not recover: %v", err)
 	}
 }
 
@@ -33,7 +34,7 @@ func (c *Checker) probedMember(p *reference, id int, r *sim.Recovery) error {
 		return nil
 	}
 	if v.Member != r.Live.Member {
-		c.logKept(p, id, &r.Live, &v)
+		c.logKept(p, id, r, &v)
 		return nil
 	}
 	c.memberKept(p, id, x, &v)
@@ -45,7 +46,8 @@ func (c *Checker) probedMember(p *reference, id int, r *sim.Recovery) error {
 	}
 	// A replica may acknowledge its whole log as soon as it has started.
 	if was := r.Restarted; was != nil && was.Member == v.Member && v.Last < was.Last {
-		c.report(p, id, "AckDurable", "the log ends at op %d, but the restart had recovered op %d", v.Last, was.Last)
+		c.report(p, id, "AckDurable", "recovery-loses-recovered-op",
+			"the log ends at op %d, but the restart had recovered op %d", actual(v.Last), expected(was.Last))
 	}
 	f := &v.Facts
 	if f.Start == f.End {
@@ -58,12 +60,17 @@ func (c *Checker) probedMember(p *reference, id int, r *sim.Recovery) error {
 // logKept checks the disk of a voter that, after a power loss, cannot resume its old Raft identity and
 // must rejoin as a new member. The log on that disk must remain readable, because the partition may have
 // to be rebuilt from it. It must hold every acknowledged entry whose durability policy requires an fsync.
-func (c *Checker) logKept(p *reference, id int, live, v *replica.View) {
+func (c *Checker) logKept(p *reference, id int, trial *sim.Recovery, v *replica.View) {
+	live := &trial.Live
 	if live.Joining {
 		return
 	}
 	if v.Kept == 0 {
-		c.report(p, id, "AckDurable", "the disk is undamaged, but holds no log that a new incarnation could use")
+		why := errors.New("the recovery gave no reason")
+		if m, ok := trial.Member.(reporter); ok {
+			why = cmp.Or(m.Report().Unusable, m.Report().Suspect, why)
+		}
+		c.report(p, id, "AckDurable", "recovery-keeps-no-log", "the disk is undamaged, but holds no log that a new incarnation could use: %v", why)
 		return
 	}
 	r := &c.promised[p.id][id]
@@ -72,7 +79,8 @@ func (c *Checker) logKept(p *reference, id int, live, v *replica.View) {
 	}
 	for n := v.Kept + 1; n <= min(r.acked, p.committed); n++ {
 		if f := p.opRecord(n); f.term == r.ackTerm && !c.mayLose(f) {
-			c.report(p, id, "AckDurable", "the log on disk ends at op %d, but op %d, %v, was acknowledged, and its policy requires fsync", v.Kept, n, f.asked)
+			c.report(p, id, "AckDurable", "kept-log-loses-op",
+				"the log on disk ends at op %d, but op %d, %v, was acknowledged, and its policy requires fsync", actual(v.Kept), expected(n), f.asked)
 		}
 	}
 }

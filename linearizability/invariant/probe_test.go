@@ -21,7 +21,7 @@ func TestProbedRecoveries(t *testing.T) {
 		want   string // empty: no violation
 	}{
 		{"nothing lost", func(*sim.Recovery, *remembering) {}, ""},
-		{"startup fails", func(r *sim.Recovery, _ *remembering) { r.Err = errors.New("torn") }, "would not recover from a power loss at this point: torn"},
+		{"startup fails", func(r *sim.Recovery, _ *remembering) { r.Err = errors.New("torn") }, "after a power loss at this point: would not recover: torn"},
 		{"vote", func(_ *sim.Recovery, m *remembering) { m.vote = 0 }, "after a power loss at this point: recovered without its vote"},
 		{"session", func(_ *sim.Recovery, m *remembering) { m.sessions = nil }, "without session 2"},
 		{"boundary", func(_ *sim.Recovery, m *remembering) { m.v.Facts.Boundary = 3 }, "the boundary of generation 1"},

@@ -43,6 +43,17 @@ func (a storeLog) add(who int, key string, x stored) {
 	a[who][k] = append(list, x)
 }
 
+// inherit gives replica who the stores that a snapshot of replica from at op n reflects.
+func (a storeLog) inherit(who, from int, n op.Number) {
+	for k, list := range a[from] { //purgelab:unordered each key is by itself
+		for _, x := range list {
+			if x.op <= n && !slices.Contains(a[who][k], x) {
+				a[who][k] = append(a[who][k], x)
+			}
+		}
+	}
+}
+
 // executedStore records an event in which a replica stores a consumer offset.
 func (c *Checker) executedStore(p *reference, e *observe.Event, gen op.Generation, filtered bool) {
 	who := 0
@@ -98,7 +109,11 @@ func (c *Checker) storeAnswered(p *reference, who, id int, r *op.Request, applie
 	if n == 1 {
 		last.late = true
 	}
-	c.report(p, id, "NoLateProgress", "the bookmark of %s was computed at %s but stored in generation %d, by op %d", r.Key, r.At, last.gen, last.op)
+	if r.Bare {
+		c.occurred(bareOffset, p.id, c.now)
+	}
+	c.report(p, id, "NoLateProgress", "late-bookmark",
+		"the bookmark of %s was computed at %s but stored in generation %d, by op %d", r.Key, r.At, last.gen, last.op)
 }
 
 // nextAnswered checks a poll that resumes from a consumer's stored offset. The poll may skip messages
@@ -119,7 +134,8 @@ func (c *Checker) nextAnswered(p *reference, who, id int, r *op.Request, reply *
 			return
 		}
 	}
-	c.report(p, id, "NextContract", "%s resumed at %s and skipped the messages from offset %d, which no bookmark stored in this generation covers", r.Key, at, start)
+	c.report(p, id, "NextContract", "poll-skips-uncovered",
+		"%s resumed at %s and skipped the messages from offset %d, which no bookmark stored in this generation covers", r.Key, at, start)
 }
 
 // startAt returns the log start offset of partition p on replica id, as of the given applied index. It
@@ -161,7 +177,8 @@ func (c *Checker) checkSkipped(p *reference, id int, key op.Key, m Subject, star
 		if there == "" || there == here || slices.Contains(p.clients.also[at], here) {
 			continue
 		}
-		c.report(p, id, "NextContract", "%s resumes at %s and skips %s, which holds %.20s; clients saw %.20s at that position", key, next, at, here, there)
+		c.report(p, id, "NextContract", "poll-skips-unseen",
+			"%s resumes at %s and skips %s, which holds %.20s; clients saw %.20s at that position", key, next, at, actual(here), expected(there))
 		return
 	}
 }

@@ -34,6 +34,14 @@ type promises struct {
 	voteTerm, vote uint64
 	ackTerm        uint64
 	acked          op.Number // highest op that it acknowledged in ackTerm
+	round          readRound
+}
+
+// readRound is the last ReadIndex round with which a leader asked its followers to confirm its leadership.
+type readRound struct {
+	term      uint64
+	context   string
+	committed op.Number // the partition's last committed op when the round began
 }
 
 // sessionUse is an acknowledged use of a client session: a write request, or the registration.
@@ -84,6 +92,9 @@ func (c *Checker) Sent(part op.Partition, m *replica.Message, shift op.Number) {
 		r.voteTerm, r.vote = term, x.GetTo()
 	default: // only a leader sends these, so it voted for itself
 		r.voteTerm, r.vote = term, r.member
+		if context := x.GetContext(); len(context) > 0 && (term != r.round.term || string(context) != r.round.context) {
+			r.round = readRound{term, string(context), c.parts[part].committed}
+		}
 	}
 }
 
@@ -110,7 +121,8 @@ func (c *Checker) stateKept(p *reference, id int, x inspectable, v *replica.View
 	f := &v.Facts
 	if n := f.Applied; v.Serving && !v.Purging && int(n) < len(p.ops) && p.ops[n].did.kind != "" {
 		if got := (state{f.Generation, f.Start, f.End}); got != p.ops[n].after {
-			c.report(p, id, difference(p.ops[n].after, got), "recovered %v at op %d, but that op had left %v", got, n, p.ops[n].after)
+			c.report(p, id, difference(p.ops[n].after, got), "recovered-state-differs",
+				"recovered %v at op %d, but that op had left %v", actual(got), n, expected(p.ops[n].after))
 		}
 	}
 	c.sessionsKept(p, id, x, f.Applied)
@@ -123,11 +135,13 @@ func (c *Checker) memberKept(p *reference, id int, x inspectable, v *replica.Vie
 		term, vote := x.Vote()
 		switch {
 		case term < r.term:
-			c.report(p, id, "AckDurable", "recovered in term %d after voting or acknowledging in term %d", term, r.term)
+			c.report(p, id, "AckDurable", "recovery-loses-term",
+				"recovered in term %d after voting or acknowledging in term %d", actual(term), expected(r.term))
 		case term == r.voteTerm && vote != r.vote:
-			c.report(p, id, "AckDurable", "recovered without its vote for member %d in term %d", r.vote, term)
+			c.report(p, id, "AckDurable", "recovery-loses-vote", "recovered without its vote for member %d in term %d", r.vote, term)
 		case v.Term == r.ackTerm && v.Last < r.acked: // only the leader of a later term may remove entries
-			c.report(p, id, "AckDurable", "recovered with a log that ends at op %d after acknowledging op %d in the same term, %d", v.Last, r.acked, v.Term)
+			c.report(p, id, "AckDurable", "recovery-loses-acknowledged-op",
+				"recovered with a log that ends at op %d after acknowledging op %d in the same term, %d", actual(v.Last), expected(r.acked), v.Term)
 		}
 	}
 }
@@ -172,11 +186,14 @@ func (c *Checker) sessionsKept(p *reference, id int, m inspectable, applied op.N
 		switch got, ok := t.last[s]; {
 		case !ok && t.mayEvict(want):
 		case !ok:
-			c.report(p, id, "SessionOnce", "recovered at op %d without session %d, which was not the least recently used of a full table", applied, s)
+			c.report(p, id, "SessionOnce", "recovery-loses-session",
+				"recovered at op %d without session %d, which was not the least recently used of a full table", applied, s)
 		case got.sequence < want.sequence:
-			c.report(p, id, "SessionOnce", "recovered at op %d with session %d at sequence %d, but sequence %d had been answered", applied, s, got.sequence, want.sequence)
+			c.report(p, id, "SessionOnce", "recovery-loses-sequence",
+				"recovered at op %d with session %d at sequence %d, but sequence %d had been answered", applied, s, actual(got.sequence), expected(want.sequence))
 		case got.sequence == want.sequence && got.position != want.position:
-			c.report(p, id, "SessionOnce", "recovered at op %d with the reply %v to sequence %d of session %d, but the client received %v", applied, got.position, got.sequence, s, want.position)
+			c.report(p, id, "SessionOnce", "recovered-reply-differs",
+				"recovered at op %d with the reply %v to sequence %d of session %d, but the client received %v", applied, actual(got.position), got.sequence, s, expected(want.position))
 		}
 	}
 }
@@ -208,7 +225,7 @@ func (c *Checker) noteSession(p *reference, id int, r *op.Request, reply *op.Rep
 			return // the table has room, so the history checker rejects this expiry
 		}
 		if _, present := t.last[r.Session]; present || !t.mayEvict(last) {
-			c.report(p, id, "SessionOnce", "refused session %d as expired, but it was not the least recently used", r.Session)
+			c.report(p, id, "SessionOnce", "session-evicted-early", "refused session %d as expired, but it was not the least recently used", r.Session)
 			return
 		}
 		c.evicted[session{p.id, r.Session}] = true

@@ -11,23 +11,15 @@ import (
 
 // This file checks the reset-record design. Each replica purges at a time of its own, so
 // there is no common state after an op. A replica is compared with its own past, and with
-// others only where they execute the same op or a client saw the result. The design is
-// known to violate these properties:
-//
-//	BoundaryAgreement     replicas choose different floors for one generation
-//	NoHiddenFresh         one replica applies an op in a generation, and another
-//	                      discards it or removes it in its reset
-//	NoResurrectedMessage  a message that a client saw in one generation appears in a
-//	                      later one
-//	OffsetUnique          a position holds two messages
-//	SessionOnce           a message has two positions in a generation
-//	AckDurable            a replica in the generation lacks an acknowledged message
+// others only where they execute the same op or a client saw the result. cause.go says
+// when the design is expected to fail those comparisons.
 
 // resetPart is the checker's state for one partition under the reset-record design, in which each
 // replica purges on its own.
 type resetPart struct {
 	floors   map[op.Generation]floorChoice // first floor seen in each generation
 	chosen   []floorChoice
+	reached  []progress
 	executed [][]execution // by op number: appends
 	replicas []resetReplica
 }
@@ -38,16 +30,26 @@ type floorChoice struct {
 	replica int
 	gen     op.Generation
 	floor   op.Number
+	// These are set only in resetPart.chosen: the replica's generation before, its term, and the time.
+	from op.Generation
+	term uint64
+	at   int64
+	// renumbered is set for the floor with which a replica begins when op numbers restart.
+	renumbered bool
 }
 
 // inheritedFloor checks where a replica's purge floor, the log index up to which the purge discards
 // entries, came from. If another replica chose the same floor for generation g, this replica may
 // have received it in a snapshot, and the result is that floor. Otherwise the result is 0.
 func (a *resetPart) inheritedFloor(id int, g op.Generation, floor op.Number) op.Number {
-	if slices.ContainsFunc(a.chosen, func(x floorChoice) bool { return x.replica != id && x.gen == g && x.floor == floor }) {
+	if a.chosenByAnother(id, g, floor) {
 		return floor
 	}
 	return 0
+}
+
+func (a *resetPart) chosenByAnother(id int, g op.Generation, floor op.Number) bool {
+	return slices.ContainsFunc(a.chosen, func(x floorChoice) bool { return x.replica != id && x.gen == g && x.floor == floor && !x.renumbered })
 }
 
 // execution records that one replica applied an append: in which purge generation, and whether the
@@ -74,6 +76,7 @@ type resetReplica struct {
 	over       bool          // the purge that deferred the changes has just completed
 	member     Subject       // the replica itself
 	renumbered bool          // op numbers and floors have restarted
+	sender     int           // of the snapshot that it fetches
 	staged     bool          // a complete snapshot is staged, so a boot may find it installed
 }
 
@@ -98,21 +101,32 @@ func (c *Checker) resetBooted(p *reference, id int, v *replica.View) {
 	r := &a.replicas[id]
 	f := &v.Facts
 	if f.Generation < r.reset || f.Settled < r.done {
-		c.report(p, id, "GenerationMonotone", "restarted in generation %d with purge %d complete, after resetting to generation %d and completing purge %d", f.Generation, f.Settled, r.reset, r.done)
+		c.report(p, id, "GenerationMonotone", "boot-loses-generation",
+			"restarted in generation %d with purge %d complete, after resetting to generation %d and completing purge %d", actual(f.Generation), f.Settled, expected(r.reset), r.done)
 	}
 	if f.Generation > r.reset && f.Generation > r.synced && !r.staged {
-		c.report(p, id, "NoErrorNoAdvance", "restarted in generation %d, but no purge had reset its messages", f.Generation)
+		c.report(p, id, "NoErrorNoAdvance", "boot-invents-generation", "restarted in generation %d, but no purge had reset its messages", f.Generation)
 	}
 	if f.Generation == 0 && f.Boundary > 0 {
-		c.report(p, id, "IncarnationIsolation", "restarted with a floor at op %d, but incarnation %d was never purged", f.Boundary, f.Incarnation)
+		c.report(p, id, "IncarnationIsolation", "floor-without-purge",
+			"restarted with a floor at op %d, but incarnation %d was never purged", f.Boundary, f.Incarnation)
+	}
+	found := floorChoice{replica: id, gen: f.Generation, floor: f.Boundary, term: v.Term, at: c.now, renumbered: r.renumbered}
+	if r.renumbered {
+		a.chosen = append(a.chosen, found)
+	} else if f.Generation > r.reset && f.Generation <= r.synced { // the replica crashed before it reported the reset
+		found.from = r.reset
+		a.chosen = append(a.chosen, found)
 	}
 	switch {
 	case f.Generation != r.reset || r.reset == 0 || f.Boundary == r.floor || r.renumbered || r.staged:
 		c.resetFloor(p, id, f.Generation, f.Boundary)
 	case f.Boundary > r.floor:
-		c.report(p, id, "RetryIdempotent", "generation %d was reset twice: its floor moved from op %d to op %d across a restart", f.Generation, r.floor, f.Boundary)
+		c.report(p, id, "RetryIdempotent", "boot-raises-floor",
+			"generation %d was reset twice: its floor moved from op %d to op %d across a restart", f.Generation, expected(r.floor), actual(f.Boundary))
 	default:
-		c.report(p, id, "BoundaryScope", "the floor of generation %d fell from op %d to op %d across a restart", f.Generation, r.floor, f.Boundary)
+		c.report(p, id, "BoundaryScope", "boot-lowers-floor",
+			"the floor of generation %d fell from op %d to op %d across a restart", f.Generation, expected(r.floor), actual(f.Boundary))
 	}
 	*r = resetReplica{
 		last: f.Applied, now: state{f.Generation, f.Start, f.End}, floor: f.Boundary, kept: max(v.Last, p.committed, a.inheritedFloor(id, f.Generation, f.Boundary)),
@@ -150,12 +164,14 @@ func (c *Checker) resetFloor(p *reference, id int, g op.Generation, floor op.Num
 	a := c.resets[p.id]
 	switch first, ok := a.floors[g]; {
 	case !ok:
-		a.floors[g] = floorChoice{id, g, floor}
+		a.floors[g] = floorChoice{replica: id, gen: g, floor: floor}
 	case first.floor == floor:
-	case first.replica == id:
-		c.report(p, id, "BoundaryAgreement", "the floor of generation %d is op %d, but was op %d earlier on this replica", g, floor, first.floor)
+	case first.replica == id && !a.chosenByAnother(id, g, floor):
+		c.report(p, id, "BoundaryAgreement", "own-floor-changes",
+			"the floor of generation %d is op %d, but was op %d earlier on this replica", g, actual(floor), expected(first.floor))
 	default:
-		c.report(p, id, "BoundaryAgreement", "the floor of generation %d is op %d on this replica and op %d on another", g, floor, first.floor)
+		c.report(p, id, "BoundaryAgreement", "floors-differ",
+			"the floor of generation %d is op %d on this replica and op %d on another", g, actual(floor), expected(first.floor))
 	}
 }
 
@@ -166,44 +182,56 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 	r := &a.replicas[e.Replica]
 	if r.over && e.Action != "Release" && e.Action != "Refuse" && e.Action != "Answer" && e.Action != "Serve" {
 		if len(r.held) > 0 {
-			c.report(p, e.Replica, "HeldCommits", "the %v was deferred during the cleanup of generation %d, but not released when the purge completed", r.held[0], r.done)
+			c.report(p, e.Replica, "HeldCommits", "held-change-dropped",
+				"the %v was deferred during the cleanup of generation %d, but not released when the purge completed", r.held[0], r.done)
 		}
 		r.over, r.held = false, nil
+	}
+	if c.variants.RetrySync {
+		c.noteRetriedSync(p, e)
 	}
 	switch e.Action {
 	case "Boot":
 		r.found, r.over, r.held = e.Generation, false, nil
 	case "ResetFrontier":
 		if e.Generation <= r.reset {
-			c.report(p, e.Replica, "RetryIdempotent", "reset generation %d a second time, when its log ended at offset %d", e.Generation, r.now.end)
+			c.report(p, e.Replica, "RetryIdempotent", "reset-repeated",
+				"reset generation %d a second time, when its log ended at offset %d", e.Generation, r.now.end)
 		}
 		r.cleaned = min(r.cleaned, e.Generation-1)
 	case "SyncSegments":
 		r.synced = e.Generation
 	case "ResetRecord":
 		if r.synced < e.Generation {
-			c.report(p, e.Replica, "CompletionLast", "the reset to generation %d was recorded before the deletion of the old segments was durable", e.Generation)
+			c.report(p, e.Replica, "CompletionLast", "reset-before-sync",
+				"the reset to generation %d was recorded before the deletion of the old segments was durable", e.Generation)
 		}
+		choice := floorChoice{replica: e.Replica, gen: e.Generation, floor: e.Op, from: r.reset, at: e.Time}
+		if r.member != nil {
+			choice.term = r.member.View().Term
+		}
+		a.chosen = append(a.chosen, choice)
 		r.reset, r.floor, r.now, r.kept = e.Generation, e.Op, state{gen: e.Generation}, 0
-		a.chosen = append(a.chosen, floorChoice{e.Replica, e.Generation, e.Op})
 		c.resetFloor(p, e.Replica, e.Generation, e.Op)
 		c.checkRemoved(p, e.Replica, e.Generation, e.Op)
 	case "SyncBookmarks":
 		r.cleaned = e.Generation
 	case "PurgeComplete":
 		if r.reset != e.Generation && r.found != e.Generation || r.cleaned < e.Generation {
-			c.report(p, e.Replica, "CompletionLast", "the purge to generation %d was recorded as complete, but messages are reset for generation %d and bookmarks cleaned up for generation %d", e.Generation, r.reset, r.cleaned)
+			c.report(p, e.Replica, "CompletionLast", "completed-before-cleanup",
+				"the purge to generation %d was recorded as complete, but messages are reset for generation %d and bookmarks cleaned up for generation %d", e.Generation, r.reset, r.cleaned)
 		}
 		r.done, r.over = e.Generation, true
 	case "Filtered":
 		c.resetOrder(p, r, e)
 		if e.Op > r.floor {
-			c.report(p, e.Replica, "BoundaryScope", "op %d was discarded, although it is above the floor, op %d", e.Op, r.floor)
+			c.report(p, e.Replica, "BoundaryScope", "discarded-above-floor", "op %d was discarded, although it is above the floor, op %d", e.Op, r.floor)
 		}
 		c.resetCompare(p, r, e, effect{kind: "other"})
 		if e.Kind == "append" {
 			if r.kept != 0 && e.Op > r.kept {
-				c.report(p, e.Replica, "NoHiddenFresh", "op %d was discarded in generation %d, but it did not exist yet when this replica restarted with the floor", e.Op, r.now.gen)
+				c.report(p, e.Replica, "NoHiddenFresh", "fresh-op-discarded",
+					"op %d was discarded in generation %d, but it did not exist yet when this replica restarted with the floor", e.Op, r.now.gen)
 			}
 			c.resetExecuted(p, e.Op, execution{e.Replica, r.now.gen, true})
 		}
@@ -212,6 +240,7 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 		}
 	case "Materialize":
 		c.resetOrder(p, r, e)
+		a.noteProgress(progress{e.Replica, r.now.gen, e.Op})
 		did := effect{e.Kind, e.Key, e.Offset, e.Count, 0}
 		c.resetCompare(p, r, e, did)
 		if e.Kind == "other" {
@@ -222,10 +251,12 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 			if e.Kind != "append" {
 				name = "NoResurrectedBookmark"
 			}
-			c.report(p, e.Replica, name, "op %d was applied in generation %d, which discards all ops up to its floor, op %d", e.Op, r.now.gen, r.floor)
+			c.report(p, e.Replica, name, "applied-below-floor",
+				"op %d was applied in generation %d, which discards all ops up to its floor, op %d", e.Op, r.now.gen, r.floor)
 		}
 		if e.Kind != "append" && e.Kind != "advance" && r.reset > r.done {
-			c.report(p, e.Replica, "HeldCommits", "op %d changed the bookmark of %s during the cleanup of generation %d", e.Op, e.Key, r.reset)
+			c.report(p, e.Replica, "HeldCommits", "bookmark-during-cleanup",
+				"op %d changed the bookmark of %s during the cleanup of generation %d", e.Op, e.Key, r.reset)
 		}
 		switch e.Kind {
 		case "append":
@@ -233,15 +264,21 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 		case "store":
 			c.executedStore(p, e, r.now.gen, false)
 		}
-	case "StageState", "StageManifest", "DropTransfer":
-		r.staged = e.Action == "StageState"
+	case "StageManifest":
+		r.staged, r.sender = false, e.Peer
+	case "DropTransfer":
+		r.staged = false
+	case "StageState": // a crash may keep the replica from reporting the install
+		r.staged = true
+		p.stores.inherit(e.Replica, r.sender, e.Op)
 	case "CommitInstall":
 		c.resetInstalled(p, r, e)
 	case "Hold":
 		r.held = append(r.held, changeOf(e))
 	case "Release", "Refuse": // proposed, or refused without effect
 		if len(r.held) == 0 || r.held[0] != changeOf(e) {
-			c.report(p, e.Replica, "HeldCommits", "the %v was released late or out of order; the changes that were due are %v", changeOf(e), r.held)
+			c.report(p, e.Replica, "HeldCommits", "held-change-out-of-order",
+				"the %v was released late or out of order; the changes that were due are %v", actual(changeOf(e)), expected(r.held))
 			return
 		}
 		r.held = r.held[1:]
@@ -253,14 +290,16 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 // of the replica's state, and of the log index up to which the replica has purged.
 func (c *Checker) resetInstalled(p *reference, r *resetReplica, e *observe.Event) {
 	if e.Generation < r.reset {
-		c.report(p, e.Replica, "GenerationMonotone", "installed a snapshot of generation %d at op %d after resetting to generation %d", e.Generation, e.Op, r.reset)
+		c.report(p, e.Replica, "GenerationMonotone", "snapshot-of-older-generation",
+			"installed a snapshot of generation %d at op %d after resetting to generation %d", actual(e.Generation), e.Op, expected(r.reset))
 	}
 	if e.Op <= r.last {
-		c.report(p, e.Replica, "OfferFreshness", "installed a snapshot at op %d after applying op %d", e.Op, r.last)
+		c.report(p, e.Replica, "OfferFreshness", "snapshot-not-newer", "installed a snapshot at op %d after applying op %d", e.Op, r.last)
 	}
 	floor := r.member.View().Facts.Boundary
 	if floor > e.Op && e.End > 0 { // an empty snapshot may precede its floor
-		c.report(p, e.Replica, "BoundaryScope", "installed a non-empty snapshot at op %d whose floor is the later op %d", e.Op, floor)
+		c.report(p, e.Replica, "BoundaryScope", "snapshot-below-its-floor",
+			"installed a non-empty snapshot at op %d whose floor is the later op %d", e.Op, floor)
 	}
 	c.resetFloor(p, e.Replica, e.Generation, floor)
 	*r = resetReplica{
@@ -285,11 +324,14 @@ func (c *Checker) resetExecuted(p *reference, n op.Number, x execution) {
 		switch {
 		case o.replica == x.replica:
 		case o.gen == x.gen && o.filtered && !x.filtered:
-			c.report(p, x.replica, "NoHiddenFresh", "op %d was applied in generation %d, but replica %d discarded it in that generation", n, x.gen, o.replica)
+			c.report(p, x.replica, "NoHiddenFresh", "op-discarded-elsewhere",
+				"op %d was applied in generation %d, but replica %d discarded it in that generation", n, x.gen, o.replica)
 		case o.gen == x.gen && !o.filtered && x.filtered:
-			c.report(p, x.replica, "NoHiddenFresh", "op %d was discarded in generation %d, but replica %d applied it in that generation", n, x.gen, o.replica)
+			c.report(p, x.replica, "NoHiddenFresh", "op-discarded-elsewhere",
+				"op %d was discarded in generation %d, but replica %d applied it in that generation", n, x.gen, o.replica)
 		case o.gen < x.gen && !o.filtered && !x.filtered && r.reset == x.gen && n <= r.floor:
-			c.report(p, x.replica, "NoHiddenFresh", "op %d was applied in generation %d, but replica %d removed it when it reset to that generation", n, x.gen, o.replica)
+			c.report(p, x.replica, "NoHiddenFresh", "op-removed-elsewhere",
+				"op %d was applied in generation %d, but replica %d removed it when it reset to that generation", n, x.gen, o.replica)
 		}
 	}
 	a.executed[n] = append(a.executed[n], x)
@@ -312,7 +354,8 @@ func (c *Checker) checkRemoved(p *reference, id int, g op.Generation, floor op.N
 			}
 		}
 		if mine && other != 0 {
-			c.report(p, id, "NoHiddenFresh", "the reset to generation %d removed op %d, which replica %d applied in that generation", g, n, other)
+			c.report(p, id, "NoHiddenFresh", "op-removed-elsewhere",
+				"the reset to generation %d removed op %d, which replica %d applied in that generation", g, n, other)
 		}
 	}
 }
@@ -322,9 +365,9 @@ func (c *Checker) checkRemoved(p *reference, id int, g op.Generation, floor op.N
 func (c *Checker) resetOrder(p *reference, r *resetReplica, e *observe.Event) {
 	switch {
 	case e.Op > r.last+1:
-		c.report(p, e.Replica, "NoHiddenFresh", "applied op %d directly after op %d, skipping the ops between them", e.Op, r.last)
+		c.report(p, e.Replica, "NoHiddenFresh", "op-skipped", "applied op %d directly after op %d, skipping the ops between them", e.Op, r.last)
 	case e.Op <= r.last:
-		c.report(p, e.Replica, "RetryIdempotent", "applied op %d again after op %d", e.Op, r.last)
+		c.report(p, e.Replica, "RetryIdempotent", "op-applied-twice", "applied op %d again after op %d", e.Op, r.last)
 	}
 	r.last = max(r.last, e.Op)
 }
@@ -342,6 +385,7 @@ func (c *Checker) resetCompare(p *reference, r *resetReplica, e *observe.Event, 
 func (c *Checker) resetCheckGeneration(p *reference, id int, v *replica.View) {
 	r := &c.resets[p.id].replicas[id]
 	if g := max(r.reset, r.found); v.Facts.Generation > g {
-		c.report(p, id, "NoErrorNoAdvance", "is in generation %d, but the last recorded reset is to generation %d", v.Facts.Generation, g)
+		c.report(p, id, "NoErrorNoAdvance", "generation-ahead-of-record",
+			"is in generation %d, but the last recorded reset is to generation %d", actual(v.Facts.Generation), expected(g))
 	}
 }

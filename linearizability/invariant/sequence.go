@@ -18,11 +18,18 @@ func (c *Checker) Sound() { c.sound = true }
 func (c *Checker) SequenceLost(at int64, from, to op.Partition, g op.Generation) {
 	c.now = at
 	p, next := c.parts[from], c.parts[to]
+	if c.promises != [2]bool{true, true} {
+		c.occurred(journalLost, from, at)
+	}
+	if c.variants.KeepFloor && g > 0 {
+		c.occurred(floorKept, to, at)
+	}
 	if end := p.clients.end(g); c.promises[0] && end > 0 {
-		c.report(p, wholeCluster, "AckDurable", "a power loss on all machines lost the acknowledged messages of generation %d up to offset %d", g, end-1)
+		c.report(p, wholeCluster, "AckDurable", "restart-loses-messages",
+			"a power loss on all machines lost the acknowledged messages of generation %d up to offset %d", g, end-1)
 	}
 	if b := p.clients.stored; c.promises[1] && b.Incarnation != 0 && b.Generation == g {
-		c.report(p, wholeCluster, "AckDurable", "a power loss on all machines lost the acknowledged bookmark %s", b)
+		c.report(p, wholeCluster, "AckDurable", "restart-loses-bookmark", "a power loss on all machines lost the acknowledged bookmark %s", b)
 	}
 	if c.resets == nil {
 		return

@@ -152,19 +152,22 @@ func (a *Audit) Executed(id int, part op.Partition, i op.Incarnation, n op.Numbe
 	f := p.opRecord(n)
 	if f.executed != nil {
 		if !sameReply(&f.executed.reply, &reply) {
-			c.report(p, id, "HistoryAgreement", "the reply to op %d is %s, but replica %d had computed %s", n, describe(&reply), f.executed.by, describe(&f.executed.reply))
+			c.report(p, id, "HistoryAgreement", "reply-differs",
+				"the reply to op %d is %s, but replica %d had computed %s", n, actual(describe(&reply)), f.executed.by, expected(describe(&f.executed.reply)))
 		}
 		return
 	}
 	f.executed = &executed{new(*r), reply, id}
 	if !a.wellFormed(r) {
-		c.report(p, id, "SessionOnce", "op %d is a malformed %v request", n, r.Kind)
+		c.report(p, id, "SessionOnce", "malformed-op", "op %d is a malformed %v request", n, r.Kind)
 	}
 	if m := c.promised[part][id].subject; r.Kind == op.Register && m != nil && n > m.View().Base && reply.Session != op.NewSession(i, n) {
-		c.report(p, id, "IncarnationIsolation", "op %d of incarnation %d registered session %d, a number that another incarnation may use", n, i, reply.Session)
+		c.report(p, id, "IncarnationIsolation", "session-number-reusable",
+			"op %d of incarnation %d registered session %d, a number that another incarnation may use", n, i, reply.Session)
 	}
 	if x := a.copiesOf(part, r); x != nil && !x.executedAs(n) {
-		c.report(p, id, "SessionOnce", "op %d is a request that was refused, or is in the log more often than it was delivered", n)
+		c.report(p, id, "SessionOnce", "refused-request-executed",
+			"op %d is a request that was refused, or is in the log more often than it was delivered", n)
 	}
 	a.advance(p, id)
 }
@@ -195,24 +198,28 @@ func (a *Audit) execute(p *reference, id int, n op.Number, f *opRecord) {
 	c, t, r, reply := a.c, &p.table, f.executed.req, f.executed.reply
 	if r.Kind == op.Register {
 		if _, used := t.versions[owner{session: reply.Session}]; used || reply.Session.Op() != n {
-			c.report(p, id, "SessionOnce", "op %d registered session %d, a number that is in use or belongs to another op", n, reply.Session)
+			c.report(p, id, "SessionOnce", "session-number-in-use",
+				"op %d registered session %d, a number that is in use or belongs to another op", n, reply.Session)
 		}
 		t.put(owner{session: reply.Session}, entry{used: n}, a.sessions)
 		return
 	}
 	if want := t.predict(n, r); want != nil {
 		if !sameReply(want, &reply) || f.did.kind != "other" {
-			c.report(p, id, "SessionOnce", "op %d must have no effect and the reply %s, but had the effect %v and the reply %s", n, describe(want), f.did, describe(&reply))
+			c.report(p, id, "SessionOnce", "duplicate-executed",
+				"op %d must have no effect and the reply %s, but had the effect %v and the reply %s", n, expected(describe(want)), f.did, actual(describe(&reply)))
 		}
 		return
 	}
 	if reply.Code == op.SessionExpired || reply.Code == op.StaleSequence || r.Kind == op.Append && f.did.kind != "append" {
-		c.report(p, id, "SessionOnce", "op %d was not executed, although it was next in its sequence; the reply was %s", n, describe(&reply))
+		c.report(p, id, "SessionOnce", "next-request-not-executed",
+			"op %d was not executed, although it was next in its sequence; the reply was %s", n, describe(&reply))
 		return
 	}
 	b := r.Batch
 	if b != nil && (reply.Timestamp != max(b.Timestamp, t.timestamp) || reply.Start != f.after.start) {
-		c.report(p, id, "HistoryAgreement", "op %d is a batch that must get timestamp %d and start offset %d, but had the reply %s", n, max(b.Timestamp, t.timestamp), f.after.start, describe(&reply))
+		c.report(p, id, "HistoryAgreement", "batch-reply-differs",
+			"op %d is a batch that must get timestamp %d and start offset %d, but had the reply %s", n, max(b.Timestamp, t.timestamp), f.after.start, describe(&reply))
 	}
 	if r.Kind == op.Append {
 		t.timestamp = reply.Timestamp
@@ -243,9 +250,10 @@ func (a *Audit) checkTable(p *reference, id int, m Subject, n op.Number) {
 		size++
 		switch want, ok := p.table.at(o, n); {
 		case !ok:
-			a.c.report(p, id, "SessionOnce", "after op %d the session table has %v, which was evicted or never added", n, o)
+			a.c.report(p, id, "SessionOnce", "session-not-evicted", "after op %d the session table has %v, which was evicted or never added", n, o)
 		case got.used != want.used || got.sequence != want.sequence || got.epoch != want.epoch || !sameReply(&got.reply, &want.reply) || !slices.Equal(got.batches, want.batches):
-			a.c.report(p, id, "SessionOnce", "after op %d the session table has %v as %v, but the ops leave it as %v", n, o, got, want)
+			a.c.report(p, id, "SessionOnce", "session-differs",
+				"after op %d the session table has %v as %v, but the ops leave it as %v", n, o, actual(got), expected(want))
 		}
 	}
 	x.Sessions(func(s op.Session, last op.Sequence, reply *op.Reply, used op.Number) {
@@ -257,6 +265,7 @@ func (a *Audit) checkTable(p *reference, id int, m Subject, n op.Number) {
 		compare(owner{producer: producer}, entry{used: used, epoch: epoch, batches: batches})
 	})
 	if want := p.table.sizes[n]; size != want {
-		a.c.report(p, id, "SessionOnce", "after op %d the session table has %d entries, but the ops leave %d", n, size, want)
+		a.c.report(p, id, "SessionOnce", "session-count-differs",
+			"after op %d the session table has %d entries, but the ops leave %d", n, actual(size), expected(want))
 	}
 }

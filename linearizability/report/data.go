@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,15 +40,13 @@ type section[T any] struct {
 }
 
 type violationData struct {
-	At        int64 `json:"at"`
-	Partition int   `json:"partition"`
-	Replica   int   `json:"replica"`
-	Event     int   `json:"event"`
-	// Ops are the op numbers that the reason mentions.
-	Ops []int `json:"ops"`
-	// Action is the kind of event that the reason describes, if the text identifies one.
-	Action string `json:"action,omitempty"`
-	read   string // if Action is "Answer", the name of the operation answered
+	At        int64          `json:"at"`
+	Partition int            `json:"partition"`
+	Replica   int            `json:"replica"`
+	Event     int            `json:"event"`
+	Ops       []op.Number    `json:"ops"`
+	Action    observe.Action `json:"action,omitempty"`
+	read      string         // if Action is "Answer", the name of the operation answered
 	// Purge is the removal that lastPurges chose. The page keeps it, however far away it is.
 	Purge *purgeKey `json:"purge,omitempty"`
 }
@@ -153,14 +150,6 @@ func encodeRun(r *Run, budget int) ([]byte, error) {
 	}
 }
 
-// These patterns extract an op number and the kind of a served read from the message of an invariant
-// violation. Such a violation identifies only a replica and a time, so the HTML report needs these
-// details to highlight the operations involved.
-var (
-	opNumber   = regexp.MustCompile(`\bop (\d{1,9})\b`)
-	servedRead = regexp.MustCompile(`: served ([a-z-]+) `)
-)
-
 func newCollector(r *Run, budget int) *collector {
 	c := &collector{
 		run: r, data: runData{Unit: r.Timeline.Unit},
@@ -168,16 +157,9 @@ func newCollector(r *Run, budget int) *collector {
 		events: newNearest[tracedEvent](budget * 50 / 100), states: newNearest[step](budget * 50 / 100),
 	}
 	for _, v := range r.Violations {
-		d := violationData{At: v.At, Partition: v.Partition, Replica: v.Replica, Event: v.Event}
-		reason := excerpt.Message(v.Reason)
-		if m := servedRead.FindStringSubmatch(reason); m != nil {
-			d.Action, d.read = "Answer", m[1]
-		} else if strings.Contains(reason, ": restarted ") {
-			d.Action = "Boot"
-		}
-		for _, m := range opNumber.FindAllStringSubmatch(reason, 4) {
-			n, _ := strconv.Atoi(m[1])
-			d.Ops = append(d.Ops, n)
+		d := violationData{At: v.At, Partition: v.Partition, Replica: v.Replica, Event: v.Event, Action: v.Action, Ops: v.Ops}
+		if v.Action == "Answer" {
+			d.read, _, _ = strings.Cut(v.Request, " ")
 		}
 		c.data.Violations = append(c.data.Violations, d)
 		c.data.End = max(c.data.End, v.At)

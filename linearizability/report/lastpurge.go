@@ -1,9 +1,6 @@
 package report
 
 import (
-	"regexp"
-	"strconv"
-
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -30,28 +27,12 @@ func removalOf(call *operation.Op, answer *operation.Answer) removal {
 // the violation names, or else the last removal before it which is not known to have removed nothing.
 type lastPurges struct {
 	violations []Violation
-	named      []op.Generation            // by violation, or 0
 	found      []Operation                // by violation
 	starts     map[int]operation.Position // by partition: the start after the last effective removal
 }
 
-var generationNumber = regexp.MustCompile(`\bgeneration (\d{1,9})\b`)
-
 func newLastPurges(violations []Violation) *lastPurges {
-	l := &lastPurges{
-		violations: violations, named: make([]op.Generation, len(violations)), found: make([]Operation, len(violations)),
-		starts: map[int]operation.Position{},
-	}
-	for i, v := range violations {
-		if v.Property == "StartMonotone" {
-			continue // it concerns a deletion within the generation
-		}
-		for _, m := range generationNumber.FindAllStringSubmatch(v.Reason, -1) {
-			n, _ := strconv.Atoi(m[1])
-			l.named[i] = max(l.named[i], op.Generation(n))
-		}
-	}
-	return l
+	return &lastPurges{violations: violations, found: make([]Operation, len(violations)), starts: map[int]operation.Position{}}
 }
 
 // add considers the next operation of the history.
@@ -60,10 +41,14 @@ func (l *lastPurges) add(o *Operation) {
 		return
 	}
 	for i := range l.violations {
-		if v := &l.violations[i]; !v.concerns(o.Partition) || o.Start > v.At {
+		v := &l.violations[i]
+		if !v.concerns(o.Partition) || o.Start > v.At {
 			continue
 		}
-		named := func(x *Operation) bool { return l.named[i] != 0 && x.removal.intent == l.named[i] }
+		// StartMonotone concerns a deletion within its generation.
+		named := func(x *Operation) bool {
+			return v.Generation != 0 && x.removal.intent == v.Generation && v.Property != "StartMonotone"
+		}
 		if best := &l.found[i]; named(o) && !named(best) || named(o) == named(best) && best.Start <= o.Start {
 			*best = *o
 		}

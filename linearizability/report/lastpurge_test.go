@@ -16,7 +16,7 @@ func TestLastPurge(t *testing.T) {
 	deletion := func(start int64) Operation {
 		return Operation{Purges: true, removal: removal{start: operation.At(start)}}
 	}
-	inGeneration := Violation{Reason: "stored in generation 1"}
+	inGeneration := Violation{Generation: 1}
 	for name, c := range map[string]struct {
 		violation Violation
 		history   []Operation
@@ -28,7 +28,7 @@ func TestLastPurge(t *testing.T) {
 		"the same offset after a restart": {Violation{}, []Operation{deletion(3), purge(1), deletion(3)}, 2},
 		"not a purge that counted none":   {Violation{}, []Operation{purge(1), deletion(3), {Name: "purge", removal: removal{empty: true}}}, 1},
 		"the named generation":            {inGeneration, []Operation{deletion(3), purge(1), deletion(4), purge(2)}, 1},
-		"a deletion for the start":        {Violation{Property: "StartMonotone", Reason: inGeneration.Reason}, []Operation{purge(1), deletion(4)}, 1},
+		"a deletion for the start":        {Violation{Property: "StartMonotone", Generation: 1}, []Operation{purge(1), deletion(4)}, 1},
 	} {
 		c.violation.At = 10
 		l := newLastPurges([]Violation{c.violation})

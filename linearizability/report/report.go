@@ -21,6 +21,7 @@ import (
 
 	"purgelab/impl/observe"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/op"
 	"purgelab/traces/tlc"
 )
 
@@ -146,6 +147,20 @@ type Violation struct {
 	Shown []verdict.Shown
 	// Answered marks a violation without Shown that a client saw in a reply at time At.
 	Answered bool
+
+	// Cause says what explains an Expected violation of a simulated run.
+	Cause string
+	// Check names the invariant's check that failed.
+	Check string
+	// Action is the replica's step that shows the violation, and Ops are the ops that it concerns.
+	Action observe.Action
+	Ops    []op.Number
+	// Generation selects the purge that the page shows; 0 selects the last one before the violation.
+	Generation op.Generation
+	// Request is the request that was answered or is stuck. It begins with the operation's name.
+	Request string
+	// Want and Got are the values that disagree, and Error is the replica's error behind the violation.
+	Want, Got, Error string
 }
 
 // AnyPartition is the partition of a violation that concerns the whole cluster.

@@ -94,7 +94,7 @@ func sample() Page {
 		Runs: []Run{
 			{Name: "seed 7", Verdict: Fail, Property: "Linearizable", Reason: "no order explains the history", Replay: "purgelab run --seed 7",
 				Violations: []Violation{
-					{Property: "BoundaryAgreement", Reason: "op 41 here and op 40 there", At: 427, Replica: 2},
+					{Property: "BoundaryAgreement", Reason: "op 41 here and op 40 there", Ops: []op.Number{41, 40}, At: 427, Replica: 2},
 					{Property: "NoStuckReplica", At: 1500, Partition: AnyPartition},
 				},
 				Settings: []Setting{{"replicas", "3"}, {"faults", "all"}}, Timeline: t, Porcupine: `<html><body><script>let a = "<p>";</script>hello "porcupine"</body></html>`},
@@ -208,13 +208,13 @@ func TestCheckedHistory(t *testing.T) {
 
 func TestViolationOfAnInvariantHighlightsTheRead(t *testing.T) {
 	r := Run{
-		Violations: []Violation{{At: 5, Replica: 1, Reason: "at 5 ms: served poll from the state at op 43"}, {At: 6, Answered: true}},
+		Violations: []Violation{{At: 5, Replica: 1, Action: "Answer", Request: "poll first max 1", Ops: []op.Number{43}}, {At: 6, Answered: true}},
 		Timeline: Timeline{Operations: []Operation{
 			{Name: "poll", Start: 1, End: 2, Outcome: "ok"}, {Name: "append", Start: 3, End: 6, Outcome: "ok"}, {Name: "poll", Start: 4, End: 7, Outcome: "ok"},
 		}},
 	}
 	d := dataOf(t, render(t, Page{Runs: []Run{r}}))
-	require.Equal(t, violationData{At: 5, Replica: 1, Ops: []int{43}, Action: "Answer"}, d.Violations[0])
+	require.Equal(t, violationData{At: 5, Replica: 1, Ops: []op.Number{43}, Action: "Answer"}, d.Violations[0])
 	for i, want := range []map[int]int{nil, {1: 0}, {0: 0}} {
 		require.Equal(t, want, d.Operations.Items[i].Involved)
 	}

@@ -13,6 +13,7 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/fields"
 	"purgelab/linearizability/internal/jsonl"
+	"purgelab/linearizability/internal/padding"
 	"purgelab/model"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -95,5 +96,6 @@ func simulated(call, end *clientEvent, outcome string) Operation {
 			o.Outcome = "error"
 		}
 	}
+	padding.Trim(&o.Request, &o.Reply)
 	return o
 }

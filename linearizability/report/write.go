@@ -196,6 +196,7 @@ func (v *pageView) render(limit int) ([]byte, error) {
 		"share":    share,
 		"groups":   groups,
 		"join":     strings.Join,
+		"headline": headline,
 		"involved": involvedRows,
 		"spans":    spans,
 		"terms":    termsOf,
@@ -228,6 +229,9 @@ func sentence(s string) string {
 	}
 	return strings.TrimSuffix(s, ".") + "."
 }
+
+// headline states what went wrong. It keeps the case of the reason, which may begin with a name.
+func headline(v Violation) string { return cmp.Or(v.Reason, v.Property+" is violated") }
 
 // involvedRow is a row of the table of a violation's operations.
 type involvedRow struct {

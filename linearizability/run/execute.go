@@ -32,6 +32,10 @@ type Outcome struct {
 	// Red describes a failed or undecided run, and is nil if the run passed. The sweep that
 	// receives the outcome sets its Dir.
 	Red *Red `json:"red,omitempty"`
+	// Expected takes the place of Red if the sweep explores, and all the run's violations are expected.
+	Expected *Red `json:"expected,omitempty"`
+	// Unanswered takes the place of Red if no request got a reply; see Result.Unanswered.
+	Unanswered bool `json:"unanswered,omitempty"`
 }
 
 // Executor runs seeds and calls report with the outcome of each. For a run that did not pass, it
@@ -39,20 +43,36 @@ type Outcome struct {
 // ctx ends, the Executor returns nil and leaves the remaining seeds unreported.
 type Executor func(ctx context.Context, seeds iter.Seq[uint64], report func(*Outcome) error) error
 
-func (r *Result) outcome() *Outcome {
+// reports reports whether a run counts against the sweep's verdict, and so gets a directory.
+func (w *Sweep) reports(r *Result) bool {
+	return r.Verdict != verdict.Pass && !r.Unanswered() && !(w.Settings.Explore && r.Expected() && r.decided())
+}
+
+// decided reports whether every check of the run has reached a verdict.
+func (r *Result) decided() bool {
+	property, _ := r.undecided()
+	return property == ""
+}
+
+func (w *Sweep) outcome(r *Result) *Outcome {
 	o := &Outcome{
 		Seed: r.Settings.Seed, Operations: r.Ops, Steps: r.Steps, Millis: r.Millis, Effects: r.Effects, Faults: r.Faults,
-		Coverage: r.Coverage, Rested: r.Rested, Served: r.Served, Checker: check.DecidedBy(r.Checked),
+		Coverage: r.Coverage, Rested: r.Rested, Served: r.Served, Checker: check.DecidedBy(r.Checked), Unanswered: r.Unanswered(),
 	}
-	if r.Verdict == verdict.Pass {
+	if r.Verdict == verdict.Pass || o.Unanswered {
 		return o
 	}
-	failure := Red{Seed: o.Seed, Verdict: r.Verdict, Violated: r.Violated(), Symptoms: r.symptoms(), Steps: r.Steps, Replay: r.replay()}
+	failure := Red{Seed: o.Seed, Verdict: r.Verdict, Violated: r.Violated(), Causes: r.Causes, Symptoms: r.symptoms(), Steps: r.Steps, Replay: r.replay()}
 	if failure.Property, failure.Reason = r.Red(); r.Verdict == verdict.Undecided {
 		failure.Property, failure.Reason = r.undecided()
 	}
+	failure.Check, failure.Violation = r.checkOf(failure.Property), r.verdicts().First(failure.Property)
 	failure.Trace = r.separateTraceFailure(failure)
-	o.Red = &failure
+	if w.reports(r) {
+		o.Red = &failure
+	} else {
+		o.Expected = &failure
+	}
 	return o
 }
 
@@ -117,8 +137,8 @@ func (w *Sweep) runSeed(ctx context.Context, seed uint64, failing *atomic.Bool) 
 	if r, err = Run(ctx, s); err != nil {
 		return nil, err
 	}
-	failing.Store(r.Verdict != verdict.Pass)
-	if r.Verdict == verdict.Pass || w.Out == "" || !s.NoTrace {
+	failing.Store(w.reports(r))
+	if !w.reports(r) || w.Out == "" || !s.NoTrace {
 		return r, nil
 	}
 	r.Settings.NoTrace = false
@@ -139,12 +159,12 @@ func (w *Sweep) finish(ctx context.Context, jobs int, runs []*Result, report fun
 		}
 	}
 	for _, r := range runs {
-		if w.Out != "" && r.Verdict != verdict.Pass {
+		if w.Out != "" && w.reports(r) {
 			if err := r.Write(w.RunDir(r.Settings.Seed)); err != nil {
 				return err
 			}
 		}
-		if err := report(r.outcome()); err != nil {
+		if err := report(w.outcome(r)); err != nil {
 			return err
 		}
 	}

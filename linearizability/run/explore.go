@@ -36,7 +36,20 @@ var exploredTuning = map[string][]int{
 	"purge-weight":    {0, 0, 2, 3},
 	"omit-requests":   {0, 0, 1},
 	"purge-retries":   {0, 0, 20, 40},
+	"rare-probes":     {1},
+	"lossy-fsync":     {0, 1, 1, 1},
+	"agreed-floors":   {0, 1, 1, 1, 1, 1},
+	"plane-audit":     {1},
 	"read-back":       {0, 1, 1, 1},
+}
+
+// rareTuning replaces those values in turn under faults.Rare. With more keys and slow stores, two snapshots
+// differ in more ways. The parameter rare-probes covers the steps that this class aims at.
+var rareTuning = map[string][]int{
+	"keys":           {2, 3, 8, 8},
+	"stores":         {0, 0, 1},
+	"store-failures": {5, 10},
+	"power-probes":   {0},
 }
 
 // explored returns a copy of s in which the seed has made the choices in which Explore differs from
@@ -50,28 +63,35 @@ func (s *Settings) explored() Settings {
 		d.exploreResetRecord()
 	}
 	if !d.planned() {
-		if !d.rejoins() && !d.volatile() { // these classes aim at the steps and the records of reset-record
-			choose(s, "reset-faults", (*faults.Class)(&d.Faults), faults.Cleanup, faults.Cleanup, faults.Damaged, "", "", "", "", "", "", "", "", "")
+		if !d.rejoins() {
+			d.exploreResetFaults()
 		}
 		choose(s, "replicas", &d.Replicas, 1, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5)
+		choose(s, "rare", (*faults.Class)(&d.Faults), faults.Rare, "", "", "")
 		choose(s, "aimed", (*faults.Class)(&d.Faults), faults.Aimed, faults.Aimed, faults.Aimed, "")
 		choose(s, "faults", (*faults.Class)(&d.Faults), exploredFaults...)
 	}
 	if d.Script == nil {
 		choose(s, "clients", &d.Clients, 1, 2, 3, 3, 3, maxClientsWithIncarnations, maxClientsWithIncarnations, 0)
-		if d.Replicas == 1 { // its operations cost a third
+		switch {
+		case d.Faults == string(faults.Rare) || d.Replicas == 5: // rare faults begin early and repeat, and five replicas cost more
+			choose(s, "ops", &d.Ops, 60, 60, 100)
+		case d.Replicas == 1: // its operations cost a third
 			choose(s, "ops", &d.Ops, 150, 200, 300)
 		}
 		choose(s, "ops", &d.Ops, 60, 100, 100, 150)
 	}
 	if !s.fixed("compact-ops") {
+		if d.Faults == string(faults.Rare) { // half of its faults concern snapshots
+			choose(s, "short-journal", &d.CompactOps, 4, 4, compactOps, 0)
+		}
 		choose(s, "short-journal", &d.CompactOps, 0, 0, 4, compactOps) // 0 leaves the choice to Vary
 	}
 	return d
 }
 
-// exploredDesigns returns the designs that are compatible with the settings that the user fixed, and
-// have no expected violation with them. A design that is listed twice is chosen twice as often.
+// exploredDesigns returns the designs that are compatible with the settings that the user fixed.
+// A design that is listed twice is chosen twice as often.
 func (s *Settings) exploredDesigns() []string {
 	designs := []string{"ordered", "ordered", "ordered", "ordered"}
 	if s.inPlace() {
@@ -81,20 +101,16 @@ func (s *Settings) exploredDesigns() []string {
 		designs = append(designs, "advance", "advance")
 	}
 	replicated := s.Messages == "replicated" || s.Bookmarks == "replicated"
-	mixed := replicated && (s.Messages == "persisted" || s.Bookmarks == "persisted")
-	if s.Replicas <= 1 && s.Positions != "bare" && !s.planned() && !mixed && (!replicated || !s.recreates()) {
+	if !s.planned() && (!replicated || !s.recreates()) {
 		designs = append(designs, "reset-record", "reset-record")
 	}
 	return designs
 }
 
-// exploreResetRecord chooses settings in which the design reset-record has no expected violation: one
-// replica, one policy for messages and bookmarks, keep-floor only if that is persisted, and never
-// retry-sync.
+// exploreResetRecord chooses settings in which the design reset-record seldom has an expected violation,
+// after which a run shows little: one policy for messages and bookmarks, keep-floor only if that is
+// persisted, and never retry-sync. The parameter agreed-floors does the same for several replicas.
 func (s *Settings) exploreResetRecord() {
-	if !s.planned() {
-		choose(s, "replicas", &s.Replicas, 1)
-	}
 	policy := cmp.Or(s.Messages, s.Bookmarks)
 	if variants, _ := replica.ParseVariants(s.Variant); s.planned() || s.recreates() || variants.KeepFloor {
 		choose(s, "policy", &policy, "persisted")
@@ -112,14 +128,25 @@ func (s *Settings) exploreResetRecord() {
 	choose(s, "variant", &s.Variant, variants...)
 }
 
-// narrowExplored fills in what the user's settings imply for every seed, so that the sweep's own settings
-// say which violations are expected.
+// exploreResetFaults chooses the cluster size of a run of reset-record, and sometimes a fault class that suits it.
+func (s *Settings) exploreResetFaults() {
+	class := (*faults.Class)(&s.Faults)
+	if !s.volatile() { // these classes aim at the steps and the records of reset-record
+		choose(s, "reset-faults", class, faults.Cleanup, faults.Cleanup, faults.Cleanup, faults.Damaged, "", "", "", "", "", "", "", "")
+	}
+	if *class == faults.Cleanup { // clients then read from the affected replica
+		choose(s, "replicas", &s.Replicas, 1, 1, 1, 1, 1, 3)
+	}
+	choose(s, "replicas", &s.Replicas, 1, 1, 3, 3, 3)
+	if s.Replicas > 1 { // few runs have this design's state transfer
+		choose(s, "reset-rare", class, faults.Rare, "", "")
+	}
+}
+
+// narrowExplored fills in what the user's settings imply for every seed.
 func (s *Settings) narrowExplored() {
 	if variants, _ := replica.ParseVariants(s.Variant); s.Design == "" && variants.Check(replica.Ordered) != nil {
 		s.Design = "reset-record"
-	}
-	if !s.rejoins() && s.Replicas == 0 && !s.planned() {
-		s.Replicas = 1
 	}
 }
 
@@ -135,7 +162,7 @@ func (s *Settings) target() faults.Target {
 	case s.Design == "advance":
 		t.Steps = []string{"checkpoint", "checkpoint.record", "segment", "segment.reclaim", "journal.compact"}
 	case s.Design == "reset-record":
-		t.Steps = []string{"purge.frontier", "purge.segment", "purge.reset", "purge.bookmark.unlink", "purge.bookmark.dirsync", "purge.gen"}
+		t.Unordered, t.Steps = true, []string{"purge.frontier", "purge.segment", "purge.reset", "purge.bookmark.unlink", "purge.bookmark.dirsync", "purge.gen"}
 	case s.inPlace():
 		t.Steps = []string{"purge.begin", "purge.segment", "purge.bookmark", "purge.switch", "purge.complete"}
 	default:

@@ -28,7 +28,7 @@ func TestExploreDrawsEveryDesignWhateverTheDefect(t *testing.T) {
 	}, slices.Sorted(maps.Keys(drawn)))
 }
 
-// Every seed chooses valid settings that keep those of the user and have no expected violation.
+// Every seed chooses valid settings that keep those of the user and avoid the causes of expected violations.
 func TestExploreKeepsFixedSettings(t *testing.T) {
 	for _, fixed := range []Settings{
 		{}, {Replicas: 3}, {Replicas: 1}, {Design: "reset-record"}, {Design: "advance"}, {PurgeAck: "mixed"},
@@ -43,7 +43,7 @@ func TestExploreKeepsFixedSettings(t *testing.T) {
 			s.Seed = seed
 			require.NoError(t, s.Draw())
 			if s.Design == "reset-record" {
-				require.True(t, s.Replicas == 1 && s.Messages == s.Bookmarks && !(s.volatile() && s.Variant == "keep-floor"), s.Replay())
+				require.True(t, (s.Messages == s.Bookmarks || fixed.Bookmarks != "") && !(s.volatile() && s.Variant == "keep-floor"), s.Replay())
 			}
 			s.Vary, s.Fixed = true, fixed.Fixed // so that Flags lists defaults too
 			flags := s.Flags()
@@ -64,6 +64,7 @@ func TestExploredRunsPass(t *testing.T) {
 	sum, err := (&Sweep{Settings: Settings{Explore: true}, From: 1, To: last}).Run(t.Context())
 	require.NoError(t, err)
 	require.Empty(t, slices.Concat(sum.Reds, sum.Undecided))
+	require.Less(t, sum.ExpectedRuns()+sum.Unanswered.Runs, sum.Runs/10)
 	c := sum.Coverage
 	require.Greater(t, min(c.Purges, c.Retries, c.Recoveries, c.Installs), sum.Runs/5, "%+v", c)
 	sum.Effects.Each(func(name string, n int) {
@@ -110,6 +111,11 @@ func TestExploredRegressions(t *testing.T) {
 				{At: 195, For: 3, Kind: faults.CrashAt, Replicas: []int{1}, Label: "purge.bookmark.dirsync", Call: 6},
 				diskFault(494, 151, "fail-after label=purge.reset nth=5", 1),
 			}},
+		},
+		"a consumer resumes at a bookmark that its reset-record leader got in a snapshot": {
+			Seed: 11208, Partitions: 2, Design: "reset-record", Ops: 100, Faults: "aimed", CompactOps: 4,
+			Tune: "async-fsync=1,preallocate=1,fsync-ms=20,election-ticks=10,bookmark-weight=3,keys=2,prompt-removal=1,full-disks=30," +
+				"plane-heartbeat=3,purge-retries=20,read-back=1,lossy-fsync=1,agreed-floors=1",
 		},
 		"a transfer of leadership fails during joint consensus": {
 			Seed: 340, Partitions: 3, Messages: "replicated", Bookmarks: "replicated", Variant: "in-place", Clients: 2, Ops: 100,

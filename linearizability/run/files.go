@@ -49,12 +49,14 @@ type Record struct {
 	Verdict    verdict.Verdict       `json:"verdict"`
 	Results    []verdict.Result      `json:"results"`
 	Violations []invariant.Violation `json:"violations,omitempty"`
-	Operations int                   `json:"operations"`
-	Steps      uint64                `json:"steps"`
-	Millis     int64                 `json:"simulatedMilliseconds"`
-	Effects    sim.Effects           `json:"effects"`
-	Coverage   Coverage              `json:"coverage"`
-	Faults     map[faults.Kind]int   `json:"faultsInEffect"`
+	// Causes is Result.Causes. It is nil in the record of a release that did not look for causes.
+	Causes     map[string]string   `json:"causes"`
+	Operations int                 `json:"operations"`
+	Steps      uint64              `json:"steps"`
+	Millis     int64               `json:"simulatedMilliseconds"`
+	Effects    sim.Effects         `json:"effects"`
+	Coverage   Coverage            `json:"coverage"`
+	Faults     map[faults.Kind]int `json:"faultsInEffect"`
 	// Checker names the checkers that decided the history. It is empty if none did.
 	Checker string `json:"checker,omitempty"`
 	// Replays holds the command for each property that did not pass, if Settings lack a part of
@@ -223,7 +225,7 @@ func (r *Result) Record() (*Record, error) {
 	}
 	return &Record{
 		Settings: r.Settings, Versions: Versions(), Replay: r.replay(), Digest: d,
-		Verdict: r.Verdict, Results: r.Results, Violations: r.Violations,
+		Verdict: r.Verdict, Results: r.Results, Violations: r.Violations, Causes: r.Causes,
 		Operations: r.Ops, Steps: r.Steps, Millis: r.Millis, Effects: r.Effects, Faults: r.Faults,
 		Coverage: r.Coverage, Checker: check.DecidedBy(r.Checked), Replays: r.replays(),
 	}, nil

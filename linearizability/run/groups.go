@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/linearizability/check"
 	"purgelab/linearizability/internal/textfile"
 	"purgelab/linearizability/verdict"
 )
@@ -35,7 +37,7 @@ func Groups(list []Red) []Group {
 	first := make([]string, len(list))
 	joined := map[string]string{} // union-find parent of each run's first symptom
 	for i := range list {
-		first[i] = symptom(list[i].Property, list[i].Reason)
+		first[i] = symptom(list[i].Property, list[i].Check, list[i].Reason)
 		joined[first[i]] = first[i]
 	}
 	root := func(s string) string {
@@ -81,27 +83,41 @@ func Groups(list []Red) []Group {
 	return out
 }
 
-// circumstances matches the incidental details in a failure message whose numbers have been replaced
-// by "#". Removing them lets failures of the same check be grouped. The details are the replica or
-// client, the time, the kinds of crash and request, file names, and text in brackets.
-var circumstances = regexp.MustCompile(`^\w+: (a client|the cluster|replica #), partition #, at # ms: (after [^:]* at this point: )?` +
-	`|from [^:]* at this point| ?\([^)]*\)| ?\{.*| ?\S*/\S*|\b(consumer|group)-?#` +
-	`|\b(append|poll|store|delete|get|list|advance|earliest|latest|register|other)(-\w+)?\b`)
-
-// symptom returns a key that is equal for failures of the same check: the property, followed by the
-// reason without the details that vary between runs.
-func symptom(property, reason string) string {
-	return property + ": " + circumstances.ReplaceAllString(Shape(reason), "")
+// symptom returns a key that is equal for failures of the same check. A failure that names no check, such
+// as a rejected trace, is known by the Shape of its reason.
+func symptom(property, check, reason string) string {
+	if check == "" {
+		check = Shape(reason)
+	}
+	return property + ": " + check
 }
 
-// symptoms returns the names of all checks that failed in a run, sorted.
+// checkOf names the check that reports a property's violation, or returns "" if it has no name. For a
+// history, that is the class of the violation.
+func (r *Result) checkOf(property string) string {
+	if v := r.verdicts().First(property); v != nil {
+		return v.Check
+	}
+	for _, x := range r.Checked {
+		if property == check.Property && x.Verdict == verdict.Fail {
+			return cmp.Or(string(x.Class), "unexplained-reply")
+		}
+	}
+	return ""
+}
+
+// symptoms returns the checks that failed in a run, sorted. If any violation is unexpected, it omits the
+// expected ones, which would join the groups of unrelated bugs.
 func (r *Result) symptoms() (list []string) {
+	all := r.Expected()
 	for _, v := range r.Violations {
-		list = append(list, symptom(v.Property, v.String()))
+		if all || v.Cause == "" {
+			list = append(list, symptom(v.Property, v.Check, ""))
+		}
 	}
 	for _, x := range r.Results {
-		if x.Verdict == verdict.Fail {
-			list = append(list, symptom(x.Property, x.Reason))
+		if x.Verdict == verdict.Fail && (all || r.Causes[x.Property] == "") {
+			list = append(list, symptom(x.Property, r.checkOf(x.Property), x.Reason))
 		}
 	}
 	slices.Sort(list)
@@ -137,6 +153,8 @@ type runLine struct {
 	Seed       uint64          `json:"seed"`
 	Verdict    verdict.Verdict `json:"verdict"`
 	Property   string          `json:"property,omitempty"` // the violated property
+	Cause      string          `json:"cause,omitempty"`    // set if all violations are expected
+	Unanswered bool            `json:"unanswered,omitempty"`
 	Operations int             `json:"operations"`
 	Steps      uint64          `json:"steps"`
 	Millis     int64           `json:"simulatedMilliseconds"`
@@ -149,9 +167,12 @@ func (w *Sweep) bufferLine(o *Outcome) {
 		return
 	}
 	l := runLine{Seed: o.Seed, Verdict: verdict.Pass, Operations: o.Operations, Steps: o.Steps, Millis: o.Millis}
-	if o.Red != nil {
-		if l.Verdict = o.Red.Verdict; l.Verdict == verdict.Fail {
-			l.Property = o.Red.Property
+	if o.Unanswered {
+		l.Verdict, l.Unanswered = verdict.Undecided, true
+	}
+	if failure := cmp.Or(o.Red, o.Expected); failure != nil {
+		if l.Verdict = failure.Verdict; l.Verdict == verdict.Fail {
+			l.Property, l.Cause = failure.Property, failure.Causes[failure.Property]
 		}
 	}
 	w.lines = append(w.lines, l)

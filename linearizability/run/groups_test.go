@@ -39,15 +39,15 @@ func TestRunsThatLookAlikeAreOne(t *testing.T) {
 }
 
 func TestGroupsJoinSymptomsThatOccurTogether(t *testing.T) {
-	failure := func(seed uint64, property, reason string, symptoms ...string) Red {
-		return Red{Seed: seed, Steps: seed, Verdict: verdict.Fail, Property: property, Reason: reason, Symptoms: symptoms}
+	failure := func(seed uint64, property, check, reason string, symptoms ...string) Red {
+		return Red{Seed: seed, Steps: seed, Verdict: verdict.Fail, Property: property, Check: check, Reason: reason, Symptoms: symptoms}
 	}
 	groups := Groups([]Red{
-		failure(1, "A", "A: replica 1, partition 0, at 5 ms: op 7, append (count 2), is gone from p0/journal", "C: seen by no run first"),
-		failure(2, "A", "A: replica 3, partition 1, at 9 ms: after a power loss at this point: op 8, store (key group-1, offset 3), is gone from p1/h1/journal"),
-		failure(3, "B", "the log is short", symptom("A", "op 1, poll, is gone from p0/x")),
-		failure(4, "B", "the log is short"),
-		failure(5, "D", "the log is long", "C: seen by no run first"),
+		failure(1, "A", "op-gone", "op 7, append (count 2), is gone from p0/journal", "C: seen by no run first"),
+		failure(2, "A", "op-gone", "after a power loss at this point: op 8, store (key group-1, offset 3), is gone from p1/h1/journal"),
+		failure(3, "B", "log-short", "the log is wrong", symptom("A", "op-gone", "")),
+		failure(4, "B", "log-short", "the log is wrong"),
+		failure(5, "B", "log-long", "the log is wrong", "C: seen by no run first"),
 	})
 	require.Len(t, groups, 2)
 	require.Equal(t, []uint64{1, 2, 3, 4}, groups[0].Seeds)

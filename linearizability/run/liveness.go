@@ -32,54 +32,60 @@ func ticksSince(begun int64, c *sim.Cluster) int64 {
 
 // quiesce runs the cluster until it is quiescent. If that takes more than RestTicks, it returns the
 // reason.
-func (m *simulation) quiesce(ctx context.Context) (stuck string, err error) {
-	return m.within(ctx, RestTicks, func() (bool, string) {
-		if ok, why := m.cluster.AtRest(); !ok {
-			return false, why
-		}
-		return m.cluster.Idle(), "a client request is still unanswered"
-	})
+func (m *simulation) quiesce(ctx context.Context) (stuck *sim.Obstacle, err error) {
+	return m.within(ctx, RestTicks, func() bool { return m.cluster.Idle() && m.cluster.Obstacle() == nil })
 }
 
 // finishAlone keeps the cluster running after the clients have stopped. It waits until the replicas
 // have answered the requests that clients abandoned, and finished their background work. It does
 // nothing unless the run has enabled invariant.Audit, the optional check that every request gets a
 // reply.
-func (m *simulation) finishAlone(ctx context.Context) (stuck string, err error) {
+func (m *simulation) finishAlone(ctx context.Context) (stuck *sim.Obstacle, err error) {
 	if m.audit == nil {
-		return "", nil
+		return nil, nil
 	}
-	return m.within(ctx, RestTicks, func() (bool, string) {
-		if ok, why := m.cluster.AtRest(); !ok {
-			return false, why
-		}
-		why := cmp.Or(m.audit.Unanswered(m.cluster.Member), m.cluster.Unfinished())
-		return why == "", why
-	})
+	return m.within(ctx, RestTicks, func() bool { return m.cluster.Obstacle() == nil && m.unfinished() == nil })
 }
 
-// within runs the cluster until the function done returns true, for at most the given number of
-// ticks. If time runs out, stuck is the explanation that done returned last.
-func (m *simulation) within(ctx context.Context, ticks int64, done func() (bool, string)) (stuck string, err error) {
-	c := m.cluster
+// unfinished returns work that a converged cluster still owes, or nil.
+func (m *simulation) unfinished() *sim.Obstacle {
+	if m.audit == nil {
+		return nil
+	}
+	if o := m.audit.Obstacle(m.cluster.Member); o != nil {
+		return o
+	}
+	if why := m.cluster.Unfinished(); why != "" {
+		return &sim.Obstacle{Check: "cleanup-unfinished", Text: why}
+	}
+	return nil
+}
+
+// within runs the cluster until done returns true. If a replica stops or the ticks run out before
+// that, it returns the reason.
+func (m *simulation) within(ctx context.Context, ticks int64, done func() bool) (stuck *sim.Obstacle, err error) {
+	c, reached := m.cluster, false
 	err = c.RunUntil(ctx, ticks*sim.Tick, func() bool {
 		m.abandonUnavailable()
-		ok, why := done()
-		if stuck = why; ok {
-			stuck = ""
-		}
-		return ok || len(c.Refusals) > 0
+		reached = len(c.Refusals) == 0 && done()
+		return reached || len(c.Refusals) > 0
 	})
-	if err != nil && !errors.Is(err, sim.ErrTimeLimit) {
-		return "", err
+	switch {
+	case err != nil && !errors.Is(err, sim.ErrTimeLimit):
+		return nil, err
+	case reached:
+		return nil, nil
 	}
-	return stuck, nil
+	if stuck = cmp.Or(c.Obstacle(), m.script.unserved, c.Waiting()); stuck != nil {
+		return stuck, nil
+	}
+	return cmp.Or(m.unfinished(), &sim.Obstacle{Check: "clients-not-finished", Text: "the clients have not finished their requests"}), nil
 }
 
 // serve tests liveness by sending an append and a purge to every partition. In the designs that use
 // consensus, it first stops a minority of the machines permanently. It runs after the history and
 // the trace are complete, so they do not include these requests.
-func (m *simulation) serve(ctx context.Context, s *Settings) (stuck string, err error) {
+func (m *simulation) serve(ctx context.Context, s *Settings) (stuck *sim.Obstacle, err error) {
 	c := m.cluster
 	m.trace.keep = false
 	if s.Design != replica.ResetRecord.String() {
@@ -91,15 +97,7 @@ func (m *simulation) serve(ctx context.Context, s *Settings) (stuck string, err 
 	}
 	m.script.probe(c)
 	c.Resume()
-	return m.within(ctx, ServeTicks, func() (bool, string) {
-		if why := m.script.unserved; why != "" {
-			return false, why
-		}
-		if !c.Idle() {
-			return false, "an append or a purge sent after the last fault got no reply"
-		}
-		return c.AtRest()
-	})
+	return m.within(ctx, ServeTicks, func() bool { return m.script.unserved == nil && c.Idle() && c.Obstacle() == nil })
 }
 
 // probe queues the requests that test liveness at the end of a run: one client appends to every
@@ -123,6 +121,9 @@ func (s *script) probed(c *sim.Call, o sim.Outcome, reply op.Reply) {
 	case o != sim.Answered, reply.Code == op.SessionExpired && s.check.Evicted(c.Request):
 		s.reads = append([]*op.Request{c.Request}, s.reads...)
 	case reply.Code != op.OK && c.Request.Kind != op.Register:
-		s.unserved = fmt.Sprintf("after the last fault, partition %d replied %v to the %v request", c.Request.Partition, reply.Code, c.Request.Kind)
+		s.unserved = &sim.Obstacle{
+			Check: "request-fails", Partition: c.Request.Partition, Request: c.Request,
+			Text: fmt.Sprintf("after the last fault, partition %d replied %v to the %v request", c.Request.Partition, reply.Code, c.Request.Kind),
+		}
 	}
 }

@@ -81,7 +81,10 @@ func TestProbesAreNeeded(t *testing.T) {
 			require.NoError(t, err)
 			reason, violated := r.Violates("NoStuckReplica")
 			require.True(t, violated, "%v of partition %d", kind, partition)
-			require.Equal(t, "an append or a purge sent after the last fault got no reply", reason)
+			require.Contains(t, reason, fmt.Sprintf(map[op.Kind]string{
+				op.Append: "for its append request to partition %d; no leader has answered it; replica 1 leads",
+				op.Purge:  "replica 1 of partition %d has completed purge intents only up to generation",
+			}[kind], partition))
 		}
 	}
 }

@@ -32,6 +32,9 @@ type Result struct {
 	Verdict    verdict.Verdict
 	Results    []verdict.Result
 	Violations []invariant.Violation
+	// Causes maps each violated property to the name of its cause in invariant.Causes, if all violations of
+	// that property are expected.
+	Causes map[string]string
 	// Checked is the linearizability check by partition.
 	Checked []check.Result
 	// Rejection explains in a few lines why the specification rejects the trace. It is
@@ -53,6 +56,7 @@ type Result struct {
 	// took.
 	Rested, Served int64
 
+	checked    bool        // Checked covers the whole history
 	spill      *spill      // nil unless the records are on disk; see Stream
 	traceJudge *TraceJudge // nil unless the trace was validated
 }
@@ -94,13 +98,12 @@ type simulation struct {
 	plan    *faults.Plan
 	watch   *invariant.Checker
 	audit   *invariant.Audit // nil if the run has none
+	plane   *invariant.Audit // checks the metadata plane; nil if the run has no such check
 	trace   *tracer
 	script  *script
 	cluster *sim.Cluster
 	inject  *faults.Injection
 	spill   *spill
-	stuck   string // why the cluster did not become quiescent
-	unmet   string // describes an intent that was never settled
 	seen    *Result
 	rested  int64 // ticks from the last fault to quiescence
 	ended   error // why the run ended early
@@ -177,27 +180,36 @@ func simulateTo(ctx context.Context, s *Settings, open func(replica.Config) (sim
 	o.Sink, o.Watch = m.trace, watcher{m.watch, m.trace.coverage}
 	if design.Agrees() && s.tuning().audited() {
 		m.audit = m.watch.Audit(design, o.Sessions)
-		o.Audit = m.audit
+		m.plane, o.Audit = m.audit, m.audit
+	} else if s.tuning()["plane-audit"] == 1 {
+		m.plane = m.watch.PlaneAudit()
+		o.PlaneAudit = m.plane
 	}
 	m.cluster, err = sim.New(o, m.script)
 	if err != nil {
 		return nil, fmt.Errorf("run: %w", err)
 	}
+	m.watch.Faults(m.cluster.LastFault)
 	m.inject = faults.Inject(m.cluster, m.plan, m.script.work.Fault)
-	m.stuck, m.ended = m.phases(ctx, s)
+	var stuck *sim.Obstacle
+	stuck, m.ended = m.phases(ctx, s)
 	m.seen = m.result(s)
 	if sp != nil {
 		if err := sp.finish(m, m.seen); err != nil {
 			return nil, err
 		}
 	}
-	if m.stuck == "" && m.ended == nil {
+	if stuck == nil && m.ended == nil {
 		begun := m.cluster.Now()
-		m.stuck, m.ended = m.serve(ctx, s)
+		stuck, m.ended = m.serve(ctx, s)
 		m.seen.Rested, m.seen.Served = m.rested, ticksSince(begun, m.cluster)
 	}
-	if m.stuck != "" {
-		m.unmet = m.cluster.Unsettled()
+	if stuck != nil {
+		now := m.cluster.Now() / sim.Millisecond
+		if idle := m.cluster.IdleLeader(); idle != nil && len(m.cluster.Refusals) == 0 {
+			m.watch.Stuck(now, "PurgeEventuallyApplied", idle)
+		}
+		m.watch.Stuck(now, "NoStuckReplica", stuck)
 	}
 	return m, nil
 }
@@ -246,7 +258,7 @@ func span(s *Settings) int64 {
 
 // phases runs the clients under faults, waits for quiescence, and reads everything. If the
 // cluster does not become quiescent, it returns the reason.
-func (m *simulation) phases(ctx context.Context, s *Settings) (stuck string, err error) {
+func (m *simulation) phases(ctx context.Context, s *Settings) (stuck *sim.Obstacle, err error) {
 	c := m.cluster
 	last := int64(0)
 	for _, f := range m.plan.Faults {
@@ -258,25 +270,26 @@ func (m *simulation) phases(ctx context.Context, s *Settings) (stuck string, err
 		return c.Idle() || len(c.Refusals) > 0 || m.spill != nil && !m.spill.drain(m, drainAt)
 	})
 	if err != nil && !errors.Is(err, sim.ErrTimeLimit) {
-		return "", err
+		return nil, err
 	}
 	m.inject.Stop()
 	c.BePatient()
 	begun := c.Now()
-	if stuck, err = m.quiesce(ctx); stuck != "" || err != nil {
+	if stuck, err = m.quiesce(ctx); stuck != nil || err != nil {
 		return stuck, err
 	}
 	m.rested = ticksSince(begun, c)
-	if stuck, err = m.finishAlone(ctx); stuck != "" || err != nil {
+	if stuck, err = m.finishAlone(ctx); stuck != nil || err != nil {
 		return stuck, err
 	}
 	m.script.resolveAbandoned(c)
-	if stuck, err = m.finalReads(ctx, s); stuck != "" || err != nil {
+	if stuck, err = m.finalReads(ctx, s); stuck != nil || err != nil {
 		return stuck, err
 	}
-	if m.audit != nil {
-		m.audit.Rest(c.Now()/sim.Millisecond, c.Plane())
-	} else {
+	if m.plane != nil {
+		m.plane.Rest(c.Now()/sim.Millisecond, c.Plane())
+	}
+	if m.audit == nil {
 		m.watch.Promised(c.Now()/sim.Millisecond, c.Plane())
 	}
 	for _, p := range c.Live() {
@@ -293,14 +306,14 @@ func (m *simulation) phases(ctx context.Context, s *Settings) (stuck string, err
 		}
 		m.watch.Rest(c.Now()/sim.Millisecond, op.Partition(p), members)
 	}
-	return "", nil
+	return nil, nil
 }
 
 // finalReads lets a client read everything from the leader. With the parameter read-back, every other
 // replica then takes over and is read too, so that the history shows damage on a follower.
-func (m *simulation) finalReads(ctx context.Context, s *Settings) (stuck string, err error) {
+func (m *simulation) finalReads(ctx context.Context, s *Settings) (stuck *sim.Obstacle, err error) {
 	c := m.cluster
-	read := func() (string, error) {
+	read := func() (*sim.Obstacle, error) {
 		m.script.startFinalReads()
 		c.Resume()
 		return m.quiesce(ctx)
@@ -309,14 +322,14 @@ func (m *simulation) finalReads(ctx context.Context, s *Settings) (stuck string,
 		return stuck, err
 	}
 	first := c.Leader(c.Latest(0))
-	for id := 1; id <= s.Replicas && stuck == "" && err == nil; id++ {
+	for id := 1; id <= s.Replicas && stuck == nil && err == nil; id++ {
 		if id == first && s.Partitions == 1 {
 			continue
 		}
 		c.Elect(id)
 		// A replica that has stopped on corruption never takes over, which is no violation.
-		if _, err = m.within(ctx, handoverTicks, func() (bool, string) { return c.Leader(c.Latest(0)) == id, "" }); err != nil {
-			return "", err
+		if _, err = m.within(ctx, handoverTicks, func() bool { return c.Leader(c.Latest(0)) == id }); err != nil {
+			return nil, err
 		}
 		stuck, err = read()
 	}

@@ -21,7 +21,7 @@ type script struct {
 	quiet       bool
 	reads       []*op.Request // remaining final reads or probes
 	probing     bool          // the liveness probes are running; they are not recorded
-	unserved    string        // describes a refused probe
+	unserved    *sim.Obstacle // a refused probe
 	ended       int           // calls that ended
 	abandoned   []abandonedPurge
 	successions succession.Recorder

@@ -10,14 +10,15 @@
 //	script.go    the clients and their history
 //	tracer.go    the trace
 //	coverage.go  which situations a run reached
-//	verdict.go   the verdicts
+//	verdict.go   the verdicts, and which violations are expected
 //	validate.go  trace validation with TLC
 //	files.go     run.json, history.jsonl, trace.ndjson
 //	sweep.go     many seeds in parallel, resumable
 //
 // A run fails if its history is not linearizable, if an invariant is violated, if a
 // replica refuses its own undamaged disk, or if the cluster does not become quiescent
-// after the last fault. It is undecided if it was interrupted or the check timed out.
+// after the last fault. It is undecided if it was interrupted, the check timed out, or no
+// request got a reply.
 package run
 
 import (
@@ -70,8 +71,8 @@ type Settings struct {
 	// choose; see Draw. Fixed names the flags whose zero value is meant, as in "hold,recreate".
 	Vary  bool   `json:"vary,omitempty"`
 	Fixed string `json:"fixed,omitempty"`
-	// Explore is Vary over every design and variant that has no expected violation, with short runs
-	// whose faults aim at the steps of a purge. It implies Vary. Its choices may change between releases.
+	// Explore is Vary over every design, with short runs whose faults aim at the steps of a purge. It implies
+	// Vary, and its choices may change between releases. A Sweep counts runs with only expected violations apart.
 	Explore bool `json:"explore,omitempty"`
 
 	// Plan, if not nil, is used instead of what Faults names.
@@ -219,6 +220,8 @@ func (s *Settings) draw() (p *faults.Plan, err error) {
 	class := faults.Class(s.Faults)
 	if r := sim.Split(s.Seed, "faults"); class == faults.Aimed {
 		p = faults.DrawAimed(s.target(), span(s), r)
+	} else if class == faults.Rare {
+		p = faults.DrawRare(s.target(), span(s), r)
 	} else if p, err = faults.Draw(class, s.Replicas, span(s), r); err != nil {
 		return nil, err
 	}

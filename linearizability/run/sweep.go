@@ -14,6 +14,7 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
+	"purgelab/linearizability/invariant"
 	"purgelab/linearizability/strictjson"
 	"purgelab/linearizability/verdict"
 )
@@ -52,13 +53,35 @@ type Red struct {
 	Property string          `json:"property"`
 	Violated []string        `json:"violated,omitempty"` // all violated properties
 	Reason   string          `json:"reason"`
-	Symptoms []string        `json:"symptoms,omitempty"` // one per failed check; see Groups
-	Steps    uint64          `json:"steps"`              // length of the run
-	Replay   string          `json:"replay"`
-	Dir      string          `json:"dir,omitempty"`
+	// Check names the check of Property that failed, and Violation has the details if it is an invariant.
+	Check     string               `json:"check,omitempty"`
+	Violation *invariant.Violation `json:"violation,omitempty"`
+	// Causes is Result.Causes.
+	Causes   map[string]string `json:"causes,omitempty"`
+	Symptoms []string          `json:"symptoms,omitempty"` // one per failed check; see Groups
+	Steps    uint64            `json:"steps"`              // length of the run
+	Replay   string            `json:"replay"`
+	Dir      string            `json:"dir,omitempty"`
 	// Trace is the result of trace validation, if the trace was not accepted and Property
 	// names something else.
 	Trace *Red `json:"trace,omitempty"`
+}
+
+// Expected reports whether a documented cause explains each violation of a failed run.
+func (r *Red) Expected() bool { return len(r.Violated) > 0 && len(r.Causes) == len(r.Violated) }
+
+// Tally counts runs, and names the one with the lowest seed.
+type Tally struct {
+	Runs int    `json:"runs"`
+	Seed uint64 `json:"seed"`
+}
+
+func (t Tally) with(seed uint64) Tally {
+	if t.Runs == 0 || seed < t.Seed {
+		t.Seed = seed
+	}
+	t.Runs++
+	return t
 }
 
 // Summary is what a sweep has found so far.
@@ -70,8 +93,9 @@ type Summary struct {
 	Versions   map[string]string   `json:"versions"`
 	From       uint64              `json:"from"`
 	To         uint64              `json:"to"`
-	Traces     bool                `json:"traces,omitempty"` // traces are validated
-	Done       []bool              `json:"done"`             // by seed - From
+	Traces     bool                `json:"traces,omitempty"`  // traces are validated
+	Done       []bool              `json:"done"`              // by seed - From
+	Stopped    bool                `json:"stopped,omitempty"` // by Sweep.StopAtRed
 	Runs       int                 `json:"runs"`
 	Operations int                 `json:"operations"`
 	Steps      uint64              `json:"steps"`
@@ -85,17 +109,35 @@ type Summary struct {
 	// Reds are the failed runs and Undecided the undecided ones, sorted by seed.
 	Reds      []Red `json:"reds,omitempty"`
 	Undecided []Red `json:"undecided,omitempty"`
+	// Expected counts the runs that have only expected violations, by the cause of the first. Only a sweep with
+	// Settings.Explore counts them here; any other lists them in Reds.
+	Expected map[string]Tally `json:"expected,omitempty"`
+	// Unanswered counts the runs in which no request got a reply. They neither pass nor fail the sweep.
+	Unanswered Tally `json:"unanswered,omitzero"`
 	// Checkers counts the histories by the checkers that decided them.
 	Checkers map[string]int `json:"checkers,omitempty"`
 }
 
-// Verdict returns the verdict of the sweep. It is a pass only if every seed ran and
-// passed.
+// ExpectedRuns returns the number of runs that s.Expected counts.
+func (s *Summary) ExpectedRuns() (n int) {
+	for _, t := range s.Expected {
+		n += t.Runs
+	}
+	return n
+}
+
+// Passed returns the number of runs that passed.
+func (s *Summary) Passed() int {
+	return s.Runs - len(s.Reds) - len(s.Undecided) - s.ExpectedRuns() - s.Unanswered.Runs
+}
+
+// Verdict returns the verdict of the sweep. It is a pass only if every seed ran, at least one passed, and
+// the others are counted in Expected or Unanswered.
 func (s *Summary) Verdict() verdict.Verdict {
 	switch {
 	case len(s.Reds) > 0:
 		return verdict.Fail
-	case len(s.Undecided) > 0 || s.Runs == 0 || slices.Contains(s.Done, false):
+	case len(s.Undecided) > 0 || s.Passed() == 0 || slices.Contains(s.Done, false):
 		return verdict.Undecided
 	}
 	return verdict.Pass
@@ -133,6 +175,11 @@ func (w *Sweep) Run(ctx context.Context) (*Summary, error) {
 	if sum.Runs > 0 && w.Resumed != nil {
 		w.Resumed(sum.Runs)
 	}
+	if w.StopAtRed && len(sum.Reds) > 0 {
+		sum.Stopped = true
+		sum.sort()
+		return sum, w.save(sum)
+	}
 	execute := w.Executor
 	if execute == nil {
 		execute = w.Execute
@@ -152,6 +199,7 @@ func (w *Sweep) Run(ctx context.Context) (*Summary, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		if w.StopAtRed && o.Red != nil && o.Red.Verdict == verdict.Fail {
+			sum.Stopped = true
 			stop()
 		}
 		return w.add(sum, o)
@@ -202,6 +250,16 @@ func (w *Sweep) add(sum *Summary, o *Outcome) error {
 			sum.Undecided = append(sum.Undecided, *failure)
 		}
 	}
+	if o.Unanswered {
+		sum.Unanswered = sum.Unanswered.with(o.Seed)
+	}
+	if x := o.Expected; x != nil {
+		if sum.Expected == nil {
+			sum.Expected = map[string]Tally{}
+		}
+		cause := x.Causes[x.Property]
+		sum.Expected[cause] = sum.Expected[cause].with(o.Seed)
+	}
 	w.bufferLine(o)
 	if w.Progress != nil {
 		w.Progress(sum)
@@ -249,6 +307,7 @@ func (w *Sweep) resume() (*Summary, error) {
 		return nil, fmt.Errorf("sweep: %s was started by revision %s, and this program is revision %s: start over with --fresh, or choose another directory",
 			w.Out, revision(old.Versions), revision(fresh.Versions))
 	}
+	old.Stopped = false
 	if old.Faults == nil {
 		old.Faults = map[faults.Kind]int{}
 	}

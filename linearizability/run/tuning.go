@@ -21,9 +21,12 @@ type parameter struct {
 	varied   []int // what a varied run draws from; repeats add weight
 }
 
-// values returns what a seed chooses the parameter from, with or without Settings.Explore.
-func (p *parameter) values(explore bool) []int {
-	if values, ok := exploredTuning[p.name]; ok && explore {
+// values returns what a seed chooses the parameter from.
+func (p *parameter) values(s *Settings) []int {
+	if values, ok := rareTuning[p.name]; ok && s.Explore && s.Faults == string(faults.Rare) {
+		return values
+	}
+	if values, ok := exploredTuning[p.name]; ok && s.Explore {
 		return values
 	}
 	return p.varied
@@ -40,6 +43,10 @@ func (p *parameter) values(explore bool) []int {
 //	clean-shutdown    1: replicas shut down in order before a third of the planned crashes
 //	power-probes      1: replicas must also recover from copies of their disks that lose power, except
 //	                  with stores, corrupted disks, or reset-record under a replicated policy
+//	rare-probes       1: the same, but only after rare steps, such as an install or a failed disk call
+//	lossy-fsync       1: every injected failure of a file's fsync loses the data
+//	agreed-floors     1: under reset-record, followers learn of a purge when their journals end at the
+//	                  leader's floor
 //	clock-skew-ms     the largest offset of a wall clock; each boot draws a new one
 //	clock-drift       the largest error of a machine's tick rate, in percent
 //	election-ticks    the election timeout, a multiple of the heartbeat interval (30)
@@ -66,6 +73,7 @@ func (p *parameter) values(explore bool) []int {
 //	purge-weight      a factor on the frequency of purges (1)
 //	omit-requests     1: the workload leaves out a random half of the kinds of request
 //	purge-retries     the percentage of replies to purges that are lost, so that the client retries
+//	plane-audit       1: the metadata plane is compared with a model of its commands
 //	read-back         1: clients read the messages and every bookmark after each fault, and at the end
 //	                  from each replica in turn, which becomes the leader for that
 //
@@ -114,6 +122,10 @@ var parameters = []parameter{
 	{"omit-requests", 1, 1, []int{0}},
 	{"purge-retries", 1, 90, []int{0}},
 	{"read-back", 1, 1, []int{0}},
+	{"rare-probes", 1, 1, []int{0}},
+	{"lossy-fsync", 1, 1, []int{0}},
+	{"agreed-floors", 1, 1, []int{0}},
+	{"plane-audit", 1, 1, []int{0}},
 	{"audit", 1, 1, []int{0, 1}},
 	{"producers", 1, 100, []int{0, 30, 70, 100}},
 	{"stray-requests", 1, 100, []int{0, 5, 15, 30}},
@@ -208,7 +220,7 @@ func (t tuning) drawn(s *Settings) tuning {
 	for _, p := range parameters {
 		n, fixed := t[p.name]
 		if !fixed && s.mayDraw(p.name) {
-			choose(s, p.name, &n, p.values(s.Explore)...)
+			choose(s, p.name, &n, p.values(s)...)
 		}
 		if n != 0 {
 			out[p.name] = n
@@ -230,6 +242,10 @@ func (s *Settings) mayDraw(name string) bool {
 		return faulty && s.CompactOps > 0
 	case "stores", "store-failures":
 		return !s.inPlace()
+	case "agreed-floors":
+		return !s.rejoins() && s.Replicas > 1
+	case "lossy-fsync":
+		return faulty
 	case "repairs":
 		return faulty && s.Clients <= maxClientsWithIncarnations
 	}
@@ -264,6 +280,7 @@ func (t tuning) apply(o *sim.Options) {
 		o.Compact.Ops, o.Compact.Bytes, o.CheckpointBytes = 0, int64(n), int64(n)/8
 	}
 	o.PromptRemoval, o.FullDisks = t["prompt-removal"] == 1, t["full-disks"]
+	o.RareProbes, o.LossySyncs, o.AgreedFloors = t["rare-probes"] == 1, t["lossy-fsync"] == 1, t["agreed-floors"] == 1
 	o.LateEntries = t["late-entries"] == 1
 	o.LostPurgeReplies, o.PlaneHeartbeat = t["purge-retries"], t["plane-heartbeat"]
 }

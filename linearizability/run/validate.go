@@ -121,6 +121,7 @@ func (r *Result) separateTraceFailure(failure Red) *Red {
 	for _, x := range r.Results {
 		if x.Property == TraceAccepted && x.Verdict != verdict.Pass && failure.Property != TraceAccepted {
 			failure.Verdict, failure.Property, failure.Reason, failure.Violated = x.Verdict, x.Property, x.Reason, nil
+			failure.Check, failure.Violation, failure.Causes = "", nil, nil
 			failure.Symptoms, failure.Replay = nil, r.replayOf(TraceAccepted)
 			return &failure
 		}

@@ -127,7 +127,7 @@ func TestEveryParameterChangesTheRun(t *testing.T) {
 	for _, p := range parameters {
 		tune := tuning{p.name: p.varied[len(p.varied)-1]}
 		if tune[p.name] == 0 {
-			tune[p.name] = slices.Max(p.values(true))
+			tune[p.name] = slices.Max(p.values(&Settings{Explore: true}))
 		}
 		if p.name == "sessions" {
 			tune[p.name] = 2
@@ -139,6 +139,9 @@ func TestEveryParameterChangesTheRun(t *testing.T) {
 		before := plain[messages]
 		if slices.Contains([]string{"audit", "failing-steps", "stalls", "topic-commands", "plane-sessions", "transfer-crashes"}, p.name) {
 			continue // this run has nothing for them to change; see audit_test.go
+		}
+		if slices.Contains([]string{"plane-audit", "rare-probes", "lossy-fsync", "agreed-floors"}, p.name) {
+			continue // see rare_test.go
 		}
 		if p.name == "late-entries" {
 			continue // see TestLateEntriesOvertakeSnapshots
@@ -207,10 +210,6 @@ func TestRegressions(t *testing.T) {
 			Tune: "async-fsync=1,write-buffer=100,preallocate=1,fsync-ms=20,disk-work-ms=1,power-probes=1," +
 				"clock-skew-ms=3600000,clock-drift=30,election-ticks=15,sessions=5,segment-bytes=65536," +
 				"payload-bytes=600,stores=2,store-failures=5",
-		},
-		"the only replica stops before any request can have an effect": {
-			Seed: 7754, Replicas: 1, Design: "advance", Positions: "bare", Clients: 3, Ops: 100, Faults: "mixed", CompactOps: 40, Hold: true,
-			Tune: "async-fsync=1,write-buffer=65536,clean-shutdown=1,journal-bytes=256,compact-bytes=1000,payload-bytes=16384,keys=1",
 		},
 		"a store's last piece is unmeasured at a checkpoint and then grows": {
 			Seed: 10091, Partitions: 2, Messages: "replicated", Clients: 3, Ops: 60, Faults: "mixed", PurgeAck: "mixed", CompactOps: 4,
@@ -335,9 +334,9 @@ func TestRegressions(t *testing.T) {
 // loss, finds missing fsyncs in runs that have no fault.
 func TestPowerProbes(t *testing.T) {
 	for _, x := range []struct{ defect, messages, want string }{
-		{"checkpoint-before-sync", "persisted", "would not recover from a p"},
+		{"checkpoint-before-sync", "persisted", "at this point: would not recover: "},
 		{"recovered-not-synced", "persisted", "but the restart had recovered op"},
-		{"journal-roll-no-dirsync", "replicated", "would not recover from a p"},
+		{"journal-roll-no-dirsync", "replicated", "at this point: would not recover: "},
 		{"suspect-votes", "replicated", "after acknowledging op"},
 	} {
 		t.Run(x.defect, func(t *testing.T) {

@@ -1,13 +1,16 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
 	"purgelab/impl/replica"
+	"purgelab/impl/sim"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/padding"
 	"purgelab/linearizability/invariant"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
@@ -30,25 +33,27 @@ func (m *simulation) evaluate(ctx context.Context) *Result {
 	if r.Settings.CompactOps > 0 {
 		names = append(slices.Clone(names), invariant.Transfers(r.design())...)
 	}
+	for _, v := range r.Violations {
+		if !slices.Contains(names, v.Property) {
+			names = append(slices.Clip(names), v.Property)
+		}
+	}
+	r.Causes = map[string]string{}
 	for _, name := range names {
-		v, reason := holds, why
-		for i := range r.Violations {
-			if r.Violations[i].Property == name {
-				v, reason = verdict.Fail, r.Violations[i].String()
-				break
-			}
+		// Unexpected violations come first, so the first one decides whether all are expected.
+		i := slices.IndexFunc(r.Violations, func(v invariant.Violation) bool { return v.Property == name })
+		if i < 0 {
+			add(holds, name, why)
+			continue
 		}
-		switch {
-		case name == "NoStuckReplica" && m.stuck != "":
-			v, reason = verdict.Fail, m.stuck
-		case name == "PurgeEventuallyApplied" && m.unmet != "":
-			v, reason = verdict.Fail, m.unmet
+		add(verdict.Fail, name, r.Violations[i].String())
+		if cause := r.Violations[i].Cause; cause != "" {
+			r.Causes[name] = cause
 		}
-		add(v, name, reason)
 	}
 	// Every prefix of a linearizable history is linearizable, so an interrupted run is
 	// checked too.
-	r.Results = append(r.Results, r.linearizable(ctx))
+	r.Results = append(r.Results, m.linearizable(ctx))
 	r.Verdict = verdict.Pass
 	for _, x := range r.Results {
 		r.Verdict = verdict.Worst(r.Verdict, x.Verdict)
@@ -63,8 +68,10 @@ func (r *Result) operations() ([]operation.Op, error) {
 	return history.Operations(HistoryFile, r.History)
 }
 
-// linearizable checks whether the run's client history is linearizable.
-func (r *Result) linearizable(ctx context.Context) verdict.Result {
+// linearizable checks whether the run's client history is linearizable. If it is not, the result describes
+// the first partition whose violation is unexpected, or else the first that has one.
+func (m *simulation) linearizable(ctx context.Context) verdict.Result {
+	r := m.seen
 	ops, err := r.operations()
 	if err != nil {
 		return verdict.Result{Property: check.Property, Reason: err.Error()}
@@ -74,17 +81,50 @@ func (r *Result) linearizable(ctx context.Context) verdict.Result {
 	if err != nil {
 		return verdict.Result{Property: check.Property, Reason: err.Error()}
 	}
-	if r.Ops > 0 && unanswered(all) {
-		return verdict.Result{Verdict: verdict.Pass, Property: check.Property}
+	r.checked = true
+	if total.Verdict != verdict.Fail {
+		return total
 	}
+	for i, x := range all {
+		if x.Verdict != verdict.Fail {
+			continue
+		}
+		cause := m.watch.CauseOf(invariant.HistoryCheck, x.Partition, lastTime(x.Shown)/sim.Millisecond)
+		if cause == "" {
+			total = check.Total(all[i : i+1])
+			delete(r.Causes, check.Property)
+			break
+		}
+		r.Causes[check.Property] = cmp.Or(r.Causes[check.Property], cause)
+	}
+	total.Shown = slices.Clone(total.Shown)
+	texts := []*string{&total.Reason}
+	for i := range total.Shown {
+		texts = append(texts, &total.Shown[i].Request, &total.Shown[i].Answer)
+	}
+	padding.Trim(texts...)
 	return total
 }
 
-// unanswered reports whether the linearizability check passed vacuously, because no request got a
-// reply. That happens, for example, when the only replica stops on corruption. Such a history is not
-// reported as checked, and the liveness properties decide whether the run is acceptable.
-func unanswered(all []check.Result) bool {
-	return !slices.ContainsFunc(all, func(r check.Result) bool { return r.Replies > 0 || r.Verdict != verdict.Pass })
+// lastTime returns the time by which the clients had seen all the given operations.
+func lastTime(ops []verdict.Shown) (t int64) {
+	for _, o := range ops {
+		t = max(t, o.Call, o.Return)
+	}
+	return t
+}
+
+// Unanswered reports whether the run is undecided only because no request got a reply. Nothing was violated,
+// so injected corruption had stopped the partition, as when it hits the only replica early.
+func (r *Result) Unanswered() bool {
+	return r.Verdict == verdict.Undecided && r.Ops > 0 &&
+		!slices.ContainsFunc(r.Results, func(x verdict.Result) bool { return x.Verdict != verdict.Pass && x.Property != check.Property }) &&
+		r.checked && !slices.ContainsFunc(r.Checked, func(x check.Result) bool { return x.Replies > 0 || x.Verdict != verdict.Pass })
+}
+
+// Expected reports whether the run has failed, and a documented cause explains each of its violations.
+func (r *Result) Expected() bool {
+	return r.Verdict == verdict.Fail && len(r.Causes) == len(r.Violated())
 }
 
 // CheckOptions returns the options for the linearizability check. If the run's purge design only
@@ -127,35 +167,47 @@ func (r *Result) Violates(property string) (reason string, violated bool) {
 	return "", false
 }
 
-// Failures returns the results of the violated properties in the order in which all output lists them. It
-// begins with the one that Result.Red returns: invariants come first, in the order of their violation.
+// Failures returns the results of the violated properties in the order in which all output lists them.
+// Unexpected violations come first. Invariants precede the other checks, which usually follow from them, and
+// are in the order of their violation.
 func (rec *Record) Failures() []verdict.Result {
 	rank := func(x verdict.Result) int {
-		if i := slices.IndexFunc(rec.Violations, func(v invariant.Violation) bool { return v.Property == x.Property }); i >= 0 {
-			return i
+		i := slices.IndexFunc(rec.Violations, func(v invariant.Violation) bool { return v.Property == x.Property })
+		if i < 0 {
+			i = len(rec.Violations)
 		}
-		return len(rec.Violations)
+		if rec.Causes[x.Property] != "" {
+			i += len(rec.Violations) + 1
+		}
+		return i
 	}
 	failed := slices.DeleteFunc(slices.Clone(rec.Results), func(x verdict.Result) bool { return x.Verdict != verdict.Fail })
 	slices.SortStableFunc(failed, func(a, b verdict.Result) int { return rank(a) - rank(b) })
 	for i := range failed {
-		if k := rank(failed[i]); k < len(rec.Violations) {
-			failed[i].Reason = rec.Violations[k].String() // a liveness property may have failed again at the end
+		if v := rec.First(failed[i].Property); v != nil {
+			failed[i].Reason = v.String() // an earlier release may have stored a later reason
 		}
 	}
 	return failed
 }
 
-// Red returns the first violated property and the reason, or empty strings. Invariant
-// violations come first, because the other failures usually follow from them.
-func (r *Result) Red() (property, reason string) {
-	if len(r.Violations) > 0 {
-		return r.Violations[0].Property, r.Violations[0].String()
+// First returns the invariant violation that Failures reports for a property, or nil.
+func (rec *Record) First(property string) *invariant.Violation {
+	if i := slices.IndexFunc(rec.Violations, func(v invariant.Violation) bool { return v.Property == property }); i >= 0 {
+		return &rec.Violations[i]
 	}
-	for _, x := range r.Results {
-		if x.Verdict == verdict.Fail {
-			return x.Property, x.Reason
-		}
+	return nil
+}
+
+// verdicts returns the part of the run's Record that Failures and First read.
+func (r *Result) verdicts() *Record {
+	return &Record{Results: r.Results, Violations: r.Violations, Causes: r.Causes}
+}
+
+// Red returns the first violated property and the reason, in the order of Record.Failures, or empty strings.
+func (r *Result) Red() (property, reason string) {
+	if failed := r.verdicts().Failures(); len(failed) > 0 {
+		return failed[0].Property, failed[0].Reason
 	}
 	return "", ""
 }

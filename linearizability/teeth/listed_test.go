@@ -29,7 +29,7 @@ func listing(t *testing.T) run.Settings {
 func TestListedWithoutADefect(t *testing.T) {
 	s := listing(t)
 	failed := func(properties ...string) *run.Result {
-		r := &run.Result{Settings: s, Verdict: verdict.Fail}
+		r := &run.Result{Settings: s, Verdict: verdict.Fail, Causes: map[string]string{"OffsetUnique": "floors-differ"}}
 		for _, p := range properties {
 			r.Results = append(r.Results, verdict.Result{Verdict: verdict.Fail, Property: p, Reason: "of " + p})
 		}
@@ -39,6 +39,9 @@ func TestListedWithoutADefect(t *testing.T) {
 	require.Equal(t, "of HeldCommits", controlFailure(failed("OffsetUnique", "HeldCommits"), nil))
 	require.Equal(t, "violated without the defect as well: of OffsetUnique", controlFailure(failed("OffsetUnique"), []string{"OffsetUnique"}),
 		"a defect must break what holds without it")
+	uncaused := failed("OffsetUnique")
+	clear(uncaused.Causes)
+	require.Equal(t, "of OffsetUnique", controlFailure(uncaused, nil), "the matrix alone excuses nothing")
 
 	tooth := &Tooth{Property: "HeldCommits"}
 	property, _ := invariantViolation(failed("OffsetUnique", "HeldCommits"), tooth)

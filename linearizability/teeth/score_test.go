@@ -42,8 +42,8 @@ func TestDefaultSweepScore(t *testing.T) {
 	}
 }
 
-// firstCatches returns the first seed that fails with the defect, and the first whose history porcupine
-// rejects, or 0. It keeps looking for the second only if the history layer catches the defect.
+// firstCatches returns the first seed at which the defect causes an unexpected violation, and the first at which
+// porcupine finds one in the history, or 0. It keeps looking for the second only if the history layer catches the defect.
 func firstCatches(t *testing.T, tooth *Tooth, from uint64) (failed, byPorcupine uint64) {
 	for seed := from; seed < from+run.DefaultSeeds && (failed == 0 || byPorcupine == 0 && tooth.must(History)); seed++ {
 		control := run.Settings{Seed: seed, Explore: true, NoTrace: true}
@@ -54,20 +54,21 @@ func firstCatches(t *testing.T, tooth *Tooth, from uint64) (failed, byPorcupine 
 		s := control
 		s.Defect, s.Checker = tooth.Name, "fast"
 		r := mustRun(t, s)
-		if r.Verdict != verdict.Fail {
+		if r.Verdict != verdict.Fail || r.Expected() {
 			continue
 		}
 		if failed == 0 {
 			failed = seed
 		}
-		if _, violated := r.Violates(check.Property); violated {
+		if _, violated := r.Violates(check.Property); violated && r.Causes[check.Property] == "" {
 			s.Checker = "porcupine"
 			if slices.ContainsFunc(mustRun(t, s).Checked, func(x check.Result) bool { return x.Verdict == verdict.Fail && x.Checker == s.Checker }) {
 				byPorcupine = seed
 			}
 		}
 		if seed == failed || seed == byPorcupine {
-			require.Equal(t, verdict.Pass, mustRun(t, control).Verdict, control.Replay())
+			r := mustRun(t, control)
+			require.True(t, r.Verdict == verdict.Pass || r.Expected(), control.Replay())
 		}
 	}
 	return failed, byPorcupine

@@ -64,17 +64,16 @@ func (h *seedSearch) caughtAt(seed uint64) []string {
 }
 
 // controlFailure checks a control run, which repeats a seed with the defect disabled. It returns why
-// the run fails, or "". The run may violate only properties that its design is expected to violate.
+// the run fails, or "". The run may violate a property only by a documented cause.
 // It also must not violate any property that was blamed on the defect; the second argument lists
 // those.
 func controlFailure(r *run.Result, caught []string) string {
-	of := guarantee.SubjectOf(&r.Settings)
 	for _, p := range r.Violated() {
 		reason, _ := r.Violates(p)
 		switch {
 		case slices.Contains(caught, p):
 			return "violated without the defect as well: " + reason
-		case !guarantee.Listed(of, p):
+		case r.Causes[p] == "":
 			return reason
 		}
 	}
@@ -119,7 +118,7 @@ func (h *seedSearch) record(r *run.Result) {
 		case x.Property != check.Property:
 		case x.Verdict == verdict.Fail:
 			h.history.violated(true, x.Property, x.Reason, r.Settings.Replay())
-		case x.Verdict == verdict.Undecided:
+		case x.Verdict == verdict.Undecided && !r.Unanswered():
 			h.history.Reason = fmt.Sprintf("seed %d: %s", r.Settings.Seed, x.Reason)
 		}
 	}

@@ -8,8 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/guarantee"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
@@ -75,34 +73,22 @@ func TestWorstVerdictWins(t *testing.T) {
 	}, r.Checks[2])
 }
 
-func TestOnlyListedViolationsAreExpected(t *testing.T) {
+func TestOnlyViolationsWithACauseAreExpected(t *testing.T) {
 	s := run.Settings{Design: "reset-record"}
 	require.NoError(t, s.Complete())
-	known := guarantee.Known
-	t.Cleanup(func() { guarantee.Known = known })
-	listFor := func(design string) {
-		of := guarantee.SubjectOf(&s)
-		of.Design = design
-		guarantee.Known = func() *guarantee.Matrix {
-			return &guarantee.Matrix{Blocks: []*guarantee.Block{{
-				Subject: of, Class: faults.None,
-				Simulated: &guarantee.Simulated{Runs: 1, Met: 1, Red: map[string]guarantee.Sighting{"OffsetUnique": {Seed: 1}}},
-			}}}
-		}
-	}
+	causes := map[string]string{"OffsetUnique": "floors-differ"}
 	violating := func(properties ...string) *Result {
-		failing := []run.Red{{Seed: 1, Verdict: verdict.Fail, Property: properties[0], Violated: properties}}
+		failing := []run.Red{{Seed: 1, Verdict: verdict.Fail, Property: properties[0], Violated: properties, Causes: causes}}
 		r, _ := finished(t, withSweeps(s, &run.Summary{From: 1, To: 1, Done: []bool{true}, Runs: 1, Reds: failing}))
 		return r
 	}
-	listFor("reset-record")
 	r := violating("OffsetUnique")
 	require.Equal(t, verdict.Pass, r.Verdict)
 	require.Equal(t, report.Listed, r.Checks[0].Verdict)
 	r = violating("OffsetUnique", "HeldCommits")
 	require.Equal(t, verdict.Fail, r.Verdict)
 	require.Equal(t, report.Fail, r.Checks[0].Verdict)
-	listFor("ordered")
+	clear(causes)
 	require.Equal(t, verdict.Fail, violating("OffsetUnique").Verdict)
 }
 

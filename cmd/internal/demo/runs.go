@@ -19,7 +19,6 @@ import (
 	"purgelab/cmd/internal/text"
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
-	"purgelab/linearizability/guarantee"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
@@ -124,7 +123,7 @@ func (d *demo) checkRuns(ctx context.Context) error {
 				return !slices.ContainsFunc(sum.Reds, func(r run.Red) bool { return r.Seed == seed })
 			})
 		}
-		for _, seed := range sampleSeeds(unexpected(&s, sum.Reds), bySeed) {
+		for _, seed := range sampleSeeds(unexpected(sum.Reds), bySeed) {
 			s.Seed = seed
 			if err := d.keep(ctx, s); err != nil {
 				return err
@@ -223,30 +222,28 @@ func (d *demo) sweep(ctx context.Context, s run.Settings, n int) (*run.Summary, 
 	return sum, bySeed, err
 }
 
-// unexpected returns the failing runs that violate at least one property which the
-// guarantee matrix does not list for their design.
-func unexpected(s *run.Settings, failing []run.Red) []run.Red {
-	return slices.DeleteFunc(slices.Clone(failing), func(r run.Red) bool {
-		return len(r.Violated) > 0 && len(guarantee.Unlisted(guarantee.SubjectOf(s), r.Violated)) == 0
-	})
+// unexpected returns the failing runs with a violation that no documented cause explains.
+func unexpected(failing []run.Red) []run.Red {
+	return slices.DeleteFunc(slices.Clone(failing), func(r run.Red) bool { return r.Expected() })
 }
 
 // addSweep adds a summary row for a sweep of seeds to the demo's report. Runs that failed
 // unexpectedly or are undecided get further rows, one per probable cause.
 func (d *demo) addSweep(s *run.Settings, sum *run.Summary, seen counts, seconds float64) {
 	filtered := *sum
-	filtered.Reds = unexpected(s, sum.Reds)
+	filtered.Reds = unexpected(sum.Reds)
 	v, expected := filtered.Verdict(), len(sum.Reds)-len(filtered.Reds)
 	var outcomes []string
 	for _, o := range []struct {
 		n    int
 		what string
 	}{
-		{sum.Runs - len(sum.Reds) - len(sum.Undecided), "pass"},
+		{sum.Passed(), "pass"},
 		{len(filtered.Reds), "fail"},
 		{len(sum.Undecided), "undecided"},
 		{len(sum.Done) - sum.Runs, "not run"},
 		{expected, "with expected violations"},
+		{sum.Unanswered.Runs, "without a reply"},
 	} {
 		if o.n > 0 {
 			outcomes = append(outcomes, fmt.Sprintf("%d %s", o.n, o.what))

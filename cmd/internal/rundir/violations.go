@@ -14,6 +14,7 @@ import (
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/op"
 )
 
 // These patterns extract the partition of a non-linearizable history and the line of a rejected
@@ -26,18 +27,20 @@ var (
 // violations returns the first violation of each property, in the terminal's order. One
 // without a time, such as a stuck replica, is placed at the end of the run.
 func (r *Run) violations() []report.Violation {
-	s := &r.record.Settings
 	var out []report.Violation
 	for _, x := range r.record.Failures() {
 		v := report.Violation{
 			Property: x.Property, Reason: text.Reason(x.Property, x.Reason), Replay: r.record.ReplayOf(x.Property),
-			Expected: guarantee.Listed(guarantee.SubjectOf(s), x.Property), At: r.record.Millis, Partition: report.AnyPartition,
+			At: r.record.Millis, Partition: report.AnyPartition,
 		}
-		i := slices.IndexFunc(r.record.Violations, func(seen invariant.Violation) bool { return seen.Property == x.Property })
-		switch {
-		case i >= 0:
-			seen := r.record.Violations[i]
-			v.At, v.Partition, v.Replica, v.Answered = seen.At, int(seen.Partition), seen.Replica, seen.Replica == 0 && !seen.Cluster
+		if cause := r.record.Causes[x.Property]; cause != "" {
+			v.Expected, v.Cause = true, invariant.Explain(cause)
+		} else if r.record.Causes == nil { // the run's release knew only the matrix
+			v.Expected = guarantee.Listed(guarantee.SubjectOf(&r.record.Settings), x.Property)
+		}
+		switch seen := r.record.First(x.Property); {
+		case seen != nil:
+			describeInvariant(&v, seen)
 		case x.Property == run.TraceAccepted:
 			r.placeInTrace(&v)
 		case len(x.Shown) > 0:
@@ -46,6 +49,21 @@ func (r *Run) violations() []report.Violation {
 		out = append(out, v)
 	}
 	return out
+}
+
+func describeInvariant(v *report.Violation, seen *invariant.Violation) {
+	v.Check, v.Action, v.Request = seen.Check, seen.Action, seen.Request
+	v.Want, v.Got, v.Error = seen.Expected, seen.Actual, seen.Error
+	v.Generation, v.Replica, v.Answered = seen.Generation, seen.Replica, seen.Replica == 0 && !seen.Cluster
+	if !seen.Final {
+		v.At = seen.At
+	}
+	if !seen.Final || !seen.Cluster && !seen.Plane {
+		v.Partition = int(seen.Partition)
+	}
+	if !seen.Plane {
+		v.Ops = slices.DeleteFunc([]op.Number{seen.Op, seen.OtherOp}, func(n op.Number) bool { return n == 0 })
+	}
 }
 
 func placeInHistory(v *report.Violation, shown []verdict.Shown) {
@@ -82,5 +100,9 @@ func (r *Run) placeInTrace(v *report.Violation) {
 // rejected. e is that event, and line is its line number in the trace file.
 func Rejected(v report.Violation, line int, e observe.Event) report.Violation {
 	v.At, v.Partition, v.Replica, v.Event = e.Time, int(e.Partition), e.Replica, line-1
+	v.Generation = e.Generation
+	if e.Op != 0 {
+		v.Ops = []op.Number{e.Op}
+	}
 	return v
 }

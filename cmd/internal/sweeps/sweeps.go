@@ -47,7 +47,7 @@ func Prepare(dir string, fresh bool) error {
 		if err := strictjson.DecodeOwn(raw, &old); err != nil {
 			return fmt.Errorf("%s: %w; remove the file or use --fresh", state, err)
 		}
-		if slices.Contains(old.Done, false) {
+		if slices.Contains(old.Done, false) && !old.Stopped {
 			return nil
 		}
 	}
@@ -111,6 +111,7 @@ type Totals struct {
 	Started         int // number of sweeps started
 	Planned, Runs   int // numbers of runs planned and executed
 	Fail, Undecided []run.Red
+	Unanswered      int   // runs without a reply
 	Rested, Served  int64 // most ticks that a run took to quiesce and to serve; see run.RestTicks
 }
 
@@ -125,6 +126,7 @@ func Total(list ...run.PolicySweep) Totals {
 		t.Started++
 		t.Planned += len(s.Done)
 		t.Runs += s.Runs
+		t.Unanswered += s.Unanswered.Runs
 		t.Fail = append(t.Fail, s.Reds...)
 		t.Undecided = append(t.Undecided, s.Undecided...)
 		t.Rested, t.Served = max(t.Rested, s.Rested), max(t.Served, s.Served)

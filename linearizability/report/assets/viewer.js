@@ -29,7 +29,7 @@ class Viewer {
   isInvolved(op, violation = this.violation) { return op.involved?.[violation] !== undefined; }
   showsPartition(p) { return this.partition.value === '' || Number(this.partition.value) === p; }
 
-  // isSuspect reports whether a step is the violation or concerns an op that its text names.
+  // isSuspect reports whether a step is the violation or concerns one of its ops.
   isSuspect(step) {
     const v = this.current;
     return step === this.decisiveStep ||

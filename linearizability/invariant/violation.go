@@ -1,0 +1,205 @@
+package invariant
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"purgelab/impl/observe"
+	"purgelab/impl/sim"
+	"purgelab/linearizability/internal/padding"
+	"purgelab/model"
+	"purgelab/model/op"
+)
+
+// Violation is one violation of a property. A field that does not apply is zero.
+type Violation struct {
+	Property  string       `json:"property"`
+	At        int64        `json:"at"` // simulated milliseconds
+	Replica   int          `json:"replica,omitempty"`
+	Partition op.Partition `json:"partition"`
+	Text      string       `json:"text"`
+	// Cluster is set if neither one replica nor a reply to a client shows the violation.
+	Cluster bool `json:"cluster,omitempty"`
+
+	// Check names the check that failed, as in "stale-read". A property has several, and a search of the
+	// source for the name finds the check.
+	Check string `json:"check,omitempty"`
+	// Action is the replica's step at which the check failed, by its name in a trace.
+	Action observe.Action `json:"action,omitempty"`
+	// Op is the op that the violation concerns, and OtherOp the one that it was compared with. They
+	// belong to the log of the metadata plane if Plane is set.
+	Op      op.Number `json:"op,omitempty"`
+	OtherOp op.Number `json:"otherOp,omitempty"`
+	Plane   bool      `json:"plane,omitempty"`
+	// Generation is the latest generation that the violation concerns.
+	Generation op.Generation `json:"generation,omitempty"`
+	Request    string        `json:"request,omitempty"`
+	// Expected is the value or the bound that the check required, and Actual what it found.
+	Expected string `json:"expected,omitempty"`
+	Actual   string `json:"actual,omitempty"`
+	// Error is the replica's error behind the violation.
+	Error string `json:"error,omitempty"`
+	// Fault, which is set only with Error, is the last injected fault that hit a disk call of the replica.
+	Fault string `json:"fault,omitempty"`
+	// Trial is the failure that a copy of the replica's disk suffered, if a trial recovery shows the violation.
+	Trial string `json:"trial,omitempty"`
+	// Final is set if the violation ended the run. Its Text then names the replica and the partition, if any.
+	Final bool `json:"final,omitempty"`
+	// Cause is the name of the element of Causes that explains the violation, or "" if it is unexpected.
+	Cause string `json:"cause,omitempty"`
+}
+
+// wholeCluster takes the place of the replica in a report that sets Violation.Cluster.
+const wholeCluster = -1
+
+func (v Violation) String() string {
+	who := "a client"
+	switch {
+	case v.Final:
+		return v.Property + ": " + v.Text
+	case v.Cluster:
+		who = "the cluster"
+	case v.Replica != 0:
+		who = fmt.Sprintf("replica %d", v.Replica)
+	}
+	return fmt.Sprintf("%s: %s, partition %d, at %d ms: %s", v.Property, who, v.Partition, v.At, v.Text)
+}
+
+// Violations returns the unexpected violations and then the expected ones, each in the order in which
+// they were found.
+func (c *Checker) Violations() []Violation {
+	var unexpected, known []Violation
+	for _, v := range c.list {
+		if v.Cause = c.CauseOf(v.Check, v.Partition, v.At); v.Cause == "" {
+			unexpected = append(unexpected, v)
+		} else {
+			known = append(known, v)
+		}
+	}
+	return append(unexpected, known...)
+}
+
+// occasion is what the checker is looking at, as far as the values in a message do not say.
+type occasion struct {
+	action  observe.Action
+	request *op.Request
+	trial   string
+	plane   bool
+}
+
+// leave ends the current occasion.
+func (c *Checker) leave() { c.during = occasion{} }
+
+// operand is a value in a message that is also the violation's Expected or Actual.
+type operand struct {
+	value    any
+	expected bool
+	text     string // as the message has printed it
+}
+
+func expected(value any) *operand { return &operand{value: value, expected: true} }
+func actual(value any) *operand   { return &operand{value: value} }
+
+// Format implements fmt.Formatter.
+func (o *operand) Format(f fmt.State, verb rune) {
+	o.text = fmt.Sprintf(fmt.FormatString(f, verb), o.value)
+	fmt.Fprint(f, o.text)
+}
+
+// report records that a check has failed. The values become both the message and, by their types, the
+// fields of the violation, so the two cannot disagree.
+func (c *Checker) report(p *reference, replica int, property, check, format string, values ...any) {
+	if !c.keeps(p.id, property, check) {
+		return
+	}
+	v := Violation{
+		Property: property, Check: check, At: c.now, Replica: max(replica, 0), Cluster: replica == wholeCluster, Partition: p.id,
+		Action: c.during.action, Trial: c.during.trial, Plane: c.during.plane, Text: fmt.Sprintf(format, values...),
+	}
+	if v.Trial != "" {
+		v.Text = "after " + v.Trial + " at this point: " + v.Text
+	}
+	if r := c.during.request; r != nil {
+		v.take(r)
+	}
+	for _, value := range values {
+		v.take(value)
+	}
+	padding.Trim(&v.Text, &v.Expected, &v.Actual)
+	c.add(v)
+}
+
+// take stores a value of the violation's message in the field for its type, if there is one.
+func (v *Violation) take(value any) {
+	switch x := value.(type) {
+	case *operand:
+		v.take(x.value)
+		if x.expected {
+			v.Expected = x.text
+		} else {
+			v.Actual = x.text
+		}
+	case op.Number:
+		if v.Op == 0 {
+			v.Op = x
+		} else if v.OtherOp == 0 && x != v.Op {
+			v.OtherOp = x
+		}
+	case op.Generation:
+		v.Generation = max(v.Generation, x)
+	case op.Position:
+		v.take(x.Generation)
+	case state:
+		v.take(x.gen)
+	case *op.Request:
+		v.Request = model.DescribeRequest(x)
+		padding.Trim(&v.Request)
+	case request, op.Kind, planeCommand:
+		v.Request = cmp.Or(v.Request, fmt.Sprint(x))
+	case error:
+		v.Error = x.Error()
+	}
+}
+
+// maxViolations limits the violations that are kept per property, apart from the first of each check in
+// each partition. Expected violations therefore never displace an unexpected one.
+const maxViolations = 4
+
+func (c *Checker) keeps(part op.Partition, property, check string) bool {
+	seen := 0
+	for i := range c.list {
+		if c.list[i].Property == property {
+			seen++
+		}
+	}
+	return seen < maxViolations || !slices.ContainsFunc(c.list, func(v Violation) bool {
+		return v.Property == property && v.Check == check && v.Partition == part
+	})
+}
+
+// Stuck records that a run has ended because of obstacle o, which violates a liveness property.
+func (c *Checker) Stuck(at int64, property string, o *sim.Obstacle) {
+	v := Violation{
+		Property: property, Check: o.Check, At: at, Replica: o.Replica, Cluster: o.Replica == 0, Partition: o.Partition, Plane: o.Plane,
+		Op: o.Op, Generation: o.Generation, Text: o.Text, Final: true,
+	}
+	if o.Request != nil {
+		v.take(o.Request)
+	}
+	v.take(o.Err)
+	c.add(v)
+}
+
+// Faults gives the checker a function such as sim.Cluster.LastFault, from which it sets Violation.Fault.
+func (c *Checker) Faults(last func(replica int) string) { c.lastFault = last }
+
+func (c *Checker) add(v Violation) {
+	if c.lastFault != nil && v.Error != "" && v.Replica != 0 {
+		v.Fault = c.lastFault(v.Replica)
+	}
+	if v.Fault != "" {
+		v.Text += "; its last fault at a disk call was " + v.Fault
+	}
+	c.list = append(c.list, v)
+}

@@ -1,0 +1,97 @@
+package invariant
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/impl/observe"
+	"purgelab/impl/replica"
+	"purgelab/impl/sim"
+	"purgelab/model/op"
+)
+
+func TestFieldsOfAStaleRead(t *testing.T) {
+	c := New(3, 1, 1)
+	c.Answered(7, 2, &op.Request{Kind: op.Poll, Strategy: op.First, Max: 5}, &op.Reply{Count: 1}, 40, 45)
+	require.Equal(t, []Violation{{
+		Property: "NoHiddenFresh", Check: "stale-read", At: 7, Replica: 2, Action: "Answer", Op: 40, OtherOp: 45,
+		Request: "poll first max 5", Expected: "45", Actual: "40",
+		Text: "served poll from the state at op 40, but op 45 was committed before the request was sent; " +
+			"it has sent no new ReadIndex round since that commit, so none confirmed its leadership for this read",
+	}}, c.Violations())
+}
+
+func TestFieldsOfAReusedPosition(t *testing.T) {
+	c := New(3, 1, 1)
+	for _, payload := range []op.Payload{"m1.....", "m2.........................."} {
+		c.Returned(7, 0, &op.Request{Kind: op.Append, Payloads: []op.Payload{payload}}, &op.Reply{Position: op.Position{Incarnation: 1, Generation: 3}})
+	}
+	require.Equal(t, Violation{
+		Property: "OffsetUnique", Check: "position-reused", At: 7, Generation: 3, Request: "append m2", Expected: "m1", Actual: "m2",
+		Text: "position i1:g3:0 holds m2, but held m1 earlier",
+	}, c.Violations()[0])
+}
+
+// unusable is a replica that has rejoined without its log.
+type unusable struct{ *remembering }
+
+func (unusable) Report() replica.Report {
+	return replica.Report{Suspect: errors.New("unclean shutdown"), Unusable: errors.New("bad frame")}
+}
+
+func TestLostLogNamesTheErrorAndTheFault(t *testing.T) {
+	c, m := promising()
+	c.Faults(func(int) string { return "a crash in journal.begin" })
+	trial := &sim.Recovery{Failure: "a power loss", Member: unusable{m}, Live: m.v}
+	m.v = replica.View{Member: 9, Joining: true}
+	c.Probed(9, 1, 0, trial)
+	v := c.Violations()[0]
+	require.Equal(t, []string{"recovery-keeps-no-log", "a power loss", "bad frame", "a crash in journal.begin"}, []string{v.Check, v.Trial, v.Error, v.Fault})
+	require.Contains(t, v.Text, "could use: bad frame; its last fault at a disk call was a crash in journal.begin")
+}
+
+func TestViolationIsExpectedOnlyAfterItsCause(t *testing.T) {
+	type reset struct {
+		replica int
+		gen     op.Generation
+		floor   op.Number
+	}
+	for name, x := range map[string]struct {
+		resets []reset // at 10 ms, in partition 0
+		want   string
+	}{
+		"the floors agree":                    {[]reset{{1, 1, 5}, {2, 1, 5}}, ""},
+		"the floors differ":                   {[]reset{{1, 1, 5}, {2, 1, 6}}, "floors-differ"},
+		"a replica skips an empty generation": {[]reset{{1, 1, 5}, {1, 2, 5}, {2, 2, 5}}, ""},
+		"it skips a generation with ops":      {[]reset{{1, 1, 5}, {1, 2, 7}, {2, 2, 7}}, "floors-differ"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := New(3, 2, 1)
+			c.Design(replica.ResetRecord)
+			for _, r := range x.resets {
+				for _, action := range []observe.Action{"SyncSegments", "ResetRecord"} {
+					c.Observe(observe.Event{Time: 10, Replica: r.replica, Action: action, Generation: r.gen, Op: r.floor})
+				}
+			}
+			require.Equal(t, x.want, c.CauseOf("position-reused", 0, 20))
+			require.Empty(t, c.CauseOf("position-reused", 0, 9), "before the purge")
+			require.Empty(t, c.CauseOf("position-reused", 1, 20), "in another partition")
+			require.Empty(t, c.CauseOf("snapshot-of-older-generation", 0, 20), "a replica contradicts itself")
+		})
+	}
+}
+
+func TestExpectedViolationsDisplaceNoOthers(t *testing.T) {
+	c := New(3, 1, 1)
+	p := c.parts[0]
+	c.occurred(floorsDiffer, 0, 0)
+	for range 2 * maxViolations {
+		c.report(p, 0, "GenerationMonotone", "reply-lowers-generation", "expected")
+	}
+	c.report(p, 1, "GenerationMonotone", "snapshot-of-older-generation", "a bug")
+	list := c.Violations()
+	require.Len(t, list, maxViolations+1)
+	require.Equal(t, []string{"a bug", "", "floors-differ"}, []string{list[0].Text, list[0].Cause, list[1].Cause})
+}

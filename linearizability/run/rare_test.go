@@ -1,0 +1,90 @@
+package run
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/impl/replica"
+	"purgelab/impl/sim"
+	"purgelab/linearizability/faults"
+)
+
+func planOf(f faults.Fault) *faults.Plan { return &faults.Plan{Faults: []faults.Fault{f}} }
+
+func TestPausedLeaderIsReplaced(t *testing.T) {
+	r := requirePass(t, Settings{Seed: 1, Ops: 400, Tune: "async-fsync=1", Plan: planOf(faults.Fault{At: 800, For: 900, Kind: faults.Pause, Replicas: []int{0}})})
+	require.Equal(t, 1, r.Faults[faults.Pause])
+	require.Zero(t, r.Effects.Restarts)
+	require.Positive(t, r.Effects.LeaderChanges)
+	leader := 0
+	for _, e := range r.Trace {
+		if e.Action == "BecomeLeader" && e.Time < 800 {
+			leader = e.Replica
+		}
+		require.False(t, e.Replica == leader && 800 < e.Time && e.Time < 1700, "%+v", e)
+	}
+}
+
+// A resumed leader must confirm its leadership again. Clients see it if it does not.
+func TestPauseShowsStaleReadsInTheHistory(t *testing.T) {
+	pause := faults.Fault{At: 400, For: 500, Kind: faults.Pause, Replicas: []int{0}}
+	sum, err := (&Sweep{Settings: Settings{Ops: 200, Defect: "stale-read", Tune: "election-ticks=10", Plan: planOf(pause)}, From: 1, To: 10}).Run(t.Context())
+	require.NoError(t, err)
+	require.True(t, slices.ContainsFunc(sum.Reds, func(r Red) bool { return slices.Contains(r.Violated, "Linearizable") }))
+}
+
+func TestAgreedFloors(t *testing.T) {
+	passed := func(tune string) int {
+		s := Settings{Design: "reset-record", Faults: "transfer", CompactOps: 6, Ops: 100, Tune: "purge-weight=3," + tune}
+		sum, err := (&Sweep{Settings: s, From: 1, To: 10}).Run(t.Context())
+		require.NoError(t, err)
+		require.Positive(t, sum.Coverage.Installs)
+		return sum.Passed()
+	}
+	require.LessOrEqual(t, passed("agreed-floors=0"), 2)
+	require.GreaterOrEqual(t, passed("agreed-floors=1"), 7)
+}
+
+// The floors differ in such a run, which does not excuse a replica that goes back to an older generation.
+func TestLateLeaderShowsAnOlderSnapshot(t *testing.T) {
+	s := Settings{
+		Design: "reset-record", Faults: "rare", CompactOps: 4, Ops: 100, PurgeAck: "accepted",
+		Tune: "election-ticks=10,plane-heartbeat=3,purge-weight=3",
+	}
+	for defect, want := range map[string]bool{"": false, "older-generation-installed": true} {
+		s.Defect = defect
+		sum, err := (&Sweep{Settings: s, From: 1, To: 6}).Run(t.Context())
+		require.NoError(t, err)
+		require.Positive(t, sum.Faults[faults.DelayIntents])
+		require.Equal(t, want, slices.ContainsFunc(sum.Reds, func(r Red) bool { return !r.Expected() }))
+		require.Equal(t, want, slices.ContainsFunc(sum.Reds, func(r Red) bool { return r.Check == "snapshot-of-older-generation" }))
+	}
+}
+
+func TestRareProbesFollowOnlyRareSteps(t *testing.T) {
+	probes := func(class string) int {
+		boots := func(tune string) (n int) {
+			_, err := run(t.Context(), Settings{Seed: 3, Ops: 100, Faults: class, Tune: tune}, func(c replica.Config) (sim.Member, error) {
+				n++
+				return replica.Open(c)
+			})
+			require.NoError(t, err)
+			return n
+		}
+		return boots("rare-probes=1") - boots("")
+	}
+	require.Zero(t, probes("none"))
+	require.Positive(t, probes("process-crash"))
+}
+
+func TestPlaneAuditChecksEveryDesign(t *testing.T) {
+	s := Settings{
+		Design: "reset-record", Partitions: 2, Recreate: 2, Replicas: 1, PurgeAck: "accepted",
+		Defect: "partition-failure-fails-topic", Tune: "plane-audit=1,purge-weight=3",
+	}
+	sum, err := (&Sweep{Settings: s, From: 1, To: 3}).Run(t.Context())
+	require.NoError(t, err)
+	require.True(t, slices.ContainsFunc(sum.Reds, func(r Red) bool { return r.Check == "plane-reply-differs" }))
+}
