@@ -219,7 +219,10 @@ func (c *caseRunner) runWithoutFault(ctx context.Context, p plan) (*run, error) 
 // record adds the findings of a run to the result, except those that a run with fewer faults has explained.
 func (c *caseRunner) record(r *run, explained []finding) {
 	for _, f := range r.findings {
-		if !slices.ContainsFunc(explained, f.sameAs) {
+		// Most runs of a lazy log need a waiver, and the report shows only the shortest.
+		redundant := slices.Contains(c.waived, f.guarantee) &&
+			slices.ContainsFunc(c.failures, func(g Failure) bool { return g.Guarantee == f.guarantee && g.Step <= f.step })
+		if !redundant && !slices.ContainsFunc(explained, f.sameAs) {
 			c.failures = append(c.failures, r.failure(f))
 		}
 	}

@@ -74,9 +74,8 @@ type Failure struct {
 	Conditions string            `json:"conditions"`
 	Expected   string            `json:"expected"`
 	Found      string            `json:"found"`
-	Requests   string            `json:"requests"` // set in the examples of a Report
+	Requests   string            `json:"requests"`
 
-	story []exchange
 	cause string // the kind of step that has the fault, and whether that is a crash, an error or neither
 }
 
@@ -162,7 +161,7 @@ func (r *Report) addGuarantee(g vectors.Guarantee, tested int, failures []Failur
 		}
 		broken[f.Case] = true
 		if row.Shortest == nil {
-			row.Shortest = new(f.withRequests())
+			row.Shortest = &f
 		}
 		if waived {
 			continue
@@ -174,7 +173,7 @@ func (r *Report) addGuarantee(g vectors.Guarantee, tested int, failures []Failur
 		}
 		if kindCases[k] == nil {
 			kinds[k], kindCases[k] = len(r.Kinds), map[string]bool{}
-			r.Kinds = append(r.Kinds, Kind{Shortest: f.withRequests(), Known: k.known})
+			r.Kinds = append(r.Kinds, Kind{Shortest: f, Known: k.known})
 		}
 		kindCases[k][f.Case] = true
 		kind := &r.Kinds[kinds[k]]
@@ -197,11 +196,6 @@ func (r *Report) addGuarantee(g vectors.Guarantee, tested int, failures []Failur
 		row.Status = NotTested
 	}
 	r.Guarantees = append(r.Guarantees, row)
-}
-
-func (f Failure) withRequests() Failure {
-	f.Requests = storyText(f.story)
-	return f
 }
 
 // faultsRemoval reports whether a case that ran has faults in a removal of messages, in which every log makes

@@ -118,10 +118,10 @@ const nextCall = ", then "
 func (r *run) failure(f finding) Failure {
 	out := Failure{
 		Case: r.Name, Step: f.step, Guarantee: f.guarantee, Symptom: f.symptom, Expected: f.expected, Found: f.found,
-		Fault: "none", Conditions: "without a fault", story: r.story[:f.exchanges],
+		Fault: "none", Conditions: "without a fault", Requests: storyText(r.story[:f.exchanges]),
 	}
 	if !r.plan.armed {
-		for _, x := range out.story {
+		for _, x := range r.story[:f.exchanges] {
 			if x.request.Do == adapter.Crash && *x.request.Power {
 				out.Fault, out.Conditions = "power-loss-between-steps", "after a power loss between steps"
 				break
