@@ -59,7 +59,7 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 		Example: `  purgelab demo
   purgelab run --seed 7 --replicas 3 --faults all --out out/seven
   purgelab check history.jsonl --semantics kafka
-  purgelab spec check --tier smoke`,
+  purgelab spec check --tier demo`,
 		Args:          rejectUnknownCommand,
 		SilenceErrors: true,
 		SilenceUsage:  true,

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -52,6 +53,9 @@ func suggestCommand(cmd *cobra.Command, typed string) string {
 	return didYouMean(cmd.CommandPath()+" ", append(nested, similar(typed, names)...))
 }
 
+// flagSynonyms pairs the flags that mean the same in different commands.
+var flagSynonyms = map[string]string{"nodes": "replicas", "replicas": "nodes"}
+
 // suggestFlag suggests flags of cmd if err is about an unknown flag.
 func suggestFlag(cmd *cobra.Command, err error) string {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
@@ -68,6 +72,9 @@ func suggestFlag(cmd *cobra.Command, err error) string {
 			names = append(names, f.Name)
 		}
 	})
+	if other := flagSynonyms[typed]; slices.Contains(names, other) {
+		return didYouMean("--", []string{other})
+	}
 	return didYouMean("--", similar(typed, names))
 }
 
