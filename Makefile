@@ -24,7 +24,7 @@ RATE        ?= 1000
 PLANTED     ?= nats nats:3 kafka kafka:3
 ENGINES     ?= all
 ALL_ENGINES := memory libsql turso postgres s3 slatedb slatedb-s3
-SERVERS     ?= nats kafka kafka:3 redis valkey purgelabd $(ALL_ENGINES) kafka-clients chromium rust itf-py $(if $(PURGELAB_IGGY),iggy)
+SERVERS     ?= nats kafka kafka:3 redis valkey purgelabd $(ALL_ENGINES) kafka-clients chromium rust itf-py $(SLOW_SERVERS) $(if $(PURGELAB_IGGY),iggy)
 CHROMIUM    ?= chromium
 SEEDS       ?= 200
 SWEEP       ?= 1..500
@@ -103,7 +103,8 @@ test-e2e: tools ## the end-to-end suite: install the SERVERS, and test with them
 	.ci/install $(SERVERS)
 	PURGELAB_SERVERS="$(SERVERS)" $(SUITE) e2e $(PACKAGES) $(TESTFLAGS) -p 2 -timeout 1h
 
-test-nightly: tools ## the nightly suite: exhaustive cases, a new seed, and races in the SERVERS
+test-nightly: SLOW_SERVERS = pulsar rabbitmq
+test-nightly: tools ## the nightly suite: exhaustive cases, a new seed, and races in the SERVERS, with Pulsar and RabbitMQ
 	.ci/install $(SERVERS)
 	PURGELAB_SERVERS="$(SERVERS)" $(SUITE) nightly $(PACKAGES) $(TESTFLAGS) -p 2 -timeout 4h
 

@@ -31,8 +31,8 @@ type mutant struct {
 	with sany.Expr
 }
 
-// Z3 refutes every mutant of an action, except those that survivorsFile explains. Without -mutants, the
-// test only checks that the listed mutants exist.
+// Z3 refutes every mutant of an action, except those that survivorsFile explains. Outside the nightly
+// suite and without -mutants, the test only checks that the listed mutants exist.
 func TestMutants(t *testing.T) {
 	suite.Integration(t)
 	tool, _ := tools(t)
@@ -49,7 +49,7 @@ func TestMutants(t *testing.T) {
 				exists := slices.ContainsFunc(all, func(m mutant) bool { return m.name == name })
 				require.True(t, exists || !strings.HasPrefix(name, module.Name+"!"), "no such mutant: %s", name)
 			}
-			if !*proveMutants {
+			if !*proveMutants && !suite.Exhaustive() {
 				return
 			}
 			for _, m := range all {
