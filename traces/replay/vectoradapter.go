@@ -90,7 +90,11 @@ func (a *vectorAdapter) perform(q adapter.Request, reply *adapter.Reply) error {
 		return nil
 	case adapter.Recover:
 		r.extendLog(q.Journal)
-		return r.restart()
+		if err := r.restart(); err != nil {
+			return err
+		}
+		// A client's read would wait for the ops that the replica knows to be committed.
+		return r.awaitRetry(int(r.Replica.View().Committed) - 1)
 	case adapter.Replay:
 		r.extendLog(q.Journal)
 		return r.catchUp()
@@ -156,11 +160,8 @@ func (r vectorRun) applyOp(o adapter.Op, reply *adapter.Reply) error {
 	// A follower sends no replies, so the range check is made here with the function that the leader uses.
 	_, outOfRange := engine.Cut(r.Replica.View().Facts, op.Offset(o.Offset))
 	if o.Number <= len(r.log) {
-		// The replica repeats a failed step of a purge after some ticks.
-		for i := 0; i < patience && r.applied() < o.Number; i++ {
-			if err := errors.Join(r.step(replica.Input{Tick: true}), r.finishWork()); err != nil {
-				return err
-			}
+		if err := r.awaitRetry(o.Number); err != nil {
+			return err
 		}
 	}
 	r.extendLog([]adapter.Op{o})
@@ -179,6 +180,22 @@ func (r vectorRun) applyOp(o adapter.Op, reply *adapter.Reply) error {
 		return err
 	}
 	return nil
+}
+
+// awaitRetry lets time pass until the replica has applied op n. It repeats a failed disk call after some ticks.
+func (r vectorRun) awaitRetry(n int) error {
+	for range patience {
+		if r.applied() >= n {
+			return nil
+		}
+		if err := r.step(replica.Input{Tick: true}); err != nil {
+			return err
+		}
+		if err := r.finishWork(); err != nil {
+			return err
+		}
+	}
+	return errBehind
 }
 
 // applyWithoutCleanup commits op n, and gives the replica the steps that it needs to apply it. Obsolete files
