@@ -88,12 +88,20 @@ func (r *run) check(replica int, t table) (*vectors.Outcome, error) {
 		return nil, r.stop(g, symptom, t.expected(v), v.String())
 	}
 	for _, g := range outcome.Needs {
-		r.note(g, symptoms[g], t.expected(v), v.String())
+		r.note(g, symptomOf(outcome.Needs), t.expected(v), v.String())
 	}
 	return outcome, r.checkReads(replica, v)
 }
 
-// symptoms describes an outcome that needs a guarantee to be waived.
+// symptomOf describes an outcome by its needs. A view with several is far from every correct state, and may
+// have another cause than the one that the outcome assumes, so the description claims none.
+func symptomOf(needs []vectors.Guarantee) string {
+	if len(needs) == 1 {
+		return symptoms[needs[0]]
+	}
+	return fmt.Sprintf("the state is allowed only without each of %v", needs)
+}
+
 var symptoms = map[vectors.Guarantee]string{
 	vectors.DurableRemoval: "a completed removal is undone",
 	vectors.AtomicRemoval:  "a removal or an install is half done",

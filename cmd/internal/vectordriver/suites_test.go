@@ -152,7 +152,7 @@ func TestGeneratedSuites(t *testing.T) {
 	})
 	t.Run("the replica passes", func(t *testing.T) {
 		for _, name := range vectordriver.Suites {
-			cases, variants := sample(41, generated(t, name)), []replica.Variants{{}}
+			cases, variants := sample(59, generated(t, name)), []replica.Variants{{}}
 			if name == vectors.PurgeSuite && suite.Exhaustive() {
 				variants = append(variants, replica.Variants{InPlace: true})
 			}
@@ -171,7 +171,7 @@ func TestGeneratedSuites(t *testing.T) {
 		"whole-batch-deleted":                  vectors.DeleteRecordsSuite,
 	} {
 		t.Run(bug, func(t *testing.T) {
-			a := ownReplica(t, replica.Variants{}, bug)
+			a := withoutFaults(t, ownReplica(t, replica.Variants{}, bug))
 			require.True(t, slices.ContainsFunc(quick(generated(t, name)), func(c vectordriver.Case) bool {
 				return run(t, []vectordriver.Case{c}, vectordriver.Options{}, a).Verdict == verdict.Fail
 			}), "the quick run passes")
