@@ -144,7 +144,7 @@ func (s *settling) awaitConsumers(ctx context.Context, w *wait, last op.Payload)
 }
 
 // ask asks the adapter whether the consumers have caught up. The query is not recorded in the
-// history.
+// history, but its reply counts in Health, because the wait for a lagging consumer may outlast the limit on silence.
 func (s *settling) ask(ctx context.Context, c adapter.Lagging) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.options.Timeout)
 	defer cancel()
@@ -153,5 +153,8 @@ func (s *settling) ask(ctx context.Context, c adapter.Lagging) (bool, error) {
 		s.disconnect()
 		return false, s.describe("asking for the consumers' lag", err)
 	}
+	s.healthMu.Lock()
+	defer s.healthMu.Unlock()
+	s.health.Answers++
 	return ok, nil
 }
