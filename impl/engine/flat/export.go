@@ -27,14 +27,14 @@ type export struct {
 // to apply them.
 func (e *Engine) Export() (engine.Export, error) {
 	cp, f := &e.cp, &e.facts
-	if e.o.InPlace && e.wiping { // Pieces would look for files that are gone
-		return nil, fmt.Errorf("%w: the purge at op %d is in progress", engine.ErrNoPoint, f.Pending.Boundary)
+	if e.wiping { // Pieces would look for files that are gone
+		return nil, fmt.Errorf("%w: a purge is removing the messages of generation %d", engine.ErrNoPoint, f.Generation)
 	}
 	pieces, known, err := e.segs.Pieces(cp.start, e.mark)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("flat: export: %w", err)
-	case e.wiping || f.Resetting > 0 || f.Pending != nil:
+	case f.Resetting > 0 || f.Pending != nil:
 		return nil, fmt.Errorf("%w: a purge is in progress (last completed generation: %d)", engine.ErrNoPoint, f.Settled)
 	case cp.applied <= engine.Bootstrap:
 		return nil, fmt.Errorf("%w: no checkpoint after op %d", engine.ErrNoPoint, cp.applied)

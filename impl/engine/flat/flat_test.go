@@ -261,8 +261,8 @@ func TestCheckpointDuringReplay(t *testing.T) {
 	require.Equal(t, e.Bookmarks(), mustOpen(t, options(d)).Bookmarks())
 }
 
-// A startup scan that is still under way must not open a segment file that a purge has unlinked.
-func TestScanDuringAPurge(t *testing.T) {
+// Neither the startup scan nor an export may open a segment file that a purge has unlinked.
+func TestUnlinkedSegmentsAreNotOpened(t *testing.T) {
 	for _, inPlace := range []bool{false, true} {
 		o := options(crashfs.New())
 		o.SegmentBytes, o.InPlace = 64, inPlace
@@ -286,6 +286,10 @@ func TestScanDuringAPurge(t *testing.T) {
 			if len(names) == 0 {
 				_, err = e.Check()
 				require.NoError(t, err, "in place: %t, after %q", inPlace, did)
+			}
+			if len(names) == 0 && !done {
+				_, err = e.Export()
+				require.ErrorIs(t, err, engine.ErrNoPoint, "in place: %t, after %q", inPlace, did)
 			}
 		}
 	}
