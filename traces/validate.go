@@ -105,6 +105,8 @@ func Validate(ctx context.Context, tool tlc.Tool, o Options, list []*Trace) ([]R
 			out[i].Steps += len(j.steps)
 		}
 	}
+	tool, release := tool.Shared()
+	defer release()
 	v := &validator{tool: tool, o: o}
 	if err := v.run(ctx, jobs); err != nil {
 		return nil, err

@@ -56,8 +56,12 @@ func archive(ctx context.Context, tool Tool, version []byte, tools string, log i
 	if err != nil {
 		return ""
 	}
-	// An archive is valid only for the jar and the Java build that wrote it.
-	of := sha256.Sum256(fmt.Appendf(nil, "%s\n%s\n%s\n%d\n%d\n", tool.Java, version, tool.path(), jar.Size(), jar.ModTime().UnixNano()))
+	launcher, err := os.Stat(tool.launcher)
+	if err != nil {
+		return ""
+	}
+	// An archive is valid only for the jars and the Java build that wrote it.
+	of := sha256.Sum256(fmt.Appendln(nil, tool.Java, version, tool.classPath(), jar.Size(), jar.ModTime().UnixNano(), launcher.ModTime().UnixNano()))
 	path := filepath.Join(tools, "tlc-"+hex.EncodeToString(of[:6])+".jsa")
 	if have, err := os.Stat(path); err == nil {
 		if have.Size() == 0 {
@@ -108,7 +112,7 @@ func writeArchive(ctx context.Context, tool Tool, dir, made string) error {
 	ctx, cancel := context.WithTimeout(ctx, archiveLimit)
 	defer cancel()
 	o := Options{Module: "Archive.tla", Config: "Archive.cfg", Short: true, Heap: "512m"}
-	cmd := exec.CommandContext(ctx, tool.Java, append([]string{"-XX:ArchiveClassesAtExit=" + made}, o.arguments(tool, dir)...)...)
+	cmd := exec.CommandContext(ctx, tool.Java, append([]string{"-XX:ArchiveClassesAtExit=" + made}, tool.command(o, dir)...)...)
 	cmd.Dir, cmd.WaitDelay = dir, 5*time.Second
 	out, err := cmd.CombinedOutput()
 	if err != nil {

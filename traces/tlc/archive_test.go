@@ -28,7 +28,7 @@ func TestArchive(t *testing.T) {
 		require.Equal(t, filepath.Base(found.Archive), filepath.Base(linked.Archive), "one archive, whatever way leads to the jar")
 	}
 	loads := filepath.Join(t.TempDir(), "loads")
-	out, err := exec.Command(found.Java, "-XX:SharedArchiveFile="+found.Archive, "-Xlog:class+load:file="+loads, "-cp", found.Jar, "tlc2.TLC", "-help").CombinedOutput()
+	out, err := exec.Command(found.Java, "-XX:SharedArchiveFile="+found.Archive, "-Xlog:class+load:file="+loads, "-cp", found.classPath(), "tlc2.TLC", "-help").CombinedOutput()
 	require.NotEmpty(t, out, "%v", err)
 	text, err := os.ReadFile(loads)
 	require.NoError(t, err)
@@ -51,7 +51,7 @@ func TestArchiveThatCannotBeWritten(t *testing.T) {
 	calls := filepath.Join(t.TempDir(), "calls")
 	java := write(t, filepath.Join(t.TempDir(), "java"), "#!/bin/sh\necho called >> "+calls+"\n", 0o755)
 	for range 2 {
-		require.Empty(t, archive(context.Background(), Tool{Java: java, Jar: jar}, []byte("17"), tools, io.Discard))
+		require.Empty(t, archive(context.Background(), Tool{Java: java, Jar: jar, launcher: jar}, []byte("17"), tools, io.Discard))
 	}
 	text, err := os.ReadFile(calls)
 	require.NoError(t, err)
@@ -62,8 +62,8 @@ func TestArchiveThatCannotBeWritten(t *testing.T) {
 
 	ended, end := context.WithCancel(context.Background())
 	end()
-	require.Empty(t, archive(ended, Tool{Java: java, Jar: jar}, []byte("21"), tools, io.Discard), "interrupted")
-	require.Empty(t, archive(context.Background(), Tool{Java: java, Jar: jar}, []byte("21"), tools, io.Discard))
+	require.Empty(t, archive(ended, Tool{Java: java, Jar: jar, launcher: jar}, []byte("21"), tools, io.Discard), "interrupted")
+	require.Empty(t, archive(context.Background(), Tool{Java: java, Jar: jar, launcher: jar}, []byte("21"), tools, io.Discard))
 	text, err = os.ReadFile(calls)
 	require.NoError(t, err)
 	require.Equal(t, "called\ncalled\n", string(text), "is asked again")

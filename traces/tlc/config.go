@@ -69,6 +69,8 @@ func WithoutProperties(text string) string {
 	})
 }
 
+const oneOf = "one of "
+
 // violated returns the name of the property that a TLC violation message refers to. TLC's message
 // names an invariant, but not a refinement or a temporal property. For those, violated returns the
 // configuration's only PROPERTY. If there are several, it returns "one of" and their names, which
@@ -88,5 +90,5 @@ func (c Config) violated(m Message) string {
 	if len(c.Properties) == 1 {
 		return c.Properties[0]
 	}
-	return "one of " + strings.Join(c.Properties, ", ")
+	return oneOf + strings.Join(c.Properties, ", ")
 }

@@ -24,6 +24,9 @@ type Tool struct {
 	Source string // where the jar came from, for messages
 	// Archive, if not empty, is a class data sharing archive that makes TLC start faster.
 	Archive string
+
+	launcher string // the path of launcher.jar; if empty, each JVM gets a temporary copy
+	pool     *pool  // set by Shared
 }
 
 func (t Tool) String() string { return t.Build + " (" + t.Source + ")" }
@@ -83,6 +86,7 @@ func Find(ctx context.Context, tools string, log io.Writer) (Tool, error) {
 	if tool.Build == unknownBuild {
 		tool.Build = ask(ctx, tool)
 	}
+	tool.launcher, _ = installLauncher(tools) // the directory may be read-only
 	tool.Archive = archive(ctx, tool, version, tools, log)
 	return tool, nil
 }

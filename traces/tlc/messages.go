@@ -2,6 +2,7 @@ package tlc
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -46,6 +47,8 @@ const (
 	msgExpressionCost     = 2775 // the same, with the number of values that it allocated
 	msgBehaviour          = 2121 // "The behavior up to this point is:"
 	msgTemporalBehaviour  = 2264 // "The following behavior constitutes a counter-example:"
+	msgFailure            = 9001 // from the launcher: a Failure as JSON
+	msgStepNames          = 9002 // from the launcher: the actions of the steps after the first, as JSON
 	messageFrame          = "@!@!@"
 	frameStart, frameEnd  = messageFrame + "STARTMSG ", messageFrame + "ENDMSG "
 	maxLine               = 64 << 20
@@ -159,6 +162,10 @@ func (r *reader) message(m Message) {
 		}
 	case msgState, msgStuttering, msgBackToState:
 		r.state(m)
+	case msgFailure:
+		res.Failure = cmp.Or(res.Failure, parseFailure(m.Text))
+	case msgStepNames:
+		nameSteps(res.Trace, m.Text)
 	case msgCoverageStart:
 		// TLC prints coverage periodically; only the last block counts.
 		res.Coverage, res.Expressions = nil, nil

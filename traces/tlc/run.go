@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -37,6 +36,12 @@ type Options struct {
 	// LivenessLast checks liveness only on the complete state graph. By default TLC also checks the
 	// part that it has explored whenever a timer fires, so its counterexample depends on the machine's speed.
 	LivenessLast bool
+
+	// Explain names formulas of the module. If a counterexample violates one, Result.Failure says why.
+	Explain Config
+	// NameSteps gives each step of a counterexample the name and the arguments of its innermost action,
+	// unless the specification records its actions in a variable "last", as Table describes.
+	NameSteps bool
 
 	// Line, if set, gets the lines that the specification prints (PrintT), instead of
 	// Result.Output.
@@ -98,8 +103,7 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 		return nil, fmt.Errorf("tlc: %w", err)
 	}
 	// Each run gets its own metadir, because two runs that start in the same second and directory
-	// would share TLC's default. It is also Java's temporary directory, where TLC unpacks its
-	// standard modules.
+	// would share TLC's default.
 	meta, err := os.MkdirTemp("", "purgelab-tlc-")
 	if err != nil {
 		return nil, fmt.Errorf("tlc: %w", err)
@@ -113,17 +117,9 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 
-	cmd := exec.CommandContext(ctx, tool.Java, o.arguments(tool, meta)...)
-	cmd.Dir = o.Dir
-	cmd.WaitDelay = 5 * time.Second
 	var stderr errorOutput
 	if o.Simulate > 0 {
 		stderr.stop = stop
-	}
-	cmd.Stderr = &stderr
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return nil, fmt.Errorf("tlc: %w", err)
 	}
 	keep, err := o.keepFile()
 	if err != nil {
@@ -132,27 +128,27 @@ func run(ctx context.Context, tool Tool, o Options) (*Result, error) {
 	defer keep.Close()
 
 	start := time.Now()
-	if err := cmd.Start(); err != nil && ctx.Err() != nil {
+	running, err := tool.start(ctx, o, meta, &stderr)
+	if err != nil && ctx.Err() != nil {
 		return &Result{Reason: fmt.Sprintf("no verdict after 0 s: %v (TLC had not started)", context.Cause(ctx))}, nil
 	} else if err != nil {
 		return nil, fmt.Errorf("tlc: start %s: %w", tool.Java, err)
 	}
 	res := &Result{Workers: max(o.Workers, 1)}
 	rd := &reader{result: res, printed: o.Line, progress: o.Progress, most: o.Most, stop: stop, several: o.Workers > 1}
-	readErr := readMessages(io.TeeReader(out, keep), rd.message, rd.line)
-	waitErr := cmd.Wait()
+	readErr := readMessages(io.TeeReader(running, keep), rd.message, rd.line)
+	code, waitErr := running.wait(len(res.Errors) == 0)
 	res.Seconds = time.Since(start).Seconds()
 	if errors.Is(context.Cause(ctx), errLiveness) {
 		return nil, errLiveness
 	}
-	var exit *exec.ExitError
-	if waitErr != nil && !errors.As(waitErr, &exit) && ctx.Err() == nil {
+	if waitErr != nil && ctx.Err() == nil {
 		return nil, fmt.Errorf("tlc: %w", waitErr)
 	}
 	if readErr != nil && ctx.Err() == nil {
 		return nil, fmt.Errorf("tlc: read output: %w", readErr)
 	}
-	res.Code = cmd.ProcessState.ExitCode()
+	res.Code = code
 	if cause := context.Cause(ctx); errors.Is(cause, errThreadDied) {
 		res.Errors = append(res.Errors, cause.Error())
 	} else if cause != nil {
@@ -185,42 +181,9 @@ func (e *errorOutput) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// shortRunFlags tune the JVM for a run of a few seconds. Most of such a run is start-up, and the largest
-// part of that is the JIT compiler.
-var shortRunFlags = []string{
-	"-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
-	"-Xmn24m",                    // reusing a small young generation saves page faults and cache misses
-	"-XX:MaxTenuringThreshold=0", // what survives one collection is the syntax tree or a queued state
-}
-
-func (o Options) arguments(tool Tool, meta string) []string {
-	heap := o.Heap
-	if heap == "" {
-		heap = "4g"
-	}
-	workers := max(o.Workers, 1)
-	// A second garbage collector thread only pays off with several workers.
-	collector := "-XX:+UseParallelGC"
-	if workers == 1 {
-		collector = "-XX:+UseSerialGC"
-	}
-	// Recursive operators of the specification go as deep as a trace has ops.
-	args := []string{collector, "-Xmx" + heap, "-Xss16m", "-Djava.io.tmpdir=" + meta}
-	if tool.Archive != "" {
-		// Keep the JVM's warnings out of TLC's output.
-		args = append(args, "-XX:SharedArchiveFile="+tool.Archive, "-Xlog:disable")
-	}
-	if o.Short {
-		args = append(args, shortRunFlags...)
-	}
-	if o.Short && runtime.GOOS == "linux" {
-		// Java warns if the kernel has no huge pages.
-		args = append(args, "-XX:+UseTransparentHugePages", "-XX:-PrintWarnings", "-Xlog:disable")
-	}
-	if len(o.Library) > 0 {
-		args = append(args, "-DTLA-Library="+strings.Join(o.Library, string(os.PathListSeparator)))
-	}
-	args = append(args, "-cp", tool.path(), "tlc2.TLC", "-tool", "-workers", strconv.Itoa(workers), "-metadir", meta, "-fp", "0")
+// arguments returns TLC's own arguments. TLC keeps its states in the directory meta.
+func (o Options) arguments(meta string) []string {
+	args := []string{"-tool", "-workers", strconv.Itoa(max(o.Workers, 1)), "-metadir", meta, "-fp", "0"}
 	if o.Short {
 		args = append(args, "-fpbits", "0") // one fingerprint set instead of two
 	}
@@ -277,6 +240,9 @@ func (r *reader) decide(c Config, simulated bool, stderr string) {
 			return
 		}
 		res.Verdict, res.Property, res.Reason = Fail, c.violated(r.violation), firstLine(r.violation.Text)
+		if f := res.Failure; f != nil && strings.HasPrefix(res.Property, oneOf) && slices.Contains(c.Properties, f.Formula) {
+			res.Property = f.Formula
+		}
 		if r.violation.Number == msgAssertion {
 			_, argument, _ := strings.Cut(r.violation.Text, "\n")
 			res.Reason = "Assertion failed: " + clip(strings.Join(strings.Fields(argument), " "), 500)

@@ -99,6 +99,13 @@ func actionText(steps []Step, i int) string {
 	if s.Action == "Initial predicate" {
 		return "(start)"
 	}
+	if len(s.Arguments) > 0 {
+		var parts []string
+		for _, a := range s.Arguments {
+			parts = append(parts, a.Name+"="+a.Parsed().String())
+		}
+		return s.Action + "(" + clip(strings.Join(parts, " "), 100) + ")"
+	}
 	last, ok := s.Lookup("last")
 	if !ok || last.Shape != Record || s.Back > 0 {
 		return s.Action

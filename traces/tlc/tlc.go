@@ -1,9 +1,13 @@
 // Package tlc runs the TLC model checker and parses its output.
 //
-// TLC is a Java program and is used as it is. Find looks for it, and for the
+// TLC is a Java program, whose jar is used unchanged. Find looks for it, and for the
 // Java to run it with; Run starts it on one module and one configuration and
 // turns what it prints into a Result; Table prints a counterexample so that a
 // person can read it.
+//
+// The Java classes in the directory launcher start TLC. They keep it from listening on a
+// port, have it evaluate the parts of a violated formula (Failure), and let several runs
+// share a JVM (Tool.Shared).
 //
 // Verdicts come from the messages that TLC frames when it is started with
 // -tool, never from the exit code alone:
@@ -94,6 +98,7 @@ type Result struct {
 	Errors   []string      // the complete error messages
 
 	Expressions []ExpressionCount // the coverage of expressions, if coverage was asked for
+	Failure     *Failure          // why the counterexample violates a formula of Options.Explain
 }
 
 // Step is one state of a counterexample with the action that led to it.
@@ -103,6 +108,8 @@ type Step struct {
 	Module string // the module that defines the action
 	State  []Binding
 	Back   int // for the last step of a loop: the number of the step it goes back to
+
+	Arguments []Named // of the action; see Options.NameSteps
 }
 
 // Binding is one variable of a TLA+ state, with its value.

@@ -45,6 +45,9 @@ type Unit struct {
 	// Assignments locates, for each branch of an action, its last assignment to a primed variable.
 	// It is empty if a branch has none of its own.
 	Assignments []tlc.Span
+	// Guards locates the conditions on the current state that an action requires. For a state predicate, it
+	// holds the body.
+	Guards []tlc.Span
 
 	tree []*element
 }
@@ -126,7 +129,7 @@ func (o *outliner) declare(module *element) {
 				return strings.Compare(o.entry(a.Children[0]).name(), o.entry(b.Children[0]).name())
 			})
 		default:
-			u.Operator, u.Body, u.Assignments = true, body.span(), o.assignments(body)
+			u.Operator, u.Body, u.Assignments, u.Guards = true, body.span(), o.assignments(body), o.guards(body, false)
 			if !u.Text.Contains(u.Body) { // SANY locates a recursive operator at its declaration
 				u.Text = u.Body
 			}
@@ -203,6 +206,30 @@ func (o *outliner) assignments(e *element) []tlc.Span {
 			return nil
 		}
 		all = append(all, found...)
+	}
+	return all
+}
+
+// The operators that combine formulas, and the others whose result is a truth value.
+var (
+	connectives = []string{"$ConjList", `\land`, "$DisjList", `\lor`, "=>", "$BoundedExists", "$BoundedForall"}
+	predicates  = []string{`\lnot`, `\equiv`, "=", "/=", "<", ">", `\leq`, `\geq`, `\in`, `\notin`, `\subseteq`}
+)
+
+// guards computes Unit.Guards for the expression e. isFormula says that its place makes it a formula.
+func (o *outliner) guards(e *element, isFormula bool) []tlc.Span {
+	connective := slices.Contains(connectives, o.operator(e))
+	switch {
+	case e.tag == "LetInNode":
+		return o.guards(e.first("body").last(), isFormula)
+	case e.number("level") < ActionLevel && (isFormula || connective || slices.Contains(predicates, o.operator(e))):
+		return []tlc.Span{e.span()}
+	case !connective || e.number("level") != ActionLevel:
+		return nil
+	}
+	var all []tlc.Span
+	for _, operand := range e.first("operands").Children {
+		all = append(all, o.guards(operand, true)...)
 	}
 	return all
 }

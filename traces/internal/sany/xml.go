@@ -45,6 +45,23 @@ func decode(text []byte) (*element, error) {
 	}
 }
 
+// decodeTree parses the result of tlc.Tool.SyntaxTree.
+func decodeTree(tree string) *element {
+	open := []*element{{}}
+	for item := range strings.SplitSeq(strings.TrimSuffix(tree, "\x00"), "\x00") {
+		switch parent := open[len(open)-1]; {
+		case item == "":
+			open = open[:max(1, len(open)-1)]
+		case item[0] == '<':
+			e := &element{tag: item[1:]}
+			parent.Children, open = append(parent.Children, e), append(open, e)
+		default:
+			parent.Text += item[1:]
+		}
+	}
+	return open[0].last()
+}
+
 // all returns the descendants on a path of tags.
 func (e *element) all(path ...string) []*element {
 	if len(path) == 0 {
@@ -61,10 +78,25 @@ func (e *element) all(path ...string) []*element {
 
 // first returns the first descendant on a path, or an empty element.
 func (e *element) first(path ...string) *element {
-	if found := e.all(path...); len(found) > 0 {
-		return found[0]
+	if found := e.find(path); found != nil {
+		return found
 	}
 	return &element{}
+}
+
+func (e *element) find(path []string) *element {
+	if len(path) == 0 {
+		return e
+	}
+	for _, c := range e.Children {
+		if c.tag != path[0] {
+			continue
+		}
+		if found := c.find(path[1:]); found != nil {
+			return found
+		}
+	}
+	return nil
 }
 
 // last returns the last child, or an empty element.

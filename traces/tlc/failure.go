@@ -1,0 +1,112 @@
+package tlc
+
+import (
+	"encoding/json"
+	"strings"
+)
+
+// Failure says why a counterexample violates a formula. TLC has evaluated all of its values in the states
+// of that counterexample.
+type Failure struct {
+	Formula string
+	// Conditions holds the expression at fault. If the formula allows alternatives, all of them fail, and
+	// Conditions has an expression for each of those that come closest. Others counts the rest.
+	Conditions []Condition
+	Others     int
+	// Problem says why there is no explanation. The other fields are then empty.
+	Problem string
+}
+
+// Condition is an expression that lacks the truth value that a formula needs.
+type Condition struct {
+	Span Span
+	Want bool // the truth value that it should have
+	// Relation is the operator of a comparison (=, /=, <, >, \leq, \geq, \in, \notin, \subseteq),
+	// UNCHANGED, ENABLED, "empty" for a quantifier without a candidate, or "" for any other expression.
+	Relation string
+	// Operands are the two sides of a comparison, the new and the old value for UNCHANGED, or the sets of
+	// a quantifier. For a comparison of two tuples, they are the first items that differ.
+	Operands []Term
+	Terms    []Term // the subexpressions
+
+	Step   int  // the number of the state in which it is evaluated; a prime refers to the next one
+	Primed bool // the whole expression stands under a prime
+	Guard  bool // it is a guard of an action that must be enabled
+
+	Path       []Definition // the definitions that lead to it, outermost first
+	Bound      []Named      // the quantified variables on that path
+	Parameters []Named      // those of the last definition
+
+	// Awaited is the enclosing formula that should eventually hold, but holds in no state from Since on.
+	Awaited *Awaited
+	// Outside is set for \in: the innermost component of the left side that is not in its set.
+	Outside *Outside
+	// Extra is set for \subseteq: the elements that the right side lacks.
+	Extra []string
+}
+
+// Term is an expression with its value, as TLC prints it.
+type Term struct {
+	Span  Span
+	Value string
+}
+
+// Named is a name with its value, as TLC prints it.
+type Named struct{ Name, Value string }
+
+// Parsed returns the value with sorted records. One that TLC prints as a formula, such as Seq(Nat), is an atom.
+func (n Named) Parsed() Value {
+	v, err := ParseValue(n.Value)
+	if err != nil {
+		return Value{Text: strings.Join(strings.Fields(n.Value), " ")}
+	}
+	return v.Sorted()
+}
+
+// Definition locates the definition of an operator.
+type Definition struct {
+	Name string
+	Span Span
+}
+
+// Awaited is a formula that a liveness property requires to hold in some state from step Since on.
+type Awaited struct {
+	Span  Span
+	Since int
+}
+
+// Outside is a component of a value, such as .marks.start, that is not in the set that its type requires.
+type Outside struct{ Path, Value, Set string }
+
+// explanation returns the request that launcher/Counterexample.java expects.
+func (o Options) explanation() string {
+	var words []string
+	for _, name := range o.Explain.Invariants {
+		words = append(words, "[]"+name)
+	}
+	if o.NameSteps {
+		words = append(words, "-steps")
+	}
+	return strings.Join(append(words, o.Explain.Properties...), " ")
+}
+
+func parseFailure(text string) *Failure {
+	var f Failure
+	if err := json.Unmarshal([]byte(text), &f); err != nil {
+		return &Failure{Problem: "unreadable explanation: " + err.Error()}
+	}
+	return &f
+}
+
+// nameSteps copies the launcher's names into the steps of a trace. A step without one keeps TLC's.
+func nameSteps(trace []Step, text string) {
+	var names []Step
+	if json.Unmarshal([]byte(text), &names) != nil || len(names) >= len(trace) {
+		return
+	}
+	for i, named := range names {
+		if s := &trace[i+1]; named.Action != "" {
+			s.Action, s.Module, s.Arguments = named.Action, named.Module, named.Arguments
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package purgelab;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import tla2sany.semantic.OpDefNode;
+import tlc2.TLCGlobals;
+import tlc2.output.EC;
+import tlc2.output.MP;
+import tlc2.output.MPRecorder;
+import tlc2.tool.StateVec;
+import tlc2.tool.TLCState;
+import tlc2.tool.TLCStateInfo;
+import tlc2.tool.TLCStateMut;
+import tlc2.tool.impl.Tool;
+import util.UniqueString;
+
+/** Collects the states of the counterexample that TLC prints, and explains why it violates a formula. */
+final class Counterexample extends MPRecorder {
+    private static final String NAME_STEPS = "-steps";
+
+    private final List<TLCState> states = new ArrayList<>();
+    private int loopStart = Behaviour.FINITE;
+    private int violation; // the code of TLC's message, or 0
+    private String reported = ""; // the name in that message
+
+    static Counterexample record() {
+        Counterexample counterexample = new Counterexample();
+        MP.setRecorder(counterexample);
+        return counterexample;
+    }
+
+    @Override
+    public void record(int code, Object... details) {
+        switch (code) {
+            case EC.TLC_INVARIANT_VIOLATED_INITIAL, EC.TLC_PROPERTY_VIOLATED_INITIAL, EC.TLC_INVARIANT_VIOLATED_BEHAVIOR,
+                    EC.TLC_ACTION_PROPERTY_VIOLATED_BEHAVIOR, EC.TLC_TEMPORAL_PROPERTY_VIOLATED, EC.TLC_DEADLOCK_REACHED -> {
+                violation = code;
+                reported = details != null && details.length > 0 ? String.valueOf(details[0]) : "";
+            }
+            case EC.TLC_STATE_PRINT2 -> states.add(((TLCStateInfo) details[0]).state);
+            case EC.TLC_STATE_PRINT3 -> loopStart = states.size() - 1;
+            case EC.TLC_BACK_TO_STATE -> loopStart = (Integer) details[1] - 1;
+            default -> {}
+        }
+    }
+
+    /**
+     * Prints why the counterexample violates one of the formulas that a request names. The words of the
+     * request are "[]Name" for an invariant, "Name" for a temporal property, and NAME_STEPS.
+     */
+    void explain(String request) {
+        if (violation == 0) {
+            return;
+        }
+        List<String> words = new ArrayList<>(List.of(request.split(" ")));
+        boolean nameSteps = words.remove(NAME_STEPS);
+        try {
+            Tool tool = (Tool) StaticState.field(TLCStateMut.class, "mytool").get(null);
+            if (endsWithStep(tool)) {
+                explain(tool, suspects(words));
+            } else {
+                Messages.unexplained("the last two states that TLC printed are not a step of the model");
+            }
+            if (nameSteps && !states.isEmpty() && !states.get(0).containsKey(UniqueString.uniqueStringOf("last"))) {
+                Messages.stepNames(StepNames.of(tool, new Behaviour(states, Behaviour.FINITE)));
+            }
+        } catch (LinkageError | ReflectiveOperationException e) {
+            Messages.unexplained("this build of TLC is not supported");
+        } catch (RuntimeException | StackOverflowError e) {
+            Messages.unexplained(e.toString());
+        }
+    }
+
+    /** Returns the formulas that TLC's message can mean. It does not name a liveness property or a refinement. */
+    private List<String> suspects(List<String> formulas) {
+        boolean invariant = violation == EC.TLC_INVARIANT_VIOLATED_INITIAL || violation == EC.TLC_INVARIANT_VIOLATED_BEHAVIOR;
+        for (String name : List.of("[]" + reported, reported)) {
+            if (formulas.contains(name)) {
+                return List.of(name);
+            }
+        }
+        formulas.removeIf(name -> violation == EC.TLC_DEADLOCK_REACHED || name.startsWith("[]") != invariant);
+        return formulas;
+    }
+
+    private void explain(Tool tool, List<String> formulas) {
+        for (Behaviour behaviour : candidates(tool)) {
+            for (String formula : formulas) {
+                String name = formula.replace("[]", "");
+                OpDefNode definition = tool.getRootModule().getOpDef(name);
+                Finding finding = new Explainer(tool, behaviour).formula(definition, formula.startsWith("[]"));
+                if (finding.fails()) {
+                    Messages.failure(Map.of("Formula", name, "Conditions", finding.describe(), "Others", finding.others()));
+                    return;
+                }
+            }
+        }
+    }
+
+    /**
+     * With a symmetry or a view, TLC finds the states of a counterexample again by their fingerprints. An
+     * action property could then fail on two states that only resemble the real ones.
+     */
+    private boolean endsWithStep(Tool tool) {
+        int n = states.size();
+        return n < 2 || TLCGlobals.simulator != null || tool.getState(states.get(n - 1), states.get(n - 2)) != null;
+    }
+
+    /** TLC reports only the text of an initial state, which is the first one that violates a formula. */
+    private List<Behaviour> candidates(Tool tool) {
+        if (violation != EC.TLC_INVARIANT_VIOLATED_INITIAL && violation != EC.TLC_PROPERTY_VIOLATED_INITIAL) {
+            return states.isEmpty() ? List.of() : List.of(new Behaviour(states, loopStart));
+        }
+        List<Behaviour> behaviours = new ArrayList<>();
+        StateVec initial = tool.getInitStates();
+        for (int i = 0; i < initial.size(); i++) {
+            behaviours.add(new Behaviour(List.of(initial.elementAt(i)), Behaviour.FINITE));
+        }
+        return behaviours;
+    }
+}
