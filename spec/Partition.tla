@@ -363,7 +363,11 @@ Named ==
          [] a = "NewIncarnation" -> NewIncarnation(q.q, q.o)
          [] OTHER                -> FALSE
 
-(* Stuttering is tested first, because most steps of a design do not change the
-   contract's state. *)
+(* Every step is one that the contract allows. Stuttering is tested first, because
+   most steps of a design do not change the contract's state. *)
 NamedSpec == Init /\ [][UNCHANGED vars \/ Named]_vars
+
+\* The words in which a counterexample reports these expressions.
+\* TERM last'                               what the client sees
+\* TERM [a |-> a, s |-> s, q |-> q, r |-> r]  the contract's reply
 =============================================================================

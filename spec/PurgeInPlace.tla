@@ -211,6 +211,7 @@ AtMostOnce == \A n \in files : Executed(n)
 (* Reads and snapshots show exactly the contract's state, with its table. *)
 Exact == MayRead => mem = view[mem.applied] /\ Shown = Live(mem)
 
+(* All guarantees about a state hold. *)
 Safety == NoResurrectedFile /\ NoFreshLoss /\ AtMostOnce /\ Exact
 
 (* No step undoes a checkpoint, and so none undoes a completed purge. *)
@@ -221,6 +222,7 @@ Forward == ckpt.applied <= ckpt'.applied
    guarantees. *)
 States == [applied : 0 .. Len(log), gen : Nat, boundary : Nat, table : Nat]
 
+(* Every variable has a value of its type. *)
 TypeOK ==
     /\ log \in Seq(Ops) /\ view \in [0 .. Len(log) -> States]
     /\ status \in {"up", "down", "fenced"} /\ mem \in States /\ synced \subseteq Dirs
@@ -241,16 +243,27 @@ FilesOK == AtMostOnce /\ (\A n \in unlinked : Executed(n)) /\ (dropped # {} => s
 (* State v is in the marker's generation, and its files are on disk. *)
 Current(v) == v.boundary = marker.after.boundary /\ Live(v) \subseteq files
 
+(* After a cleanup, the disk holds the files of the current generation and no others. *)
 CompleteOK == marker.complete =>
     /\ Current(ckpt) /\ synced = {} /\ unlinked = {} /\ \A n \in files : n > ckpt.boundary
     /\ status = "up" => Agrees(mem) /\ Current(mem) /\ ckpt.applied <= mem.applied
 
+(* During a cleanup, no file of a fsynced directory exists or can return. *)
 BegunOK == ~marker.complete =>
     /\ \A n \in files \cup unlinked : log[n].k \notin synced /\ ckpt # marker.after
     /\ ckpt.applied <= marker.after.applied
 
+(* The inductive invariant holds, from which the proof derives the guarantees. *)
 Inv == TypeOK /\ LogOK /\ ViewOK /\ RecordsOK /\ FilesOK /\ CompleteOK /\ BegunOK
 
 THEOREM Spec => []Safety
 THEOREM Spec => [][Forward]_vars
+
+\* The words in which a counterexample reports these expressions.
+\* TERM n                           the op that wrote a readable file
+\* TERM view[mem.applied].boundary  the op of the last purge
+\* TERM Shown                       the set of readable files
+\* TERM Live(view[mem.applied])     the contract's files
+\* TERM mem                         the replica's state
+\* TERM view[mem.applied]           the contract's
 ==============================================================================

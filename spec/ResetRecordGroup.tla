@@ -468,4 +468,12 @@ CanCatchUp ==
            ELSE /\ rep[leader].up /\ f.held < Len(log) => ENABLED (Receive(r) /\ rep'[r].held > f.held)
                 /\ f.applied < Fewest(commit, f.held) => ENABLED (Apply(r) /\ rep'[r].applied > f.applied)
                 /\ f.gen < intent => ENABLED (PurgeLocally(r, intent) /\ rep'[r].gen = intent)
+
+\* The words in which a counterexample reports these expressions.
+\* TERM rep[r].floor      the boundary of replica {r}
+\* TERM rep[s].floor      the boundary of replica {s}, in the same generation
+\* TERM Len(rep[r].msgs)  the end offset of replica {r}
+\* TERM x.o               the offset of m{x.id} in generation {x.g}
+\* TERM x.id              the message at offset {x.o} of generation {x.g}
+\* TERM y.id              another message that has this position
 =============================================================================

@@ -49,6 +49,9 @@ ShortlistWeightOf(name) ==
       [] name = "NewIncarnation" -> 30 * UsualWeightOf(name)
       [] OTHER                   -> UsualWeightOf(name)
 
+(* A group's cleanup in place takes time, so that a crash or an election can interrupt it. *)
+SlowCleanupWeightOf(name) == IF name = "PurgeComplete" THEN 20 ELSE ShortlistWeightOf(name)
+
 Shortlisted(part, x) == IF Retracing(x) \/ Scripted(part, x) THEN TRUE ELSE x \in TLCGet(ShortlistRegister)[part]
 
 ShortlistedOp(o)   == o.k # "purge" => Shortlisted("ops", o)

@@ -102,9 +102,20 @@ Next ==
 
 Spec == Init /\ [][Next]_<<leading, following>>
 
+(* Steps that the samples must reach: the follower replays a purge, and one that its copy may already reflect. *)
+PurgeReplayed         == phase = "replay" /\ applied' > applied /\ log[applied'].k = "purge"
+PurgeReplayedOverCopy == PurgeReplayed /\ applied' <= ghost_newest
+
 (* The follower may serve once it has replayed every op that its copy can reflect. *)
 Serving == phase = "replay" /\ applied >= ghost_newest
 
+(* A serving follower has no message that the leader had removed by then. *)
 NoResurrectedMessage == Serving => follower.msgs \subseteq ghost_hist[applied + 1].msgs
-NoFreshLoss          == Serving => ghost_hist[applied + 1].msgs \subseteq follower.msgs
+
+(* A serving follower has every message that the leader kept. *)
+NoFreshLoss == Serving => ghost_hist[applied + 1].msgs \subseteq follower.msgs
+
+\* The words in which a counterexample reports these expressions.
+\* TERM follower.msgs                 the follower's set of messages
+\* TERM ghost_hist[applied + 1].msgs  the leader's after the same ops
 =============================================================================

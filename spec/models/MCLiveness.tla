@@ -29,4 +29,8 @@ FairSpec == Spec /\ Fair
 (* Every replica that stays up eventually settles each committed intent. *)
 PurgeEventuallyApplied ==
     \A g \in 1 .. MaxIntent : (intent >= g) ~> (rep[r1].gen >= g)
+
+\* The words in which a counterexample reports these expressions.
+\* TERM rep[r1].gen  the generation of replica {r1}
+\* TERM g            a requested purge
 =============================================================================

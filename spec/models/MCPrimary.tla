@@ -13,6 +13,9 @@ FirstTwo(r) == r \in {r1, r2}
 (* MaxOps bounds only the clients' writes, so that the log has room for each purge. *)
 MayWrite(o) == o.k = "purge" \/ Cardinality({n \in DOMAIN log : log[n].k # "purge"}) < MaxOps
 
+(* The requests of such a log, in which a purge may occur twice. *)
+PrimaryAsked == MCAsked \cup {RequestOf(n, o) : n \in 1 .. MaxOps + 2 * MaxIntent, o \in MCOps \cup AllOps}
+
 Appends == {AppendOp(NoSession, 1)}
 
 (* One message, because an offset that is fixed at the proposal also ignores other

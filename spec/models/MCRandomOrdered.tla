@@ -1,6 +1,6 @@
 --------------------------- MODULE MCRandomOrdered --------------------------
 (* Random behaviours of one replica, with crashes, power losses and failed fsyncs. *)
-EXTENDS MCOrderedLocal, MCEveryOp
+EXTENDS MCOrderedLocal, MCEveryOp, MCOrderedSituations
 
 RandomOps               == OpsByKind(Ops)
 RandomBeforeStep(label) == DrawShortlist(RandomOps)

@@ -1,7 +1,7 @@
 ------------------------ MODULE MCRandomOrderedGroup ------------------------
 (* Random behaviours of a group, with elections, crashes, lost disks and new
    incarnations. *)
-EXTENDS MCOrderedGroup, MCEveryOp
+EXTENDS MCOrderedGroup, MCEveryOp, MCOrderedGroupSituations
 
 RandomOps               == OpsByKind(Ops)
 RandomBeforeStep(label) == DrawShortlist(RandomOps)

@@ -1,6 +1,6 @@
 --------------------------- MODULE MCRandomPrimary --------------------------
 (* Random behaviours of a group under the primary's rules, with elections and crashes. *)
-EXTENDS MCPrimary, MCEveryOp
+EXTENDS MCPrimary, MCEveryOp, MCOrderedGroupSituations
 
 RandomOps               == OpsByKind(Ops)
 RandomBeforeStep(label) == DrawShortlist(RandomOps)

@@ -1,7 +1,7 @@
 ------------------------- MODULE MCRandomResetRecord ------------------------
 (* Random behaviours of one replica, with crashes, power losses, failed steps and
    fsyncs, held requests and re-creation. *)
-EXTENDS MCResetRecord, MCEveryOp
+EXTENDS MCResetRecord, MCEveryOp, MCResetRecordSituations
 
 RandomOps               == OpsByKind(Ops)
 RandomBeforeStep(label) == DrawShortlist(RandomOps)

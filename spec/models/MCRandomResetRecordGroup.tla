@@ -1,7 +1,7 @@
 ---------------------- MODULE MCRandomResetRecordGroup ----------------------
 (* Random behaviours of a group, with elections, crashes and lost journals.
    Reads are frequent, because a store needs one. *)
-EXTENDS MCResetRecordGroup, MCWeights
+EXTENDS MCResetRecordGroup, MCWeights, MCResetRecordGroupSituations
 
 RandomWeightOf(name) ==
     CASE name \in {"Answer", "store", "append"} -> 60

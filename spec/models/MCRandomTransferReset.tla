@@ -1,7 +1,7 @@
 ------------------------ MODULE MCRandomTransferReset -----------------------
 (* Random behaviours of one replica that installs snapshots. Any step or fault of
    ResetRecord may interrupt a download. *)
-EXTENDS MCTransferReset, MCEveryOp
+EXTENDS MCTransferReset, MCEveryOp, MCResetRecordSituations
 
 RandomOps               == OpsByKind(Ops)
 RandomBeforeStep(label) == DrawShortlist(RandomOps)
@@ -23,6 +23,10 @@ RandomOffers ==
 (* The fault that a variant handles differently is more frequent. *)
 RandomWeightOf(name) ==
     ShortlistWeightOf(name) * IF (KeepFloor /\ name = "BeginSequence") \/ (RetrySync /\ name = "SyncFails") THEN 15 ELSE 1
+
+(* Steps that a sample must reach. manifest.json says which, and how often. *)
+InstallOverMessages == last'.a = "CommitInstall" /\ disk.segs.es # <<>>
+CrashDuringDownload == last'.a \in {"ProcessCrash", "PowerLoss"} /\ stage # NoStage
 
 StepChecked == Checked(last)
 

@@ -1,7 +1,7 @@
 --------------------- MODULE MCRandomTransferResetGroup ---------------------
 (* Random behaviours of a group that exchanges snapshots, with elections, crashes
    and lost journals. Reads are frequent, because a store needs one. *)
-EXTENDS MCTransferResetGroup, MCWeights
+EXTENDS MCTransferResetGroup, MCWeights, MCResetRecordGroupSituations
 
 RandomWeightOf(name) ==
     CASE name \in {"Answer", "store", "append"} -> 60
@@ -10,6 +10,9 @@ RandomWeightOf(name) ==
 
 (* A counterexample can be shortened only if there is one initial state. *)
 RandomInit == TransferInit /\ leader = r1
+
+(* Steps that a sample must reach. manifest.json says which, and how often. *)
+InstallOfMessages == last'.a = "CommitInstall" /\ rep'[last'.r].msgs # <<>>
 
 StepChecked == Checked(last)
 

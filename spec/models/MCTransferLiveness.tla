@@ -37,4 +37,8 @@ FairSpec == TransferSpec /\ Fair
 
 (* After faults stop, the replica that was behind is up to date. *)
 NoStuckReplica == <>[](rep[r1].applied = commit)
+
+\* The words in which a counterexample reports these expressions.
+\* TERM rep[r1].applied  the applied op of replica {r1}
+\* TERM commit           the last committed op
 =============================================================================

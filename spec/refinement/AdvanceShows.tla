@@ -77,6 +77,14 @@ CatchUp ==
     \/ Serve
     \/ mem.applied < Len(log) /\ Materialize(mem.applied + 1, log[mem.applied + 1])
 
-(* Until the replica serves the whole log, one of those steps changes its state. *)
+(* Until the replica serves the whole log, a step of CatchUp changes its state. *)
 CanCatchUp == (up = "serve" /\ mem.applied = Len(log)) \/ ENABLED (CatchUp /\ store' # store)
+
+\* The words in which a counterexample reports these expressions.
+\* TERM Visible             the set of <<offset, op>> that the replica shows
+\* TERM Messages            the contract's messages
+\* TERM ghost_shown.start   the start offset in an earlier reply
+\* TERM ghost_shown'.start  the one in this reply
+\* TERM ghost_shown.end     the end offset in an earlier reply
+\* TERM ghost_shown'.end    the one in this reply
 =============================================================================

@@ -82,7 +82,7 @@ CatchUp ==
           IN IF o.k = "purge" THEN PurgeBegin(NextOp, o.g) \/ PurgeDuplicate(NextOp, o.g)
              ELSE Materialize(NextOp, o)
 
-(* Until the replica serves the whole log, one of those steps or a boot changes
+(* Until the replica serves the whole log, a boot or a step of CatchUp changes
    its state. *)
 CanCatchUp ==
     CASE up = "fenced" -> TRUE
@@ -126,4 +126,8 @@ Client == INSTANCE Partition WITH
     Requests <- Asked
 
 RefinesPartition == Client!NamedSpec
+
+\* The words in which a counterexample reports these expressions.
+\* TERM ghost_top          the last generation that the replica completed
+\* TERM Directories(disk)  the generations that have a directory
 =============================================================================

@@ -117,8 +117,8 @@ Promised(n) ==
     IF n <= ghost_reset.floor THEN [Fresh(<<>>) EXCEPT !.gen = ghost_reset.g, !.settled = mem.settled]
     ELSE Upon(Promised(n - 1), n, log[n]).c
 
-(* A serving replica has exactly that state. A new floor covers every applied op,
-   and none that is journaled later. *)
+(* A serving replica has exactly the state that the ops above its floor promise. A new
+   floor covers every applied op, and none that is journaled later. *)
 Exact ==
     /\ up = "serve" /\ ~Resetting => HoldsExactly(mem, disk.segs.es, Promised(mem.applied))
     /\ last.a = "ResetFrontier" => work.floor \in mem.applied .. Len(log)
@@ -140,4 +140,16 @@ CanCatchUp ==
             ELSE IF NextOp <= Len(log) THEN ENABLED ((Filtered(NextOp) \/ Materialize(NextOp)) /\ mem'.applied = NextOp)
             ELSE IF up # "serve" THEN ENABLED (Serve /\ up' = "serve")
             ELSE held # <<>> => ENABLED (Release /\ log' = Append(log, Head(held)))
+
+\* The words in which a counterexample reports these expressions.
+\* TERM ghost_reset.floor  the floor of the last purge
+\* TERM ghost_reset.g      the generation of the last purge
+\* TERM mem.gen            the replica's generation
+\* TERM mem.boundary       the floor that the replica uses
+\* TERM mem.end            the replica's end offset
+\* TERM mem.bm[k].o        the bookmark of {k} (-1: none)
+\* TERM mem.bm[k].op       the op that stored the bookmark of {k}
+\* TERM truth.bm[k].o      the result of the ops above the floor
+\* TERM x[2]               the op of the message at offset {x[1]}
+\* TERM Stable             the set of <<offset, op>> that is durable
 =============================================================================

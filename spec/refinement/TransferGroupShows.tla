@@ -62,4 +62,10 @@ NeverWithdraws ==
 (* A replica refuses a snapshot of the previous incarnation. *)
 NeverRefusesOlder ==
     [][ ~(last'.a = "RefuseTransfer" /\ pin[last'.s].i < Incarnation) ]_all
+
+\* The words in which a counterexample reports these expressions.
+\* TERM rep'[last'.r]    the state that replica {last'.r} installs
+\* TERM Truth(last'.n)   the result of the log through op {last'.n}
+\* TERM SentSegments(s)  the list of batches that replica {s} would send
+\* TERM pin[s].f.segs    that of its offer
 =============================================================================

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"runtime"
-	"slices"
 	"sort"
 	"sync"
 	"time"
@@ -33,9 +32,9 @@ type Observer interface {
 	Progress(Model, tlc.Progress)
 }
 
-// shortSeconds is the longest expected running time of a model for which TLC is run with options
-// that favour a fast start.
-const shortSeconds = 10
+// shortSeconds is the expected running time from which a model repays Java's optimizing compiler. Shorter
+// ones run with options that favour a fast start.
+const shortSeconds = 60
 
 // Outcome is the result of checking one model.
 type Outcome struct {
@@ -51,6 +50,8 @@ type Outcome struct {
 	Modified bool
 	// Sample is set for a simulation.
 	Sample *Sample
+	// Harm is set if TLC has found a violation.
+	Harm *Harm
 	// NotRun reports that the check ended before this model's turn.
 	NotRun bool
 }
@@ -70,9 +71,11 @@ func (o Outcome) Got() string {
 // Check runs the models and calls done with each outcome, in the order of the list. It starts long
 // models first, to keep all jobs busy. If ctx ends, the remaining outcomes are undecided.
 func Check(ctx context.Context, tool tlc.Tool, list []Model, o Options, done func(Outcome)) []Outcome {
+	tool, release := tool.Shared()
+	defer release()
 	jobs := o.Jobs
 	if jobs <= 0 {
-		jobs = defaultJobs(list, o.Workers)
+		jobs = defaultJobs(o.Workers)
 	}
 	order := make([]int, len(list))
 	for i := range order {
@@ -111,17 +114,10 @@ func Check(ctx context.Context, tool tlc.Tool, list []Model, o Options, done fun
 	return out
 }
 
-// defaultJobs returns the number of models at a time that keeps the processors busy. Java idles for 300 ms
-// before it exits, which is a fifth of a short run.
-func defaultJobs(list []Model, workers int) int {
-	jobs := max(1, runtime.NumCPU()/max(1, workers))
-	if slices.ContainsFunc(list, func(m Model) bool { return !m.short() }) {
-		return jobs
-	}
-	return jobs + (jobs+3)/4
-}
+// defaultJobs returns the number of models at a time that keeps the processors busy.
+func defaultJobs(workers int) int { return max(1, runtime.NumCPU()/max(1, workers)) }
 
-func (m Model) short() bool { return m.Seconds > 0 && m.Seconds <= shortSeconds }
+func (m Model) short() bool { return m.Seconds > 0 && m.Seconds < shortSeconds }
 
 func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	if ctx.Err() != nil {
@@ -136,16 +132,21 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 		expected = m.Uncounted()
 		expected.Seconds = 0
 	}
+	// A simulation keeps no states and often ends early, even if its time is not known.
+	short := expected.short() || m.Samples() && m.Seconds < shortSeconds
 	opt := tlc.Options{
 		Dir: o.Dir, Module: m.Module, Config: m.Cfg, Name: m.Name, Keep: o.Keep,
-		Workers: o.Workers, Timeout: o.Timeout, Short: expected.short(),
-		Deadlock: m.Deadlock, Coverage: o.Coverage && m.Expect == ExpectPass,
+		Workers: o.Workers, Timeout: o.Timeout, Short: short,
+		Deadlock: m.Deadlock, Coverage: o.Coverage && m.Expect == ExpectPass, NameSteps: true,
 	}
 	if o.Observer != nil {
 		opt.Progress = func(p tlc.Progress) { o.Observer.Progress(m, p) }
 	}
 	if o.Enough {
 		opt.Most = m.Distinct
+	}
+	if opt.Explain, err = tlc.ReadConfig(tlc.Locate(o.Dir, m.Cfg)); err != nil {
+		return Outcome{Model: m, Problem: err.Error()}
 	}
 	var res *tlc.Result
 	var sample *Sample
@@ -158,7 +159,8 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 		return Outcome{Model: m, Problem: err.Error()}
 	}
 	verdict, problem := Compare(expected, res, res.Workers > 1)
-	switch dirs, root := searchPath(o.Dir, m.Module); {
+	dirs, root := searchPath(o.Dir, m.Module)
+	switch {
 	case verdict == tlc.Fail && res.Property == tlc.Assumption:
 		problem = describeAssumption(dirs, res.Reason)
 	case verdict == tlc.Pass && sample != nil:
@@ -168,7 +170,7 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	case evaluationFailed(res):
 		problem = describeEvaluation(dirs, root, res)
 	}
-	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, Modified: modified, Sample: sample}
+	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, Modified: modified, Sample: sample, Harm: harmOf(dirs, res)}
 }
 
 // Compare compares TLC's result for model m with what the manifest expects. It also compares the

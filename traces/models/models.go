@@ -12,7 +12,10 @@
 // Compare such models without SYMMETRY.
 //
 // A simulation checks random behaviours instead of all states. For one that uses the module MCWeights,
-// Check counts the steps, and can shorten a counterexample.
+// Check counts the steps, and can shorten a counterexample. A simulation is undecided if it rarely reaches
+// one of its Situations.
+//
+// Every counterexample comes with its Harm: the part of the property that fails, and its values.
 //
 // Each tier includes those before it: demo, smoke, full, nightly.
 //
@@ -69,6 +72,9 @@ type Model struct {
 	Count int   `json:"count,omitempty"` // the number of behaviours
 	Steps int   `json:"steps,omitempty"` // the maximum length of a behaviour
 	Seed  int64 `json:"seed,omitempty"`
+	// Situations lists what a simulation must reach to pass, as NAME:N, separated by spaces. NAME is an action of
+	// the module, and N the fewest steps per 100 behaviours that must satisfy it.
+	Situations string `json:"situations,omitempty"`
 	// Deadlock says that a state without a successor is no error.
 	Deadlock bool `json:"deadlock,omitempty"`
 
@@ -159,6 +165,9 @@ func (m Model) check(dir string) error {
 		if _, err := os.Stat(tlc.Locate(dir, f)); err != nil {
 			return err
 		}
+	}
+	if _, err := m.situations(); err != nil {
+		return err
 	}
 	return m.checkSubjects()
 }

@@ -45,7 +45,7 @@ func ReadEdit(original, dir string) (*Edit, error) {
 	for _, m := range after.models {
 		same := func(old Model) bool {
 			return old.Name == m.Name && old.Module == m.Module && old.Expect == m.Expect && old.Mode == m.Mode &&
-				old.Count == m.Count && old.Steps == m.Steps && old.Seed == m.Seed &&
+				old.Count == m.Count && old.Steps == m.Steps && old.Seed == m.Seed && old.Situations == m.Situations &&
 				significant(before.config(old)) == significant(after.config(m))
 		}
 		if !slices.ContainsFunc(before.models, same) {
@@ -81,6 +81,8 @@ type Plan struct {
 
 	edit *Edit
 	uses map[string]map[string]bool // see revision.usedBy
+	// preview names the first sample, if liveness models precede it. Its first behaviours run before them.
+	preview string
 }
 
 // Plan parses both copies, and selects the models that depend on a changed definition:
@@ -134,6 +136,7 @@ func (e *Edit) plan(tier string) (*Plan, error) {
 		}
 	}
 	p.sort()
+	p.advanceLiveness()
 	return p, nil
 }
 
@@ -146,10 +149,13 @@ func (e *Edit) parse(ctx context.Context, tool tlc.Tool) error {
 			names = append(names, moduleName(m.Module))
 		}
 	}
-	original := make(chan error)
-	go func() { original <- e.before.parse(ctx, tool, names) }()
-	err := e.after.parse(ctx, tool, names)
-	return cmp.Or(err, <-original)
+	// The second parse is much cheaper if it follows the first in the same JVM.
+	tool, release := tool.Shared()
+	defer release()
+	if err := e.after.parse(ctx, tool, names); err != nil {
+		return err
+	}
+	return e.before.parse(ctx, tool, names)
 }
 
 func (e *Edit) changes() []Change {

@@ -137,7 +137,7 @@ func (r *revision) uses(module, cfg string, names ...string) map[string]bool {
 
 // usedBy returns the IDs of the units on which model m depends, and the names of its modules.
 func (r *revision) usedBy(m Model) map[string]bool {
-	ids := r.uses(moduleName(m.Module), r.config(m), append(formulas(r.config(m)), sany.Assumptions)...)
+	ids := r.uses(moduleName(m.Module), r.config(m), slices.Concat(formulas(r.config(m)), m.situationNames(), []string{sany.Assumptions})...)
 	maps.Copy(ids, closure([]string{moduleName(m.Module)}, func(name string) []string { return r.imports[name] }))
 	return ids
 }

@@ -3,6 +3,7 @@ package models
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"purgelab/traces/tlc"
@@ -19,6 +20,9 @@ type Sample struct {
 	Actions    map[string]int `json:"actions,omitempty"`
 	Ops        int            `json:"ops,omitempty"`
 	LongestLog int            `json:"longest_log,omitempty"`
+
+	// Situations counts the steps of each of Model.Situations. It is set only for a passing model.
+	Situations map[string]int `json:"situations,omitempty"`
 
 	// ShortenedFrom is the number of states that the counterexample had, if it has been shortened.
 	ShortenedFrom int `json:"shortened_from,omitempty"`
@@ -56,7 +60,6 @@ func (s *Sample) String() string {
 func (s *Sample) shortfall(m Model) string {
 	switch {
 	case s.Actions == nil:
-		return ""
 	case s.begun < s.Behaviours:
 		return fmt.Sprintf("only %d of %d behaviours took a step; StepChecked must be the first CONSTRAINT", s.begun, s.Behaviours)
 	case 2*s.Ops < s.Behaviours:
@@ -64,7 +67,7 @@ func (s *Sample) shortfall(m Model) string {
 	case m.About("transfer") && s.installs() == 0:
 		return "no behaviour installed a snapshot, so the sample shows nothing about state transfer"
 	}
-	return ""
+	return s.rareSituation(m)
 }
 
 func (s *Sample) installs() int { return s.Actions["CommitInstall"] }
@@ -94,39 +97,39 @@ func (s *Sample) count(line string) bool {
 	return true
 }
 
-// shortSampleSeconds is shortSeconds for a simulation, which keeps no states and often ends early.
-const shortSampleSeconds = 60
-
 // simulate checks random behaviours of model m. It uses one worker, so that the seed determines them.
 func simulate(ctx context.Context, tool tlc.Tool, m Model, o tlc.Options, shortened bool) (*tlc.Result, *Sample, error) {
 	o.Simulate, o.Depth, o.Seed, o.Workers, o.Coverage = m.Count, m.Steps, m.Seed, 1, false
-	o.Short = m.Seconds <= shortSampleSeconds
 	sample := &Sample{Behaviours: m.Count, Length: m.Steps, Seed: m.Seed}
 	names, err := m.Names(o.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
-	if !names["ChooseStep"] {
-		res, err := runExtended(ctx, tool, o, extension{})
-		return res, sample, err
-	}
+	weighted, e := names["ChooseStep"], extension{}
 	counted := *sample
-	counted.Actions = map[string]int{}
-	var output []string
-	res, err := runExtended(ctx, tool, o, counting)
+	counted.Situations = map[string]int{}
+	for _, name := range m.situationNames() {
+		counted.Situations[name] = 0
+	}
+	if weighted {
+		e, counted.Actions = counting, map[string]int{}
+	}
+	res, err := runExtended(ctx, tool, o, m.countingSituations(e))
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, line := range res.Output {
-		if !counted.count(line) {
-			output = append(output, line)
-		}
-	}
-	if res.Output = output; res.Verdict == tlc.Pass {
+	res.Output = slices.DeleteFunc(res.Output, func(line string) bool {
+		return weighted && counted.count(line) || counted.countSituation(line)
+	})
+	if res.Verdict == tlc.Pass {
 		return res, &counted, nil
 	}
+	if !weighted {
+		return res, sample, nil
+	}
 	if found := len(res.Trace); shortened && res.Verdict == tlc.Fail && found > 2 {
-		if res.Trace = shorten(ctx, tool, o, res); len(res.Trace) < found {
+		shorten(ctx, tool, o, res)
+		if len(res.Trace) < found {
 			sample.ShortenedFrom = found
 		}
 	}

@@ -108,7 +108,7 @@ func TestSampleWithoutProgressIsUndecided(t *testing.T) {
 func TestSampleWithAnotherConstraint(t *testing.T) {
 	suite.Integration(t)
 	m := modelNamed(t, "random-advance")
-	m.Count = 4
+	m.Count, m.Situations = 4, "" // logs this short reach none
 	for constraints, want := range map[string]tlc.Verdict{"StepChecked Short": tlc.Pass, "Short StepChecked": tlc.Undecided} {
 		dir := editedSpec(t, "models/MCRandomAdvance.tla", "StepChecked ==", "Short == Len(log) < 2\nStepChecked ==")
 		cfg := tlc.Locate(dir, m.Cfg)
@@ -150,4 +150,36 @@ func TestAliasesAndSuggestions(t *testing.T) {
 		require.Regexp(t, "similar: "+meant+"[,)]", unknownModel(list, typed).Error())
 	}
 	require.NotContains(t, unknownModel(list, "candle").Error(), "similar")
+}
+
+// A sample that passes but rarely reaches one of its situations is undecided.
+func TestSampleWithRareSituationIsUndecided(t *testing.T) {
+	suite.Integration(t)
+	m := modelNamed(t, "random-in-place")
+	m.Count, m.Situations = 10, "CrashDuringPurge:10"
+	tool := sharedTLC(t)
+	o := checkOne(t.Context(), tool, m, Options{Dir: specDir})
+	require.Equal(t, tlc.Pass, o.Verdict, o.Problem)
+	require.NotZero(t, o.Sample.Situations["CrashDuringPurge"])
+
+	o = checkOne(t.Context(), tool, m, Options{Dir: editedSpec(t, "models/MCRandomOrdered.tla", `Shortlisted("faults", "crash")`, `~Cleaning /\ Shortlisted("faults", "crash")`)})
+	require.Equal(t, tlc.Undecided, o.Verdict)
+	require.Contains(t, o.Problem, "CrashDuringPurge")
+}
+
+func TestEverySampleNamesSituations(t *testing.T) {
+	list, err := Load(specDir)
+	require.NoError(t, err)
+	for _, m := range list {
+		situations, err := m.situations()
+		require.NoError(t, err)
+		require.Equal(t, strings.HasPrefix(m.Name, "random-"), len(situations) > 0, m.Name)
+		for _, s := range situations {
+			require.Positive(t, s.rate*m.Count/100, "%s passes without %s", m.Name, s.name)
+		}
+	}
+	for _, bad := range []string{"Install", "Install:", "Install:-1", "A=>B:1"} {
+		_, err := Model{Mode: "simulate", Situations: bad}.situations()
+		require.ErrorContains(t, err, "must be NAME:N")
+	}
 }

@@ -20,13 +20,17 @@ var shortening string
 // replaysPerStep bounds the replays of that search, for each step of the counterexample.
 const replaysPerStep = 10
 
-// shorten returns a shorter counterexample than that of res, which a run of a weighted model with the options
-// o gave. If it finds none, it returns the one of res.
-func shorten(ctx context.Context, tool tlc.Tool, o tlc.Options, res *tlc.Result) []tlc.Step {
+// shorten replaces the counterexample in res, and its explanation, if it finds a shorter one. res is the result
+// of a weighted model with the options o.
+func shorten(ctx context.Context, tool tlc.Tool, o tlc.Options, res *tlc.Result) {
 	invariant, action, err := violatedFormula(o, res.Property)
 	if err != nil {
-		return res.Trace
+		return
 	}
+	reported := reWord.FindAllString(res.Property, -1)
+	unreported := func(name string) bool { return !slices.Contains(reported, name) }
+	o.Explain.Invariants = slices.DeleteFunc(slices.Clone(o.Explain.Invariants), unreported)
+	o.Explain.Properties = slices.DeleteFunc(slices.Clone(o.Explain.Properties), unreported)
 	o.Simulate, o.Keep, o.Progress, o.Line = o.Simulate+replaysPerStep*len(res.Trace), "", nil, nil
 	short, err := runExtended(ctx, tool, o, extension{
 		definitions: fmt.Sprintf(`%s
@@ -37,10 +41,9 @@ ShortenAction == [][(%s) \/ ShortenFound(last)]_last
 			"CONSTRAINT ShortenGoesOn INVARIANT ShortenInvariant PROPERTY ShortenAction",
 		dropProperties: true,
 	})
-	if err != nil || !strings.HasPrefix(short.Property, "Shorten") || len(short.Trace) == 0 || len(short.Trace) >= len(res.Trace) {
-		return res.Trace
+	if err == nil && strings.HasPrefix(short.Property, "Shorten") && len(short.Trace) > 0 && len(short.Trace) < len(res.Trace) {
+		res.Trace, res.Failure = short.Trace, short.Failure
 	}
-	return short.Trace
 }
 
 // violatedFormula returns a state predicate and an action, one of which a behaviour violates if and only if

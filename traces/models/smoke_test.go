@@ -32,6 +32,9 @@ func TestSmokeTier(t *testing.T) {
 		if o.Verdict != tlc.Pass {
 			t.Errorf("%s: %s: %s", o.Model.Name, o.Verdict, o.Problem)
 		}
+		if o.Model.Expect != ExpectPass && o.Harm.Summary() == "" {
+			t.Errorf("%s: no harm is stated: %+v", o.Model.Name, o.Harm)
+		}
 	})
 	taken := Taken(outcomes)
 	actions, err := Actions(specDir)

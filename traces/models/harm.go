@@ -1,0 +1,110 @@
+package models
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"purgelab/model/excerpt"
+	"purgelab/traces/tlc"
+)
+
+// Harm says what is wrong at the end of a counterexample. Its expressions and words come from the text of
+// the checked specification, and TLC has evaluated its values.
+type Harm struct {
+	Property string `json:"property"`
+	// Statement is the first sentence of the comment above the property, if it has one.
+	Statement string `json:"statement,omitempty"`
+	// Never says, for a liveness property, what never happens.
+	Never string `json:"never,omitempty"`
+	// Parts holds the part of the property that fails. If the property allows alternatives, all of them fail:
+	// Parts then holds those that come closest, and Others counts the rest.
+	Parts  []FailedPart `json:"parts,omitempty"`
+	Others int          `json:"others,omitempty"`
+	// Problem says why Parts is empty.
+	Problem string `json:"problem,omitempty"`
+}
+
+// FailedPart is one expression of a property that has the wrong truth value.
+type FailedPart struct {
+	Expression string `json:"expression"`
+	Location   string `json:"location"` // Module.tla:line
+	// Definitions leads from the property to the expression.
+	Definitions []string `json:"definitions"`
+	// Statement is that of the action among the further definitions, or else of the first that has one, after its name.
+	Statement string `json:"statement,omitempty"`
+	Actual    string `json:"actual"`
+	Expected  string `json:"expected"` // a value, or a bound such as "at most 2"
+	Sentence  string `json:"sentence"` // states both, and what they are values of
+}
+
+// harmOf returns the harm of the violation in res, or nil. dirs hold the specification.
+func harmOf(dirs []string, res *tlc.Result) *Harm {
+	switch {
+	case res.Verdict != tlc.Fail || len(res.Trace) == 0 || res.Property == tlc.Assertion:
+		return nil
+	case res.Property == tlc.Deadlock:
+		return &Harm{Property: res.Property, Never: fmt.Sprintf("no action is possible after step %d", len(res.Trace))}
+	case res.Failure == nil:
+		return &Harm{Property: res.Property, Problem: "the property uses an operator that cannot be taken apart, such as WF or SF"}
+	}
+	h := &Harm{Property: res.Property, Others: res.Failure.Others, Problem: excerpt.Message(res.Failure.Problem)}
+	src := newSources(dirs)
+	for _, c := range res.Failure.Conditions {
+		part := newPhrasing(src, c).part()
+		for i, d := range c.Path {
+			// A property may only stand for one of the same name in an instance.
+			name := d.Name[strings.LastIndex(d.Name, "!")+1:]
+			switch statement := excerpt.Message(src.statement(d)); {
+			case i == 0 || name == res.Failure.Formula && len(part.Definitions) == 1:
+				h.Statement, part.Definitions = cmp.Or(h.Statement, statement), []string{res.Failure.Formula}
+			case statement != "" && (part.Statement == "" || src.isAction(d)):
+				part.Statement = name + ": " + statement
+				fallthrough
+			default:
+				part.Definitions = append(part.Definitions, name)
+			}
+		}
+		if !slices.ContainsFunc(h.Parts, func(p FailedPart) bool { return p.Sentence == part.Sentence }) {
+			h.Parts = append(h.Parts, part)
+		} else {
+			h.Others++
+		}
+		if c.Awaited != nil && h.Never == "" {
+			h.Never = never(src, *c.Awaited)
+		}
+	}
+	return h
+}
+
+// never states that an awaited formula does not come true.
+func never(src *sources, a tlc.Awaited) string {
+	formula, verb := src.expression(a.Span), " never holds"
+	if inner, ok := strings.CutPrefix(formula, "[]"); ok {
+		formula, verb = strings.TrimSpace(inner), " never comes to hold permanently"
+	}
+	if a.Since > 1 {
+		verb += fmt.Sprintf(" from step %d on", a.Since)
+	}
+	return excerpt.Message(formula) + verb
+}
+
+// Summary returns the harm in one line, or "" if it is not known.
+func (h *Harm) Summary() string {
+	if h == nil {
+		return ""
+	}
+	var clauses []string
+	if h.Never != "" {
+		clauses = append(clauses, h.Never)
+	}
+	var sentences []string
+	for _, p := range h.Parts {
+		sentences = append(sentences, p.Sentence)
+	}
+	if sentences != nil {
+		clauses = append(clauses, strings.Join(sentences, "; alternatively, "))
+	}
+	return strings.Join(clauses, ": ")
+}

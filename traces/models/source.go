@@ -1,0 +1,90 @@
+package models
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"purgelab/traces/tlc"
+)
+
+// sources reads expressions and comments from the modules of a specification.
+type sources struct {
+	files map[string]string // by module
+	texts map[string]string
+}
+
+func newSources(dirs []string) *sources {
+	files, _ := moduleFiles(dirs) // without a module's text, an explanation has only its place and its values
+	return &sources{files: files, texts: map[string]string{}}
+}
+
+func (s *sources) text(module string) string {
+	if _, ok := s.texts[module]; !ok {
+		text, _ := os.ReadFile(s.files[module])
+		s.texts[module] = strings.ReplaceAll(string(text), "\r\n", "\n")
+	}
+	return s.texts[module]
+}
+
+// expression returns the text of a span on one line, without comments.
+func (s *sources) expression(span tlc.Span) string {
+	text := s.text(span.Module)
+	inside := slices.DeleteFunc(tokensOf(text), func(t token) bool {
+		return !span.Contains(tlc.Span{Module: span.Module, From: t.at, To: t.at})
+	})
+	if len(inside) == 0 {
+		return ""
+	}
+	last := inside[len(inside)-1]
+	return strings.Join(strings.Fields(blankComments(text[inside[0].offset:last.offset+len(last.text)])), " ")
+}
+
+var (
+	reCommentMark = regexp.MustCompile(`(?m)^[\s(\\*]*(?:ACTION|WHO|TERM|Go:)\s.*$|\(\*+|\*+\)|^\s*\\\*+`)
+	reSentence    = regexp.MustCompile(`^.*?[.!?](?:\s|$)`)
+)
+
+// comment returns the comment directly above a definition, or "".
+func (s *sources) comment(d tlc.Definition) string {
+	text := s.text(d.Span.Module)
+	lines, code := strings.Split(text, "\n"), strings.Split(blankComments(text), "\n")
+	end := min(max(d.Span.From.Line-1, 0), len(lines))
+	start := end
+	for start > 0 && strings.TrimSpace(code[start-1]) == "" && strings.TrimSpace(lines[start-1]) != "" {
+		start--
+	}
+	return strings.Join(lines[start:end], "\n")
+}
+
+func (s *sources) isAction(d tlc.Definition) bool { return reActionHeader.MatchString(s.comment(d)) }
+
+// statement returns the first sentence of a definition's comment.
+func (s *sources) statement(d tlc.Definition) string {
+	comment := strings.Join(strings.Fields(reCommentMark.ReplaceAllString(s.comment(d), " ")), " ")
+	if sentence := reSentence.FindString(comment); sentence != "" {
+		return strings.TrimSpace(sentence)
+	}
+	return comment
+}
+
+// reTerm matches a comment that puts an expression of its module into words:
+//
+//	\* TERM bm[r][k].o    the bookmark of {k} on replica {r} (-1: none)
+//
+// Two or more spaces end the expression. Braces stand for the value of a name or a subexpression, and the
+// optional parenthesis gives a word for one value.
+var reTerm = regexp.MustCompile(`(?m)^\\\* TERM (.+?)  +(.+?)(?: \((\S+): (\w+)\))?\s*$`)
+
+// A wording is the meaning of a TERM comment.
+type wording struct{ phrase, special, specialWord string }
+
+func (s *sources) wording(module, expression string) (wording, bool) {
+	for _, match := range reTerm.FindAllStringSubmatch(s.text(module), -1) {
+		if match[1] == expression {
+			return wording{match[2], match[3], match[4]}, true
+		}
+	}
+	return wording{}, false
+}
