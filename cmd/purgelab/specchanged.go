@@ -105,6 +105,8 @@ func (c *changeCheck) check() (string, error) {
 	if err != nil {
 		return "", err
 	}
+	tool, release := tool.Shared()
+	defer release()
 	tier := "full"
 	if c.cmd.Flags().Changed("tier") {
 		tier = c.tier.value
@@ -200,7 +202,11 @@ func (c *changeCheck) checkModels(tool tlc.Tool, plan *models.Plan) error {
 		return &exitError{exitViolated, fmt.Errorf("%s has lost its counterexample (%s), so the change disables a step or weakens %s",
 			last.Model.Name, last.Model.Why, last.Model.Expect)}
 	}
-	return &exitError{exitViolated, fmt.Errorf("%s violates %s", last.Model.Name, last.Got())}
+	reason := last.Model.Name + " violates " + last.Got()
+	if harm := last.Harm.Summary(); harm != "" {
+		reason += ": " + harm
+	}
+	return &exitError{exitViolated, errors.New(reason)}
 }
 
 func (c *changeCheck) prove(files []string) error {

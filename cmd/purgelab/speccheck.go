@@ -46,17 +46,20 @@ states is compared too, unless you have changed the model's files or constants.
 A FILE.cfg that the manifest does not list is expected to have no violation.
 
 The random-* models sample long logs instead of trying every short one. Each says
-how much it has sampled; --seed draws another sample.
+how much it has sampled, and is undecided if it reaches one of its situations too
+rarely; --seed draws another sample.
 
 --changed finds the definitions in which --spec differs from the built-in
 specification. It runs the models of the full tier (or of --tier) that depend on
 them, the witnesses, and the proof of a changed proved module. It starts with the
-samples, and stops at the first failure. An edit outside the definitions counts
-as a change of the whole module. The result is undecided if no model evaluates a
-changed expression, or if the change disables an action. A pass prints its bounds.
+samples, and with the liveness models if a guard has changed, and stops at the
+first failure. An edit outside the definitions counts as a change of the whole
+module. The result is undecided if no model evaluates a changed expression, or if
+the change disables an action. A pass prints its bounds.
 
-A counterexample is printed step by step when a model is named or fails. That of
-a sample is shortened first. --raw prints the TLA+ values, and
+A counterexample is printed step by step when a model is named or fails, and ends
+with the part of the property that fails and its values. That of a sample is
+shortened first. --raw prints the steps as TLA+ values, and
 --html writes a page that shows the replicas' states after each step.
 Progress (states, depth, queue) goes to standard error once a minute.
 
@@ -142,7 +145,10 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 		c.printEstimate(cmd.ErrOrStderr(), list)
 	}
 	p := newSpecPrinter(cmd, tool, list, len(args) > 0)
-	p.workers, p.raw = c.options.Workers, c.raw
+	p.workers, p.raw, p.typed = c.options.Workers, c.raw, map[string]string{}
+	for i, arg := range args {
+		p.typed[list[i].Name] = arg
+	}
 	c.options.Dir, c.options.Observer = dir, p
 	// A module that refuses the values of --set says nothing about the design, so that is no failure.
 	refused := func(o models.Outcome) bool {
@@ -212,7 +218,7 @@ func modelCase(o models.Outcome) junit.Case {
 	if o.Result != nil {
 		c.Time = time.Duration(o.Result.Seconds * float64(time.Second))
 		if len(o.Result.Trace) > 0 {
-			c.Output += tlc.Table(o.Result.Trace)
+			c.Output += tlc.Table(o.Result.Trace) + report.HarmText(o.Harm)
 		}
 	}
 	return c
@@ -236,11 +242,13 @@ func specPage(cmd *cobra.Command, outcomes []models.Outcome, args []string) repo
 		}
 		page.Runs = append(page.Runs, report.Counterexample(o, modelReplay(cmd, o.Model, name)))
 	}
-	if len(outcomes) == 1 {
+	if len(outcomes) == 1 && len(args) == 1 {
+		page.Title = "purgelab spec check: " + args[0]
+	} else if len(outcomes) == 1 {
 		page.Title = "purgelab spec check: " + outcomes[0].Model.Name
 	}
 	if page.Verdict == report.Pass && len(page.Runs) > 0 {
-		page.Lead = "The check passes because TLC found the violation that the model is meant to show."
+		page.Lead = "The check passes because TLC found the expected violation."
 	}
 	return page
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 
@@ -22,6 +24,8 @@ type specPrinter struct {
 	named    bool // print the counterexamples of expected violations too
 	raw      bool // print counterexamples as TLA+ values
 	workers  int  // number of TLC workers that the user asked for
+	// typed maps the name of a model to the argument that selected it, such as an alias.
+	typed map[string]string
 	// Column widths.
 	nameWidth, resultWidth int
 
@@ -77,6 +81,7 @@ type specLine struct {
 	Trace    []string       `json:"trace,omitempty"`
 	Sample   *models.Sample `json:"sample,omitempty"`
 	NotRun   bool           `json:"not_run,omitempty"`
+	Harm     *models.Harm   `json:"harm,omitempty"`
 }
 
 func (p *specPrinter) print(o models.Outcome) {
@@ -90,7 +95,7 @@ func (p *specPrinter) print(o models.Outcome) {
 			fmt.Fprintf(p.log, "%s: checked with one worker, because TLC can miss a liveness violation with several\n", l.Name)
 		}
 		if len(o.Result.Trace) > 0 && (p.named || o.Verdict != tlc.Pass) {
-			l.Trace = p.steps(o.Result.Trace)
+			l.Trace, l.Harm = p.steps(o.Result.Trace), o.Harm
 		}
 	}
 	if p.json {
@@ -105,6 +110,9 @@ func (p *specPrinter) print(o models.Outcome) {
 		p.row("model", "verdict", "expected", "got", "states", "depth", "seconds")
 	}
 	p.row(l.Name, l.Verdict.String(), l.Expected, l.Got, orDash(l.Distinct), orDash(int64(l.Depth)), fmt.Sprintf("%.1f", l.Seconds))
+	if o.Verdict == tlc.Pass && l.Trace != nil {
+		fmt.Fprintf(p.out, "  %s: found the expected violation of %s\n", cmp.Or(p.typed[l.Name], l.Name), l.Got)
+	}
 	if o.Model.Why != "" && (p.named || l.Trace != nil) {
 		fmt.Fprintf(p.out, "  %s\n", o.Model.Why)
 	}
@@ -112,6 +120,13 @@ func (p *specPrinter) print(o models.Outcome) {
 	case s == nil:
 	case o.Got() == models.ExpectPass:
 		fmt.Fprintf(p.out, "  %s\n", s)
+		var reached []string
+		for _, name := range slices.Sorted(maps.Keys(s.Situations)) {
+			reached = append(reached, fmt.Sprint(name, " ", s.Situations[name]))
+		}
+		if reached != nil {
+			fmt.Fprintf(p.out, "  situations: %s\n", strings.Join(reached, ", "))
+		}
 	case s.ShortenedFrom > 0:
 		fmt.Fprintf(p.out, "  found with seed %d, and shortened from %d steps\n", s.Seed, s.ShortenedFrom)
 	case l.Trace != nil:
@@ -128,7 +143,11 @@ func (p *specPrinter) print(o models.Outcome) {
 	}
 	// A false assumption, for example, has a reason but no trace.
 	if o.Result != nil && o.Result.Verdict == tlc.Fail && (l.Trace != nil || o.Verdict == tlc.Fail) {
-		fmt.Fprintf(p.out, "  %s\n\n", o.Result.Reason)
+		fmt.Fprintf(p.out, "  %s\n", o.Result.Reason)
+		for line := range strings.Lines(report.HarmText(l.Harm)) {
+			fmt.Fprint(p.out, "  ", line)
+		}
+		fmt.Fprintln(p.out)
 	}
 }
 

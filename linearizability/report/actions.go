@@ -23,6 +23,8 @@ const (
 	notable  = "notable"
 )
 
+// actions describes what each action does in every model that has it, whatever its constants and defects. The
+// states show the effects.
 var actions = map[string]action{
 	"Propose":          {"the leader adds to the log", routine},
 	"StoreProgress":    {"the leader adds the consumer's bookmark to the log", routine},
@@ -33,8 +35,8 @@ var actions = map[string]action{
 	"Materialize":      {"applies", routine},
 	"Apply":            {"applies the next op", routine},
 	"Answer":           {"answers a read", routine},
-	"Checkpoint":       {"makes its state durable", routine},
-	"Reclaim":          {"deletes an obsolete file", routine},
+	"Checkpoint":       {"writes a checkpoint", routine},
+	"Reclaim":          {"deletes a file as obsolete", routine},
 	"ReclaimOld":       {"deletes obsolete directories", routine},
 	"Shutdown":         {"fsyncs its journal and stops", routine},
 	"Compact":          {"compacts its journal", routine},
@@ -50,7 +52,7 @@ var actions = map[string]action{
 	"SyncDir":         {"fsyncs a directory that it has emptied", purging},
 	"PurgeSwitch":     {"creates the new, empty generation", purging},
 	"PurgeComplete":   {"completes a purge", purging},
-	"PurgeDuplicate":  {"ignores a repeated or refused purge", purging},
+	"PurgeDuplicate":  {"treats a purge as repeated or refused", purging},
 	"PurgeLocally":    {"purges everything that its own journal holds", purging},
 	"ResetFrontier":   {"begins a purge at its journal's end", purging},
 	"UnlinkSegments":  {"unlinks its message files", purging},
@@ -64,8 +66,8 @@ var actions = map[string]action{
 	"SyncFails":       {"fails to fsync a directory", notable},
 	"RecordNotSynced": {"fails to fsync the purge record", notable},
 
-	"ProcessCrash":   {"the process crashes; unsynced writes survive", crashing},
-	"PowerLoss":      {"the machine loses power; unsynced writes may be lost", crashing},
+	"ProcessCrash":   {"crashes and loses its memory", crashing},
+	"PowerLoss":      {"loses power; unsynced writes may be lost", crashing},
 	"BeginSequence":  {"all journals are lost, and op numbers restart", crashing},
 	"Boot":           {"starts from its last checkpoint", notable},
 	"Serve":          {"has replayed its journal and serves", notable},

@@ -32,10 +32,13 @@ func ModelOf(o models.Outcome) Model {
 func Counterexample(o models.Outcome, replay string) Run {
 	trace := o.Result.Trace
 	v := Violation{Property: o.Result.Property, Reason: o.Result.Reason, At: int64(len(trace)), Event: len(trace), Expected: o.Verdict == tlc.Pass}
+	if o.Harm != nil {
+		v.Promise, v.Harm = o.Harm.Statement, harmDetails(o.Harm)
+	}
 	r := Run{Name: o.Model.Name, Verdict: Fail, Replay: replay, Counterexample: trace}
 	if v.Expected {
 		r.Verdict, v.Reason = Listed, sentence(o.Model.Why)
-		if strings.HasPrefix(v.Property, "Never") { // a model in spec/witnesses
+		if isWitness(v.Property) {
 			v.Promise = "The following situation never occurs (a false claim, made so that TLC shows how to reach it)."
 		}
 	}
@@ -53,7 +56,8 @@ func Counterexample(o models.Outcome, replay string) Run {
 // replica states. A counterexample thus has the same rows, in the same order, as a simulated run.
 var fieldRows = []struct{ field, row string }{
 	{"up", "status"}, {"gen", "generation"}, {"boundary", "boundary"}, {"floor", "boundary"},
-	{"applied", "applied op"}, {"start", "start"}, {"end", "end"}, {"bm", "bookmarks"}, {"bookmark", "bookmarks"},
+	{"settled", settledRow}, {"applied", "applied op"}, {"start", "start"}, {"end", "end"}, {"bm", "bookmarks"}, {"bookmark", "bookmarks"},
+	{"seen", sessionsRow},
 }
 
 // modelState is one state of a TLC counterexample as table cells: a column for each replica, and
@@ -77,8 +81,14 @@ func (c *collector) readCounterexample() {
 	}
 }
 
+// Rows that a simulated run lacks.
+const (
+	settledRow  = "settled purge" // the highest one that was applied or refused
+	sessionsRow = "sessions"
+)
+
 // modelRows are the rows of a counterexample's main table.
-var modelRows = append(slices.Clone(replicaRows), messagesRow)
+var modelRows = append(slices.Clone(replicaRows), messagesRow, settledRow, sessionsRow)
 
 // layOut sets the columns and rows of the tables that show the states of a counterexample.
 func (c *collector) layOut(trace []tlc.Step) {
@@ -138,8 +148,10 @@ func (c *collector) splitState(s tlc.Step) modelState {
 		v := b.Value.Sorted()
 		switch perReplica := v.Shape == tlc.Function && len(v.Keys) > 0 && slices.Contains(d.Columns, v.Keys[0].String()); {
 		case b.Name == "last": // shown with the action
-		case single && b.Name == "up":
-			putField("replica", b.Name, v)
+		case b.Name == "ghost_told":
+			put(state.shared, &d.Shared, acknowledgedRow, toldMessages(v))
+		case single && (b.Name == "up" || b.Name == "status"):
+			putField("replica", "up", v)
 		case single && b.Name == "mem":
 			for k, field := range v.Keys {
 				putField("replica", field.Text, v.Items[k])
@@ -172,7 +184,7 @@ func (c *collector) splitState(s tlc.Step) modelState {
 	return state
 }
 
-var statusWords = map[string]string{"TRUE": "serving", "serve": "serving", "replay": "recovering", "FALSE": "down"}
+var statusWords = map[string]string{"TRUE": "serving", "serve": "serving", "up": "serving", "replay": "recovering", "FALSE": "down"}
 
 // replicaCell returns the row label and the cell text for one field of a replica in a TLC state. It
 // formats the value as the page does for a simulated run.
@@ -190,6 +202,8 @@ func replicaCell(field string, v tlc.Value) (row, text string) {
 		text = "op " + text
 	case "bookmarks":
 		text = cmp.Or(modelBookmarks(v), "none")
+	case sessionsRow: // the offset in the reply to each session, or a set of sessions
+		text = cmp.Or(strings.Trim(modelBookmarks(v), "{}[]"), "none")
 	}
 	return row, text
 }
@@ -219,7 +233,10 @@ var opFields = map[string]string{
 }
 
 // unsetFields holds the values with which the fields of a log entry say nothing.
-var unsetFields = map[string]string{"append.id": "NoSession", "commit.at": "-1", "store.g": "-1"}
+var unsetFields = map[string]string{
+	"append.id": "NoSession", "commit.at": "-1", "store.g": "-1",
+	"append.g": "0", "append.o": "-1", "purge.o": "-1", "other.g": "0", "other.o": "-1",
+}
 
 // plain prints a value without TLA+ notation. An op, which is a record whose field k
 // is its kind, becomes kind(fields).
@@ -255,20 +272,14 @@ func plain(v tlc.Value) string {
 // parameters.
 var parameterWords = map[string]string{"n": "op ", "g": "generation ", "o": "", "k": ""}
 
-// actionName returns the name of a step's action. TLC reports the outermost definition, which may stand for
-// many actions, so the name in the variable "last" takes the place of one that the page cannot describe.
-func actionName(s tlc.Step) string {
-	last, _ := s.Lookup("last")
-	if inner, _ := last.Field("a"); actions[s.Action].text == "" && actions[plain(inner)].text != "" {
-		return plain(inner)
-	}
-	return s.Action
-}
-
 func (c *collector) modelStep(number int, s tlc.Step) (step, int) {
-	d, a := &c.data, actions[actionName(s)]
-	out := step{Number: number, Time: int64(number), Action: excerpt.Name(actionName(s)), Kind: a.kind, States: map[int][]string{}}
+	d := &c.data
+	name, a := actionOf(s)
+	out := step{Number: number, Time: int64(number), Action: excerpt.Name(name), Kind: a.kind, States: map[int][]string{}}
 	var facts []string
+	for _, argument := range s.Arguments {
+		facts = append(facts, argument.Name+"="+plain(argument.Parsed()))
+	}
 	if last, _ := s.Lookup("last"); last.Shape == tlc.Record && s.Back == 0 {
 		last = last.Sorted()
 		for i, key := range last.Keys {
@@ -278,6 +289,8 @@ func (c *collector) modelStep(number int, s tlc.Step) (step, int) {
 			case key.Text == "a":
 			case key.Text == "r" && slices.Contains(d.Columns, value):
 				out.Replica = slices.Index(d.Columns, value) + 1
+			case key.Text == "step" && failedSteps[value] != "":
+				facts = append(facts, failedStep(s, value))
 			case known:
 				facts = append(facts, word+value)
 			case a.text == "":

@@ -64,3 +64,15 @@ func intField(record tlc.Value, name string) int {
 	n, _ := strconv.Atoi(v.Text)
 	return n
 }
+
+// acknowledgedRow labels the messages whose positions clients have been told, in a reply to an append or a poll.
+const acknowledgedRow = "acknowledged"
+
+// toldMessages lists a set of such positions.
+func toldMessages(told tlc.Value) string {
+	var list []string
+	for _, m := range told.Items {
+		list = append(list, fmt.Sprintf("m%d at %d in generation %d", intField(m, "id"), intField(m, "o"), intField(m, "g")))
+	}
+	return cmp.Or(strings.Join(list, ", "), "none")
+}

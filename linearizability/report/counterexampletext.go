@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/model/excerpt"
 	"purgelab/traces/tlc"
 )
 
@@ -13,7 +14,10 @@ import (
 // in the page's table of replicas. A model without such a table shows its variables instead. If the page has
 // words for none of the actions, the result is tlc.Table.
 func CounterexampleText(trace []tlc.Step) string {
-	described := func(s tlc.Step) bool { return s.Number > 1 && len(s.State) > 0 && actions[actionName(s)].text != "" }
+	described := func(s tlc.Step) bool {
+		_, a := actionOf(s)
+		return s.Number > 1 && len(s.State) > 0 && a.text != ""
+	}
 	if !slices.ContainsFunc(trace, described) {
 		return tlc.Table(trace)
 	}
@@ -21,7 +25,8 @@ func CounterexampleText(trace []tlc.Step) string {
 	c.layOut(trace)
 	d, width := &c.data, 0
 	for _, s := range trace[1:] {
-		width = max(width, len(actionName(s)))
+		name, _ := actionOf(s)
+		width = max(width, len(name))
 	}
 	var b strings.Builder
 	known := lastValues{}
@@ -30,6 +35,8 @@ func CounterexampleText(trace []tlc.Step) string {
 		changes := c.changesIn(st, known)
 		if i == 0 {
 			st.Action, changes = "", nil
+		} else if !slices.Contains(d.Rows, messagesRow) {
+			changes = append(changes, c.sharedChanges(trace[i-1], s)...)
 		}
 		if st.Replica > 0 && len(d.Columns) > 1 {
 			st.Text = replicaLabel(d.Columns[st.Replica-1]) + " " + st.Text
@@ -56,7 +63,7 @@ func (l lastValues) update(column, row, value string) []string {
 	return []string{fmt.Sprintf("%s %s → %s", row, before, value)}
 }
 
-// changesIn returns a line for each replica that step st changes, or else for each variable.
+// changesIn returns a line for each replica that step st changes, and one for what it acknowledges.
 func (c *collector) changesIn(st step, known lastValues) (lines []string) {
 	d := &c.data
 	for i, column := range d.Columns {
@@ -65,8 +72,12 @@ func (c *collector) changesIn(st step, known lastValues) (lines []string) {
 		}
 		var changes []string
 		for j, value := range st.States[i] {
-			if row := d.Rows[j]; slices.Contains(modelRows, row) && row != "status" {
-				changes = append(changes, known.update(column, row, value)...)
+			row := d.Rows[j]
+			change := known.update(column, row, value)
+			// Unless a purge was refused, the settled one is the generation.
+			repeats := row == settledRow && value == known[[2]string{column, "generation"}] && len(changes) > 0
+			if slices.Contains(modelRows, row) && row != "status" && !repeats {
+				changes = append(changes, change...)
 			}
 		}
 		if len(changes) > 0 && st.Replica == i+1 {
@@ -75,10 +86,20 @@ func (c *collector) changesIn(st step, known lastValues) (lines []string) {
 			lines = append(lines, replicaLabel(column)+": "+strings.Join(changes, "; "))
 		}
 	}
-	for j, value := range st.Shared {
-		if !slices.Contains(d.Rows, messagesRow) && !strings.HasPrefix(d.Shared[j], "ghost_") {
-			lines = append(lines, known.update("", d.Shared[j], value)...)
-		}
+	if j := slices.Index(d.Shared, acknowledgedRow); j >= 0 && j < len(st.Shared) {
+		lines = append(lines, known.update("", acknowledgedRow, st.Shared[j])...)
+	}
+	return lines
+}
+
+// sharedChanges returns a line for each component of a shared variable that a step changes. It leaves out the
+// variables that only record history.
+func (c *collector) sharedChanges(before, after tlc.Step) (lines []string) {
+	after.State = slices.DeleteFunc(slices.Clone(after.State), func(b tlc.Binding) bool {
+		return !slices.Contains(c.data.Shared, b.Name) && b.Name != "disk" || b.Name == "view" || strings.HasPrefix(b.Name, "ghost_")
+	})
+	for _, change := range tlc.Diff(before, after) {
+		lines = append(lines, excerpt.Message(change.String()))
 	}
 	return lines
 }

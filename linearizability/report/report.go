@@ -161,6 +161,9 @@ type Violation struct {
 	Request string
 	// Want and Got are the values that disagree, and Error is the replica's error behind the violation.
 	Want, Got, Error string
+
+	// Harm holds, for a counterexample of TLC, the part of the property that fails and its values.
+	Harm []Detail
 }
 
 // AnyPartition is the partition of a violation that concerns the whole cluster.
