@@ -20,6 +20,8 @@ type realLog struct {
 	// waived has the guarantees that the broker does not give. The log must violate each, or it needs no waiver.
 	waived []vectors.Guarantee
 	bugs   []recordedBug
+	// stride selects the long cases of an exhaustive run: 1 is all of them, and n is every nth.
+	stride int
 }
 
 // A recordedBug is a row of docs/bugs/README.md.
@@ -56,6 +58,7 @@ func TestKafkaLog(t *testing.T) {
 			guarantee: vectors.Messages,
 			calls:     regexp.MustCompile(`^delete log\b`),
 		}},
+		stride: 16, // each run starts a LogManager several times
 	}
 	kafka.check(t, "java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
 		"-Djava.io.tmpdir="+scratchDir(t), "-cp", filepath.Join(jars, "*"), "testdata/kafka/KafkaAdapter.java")
@@ -82,14 +85,17 @@ func TestNATSFileStore(t *testing.T) {
 			calls:     regexp.MustCompile(`^(create|write|rename) msgs/\d+\.new`),
 			longCase:  true,
 		}},
+		stride: 1,
 	}
 	nats.check(t, "env", "TMPDIR="+scratchDir(t), filepath.Join(dir, "nats-adapter"))
 }
 
 func (l realLog) check(t *testing.T, adapter ...string) {
-	cases := generated(t, vectors.DeleteRecordsSuite)
-	if !suite.Exhaustive() {
-		cases = quick(cases)
+	all := generated(t, vectors.DeleteRecordsSuite)
+	cases := quick(all)
+	if suite.Exhaustive() {
+		long := slices.DeleteFunc(all, func(c vectordriver.Case) bool { return c.Quick })
+		cases = append(cases, every(l.stride, long)...)
 	}
 	report := runCommand(t, cases, vectordriver.Options{Waive: l.waived}, adapter...)
 	t.Log(report)
