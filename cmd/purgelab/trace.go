@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -111,7 +112,8 @@ Advance.tla), including each durable step and crash. The replicas of a partition
 also validated together against the design's group module. Each such validation
 counts as one "piece" of the trace.
 
-A directory stands for the *.ndjson files in it and in its subdirectories.
+A directory stands for the traces in it and in its subdirectories, which are
+recognized by their content and may be compressed. Other files are named as skipped.
 
 For a rejected trace, the output shows the first line that the specification does not
 allow, the state before it, and the actions that were enabled there.
@@ -120,7 +122,7 @@ Exit codes: 0 accepted, 1 rejected, 2 undecided, 3 bad usage or a malformed file
 		Example: "  purgelab trace validate out/seven/trace.ndjson",
 		Args:    someOf("FILE"),
 		RunE: func(cmd *cobra.Command, files []string) error {
-			list, err := readTraces(files)
+			list, err := readTraces(cmd, files)
 			if err != nil {
 				return err
 			}
@@ -154,6 +156,23 @@ Exit codes: 0 accepted, 1 rejected, 2 undecided, 3 bad usage or a malformed file
 	f.StringVar(&o.Keep, "keep", "", "keep the generated modules and TLC's output in this `directory`")
 	addSpecFlag(cmd)
 	return cmd
+}
+
+// findFiles replaces each directory with the wanted files below it, and names the others.
+func findFiles(cmd *cobra.Command, paths []string, wanted ...tracefiles.Kind) ([]string, error) {
+	files, skipped, err := tracefiles.Find(paths, wanted...)
+	if err != nil {
+		return nil, &exitError{exitUsage, err}
+	}
+	if len(skipped) > 0 {
+		const most = 10
+		names := strings.Join(skipped[:min(len(skipped), most)], ", ")
+		if len(skipped) > most {
+			names += fmt.Sprintf(", and %d more", len(skipped)-most)
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "skipped %s of another kind: %s\n", plural(len(skipped), "file"), names)
+	}
+	return files, nil
 }
 
 // printReports prints the verdict of each trace and returns the exit code of

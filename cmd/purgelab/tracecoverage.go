@@ -36,7 +36,7 @@ Exit codes: 0 done, 1 the fixed runs miss an action or situation, 2 undecided,
 			if err := prepareOutputFile("out", out); err != nil {
 				return err
 			}
-			list, err := readTraces(files)
+			list, err := readTraces(cmd, files)
 			if err != nil {
 				return err
 			}
@@ -90,14 +90,14 @@ func modelCoverage(cmd *cobra.Command, dir string) ([]models.Took, error) {
 }
 
 // readTraces reads trace files. A malformed one is a usage error that names the line.
-func readTraces(paths []string) ([]*traces.Trace, error) {
-	files, err := tracefiles.Find(paths)
+func readTraces(cmd *cobra.Command, paths []string) ([]*traces.Trace, error) {
+	files, err := findFiles(cmd, paths, tracefiles.Trace)
 	if err != nil {
-		return nil, &exitError{exitUsage, err}
+		return nil, err
 	}
 	var list []*traces.Trace
 	for _, name := range files {
-		t, err := traces.ReadFile(name)
+		t, err := tracefiles.ReadTrace(name)
 		if err != nil {
 			return nil, &exitError{exitUsage, err}
 		}

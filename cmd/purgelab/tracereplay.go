@@ -16,7 +16,7 @@ import (
 func newTraceReplayCmd() *cobra.Command {
 	var chosen *choice
 	cmd := &cobra.Command{
-		Use:   "replay FILE...",
+		Use:   "replay (FILE | DIR)...",
 		Short: "Replay behaviours of the specification on the implementation",
 		Long: `Drive the implementation through behaviours written by 'purgelab trace behaviours',
 including their crashes and the exact unsynced writes that survive them. After every
@@ -24,7 +24,8 @@ action, the state of the replica and its disk must equal the specification's sta
 field by field. Replay of a file stops at the first difference. In the manual,
 docs/verify.md#replay-the-specification has an example.
 
-A file named *.itf.json is a test vector. The replica runs it once with process crashes
+A directory stands for the behaviours and test vectors below it, which are recognized
+by their content. The replica runs a test vector of version 1 once with process crashes
 and once with power losses, and only what clients see is compared. A crash during a
 step falls at one of its disk calls, not at each in turn.
 
@@ -32,10 +33,14 @@ Exit codes: 0 the states agree, 1 they differ, 2 undecided, 3 bad usage or a
 malformed file.`,
 		Example: "  purgelab trace replay out/behaviours/sim-ordered-long-7.ndjson",
 		Args:    someOf("FILE"),
-		RunE: func(cmd *cobra.Command, files []string) error {
+		RunE: func(cmd *cobra.Command, paths []string) error {
 			defects, err := defect.Parse(chosen.value)
 			if err != nil {
 				return usageError("--defect: %w", err)
+			}
+			files, err := findFiles(cmd, paths, tracefiles.Behaviour, tracefiles.Vector)
+			if err != nil {
+				return err
 			}
 			b := newBarOf(cmd.ErrOrStderr(), -1, "replay", "behaviours")
 			defer b.done()

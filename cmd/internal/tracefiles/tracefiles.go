@@ -8,9 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
-	"strings"
 
 	"purgelab/cmd/internal/atomicfile"
 	"purgelab/impl/defect"
@@ -18,7 +16,6 @@ import (
 	"purgelab/traces/models"
 	"purgelab/traces/replay"
 	"purgelab/traces/tlc"
-	"purgelab/traces/vectors"
 )
 
 // Selection says which behaviours of a TLA+ model to write to files: random ones, or a set that takes
@@ -81,12 +78,12 @@ var errDiffers = errors.New("the implementation differs from the specification")
 // after each behaviour. A test vector counts as one behaviour. An error means that the file is unreadable
 // or that ctx has ended.
 func Replay(ctx context.Context, file string, defects defect.Set, step func()) (Replayed, error) {
-	if strings.HasSuffix(strings.ToLower(file), vectors.Extension) {
+	if holds(file, Vector) {
 		defer step()
 		return replayVector(ctx, file, defects)
 	}
 	out := Replayed{File: file}
-	f, err := os.Open(file)
+	f, err := open(file)
 	if err != nil {
 		return out, err
 	}
