@@ -35,7 +35,7 @@ func localReason(s step, f specState) string {
 		return "the replica is already serving"
 	case s.Action == Serve && f.number("front") > f.number("now", "applied"):
 		return fmt.Sprintf("the replica serves before replay is complete: it has applied op %d, but its disk has evidence of op %d", f.number("now", "applied"), f.number("front"))
-	case s.Action == Checkpoint && int64(s.Op) <= f.number("disk", "applied"):
+	case s.Action == Checkpoint && int64(s.Op) < f.number("disk", "applied"):
 		return fmt.Sprintf("the checkpoint already covers op %d", f.number("disk", "applied"))
 	case s.Action == Checkpoint && int64(s.Op) >= next:
 		return fmt.Sprintf("cannot checkpoint op %d: the last applied op is %d", s.Op, next-1)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
+	"purgelab/linearizability/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -57,3 +58,36 @@ var withoutVariant = NewTraceSet(func(t *testing.T) []*Trace {
 	tr.Header.Variant = ""
 	return []*Trace{tr}
 })
+
+// Safety depends neither on the offsets that a replica reports during a cleanup, nor on a repeated checkpoint.
+func TestHarmlessEventsAreAccepted(t *testing.T) {
+	suite.Integration(t)
+	insert := func(tr *Trace, i int, e observe.Event) {
+		tr.Lines = slices.Insert(tr.Lines, i, Line{Event: e})
+		for k := range tr.Lines {
+			tr.Lines[k].Number = k + 2
+		}
+	}
+	// The checkpoint has two messages, but the replica reports none from its boot on.
+	purged := readSample(t, "testdata/accepted/resumed-at-boot.ndjson")
+	i := slices.IndexFunc(purged.Lines, func(l Line) bool { return l.Action == Materialize })
+	checkpoint := report(Checkpoint, purged.Lines[i].Event)
+	checkpoint.Op = checkpoint.Applied
+	insert(purged, i+1, checkpoint)
+	for k := range purged.Lines {
+		if l := &purged.Lines[k]; l.Action == PurgeSwitch || l.Action == Boot && l.Kind == "begun" {
+			l.Applied = checkpoint.Op
+		}
+	}
+
+	all := []*Trace{purged}
+	for _, name := range []string{"state-taken", "advance-state-taken", "reset-record-state-taken"} {
+		tr := readSample(t, "testdata/accepted/"+name+".ndjson")
+		i := slices.IndexFunc(tr.Lines, func(l Line) bool { return l.Action == Checkpoint })
+		insert(tr, i, tr.Lines[i].Event)
+		all = append(all, tr)
+	}
+	for _, r := range validate(t, all...) {
+		require.Equal(t, tlc.Pass, r.Verdict, "%s: %s %+v", r.Trace, r.Reason, r.Rejections)
+	}
+}

@@ -106,9 +106,10 @@ TakeMaterialize ==
     /\ StateAndGenMatch
     /\ UnchangedTransfer
 
+(* A checkpoint that repeats the last one changes nothing. *)
 TakeCheckpoint ==
     /\ IsEvent("Checkpoint")
-    /\ Checkpoint(E.op)
+    /\ IF Running /\ E.op = disk.ckpt.applied THEN UNCHANGED vars ELSE Checkpoint(E.op)
     /\ StateAndGenMatch
     /\ UnchangedTransfer
 

@@ -100,6 +100,11 @@ StateMatches ==
 
 StateAndGenMatch == StateMatches /\ mem'.gen = E.g
 
+(* No client sees the offsets during the cleanup of a purge in place, and no op
+   depends on them. An event may therefore report those that follow the purge. *)
+StateOrPurgedMatches ==
+    IF Cleaning' /\ E.st = 0 /\ E.en = 0 THEN mem'.applied = E.ap ELSE StateMatches
+
 (* An op that has the effect that event e reports. The event does not give the
    request, so a store and an auto-commit both become a store of the resulting
    offset, and every op without effect becomes OtherOp. *)
@@ -149,7 +154,7 @@ TakeCleanup ==
 TakePurgeSwitch ==
     /\ IsEvent("PurgeSwitch")
     /\ PurgeSwitch(E.op, E.g)
-    /\ StateMatches
+    /\ StateOrPurgedMatches
     /\ Beside
 
 TakePurgeComplete ==
@@ -169,9 +174,10 @@ TakePurgeDuplicate ==
     /\ StateMatches
     /\ Beside
 
+(* A checkpoint that repeats the last one changes nothing. *)
 TakeCheckpoint ==
     /\ IsEvent("Checkpoint")
-    /\ Checkpoint(E.op)
+    /\ IF MayWrite /\ E.op = Using.ckpt.applied THEN UNCHANGED vars ELSE Checkpoint(E.op)
     /\ StateAndGenMatch
     /\ Beside
 
@@ -220,7 +226,7 @@ TakeBoot ==
     /\ E.op = disk.marker.p
     /\ E.f \in {0, Front(disk)}
     /\ E.n = Cardinality({k \in Keys : mem'.bm[k].o # -1})
-    /\ StateAndGenMatch
+    /\ StateOrPurgedMatches /\ mem'.gen = E.g
 
 TakeServe ==
     /\ IsEvent("Serve")

@@ -151,9 +151,12 @@ TakeMaterialize ==
     /\ EffectMatches(E, last'.e)
     /\ StateAndGenMatch
 
+(* Outside a purge, a checkpoint that repeats the last one changes nothing. *)
 TakeCheckpoint ==
     /\ IsEvent("Checkpoint")
-    /\ Checkpoint(E.op)
+    /\ IF Running /\ work.step = "none" /\ E.op = disk.ckpt.applied /\ disk.ckpt.resetting = 0
+       THEN UNCHANGED vars
+       ELSE Checkpoint(E.op)
     /\ StateAndGenMatch
 
 (* Requests that the previous purge held back are released before a new purge
