@@ -107,9 +107,11 @@ Contains(m, kind) == \E i \in DOMAIN m.steps : \E j \in DOMAIN m.steps[i].ops : 
 
 Supported(m) == Version = 1 \/ \A i \in DOMAIN m.steps : m.steps[i].action \notin {"crashDuringApply", "crashDuringInstall"}
 
-(* The crashes around op, which removes messages. *)
+(* The crashes around op, which removes messages. Some replay must reach op while
+   the journal holds later ops. In version 1 that follows a crash in an install. *)
 CrashMoves(name, op) ==
-    {Move("crash before " \o name, "", Step("crash", <<op>>) \o Step("recover", <<>>) \o Replay),
+    {Move("crash before " \o name, "",
+          Step("crash", IF Version = 1 THEN <<op>> ELSE <<op, Batch(1)>>) \o Step("recover", <<>>) \o Replay),
      Move("crash during " \o name, Bookmarked \o Volatility, Interrupt(op) \o Replay),
      Move("crash twice during " \o name, "", Interrupt(op) \o Restart \o Replay),
      Move("install during " \o name, "", Interrupt(op) \o Step("install", <<Batch(3)>>)),

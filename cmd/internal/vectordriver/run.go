@@ -71,7 +71,7 @@ func (r *run) take(s vectors.Step) error {
 	case s.Action == vectors.Init:
 		err = r.create(subject)
 	case s.Action == vectors.Crash:
-		r.pending = append(r.pending, r.commit(s.Ops)...)
+		r.commitElsewhere(s.Ops)
 		if skip {
 			return nil
 		}
@@ -156,6 +156,16 @@ func (r *run) commit(ops []vectors.Op) []adapter.Op {
 	committed := r.journal[first:len(r.journal):len(r.journal)]
 	r.peerPending = append(r.peerPending, committed...)
 	return committed
+}
+
+// commitElsewhere commits ops that the replica misses, and reports whether the adapter supports any of them.
+func (r *run) commitElsewhere(ops []vectors.Op) bool {
+	missed := r.commit(ops)
+	if len(missed) > 0 {
+		r.pending = append(r.pending, missed...)
+		r.story = append(r.story, exchange{missed: missed})
+	}
+	return len(missed) > 0
 }
 
 func numbered(o vectors.Op, number int) adapter.Op {
@@ -284,7 +294,7 @@ func (r *run) ask(request adapter.Request) (adapter.Reply, error) {
 	if reply.Reached = request.Fault != nil && (reply.Reached || exited); reply.Reached {
 		r.calls = append(r.calls, callName(request.Fault, reply))
 	}
-	r.story = append(r.story, exchange{request, reply})
+	r.story = append(r.story, exchange{request: request, reply: reply})
 	switch {
 	case exited:
 		return reply, r.stop(vectors.Opens, "the adapter exits", "a reply", exit.Error())

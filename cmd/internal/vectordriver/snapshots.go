@@ -15,12 +15,11 @@ func (r *run) install(s vectors.Step) error {
 			return err
 		}
 	}
-	missed := r.commit(s.Ops)
-	r.pending = append(r.pending, missed...)
+	behind := r.commitElsewhere(s.Ops)
 	if !r.declared.has(adapter.Snapshots) || r.skips() {
 		return r.applyInsteadOfSnapshot()
 	}
-	if len(missed) == 0 {
+	if !behind {
 		r.commitNoop()
 	}
 	return r.offerSnapshot(r.fault(), restarted)

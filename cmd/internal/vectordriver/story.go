@@ -15,6 +15,7 @@ import (
 type exchange struct {
 	request adapter.Request
 	reply   adapter.Reply
+	missed  []adapter.Op // set instead, for ops that are committed without the replica
 }
 
 // storyText lists the requests that can have changed the replica under test.
@@ -32,6 +33,13 @@ func storyText(story []exchange) string {
 }
 
 func (x exchange) String() string {
+	if x.missed != nil {
+		names := make([]string, len(x.missed))
+		for i, o := range x.missed {
+			names[i] = opText(o)
+		}
+		return "(committed elsewhere: " + strings.Join(names, ", ") + ")"
+	}
 	q := x.request
 	what := string(q.Do)
 	switch {

@@ -26,7 +26,7 @@ import (
 
 // wantDigest identifies the text of both suites. After changing them on purpose, take the new value from the
 // failure, copy the cases of testdata/cases again, and update the figures in docs/vectors.md.
-const wantDigest = "0e4a753159de7717"
+const wantDigest = "d4d3f1891e6094e4"
 
 // cacheDir keeps the generated files, so that the end-to-end tests need not run TLC again.
 func cacheDir() string { return suite.ToolPath("vectors-2") }
@@ -164,6 +164,7 @@ func TestGeneratedSuites(t *testing.T) {
 	})
 	for bug, name := range map[string]string{
 		"duplicate-purge-wipes":                vectors.PurgeSuite,
+		"local-boundary":                       vectors.PurgeSuite,
 		"marker-no-dirsync":                    vectors.PurgeSuite,
 		"replay-below-boundary":                vectors.PurgeSuite,
 		"old-generation-bookmarks-transferred": vectors.PurgeSuite,
