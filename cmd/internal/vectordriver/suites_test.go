@@ -26,7 +26,7 @@ import (
 
 // wantDigest identifies the text of both suites. After changing them on purpose, take the new value from the
 // failure, copy the cases of testdata/cases again, and update the figures in docs/vectors.md.
-const wantDigest = "d4d3f1891e6094e4"
+const wantDigest = "91029feaae016346"
 
 // cacheDir keeps the generated files, so that the end-to-end tests need not run TLC again.
 func cacheDir() string { return suite.ToolPath("vectors-2") }
