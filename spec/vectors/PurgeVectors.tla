@@ -91,6 +91,14 @@ Passes == Due("report") /\ up =>
     /\ Exact
     /\ Shown(view[mem.applied]) = views[Allowed(Arg.action)[1].applied + 1]
 
+(* The replica of Purge recovers to an outcome that needs no waiver. *)
+NeedsNoWaiver == Due("report") /\ Arg.action = "recover" =>
+    \E o \in AfterCrash(FALSE) :
+        /\ o.needs \subseteq {"durable-appends"}
+        /\ o.messages = view[mem.applied].msgs /\ o.bookmark = mem.bookmark
+
+AtMostTwoMoves == taken <= 2
+
 (* Replaces Checkpoint in a mutant. *)
 LostCheckpoint == UNCHANGED vars
 =============================================================================
