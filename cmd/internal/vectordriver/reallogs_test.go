@@ -26,15 +26,15 @@ type realLog struct {
 
 // A recordedBug is a row of docs/bugs/README.md.
 type recordedBug struct {
-	name      string
-	guarantee vectors.Guarantee
-	calls     *regexp.Regexp // those at which a fault causes it
-	longCase  bool           // the quick run need not show it
+	name     string
+	violates []vectors.Guarantee
+	calls    *regexp.Regexp // those at which a fault causes it
+	longCase bool           // the quick run need not show it
 }
 
 func (b recordedBug) explains(kind vectordriver.Kind) bool {
 	otherCall := func(call string) bool { return !b.calls.MatchString(call) }
-	return kind.Shortest.Guarantee == b.guarantee && len(kind.Calls) > 0 && !slices.ContainsFunc(kind.Calls, otherCall)
+	return slices.Contains(b.violates, kind.Shortest.Guarantee) && len(kind.Calls) > 0 && !slices.ContainsFunc(kind.Calls, otherCall)
 }
 
 func TestKafkaLog(t *testing.T) {
@@ -54,9 +54,9 @@ func TestKafkaLog(t *testing.T) {
 		},
 		bugs: []recordedBug{{
 			// Only after a crash before the deletion does the broker find the old log, and set it aside.
-			name:      "a new topic inherits the start of a deleted one",
-			guarantee: vectors.Messages,
-			calls:     regexp.MustCompile(`^delete log\b`),
+			name:     "a new topic inherits the start of a deleted one",
+			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableAppends},
+			calls:    regexp.MustCompile(`^delete log\b`),
 		}},
 		stride: 16, // each run starts a LogManager several times
 	}
@@ -76,14 +76,14 @@ func TestNATSFileStore(t *testing.T) {
 		bugs: []recordedBug{{
 			// A full purge writes a tombstone for the newest message into a new block, and commits by moving
 			// that block. A fault between the two removes only the newest message.
-			name:      "nats-killed-purge",
-			guarantee: vectors.Messages,
-			calls:     regexp.MustCompile(`^(fsync msgs/\d+\.blk|mkdir __new_msgs__|rename msgs/\d+\.(key|blk))`),
+			name:     "nats-killed-purge",
+			violates: []vectors.Guarantee{vectors.Messages},
+			calls:    regexp.MustCompile(`^(fsync msgs/\d+\.blk|mkdir __new_msgs__|rename msgs/\d+\.(key|blk))`),
 		}, {
-			name:      "a purge is undone after a failed compaction",
-			guarantee: vectors.DurableRemoval,
-			calls:     regexp.MustCompile(`^(create|write|rename) msgs/\d+\.new`),
-			longCase:  true,
+			name:     "a purge is undone after a failed compaction",
+			violates: []vectors.Guarantee{vectors.DurableRemoval},
+			calls:    regexp.MustCompile(`^(create|write|rename) msgs/\d+\.new`),
+			longCase: true,
 		}},
 		stride: 1,
 	}

@@ -74,6 +74,12 @@ func TestRustExample(t *testing.T) {
 		t.Run(settings, func(t *testing.T) {
 			words := strings.Fields(settings)
 			cases := sample(13, quick(generated(t, words[0])))
+			for _, stored := range only(words[0], load(t, storedCases)) { // they show the bugs that a sample can miss
+				if !slices.ContainsFunc(cases, func(c vectordriver.Case) bool { return c.Name == stored.Name }) {
+					cases = append(cases, stored)
+				}
+			}
+			slices.SortFunc(cases, func(a, b vectordriver.Case) int { return strings.Compare(a.Name, b.Name) })
 			dir := t.TempDir()
 			for _, c := range cases {
 				file := c.Name + vectors.Extension + ".gz"
