@@ -24,7 +24,7 @@ RATE        ?= 1000
 PLANTED     ?= nats nats:3 kafka kafka:3
 ENGINES     ?= all
 ALL_ENGINES := memory libsql turso postgres s3 slatedb slatedb-s3
-SERVERS     ?= nats kafka kafka:3 redis valkey purgelabd $(ALL_ENGINES) kafka-clients chromium rust itf-py $(SLOW_SERVERS) $(if $(PURGELAB_IGGY),iggy)
+SERVERS     ?= nats kafka kafka:3 redis valkey purgelabd $(ALL_ENGINES) kafka-clients chromium rust itf-py $(if $(PURGELAB_IGGY),iggy)
 CHROMIUM    ?= chromium
 SEEDS       ?= 200
 SWEEP       ?= 1..500
@@ -103,14 +103,20 @@ test-e2e: tools ## the end-to-end suite: install the SERVERS, and test with them
 	.ci/install $(SERVERS)
 	PURGELAB_SERVERS="$(SERVERS)" $(SUITE) e2e $(PACKAGES) $(TESTFLAGS) -p 2 -timeout 1h
 
-test-nightly: SLOW_SERVERS = pulsar rabbitmq
-test-nightly: tools ## the nightly suite: exhaustive cases, a new seed, and races in the SERVERS, with Pulsar and RabbitMQ
-	.ci/install $(SERVERS)
+# Unless the user names the SERVERS, the nightly suite also replays the track record's scripts of these.
+SCRIPT_SERVERS = $(if $(filter file,$(origin SERVERS)),pulsar rabbitmq)
+
+test-nightly: tools ## the nightly suite: exhaustive cases, a new seed, and races in the SERVERS
+	.ci/install $(SERVERS) $(SCRIPT_SERVERS)
 	PURGELAB_SERVERS="$(SERVERS)" $(SUITE) nightly $(PACKAGES) $(TESTFLAGS) -p 2 -timeout 4h
+	for server in $(SCRIPT_SERVERS); do \
+	  PURGELAB_SUITE=nightly PURGELAB_SERVERS=$$server $(GO) test ./linearizability/probe -count 1 -timeout 1h -run TestBrokersShowTheirRaces/$$server; \
+	done
 
 test-long: test test-integration ## the quick and integration suites
 
 test-full: SERVERS = nats
+test-full: SCRIPT_SERVERS =
 test-full: test-long test-nightly ## test-long, the nightly suite on NATS, the demo from an archive, and teeth
 	.ci/installed-demo
 	$(BIN) teeth --out $(OUT)/teeth.md
