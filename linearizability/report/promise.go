@@ -20,6 +20,7 @@ var promises = map[string]string{
 	"Linearizable":       "Every reply is the one that the contract gives at some instant between its call and its return.",
 	"NoResurrectedFile":  "No message or bookmark from before the last purge is readable again.",
 	"Passes":             "The replica of the proved module shows what each step of the test vectors allows.",
+	"NeedsNoWaiver":      "The specification's replica recovers to a state that the test vectors allow without a waiver.",
 	"SpaceReclaimed":     "Obsolete files are eventually deleted.",
 	"TraceAccepted":      "Every step of every replica is one that the specification allows.",
 
