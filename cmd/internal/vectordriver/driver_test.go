@@ -81,7 +81,7 @@ func TestEmptyDeclarationsDoNotPass(t *testing.T) {
 	cases := only(vectors.PurgeSuite, load(t, storedCases))
 	report := run(t, cases, vectordriver.Options{}, altered(t, func(_ adapter.Request, r *adapter.Reply) { r.Reached = false }))
 	require.Equal(t, verdict.Undecided, report.Verdict)
-	require.Contains(t, report.String(), `never answered the fault crash with "reached"`)
+	require.Contains(t, report.String(), "no run has reached the fault crash")
 
 	answer := withoutFaults(t, ownReplica(t, replica.Variants{}, ""))
 	report = run(t, cases, vectordriver.Options{}, vectordriver.Func(func(q adapter.Request) adapter.Reply {
@@ -213,4 +213,25 @@ func TestTimeoutsLeaveTheRunUndecided(t *testing.T) {
 	require.Equal(t, verdict.Undecided, report.Verdict)
 	require.Contains(t, report.Undecided[0], `purge-009, step 5: no reply to "recover" within 1s; the requests were: append`)
 	require.Contains(t, report.Undecided, "2 of the cases did not run after 3 timeouts")
+}
+
+// A known failure that blocks some faults must not excuse an adapter that injects none at all.
+func TestKnownFailuresDoNotExcuseMissingFaults(t *testing.T) {
+	cases := only(vectors.PurgeSuite, load(t, storedCases))
+	a := altered(t, func(q adapter.Request, r *adapter.Reply) {
+		r.Reached = false
+		if q.Do == adapter.Install {
+			r.Result = adapter.Error
+		}
+	})
+	var list bytes.Buffer
+	require.NoError(t, vectordriver.WriteKnown(&list, []*vectordriver.Report{run(t, cases, vectordriver.Options{}, a)}))
+	file := filepath.Join(t.TempDir(), "known.txt")
+	require.NoError(t, os.WriteFile(file, list.Bytes(), 0o666))
+	known, err := vectordriver.ReadKnown(file)
+	require.NoError(t, err)
+
+	report := run(t, cases, vectordriver.Options{Known: known}, a)
+	require.Positive(t, report.Blocked)
+	require.Equal(t, verdict.Undecided, report.Verdict, report.String())
 }

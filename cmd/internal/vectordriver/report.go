@@ -226,8 +226,8 @@ func (r *Report) addDoubts(notRun int, removals bool) {
 		doubt("every case needs the feature %s", adapter.Recreation)
 	}
 	for i, f := range r.Faults {
-		if f.Missing == "" && f.Runs == 0 && faults[i].atCall != "" && removals && r.Blocked == 0 {
-			doubt(`the adapter declares %s, but never answered the fault %s with "reached"`, faults[i].needs[0], f.Fault)
+		if f.Missing == "" && f.Runs == 0 && faults[i].atCall != "" && removals {
+			doubt(`the adapter declares %s, but no run has reached the fault %s`, faults[i].needs[0], f.Fault)
 		}
 	}
 	if r.Refused > 0 && r.Installed == 0 {
