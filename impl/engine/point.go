@@ -15,6 +15,9 @@ var ErrNoPoint = errors.New("engine: no checkpoint is usable as a snapshot")
 // ErrGone means that the exported messages have since been purged or deleted.
 var ErrGone = segment.ErrGone
 
+// ErrNoBatch means that no batch of an exported piece begins at the requested byte.
+var ErrNoBatch = segment.ErrNoBatch
+
 // Point describes a snapshot: the checkpointed state of a partition as of op Applied, including its
 // list of segment files. Replicas may split their segments at different offsets, so the same ops do
 // not always give equal Points.
@@ -43,7 +46,7 @@ type Export interface {
 	Point() *Point
 	// Read returns whole batches of a piece from a byte offset, in transfer format: as many as
 	// fit in max bytes, but at least one. It returns ErrGone if any of their messages has since
-	// been purged or deleted.
+	// been purged or deleted, and ErrNoBatch if the offset lies inside a batch.
 	Read(piece int, at int64, max int) ([]byte, error)
 	// Release closes the snapshot's files.
 	Release()

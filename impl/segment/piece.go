@@ -31,6 +31,9 @@ type Piece struct {
 // snapshot transfer omits the header, so the download of each file starts at this offset.
 const FirstByte = fileHeader
 
+// scanBytes limits the bytes that a Reader holds while it looks for the beginning of a batch.
+const scanBytes = 64 << 10
+
 // Mark records where the segment files ended when a checkpoint was taken, so that a snapshot of that
 // checkpoint can leave out later messages.
 type Mark struct {
@@ -84,10 +87,14 @@ func NewReader(o Options) *Reader {
 // ErrGone means that the requested messages have been deleted.
 var ErrGone = errors.New("segment: the messages were deleted")
 
+// ErrNoBatch means that no batch begins at the requested byte of a piece. A receiver asks for such
+// a byte when it resumes a download that began with another snapshot's messages.
+var ErrNoBatch = errors.New("segment: no batch begins at the requested byte")
+
 // Read returns the next chunk of a snapshot: whole batches of the segment file that s describes,
 // from byte offset at, encoded for sending. It returns as many as fit in max bytes, but at least
 // one, and the caller owns the result. start is the log's current start offset. If one of the
-// messages is now below it, Read returns ErrGone.
+// messages is now below it, Read returns ErrGone. If at lies inside a batch, it returns ErrNoBatch.
 func (r *Reader) Read(s Source, start op.Offset, at int64, max int) ([]byte, error) {
 	gone := func(o op.Offset) error {
 		return fmt.Errorf("%w: read of piece %d from offset %d: the start offset is %d", ErrGone, s.Base, o, start)
@@ -106,9 +113,10 @@ func (r *Reader) Read(s Source, start op.Offset, at int64, max int) ([]byte, err
 }
 
 func (r *Reader) read(s Source, at int64, max int) ([]byte, error) {
+	noBatch := func() error { return fmt.Errorf("%w: byte %d of piece %d", ErrNoBatch, at, s.Base) }
 	rest := fileHeader + s.head
 	if at < fileHeader || at >= s.Size || at > fileHeader && at < rest {
-		return nil, fmt.Errorf("segment: read of piece %d from byte %d: expected byte %d, or %d to %d", s.Base, at, int64(fileHeader), rest, s.Size-1)
+		return nil, noBatch()
 	}
 	if err := r.open(s.file); err != nil {
 		return nil, err
@@ -116,7 +124,33 @@ func (r *Reader) read(s Source, at int64, max int) ([]byte, error) {
 	if at < rest {
 		return r.head(&s)
 	}
-	return r.batches(s.rest+at-rest, s.rest+s.Size-rest, max)
+	from, end := s.rest+at-rest, s.rest+s.Size-rest
+	b, err := r.batches(from, end, max)
+	if !errors.Is(err, corrupt.ErrCorrupt) {
+		return b, err
+	}
+	// The receiver chose the position, so the file is corrupt only if a batch should begin there.
+	switch next, scanErr := r.batchFrom(from, s.rest, end); {
+	case scanErr != nil:
+		return nil, scanErr
+	case next != from:
+		return nil, noBatch()
+	}
+	return nil, err
+}
+
+// batchFrom returns the position of the first batch that begins at or after byte at, or end if there
+// is none. It verifies the batches before it, which fill the file from byte first on.
+func (r *Reader) batchFrom(at, first, end int64) (int64, error) {
+	next := first
+	for next < at {
+		b, err := r.batches(next, end, int(min(at-next, scanBytes)))
+		if err != nil {
+			return 0, err
+		}
+		next += int64(len(b))
+	}
+	return next, nil
 }
 
 // head returns the first batch that a snapshot sends from segment file s, when the log's start offset

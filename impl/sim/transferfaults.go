@@ -54,7 +54,7 @@ func (c *Cluster) injectTransferFaults(p packet) packet {
 	}
 	t := *p.m.Transfer
 	switch {
-	case t.Chunk != nil && s.Chunk > 0 && s.rand.Float64() < s.Chunk:
+	case t.Chunk != nil && len(t.Chunk.Data) > 0 && s.Chunk > 0 && s.rand.Float64() < s.Chunk:
 		x := *t.Chunk
 		x.Data = slices.Clone(x.Data)
 		x.Data[s.rand.IntN(len(x.Data))] ^= 1 << s.rand.IntN(8)

@@ -160,7 +160,9 @@ func (s *Sender) Next() (to uint64, m *Message, err error) {
 			s.Drop(x.to)
 			return x.to, &Message{Drop: &Drop{x.id}}, nil
 		}
-		if err != nil {
+		if errors.Is(err, engine.ErrNoBatch) {
+			x.chunks = 1 // the answer is one empty chunk
+		} else if err != nil {
 			s.Drop(x.to)
 			return 0, nil, fmt.Errorf("transfer: chunk at byte %d of piece %d: %w", x.at, x.piece, err)
 		}

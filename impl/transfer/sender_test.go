@@ -89,11 +89,18 @@ func TestRequests(t *testing.T) {
 		require.Nil(t, s.Request(other, &q))
 		require.False(t, s.Work())
 	}
-	require.Nil(t, s.Request(other, &Request{Offer: m.ID(), At: 41, Chunks: 1}))
+}
+
+// A request for a byte inside a batch gets one empty chunk, and the offer stays.
+func TestRequestInsideABatch(t *testing.T) {
+	s, m := offered(t, source(t, layouts[0], 0), SenderOptions{})
+	require.Nil(t, s.Request(other, &Request{Offer: m.ID(), At: segment.FirstByte + 1, Chunks: 8}))
 	_, c, err := s.Next()
-	require.Error(t, err, "not the beginning of a batch")
-	require.Nil(t, c)
-	require.False(t, s.Holds(other))
+	require.NoError(t, err)
+	require.Empty(t, c.Chunk.Data)
+	require.NoError(t, c.Chunk.check(m.ID()))
+	require.False(t, s.Work())
+	require.True(t, s.Holds(other))
 }
 
 // TestBadNetwork checks that lost, repeated and late chunks do no harm.

@@ -27,7 +27,8 @@
 //
 // The replica therefore has exactly the old state before that write, and exactly the new one
 // after it. Any other data directory that startup finds is removed, unless it holds an
-// interrupted download, which can resume from any replica that offers the same pieces.
+// interrupted download, which can resume from any replica that offers the same pieces. If the
+// pieces differ, the next chunks do not fit, and the receiver fetches that piece again.
 //
 // Until the record is written, the receiver keeps applying ops to its old state, which the
 // install discards. That is safe because the offer is checked again at the end, and refused
@@ -96,7 +97,8 @@ type Request struct {
 }
 
 // Chunk is the unit in which a snapshot's messages are sent. It holds whole message batches from
-// one segment file, which Piece identifies.
+// one segment file, which Piece identifies. It is empty if no batch begins at the requested byte. The
+// receiver refuses such a chunk like any other that does not fit what it has.
 type Chunk struct {
 	Offer uint64
 	Piece int

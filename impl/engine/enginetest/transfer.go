@@ -33,6 +33,7 @@ func RunTransfer(t *testing.T, open Open, imp Import) {
 		{"an import goes on after a crash", importResumes},
 		{"an import takes the place of another", importReplaces},
 		{"damage is not exported", exportRefusesDamage},
+		{"a read inside a batch is not corruption", exportInsideABatch},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.test(newBench(t, open), imp) })
 	}
@@ -248,6 +249,25 @@ func exportCut(b *bench, imp Import) {
 			again := r.export("").Point()
 			require.Equal(b, x.Point().Pieces, again.Pieces, "who took it offers the same")
 			b.reclaim()
+		}
+	}
+}
+
+// exportInsideABatch reads every piece from every byte at which no batch begins.
+func exportInsideABatch(b *bench, _ Import) {
+	b.history()
+	x := b.export("")
+	require.NotEmpty(b, x.Point().Pieces)
+	for i, p := range x.Point().Pieces {
+		for at, next := int64(0), int64(segment.FirstByte); at < p.Size; at++ {
+			data, err := x.Read(i, at, 1)
+			if at != next {
+				require.ErrorIs(b, err, engine.ErrNoBatch, "byte %d of piece %d", at, i)
+				require.NotErrorIs(b, err, corrupt.ErrCorrupt)
+				continue
+			}
+			require.NoError(b, err)
+			next += int64(len(data))
 		}
 	}
 }

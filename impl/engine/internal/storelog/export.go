@@ -205,7 +205,7 @@ func (l *Log) NewReader() *Reader { return &Reader{l: l} }
 // Read returns the next chunk of p, one of the ranges of batches that make up a snapshot. The chunk
 // begins at the given byte position within p. It holds as many whole batches as fit in max bytes,
 // but at least one. Read returns engine.ErrGone if part of p has been deleted, that is, if p begins
-// below the given start offset.
+// below the given start offset, and engine.ErrNoBatch if the position lies inside a batch.
 func (r *Reader) Read(p segment.Piece, start op.Offset, at int64, max int) ([]byte, error) {
 	if p.Base < start {
 		return nil, fmt.Errorf("%w: read of piece %d: the start offset is %d", engine.ErrGone, p.Base, start)
@@ -226,7 +226,7 @@ func (r *Reader) Read(p segment.Piece, start op.Offset, at int64, max int) ([]by
 		position, rest = position+int64(len(rest[0])), rest[1:]
 	}
 	if position != at || len(rest) == 0 {
-		return nil, fmt.Errorf("%w: no batch of piece %d begins at byte %d", engine.ErrGone, p.Base, at)
+		return nil, fmt.Errorf("%w: byte %d of piece %d", engine.ErrNoBatch, at, p.Base)
 	}
 	var chunk []byte
 	for ; len(rest) > 0 && (chunk == nil || len(chunk)+len(rest[0]) <= max); rest = rest[1:] {

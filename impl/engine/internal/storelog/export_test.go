@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/engine"
 	"purgelab/impl/segment"
 	"purgelab/model/op"
 )
@@ -24,4 +25,19 @@ func TestAppendAfterMeasurement(t *testing.T) {
 	pieces, err := l.Pieces(mark)
 	require.NoError(t, err)
 	require.Equal(t, []segment.Piece{piece}, pieces)
+}
+
+// A receiver that asks for a byte inside a batch must not be told that the snapshot is gone, because it
+// would resume at the same byte of the next offer.
+func TestReadInsideABatch(t *testing.T) {
+	batch := segment.NewBatch(0, 2, 0, 0, []op.Payload{"a"})
+	piece := segment.EmptyPiece(0)
+	piece.Add(batch.Bytes())
+	r := Reader{held: &heldPiece{piece: piece, done: true, batches: [][]byte{batch.Bytes()}}}
+
+	_, err := r.Read(piece, 0, segment.FirstByte+1, 1)
+	require.ErrorIs(t, err, engine.ErrNoBatch)
+	chunk, err := r.Read(piece, 0, segment.FirstByte, 1)
+	require.NoError(t, err)
+	require.Equal(t, batch.Bytes(), chunk)
 }
