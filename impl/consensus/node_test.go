@@ -282,6 +282,7 @@ func TestErrorsOfTheLog(t *testing.T) {
 	require.ErrorAs(t, err, &panicked)
 	require.ErrorContains(t, err, "tocommit(9) is out of range")
 	require.Contains(t, string(panicked.Stack), "commitTo")
+	require.ErrorContains(t, err, "commitTo:")
 }
 
 func stopped(n *Node, f func()) (err error) {

@@ -3,6 +3,8 @@ package consensus
 import (
 	"fmt"
 	"runtime/debug"
+
+	"purgelab/impl/internal/panicsite"
 )
 
 // ErrPanic means that an invariant of raft or of this package was broken, by a bug or by a disk
@@ -10,16 +12,26 @@ import (
 type ErrPanic struct {
 	Value any
 	Stack []byte
+	Where string // the innermost frames of Stack
 }
 
-func (e *ErrPanic) Error() string { return fmt.Sprintf("consensus: panic: %v", e.Value) }
+func newErrPanic(v any) *ErrPanic {
+	return &ErrPanic{Value: v, Stack: debug.Stack(), Where: panicsite.Describe()}
+}
+
+func (e *ErrPanic) Error() string {
+	if e.Where == "" {
+		return fmt.Sprintf("consensus: panic: %v", e.Value)
+	}
+	return fmt.Sprintf("consensus: panic: %v at %s", e.Value, e.Where)
+}
 
 // Recovered converts v, a value recovered from a panic, into an error. With a node, it lets
 // Node.Recovered classify the panic. n may be nil, and the result is then an *ErrPanic with v and
 // the stack trace.
 func Recovered(n *Node, v any) error {
 	if n == nil {
-		return &ErrPanic{Value: v, Stack: debug.Stack()}
+		return newErrPanic(v)
 	}
 	return n.Recovered(v)
 }
@@ -31,5 +43,5 @@ func (n *Node) Recovered(v any) error {
 	if n.log.err != nil {
 		return n.log.err
 	}
-	return &ErrPanic{Value: v, Stack: debug.Stack()}
+	return newErrPanic(v)
 }

@@ -2,9 +2,8 @@ package host
 
 import (
 	"fmt"
-	"runtime"
-	"strings"
 
+	"purgelab/impl/internal/panicsite"
 	"purgelab/impl/meta"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
@@ -183,19 +182,7 @@ func (e *PanicError) Error() string { return fmt.Sprintf("panic: %v at %s", e.Va
 // Recover, when deferred, turns a panic into a *PanicError, so that a run can report it
 // together with its seed.
 func Recover(err *error) {
-	v := recover()
-	if v == nil {
-		return
+	if v := recover(); v != nil {
+		*err = &PanicError{v, panicsite.Describe()}
 	}
-	var pcs [32]uintptr
-	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs[:])])
-	var where []string
-	for more := true; more && len(where) < 6; {
-		var f runtime.Frame
-		f, more = frames.Next()
-		if f.Function != "" && !strings.HasPrefix(f.Function, "runtime.") {
-			where = append(where, fmt.Sprintf("%s:%d", f.Function[strings.LastIndexByte(f.Function, '/')+1:], f.Line))
-		}
-	}
-	*err = &PanicError{v, strings.Join(where, " < ")}
 }

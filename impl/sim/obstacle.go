@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"purgelab/impl/consensus"
 	"purgelab/impl/corrupt"
 	"purgelab/impl/meta"
 	"purgelab/model/op"
@@ -54,9 +55,11 @@ func (r *Refusal) obstacle() *Obstacle {
 	if r.Partition == meta.OwnPartition {
 		o.Partition, o.Plane = 0, true
 	}
-	switch _, panicked := errors.AsType[*PanicError](r.Err); {
+	_, inHost := errors.AsType[*PanicError](r.Err)
+	_, inStep := errors.AsType[*consensus.ErrPanic](r.Err)
+	switch {
 	case o.Check != "":
-	case panicked:
+	case inHost || inStep:
 		o.Check = "replica-panics"
 	case errors.Is(r.Err, corrupt.ErrCorrupt):
 		o.Check = "replica-finds-corruption"
