@@ -70,6 +70,7 @@ type baseCopy struct {
 	source *datadir.Source  // the chosen log, if it is on this machine
 
 	turn       int  // selects the machine to ask next
+	asked      int  // the machine that was last asked for ops; 0 before the first request or answer
 	delay      int  // ticks until the next request
 	unanswered int  // requests since the last answer
 	baseless   bool // the chosen log was on this machine and is lost, and no other has a copy
@@ -107,7 +108,7 @@ func (r *Replica) openBaseLog() (err error) {
 	if c.spans, c.snapshotOnly, err = r.dir.ReadBase(); err != nil {
 		return err
 	}
-	c.log, err = r.dir.OpenBaseLog()
+	c.log, err = r.dir.OpenBaseLog(c.spans)
 	if errors.Is(err, corrupt.ErrCorrupt) && !c.snapshotOnly {
 		r.warn("partial copy of the inherited log is corrupt, starting over", err)
 		c.log, err = r.dir.ResetBaseLog()
@@ -216,13 +217,13 @@ func (r *Replica) tickCopy(next op.Number) {
 		r.requestBaseSnapshot()
 	} else {
 		c.pullTries = 0
-		r.requestBasePart(next)
+		r.requestBasePart(r.nextPeer(), next)
 	}
 }
 
-func (r *Replica) requestBasePart(from op.Number) {
-	r.copy.delay = baseRequestTicks
-	r.send(r.nextPeer(), Message{Base: &BasePart{From: from}})
+func (r *Replica) requestBasePart(to int, from op.Number) {
+	r.copy.asked, r.copy.delay = to, baseRequestTicks
+	r.send(to, Message{Base: &BasePart{From: from}})
 }
 
 // nextPeer returns the next machine to ask for the previous incarnation's log, which this replica
@@ -265,6 +266,7 @@ func (r *Replica) sendBasePart(to int, from op.Number) (err error) {
 func (r *Replica) receiveBasePart(from int, p *BasePart) error {
 	c := r.copy
 	c.spans, c.unanswered, c.baseless = nil, 0, false
+	c.asked = cmp.Or(c.asked, from) // the request may have been sent before a restart
 	for _, s := range p.Segments {
 		c.spans = append(c.spans, datadir.Span(s))
 	}
@@ -280,10 +282,12 @@ func (r *Replica) receiveBasePart(from int, p *BasePart) error {
 		if err := c.log.Append(nil, p.Entries); err != nil {
 			return err
 		}
-		c.turn-- // ask the same machine again
 	}
-	if next, more := c.missing(); more {
-		r.requestBasePart(next)
+	switch next, more := c.missing(); {
+	case more && len(p.Entries) > 0:
+		r.requestBasePart(c.asked, next)
+	case more:
+		r.requestBasePart(r.nextPeer(), next)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/corrupt"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 )
@@ -83,4 +84,22 @@ func TestRottenPartOfABase(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The journal takes damage to its last frame for a torn write. If that frame completes the base, the replica
+// must find that ops are missing, and copy the base again.
+func TestBaseThatEndsEarlyIsCopiedAgain(t *testing.T) {
+	x := newBaseDonor(t, false, Compaction{}, nil).open(func(*receiver) {})
+	x.input(Input{Tick: true})
+	x.deliver(x.answers()...)
+	require.NoError(t, x.disk.Rot("p0-i2/base-log/00000001.log", 130, 1))
+	x.work()
+	require.ErrorIs(t, x.err, corrupt.ErrCorrupt)
+	require.ErrorContains(t, x.err, "last op of the inherited log")
+
+	x.reopen()
+	require.True(t, x.View().Copying)
+	x.copyAll()
+	require.NoError(t, x.err)
+	require.Equal(t, x.View().Base, x.lineage.base.Last())
 }

@@ -125,6 +125,22 @@ func TestBaseIsCopiedInParts(t *testing.T) {
 	require.True(t, x.running())
 }
 
+// A restarted replica may get the answer to a request of its previous process before it has asked anyone.
+func TestAnswerToTheProcessBeforeARestart(t *testing.T) {
+	large := strings.Repeat(".", applyBytes/2)
+	for _, compact := range []Compaction{{}, {Ops: 2}} {
+		d := newBaseDonor(t, false, compact, nil, large, large, large)
+		x := d.open(func(*receiver) {})
+		x.input(Input{Tick: true})
+		late := x.answers()
+		x.reopen()
+		x.deliver(late...)
+		x.finish()
+		require.NoError(t, x.err)
+		require.True(t, x.running(), "the copy needs no tick")
+	}
+}
+
 // If the sender compacts the ops that a partial copy lacks, the copy starts over.
 func TestCopyRestartsAfterACompaction(t *testing.T) {
 	d := newBaseDonor(t, false, Compaction{Ops: 2}, nil)

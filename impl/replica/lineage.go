@@ -106,7 +106,7 @@ func (r *Replica) openBase() error {
 	l := r.lineage
 	l.spans, l.shift, l.current = spans, datadir.Shift(spans), spans[0].Incarnation
 	if l.shift > 0 {
-		l.base, err = r.dir.OpenBaseLog()
+		l.base, err = r.dir.OpenBaseLog(spans)
 	}
 	return err
 }

@@ -79,7 +79,7 @@ func (c *cluster) inherit(n op.Number) {
 		require.NoError(c.t, cfg.FS.SyncDir("test", "."))
 		c.format(cfg.ID)
 		dir := cfg.directory()
-		log, err := dir.OpenBaseLog()
+		log, err := dir.OpenBaseLog(nil)
 		require.NoError(c.t, err)
 		require.NoError(c.t, log.Append(nil, entries))
 		require.NoError(c.t, log.Sync())

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"purgelab/impl/corrupt"
 	"purgelab/impl/journal"
 	"purgelab/impl/raftlog"
 	"purgelab/impl/record"
@@ -58,7 +59,21 @@ func (d *Dir) CompleteBase(spans []Span) error {
 
 // OpenBaseLog opens the journal that holds the ops of earlier incarnations, from which this
 // incarnation starts. It creates the journal if it does not exist.
-func (d *Dir) OpenBaseLog() (*journal.Journal, error) { return d.openJournal(d.baseLogPath()) }
+//
+// The spans are those that ReadBase returned, or nil while the copy is partial. A complete copy that
+// ends before them is corrupt: the journal has mistaken damage to its last frames for a torn write.
+func (d *Dir) OpenBaseLog(spans []Span) (*journal.Journal, error) {
+	jr, err := d.openJournal(d.baseLogPath())
+	if err != nil {
+		return nil, err
+	}
+	if want := journal.Bootstrap + Shift(spans); jr.Last() < want {
+		short := &corrupt.Error{File: d.baseLogPath(), What: "last op of the inherited log", Want: want, Got: jr.Last()}
+		_ = jr.Close() // short is the cause
+		return nil, short
+	}
+	return jr, nil
+}
 
 // ResetBaseLog discards a partial copy of the log inherited from the previous incarnation, and
 // returns an empty log. It needs no fsync of its own: creating the new log makes the removal
@@ -67,7 +82,7 @@ func (d *Dir) ResetBaseLog() (*journal.Journal, error) {
 	if err := RemoveAll(d.FS, d.baseLogPath()); err != nil {
 		return nil, err
 	}
-	return d.OpenBaseLog()
+	return d.OpenBaseLog(nil)
 }
 
 // BeginBaseLog prepares the journal into which the previous incarnation's ops are copied, so that
@@ -81,10 +96,10 @@ func (d *Dir) BeginBaseLog(n op.Number, term uint64) error {
 // rejoins. A compacted copy is not enough, because its snapshot was discarded with the data.
 // CheckBase removes a corrupt copy, so that it is fetched again.
 func (d *Dir) CheckBase() (sufficient bool, err error) {
-	_, complete, err := d.ReadBase()
+	spans, complete, err := d.ReadBase()
 	if err == nil && complete {
 		var jr *journal.Journal
-		if jr, err = d.OpenBaseLog(); err == nil {
+		if jr, err = d.OpenBaseLog(spans); err == nil {
 			return jr.First() == journal.Bootstrap+1, jr.Close()
 		}
 	}

@@ -68,7 +68,7 @@ func (s *Source) open(d *Dir, name string) error {
 		return err
 	}
 	if complete {
-		if s.base, err = d.OpenBaseLog(); err != nil {
+		if s.base, err = d.OpenBaseLog(spans); err != nil {
 			return err
 		}
 		s.shift = Shift(spans)
