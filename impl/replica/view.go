@@ -47,6 +47,8 @@ type View struct {
 	Agreeing, Syncing bool
 	// Idle is true if no work is ready or waiting for a retry.
 	Idle bool
+	// Fencing is true until the replica has checked its store and become its only writer.
+	Fencing bool
 	// Outage, if not nil, is why requests are refused with StorageError.
 	Outage error
 	// DiskFull is true if this replica's disk is full, or if it leads and needs a follower whose disk is.
@@ -76,6 +78,7 @@ func (r *Replica) View() View {
 	}
 	v.Agreeing, v.Syncing = r.hasConsensusWork(), r.raft.stage == written && r.raft.batch.MustSync
 	v.Idle = !r.hasWork() && !r.sched.delayed() && len(r.store.unsent) == 0
+	v.Fencing = !r.storeStatus().Fenced
 	v.Outage, v.Removal = r.storeStatus().Outage, r.storeStatus().Removal.Add(r.removal.status)
 	v.DiskFull = r.space.full || r.raft.leading && r.needsFullFollower()
 	return v

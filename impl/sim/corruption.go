@@ -79,7 +79,13 @@ func (c *Cluster) Rot(id, h int, r *rand.Rand) string {
 	if !c.mayCorrupt(m, h) {
 		return ""
 	}
-	x, ok := drawSite(c.proved(m, h), r)
+	return c.rotSite(m, h, c.proved(m, h), r)
+}
+
+// rotSite flips a bit in one of the spans, which belong to partition h. It returns the location, or
+// "" if there is none.
+func (c *Cluster) rotSite(m *machine, h int, spans []corrupt.Span, r *rand.Rand) string {
+	x, ok := drawSite(spans, r)
 	if !ok || m.Disk.Rot(x.file, x.at, 1<<r.IntN(8)) != nil {
 		return ""
 	}

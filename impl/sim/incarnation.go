@@ -96,6 +96,7 @@ func (c *Cluster) opened(m *machine, h int) {
 	s := &m.members[h]
 	hasBase := s.Inspect()
 	if s.unsettled = !hasBase || s.Replica.View().Joining; !hasBase {
+		c.rotBase(m, h)
 		return
 	}
 	c.deliverLateAfterBoot(m.ID, h)

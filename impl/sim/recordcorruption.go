@@ -24,26 +24,11 @@ func (c *Cluster) Damage(id, p int, pattern string, r *rand.Rand) string {
 	// Read from a clone, because the machine's own handles are invalid after a crash.
 	fs, at := m.Disk.Clone().FS(), c.runningShard(m, p)
 	who := host.Identity(id, at.partition, at.incarnation)
-	var files []string
-	var list func(dir string)
-	list = func(dir string) {
-		names, err := fs.List(dir)
-		if err != nil {
-			return
-		}
-		for _, name := range names {
-			if sub, ok := strings.CutSuffix(name, "/"); ok {
-				list(dir + "/" + sub)
-				continue
-			}
-			ok, _ := path.Match(pattern, name)
-			if _, a, _ := record.Read(fs, dir+"/"+name, who); ok && a == record.Value {
-				files = append(files, dir+"/"+name)
-			}
-		}
-	}
-	list(at.dir())
-	slices.Sort(files)
+	files := slices.DeleteFunc(filesUnder(fs, at.dir()), func(file string) bool {
+		matches, _ := path.Match(pattern, path.Base(file))
+		_, answer, _ := record.Read(fs, file, who)
+		return !matches || answer != record.Value
+	})
 	if len(files) == 0 {
 		return ""
 	}
@@ -63,6 +48,20 @@ func (c *Cluster) Damage(id, p int, pattern string, r *rand.Rand) string {
 	m.rotten, m.of = true, op.Partition(p)
 	c.Effects.Rotten++
 	return file
+}
+
+// filesUnder returns the sorted paths of the files in dir and its subdirectories.
+func filesUnder(fs vfs.FS, dir string) (files []string) {
+	names, _ := fs.List(dir) // a missing directory has none
+	for _, name := range names {
+		if sub, ok := strings.CutSuffix(name, "/"); ok {
+			files = append(files, filesUnder(fs, dir+"/"+sub)...)
+		} else {
+			files = append(files, dir+"/"+name)
+		}
+	}
+	slices.Sort(files)
+	return files
 }
 
 func sizeOf(fs vfs.FS, file string) (int64, error) {

@@ -240,6 +240,7 @@ type Cluster struct {
 	inRequest replica.Request
 
 	baseLoss *baseLoss // see LoseBase; nil if it is not armed
+	baseRot  *baseRot  // see RotBase; nil if it is not armed
 
 	prober prober
 

@@ -30,6 +30,7 @@ type Stores struct {
 const (
 	maxStoreLatency = 2 * Millisecond // each way
 	maxStoreDelay   = 500 * Millisecond
+	slowLatency     = 60 * Millisecond // under SlowStore
 	maxOutage       = 2500 * Millisecond
 	outageOneIn     = 25 // one failure in this many begins an outage
 )
@@ -40,6 +41,7 @@ type machineStore struct {
 	memstore.Store
 	rand        *rand.Rand
 	outageUntil int64
+	slowed      func() // the callback of SlowStore, or nil
 }
 
 // storeOf returns the database that holds a machine's messages, or nil if the machine has none.
@@ -57,6 +59,17 @@ func (c *Cluster) engineOf(m *machine) engine.Factory {
 	return nil
 }
 
+// SlowStore delays half of the calls to a machine's store until mend is called, so that later calls
+// overtake them. It calls hit for each delayed call, and does nothing if the machine has no store.
+func (c *Cluster) SlowStore(id int, hit func()) (mend func()) {
+	s := c.storeOf(&c.machines[id])
+	if s == nil {
+		return func() {}
+	}
+	s.slowed = hit
+	return func() { s.slowed = nil }
+}
+
 // runCall runs a replica's call to its message store after a random delay, and delivers the result
 // after a second delay. Only these calls get injected faults. Checkers read the store directly,
 // without faults, so that checking draws no random numbers and cannot change the run.
@@ -65,6 +78,9 @@ func (c *Cluster) runCall(m *machine, h int, call *engine.Call) {
 	latency := int64(maxStoreLatency)
 	if percent := c.o.Stores.Failures; percent > 0 && s.rand.IntN(100) < percent {
 		latency = maxStoreDelay
+	} else if s.slowed != nil && s.rand.IntN(2) == 0 {
+		latency = slowLatency
+		s.slowed()
 	}
 	c.After(1+s.rand.Int64N(latency), func() {
 		crashed := m.members[h].Replica != member

@@ -50,7 +50,7 @@ func (c *Cluster) checkStaging(m *machine, h int, v *replica.View) error {
 // were corrupted before the replica booted, and the replica has become idle without noticing.
 func (c *Cluster) checkVerified(m *machine, h int, v *replica.View) error {
 	s := &m.members[h]
-	if s.verified || !v.Idle {
+	if s.verified || !v.Idle || v.Fencing {
 		return nil
 	}
 	if s.verified = true; c.Unreadable(m.ID, h) && m.rottenAt < s.bootedAt {

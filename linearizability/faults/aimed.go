@@ -27,6 +27,8 @@ type Target struct {
 	Unsynced bool
 	// Unordered means that each replica purges on its own, when it learns of the intent.
 	Unordered bool
+	// Stores means that some replicas keep their messages in a store.
+	Stores bool
 }
 
 // weighted is a generator with its relative chance of being part of a plan.

@@ -52,8 +52,14 @@ func TestClassesUseTheirKinds(t *testing.T) {
 	require.Zero(t, seen[PowerOff][ProcessCrash]+seen[PowerOff][Partition])
 	require.Zero(t, seen[Process][DiskFault]+seen[PowerOff][DiskFault]+seen[PowerOff][Rot])
 	require.Positive(t, seen[Storage][Rot])
+	for seed := range uint64(100) {
+		for _, f := range DrawRare(Target{Replicas: 3, Compacts: true, Unsynced: true, Stores: true}, 2000, rand.New(rand.NewPCG(seed, 0))).Faults {
+			require.NoError(t, f.check(3))
+			seen[Rare][f.Kind]++
+		}
+	}
 	for _, k := range Kinds {
-		if k.spec().draw.weight > 0 {
+		if k.spec().draw.weight > 0 || k == RotBase || k == SlowStore {
 			require.Positive(t, seen[Rare][k], k)
 		} else if k != CrashAmid && !k.Forgets() && k != LoseBase && k != DropProposals && k != SpoilTransfer && k != Elect { // for several partitions only; see LoseMemory, LoseBases, LoseProposals, SpoilTransfers
 			require.Positive(t, seen[All][k], k)

@@ -72,8 +72,8 @@ type Fault struct {
 	Rule string `json:"rule,omitempty"`
 	// Record is a file name pattern that restricts a rot to small records.
 	Record string `json:"record,omitempty"`
-	// Draw seeds the choice of bytes for a rot, a misdirect or a flip-read. Live keeps the
-	// replica's process running; otherwise it is restarted.
+	// Draw seeds the choice of the bytes or the file that a fault corrupts or removes. Live
+	// keeps the replica's process running; otherwise it is restarted.
 	Draw uint64 `json:"draw,omitempty"`
 	Live bool   `json:"live,omitempty"`
 	// Whose is the origin of a foreign disk: another cluster, partition or replica.

@@ -7,14 +7,15 @@ import (
 )
 
 // Rare is the fault class for the paths that the other classes seldom reach: paused processes, late intents, lost
-// fsyncs, and recoveries and installs that fail or meet the leftovers of an earlier attempt. Each plan repeats one
-// such fault, and sometimes one of the class Aimed. Its plans may change between releases.
+// fsyncs and files, torn writes, corruption while a new incarnation starts, and recoveries and installs that fail or
+// meet the leftovers of an earlier attempt. Each plan repeats one such fault, and sometimes one of the class Aimed.
+// Its plans may change between releases.
 const Rare Class = "rare"
 
 // DrawRare is like DrawAimed for the class Rare.
 func DrawRare(t Target, span int64, r *rand.Rand) *Plan {
 	t.defaults()
-	list := []weighted{{2, drawLostSync}, {2, drawFailedRecovery}}
+	list := []weighted{{2, drawLostSync}, {2, drawFailedRecovery}, {1, drawTornWrite}}
 	if t.Replicas > 1 {
 		for _, k := range table {
 			list = append(list, k.draw)
@@ -22,6 +23,12 @@ func DrawRare(t Target, span int64, r *rand.Rand) *Plan {
 	}
 	if t.Replicas > 1 && t.Compacts {
 		list = append(list, []weighted{{5, drawAbandonedInstall}, {2, drawFailedInstall}}...)
+	}
+	if t.Replicas > 1 && t.Compacts && t.Stores {
+		list = append(list, weighted{6, drawSlowStoreInInstall})
+	}
+	if t.Replicas > 1 && t.Unsynced && !t.Unordered {
+		list = append(list, []weighted{{5, drawCorruptSuccession}, {2, drawOvertakenJoin}}...)
 	}
 	if t.Replicas > 1 && t.Compacts && t.Unsynced {
 		list = append(list, weighted{2, drawOutageAfterBadReads})
@@ -55,6 +62,14 @@ func drawFailedRecovery(n int, at int64, r *rand.Rand) []Fault {
 	return []Fault{down, {At: at + 1, For: 20, Kind: DiskFault, Replicas: down.Replicas, Rule: rule.String()}}
 }
 
+// drawTornWrite cuts short every write to one kind of file, and crashes the replica before a retry can complete it.
+func drawTornWrite(n int, at int64, r *rand.Rand) []Fault {
+	rule := faultfs.New(faultfs.ShortWrite)
+	rule.Label, rule.Arg, rule.Times = oneOf(r, "bookmark", "bookmark", "segment", "checkpoint", "purge"), 1+r.IntN(80), 0
+	torn := Fault{At: at, For: 50 + r.Int64N(100), Kind: DiskFault, Replicas: []int{1 + r.IntN(n)}, Rule: rule.String()}
+	return []Fault{torn, {At: at + torn.For - 1, For: 5, Kind: oneOf(r, ProcessCrash, ProcessCrash, PowerLoss), Replicas: torn.Replicas}}
+}
+
 // lastInstallSteps are the labels of the disk calls that a receiver makes when it has staged all messages.
 var lastInstallSteps = []string{"transfer.names", "transfer.checkpoint", "journal.begin", "replica.member"}
 
@@ -78,19 +93,4 @@ func drawFailedInstall(n int, at int64, r *rand.Rand) []Fault {
 		rule.Label, rule.Nth = oneOf(r, lastInstallSteps...), 1+r.IntN(4)
 	}
 	return []Fault{behind, {At: at + behind.For, For: 150, Kind: DiskFault, Replicas: behind.Replicas, Rule: rule.String()}}
-}
-
-// drawOutageAfterBadReads makes a replica give up an intact log because of corrupt reads, and cuts all power
-// before it has rejoined. The next incarnation may then need that log.
-func drawOutageAfterBadReads(n int, at int64, r *rand.Rand) []Fault {
-	const rejoining = 350
-	ids := []int{1 + r.IntN(n)}
-	rule := faultfs.New(faultfs.BitFlip)
-	rule.Op, rule.Path, rule.Times, rule.Arg = "read", oneOf(r, partitionDir+"gen-*/seg-*.log", partitionDir+"segments/seg-*.log"), 0, r.IntN(400)
-	return []Fault{
-		{At: at, For: rejoining, Kind: Lie, Replicas: ids, Rule: rule.String()},
-		{At: at, For: rejoining + 20, Kind: Partition, Replicas: ids},
-		{At: at + r.Int64N(50), For: 5, Kind: ProcessCrash, Replicas: ids},
-		{At: at + rejoining + 10, For: 20, Kind: PowerLoss, Replicas: pickReplicas(n, n, r)},
-	}
 }

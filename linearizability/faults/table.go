@@ -60,6 +60,13 @@ const (
 	Pause Kind = "pause"
 	// DelayIntents keeps one replica from learning of purges, as if its copy of the metadata lagged.
 	DelayIntents Kind = "delay-intents"
+	// RotBase corrupts, within For, a file of a machine that is copying the base of a new incarnation,
+	// and restarts its process unless Live is set.
+	RotBase Kind = "rot-base"
+	// LoseMessages takes one replica down, and removes one of its segment files or empties its store.
+	LoseMessages Kind = "lose-messages"
+	// SlowStore delays some calls to one replica's message store, so that later calls overtake them.
+	SlowStore Kind = "slow-store"
 )
 
 // kind is all that plans, runs and reports know about a Kind.
@@ -112,6 +119,9 @@ var table = []kind{
 	{name: Elect, label: "leadership transferred", replicas: oneReplica, inject: (*Injection).elect},
 	{name: Pause, label: "process paused", replicas: oneReplica, check: (*Fault).checkTrigger, inject: (*Injection).pause, draw: weighted{4, drawPause}},
 	{name: DelayIntents, label: "purge intents delayed", replicas: oneReplica, inject: (*Injection).delayIntents, draw: weighted{2, drawLateLeader}},
+	{name: RotBase, label: "inherited log corrupted", replicas: noReplicas, storage: true, inject: (*Injection).rotBase},
+	{name: LoseMessages, label: "messages removed", replicas: oneReplica, storage: true, inject: (*Injection).loseMessages, draw: weighted{1, drawLostMessages}},
+	{name: SlowStore, label: "slow store", replicas: oneReplica, inject: (*Injection).slowStore},
 }
 
 // Kinds lists all kinds of fault, in the order in which reports print them.

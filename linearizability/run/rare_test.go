@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
@@ -87,4 +88,32 @@ func TestPlaneAuditChecksEveryDesign(t *testing.T) {
 	sum, err := (&Sweep{Settings: s, From: 1, To: 3}).Run(t.Context())
 	require.NoError(t, err)
 	require.True(t, slices.ContainsFunc(sum.Reds, func(r Red) bool { return r.Check == "plane-reply-differs" }))
+}
+
+// Each of these faults must take effect in some runs, and the replicas must recover from it.
+func TestReplicasRecoverFromRareFaults(t *testing.T) {
+	const fast = "election-ticks=10,plane-heartbeat=3,audit=1"
+	outage := faults.Fault{At: 400, For: 20, Kind: faults.PowerLoss, Replicas: []int{1, 2, 3}}
+	lost := faults.Fault{At: 500, For: 20, Kind: faults.LoseMessages, Replicas: []int{2}}
+	for name, c := range map[string]struct {
+		tune    string
+		faults  []faults.Fault
+		rejoins bool // the affected replica must notice, and rejoin as a new member
+	}{
+		"corrupt base": {fast, []faults.Fault{outage, {At: 400, For: 2000, Kind: faults.RotBase, Draw: 7}}, false},
+		"lost segment": {fast + ",checkpoint-ops=1", []faults.Fault{lost}, true},
+		"empty store":  {fast + ",checkpoint-ops=1,stores=1", []faults.Fault{lost}, true},
+		"slow store":   {fast + ",stores=1", []faults.Fault{{At: 200, For: 400, Kind: faults.SlowStore, Replicas: []int{2}}}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			effects, rejoins := 0, false
+			for seed := range uint64(5) {
+				r := requirePass(t, Settings{Seed: seed + 1, Ops: 200, Messages: "replicated", Tune: c.tune, Plan: &faults.Plan{Faults: c.faults}})
+				effects += r.Faults[c.faults[len(c.faults)-1].Kind]
+				rejoins = rejoins || slices.ContainsFunc(r.Trace, func(e observe.Event) bool { return e.Action == "Rejoin" && e.Replica == 2 })
+			}
+			require.Positive(t, effects)
+			require.True(t, rejoins || !c.rejoins)
+		})
+	}
 }

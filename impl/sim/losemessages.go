@@ -1,0 +1,47 @@
+package sim
+
+import (
+	"context"
+	"math/rand/v2"
+	"path"
+	"slices"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/engine/store"
+	"purgelab/impl/host"
+	"purgelab/model/op"
+)
+
+// LoseMessages removes checkpointed messages of machine id's replica of partition h, as a careless
+// operator would: one segment file, or all that its store holds of the partition. It crashes the
+// machine's process first, for down microseconds. The limits of corruption apply, and LoseMessages
+// reports whether it was allowed.
+func (c *Cluster) LoseMessages(id, h int, r *rand.Rand, down int64) bool {
+	m := &c.machines[id]
+	if !m.up || !c.mayCorrupt(m, h) {
+		return false
+	}
+	segments := slices.DeleteFunc(c.proved(m, h), func(s corrupt.Span) bool { return s.Of != corrupt.Messages })
+	if m.store == nil && len(segments) == 0 {
+		return false
+	}
+	c.Crash([]int{id}, false, down)
+	var err error
+	if m.store != nil {
+		lost := c.runningShard(m, h)
+		keep := func(p op.Partition, i op.Incarnation) bool { return shard{p, i} != lost }
+		err = store.Sweep(context.Background(), &m.store.Store, host.ClusterID, id, keep)
+	} else {
+		fs, file := m.Disk.FS(), segments[r.IntN(len(segments))].File
+		if err = fs.Remove("sim.lose.remove", file); err == nil {
+			err = fs.SyncDir("sim.lose.dirsync", path.Dir(file))
+		}
+	}
+	if err != nil {
+		return false // the replica has removed that file itself
+	}
+	m.rotten, m.rottenAt, m.of = true, c.now, op.Partition(h)
+	c.Effects.Rotten++
+	c.Effects.RottenMessages++
+	return true
+}

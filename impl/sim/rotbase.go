@@ -1,0 +1,113 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/host"
+	"purgelab/impl/meta"
+	"purgelab/impl/record"
+	"purgelab/impl/replica"
+)
+
+// Other corruption waits until a new incarnation has started (see settling), because it could hit
+// the only usable log. RotBase strikes during that time, but only on a machine whose whole disk the
+// partition could afford to lose.
+
+// baseRot is a pending call of RotBase.
+type baseRot struct {
+	rand   *rand.Rand
+	steps  int  // copying steps to let pass first
+	source bool // it waits for the machine whose log the others copy
+	hit    func(id int)
+}
+
+// maxRotSteps bounds baseRot.steps. A copy without a snapshot takes about this many.
+const maxRotSteps = 12
+
+// RotBase flips a bit on a machine that is copying the base of a new incarnation, either in its
+// unfinished copy or in its log of the previous incarnation. It then calls hit with the machine's
+// ID. The fault fires at most once, and the returned function cancels it.
+func (c *Cluster) RotBase(r *rand.Rand, hit func(id int)) (stop func()) {
+	x := &baseRot{rand: r, source: r.IntN(3) == 0, hit: hit}
+	if !x.source { // the source copies from its own disk, and finishes before it could be hit later
+		x.steps = r.IntN(maxRotSteps)
+	}
+	c.baseRot = x
+	return func() {
+		if c.baseRot == x {
+			c.baseRot = nil
+		}
+	}
+}
+
+// rotBase lets a pending RotBase strike if it can. It is called after each boot and each step of a
+// replica that copies its base.
+func (c *Cluster) rotBase(m *machine, h int) {
+	x := c.baseRot
+	if x == nil {
+		return
+	}
+	if x.steps > 0 {
+		x.steps--
+		return
+	}
+	c.After(0, func() {
+		if c.baseRot != x {
+			return
+		}
+		if x.source {
+			m = c.baseHolder()
+		}
+		if p := c.dispensableCopy(m, h); p != nil && c.rotSite(m, h, c.baseSpans(m, p, x.rand), x.rand) != "" {
+			c.baseRot = nil
+			x.hit(m.ID)
+		}
+	})
+}
+
+// dispensableCopy returns the metadata of partition h if machine m, which may be nil, is copying its
+// base, and the other machines could continue without m's disk. Otherwise it returns nil.
+func (c *Cluster) dispensableCopy(m *machine, h int) *meta.Partition {
+	plane := c.Plane()
+	if m == nil || plane == nil || c.o.Replicas == 1 || !m.up || m.left || !slices.Contains(c.Live(), h) {
+		return nil
+	}
+	s, p := &m.members[h], c.planned(plane, c.shards[h].partition)
+	if s.Replica == nil || !s.Replica.View().Copying || s.Incarnation != p.Incarnation || p.Sealed {
+		return nil
+	}
+	if m.ID == p.Source.Machine && !c.onlyHolder(m, h, p) || !c.mayLoseDisk(m) || !c.othersIntact(m, plane) {
+		return nil
+	}
+	return p
+}
+
+// baseSpans returns the bytes that RotBase may corrupt, of one of two directories. Any byte of the
+// unfinished copy qualifies, because the replica has promised nothing about it. Of the earlier log,
+// only the bytes qualify whose corruption cannot pass for a torn write.
+func (c *Cluster) baseSpans(m *machine, p *meta.Partition, r *rand.Rand) (spans []corrupt.Span) {
+	disk := m.Disk.Clone()
+	at, earlier := shard{p.ID, p.Incarnation}, r.IntN(2) == 0
+	if earlier {
+		at.incarnation = p.Source.From
+		disk.PowerLossAs(nil)
+		cfg := c.config(m, at)
+		cfg.FS = disk.FS()
+		spans, _ = replica.Proved(&cfg) // there are none if that log is corrupt or removed
+	}
+	fs, who := disk.FS(), host.Identity(m.ID, at.partition, at.incarnation)
+	for _, file := range filesUnder(fs, at.dir()) {
+		kind := corrupt.Journal
+		if _, answer, _ := record.Read(fs, file, who); answer == record.Value {
+			kind = corrupt.Record
+		} else if earlier {
+			continue
+		}
+		if size, err := sizeOf(fs, file); err == nil && size > 0 {
+			spans = append(spans, corrupt.Span{File: file, To: size, Of: kind})
+		}
+	}
+	return spans
+}

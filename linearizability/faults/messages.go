@@ -1,0 +1,28 @@
+package faults
+
+import (
+	"math/rand/v2"
+
+	"purgelab/impl/sim"
+)
+
+func (in *Injection) loseMessages(f *Fault, ids []int) {
+	if in.c.LoseMessages(ids[0], in.c.Latest(0), rand.New(rand.NewPCG(f.Draw, 0)), f.For*sim.Millisecond) {
+		in.countEffect(LoseMessages)
+	}
+}
+
+func drawLostMessages(n int, at int64, r *rand.Rand) []Fault {
+	return []Fault{{At: at, For: 1 + r.Int64N(30), Kind: LoseMessages, Replicas: []int{1 + r.IntN(n)}, Draw: r.Uint64N(1 << 30)}}
+}
+
+func (in *Injection) slowStore(f *Fault, ids []int) {
+	in.scheduleRepair(f, in.c.SlowStore(ids[0], in.once(SlowStore)))
+}
+
+// drawSlowStoreInInstall restarts a replica that needs a snapshot, with a slow store. The background calls that
+// follow a restart then overlap those of the install.
+func drawSlowStoreInInstall(n int, at int64, r *rand.Rand) []Fault {
+	down := Fault{At: at, For: 40 + r.Int64N(160), Kind: ProcessCrash, Replicas: []int{1 + r.IntN(n)}}
+	return []Fault{down, {At: at + down.For, For: 200, Kind: SlowStore, Replicas: down.Replicas}}
+}
