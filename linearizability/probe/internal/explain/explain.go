@@ -37,14 +37,20 @@ type Explainer struct {
 	findings []*group.Finding
 	// followed counts the failures of each kind, and of each class, that have been shrunk.
 	followed map[string]int
+	// candidates counts, by harm, the workloads that are being shrunk and resemble no reproduced finding. settled
+	// signals the end of each.
+	candidates map[string]int
+	settled    *sync.Cond
 }
 
 // New returns an explainer for a search with some known scripts.
 func New(known []*triage.Known) *Explainer {
-	return &Explainer{known: known, followed: map[string]int{}, trackRecord: sync.OnceValue(func() []*triage.Known {
+	x := &Explainer{known: known, followed: map[string]int{}, candidates: map[string]int{}, trackRecord: sync.OnceValue(func() []*triage.Known {
 		scripts, _ := triage.LoadKnown([]string{source.TrackRecord}) // they are part of the program
 		return scripts
 	})}
+	x.settled = sync.NewCond(&x.mu)
+	return x
 }
 
 // Groups returns the findings so far.

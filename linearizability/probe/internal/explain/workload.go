@@ -40,6 +40,10 @@ func (x *Explainer) addWorkload(ctx context.Context, r *reduce.Reducer, d *bugre
 	for i, m := range matches {
 		findings[i] = &group.Finding{Failure: *m.Failure, Reason: m.Violation.Reason}
 	}
+	var wanted, candidate bool
+	if o.New != nil && o.New.Shrunk == nil && r.CanShrink(o.New) && ctx.Err() == nil {
+		wanted, candidate = x.follows(o.New)
+	}
 	defer func() {
 		for i, f := range findings {
 			f.Number, f.Workload, f.KnownAs = d.Seed, true, files(matches[i].As)
@@ -48,9 +52,11 @@ func (x *Explainer) addWorkload(ctx context.Context, r *reduce.Reducer, d *bugre
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		x.findings = append(x.findings, findings...)
+		if candidate {
+			x.settle(o.New, findings[len(findings)-1])
+		}
 	}()
 
-	wanted := o.New != nil && o.New.Shrunk == nil && r.CanShrink(o.New) && ctx.Err() == nil && x.follows(o.New)
 	if wanted || matches[0].Shrunk != nil || r.ShrinkTimeout == 0 {
 		reduceHistory(ctx, d)
 	}
@@ -69,15 +75,37 @@ func (x *Explainer) addWorkload(ctx context.Context, r *reduce.Reducer, d *bugre
 	return err
 }
 
-// follows reports whether a workload is worth shrinking, and then counts it. The reads and the settings of workloads
-// are too varied to say anything.
-func (x *Explainer) follows(s *reduce.Suspect) bool {
+// follows reports whether a workload is worth shrinking, and then counts it. One that resembles a reproduced finding
+// counts under that finding. Any other is a candidate for a new bug, and counts under its harm, because the reads and
+// the settings of workloads are too varied to say anything. The caller must call settle for a candidate.
+//
+// If the candidates of a harm are at their limit, follows waits for their results, which may explain this one.
+func (x *Explainer) follows(s *reduce.Suspect) (wanted, candidate bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	kind := string(s.Harm())
-	if like := x.like(s.Failure); like != nil && like.Reproduced() {
-		kind = like.Description()
+	for harm := string(s.Harm()); ; {
+		if like := x.like(s.Failure); like != nil && like.Reproduced() {
+			x.followed[like.Description()]++
+			return x.followed[like.Description()] <= maxSimilar, false
+		}
+		if x.followed[harm]+x.candidates[harm] < maxSimilar {
+			x.candidates[harm]++
+			return true, true
+		}
+		if x.candidates[harm] == 0 {
+			return false, false
+		}
+		x.settled.Wait()
 	}
-	x.followed[kind]++
-	return x.followed[kind] <= maxSimilar
+}
+
+// settle records the finding of a candidate. Only one that no replay has reproduced keeps counting under its harm, so
+// that a bug does not prevent the shrinking of another with the same harm. The caller holds the lock.
+func (x *Explainer) settle(s *reduce.Suspect, f *group.Finding) {
+	harm := string(s.Harm())
+	x.candidates[harm]--
+	if !f.Reproduced() {
+		x.followed[harm]++
+	}
+	x.settled.Broadcast()
 }
