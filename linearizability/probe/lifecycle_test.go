@@ -112,3 +112,18 @@ func TestPurgeIsSeenUnderATightLimit(t *testing.T) {
 	r := probeMock(t, profile, "", settleOnly)
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
 }
+
+// After a seek, clients may hold two deliveries of one message, and answer them with a nak and an ack.
+func TestAckCancelsARedelivery(t *testing.T) {
+	const pull = "poll strategy=next key=consumer-1 max=1\n"
+	script := workload(t, "append m1 subject=a\n"+pull+"seek-consumer at=m1 key=consumer-1\n"+pull+"nak m1 key=consumer-1\nack m1 key=consumer-1\n"+pull)
+	replay := func(o *Options) { o.Replay, o.ShrinkTimeout = script, 0 }
+	profile := subjectProfile()
+	features(operation.FeatureSeekConsumer)(&profile)
+
+	r := probeMock(t, profile, "", replay)
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
+	r = probeMock(t, profile, "acks-leave-redeliveries", replay)
+	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
+	require.Contains(t, r.Reason, "consumer-1 got m1, which it had already acknowledged")
+}

@@ -96,11 +96,12 @@ func (s *livingStream) enforceLimits() {
 	}
 }
 
-// release ends a delivery, and reports whether the consumer had it.
+// release ends a delivery, and reports whether the consumer had it. As in NATS, an ack also cancels a
+// redelivery that is waiting.
 func (s *livingStream) release(o *operation.Op) bool {
 	d := pendingAck{o.Ask.Key, o.Ask.Payloads[0]}
 	_, had := s.pending[d]
-	if delete(s.pending, d); o.F == operation.Settle && s.AckWait > 0 {
+	if delete(s.pending, d); o.F == operation.Settle && !s.is("acks-leave-redeliveries") {
 		s.returned[d.key] = slices.DeleteFunc(s.returned[d.key], func(e entry) bool { return e.payload == d.payload })
 	}
 	return had
