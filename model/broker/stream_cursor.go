@@ -164,7 +164,18 @@ func (x *streamStep) redelivered(m *message, at int64) bool {
 	if purge != noOp && (m.append == noOp || x.model.Ops[m.append].Call < x.model.Ops[purge].Return) {
 		return x.reject(PurgedReturned, by(m.append, purge), "%s got %s after its backlog had been cleared", key, m)
 	}
-	return x.reject(Redelivered, by(m.append, x.delivery(x.model.Partition, m), x.cursor.by), "%s got %s, which it had already acknowledged or passed", key, m)
+	return x.reject(Redelivered, by(m.append, x.delivery(x.model.Partition, m), x.latestAck(m), x.cursor.by), "%s got %s, which it had already acknowledged or passed", key, m)
+}
+
+// latestAck returns the index of the consumer's latest confirmed ack of message m before the current poll,
+// or noOp. Only violation reports use the result.
+func (x *streamStep) latestAck(m *message) int32 {
+	for i := x.index - 1; x.violation != nil && i >= 0; i-- {
+		if o := &x.model.Ops[i]; o.F == operation.Settle && o.Ask.Key == x.Ask.Key && granted(o) && o.Return < x.Call && slices.Contains(x.model.of[i], m) {
+			return i
+		}
+	}
+	return noOp
 }
 
 // blindPoll models a poll whose reply is missing from the history. The checker tries every possible

@@ -290,3 +290,17 @@ func TestWrongCounterSuggestsNoAllowance(t *testing.T) {
 	require.Empty(t, c.AcceptingAllowances(t.Context(), h, reportOf(t, c, h)))
 	require.Equal(t, verdict.Fail, reportOf(t, find(t, "redis", "redelivery"), h).Total.Verdict)
 }
+
+// The ack is older than all the operations that the verifier would add to an explanation.
+func TestRedeliveryCitesADistantAck(t *testing.T) {
+	const reads = 600
+	h := loadScript(t, `append payloads=a position=1
+append payloads=b position=2
+poll key=k max=2 records=1=a;2=b
+settle key=k payloads=a
+`+strings.Repeat("list-offsets which=latest position=3\n", reads)+"poll key=k max=2 records=2=b;1=a")
+	violations := violationsOf(reportOf(t, find(t, "nats"), h))
+	require.Len(t, violations, 1)
+	require.Contains(t, violations[0].Reason, "k got a, which it had already acknowledged")
+	require.Equal(t, []int{2, 4, 5, 6 + reads}, citedLines(violations[0]))
+}
