@@ -95,6 +95,8 @@ func TestReplicasRecoverFromRareFaults(t *testing.T) {
 	const fast = "election-ticks=10,plane-heartbeat=3,audit=1"
 	outage := faults.Fault{At: 400, For: 20, Kind: faults.PowerLoss, Replicas: []int{1, 2, 3}}
 	lost := faults.Fault{At: 500, For: 20, Kind: faults.LoseMessages, Replicas: []int{2}}
+	early := lost
+	early.At = 300
 	for name, c := range map[string]struct {
 		tune    string
 		faults  []faults.Fault
@@ -103,7 +105,9 @@ func TestReplicasRecoverFromRareFaults(t *testing.T) {
 		"corrupt base": {fast, []faults.Fault{outage, {At: 400, For: 2000, Kind: faults.RotBase, Draw: 7}}, false},
 		"lost segment": {fast + ",checkpoint-ops=1", []faults.Fault{lost}, true},
 		"empty store":  {fast + ",checkpoint-ops=1,stores=1", []faults.Fault{lost}, true},
-		"slow store":   {fast + ",stores=1", []faults.Fault{{At: 200, For: 400, Kind: faults.SlowStore, Replicas: []int{2}}}, false},
+		// The replica is idle for a while before it can check its store.
+		"empty store that fails calls": {fast + ",checkpoint-ops=1,stores=1,fsync-ms=8,store-failures=10", []faults.Fault{early}, true},
+		"slow store":                   {fast + ",stores=1", []faults.Fault{{At: 200, For: 400, Kind: faults.SlowStore, Replicas: []int{2}}}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			effects, rejoins := 0, false
