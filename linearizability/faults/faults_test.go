@@ -59,12 +59,22 @@ func TestClassesUseTheirKinds(t *testing.T) {
 		}
 	}
 	for _, k := range Kinds {
-		if k.spec().draw.weight > 0 || k == RotBase || k == SlowStore {
+		if k.spec().draw.weight > 0 {
 			require.Positive(t, seen[Rare][k], k)
 		} else if k != CrashAmid && !k.Forgets() && k != LoseBase && k != DropProposals && k != SpoilTransfer && k != Elect { // for several partitions only; see LoseMemory, LoseBases, LoseProposals, SpoilTransfers
 			require.Positive(t, seen[All][k], k)
 		}
 		require.Equal(t, k.Forgets(), seen[Memory][k] > 0 && k != Partition && k != ProcessCrash && k != PowerLoss && k != CrashAt, k)
+	}
+}
+
+func TestRareDrawsOnlyKindsThatCanAffectTheCluster(t *testing.T) {
+	for _, target := range []Target{{Replicas: 3, Compacts: true}, {Replicas: 3, Stores: true, Unsynced: true, Unordered: true}} {
+		for seed := range uint64(100) {
+			for _, f := range DrawRare(target, 2000, rand.New(rand.NewPCG(seed, 0))).Faults {
+				require.NotContains(t, []Kind{RotBase, SlowStore}, f.Kind)
+			}
+		}
 	}
 }
 

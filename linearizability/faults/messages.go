@@ -20,6 +20,8 @@ func (in *Injection) slowStore(f *Fault, ids []int) {
 	in.scheduleRepair(f, in.c.SlowStore(ids[0], in.once(SlowStore)))
 }
 
+func (t Target) installsIntoStores() bool { return t.Compacts && t.Stores }
+
 // drawSlowStoreInInstall restarts a replica that needs a snapshot, with a slow store. The background calls that
 // follow a restart then overlap those of the install.
 func drawSlowStoreInInstall(n int, at int64, r *rand.Rand) []Fault {

@@ -16,19 +16,16 @@ const Rare Class = "rare"
 func DrawRare(t Target, span int64, r *rand.Rand) *Plan {
 	t.defaults()
 	list := []weighted{{2, drawLostSync}, {2, drawFailedRecovery}, {1, drawTornWrite}}
-	if t.Replicas > 1 {
-		for _, k := range table {
+	for _, k := range table {
+		if t.Replicas > 1 && (k.affects == nil || k.affects(t)) {
 			list = append(list, k.draw)
 		}
 	}
 	if t.Replicas > 1 && t.Compacts {
 		list = append(list, []weighted{{5, drawAbandonedInstall}, {2, drawFailedInstall}}...)
 	}
-	if t.Replicas > 1 && t.Compacts && t.Stores {
-		list = append(list, weighted{6, drawSlowStoreInInstall})
-	}
-	if t.Replicas > 1 && t.Unsynced && !t.Unordered {
-		list = append(list, []weighted{{5, drawCorruptSuccession}, {2, drawOvertakenJoin}}...)
+	if t.Replicas > 1 && t.startsIncarnations() {
+		list = append(list, weighted{2, drawOvertakenJoin})
 	}
 	if t.Replicas > 1 && t.Compacts && t.Unsynced {
 		list = append(list, weighted{2, drawOutageAfterBadReads})

@@ -8,6 +8,9 @@ import (
 	"purgelab/impl/vfs/faultfs"
 )
 
+// startsIncarnations reports whether a power loss of all replicas can start a new incarnation from a base.
+func (t Target) startsIncarnations() bool { return t.Unsynced && !t.Unordered }
+
 func (in *Injection) rotBase(f *Fault, _ []int) {
 	in.scheduleRepair(f, in.c.RotBase(rand.New(rand.NewPCG(f.Draw, 0)), func(id int) {
 		in.countEffect(RotBase)

@@ -83,6 +83,8 @@ type kind struct {
 	// draw, if it has a weight, adds the kind to the class Rare, and so to the default sweep, for clusters of several
 	// replicas. The other classes keep their plans.
 	draw weighted
+	// affects, if not nil, restricts draw to the clusters on which the fault can take effect.
+	affects func(Target) bool
 }
 
 // arity says how many replicas a fault must list.
@@ -119,9 +121,15 @@ var table = []kind{
 	{name: Elect, label: "leadership transferred", replicas: oneReplica, inject: (*Injection).elect},
 	{name: Pause, label: "process paused", replicas: oneReplica, check: (*Fault).checkTrigger, inject: (*Injection).pause, draw: weighted{4, drawPause}},
 	{name: DelayIntents, label: "purge intents delayed", replicas: oneReplica, inject: (*Injection).delayIntents, draw: weighted{2, drawLateLeader}},
-	{name: RotBase, label: "inherited log corrupted", replicas: noReplicas, storage: true, inject: (*Injection).rotBase},
+	{
+		name: RotBase, label: "inherited log corrupted", replicas: noReplicas, storage: true, inject: (*Injection).rotBase,
+		draw: weighted{5, drawCorruptSuccession}, affects: Target.startsIncarnations,
+	},
 	{name: LoseMessages, label: "messages removed", replicas: oneReplica, storage: true, inject: (*Injection).loseMessages, draw: weighted{1, drawLostMessages}},
-	{name: SlowStore, label: "slow store", replicas: oneReplica, inject: (*Injection).slowStore},
+	{
+		name: SlowStore, label: "slow store", replicas: oneReplica, inject: (*Injection).slowStore,
+		draw: weighted{6, drawSlowStoreInInstall}, affects: Target.installsIntoStores,
+	},
 }
 
 // Kinds lists all kinds of fault, in the order in which reports print them.
