@@ -30,7 +30,7 @@ type Stores struct {
 const (
 	maxStoreLatency = 2 * Millisecond // each way
 	maxStoreDelay   = 500 * Millisecond
-	slowLatency     = 60 * Millisecond // under SlowStore
+	slowLatency     = 150 * Millisecond // under SlowStore
 	maxOutage       = 2500 * Millisecond
 	outageOneIn     = 25 // one failure in this many begins an outage
 )
@@ -84,7 +84,10 @@ func (c *Cluster) runCall(m *machine, h int, call *engine.Call) {
 	}
 	c.After(1+s.rand.Int64N(latency), func() {
 		crashed := m.members[h].Replica != member
-		s.Inject = func(method, _ string) memstore.Fault {
+		s.Inject = func(method, log string) memstore.Fault {
+			if method == "Drop" && !crashed {
+				c.checkDrop(m, h, log)
+			}
 			if crashed { // only the first request of the call had left the machine
 				s.Inject = func(string, string) memstore.Fault { return memstore.Refused }
 				return c.delayed(s)

@@ -7,8 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/impl/engine/store"
+	"purgelab/impl/engine/tagged"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
+	"purgelab/model/op"
 )
 
 // Unfinished describes background work, such as cleanup, that some replica has not completed, or
@@ -44,6 +47,15 @@ func (c *Cluster) checkStaging(m *machine, h int, v *replica.View) error {
 		return errors.New("the snapshot that it is receiving was removed from " + v.Staging)
 	}
 	return nil
+}
+
+// checkDrop fails the run if a running replica drops a log from its store that holds the snapshot it is receiving.
+func (c *Cluster) checkDrop(m *machine, h int, log string) {
+	staging := m.members[h].Replica.View().Staging
+	name, ok := store.ParseName(log)
+	if ok && staging != "" && tagged.OwnsLog(m.Disk.FS(), path.Join(c.runningShard(m, h).dir(), staging), name) {
+		c.fail(m.ID, op.Partition(h), "staged-log-dropped", fmt.Errorf("its cleanup dropped the store's log %s, which holds the snapshot that it is receiving in %s", log, staging))
+	}
 }
 
 // checkVerified checks that a replica's startup scan detects corruption. It returns an error if messages

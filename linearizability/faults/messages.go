@@ -22,9 +22,10 @@ func (in *Injection) slowStore(f *Fault, ids []int) {
 
 func (t Target) installsIntoStores() bool { return t.Compacts && t.Stores }
 
-// drawSlowStoreInInstall restarts a replica that needs a snapshot, with a slow store. The background calls that
-// follow a restart then overlap those of the install.
+// drawSlowStoreInInstall restarts a replica that needs a snapshot, with a slow store. The replica rejoins the
+// others a little later, so that any of the background calls that follow a restart may overlap those of the install.
 func drawSlowStoreInInstall(n int, at int64, r *rand.Rand) []Fault {
 	down := Fault{At: at, For: 40 + r.Int64N(160), Kind: ProcessCrash, Replicas: []int{1 + r.IntN(n)}}
-	return []Fault{down, {At: at + down.For, For: 200, Kind: SlowStore, Replicas: down.Replicas}}
+	apart := Fault{At: at + down.For, For: 1 + r.Int64N(150), Kind: Partition, Replicas: down.Replicas}
+	return []Fault{down, apart, {At: apart.At, For: 300, Kind: SlowStore, Replicas: down.Replicas}}
 }

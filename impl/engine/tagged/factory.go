@@ -17,6 +17,7 @@ import (
 	"purgelab/impl/purge"
 	"purgelab/impl/record"
 	"purgelab/impl/segment"
+	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
 
@@ -104,6 +105,13 @@ func readBinding(o engine.Options, dir string) (b binding, found bool, err error
 		err = mismatch(bindingFile(dir), "store record", "a kind and an ID", err)
 	}
 	return b, true, err
+}
+
+// OwnsLog reports whether a log of a message store belongs to the data directory dir. It returns false if
+// it cannot read the directory's ID.
+func OwnsLog(fs vfs.FS, dir string, log store.Name) bool {
+	b, found, err := readBinding(engine.Options{FS: fs, Identity: log.Identity}, dir)
+	return found && err == nil && b.Directory == log.Directory
 }
 
 func (f Factory) writeBinding(o engine.Options, directory uint64) error {
