@@ -279,10 +279,14 @@ type Refusal struct {
 }
 
 func (r Refusal) String() string {
-	if r.Partition == meta.OwnPartition {
-		return fmt.Sprintf("replica %d of the metadata plane stopped at %d ms: %v", r.Replica, r.At, r.Err)
+	event := "stopped"
+	if r.check != "" {
+		event = "failed a check"
 	}
-	return fmt.Sprintf("replica %d of partition %d stopped at %d ms: %v", r.Replica, r.Partition, r.At, r.Err)
+	if r.Partition == meta.OwnPartition {
+		return fmt.Sprintf("replica %d of the metadata plane %s at %d ms: %v", r.Replica, event, r.At, r.Err)
+	}
+	return fmt.Sprintf("replica %d of partition %d %s at %d ms: %v", r.Replica, r.Partition, event, r.At, r.Err)
 }
 
 // Split returns a random generator derived from seed and purpose, so that draws for one purpose do

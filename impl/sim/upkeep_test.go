@@ -41,5 +41,5 @@ func TestDroppingTheLogOfAStagedSnapshotFailsTheRun(t *testing.T) {
 	}, func(err error) error { return err })
 	c.runCall(m, 0, calls.Take()[0])
 	require.NoError(t, c.RunUntil(t.Context(), 20*Second, func() bool { return len(c.Refusals) > 0 }))
-	require.ErrorContains(t, c.Refusals[0].Err, "dropped the store's log "+staged)
+	require.Regexp(t, `^replica 3 of partition 0 failed a check at \d+ ms: .* dropped the store's log `+staged, c.Refusals[0].String())
 }

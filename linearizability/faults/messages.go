@@ -22,8 +22,8 @@ func (in *Injection) slowStore(f *Fault, ids []int) {
 
 func (t Target) installsIntoStores() bool { return t.Compacts && t.Stores }
 
-// drawSlowStoreInInstall restarts a replica that needs a snapshot, with a slow store. The replica rejoins the
-// others a little later, so that any of the background calls that follow a restart may overlap those of the install.
+// drawSlowStoreInInstall restarts a replica that needs a snapshot, with a slow store. A short network partition
+// delays the install, so that it may overlap any of the background calls that follow a restart.
 func drawSlowStoreInInstall(n int, at int64, r *rand.Rand) []Fault {
 	down := Fault{At: at, For: 40 + r.Int64N(160), Kind: ProcessCrash, Replicas: []int{1 + r.IntN(n)}}
 	apart := Fault{At: at + down.For, For: 1 + r.Int64N(150), Kind: Partition, Replicas: down.Replicas}
