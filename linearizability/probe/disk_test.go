@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )

@@ -3,12 +3,12 @@ package probe
 import (
 	"slices"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	_ "purgelab/linearizability/probe/internal/config/builtin" // the targets
 	"purgelab/linearizability/probe/internal/explain/group"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script/source"

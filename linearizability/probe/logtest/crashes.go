@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/plan/crashstate"
 	"purgelab/linearizability/probe/internal/search"
 	"purgelab/linearizability/verdict"

@@ -16,7 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/search"
 	"purgelab/linearizability/suite"
 )

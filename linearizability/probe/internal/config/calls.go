@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/fault/storeproxy"
 )
 

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/adapter/external"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
 // complete validates the options and fills in those that follow from the others.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/powerfs"
 	"purgelab/model/operation"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
 func TestOnlyPeriodicCallsAreIgnored(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/traffic"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/cluster"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/traffic"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"syscall"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/op"
 	"purgelab/model/operation"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/powerfs"
 	"purgelab/model/operation"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/powerfs"
 )
 
 // Table lists every fault, in the order of the command's help.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
 const duringRecovery, afterCall = "during=recovery", "when=after"

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/model/excerpt"
 )

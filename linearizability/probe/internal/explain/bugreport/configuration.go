@@ -8,10 +8,10 @@ import (
 	"runtime"
 	"strings"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 )
 
 func (p probe) describeConfiguration(consumers []string) string {

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/powerfs"
 )
 
 // ErrExited marks the error for a node that no fault has stopped.

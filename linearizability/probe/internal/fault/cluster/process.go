@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/powerfs"
 )
 
 // Process is a child in a process group of its own. Signals reach its children too, and a

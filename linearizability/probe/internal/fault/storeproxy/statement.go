@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/powerfs"
 )
 
 // maxTransaction bounds the length of powerfs.Call.Transaction.

@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"purgelab/linearizability/probe/internal/fault/powerfs"
+	"purgelab/linearizability/powerfs"
 )
 
 // tlsHandshake is the first byte of a TLS connection.

@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"purgelab/linearizability/internal/shortscript"
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/model/operation"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"purgelab/linearizability/internal/shortscript"
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/model/op"
 	"purgelab/model/operation"

@@ -8,9 +8,9 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
-	"purgelab/linearizability/probe/internal/fault/powerfs"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/traffic"
