@@ -81,5 +81,5 @@ func follow(cmd *exec.Cmd, r *report) error {
 		return err
 	}
 	// Closing the pipe ends go test if the report could not read all its events.
-	return errors.Join(r.read(io.TeeReader(events, log)), events.Close(), cmd.Wait(), r.summarize())
+	return r.summarize(errors.Join(r.read(io.TeeReader(events, log)), events.Close(), cmd.Wait()))
 }

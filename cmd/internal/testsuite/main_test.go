@@ -59,10 +59,26 @@ func TestATestWithoutASuiteFails(t *testing.T) {
 	require.ErrorContains(t, run([]string{"quick", ".", "-vet=off"}, new(strings.Builder)), "TestHidden belongs to no suite")
 }
 
-func TestTheCauseOfACrashIsPrinted(t *testing.T) {
+// A package can fail although none of its tests ends with a failure.
+func TestEveryKindOfFailureIsCounted(t *testing.T) {
 	suite.Integration(t)
-	enterModule(t, `func TestCrash(t *testing.T) { suite.Integration(t); go panic("the cause"); select {} }`)
-	var out strings.Builder
-	require.Error(t, run([]string{"integration", ".", "-vet=off"}, &out))
-	require.Contains(t, out.String(), "panic: the cause")
+	const (
+		passes = `func TestPasses(t *testing.T) { suite.Exhaustive() };`
+		broken = `Failed purgelab: the package did not build, timed out or crashed\n\nquick: `
+	)
+	for name, c := range map[string]struct{ tests, flag, prints string }{
+		"assertion": {`func TestFails(t *testing.T) { t.Fail() }`, "-v", `Failed 1 in purgelab\n\nquick: 1 passed, 1 failed`},
+		"panic":     {`func TestCrash(t *testing.T) { go panic("the cause"); select {} }`, "-v", `panic: the cause.*` + broken + `1 passed, 1 failed`},
+		"timeout":   {`func TestHangs(t *testing.T) { select {} }`, "-timeout=2s", `test timed out.*` + broken + `1 passed, 1 failed`},
+		"build":     {`var _ = missing`, "-v", `undefined: missing.*` + broken + `0 passed, 1 failed`},
+		"TestMain":  {`func TestMain(m *testing.M) { m.Run(); panic("late") }`, "-v", broken + `1 passed, 1 failed`},
+		"usage":     {``, "-count=many", `quick: 0 passed, 1 failed`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			enterModule(t, passes+c.tests)
+			var out strings.Builder
+			require.Error(t, run([]string{"quick", ".", "-vet=off", c.flag}, &out))
+			require.Regexp(t, "(?s)"+c.prints, out.String())
+		})
+	}
 }

@@ -28,10 +28,15 @@ type report struct {
 	skipped map[string][]symbol
 	// ended counts the tests and subtests by their last action.
 	ended map[string]int
+	// unsuccessful holds the packages that have started and have not passed, each with the number of its failed tests.
+	unsuccessful map[string]int
 }
 
 func newReport(name suite.Name, m members, out io.Writer) *report {
-	return &report{suite: name, members: m, out: out, output: map[symbol][]string{}, skipped: map[string][]symbol{}, ended: map[string]int{}}
+	return &report{
+		suite: name, members: m, out: out,
+		output: map[symbol][]string{}, skipped: map[string][]symbol{}, ended: map[string]int{}, unsuccessful: map[string]int{},
+	}
 }
 
 func (r *report) read(events io.Reader) error {
@@ -54,7 +59,12 @@ func (r *report) addPackageEvent(e event) {
 	if e.Output != "PASS\n" && !strings.HasSuffix(e.Output, "[no test files]\n") {
 		fmt.Fprint(r.out, e.Output)
 	}
-	if e.Action == "fail" { // after a timeout or a crash, the cause is in a test that has not ended
+	switch e.Action {
+	case "start":
+		r.unsuccessful[e.Package] = 0
+	case "pass", "skip":
+		delete(r.unsuccessful, e.Package)
+	case "fail": // after a timeout or a crash, the cause is in a test that has not ended
 		for test, lines := range r.output {
 			if test.pkg == e.Package {
 				fmt.Fprint(r.out, strings.Join(lines, ""))
@@ -69,6 +79,7 @@ func (r *report) addTestEvent(e event) {
 	case "pass":
 	case "fail":
 		fmt.Fprint(r.out, strings.Join(r.output[test], ""))
+		r.unsuccessful[e.Package]++
 	case "skip":
 		reason := skipReason(r.output[test])
 		r.skipped[reason] = append(r.skipped[reason], test)
@@ -94,8 +105,28 @@ func skipReason(lines []string) string {
 	return "no reason given"
 }
 
-// summarize lists the skipped tests. It returns an error for each that no suite runs.
-func (r *report) summarize() error {
+// summarize lists the skipped tests and the failed packages, and prints the totals. goTest is the
+// result of the process. Whenever summarize returns an error, the totals include a failure.
+func (r *report) summarize(goTest error) error {
+	r.listSkipped()
+	orphans := r.orphans()
+	failed := r.ended["fail"] + len(orphans)
+	for _, pkg := range slices.Sorted(maps.Keys(r.unsuccessful)) {
+		if n := r.unsuccessful[pkg]; n > 0 {
+			fmt.Fprintf(r.out, "\nFailed %d in %s\n", n, pkg)
+			continue
+		}
+		fmt.Fprintf(r.out, "\nFailed %s: the package did not build, timed out or crashed\n", pkg)
+		failed++
+	}
+	if goTest != nil {
+		failed = max(failed, 1)
+	}
+	fmt.Fprintf(r.out, "\n%s: %d passed, %d failed, %d skipped\n", r.suite, r.ended["pass"], failed, r.ended["skip"])
+	return errors.Join(append(orphans, goTest)...)
+}
+
+func (r *report) listSkipped() {
 	for _, reason := range slices.Sorted(maps.Keys(r.skipped)) {
 		fmt.Fprintf(r.out, "\nSkipped %d, %s:\n", len(r.skipped[reason]), reason)
 		byPackage := map[string][]string{}
@@ -107,8 +138,10 @@ func (r *report) summarize() error {
 			fmt.Fprintf(r.out, "  %s: %s\n", pkg, strings.Join(byPackage[pkg], " "))
 		}
 	}
-	fmt.Fprintf(r.out, "\n%s: %d passed, %d failed, %d skipped\n", r.suite, r.ended["pass"], r.ended["fail"], r.ended["skip"])
+}
 
+// orphans returns an error for each skipped test that no suite runs.
+func (r *report) orphans() []error {
 	var orphans []error
 	for _, name := range suite.Names {
 		for _, test := range r.skipped[name.SkipReason()] {
@@ -117,5 +150,5 @@ func (r *report) summarize() error {
 			}
 		}
 	}
-	return errors.Join(orphans...)
+	return orphans
 }
