@@ -1,7 +1,6 @@
 package probe
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,7 +17,6 @@ import (
 	"purgelab/linearizability/probe/internal/script/source"
 	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
-	"purgelab/traces/tlc"
 )
 
 // secondPurge is a bug of the linked NATS server that needs small blocks and a restart, and no consumer.
@@ -96,7 +94,7 @@ func requireReproduced(t *testing.T, dir string, args ...string) {
 
 func runProgram(t *testing.T, dir string, args ...string) string {
 	cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+dir+"/bin:"+os.Getenv("PATH"), "KAFKA_HOME="+dir, "TMPDIR="+t.TempDir())
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+dir+"/bin:"+os.Getenv("PATH"), "TMPDIR="+t.TempDir())
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return string(out)
@@ -172,16 +170,26 @@ func TestBrokersProgramsTellFixedReleasesApart(t *testing.T) {
 	}
 }
 
+// fetchedKafkaCommand matches the command with which a report runs its program on the fetched jars.
+var fetchedKafkaCommand = regexp.MustCompile("or `(java -cp .*? Repro.java)` with the Kafka that purgelab has fetched")
+
+func requireKafkaProgramReproduces(t *testing.T, steps string) {
+	_, report := reportOf(t, "kafka", steps)
+	command := fetchedKafkaCommand.FindStringSubmatch(report)
+	require.NotNil(t, command, report)
+	t.Setenv("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1 -Djava.io.tmpdir="+t.TempDir())
+	requireReproduced(t, unpack(t, report, nil), "sh", "-c", command[1])
+}
+
+// This is the README's report.
+func TestProgramOfKafkaReportRunsWithTheFetchedJars(t *testing.T) {
+	suite.E2E(t, "kafka")
+	_, steps, _ := strings.Cut(string(readFile(t, "../../docs/bugs/kafka-lookup-after-deletion.txt")), "purgelab script 1\n")
+	requireKafkaProgramReproduces(t, steps)
+}
+
 func TestProgramOfKafkaReportShowsTheBug(t *testing.T) {
 	suite.Nightly(t) // the kill must come before the next checkpoint
 	suite.E2E(t, "kafka")
-	r, report := reportOf(t, "kafka", "set checkpoint-ms=60000\nattempts 3\nappend m1 m2\ndelete-records at=m2\nkill all\n")
-	cache, err := tlc.CacheDir()
-	require.NoError(t, err)
-	jars := filepath.Join(cache, "kafka-"+strings.TrimPrefix(r.Version, "Apache Kafka "), "*")
-	java := func(class string) string {
-		return fmt.Sprintf(`exec java -Xmx512m -cp %s %s "$@"`, shellescape.Quote(jars), class)
-	}
-	dir := unpack(t, report, map[string]string{"kafka-storage.sh": java("kafka.tools.StorageTool"), "kafka-server-start.sh": java("kafka.Kafka")})
-	requireReproduced(t, dir, "java", "-Djava.io.tmpdir="+t.TempDir(), "-cp", jars, "Repro.java")
+	requireKafkaProgramReproduces(t, "set checkpoint-ms=60000\nattempts 3\nappend m1 m2\ndelete-records at=m2\nkill all\n")
 }

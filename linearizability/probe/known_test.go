@@ -81,7 +81,7 @@ func TestKnownMinorViolationHidesNoLoss(t *testing.T) {
 	x.Known = knownDirectory(t, "wrong purge count", "append m1\npurge keep=1")
 	r := explore(t, x)
 	require.Empty(t, r.Known)
-	require.Equal(t, []string{"lost append in list-offsets earliest (one node) after purge"}, titles(r.Groups))
+	require.Equal(t, []string{"lost append in list-offsets earliest after purge, on one node"}, titles(r.Groups))
 	require.Contains(t, r.Groups[0].Also, "wrong purge count")
 	require.Contains(t, string(readFile(t, r.Groups[0].Scripts[0].Report)), "broke another guarantee (wrong purge count)")
 }

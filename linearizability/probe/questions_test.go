@@ -103,7 +103,7 @@ func TestEveryThemeMeetsTheShapes(t *testing.T) {
 func TestNodeThatExitsHasFailed(t *testing.T) {
 	t.Parallel()
 	r := explore(t, exhaustiveMock(t, streamProfile(), crashes, 2))
-	require.Equal(t, []string{"node failed (one node) after purge"}, titles(r.Groups), r.Undecided)
+	require.Equal(t, []string{"node failed after purge, on one node"}, titles(r.Groups), r.Undecided)
 	require.Positive(t, r.Groups[0].Skipped)
 	require.Zero(t, r.Scopes[0].Steps, "a script that was not run is outside the scope")
 	require.Contains(t, string(readFile(t, r.Groups[0].Scripts[0].Report)), "`node-1.log` ends with:\n\n    out of range")

@@ -122,7 +122,7 @@ func TestSweepListsTheVariantsOfAGroup(t *testing.T) {
 	r, err := w.Run(t.Context())
 	require.NoError(t, err)
 	require.Len(t, r.Groups, 1, titles(r.Groups))
-	require.Contains(t, r.Groups[0].Title(), "nak ignored in a consumer's poll (one node) after pull, ")
+	require.Regexp(t, "^nak ignored in a consumer's poll after pull(,| and) .*, on one node$", r.Groups[0].Title())
 	var outlines []string
 	for _, s := range r.Groups[0].Scripts {
 		outlines = append(outlines, strings.Join(s.Outline, ", "))

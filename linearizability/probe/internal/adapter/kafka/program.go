@@ -3,8 +3,12 @@ package kafka
 import (
 	_ "embed"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"text/template"
+
+	"al.essio.dev/pkg/shellescape"
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/op"
@@ -37,13 +41,28 @@ func (b *broker) Program(r *adapter.Reproducer) (string, error) {
 	if err := t.Execute(&source, data); err != nil {
 		return "", err
 	}
-	servers := "It needs a running broker without the topic, which it creates and deletes."
-	if !b.Local {
-		servers += " `KAFKA_HOME` only provides the client library."
-	} else if data.Starts {
-		servers = "It starts the Kafka of `KAFKA_HOME` on new data, with the configuration files below."
+	servers := "It needs a running broker without the topic, which it creates and deletes. The class path only provides the client library."
+	if data.Starts {
+		servers = "It starts the Kafka of its class path on new data, with the configuration files below."
 	}
-	return fmt.Sprintf("Save this as `Repro.java`, and run `java -cp \"$KAFKA_HOME/libs/*\" Repro.java`. %s\n\n```java\n%s```\n", servers, &source), nil
+	return fmt.Sprintf("Save this as `Repro.java`, and run %s. %s\n\n```java\n%s```\n", programCommands(), servers, &source), nil
+}
+
+// programCommands says how to run the program with a release of Kafka, and with the jars in purgelab's cache.
+func programCommands() string {
+	const withRelease = "`java -cp \"$KAFKA_HOME/libs/*\" Repro.java`"
+	jars, fetched, _ := distribution.Cached()
+	if !fetched {
+		return withRelease
+	}
+	classPath := shellescape.Quote(filepath.Join(jars, "*"))
+	// The report is meant for other people, so it does not name the user.
+	if home, err := os.UserHomeDir(); err == nil {
+		if rest, ok := strings.CutPrefix(jars, home+string(filepath.Separator)); ok {
+			classPath = "~/" + shellescape.Quote(filepath.Join(rest, "*"))
+		}
+	}
+	return fmt.Sprintf("%s, or `java -cp %s Repro.java` with the Kafka that purgelab has fetched", withRelease, classPath)
 }
 
 // programCall returns the expression with which the program sends a request. If a step looks up a time,

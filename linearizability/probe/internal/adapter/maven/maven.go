@@ -47,17 +47,25 @@ func (s Server) Command(ctx context.Context, jars string, progress io.Writer) ([
 	}, nil
 }
 
+// Cached returns the cache directory of the jars, and whether they have been fetched.
+func (s Server) Cached() (jars string, fetched bool, err error) {
+	cache, err := tlc.CacheDir()
+	if err != nil {
+		return "", false, err
+	}
+	jars = filepath.Join(cache, s.Name)
+	_, missing := os.Stat(jars)
+	return jars, missing == nil, nil
+}
+
 // fetch returns the cache directory of the jars. A download is renamed into place, so
 // concurrent probes never see part of one.
 func (s Server) fetch(ctx context.Context, progress io.Writer) (string, error) {
-	cache, err := tlc.CacheDir()
-	if err != nil {
-		return "", err
+	jars, fetched, err := s.Cached()
+	if fetched || err != nil {
+		return jars, err
 	}
-	jars := filepath.Join(cache, s.Name)
-	if _, err := os.Stat(jars); err == nil {
-		return jars, nil
-	}
+	cache := filepath.Dir(jars)
 	mvn, err := exec.LookPath("mvn")
 	if err != nil {
 		return "", fmt.Errorf("fetching %s needs Maven; install it, or pass a directory of jars as --server-bin: %w", s.Name, err)

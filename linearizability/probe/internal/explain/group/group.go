@@ -62,31 +62,53 @@ type Group struct {
 // programs can use Group.
 func RunOf(g *Group) *play.Recording { return g.run }
 
-// Title describes the group in a line.
+// Title describes the group in a line: the harm, the read that shows it, the steps that lead to it, and its conditions.
 func (g *Group) Title() string {
-	parts := []string{"one node"}
-	if g.Cluster {
-		parts[0] = "cluster"
-	}
-	if g.Topics > 1 {
-		parts = append(parts, fmt.Sprint(g.Topics, " topics"))
-	}
-	switch parts = append(parts, g.Settings...); {
-	case g.Reproduced || g.KnownAs != nil:
-	case len(g.Scripts) == 0 || g.Scripts[0].Replays == 0:
-		parts = append(parts, "not shrunk")
-	default:
-		parts = append(parts, "not reproduced")
-	}
 	title := cmp.Or(g.Class, "violation without a class")
 	if g.Read != "" {
-		title += " in " + g.Read
+		title += " in " + withoutCommonEnding(g.Read, g.Class)
 	}
-	title += " (" + strings.Join(parts, ", ") + ")"
 	if len(g.Outline) > 0 {
-		title += " after " + strings.Join(g.Outline, ", ")
+		title += " after " + enumerate(g.Outline)
 	}
-	return title
+	if g.Cluster {
+		title += ", on a cluster"
+	} else {
+		title += ", on one node"
+	}
+	if g.Topics > 1 {
+		title += fmt.Sprintf(" with %d topics", g.Topics)
+	}
+	if len(g.Settings) == 1 {
+		title += ", with the setting " + g.Settings[0]
+	} else if len(g.Settings) > 1 {
+		title += ", with the settings " + enumerate(g.Settings)
+	}
+	switch {
+	case g.Reproduced || g.KnownAs != nil:
+		return title
+	case len(g.Scripts) == 0 || g.Scripts[0].Replays == 0:
+		return title + " (not shrunk)"
+	}
+	return title + " (not reproduced)"
+}
+
+// withoutCommonEnding removes from a phrase the last words of another one, if it ends with them too. One word stays.
+func withoutCommonEnding(phrase, other string) string {
+	words, others := strings.Fields(phrase), strings.Fields(other)
+	for len(words) > 1 && len(others) > 0 && words[len(words)-1] == others[len(others)-1] {
+		words, others = words[:len(words)-1], others[:len(others)-1]
+	}
+	return strings.Join(words, " ")
+}
+
+// enumerate returns "a", "a and b" or "a, b and c". It needs at least one item.
+func enumerate(items []string) string {
+	last := len(items) - 1
+	if last == 0 {
+		return items[0]
+	}
+	return strings.Join(items[:last], ", ") + " and " + items[last]
 }
 
 // Precedent says what the track record has on the group, or returns "".

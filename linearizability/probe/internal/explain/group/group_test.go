@@ -42,7 +42,7 @@ func TestGroupsFollowTheReadAndTheConditions(t *testing.T) {
 	}
 	groups, _ := Of(findings, nil)
 	require.Len(t, groups, 4)
-	require.Equal(t, "lost append in poll (one node, max-msgs) after purge, kill", groups[0].Title())
+	require.Equal(t, "lost append in poll after purge and kill, on one node, with the setting max-msgs", groups[0].Title())
 	require.Len(t, groups[0].Scripts, 2)
 }
 
@@ -55,7 +55,7 @@ func TestGroupHasItsWorstHarmAsTitle(t *testing.T) {
 	}
 	groups, _ := Of(findings, nil)
 	require.Len(t, groups, 1)
-	require.Equal(t, "purged message returned (one node) after purge, kill", groups[0].Title())
+	require.Equal(t, "purged message returned after purge and kill, on one node", groups[0].Title())
 	require.Equal(t, []string{"deletion had no effect", "wrong purge count"}, groups[0].Also)
 	require.Equal(t, []*result.Reproduction{findings[1].Reproduction, findings[0].Reproduction}, groups[0].Scripts)
 }
@@ -63,6 +63,16 @@ func TestGroupHasItsWorstHarmAsTitle(t *testing.T) {
 func TestCounterRanksBelowAMessageThatWasNotShrunk(t *testing.T) {
 	counter, message := &Group{Class: string(broker.WrongCounter), Scripts: []*result.Reproduction{{}}}, &Group{Class: "duplicate"}
 	require.Equal(t, []*Group{message, counter}, WorstFirst([]*Group{counter, message}))
+}
+
+func TestTitleRepeatsNoWords(t *testing.T) {
+	g := &Group{
+		Class: string(broker.WrongLookup), Read: "list-offsets by time", Outline: []string{"delete-records"},
+		Settings: []string{"retention-bytes", "timestamps"}, Reproduced: true,
+	}
+	require.Equal(t, "wrong look-up by time in list-offsets after delete-records, on one node, with the settings retention-bytes and timestamps", g.Title())
+	g = &Group{Class: "lost append", Read: "poll by time", Outline: []string{"purge", "kill", "purge"}, Cluster: true, Topics: 2}
+	require.Equal(t, "lost append in poll by time after purge, kill and purge, on a cluster with 2 topics (not shrunk)", g.Title())
 }
 
 func TestOnlyAReplayCanFailToReproduce(t *testing.T) {
