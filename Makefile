@@ -93,6 +93,10 @@ export PATH := $(PATH):$(abspath .tools/postgres/bin):$(abspath .tools/seaweedfs
 export GO CHROMIUM
 test-e2e test-nightly engines bench-engines: export PURGELABD_SLATEDB := $(abspath .tools/slatedb-0.17.0)
 
+# The server is built before the tests start, so that compiling it counts against no test's time limit.
+test test-integration test-e2e test-nightly test-race: server
+test test-integration test-e2e test-nightly test-race: export PURGELAB_TEST_SERVER := $(abspath $(SERVER))
+
 test: tools ## the quick suite: go test ./...
 	$(SUITE) quick $(PACKAGES) $(TESTFLAGS)
 

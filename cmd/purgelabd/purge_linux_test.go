@@ -12,13 +12,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/cmd/purgelabd/internal/servertest"
+	"purgelab/linearizability/suite"
 )
 
 var baseline = flag.String("baseline", "", "another purgelabd `program`, which BenchmarkTopicPurge measures in the same run")
 
 // BenchmarkTopicPurge purges a topic in a session, after one append to each of its partitions.
 func BenchmarkTopicPurge(b *testing.B) {
-	program := servertest.Binary(b)
+	program := suite.Purgelabd(b)
 	for _, design := range []string{"ordered", "advance"} {
 		for _, nodes := range []int{1, 3} {
 			for _, partitions := range []int{1, 16, 256} {

@@ -17,6 +17,7 @@ import (
 
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/impl/replica"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -86,7 +87,7 @@ func BenchmarkRestartMemory(b *testing.B) {
 		})
 	}
 	n.Stop()
-	counter := process(b, servertest.Binary(b), n)
+	counter := process(b, suite.Purgelabd(b), n)
 	await(b, "all partitions after the restart", serving)
 	peak := counter("status", "VmHWM") / 1024
 	b.ReportMetric(peak, "peak-MiB")
@@ -97,7 +98,7 @@ func BenchmarkRestartMemory(b *testing.B) {
 // up on 450 MB of messages that were appended while it was down.
 func BenchmarkCatchUp(b *testing.B) {
 	const megabytes = 450
-	program := servertest.Binary(b)
+	program := suite.Purgelabd(b)
 	for _, c := range []struct{ from, compactMiB string }{{"snapshot", "256"}, {"log", "1024"}} {
 		b.Run(c.from, func(b *testing.B) {
 			nodes := servertest.Start(b, servertest.Options{Nodes: 3, Args: withArgs("--compact-mib", c.compactMiB)}).Nodes

@@ -92,7 +92,7 @@ func brokerOptions(t *testing.T, name string) Options {
 	case "iggy":
 		o.ServerBin = located(t, "PURGELAB_IGGY")
 	case "purgelabd":
-		o.ServerBin = buildPurgelabd(t)
+		o.ServerBin = suite.Purgelabd(t)
 	}
 	return o
 }

@@ -90,7 +90,7 @@ func onServers(t *testing.T, test func(*testing.T, Options)) {
 	t.Run("purgelabd", func(t *testing.T) {
 		// The wrapper logs the process ID, as nats-server does.
 		wrapper := filepath.Join(t.TempDir(), "purgelabd")
-		text := fmt.Sprintf("#!/bin/sh\necho \"[$$] Starting purgelabd\" >&2\nexec '%s' \"$@\"\n", buildPurgelabd(t))
+		text := fmt.Sprintf("#!/bin/sh\necho \"[$$] Starting purgelabd\" >&2\nexec '%s' \"$@\"\n", suite.Purgelabd(t))
 		require.NoError(t, os.WriteFile(wrapper, []byte(text), 0o755))
 		o := testOptions(t, "purgelabd")
 		o.ServerBin, o.Rate = wrapper, 300

@@ -20,6 +20,7 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault/cluster"
+	"purgelab/linearizability/suite"
 )
 
 const (
@@ -190,7 +191,7 @@ func percentileMillis(d []time.Duration, percent int) float64 {
 // BenchmarkServerAppend compares purgelabd's two APIs with NATS JetStream and Apache Kafka. Each
 // client appends one message at a time. An iteration is one turn for each server.
 func BenchmarkServerAppend(b *testing.B) {
-	program := buildPurgelabd(b)
+	program := suite.Purgelabd(b)
 	for _, nodes := range []int{1, 3} {
 		b.Run(fmt.Sprintf("nodes=%d", nodes), func(b *testing.B) {
 			var all []*contender
@@ -239,7 +240,7 @@ func BenchmarkServerAppend(b *testing.B) {
 // answers before the new start is on disk.
 func BenchmarkServerDeleteRecords(b *testing.B) {
 	const messages = 1000
-	program := buildPurgelabd(b)
+	program := suite.Purgelabd(b)
 	for _, nodes := range []int{1, 3} {
 		b.Run(fmt.Sprintf("nodes=%d", nodes), func(b *testing.B) {
 			servers := [2]benchServer{startBenchServer(b, "kafka", "", "", nodes), startBenchServer(b, "purgelabd", program, "advance", nodes)}
@@ -285,7 +286,7 @@ func BenchmarkServerDeleteRecords(b *testing.B) {
 func BenchmarkServerPurge(b *testing.B) {
 	const batch = 10_000
 	body := `{"payloads":[` + strings.Repeat(`"0123456789",`, batch-1) + `"0123456789"]}`
-	program := buildPurgelabd(b)
+	program := suite.Purgelabd(b)
 	for _, design := range []string{"ordered", "advance"} {
 		b.Run(design, func(b *testing.B) {
 			sizes := [2]int{batch, 10_000_000}

@@ -9,7 +9,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"strings"
@@ -21,14 +20,6 @@ import (
 	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
-
-// buildPurgelabd returns the current server. All tests share its path, so that go links it only once.
-func buildPurgelabd(t testing.TB) string {
-	path := suite.ToolPath("probe-tests", "purgelabd")
-	out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", path, "purgelab/cmd/purgelabd").CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return path
-}
 
 // probeUntil repeats a probe with twice the duration until enough accepts its result, which takes
 // longer on a busy machine. It never repeats a probe that found a violation.
@@ -42,7 +33,7 @@ func probeUntil(t *testing.T, o Options, enough func(*Result) bool) *Result {
 
 func TestPurgelabd(t *testing.T) {
 	suite.Integration(t)
-	program := buildPurgelabd(t)
+	program := suite.Purgelabd(t)
 	options := func(t *testing.T, nodes int, server Server, faults ...string) Options {
 		o := testOptions(t, "purgelabd")
 		o.ServerBin, o.Nodes, o.Server, o.Faults, o.Rate = program, nodes, server, faults, 300

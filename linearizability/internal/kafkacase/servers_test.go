@@ -55,9 +55,7 @@ func TestCasesOnKafka(t *testing.T) {
 
 func TestCasesOnPurgelabd(t *testing.T) {
 	suite.Integration(t)
-	program, addrs := filepath.Join(t.TempDir(), "purgelabd"), freeAddrs(t)
-	out, err := exec.Command("go", "build", "-o", program, "purgelab/cmd/purgelabd").CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	program, addrs := suite.Purgelabd(t), freeAddrs(t)
 	server := serve(t, addrs[0], program, "--data", t.TempDir(), "--kafka", addrs[0], "--http", addrs[1])
 	runFiles(t, server, false, "transactions", "incremental-alter-configs", "retention-bytes", "segment-bytes")
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"purgelab/cmd/purgelabd/internal/servertest"
+	"purgelab/linearizability/suite"
 )
 
 // spawn starts a program and calls line for each line of its output. The returned functions stop
@@ -68,7 +69,7 @@ func withArguments(name string, command ...string) consumerClient {
 // processes, so that the coordinator can be killed.
 func TestClients(t *testing.T) {
 	needClients(t)
-	c, binary := servertest.New(t, servertest.Options{Nodes: 3}), servertest.Binary(t)
+	c, binary := servertest.New(t, servertest.Options{Nodes: 3}), suite.Purgelabd(t)
 	var kills []func()
 	for _, n := range c.Nodes {
 		_, kill := spawn(t, func(string) {}, append([]string{binary}, n.Args...)...)

@@ -8,8 +8,6 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -202,14 +200,4 @@ func FreeAddr(t testing.TB) string {
 	}
 	t.Fatal("no free port on 127.0.0.1")
 	return ""
-}
-
-// Binary builds the purgelabd executable and returns its path. Linking takes seconds, so a test
-// should call it once.
-func Binary(t testing.TB) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "purgelabd")
-	out, err := exec.Command("go", "build", "-ldflags=-w", "-o", path, "purgelab/cmd/purgelabd").CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return path
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/cmd/purgelabd/internal/storage"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
 	"purgelab/linearizability/probe"
@@ -29,7 +28,7 @@ import (
 // database servers that other tests share.
 func TestProbe(t *testing.T) {
 	suite.E2E(t, "purgelabd")
-	binary := servertest.Binary(t)
+	binary := suite.Purgelabd(t)
 	turns := map[*storagetest.Server]*sync.Mutex{} // the probes of one server take turns
 	var group errgroup.Group
 	for _, e := range append(storagetest.Engines(), segments) {

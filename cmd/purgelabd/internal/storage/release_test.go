@@ -160,7 +160,7 @@ func TestWriteRelease(t *testing.T) {
 	suite.Nightly(t)
 	program, dir := *releaseBinary, releaseDir
 	if program == "" {
-		program, dir = servertest.Binary(t), t.TempDir()
+		program, dir = suite.Purgelabd(t), t.TempDir()
 	}
 	for _, r := range releases(t) {
 		t.Run(r.name, func(t *testing.T) {
