@@ -2,5 +2,5 @@
 package version
 
 // Number is the version of purgelab and purgelabd, and follows semantic versioning.
-// docs/operations.md lists the earlier releases.
+// docs/compatibility.md says how to upgrade from earlier releases.
 const Number = "0.4.0"

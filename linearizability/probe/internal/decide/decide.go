@@ -4,7 +4,8 @@
 //   - A script passes only by a complete run without a violation. No later run undoes a violation, an unexplained
 //     error or a node's failure; only the baseline or a known script can excuse them.
 //   - A script fails under its worst violation that nothing excuses.
-//   - A harm that only a replay has shown gets an outcome too.
+//   - A harm that only a replay has shown gets an outcome too. So does a node that fails while the probe
+//     tries out a feature; the search then goes on without that feature.
 //   - An outcome is final. The verdict follows from the outcomes; see outcome.Tally.
 //
 // Read the files in this order: decide.go, examine.go, known.go, nodefailure.go, replays.go, batches.go, calls.go.
