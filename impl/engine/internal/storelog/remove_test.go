@@ -44,3 +44,37 @@ func TestSweepKeepsALogThatIsCreatedDuringTheListing(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{l.name, staged}, names)
 }
+
+// Delayed commits may create a log again after its drop, also if the drop preceded a restart. A listing that comes
+// before them must not replace the one that would find the log.
+func TestLogThatReturnsAfterAnEarlyListingIsDropped(t *testing.T) {
+	for _, droppedHere := range []bool{true, false} {
+		db, calls := &memstore.Store{}, &engine.Calls{}
+		l := Open(Options{Store: db, Calls: calls, New: true, Writer: 1, InUse: func() ([]uint64, error) { return nil, nil }})
+		create := func() {
+			require.NoError(t, db.Commit(t.Context(), store.Name{Directory: 2}.String(), store.State{Version: 1}, nil))
+		}
+		logsAfter := func(ticks int) []string {
+			for range ticks {
+				for _, call := range calls.Take() {
+					call.Run(t.Context())
+					require.NoError(t, call.Finish())
+				}
+				calls.Tick()
+			}
+			names, err := db.Logs(t.Context(), "")
+			require.NoError(t, err)
+			return names
+		}
+		if droppedHere {
+			logsAfter(2 * recheckTicks)
+			create()
+			l.Sweep()
+		}
+		require.Equal(t, []string{l.name}, logsAfter(10))
+		l.Sweep()
+		logsAfter(10)
+		create()
+		require.Equal(t, []string{l.name}, logsAfter(recheckTicks), "dropped by this log: %t", droppedHere)
+	}
+}
