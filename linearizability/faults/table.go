@@ -72,8 +72,9 @@ const (
 // kind is all that plans, runs and reports know about a Kind.
 type kind struct {
 	name     Kind
-	label    string // on a report's timeline; empty for a crash, which the trace shows at its true time
+	label    string // on a report's timeline; the default is the name
 	replicas arity
+	crashes  bool // it only takes machines down, which the trace shows at its true time
 	storage  bool // it fails disk calls or damages a partition's data
 	forgets  bool // it destroys a machine's stored state, or replaces it with another's
 	// check, if not nil, validates the fields that only this kind uses.
@@ -102,10 +103,10 @@ var table = []kind{
 	{name: Isolate, label: "clients cut off", inject: (*Injection).isolate},
 	{name: Storm, label: "lossy network", replicas: noReplicas, check: (*Fault).checkStorm, inject: (*Injection).storm},
 	{name: SlowDisk, label: "slow fsync", replicas: noReplicas, inject: (*Injection).slowDisks},
-	{name: ProcessCrash, inject: (*Injection).crash},
-	{name: PowerLoss, inject: (*Injection).crash},
-	{name: CrashAt, check: (*Fault).checkCall, inject: (*Injection).crashAtCall},
-	{name: CrashAmid, inject: (*Injection).crashAmidTopic},
+	{name: ProcessCrash, crashes: true, inject: (*Injection).crash},
+	{name: PowerLoss, crashes: true, inject: (*Injection).crash},
+	{name: CrashAt, crashes: true, check: (*Fault).checkCall, inject: (*Injection).crashAtCall},
+	{name: CrashAmid, crashes: true, inject: (*Injection).crashAmidTopic},
 	{name: DiskFault, label: "disk errors", storage: true, check: (*Fault).checkRule, inject: (*Injection).breakDisks},
 	{name: Rot, label: "corrupted file", replicas: oneReplica, storage: true, inject: (*Injection).corrupt},
 	{name: Misdirect, label: "misdirected write", replicas: oneReplica, storage: true, inject: (*Injection).corrupt},
@@ -152,7 +153,7 @@ func (k Kind) spec() kind {
 func (k Kind) Label() string { return cmp.Or(k.spec().label, string(k)) }
 
 // Crashes reports whether a kind does nothing but take machines down, which their traces record.
-func (k Kind) Crashes() bool { return k.spec().label == "" }
+func (k Kind) Crashes() bool { return k.spec().crashes }
 
 // Forgets reports whether a kind destroys a machine's stored state or replaces it with
 // another machine's.
