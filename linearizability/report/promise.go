@@ -46,6 +46,17 @@ var promises = map[string]string{
 	"Deadlock":             "In every state of the model, some step is possible.",
 	"Assumption":           "The model's constants satisfy the assumptions of its modules.",
 	"Assertion":            "Every assertion in the specification holds.",
+
+	"DeletionSucceeds":     "A deletion that the client keeps repeating succeeds in the end.",
+	"NoDeletedAfterSweep":  "Once the sweep has nothing left to remove, a fetch returns no deleted record.",
+	"NoDeletedFirstRecord": "The first record that a new consumer reads is not a deleted one.",
+	"NoEndlessReset":       "A consumer does not alternate for ever between a refused fetch and its reset.",
+	"NoErrorNoDeletion":    "A deletion that was answered with an error has not moved the start offset.",
+	"NoLockCycle":          "A deletion and the end of a transaction never wait for each other.",
+	"NoLostRecord":         "Every acknowledged record from the highest acknowledged cutoff on can be fetched.",
+	"NoRemovalUnderLock":   "No transaction holds the lock that producers need while it removes records.",
+	"OffsetsAreWatermarks": "The earliest and the latest offset are the low and the high watermark.",
+	"OnlyKeptOrStraddling": "After the sweep, only the kept batch and a batch that straddles the start hold deleted records.",
 }
 
 // Promise states a property in one sentence.

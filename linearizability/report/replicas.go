@@ -25,7 +25,7 @@ var replicaRows = []string{"status", "incarnation", "generation", "boundary", "a
 
 // replicaState is a replica's state after an event. It is immutable once it is published.
 type replicaState struct {
-	down, serving, purging, leader bool
+	down, installing, serving, purging, leader bool
 
 	incarnation op.Incarnation
 	generation  op.Generation
@@ -48,6 +48,8 @@ func (s *replicaState) cells() []string {
 	switch {
 	case s.down:
 		return []string{"down"}
+	case s.installing:
+		return []string{"installing a snapshot"}
 	case s.purging:
 		status = "purging"
 	case s.serving:
@@ -107,8 +109,10 @@ func (t *tracker) observe(e *observe.Event) []*replicaState {
 		t.term = 0 // terms restart
 	}
 	switch e.Action {
-	case "ProcessCrash", "PowerLoss", "BeginSequence", "Rejoin", "CommitInstall":
+	case "ProcessCrash", "PowerLoss", "BeginSequence", "Rejoin":
 		s.down, s.leader = true, false
+	case "CommitInstall": // the Boot that follows has the snapshot's state
+		s.installing, s.leader = true, false
 	case "Boot":
 		t.boot(&s, e)
 	case "Serve":
@@ -129,7 +133,7 @@ func (t *tracker) observe(e *observe.Event) []*replicaState {
 	case "Materialize":
 		t.apply(&s, e)
 	}
-	if !s.down {
+	if !s.down && !s.installing {
 		s.applied, s.start, s.end = e.Applied, e.Start, e.End
 	}
 	return t.states

@@ -19,6 +19,7 @@ func TestTrackerRestoresBookmarksAtBoot(t *testing.T) {
 	after(observe.Event{Replica: 1, Action: "Materialize", Op: 2, Applied: 2, Kind: "store", Key: "a", Offset: 3})
 	require.Equal(t, "a=5", bookmarksAfter(observe.Event{Replica: 1, Action: "Materialize", Op: 3, Applied: 3, Kind: "store", Key: "a", Offset: 5}))
 	require.Equal(t, "a=5", bookmarksAfter(observe.Event{Replica: 2, Action: "Boot", Applied: 3, Count: 1}), "from a snapshot")
+	require.Equal(t, []string{"installing a snapshot"}, after(observe.Event{Replica: 1, Action: "CommitInstall"}))
 	require.Equal(t, []string{"down"}, after(observe.Event{Replica: 1, Action: "PowerLoss"}))
 	require.Equal(t, "a=3", bookmarksAfter(observe.Event{Replica: 1, Action: "Boot", Applied: 2, Count: 1}), "from its checkpoint")
 	require.Equal(t, []string{"recovering", "1", "1", "op 4", "4", "0", "0", "none"},
@@ -49,7 +50,9 @@ func TestTrackedStatesOfCorrectRuns(t *testing.T) {
 					unknown++
 				}
 			}
-			steady := func(s *replicaState) bool { return !s.down && s.serving && !s.purging && !s.bookmarks.partial }
+			steady := func(s *replicaState) bool {
+				return !s.down && !s.installing && s.serving && !s.purging && !s.bookmarks.partial
+			}
 			for _, other := range states {
 				if !own.down && !other.down && own.incarnation == other.incarnation && own.generation == other.generation && min(own.boundary, other.boundary) > 0 {
 					require.Equal(t, own.boundary, other.boundary, "seed %d: %+v", seed, e)
