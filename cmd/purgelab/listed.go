@@ -40,7 +40,7 @@ func listings(causes map[string]string, properties []string) map[string]string {
 }
 
 // byProperty counts the failing runs that violate each property, with and without a documented cause.
-func byProperty(failures []run.Red) *table {
+func byProperty(failures []run.Failure) *table {
 	type row struct{ property, label string }
 	count, first := map[row]int{}, map[row]uint64{}
 	var rows []row

@@ -369,10 +369,10 @@ func manyRuns() {
 
 // sweepJSON prints each run that did not pass, then the totals.
 func sweepJSON(w io.Writer, s *run.Summary, validator *run.TraceJudge, pages map[uint64]string) error {
-	for _, list := range [][]run.Red{s.Reds, s.Undecided} {
+	for _, list := range [][]run.Failure{s.Reds, s.Undecided} {
 		for _, r := range list {
 			if err := writeJSON(w, struct {
-				run.Red
+				run.Failure
 				// Listed says, for each violated property, whether a documented cause explains it.
 				Listed map[string]string `json:"listed,omitempty"`
 				Page   string            `json:"page,omitempty"` // of the shortest run of a group

@@ -19,11 +19,11 @@ import (
 // A sweep prints similar failures as one group with a representative seed, and shortens a long
 // list of other seeds.
 func TestFailureGroupsArePrinted(t *testing.T) {
-	var failures []run.Red
+	var failures []run.Failure
 	for seed := uint64(1); seed <= 30; seed++ {
-		failures = append(failures, run.Red{Seed: seed, Verdict: verdict.Fail, Property: "OffsetUnique", Reason: "OffsetUnique: op 7", Steps: 100 - seed, Replay: "purgelab run"})
+		failures = append(failures, run.Failure{Seed: seed, Verdict: verdict.Fail, Property: "OffsetUnique", Reason: "OffsetUnique: op 7", Steps: 100 - seed, Replay: "purgelab run"})
 	}
-	failures = append(failures, run.Red{Seed: 31, Verdict: verdict.Fail, Property: "AckDurable", Reason: "op 9 is gone", Steps: 1, Replay: "purgelab run --seed 31", Dir: "out/seed-31"})
+	failures = append(failures, run.Failure{Seed: 31, Verdict: verdict.Fail, Property: "AckDurable", Reason: "op 9 is gone", Steps: 1, Replay: "purgelab run --seed 31", Dir: "out/seed-31"})
 	var b bytes.Buffer
 	printGroups(&b, run.Groups(failures), nil)
 	require.Equal(t, `

@@ -42,6 +42,8 @@ type Event struct {
 	// Peer is the machine that sends a staged snapshot. Traces omit it, because the specification
 	// treats all senders alike.
 	Peer int `json:"-"`
+	// Err is the reason for a Rejoin, if the replica still knows it. Traces omit it.
+	Err error `json:"-"`
 
 	// State of the replica after the step.
 	Applied op.Number `json:"applied"`

@@ -68,13 +68,18 @@ func (c *Cluster) initAudit() {
 }
 
 // executedBy returns a callback that passes each op that a replica executes, with its reply, to the
-// run's invariant checker (Options.Audit). It returns nil if the run has no such checker.
+// run's Auditor or ResetWatch. It returns nil if the run has neither.
 func (c *Cluster) executedBy(id, h int, i op.Incarnation) func(op.Number, *op.Request, op.Reply) {
-	if c.o.Audit == nil {
+	if c.o.Audit == nil && c.resets == nil {
 		return nil
 	}
 	return func(n op.Number, r *op.Request, reply op.Reply) {
-		c.o.Audit.Executed(id, op.Partition(h), i, n, r, reply)
+		if c.o.Audit != nil {
+			c.o.Audit.Executed(id, op.Partition(h), i, n, r, reply)
+		}
+		if c.resets != nil {
+			c.resets.Executed(id, op.Partition(h), n, r, reply)
+		}
 	}
 }
 
@@ -112,14 +117,14 @@ func (c *Cluster) auditTick(m *machine, h int, dropped bool) {
 	c.o.Audit.Ticked(c.now/Millisecond, m.ID, op.Partition(h), s.Replica, s.intents, dropped || s.syncing == s.Replica)
 	v := s.Replica.View()
 	for _, x := range [...]struct {
-		check string
+		check check
 		err   error
 	}{
-		{"staged-snapshot-removed", c.checkStaging(m, h, &v)}, {"corruption-not-found", c.checkVerified(m, h, &v)},
-		{"seal-not-durable", c.probeSeal(m, h, &v)}, {"unreadable-during-purge", c.checkReadable(m, h, &v)},
+		{stagedSnapshotRemoved, c.checkStaging(m, h, &v)}, {corruptionNotFound, c.checkVerified(m, h, &v)},
+		{sealNotDurable, c.probeSeal(m, h, &v)}, {unreadableDuringPurge, c.checkReadable(m, h, &v)},
 	} {
 		if x.err != nil {
-			c.fail(m.ID, op.Partition(h), x.check, x.err)
+			c.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: x.err, check: x.check})
 		}
 	}
 }

@@ -307,7 +307,11 @@ func (c *Cluster) answer(from, p int, m Member, a *replica.Answer) {
 	id := int(a.Token % uint64(c.o.Clients))
 	cl := &c.clients[id]
 	if a.Op > 0 && a.Reply.Code == op.OK && c.mayLoseWrites() {
-		c.lines[p].acked = append(c.lines[p].acked, a.Op)
+		ack := acknowledgement{op: a.Op}
+		if cl.token == a.Token {
+			ack.called = cl.began
+		}
+		c.lines[p].acked = append(c.lines[p].acked, ack)
 	}
 	if c.o.Watch != nil && cl.token == a.Token {
 		call := cl.current()

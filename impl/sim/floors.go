@@ -11,7 +11,7 @@ import (
 )
 
 // In the reset-record design, a replica's floor is the end of its journal when it learns of a purge, so under
-// load the floors nearly always differ. Most checks then prove nothing about the rest of the run. With
+// load the floors nearly always differ. The history of those generations is then not linearizable. With
 // Options.AgreedFloors the simulator picks schedules in which they agree: the leader learns of a purge first, a
 // follower learns of it when its journal ends at the leader's floor, and later entries wait until it has purged.
 //

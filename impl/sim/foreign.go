@@ -191,5 +191,6 @@ func (c *Cluster) refusedForeign(m *machine, h int, err error) bool {
 // replica.
 func (c *Cluster) tookForeign(m *machine, h int) {
 	m.members[h].Stop()
-	c.fail(m.ID, op.Partition(h), "foreign-disk-accepted", errors.New("the replica started on another replica's disk instead of rejecting it"))
+	err := errors.New("the replica started on another replica's disk instead of rejecting it")
+	c.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: foreignDiskAccepted, action: "Boot"})
 }

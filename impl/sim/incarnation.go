@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"fmt"
 
 	"purgelab/impl/host"
 	"purgelab/impl/meta"
@@ -32,7 +33,14 @@ type lineage struct {
 	// sealed is the latest incarnation that the operator has asked to seal, and forced the latest
 	// that the operator may end by force.
 	sealed, forced op.Incarnation
-	acked          []op.Number // acknowledged mutations, for Effects.LostAcked
+	running        op.Incarnation // the latest incarnation that has begun, or 0 for the first
+	acked          []acknowledgement
+}
+
+// acknowledgement is a replica's successful reply to a mutation, which a new incarnation may lose.
+type acknowledgement struct {
+	op     op.Number
+	called int64 // a time before the op was proposed; 0 if the client has since moved on
 }
 
 // mayLoseWrites reports whether the run's durability policy lets replicas lose acknowledged writes.
@@ -56,7 +64,7 @@ func (c *Cluster) runningShard(m *machine, h int) shard {
 func (c *Cluster) notifyEnded(h int, p *meta.Partition) {
 	for ended := range c.lines[h].NewlyEnded(p) {
 		lose := host.MayLose(c.o.Policy)
-		if p.Source.Forced && ended < p.Incarnation || ended == c.lines[h].forced {
+		if ended == c.lines[h].forced {
 			lose |= op.LosesSynced
 		}
 		if s, ok := c.script.(Incarnations); ok {
@@ -70,10 +78,14 @@ func (c *Cluster) notifyEnded(h int, p *meta.Partition) {
 func (c *Cluster) began(h int, e *observe.Event) {
 	l := &c.lines[h]
 	c.Effects.Incarnations++
+	forced := l.forced > 0 && l.forced >= l.running
+	l.running = op.Incarnation(e.Count)
 	kept := l.acked[:0]
-	for _, n := range l.acked {
-		if n <= e.Op {
-			kept = append(kept, n)
+	for _, ack := range l.acked {
+		if ack.op <= e.Op {
+			kept = append(kept, ack)
+		} else if !forced {
+			c.checkLoss(h, e, ack)
 		}
 	}
 	c.Effects.LostAcked += len(l.acked) - len(kept)
@@ -86,6 +98,23 @@ func (c *Cluster) began(h int, e *observe.Event) {
 	}
 	if s, ok := c.script.(Incarnations); ok {
 		s.Began(c.now, op.Partition(h), host.IncarnationReply(e))
+	}
+}
+
+// checkLoss fails the run unless the injected faults explain why the new incarnation that e reports lacks an
+// acknowledged op. A majority had written the op, so a majority must have lost power or a disk since then. What the
+// replicas believe to have lost is no evidence.
+func (c *Cluster) checkLoss(h int, e *observe.Event, ack acknowledgement) {
+	affected := 0
+	for id := 1; id <= c.o.Replicas; id++ {
+		if m := &c.machines[id]; m.powerLostAt > ack.called || m.rotten {
+			affected++
+		}
+	}
+	if 2*affected <= c.o.Replicas {
+		err := fmt.Errorf("incarnation %d lacks the acknowledged op %d, although only %d of %d machines have lost power or a disk since it was requested",
+			e.Count, ack.op, affected, c.o.Replicas)
+		c.report(Refusal{Replica: e.Replica, Partition: op.Partition(h), Err: err, check: lossWithoutFault, action: e.Action})
 	}
 }
 

@@ -20,11 +20,7 @@ func (c *Cluster) checkLivelock(id, p int) {
 	actors := uint64(c.o.Clients + c.o.Replicas*(c.o.Partitions+1))
 	budget := spareSteps + uint64(c.now/Tick)*stepsPerTick*actors + c.answered*stepsPerAnswer*uint64(c.o.Replicas)
 	if c.Steps > budget && len(c.Refusals) == 0 {
-		c.fail(id, op.Partition(p), "livelock", fmt.Errorf("livelock: the cluster took %d steps for %d answers", c.Steps, c.answered))
+		err := fmt.Errorf("livelock: the cluster took %d steps for %d answers", c.Steps, c.answered)
+		c.report(Refusal{Replica: id, Partition: op.Partition(p), Err: err, check: livelock})
 	}
-}
-
-// fail ends the run because a check has failed with err, and attributes that to machine id's replica of partition p.
-func (c *Cluster) fail(id int, p op.Partition, check string, err error) {
-	c.Refusals = append(c.Refusals, Refusal{At: c.now / Millisecond, Replica: id, Partition: p, Err: err, check: check})
 }

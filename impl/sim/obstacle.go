@@ -1,13 +1,10 @@
 package sim
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
-	"purgelab/impl/consensus"
-	"purgelab/impl/corrupt"
-	"purgelab/impl/meta"
+	"purgelab/impl/observe"
 	"purgelab/model/op"
 )
 
@@ -25,6 +22,11 @@ type Obstacle struct {
 	Request    *op.Request
 	// Err is the error on which the replica has stopped, or that makes it retry its work.
 	Err error
+	// Action is the replica's step, and Trial the failure that a copy of its disk suffered.
+	Action observe.Action
+	Trial  string
+	// Unlocated is set if Text names neither the replica nor the time.
+	Unlocated bool
 }
 
 func obstacle(check string, id, p int, format string, args ...any) *Obstacle {
@@ -46,25 +48,6 @@ func (c *Cluster) replicaObstacle(check string, id, p int, format string, args .
 	}
 	if o.Err != nil {
 		o.Text += fmt.Sprintf("; replica %d keeps failing with: %v", id, o.Err)
-	}
-	return o
-}
-
-func (r *Refusal) obstacle() *Obstacle {
-	o := &Obstacle{Check: r.check, Text: r.String(), Replica: r.Replica, Partition: r.Partition, Err: r.Err}
-	if r.Partition == meta.OwnPartition {
-		o.Partition, o.Plane = 0, true
-	}
-	_, inHost := errors.AsType[*PanicError](r.Err)
-	_, inStep := errors.AsType[*consensus.ErrPanic](r.Err)
-	switch {
-	case o.Check != "":
-	case inHost || inStep:
-		o.Check = "replica-panics"
-	case errors.Is(r.Err, corrupt.ErrCorrupt):
-		o.Check = "replica-finds-corruption"
-	default:
-		o.Check = "replica-stops"
 	}
 	return o
 }

@@ -73,6 +73,9 @@ func (c *Cluster) brokeCall(m *machine, e *faultfs.Error) {
 	}
 	*n++
 	m.lastFault = lastFault{c.now, "a disk fault", e}
+	if c.resets != nil {
+		c.resets.FaultHit(m.ID, e.Label)
+	}
 	for h := range m.members {
 		m.members[h].probeNext = true
 	}
@@ -142,9 +145,10 @@ func (c *Cluster) Lost(p int) bool {
 	return 2*missing >= c.o.Replicas
 }
 
-// explains reports whether injected corruption accounts for a replica's error.
+// explains reports whether injected corruption accounts for a replica's error. A fault that is armed but has
+// not corrupted anything accounts for none.
 func (m *machine) explains(p op.Partition, err error) bool {
-	return m.mayBeCorrupt() && p == m.of && errors.Is(err, corrupt.ErrCorrupt)
+	return m.rotten && p == m.of && errors.Is(err, corrupt.ErrCorrupt)
 }
 
 // mayBeCorrupt reports whether reads from the disk may differ from what was written.

@@ -54,7 +54,8 @@ func (c *Cluster) checkDrop(m *machine, h int, log string) {
 	staging := m.members[h].Replica.View().Staging
 	name, ok := store.ParseName(log)
 	if ok && staging != "" && tagged.OwnsLog(m.Disk.FS(), path.Join(c.runningShard(m, h).dir(), staging), name) {
-		c.fail(m.ID, op.Partition(h), "staged-log-dropped", fmt.Errorf("its cleanup dropped the store's log %s, which holds the snapshot that it is receiving in %s", log, staging))
+		err := fmt.Errorf("its cleanup dropped the store's log %s, which holds the snapshot that it is receiving in %s", log, staging)
+		c.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: stagedLogDropped})
 	}
 }
 

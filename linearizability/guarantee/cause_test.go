@@ -15,7 +15,7 @@ func requireCauses(t *testing.T, s run.Settings) *run.Result {
 	t.Helper()
 	r, err := run.Run(t.Context(), s)
 	require.NoError(t, err)
-	if property, reason := r.Red(); property != "" && !r.Expected() {
+	if property, reason := r.FirstFailure(); property != "" && !r.Expected() {
 		t.Errorf("no documented cause explains %s\n%s", reason, r.Settings.Replay())
 	}
 	return r

@@ -29,7 +29,7 @@ func (c *Checker) Voted(id int, part op.Partition, term uint64) {
 func (c *Checker) Booted(at int64, id int, part op.Partition, m Subject) {
 	p := c.parts[part]
 	r := &p.replicas[id]
-	c.now, c.during = at, occasion{action: "Boot"}
+	c.now, c.during, c.steps[part][id] = at, occasion{action: "Boot"}, ""
 	defer c.leave()
 	c.promised[part][id].subject, c.promised[part][id].recovering = m, true
 	v := m.View()
@@ -123,7 +123,9 @@ func (c *Checker) checkRejoinedLog(p *reference, r *replicaState, id int, v *rep
 // Stepped checks the invariants on the state of a running replica, m, after it has processed an
 // input.
 func (c *Checker) Stepped(at int64, id int, part op.Partition, m Subject) {
-	c.now = at
+	step := &c.steps[part][id]
+	c.now, c.during, *step = at, occasion{action: *step}, ""
+	defer c.leave()
 	if v := m.View(); c.parts[part].concerns(&v) {
 		c.checkState(c.parts[part], id, m, &v)
 		c.recovered(c.parts[part], id, m, &v)
@@ -138,7 +140,7 @@ func (c *Checker) checkState(p *reference, id int, m Subject, v *replica.View) {
 		c.report(p, id, "BoundaryAgreement", "boundary-differs",
 			"the boundary of generation %d is op %d, but its purge was first applied at op %d", f.Generation, actual(f.Boundary), expected(b))
 	}
-	if c.resets != nil {
+	if c.resets != nil && c.during.trial == "" { // a trial's replica reports no resets
 		c.resetCheckGeneration(p, id, v)
 	}
 	c.sameDigest(p, id, m, v)
@@ -147,6 +149,7 @@ func (c *Checker) checkState(p *reference, id int, m Subject, v *replica.View) {
 	}
 	bookmarks := m.Bookmarks()
 	c.checkBookmarkEra(p, id, v, bookmarks)
+	c.checkPrescribed(p, id, v, bookmarks)
 	if !v.Serving || v.Purging || f.Applied < 2 || int(f.Applied) >= len(p.ops) || p.ops[f.Applied].did.kind == "" {
 		return
 	}
@@ -158,6 +161,9 @@ func (c *Checker) checkBookmarkEra(p *reference, id int, v *replica.View, bookma
 	f := &v.Facts
 	for _, b := range bookmarks {
 		at := b.Position
+		if c.resets != nil && b.Op <= f.Boundary {
+			c.notePurgedBookmark(p, id, f.Generation, b.Key, b.Op)
+		}
 		switch {
 		case at.Incarnation != f.Incarnation:
 			c.report(p, id, "IncarnationIsolation", "bookmark-of-old-incarnation", "bookmark %s of %s survived into incarnation %d", at, b.Key, f.Incarnation)
@@ -238,6 +244,10 @@ func (c *Checker) Rest(at int64, part op.Partition, ms []Subject) {
 		}
 		if len(recs) != int(f.End-f.Start) {
 			c.report(p, i+1, "NoHiddenFresh", "message-count-differs", "found %d messages between start offset %d and end offset %d", len(recs), f.Start, f.End)
+		}
+		c.checkPrescribedMessages(p, i+1, &v, recs)
+		if x, ok := m.(inspectable); ok {
+			c.checkPrescribedSessions(p, i+1, x, &v)
 		}
 		for j, rec := range recs {
 			where := op.Position{Incarnation: f.Incarnation, Generation: f.Generation, Offset: f.Start + op.Offset(j)}

@@ -3,12 +3,16 @@ package invariant
 import (
 	"slices"
 
-	"purgelab/impl/observe"
+	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
 
-// Cause is a documented weakness of a design or a setting, such as floors that differ. A violation is
-// expected only if a cause that explains its check had occurred in its partition by then.
+// Cause is a documented weakness of a design or a setting, such as floors that differ. A violation is expected only
+// if a cause that explains its check had occurred by then in its generation, and for its bookmark if the cause
+// concerns only one.
+//
+// A bug must not produce its own excuse. A cause therefore rests on the settings, the clients' requests and the
+// injected faults, and on no output of a replica that the checker has not verified.
 type Cause struct {
 	Name string
 	// Text says what occurred.
@@ -17,11 +21,11 @@ type Cause struct {
 	Checks []string
 }
 
-// HistoryCheck stands for the linearizability check in Cause.Checks.
+// HistoryCheck stands for the linearizability check in Cause.Checks. See Checker.Undisputed.
 const HistoryCheck = "history"
 
-// divergence lists the checks that fail if replicas, or a replica and its clients, place a purge at
-// different ops. It has no check that compares a replica with its own past.
+// divergence lists the checks that fail if replicas, or a replica and its clients, place a purge at different
+// ops. It has no check that compares a replica with its own past, or with the model of resetmodel.go.
 var divergence = []string{
 	"op-discarded-elsewhere", "op-removed-elsewhere", "position-reused", "purged-message-visible", "message-duplicated",
 	"seen-message-missing", "reply-lowers-generation", "reply-lowers-start", "reply-lowers-end", "poll-skips-unseen", HistoryCheck,
@@ -42,7 +46,7 @@ var (
 	}
 	syncRetried = &Cause{
 		"sync-retried", "the power failed after a purge had retried a failed fsync",
-		slices.Concat(divergence, []string{"bookmark-of-old-generation", "bookmark-below-floor", "bookmark-beyond-end", "poll-skips-uncovered"}),
+		[]string{"bookmark-of-old-generation", "bookmark-below-floor", "bookmark-beyond-end", "poll-skips-uncovered", HistoryCheck},
 	}
 	journalLost = &Cause{
 		"journal-lost", "a power loss erased the journal that persisted writes share with replicated ones",
@@ -50,11 +54,12 @@ var (
 	}
 	bareOffset = &Cause{
 		"bare-offset", "a client stored an offset without its generation, across a purge",
-		[]string{"late-bookmark", "poll-skips-uncovered", "poll-skips-unseen"},
+		[]string{"late-bookmark", "poll-skips-uncovered"},
 	}
 )
 
-// Causes lists the causes of expected violations, which docs/guarantees.md documents.
+// Causes lists the causes of expected violations, which docs/guarantees.md documents. Each needs two planted bugs in
+// TestExcusesAreCheckedAndNarrow, in package run.
 var Causes = []*Cause{floorsDiffer, floorAhead, floorKept, syncRetried, journalLost, bareOffset}
 
 // Explain returns the Text of the cause with the given name, or the name if it is unknown.
@@ -65,87 +70,91 @@ func Explain(cause string) string {
 	return cause
 }
 
-// occurrence records since when a cause has been present in a partition.
-type occurrence struct {
+// ofFloors reports whether the cause rests on the floors that replicas report.
+func (c *Cause) ofFloors() bool { return c == floorsDiffer || c == floorAhead || c == floorKept }
+
+// scope is the part of a run that one occurrence of a cause can harm.
+type scope struct {
 	cause     *Cause
 	partition op.Partition
-	since     int64
+	gen       op.Generation
+	key       string // the only bookmark that is affected, or "" if the whole generation is
+	trial     bool   // it has occurred only on a copy of a disk
 }
 
-func (c *Checker) occurred(cause *Cause, part op.Partition, since int64) {
-	for i := range c.causes {
-		if o := &c.causes[i]; o.cause == cause && o.partition == part {
-			o.since = min(o.since, since)
-			return
-		}
+// occurrences records since when each cause has been present.
+type occurrences struct {
+	order []scope
+	since map[scope]int64
+}
+
+func (c *Checker) occurred(s scope, at int64) {
+	since, known := c.causes.since[s]
+	if !known {
+		c.causes.order = append(c.causes.order, s)
 	}
-	c.causes = append(c.causes, occurrence{cause, part, since})
+	if !known || at < since {
+		c.causes.since[s] = at
+	}
 }
 
-// CauseOf returns the name of a cause that explains why a check failed in a partition at the given
-// time, or "" if none does. Replicas choose their floors at different times, so the answer is final only
-// at the end of the run.
-func (c *Checker) CauseOf(check string, part op.Partition, at int64) string {
-	if c.resets != nil {
+// present reports whether a cause had occurred in a scope by the given time.
+func (c *Checker) present(s scope, at int64) bool {
+	since, ok := c.causes.since[s]
+	return ok && since <= at && !(s.cause.ofFloors() && c.resets[s.partition].wrongFloor)
+}
+
+// findCauses completes the record of causes with those that only a comparison of all floors shows.
+func (c *Checker) findCauses() {
+	for part := range c.resets {
 		c.compareFloors(c.parts[part])
 	}
+}
+
+// explain returns the name of a cause that explains a violation, or "".
+func (c *Checker) explain(f *finding) string {
 	for _, cause := range Causes {
-		if slices.Contains(cause.Checks, check) && slices.ContainsFunc(c.causes, func(o occurrence) bool {
-			return o.cause == cause && o.partition == part && o.since <= at
-		}) {
+		if !slices.Contains(cause.Checks, f.Check) {
+			continue
+		}
+		whole := scope{cause: cause, partition: f.Partition, gen: f.Generation}
+		bookmark := scope{cause, f.Partition, f.Generation, f.key, f.Trial != ""}
+		if c.present(whole, f.At) || c.present(bookmark, f.At) {
 			return cause.Name
 		}
 	}
 	return ""
 }
 
-// compareFloors looks for the causes floorsDiffer and floorAhead. Each counts from the time at which the
-// first replica recorded the purge concerned.
-func (c *Checker) compareFloors(p *reference) {
-	a := c.resets[p.id]
-	for _, x := range a.chosen {
-		for _, y := range a.chosen {
-			// A replica that skips a generation gives it the floor of the next one.
-			if y.replica != x.replica && y.from < x.gen && x.gen <= y.gen && y.floor != x.floor {
-				c.occurred(floorsDiffer, p.id, min(x.at, y.at))
-			}
-		}
-		// A replica that has applied a later op in an earlier generation can only choose a higher floor.
-		if slices.ContainsFunc(a.reached, func(y progress) bool { return y.replica != x.replica && y.gen < x.gen && y.op > x.floor }) {
-			c.occurred(floorsDiffer, p.id, x.at)
-		}
-		// Terms never decrease along the log, so the last committed op under the floor decides.
-		if n := min(x.floor, p.committed); len(a.replicas) > 2 && !x.renumbered && p.opRecord(n).term > x.term {
-			c.occurred(floorAhead, p.id, x.at)
-		}
+// unsyncedUnlinks tracks the bookmark files whose removal a failed fsync has left in doubt on one machine. Each field
+// is the last op that can have written such a file.
+type unsyncedUnlinks struct {
+	pending  op.Number // the next power loss can restore them
+	restored op.Number // a power loss may have restored them
+}
+
+// FaultHit implements sim.ResetWatch. Under the variant retry-sync, a purge goes on after the fsync of a bookmark
+// directory has failed.
+func (c *Checker) FaultHit(id int, label vfs.Label) {
+	if !c.variants.RetrySync || label != "purge.bookmark.dirsync" {
+		return
+	}
+	for part, a := range c.resets {
+		a.unlinks[id].pending = c.parts[part].committed
 	}
 }
 
-// progress is the last op that a replica has applied in a generation.
-type progress struct {
-	replica int
-	gen     op.Generation
-	op      op.Number
+// notePurgedBookmark looks for the cause syncRetried when a replica in generation g has a bookmark that op n wrote
+// before a purge.
+func (c *Checker) notePurgedBookmark(p *reference, id int, g op.Generation, key op.Key, n op.Number) {
+	u, trial := c.resets[p.id].unlinks[id], c.during.trial != ""
+	if n <= u.restored || trial && n <= u.pending {
+		c.occurred(scope{syncRetried, p.id, g, key.String(), trial}, c.now)
+	}
 }
 
-func (a *resetPart) noteProgress(x progress) {
-	for i := len(a.reached) - 1; i >= 0; i-- {
-		if y := &a.reached[i]; y.replica == x.replica && y.gen == x.gen {
-			y.op = max(y.op, x.op)
-			return
-		}
-	}
-	a.reached = append(a.reached, x)
-}
-
-// noteRetriedSync looks for the cause syncRetried in a replica's event.
-func (c *Checker) noteRetriedSync(p *reference, e *observe.Event) {
-	switch failed := &p.replicas[e.Replica].syncFailed; e.Action {
-	case "SyncFails", "RecordNotSynced":
-		*failed = true
-	case "PowerLoss":
-		if *failed {
-			c.occurred(syncRetried, p.id, e.Time)
-		}
-	}
+// restored reports whether a power loss has restored a purged bookmark, whose value in generation g is then in doubt.
+func (c *Checker) restored(p *reference, g op.Generation, key op.Key) bool {
+	return c.variants.RetrySync &&
+		(c.present(scope{syncRetried, p.id, g, key.String(), false}, c.now) || c.present(scope{syncRetried, p.id, g, key.String(), c.during.trial != ""}, c.now))
 }

@@ -83,6 +83,9 @@ func (c *Checker) checkPayload(p *reference, replica int, at op.Position, payloa
 func (c *Checker) Invoked(client int, r *op.Request) {
 	a := &c.parts[r.Partition].clients
 	a.floor[client] = a.now
+	if m := c.modelOf(c.parts[r.Partition]); m != nil {
+		m.noteSent(r)
+	}
 	if a.repeats[client] = r.Session != 0 && r.Sequence <= a.last[r.Session]; r.Session != 0 {
 		a.last[r.Session] = max(a.last[r.Session], r.Sequence)
 	}
@@ -96,6 +99,7 @@ func (c *Checker) Answered(at int64, id int, r *op.Request, reply *op.Reply, app
 	defer c.leave()
 	c.checkProgress(c.parts[r.Partition], id, r, reply, applied, asked)
 	c.noteSession(c.parts[r.Partition], id, r, reply, applied, asked)
+	c.checkAnswer(c.parts[r.Partition], id, r, reply, applied, asked)
 	if r.Mutates() || reply.Code.Retriable() || reply.Code == op.StorageError || applied >= asked {
 		return
 	}

@@ -25,10 +25,13 @@ type digest struct {
 func (c *Checker) sameDigest(p *reference, id int, m Subject, v *replica.View) {
 	x, ok := m.(interface{ Members() consensus.Membership })
 	f := &v.Facts
-	if !ok || c.resets != nil || v.Purging || f.Pending != nil || f.Applied < f.Front {
+	if !ok || v.Purging || f.Pending != nil || f.Applied < f.Front {
 		return
 	}
 	got, want := digest{x.Members(), f.Settled, f.LastTimestamp, id}, p.digests[f.Applied]
+	if c.resets != nil {
+		got.settled = 0 // replicas purge between different ops
+	}
 	switch {
 	case want == nil:
 		p.digests[f.Applied] = new(got)

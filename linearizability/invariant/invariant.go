@@ -7,7 +7,9 @@
 // property, and sees state that no client reads.
 //
 //	violation.go    a violation and its fields; properties.go lists what a design is checked for
+//	report.go       the one way in which checks, including the simulator's, record a violation
 //	cause.go        the documented causes that make a violation expected
+//	history.go      the part of a history that those causes leave to be checked
 //	log.go          committed ops and their effects agree on all replicas
 //	boot.go         generations and bookmarks after a restart
 //	recovery.go     votes, acknowledgements, offsets and sessions after a restart or install
@@ -21,13 +23,14 @@
 //	audit.go        a replica answers requests, applies no refused one and keeps purge intents
 //	sessions.go     a model of the session table
 //	planeaudit.go   the metadata plane against planemodel.go, a model of its commands
-//	reset.go        the reset-record design
+//	reset.go        the reset-record design; resetfloor.go checks its floors
+//	resetmodel.go   a model of that design, with which resetstate.go compares its replicas
 //
 // For each partition the checker builds a reference log: the content of each op, and the state and
 // bookmarks after it. The first replica to report an op defines it. The checker therefore cannot
 // see a mistake that all replicas share. The linearizability check can see such a mistake. So can
-// the models of the session table and the metadata plane, which are used only in runs with an
-// Audit.
+// the model of reset-record, and those of the session table and the metadata plane, which are used
+// only in runs with an Audit.
 package invariant
 
 import (
@@ -36,6 +39,7 @@ import (
 	"strings"
 
 	"purgelab/impl/meta"
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
@@ -59,12 +63,15 @@ type Checker struct {
 	policy     replica.Policy
 	sound      bool
 	audit      *Audit // nil if the run has none
-	list       []Violation
-	causes     []occurrence
-	lastFault  func(replica int) string // nil if it is not known
-	during     occasion
-	now        int64
-	quiet      bool // the workload has ended
+	sessions   int    // size of a session table, for the model of reset-record
+	findings   findings
+	causes     occurrences
+	// steps holds, by partition and replica, the event that the next call of Stepped follows, if any.
+	steps     [][]observe.Action
+	lastFault func(replica int) string // nil if it is not known
+	during    occasion
+	now       int64
+	quiet     bool // the workload has ended
 }
 
 // reference is the expected log of one partition, against which all its replicas are checked. The
@@ -179,26 +186,26 @@ type bookmarkChange struct {
 // replicaState is what the checker knows of one replica: its progress, and what it has
 // acknowledged.
 type replicaState struct {
-	up         bool
-	member     uint64        // its latest raft member ID
-	last       op.Number     // last op that took effect since the boot
-	applied    op.Number     // highest op that took effect in any boot
-	gen        op.Generation // highest generation whose purge it completed
-	switched   op.Generation // highest generation it switched to
-	acked      op.Number     // last op that it acknowledged
-	voted      uint64        // term of its last vote
-	syncFailed bool          // an fsync of a purge has failed; see syncRetried
-	copied     bool          // it copied a state and has not booted since
-	dataDir    string        // directory of its files at the last boot or install
+	up       bool
+	member   uint64        // its latest raft member ID
+	last     op.Number     // last op that took effect since the boot
+	applied  op.Number     // highest op that took effect in any boot
+	gen      op.Generation // highest generation whose purge it completed
+	switched op.Generation // highest generation it switched to
+	acked    op.Number     // last op that it acknowledged
+	voted    uint64        // term of its last vote
+	copied   bool          // it copied a state and has not booted since
+	dataDir  string        // directory of its files at the last boot or install
 }
 
 // New returns an invariant checker for a cluster of the given size.
 func New(replicas, partitions, clients int) *Checker {
 	c := &Checker{planned: map[uint64][]meta.Result{}, intents: map[intent]uint64{}, last: map[op.Partition]intent{}, evicted: map[session]bool{}}
-	c.replicated = map[lifetime]op.Number{}
+	c.replicated, c.causes.since = map[lifetime]op.Number{}, map[scope]int64{}
 	for p := 0; p < partitions; p++ {
 		c.parts = append(c.parts, newReference(op.Partition(p), replicas, clients))
 		c.promised = append(c.promised, make([]promises, replicas+1))
+		c.steps = append(c.steps, make([]observe.Action, replicas+1))
 	}
 	return c
 }

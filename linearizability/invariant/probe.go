@@ -15,12 +15,17 @@ func (c *Checker) Probed(at int64, id int, part op.Partition, r *sim.Recovery) {
 	p := c.parts[part]
 	c.now, c.during = at, occasion{trial: r.Failure}
 	defer c.leave()
+	found := len(c.findings.list)
 	err := r.Err
 	if err == nil {
 		err = c.probedMember(p, id, r)
 	}
 	if err != nil {
 		c.report(p, id, "AckDurable", "recovery-fails", "would not recover: %v", err)
+	}
+	// The trial may only have inherited a wrong state, which is then reported first.
+	if live := c.promised[part][id].subject; len(c.findings.list) > found && live != nil {
+		c.Stepped(at, id, part, live)
 	}
 }
 
@@ -39,11 +44,7 @@ func (c *Checker) probedMember(p *reference, id int, r *sim.Recovery) error {
 	}
 	c.memberKept(p, id, x, &v)
 	c.stateKept(p, id, x, &v)
-	if c.resets == nil {
-		c.checkState(p, id, r.Member, &v)
-	} else {
-		c.checkBookmarkEra(p, id, &v, r.Member.Bookmarks())
-	}
+	c.checkState(p, id, r.Member, &v)
 	// A replica may acknowledge its whole log as soon as it has started.
 	if was := r.Restarted; was != nil && was.Member == v.Member && v.Last < was.Last {
 		c.report(p, id, "AckDurable", "recovery-loses-recovered-op",
@@ -53,7 +54,8 @@ func (c *Checker) probedMember(p *reference, id int, r *sim.Recovery) error {
 	if f.Start == f.End {
 		return nil
 	}
-	_, err := r.Member.Records(f.Start, int(f.End-f.Start))
+	records, err := r.Member.Records(f.Start, int(f.End-f.Start))
+	c.checkPrescribedMessages(p, id, &v, records)
 	return err
 }
 

@@ -110,7 +110,10 @@ func (c *Checker) storeAnswered(p *reference, who, id int, r *op.Request, applie
 		last.late = true
 	}
 	if r.Bare {
-		c.occurred(bareOffset, p.id, c.now)
+		// The violation counts for the later generation, and replicas whose floors differ may store in the earlier.
+		for _, g := range []op.Generation{last.gen, max(last.gen, r.At.Generation)} {
+			c.occurred(scope{cause: bareOffset, partition: p.id, gen: g, key: r.Key.String()}, c.now)
+		}
 	}
 	c.report(p, id, "NoLateProgress", "late-bookmark",
 		"the bookmark of %s was computed at %s but stored in generation %d, by op %d", r.Key, r.At, last.gen, last.op)

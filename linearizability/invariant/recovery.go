@@ -116,7 +116,8 @@ func (c *Checker) recovered(p *reference, id int, m Subject, v *replica.View) {
 // replica's applied index.
 func (c *Checker) stateKept(p *reference, id int, x inspectable, v *replica.View) {
 	if c.resets != nil {
-		return // its replicas differ by design, and reset.go compares them
+		c.checkPrescribedSessions(p, id, x, v) // checkState compares the offsets with the model
+		return
 	}
 	f := &v.Facts
 	if n := f.Applied; v.Serving && !v.Purging && int(n) < len(p.ops) && p.ops[n].did.kind != "" {

@@ -12,16 +12,22 @@ import (
 // This file checks the reset-record design. Each replica purges at a time of its own, so
 // there is no common state after an op. A replica is compared with its own past, and with
 // others only where they execute the same op or a client saw the result. cause.go says
-// when the design is expected to fail those comparisons.
+// when the design is expected to fail those comparisons, and resetmodel.go what each
+// replica must do even then.
 
 // resetPart is the checker's state for one partition under the reset-record design, in which each
 // replica purges on its own.
 type resetPart struct {
 	floors   map[op.Generation]floorChoice // first floor seen in each generation
 	chosen   []floorChoice
-	reached  []progress
-	executed [][]execution // by op number: appends
+	reached  map[op.Generation]op.Number // the last op that a replica has applied while in that generation
+	executed [][]execution               // by op number: appends
 	replicas []resetReplica
+	origins  []floorOrigins    // by replica
+	unlinks  []unsyncedUnlinks // by replica
+	model    *resetModel       // nil unless ModelResets was called
+	// wrongFloor is set once a replica has had a floor that the design does not prescribe.
+	wrongFloor bool
 }
 
 // floorChoice records where one replica placed a purge in its log. The purge discards all entries up to
@@ -89,7 +95,10 @@ func (c *Checker) Design(d replica.Design) {
 	for _, p := range c.parts {
 		c.resets = append(c.resets, &resetPart{
 			floors:   map[op.Generation]floorChoice{},
+			reached:  map[op.Generation]op.Number{},
 			replicas: make([]resetReplica, len(p.replicas)),
+			origins:  make([]floorOrigins, len(p.replicas)),
+			unlinks:  make([]unsyncedUnlinks, len(p.replicas)),
 		})
 	}
 }
@@ -128,6 +137,7 @@ func (c *Checker) resetBooted(p *reference, id int, v *replica.View) {
 		c.report(p, id, "BoundaryScope", "boot-lowers-floor",
 			"the floor of generation %d fell from op %d to op %d across a restart", f.Generation, expected(r.floor), actual(f.Boundary))
 	}
+	c.floorBooted(p, id, v, r.renumbered)
 	*r = resetReplica{
 		last: f.Applied, now: state{f.Generation, f.Start, f.End}, floor: f.Boundary, kept: max(v.Last, p.committed, a.inheritedFloor(id, f.Generation, f.Boundary)),
 		synced: max(r.synced, f.Generation), reset: f.Generation, cleaned: f.Settled, done: f.Settled,
@@ -187,10 +197,11 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 		}
 		r.over, r.held = false, nil
 	}
-	if c.variants.RetrySync {
-		c.noteRetriedSync(p, e)
-	}
+	c.observeFloors(p, e)
 	switch e.Action {
+	case "PowerLoss":
+		u := &a.unlinks[e.Replica]
+		u.restored = max(u.restored, u.pending)
 	case "Boot":
 		r.found, r.over, r.held = e.Generation, false, nil
 	case "ResetFrontier":
@@ -208,7 +219,7 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 		}
 		choice := floorChoice{replica: e.Replica, gen: e.Generation, floor: e.Op, from: r.reset, at: e.Time}
 		if r.member != nil {
-			choice.term = r.member.View().Term
+			choice.term = max(r.member.View().Term, c.promised[p.id][e.Replica].term)
 		}
 		a.chosen = append(a.chosen, choice)
 		r.reset, r.floor, r.now, r.kept = e.Generation, e.Op, state{gen: e.Generation}, 0
@@ -240,7 +251,6 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 		}
 	case "Materialize":
 		c.resetOrder(p, r, e)
-		a.noteProgress(progress{e.Replica, r.now.gen, e.Op})
 		did := effect{e.Kind, e.Key, e.Offset, e.Count, 0}
 		c.resetCompare(p, r, e, did)
 		if e.Kind == "other" {
@@ -302,6 +312,7 @@ func (c *Checker) resetInstalled(p *reference, r *resetReplica, e *observe.Event
 			"installed a non-empty snapshot at op %d whose floor is the later op %d", e.Op, floor)
 	}
 	c.resetFloor(p, e.Replica, e.Generation, floor)
+	c.adoptFloor(p, e.Replica, e.Key, cut{e.Generation, floor})
 	*r = resetReplica{
 		last: e.Op, now: state{e.Generation, e.Start, e.End}, floor: floor, synced: e.Generation,
 		reset: e.Generation, cleaned: e.Generation, done: e.Generation, held: r.held, member: r.member,
@@ -370,6 +381,8 @@ func (c *Checker) resetOrder(p *reference, r *resetReplica, e *observe.Event) {
 		c.report(p, e.Replica, "RetryIdempotent", "op-applied-twice", "applied op %d again after op %d", e.Op, r.last)
 	}
 	r.last = max(r.last, e.Op)
+	reached := c.resets[p.id].reached
+	reached[r.now.gen] = max(reached[r.now.gen], e.Op)
 }
 
 // resetCompare checks that the state of a reset-record replica is its previous state plus the

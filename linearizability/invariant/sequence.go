@@ -1,6 +1,10 @@
 package invariant
 
-import "purgelab/model/op"
+import (
+	"slices"
+
+	"purgelab/model/op"
+)
 
 // Promises tells the checker which durability to enforce: whether messages, and whether consumer
 // offsets, must survive when all machines lose power at once.
@@ -19,10 +23,7 @@ func (c *Checker) SequenceLost(at int64, from, to op.Partition, g op.Generation)
 	c.now = at
 	p, next := c.parts[from], c.parts[to]
 	if c.promises != [2]bool{true, true} {
-		c.occurred(journalLost, from, at)
-	}
-	if c.variants.KeepFloor && g > 0 {
-		c.occurred(floorKept, to, at)
+		c.occurred(scope{cause: journalLost, partition: from, gen: g}, at)
 	}
 	if end := p.clients.end(g); c.promises[0] && end > 0 {
 		c.report(p, wholeCluster, "AckDurable", "restart-loses-messages",
@@ -39,5 +40,7 @@ func (c *Checker) SequenceLost(at int64, from, to op.Partition, g op.Generation)
 		c.resets[next.id].replicas[i] = resetReplica{
 			renumbered: true, reset: old.reset, synced: max(old.synced, g), cleaned: old.cleaned, done: old.done,
 		}
+		o := &c.resets[from].origins[i]
+		c.resets[next.id].origins[i].beforeRenumbering = slices.Concat(o.beforeRenumbering, o.stored)
 	}
 }

@@ -83,8 +83,24 @@ func (t *tableModel) at(o owner, n op.Number) (entry, bool) {
 	return list[i-1], true
 }
 
+// sizeAt returns the number of entries after log entry n.
+func (t *tableModel) sizeAt(n op.Number) (size int) {
+	for o := range t.versions { //purgelab:unordered only a sum is taken
+		if _, ok := t.at(o, n); ok {
+			size++
+		}
+	}
+	return size
+}
+
 func (t *tableModel) put(o owner, e entry, limit int) {
-	t.recency = append(slices.DeleteFunc(t.recency, func(x owner) bool { return x == o }), o)
+	for i, x := range slices.Backward(t.recency) {
+		if x == o {
+			t.recency = slices.Delete(t.recency, i, i+1)
+			break
+		}
+	}
+	t.recency = append(t.recency, o)
 	t.versions[o] = append(t.versions[o], e)
 	if len(t.recency) > limit {
 		oldest := t.recency[0]
@@ -149,6 +165,8 @@ func (a *Audit) Executed(id int, part op.Partition, i op.Incarnation, n op.Numbe
 	if p.incarnation != 0 && p.incarnation != i {
 		return
 	}
+	c.during = occasion{action: "Materialize"}
+	defer c.leave()
 	f := p.opRecord(n)
 	if f.executed != nil {
 		if !sameReply(&f.executed.reply, &reply) {

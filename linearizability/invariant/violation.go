@@ -3,10 +3,8 @@ package invariant
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"purgelab/impl/observe"
-	"purgelab/impl/sim"
 	"purgelab/linearizability/internal/padding"
 	"purgelab/model"
 	"purgelab/model/op"
@@ -44,7 +42,8 @@ type Violation struct {
 	Fault string `json:"fault,omitempty"`
 	// Trial is the failure that a copy of the replica's disk suffered, if a trial recovery shows the violation.
 	Trial string `json:"trial,omitempty"`
-	// Final is set if the violation ended the run. Its Text then names the replica and the partition, if any.
+	// Final is set if the run ended because a replica stopped, or the cluster made no progress. Text then names
+	// the replica and the partition, if any.
 	Final bool `json:"final,omitempty"`
 	// Cause is the name of the element of Causes that explains the violation, or "" if it is unexpected.
 	Cause string `json:"cause,omitempty"`
@@ -63,33 +62,12 @@ func (v Violation) String() string {
 	case v.Replica != 0:
 		who = fmt.Sprintf("replica %d", v.Replica)
 	}
-	return fmt.Sprintf("%s: %s, partition %d, at %d ms: %s", v.Property, who, v.Partition, v.At, v.Text)
-}
-
-// Violations returns the unexpected violations and then the expected ones, each in the order in which
-// they were found.
-func (c *Checker) Violations() []Violation {
-	var unexpected, known []Violation
-	for _, v := range c.list {
-		if v.Cause = c.CauseOf(v.Check, v.Partition, v.At); v.Cause == "" {
-			unexpected = append(unexpected, v)
-		} else {
-			known = append(known, v)
-		}
+	step := ""
+	if v.Action != "" {
+		step = ", in " + string(v.Action)
 	}
-	return append(unexpected, known...)
+	return fmt.Sprintf("%s: %s, partition %d, at %d ms%s: %s", v.Property, who, v.Partition, v.At, step, v.Text)
 }
-
-// occasion is what the checker is looking at, as far as the values in a message do not say.
-type occasion struct {
-	action  observe.Action
-	request *op.Request
-	trial   string
-	plane   bool
-}
-
-// leave ends the current occasion.
-func (c *Checker) leave() { c.during = occasion{} }
 
 // operand is a value in a message that is also the violation's Expected or Actual.
 type operand struct {
@@ -105,29 +83,6 @@ func actual(value any) *operand   { return &operand{value: value} }
 func (o *operand) Format(f fmt.State, verb rune) {
 	o.text = fmt.Sprintf(fmt.FormatString(f, verb), o.value)
 	fmt.Fprint(f, o.text)
-}
-
-// report records that a check has failed. The values become both the message and, by their types, the
-// fields of the violation, so the two cannot disagree.
-func (c *Checker) report(p *reference, replica int, property, check, format string, values ...any) {
-	if !c.keeps(p.id, property, check) {
-		return
-	}
-	v := Violation{
-		Property: property, Check: check, At: c.now, Replica: max(replica, 0), Cluster: replica == wholeCluster, Partition: p.id,
-		Action: c.during.action, Trial: c.during.trial, Plane: c.during.plane, Text: fmt.Sprintf(format, values...),
-	}
-	if v.Trial != "" {
-		v.Text = "after " + v.Trial + " at this point: " + v.Text
-	}
-	if r := c.during.request; r != nil {
-		v.take(r)
-	}
-	for _, value := range values {
-		v.take(value)
-	}
-	padding.Trim(&v.Text, &v.Expected, &v.Actual)
-	c.add(v)
 }
 
 // take stores a value of the violation's message in the field for its type, if there is one.
@@ -160,46 +115,4 @@ func (v *Violation) take(value any) {
 	case error:
 		v.Error = x.Error()
 	}
-}
-
-// maxViolations limits the violations that are kept per property, apart from the first of each check in
-// each partition. Expected violations therefore never displace an unexpected one.
-const maxViolations = 4
-
-func (c *Checker) keeps(part op.Partition, property, check string) bool {
-	seen := 0
-	for i := range c.list {
-		if c.list[i].Property == property {
-			seen++
-		}
-	}
-	return seen < maxViolations || !slices.ContainsFunc(c.list, func(v Violation) bool {
-		return v.Property == property && v.Check == check && v.Partition == part
-	})
-}
-
-// Stuck records that a run has ended because of obstacle o, which violates a liveness property.
-func (c *Checker) Stuck(at int64, property string, o *sim.Obstacle) {
-	v := Violation{
-		Property: property, Check: o.Check, At: at, Replica: o.Replica, Cluster: o.Replica == 0, Partition: o.Partition, Plane: o.Plane,
-		Op: o.Op, Generation: o.Generation, Text: o.Text, Final: true,
-	}
-	if o.Request != nil {
-		v.take(o.Request)
-	}
-	v.take(o.Err)
-	c.add(v)
-}
-
-// Faults gives the checker a function such as sim.Cluster.LastFault, from which it sets Violation.Fault.
-func (c *Checker) Faults(last func(replica int) string) { c.lastFault = last }
-
-func (c *Checker) add(v Violation) {
-	if c.lastFault != nil && v.Error != "" && v.Replica != 0 {
-		v.Fault = c.lastFault(v.Replica)
-	}
-	if v.Fault != "" {
-		v.Text += "; its last fault at a disk call was " + v.Fault
-	}
-	c.list = append(c.list, v)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
@@ -75,23 +76,72 @@ func TestViolationIsExpectedOnlyAfterItsCause(t *testing.T) {
 					c.Observe(observe.Event{Time: 10, Replica: r.replica, Action: action, Generation: r.gen, Op: r.floor})
 				}
 			}
+			causeOf := func(check string, part op.Partition, g op.Generation, at int64) string {
+				c.findCauses()
+				return c.explain(&finding{Violation: Violation{Check: check, Partition: part, Generation: g, At: at}})
+			}
+			require.Equal(t, x.want, causeOf("position-reused", 0, 1, 20))
 			require.Equal(t, x.want, c.CauseOf("position-reused", 0, 20))
-			require.Empty(t, c.CauseOf("position-reused", 0, 9), "before the purge")
-			require.Empty(t, c.CauseOf("position-reused", 1, 20), "in another partition")
-			require.Empty(t, c.CauseOf("snapshot-of-older-generation", 0, 20), "a replica contradicts itself")
+			require.Empty(t, causeOf("position-reused", 0, 1, 9), "before the purge")
+			require.Empty(t, causeOf("position-reused", 1, 1, 20), "in another partition")
+			require.Empty(t, causeOf("position-reused", 0, 0, 20), "in an earlier generation")
+			require.Empty(t, causeOf("position-reused", 0, 2, 20), "after a purge whose floors agree")
+			require.Empty(t, causeOf("snapshot-of-older-generation", 0, 1, 20), "a replica contradicts itself")
 		})
+	}
+}
+
+func TestFloorBeyondTheJournalExcusesNothing(t *testing.T) {
+	for floor, want := range map[op.Number]string{6: "floors-differ", 7: ""} {
+		c := New(3, 1, 1)
+		c.Design(replica.ResetRecord)
+		for id, x := range []struct{ last, floor op.Number }{{5, 5}, {6, floor}} {
+			for _, action := range []observe.Action{"Journal", "ResetFrontier", "SyncSegments", "ResetRecord"} {
+				c.Observe(observe.Event{Replica: id + 1, Action: action, Generation: 1, Op: x.floor, Last: x.last})
+			}
+		}
+		list := c.Violations()
+		require.Equal(t, want == "", list[0].Check == "floor-is-not-journal-end")
+		require.Equal(t, []string{"floors-differ", want}, []string{list[len(list)-1].Check, list[len(list)-1].Cause})
 	}
 }
 
 func TestExpectedViolationsDisplaceNoOthers(t *testing.T) {
 	c := New(3, 1, 1)
+	c.Design(replica.ResetRecord)
 	p := c.parts[0]
-	c.occurred(floorsDiffer, 0, 0)
-	for range 2 * maxViolations {
-		c.report(p, 0, "GenerationMonotone", "reply-lowers-generation", "expected")
+	for g := range op.Generation(2 * maxViolations) {
+		c.occurred(scope{cause: floorsDiffer, gen: g}, 0)
+		c.report(p, 0, "GenerationMonotone", "reply-lowers-generation", "expected in %d", g)
 	}
+	c.report(p, 0, "GenerationMonotone", "reply-lowers-generation", "a bug in %d", op.Generation(99))
 	c.report(p, 1, "GenerationMonotone", "snapshot-of-older-generation", "a bug")
 	list := c.Violations()
-	require.Len(t, list, maxViolations+1)
-	require.Equal(t, []string{"a bug", "", "floors-differ"}, []string{list[0].Text, list[0].Cause, list[1].Cause})
+	require.Len(t, list, maxViolations+2)
+	require.Equal(t, []string{"a bug in 99", "a bug"}, []string{list[0].Text, list[1].Text})
+	require.Equal(t, []string{"", "", "floors-differ"}, []string{list[0].Cause, list[1].Cause, list[2].Cause})
+}
+
+func TestFailureLineNamesTheStepAndTheError(t *testing.T) {
+	c := New(3, 1, 1)
+	c.Promises(true, true)
+	c.Sound()
+	c.Observe(observe.Event{Time: 7, Replica: 2, Action: "Rejoin", Err: errors.New("bad frame")})
+	c.Report(8, "AckDurable", &sim.Obstacle{Check: "seal-not-durable", Replica: 1, Action: "Boot", Trial: "a power loss", Text: "it is not sealed", Unlocated: true})
+	list := c.Violations()
+	require.Equal(t, "bad frame", list[0].Error)
+	require.Regexp(t, `^AckDurable: replica 2, partition 0, at 7 ms, in Rejoin: lost data .*: bad frame$`, list[0].String())
+	require.Equal(t, "AckDurable: replica 1, partition 0, at 8 ms, in Boot: after a power loss at this point: it is not sealed", list[1].String())
+}
+
+// A trial recovery that inherits a wrong state from the live replica must not get the blame.
+func TestLiveReplicaIsReportedBeforeItsTrial(t *testing.T) {
+	c, m := promising()
+	c.Booted(8, 1, 0, m)
+	require.Empty(t, c.Violations())
+	c.Observe(observe.Event{Time: 9, Replica: 1, Action: "Checkpoint"})
+	m.bookmarks = []engine.BookmarkEntry{{Position: op.Position{Incarnation: 9}}}
+	c.Probed(9, 1, 0, &sim.Recovery{Failure: "a power loss", Member: m, Live: m.v})
+	list := c.Violations()
+	require.Equal(t, []string{"", "Checkpoint", "a power loss"}, []string{list[0].Trial, string(list[0].Action), list[len(list)-1].Trial})
 }

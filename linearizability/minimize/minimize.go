@@ -106,11 +106,11 @@ func Run(ctx context.Context, s run.Settings, o Options) (*Result, error) {
 		return nil, ctx.Err() // the run is incomplete
 	}
 	if o.Property == "" {
-		o.Property, _ = first.Red()
+		o.Property, _ = first.FirstFailure()
 	}
 	if _, violated := first.Violates(o.Property); !violated {
 		got := "the run violates no property"
-		if p, _ := first.Red(); p != "" {
+		if p, _ := first.FirstFailure(); p != "" {
 			got = "the run violates " + p + " instead"
 		}
 		return nil, &NotRedError{o.Property, got}

@@ -155,7 +155,7 @@ func TestAuditorFindsWhatRetriesHide(t *testing.T) {
 					return &x, err
 				})
 				require.NoError(t, err)
-				_, reason := r.Red()
+				_, reason := r.FirstFailure()
 				return reason
 			}
 			require.Empty(t, reason(""))
@@ -200,7 +200,7 @@ func TestAuditorFindsDataLostOnAnUndamagedDisk(t *testing.T) {
 		})
 		require.NoError(t, err)
 		require.Equal(t, 2, boots)
-		_, reason := r.Red()
+		_, reason := r.FirstFailure()
 		return reason
 	}
 	require.Empty(t, reason(""))

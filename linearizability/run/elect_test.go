@@ -24,7 +24,7 @@ func TestLeadershipTransfers(t *testing.T) {
 		}
 		s.Plan = plan
 		r := mustRun(t, s)
-		property, reason := r.Red()
+		property, reason := r.FirstFailure()
 		require.Equal(t, "pass", r.Verdict.String(), "seed %d: %s %s", seed, property, reason)
 		transfers += r.Faults[faults.Elect]
 	}

@@ -31,10 +31,10 @@ type Outcome struct {
 	Checker    string              `json:"checker,omitempty"`
 	// Red describes a failed or undecided run, and is nil if the run passed. The sweep that
 	// receives the outcome sets its Dir.
-	Red *Red `json:"red,omitempty"`
-	// Expected takes the place of Red if the sweep explores, and all the run's violations are expected.
-	Expected *Red `json:"expected,omitempty"`
-	// Unanswered takes the place of Red if no request got a reply; see Result.Unanswered.
+	Red *Failure `json:"red,omitempty"`
+	// Expected describes a failed run of an exploring sweep whose violations are all expected. Red is then nil.
+	Expected *Failure `json:"expected,omitempty"`
+	// Unanswered is set if no request got a reply; see Result.Unanswered. Red is then nil.
 	Unanswered bool `json:"unanswered,omitempty"`
 }
 
@@ -62,8 +62,8 @@ func (w *Sweep) outcome(r *Result) *Outcome {
 	if r.Verdict == verdict.Pass || o.Unanswered {
 		return o
 	}
-	failure := Red{Seed: o.Seed, Verdict: r.Verdict, Violated: r.Violated(), Causes: r.Causes, Symptoms: r.symptoms(), Steps: r.Steps, Replay: r.replay()}
-	if failure.Property, failure.Reason = r.Red(); r.Verdict == verdict.Undecided {
+	failure := Failure{Seed: o.Seed, Verdict: r.Verdict, Violated: r.Violated(), Causes: r.Causes, Symptoms: r.symptoms(), Steps: r.Steps, Replay: r.replay()}
+	if failure.Property, failure.Reason = r.FirstFailure(); r.Verdict == verdict.Undecided {
 		failure.Property, failure.Reason = r.undecided()
 	}
 	failure.Check, failure.Violation = r.checkOf(failure.Property), r.verdicts().First(failure.Property)
@@ -134,7 +134,7 @@ func (w *Sweep) runSeed(ctx context.Context, seed uint64, failing *atomic.Bool) 
 	s := w.Settings
 	s.Seed = seed
 	s.NoTrace = w.Traces == nil && (w.Out == "" || w.Observe == nil && !failing.Load())
-	if r, err = Run(ctx, s); err != nil {
+	if r, err = run(ctx, s, w.open); err != nil {
 		return nil, err
 	}
 	failing.Store(w.reports(r))
@@ -142,7 +142,7 @@ func (w *Sweep) runSeed(ctx context.Context, seed uint64, failing *atomic.Bool) 
 		return r, nil
 	}
 	r.Settings.NoTrace = false
-	again, err := simulate(ctx, &r.Settings, nil)
+	again, err := simulate(ctx, &r.Settings, w.open)
 	if err != nil {
 		return nil, err
 	}

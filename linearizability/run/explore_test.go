@@ -117,6 +117,9 @@ func TestExploredRegressions(t *testing.T) {
 			Tune: "async-fsync=1,preallocate=1,fsync-ms=20,election-ticks=10,bookmark-weight=3,keys=2,prompt-removal=1,full-disks=30," +
 				"plane-heartbeat=3,purge-retries=20,read-back=1,lossy-fsync=1,agreed-floors=1",
 		},
+		"delayed commits create and fill a log that was dropped": {
+			Seed: 978, Explore: true, Faults: "rare", Replicas: 3, Tune: "stores=1", CompactOps: 6,
+		},
 		"a transfer of leadership fails during joint consensus": {
 			Seed: 340, Partitions: 3, Messages: "replicated", Bookmarks: "replicated", Variant: "in-place", Clients: 2, Ops: 100,
 			PurgeAck: "accepted", CompactOps: 6,

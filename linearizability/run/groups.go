@@ -24,7 +24,7 @@ type Group struct {
 	Verdict  verdict.Verdict `json:"verdict"`
 	Seeds    []uint64        `json:"seeds"`
 	// Cheapest is the run with the fewest steps.
-	Cheapest Red `json:"cheapest"`
+	Cheapest Failure `json:"cheapest"`
 	// Others lists the properties, other than that of Cheapest, that a run of the group violates
 	// first.
 	Others []string `json:"others,omitempty"`
@@ -33,7 +33,7 @@ type Group struct {
 // Groups groups failed runs by probable cause, and orders the groups by the length of their shortest
 // run. Runs with the same first failed check are in one group. One bug often fails several checks in
 // varying order, so two groups are joined if a run of one also fails the first check of the other.
-func Groups(list []Red) []Group {
+func Groups(list []Failure) []Group {
 	first := make([]string, len(list))
 	joined := map[string]string{} // union-find parent of each run's first symptom
 	for i := range list {
@@ -124,7 +124,7 @@ func (r *Result) symptoms() (list []string) {
 	return slices.Compact(list)
 }
 
-func cheaper(a, b *Red) bool {
+func cheaper(a, b *Failure) bool {
 	return a.Steps < b.Steps || a.Steps == b.Steps && a.Seed < b.Seed
 }
 

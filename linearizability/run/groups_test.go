@@ -24,10 +24,10 @@ func TestShape(t *testing.T) {
 }
 
 func TestRunsThatLookAlikeAreOne(t *testing.T) {
-	failure := func(seed, steps uint64, property, reason string) Red {
-		return Red{Seed: seed, Verdict: verdict.Fail, Property: property, Reason: reason, Steps: steps}
+	failure := func(seed, steps uint64, property, reason string) Failure {
+		return Failure{Seed: seed, Verdict: verdict.Fail, Property: property, Reason: reason, Steps: steps}
 	}
-	groups := Groups([]Red{
+	groups := Groups([]Failure{
 		failure(1, 900, "A", "op 7 is gone"), failure(2, 500, "B", "op 7 is gone"), failure(3, 300, "A", "op 12 is gone"),
 		failure(4, 300, "A", "op 9 is gone"), failure(5, 400, "A", "op 9 is there twice"),
 	})
@@ -39,10 +39,10 @@ func TestRunsThatLookAlikeAreOne(t *testing.T) {
 }
 
 func TestGroupsJoinSymptomsThatOccurTogether(t *testing.T) {
-	failure := func(seed uint64, property, check, reason string, symptoms ...string) Red {
-		return Red{Seed: seed, Steps: seed, Verdict: verdict.Fail, Property: property, Check: check, Reason: reason, Symptoms: symptoms}
+	failure := func(seed uint64, property, check, reason string, symptoms ...string) Failure {
+		return Failure{Seed: seed, Steps: seed, Verdict: verdict.Fail, Property: property, Check: check, Reason: reason, Symptoms: symptoms}
 	}
-	groups := Groups([]Red{
+	groups := Groups([]Failure{
 		failure(1, "A", "op-gone", "op 7, append (count 2), is gone from p0/journal", "C: seen by no run first"),
 		failure(2, "A", "op-gone", "after a power loss at this point: op 8, store (key group-1, offset 3), is gone from p1/h1/journal"),
 		failure(3, "B", "log-short", "the log is wrong", symptom("A", "op-gone", "")),

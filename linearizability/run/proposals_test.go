@@ -18,7 +18,7 @@ func TestDroppedProposals(t *testing.T) {
 	for seed := uint64(1); seed <= seeds.OrFewer(uint64(12), 4); seed++ {
 		for _, design := range []string{"ordered", "advance"} {
 			r := mustRun(t, Settings{Seed: seed, Design: design, Faults: string(faults.Retry), NoTrace: true})
-			property, reason := r.Red()
+			property, reason := r.FirstFailure()
 			require.Equal(t, "pass", r.Verdict.String(), "%s: %s %s", r.Settings.Replay(), property, reason)
 			all.Add(r.Effects)
 			took += r.Faults[faults.DropProposals]

@@ -140,7 +140,7 @@ func TestForgottenIntentsAreCaught(t *testing.T) {
 	r, err := run(context.Background(), Settings{Seed: 1, PurgeAck: "accepted"}, deaf)
 	require.NoError(t, err)
 	require.Equal(t, verdict.Fail, r.Verdict)
-	property, reason := r.Red()
+	property, reason := r.FirstFailure()
 	require.Equal(t, "PurgeEventuallyApplied", property)
 	require.Contains(t, reason, "purge intents only up to generation 0")
 }

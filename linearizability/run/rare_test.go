@@ -33,7 +33,7 @@ func TestPauseShowsStaleReadsInTheHistory(t *testing.T) {
 	pause := faults.Fault{At: 400, For: 500, Kind: faults.Pause, Replicas: []int{0}}
 	sum, err := (&Sweep{Settings: Settings{Ops: 200, Defect: "stale-read", Tune: "election-ticks=10", Plan: planOf(pause)}, From: 1, To: 10}).Run(t.Context())
 	require.NoError(t, err)
-	require.True(t, slices.ContainsFunc(sum.Reds, func(r Red) bool { return slices.Contains(r.Violated, "Linearizable") }))
+	require.True(t, slices.ContainsFunc(sum.Reds, func(r Failure) bool { return slices.Contains(r.Violated, "Linearizable") }))
 }
 
 func TestAgreedFloors(t *testing.T) {
@@ -59,8 +59,8 @@ func TestLateLeaderShowsAnOlderSnapshot(t *testing.T) {
 		sum, err := (&Sweep{Settings: s, From: 1, To: 6}).Run(t.Context())
 		require.NoError(t, err)
 		require.Positive(t, sum.Faults[faults.DelayIntents])
-		require.Equal(t, want, slices.ContainsFunc(sum.Reds, func(r Red) bool { return !r.Expected() }))
-		require.Equal(t, want, slices.ContainsFunc(sum.Reds, func(r Red) bool { return r.Check == "snapshot-of-older-generation" }))
+		require.Equal(t, want, slices.ContainsFunc(sum.Reds, func(r Failure) bool { return !r.Expected() }))
+		require.Equal(t, want, slices.ContainsFunc(sum.Reds, func(r Failure) bool { return r.Check == "snapshot-of-older-generation" }))
 	}
 }
 
@@ -87,7 +87,7 @@ func TestPlaneAuditChecksEveryDesign(t *testing.T) {
 	}
 	sum, err := (&Sweep{Settings: s, From: 1, To: 3}).Run(t.Context())
 	require.NoError(t, err)
-	require.True(t, slices.ContainsFunc(sum.Reds, func(r Red) bool { return r.Check == "plane-reply-differs" }))
+	require.True(t, slices.ContainsFunc(sum.Reds, func(r Failure) bool { return r.Check == "plane-reply-differs" }))
 }
 
 // Each of these faults must take effect in some runs, and the replicas must recover from it.

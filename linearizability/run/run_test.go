@@ -179,7 +179,7 @@ func TestBrokenReplicasAreCaught(t *testing.T) {
 			require.NoError(t, err)
 			require.Positive(t, n)
 			require.Equal(t, verdict.Fail, r.Verdict)
-			name, _ := r.Red()
+			name, _ := r.FirstFailure()
 			require.Contains(t, tc.want, name)
 		})
 	}

@@ -27,7 +27,7 @@ func TestStorageFaults(t *testing.T) {
 		}
 		r, err := Run(context.Background(), s)
 		require.NoError(t, err)
-		property, reason := r.Red()
+		property, reason := r.FirstFailure()
 		require.Equal(t, verdict.Pass, r.Verdict, "%s: %s %s", r.Settings.Replay(), property, reason)
 		total.Add(r.Effects)
 	}
@@ -60,7 +60,7 @@ func TestEachDamage(t *testing.T) {
 				f.At, f.For, f.Draw, f.Replicas = 500, 600, seed, []int{1 + int(seed)%3}
 				plan := &faults.Plan{Faults: []faults.Fault{f, {At: 900, For: 100, Kind: faults.PowerLoss, Replicas: []int{2}}, {At: 1000, For: 50, Kind: faults.ProcessCrash, Replicas: f.Replicas}}}
 				r := mustRun(t, Settings{Seed: seed, NoTrace: true, Ops: 250, Plan: plan})
-				property, reason := r.Red()
+				property, reason := r.FirstFailure()
 				require.Equal(t, verdict.Pass, r.Verdict, "seed %d: %s %s", seed, property, reason)
 				total.Add(r.Effects)
 				took += r.Faults[f.Kind]
@@ -79,7 +79,7 @@ func TestPurgeOfALeaderThatCannot(t *testing.T) {
 			{At: 100, For: 20_000, Kind: faults.DiskFault, Replicas: []int{0}, Rule: "fail-before op=rename label=purge times=0"},
 		}}})
 		require.NoError(t, err)
-		property, reason := r.Red()
+		property, reason := r.FirstFailure()
 		require.Equal(t, verdict.Pass, r.Verdict, "%s %s", property, reason)
 		if r.Faults[faults.DiskFault] > 0 {
 			took++
@@ -98,7 +98,7 @@ func TestRottenSingletonRefuses(t *testing.T) {
 			{At: 500, For: 50, Kind: faults.Rot, Replicas: []int{1}, Draw: draw},
 		}}})
 		require.NoError(t, err)
-		property, reason := r.Red()
+		property, reason := r.FirstFailure()
 		require.Equal(t, verdict.Pass, r.Verdict, "%s %s", property, reason)
 		require.Equal(t, r.Effects.Rotten, r.Effects.Stopped)
 		rotten += r.Effects.Rotten
@@ -132,7 +132,7 @@ func TestRottenSingletonTakesNoOther(t *testing.T) {
 		r, err := run(context.Background(), s, lazy)
 		require.NoError(t, err)
 		if r.Effects.Stopped > 0 {
-			property, _ := r.Red()
+			property, _ := r.FirstFailure()
 			require.Equal(t, "NoStuckReplica", property, "seed %d", seed)
 			stuck++
 		}

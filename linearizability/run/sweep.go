@@ -12,6 +12,7 @@ import (
 	"sort"
 	"sync"
 
+	"purgelab/impl/replica"
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/invariant"
@@ -43,11 +44,12 @@ type Sweep struct {
 	// Executor, if not nil, runs the seeds instead of Execute: on other machines, for example.
 	Executor Executor
 
-	lines []runLine // not yet written
+	lines []runLine                                // not yet written
+	open  func(replica.Config) (sim.Member, error) // lets tests replace the replicas
 }
 
-// Red describes a run that failed or is undecided.
-type Red struct {
+// Failure describes a run that failed or is undecided.
+type Failure struct {
 	Seed     uint64          `json:"seed"`
 	Verdict  verdict.Verdict `json:"verdict"`
 	Property string          `json:"property"`
@@ -64,11 +66,11 @@ type Red struct {
 	Dir      string            `json:"dir,omitempty"`
 	// Trace is the result of trace validation, if the trace was not accepted and Property
 	// names something else.
-	Trace *Red `json:"trace,omitempty"`
+	Trace *Failure `json:"trace,omitempty"`
 }
 
 // Expected reports whether a documented cause explains each violation of a failed run.
-func (r *Red) Expected() bool { return len(r.Violated) > 0 && len(r.Causes) == len(r.Violated) }
+func (r *Failure) Expected() bool { return len(r.Violated) > 0 && len(r.Causes) == len(r.Violated) }
 
 // Tally counts runs, and names the one with the lowest seed.
 type Tally struct {
@@ -107,8 +109,8 @@ type Summary struct {
 	Rested int64 `json:"restedTicks"`
 	Served int64 `json:"servedTicks"`
 	// Reds are the failed runs and Undecided the undecided ones, sorted by seed.
-	Reds      []Red `json:"reds,omitempty"`
-	Undecided []Red `json:"undecided,omitempty"`
+	Reds      []Failure `json:"reds,omitempty"`
+	Undecided []Failure `json:"undecided,omitempty"`
 	// Expected counts the runs that have only expected violations, by the cause of the first. Only a sweep with
 	// Settings.Explore counts them here; any other lists them in Reds.
 	Expected map[string]Tally `json:"expected,omitempty"`

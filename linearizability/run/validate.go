@@ -117,7 +117,7 @@ func (r *Result) addTraceVerdict(report *traces.Report) {
 // purge design could mask a trace that TLC did not accept. If the run has such a trace and the given
 // failure is about something else, it returns an additional failure for the trace. Otherwise it
 // returns nil.
-func (r *Result) separateTraceFailure(failure Red) *Red {
+func (r *Result) separateTraceFailure(failure Failure) *Failure {
 	for _, x := range r.Results {
 		if x.Property == TraceAccepted && x.Verdict != verdict.Pass && failure.Property != TraceAccepted {
 			failure.Verdict, failure.Property, failure.Reason, failure.Violated = x.Verdict, x.Property, x.Reason, nil

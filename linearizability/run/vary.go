@@ -21,8 +21,8 @@ var variedFaults = []faults.Class{
 }
 
 // AnyVariant is the value of Settings.Variant with which Vary also chooses whether a run of the design
-// "ordered" purges in place. Vary alone never does, so that a seed keeps naming the run that it named
-// in earlier releases.
+// "ordered" purges in place. Vary alone never does, so that a seed keeps the settings that it had in
+// earlier releases.
 const AnyVariant = "any"
 
 // maxClientsWithIncarnations limits the clients of a run in which a partition may restart after

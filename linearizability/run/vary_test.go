@@ -22,7 +22,7 @@ func requirePass(t *testing.T, s Settings) *Result {
 	t.Helper()
 	r, err := Run(t.Context(), s)
 	require.NoError(t, err)
-	_, reason := r.Red()
+	_, reason := r.FirstFailure()
 	require.Equal(t, verdict.Pass, r.Verdict, "%s\n%s", reason, r.Settings.Replay())
 	return r
 }

@@ -89,7 +89,7 @@ func (m *simulation) linearizable(ctx context.Context) verdict.Result {
 		if x.Verdict != verdict.Fail {
 			continue
 		}
-		cause := m.watch.CauseOf(invariant.HistoryCheck, x.Partition, lastTime(x.Shown)/sim.Millisecond)
+		cause := m.explainHistory(ctx, ops, &all[i])
 		if cause == "" {
 			total = check.Total(all[i : i+1])
 			delete(r.Causes, check.Property)
@@ -106,6 +106,29 @@ func (m *simulation) linearizable(ctx context.Context) verdict.Result {
 	return total
 }
 
+// explainHistory returns the cause that explains the violation x in a partition's history, or "". A cause explains it
+// only if the history is linearizable without the replies that causes put in doubt. If that history has a violation
+// too, it takes the place of x.
+func (m *simulation) explainHistory(ctx context.Context, ops []operation.Op, x *check.Result) string {
+	ops = slices.DeleteFunc(slices.Clone(ops), func(o operation.Op) bool { return o.Partition != x.Partition })
+	rest, cause := m.watch.Undisputed(ops, lastTime(x.Shown)/sim.Millisecond)
+	if cause == "" || len(rest) == 0 {
+		return cause
+	}
+	_, results, _ := check.History(ctx, rest, m.seen.CheckOptions()) // only writing a timeline can fail
+	switch again := results[0]; again.Verdict {
+	case verdict.Pass:
+		return cause
+	case verdict.Fail:
+		again.Operations, again.Unknown, again.Replies = x.Operations, x.Unknown, x.Replies
+		*x = again
+		x.Reason += fmt.Sprintf("; this is without the replies that %s puts in doubt", cause)
+	default:
+		x.Reason += fmt.Sprintf("; it is undecided whether %s explains this: %s", cause, again.Reason)
+	}
+	return ""
+}
+
 // lastTime returns the time by which the clients had seen all the given operations.
 func lastTime(ops []verdict.Shown) (t int64) {
 	for _, o := range ops {
@@ -114,10 +137,10 @@ func lastTime(ops []verdict.Shown) (t int64) {
 	return t
 }
 
-// Unanswered reports whether the run is undecided only because no request got a reply. Nothing was violated,
-// so injected corruption had stopped the partition, as when it hits the only replica early.
+// Unanswered reports whether the run is undecided only because injected corruption stopped a replica before any
+// request got a reply, as when it hits the only replica early.
 func (r *Result) Unanswered() bool {
-	return r.Verdict == verdict.Undecided && r.Ops > 0 &&
+	return r.Verdict == verdict.Undecided && r.Ops > 0 && r.Effects.Stopped > 0 &&
 		!slices.ContainsFunc(r.Results, func(x verdict.Result) bool { return x.Verdict != verdict.Pass && x.Property != check.Property }) &&
 		r.checked && !slices.ContainsFunc(r.Checked, func(x check.Result) bool { return x.Replies > 0 || x.Verdict != verdict.Pass })
 }
@@ -204,8 +227,8 @@ func (r *Result) verdicts() *Record {
 	return &Record{Results: r.Results, Violations: r.Violations, Causes: r.Causes}
 }
 
-// Red returns the first violated property and the reason, in the order of Record.Failures, or empty strings.
-func (r *Result) Red() (property, reason string) {
+// FirstFailure returns the first violated property and the reason, in the order of Record.Failures, or empty strings.
+func (r *Result) FirstFailure() (property, reason string) {
 	if failed := r.verdicts().Failures(); len(failed) > 0 {
 		return failed[0].Property, failed[0].Reason
 	}

@@ -17,7 +17,7 @@ func TestViolationOfAnUnlistedPropertyFailsTheRun(t *testing.T) {
 	require.NoError(t, s.Draw())
 	m, err := simulate(t.Context(), &s, nil)
 	require.NoError(t, err)
-	m.watch.Stuck(1, "Unlisted", &sim.Obstacle{Check: "new-check", Text: "broken"})
+	m.watch.Report(1, "Unlisted", &sim.Obstacle{Check: "new-check", Text: "broken"})
 	r := m.evaluate(t.Context())
 	require.Equal(t, verdict.Fail, r.Verdict)
 	require.Equal(t, []string{"Unlisted"}, r.Violated())

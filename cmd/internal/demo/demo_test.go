@@ -50,7 +50,7 @@ func TestWorstVerdictWins(t *testing.T) {
 	incomplete := &run.Summary{From: 1, To: 2, Runs: 1, Done: []bool{true, false}}
 	failing := &run.Summary{From: 1, To: 3, Runs: 3, Done: []bool{true, true, true}}
 	for seed := uint64(1); seed <= 3; seed++ {
-		failing.Reds = append(failing.Reds, run.Red{
+		failing.Reds = append(failing.Reds, run.Failure{
 			Seed: seed, Steps: 10 - seed, Verdict: verdict.Fail, Property: "NoFreshLoss", Reason: "NoFreshLoss: gone", Replay: "purgelab run",
 		})
 	}
@@ -78,7 +78,7 @@ func TestOnlyViolationsWithACauseAreExpected(t *testing.T) {
 	require.NoError(t, s.Complete())
 	causes := map[string]string{"OffsetUnique": "floors-differ"}
 	violating := func(properties ...string) *Result {
-		failing := []run.Red{{Seed: 1, Verdict: verdict.Fail, Property: properties[0], Violated: properties, Causes: causes}}
+		failing := []run.Failure{{Seed: 1, Verdict: verdict.Fail, Property: properties[0], Violated: properties, Causes: causes}}
 		r, _ := finished(t, withSweeps(s, &run.Summary{From: 1, To: 1, Done: []bool{true}, Runs: 1, Reds: failing}))
 		return r
 	}

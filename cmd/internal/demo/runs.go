@@ -120,7 +120,7 @@ func (d *demo) checkRuns(ctx context.Context) error {
 		// Prefer runs with a violation, even an expected one, as samples: they are more informative.
 		if len(sum.Reds) > 0 {
 			maps.DeleteFunc(bySeed, func(seed uint64, _ counts) bool {
-				return !slices.ContainsFunc(sum.Reds, func(r run.Red) bool { return r.Seed == seed })
+				return !slices.ContainsFunc(sum.Reds, func(r run.Failure) bool { return r.Seed == seed })
 			})
 		}
 		for _, seed := range sampleSeeds(unexpected(sum.Reds), bySeed) {
@@ -187,7 +187,7 @@ func (d *demo) findSample(ctx context.Context, topic int) error {
 		if r.Verdict == verdict.Pass {
 			d.inRuns.add(seen)
 		} else {
-			property, reason := r.Red()
+			property, reason := r.FirstFailure()
 			c.Property, c.Detail, c.Replay = property, cmp.Or(text.Reason(property, reason), "no verdict was reached"), s.Replay()
 		}
 		d.add(c, r.Verdict)
@@ -223,8 +223,8 @@ func (d *demo) sweep(ctx context.Context, s run.Settings, n int) (*run.Summary, 
 }
 
 // unexpected returns the failing runs with a violation that no documented cause explains.
-func unexpected(failing []run.Red) []run.Red {
-	return slices.DeleteFunc(slices.Clone(failing), func(r run.Red) bool { return r.Expected() })
+func unexpected(failing []run.Failure) []run.Failure {
+	return slices.DeleteFunc(slices.Clone(failing), func(r run.Failure) bool { return r.Expected() })
 }
 
 // addSweep adds a summary row for a sweep of seeds to the demo's report. Runs that failed
@@ -273,7 +273,7 @@ func (d *demo) addSweep(s *run.Settings, sum *run.Summary, seen counts, seconds 
 
 // sampleSeeds chooses the runs to keep: the first failing ones, and the lowest seed among those
 // that exercise the most demo topics (purge, retry, recovery, transfer).
-func sampleSeeds(failing []run.Red, bySeed map[uint64]counts) []uint64 {
+func sampleSeeds(failing []run.Failure, bySeed map[uint64]counts) []uint64 {
 	var seeds []uint64
 	for _, r := range failing[:min(len(failing), maxFailingSamples)] {
 		seeds = append(seeds, r.Seed)

@@ -65,7 +65,7 @@ func TestReplayHasTheFlagsOfTheCoordinator(t *testing.T) {
 }
 
 func TestResultsAreValidated(t *testing.T) {
-	failure := func(seed uint64, v verdict.Verdict) *run.Red { return &run.Red{Seed: seed, Verdict: v} }
+	failure := func(seed uint64, v verdict.Verdict) *run.Failure { return &run.Failure{Seed: seed, Verdict: v} }
 	for name, outcomes := range map[string][]*run.Outcome{
 		"none":           nil,
 		"null":           {nil},

@@ -158,7 +158,7 @@ func TestBadMessagesAreNotCounted(t *testing.T) {
 	bad(header{version, "b", first.Sweep}, &run.Outcome{Seed: seed})
 	bad(header{version, "a", rand.Text()}, &run.Outcome{Seed: seed})
 	bad(first.header, &run.Outcome{Seed: seed + 1})
-	bad(first.header, &run.Outcome{Seed: seed, Red: &run.Red{Seed: seed, Verdict: verdict.Fail}}) // its archive does not exist
+	bad(first.header, &run.Outcome{Seed: seed, Red: &run.Failure{Seed: seed, Verdict: verdict.Fail}}) // its archive does not exist
 	f.send(q, "results", "text")
 	f.send(q, "tasks", "text")
 	f.send(q, "tasks", task{header: first.header})

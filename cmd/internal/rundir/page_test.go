@@ -61,7 +61,7 @@ func TestPageLeadsWithTheSweepsViolation(t *testing.T) {
 	require.NoError(t, r.Write(dir))
 	page, err := Page([]string{dir})
 	require.NoError(t, err)
-	first, _ := r.Red()
+	first, _ := r.FirstFailure()
 	require.Equal(t, "RetryIdempotent", first)
 	require.Equal(t, first, page.Runs[0].Property)
 	require.Equal(t, first, page.Runs[0].Violations[0].Property)

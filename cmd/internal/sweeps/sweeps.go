@@ -87,7 +87,7 @@ type TraceCounts struct {
 // traces were not validated. It also returns, as secondary, the rejected or undecided traces that
 // the sweep's summary hides. The summary shows one problem per run, so it hides a trace's result if
 // the run also has a problem with another property.
-func CountTraces(s *run.Summary, validator *run.TraceJudge) (counts *TraceCounts, secondary []run.Red) {
+func CountTraces(s *run.Summary, validator *run.TraceJudge) (counts *TraceCounts, secondary []run.Failure) {
 	if validator == nil {
 		return nil, nil
 	}
@@ -110,7 +110,7 @@ func CountTraces(s *run.Summary, validator *run.TraceJudge) (counts *TraceCounts
 type Totals struct {
 	Started         int // number of sweeps started
 	Planned, Runs   int // numbers of runs planned and executed
-	Fail, Undecided []run.Red
+	Fail, Undecided []run.Failure
 	Unanswered      int   // runs without a reply
 	Rested, Served  int64 // most ticks that a run took to quiesce and to serve; see run.RestTicks
 }

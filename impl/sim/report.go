@@ -1,0 +1,95 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+
+	"purgelab/impl/consensus"
+	"purgelab/impl/corrupt"
+	"purgelab/impl/meta"
+	"purgelab/impl/observe"
+	"purgelab/model/op"
+)
+
+// Reporter is an optional interface of Options.Watch. It receives the first refusal of a run as a violation of a
+// property, so that the simulator's checks and the watcher's own are reported in the same way.
+type Reporter interface {
+	Report(at int64, property string, o *Obstacle)
+}
+
+// Refusal records that a replica stopped with an error although its machine did not crash, or that it failed one
+// of the checks that need the simulator's view of its disk.
+type Refusal struct {
+	At        int64 // milliseconds
+	Replica   int
+	Partition op.Partition
+	Err       error
+	check     check // zero if the replica returned Err
+	action    observe.Action
+}
+
+// check is a check that the simulator makes itself.
+type check struct {
+	property, name string
+	trial          string // the failure that it applies to a copy of the disk, if any
+}
+
+var (
+	livelock              = check{property: "NoStuckReplica", name: "livelock"}
+	stagedSnapshotRemoved = check{property: "NoStuckReplica", name: "staged-snapshot-removed"}
+	stagedLogDropped      = check{property: "NoStuckReplica", name: "staged-log-dropped"}
+	corruptionNotFound    = check{property: "NoStuckReplica", name: "corruption-not-found"}
+	foreignDiskAccepted   = check{property: "NoStuckReplica", name: "foreign-disk-accepted"}
+	unreadableDuringPurge = check{property: "NoHiddenFresh", name: "unreadable-during-purge"}
+	lossWithoutFault      = check{property: "AckDurable", name: "loss-without-fault"}
+	sealNotDurable        = check{property: "AckDurable", name: "seal-not-durable", trial: "a power loss"}
+	planeRecoveryFails    = check{property: "AckDurable", name: "plane-recovery-fails", trial: "a power loss"}
+)
+
+func (r Refusal) String() string {
+	event, step := "stopped", ""
+	if r.check.name != "" {
+		event = "failed a check"
+	}
+	if r.action != "" {
+		step = ", in " + string(r.action)
+	}
+	if r.Partition == meta.OwnPartition {
+		return fmt.Sprintf("replica %d of the metadata plane %s at %d ms%s: %v", r.Replica, event, r.At, step, r.Err)
+	}
+	return fmt.Sprintf("replica %d of partition %d %s at %d ms%s: %v", r.Replica, r.Partition, event, r.At, step, r.Err)
+}
+
+// report ends the run with a refusal at the current time.
+func (c *Cluster) report(r Refusal) {
+	r.At = c.now / Millisecond
+	c.Refusals = append(c.Refusals, r)
+	reporter, ok := c.o.Watch.(Reporter)
+	if !ok || len(c.Refusals) > 1 {
+		return
+	}
+	o, property := r.obstacle(), "NoStuckReplica"
+	if r.check.name != "" {
+		property, o.Text, o.Trial, o.Unlocated = r.check.property, r.Err.Error(), r.check.trial, true
+	}
+	reporter.Report(r.At, property, o)
+}
+
+func (r *Refusal) obstacle() *Obstacle {
+	o := &Obstacle{Check: r.check.name, Text: r.String(), Replica: r.Replica, Partition: r.Partition, Action: r.action, Err: r.Err}
+	if r.Partition == meta.OwnPartition {
+		o.Partition, o.Plane = 0, true
+	}
+	_, inHost := errors.AsType[*PanicError](r.Err)
+	_, inStep := errors.AsType[*consensus.ErrPanic](r.Err)
+	switch {
+	case o.Check != "":
+	case inHost || inStep:
+		o.Check = "replica-panics"
+	case errors.Is(r.Err, corrupt.ErrCorrupt):
+		o.Check = "replica-finds-corruption"
+	default:
+		o.Check = "replica-stops"
+	}
+	return o
+}

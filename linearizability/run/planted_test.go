@@ -1,0 +1,175 @@
+package run
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"purgelab/impl/corrupt"
+	"purgelab/impl/observe"
+	"purgelab/impl/replica"
+	"purgelab/impl/sim"
+	"purgelab/impl/vfs/gatherfs"
+	"purgelab/linearizability/invariant"
+	"purgelab/model/op"
+)
+
+// This file plants the bugs of TestExcusesAreCheckedAndNarrow in correct replicas.
+
+// changeReplies plants a bug that changes the successful replies in one generation, from the given time on.
+func changeReplies(since invariant.Violation, change func(*op.Reply)) opener {
+	return func(c replica.Config) (sim.Member, error) {
+		m, err := replica.Open(c)
+		if err != nil {
+			return nil, err
+		}
+		now := int64(0)
+		return &tampered{Replica: m, before: func(in *replica.Input) { now = in.Now }, after: func(out *replica.Output) {
+			for i := range out.Answers {
+				if reply := &out.Answers[i].Reply; now > since.At && reply.Code == op.OK && reply.Position.Generation == since.Generation {
+					change(reply)
+				}
+			}
+		}}, nil
+	}
+}
+
+// inventPayloads makes polls return a payload that nobody wrote.
+func inventPayloads(since invariant.Violation, done *bool) opener {
+	return changeReplies(since, func(reply *op.Reply) {
+		if len(reply.Records) > 0 {
+			reply.Records = slices.Clone(reply.Records)
+			reply.Records[0].Payload, *done = "garbage", true
+		}
+	})
+}
+
+// loseBookmarks makes the reads of bookmarks and offsets find none.
+func loseBookmarks(since invariant.Violation, done *bool) opener {
+	return changeReplies(since, func(reply *op.Reply) {
+		if reply.Found {
+			*reply, *done = op.Reply{}, true
+		}
+	})
+}
+
+// failLaterBoots makes a replica fail for another reason once it has found corruption.
+func failLaterBoots(_ invariant.Violation, done *bool) opener {
+	found := false
+	return func(c replica.Config) (sim.Member, error) {
+		if found {
+			*done = true
+			return nil, errors.New("a bug in the recovery")
+		}
+		m, err := replica.Open(c)
+		if found = errors.Is(err, corrupt.ErrCorrupt); err != nil {
+			return nil, err
+		}
+		return m, nil
+	}
+}
+
+// changeInputs plants a bug that changes the inputs of each replica, with a function of its own.
+func changeInputs(change func(*replica.Replica) func(*replica.Input)) opener {
+	return func(c replica.Config) (sim.Member, error) {
+		m, err := replica.Open(c)
+		if err != nil {
+			return nil, err
+		}
+		return &tampered{Replica: m, before: change(m)}, nil
+	}
+}
+
+// postponePurges makes a follower put off a purge until its journal has grown, so that its floor differs.
+func postponePurges() opener {
+	return changeInputs(func(m *replica.Replica) func(*replica.Input) {
+		var held []replica.Intent
+		var due op.Number
+		return func(in *replica.Input) {
+			switch v := m.View(); {
+			case in.Intents != nil && v.Leader != v.ID:
+				held, due, *in = slices.Clone(in.Intents), v.Last+1, replica.Input{Now: in.Now}
+			case in.Tick && held != nil && v.Facts.Applied >= due:
+				*in, held = replica.Input{Now: in.Now, Intents: held}, nil
+			}
+		}
+	})
+}
+
+// ignoreGenerations makes a replica treat every position as a bare offset.
+func ignoreGenerations() opener {
+	return changeInputs(func(*replica.Replica) func(*replica.Input) {
+		return func(in *replica.Input) {
+			if in.Request != nil && in.Request.Op.Kind == op.StoreBookmark {
+				q := *in.Request
+				q.Op = new(*q.Op)
+				q.Op.Bare, in.Request = true, &q
+			}
+		}
+	})
+}
+
+type sinkFunc func(observe.Event)
+
+func (f sinkFunc) Observe(e observe.Event) { f(e) }
+
+// changeEvents plants a bug in the events that replicas report.
+func changeEvents(change func(observe.Sink, observe.Event)) opener {
+	return func(c replica.Config) (sim.Member, error) {
+		if sink := c.Sink; sink != nil {
+			c.Sink = sinkFunc(func(e observe.Event) { change(sink, e) })
+		}
+		return openReplica(c)
+	}
+}
+
+func openReplica(c replica.Config) (sim.Member, error) {
+	m, err := replica.Open(c)
+	if err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+// overstateFloors makes replicas report floors beyond their journals, which cover the ops of later leaders.
+func overstateFloors() opener {
+	return changeEvents(func(sink observe.Sink, e observe.Event) {
+		if e.Action == "ResetFrontier" || e.Action == "ResetRecord" {
+			e.Op += 100
+		}
+		sink.Observe(e)
+	})
+}
+
+// claimFailedSyncs makes replicas report a failed fsync in each purge, although no fault was injected.
+func claimFailedSyncs() opener {
+	return changeEvents(func(sink observe.Sink, e observe.Event) {
+		if sink.Observe(e); e.Action == "UnlinkBookmarks" {
+			e.Action = "SyncFails"
+			sink.Observe(e)
+		}
+	})
+}
+
+// loseWritesInProcessCrashes makes a replica keep unsynced writes in memory, and take every restart for a power loss.
+func loseWritesInProcessCrashes() opener {
+	boots := uint64(0)
+	return func(c replica.Config) (sim.Member, error) {
+		boots++
+		c.BootID += 10 * boots
+		c.FS = gatherfs.New(c.FS, 1<<20, func(string) bool { return true })
+		return openReplica(c)
+	}
+}
+
+// claimCorruption makes every restart report corruption.
+func claimCorruption() opener {
+	booted := false
+	return func(c replica.Config) (sim.Member, error) {
+		if booted {
+			return nil, fmt.Errorf("%w: a bug in the recovery", corrupt.ErrCorrupt)
+		}
+		booted = true
+		return openReplica(c)
+	}
+}
