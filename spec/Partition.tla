@@ -368,6 +368,9 @@ Named ==
 NamedSpec == Init /\ [][UNCHANGED vars \/ Named]_vars
 
 \* The words in which a counterexample reports these expressions.
-\* TERM last'                               what the client sees
-\* TERM [a |-> a, s |-> s, q |-> q, r |-> r]  the contract's reply
+\* TERM last'  what the client sees
+\* REFERENCE [a |-> a, s |-> s, q |-> q, r |-> r]  the contract's reply
+
+\* A view may omit what only describes the latest step.
+\* LABEL last
 =============================================================================

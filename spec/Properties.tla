@@ -147,37 +147,37 @@ AutoCommitMonotone ==
     [][ did' = "PollAutoCommit" => \A k \in Owners : Latest.bm[k] <= Latest'.bm[k] ]_truth
 
 \* The words in which a counterexample reports these expressions.
-\* TERM gen[r]                              the generation of replica {r}
-\* TERM gen[s]                              the generation of replica {s}
-\* TERM top[r]                              the last generation that replica {r} completed
-\* TERM applied[r]                          the applied op of replica {r}
-\* TERM boundary[r]                         the boundary of replica {r}
-\* TERM boundary[s]                         the boundary of replica {s}, in the same generation
-\* TERM start[r]                            the start offset of replica {r}
-\* TERM end[r]                              the end offset of replica {r}
-\* TERM marker[r].g                         the generation in the marker of replica {r}
-\* TERM marker[r].p                         the op in the marker of replica {r}
-\* TERM bm[r][k].o                          the bookmark of {k} on replica {r} (-1: none)
-\* TERM seen[r][s]                          the offset that replica {r} remembers for session {s} (-1: none)
-\* TERM msgs[r]                             the set of <<offset, op>> that replica {r} shows
-\* TERM safe[r]                             the set of <<offset, op>> that is durable on replica {r}
-\* TERM f.g                                 the generation of a directory
-\* TERM f.applied                           the op of that directory's checkpoint
-\* TERM x[2]                                the op of the message at offset {x[1]} on replica {r}
-\* TERM y[2]                                the op of the message at offset {y[1]} on replica {s}
-\* TERM e.op                                the op of a stored bookmark of {e.key}
-\* TERM e.o                                 the offset that is stored for it (-1: none)
-\* TERM Known                               the last committed op
-\* TERM GenAfter(Known)                     the committed generation
-\* TERM GenAfter(x[2])                      the generation of message m{x[2]}, which replica {r} shows at offset {x[1]},
-\* TERM GenAfter(bm[r][k].op)               the generation in which op {bm[r][k].op} stored the bookmark of {k}
-\* TERM BoundaryAt(applied[r])              the op that began the generation of op {applied[r]}
-\* TERM At(applied[r]).start                the contract's after op {applied[r]}
-\* TERM EndOf(At(applied[r]))               the contract's after op {applied[r]}
-\* TERM At(applied[r]).bm[k]                the contract's after op {applied[r]}
-\* TERM At(bm[r][k].op).bm[k]               the contract's after op {bm[r][k].op}, which stored it
-\* TERM At(e.op).bm[e.key]                  the contract's bookmark of {e.key} after op {e.op} (-1: none)
-\* TERM Shown(At(applied[r]))               the contract's messages after op {applied[r]}
-\* TERM Shown(At(safeAt[r]))                the contract's messages after op {safeAt[r]}
-\* TERM IF "pos" \in DOMAIN reply THEN reply.pos.o ELSE -1  the offset in the session's reply
+\* TERM gen[r]                       the generation of replica {r}
+\* TERM gen[s]                       the generation of replica {s}
+\* REFERENCE top[r]                  the last generation that replica {r} completed
+\* TERM applied[r]                   the applied op of replica {r}
+\* TERM boundary[r]                  the boundary of replica {r}
+\* TERM boundary[s]                  the boundary of replica {s}
+\* TERM start[r]                     the start offset of replica {r}
+\* TERM end[r]                       the end offset of replica {r}
+\* TERM marker[r].g                  the generation in the marker of replica {r}
+\* TERM marker[r].p                  the op in the marker of replica {r}
+\* TERM bm[r][k].o                   the bookmark of {k} on replica {r} (-1: none)
+\* TERM seen[r][s]                   the offset that replica {r} remembers for session {s} (-1: none)
+\* TERM msgs[r]                      the set of <<offset, op>> that replica {r} shows
+\* TERM safe[r]                      the set of <<offset, op>> that is durable on replica {r}
+\* TERM x[2]                         the op of the message at offset {x[1]} on replica {r}
+\* TERM y[2]                         the op of the message at offset {y[1]} on replica {s}
+\* TERM e.op                         the op of a stored bookmark of {e.key}
+\* TERM e.o                          the stored bookmark of {e.key} on replica {r} (-1: none)
+\* REFERENCE Known                   the last committed op
+\* REFERENCE GenAfter(Known)         the committed generation
+\* TERM GenAfter(x[2])               the generation of message m{x[2]}, which replica {r} shows at offset {x[1]},
+\* TERM GenAfter(bm[r][k].op)        the generation in which op {bm[r][k].op} stored the bookmark of {k}
+\* REFERENCE BoundaryAt(applied[r])  the op that began the generation of op {applied[r]}
+\* REFERENCE At(applied[r]).start    the contract's after op {applied[r]}
+\* REFERENCE EndOf(At(applied[r]))   the contract's after op {applied[r]}
+\* REFERENCE At(applied[r]).bm[k]    the contract's after op {applied[r]}
+\* REFERENCE At(bm[r][k].op).bm[k]   the contract's after op {bm[r][k].op}, which stored it
+\* REFERENCE At(e.op).bm[e.key]      the contract's bookmark of {e.key} after op {e.op} (-1: none)
+\* REFERENCE Shown(At(applied[r]))   the contract's messages after op {applied[r]}
+\* REFERENCE Shown(At(safeAt[r]))    the contract's messages after op {safeAt[r]}
+\* REFERENCE IF "pos" \in DOMAIN reply THEN reply.pos.o ELSE -1  the offset in the session's reply
+\* TERM \E f \in dirs[r] : f.g = marker[r].g /\ f.applied >= marker[r].p  replica {r} has a directory of generation {marker[r].g} with a checkpoint at op {marker[r].p} or later
+\* TERM dirs[r]                      the set of its directories
 =============================================================================

@@ -447,17 +447,22 @@ FollowsLog(f) ==
        /\ f.auto = IF polled > Deleted("auto") THEN EndAt(polled) - 1 ELSE -1
        /\ f.seen = UNION {SessionOf(log[n]) : n \in 1 .. f.applied}
 
+(* The winner of an election leads, and a new floor is an op of the journal. A view
+   that omits `last` must include this formula. *)
+LastStepExact ==
+    /\ last.a \in {"BecomeLeader", "BeginSequence"} => leader = last.r
+    /\ last.a = "PurgeLocally" => rep[last.r].floor <= rep[last.r].held
+
 (* The log is the journal of the last winner of an election. Every other journal
    is a prefix of it, and each replica's state follows from it. *)
 Exact ==
-    /\ last.a \in {"BecomeLeader", "BeginSequence"} => leader = last.r
+    /\ LastStepExact
     /\ rep[leader].held = Len(log)
     /\ \A r \in Replicas :
         LET f == rep[r]
         IN /\ f.held \in f.applied .. Len(log)
            /\ f.gen = 0 => f.floor = 0
            /\ ghost_terms = 0 /\ (KeepFloor => ghost_seqs = 0) => f.floor <= Len(log)
-           /\ last.a = "PurgeLocally" /\ last.r = r => f.floor <= f.held
            /\ FollowsLog(f)
 
 (* A replica can boot, receive and apply the next op, and purge. *)
@@ -470,10 +475,17 @@ CanCatchUp ==
                 /\ f.gen < intent => ENABLED (PurgeLocally(r, intent) /\ rep'[r].gen = intent)
 
 \* The words in which a counterexample reports these expressions.
-\* TERM rep[r].floor      the boundary of replica {r}
-\* TERM rep[s].floor      the boundary of replica {s}, in the same generation
-\* TERM Len(rep[r].msgs)  the end offset of replica {r}
-\* TERM x.o               the offset of m{x.id} in generation {x.g}
-\* TERM x.id              the message at offset {x.o} of generation {x.g}
-\* TERM y.id              another message that has this position
+\* TERM rep[r].floor       the boundary of replica {r}
+\* TERM rep[s].floor       the boundary of replica {s}
+\* TERM Len(rep[r].msgs)   the end offset of replica {r}
+\* REFERENCE x.o           the offset of m{x.id} in generation {x.g}
+\* TERM x.id               the message at offset {x.o} of generation {x.g}
+\* TERM y.id               the other message that has this position
+\* TERM rep[r].bm.era      the generation in which the bookmark on replica {r} was read
+\* TERM rep[r].gen         the generation of replica {r}
+\* TERM rep[leader].gen    the leader's generation
+\* REFERENCE ghost_seen.g  the generation in an earlier reply
+
+\* A view may omit what only describes the latest step.
+\* LABEL last
 =============================================================================

@@ -207,4 +207,7 @@ TypeOK ==
         IN f.synced \in 0 .. Len(f.es) /\ \A j \in DOMAIN f.es : IsBookmark(f.es[j], Len(log))
     /\ disk.segsLost \in BOOLEAN /\ disk.lost \subseteq Keys
     /\ disk.undo.k \in {"none", "ckpt", "reset", "done"}
+
+\* A view may omit what only describes the latest step.
+\* LABEL last
 =============================================================================

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -117,17 +118,18 @@ func (c *changeCheck) check() (string, error) {
 		return "", undecidedError("%w", err)
 	case err != nil:
 		return "", usageError("%s: %w", relativeToWorkDir(c.dir), err)
-	case len(plan.Changes)+len(plan.Models) == 0:
+	case len(plan.Changes)+len(plan.Models)+len(plan.Unchecked) == 0:
 		return "only the layout changed: every token and syntax tree is as before", nil
 	}
 	c.reseed(c.cmd, plan.Models)
 	c.printPlan(plan)
-	if err := c.checkModels(tool, plan); err != nil {
+	proved := slices.DeleteFunc(proof.Files(), func(file string) bool { return !plan.Alters(file) })
+	if err := c.checkAndProve(tool, plan, proved); err != nil {
 		return "", err
 	}
-	proved := slices.DeleteFunc(proof.Files(), func(file string) bool { return !plan.Alters(file) })
-	if err := c.prove(proved); err != nil {
-		return "", err
+	if n := len(plan.Unchecked); n > 0 {
+		return "", undecidedError("no counterexample in %s, but the change breaks %s that others need: %s",
+			plural(len(plan.Models), "model"), plural(n, "module"), plan.Unchecked[0].Problem)
 	}
 	if err := c.checkReach(tool, plan, proved); err != nil {
 		return "", err
@@ -151,9 +153,12 @@ func (c *changeCheck) printPlan(plan *models.Plan) {
 			c.print(map[string]any{"configured": m.Name, "module": m.Module}, "%-8s %s, with module %s", "model", m.Name, filepath.Base(m.Module))
 		}
 	}
+	for _, u := range plan.Unchecked {
+		c.print(u, "cannot check %s: %s", cmp.Or(strings.Join(u.Models, ", "), "a module"), u.Problem)
+	}
 	if len(plan.Models) > 0 {
 		c.print(map[string]any{"planned": len(plan.Models), "estimated_seconds": plan.Seconds()},
-			"checking %s, samples and cheap ones first: about %s of processor time if none fails",
+			"checking %s, cheap ones of each kind first: about %s of processor time if none fails",
 			plural(len(plan.Models), "model"), time.Duration(plan.Seconds())*time.Second)
 	}
 }
@@ -179,6 +184,24 @@ func (c *changeCheck) printBounds(plan *models.Plan) error {
 	return nil
 }
 
+// checkAndProve runs the plan's models, with the proofs of the files in between. A counterexample of TLC outranks a
+// failed proof, and any failure outranks an undecided check.
+func (c *changeCheck) checkAndProve(tool tlc.Tool, plan *models.Plan, files []string) error {
+	var proofErr error
+	plan.Prove = sync.OnceValue(func() bool {
+		proofErr = c.prove(files)
+		return codeOf(proofErr) != exitViolated
+	})
+	err := c.checkModels(tool, plan)
+	if err == nil {
+		plan.Prove() // there may have been no model
+	}
+	if err == nil || codeOf(err) != exitViolated && codeOf(proofErr) == exitViolated {
+		return proofErr
+	}
+	return err
+}
+
 func (c *changeCheck) checkModels(tool tlc.Tool, plan *models.Plan) error {
 	if len(plan.Models) == 0 {
 		return nil
@@ -194,7 +217,12 @@ func (c *changeCheck) checkModels(tool tlc.Tool, plan *models.Plan) error {
 		p.print(o)
 	})
 	err := p.finish(c.outcomes)
-	last := c.outcomes[len(c.outcomes)-1]
+	var last models.Outcome
+	for _, o := range c.outcomes {
+		if o.Verdict == tlc.Fail {
+			last = o
+		}
+	}
 	switch {
 	case last.Verdict != tlc.Fail:
 		return err

@@ -2,16 +2,11 @@ package main
 
 import (
 	"bytes"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/suite"
-	"purgelab/spec"
-	"purgelab/traces/models"
 )
 
 // Edits of the built-in specification get their verdicts. Package models tests the selection and the
@@ -40,16 +35,7 @@ func TestSpecCheckChanged(t *testing.T) {
 			if c.java {
 				suite.Integration(t)
 			}
-			dir := t.TempDir()
-			_, err := models.Export(spec.Files, dir)
-			require.NoError(t, err)
-			text, err := spec.Files.ReadFile(c.file)
-			require.NoError(t, err)
-			require.NoError(t, os.WriteFile(filepath.Join(dir, c.file), []byte(strings.Replace(string(text), c.old, c.new, 1)), 0o666))
-			var out bytes.Buffer
-			code := execute(t.Context(), []string{"spec", "check", "--spec", dir, "--changed", "--jobs", "1"}, &out, &out)
-			require.Equal(t, c.code, code, out.String())
-			require.Regexp(t, c.output, out.String())
+			require.Regexp(t, c.output, specCheckOutput(t, c.code, "--spec", exportEdited(t, c.file, c.old, c.new), "--changed"))
 		})
 	}
 }

@@ -51,11 +51,14 @@ rarely; --seed draws another sample.
 
 --changed finds the definitions in which --spec differs from the built-in
 specification. It runs the models of the full tier (or of --tier) that depend on
-them, the witnesses, and the proof of a changed proved module. It starts with the
-samples, and with the liveness models if a guard has changed, and stops at the
-first failure. An edit outside the definitions counts as a change of the whole
-module. The result is undecided if no model evaluates a changed expression, or if
-the change disables an action. A pass prints its bounds.
+them, the witnesses, and the proof of a changed proved module. The samples, small
+models, liveness models and proofs take turns, until one fails. An edit outside
+the definitions counts as a change of the whole module. The result is undecided
+if no model evaluates a changed expression, if the change disables an action, or
+if it breaks a module that some model needs. A pass prints its bounds.
+
+A VIEW or SYMMETRY that could hide a violation is widened or dropped, and a line
+below the model says why.
 
 A counterexample is printed step by step when a model is named or fails, and ends
 with the part of the property that fails and its values. That of a sample is
@@ -178,11 +181,13 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 		}
 	}
 	err = p.finish(outcomes)
-	if codeOf(err) == exitUndecided && len(files)+len(c.settings) > 0 {
-		for _, o := range outcomes {
-			if o.Result != nil && (o.Result.Code == tlc.CodeParse || o.Result.Code == tlc.CodeConfig) {
-				return usageError("%s: TLC rejected the module or its configuration: %s", o.Model.Name, o.Problem)
-			}
+	for _, o := range outcomes {
+		switch {
+		case codeOf(err) != exitUndecided || o.Result == nil:
+		case o.Result.Code == tlc.CodeParse:
+			return usageError("%s: %s", o.Model.Name, o.Problem)
+		case o.Result.Code == tlc.CodeConfig && len(files)+len(c.settings) > 0:
+			return usageError("%s: TLC rejected the module or its configuration: %s", o.Model.Name, o.Problem)
 		}
 	}
 	return err

@@ -82,13 +82,14 @@ type specLine struct {
 	Sample   *models.Sample `json:"sample,omitempty"`
 	NotRun   bool           `json:"not_run,omitempty"`
 	Harm     *models.Harm   `json:"harm,omitempty"`
+	Notes    []string       `json:"notes,omitempty"`
 }
 
 func (p *specPrinter) print(o models.Outcome) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l := specLine{Name: o.Model.Name, Verdict: o.Verdict, Expected: o.Model.Expect, Got: o.Got(), Modified: o.Modified, Problem: o.Problem}
-	l.Sample, l.NotRun = o.Sample, o.NotRun
+	l.Sample, l.NotRun, l.Notes = o.Sample, o.NotRun, o.Notes
 	if o.Result != nil {
 		l.Distinct, l.Depth, l.Seconds = o.Result.Distinct, o.Result.Depth, o.Result.Seconds
 		if l.Workers = o.Result.Workers; l.Workers == 1 && p.workers > 1 && o.Sample == nil {
@@ -134,6 +135,9 @@ func (p *specPrinter) print(o models.Outcome) {
 	}
 	if l.Modified {
 		fmt.Fprintln(p.out, "  modified model: the state count is not compared with the manifest")
+	}
+	for _, note := range l.Notes {
+		fmt.Fprintf(p.out, "  %s\n", note)
 	}
 	if l.Problem != "" {
 		fmt.Fprintf(p.out, "  %s\n", l.Problem)

@@ -32,5 +32,5 @@ PurgeEventuallyApplied ==
 
 \* The words in which a counterexample reports these expressions.
 \* TERM rep[r1].gen  the generation of replica {r1}
-\* TERM g            a requested purge
+\* REFERENCE g       a requested purge
 =============================================================================

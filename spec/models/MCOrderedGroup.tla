@@ -45,6 +45,6 @@ VolatileMessages(o)  == o.k \notin {"append", "advance"}
 VolatileBookmarks(o) == o.k \notin {"commit", "store", "delete"}
 VolatileAll(o)       == FALSE
 
-View == <<store, ghost_crashes>>
+View == <<store, ghost_hist, ghost_crashes>>
 Symmetric == Permutations(Replicas)
 =============================================================================

@@ -5,4 +5,5 @@ EXTENDS MCOrderedLocal, OrderedIsPurge
 MCAllMessages == 1 .. MaxOps
 
 MappedSpec == Init /\ mapped = Mapped /\ [][Next /\ mapped' = Mapped']_<<vars, mapped>>
+MappedView == <<View, mapped>>
 =============================================================================

@@ -24,5 +24,5 @@ MCAsked == MCReads \cup {RequestOf(n, o) : n \in 1 .. MaxOps, o \in MCOps}
 MCMayGrow(o) == Len(log) < MaxOps
 MCMayCrash   == ghost_crashes < MaxCrashes
 
-View == <<store, ghost_top, ghost_found, ghost_crashes>>
+View == <<store, ghost_hist, ghost_top, ghost_found, ghost_crashes>>
 =============================================================================

@@ -19,5 +19,5 @@ MCMayBegin      == ghost_seqs < MaxSeqs /\ MayCrash
 MCMayRecreate   == ghost_seqs < MaxSeqs
 MCMayCut        == TRUE
 
-View == <<store, ghosts>>
+View == <<store, ghosts, NewFloorExact>>
 =============================================================================

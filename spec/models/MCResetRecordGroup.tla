@@ -15,6 +15,6 @@ MCMayBegin        == ghost_seqs < MaxSeqs
 DeletionSecond(k) ==
     MCMayPropose(k) /\ IF k = "advance" THEN Len(log) = 1 ELSE OpsAbove(Blank, "advance", Len(log)) = <<>>
 
-View == <<store, ghosts>>
+View == <<store, ghosts, LastStepExact>>
 Symmetric == Permutations(Replicas)
 =============================================================================

@@ -29,6 +29,6 @@ MCMayBegin      == Current.inc < 2
 Zero            == {0}
 Volatile(o)     == FALSE
 
-View == <<store, transfer, counts, ghost_crashes>>
+View == <<store, transfer, counts, ghost_hist, ghost_crashes>>
 Symmetric == Permutations(Replicas)
 =============================================================================

@@ -3,4 +3,5 @@
 EXTENDS MCTransfer, OrderedIsPurge
 
 MappedSpec == TransferInit /\ mapped = Mapped /\ [][TransferNext /\ mapped' = Mapped']_<<all, mapped>>
+MappedView == <<View, mapped>>
 ==============================================================================

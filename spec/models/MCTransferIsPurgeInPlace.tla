@@ -13,4 +13,5 @@ AllOps == MCOps \cup {StoreOp(k1, -1, 0), DeleteOp(k1), AdvanceOp(-1), PurgeOp(2
 
 MappedSpec ==
     TransferInit /\ mapped = Mapped /\ [][TransferNext /\ TwoSteps /\ mapped' = Mapped']_<<all, mapped>>
+MappedView == <<View, mapped>>
 ===============================================================================

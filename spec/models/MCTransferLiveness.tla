@@ -40,5 +40,5 @@ NoStuckReplica == <>[](rep[r1].applied = commit)
 
 \* The words in which a counterexample reports these expressions.
 \* TERM rep[r1].applied  the applied op of replica {r1}
-\* TERM commit           the last committed op
+\* REFERENCE commit      the last committed op
 =============================================================================

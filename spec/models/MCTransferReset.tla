@@ -30,5 +30,5 @@ MCOffers == [n : 1 .. MaxOps, g : Generations, floor : 0 .. MaxOps] \cup [n : 1 
 MCOffersEarly == [n : {1}, g : Generations, floor : {0, 2}]
 MCOffersFew == {x \in MCOffers : x.n = MaxOps}
 
-View == <<store, ghosts, transfer>>
+View == <<store, ghosts, transfer, NewFloorExact, NewInstallExact>>
 =============================================================================

@@ -11,6 +11,6 @@ MCMayCrash(S)   == Cardinality(S) = 1 /\ ghost_down < MaxCrashes
 MCMayOffer(r)   == ghost_installs < MaxInstalls /\ pin[r] = NoOffer
 MCMayAccept(r)  == ghost_installs < MaxInstalls
 
-View == <<store, ghosts, transfer>>
+View == <<store, ghosts, transfer, LastStepExact>>
 Symmetric == Permutations(Replicas)
 =============================================================================

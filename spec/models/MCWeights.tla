@@ -140,7 +140,8 @@ Checked(label) ==
 (* The parameter keeps TLC from caching the result. *)
 Retracing(any) == TLCGet(PhaseRegister) = "retracing"
 
-WeightedInit(Initial) == Initial /\ TLCSet(StuckRegister, 0) /\ TLCSet(PhaseRegister, "unchecked")
+(* The IF keeps TLC 1.8.0 from taking the conjunction apart, after which it would reject the parameter. *)
+WeightedInit(Initial) == IF TRUE THEN Initial /\ TLCSet(StuckRegister, 0) /\ TLCSet(PhaseRegister, "unchecked") ELSE FALSE
 
 Weighted(luck, Action, label, ops) ==
     /\ MovePhase("stepping", "retracing")

@@ -81,10 +81,11 @@ CatchUp ==
 CanCatchUp == (up = "serve" /\ mem.applied = Len(log)) \/ ENABLED (CatchUp /\ store' # store)
 
 \* The words in which a counterexample reports these expressions.
-\* TERM Visible             the set of <<offset, op>> that the replica shows
-\* TERM Messages            the contract's messages
-\* TERM ghost_shown.start   the start offset in an earlier reply
-\* TERM ghost_shown'.start  the one in this reply
-\* TERM ghost_shown.end     the end offset in an earlier reply
-\* TERM ghost_shown'.end    the one in this reply
+\* TERM Visible            the set of <<offset, op>> that the replica shows
+\* REFERENCE Messages      the contract's messages
+\* TERM ghost_shown.start  the start offset in replies
+\* TERM ghost_shown.end    the end offset in replies
+\* REFERENCE Truth.start   the contract's start offset
+\* REFERENCE Truth.bm[k]   the contract's bookmark of {k}, of which the replica has one, (-1: none)
+\* TERM x[1]               the offset of m{x[2]}, which the replica shows,
 =============================================================================

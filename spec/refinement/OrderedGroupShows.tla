@@ -156,8 +156,8 @@ Client == INSTANCE Partition WITH
 RefinesPartition == Client!NamedSpec
 
 \* The words in which a counterexample reports these expressions.
-\* TERM rep[last'.r].applied    the applied op of replica {last'.r}
-\* TERM commit                  the last committed op
-\* TERM rep'[r]                 the state of replica {r}
-\* TERM Carried(Newborn, log')  the result of the new incarnation's log
+\* TERM rep[last'.r].applied         the applied op of replica {last'.r}
+\* REFERENCE commit                  the last committed op
+\* TERM rep'[r]                      the state of replica {r}
+\* REFERENCE Carried(Newborn, log')  the result of the new incarnation's log
 =============================================================================

@@ -128,6 +128,6 @@ Client == INSTANCE Partition WITH
 RefinesPartition == Client!NamedSpec
 
 \* The words in which a counterexample reports these expressions.
-\* TERM ghost_top          the last generation that the replica completed
+\* REFERENCE ghost_top     the last generation that the replica completed
 \* TERM Directories(disk)  the generations that have a directory
 =============================================================================

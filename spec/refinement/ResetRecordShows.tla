@@ -117,11 +117,14 @@ Promised(n) ==
     IF n <= ghost_reset.floor THEN [Fresh(<<>>) EXCEPT !.gen = ghost_reset.g, !.settled = mem.settled]
     ELSE Upon(Promised(n - 1), n, log[n]).c
 
-(* A serving replica has exactly the state that the ops above its floor promise. A new
-   floor covers every applied op, and none that is journaled later. *)
+(* A new floor covers every applied op, and none that is journaled later. A view that
+   omits `last` must include this formula. *)
+NewFloorExact == last.a = "ResetFrontier" => work.floor \in mem.applied .. Len(log)
+
+(* A serving replica has exactly the state that the ops above its floor promise. *)
 Exact ==
     /\ up = "serve" /\ ~Resetting => HoldsExactly(mem, disk.segs.es, Promised(mem.applied))
-    /\ last.a = "ResetFrontier" => work.floor \in mem.applied .. Len(log)
+    /\ NewFloorExact
 
 ContinuePurge ==
     \/ UnlinkSegments \/ SyncSegments \/ ResetRecord(work.g, work.floor)
@@ -142,14 +145,20 @@ CanCatchUp ==
             ELSE held # <<>> => ENABLED (Release /\ log' = Append(log, Head(held)))
 
 \* The words in which a counterexample reports these expressions.
-\* TERM ghost_reset.floor  the floor of the last purge
-\* TERM ghost_reset.g      the generation of the last purge
-\* TERM mem.gen            the replica's generation
-\* TERM mem.boundary       the floor that the replica uses
-\* TERM mem.end            the replica's end offset
-\* TERM mem.bm[k].o        the bookmark of {k} (-1: none)
-\* TERM mem.bm[k].op       the op that stored the bookmark of {k}
-\* TERM truth.bm[k].o      the result of the ops above the floor
-\* TERM x[2]               the op of the message at offset {x[1]}
-\* TERM Stable             the set of <<offset, op>> that is durable
+\* REFERENCE ghost_reset.floor    the floor of the last purge
+\* REFERENCE ghost_reset.g        the generation of the last purge
+\* TERM mem.gen                   the replica's generation
+\* TERM mem.boundary              the floor that the replica uses
+\* TERM mem.end                   the replica's end offset
+\* TERM mem.bm[k].o               the bookmark of {k} (-1: none)
+\* TERM mem.bm[k].op              the op that stored the bookmark of {k}
+\* REFERENCE truth.bm[k].o        the result of the ops above the floor
+\* TERM x[2]                      the op of the message at offset {x[1]}
+\* TERM Stable                    the set of <<offset, op>> that is durable
+\* TERM x[1]                      the offset of m{x[2]}, which the replica does not show,
+\* TERM Truth(mem.applied).start  the start offset that the deletions give
+\* TERM KnownDone                 the generation that the replica records as complete
+\* REFERENCE ghost_top            the last generation that it completed
+\* TERM held                      the list of held bookmark changes
+\* REFERENCE ghost_owed           those whose clients wait
 =============================================================================

@@ -64,8 +64,10 @@ NeverRefusesOlder ==
     [][ ~(last'.a = "RefuseTransfer" /\ pin[last'.s].i < Incarnation) ]_all
 
 \* The words in which a counterexample reports these expressions.
-\* TERM rep'[last'.r]    the state that replica {last'.r} installs
-\* TERM Truth(last'.n)   the result of the log through op {last'.n}
-\* TERM SentSegments(s)  the list of batches that replica {s} would send
-\* TERM pin[s].f.segs    that of its offer
+\* TERM rep'[last'.r]        the state that replica {last'.r} installs
+\* REFERENCE Truth(last'.n)  the result of the log through op {last'.n}
+\* TERM SentSegments(s)      the list of batches that replica {s} would send
+\* REFERENCE pin[s].f.segs   that of its offer
+\* TERM pull[last'.r].i      the incarnation of the installed snapshot
+\* REFERENCE Incarnation     the current one
 =============================================================================

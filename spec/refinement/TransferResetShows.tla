@@ -4,19 +4,24 @@
    starts at the floor that this replica chose or that came with a snapshot. *)
 EXTENDS TransferReset, ResetRecordShows
 
-(* A crash at any step of an install leaves exactly the old state or the new
-   one. The current data directory exists, and after an install it holds the
-   result of the ops above the snapshot's floor. None of that may be lost,
-   because the journal does not have it. *)
-InstallAtomic ==
-    /\ root.there # "gone"
-    /\ last.a = "CommitInstall" =>
+(* An install leaves exactly its snapshot on disk. A view that omits `last` must
+   include this formula. *)
+NewInstallExact ==
+    last.a = "CommitInstall" =>
         LET x == last.x
             p == Offered(x)
         IN /\ disk.ckpt = [applied |-> x.n, start |-> p.m.start, end |-> p.m.end, resetting |-> 0]
            /\ disk.reset.g = x.g /\ disk.done = x.g
            /\ disk.segs.es = p.segs
            /\ \A k \in Keys : Loaded(disk, x.n)[k].o = p.m.bm[k].o
+
+(* A crash at any step of an install leaves exactly the old state or the new
+   one. The current data directory exists, and after an install it holds the
+   result of the ops above the snapshot's floor. None of that may be lost,
+   because the journal does not have it. *)
+InstallAtomic ==
+    /\ root.there # "gone"
+    /\ NewInstallExact
     /\ disk.ckpt.resetting <= disk.reset.g /\ disk.reset.g = ghost_reset.g =>
         Fresh1(first) \subseteq Readable(disk.segs.es, Len(log), 0)
 
@@ -54,4 +59,8 @@ NeverEndsReset ==
 (* The replica refuses a snapshot of a newer op because it has purged further. *)
 NeverRefusesGeneration ==
     [][ ~(last'.a = "RefuseTransfer" /\ last'.x.n > Len(log)) ]_all
+
+\* The words in which a counterexample reports these expressions.
+\* REFERENCE Fresh1(first)                   the messages of the ops that the journal has dropped
+\* TERM Readable(disk.segs.es, Len(log), 0)  the set of <<offset, op>> on disk
 =============================================================================

@@ -1,13 +1,17 @@
 package models
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime"
+	"slices"
 	"sort"
+	"strings"
 	"sync"
 	"time"
 
+	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
 )
 
@@ -24,6 +28,8 @@ type Options struct {
 	Coverage bool     // count how often each action is taken, in models that must pass
 	Shorten  bool     // shorten the counterexample of a simulation, which takes a second run
 	Observer Observer // receives interim reports; may be nil
+
+	trees *syntaxTrees // shared by the models of one check; may be nil
 }
 
 // Observer receives TLC's progress reports while models are checked. Models that run in parallel
@@ -54,6 +60,8 @@ type Outcome struct {
 	Harm *Harm
 	// NotRun reports that the check ended before this model's turn.
 	NotRun bool
+	// Notes says how the check departed from the model's configuration, for example because its view was unsafe.
+	Notes []string
 }
 
 // Got returns the result in the format of Model.Expect: "pass", or the name of the violated
@@ -73,6 +81,7 @@ func (o Outcome) Got() string {
 func Check(ctx context.Context, tool tlc.Tool, list []Model, o Options, done func(Outcome)) []Outcome {
 	tool, release := tool.Shared()
 	defer release()
+	o.trees = treesFor(o.Dir, list)
 	jobs := o.Jobs
 	if jobs <= 0 {
 		jobs = defaultJobs(o.Workers)
@@ -123,6 +132,41 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	if ctx.Err() != nil {
 		return Outcome{Model: m, NotRun: true, Problem: "not started: " + context.Cause(ctx).Error()}
 	}
+	o.trees = cmp.Or(o.trees, &syntaxTrees{})
+	outcome := checkWith(ctx, tool, m, o, extension{})
+	if outcome.violatesAuxiliary() && !o.Enough {
+		return preferGuarantee(ctx, tool, outcome, o)
+	}
+	return outcome
+}
+
+// checkWith checks a model with the extension e, and with no reduction that could hide a violation.
+func checkWith(ctx context.Context, tool tlc.Tool, m Model, o Options, e extension) Outcome {
+	var asConfigured Outcome
+	if m.Expect != ExpectPass {
+		// A counterexample is valid whatever TLC has skipped, so it saves parsing the modules twice.
+		if asConfigured = runModel(ctx, tool, m, o, e); asConfigured.Got() != ExpectPass {
+			return asConfigured
+		}
+	}
+	safe, notes, err := safeReductions(ctx, tool, o.Dir, m, o.trees)
+	switch {
+	case err != nil:
+		return Outcome{Model: m, Problem: err.Error()}
+	case notes == nil && m.Expect != ExpectPass:
+		return asConfigured
+	case notes == nil:
+		return runModel(ctx, tool, m, o, e)
+	}
+	outcome := runModel(ctx, tool, m.Uncounted(), o, e.and(safe))
+	outcome.Model = m
+	if outcome.Result == nil || outcome.Result.Code != tlc.CodeParse {
+		outcome.Notes = notes
+	}
+	return outcome
+}
+
+func runModel(ctx context.Context, tool tlc.Tool, m Model, o Options, e extension) Outcome {
 	modified, err := m.modified(o.Dir)
 	if err != nil {
 		return Outcome{Model: m, Problem: err.Error()}
@@ -151,9 +195,9 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	var res *tlc.Result
 	var sample *Sample
 	if m.Samples() {
-		res, sample, err = simulate(ctx, tool, m, opt, o.Shorten)
+		res, sample, err = simulate(ctx, tool, m, opt, e, o.Shorten)
 	} else {
-		res, err = runExtended(ctx, tool, opt, extension{})
+		res, err = runExtended(ctx, tool, opt, e)
 	}
 	if err != nil {
 		return Outcome{Model: m, Problem: err.Error()}
@@ -167,6 +211,8 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 		if problem = sample.shortfall(m); problem != "" {
 			verdict = tlc.Undecided
 		}
+	case verdict == tlc.Undecided && res.Code == tlc.CodeParse:
+		problem = sany.ReadErrors(strings.Join(slices.Concat(res.Output, res.Errors), "\n"), "").Error()
 	case evaluationFailed(res):
 		problem = describeEvaluation(dirs, root, res)
 	}

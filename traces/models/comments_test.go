@@ -14,7 +14,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-var update = flag.Bool("update", false, "rewrite the definitions that the configurations quote")
+var update = flag.Bool("update", false, "rewrite the endings, and the definitions that the configurations quote")
 
 // reBound matches a line of a configuration that replaces the ops or a bound.
 var reBound = regexp.MustCompile(`(?m)^(    (?:Ops|May\w+) <- (\w+)).*$`)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"purgelab/traces/tlc"
@@ -16,9 +17,18 @@ const extendedRoot = "ExtendedModel"
 
 // An extension is text that is added to a model for one run.
 type extension struct {
-	definitions    string // in TLA+
-	config         string // appended to the configuration
-	dropProperties bool   // the configuration's own invariants and properties are not checked
+	definitions    string   // in TLA+
+	config         string   // appended to the configuration
+	dropSections   []string // the prefixes of the keywords whose sections the configuration loses
+	dropProperties []string // the invariants and properties that it loses
+}
+
+// and returns the extension that makes the changes of both.
+func (e extension) and(other extension) extension {
+	return extension{
+		e.definitions + other.definitions, strings.TrimSpace(e.config + "\n" + other.config),
+		slices.Concat(e.dropSections, other.dropSections), slices.Concat(e.dropProperties, other.dropProperties),
+	}
 }
 
 // runExtended is like tlc.Run, but first substitutes the faulty TLA+ operators of the defects
@@ -34,8 +44,8 @@ func runExtended(ctx context.Context, tool tlc.Tool, o tlc.Options, e extension)
 		return nil, err
 	}
 	text, modules := matchSwitches(string(cfg), variants)
-	if e.dropProperties {
-		text = tlc.WithoutProperties(text)
+	if len(e.dropSections)+len(e.dropProperties) > 0 {
+		text = without(text, e.dropSections, e.dropProperties)
 	}
 	if e.config != "" {
 		text += "\n" + e.config + "\n"

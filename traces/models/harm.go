@@ -24,6 +24,8 @@ type Harm struct {
 	Others int          `json:"others,omitempty"`
 	// Problem says why Parts is empty.
 	Problem string `json:"problem,omitempty"`
+
+	worded bool // the specification has words for an operand of Parts
 }
 
 // FailedPart is one expression of a property that has the wrong truth value.
@@ -34,9 +36,11 @@ type FailedPart struct {
 	Definitions []string `json:"definitions"`
 	// Statement is that of the action among the further definitions, or else of the first that has one, after its name.
 	Statement string `json:"statement,omitempty"`
-	Actual    string `json:"actual"`
-	Expected  string `json:"expected"` // a value, or a bound such as "at most 2"
-	Sentence  string `json:"sentence"` // states both, and what they are values of
+	// If the specification makes neither side of a comparison the reference, Actual holds both values, and Expected
+	// their relation, such as "the first at most the second".
+	Actual   string `json:"actual"`
+	Expected string `json:"expected"` // a value, or a bound such as "at most 2"
+	Sentence string `json:"sentence"` // states both, and what they are values of
 }
 
 // harmOf returns the harm of the violation in res, or nil. dirs hold the specification.
@@ -52,7 +56,9 @@ func harmOf(dirs []string, res *tlc.Result) *Harm {
 	h := &Harm{Property: res.Property, Others: res.Failure.Others, Problem: excerpt.Message(res.Failure.Problem)}
 	src := newSources(dirs)
 	for _, c := range res.Failure.Conditions {
-		part := newPhrasing(src, c).part()
+		words := newPhrasing(src, c, isWitness(res.Property))
+		part := words.part()
+		h.worded = h.worded || words.worded
 		for i, d := range c.Path {
 			// A property may only stand for one of the same name in an instance.
 			name := d.Name[strings.LastIndex(d.Name, "!")+1:]
@@ -103,8 +109,12 @@ func (h *Harm) Summary() string {
 	for _, p := range h.Parts {
 		sentences = append(sentences, p.Sentence)
 	}
+	separator := "; alternatively, "
+	if isWitness(h.Property) {
+		separator = "; " // the sentences are facts about one situation
+	}
 	if sentences != nil {
-		clauses = append(clauses, strings.Join(sentences, "; alternatively, "))
+		clauses = append(clauses, strings.Join(sentences, separator))
 	}
 	return strings.Join(clauses, ": ")
 }

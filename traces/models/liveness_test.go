@@ -29,7 +29,6 @@ func TestLivenessRunsEarlyForChangedGuard(t *testing.T) {
 		place := func(name string) int {
 			return slices.IndexFunc(plan.Models, func(m Model) bool { return m.Name == name })
 		}
-		require.Equal(t, c.early, place("in-place-transfer-liveness") < place("random-in-place-transfer-group"), c.new)
-		require.Equal(t, c.early, plan.preview != "", c.new)
+		require.Equal(t, c.early, place("in-place-transfer-liveness") < place("random-ordered-transfer-group"), c.new)
 	}
 }

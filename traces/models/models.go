@@ -15,6 +15,8 @@
 // Check counts the steps, and can shorten a counterexample. A simulation is undecided if it rarely reaches
 // one of its Situations.
 //
+// A view or symmetry that could hide a violation is corrected first, and Outcome.Notes says how.
+//
 // Every counterexample comes with its Harm: the part of the property that fails, and its values.
 //
 // Each tier includes those before it: demo, smoke, full, nightly.

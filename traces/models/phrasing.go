@@ -1,6 +1,7 @@
 package models
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -18,10 +19,13 @@ type phrasing struct {
 	tlc.Condition
 	names     []tlc.Named     // the bound variables and the parameters, with the innermost value of each
 	mentioned map[string]bool // those whose values the sentence already states
+	// witness says that the property is meant to fail, so the sentence only states the values.
+	witness bool
+	worded  bool // a comment has words for some operand
 }
 
-func newPhrasing(src *sources, c tlc.Condition) *phrasing {
-	p := &phrasing{src: src, Condition: c, mentioned: map[string]bool{}}
+func newPhrasing(src *sources, c tlc.Condition, witness bool) *phrasing {
+	p := &phrasing{src: src, Condition: c, mentioned: map[string]bool{}, witness: witness}
 	for _, n := range slices.Concat(c.Bound, c.Parameters) {
 		p.names = append(slices.DeleteFunc(p.names, func(outer tlc.Named) bool { return outer.Name == n.Name }), n)
 	}
@@ -30,8 +34,10 @@ func newPhrasing(src *sources, c tlc.Condition) *phrasing {
 
 // An operand is one side of a condition.
 type operand struct {
-	wording // its phrase is the TLA+ text, unless a TERM comment has words for it
-	value   tlc.Value
+	wording  // its phrase is the TLA+ text, unless a TERM comment has words for it
+	text     string
+	value    tlc.Value
+	constant bool
 }
 
 func parsed(text string) tlc.Value { return tlc.Named{Value: text}.Parsed() }
@@ -43,12 +49,29 @@ func (o operand) literal() bool {
 	return o.phrase == o.value.String() || reLiteral.MatchString(o.phrase)
 }
 
-// show prints a value of the operand, or of the operand that it is compared with.
-func (o operand) show(v tlc.Value) string {
+// notation prints a value of the operand, or of the operand that it is compared with, in TLA+.
+func (o operand) notation(v tlc.Value) string { return o.print(v, tlc.Value.String) }
+
+// show is like notation, but prints records as the steps of a counterexample do.
+func (o operand) show(v tlc.Value) string { return o.print(v, withPlainRecords) }
+
+func (o operand) print(v tlc.Value, format func(tlc.Value) string) string {
 	if o.special != "" && v.String() == o.special {
 		return o.specialWord
 	}
-	return excerpt.Message(v.String())
+	return excerpt.Message(format(v))
+}
+
+func withPlainRecords(v tlc.Value) string {
+	if v.Shape == tlc.Record || v.Shape == tlc.Function {
+		return v.Plain()
+	}
+	items := v.Items
+	v.Items = nil
+	for _, item := range items {
+		v.Items = append(v.Items, tlc.Value{Text: withPlainRecords(item)})
+	}
+	return v.String()
 }
 
 // source names the operand from which an expected value comes.
@@ -56,19 +79,22 @@ func (o operand) source() string {
 	if o.literal() {
 		return ""
 	}
-	return " (" + o.phrase + ")"
+	return " (" + strings.TrimSuffix(o.phrase, ",") + ")"
 }
 
 var (
 	rePlaceholder = regexp.MustCompile(`\{([^{}]+)\}`)
 	reSelector    = regexp.MustCompile(`^(?:\.(\w+)|\[(\d+)\])`)
-	reReplica     = regexp.MustCompile(`\breplica r(\d+)`)
+	// reHistory matches the current value of a history variable, or a part of it.
+	reHistory = regexp.MustCompile(`^ghost_\w+(?:\.\w+|\[[^']*\])*$`)
+	reReplica = regexp.MustCompile(`\breplica r(\d+)`)
 )
 
 func (p *phrasing) operand(t tlc.Term) operand {
 	text := p.src.expression(t.Span)
-	o := operand{wording{phrase: excerpt.Message(text)}, parsed(t.Value)}
+	o := operand{wording{phrase: excerpt.Message(text)}, text, parsed(t.Value), t.Constant}
 	w, ok := p.src.wording(t.Span.Module, text)
+	reference := w.reference || reHistory.MatchString(text)
 	var used []string
 	w.phrase = rePlaceholder.ReplaceAllStringFunc(w.phrase, func(placeholder string) string {
 		expression := placeholder[1 : len(placeholder)-1]
@@ -78,12 +104,12 @@ func (p *phrasing) operand(t tlc.Term) operand {
 	})
 	if ok {
 		w.phrase = excerpt.Message(reReplica.ReplaceAllString(w.phrase, "replica $1"))
-		o.wording = w
+		o.wording, p.worded = w, true
 		for _, expression := range used {
 			p.mentioned[reWord.FindString(expression)] = true
 		}
 	}
-	p.mentioned[text] = true
+	o.reference, p.mentioned[text] = reference, true
 	return o
 }
 
@@ -122,30 +148,27 @@ func (p *phrasing) part() FailedPart {
 	for _, t := range p.Operands {
 		sides = append(sides, p.operand(t))
 	}
+	part.Actual, part.Expected = truth(!p.Want), truth(p.Want)
 	switch p.Relation {
-	case "":
-		part.Actual, part.Expected = truth(!p.Want), truth(p.Want)
-		part.Sentence = fmt.Sprintf("%s is %s, but must be %s", p.operand(tlc.Term{Span: p.Span}).phrase, part.Actual, part.Expected)
+	case "", "empty":
+		part.Sentence = p.formula(sides)
 	case "ENABLED":
-		part.Actual, part.Expected = truth(!p.Want), truth(p.Want)
 		format := "a step %s is possible, but none may be"
 		if p.Want {
 			format = "no step %s is possible, but one must be"
 		}
 		part.Sentence = fmt.Sprintf(format, strings.TrimSpace(strings.TrimPrefix(part.Expression, "ENABLED")))
-	case "empty":
-		i := max(0, slices.IndexFunc(sides, func(o operand) bool { return o.value.Shape == tlc.Set && len(o.value.Items) == 0 }))
-		part.Actual, part.Expected = "{}", "not empty"
-		part.Sentence = sides[i].phrase + " is empty, but must have a matching element"
+	case `\equiv`:
+		part.Sentence = equivalence(sides[0], sides[1])
 	case "UNCHANGED":
 		part.Expression = "UNCHANGED " + part.Expression
 		if !p.Want {
 			part.Expression = "~" + part.Expression
 		}
-		sides[0].phrase, sides[1].phrase = "the new value of "+sides[0].phrase, "its value before the step"
-		p.compare(&part, "=", sides[0], sides[1])
+		sides[0].text += "'"
+		comparison{p, sides[0], "=", sides[1]}.describe(&part)
 	default:
-		p.compare(&part, p.Relation, sides[0], sides[1])
+		comparison{p, sides[0], p.Relation, sides[1]}.describe(&part)
 	}
 	if !p.Want && p.Relation != "UNCHANGED" {
 		part.Expression = "~(" + part.Expression + ")"
@@ -154,97 +177,34 @@ func (p *phrasing) part() FailedPart {
 	return part
 }
 
+// formula describes a condition that is no comparison. If it is a quantifier, sets are those that it ranges over.
+func (p *phrasing) formula(sets []operand) string {
+	whole := p.operand(tlc.Term{Span: p.Span})
+	sentence := fmt.Sprintf("it is %t that %s", !p.Want, whole.phrase)
+	if whole.phrase == whole.text && sets == nil {
+		sentence = whole.phrase + " is " + truth(!p.Want)
+	}
+	for _, set := range sets {
+		if !set.literal() {
+			sentence += fmt.Sprintf("; %s is %s", set.phrase, set.show(set.value))
+		}
+	}
+	return sentence
+}
+
+// equivalence gives the truth values of both sides, the true one first, and blames neither.
+func equivalence(a, b operand) string {
+	if cmp.Or(strings.Compare(b.value.Text, a.value.Text), strings.Compare(a.text, b.text)) > 0 {
+		a, b = b, a
+	}
+	word := "but"
+	if a.value.Text == b.value.Text {
+		word = "and also"
+	}
+	return fmt.Sprintf("it is %s that %s, %s %s that %s", strings.ToLower(a.value.Text), a.phrase, word, strings.ToLower(b.value.Text), b.phrase)
+}
+
 func truth(b bool) string { return strings.ToUpper(strconv.FormatBool(b)) }
-
-// The relations of a comparison: their negations, their converses, and their words.
-var (
-	negation = map[string]string{
-		"=": "/=", "/=": "=", "<": `\geq`, `\geq`: "<", ">": `\leq`, `\leq`: ">",
-		`\in`: `\notin`, `\notin`: `\in`, `\subseteq`: `\not\subseteq`,
-	}
-	converse = map[string]string{"=": "=", "/=": "/=", "<": ">", ">": "<", `\leq`: `\geq`, `\geq`: `\leq`}
-	demand   = map[string]string{
-		"/=": "other than ", "<": "below ", ">": "above ", `\leq`: "at most ", `\geq`: "at least ",
-		`\in`: "in ", `\notin`: "outside ", `\subseteq`: "a subset of ", `\not\subseteq`: "no subset of ",
-	}
-)
-
-// maxDifferences limits the components that are listed for two unequal values.
-const maxDifferences = 3
-
-// compare describes a comparison. Its left side counts as the actual value, unless that is a literal.
-func (p *phrasing) compare(part *FailedPart, relation string, left, right operand) {
-	if !p.Want {
-		relation = negation[relation]
-	}
-	if left.literal() && converse[relation] != "" {
-		relation, left, right = converse[relation], right, left
-	}
-	part.Actual, part.Expected = left.show(left.value), demand[relation]+left.show(right.value)
-	switch list := differences("", left.value, right.value); {
-	case relation == `\in` && left.literal():
-		part.Actual, part.Expected = right.show(right.value), "a set that includes "+left.phrase
-		part.Sentence = fmt.Sprintf("%s is %s, but must include %s", right.phrase, part.Actual, left.phrase)
-		return
-	case relation == `\subseteq` && !right.literal():
-		extra := tlc.Value{Shape: tlc.Set}
-		for _, element := range p.Extra {
-			extra.Items = append(extra.Items, parsed(element))
-		}
-		part.Actual, part.Expected = right.show(right.value), "a set that includes "+left.show(extra)
-		part.Sentence = fmt.Sprintf("%s is %s, but must include %s, from %s", right.phrase, part.Actual, left.show(extra), left.phrase)
-		return
-	case p.Outside != nil && p.Outside.Path != "":
-		left.phrase, right.phrase = component(p.Outside.Path, left.phrase), right.value.String()
-		part.Actual, part.Expected = left.show(parsed(p.Outside.Value)), "in "+left.show(parsed(p.Outside.Set))
-	case relation == "=" && len(list) > 0 && list[0].path != "":
-		var clauses []string
-		for _, d := range list[:min(len(list), maxDifferences)] {
-			clauses = append(clauses, fmt.Sprintf("%s is %s, but must be %s", strings.TrimPrefix(d.path, "."), left.show(d.actual), left.show(d.expected)))
-		}
-		if more := len(list) - maxDifferences; more > 0 {
-			clauses = append(clauses, fmt.Sprintf("%d more differ", more))
-		}
-		part.Sentence = "in " + left.phrase + ", " + strings.Join(clauses, "; ") + right.source()
-		return
-	}
-	part.Sentence = fmt.Sprintf("%s is %s, but must be %s%s", left.phrase, part.Actual, part.Expected, right.source())
-}
-
-// component names a part of an operand, given its selectors.
-func component(path, of string) string {
-	if strings.Contains(of, " ") {
-		return strings.TrimPrefix(path, ".") + " in " + of
-	}
-	return of + path
-}
-
-// A difference is a component in which two values differ.
-type difference struct {
-	path             string
-	actual, expected tlc.Value
-}
-
-// differences lists the innermost such components. It compares functions with different domains as a whole.
-func differences(path string, actual, expected tlc.Value) (list []difference) {
-	if actual.String() == expected.String() {
-		return nil
-	}
-	sameKeys := slices.EqualFunc(actual.Keys, expected.Keys, func(a, b tlc.Value) bool { return a.String() == b.String() })
-	if actual.Shape != expected.Shape || actual.Shape == tlc.Atom || actual.Shape == tlc.Set || !sameKeys || len(actual.Items) != len(expected.Items) {
-		return []difference{{path, actual, expected}}
-	}
-	for i := range actual.Items {
-		selector := fmt.Sprintf("[%d]", i+1)
-		if actual.Shape == tlc.Record {
-			selector = "." + actual.Keys[i].Text
-		} else if actual.Shape == tlc.Function {
-			selector = "[" + actual.Keys[i].String() + "]"
-		}
-		list = append(list, differences(path+selector, actual.Items[i], expected.Items[i])...)
-	}
-	return list
-}
 
 // circumstances says when the condition fails, unless that is simply at the end of the counterexample.
 func (p *phrasing) circumstances() string {
@@ -267,7 +227,7 @@ func (p *phrasing) bindings(expression string) string {
 	for _, n := range p.names {
 		quantified := slices.Contains(p.Bound, n)
 		if !p.mentioned[n.Name] && (quantified || n.Parsed().Shape == tlc.Atom && slices.Contains(words, n.Name)) {
-			list = append(list, n.Name+" = "+excerpt.Message(n.Parsed().String()))
+			list = append(list, n.Name+" = "+excerpt.Message(withPlainRecords(n.Parsed())))
 		}
 	}
 	if list == nil {

@@ -78,11 +78,22 @@ type Plan struct {
 	Configured []string
 	// Models are in the order in which they run. Omitted depend on the edit too, but are above the tier.
 	Models, Omitted []Model
+	// Unchecked lists what keeps further models from running. The edit cannot pass unless it is empty.
+	Unchecked []Unchecked
+	// Prove, if the caller sets it, proves the edited modules and reports whether the proofs hold. Check calls it between
+	// two models, unless it stops earlier.
+	Prove func() bool
 
-	edit *Edit
-	uses map[string]map[string]bool // see revision.usedBy
-	// preview names the first sample, if liveness models precede it. Its first behaviours run before them.
-	preview string
+	edit  *Edit
+	uses  map[string]map[string]bool // see revision.usedBy
+	trees *syntaxTrees
+	turns []turn // the models in their order, with the previews of samples and the turn of the proofs
+}
+
+// Unchecked is an unedited module that no longer fits the edited ones, for example because its INSTANCE lacks a new variable.
+type Unchecked struct {
+	Problem string   `json:"unchecked"` // SANY's message, after the file and the line
+	Models  []string `json:"models"`    // those that need the module, and therefore cannot run
 }
 
 // Plan parses both copies, and selects the models that depend on a changed definition:
@@ -112,6 +123,18 @@ func (e *Edit) plan(tier string) (*Plan, error) {
 		m.Name += ".cfg"
 		list = append(list, m)
 	}
+	p.trees = &syntaxTrees{parsed: []parsedModules{{sources: e.after.modules, outline: e.after.outline}}}
+	for _, module := range slices.Sorted(maps.Keys(e.after.broken)) {
+		u := Unchecked{Problem: e.after.broken[module]}
+		importers := e.after.importersOf([]string{module})
+		list = slices.DeleteFunc(list, func(m Model) bool {
+			if importers[moduleName(m.Module)] {
+				u.Models = append(u.Models, m.Name)
+			}
+			return importers[moduleName(m.Module)]
+		})
+		p.Unchecked = append(p.Unchecked, u)
+	}
 	var others []Model
 	for _, m := range list {
 		p.uses[m.Name] = e.after.usedBy(m)
@@ -135,8 +158,7 @@ func (e *Edit) plan(tier string) (*Plan, error) {
 			others = slices.DeleteFunc(others, func(m Model) bool { return p.uses[m.Name][c.Name] })
 		}
 	}
-	p.sort()
-	p.advanceLiveness()
+	p.schedule()
 	return p, nil
 }
 
@@ -152,10 +174,10 @@ func (e *Edit) parse(ctx context.Context, tool tlc.Tool) error {
 	// The second parse is much cheaper if it follows the first in the same JVM.
 	tool, release := tool.Shared()
 	defer release()
-	if err := e.after.parse(ctx, tool, names); err != nil {
+	if err := e.after.parse(ctx, tool, names, e.Modules); err != nil {
 		return err
 	}
-	return e.before.parse(ctx, tool, names)
+	return e.before.parse(ctx, tool, names, e.Modules)
 }
 
 func (e *Edit) changes() []Change {
@@ -209,13 +231,9 @@ func (p *Plan) provedBy(file, id string) bool {
 
 // witness reports whether the model shows that a situation is reachable, by violating a claim that it
 // never occurs.
-func (m Model) witness() bool { return strings.HasPrefix(m.Expect, "Never") }
+func (m Model) witness() bool { return isWitness(m.Expect) }
 
-func checksProperties(cfg string) bool {
-	return slices.ContainsFunc(formulas(cfg), func(word string) bool {
-		return strings.HasPrefix(word, "INVARIANT") || strings.HasPrefix(word, "PROPERT")
-	})
-}
+func isWitness(property string) bool { return strings.HasPrefix(property, "Never") }
 
 // testsChangedProperty reports whether model m must violate a property that has changed, apart from
 // the definitions that it shares with the model's steps.
@@ -226,35 +244,6 @@ func (p *Plan) testsChangedProperty(m Model) bool {
 	return p.touches(ids)
 }
 
-// sort puts the cheapest models first: by tier, and then by time. Of two equally cheap models, the one
-// with simpler steps has the clearer counterexample. The tests of a changed property come before all
-// tiers, and the other models that must fail follow the quick ones, which can give a counterexample.
-// The quick simulations precede the tiers too, because they meet most wrong rules within seconds. They keep
-// the order of the manifest, which begins with the simplest.
-func (p *Plan) sort() {
-	const samplesRank = -1
-	rank, size := map[string]int{}, map[string]int{}
-	for _, m := range p.Models {
-		size[m.Name] = len(p.edit.after.behaviourOf(m))
-		switch {
-		case m.Expect == ExpectPass && m.Samples() && m.quick():
-			rank[m.Name] = samplesRank
-		case m.Expect == ExpectPass:
-			rank[m.Name] = 3 * slices.Index(Tiers, m.Tier)
-		case p.testsChangedProperty(m):
-			rank[m.Name] = samplesRank - 1
-		default:
-			rank[m.Name] = 3*slices.Index(Tiers, "smoke") + 1
-		}
-	}
-	slices.SortStableFunc(p.Models, func(a, b Model) int {
-		if rank[a.Name] == samplesRank && rank[b.Name] == samplesRank {
-			return 0
-		}
-		return cmp.Or(rank[a.Name]-rank[b.Name], cmp.Compare(a.Seconds, b.Seconds), size[a.Name]-size[b.Name])
-	})
-}
-
 func (m Model) quick() bool { return Within(m.Tier, "smoke") }
 
 // coverageCost is the factor by which counting the actions slows TLC down.
@@ -263,11 +252,13 @@ const coverageCost = 2
 // Seconds estimates the processor time of the plan if every model passes, from the times in the manifest.
 func (p *Plan) Seconds() float64 {
 	var total float64
-	for _, m := range p.Models {
-		if m.counted() && m.quick() {
-			total += 2 * coverageCost * m.Seconds // the original runs too
-		} else {
-			total += m.Seconds
+	for _, t := range p.turns {
+		switch {
+		case t.proof:
+		case t.countsActions():
+			total += 2 * t.seconds() // the original runs too
+		default:
+			total += t.seconds()
 		}
 	}
 	return total

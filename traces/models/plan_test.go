@@ -112,7 +112,7 @@ func TestEdits(t *testing.T) {
 }
 
 func TestModelOfUnknownSizeWaitsAsLongAsItHasRun(t *testing.T) {
-	queue := []Model{{Seconds: 5}, {Seconds: 20}, {Seconds: 30}}
+	queue := []turn{{Model: Model{Seconds: 5}}, {Model: Model{Seconds: 20}}, {Model: Model{Seconds: 30}}}
 	require.Equal(t, 2, placeAfter(queue, firstAttempt))
 	require.Equal(t, 3, placeAfter(queue, attemptGrowth*firstAttempt))
 }

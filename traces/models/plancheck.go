@@ -17,9 +17,16 @@ const firstAttempt, attemptGrowth = 20 * time.Second, 4
 // models within it, and any that ran beside that one would have wasted their time.
 const headStart = 30 * time.Second
 
+// secondOpinion limits, in seconds of the manifest, the models that look for a violated guarantee after a proof or a
+// refinement has failed.
+const secondOpinion = 40
+
 // Check runs the plan's models, and calls done with each outcome in that order. It stops at the first
 // model that fails. After an error of TLC no pass is possible, so it then runs only the quick models that
 // can still give a counterexample.
+//
+// A failed proof may start in an unreachable state, and a model of a refinement shows no harm to clients. After
+// either, a few quick models look for a violated guarantee. The last outcome that fails is thus the most useful.
 func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Outcome)) []Outcome {
 	tool, release := tool.Shared()
 	defer release()
@@ -27,13 +34,9 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 	defer started.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	o.Dir = p.edit.after.dir
+	o.Dir, o.trees = p.edit.after.dir, p.trees
 	if o.Jobs <= 0 {
 		o.Jobs = defaultJobs(o.Workers)
-	}
-	if failed, ok := p.runPreview(ctx, tool, o); ok {
-		done(failed)
-		return []Outcome{failed}
 	}
 	jobs, parallel := 1, time.After(headStart)
 	limits := map[string]time.Duration{} // of the next attempt, for the models of unknown size
@@ -43,40 +46,55 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 		}
 	}
 	limited := func(m Model) bool { return limits[m.Name] > 0 && (o.Timeout == 0 || o.Timeout > limits[m.Name]) }
+	type run struct {
+		turn
+		result chan Outcome
+	}
 	var outcomes []Outcome
-	var running []chan Outcome
-	for queue := slices.Clone(p.Models); len(queue)+len(running) > 0; {
-		if len(queue) > 0 && len(running) < jobs {
-			m, own, result := queue[0], o, make(chan Outcome, 1)
-			if limited(m) {
-				own.Timeout = limits[m.Name]
+	var running []run
+	for queue := slices.Clone(p.turns); len(queue)+len(running) > 0; {
+		if len(queue) > 0 && queue[0].proof && len(running) == 0 {
+			queue = queue[1:]
+			if p.Prove != nil && !p.Prove() {
+				queue = p.forGuarantees(queue)
 			}
-			own.Coverage = m.counted() && (m.quick() || p.lacksSteps(m, outcomes))
-			started.Go(func() { result <- checkOne(ctx, tool, m.Uncounted(), own) })
-			queue, running = queue[1:], append(running, result)
+			continue
+		}
+		if len(queue) > 0 && !queue[0].proof && len(running) < jobs {
+			r, own := run{queue[0], make(chan Outcome, 1)}, o
+			if limited(r.Model) {
+				own.Timeout = limits[r.Name]
+			}
+			own.Coverage = r.countsActions() || !r.preview && r.counted() && p.lacksSteps(r.Model, outcomes)
+			started.Go(func() { r.result <- checkOne(ctx, tool, r.model(), own) })
+			queue, running = queue[1:], append(running, r)
 			continue
 		}
 		var next Outcome
 		select {
-		case next = <-running[0]:
+		case next = <-running[0].result:
 		case <-parallel:
 			jobs = o.Jobs
 			continue
 		}
+		t := running[0].turn
 		running = running[1:]
 		switch {
+		case t.preview && next.Verdict != tlc.Fail && ctx.Err() == nil:
+			continue
 		case next.Verdict == tlc.Pass:
+		case next.violatesAuxiliary() && !p.checksGuarantees(t.Model):
+			queue = p.forGuarantees(queue)
 		case next.Verdict == tlc.Fail || ctx.Err() != nil:
 			queue, running = nil, nil
 		case next.Result != nil && len(next.Result.Errors) > 0:
-			queue = slices.DeleteFunc(queue, func(m Model) bool { return !m.quick() || m.Expect != ExpectPass })
-		case limited(next.Model):
-			m := next.Model
-			at := placeAfter(queue, limits[m.Name])
-			if limits[m.Name] *= attemptGrowth; at == len(queue) { // it delays no other model
-				delete(limits, m.Name)
+			queue = slices.DeleteFunc(queue, func(t turn) bool { return !t.proof && (!t.quick() || t.Expect != ExpectPass) })
+		case limited(t.Model):
+			at := placeAfter(queue, limits[t.Name])
+			if limits[t.Name] *= attemptGrowth; at == len(queue) { // it delays no other model
+				delete(limits, t.Name)
 			}
-			queue = slices.Insert(queue, at, m)
+			queue = slices.Insert(queue, at, t)
 			continue
 		}
 		outcomes = append(outcomes, next)
@@ -85,23 +103,20 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 	return outcomes
 }
 
-// runPreview checks the first behaviours of the plan's first sample, and reports whether they fail. The whole
-// sample would fail with the same counterexample.
-func (p *Plan) runPreview(ctx context.Context, tool tlc.Tool, o Options) (Outcome, bool) {
-	i := slices.IndexFunc(p.Models, func(m Model) bool { return m.Name == p.preview })
-	if i < 0 {
-		return Outcome{}, false
-	}
-	m := p.Models[i]
-	m.Count /= previewShare
-	outcome := checkOne(ctx, tool, m, o)
-	return outcome, outcome.Verdict == tlc.Fail
+func (p *Plan) checksGuarantees(m Model) bool { return len(guarantees(p.edit.after.config(m))) > 0 }
+
+// forGuarantees returns the turns of a queue that give a second opinion.
+func (p *Plan) forGuarantees(queue []turn) []turn {
+	queue = slices.DeleteFunc(queue, func(t turn) bool {
+		return t.proof || t.Expect != ExpectPass || !t.quick() || !p.checksGuarantees(t.Model)
+	})
+	return queue[:placeAfter(queue, secondOpinion*time.Second)]
 }
 
-// placeAfter returns the number of models at the front of a queue that are expected to begin within d.
-func placeAfter(queue []Model, d time.Duration) (n int) {
+// placeAfter returns the number of turns at the front of a queue that are expected to begin within d.
+func placeAfter(queue []turn, d time.Duration) (n int) {
 	for left := d.Seconds(); n < len(queue) && left > 0; n++ {
-		left -= queue[n].Seconds
+		left -= queue[n].seconds()
 	}
 	return n
 }

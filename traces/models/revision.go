@@ -2,6 +2,7 @@ package models
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -22,6 +23,7 @@ type revision struct {
 	configs map[string]string   // the text of each configuration, by path
 	imports map[string][]string // the words of each module's EXTENDS and INSTANCE clauses
 	outline *sany.Outline       // set by parse
+	broken  map[string]string   // set by parse: the first error of each module that it has left out
 }
 
 func readRevision(dir string) (*revision, error) {
@@ -78,18 +80,42 @@ func (r *revision) unlisted() []string {
 	return slices.Sorted(maps.Keys(paths))
 }
 
-// parse outlines the named modules, and all that import one of them.
-func (r *revision) parse(ctx context.Context, tool tlc.Tool, names []string) (err error) {
+// importersOf returns the named modules, and all that import one of them.
+func (r *revision) importersOf(names []string) map[string]bool {
 	importers := map[string][]string{}
 	for name, list := range r.imports {
 		for _, imported := range list {
 			importers[imported] = append(importers[imported], name)
 		}
 	}
-	roots := closure(names, func(name string) []string { return importers[name] })
+	return closure(names, func(name string) []string { return importers[name] })
+}
+
+// parse outlines the named modules, and all that import one of them. It leaves out the modules with semantic errors,
+// unless an edited module has or imports such an error.
+func (r *revision) parse(ctx context.Context, tool tlc.Tool, names, edited []string) (err error) {
+	roots := r.importersOf(names)
 	maps.DeleteFunc(roots, func(name string, _ bool) bool { return r.modules[name] == "" })
-	r.outline, err = sany.ParseOutline(ctx, tool, r.modules, slices.Sorted(maps.Keys(roots)))
-	return err
+	for r.broken = map[string]string{}; ; {
+		r.outline, err = sany.ParseOutline(ctx, tool, r.modules, slices.Sorted(maps.Keys(roots)))
+		var invalid *sany.InvalidError
+		if !errors.As(err, &invalid) {
+			return err
+		}
+		faulty := slices.Collect(maps.Keys(invalid.ByModule))
+		unusable, size := r.importersOf(faulty), len(roots)
+		maps.DeleteFunc(roots, func(name string, _ bool) bool { return unusable[name] })
+		if len(roots) == size || slices.ContainsFunc(edited, func(name string) bool { return unusable[name] }) {
+			return err
+		}
+		for module, problem := range invalid.ByModule {
+			// The errors of a module cause further ones in those that import it.
+			others := slices.DeleteFunc(slices.Clone(faulty), func(name string) bool { return name == module })
+			if r.modules[module] != "" && !r.importersOf(others)[module] {
+				r.broken[module] = problem
+			}
+		}
+	}
 }
 
 // closure returns the given nodes and all that can be reached from them.

@@ -98,21 +98,21 @@ func (s *Sample) count(line string) bool {
 }
 
 // simulate checks random behaviours of model m. It uses one worker, so that the seed determines them.
-func simulate(ctx context.Context, tool tlc.Tool, m Model, o tlc.Options, shortened bool) (*tlc.Result, *Sample, error) {
+func simulate(ctx context.Context, tool tlc.Tool, m Model, o tlc.Options, e extension, shortened bool) (*tlc.Result, *Sample, error) {
 	o.Simulate, o.Depth, o.Seed, o.Workers, o.Coverage = m.Count, m.Steps, m.Seed, 1, false
 	sample := &Sample{Behaviours: m.Count, Length: m.Steps, Seed: m.Seed}
 	names, err := m.Names(o.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
-	weighted, e := names["ChooseStep"], extension{}
+	weighted := names["ChooseStep"]
 	counted := *sample
 	counted.Situations = map[string]int{}
 	for _, name := range m.situationNames() {
 		counted.Situations[name] = 0
 	}
 	if weighted {
-		e, counted.Actions = counting, map[string]int{}
+		e, counted.Actions = e.and(counting), map[string]int{}
 	}
 	res, err := runExtended(ctx, tool, o, m.countingSituations(e))
 	if err != nil {

@@ -39,7 +39,7 @@ ShortenAction == [][(%s) \/ ShortenFound(last)]_last
 `, shortening, invariant, action),
 		config: "CONSTANTS ChooseStep <- ShortenChoose Scripted <- ShortenScripted\n" +
 			"CONSTRAINT ShortenGoesOn INVARIANT ShortenInvariant PROPERTY ShortenAction",
-		dropProperties: true,
+		dropSections: propertySections,
 	})
 	if err == nil && strings.HasPrefix(short.Property, "Shorten") && len(short.Trace) > 0 && len(short.Trace) < len(res.Trace) {
 		res.Trace, res.Failure = short.Trace, short.Failure

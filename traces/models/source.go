@@ -42,7 +42,7 @@ func (s *sources) expression(span tlc.Span) string {
 }
 
 var (
-	reCommentMark = regexp.MustCompile(`(?m)^[\s(\\*]*(?:ACTION|WHO|TERM|Go:)\s.*$|\(\*+|\*+\)|^\s*\\\*+`)
+	reCommentMark = regexp.MustCompile(`(?m)^[\s(\\*]*(?:ACTION|WHO|TERM|REFERENCE|LABEL|Go:)\s.*$|\(\*+|\*+\)|^\s*\\\*+`)
 	reSentence    = regexp.MustCompile(`^.*?[.!?](?:\s|$)`)
 )
 
@@ -74,16 +74,20 @@ func (s *sources) statement(d tlc.Definition) string {
 //	\* TERM bm[r][k].o    the bookmark of {k} on replica {r} (-1: none)
 //
 // Two or more spaces end the expression. Braces stand for the value of a name or a subexpression, and the
-// optional parenthesis gives a word for one value.
-var reTerm = regexp.MustCompile(`(?m)^\\\* TERM (.+?)  +(.+?)(?: \((\S+): (\w+)\))?\s*$`)
+// optional parenthesis gives a word for one value. With REFERENCE in place of TERM, the comment also says that the
+// expression is right by definition, so that whatever disagrees with it is wrong.
+var reTerm = regexp.MustCompile(`(?m)^\\\* (TERM|REFERENCE) (.+?)  +(.+?)(?: \((\S+): (\w+)\))?\s*$`)
 
 // A wording is the meaning of a TERM comment.
-type wording struct{ phrase, special, specialWord string }
+type wording struct {
+	phrase, special, specialWord string
+	reference                    bool
+}
 
 func (s *sources) wording(module, expression string) (wording, bool) {
 	for _, match := range reTerm.FindAllStringSubmatch(s.text(module), -1) {
-		if match[1] == expression {
-			return wording{match[2], match[3], match[4]}, true
+		if match[2] == expression {
+			return wording{match[3], match[4], match[5], match[1] == "REFERENCE"}, true
 		}
 	}
 	return wording{}, false

@@ -64,10 +64,10 @@ func TestAnyTokenIsRefusedOrChecked(t *testing.T) {
 	tool, random := findTLC(t), rand.New(rand.NewPCG(1, 0))
 	before, err := readRevision(tankDir)
 	require.NoError(t, err)
-	require.NoError(t, before.parse(t.Context(), tool, []string{"Tank"}))
+	require.NoError(t, before.parse(t.Context(), tool, []string{"Tank"}, nil))
 	for parsed := 0; parsed < 3; {
 		edit, description := editToken(random, before)
-		if err := edit.after.parse(t.Context(), tool, edit.Modules); err != nil {
+		if err := edit.after.parse(t.Context(), tool, edit.Modules, edit.Modules); err != nil {
 			require.ErrorIs(t, err, sany.ErrInvalid, description...)
 			continue
 		}
@@ -110,5 +110,5 @@ func TestChangedExpressionsOfTheSpecification(t *testing.T) {
 	for name, list := range spans {
 		edit.after.modules[name] = withTraps(edit.after.modules[name], list)
 	}
-	require.NoError(t, edit.after.parse(t.Context(), tool, edit.Modules))
+	require.NoError(t, edit.after.parse(t.Context(), tool, edit.Modules, edit.Modules))
 }

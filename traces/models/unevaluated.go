@@ -61,7 +61,7 @@ func (p *Plan) firstEvaluated(ctx context.Context, tool tlc.Tool, o Options, m M
 		}
 	}
 	m.Module, m.Cfg = filepath.Base(m.Module), tlc.Locate(p.edit.after.dir, m.Cfg)
-	run := checkOne(ctx, tool, m.Uncounted(), Options{Dir: scratch, Workers: o.Workers, Timeout: o.Timeout})
+	run := checkOne(ctx, tool, m.Uncounted(), Options{Dir: scratch, Workers: o.Workers, Timeout: o.Timeout, trees: p.trees})
 	if run.Verdict == tlc.Pass {
 		return -1, nil
 	}

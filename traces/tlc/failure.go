@@ -2,6 +2,7 @@ package tlc
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 )
 
@@ -21,8 +22,8 @@ type Failure struct {
 type Condition struct {
 	Span Span
 	Want bool // the truth value that it should have
-	// Relation is the operator of a comparison (=, /=, <, >, \leq, \geq, \in, \notin, \subseteq),
-	// UNCHANGED, ENABLED, "empty" for a quantifier without a candidate, or "" for any other expression.
+	// Relation is the operator of a comparison (=, /=, <, >, \leq, \geq, \in, \notin, \subseteq, \equiv),
+	// UNCHANGED, ENABLED, "empty" for a quantifier that finds no matching element, or "" for any other expression.
 	Relation string
 	// Operands are the two sides of a comparison, the new and the old value for UNCHANGED, or the sets of
 	// a quantifier. For a comparison of two tuples, they are the first items that differ.
@@ -47,8 +48,9 @@ type Condition struct {
 
 // Term is an expression with its value, as TLC prints it.
 type Term struct {
-	Span  Span
-	Value string
+	Span     Span
+	Value    string
+	Constant bool // it depends on no variable, parameter or bound name
 }
 
 // Named is a name with its value, as TLC prints it.
@@ -99,6 +101,8 @@ func parseFailure(text string) *Failure {
 }
 
 // nameSteps copies the launcher's names into the steps of a trace. A step without one keeps TLC's.
+// The launcher names a step with a record in the variable "last" only if that record is left from an earlier step,
+// so such a step loses the variable.
 func nameSteps(trace []Step, text string) {
 	var names []Step
 	if json.Unmarshal([]byte(text), &names) != nil || len(names) >= len(trace) {
@@ -107,6 +111,7 @@ func nameSteps(trace []Step, text string) {
 	for i, named := range names {
 		if s := &trace[i+1]; named.Action != "" {
 			s.Action, s.Module, s.Arguments = named.Action, named.Module, named.Arguments
+			s.State = slices.DeleteFunc(s.State, func(b Binding) bool { return b.Name == "last" && b.Value.Shape == Record })
 		}
 	}
 }

@@ -40,7 +40,7 @@ type Options struct {
 	// Explain names formulas of the module. If a counterexample violates one, Result.Failure says why.
 	Explain Config
 	// NameSteps gives each step of a counterexample the name and the arguments of its innermost action,
-	// unless the specification records its actions in a variable "last", as Table describes.
+	// unless that action records itself in a variable "last", as Table describes.
 	NameSteps bool
 
 	// Line, if set, gets the lines that the specification prints (PrintT), instead of

@@ -11,7 +11,7 @@ import (
 )
 
 // Outline says what a set of modules defines, and which definition uses which. Unlike a Module, it
-// holds no expressions, and so supports all of TLA+.
+// converts no expressions, and so supports all of TLA+.
 type Outline struct {
 	// Units holds the units of all modules, by ID.
 	Units map[string]*Unit
@@ -19,6 +19,9 @@ type Outline struct {
 	// it stands for. A name such as I!Op stands for both the instance and the operator. The names
 	// Assumptions and Theorems stand for all that the module has or inherits.
 	Scopes map[string]map[string][]*Unit
+
+	entries
+	modules map[string]*element
 }
 
 // The names under which a scope lists its assumptions and theorems.
@@ -77,9 +80,9 @@ func ParseOutline(ctx context.Context, tool tlc.Tool, sources map[string]string,
 	for _, m := range modules {
 		o.declare(m)
 	}
-	out := &Outline{Units: map[string]*Unit{}, Scopes: map[string]map[string][]*Unit{}}
+	out := &Outline{Units: map[string]*Unit{}, Scopes: map[string]map[string][]*Unit{}, entries: o.entries, modules: map[string]*element{}}
 	for _, m := range modules {
-		out.Scopes[m.name()] = o.scope(m)
+		out.Scopes[m.name()], out.modules[m.name()] = o.scope(m), m
 		for _, u := range o.units[m.name()] {
 			u.Tree, u.tree = o.branch(u, u.Body, "", u.tree...), nil
 			out.Units[u.ID()] = u
@@ -174,8 +177,6 @@ func (o *outliner) resolve(e *element) []*Unit {
 	}
 	return units
 }
-
-func (o *outliner) operator(e *element) string { return o.entry(e.first("operator").last()).name() }
 
 // assignments computes Unit.Assignments for the expression e.
 func (o *outliner) assignments(e *element) []tlc.Span {

@@ -94,7 +94,7 @@ var (
 // Parse parses the TLA+ module in a file. The module may extend only the standard modules. SANY reads
 // a copy of the file in an empty directory, so that no neighbouring file can redefine them.
 func Parse(ctx context.Context, tool tlc.Tool, file string) (*Module, error) {
-	source, err := read(file)
+	source, err := readSource(file)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
@@ -146,13 +146,10 @@ func export(ctx context.Context, tool tlc.Tool, sources map[string]string, modul
 		again := exec.CommandContext(ctx, tool.Java, append(java, "tla2sany.SANY", name)...)
 		again.Dir = dir
 		out, _ := again.CombinedOutput() // the command is expected to fail; only its output matters
-		if _, syntax, ok := strings.Cut(string(out), "***Parse Error***"); ok {
-			if in := unparsed.FindStringSubmatch(syntax); in != nil && in[1] != module {
-				return nil, fmt.Errorf("%w: syntax error in %s.tla: %s", ErrInvalid, in[1], explain(syntax))
-			}
-			return nil, fmt.Errorf("%w: syntax error: %s", ErrInvalid, explain(syntax))
+		if !strings.Contains(string(out), syntaxMark) {
+			out = log.Bytes()
 		}
-		return nil, fmt.Errorf("%w: %s", ErrInvalid, explain(log.String()))
+		return nil, ReadErrors(string(out), module)
 	case err != nil:
 		return nil, fmt.Errorf("SANY: %w: %s", err, explain(log.String()))
 	}
@@ -162,14 +159,10 @@ func export(ctx context.Context, tool tlc.Tool, sources map[string]string, modul
 var (
 	moduleStart  = regexp.MustCompile(`----[ \t]*MODULE`)
 	moduleHeader = regexp.MustCompile(`----\s*MODULE\s+(\w+)`)
-	unparsed     = regexp.MustCompile(`Could not parse module (\w+)`)
-	// SANY exports a tree and exits with 0 even after some semantic errors.
-	complaint = regexp.MustCompile(`\*\*\* ?(Errors|Abort messages|Parse Error)|Lexical error|Fatal errors`)
-	noise     = regexp.MustCompile(`(?m)^(Parsing file|Semantic processing|Exception in thread|Caused by|\s+at \w+\.|\s+\.\.\. \d+ more).*$`)
 )
 
-// read returns the text of a file without a byte order mark and with Unix line ends.
-func read(file string) ([]byte, error) {
+// readSource returns the text of a file without a byte order mark and with Unix line ends.
+func readSource(file string) ([]byte, error) {
 	info, err := os.Stat(file)
 	switch {
 	case err != nil:
@@ -185,15 +178,4 @@ func read(file string) ([]byte, error) {
 	}
 	source = bytes.ReplaceAll(bytes.TrimPrefix(source, []byte("\ufeff")), []byte("\r\n"), []byte("\n"))
 	return source, err
-}
-
-// explain returns SANY's messages on one line, without its progress and stack traces.
-func explain(log string) string {
-	log, _, _ = strings.Cut(noise.ReplaceAllString(log, ""), "Residual stack trace")
-	// SANY repeats a module's errors for each module that imports it.
-	if parts := strings.SplitN(log, "Semantic errors:", 3); len(parts) == 3 {
-		log = strings.Join(parts[:2], "Semantic errors:")
-	}
-	words := strings.Fields(log)
-	return strings.Join(words[:min(len(words), 80)], " ")
 }

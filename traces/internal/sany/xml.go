@@ -141,6 +141,11 @@ func (all entries) entry(ref *element) *element {
 	return &element{}
 }
 
+// applied returns the declaration of the operator that e applies, or an empty element.
+func (all entries) applied(e *element) *element { return all.entry(e.first("operator").last()) }
+
+func (all entries) operator(e *element) string { return all.applied(e).name() }
+
 // converter turns the XML into a Module.
 type converter struct {
 	entries

@@ -23,7 +23,7 @@ import tlc2.value.impl.ValueEnumeration;
 /** An expression that lacks the wanted truth value. Condition in failure.go documents the result of describe. */
 record Condition(Evaluator evaluator, SemanticNode node, Scope scope, boolean want, String relation, SemanticNode... operands) {
     static final String UNCHANGED = "UNCHANGED";
-    static final Set<String> RELATIONS = Set.of("=", "/=", "<", ">", "\\leq", "\\geq", "\\in", "\\notin", "\\subseteq");
+    static final Set<String> RELATIONS = Set.of("=", "/=", "<", ">", "\\leq", "\\geq", "\\in", "\\notin", "\\subseteq", "\\equiv");
 
     /** The longest text of a value. */
     private static final int MAX_LENGTH = 1 << 16;
@@ -82,8 +82,7 @@ record Condition(Evaluator evaluator, SemanticNode node, Scope scope, boolean wa
 
     /** Adds the subexpressions that have the same meaning wherever they stand in the condition. */
     private void addTerms(SemanticNode parent, List<Object> terms) {
-        if (!(parent instanceof OpApplNode e) || e.getBdedQuantBounds() != null && e.getBdedQuantBounds().length > 0
-                || Set.of("'", "ENABLED", "$Except").contains(e.getOperator().getName().toString())) {
+        if (!(parent instanceof OpApplNode e) || Set.of("'", "ENABLED", "$Except").contains(e.getOperator().getName().toString())) {
             return;
         }
         for (SemanticNode arg : e.getArgs()) {
@@ -92,7 +91,7 @@ record Condition(Evaluator evaluator, SemanticNode node, Scope scope, boolean wa
                     terms.add(term(arg, scope));
                 }
             } catch (RuntimeException undefined) {
-                // The branch of an IF that is not taken, for example, may have no value.
+                // A part that uses a quantifier's variable has no value, nor may the branch of an IF that is not taken.
             }
             addTerms(arg, terms);
         }
@@ -130,7 +129,7 @@ record Condition(Evaluator evaluator, SemanticNode node, Scope scope, boolean wa
     }
 
     private Map<String, Object> term(SemanticNode e, Scope s) {
-        return Map.of("Span", span(e), "Value", text(evaluator.value(e, s)));
+        return Map.of("Span", span(e), "Value", text(evaluator.value(e, s)), "Constant", evaluator.constant(e, s));
     }
 
     static Map<String, Object> named(FormalParamNode name, Object value) {

@@ -3,35 +3,34 @@ package purgelab;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import tla2sany.semantic.OpDefNode;
 import tlc2.TLCGlobals;
 import tlc2.output.EC;
-import tlc2.output.MP;
-import tlc2.output.MPRecorder;
+import tlc2.tool.Simulator;
 import tlc2.tool.StateVec;
 import tlc2.tool.TLCState;
 import tlc2.tool.TLCStateInfo;
-import tlc2.tool.TLCStateMut;
 import tlc2.tool.impl.Tool;
-import util.UniqueString;
 
 /** Collects the states of the counterexample that TLC prints, and explains why it violates a formula. */
-final class Counterexample extends MPRecorder {
+final class Counterexample {
     private static final String NAME_STEPS = "-steps";
+    private static final Pattern BACK_TO_STATE = Pattern.compile("(\\d+): Back to state");
 
     private final List<TLCState> states = new ArrayList<>();
     private int loopStart = Behaviour.FINITE;
     private int violation; // the code of TLC's message, or 0
     private String reported = ""; // the name in that message
 
-    static Counterexample record() {
+    static Counterexample record() throws ReflectiveOperationException {
         Counterexample counterexample = new Counterexample();
-        MP.setRecorder(counterexample);
+        Recorder.install(counterexample::receive);
         return counterexample;
     }
 
-    @Override
-    public void record(int code, Object... details) {
+    private void receive(int code, Object[] details) {
         switch (code) {
             case EC.TLC_INVARIANT_VIOLATED_INITIAL, EC.TLC_PROPERTY_VIOLATED_INITIAL, EC.TLC_INVARIANT_VIOLATED_BEHAVIOR,
                     EC.TLC_ACTION_PROPERTY_VIOLATED_BEHAVIOR, EC.TLC_TEMPORAL_PROPERTY_VIOLATED, EC.TLC_DEADLOCK_REACHED -> {
@@ -40,9 +39,21 @@ final class Counterexample extends MPRecorder {
             }
             case EC.TLC_STATE_PRINT2 -> states.add(((TLCStateInfo) details[0]).state);
             case EC.TLC_STATE_PRINT3 -> loopStart = states.size() - 1;
-            case EC.TLC_BACK_TO_STATE -> loopStart = (Integer) details[1] - 1;
+            case EC.TLC_BACK_TO_STATE -> noteLoop((Integer) details[1]);
             default -> {}
         }
+    }
+
+    /** Notes the number of the state to which a loop goes back. TLC 1.7.4 gives -1, and has it only in the text. */
+    private void noteLoop(int number) {
+        if (number > 0) {
+            loopStart = number - 1;
+            return;
+        }
+        Recorder.readNextMessage(text -> {
+            Matcher line = BACK_TO_STATE.matcher(text);
+            loopStart = line.find() ? Integer.parseInt(line.group(1)) - 1 : Behaviour.FINITE;
+        });
     }
 
     /**
@@ -56,13 +67,14 @@ final class Counterexample extends MPRecorder {
         List<String> words = new ArrayList<>(List.of(request.split(" ")));
         boolean nameSteps = words.remove(NAME_STEPS);
         try {
-            Tool tool = (Tool) StaticState.field(TLCStateMut.class, "mytool").get(null);
+            Tool tool = (Tool) (TLCGlobals.simulator == null ? TLCGlobals.mainChecker.tool
+                    : StaticState.field(Simulator.class, "tool").get(TLCGlobals.simulator));
             if (endsWithStep(tool)) {
                 explain(tool, suspects(words));
             } else {
                 Messages.unexplained("the last two states that TLC printed are not a step of the model");
             }
-            if (nameSteps && !states.isEmpty() && !states.get(0).containsKey(UniqueString.uniqueStringOf("last"))) {
+            if (nameSteps && !states.isEmpty()) {
                 Messages.stepNames(StepNames.of(tool, new Behaviour(states, Behaviour.FINITE)));
             }
         } catch (LinkageError | ReflectiveOperationException e) {
@@ -88,7 +100,7 @@ final class Counterexample extends MPRecorder {
         for (Behaviour behaviour : candidates(tool)) {
             for (String formula : formulas) {
                 String name = formula.replace("[]", "");
-                OpDefNode definition = tool.getRootModule().getOpDef(name);
+                OpDefNode definition = tool.getSpecProcessor().getRootModule().getOpDef(name);
                 Finding finding = new Explainer(tool, behaviour).formula(definition, formula.startsWith("[]"));
                 if (finding.fails()) {
                     Messages.failure(Map.of("Formula", name, "Conditions", finding.describe(), "Others", finding.others()));

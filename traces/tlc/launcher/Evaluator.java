@@ -1,13 +1,18 @@
 package purgelab;
 
+import tla2sany.semantic.FormalParamNode;
 import tla2sany.semantic.LevelConstants;
+import tla2sany.semantic.LevelNode;
 import tla2sany.semantic.OpApplNode;
 import tla2sany.semantic.SemanticNode;
+import tla2sany.semantic.Subst;
+import tla2sany.semantic.SubstInNode;
 import tlc2.tool.EvalControl;
 import tlc2.tool.IContextEnumerator;
 import tlc2.tool.TLCState;
 import tlc2.tool.coverage.CostModel;
 import tlc2.tool.impl.Tool;
+import tlc2.util.Context;
 import tlc2.value.impl.BoolValue;
 import tlc2.value.impl.Value;
 
@@ -43,6 +48,22 @@ final class Evaluator {
 
     boolean withoutPrimes(SemanticNode node, Scope s) {
         return tool.getLevelBound(node, s.context(), 0) < LevelConstants.ActionLevel;
+    }
+
+    /** Reports whether an expression has the same value in every state, and for all values of the names in scope. */
+    boolean constant(SemanticNode node, Scope s) {
+        return node instanceof LevelNode e && e.getLevel() == LevelConstants.ConstantLevel
+                && e.getAllParams().stream().noneMatch(FormalParamNode.class::isInstance)
+                && tool.getLevelBound(node, s.context(), 0) == LevelConstants.ConstantLevel;
+    }
+
+    /** Returns the scope of the body of an instance's operator. */
+    Scope substitute(SubstInNode instance, Scope s) {
+        Context inner = s.context();
+        for (Subst subst : instance.getSubsts()) {
+            inner = inner.cons(subst.getOp(), tool.getVal(subst.getExpr(), s.context(), false));
+        }
+        return s.with(inner);
     }
 
     private TLCState current(Scope s) {

@@ -8,10 +8,10 @@ import java.util.function.Supplier;
 import tla2sany.semantic.ExprOrOpArgNode;
 import tla2sany.semantic.LabelNode;
 import tla2sany.semantic.LetInNode;
+import tla2sany.semantic.LevelConstants;
 import tla2sany.semantic.OpApplNode;
 import tla2sany.semantic.OpDefNode;
 import tla2sany.semantic.SemanticNode;
-import tla2sany.semantic.Subst;
 import tla2sany.semantic.SubstInNode;
 import tlc2.tool.BuiltInOPs;
 import tlc2.tool.IContextEnumerator;
@@ -25,6 +25,9 @@ import tlc2.value.impl.LazyValue;
  * and temporal operators, and leaves every other expression to TLC's evaluator. It knows no specification.
  */
 final class Explainer {
+    /** An action without a value for its parameter counts as this many failures, because no step comes close to it. */
+    private static final int IMPOSSIBLE_ACTION = 100;
+
     private final Tool tool;
     private final Behaviour behaviour;
     private final Evaluator evaluator;
@@ -52,7 +55,7 @@ final class Explainer {
         } else if (node instanceof LabelNode label) {
             return check(label.getBody(), s, want);
         } else if (node instanceof SubstInNode instance) {
-            return check(instance.getBody(), substitute(instance, s), want);
+            return check(instance.getBody(), evaluator.substitute(instance, s), want);
         } else if (!(node instanceof OpApplNode)) {
             return condition(node, s, want);
         }
@@ -71,14 +74,6 @@ final class Explainer {
         return condition(e, s, want);
     }
 
-    private Scope substitute(SubstInNode instance, Scope s) {
-        Context inner = s.context();
-        for (Subst subst : instance.getSubsts()) {
-            inner = inner.cons(subst.getOp(), tool.getVal(subst.getExpr(), s.context(), false));
-        }
-        return s.with(inner);
-    }
-
     private Finding builtIn(int opcode, OpApplNode e, Scope s, boolean want) {
         ExprOrOpArgNode[] args = e.getArgs();
         boolean guardsOnly = s.mode() == Scope.Mode.GUARDS;
@@ -88,7 +83,6 @@ final class Explainer {
             case OPCODE_cl, OPCODE_land -> junction(want, each(args, s, want));
             case OPCODE_dl, OPCODE_lor -> junction(!want, each(args, s, want));
             case OPCODE_implies -> implication(args[0], args[1], s, want);
-            case OPCODE_equiv -> equivalence(e, s, want);
             case OPCODE_bf -> quantifier(want, e, s, want);
             case OPCODE_be -> quantifier(!want, e, s, want);
             case OPCODE_ite -> known(args[0], s) ? check(args[evaluator.holds(args[0], s) ? 1 : 2], s, want) : Finding.UNKNOWN;
@@ -166,16 +160,10 @@ final class Explainer {
         return allOf(List.of(() -> check(premise, s, true), () -> check(conclusion, s, false)));
     }
 
-    /** An equivalence fails if neither side has the value that the other one demands. */
-    private Finding equivalence(OpApplNode e, Scope s, boolean want) {
-        ExprOrOpArgNode[] args = e.getArgs();
-        if (!known(e, s)) {
-            return Finding.UNKNOWN;
-        }
-        boolean left = evaluator.holds(args[0], s);
-        return anyOf(List.of(() -> check(args[0], s, !left), () -> check(args[1], s, left == want)));
-    }
-
+    /**
+     * If a state lacks an element that the formula asks for, the other elements are not at fault, so this blames the
+     * quantifier. The values of an action's parameters, in contrast, are alternative steps.
+     */
     private Finding quantifier(boolean all, OpApplNode e, Scope s, boolean want) {
         for (SemanticNode set : e.getBdedQuantBounds()) {
             if (!known(set, s)) {
@@ -188,8 +176,10 @@ final class Explainer {
             Scope inner = s.bind(e.getBdedQuantSymbolLists(), c);
             parts.add(() -> check(e.getArgs()[0], inner, want));
         }
-        if (!all && parts.isEmpty()) {
-            return Finding.failure(new Condition(evaluator, e, s, want, "empty", e.getBdedQuantBounds()));
+        if (!all && (parts.isEmpty() || e.getLevel() < LevelConstants.TemporalLevel && evaluator.withoutPrimes(e, s))) {
+            boolean found = !parts.isEmpty() && evaluator.holds(e, s) == want;
+            Condition missing = new Condition(evaluator, e, s, want, "empty", e.getBdedQuantBounds());
+            return found ? Finding.HOLDS : new Finding(evaluator.withoutPrimes(e, s) ? 1 : IMPOSSIBLE_ACTION, 0, List.of(missing), 0);
         }
         return junction(all, parts);
     }
@@ -224,7 +214,7 @@ final class Explainer {
         if (s.mode() == Scope.Mode.GUARDS) {
             return Finding.UNKNOWN;
         } else if (want && node instanceof SubstInNode instance) {
-            return unchanged(instance.getBody(), substitute(instance, s), true);
+            return unchanged(instance.getBody(), evaluator.substitute(instance, s), true);
         } else if (want && isTuple(node)) {
             List<Supplier<Finding>> parts = new ArrayList<>();
             for (ExprOrOpArgNode item : ((OpApplNode) node).getArgs()) {

@@ -27,7 +27,7 @@ public final class Launcher {
         try {
             Counterexample counterexample = Counterexample.record();
             Runtime.getRuntime().addShutdownHook(new Thread(() -> counterexample.explain(formulas)));
-        } catch (LinkageError e) {
+        } catch (LinkageError | ReflectiveOperationException e) {
             Messages.unexplained("this build of TLC is not supported");
         }
     }

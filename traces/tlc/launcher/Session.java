@@ -76,7 +76,7 @@ public final class Session {
         }
     }
 
-    private static int check(String formulas, String[] arguments) {
+    private static int check(String formulas, String[] arguments) throws ReflectiveOperationException {
         Counterexample counterexample = Counterexample.record();
         TLC tlc = new TLC();
         if (!tlc.handleParameters(arguments)) {

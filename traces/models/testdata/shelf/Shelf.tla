@@ -22,14 +22,26 @@ Begun  == 1 <= box[1].n
 Apart  == ~(box[1].n > 1)
 CanPut == ENABLED Put(1)
 Some   == \E i \in moved : i > 0
+Behind == box[1].n <= box[2].n
+Alike  == box[2].n > 0 <=> moved # {}
+Second == \E i \in DOMAIN box : box[i].n = 0
+
+Puts      == box[1].n
+Counted   == Puts <= box[2].n
+NeverFull == box[1].n # 2
+Purge     == [k |-> "purge", g |-> 1]
+Op        == [k |-> "purge", g |-> box[1].n] # Purge
 
 Frozen   == [][UNCHANGED <<moved, box>>]_box
 Rises    == [][box'[2].n >= box[2].n]_box
+Falls    == [][box[1].n >= box'[1].n]_box
 Overflow == moved # {} ~> box[1].n = 3
 Settles  == <>[](box[2].n = 0)
 
 Counter == INSTANCE Counter WITH count <- box[1].n + 2 * box[2].n
 Counts  == Counter!Spec
 
-\* TERM box[i].tag  the tag of box {i} (-1: none)
+\* TERM box[i].tag       the tag of box {i} (-1: none)
+\* REFERENCE DOMAIN box  the set of boxes
+\* REFERENCE Puts        the number of puts into box 1
 ====

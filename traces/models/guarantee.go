@@ -1,0 +1,58 @@
+package models
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"purgelab/traces/tlc"
+)
+
+// An auxiliary property often fails a few steps before a client sees any harm, and says little about that harm.
+
+// auxiliary reports whether the named property is a type invariant, an inductive invariant or a refinement.
+func auxiliary(property string) bool {
+	return property == "Inv" || strings.HasSuffix(property, "TypeOK") || strings.HasPrefix(property, "Refines")
+}
+
+// violatesAuxiliary reports whether the outcome is an unexpected violation of an auxiliary property. That includes the
+// conjuncts of Exact that are about a replica's internals, for which the specification has no words.
+func (o Outcome) violatesAuxiliary() bool {
+	if o.Model.Expect != ExpectPass || o.Verdict != tlc.Fail || o.Harm == nil {
+		return false
+	}
+	return auxiliary(o.Got()) || o.Got() == "Exact" && !o.Harm.worded
+}
+
+// guarantees returns the properties of a configuration that are not auxiliary.
+func guarantees(cfg string) []string {
+	return slices.DeleteFunc(section(cfg, propertySections...), auxiliary)
+}
+
+// guaranteeSearch limits the search for a violated guarantee, beyond the time that the first violation took.
+const guaranteeSearch = time.Minute
+
+// preferGuarantee checks the model of an outcome again without its auxiliary properties. It returns the violation of
+// a guarantee if there is one, and otherwise the first outcome.
+func preferGuarantee(ctx context.Context, tool tlc.Tool, first Outcome, o Options) Outcome {
+	cfg, err := os.ReadFile(tlc.Locate(o.Dir, first.Model.Cfg))
+	wanted := slices.DeleteFunc(guarantees(string(cfg)), func(name string) bool { return name == first.Got() })
+	if err != nil || len(wanted) == 0 {
+		return first
+	}
+	if limit := guaranteeSearch + time.Duration(first.Result.Seconds*float64(time.Second)); o.Timeout == 0 || limit < o.Timeout {
+		o.Timeout = limit
+	}
+	o.Keep, o.Coverage = "", false
+	others := slices.DeleteFunc(section(string(cfg), propertySections...), func(name string) bool { return slices.Contains(wanted, name) })
+	second := checkWith(ctx, tool, first.Model, o, extension{dropProperties: others})
+	if second.Verdict != tlc.Fail || !slices.Contains(wanted, second.Got()) {
+		return first
+	}
+	second.Notes = append(second.Notes, fmt.Sprintf("%s is violated too; this counterexample shows the guarantee", first.Got()))
+	second.Result.Seconds += first.Result.Seconds
+	return second
+}

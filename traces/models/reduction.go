@@ -1,0 +1,188 @@
+package models
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc"
+)
+
+// A VIEW or a SYMMETRY makes TLC skip states, and TLC does not check that this is safe. This file does, and
+// replaces a reduction that could hide a violation.
+
+// reLabel matches a comment that declares labels, the variables that only describe the latest step:
+//
+//	\* LABEL last, ghost_last
+var reLabel = regexp.MustCompile(`(?m)^\\\* LABEL (\w+(?:, \w+)*)\s*$`)
+
+// A reducedModel is an exhaustive model with a view or a symmetry.
+type reducedModel struct {
+	sany.Model
+	sources map[string]string // the text of each module that it imports
+}
+
+// readReduced returns nil if model m has no reduction that could hide a violation.
+func readReduced(dir string, m Model) (*reducedModel, error) {
+	raw, err := os.ReadFile(tlc.Locate(dir, m.Cfg))
+	if err != nil || m.Samples() || len(section(string(raw), "VIEW", "SYMMETRY")) == 0 {
+		return nil, err
+	}
+	dirs, root := searchPath(dir, m.Module)
+	variants, err := variantsOf(dirs, root)
+	if err != nil {
+		return nil, err
+	}
+	cfg, defects := matchSwitches(string(raw), variants)
+	if !checksProperties(cfg) && slices.Equal(section(cfg, "CHECK_DEADLOCK"), []string{"FALSE"}) {
+		return nil, nil // it only generates behaviours
+	}
+	name := func(keyword string) string { return strings.Join(section(cfg, keyword), " ") }
+	r := &reducedModel{sources: map[string]string{}, Model: sany.Model{
+		Modules: append(defects, root), Specification: name("SPECIFICATION"), Next: name("NEXT"), View: name("VIEW"), Symmetry: name("SYMMETRY"),
+		Formulas: section(cfg, "INVARIANT", "PROPERT", "CONSTRAINT", "ACTION_CONSTRAINT"),
+		Replaced: map[string]string{}, Values: map[string]string{},
+	}}
+	for _, a := range assignments(cfg) {
+		if a.operator == "<-" {
+			r.Replaced[a.name] = a.value
+		} else {
+			r.Values[a.name] = a.value
+		}
+	}
+	for _, module := range r.Modules {
+		if err := walkModules(dirs, module, verbatim, func(name, text string) { r.sources[name] = text }); err != nil {
+			return nil, err
+		}
+	}
+	for _, text := range r.sources {
+		for _, match := range reLabel.FindAllStringSubmatch(text, -1) {
+			r.Labels = append(r.Labels, strings.Split(match[1], ", ")...)
+		}
+	}
+	return r, nil
+}
+
+// safeView names the view that replaces an unsafe one.
+const safeView = "PurgelabSafeView"
+
+// safeReductions returns the extension with which no reduction of model m hides a violation, and a sentence for each
+// change that it makes.
+//
+// It adds the missing variables to a view instead of dropping it. A variable that is a function of the viewed ones
+// then costs no states.
+func safeReductions(ctx context.Context, tool tlc.Tool, dir string, m Model, trees *syntaxTrees) (e extension, notes []string, err error) {
+	r, err := readReduced(dir, m)
+	if r == nil {
+		return e, nil, err
+	}
+	drop := func(keyword string, why any) {
+		e.dropSections = append(e.dropSections, keyword)
+		notes = append(notes, fmt.Sprintf("checked without its %s: %v", keyword, why))
+	}
+	outline, parseErr := trees.outlineOf(ctx, tool, r)
+	if r.Symmetry != "" {
+		reason, err := "", parseErr
+		if err == nil {
+			reason, err = outline.Asymmetry(r.Model)
+		}
+		if err != nil {
+			drop("SYMMETRY", err)
+		} else if reason != "" {
+			drop("SYMMETRY", reason)
+		}
+	}
+	if r.View == "" {
+		return e, notes, nil
+	}
+	var omissions []sany.Omission
+	if err = parseErr; err == nil {
+		omissions, err = outline.Omissions(r.Model)
+	}
+	if err != nil {
+		drop("VIEW", err)
+	}
+	components := []string{r.View}
+	for _, o := range omissions {
+		components = append(components, o.Variable)
+		notes = append(notes, fmt.Sprintf("checked with %s added to its VIEW, because %s reads that variable", o.Variable, o.Reader))
+	}
+	if omissions != nil {
+		e.dropSections = append(e.dropSections, "VIEW")
+		e.definitions, e.config = fmt.Sprintf("%s == <<%s>>\n", safeView, strings.Join(components, ", ")), "VIEW "+safeView
+	}
+	return e, notes, nil
+}
+
+// syntaxTrees parses the modules of several models, as seldom as possible. It is safe for concurrent use.
+type syntaxTrees struct {
+	mu       sync.Mutex
+	expected []*reducedModel // these are parsed together when the first is needed
+	parsed   []parsedModules
+}
+
+type parsedModules struct {
+	sources map[string]string
+	outline *sany.Outline
+	err     error
+}
+
+// treesFor prepares to parse the models of a list that must pass.
+func treesFor(dir string, list []Model) *syntaxTrees {
+	trees := &syntaxTrees{}
+	for _, m := range list {
+		if m.Expect != ExpectPass {
+			continue
+		}
+		if r, _ := readReduced(dir, m); r != nil { // the model's own check reports an error
+			trees.expected = append(trees.expected, r)
+		}
+	}
+	return trees
+}
+
+func (t *syntaxTrees) outlineOf(ctx context.Context, tool tlc.Tool, r *reducedModel) (*sany.Outline, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.expected != nil {
+		t.parse(ctx, tool, t.expected...)
+		t.expected = nil
+	}
+	i := slices.IndexFunc(t.parsed, func(p parsedModules) bool { return p.covers(r) })
+	if i < 0 {
+		i = len(t.parsed)
+		t.parse(ctx, tool, r)
+	}
+	return t.parsed[i].outline, t.parsed[i].err
+}
+
+func (t *syntaxTrees) parse(ctx context.Context, tool tlc.Tool, models ...*reducedModel) {
+	p := parsedModules{sources: map[string]string{}}
+	var roots []string
+	for _, r := range models {
+		maps.Copy(p.sources, r.sources)
+		roots = append(roots, r.Modules...)
+	}
+	slices.Sort(roots)
+	p.outline, p.err = sany.ParseOutline(ctx, tool, p.sources, slices.Compact(roots))
+	t.parsed = append(t.parsed, p)
+}
+
+// covers reports whether p holds the result for the modules of r. An error in more modules says nothing about those.
+func (p parsedModules) covers(r *reducedModel) bool {
+	if p.err != nil {
+		return maps.Equal(p.sources, r.sources)
+	}
+	for name, text := range r.sources {
+		if p.sources[name] != text {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(r.Modules, func(module string) bool { return p.outline.Scopes[module] == nil })
+}
