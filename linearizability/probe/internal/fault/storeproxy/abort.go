@@ -17,11 +17,12 @@ var abortable = []string{"select", "insert", "update", "delete", "merge", "with"
 
 // canAbort reports whether Postgres can end the Query or Bind m with a conflict, and the proxy can imitate that.
 //
-// A commit can get a serialization failure only under Repeatable Read or Serializable. The failure must also end the
+// A commit can get a serialization failure only under Serializable (PreCommit_CheckForSerializationFailure). Under
+// Repeatable Read, the statement that meets a concurrent update fails instead. The failure must also end the
 // transaction, which no single message does in the place of a Bind.
 func canAbort(m []byte, sql statement, t *transaction) bool {
 	if sql.commits() {
-		return m[0] == 'Q' && t.open && t.snapshotIsolated
+		return m[0] == 'Q' && t.open && t.serializable
 	}
 	return slices.Contains(abortable, verb.FindString(sql.name))
 }

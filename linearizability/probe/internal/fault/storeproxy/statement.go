@@ -41,9 +41,9 @@ func (s statement) commits() bool { return s.name == "commit" || s.name == "end"
 type transaction struct {
 	text string
 	open bool
-	// snapshotIsolated is set under Repeatable Read and Serializable, and byDefault if the connection's transactions begin
-	// at such a level. The proxy knows only what the client sends, and otherwise assumes Read Committed.
-	snapshotIsolated, byDefault bool
+	// serializable is set at that isolation level, and byDefault if the connection's transactions begin at it. The proxy
+	// knows only what the client sends, and otherwise assumes Read Committed.
+	serializable, byDefault bool
 }
 
 // newTransaction returns the state of a connection after its startup message, whose parameters may set a default.
@@ -56,10 +56,10 @@ func newTransaction(startup []byte) *transaction {
 // noteIsolation applies the changes of the isolation level in a text.
 func (t *transaction) noteIsolation(sql string) {
 	for _, match := range isolation.FindAllStringSubmatch(strings.ToLower(sql), -1) {
-		if isolated := match[2] == "serializable" || match[2] == "repeatable"; match[1] == "" {
-			t.snapshotIsolated = isolated
+		if serializable := match[2] == "serializable"; match[1] == "" {
+			t.serializable = serializable
 		} else {
-			t.byDefault = isolated
+			t.byDefault = serializable
 		}
 	}
 }
@@ -67,7 +67,7 @@ func (t *transaction) noteIsolation(sql string) {
 // next returns the call that runs a statement with some values. It leaves out the values that are not text.
 func (t *transaction) next(s statement, values [][]byte) powerfs.Call {
 	if !t.open {
-		t.text, t.snapshotIsolated = "", t.byDefault
+		t.text, t.serializable = "", t.byDefault
 	}
 	if first := verb.FindString(s.name); first == "begin" || first == "start" || first == "set" || first == "reset" {
 		t.noteIsolation(s.text)

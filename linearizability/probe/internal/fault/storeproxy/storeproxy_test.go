@@ -190,21 +190,22 @@ func TestDeleteObjectsFailsInItsBody(t *testing.T) {
 	require.Contains(t, w.Body.String(), "<Error><Key>a&amp;b</Key><Code>InternalError</Code>")
 }
 
-func TestOnlyAnIsolatedCommitCanFailToSerialize(t *testing.T) {
+func TestOnlyASerializableCommitCanFailToSerialize(t *testing.T) {
 	for statements, want := range map[string]bool{
 		"|begin":                                 false,
 		"|BEGIN ISOLATION LEVEL READ COMMITTED":  false,
-		"|begin isolation level repeatable read": true,
+		"|begin isolation level repeatable read": false,
 		"|start transaction isolation level serializable, read write":                                 true,
 		"|begin|set transaction isolation level serializable":                                         true,
 		"|begin; set local transaction_isolation = 'serializable'":                                    true,
 		"|begin isolation level serializable|commit|begin":                                            false,
 		"|begin|insert into t values ('isolation level serializable')":                                false,
 		"|set session characteristics as transaction isolation level serializable|begin":              true,
-		"|set default_transaction_isolation to 'repeatable read'|begin|commit|begin":                  true,
+		"|set default_transaction_isolation to 'serializable'|begin|commit|begin":                     true,
 		"|set default_transaction_isolation = serializable":                                           false,
 		"default_transaction_isolation\x00serializable\x00|begin":                                     true,
-		"options\x00-c default_transaction_isolation=repeatable\\ read\x00|begin":                     true,
+		"options\x00-c default_transaction_isolation=repeatable\\ read\x00|begin":                     false,
+		"options\x00-c default_transaction_isolation=serializable\x00|begin":                          true,
 		"default_transaction_isolation\x00serializable\x00|reset default_transaction_isolation|begin": false,
 		"default_transaction_isolation\x00serializable\x00|begin isolation level read committed":      false,
 	} {
