@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/fields"
+	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
@@ -11,11 +13,12 @@ import (
 type Availability struct {
 	// FaultFree lists, in order, the periods that the history declares to have no active fault.
 	FaultFree []Period
+	// Undeclared is set if the history has no event that could begin such a period.
+	Undeclared bool
 	// ErrorReplies holds the errors that the broker itself returned, by the Line of the operation.
 	ErrorReplies map[int]ErrorReply
 	// GaveUp holds, by the Line of an operation of unknown outcome, the logical time of the last event before its
-	// client stopped waiting. It lacks the operations that were still pending when the recording ended, and
-	// is nil if FaultFree is empty.
+	// client stopped waiting. It lacks the operations that were still pending when the recording ended.
 	GaveUp map[int]int64
 }
 
@@ -23,27 +26,52 @@ type Availability struct {
 // period lasts until the history ends.
 type Period struct{ From, To int64 }
 
-// ErrorReply is an error with which the broker answered a request, and that it does not document as
-// temporary.
+// Cause says who is responsible for an error that a broker keeps giving.
+type Cause uint8
+
+const (
+	// CauseBroker marks an error that a correct broker cannot keep giving to a correct client.
+	CauseBroker = Cause(fields.Broker)
+	// CauseClient marks an error that a correct broker must keep giving, such as that of a fenced producer.
+	CauseClient = Cause(fields.Client)
+	// CauseUnclear marks every other error.
+	CauseUnclear = Cause(fields.Unclear)
+)
+
+// ErrorReply is an error with which the broker answered a request.
 type ErrorReply struct {
-	Text string
+	Text  string
+	Cause Cause
+	// Time is the time of the reply as the file writes it, or "".
+	Time string
 	// Returned is the logical time of the last event up to the reply, or operation.Never.
 	Returned int64
 }
 
 // loggedError is an ErrorReply as its file gives it. Its time is nil if it is not recorded.
 type loggedError struct {
-	line int // of the operation
-	text string
-	time *stamp
+	line  int // of the operation
+	text  string
+	cause Cause
+	time  *stamp
 }
 
-// addErrorReply records the error_reply of an operation whose completion has the given type.
-func (r *Reader) addErrorReply(o *operation.Op, kind history.Type, text string, time *stamp) error {
+// failureOf returns the error in an event or a row. Its text is "" if there is none.
+func failureOf(v *fields.Values) loggedError {
+	text, cause := v.RecordedError()
+	if code := v.Op.Answer.Code; text == "" && code != op.OK && !history.Judged(code) {
+		text = code.String()
+	}
+	return loggedError{text: text, cause: Cause(cause)}
+}
+
+// addErrorReply records the error of an operation whose completion has the given type.
+func (r *Reader) addErrorReply(o *operation.Op, kind history.Type, failure loggedError) error {
 	if o.HasAnswer() {
 		return fmt.Errorf("error_reply: allowed only on a request that failed, not on this %s event", kind)
 	}
-	r.loggedErrors = append(r.loggedErrors, loggedError{o.Line, text, time})
+	failure.line = o.Line
+	r.loggedErrors = append(r.loggedErrors, failure)
 	return nil
 }
 
@@ -64,21 +92,27 @@ func (r *Reader) availability() (a Availability) {
 			a.FaultFree[len(a.FaultFree)-1].To, open = r.source.instantBefore(e.time), false
 		}
 	}
-	if len(r.timeouts) > 0 && len(a.FaultFree) > 0 {
+	if len(r.timeouts) > 0 {
 		a.GaveUp = map[int]int64{}
 		for _, t := range r.timeouts {
 			a.GaveUp[t.line] = r.source.instantAt(t.time)
 		}
 	}
+	a.Undeclared, a.ErrorReplies = len(a.FaultFree) == 0, r.errorReplies()
+	return a
+}
+
+// errorReplies returns Availability.ErrorReplies.
+func (r *Reader) errorReplies() (replies map[int]ErrorReply) {
 	if len(r.loggedErrors) > 0 {
-		a.ErrorReplies = map[int]ErrorReply{}
+		replies = map[int]ErrorReply{}
 	}
 	for _, e := range r.loggedErrors {
-		reply := ErrorReply{e.text, operation.Never}
+		reply := ErrorReply{Text: e.text, Cause: e.cause, Returned: operation.Never}
 		if e.time != nil {
-			reply.Returned = r.source.instantAt(*e.time)
+			reply.Returned, reply.Time = r.source.instantAt(*e.time), r.clock.text(*e.time)
 		}
-		a.ErrorReplies[e.line] = reply
+		replies[e.line] = reply
 	}
-	return a
+	return replies
 }

@@ -26,6 +26,7 @@ func (r *Reader) jsonLine(e *jsonl.Event) error {
 		return err
 	}
 	m.labels = r.eventLabels(e.Object, "partition")
+	r.noteKafkaWords(&e.Values, m.line, m.column)
 	m.f, m.partition = uint8(e.Function), e.Op.Partition
 	for len(r.unanswered) <= m.process {
 		r.unanswered = append(r.unanswered, noItem)
@@ -43,11 +44,11 @@ func (r *Reader) jsonLine(e *jsonl.Event) error {
 	}
 	m.request, m.intent, m.accepted, m.again = e.Echoed, e.Op.Ask.Intent, e.Accepted, e.Op.Again
 	o.Answer, *latest = e.Op.Answer, noItem
-	if e.ErrorReply != "" {
-		if r.errorTexts == nil {
-			r.errorTexts = map[int]string{}
+	if failure := failureOf(&e.Values); failure.text != "" {
+		if r.failures == nil {
+			r.failures = map[int]loggedError{}
 		}
-		r.errorTexts[m.line] = e.ErrorReply
+		r.failures[m.line] = failure
 	}
 	return nil
 }
@@ -57,7 +58,7 @@ func (r *Reader) jsonLine(e *jsonl.Event) error {
 func (r *Reader) eventLabels(event *form.Value, except ...string) labelSet {
 	if r.notes.skipped {
 		r.notes.skipped = false
-		r.topics.addNested(event, except...)
+		r.topics.addNested(event, true, except...)
 	}
 	return r.topics.endEvent()
 }
@@ -141,8 +142,9 @@ func (r *Reader) join(o *operation.Op, call, end *mark) error {
 		r.timeouts = append(r.timeouts, timeout{o.Line, end.time})
 	}
 	err := r.complete(o, end.kind, end.accepted)
-	if text := r.errorTexts[end.line]; text != "" && err == nil {
-		err = r.addErrorReply(o, end.kind, text, new(end.time))
+	if failure, ok := r.failures[end.line]; ok && err == nil {
+		failure.time = new(end.time)
+		err = r.addErrorReply(o, end.kind, failure)
 	}
 	return err
 }

@@ -21,6 +21,19 @@ func completionType(recorded history.Type, v *fields.Values) history.Type {
 	return history.Info
 }
 
+// noteKafkaWords keeps what an operation does not hold of the names and numbers of Kafka in an event or a row.
+func (r *Reader) noteKafkaWords(v *fields.Values, line, column int) {
+	if v.KafkaNumber {
+		r.restrict(operation.Kafka, line, column, "code: a number is an error code of Kafka, and needs --semantics kafka; otherwise give the code's name")
+	}
+	if v.DeletesTopic() {
+		if r.topicDeletions == nil {
+			r.topicDeletions = map[int]bool{}
+		}
+		r.topicDeletions[line] = true
+	}
+}
+
 // complete classifies an operation as answered, accepted, unknown or without effect, and sets
 // o.Outcome. It goes by the type of the return event (ok, fail or info) and by the reply's error
 // code, which must already be parsed into o.Answer.

@@ -40,6 +40,7 @@ type Recording struct {
 	// Declared is the contract that the files name, or nil.
 	Declared     *history.Declaration
 	Availability Availability
+	Restrictions []Restriction
 }
 
 // Reader reads one history from one file, or from one file per client. Add parses
@@ -69,9 +70,12 @@ type Reader struct {
 	untimedFault error    // error for the first fault without a valid time
 	file         progress // read progress of the current file, or nil if unknown
 	declared     *history.Declaration
-	errorTexts   map[int]string // the error_reply of each JSON line that has one
+	failures     map[int]loggedError // the error of each JSON line that has one
 	loggedErrors []loggedError
 	timeouts     []timeout
+	restrictions []Restriction
+	// topicDeletions holds the lines of the DeleteTopics requests.
+	topicDeletions map[int]bool
 
 	decoder    fields.Decoder
 	marks      blocks[mark]
@@ -166,6 +170,9 @@ func (r *Reader) Finish() (*Recording, error) {
 		err = r.separateTopics(out.Ops)
 	}
 	if err == nil {
+		out.Ops, err = r.separateRecreations(out.Ops)
+	}
+	if err == nil {
 		err = r.applyNemesis(out.Ops)
 	}
 	if err == nil && !r.Protocol {
@@ -175,7 +182,7 @@ func (r *Reader) Finish() (*Recording, error) {
 		return nil, err
 	}
 	out.Notes, out.Source, out.Declared = r.notes.list(), r.source, r.declared
-	out.Availability, out.Readings = r.availability(), r.notes.readings()
+	out.Availability, out.Readings, out.Restrictions = r.availability(), r.notes.readings(), r.restrictions
 	if slices.ContainsFunc(out.Ops, func(o operation.Op) bool { return o.Ask.NextOffset }) {
 		out.Readings = append(out.Readings, "the offsets of OffsetCommit and OffsetFetch as the next offset to read")
 	}

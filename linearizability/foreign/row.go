@@ -47,13 +47,16 @@ func (t *table) readOperation(cells []form.Value) error {
 			return err
 		}
 	}
-	values.Finish()
+	if err := values.FinishRow(); err != nil {
+		return cells[0].Errorf("%w", err)
+	}
+	t.noteKafkaWords(&values, values.Op.Line, values.Op.Column)
 	kind, err := t.rowOutcome(&values.Op, outcome, end)
 	if err != nil {
 		return err
 	}
 	kind = completionType(kind, &values)
-	item := t.addOp()
+	item, failure := t.addOp(), failureOf(&values)
 	e := &t.ops[item]
 	*e = values.Op
 	for _, i := range t.labelColumns {
@@ -63,8 +66,8 @@ func (t *table) readOperation(cells []form.Value) error {
 	if err := t.complete(e, kind, values.Accepted); err != nil {
 		return cells[0].Errorf("%w", err)
 	}
-	if values.ErrorReply != "" {
-		if err := t.errorRow(e, kind, values.ErrorReply, end); err != nil {
+	if failure.text != "" {
+		if err := t.errorRow(e, kind, failure, end); err != nil {
 			return err
 		}
 	}
@@ -85,17 +88,12 @@ func (t *table) readOperation(cells []form.Value) error {
 	return t.addMarks(e, cells, kind)
 }
 
-// errorRow records the error_reply of a row, whose return cell is end.
-func (t *table) errorRow(e *operation.Op, kind history.Type, text string, end *form.Value) error {
-	var returned *stamp
-	if end.Text != "" {
-		time, err := t.time(end)
-		if err != nil {
-			return fields.About("return", err)
-		}
-		returned = &time
+// errorRow records the error of a row, whose return cell is end.
+func (t *table) errorRow(e *operation.Op, kind history.Type, failure loggedError, end *form.Value) error {
+	if time, err := t.time(end); err == nil { // addMarks reports a return that must be a time
+		failure.time = &time
 	}
-	if err := t.addErrorReply(e, kind, text, returned); err != nil {
+	if err := t.addErrorReply(e, kind, failure); err != nil {
 		return end.Errorf("%w", err)
 	}
 	return nil

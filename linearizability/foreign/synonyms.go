@@ -63,7 +63,7 @@ func (t *table) readSynonyms(cells []form.Value, v *fields.Values, replied bool)
 	if v.Op.F == operation.Purge {
 		unsure = operation.FieldAt | operation.FieldKey // either would make the purge a partial one
 	}
-	return t.decoder.ReadSynonyms(extras, &v.Op, missing, unsure, func(field operation.Fields, cell *form.Value) error {
+	return t.decoder.ReadSynonyms(extras, v, missing, unsure, func(field operation.Fields, cell *form.Value) error {
 		t.read |= field
 		return t.set(v, field.String(), cell)
 	})

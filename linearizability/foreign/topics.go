@@ -73,14 +73,17 @@ func (t *topics) add(name string, value *form.Value) {
 var diagnostics = []string{"error", "err", "exception", "cause", "note"}
 
 // addNested adds the labels of a JSON or EDN value at any depth, except under diagnostics and under the given keys of v itself.
-func (t *topics) addNested(v *form.Value, except ...string) {
+// Unless v describes the operation, a field such as name belongs to something else.
+func (t *topics) addNested(v *form.Value, ofOperation bool, except ...string) {
 	for i := range v.Items {
 		switch item := &v.Items[i]; {
 		case v.Kind != form.Map:
-			t.addNested(item)
+			t.addNested(item, false)
 		case i%2 == 1 || slices.Contains(except, fields.CanonicalName(item.Text)) || slices.Contains(diagnostics, item.Text):
+		case t.roleOf(item.Text) == fields.MayNameTopic && (!ofOperation || len(v.Items[i+1].Items) > 0):
+			t.addNested(&v.Items[i+1], false)
 		case t.roleOf(item.Text) == fields.Unrelated:
-			t.addNested(&v.Items[i+1])
+			t.addNested(&v.Items[i+1], ofOperation && item.Text == "value")
 		default:
 			t.add(item.Text, &v.Items[i+1])
 		}
@@ -189,6 +192,7 @@ func (r *Reader) separateTopics(ops []operation.Op) error {
 	names, constant := t.topicFields()
 	logs, shown, doubtful := make([]logID, len(ops)), map[logID]string{}, map[logID]map[string]string{}
 	common := slices.Clone(names) // the fields that every operation has, unless it names no topic
+	firstValues := map[string][]string{}
 	for i := range ops {
 		o, labels := &ops[i], t.ofOp(i)
 		if named := slices.IndexFunc(labels, func(l label) bool { return l.role == fields.NamesTopic }); named >= 0 {
@@ -209,13 +213,47 @@ func (r *Reader) separateTopics(ops []operation.Op) error {
 		}
 		if logs[i].partition = o.Partition; doubtful[logs[i]] == nil {
 			shown[logs[i]], doubtful[logs[i]] = strings.Join(values, "/"), map[string]string{}
+			if err := r.checkSplit(o, names, values, firstValues); err != nil {
+				return err
+			}
 		}
-		if err := checkDoubtful(labels, doubtful[logs[i]]); err != nil {
+		if err := checkDoubtful(labels, doubtful[logs[i]], len(names) > 0); err != nil {
 			return r.errorAt(o.Line, o.Column, "%w", err)
 		}
 	}
 	if len(names) > 0 {
 		r.renumber(ops, logs, shown)
+	}
+	return nil
+}
+
+// checkSplit returns an error if one of several fields that could each name the log splits a log of the likeliest. Such
+// a field may as well identify a connection or a request. The values are those of o for the named fields, and first
+// holds the earliest values for each value of the likeliest field.
+//
+// Two splits are known to be right: a topic's ID changes when it is created again, and Iggy's topics are within streams.
+func (r *Reader) checkSplit(o *operation.Op, names, values []string, first map[string][]string) error {
+	if len(names) < 2 {
+		return nil
+	}
+	likeliest := slices.Index(names, slices.MinFunc(names, func(a, b string) int { return cmp.Compare(fields.NounOf(a), fields.NounOf(b)) }))
+	if first[values[likeliest]] == nil {
+		first[values[likeliest]] = values
+	}
+	for n, earlier := range first[values[likeliest]] {
+		if earlier == values[n] {
+			continue
+		}
+		text := fmt.Sprintf("both %q and %q may name the log, and %q has the %[2]s %[4]q and %[5]q: "+
+			"give the log's whole name in one field, and rename the other to something unrelated",
+			excerpt.Value(names[likeliest]), excerpt.Value(names[n]), excerpt.Value(values[likeliest]), excerpt.Value(earlier), excerpt.Value(values[n]))
+		switch main, other := fields.NounOf(names[likeliest]), fields.NounOf(names[n]); {
+		case main == fields.Topic && other == fields.Stream:
+			r.restrict(operation.Iggy, o.Line, o.Column, "%s", text)
+		case main != other:
+			return r.errorAt(o.Line, o.Column, "%s", text)
+		}
+		r.notes.joined = excerpt.Name(names[likeliest]) + " and " + excerpt.Name(names[n])
 	}
 	return nil
 }
@@ -236,9 +274,10 @@ func topicValue(labels []label, field, constant string) (value string, err error
 }
 
 // checkDoubtful compares the ignored labels of an operation with those seen in its partition, and adds them.
-func checkDoubtful(labels []label, seen map[string]string) error {
+func checkDoubtful(labels []label, seen map[string]string, topicIsNamed bool) error {
 	for _, l := range labels {
-		if earlier := seen[l.field]; l.role == fields.MayNameLog && earlier != "" && earlier != l.value {
+		doubtful := l.role == fields.MayNameLog || l.role == fields.MayNameTopic && !topicIsNamed
+		if earlier := seen[l.field]; doubtful && earlier != "" && earlier != l.value {
 			return fmt.Errorf("field %q may identify a log, and one partition has both %q and %q: "+
 				"give that value as the operation's topic or partition, or rename the field to something unrelated to have it ignored",
 				excerpt.Value(l.field), excerpt.Value(earlier), excerpt.Value(l.value))

@@ -100,7 +100,8 @@ func (w *effectWatch) step(x execution, before, after search.State) {
 	if w.without != nil && x.index == w.purge {
 		return // the purge's own reply is not evidence of its effect
 	}
-	if w.without != nil {
+	// A stale read of a stream fits whatever has been removed.
+	if w.without != nil && !(w.Kind == Stream && w.stale(x.Op)) {
 		switch w.scratch = w.model.apply(w.without, x, w.scratch[:0]); {
 		case len(w.scratch) > 0:
 			w.without = w.scratch[0]

@@ -158,7 +158,11 @@ func (w *excuseWatch) step(step int32, before, after search.State) {
 // replies appear to depend on the delay. latePurges therefore regards a purge as done as soon as
 // applying it would change nothing.
 func (w *excuseWatch) latePurges(x execution, before search.State) {
-	for n := 0; n < len(w.unapplied) && w.Ops[w.unapplied[n]].Call <= x.Return; n++ {
+	until := x.Return
+	if until == operation.Never {
+		until = x.Call // a later purge may find the messages that x adds
+	}
+	for n := 0; n < len(w.unapplied) && w.Ops[w.unapplied[n]].Call <= until; n++ {
 		purge := execution{Op: &w.Ops[w.unapplied[n]], index: w.unapplied[n]}
 		switch applied := w.model.apply(before, purge, nil); {
 		case purge.index == x.index || len(applied) == 0 || sameContents(applied[0].(*logState), before.(*logState)):

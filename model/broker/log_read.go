@@ -251,7 +251,7 @@ func (x *logStep) beginsIn(from span) bool {
 // within the given range of offsets.
 func (x *logStep) lastBeginsIn(from span) bool {
 	switch wanted := int64(limit(x.Op)); {
-	case x.Ask.Max == nil || x.model.stale(x.Op):
+	case x.Ask.Max == nil && len(x.Answer.Records) > 0 || x.model.stale(x.Op):
 		return true
 	case x.remaining(from.hi) > wanted:
 		return x.missing(from.hi + wanted)

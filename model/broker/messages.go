@@ -221,6 +221,10 @@ func (p *Partition) indexPoll(i int32) {
 			p.sight(m.payload, p.stamp(record.Timestamp))
 			continue
 		}
+		// A stale read of a log whose offsets restart has no step, but it cannot return older messages after newer ones.
+		if k > 0 && m.append == noOp && p.of[i][k-1].append != noOp && p.stale(o) && p.Restarts && p.excerpt == Whole {
+			p.report(Invented, i, by(p.of[i][k-1].append), "%s was read after %s, but no operation appended it", m, p.of[i][k-1])
+		}
 		m.readers, m.stored = append(m.readers, i), min(m.stored, o.Return)
 		if p.showsStored(i) {
 			m.needed = max(m.needed, o.Call)

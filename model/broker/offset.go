@@ -114,7 +114,7 @@ func (p *Partition) initialEnds(empty int64, needs func(i int32) span) []int64 {
 	}
 	ends = append(ends, highest)
 	if until == search.Forever {
-		ends = append(ends, p.countedEnds()...)
+		ends = slices.Concat(ends, p.countedEnds(), p.namedEnds())
 	}
 	if p.excerpt != Whole && until == search.Forever {
 		ends = append(ends, highest+manyMessages) // no reply shows the end
@@ -130,6 +130,21 @@ func (p *Partition) initialEnds(empty int64, needs func(i int32) span) []int64 {
 		}
 	}
 	return out
+}
+
+// namedEnds lists the ends that the requests of a history suggest if none of its messages has a position. The lowest and
+// the highest offset that they name may be that of any message.
+func (p *Partition) namedEnds() []int64 {
+	var named []int64
+	for o := range p.operations {
+		if at := offsetOf(o.Ask.At); at > 0 && len(p.placed) == 0 && !p.Opaque {
+			named = append(named, at)
+		}
+	}
+	if named == nil {
+		return nil
+	}
+	return []int64{slices.Min(named), slices.Max(named) + 1}
 }
 
 // InitialEnd returns the log's end position at the start of the history, as the given linearization

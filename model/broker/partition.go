@@ -37,7 +37,8 @@ type Partition struct {
 	// ordersIntents says that the clock has intentClock in place of timeClock.
 	ordersIntents bool
 	messages
-	expiry highWater // see expiries
+	expiry           highWater  // see expiries
+	retainedMessages []*message // the cache of retained
 	// creation is the recreate-topic with which the partition begins empty, or noOp.
 	creation int32
 
@@ -97,6 +98,9 @@ const (
 
 // New prepares the operations of one partition for a search under rules. It does not change ops.
 func New(rules Rules, ops []operation.Op) *Partition {
+	if rules.WholeBatches {
+		ops = withoutBatchHeads(ops)
+	}
 	p := &Partition{Rules: rules.withDeprecated(), Ops: ops, keys: map[string]search.Key{}, names: []string{""}, classes: map[string]int32{}}
 	if p.Model = p; rules.Opaque {
 		p.Ops, p.ids = ranked(ops)
@@ -153,7 +157,8 @@ func (p *Partition) checkSupported() {
 	case p.creation != noOp && p.any(func(o *operation.Op) bool {
 		return o != &p.Ops[p.creation] && o.Outcome != operation.NoEffect && (o.F == operation.RecreateTopic || answered(o) && o.Process >= 0 && o.Call < p.Ops[p.creation].Return)
 	}), p.creation == noOp && p.has(operation.RecreateTopic) && p.any(answered):
-		p.Unsupported = "recreate-topic must succeed once, before the other operations of its partition; record those that overlap it as info"
+		p.Unsupported = "a request was served while the topic may not have existed; record a recreate-topic or a CreateTopics that succeeded before it, " +
+			"or record the request as info"
 	}
 }
 
@@ -355,9 +360,12 @@ func (p *Partition) exhausts(o *operation.Op) bool {
 	return isShort(o) && !p.mayBeShort(o) && !p.stale(o)
 }
 
-// isShort reports whether a poll returned fewer messages than it asked for.
+// isShort reports whether a poll returned fewer messages than it asked for. Every poll asks for at least one.
 func isShort(o *operation.Op) bool {
-	return o.Ask.Max != nil && len(o.Answer.Records) < int(*o.Ask.Max)
+	if o.Ask.Max == nil {
+		return isEmptyPoll(o)
+	}
+	return len(o.Answer.Records) < int(*o.Ask.Max)
 }
 
 func notFound(o *operation.Op) bool { return o.Answer.Found != nil && !*o.Answer.Found }

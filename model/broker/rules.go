@@ -36,6 +36,9 @@ type Rules struct {
 	Holes      bool // positions need not be consecutive
 	// Limits apply to a Stream without Cursors, and to a Log whose offsets never fall.
 	Limits Limits
+	// RemovedBefore is the time of a deletion of the topic that another partition's history records, or 0. No poll
+	// needs to return the messages that were acknowledged before it.
+	RemovedBefore int64
 
 	// Rules of a Log.
 	Restarts          bool // a purge deletes the bookmarks and restarts offsets at 0
@@ -47,6 +50,7 @@ type Rules struct {
 	UncheckedCommits  bool // storing and deleting a bookmark always succeed
 	NextOffsetCommits bool // a bookmark is the next offset to read, not the last one read
 	LeaderOffsets     bool // StaleReads does not cover list-offsets
+	WholeBatches      bool // a poll by offset may begin with earlier records of the same batch
 	ProducerTime      bool // timestamps may fall
 	AwaitsReplication bool // a poll at an offset that is being replicated is empty
 	AwaitsOffsets     bool // a poll that names an offset beyond the end is empty

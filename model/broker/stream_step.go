@@ -331,7 +331,7 @@ func (x *streamStep) get() bool {
 	anchored := x.Ask.Strategy == op.First || x.Ask.Strategy == op.Last && exhausts
 	if x.Ask.Strategy == op.AtOffset {
 		anchored = len(x.model.placed) > 0
-		if !x.model.Cursors && !x.model.Opaque && x.Ask.Subject == "" && x.Ask.Key != operation.NewConsumer && (limit(x.Op) == 1 || refused(x.Op)) {
+		if !x.model.Cursors && !x.model.Opaque && x.Ask.Subject == "" && x.Ask.Key != operation.NewConsumer && (limit(x.Op) == 1 || x.Ask.Max == nil || refused(x.Op)) {
 			to = from + 1 // a get by sequence
 		}
 	}

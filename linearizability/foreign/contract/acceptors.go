@@ -97,11 +97,12 @@ func (c *Contract) passes(ctx context.Context, h *History, stricter []check.Resu
 			}
 		}
 	}
+	topology := newTopology(h, ops)
 	return !slices.ContainsFunc(parts, func(part []operation.Op) bool {
-		if result, _ := h.outage(&rules, part); result.Verdict != verdict.Pass {
+		p := topology.prepare(rules, part)
+		if topology.outage(p, part).Verdict != verdict.Pass {
 			return true
 		}
-		p := broker.New(h.Excerpt.Weaken(rules, part))
 		ctx, cancel := context.WithTimeout(ctx, acceptorTimeout)
 		defer cancel()
 		return !decide.Accepts(ctx, p, c.allowances()...)

@@ -165,6 +165,9 @@ func TestRightHistoriesPass(t *testing.T) {
 					c = w.with(c)
 					rep, err := c.Judge(t.Context(), &History{Foreign: ops}, Options{})
 					require.NoError(t, err)
+					if w.noPositions && rep.Total.Verdict == verdict.Undecided && strings.HasSuffix(rep.Total.Reason, "needs the field position") {
+						continue // a broken broker could have given the same replies
+					}
 					require.Equal(t, verdict.Pass, rep.Total.Verdict, "seed %d, %v: %s %v%s", seed, c.allowed, rep.Total.Reason, rep.Total.Shown, listing(ops))
 				}
 			}

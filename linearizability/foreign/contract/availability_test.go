@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -29,6 +30,8 @@ var outageSteps = map[string]string{
 	"mine":     "append payloads=? process=writer",
 	"mine!":    "append payloads=? process=writer outcome=fail error_reply=broken",
 	"mine...":  "append payloads=? process=writer outcome=info return=",
+	"fenced!":  "append payloads=? process=zombie code=PRODUCER_FENCED",
+	"leader!":  "append payloads=? outcome=info error_reply=NOT_LEADER_OR_FOLLOWER",
 	"purge...": "purge outcome=info return=",
 	"poll...":  "poll strategy=first max=1 outcome=info return=",
 	"purge":    "purge",
@@ -69,6 +72,7 @@ func TestAvailability(t *testing.T) {
 		{"other requests work afterwards", "calm purge! purge! purge! append", fail},
 		{"one session is refused while others are served", "calm session session! append session! append session! append", fail},
 		{"one process is refused while others are served", "calm mine! append mine! append mine! append", fail},
+		{"one session is refused, and then another is served", "calm session session! session! session! append", fail},
 		{"another partition is served", "calm append! append! append! sibling", fail},
 
 		{"only the topic's next creation is served", "calm recreate append! append! append! renewed", undecided},
@@ -83,14 +87,21 @@ func TestAvailability(t *testing.T) {
 		{"one request never returns, and others are served", "calm pending append read", undecided},
 		{"a purge never returns", "kill calm purge... append poll", undecided},
 		{"a poll never returns", "calm poll... poll", undecided},
-		{"one session is refused, and then another is served", "calm session session! session! session! append", undecided},
+		{"no event says when faults were active", "append! read append! read append!", undecided},
+		{"only faults are recorded", "kill append! append! append!", undecided},
+		{"nothing is served after the last fault", "kill append! purge! purge- calm", undecided},
+		{"the only poll for a message is refused", "append pull!", undecided},
+		{"another error", "calm append leader! read leader! read leader!", undecided},
+		{"only a fenced producer is left", "calm fenced! fenced! fenced!", undecided},
 		{"one process times out", "calm append? append append? append append? append", undecided},
 		{"the only settled poll is refused", "append settled pull!", undecided},
 		{"only an earlier settled period has a poll", "settled poll append settled pull!", undecided},
 
 		{"a refused poll is followed by another", "append settled pull! poll", pass},
 		{"a refused poll follows another", "append settled poll pull!", pass},
-		{"no fault is logged", "append! read append! read append!", pass},
+		{"a fenced producer", "calm fenced! append fenced! append fenced! append", pass},
+		{"the only producer is fenced", "calm fenced! read fenced! read fenced!", pass},
+		{"one process stops during an unrecorded fault", "append? append? append? append", pass},
 		{"a fault is active", "calm kill append! read append! read append!", pass},
 		{"a fault ends the errors", "calm append! read append! read append! kill", pass},
 		{"an election", "calm append! read append! read append! append", pass},
@@ -134,8 +145,19 @@ func TestOutageIsExplained(t *testing.T) {
 		`the first request that hung was "purge" (script:7)`)
 	require.Contains(t, reportOf(t, find(t, "nats"), outageHistory(t, "append settled pull!")).Total.Reason, `(script:6) was refused with "broken"`)
 
-	notes := reportOf(t, find(t, "nats"), outageHistory(t, "append! append! append!")).NotJudged
-	require.Contains(t, notes, NotJudged{"availability", "the last 3 append requests failed, and no event says that no fault was active"})
+	require.Contains(t, reportOf(t, find(t, "nats"), outageHistory(t, "append! append! append!")).Total.Reason,
+		`the last error was "broken"; record a fault-free event`)
+	require.Contains(t, reportOf(t, find(t, "nats"), outageHistory(t, "calm leader! leader! leader! read")).Total.Reason,
+		`"NOT_LEADER_OR_FOLLOWER", which a correct broker may give too`)
+	for script, want := range map[string]string{
+		"append! read":                        `was refused with "broken"`,
+		"calm kill purge- purge- purge-":      `the last 3 requests like "purge"`,
+		"calm fenced! fenced! fenced! append": `"PRODUCER_FENCED", for which the client is responsible`,
+	} {
+		report := reportOf(t, find(t, "nats"), outageHistory(t, script))
+		require.Equal(t, verdict.Pass, report.Total.Verdict, script)
+		require.Contains(t, fmt.Sprint(report.NotJudged), want, script)
+	}
 }
 
 // The errors of requests that were pending when a fault began may come from that fault.

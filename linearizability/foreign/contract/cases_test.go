@@ -42,7 +42,13 @@ func TestCases(t *testing.T) {
 				require.NotEmpty(t, v.Promise)
 				require.NotContains(t, fmt.Sprint(v), "\x1b")
 			}
-			if rep.Total.Verdict == verdict.Pass && r.Order != nil {
+			if rep.Total.Verdict == verdict.Pass && len(rep.Partitions) > 1 && c.HasCertificates() {
+				var certificate bytes.Buffer
+				require.NoError(t, c.WriteCertificate(&certificate, h, rep.Partitions))
+				result, _, err := c.VerifyCertificate(t.Context(), h, &certificate)
+				require.NoError(t, err)
+				require.Equal(t, verdict.Pass, result.Verdict, result.Reason)
+			} else if rep.Total.Verdict == verdict.Pass && r.Order != nil {
 				require.Equal(t, verdict.Pass, verified(t, &c, h, r.Order).Verdict)
 			}
 		})

@@ -47,13 +47,13 @@ func (c *Contract) VerifyCertificate(ctx context.Context, h *History, certificat
 	if err != nil {
 		return r, 0, err
 	}
-	count := 0
+	count, topology := 0, newTopology(h, ops)
 	for _, part := range parts {
 		n := part[0].Partition
-		if rules, part := h.Excerpt.Weaken(rules, part); rules.IsReference() {
-			err = model.Verify(c.Semantics(), part, orders[n])
+		if weak, excerpt := h.Excerpt.Weaken(rules, part); weak.IsReference() {
+			err = model.Verify(c.Semantics(), excerpt, orders[n])
 		} else {
-			err = decide.Replay(ctx, broker.New(rules, part), orders[n], c.allowances())
+			err = decide.Replay(ctx, topology.prepare(rules, part), orders[n], c.allowances())
 		}
 		if err != nil {
 			r.Reason = fmt.Sprintf("the certificate proves nothing: partition %d: %v", n, err)

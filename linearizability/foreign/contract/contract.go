@@ -114,6 +114,7 @@ var Contracts = named([]Contract{
 		Options: []Option{shortPolls, holes, staleReads, undoneCuts, awaitsOffsets, retention},
 		base: broker.Rules{
 			LowWatermarks: true, SampledCuts: true, UncheckedCommits: true, ProducerTime: true, AwaitsReplication: true, LeaderOffsets: true,
+			WholeBatches: true,
 		},
 		limited: true,
 	},

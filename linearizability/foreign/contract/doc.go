@@ -17,6 +17,8 @@
 //     (DelayedDeleteRecords.tryComplete). It must remove what was acknowledged before its call, which
 //     Kafka gives only with acks=all and a leader whose high watermark has caught up.
 //   - A fetch between the high watermark and the leader's log end is empty (LocalLog.read).
+//   - A fetch returns whole batches, also their deleted records (LogSegment.read). The checker ignores
+//     the records before the offset if they can be in the batch that holds it.
 //   - OffsetCommit accepts any offset, and OffsetDelete an absent one (OffsetMetadataManager).
 //   - Timestamps may decrease. A query by time finds the first match in offset order
 //     (FileRecords.searchForTimestamp).

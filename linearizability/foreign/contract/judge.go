@@ -16,6 +16,9 @@ import (
 	"purgelab/model/search"
 )
 
+// maxUnserved limits the partitions whose unserved requests a report describes.
+const maxUnserved = 3
+
 // Options configure Contract.Judge, which checks a history.
 type Options struct {
 	Timeout time.Duration // per partition; if 0, only the context bounds the time
@@ -74,12 +77,16 @@ func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, e
 		return nil, err
 	}
 	rep, recorded := &Report{}, surveyOf(ops)
+	topology := newTopology(h, ops)
+	var unserved []NotJudged
 	for _, part := range operation.ByPartition(ops) {
-		p := broker.New(h.Excerpt.Weaken(rules, part))
+		p := topology.prepare(rules, part)
 		recorded.unchecked += p.Unchecked
 		r, order := check.Partition(ctx, p, c.allowances(), check.Options{Semantics: c.Semantics(), Timeout: o.Timeout, Checker: o.Checker})
 		h.citeForeignAppends(&r, part, ops)
-		h.addOutage(&r, &rules, part)
+		if note := topology.outage(p, part).addTo(&r); len(unserved) < maxUnserved {
+			unserved = append(unserved, note...)
+		}
 		rep.Partitions = append(rep.Partitions, r)
 		rep.add(p, order)
 		if order != nil {
@@ -88,7 +95,7 @@ func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, e
 			}
 		}
 	}
-	rep.NotJudged = append(withoutViolated(c.missing(recorded, h.Excerpt), rep.Partitions), h.uncheckedOutage(ops)...)
+	rep.NotJudged = append(withoutViolated(c.missing(recorded, h.Excerpt), rep.Partitions), unserved...)
 	for i := range rep.Partitions {
 		r := &rep.Partitions[i]
 		h.label(r)

@@ -89,12 +89,6 @@ func TestKafkaRequestNames(t *testing.T) {
 	}
 }
 
-func TestOnlyLastingKafkaErrorsAreErrorReplies(t *testing.T) {
-	for code, want := range map[string]int{"UNKNOWN_SERVER_ERROR": 1, "REQUEST_TIMED_OUT": 0, "TOPIC_AUTHORIZATION_FAILED": 0} {
-		require.Len(t, loadScript(t, "Produce payloads=a code="+code).Availability.ErrorReplies, want, code)
-	}
-}
-
 func TestWrittenOffsetCommitKeepsItsMeaning(t *testing.T) {
 	var text bytes.Buffer
 	require.NoError(t, foreign.Write(&text, loadScript(t, "OffsetCommit key=g at=2").Foreign))

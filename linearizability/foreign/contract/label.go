@@ -21,6 +21,7 @@ func (h *History) label(r *check.Result) {
 	for _, v := range found {
 		for i := range v.Shown {
 			s := &v.Shown[i]
+			reply := h.Availability.ErrorReplies[s.Line]
 			if s.File, s.Line = h.Locate(s.Line); s.File == h.Path {
 				s.File = ""
 			}
@@ -28,6 +29,8 @@ func (h *History) label(r *check.Result) {
 			s.CallTime = differing(h.TimeText(s.Call), s.Call)
 			if s.Return > 0 {
 				s.ReturnTime = differing(h.TimeText(s.Return), s.Return)
+			} else if reply.Time != "" { // the error has left the outcome unknown
+				s.Return, s.ReturnTime = reply.Returned, differing(reply.Time, reply.Returned)
 			}
 		}
 		r.Add(v)

@@ -56,7 +56,7 @@ func surveyOf(ops []operation.Op) survey {
 		s.sequences = s.sequences || o.Ask.Sequence != nil || o.Ask.DedupID != ""
 		s.purges = s.purges || o.Removes()
 		s.lookUps = s.lookUps || o.F != operation.Append && o.Ask.Timestamp != nil
-		s.pollsWithoutMax = s.pollsWithoutMax || o.F == operation.Poll && o.Ask.Max == nil
+		s.pollsWithoutMax = s.pollsWithoutMax || o.F == operation.Poll && o.Ask.Max == nil && len(o.Answer.Records) > 0
 		s.purgesWithoutCount = s.purgesWithoutCount || o.F == operation.Purge && o.Answer.Count == nil
 	}
 	return s
@@ -78,7 +78,7 @@ func (c *Contract) missing(s survey, excerpt broker.Excerpt) []NotJudged {
 	add(!s.sequences && log, "retries", "no request has a sequence number")
 	add(!s.purges, "purge", "no purge was answered")
 	add(!s.records, "order and loss", "no poll returned a message")
-	add(s.pollsWithoutMax, "complete polls", "a poll has no max")
+	add(s.pollsWithoutMax, "complete polls", "a poll that returned messages has no max")
 	add(s.purgesWithoutCount && !log && !c.base.Cursors, "count of a purge", "a purge has no count")
 	add(s.unchecked > 0, "some replies",
 		fmt.Sprintf("%d would pass in any state of the broker; record their results, or remove an allowance, to check them", s.unchecked))

@@ -70,7 +70,7 @@ func TestPartialAnswers(t *testing.T) {
 		"list-offsets":       {[3]string{"list-offsets", `"which":"latest"`, ``}, [3]string{}},
 		"list-offsets found": {[3]string{"list-offsets", `"which":"earliest"`, `"found":true`}, [3]string{}},
 		"delete-records":     {[3]string{"delete-records", `"at":2`, ``}, [3]string{"list-offsets", `"which":"earliest"`, `"position":2`}},
-		"get-bookmark":       {[3]string{"get-bookmark", `"key":"group-1"`, ``}, [3]string{}},
+		"get-bookmark":       {[3]string{"get-bookmark", `"key":"group-1"`, ``}, [3]string{"get-bookmark", `"key":"group-1"`, `"position":1`}},
 		"get-bookmark found": {[3]string{"get-bookmark", `"key":"group-1"`, `"found":true`}, [3]string{}},
 		"poll":               {[3]string{"poll", `"strategy":"first","max":9`, `"records":[{"p":"b","t":5}]`}, [3]string{}},
 		"poll, nothing":      {[3]string{"poll", `"key":"group-1","max":9`, `"records":[]`}, [3]string{}},

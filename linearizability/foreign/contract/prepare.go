@@ -141,6 +141,11 @@ func (c *Contract) prepare(h *History) (broker.Rules, []operation.Op, error) {
 	if err != nil {
 		return rules, nil, err
 	}
+	for _, r := range h.restrictions {
+		if r.Contract != c.id {
+			return rules, nil, r.Err
+		}
+	}
 	ops := h.Operations()
 	for i := 0; i < len(ops) && err == nil; i++ {
 		if cause := c.Accepts(&ops[i]); cause != nil {

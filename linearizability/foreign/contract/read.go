@@ -30,7 +30,8 @@ type History struct {
 	// Availability describes the failed requests in Foreign. It does not hold for a subset of them.
 	Availability foreign.Availability
 
-	source foreign.Source
+	source       foreign.Source
+	restrictions []foreign.Restriction
 }
 
 // Load reads one history from a file, or from one file per client; the path "-" is standard
@@ -59,7 +60,7 @@ func LoadStream(name string, in io.Reader) (*History, error) {
 
 func newHistory(path string, r *foreign.Recording) *History {
 	h := &History{Path: path, Format: r.Format, Foreign: r.Ops, Declared: r.Declared, Availability: r.Availability, source: r.Source}
-	h.Readings = r.Readings
+	h.Readings, h.restrictions = r.Readings, r.Restrictions
 	if r.Declared != nil {
 		h.Excerpt = broker.Excerpt(r.Declared.Excerpt)
 	}

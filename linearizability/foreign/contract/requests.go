@@ -63,6 +63,8 @@ func (c *Contract) Accepts(o *operation.Op) error {
 		return errors.New("gradual: allowed only under nats, on a purge that has keep, and neither a subject nor a count")
 	case o.F == operation.CreateConsumer && (a.Which == op.OffsetForTimestamp || a.Which == op.LatestOffset && a.At != nil):
 		return errors.New("which, at: a consumer begins at a position, or else at earliest or latest")
+	case o.F == operation.ListOffsets && c.id == operation.Kafka && a.Which == op.OffsetForTimestamp && a.Timestamp != nil && *a.Timestamp < 0:
+		return fmt.Errorf("timestamp: %d is no time to Kafka; ask for the start or the end with the field which", *a.Timestamp)
 	case o.F == operation.Poll && a.AutoCommit && a.Key == "":
 		return errors.New("key: a poll with auto_commit needs the consumer")
 	}

@@ -32,7 +32,7 @@ func Replay(ctx context.Context, p *broker.Partition, order []model.Placed, allo
 	if err != nil {
 		return err
 	}
-	if err := linearize(ctx, ordered); err != nil || !omits && len(allowances) == 0 && !p.AcceptedPurges && p.Blank() == "" {
+	if err := linearize(ctx, ordered); err != nil || !omits && len(allowances) == 0 && !p.AcceptedPurges && p.Blank() == "" && p.Unplaced(broker.Evidence{}) == "" {
 		return err
 	}
 	d := Partition(ctx, p, allowances, Options{Checker: Fast})

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -81,7 +82,7 @@ func Refutes(ctx context.Context, p *broker.Partition) bool {
 // A pass that relies on a waived guarantee in this way counts only if the history also passes with
 // the guarantee enforced.
 func Vacuous(ctx context.Context, p *broker.Partition, d *Decision) string {
-	if reason := p.Blank(); reason != "" {
+	if reason := cmp.Or(p.Blank(), p.Unplaced(d.Evidence)); reason != "" {
 		return reason
 	}
 	hollow := p.Hollow(d.Evidence)

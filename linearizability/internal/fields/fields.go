@@ -29,11 +29,11 @@ type Values struct {
 	Accepted   bool
 	Note       string
 	ErrorReply string
+	// KafkaNumber is set if the code was read as one of Kafka's numbers, although the request does not have Kafka's name.
+	KafkaNumber bool
 
-	// kafkaRequest is set if the request has Kafka's name. The other two describe its error; see Failure.
-	kafkaRequest   bool
-	kafkaError     KafkaError
-	kafkaErrorName string
+	kafkaRequest bool       // the request has Kafka's name
+	kafkaError   KafkaError // see Failure
 }
 
 // Decoder decodes the request and reply fields of the events in one history.

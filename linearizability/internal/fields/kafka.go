@@ -1,6 +1,8 @@
 package fields
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -20,10 +22,15 @@ var kafkaRequests = map[string]string{
 	"offsetcommit":  operation.StoreBookmark,
 	"offsetfetch":   operation.GetBookmark,
 	"offsetdelete":  operation.DeleteBookmark,
+	"deletetopics":  operation.RecreateTopic, // see Values.DeletesTopic
+	"createtopics":  operation.CreateTopic,
 }
 
 // The timestamps with which ListOffsets asks for the bounds of a log.
 const latestTimestamp, earliestTimestamp = -1, -2
+
+// absent is what a reply has in place of an offset or a timestamp that it does not report.
+const absent = -1
 
 // KafkaRequest returns the request for which a name of Kafka's protocol stands, or "".
 func KafkaRequest(name string) string { return kafkaRequests[squeeze(name)] }
@@ -46,57 +53,139 @@ func (d *Decoder) Function(f *form.Value, functions []string, v *Values) (int, e
 	return i, nil
 }
 
-// Finish applies the defaults and the special values of a request that has Kafka's name.
-func (v *Values) Finish() {
+// DeletesTopic reports whether the request is a DeleteTopics, which is only the first half of a recreate-topic.
+func (v *Values) DeletesTopic() bool { return v.kafkaRequest && v.Op.F == operation.RecreateTopic }
+
+// FinishRow is Finish for the row of a table, which holds both a request and its reply. A ListOffsets always has a
+// timestamp, so the column timestamp is that of the request unless another one says what was asked.
+func (v *Values) FinishRow() error {
 	ask, answer := &v.Op.Ask, &v.Op.Answer
-	switch {
-	case !v.kafkaRequest:
-	case v.Op.F == operation.Poll && !v.Written.Has(operation.FieldStrategy) && ask.At == nil && ask.Key != "":
-		ask.Strategy = op.Next
-	case v.Op.F == operation.ListOffsets || v.Op.F == operation.GetBookmark:
-		if at := answer.Position; at != nil && at.Bare() && at.Offset == -1 {
-			answer.Position, answer.Timestamp, answer.Found = nil, nil, new(false)
+	if v.Op.F == operation.ListOffsets && ask.Timestamp == nil && answer.Timestamp != nil {
+		unasked := !v.Written.Has(operation.FieldWhich) && (v.kafkaRequest || *answer.Timestamp < 0)
+		if unasked || v.kafkaRequest && ask.Which == op.OffsetForTimestamp && *answer.Timestamp >= 0 {
+			ask.Timestamp, answer.Timestamp = answer.Timestamp, nil
 		}
-		if v.Op.F == operation.ListOffsets && ask.Timestamp != nil && !v.Written.Has(operation.FieldWhich) {
-			switch *ask.Timestamp {
-			case latestTimestamp:
-				ask.Which, ask.Timestamp = op.LatestOffset, nil
-			case earliestTimestamp:
-				ask.Which, ask.Timestamp = op.EarliestOffset, nil
-			default:
-				ask.Which = op.OffsetForTimestamp
-			}
+	}
+	return v.Finish()
+}
+
+// Finish applies Kafka's defaults and special values.
+func (v *Values) Finish() error {
+	if v.kafkaRequest {
+		v.dropAbsent()
+	}
+	switch ask := &v.Op.Ask; {
+	case v.kafkaRequest && v.Op.F == operation.Poll && ask.At == nil && ask.Key != "":
+		if !v.Written.Has(operation.FieldStrategy) {
+			ask.Strategy = op.Next
 		}
+		if ask.Strategy == op.Next && !v.Written.Has(operation.FieldReset) {
+			ask.Reset = op.Fail // only a client resets its offset
+		}
+	case v.Op.F == operation.ListOffsets && ask.Timestamp != nil:
+		return v.readQuery()
+	}
+	return nil
+}
+
+// dropAbsent removes the fields of a reply that Kafka has filled with -1.
+func (v *Values) dropAbsent() {
+	a := &v.Op.Answer
+	if a.Timestamp != nil && *a.Timestamp < 0 {
+		a.Timestamp = nil
+	}
+	for _, bound := range []**int64{&a.Start, &a.End} {
+		if *bound != nil && **bound == absent {
+			*bound = nil
+		}
+	}
+	if a.Position == nil || !a.Position.Bare() || a.Position.Offset != absent {
+		return
+	}
+	switch v.Op.F {
+	case operation.ListOffsets, operation.GetBookmark:
+		a.Position, a.Timestamp, a.Found = nil, nil, new(false)
+	case operation.Append:
+		a.Position = nil
 	}
 }
 
-// code decodes a reply code of the contract, or the name of a Kafka error.
+// readQuery lets the timestamp of a list-offsets say what it asks for.
+func (v *Values) readQuery() error {
+	ask := &v.Op.Ask
+	switch written := v.Written.Has(operation.FieldWhich); {
+	case written && (!v.kafkaRequest || ask.Which != op.OffsetForTimestamp), !v.kafkaRequest && *ask.Timestamp >= 0:
+	case *ask.Timestamp == latestTimestamp:
+		ask.Which, ask.Timestamp = op.LatestOffset, nil
+	case *ask.Timestamp == earliestTimestamp:
+		ask.Which, ask.Timestamp = op.EarliestOffset, nil
+	case *ask.Timestamp < 0:
+		return fmt.Errorf("timestamp: %d is no time to Kafka, and only the queries for the end (-1) and the start (-2) can be checked; leave this request out", *ask.Timestamp)
+	default:
+		ask.Which = op.OffsetForTimestamp
+	}
+	return nil
+}
+
+// kafkaCode returns the error of Kafka that a text names or numbers, or "".
+func kafkaCode(text string) KafkaError {
+	return cmp.Or(KafkaErrorNumbered(text), KafkaErrorNamed(text))
+}
+
+// isKafkaError reports whether the text of a field that only may be the code is certainly one of Kafka's errors.
+func (v *Values) isKafkaError(text string) bool {
+	e := KafkaErrorNamed(text)
+	if v.kafkaRequest {
+		e = kafkaCode(text)
+	}
+	return e != "" && e != KafkaSuccess
+}
+
+// code decodes a reply code of the contract, or an error of Kafka.
 func (d *Decoder) code(x *form.Value, v *Values) error {
 	err := named(x, op.ParseCode, &v.Op.Answer.Code)
 	if err == nil || d.Renamed == nil {
 		return err
 	}
-	switch meaning := KafkaErrorNamed(x.Text); {
-	case strings.EqualFold(x.Text, "none"):
-	case meaning == NoKafkaError:
-		return err
-	case meaning == OutOfRange:
+	v.KafkaNumber = !v.kafkaRequest && KafkaErrorNumbered(x.Text) != ""
+	switch e := kafkaCode(x.Text); {
+	case e == KafkaSuccess:
+	case e == KafkaOutOfRange:
 		v.Op.Answer.Code = op.OffsetOutOfRange
+	case e != "":
+		v.kafkaError = e
+	case isException(x.Text):
+		v.kafkaError = KafkaError(d.texts.of(x.Text))
 	default:
-		v.kafkaError, v.kafkaErrorName = meaning, d.texts.of(x.Text)
+		return err
 	}
 	return nil
 }
 
 // Failure reports whether the code is a Kafka error that says nothing about the state of the log. The request has
-// then failed, and noEffect is set if it certainly changed nothing. Failure makes a Lasting error the ErrorReply.
+// then failed, and noEffect is set if it certainly changed nothing.
 func (v *Values) Failure() (failed, noEffect bool) {
-	if v.kafkaError == NoKafkaError {
+	if v.kafkaError == "" {
 		return false, false
 	}
-	if v.ErrorReply == "" && v.kafkaError == Lasting {
-		v.ErrorReply = v.kafkaErrorName
-	}
 	v.Op.Answer = operation.Answer{}
-	return true, !v.Op.Writes() || v.kafkaError == Rejected
+	return true, !v.Op.Writes() || v.kafkaError.PromisesNoEffect() || v.DeletesTopic() && v.kafkaError == unknownTopic
+}
+
+// RecordedError returns the error of a request that failed, and its cause. The text is "" if the history records none.
+//
+// An error_reply blames the broker, unless it names one of Kafka's errors. Only the recorder can know that a topic
+// exists, so its error_reply also stands if the broker denies that.
+func (v *Values) RecordedError() (text string, cause Cause) {
+	e := v.kafkaError
+	if name, _, _ := strings.Cut(v.ErrorReply, ":"); e == "" && name != "" {
+		// Other brokers use the same words, as in "invalid request".
+		if v.kafkaRequest || isException(name) || name == strings.ToUpper(name) {
+			e = KafkaErrorNamed(v.ErrorReply)
+		}
+	}
+	if v.ErrorReply != "" && (e == "" || e == unknownTopic || e == KafkaOutOfRange) {
+		return v.ErrorReply, Broker
+	}
+	return cmp.Or(v.ErrorReply, string(e)), e.Cause()
 }

@@ -1,74 +1,111 @@
 package fields
 
 import (
-	"cmp"
+	"slices"
+	"strconv"
 	"strings"
 )
 
-// KafkaError says what an error of Kafka's protocol means for a history. The table is here, and not taken from a Kafka
-// client, because programs that only check histories must not link one. A test of the Kafka adapter compares the two.
-type KafkaError uint8
+// Cause says who is responsible for an error that a broker keeps giving.
+type Cause uint8
 
 const (
-	NoKafkaError KafkaError = iota
-	// OutOfRange is the only error that the checker compares with the state of the log.
-	OutOfRange
-	// Rejected promises that the request had no effect. After any other error the outcome of a write is unknown: a
-	// deposed leader may answer NOT_LEADER_OR_FOLLOWER even after it has written.
-	Rejected
-	// Excused is retriable, or reports a limit or a missing permission.
-	Excused
-	// Lasting is any other error. A correct broker does not keep giving it to a valid request.
-	Lasting
+	// Broker is the cause of an error that a correct broker cannot keep giving to a correct client.
+	Broker Cause = iota
+	// Client is the cause of an error that a correct broker must keep giving, such as that of a fenced producer.
+	Client
+	// Unclear is the cause of every other error.
+	Unclear
 )
 
-var kafkaErrorNames = map[KafkaError]string{
-	OutOfRange: "OFFSET_OUT_OF_RANGE",
-	Rejected:   "GROUP_AUTHORIZATION_FAILED NOT_ENOUGH_REPLICAS POLICY_VIOLATION TOPIC_AUTHORIZATION_FAILED",
-	Excused: `
-		BROKER_NOT_AVAILABLE CLUSTER_AUTHORIZATION_FAILED COORDINATOR_LOAD_IN_PROGRESS COORDINATOR_NOT_AVAILABLE CORRUPT_MESSAGE
-		ELECTION_NOT_NEEDED ELIGIBLE_LEADERS_NOT_AVAILABLE FENCED_LEADER_EPOCH FETCH_SESSION_ID_NOT_FOUND FETCH_SESSION_TOPIC_ID_ERROR
-		GROUP_MAX_SIZE_REACHED INCONSISTENT_TOPIC_ID INVALID_COMMIT_OFFSET_SIZE INVALID_FETCH_SESSION_EPOCH INVALID_FETCH_SIZE
-		INVALID_TIMESTAMP KAFKA_STORAGE_ERROR LEADER_NOT_AVAILABLE LISTENER_NOT_FOUND MESSAGE_TOO_LARGE NETWORK_EXCEPTION NOT_CONTROLLER
-		NOT_COORDINATOR NOT_ENOUGH_REPLICAS_AFTER_APPEND NOT_LEADER_FOR_PARTITION NOT_LEADER_OR_FOLLOWER OFFSET_METADATA_TOO_LARGE
-		OFFSET_NOT_AVAILABLE PREFERRED_LEADER_NOT_AVAILABLE RECORD_LIST_TOO_LARGE REPLICA_NOT_AVAILABLE REQUEST_TIMED_OUT
-		SHARE_SESSION_LIMIT_REACHED THROTTLING_QUOTA_EXCEEDED TOPIC_DELETION_DISABLED UNKNOWN_LEADER_EPOCH UNKNOWN_TOPIC_ID
-		UNKNOWN_TOPIC_OR_PARTITION UNSTABLE_OFFSET_COMMIT UNSUPPORTED_FOR_MESSAGE_FORMAT UNSUPPORTED_VERSION`,
-	Lasting: `
-		BROKER_ID_NOT_REGISTERED CONCURRENT_TRANSACTIONS CONTROLLER_ID_NOT_REGISTERED DELEGATION_TOKEN_AUTHORIZATION_FAILED
-		DELEGATION_TOKEN_AUTH_DISABLED DELEGATION_TOKEN_EXPIRED DELEGATION_TOKEN_NOT_FOUND DELEGATION_TOKEN_OWNER_MISMATCH
-		DELEGATION_TOKEN_REQUEST_NOT_ALLOWED DUPLICATE_BROKER_REGISTRATION DUPLICATE_RESOURCE DUPLICATE_SEQUENCE_NUMBER DUPLICATE_VOTER
-		FEATURE_UPDATE_FAILED FENCED_INSTANCE_ID FENCED_MEMBER_EPOCH FENCED_STATE_EPOCH GROUP_DELETION_FAILED GROUP_ID_NOT_FOUND
-		GROUP_SUBSCRIBED_TO_TOPIC ILLEGAL_GENERATION ILLEGAL_SASL_STATE INCONSISTENT_CLUSTER_ID INCONSISTENT_GROUP_PROTOCOL
-		INCONSISTENT_VOTER_SET INELIGIBLE_REPLICA INVALID_CONFIG INVALID_GROUP_ID INVALID_PARTITIONS INVALID_PRINCIPAL_TYPE
-		INVALID_PRODUCER_EPOCH INVALID_PRODUCER_ID_MAPPING INVALID_RECORD INVALID_RECORD_STATE INVALID_REGISTRATION
-		INVALID_REGULAR_EXPRESSION INVALID_REPLICATION_FACTOR INVALID_REPLICA_ASSIGNMENT INVALID_REQUEST INVALID_REQUIRED_ACKS
-		INVALID_SESSION_TIMEOUT INVALID_SHARE_SESSION_EPOCH INVALID_TOPIC_EXCEPTION INVALID_TRANSACTION_TIMEOUT INVALID_TXN_STATE
-		INVALID_UPDATE_VERSION INVALID_VOTER_KEY LOG_DIR_NOT_FOUND MEMBER_ID_REQUIRED MISMATCHED_ENDPOINT_TYPE NEW_LEADER_ELECTED
-		NON_EMPTY_GROUP NO_REASSIGNMENT_IN_PROGRESS OFFSET_MOVED_TO_TIERED_STORAGE OPERATION_NOT_ATTEMPTED OUT_OF_ORDER_SEQUENCE_NUMBER
-		POSITION_OUT_OF_RANGE PRINCIPAL_DESERIALIZATION_FAILURE PRODUCER_FENCED REASSIGNMENT_IN_PROGRESS REBALANCE_IN_PROGRESS
-		REBOOTSTRAP_REQUIRED RESOURCE_NOT_FOUND SASL_AUTHENTICATION_FAILED SECURITY_DISABLED SHARE_SESSION_NOT_FOUND SNAPSHOT_NOT_FOUND
-		STALE_BROKER_EPOCH STALE_CONTROLLER_EPOCH STALE_MEMBER_EPOCH STREAMS_INVALID_TOPOLOGY STREAMS_INVALID_TOPOLOGY_EPOCH
-		STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED STREAMS_TOPOLOGY_FENCED TELEMETRY_TOO_LARGE TOPIC_ALREADY_EXISTS
-		TRANSACTIONAL_ID_AUTHORIZATION_FAILED TRANSACTIONAL_ID_NOT_FOUND TRANSACTION_ABORTABLE TRANSACTION_COORDINATOR_FENCED
-		UNACCEPTABLE_CREDENTIAL UNKNOWN_CONTROLLER_ID UNKNOWN_MEMBER_ID UNKNOWN_PRODUCER_ID UNKNOWN_SERVER_ERROR UNKNOWN_SUBSCRIPTION_ID
-		UNRELEASED_INSTANCE_ID UNSUPPORTED_ASSIGNOR UNSUPPORTED_COMPRESSION_TYPE UNSUPPORTED_ENDPOINT_TYPE UNSUPPORTED_SASL_MECHANISM
-		VOTER_NOT_FOUND`,
+// KafkaError is the name of an error of Kafka's protocol, such as NOT_LEADER_OR_FOLLOWER. For a number or a Java
+// exception that Kafka 4.4.0 does not define, it is the history's own text.
+type KafkaError string
+
+// The errors that the checker compares with the state of the log.
+const (
+	KafkaSuccess    KafkaError = "NONE"
+	KafkaOutOfRange KafkaError = "OFFSET_OUT_OF_RANGE"
+)
+
+const unknownTopic KafkaError = "UNKNOWN_TOPIC_OR_PARTITION"
+
+var (
+	// brokerErrors report an exception in the broker, or that it has lost a producer's sequence number. The checker
+	// verifies that the producer has skipped none.
+	brokerErrors = []KafkaError{"UNKNOWN_SERVER_ERROR", "OUT_OF_ORDER_SEQUENCE_NUMBER"}
+
+	clientErrors = []KafkaError{
+		// A fenced producer
+		"PRODUCER_FENCED", "INVALID_PRODUCER_EPOCH", "INVALID_PRODUCER_ID_MAPPING", "TRANSACTION_COORDINATOR_FENCED",
+		// A consumer that is no longer a member of its group
+		"UNKNOWN_MEMBER_ID", "ILLEGAL_GENERATION", "FENCED_INSTANCE_ID", "FENCED_MEMBER_EPOCH", "STALE_MEMBER_EPOCH",
+		// An invalid record or commit
+		"INVALID_RECORD", "CORRUPT_MESSAGE", "INVALID_TIMESTAMP", "MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE",
+		"OFFSET_METADATA_TOO_LARGE", "INVALID_COMMIT_OFFSET_SIZE",
+		// A missing permission
+		"TOPIC_AUTHORIZATION_FAILED", "GROUP_AUTHORIZATION_FAILED", "CLUSTER_AUTHORIZATION_FAILED",
+		"TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "DELEGATION_TOKEN_AUTHORIZATION_FAILED", "SASL_AUTHENTICATION_FAILED",
+	}
+
+	rejections = []KafkaError{
+		"GROUP_AUTHORIZATION_FAILED", "TOPIC_AUTHORIZATION_FAILED", "NOT_ENOUGH_REPLICAS", "POLICY_VIOLATION", "TOPIC_DELETION_DISABLED",
+	}
+)
+
+// Cause returns who is responsible if a broker keeps giving the error.
+func (e KafkaError) Cause() Cause {
+	switch {
+	case slices.Contains(brokerErrors, e):
+		return Broker
+	case slices.Contains(clientErrors, e):
+		return Client
+	}
+	return Unclear
 }
+
+// PromisesNoEffect reports whether the request certainly changed nothing. After any other error the outcome of a write
+// is unknown: a deposed leader may answer NOT_LEADER_OR_FOLLOWER even after it has written.
+func (e KafkaError) PromisesNoEffect() bool { return slices.Contains(rejections, e) }
 
 // kafkaErrors is indexed by the result of squeeze.
 var kafkaErrors = func() map[string]KafkaError {
 	index := map[string]KafkaError{}
-	for meaning, names := range kafkaErrorNames {
-		for name := range strings.FieldsSeq(names) {
-			index[squeeze(name)] = meaning
-		}
+	for _, name := range kafkaErrorNames {
+		index[squeeze(name)], index[squeeze(name)+"exception"] = KafkaError(name), KafkaError(name)
+	}
+	for alias, name := range kafkaErrorAliases {
+		index[squeeze(alias)] = KafkaError(name)
 	}
 	return index
 }()
 
-// KafkaErrorNamed returns the meaning of an error's name, or NoKafkaError. The name may end with Exception, as in Java.
-func KafkaErrorNamed(name string) KafkaError {
-	name = squeeze(name)
-	return cmp.Or(kafkaErrors[name], kafkaErrors[strings.TrimSuffix(name, "exception")])
+// KafkaErrorNamed returns the error that a text names, or "". The text may be what a client prints: a description may
+// follow a colon, and a Java exception may have its package, and be wrapped in others.
+func KafkaErrorNamed(text string) KafkaError {
+	for part := range strings.SplitSeq(text, ":") {
+		name := strings.TrimSpace(part[strings.LastIndexByte(part, '.')+1:])
+		if e, known := kafkaErrors[squeeze(name)]; known || !isException(name) {
+			return e
+		}
+	}
+	return ""
+}
+
+// isException reports whether a text begins with the name of a Java exception.
+func isException(text string) bool {
+	name, _, _ := strings.Cut(text, ":")
+	return strings.HasSuffix(name, "Exception") && !strings.Contains(name, " ")
+}
+
+// KafkaErrorNumbered returns the error whose code is the text, or "" if that is no valid code.
+func KafkaErrorNumbered(text string) KafkaError {
+	switch code, err := strconv.ParseInt(Integral(text), 10, 16); {
+	case err != nil || code < -1:
+		return ""
+	case int(code)+1 < len(kafkaErrorNames):
+		return KafkaError(kafkaErrorNames[code+1])
+	default:
+		return KafkaError("error code " + strconv.FormatInt(code, 10))
+	}
 }

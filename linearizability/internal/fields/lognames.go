@@ -13,6 +13,8 @@ const (
 	Unrelated LogRole = iota
 	// MayNameLog is the role of a field such as shard or tenant, which also has other uses.
 	MayNameLog
+	// MayNameTopic is the role of a field such as name, which is taken for unrelated if another one names the topic.
+	MayNameTopic
 	// NamesTopic is the role of topic, stream and queue, and of their names and IDs.
 	NamesTopic
 )
@@ -35,6 +37,28 @@ func RoleOf(name string) LogRole {
 		return NamesTopic
 	case logField.MatchString(words), slices.ContainsFunc([]string{"topic", "stream"}, func(noun string) bool { return resembles(words, noun) }):
 		return MayNameLog
+	case slices.Contains([]string{"name", "resource", "entity"}, words):
+		return MayNameTopic
 	}
 	return Unrelated
+}
+
+// Noun is what a field that names topics calls them. If a history has several, the lowest is the likeliest to name its logs.
+type Noun int
+
+const (
+	Topic Noun = iota
+	Stream
+	Queue
+)
+
+// NounOf returns the noun of a field whose role is NamesTopic.
+func NounOf(name string) Noun {
+	switch name = squeeze(name); {
+	case strings.HasPrefix(name, "stream"):
+		return Stream
+	case strings.HasPrefix(name, "queue"):
+		return Queue
+	}
+	return Topic
 }

@@ -127,10 +127,11 @@ func resemblesPosition(v *form.Value) bool {
 	return v.Text != "" && strings.Trim(v.Text, "0123456789-:.") == ""
 }
 
-// ReadSynonyms gives the extra fields of operation o to read, each with the one of its missing fields
+// ReadSynonyms gives the extra fields of the operation in v to read, each with the one of its missing fields
 // that the name means. It refuses a name that may mean several, or something else, and ignores the rest.
 // The argument unsure holds the fields for which no synonym is certain.
-func (d *Decoder) ReadSynonyms(extras []Extra, o *operation.Op, missing, unsure operation.Fields, read func(operation.Fields, *form.Value) error) error {
+func (d *Decoder) ReadSynonyms(extras []Extra, v *Values, missing, unsure operation.Fields, read func(operation.Fields, *form.Value) error) error {
+	o := &v.Op
 	var taken operation.Fields
 	for _, doubtful := range []bool{false, true} {
 		for _, x := range extras {
@@ -146,7 +147,10 @@ func (d *Decoder) ReadSynonyms(extras []Extra, o *operation.Op, missing, unsure 
 			if required != 0 {
 				field = required
 			}
-			unclear := doubtful && (field != operation.FieldCode || KafkaErrorNamed(x.Value.Text) == NoKafkaError)
+			unclear := doubtful
+			if s.fields == operation.FieldCode && !v.Written.Has(operation.FieldCode) && v.isKafkaError(x.Value.Text) {
+				field, unclear = operation.FieldCode, false // also on a request that is recorded as failed
+			}
 			switch {
 			case field == 0:
 				d.Ignore(x.Name.Text)

@@ -152,8 +152,13 @@ func (r *Reader) decode(v *form.Value) error {
 	if err == nil && extra && r.decoder.Renamed != nil {
 		err = e.checkMisplaced()
 	}
-	e.Finish()
-	return err
+	if err != nil {
+		return err
+	}
+	if err := e.Finish(); err != nil {
+		return v.Errorf("%w", err)
+	}
+	return nil
 }
 
 // missing returns the fields that the event's value could have, and lacks.
@@ -249,7 +254,7 @@ func (e *Event) decodeValue(d *fields.Decoder, v *form.Value) (err error) {
 		}
 	}
 	if err == nil && extras != nil {
-		err = d.ReadSynonyms(extras, &e.Op, e.missing(), 0, func(field operation.Fields, x *form.Value) error {
+		err = d.ReadSynonyms(extras, &e.Values, e.missing(), 0, func(field operation.Fields, x *form.Value) error {
 			if field.Has(operation.FieldPayloads|operation.FieldRecords) && x.Kind != form.Seq {
 				x = &form.Value{Kind: form.Seq, Items: []form.Value{*x}, Line: x.Line, Column: x.Column}
 			}

@@ -201,7 +201,7 @@ func (b *broker) parseAnswer(f string, o *operation.Op, response json.RawMessage
 	if err != nil {
 		return nil, invalid(f, err)
 	}
-	if !recording.Ops[0].HasAnswer() {
+	if !recording.Ops[0].HasAnswer() || recording.Restrictions != nil {
 		return nil, invalid(f, errors.New("code: expected a reply code of the contract; report any other error as the request's failure"))
 	}
 	for _, note := range recording.Notes {

@@ -142,7 +142,7 @@ func outcome(answer operation.Answer, code int16) (operation.Answer, error) {
 	switch err := errorOf(code); {
 	case errors.Is(err, kerr.OffsetOutOfRange):
 		return operation.Answer{Code: op.OffsetOutOfRange}, nil
-	case errors.Is(err, kerr.NotEnoughReplicas), errors.Is(err, kerr.PolicyViolation),
+	case errors.Is(err, kerr.NotEnoughReplicas), errors.Is(err, kerr.PolicyViolation), errors.Is(err, kerr.TopicDeletionDisabled),
 		errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed):
 		return answer, adapter.NoEffect(err)
 	default:

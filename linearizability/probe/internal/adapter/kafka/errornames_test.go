@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,18 +17,14 @@ import (
 func TestHistoriesKnowEveryError(t *testing.T) {
 	for code := int16(-1); code < 256; code++ {
 		e := kerr.TypedErrorForCode(code)
-		if e == nil {
+		if e == nil || e.Code != code {
 			continue
 		}
-		want := fields.Excused
-		switch _, err := outcome(operation.Answer{}, code); {
-		case err == nil:
-			want = fields.OutOfRange
-		case errors.Is(err, adapter.ErrNoEffect):
-			want = fields.Rejected
-		case adapter.IsReply(err):
-			want = fields.Lasting
-		}
-		require.Equal(t, want, fields.KafkaErrorNamed(e.Message), e.Message)
+		known := fields.KafkaErrorNumbered(fmt.Sprint(code))
+		require.Equal(t, known, fields.KafkaErrorNamed(e.Error()), e.Message)
+		_, err := outcome(operation.Answer{}, code)
+		require.Equal(t, err == nil, known == fields.KafkaOutOfRange, e.Message)
+		require.Equal(t, errors.Is(err, adapter.ErrNoEffect), known.PromisesNoEffect(), e.Message)
+		require.True(t, known.Cause() != fields.Broker || adapter.IsReply(err), e.Message)
 	}
 }

@@ -1,0 +1,94 @@
+package contract
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
+	"purgelab/model/operation"
+)
+
+// usualAllowances are those that docs/checking.md says a broker needs in ordinary use.
+var usualAllowances = map[string][]string{
+	"kafka": {"short-polls", "undone-cuts"}, "nats": {"lagging-consumers", "short-polls"}, "pulsar": {"short-polls"},
+	"rabbitmq": {"short-polls"}, "iggy": {"short-polls"}, "restart": {"stale-reads"}, "continue": {"stale-reads", "holes"}, "redis": {"stale-reads"},
+}
+
+// stylesPerHistory is the number of styles in which each history is recorded. The first omits nothing.
+const stylesPerHistory = 3
+
+// However a history is recorded, a correct broker never fails, and a grossly broken one never passes. If the style hides
+// the fault, the reason names a field or an event that the history lacks. Each seed gives 56 histories.
+func TestVerdictDoesNotDependOnStyle(t *testing.T) {
+	for n, name := range Names() {
+		for k, fault := range grossFaults {
+			t.Run(name+" "+string(fault), func(t *testing.T) {
+				t.Parallel()
+				for seed := range seeds.Count() {
+					r := rand.New(rand.NewPCG(seed+1, uint64(n*len(grossFaults)+k)))
+					c := find(t, name)
+					if r.IntN(2) == 0 {
+						c = find(t, name, usualAllowances[name]...)
+					}
+					requireRightVerdicts(t, c, fault, r, seed == 0, fmt.Sprintf("seed %d, %s", seed+1, c.Describe()))
+				}
+			})
+		}
+	}
+}
+
+// refuted reports whether a history is not linearizable. It saves the search for an explanation, which takes most of a check's time.
+func refuted(t *testing.T, c Contract, h *History) bool {
+	rules, ops, err := c.prepare(h)
+	require.NoError(t, err)
+	return slices.ContainsFunc(operation.ByPartition(ops), func(part []operation.Op) bool { return decide.Refutes(t.Context(), broker.New(rules, part)) })
+}
+
+// requireRightVerdicts checks one history in several styles. With explains, a failure also gets its explanation.
+func requireRightVerdicts(t *testing.T, c Contract, fault grossFault, r *rand.Rand, explains bool, where string) {
+	history := grossHistory(c, fault, r)
+	for n := range stylesPerHistory {
+		s := randomStyle(c, r, n == 0)
+		text := s.record(c, history)
+		h := loadText(t, text)
+		if fault != correct && !explains && refuted(t, c, h) {
+			continue
+		}
+		report := reportOf(t, c, h)
+		total := report.Total
+		for _, note := range report.NotJudged {
+			if note.Promise == "availability" {
+				total.Reason += "; " + note.Why
+			}
+		}
+		var right bool
+		switch {
+		case fault == correct:
+			right = total.Verdict == verdict.Pass || total.Verdict == verdict.Undecided && s.lacksOneOf(total.Reason)
+		case total.Verdict != verdict.Undecided:
+			right = total.Verdict == verdict.Fail
+		case fault == onlyErrors: // a broker that serves nothing may be down
+			right = s.lacksOneOf(total.Reason) || strings.Contains(strings.ToLower(total.Reason), "unknown_server_error")
+		default:
+			right = s.lacksOneOf(total.Reason)
+		}
+		require.True(t, right, "%s, %+v: %s\n%s", where, s, total, text)
+	}
+}
+
+// lacksOneOf reports whether a reason names a field or an event that the style omits.
+func (s style) lacksOneOf(reason string) bool {
+	_, remedy, _ := strings.Cut(reason, "; ")
+	return slices.ContainsFunc(s.omits, func(part string) bool {
+		name, _, _ := strings.Cut(part, " ")
+		return strings.Contains(remedy, name) || name == "kill" && strings.Contains(remedy, "settled") // see record
+	})
+}

@@ -1,0 +1,146 @@
+package broker
+
+import (
+	"slices"
+
+	"purgelab/model/op"
+	"purgelab/model/operation"
+)
+
+// An empty poll is often valid whatever the broker holds: an allowance may excuse it, or the history may lack the
+// positions that would contradict it. This file finds the messages that a broker could have lost behind such polls.
+
+// retained returns the acknowledged messages that no request may have removed.
+func (p *Partition) retained() []*message {
+	if p.retainedMessages != nil {
+		return p.retainedMessages
+	}
+	removals := p.effectiveByCall(func(o *operation.Op) bool { return o.Removes() && !refused(o) })
+	p.retainedMessages = []*message{}
+	delivered := map[*message]bool{} // a client acks or naks only what it has got, even if the history lacks that reply
+	for _, i := range p.effectiveByCall(func(o *operation.Op) bool { return o.F == operation.Settle || o.F == operation.Return }) {
+		for _, m := range p.of[i] {
+			delivered[m] = len(m.readers) == 0
+		}
+	}
+	for _, m := range p.all {
+		if m.append == noOp || !granted(&p.Ops[m.append]) || m.shared || m.recurs || p.rollsBack || m.stored < p.RemovedBefore || delivered[m] {
+			continue
+		}
+		removed := false
+		for n := len(removals) - 1; n >= 0 && !removed; n-- {
+			removed = removals[n] != m.append && p.mayRemove(&p.Ops[removals[n]], m)
+		}
+		if !removed {
+			p.retainedMessages = append(p.retainedMessages, m)
+		}
+	}
+	return p.retainedMessages
+}
+
+// mayRemove reports whether a removal can have selected m. A late purge could explain the loss of any message
+// that was sent after its acknowledgement, so it does not count for those.
+func (p *Partition) mayRemove(removal *operation.Op, m *message) bool {
+	over := min(removal.Return, removal.Under().Fence)
+	switch at := offsetOf(removal.Ask.At); {
+	case over < p.Ops[m.append].Call, removal.F == operation.Purge && !Matches(removal.Ask.Subject, m.subject):
+		return false
+	case deletesAll(removal) || m.at == unknown || at == 0 && p.Kind == Stream:
+		return true
+	case removal.DeletesMessage():
+		return m.at == at
+	default:
+		return m.at < at
+	}
+}
+
+// asksFor reports whether a poll that was sent after the acknowledgement of m may have selected it.
+func (p *Partition) asksFor(poll *operation.Op, m *message) bool {
+	switch {
+	case poll.Call <= m.stored, p.Kind == Stream && !Matches(poll.Ask.Subject, m.subject):
+		return false
+	case poll.Ask.Strategy == op.AtOffset:
+		return m.at == unknown || m.at >= offsetOf(poll.Ask.At)
+	case poll.Ask.Strategy == op.AtTimestamp:
+		return m.timestamp == unknown || m.timestamp >= p.stamp(poll.Ask.Timestamp)
+	}
+	return true
+}
+
+// Unreturned returns a message that was acknowledged after a time and that poll i asks for, although no poll returned it
+// and no request may have removed it. It reports whether there is one.
+func (p *Partition) Unreturned(i int32, after int64) (op.Payload, bool) {
+	if m := p.unreturned([]int32{i}, func(m *message) bool { return m.stored > after }); m != nil {
+		return m.payload, true
+	}
+	return "", false
+}
+
+func anyMessage(*message) bool { return true }
+
+// unreturned returns a selected message of retained that no poll returned, although one of the given polls asks for it.
+func (p *Partition) unreturned(polls []int32, selects func(*message) bool) *message {
+	if len(polls) == 0 {
+		return nil
+	}
+	for _, m := range p.retained() {
+		if len(m.readers) == 0 && selects(m) && slices.ContainsFunc(polls, func(i int32) bool { return p.asksFor(&p.Ops[i], m) }) {
+			return m
+		}
+	}
+	return nil
+}
+
+// withheld returns a selected message that the given empty polls may show to be lost, or nil. Either no poll returned it, or a read
+// by position missed it, and no later poll returned anything that the read had missed.
+func (p *Partition) withheld(polls []int32, selects func(*message) bool) *message {
+	if m := p.unreturned(polls, selects); m != nil {
+		return m
+	}
+	for _, i := range slices.Backward(polls) {
+		if poll := &p.Ops[i]; poll.Ask.Strategy != op.Next {
+			if m := p.missedForGood(poll); m != nil && selects(m) {
+				return m
+			}
+		}
+	}
+	return nil
+}
+
+func (p *Partition) missedForGood(poll *operation.Op) (first *message) {
+	for _, m := range slices.Backward(p.retained()) {
+		if !p.asksFor(poll, m) {
+			continue
+		}
+		if first = m; slices.ContainsFunc(m.readers, func(i int32) bool { return p.Ops[i].Return > poll.Call }) {
+			return nil
+		}
+	}
+	return first
+}
+
+// withheldUnder returns a message that the polls which an allowance excuses may show to be lost, or nil.
+func (p *Partition) withheldUnder(excused []int32) *message {
+	empty := slices.DeleteFunc(slices.Clone(excused), func(i int32) bool { return !returnsNothing(&p.Ops[i]) })
+	if len(empty) == 0 || !p.AcceptedPurges {
+		return p.withheld(empty, anyMessage)
+	}
+	// The allowance also lets a late purge wait for later messages. That is credible only if a poll returns one afterwards.
+	var lastRead int64
+	for o := range p.operations {
+		if len(o.Answer.Records) > 0 {
+			lastRead = max(lastRead, o.Return)
+		}
+	}
+	return p.withheld(p.effectiveByCall(returnsNothing), func(m *message) bool { return m.stored > lastRead })
+}
+
+// isEmptyPoll reports whether a poll succeeded and is recorded to have returned no message.
+func isEmptyPoll(o *operation.Op) bool {
+	return o.F == operation.Poll && granted(o) && o.Answer.Records != nil && len(o.Answer.Records) == 0
+}
+
+// returnsNothing reports whether a poll was empty or refused.
+func returnsNothing(o *operation.Op) bool {
+	return isEmptyPoll(o) || o.F == operation.Poll && refused(o)
+}
