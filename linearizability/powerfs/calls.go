@@ -30,6 +30,9 @@ const (
 	Close = "close"
 )
 
+// Any is the kind of a Selector that matches every call.
+const Any = "any"
+
 // CallKinds lists the kinds of call that change a disk, and ReadKinds its other calls.
 var (
 	CallKinds = []string{Create, Mkdir, Link, Write, Allocate, Truncate, Fsync, Rename, Unlink, Rmdir}
@@ -87,6 +90,8 @@ type Call struct {
 	Transaction string `json:"-"`
 	// Impossible, if not empty, is a failure of its kind that the real store never gives to this call.
 	Impossible Failure `json:"-"`
+	// WriteBack is set for a write with which the kernel saves a mapped page.
+	WriteBack bool `json:"-"`
 	// Hit is set for the call that a fault has hit.
 	Hit  bool      `json:"hit,omitempty"`
 	Time time.Time `json:"-"`
@@ -116,7 +121,7 @@ type Selector struct {
 // Matches reports whether c has the selector's kind and pattern.
 func (s Selector) Matches(c Call) bool {
 	matches, _ := path.Match(s.Pattern, c.Path) // a malformed pattern matches nothing
-	return matches && c.Kind == s.Kind
+	return s.Kind == Any || matches && c.Kind == s.Kind
 }
 
 // Trap is a fault at one call.
@@ -129,7 +134,7 @@ type Trap struct {
 	// Ignores, if not nil, selects calls that are neither recorded nor hit. Its calls do not overlap.
 	Ignores func(Call) bool
 	// Kill, if not nil, is called to kill the disk's users. Neither the call nor a later one then takes
-	// effect. Otherwise only that call fails, with Failure.
+	// effect, unless it is a WriteBack. Otherwise only that call fails, with Failure.
 	Kill    func()
 	Failure Failure
 	// Records is set if the Watch takes a Snapshot before each call. Those lack the directory entries whose names
@@ -222,7 +227,7 @@ func (d *Disk) intercept(c Call) (short bool, status syscall.Errno) {
 		return false, 0
 	}
 	if w.hit && w.trap.Kill != nil {
-		if c.Kind == Write && d.WasMapped() { // the kernel saves the pages that the killed program had changed
+		if c.WriteBack { // the kernel saves the pages that the killed program had changed
 			return false, 0
 		}
 		return false, syscall.EIO
@@ -236,6 +241,9 @@ func (d *Disk) intercept(c Call) (short bool, status syscall.Errno) {
 		return false, 0
 	case w.trap.Kill != nil:
 		w.trap.Kill()
+		if c.WriteBack {
+			return false, 0
+		}
 	case w.trap.Failure == ShortWrite:
 		return true, 0
 	case w.trap.Failure == ENOSPC:

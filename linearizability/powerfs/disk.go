@@ -12,6 +12,8 @@
 // A State names one outcome of a power loss. A Snapshot yields the files of any such outcome later, so one
 // recording of a program gives all its crash states.
 //
+// A Host serves many disks under one mount, each of which starts from a Snapshot.
+//
 // A Watch records a Disk's calls, and can fail or suspend one. After a failed fsync of a file, its pages count as
 // clean, as on Linux: only a later write to a page makes it durable. The names of a directory stay
 // unsynced, so a second fsync saves them.
@@ -44,6 +46,7 @@ type Disk struct {
 	dir     string
 	anyUser bool         // see MountKind
 	unmount func() error // nil while it is not mounted
+	hosted
 
 	mapped  atomic.Bool // see WasMapped
 	lacking atomic.Pointer[string]
@@ -78,6 +81,8 @@ type attributes struct {
 	// make the file longer.
 	dirtied, resized int
 	delayed          pages
+	// replaced is the number of the latest rename with which the file has replaced another.
+	replaced int
 	// lastPath is the latest path of a file, or the directory of one that never had a name.
 	lastPath string
 }

@@ -3,7 +3,8 @@ package powerfs
 import "slices"
 
 // This file models what ext4 can leave after a power loss in its default mode: data=ordered, with delayed
-// allocation and auto_da_alloc. It only ranks and explains failures, and decides no verdict.
+// allocation and auto_da_alloc. The probe only ranks and explains failures with it. The test vectors try only
+// the states that it allows, unless the user asks for more.
 //
 //   - Changes of names and truncations reach the disk through the journal, in the order of their calls.
 //   - An fsync commits the whole journal if that holds a change of its inode, which a rename is.
@@ -17,7 +18,7 @@ func possibleOnExt4(changes []change, journaled int) bool {
 		switch {
 		case c.forgotten() || c.kept:
 			continue
-		case c.torn && c.extends() && c.tearAt()%page != 0, c.Kind != Write && c.number < journaled:
+		case c.flushed, c.torn && c.extends() && c.tearAt()%page != 0, c.Kind != Write && c.number < journaled:
 			return false
 		}
 		for _, later := range changes[i+1:] {

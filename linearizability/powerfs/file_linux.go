@@ -111,7 +111,7 @@ func (f *file) Read(_ context.Context, _ fs.FileHandle, buf []byte, offset int64
 func (f *file) Write(ctx context.Context, open fs.FileHandle, data []byte, offset int64) (uint32, syscall.Errno) {
 	defer f.lock()()
 	c := f.call(Write)
-	c.Bytes = len(data)
+	c.Bytes, c.WriteBack = len(data), thread(ctx) == 0
 	short, status := f.disk.intercept(c)
 	if status != fs.OK {
 		return 0, status

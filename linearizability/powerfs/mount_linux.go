@@ -21,6 +21,11 @@ import (
 )
 
 func (d *Disk) mount() error {
+	d.recount()
+	return d.serve(&directory{inode{disk: d, attributes: d.attributesOf(".")}})
+}
+
+func (d *Disk) serve(top fs.InodeEmbedder) error {
 	mounting.Lock()
 	defer mounting.Unlock()
 	// All changes pass through the kernel, so its caches stay valid until the unmount.
@@ -33,8 +38,7 @@ func (d *Disk) mount() error {
 		},
 		EntryTimeout: &forever, AttrTimeout: &forever, NullPermissions: true,
 	}
-	d.recount()
-	root := fs.NewNodeFS(&directory{inode{disk: d, attributes: d.attributesOf(".")}}, options)
+	root := fs.NewNodeFS(top, options)
 	server, err := fuse.NewServer(rawCalls{root, d}, d.dir, &options.MountOptions)
 	if err == nil {
 		keepDevicesFromChildren()
@@ -104,6 +108,7 @@ func (d *Disk) lacks(call string) syscall.Errno {
 func (m rawCalls) Writev(cancel <-chan struct{}, in *fuse.WriteIn, data [][]byte) (uint32, fuse.Status) {
 	if in.WriteFlags&fuse.WRITE_CACHE != 0 {
 		m.disk.mapped.Store(true)
+		in.Pid = 0 // the kernel writes, whichever thread has asked for it
 	}
 	return m.RawFileSystem.Writev(cancel, in, data)
 }
@@ -126,7 +131,7 @@ const deleted = "(deleted)"
 
 // call returns a call that concerns the inode.
 func (n *inode) call(kind string) Call {
-	name := path.Join(".", n.Path(n.Root()))
+	name := path.Join(".", n.Path(n.topDirectory()))
 	if strings.HasPrefix(name, ".go-fuse.") { // the library's random name for what has none
 		return Call{Kind: kind, Path: deleted, lastPath: n.lastPath}
 	}
@@ -200,7 +205,7 @@ var _ interface {
 	fs.NodeFsyncer
 } = (*directory)(nil)
 
-func (n *directory) join(name string) string { return path.Join(".", n.Path(n.Root()), name) }
+func (n *directory) join(name string) string { return path.Join(".", n.Path(n.topDirectory()), name) }
 
 func (n *directory) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	defer n.lock()()
@@ -236,7 +241,7 @@ func (n *directory) lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	}
 	f := &file{inode{disk: n.disk, attributes: a}, content}
 	if child == nil {
-		child = n.NewInode(ctx, f, fs.StableAttr{Mode: a.kind(), Ino: a.id}) // hard links share the inode
+		child = n.NewInode(ctx, f, fs.StableAttr{Mode: a.kind(), Ino: n.disk.number(a.id)}) // hard links share the inode
 	}
 	return child, f.stat(&out.Attr)
 }
@@ -255,7 +260,7 @@ func (n *directory) Readdir(context.Context) (fs.DirStream, syscall.Errno) {
 			entries[i] = fuse.DirEntry{Name: dir, Mode: fuse.S_IFDIR}
 		} else {
 			a := n.disk.attributesOf(n.join(name))
-			entries[i] = fuse.DirEntry{Name: name, Mode: a.kind(), Ino: a.id}
+			entries[i] = fuse.DirEntry{Name: name, Mode: a.kind(), Ino: n.disk.number(a.id)}
 		}
 	}
 	return fs.NewListDirStream(entries), errno(err)
@@ -281,7 +286,7 @@ func (n *directory) Tmpfile(ctx context.Context, flags, mode uint32, out *fuse.E
 	a.initialize(ctx, mode, n.disk.calls)
 	n.disk.attributes[id], a.lastPath = a, n.join(".")
 	f := &file{inode{disk: n.disk, attributes: a}, content}
-	return n.NewInode(ctx, f, fs.StableAttr{Mode: fuse.S_IFREG, Ino: id}), &handle{flags: flags}, 0, f.stat(&out.Attr)
+	return n.NewInode(ctx, f, fs.StableAttr{Mode: fuse.S_IFREG, Ino: n.disk.number(id)}), &handle{flags: flags}, 0, f.stat(&out.Attr)
 }
 
 func (n *directory) Mkdir(ctx context.Context, name string, mode uint32, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
@@ -360,6 +365,9 @@ func (n *directory) Rename(_ context.Context, name string, parent fs.InodeEmbedd
 		status = errno(n.disk.disk.Exchange(c.Path, c.To))
 	} else if status == fs.OK {
 		status = n.rename(c.Path, c.To)
+	}
+	if a := n.disk.attributes[c.replacement]; status == fs.OK && c.replacement != 0 && a != nil {
+		a.replaced = n.disk.calls
 	}
 	if status == fs.OK {
 		destination.received(c.To, n)

@@ -3,6 +3,7 @@ package powerfs
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -14,11 +15,14 @@ type Snapshot struct {
 	disk       *crashfs.Disk
 	attributes map[uint64]attributes
 	journaled  int
+	calls      int
+	// lostPower is set if a power loss has changed the files since the attributes were copied.
+	lostPower bool
 }
 
 // snapshot copies the disk, without the directory entries whose names omit accepts. The caller holds its lock.
 func (d *Disk) snapshot(omit func(name string) bool, earlier *Snapshot) *Snapshot {
-	s := &Snapshot{disk: d.disk.Snapshot(omit), attributes: map[uint64]attributes{}, journaled: d.journaled}
+	s := &Snapshot{disk: d.disk.Snapshot(omit), attributes: map[uint64]attributes{}, journaled: d.journaled, calls: d.calls}
 	keep := func(_ string, inode uint64, _ bool, _ []byte) {
 		if a := d.attributes[inode]; a != nil {
 			s.attributes[inode] = *a
@@ -35,6 +39,49 @@ func (d *Disk) snapshot(omit func(name string) bool, earlier *Snapshot) *Snapsho
 	}
 	s.disk.Walk(keep)
 	return s
+}
+
+// Snapshot copies the disk as it is now.
+func (d *Disk) Snapshot() *Snapshot {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.snapshot(nil, nil)
+}
+
+// LosePower returns the disk after a power loss with the given outcome. Unlike After, it knows that ext4 has written
+// the data of a file that has replaced another, even if an fsync of the directory has since made that rename durable.
+func (s *Snapshot) LosePower(state State) (*Snapshot, *Loss, error) {
+	after := *s
+	after.disk, after.lostPower = s.disk.Snapshot(nil), true
+	changes := unsynced(after.disk)
+	for i := range changes {
+		c := &changes[i]
+		replaced := s.attributes[c.parts[0].Inode].replaced
+		c.flushed = c.Kind == Write && c.number < replaced && replaced < s.journaled
+	}
+	loss, err := loseChanges(after.disk, changes, state, s.journaled)
+	return &after, loss, err
+}
+
+// Digest returns a hash of the files as they are, and as a power loss would leave them.
+func (s *Snapshot) Digest() uint64 {
+	hashes := binary.LittleEndian.AppendUint64(nil, s.disk.Digest())
+	parts := s.disk.Unsynced()
+	for _, part := range parts {
+		hashes = fmt.Append(hashes, part.Offset, part.End, part.Forgotten, ";")
+	}
+	if len(parts) > 0 {
+		for _, rule := range []Rule{KeepJournaled, KeepNone} {
+			after, _, _ := s.LosePower(State{Rule: rule}) // only a state that names a change can fail
+			hashes = binary.LittleEndian.AppendUint64(hashes, after.disk.Digest())
+		}
+	}
+	return xxhash.Sum64(hashes)
+}
+
+// CachedOnly reports whether some data is in the page cache only, because its fsync has failed.
+func (s *Snapshot) CachedOnly() bool {
+	return slices.ContainsFunc(unsynced(s.disk), func(c change) bool { return c.forgotten() })
 }
 
 // Unsynced returns the calls whose changes are not durable, in order.

@@ -50,6 +50,8 @@ type change struct {
 	parts []crashfs.Unsynced
 	// kept is set if all of the change survives the power loss, and torn if a part of it does.
 	kept, torn bool
+	// flushed is set for a write that ext4 has saved before it committed a rename of the file.
+	flushed bool
 }
 
 // unsynced lists a disk's unsynced changes in the order of their calls.
@@ -134,7 +136,11 @@ func (c *change) tearAt() int64 {
 
 // loseAs applies a power loss with a named outcome to a disk. journaled is as in Disk.
 func loseAs(disk *crashfs.Disk, state State, journaled int) (*Loss, error) {
-	changes, named, matched := unsynced(disk), -1, 0
+	return loseChanges(disk, unsynced(disk), state, journaled)
+}
+
+func loseChanges(disk *crashfs.Disk, changes []change, state State, journaled int) (*Loss, error) {
+	named, matched := -1, 0
 	for i := range changes {
 		c := &changes[i]
 		if state.Change.Matches(*c.Call) {
@@ -146,7 +152,7 @@ func loseAs(disk *crashfs.Disk, state State, journaled int) (*Loss, error) {
 		case KeepAll, TearOne:
 			c.kept = true
 		case KeepJournaled:
-			c.kept = c.Kind != Write && c.number < journaled
+			c.kept = c.flushed || c.Kind != Write && c.number < journaled
 		case KeepOne:
 			c.kept = i == named
 		case DropOne:

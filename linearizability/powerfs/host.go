@@ -1,0 +1,71 @@
+package powerfs
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"purgelab/impl/vfs/crashfs"
+)
+
+// Host is one mount that serves many disks, each in a directory of its own. A reboot is a new disk in a new
+// directory. It needs no remount, the kernel has cached nothing of it, and a thread or a mapping that outlives
+// a crash reaches only the old disk. A Host is not safe for concurrent use.
+type Host struct {
+	root  *Disk // has the mount, and no files
+	boots uint64
+}
+
+// MountHost mounts a Host without disks on a new temporary directory.
+func MountHost() (*Host, error) {
+	dir, err := os.MkdirTemp("", "purgelab-disks-")
+	if err != nil {
+		return nil, err
+	}
+	h := &Host{root: &Disk{dir: dir}}
+	if err := h.mount(); err != nil {
+		return nil, errors.Join(err, os.Remove(dir))
+	}
+	return h, nil
+}
+
+// Close unmounts the host, even if a program still has one of its files open.
+func (h *Host) Close() error {
+	if err := h.unmount(); err != nil {
+		return err
+	}
+	return os.Remove(h.root.dir)
+}
+
+// Boot adds a disk that continues from a snapshot, with its unsynced changes. The disk is empty if from is nil.
+func (h *Host) Boot(from *Snapshot) *Disk {
+	h.boots++
+	d := &Disk{dir: filepath.Join(h.root.dir, strconv.FormatUint(h.boots, 10)), attributes: map[uint64]*attributes{}}
+	if from == nil {
+		from = &Snapshot{disk: crashfs.New(), lostPower: true}
+	}
+	d.reset(from.disk.Snapshot(nil))
+	d.calls, d.journaled = from.calls, from.journaled
+	for inode, a := range from.attributes {
+		d.attributes[inode] = &a
+	}
+	if from.lostPower {
+		d.recount()
+	}
+	h.attach(d)
+	return d
+}
+
+// Remove frees a disk of the host.
+func (h *Host) Remove(d *Disk) { h.detach(d) }
+
+// WriteBack makes the kernel pass on the pages that programs have changed through a mapping, so that a Snapshot
+// has them. It makes nothing durable.
+func (h *Host) WriteBack() error { return h.writeBack() }
+
+// Lacking is Disk.Lacking for the calls that the mount refuses before they reach a disk.
+func (h *Host) Lacking() string { return h.root.Lacking() }
+
+// Dir returns the directory of the disk's files.
+func (d *Disk) Dir() string { return d.dir }
