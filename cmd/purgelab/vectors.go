@@ -94,7 +94,7 @@ func generateVectors(cmd *cobra.Command, version int, suite, out string) error {
 	fmt.Fprintf(&text, "covered: all %s, all %s of consecutive ones, and %s after each situation\n",
 		plural(len(w.Situations), "situation"), plural(w.Pairs, "pair"), plural(w.Endings, "ending"))
 	if version > 1 {
-		text.WriteString("not covered: concurrent requests, faults within an append, several consumers or partitions\n")
+		text.WriteString("not covered: concurrent requests, several consumers or partitions\n")
 		fmt.Fprintf(&text, "the files take %.1f MB, and the quick run has %s\n", float64(w.Bytes)/1e6, plural(w.Quick, "case"))
 	} else {
 		text.WriteString("not covered: concurrent requests, I/O errors, several consumers or partitions, deleted topics\n")

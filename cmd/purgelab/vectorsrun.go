@@ -17,6 +17,7 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/traces/replay"
 	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
 )
 
 // vectorsRun holds the flags of "purgelab vectors run".
@@ -25,6 +26,8 @@ type vectorsRun struct {
 	cases, waive      []string
 	known, writeKnown string
 	quick, replica    bool
+	posix, failFast   bool
+	showStderr        bool
 	jobs              int
 	timeout           time.Duration
 	junit             junitFlag
@@ -56,6 +59,9 @@ malformed file or a malformed reply.`,
 	flags.StringSliceVar(&f.waive, "waive", nil, "accept violations of these `guarantees`: "+waivableList())
 	flags.StringVar(&f.known, "known", "", "accept the failures that this `file` lists")
 	flags.StringVar(&f.writeKnown, "write-known", "", "list this run's failures in a `file`, for --known")
+	flags.BoolVar(&f.posix, "posix", false, "also try the power losses that POSIX allows and ext4 does not")
+	flags.BoolVar(&f.failFast, "fail-fast", false, "stop at the first failure that is neither waived nor known")
+	flags.BoolVar(&f.showStderr, "show-stderr", false, "pass on what the adapter writes to its standard error")
 	flags.DurationVar(&f.timeout, "timeout", time.Minute, "the time that the adapter has for each reply")
 	flags.IntVar(&f.jobs, "jobs", 1, "the number of adapter processes, which must not share files")
 	flags.BoolVar(&f.replica, "replica", false, "test purgelab's own replica instead of an adapter")
@@ -81,7 +87,7 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	adapters, err := f.adapters(command)
+	adapters, err := f.adapters(command, cmd.ErrOrStderr())
 	if err != nil {
 		return err
 	}
@@ -93,6 +99,9 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	declared, err := vectordriver.Hello(cmd.Context(), adapters[0])
 	if err != nil {
 		return adapterError(cmd, err)
+	}
+	if f.posix && !slices.Contains(declared.Features, adapter.Directory) {
+		return usageError("--posix needs an adapter with the feature %s; any other decides itself what a power loss keeps", adapter.Directory)
 	}
 	suites, err := f.load(files, declared)
 	if err != nil {
@@ -115,6 +124,9 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 		for _, c := range report.JUnit() {
 			f.junit.record(c)
 		}
+		if report.FailedFast {
+			break
+		}
 	}
 	if f.writeKnown != "" {
 		if err := atomicfile.Write(f.writeKnown, func(w io.Writer) error { return vectordriver.WriteKnown(w, reports) }); err != nil {
@@ -129,6 +141,10 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 }
 
 func (f *vectorsRun) options() (o vectordriver.Options, err error) {
+	o.POSIX, o.FailFast, o.TrustsPowerLoss = f.posix, f.failFast, f.replica
+	if f.failFast && f.writeKnown != "" {
+		return o, usageError("--write-known needs every failure, so it cannot be combined with --fail-fast")
+	}
 	for _, name := range f.waive {
 		if !slices.Contains(vectordriver.Waivable, vectors.Guarantee(name)) {
 			return o, usageError("--waive %q: only these guarantees can be waived: %s", name, waivableList())
@@ -149,7 +165,7 @@ func (f *vectorsRun) options() (o vectordriver.Options, err error) {
 	return o, nil
 }
 
-func (f *vectorsRun) adapters(command []string) ([]vectordriver.Adapter, error) {
+func (f *vectorsRun) adapters(command []string, stderr io.Writer) ([]vectordriver.Adapter, error) {
 	defects, err := defect.Parse(f.defect.value)
 	switch {
 	case err != nil:
@@ -163,12 +179,15 @@ func (f *vectorsRun) adapters(command []string) ([]vectordriver.Adapter, error) 
 	case f.timeout == 0:
 		return nil, usageError("--timeout: must be above 0")
 	}
+	if !f.showStderr {
+		stderr = nil
+	}
 	adapters := make([]vectordriver.Adapter, f.jobs)
 	for i := range adapters {
 		if f.replica {
 			adapters[i] = vectordriver.Func(replay.NewVectorAdapter(replica.Variants{}, defects))
 		} else {
-			adapters[i] = &vectordriver.Process{Command: command, Timeout: f.timeout}
+			adapters[i] = &vectordriver.Process{Command: command, Timeout: f.timeout, Stderr: stderr}
 		}
 	}
 	return adapters, nil

@@ -45,7 +45,9 @@ AllMoves ==
         {Move("retry", Emptiness, Apply(Cut(Now.start))),
          Move("retry an older request", Emptiness, Apply(Cut(Now.start - 1))),
          Move("store a removed offset", "", Apply(Store(Now.generation, Now.start - 1)))})
-    \cup When(Version > 1, {Move("delete below -1", Emptiness, Apply(Cut(-2)))})
+    \cup When(Version > 1,
+        {Move("delete below -1", Emptiness, Apply(Cut(-2))),
+         Move("delete out of range in a long log", "", ApplyEach(ManyBatches \o <<Cut(Now.end + 13), Cut(-2)>>))})
     \cup When(Now.generation > 0, {Move("retry the re-creation", Emptiness, Apply(Recreate(Now.generation)))})
 
 (* A log without messages does not show its incarnation. If a crash could bring

@@ -69,7 +69,7 @@ func TestParseRejectsMalformedCasesOfVersion2(t *testing.T) {
 		{`"redo":[]`, `"redo":[{"#bigint":"0"}]`, "redo: index 0, but resend has 0 ops"},
 		{`"end":{"#bigint":"0"}`, `"end":{"#bigint":"2000000000"}`, "an outcome has 0 messages"},
 		{`,"incarnation":{"#bigint":"1"}`, ``, `"incarnation" is missing`},
-		{`"faults":{"#bigint":"0"}`, `"faults":{"#bigint":"1"}`, "step 0: only a removal"},
+		{`"faults":{"#bigint":"0"}`, `"faults":{"#bigint":"1"}`, "step 0: only an op"},
 		{`"faults":{"#bigint":"0"},`, ``, `the field "faults" is missing`},
 		{`"result":"ok",`, ``, `reply lacks the field "result"`},
 		{`"retry":[{"#bigint":"0"}]`, `"retry":[]`, "needs one op to retry"},

@@ -34,9 +34,9 @@ type Step struct {
 
 	// The other fields are set only in version 2.
 	Outcomes    []Outcome // after the step, by rising number of Needs; empty while the replica is down
-	Interrupted []Outcome // after a crash within the step and a recovery; set if the step has Faults
+	Interrupted []Outcome // after a crash within the step and a recovery; set if the step has Faults, and in some appends
 	Resend      []Op      // the ops that Retry and each outcome's Redo refer to
-	Retry       []Int     // the op to send after a removal has failed; set if the step has Faults
+	Retry       []Int     // the op to send after a removal has failed; set if that removal has Faults
 	Reply       Reply
 	Faults      Int // 1 to inject a fault at each call, and 2 to add one in the recovery that follows
 }
@@ -74,6 +74,13 @@ const (
 	SameInstant    Guarantee = "same-instant"
 	BookmarkStays  Guarantee = "bookmark-stays"
 	DurableAppends Guarantee = "durable-appends"
+)
+
+// The guarantees that no outcome needs, because only the course of a run shows them.
+const (
+	ExactDeletion Guarantee = "exact-deletion"
+	DurableReads  Guarantee = "durable-reads"
+	FailedFsync   Guarantee = "failed-fsync"
 )
 
 // Action is the kind of a step.

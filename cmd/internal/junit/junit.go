@@ -15,9 +15,11 @@ type Case struct {
 	Verdict verdict.Verdict
 	Reason  string // why the verdict is not a pass
 	// Known marks a failure that the user expects. It is written as a skipped case.
-	Known  bool
-	Output string
-	Time   time.Duration
+	Known bool
+	// NotTested marks a check that did not run and does not affect the verdict. It is written as a skipped case.
+	NotTested bool
+	Output    string
+	Time      time.Duration
 }
 
 type suite struct {
@@ -52,6 +54,9 @@ func Write(w io.Writer, name string, cases ...Case) error {
 	for _, c := range cases {
 		t := testCase{Class: name, Name: c.Name, Seconds: float64(c.Time.Milliseconds()) / 1000, Output: c.Output}
 		switch {
+		case c.NotTested:
+			t.Skipped = &problem{"not tested", "not tested"}
+			s.Skipped++
 		case c.Verdict == verdict.Pass:
 		case c.Verdict == verdict.Fail && c.Known:
 			t.Skipped = &problem{"known violation", c.Reason}

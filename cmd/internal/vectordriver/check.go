@@ -15,6 +15,15 @@ type finding struct {
 	symptom         string // the same words for every finding of a kind
 	expected, found string
 	exchanges       int // the length of the run's story so far
+	// fromCache is set if the finding needs a recovery that reads the data of a failed fsync from the page cache.
+	fromCache bool
+}
+
+func (f finding) reportedAs() vectors.Guarantee {
+	if f.fromCache {
+		return vectors.FailedFsync
+	}
+	return f.guarantee
 }
 
 func (f finding) sameAs(g finding) bool {
@@ -23,7 +32,7 @@ func (f finding) sameAs(g finding) bool {
 
 // note records a finding. Those before the step of the fault belong to the runs without a fault.
 func (r *run) note(g vectors.Guarantee, symptom, expected, found string) {
-	f := finding{r.step, g, symptom, expected, found, len(r.story)}
+	f := finding{r.step, g, symptom, expected, found, len(r.story), false}
 	if r.step >= r.plan.step && !slices.ContainsFunc(r.findings, f.sameAs) {
 		r.findings = append(r.findings, f)
 	}
@@ -58,8 +67,17 @@ func (r *run) checkReply(op adapter.Op, want vectors.Reply, got adapter.Reply) e
 	case got.Start == nil:
 		return &ProtocolError{adapter.Apply, `a successful deleteRecords needs the field "start"`}
 	case *got.Start != int(want.Start):
-		r.note(vectors.Replies, "a deletion gets the wrong watermark", fmt.Sprint("start ", want.Start), fmt.Sprint("start ", *got.Start))
+		if short, err := r.stopsShort(want, *got.Start); err != nil {
+			return err
+		} else if !short {
+			r.note(vectors.Replies, "a deletion gets the wrong watermark", fmt.Sprint("start ", want.Start), fmt.Sprint("start ", *got.Start))
+			return nil
+		}
 	}
+	if want.Start > 0 {
+		r.tested[vectors.ExactDeletion] = true
+	}
+	r.raiseFloor(op, got)
 	return nil
 }
 
@@ -82,7 +100,16 @@ func (r *run) check(replica int, t table) (*vectors.Outcome, error) {
 	for _, g := range t.tests {
 		r.tested[g] = true
 	}
-	outcome := t.lookUp(v, r.waived)
+	outcome := r.lookUp(replica, t, v)
+	if replica == subject {
+		r.shown = v
+	}
+	if r.unacknowledged != nil && r.Steps[r.step].Action == vectors.Recover && r.declared.has(adapter.DurableAppends) {
+		r.tested[vectors.DurableReads] = true
+		if (outcome == nil || slices.Contains(outcome.Needs, vectors.DurableAppends)) && r.lacksOnlyUnacknowledged(t, v) {
+			return nil, r.stop(vectors.DurableReads, symptoms[vectors.DurableReads], t.expected(v), v.String())
+		}
+	}
 	if outcome == nil {
 		g, symptom := t.diagnose(v)
 		return nil, r.stop(g, symptom, t.expected(v), v.String())
@@ -109,6 +136,8 @@ var symptoms = map[vectors.Guarantee]string{
 	vectors.SameInstant:    "the start, the end and the bookmark recover to different ops",
 	vectors.BookmarkStays:  "a deletion moves the bookmark",
 	vectors.DurableAppends: "an acknowledged append is lost",
+	vectors.ExactDeletion:  "a deletion stops below its offset",
+	vectors.DurableReads:   "an append that was served, but never acknowledged, is lost",
 }
 
 func (r *run) view(replica int) (view, error) {

@@ -2,11 +2,12 @@
 // log keeps.
 //
 // The driver holds no model. It injects a fault, looks up what the adapter shows in the outcomes that TLC
-// has computed, and sends the ops that the outcome lists. traces/rust-example has the same driver in Rust,
-// and TestRustExample requires the same table from both.
+// has computed, and sends the ops that the outcome lists. traces/rust-example has the same driver in Rust for
+// adapters with faults of their own, and TestRustExample requires the same rows from both.
 //
-// Read the files in this order: faults.go chooses the runs of a case, run.go follows one run, check.go
-// compares replies and views, and report.go sums up the failures.
+// Read the files in this order: faults.go defines the faults, search.go chooses the runs of a case, run.go follows
+// one run, check.go compares replies and views, and report.go sums up the failures. directory.go injects the
+// faults for an adapter that has none of its own.
 package vectordriver
 
 import (
@@ -51,6 +52,7 @@ func (e *ProtocolError) Error() string {
 // Waivable lists the guarantees that a user may waive.
 var Waivable = []vectors.Guarantee{
 	vectors.DurableRemoval, vectors.AtomicRemoval, vectors.AtomicAppend, vectors.SameInstant, vectors.BookmarkStays,
+	vectors.ExactDeletion, vectors.DurableReads, vectors.FailedFsync,
 }
 
 // Options are the user's choices for a run of a suite.
@@ -58,6 +60,16 @@ type Options struct {
 	Waive    []vectors.Guarantee
 	Known    Known
 	Progress func() // if set, it is called after each case, from any goroutine
+	// POSIX repeats each case with the power losses that POSIX allows and ext4 does not. It needs the feature Directory.
+	POSIX bool
+	// FailFast ends the run at the first failure that is neither waived nor known.
+	FailFast bool
+	// TrustsPowerLoss is set for purgelab's own replica, whose disk is known to lose what was not fsynced.
+	TrustsPowerLoss bool
+}
+
+func (o Options) isNew(f Failure) bool {
+	return !slices.Contains(o.Waive, f.Guarantee) && !o.Known.has(f)
 }
 
 // Declaration is an adapter's reply to Hello.
@@ -67,6 +79,17 @@ type Declaration struct {
 }
 
 func (d Declaration) has(f adapter.Feature) bool { return slices.Contains(d.Features, f) }
+
+func (d Declaration) supports(o vectors.Op) bool {
+	return d.has(adapter.Bookmarks) || !isBookmarkOp(o.Kind)
+}
+
+func isBookmarkOp(k vectors.Kind) bool {
+	return k == vectors.StoreBookmark || k == vectors.DeleteBookmark
+}
+
+// diskFeatures are those that the driver's disk gives to an adapter with the feature Directory.
+var diskFeatures = []adapter.Feature{adapter.CrashPoints, adapter.PowerLoss, adapter.IOErrors}
 
 // Hello asks an adapter what it supports.
 func Hello(ctx context.Context, a Adapter) (Declaration, error) {
@@ -93,22 +116,58 @@ func Hello(ctx context.Context, a Adapter) (Declaration, error) {
 			return fail("unknown feature %s: expected one of %v", excerpt.Value(string(f)), adapter.Features())
 		}
 	}
-	return Declaration{reply.Suites, reply.Features}, nil
+	declared := Declaration{reply.Suites, reply.Features}
+	for _, f := range diskFeatures {
+		if declared.has(adapter.Directory) && !declared.has(f) {
+			declared.Features = append(slices.Clip(declared.Features), f)
+		}
+	}
+	return declared, nil
 }
 
 // maxTimeouts is the number of requests without a reply after which no further case begins.
 const maxTimeouts = 3
 
 // Run runs the cases of one suite, each on whichever of the adapters is free. The report does not depend on
-// the number of adapters.
-func Run(ctx context.Context, adapters []Adapter, declared Declaration, cases []Case, o Options) (*Report, error) {
+// the number of adapters, unless FailFast ends the run. No disk stays mounted.
+func Run(ctx context.Context, adapters []Adapter, declared Declaration, cases []Case, o Options) (_ *Report, err error) {
+	if declared.has(adapter.Directory) {
+		adapters = slices.Clone(adapters)
+		for i, a := range adapters {
+			dir, mountErr := mountDirectory(a, declared)
+			if mountErr != nil {
+				return nil, mountErr
+			}
+			defer func() { err = errors.Join(err, dir.unmount(ctx)) }()
+			adapters[i] = dir
+		}
+	}
+	results, err := runCases(ctx, adapters, declared, cases, o)
+	if err != nil {
+		return nil, err
+	}
+	report := newReport(declared, cases, results, o)
+	for i := range report.Kinds {
+		if k := &report.Kinds[i]; !k.Known {
+			c := cases[slices.IndexFunc(cases, func(c Case) bool { return c.Name == k.Shortest.Case })]
+			if err := shrink(ctx, newCaseRunner(adapters[0], declared, o, c), &k.Shortest); err != nil {
+				return nil, fmt.Errorf("%s: %w", c.Name, err)
+			}
+		}
+	}
+	return report, nil
+}
+
+// runCases returns the result of each case, which is nil if the case did not begin.
+func runCases(ctx context.Context, adapters []Adapter, declared Declaration, cases []Case, o Options) ([]*caseResult, error) {
 	results := make([]*caseResult, len(cases))
 	var next, timeouts atomic.Int64
+	var failed atomic.Bool
 	group, ctx := errgroup.WithContext(ctx)
 	for _, a := range adapters {
 		group.Go(func() error {
-			for i := next.Add(1) - 1; int(i) < len(cases) && timeouts.Load() < maxTimeouts; i = next.Add(1) - 1 {
-				result, err := runCase(ctx, a, declared, o.Waive, cases[i])
+			for i := next.Add(1) - 1; int(i) < len(cases) && timeouts.Load() < maxTimeouts && !failed.Load(); i = next.Add(1) - 1 {
+				result, err := runCase(ctx, a, declared, o, cases[i])
 				if _, late := errors.AsType[*TimeoutError](err); late {
 					timeouts.Add(1)
 					result.undecided = err.Error()
@@ -116,6 +175,9 @@ func Run(ctx context.Context, adapters []Adapter, declared Declaration, cases []
 					return fmt.Errorf("%s: %w", cases[i].Name, err)
 				}
 				results[i] = result
+				if o.FailFast && slices.ContainsFunc(result.failures, o.isNew) {
+					failed.Store(true)
+				}
 				if o.Progress != nil {
 					o.Progress()
 				}
@@ -123,8 +185,5 @@ func Run(ctx context.Context, adapters []Adapter, declared Declaration, cases []
 			return nil
 		})
 	}
-	if err := group.Wait(); err != nil {
-		return nil, err
-	}
-	return newReport(declared, cases, results, o), nil
+	return results, group.Wait()
 }

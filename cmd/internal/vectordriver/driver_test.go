@@ -22,6 +22,9 @@ import (
 // storedCases has a few generated cases, so that the quick tests need no TLC.
 const storedCases = "testdata/cases"
 
+// moreCases has the generated cases that only some tests need.
+const moreCases = "testdata/more"
+
 // altered returns the replica's adapter, with a function that changes its replies.
 func altered(t *testing.T, alter func(adapter.Request, *adapter.Reply)) vectordriver.Func {
 	answer := ownReplica(t, replica.Variants{}, "")
@@ -173,7 +176,7 @@ func TestEarlyFailureDoesNotHideLaterFaults(t *testing.T) {
 
 func TestKnownFailuresHideNoNewOne(t *testing.T) {
 	cases := only(vectors.PurgeSuite, load(t, storedCases))
-	old := withoutFaults(t, ownReplica(t, replica.Variants{}, "duplicate-purge-wipes"))
+	old := without(t, withoutFaults(t, ownReplica(t, replica.Variants{}, "duplicate-purge-wipes")), adapter.PowerLoss)
 	first := run(t, cases, vectordriver.Options{}, old)
 	require.Equal(t, verdict.Fail, first.Verdict)
 
@@ -189,7 +192,7 @@ func TestKnownFailuresHideNoNewOne(t *testing.T) {
 	require.Equal(t, verdict.Pass, again.Verdict)
 	require.Contains(t, again.String(), "violated (known)")
 
-	fixed := run(t, cases, options, withoutFaults(t, ownReplica(t, replica.Variants{}, "")))
+	fixed := run(t, cases, options, without(t, withoutFaults(t, ownReplica(t, replica.Variants{}, "")), adapter.PowerLoss))
 	require.Equal(t, verdict.Pass, fixed.Verdict)
 	require.Equal(t, len(known), fixed.Fixed)
 

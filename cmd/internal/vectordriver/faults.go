@@ -1,11 +1,8 @@
 package vectordriver
 
 import (
-	"context"
-	"fmt"
 	"slices"
 
-	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )
 
@@ -61,169 +58,24 @@ type plan struct {
 	second *adapter.Fault
 	// direct replaces the crashes and snapshots before the step with the ops that they commit.
 	direct bool
+	// omits lists further steps to replace in that way. An op among them is left out.
+	omits []int
+	// loss selects one of the disks that the power loss at the call can leave. Only the driver's disk has several.
+	loss   int
+	detour detour
+	// reboots drops the data of a failed fsync from the page cache when the replica restarts.
+	reboots bool
+	// withholds keeps the checkpointed messages out of the journal that a recovery gets.
+	withholds bool
 }
 
-// maxCalls limits the calls of one request.
-const maxCalls = 5000
+// A detour is another way to go on after a fault. The usual way repeats the request, which can repair the damage.
+type detour int
 
-// A caseResult is what the runs of one case have found.
-type caseResult struct {
-	leftOut   bool // the case needs a feature that the adapter lacks
-	runs      int
-	injected  map[*fault]int
-	blocked   int // the steps that got no faults of some kind, because every way to them fails
-	installed int
-	refused   int // snapshots
-	tested    map[vectors.Guarantee]bool
-	failures  []Failure
-	undecided string
-}
-
-// A caseRunner runs one case with each of its faults.
-type caseRunner struct {
-	*caseResult
-	Case
-	adapter     Adapter
-	declared    Declaration
-	waived      []vectors.Guarantee
-	after       []table   // the outcomes after each step
-	interrupted []table   // the outcomes of a crash within each step
-	faultless   []finding // what the runs without a fault have found
-}
-
-func runCase(ctx context.Context, a Adapter, declared Declaration, waived []vectors.Guarantee, c Case) (*caseResult, error) {
-	result := &caseResult{injected: map[*fault]int{}, tested: map[vectors.Guarantee]bool{}}
-	if c.recreates() && !declared.has(adapter.Recreation) {
-		result.leftOut = true
-		return result, nil
-	}
-	runner := caseRunner{caseResult: result, Case: c, adapter: a, declared: declared, waived: waived}
-	for _, s := range c.Steps {
-		runner.after = append(runner.after, newTable(s.Outcomes, s.Resend, declared))
-		runner.interrupted = append(runner.interrupted, newTable(s.Interrupted, s.Resend, declared))
-	}
-	return result, runner.runAll(ctx)
-}
-
-func (c *caseRunner) runAll(ctx context.Context) error {
-	if _, err := c.runWithoutFault(ctx, plan{fault: processCrash}); err != nil {
-		return err
-	}
-	if c.declared.has(adapter.PowerLoss) {
-		if _, err := c.runWithoutFault(ctx, plan{fault: powerLoss}); err != nil {
-			return err
-		}
-	}
-	for step := range c.Steps {
-		for _, f := range faults {
-			if f.missing(c.declared) != "" || !c.takes(step, f) {
-				continue
-			}
-			if err := c.inject(ctx, plan{fault: f, step: step}); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// takes reports whether a step gets a fault.
-func (c *caseRunner) takes(step int, f *fault) bool {
-	s := c.Steps[step]
-	if f != journalLoss {
-		return s.Faults > 0
-	}
-	return s.Action == vectors.Recover ||
-		s.Action == vectors.Install && c.declared.has(adapter.Snapshots) && c.Steps[step-1].Action != vectors.Recover
-}
-
-// inject runs the plan with its fault at each call of its step. The same run without the fault comes first,
-// so that only the failures that need the fault are attributed to it.
-func (c *caseRunner) inject(ctx context.Context, p plan) error {
-	control, err := c.runWithoutFault(ctx, p)
-	if err == nil && control.failedBy(p.step) {
-		p.direct = true
-		control, err = c.runWithoutFault(ctx, p)
-	}
-	if err != nil {
-		return err
-	}
-	if control.failedBy(p.step) {
-		c.blocked++
-		return nil
-	}
-	for p.armed = true; p.call < maxCalls; p.call++ {
-		r, err := c.run(ctx, p)
-		if err != nil || len(r.calls) == 0 {
-			return err
-		}
-		c.injected[p.fault]++
-		c.record(r, control.findings)
-		if p.fault == journalLoss {
-			return nil
-		}
-		if err := c.injectSecond(ctx, p, slices.Concat(control.findings, r.findings)); err != nil {
-			return err
-		}
-	}
-	return c.tooManyCalls(p)
-}
-
-// injectSecond repeats a run with a crash, and adds a fault at each call of the recovery from that crash.
-func (c *caseRunner) injectSecond(ctx context.Context, p plan, explained []finding) error {
-	if s := c.Steps[p.step]; s.Faults < 2 || s.Action == vectors.Recover {
-		return nil
-	}
-	var kinds []adapter.FaultKind
-	switch {
-	case p.fault == powerLoss:
-		kinds = []adapter.FaultKind{adapter.CrashAtCall}
-	case p.fault == crashThenPowerLoss, p.fault == processCrash && !c.declared.has(adapter.PowerLoss):
-		kinds = []adapter.FaultKind{adapter.CrashAtCall}
-		if c.declared.has(adapter.IOErrors) {
-			kinds = append(kinds, adapter.ErrorAtCall)
-		}
-	}
-	for _, kind := range kinds {
-		for call := 0; ; call++ {
-			if call == maxCalls {
-				return c.tooManyCalls(p)
-			}
-			p.second = &adapter.Fault{Kind: kind, Call: call}
-			r, err := c.run(ctx, p)
-			if err != nil {
-				return err
-			}
-			if len(r.calls) < 2 {
-				break
-			}
-			c.injected[p.fault]++
-			c.record(r, explained)
-		}
-	}
-	return nil
-}
-
-func (c *caseRunner) tooManyCalls(p plan) error {
-	cause := fmt.Sprintf(`step %d: "reached" is true for each of %d calls, which is the limit`, p.step, maxCalls)
-	return &ProtocolError{adapter.Do(c.Steps[p.step].Action), cause}
-}
-
-func (c *caseRunner) runWithoutFault(ctx context.Context, p plan) (*run, error) {
-	r, err := c.run(ctx, p)
-	c.record(r, c.faultless)
-	c.faultless = append(c.faultless, r.findings...)
-	return r, err
-}
-
-// record adds the findings of a run to the result, except those that a run with fewer faults has explained.
-func (c *caseRunner) record(r *run, explained []finding) {
-	for _, f := range r.findings {
-		// Most runs of a lazy log need a waiver, and the report shows only the shortest.
-		redundant := slices.Contains(c.waived, f.guarantee) &&
-			slices.ContainsFunc(c.failures, func(g Failure) bool { return g.Guarantee == f.guarantee && g.Step <= f.step })
-		if !redundant && !slices.ContainsFunc(explained, f.sameAs) {
-			c.failures = append(c.failures, r.failure(f))
-		}
-	}
-}
+const (
+	noDetour detour = iota
+	// restartAtOnce restarts the replica even if it lives on, and catches up with ops instead of a snapshot.
+	restartAtOnce
+	// skipRetry sends the append that follows a failed removal, and then restarts the replica.
+	skipRetry
+)

@@ -8,6 +8,7 @@ import (
 	"purgelab/cmd/internal/junit"
 	"purgelab/cmd/internal/text"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/excerpt"
 	"purgelab/traces/vectors/adapter"
 )
 
@@ -65,7 +66,8 @@ func (r *Report) notes() [][2]string {
 		}
 	}
 	for _, f := range adapter.Features() {
-		if f != adapter.Replays && !(Declaration{Features: r.Features}).has(f) {
+		testsMore := f != adapter.Replays && f != adapter.Directory && f != adapter.SurvivesErrors
+		if testsMore && !(Declaration{Features: r.Features}).has(f) {
 			untested = append(untested, string(f))
 		}
 	}
@@ -77,6 +79,9 @@ func (r *Report) notes() [][2]string {
 	}
 	if len(untested) > 0 {
 		add("not tested", "the adapter does not declare %s", strings.Join(untested, ", "))
+	}
+	if r.FailedFast {
+		add("stopped", "at the first failure")
 	}
 	if r.LeftOut > 0 {
 		add("left out", "%s with a re-creation", text.Plural(r.LeftOut, "case"))
@@ -104,30 +109,48 @@ func (r *Report) knownKinds() int {
 	return known
 }
 
-// mostCalls is the number of calls that a kind of failure lists in a terminal.
-const mostCalls = 6
+// mostListed is the number of calls or changes that a kind of failure lists in a terminal.
+const mostListed = 6
+
+// nextLine continues a list below its first item.
+const nextLine = "\n            "
+
+// printList prints a labelled line, unless the list is empty.
+func printList(b *strings.Builder, label, separator string, list []string) {
+	if len(list) > mostListed {
+		list = append(list[:mostListed:mostListed], fmt.Sprintf("and %d more", len(list)-mostListed))
+	}
+	items := make([]string, len(list))
+	for i, item := range list {
+		items[i] = excerpt.Message(item)
+	}
+	if len(items) > 0 {
+		fmt.Fprintf(b, "  %-10s%s\n", label, strings.Join(items, separator))
+	}
+}
 
 func (k Kind) String() string {
 	f := k.Shortest
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s (%s)\n", f.Guarantee, f.Symptom, text.Plural(k.Cases, "case"))
 	fmt.Fprintf(&b, "  faults    %s\n", strings.Join(k.Faults, ", "))
-	if len(k.Calls) > mostCalls {
-		fmt.Fprintf(&b, "  calls     %s; and %d more\n", strings.Join(k.Calls[:mostCalls], "; "), len(k.Calls)-mostCalls)
-	} else if len(k.Calls) > 0 {
-		fmt.Fprintf(&b, "  calls     %s\n", strings.Join(k.Calls, "; "))
-	}
+	printList(&b, "calls", "; ", k.Calls)
 	fmt.Fprintf(&b, "  shortest  %s, step %d, %s\n", f.Case, f.Step, f.Conditions)
 	fmt.Fprintf(&b, "  requests  %s\n  expected  %s\n  found     %s\n", f.Requests, f.Expected, f.Found)
+	printList(&b, "dropped", nextLine, f.Dropped)
+	printList(&b, "missing", nextLine, f.Fsyncs)
+	if f.OnlyPOSIX {
+		b.WriteString("  disk      POSIX allows this power loss, but ext4 does not in its default mode\n")
+	}
 	return b.String()
 }
 
-// JUnit returns a test case for each guarantee that was tested, and one for each reason that leaves the run
-// undecided. A waived or known violation is written as a skipped case.
+// JUnit returns a test case for each guarantee, and one for each reason that leaves the run undecided. A guarantee
+// that was not tested, and a waived or known violation, is written as a skipped case.
 func (r *Report) JUnit() []junit.Case {
 	var cases []junit.Case
 	for _, row := range r.Guarantees {
-		c := junit.Case{Name: r.Suite + "/" + string(row.Guarantee), Verdict: verdict.Pass}
+		c := junit.Case{Name: r.Suite + "/" + string(row.Guarantee), Verdict: verdict.Pass, NotTested: row.Status == NotTested}
 		if row.Shortest != nil {
 			c.Verdict, c.Known = verdict.Fail, row.New == 0
 			c.Reason = fmt.Sprintf("%s in %d of %s", row.Status, row.Broken, text.Plural(row.Tested, "case"))
@@ -137,9 +160,7 @@ func (r *Report) JUnit() []junit.Case {
 				c.Output += k.String()
 			}
 		}
-		if row.Status != NotTested {
-			cases = append(cases, c)
-		}
+		cases = append(cases, c)
 	}
 	for _, reason := range r.Undecided {
 		cases = append(cases, junit.Case{Name: r.Suite, Verdict: verdict.Undecided, Reason: reason})

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/model/excerpt"
 	"purgelab/traces/vectors/adapter"
 )
@@ -52,6 +53,7 @@ func (e *TimeoutError) Error() string {
 type Process struct {
 	Command []string
 	Timeout time.Duration // for each request; the first includes the start of the process
+	Stderr  io.Writer     // if set, it gets the adapter's standard error
 
 	cmd     *exec.Cmd // nil unless the process runs
 	input   *os.File
@@ -75,6 +77,7 @@ func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Rep
 	line, err := p.exchange(ctx, request)
 	switch {
 	case ctx.Err() != nil:
+		p.end(0)
 		return adapter.Reply{}, ctx.Err()
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		p.end(0)
@@ -129,8 +132,11 @@ func (p *Process) start() error {
 	stderr := &lastWrites{}
 	cmd := exec.Command(p.Command[0], p.Command[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = childInput, childOutput, stderr, time.Second
+	if p.Stderr != nil {
+		cmd.Stderr = io.MultiWriter(stderr, p.Stderr)
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that the children of a script end with it
-	if err := cmd.Start(); err != nil {
+	if err := powerfs.BetweenMounts(cmd.Start); err != nil {
 		return errors.Join(fmt.Errorf("starting the adapter: %w", err), input.Close(), output.Close())
 	}
 	p.cmd, p.input, p.output, p.stderr = cmd, input, output, stderr

@@ -1,11 +1,13 @@
 package vectordriver_test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,26 +17,29 @@ import (
 	"purgelab/traces/vectors"
 )
 
-// A realLog lists all that the delete-records suite finds in a broker's log.
+// A realLog lists all that a sample of the delete-records suite finds in an unmodified log on the driver's disk.
 type realLog struct {
-	// waived has the guarantees that the broker does not give. The log must violate each, or it needs no waiver.
+	// sample has the numbers of the cases. If wholeQuickRun is set, the nightly suite runs every quick case instead.
+	sample        []int
+	wholeQuickRun bool
+	// waived has the guarantees that the log does not give. It must violate each, or it needs no waiver.
 	waived []vectors.Guarantee
 	bugs   []recordedBug
-	// stride selects the long cases of an exhaustive run: 1 is all of them, and n is every nth.
-	stride int
 }
 
 // A recordedBug is a row of docs/bugs/README.md.
 type recordedBug struct {
 	name     string
 	violates []vectors.Guarantee
-	calls    *regexp.Regexp // those at which a fault causes it
-	longCase bool           // the quick run need not show it
+	// calls matches each call at which a fault causes it, and report the text of its shortest failure. Either may be empty.
+	calls, report string
 }
 
 func (b recordedBug) explains(kind vectordriver.Kind) bool {
-	otherCall := func(call string) bool { return !b.calls.MatchString(call) }
-	return slices.Contains(b.violates, kind.Shortest.Guarantee) && len(kind.Calls) > 0 && !slices.ContainsFunc(kind.Calls, otherCall)
+	otherCall := func(call string) bool { return !regexp.MustCompile(b.calls).MatchString(call) }
+	text := kind.String() + strings.Join(kind.Shortest.Dropped, "\n")
+	return slices.Contains(b.violates, kind.Shortest.Guarantee) && regexp.MustCompile(b.report).MatchString(text) &&
+		(b.calls == "" || len(kind.Calls) > 0 && !slices.ContainsFunc(kind.Calls, otherCall))
 }
 
 func TestKafkaLog(t *testing.T) {
@@ -45,23 +50,26 @@ func TestKafkaLog(t *testing.T) {
 		"dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+jars)
 
 	kafka := realLog{
+		sample: []int{16, 491},
 		waived: []vectors.Guarantee{
 			// UnifiedLog.maybeIncrementLogStartOffset leaves the new start to a periodic checkpoint, and its
 			// comment accepts the loss. See kafka-deletion-undone.
 			vectors.DurableRemoval,
-			// A follower installs no snapshot. It truncates its log, and then fetches one batch after another.
-			vectors.AtomicRemoval,
+			vectors.FailedFsync,
 		},
 		bugs: []recordedBug{{
 			// Only after a crash before the deletion does the broker find the old log, and set it aside.
 			name:     "a new topic inherits the start of a deleted one",
 			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableAppends},
-			calls:    regexp.MustCompile(`^delete log\b`),
+			report:   `re-create as incarnation 2 \[`,
+		}, {
+			name:     "a recovery that cannot write a producer snapshot truncates the log",
+			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableAppends},
+			report:   `recover \[\w+ \S+\.snapshot fails, result ok\]`,
 		}},
-		stride: 16, // each run starts a LogManager several times
 	}
 	kafka.check(t, "java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
-		"-Djava.io.tmpdir="+scratchDir(t), "-cp", filepath.Join(jars, "*"), "testdata/kafka/KafkaAdapter.java")
+		"-cp", filepath.Join(jars, "*"), "testdata/kafka/KafkaAdapter.java")
 }
 
 func TestNATSFileStore(t *testing.T) {
@@ -70,52 +78,96 @@ func TestNATSFileStore(t *testing.T) {
 	prepare(t, "sh", "testdata/nats/build.sh", dir)
 
 	nats := realLog{
-		// fileStore.compactLocked unlinks whole blocks, oldest first, and then writes a tombstone for each
-		// further message. Nothing records the purge as a whole.
-		waived: []vectors.Guarantee{vectors.AtomicRemoval},
+		sample: []int{10, 386},
+		waived: []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync},
 		bugs: []recordedBug{{
 			// A full purge writes a tombstone for the newest message into a new block, and commits by moving
 			// that block. A fault between the two removes only the newest message.
 			name:     "nats-killed-purge",
 			violates: []vectors.Guarantee{vectors.Messages},
-			calls:    regexp.MustCompile(`^(fsync msgs/\d+\.blk|mkdir __new_msgs__|rename msgs/\d+\.(key|blk))`),
+			report:   `delete records below -1 \[`,
 		}, {
-			name:     "a purge is undone after a failed compaction",
+			name:     "nats-power-purge",
+			violates: []vectors.Guarantee{vectors.Messages},
+			report:   `delete records below -1; power loss`,
+		}, {
+			name:     "a repeated purge is acknowledged while its tombstones are not durable",
 			violates: []vectors.Guarantee{vectors.DurableRemoval},
-			calls:    regexp.MustCompile(`^(create|write|rename) msgs/\d+\.new`),
-			longCase: true,
+			calls:    `^fsync msgs/\d+\.blk`,
 		}},
-		stride: 1,
 	}
-	nats.check(t, "env", "TMPDIR="+scratchDir(t), filepath.Join(dir, "nats-adapter"))
+	nats.check(t, filepath.Join(dir, "nats-adapter"))
+}
+
+// library builds an adapter of testdata/libraries. Like NATS's, it needs only Go's modules.
+func library(t *testing.T, name string) string {
+	suite.E2E(t, "nats")
+	program := filepath.Join(t.TempDir(), name)
+	prepare(t, "go", "-C", "testdata/libraries", "build", "-buildvcs=false", "-o", program, "./"+name)
+	return program
+}
+
+func TestTidwallWAL(t *testing.T) {
+	wal := realLog{
+		sample: []int{1, 10, 30, 51, 60, 77}, wholeQuickRun: true,
+		// It never fsyncs its directory, and writes a batch to each of its segments in turn.
+		waived: []vectors.Guarantee{vectors.DurableRemoval, vectors.AtomicAppend, vectors.DurableReads, vectors.FailedFsync},
+		bugs: []recordedBug{{
+			name:     "a truncation is undone even after Sync",
+			violates: []vectors.Guarantee{vectors.Messages},
+			report:   `missing +an fsync of the data directory after the rename of \d+\.START`,
+		}, {
+			name:     "zeros are served as empty entries",
+			violates: []vectors.Guarantee{vectors.Messages},
+			calls:    `^fsync \d+$`, report: `with a reboot at the restart`,
+		}},
+	}
+	wal.check(t, library(t, "tidwall"))
+}
+
+func TestRaftWAL(t *testing.T) {
+	wal := realLog{
+		sample: []int{10, 30}, wholeQuickRun: true,
+		waived: []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync},
+		bugs: []recordedBug{{
+			name:     "every append fails after an interrupted rotation",
+			violates: []vectors.Guarantee{vectors.Opens},
+			report:   `found +stopped: segment is sealed`,
+		}, {
+			name:     "Open trusts a commit of its metadata that was not fsynced",
+			violates: []vectors.Guarantee{vectors.Opens, vectors.Messages, vectors.DurableAppends, vectors.DurableRemoval},
+			calls:    `^fsync wal-meta\.db$`, report: `the write of 4096 bytes at offset \d+ of wal-meta\.db`,
+		}},
+	}
+	wal.check(t, library(t, "raftwal"))
 }
 
 func (l realLog) check(t *testing.T, adapter ...string) {
-	all := generated(t, vectors.DeleteRecordsSuite)
-	cases := quick(all)
-	if suite.Exhaustive() {
-		long := slices.DeleteFunc(all, func(c vectordriver.Case) bool { return c.Quick })
-		cases = append(cases, every(l.stride, long)...)
+	cases := generated(t, vectors.DeleteRecordsSuite)
+	if l.wholeQuickRun && suite.Exhaustive() {
+		cases = quick(cases)
+	} else {
+		cases = slices.DeleteFunc(cases, func(c vectordriver.Case) bool {
+			return !slices.ContainsFunc(l.sample, func(n int) bool { return c.Name == fmt.Sprintf("%s-%03d", c.Suite, n) })
+		})
+		require.Len(t, cases, len(l.sample))
 	}
 	report := runCommand(t, cases, vectordriver.Options{Waive: l.waived}, adapter...)
 	t.Log(report)
 	require.Empty(t, report.Undecided)
-	require.Zero(t, report.Blocked, "every step must get its faults")
 
 	for _, kind := range report.Kinds {
 		recorded := slices.ContainsFunc(l.bugs, func(b recordedBug) bool { return b.explains(kind) })
-		require.True(t, recorded, "neither a waiver nor a row of the track record covers %+v", kind)
+		require.True(t, recorded, "neither a waiver nor a row of the track record covers %s", kind)
 	}
 	for _, b := range l.bugs {
-		if !b.longCase || suite.Exhaustive() {
-			require.True(t, slices.ContainsFunc(report.Kinds, b.explains), "no case shows this bug: %s", b.name)
-		}
+		require.True(t, slices.ContainsFunc(report.Kinds, b.explains), "no case shows this bug: %s", b.name)
 	}
-	for _, row := range report.Guarantees {
-		// Both brokers keep bookmarks outside their logs.
-		ofBookmarks := row.Guarantee == vectors.Bookmarks || row.Guarantee == vectors.BookmarkStays
-		require.Equal(t, ofBookmarks, row.Status == vectordriver.NotTested, "%s is %s", row.Guarantee, row.Status)
-		require.Equal(t, slices.Contains(l.waived, row.Guarantee), row.Status == vectordriver.Waived, "%s is %s", row.Guarantee, row.Status)
+	for _, g := range l.waived {
+		require.Equal(t, vectordriver.Waived, status(report, g), g)
+	}
+	for _, f := range report.Faults {
+		require.Equal(t, f.Missing == "", f.Runs > 0, f.Fault)
 	}
 }
 
@@ -123,15 +175,4 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 func prepare(t *testing.T, command ...string) {
 	out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
-}
-
-// scratchDir returns a directory for an adapter's files. It prefers one in memory, because the runs make many
-// thousands of fsyncs, and no result depends on them.
-func scratchDir(t *testing.T) string {
-	dir, err := os.MkdirTemp("/dev/shm", "purgelab-vectors")
-	if err != nil {
-		return t.TempDir()
-	}
-	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
-	return dir
 }

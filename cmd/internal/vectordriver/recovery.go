@@ -6,6 +6,12 @@ import (
 )
 
 func (r *run) crash(replica int, power bool) error {
+	if r.dir != nil {
+		r.dir.next = crashChoice{posix: r.posix, reboots: r.plan.reboots}
+		if r.step == r.plan.step && len(r.calls) == 1 {
+			r.dir.next.loss = r.plan.loss
+		}
+	}
 	_, err := r.must(adapter.Request{Do: adapter.Crash, Replica: replica, Power: &power})
 	return err
 }
@@ -20,12 +26,15 @@ func (r *run) restart() error {
 
 // recover starts the replica, and finds out from the table which ops it lacks.
 func (r *run) recover(t table, fault *adapter.Fault) error {
-	request := adapter.Request{Do: adapter.Recover, Journal: r.journal, Lost: new(false), Fault: fault}
+	if fault == nil && r.repeatsRecovery() {
+		return errEnded
+	}
+	request := adapter.Request{Do: adapter.Recover, Journal: r.recoveryJournal(), Lost: new(false), Fault: fault}
 	reply, err := r.ask(request)
 	switch {
 	case err != nil:
 		return err
-	case needsRestart(fault, reply), reply.Reached && reply.Result != adapter.OK:
+	case r.needsRestart(fault, reply), reply.Reached && reply.Result != adapter.OK:
 		if err := r.crash(subject, r.plan.fault.power); err != nil {
 			return err
 		}
@@ -33,7 +42,9 @@ func (r *run) recover(t table, fault *adapter.Fault) error {
 	case reply.Result != adapter.OK:
 		return r.failed(request, reply)
 	}
-	return r.resume(t, r.declared.has(adapter.Replays))
+	err = r.resume(t, r.declared.has(adapter.Replays))
+	r.recoveries = append(r.recoveries, r.shown.String())
+	return err
 }
 
 // resume checks the view after a recovery. Unless the replica replays the journal, resume commits the ops
@@ -43,7 +54,9 @@ func (r *run) resume(t table, replays bool) error {
 	if err != nil {
 		return err
 	}
-	r.pending, r.replays, r.offTable = nil, replays, len(outcome.Needs) > 0
+	// An inexact deletion is no reason for a checkpoint, which would hide what later crashes lose.
+	r.pending, r.replays, r.offTable = nil, replays, !subset(outcome.Needs, []vectors.Guarantee{vectors.ExactDeletion})
+	r.floor.acknowledged = min(r.floor.acknowledged, r.shown.start)
 	if !replays {
 		known := len(r.peerPending)
 		r.pending = r.commit(t.ops(outcome.Redo))
@@ -96,7 +109,7 @@ func (r *run) restartNumbers() error {
 			return err
 		}
 	}
-	r.journal, r.peerPending = []adapter.Op{}, nil
+	r.journal, r.peerApplied, r.peerPending, r.checkpointed = []adapter.Op{}, nil, nil, 0
 	return nil
 }
 

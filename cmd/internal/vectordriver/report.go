@@ -30,6 +30,8 @@ type Report struct {
 	Undecided []string `json:"undecided,omitempty"`
 	// Fixed counts the known failures of these cases that did not occur.
 	Fixed int `json:"known_not_seen"`
+	// FailedFast is set if Options.FailFast has ended the run.
+	FailedFast bool `json:"failed_fast,omitempty"`
 
 	failures []Failure // of the guarantees that are not waived
 }
@@ -75,8 +77,36 @@ type Failure struct {
 	Expected   string            `json:"expected"`
 	Found      string            `json:"found"`
 	Requests   string            `json:"requests"`
+	// Dropped lists the changes that power losses have dropped from the driver's disk, and Fsyncs the calls that would
+	// have saved them. OnlyPOSIX is set if ext4 does not leave such a disk.
+	Dropped   []string `json:"dropped,omitempty"`
+	Fsyncs    []string `json:"missing_fsyncs,omitempty"`
+	OnlyPOSIX bool     `json:"only_posix,omitempty"`
+
+	// These repeat the run.
+	finding finding
+	plan    plan
+	posix   bool
 
 	cause string // the kind of step that has the fault, and whether that is a crash, an error or neither
+}
+
+// rank orders failures by the faults that they need.
+func (f Failure) rank() int {
+	switch {
+	case f.Fault == noFault:
+		return 0
+	case !f.plan.armed:
+		return 1
+	case f.plan.second == nil:
+		return 2
+	}
+	return 3
+}
+
+// plainer orders the failures that need fewer faults first, and then the shorter ones.
+func plainer(a, b Failure) int {
+	return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.Step, b.Step))
 }
 
 // Kind groups the failures that have the same guarantee and symptom, and the same sort of fault in the same
@@ -89,9 +119,11 @@ type Kind struct {
 	Known    bool     `json:"known"`
 }
 
-var guarantees = slices.Concat(
-	[]vectors.Guarantee{vectors.Opens, vectors.Messages, vectors.Bookmarks, vectors.Replies}, Waivable,
-	[]vectors.Guarantee{vectors.DurableAppends})
+var guarantees = []vectors.Guarantee{
+	vectors.Opens, vectors.Messages, vectors.Bookmarks, vectors.Replies,
+	vectors.DurableRemoval, vectors.AtomicRemoval, vectors.AtomicAppend, vectors.SameInstant, vectors.BookmarkStays,
+	vectors.DurableAppends, vectors.ExactDeletion, vectors.DurableReads, vectors.FailedFsync,
+}
 
 // newReport sums up the results of the cases. A result is nil if its case did not begin.
 func newReport(declared Declaration, cases []Case, results []*caseResult, o Options) *Report {
@@ -127,15 +159,21 @@ func newReport(declared Declaration, cases []Case, results []*caseResult, o Opti
 			injected[f] += runs
 		}
 	}
-	slices.SortStableFunc(failures, func(a, b Failure) int { return cmp.Compare(a.Step, b.Step) })
+	slices.SortStableFunc(failures, plainer)
 	for _, g := range guarantees {
 		r.addGuarantee(g, tested[g], failures, o)
 	}
+	slices.SortStableFunc(r.Kinds, func(a, b Kind) int { return cmp.Compare(a.Shortest.rank(), b.Shortest.rank()) })
 	for _, f := range faults {
 		r.Faults = append(r.Faults, FaultCount{f.name, injected[f], f.missing(declared)})
 	}
-	r.Fixed = o.Known.notSeen(r.failures, ran)
-	r.addDoubts(notRun, faultsRemoval(cases, results))
+	if o.FailFast && slices.ContainsFunc(r.failures, o.isNew) {
+		r.FailedFast = true
+	} else {
+		r.Fixed = o.Known.notSeen(r.failures, ran)
+		r.addDoubts(notRun, faultsRemoval(cases, results))
+		r.addMissingEvidence(declared, results, o)
+	}
 
 	r.Verdict = verdict.Pass
 	if slices.ContainsFunc(r.Guarantees, func(row Row) bool { return row.New > 0 }) {
@@ -146,11 +184,11 @@ func newReport(declared Declaration, cases []Case, results []*caseResult, o Opti
 	return r
 }
 
-// addGuarantee adds the row of a guarantee, and the kinds of its failures. The failures are sorted by length.
+// addGuarantee adds the row of a guarantee, and the kinds of its failures. The failures are sorted by plainer.
 func (r *Report) addGuarantee(g vectors.Guarantee, tested int, failures []Failure, o Options) {
 	type key struct {
 		symptom, cause string
-		known          bool
+		known, posix   bool
 	}
 	row := Row{Guarantee: g, Tested: tested}
 	waived := slices.Contains(o.Waive, g)
@@ -160,14 +198,14 @@ func (r *Report) addGuarantee(g vectors.Guarantee, tested int, failures []Failur
 			continue
 		}
 		broken[f.Case] = true
-		if row.Shortest == nil {
+		if row.Shortest == nil || f.Step < row.Shortest.Step || f.Step == row.Shortest.Step && f.Case < row.Shortest.Case {
 			row.Shortest = &f
 		}
 		if waived {
 			continue
 		}
 		r.failures = append(r.failures, f)
-		k := key{f.Symptom, f.cause, o.Known.has(f)}
+		k := key{f.Symptom, f.cause, o.Known.has(f), f.OnlyPOSIX}
 		if !k.known {
 			row.New++
 		}
@@ -232,5 +270,23 @@ func (r *Report) addDoubts(notRun int, removals bool) {
 	}
 	if r.Refused > 0 && r.Installed == 0 {
 		doubt("the adapter declares %s, but refused every one", adapter.Snapshots)
+	}
+}
+
+// addMissingEvidence adds the doubts about an adapter that a broken log could hide behind.
+func (r *Report) addMissingEvidence(declared Declaration, results []*caseResult, o Options) {
+	some := func(has func(*caseResult) bool) bool {
+		return slices.ContainsFunc(results, func(c *caseResult) bool { return c != nil && has(c) })
+	}
+	if some(func(c *caseResult) bool { return c.needsJournal }) {
+		r.Undecided = append(r.Undecided, "the log recovers only if the journal has the messages that it has checkpointed, so its disk may keep nothing")
+	}
+	ownPowerLoss := declared.has(adapter.PowerLoss) && !declared.has(adapter.Directory) && !o.TrustsPowerLoss
+	if ownPowerLoss && r.Cases > 0 && !some(func(c *caseResult) bool { return c.powerLost }) {
+		r.Undecided = append(r.Undecided, "the adapter declares power-loss, but no power loss has lost more than a process crash, so a missing fsync would not show")
+	}
+	inexact := slices.ContainsFunc(r.Guarantees, func(row Row) bool { return row.Guarantee == vectors.ExactDeletion && row.Status == Waived })
+	if inexact && !some(func(c *caseResult) bool { return c.startRose }) {
+		r.Undecided = append(r.Undecided, "no deletion has removed a message; configure smaller segments")
 	}
 }

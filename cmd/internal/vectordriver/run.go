@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
@@ -18,6 +19,7 @@ const (
 var (
 	errViolated  = errors.New("the run cannot go on after its last finding")
 	errUnreached = errors.New("the run did not reach its fault")
+	errEnded     = errors.New("other runs cover the rest of this one")
 )
 
 // A run takes the replica through the steps of a case once.
@@ -34,19 +36,37 @@ type run struct {
 	// offTable is set while the replica is catching up from an outcome with needs. The case does not list the
 	// states on that way, so a checkpoint follows.
 	offTable bool
+	// checkpointed is the number of the last op that a checkpoint or an install has made durable.
+	checkpointed int
+	erred        bool // the replica has had an I/O error since it started
+
+	shown          view  // the latest view that was checked
+	unacknowledged *view // the messages of a failed append that the replica serves
+	floor          floor
 
 	peerCreated bool
+	peerApplied []adapter.Op
 	peerPending []adapter.Op
 
 	story    []exchange
 	calls    []string // the names of the calls at which faults were reached
 	findings []finding
 	stopped  bool // a finding has ended the run
+	repeats  bool // it has ended at a disk from which another run has recovered
+	detours  []detour
+
+	recoveries          []string // the view after each recovery
+	recoveredCheckpoint bool     // a recovery has followed a checkpoint
+
+	// Only the driver's disk tells these.
+	stepCalls    []int // the most calls of a request in each step
+	restartCalls int   // the calls of the recovery from the fault
+	readCache    bool  // a recovery could read data that was in the page cache only
 }
 
 func (c *caseRunner) run(ctx context.Context, p plan) (*run, error) {
 	c.runs++
-	r := &run{caseRunner: c, ctx: ctx, plan: p, journal: []adapter.Op{}}
+	r := &run{caseRunner: c, ctx: ctx, plan: p, journal: []adapter.Op{}, stepCalls: make([]int, len(c.Steps))}
 	var err error
 	for i := 0; i < len(c.Steps) && err == nil; i++ {
 		r.step = i
@@ -55,7 +75,7 @@ func (c *caseRunner) run(ctx context.Context, p plan) (*run, error) {
 	if _, late := errors.AsType[*TimeoutError](err); late {
 		return r, fmt.Errorf("step %d: %w; the requests were: %s", r.step, err, storyText(r.story))
 	}
-	if r.stopped = err == errViolated; r.stopped || err == errUnreached {
+	if r.stopped = err == errViolated; r.stopped || err == errUnreached || err == errEnded {
 		return r, nil
 	}
 	return r, err
@@ -63,6 +83,9 @@ func (c *caseRunner) run(ctx context.Context, p plan) (*run, error) {
 
 // failedBy reports whether a finding ended the run in the given step, or before it.
 func (r *run) failedBy(step int) bool { return r.stopped && r.step <= step }
+
+// reachedAll reports whether the run has reached each fault of its plan.
+func (r *run) reachedAll() bool { return len(r.calls) > 1 || len(r.calls) == 1 && r.plan.second == nil }
 
 // take performs one step, and checks what clients see afterwards.
 func (r *run) take(s vectors.Step) error {
@@ -75,7 +98,7 @@ func (r *run) take(s vectors.Step) error {
 		if skip {
 			return nil
 		}
-		return r.crash(subject, r.losesPower())
+		return r.crash(subject, r.losesPower(r.plan, r.step))
 	case skip && (s.Action == vectors.Recover || s.Action == vectors.Send):
 		return nil
 	case s.Action == vectors.Recover && r.losesJournal():
@@ -84,6 +107,7 @@ func (r *run) take(s vectors.Step) error {
 		return r.recover(r.after[r.step], r.fault())
 	case s.Action == vectors.Replay:
 		err = r.catchUp()
+	case s.Action == vectors.Apply && slices.Contains(r.plan.omits, r.step):
 	case s.Action == vectors.Apply:
 		err = r.apply(s)
 	case s.Action == vectors.Checkpoint:
@@ -103,21 +127,26 @@ func (r *run) take(s vectors.Step) error {
 		return nil // the same run without the fault has checked this step
 	}
 	_, err = r.check(subject, r.after[r.step])
+	if s.Action == vectors.Install {
+		r.floor = floor{r.shown.start, r.shown.start}
+	}
 	return err
 }
 
 // skips reports whether the current step is one whose crash or snapshot the plan replaces.
-func (r *run) skips() bool { return r.plan.direct && r.step < r.plan.step && !r.precedesFault() }
-
-// precedesFault reports whether the current step is the crash before the recovery that has the fault.
-func (r *run) precedesFault() bool {
-	return r.step == r.plan.step-1 && r.Steps[r.step].Action == vectors.Crash
+func (r *run) skips() bool {
+	return r.plan.direct && r.step < r.plan.step && !r.precedesFault(r.plan, r.step) || slices.Contains(r.plan.omits, r.step)
 }
 
-// losesPower reports whether the crash of the current step is a power loss.
-func (r *run) losesPower() bool {
-	later := r.step > r.plan.step && !r.plan.fault.powered
-	return r.declared.has(adapter.PowerLoss) && (later || r.precedesFault() && r.plan.fault.power)
+// precedesFault reports whether a step is the crash before the recovery that has the fault.
+func (c *caseRunner) precedesFault(p plan, step int) bool {
+	return step == p.step-1 && c.Steps[step].Action == vectors.Crash
+}
+
+// losesPower reports whether the crash of a step is a power loss.
+func (c *caseRunner) losesPower(p plan, step int) bool {
+	later := step > p.step && !p.fault.powered
+	return c.declared.has(adapter.PowerLoss) && (later || c.precedesFault(p, step) && p.fault.power)
 }
 
 // fault returns the fault at a call of the current step, or nil.
@@ -149,8 +178,11 @@ func (r *run) nextIsWrite() bool {
 func (r *run) commit(ops []vectors.Op) []adapter.Op {
 	first := len(r.journal)
 	for _, o := range ops {
-		if r.declared.has(adapter.Bookmarks) || o.Kind != vectors.StoreBookmark && o.Kind != vectors.DeleteBookmark {
+		if r.declared.supports(o) {
 			r.journal = append(r.journal, numbered(o, len(r.journal)+1))
+		}
+		if o.Kind == vectors.Recreate {
+			r.floor = floor{}
 		}
 	}
 	committed := r.journal[first:len(r.journal):len(r.journal)]
@@ -188,43 +220,22 @@ func (r *run) apply(s vectors.Step) error {
 	switch {
 	case err != nil:
 		return err
-	case needsRestart(fault, reply):
+	case r.needsRestart(fault, reply):
 		if err := r.restart(); err != nil || r.next().Action == vectors.Install {
 			return err // a snapshot replaces whatever the crash has left
 		}
+		switch {
+		case r.replays:
+		case isBookmarkOp(ops[0].Kind): // the view may show it, but the replica has not acknowledged it
+			r.pending = append(r.pending, r.commit(s.Ops)...)
+		default:
+			r.noteUnacknowledged(ops[0])
+		}
 		return r.catchUp()
 	case reply.Reached && reply.Result == adapter.Error:
-		r.checkNoWatermark(reply)
-		r.owed = []adapter.Op{numbered(s.Resend[s.Retry[0]], ops[0].Number)}
-		return nil
+		return r.applyFailed(s, ops[0], reply)
 	}
 	return r.checkReply(ops[0], s.Reply, reply)
-}
-
-// offerWhileOwed sends an op that follows a failed removal, unless the replica has refused an earlier one.
-func (r *run) offerWhileOwed(op adapter.Op) error {
-	if len(r.owed) == 1 {
-		reply, err := r.ask(adapter.Request{Do: adapter.Apply, Op: &op})
-		if err != nil || reply.Result == adapter.OK {
-			return err
-		}
-	}
-	r.owed = append(r.owed, op)
-	return nil
-}
-
-// retry sends the failed removal again, and then the ops that were refused.
-func (r *run) retry() error {
-	removal, refused := r.owed[0], r.owed[1:]
-	r.owed = nil
-	reply, err := r.ask(adapter.Request{Do: adapter.Apply, Op: &removal})
-	if err == nil {
-		err = r.checkReply(removal, r.Steps[r.plan.step].Reply, reply)
-	}
-	if err != nil {
-		return err
-	}
-	return r.applyAll(subject, refused)
 }
 
 func (r *run) applyAll(replica int, ops []adapter.Op) error {
@@ -237,6 +248,9 @@ func (r *run) applyAll(replica int, ops []adapter.Op) error {
 		if reply.Result != adapter.OK && reply.Result != adapter.Invalid {
 			return r.failed(request, reply)
 		}
+		if replica == subject {
+			r.raiseFloor(ops[i], reply)
+		}
 	}
 	return nil
 }
@@ -247,7 +261,7 @@ func (r *run) checkpoint(fault *adapter.Fault) error {
 	switch {
 	case err != nil:
 		return err
-	case needsRestart(fault, reply):
+	case r.needsRestart(fault, reply):
 		if err := r.restart(); err != nil {
 			return err
 		}
@@ -256,6 +270,7 @@ func (r *run) checkpoint(fault *adapter.Fault) error {
 		}
 		return r.checkpoint(nil)
 	case reply.Result == adapter.OK:
+		r.checkpointed, r.floor.checkpointed = len(r.journal), r.floor.acknowledged
 		return nil
 	case reply.Reached:
 		return r.checkpoint(nil)
@@ -264,50 +279,6 @@ func (r *run) checkpoint(fault *adapter.Fault) error {
 }
 
 // needsRestart reports whether a request's fault has stopped the replica.
-func needsRestart(fault *adapter.Fault, reply adapter.Reply) bool {
-	return reply.Reached && (fault.Kind == adapter.CrashAtCall || reply.Result == adapter.Stopped)
-}
-
-func (r *run) create(replica int) error {
-	request := adapter.Request{Do: adapter.Create, Replica: replica, Suite: r.Suite}
-	reply, err := r.adapter.Ask(r.ctx, request)
-	if err == nil && reply.Result != adapter.OK {
-		err = &ProtocolError{adapter.Create, "expected the result ok, found " + resultText(reply)}
-	}
-	return err
-}
-
-// must sends a request that has to succeed.
-func (r *run) must(request adapter.Request) (adapter.Reply, error) {
-	reply, err := r.ask(request)
-	if err == nil && reply.Result != adapter.OK {
-		err = r.failed(request, reply)
-	}
-	return reply, err
-}
-
-// ask sends a request. It returns errUnreached if the request had a fault and did not reach it.
-func (r *run) ask(request adapter.Request) (adapter.Reply, error) {
-	reply, err := r.adapter.Ask(r.ctx, request)
-	exit, exited := errors.AsType[*ExitError](err)
-	// The same request has succeeded without its fault, so an adapter that ends has reached the fault.
-	if reply.Reached = request.Fault != nil && (reply.Reached || exited); reply.Reached {
-		r.calls = append(r.calls, callName(request.Fault, reply))
-	}
-	r.story = append(r.story, exchange{request: request, reply: reply})
-	switch {
-	case exited:
-		return reply, r.stop(vectors.Opens, "the adapter exits", "a reply", exit.Error())
-	case err != nil:
-		return reply, err
-	case !knownResult(reply.Result):
-		return reply, &ProtocolError{request.Do, `"result" must be ok, invalid, refused, error or stopped`}
-	case request.Fault != nil && !reply.Reached && reply.Result != adapter.Refused:
-		return reply, errUnreached
-	}
-	return reply, nil
-}
-
-func knownResult(r adapter.Result) bool {
-	return r == adapter.OK || r == adapter.Invalid || r == adapter.Refused || r == adapter.Error || r == adapter.Stopped
+func (r *run) needsRestart(fault *adapter.Fault, reply adapter.Reply) bool {
+	return reply.Reached && (fault.Kind == adapter.CrashAtCall || reply.Result == adapter.Stopped || r.plan.detour == restartAtOnce)
 }

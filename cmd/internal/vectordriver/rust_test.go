@@ -96,7 +96,12 @@ func TestRustExample(t *testing.T) {
 			}
 			inRust := cargo(t, crate, filepath.Join(target, "debug", "table"), append([]string{dir}, words...)...)
 			report := runCommand(t, cases, options, command...)
-			require.Equal(t, tableRows(t, report.String()), tableRows(t, inRust))
+			// The Rust driver lacks the last three guarantees, which the example must therefore keep.
+			rows := tableRows(t, report.String())
+			require.Equal(t, rows[:len(rows)-3], tableRows(t, inRust))
+			for _, row := range report.Guarantees[len(report.Guarantees)-3:] {
+				require.Zero(t, row.Broken, report.String())
+			}
 			broken := slices.ContainsFunc(report.Guarantees, func(row vectordriver.Row) bool { return row.Broken > 0 })
 			require.Equal(t, len(words) > 1, broken, "the sample must show the bug\n%s", report)
 		})

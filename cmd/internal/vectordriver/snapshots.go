@@ -31,24 +31,26 @@ func (r *run) offerSnapshot(fault *adapter.Fault, restarted bool) error {
 	if err := r.catchUpPeer(); err != nil {
 		return err
 	}
+	r.floor = floor{} // the peer's deletions may have stopped elsewhere
 	request := adapter.Request{Do: adapter.Install, Fault: fault}
 	reply, err := r.ask(request)
 	switch {
 	case err != nil:
 		return err
-	case needsRestart(fault, reply):
+	case r.needsRestart(fault, reply):
 		if err := r.restart(); err != nil {
 			return err
 		}
-		r.commitNoop()
-		return r.offerSnapshot(nil, false)
+		if r.plan.detour == restartAtOnce {
+			return r.applyInsteadOfSnapshot()
+		}
+		return r.offerSnapshotAgain()
 	case reply.Result == adapter.OK:
 		r.installed++
-		r.pending, r.replays, r.offTable = nil, false, false
+		r.pending, r.replays, r.offTable, r.checkpointed = nil, false, false, len(r.journal)
 		return nil
 	case reply.Reached:
-		r.commitNoop()
-		return r.offerSnapshot(nil, false)
+		return r.offerSnapshotAgain()
 	case reply.Result != adapter.Refused:
 		return r.failed(request, reply)
 	}
@@ -71,6 +73,16 @@ func (r *run) offerSnapshot(fault *adapter.Fault, restarted bool) error {
 		return err
 	}
 	return r.offerSnapshot(fault, false)
+}
+
+// offerSnapshotAgain repeats an install that has failed. That repairs a position that was stored too early, so another
+// run lets the replica replay from there.
+func (r *run) offerSnapshotAgain() error {
+	if r.declared.has(adapter.Replays) {
+		r.offer(restartAtOnce)
+	}
+	r.commitNoop()
+	return r.offerSnapshot(nil, false)
 }
 
 func (r *run) applyInsteadOfSnapshot() error {
@@ -109,7 +121,7 @@ func (r *run) send() error {
 		return r.failed(request, reply)
 	}
 	r.installed++
-	r.peerPending = nil
+	r.peerApplied, r.peerPending = append(r.peerApplied, r.peerPending...), nil
 	_, err = r.check(peer, r.after[r.step])
 	return err
 }
@@ -128,6 +140,6 @@ func (r *run) catchUpPeer() error {
 		return err
 	}
 	ops := r.peerPending
-	r.peerPending = nil
+	r.peerApplied, r.peerPending = append(r.peerApplied, ops...), nil
 	return r.applyAll(peer, ops)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"purgelab/cmd/internal/text"
+	"purgelab/linearizability/powerfs"
 	"purgelab/model/excerpt"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
@@ -15,28 +16,33 @@ import (
 type exchange struct {
 	request adapter.Request
 	reply   adapter.Reply
-	missed  []adapter.Op // set instead, for ops that are committed without the replica
+	missed  []adapter.Op  // set instead, for ops that are committed without the replica
+	loss    *powerfs.Loss // of a crash on the driver's disk
 }
 
 // storyText lists the requests that can have changed the replica under test.
 func storyText(story []exchange) string {
 	var parts []string
+	incarnation := 1
 	for i, x := range story {
 		do := x.request.Do
 		looks := do == adapter.GetView || do == adapter.Read
 		if x.request.Replica == peer && do != adapter.Install && do != adapter.Recover || looks && i < len(story)-1 {
 			continue
 		}
-		parts = append(parts, x.String())
+		parts = append(parts, x.text(incarnation))
+		if op := x.request.Op; op != nil {
+			incarnation = max(incarnation, op.Incarnation)
+		}
 	}
 	return strings.Join(parts, "; ")
 }
 
-func (x exchange) String() string {
+func (x exchange) text(current int) string {
 	if x.missed != nil {
 		names := make([]string, len(x.missed))
 		for i, o := range x.missed {
-			names[i] = opText(o)
+			names[i] = opText(o, current)
 		}
 		return "(committed elsewhere: " + strings.Join(names, ", ") + ")"
 	}
@@ -44,7 +50,7 @@ func (x exchange) String() string {
 	what := string(q.Do)
 	switch {
 	case q.Do == adapter.Apply:
-		what = opText(*q.Op)
+		what = opText(*q.Op, current)
 	case q.Do == adapter.Crash && *q.Power:
 		what = "power loss"
 	case q.Do == adapter.Recover && *q.Lost:
@@ -66,7 +72,8 @@ func (x exchange) String() string {
 	return what
 }
 
-func opText(o adapter.Op) string {
+// opText describes an op. current is the highest incarnation before it.
+func opText(o adapter.Op, current int) string {
 	what := string(o.Kind)
 	switch o.Kind {
 	case vectors.Append:
@@ -85,7 +92,7 @@ func opText(o adapter.Op) string {
 	case vectors.Recreate:
 		return fmt.Sprint("re-create as incarnation ", o.Incarnation)
 	}
-	if o.Incarnation > 1 && o.Kind != vectors.Append {
+	if o.Incarnation < current || o.Incarnation > 1 && o.Kind != vectors.Append {
 		what += fmt.Sprint(" in incarnation ", o.Incarnation)
 	}
 	return what
@@ -119,14 +126,24 @@ func stepName(s vectors.Step) string {
 	return string(s.Action)
 }
 
+// noFault is the Fault of a failure that needs none.
+const noFault = "none"
+
 // nextCall separates the calls of two faults.
 const nextCall = ", then "
 
 // failure describes a finding of the run for the report.
 func (r *run) failure(f finding) Failure {
 	out := Failure{
-		Case: r.Name, Step: f.step, Guarantee: f.guarantee, Symptom: f.symptom, Expected: f.expected, Found: f.found,
-		Fault: "none", Conditions: "without a fault", Requests: storyText(r.story[:f.exchanges]),
+		Case: r.Name, Step: f.step, Guarantee: f.reportedAs(), Symptom: f.symptom, Expected: f.expected, Found: f.found,
+		Fault: noFault, Conditions: "without a fault", Requests: storyText(r.story[:f.exchanges]),
+		finding: f, plan: r.plan, posix: r.posix,
+	}
+	for _, x := range r.story[:f.exchanges] {
+		if x.loss != nil {
+			out.Dropped, out.Fsyncs = append(out.Dropped, x.loss.Dropped...), append(out.Fsyncs, x.loss.Fsyncs...)
+			out.OnlyPOSIX = out.OnlyPOSIX || x.loss.OnlyPOSIX && r.posix
+		}
 	}
 	if !r.plan.armed {
 		for _, x := range r.story[:f.exchanges] {
@@ -147,6 +164,9 @@ func (r *run) failure(f finding) Failure {
 		out.Conditions += map[adapter.FaultKind]string{
 			adapter.CrashAtCall: " and another in the recovery", adapter.ErrorAtCall: " and an I/O error in the recovery",
 		}[second.Kind]
+	}
+	if r.plan.reboots {
+		out.Conditions += ", with a reboot at the restart"
 	}
 	if r.plan.fault == crashThenPowerLoss {
 		out.Conditions += ", where later crashes lose power"

@@ -25,8 +25,8 @@ import (
 )
 
 // wantDigest identifies the text of both suites. After changing them on purpose, take the new value from the
-// failure, copy the cases of testdata/cases again, and update the figures in docs/vectors.md.
-const wantDigest = "91029feaae016346"
+// failure, copy the cases of testdata/cases and testdata/more again, and update the figures in docs/vectors.md.
+const wantDigest = "de17d225134c88db"
 
 // cacheDir keeps the generated files, so that the end-to-end tests need not run TLC again.
 func cacheDir() string { return suite.ToolPath("vectors-2") }
@@ -66,7 +66,7 @@ func generate(t *testing.T) {
 		gen := vectors.Generator{Tool: tool, Spec: "../../../spec", Version: adapter.Version}
 		written, err := tracefiles.WriteVectors(t.Context(), gen, name, cacheDir())
 		require.NoError(t, err)
-		require.Less(t, written.Bytes, int64(2<<20), "a suite must stay small enough to commit")
+		require.Less(t, written.Bytes, int64(3<<20), "a suite must stay small enough to commit")
 	}
 	bothSuites = load(t, cacheDir())
 	require.Equal(t, wantDigest, digest(t, bothSuites))
@@ -135,7 +135,7 @@ func TestGeneratedSuites(t *testing.T) {
 	generate(t)
 
 	t.Run("stored cases are current", func(t *testing.T) {
-		for _, stored := range load(t, storedCases) {
+		for _, stored := range load(t, storedCases, moreCases) {
 			fresh := load(t, filepath.Join(cacheDir(), stored.Name+vectors.Extension+".gz"))
 			require.Equal(t, textOf(t, fresh[0]), textOf(t, stored))
 		}

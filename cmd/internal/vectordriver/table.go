@@ -28,7 +28,7 @@ func newTable(all []vectors.Outcome, resend []vectors.Op, declared Declaration) 
 			o.Bookmark = noBookmark
 		}
 	}
-	slices.SortStableFunc(all, func(a, b vectors.Outcome) int { return len(a.Needs) - len(b.Needs) })
+	table{outcomes: all}.sort()
 
 	t := table{resend: resend}
 	listed := map[string][][]vectors.Guarantee{}
@@ -44,6 +44,10 @@ func newTable(all []vectors.Outcome, resend []vectors.Op, declared Declaration) 
 	slices.Sort(t.tests)
 	t.tests = slices.Compact(t.tests)
 	return t
+}
+
+func (t table) sort() {
+	slices.SortStableFunc(t.outcomes, func(a, b vectors.Outcome) int { return len(a.Needs) - len(b.Needs) })
 }
 
 const noBookmark = -1

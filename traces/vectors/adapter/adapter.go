@@ -12,13 +12,18 @@ type Request struct {
 	Do      Do     `json:"do"`
 	Replica int    `json:"replica"`           // 0 is under test, and 1 is its peer
 	Version int    `json:"version,omitempty"` // Hello
-	Suite   string `json:"suite,omitempty"`   // Create
+	Suite   string `json:"suite,omitempty"`   // Create and Open
 	Op      *Op    `json:"op,omitempty"`      // Apply
 	Power   *bool  `json:"power,omitempty"`   // Crash
-	Journal []Op   `json:"journal,omitzero"`  // Recover and Replay
-	Lost    *bool  `json:"lost,omitempty"`    // Recover
+	Journal []Op   `json:"journal,omitzero"`  // Recover, Open and Replay
+	Lost    *bool  `json:"lost,omitempty"`    // Recover and Open
 	From    *int   `json:"from,omitempty"`    // Read
 	Fault   *Fault `json:"fault,omitempty"`   // optional in Apply, Checkpoint, Install and Recover
+
+	Dir string `json:"dir,omitempty"` // Open
+	// Incarnation, in Open, is the highest that the replica has been told of. It stands for the cluster's
+	// metadata, which no crash loses.
+	Incarnation int `json:"incarnation,omitempty"`
 }
 
 // Do is the kind of a request.
@@ -36,6 +41,10 @@ const (
 	Replay     Do = "replay"
 	GetView    Do = "view"
 	Read       Do = "read"
+
+	// With the feature Directory, these two replace Create, Crash and Recover.
+	Open  Do = "open"
+	Close Do = "close"
 )
 
 // Op is a committed op. The fields that its kind does not use are empty or zero.
@@ -113,9 +122,17 @@ const (
 	PowerLoss      Feature = "power-loss"
 	IOErrors       Feature = "io-errors"
 	JournalLoss    Feature = "journal-loss"
+
+	// Directory means that the log lives in a directory of the driver, which injects the faults there.
+	Directory Feature = "directory"
+	// SurvivesErrors means that such a log lives on after the result Error. Otherwise that counts as Stopped.
+	SurvivesErrors Feature = "survives-errors"
 )
 
 // Features returns every feature.
 func Features() []Feature {
-	return []Feature{Bookmarks, Snapshots, Recreation, Replays, DurableAppends, CrashPoints, PowerLoss, IOErrors, JournalLoss}
+	return []Feature{
+		Bookmarks, Snapshots, Recreation, Replays, DurableAppends, CrashPoints, PowerLoss, IOErrors, JournalLoss,
+		Directory, SurvivesErrors,
+	}
 }

@@ -59,6 +59,16 @@ pub struct Plan {
     pub second: Option<Fault>,
     /// Replaces the crashes and snapshots before the step with the ops that they commit.
     pub direct: bool,
+    pub detour: Option<Detour>,
+}
+
+/// Another way to go on after a fault. The usual way repeats the request, which can repair the damage.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Detour {
+    /// Restarts the replica even if it lives on, and catches up with ops instead of a snapshot.
+    RestartAtOnce,
+    /// Sends the append that follows a failed removal, and then restarts the replica.
+    SkipRetry,
 }
 
 #[derive(Default)]
@@ -86,7 +96,7 @@ pub fn run_case<P: Partition>(case: &Case, options: &Options, create: &dyn Fn() 
     let interrupted = case.steps.iter().map(|step| Table::new(&step.interrupted, options)).collect();
     let mut runner =
         Runner { context: Context { case, options, create, after, interrupted }, result: Default::default() };
-    let plan = |injection, step| Plan { injection, step, call: None, second: None, direct: false };
+    let plan = |injection, step| Plan { injection, step, call: None, second: None, direct: false, detour: None };
 
     runner.run(plan(Injection::Crash, 0))?;
     if options.has(Feature::PowerLoss) {
@@ -133,8 +143,11 @@ impl<P: Partition> Runner<'_, P> {
         }
         for call in 0..MAX_CALLS {
             plan.call = Some(call);
-            let reached = self.run(plan)?.faults > 0;
-            let Some(kind) = plan.injection.at_call().filter(|_| reached) else { return Ok(()) };
+            let ending = self.run(plan)?;
+            let Some(kind) = plan.injection.at_call().filter(|_| ending.faults > 0) else { return Ok(()) };
+            for detour in ending.detours {
+                self.run(Plan { detour: Some(detour), ..plan })?;
+            }
             if !self.result.reached.contains(&kind) {
                 self.result.reached.push(kind);
             }

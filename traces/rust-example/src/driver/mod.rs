@@ -1,7 +1,7 @@
 //! Runs the test vectors on any implementation of [`Partition`], without purgelab.
 //!
 //! The driver holds no model. It injects a fault, looks up what the partition shows among the outcomes of the case,
-//! and sends the ops that the outcome lists. It makes the same runs as `purgelab vectors run`.
+//! and sends the ops that the outcome lists. docs/vectors.md says what only `purgelab vectors run` does.
 
 mod case;
 mod check;

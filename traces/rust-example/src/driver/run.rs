@@ -6,7 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use anyhow::Result;
 
 use super::case::{Action, Step};
-use super::faults::{CaseResult, Context, Injection, Plan};
+use super::faults::{CaseResult, Context, Detour, Injection, Plan};
 use super::{Failure, Fault, FaultKind, Feature, Op, Partition, Reply};
 
 pub const SUBJECT: usize = 0;
@@ -24,6 +24,8 @@ pub type Flow<T = ()> = Result<T, Stop>;
 pub struct Ending {
     /// The number of faults that the run has reached.
     pub faults: usize,
+    /// The other ways to go on after its fault.
+    pub detours: Vec<Detour>,
     failed: Option<usize>,
 }
 
@@ -60,6 +62,7 @@ pub struct Run<'a, P> {
     owed: Vec<Op>,
     /// The names of the calls at which faults were reached.
     pub calls: Vec<String>,
+    pub detours: Vec<Detour>,
 }
 
 impl<'a, P: Partition> Run<'a, P> {
@@ -77,6 +80,7 @@ impl<'a, P: Partition> Run<'a, P> {
             off_table: false,
             owed: Vec::new(),
             calls: Vec::new(),
+            detours: Vec::new(),
         }
     }
 
@@ -90,7 +94,7 @@ impl<'a, P: Partition> Run<'a, P> {
             Err(Stop::Violated) => Some(self.step),
             _ => None,
         };
-        Ok(Ending { faults: self.calls.len(), failed })
+        Ok(Ending { faults: self.calls.len(), detours: self.detours, failed })
     }
 
     fn take(&mut self, step: &Step) -> Flow {
@@ -170,24 +174,51 @@ impl<'a, P: Partition> Run<'a, P> {
     fn apply(&mut self, step: &Step) -> Flow {
         let Some(op) = self.commit(step.ops()).pop() else { return Ok(()) };
         if !self.owed.is_empty() {
-            if self.owed.len() > 1 || self.ask(SUBJECT, |p| p.apply(&op))?.is_err() {
+            let accepted = self.owed.len() == 1 && self.ask(SUBJECT, |p| p.apply(&op))?.is_ok();
+            if self.plan.detour == Some(Detour::SkipRetry) {
+                return self.restart_without_retry(&op, accepted);
+            }
+            if !accepted {
                 self.owed.push(op);
             }
             return Ok(());
         }
         match self.ask_with(self.fault(), |p| p.apply(&op))? {
-            Answer::Down => {
-                self.restart()?;
-                // A snapshot replaces whatever the crash has left.
-                if self.next().is_some_and(|next| next.action == Action::Install) { Ok(()) } else { self.catch_up() }
-            }
-            Answer::Failed(Failure::Error(_)) => {
+            Answer::Failed(Failure::Error(_)) if op.removes() => {
+                self.detours.push(Detour::RestartAtOnce);
+                let appends = |next: &Step| next.action == Action::Apply && next.ops()[0].kind == "append";
+                if self.next().is_some_and(|next| appends(next) && !next.interrupted.is_empty()) {
+                    self.detours.push(Detour::SkipRetry);
+                }
                 self.owed.push(Op { number: op.number, ..step.resend[step.retry[0]].clone() });
                 Ok(())
+            }
+            Answer::Down | Answer::Failed(Failure::Error(_)) => {
+                self.restart()?;
+                // The view may show the bookmark, but the replica has not acknowledged it.
+                if !self.replays && op.kind.ends_with("Bookmark") {
+                    let again = self.commit(step.ops());
+                    self.pending.extend(again);
+                }
+                // A snapshot replaces whatever the crash has left.
+                if self.next().is_some_and(|next| next.action == Action::Install) { Ok(()) } else { self.catch_up() }
             }
             Answer::Failed(failure) => self.check_reply(&op, &step.reply, Err(failure)),
             Answer::Replied(reply) => self.check_reply(&op, &step.reply, reply),
         }
+    }
+
+    /// Crashes the replica after the append that follows a failed removal.
+    fn restart_without_retry(&mut self, op: &Op, accepted: bool) -> Flow {
+        let Context { after, interrupted, .. } = self.context;
+        let end = after[self.plan.step - 1].outcomes[0].end;
+        let durable = op.messages.last().filter(|_| accepted && self.has(Feature::DurableAppends));
+        let table = interrupted[self.step].after_failed_removal(&interrupted[self.plan.step], end, durable);
+        self.owed.clear();
+        self.crash(SUBJECT, false)?;
+        self.recover(&table, None)?;
+        self.off_table = true; // later outcomes assume that the removal had completed before the append
+        self.catch_up()
     }
 
     /// Sends the failed removal again, and then the ops that were refused.
@@ -245,7 +276,7 @@ impl<'a, P: Partition> Run<'a, P> {
             refusal @ Err(Failure::Refused) if !reached => Answer::Replied(refusal),
             _ if !reached => return Err(Stop::Unreached),
             Err(Failure::Stopped(_)) => Answer::Down,
-            _ if fault.kind == FaultKind::Crash => Answer::Down,
+            _ if fault.kind == FaultKind::Crash || self.plan.detour == Some(Detour::RestartAtOnce) => Answer::Down,
             Err(failure) => Answer::Failed(failure),
             reply => Answer::Replied(reply),
         })

@@ -3,6 +3,7 @@
 use std::mem;
 
 use super::case::Step;
+use super::faults::Detour;
 use super::recovery::noop;
 use super::run::{Answer, Flow, PEER, Run, SUBJECT, Stop};
 use super::{Failure, Fault, Feature, Op, Partition};
@@ -31,6 +32,10 @@ impl<P: Partition> Run<'_, P> {
         self.catch_up_peer()?;
         let snapshot = self.ask(PEER, P::snapshot)?;
         match self.ask_with(fault, |p| p.install(snapshot?))? {
+            Answer::Down if self.plan.detour.is_some() => {
+                self.restart()?;
+                return self.apply_instead_of_snapshot();
+            }
             Answer::Down => self.restart()?,
             Answer::Failed(_) => {}
             Answer::Replied(Ok(())) => {
@@ -42,6 +47,8 @@ impl<P: Partition> Run<'_, P> {
             Answer::Replied(Err(Failure::Refused)) => return self.after_refusal(fault, restarted),
             Answer::Replied(Err(failure)) => return self.failed(failure),
         }
+        // A second install would repair a position that was stored too early.
+        self.detours.extend(self.has(Feature::Replay).then_some(Detour::RestartAtOnce));
         self.commit_noop();
         self.offer_snapshot(None, false)
     }

@@ -43,6 +43,30 @@ impl Table {
         Self { outcomes: all, tests }
     }
 
+    /// Adapts the outcomes of an interrupted append to a failure of the removal before it. Those that the removal's own
+    /// interruption allows take their needs from there. `end` is the end before the removal, and `durable` a message
+    /// that must survive.
+    pub fn after_failed_removal(&self, removal: &Table, end: i64, durable: Option<&String>) -> Self {
+        let mut outcomes = self.outcomes.clone();
+        for o in &mut outcomes {
+            let extends = |e: &Outcome| e.end == end && o.end > end && o.messages.starts_with(&e.messages);
+            let alike = |e: &Outcome| (e.start, e.max_start, e.bookmark) == (o.start, o.max_start, o.bookmark);
+            if let Some(earlier) =
+                removal.outcomes.iter().find(|e| alike(e) && (extends(e) || e.messages == o.messages))
+            {
+                let partial = o.needs.iter().filter(|need| extends(earlier) && *need == "atomic-append");
+                o.needs = earlier.needs.iter().chain(partial).cloned().collect();
+            }
+            if durable.is_some_and(|message| !o.messages.contains(message)) {
+                o.needs.push("durable-appends".into());
+            }
+            o.needs.sort();
+            o.needs.dedup();
+        }
+        outcomes.sort_by_key(|outcome| outcome.needs.len());
+        Self { outcomes, tests: self.tests.clone() }
+    }
+
     /// Returns the first outcome of a view whose needs are all waived, or else its first outcome. If the view has
     /// none, it returns the violated guarantee.
     pub fn look_up(&self, view: &View, waived: &[String]) -> Result<&Outcome, &'static str> {

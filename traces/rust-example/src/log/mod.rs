@@ -142,7 +142,8 @@ impl Partition for Log {
                     self.state.applied = self.state.applied.max(op.number);
                     watermark = self.delete_records(op.offset)?;
                 }
-                _ => self.apply_write(op)?,
+                // A write changes the memory before the disk, so only a recovery undoes one that has failed.
+                _ => self.apply_write(op).map_err(Failure::Stopped)?,
             }
         } else if op.kind == "deleteRecords" {
             watermark = Some(self.state.start);

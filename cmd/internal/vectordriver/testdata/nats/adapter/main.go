@@ -1,10 +1,9 @@
 // Command adapter connects NATS's file store to the delete-records vectors. Build it with ../build.sh:
 //
 //	build.sh out
-//	purgelab vectors run DIR --suite delete-records --waive atomic-removal -- out/nats-adapter
+//	purgelab vectors run DIR --suite delete-records -- out/nats-adapter
 //
-// It injects crashes and I/O errors at each call that changes a file. Consumers, snapshots and the
-// deletion of a stream belong to layers above the store, and are left out.
+// Consumers, snapshots and the deletion of a stream belong to layers above the store, and are left out.
 package main
 
 import (
@@ -14,15 +13,13 @@ import (
 	"io"
 	"log"
 	"os"
-
-	"github.com/nats-io/nats-server/v2/faultos"
 )
 
 type request struct {
-	Do    string
-	From  uint64
-	Fault *faultos.Fault
-	Op    struct {
+	Do   string
+	From uint64
+	Dir  string
+	Op   struct {
 		Kind     string
 		Messages []string
 		Offset   int64
@@ -38,13 +35,7 @@ func main() {
 }
 
 func run() error {
-	root, err := os.MkdirTemp("", "nats-vectors")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(root)
-
-	r := &replica{root: root}
+	r := &replica{}
 	requests, replies := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	for {
 		var req request
@@ -59,14 +50,10 @@ func run() error {
 	}
 }
 
-// answer serves a request under its fault, and turns an error into a result.
+// answer serves a request, and turns an error into a result.
 func answer(r *replica, req request) reply {
 	out := reply{"result": "ok"}
-	var err error
-	if call := faultos.Inject(req.Fault, func() { err = serve(r, req, out) }); call != "" {
-		out["reached"], out["call"] = true, call
-	}
-	switch {
+	switch err := serve(r, req, out); {
 	case err == nil:
 	case errors.Is(err, errOutOfRange):
 		out["result"] = "invalid"
@@ -82,17 +69,15 @@ func serve(r *replica, req request, out reply) (err error) {
 	switch req.Do {
 	case "hello":
 		out["suites"] = []string{"delete-records"}
-		out["features"] = []string{"durable-appends", "crash-points", "io-errors"}
-	case "create":
-		err = r.create()
+		out["features"] = []string{"directory", "survives-errors", "durable-appends"}
+	case "open":
+		err = r.open(req.Dir)
+	case "close":
+		r.close()
 	case "apply":
 		err = apply(r, req, out)
 	case "checkpoint":
 		err = r.store.RunTimers()
-	case "crash":
-		r.crash()
-	case "recover":
-		err = r.start()
 	case "view":
 		start, end := r.bounds()
 		view := reply{"start": start, "end": end}

@@ -2,12 +2,8 @@ package main
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
-	"strconv"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/faultos"
 	"github.com/nats-io/nats-server/v2/server"
 )
 
@@ -20,42 +16,19 @@ var errOutOfRange = errors.New("offset out of range")
 
 // replica is a stream's file store. NATS numbers messages from 1, so offset n is sequence n+1.
 type replica struct {
-	root   string
-	starts int               // names the directory, which moves at each start
-	store  *server.FileStore // nil while the replica is down
+	store *server.FileStore // nil while the replica is down
 }
 
-func (r *replica) dir() string { return filepath.Join(r.root, strconv.Itoa(r.starts)) }
-
-func (r *replica) create() error {
-	r.crash()
-	if err := os.RemoveAll(r.dir()); err != nil {
-		return err
-	}
-	if err := os.Mkdir(r.dir(), 0o700); err != nil {
-		return err
-	}
-	return r.start()
-}
-
-// start first moves the files out of the reach of the previous store's goroutines.
-func (r *replica) start() (err error) {
-	previous := r.dir()
-	r.starts++
-	if err := os.Rename(previous, r.dir()); err != nil {
-		return err
-	}
-	faultos.Mount(r.dir())
+func (r *replica) open(dir string) (err error) {
 	r.store, err = server.OpenFileStore(
-		server.FileStoreConfig{StoreDir: r.dir(), BlockSize: blockBytes, SyncAlways: true, SyncInterval: time.Hour},
+		server.FileStoreConfig{StoreDir: dir, BlockSize: blockBytes, SyncAlways: true, SyncInterval: time.Hour},
 		server.StreamConfig{Name: "vectors", Subjects: []string{subject}, Storage: server.FileStorage})
 	return err
 }
 
-func (r *replica) crash() {
-	faultos.Mount("")
+func (r *replica) close() {
 	if r.store != nil {
-		_ = r.store.Stop() // It can no longer write, and only releases memory and files.
+		_ = r.store.Stop() // Nothing reads this directory again.
 		r.store = nil
 	}
 }

@@ -1,0 +1,302 @@
+package vectordriver_test
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/cmd/internal/vectordriver"
+	"purgelab/linearizability/powerfs"
+	"purgelab/linearizability/suite"
+	"purgelab/linearizability/verdict"
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+func needFUSE(t *testing.T) {
+	if !powerfs.Available() {
+		suite.Unsupported(t, powerfs.ErrUnavailable)
+	}
+}
+
+// stored returns the stored cases with the given names. Each belongs to the quick run.
+func stored(t *testing.T, names ...string) []vectordriver.Case {
+	var files []string
+	for _, name := range names {
+		found, err := filepath.Glob("testdata/[cm]*/" + name + ".*")
+		require.NoError(t, err)
+		files = append(files, found...)
+	}
+	cases := quick(load(t, files...))
+	require.Len(t, cases, len(names))
+	return cases
+}
+
+// underBothProtocols runs a test on a log with the driver's disk, and with faults that seem to be the adapter's own.
+func underBothProtocols(t *testing.T, traits []trait, test func(*testing.T, vectordriver.Adapter)) {
+	needFUSE(t)
+	t.Run("directory", func(t *testing.T) { test(t, fileAdapter(traits...)) })
+	t.Run("own faults", func(t *testing.T) { test(t, vectordriver.WithOwnFaults(t, fileAdapter(traits...))) })
+}
+
+func violated(r *vectordriver.Report) (list []vectors.Guarantee) {
+	for _, row := range r.Guarantees {
+		if row.Status == vectordriver.Violated {
+			list = append(list, row.Guarantee)
+		}
+	}
+	return list
+}
+
+// Each log passes its case without the bug, and fails it with the bug whatever is waived.
+func TestBrokenLogsFail(t *testing.T) {
+	suite.Integration(t)
+	for _, c := range []struct {
+		bug      trait
+		design   []trait
+		name     string
+		violates vectors.Guarantee
+	}{
+		{neverSyncs, nil, "purge-009", vectors.Messages},
+		{bookmarkInPlace, nil, "purge-057", vectors.Bookmarks},
+		{failedRollDropsLater, nil, "delete-records-030", vectors.DurableAppends},
+		{positionFirst, []trait{replays}, "purge-054", vectors.Messages},
+		{intentOutlivesPurge, nil, "purge-075", vectors.DurableAppends},
+		{appliesStaleOps, nil, "purge-425", vectors.Messages},
+		{appliesStaleOps, nil, "delete-records-492", vectors.Messages},
+		{checksRangeLate, nil, "delete-records-049", vectors.Messages},
+	} {
+		t.Run(string(c.bug)+" in "+c.name, func(t *testing.T) {
+			needFUSE(t)
+			cases := stored(t, c.name)
+			report := run(t, cases, vectordriver.Options{}, fileAdapter(c.design...))
+			require.Equal(t, verdict.Pass, report.Verdict, report.String())
+			underBothProtocols(t, append(c.design, c.bug), func(t *testing.T, a vectordriver.Adapter) {
+				report := run(t, cases, vectordriver.Options{Waive: vectordriver.Waivable, FailFast: true}, a)
+				require.Contains(t, violated(report), c.violates, report.String())
+			})
+		})
+	}
+}
+
+func TestLogThatLivesOffTheJournalDoesNotPass(t *testing.T) {
+	needFUSE(t)
+	cases := stored(t, "purge-009")
+	report := run(t, cases, vectordriver.Options{}, fileAdapter(keepsNothing, replays))
+	require.Equal(t, verdict.Fail, report.Verdict)
+
+	log := fileAdapter(keepsNothing, replays)
+	report = run(t, cases, vectordriver.Options{}, vectordriver.Func(func(q adapter.Request) adapter.Reply {
+		switch q.Do {
+		case adapter.Hello:
+			return adapter.Reply{Result: adapter.OK, Suites: vectordriver.Suites, Features: []adapter.Feature{adapter.Replays}}
+		case adapter.Create, adapter.Recover:
+			q.Do = adapter.Open
+		}
+		return log(q)
+	}))
+	require.Equal(t, verdict.Undecided, report.Verdict, report.String())
+	require.Contains(t, report.Undecided[0], "its disk may keep nothing")
+}
+
+func TestPowerLossThatLosesNothingDoesNotPass(t *testing.T) {
+	needFUSE(t)
+	log := vectordriver.WithOwnFaults(t, fileAdapter(neverSyncs))
+	report := run(t, stored(t, "purge-009"), vectordriver.Options{}, vectordriver.Func(func(q adapter.Request) adapter.Reply {
+		if q.Do == adapter.Crash {
+			q.Power = new(false)
+		}
+		return log(q)
+	}))
+	require.Equal(t, verdict.Undecided, report.Verdict, report.String())
+	require.Contains(t, report.Undecided[0], "no power loss has lost more than a process crash")
+}
+
+// Each design violates one guarantee, and passes with its waiver.
+func TestWaiversCoverRealDesigns(t *testing.T) {
+	suite.Integration(t)
+	needFUSE(t)
+	for _, c := range []struct {
+		design []trait
+		names  []string
+		needs  vectors.Guarantee
+	}{
+		{[]trait{wholeSegments}, []string{"delete-records-070", "delete-records-062"}, vectors.ExactDeletion},
+		{[]trait{trustsCache}, []string{"delete-records-030"}, vectors.DurableReads},
+		// It syncs what it recovers, which does not help after a failed fsync.
+		{[]trait{appendsState}, []string{"delete-records-030"}, vectors.FailedFsync},
+	} {
+		t.Run(string(c.design[0]), func(t *testing.T) {
+			cases := stored(t, c.names...)
+			report := run(t, cases, vectordriver.Options{}, fileAdapter(c.design...))
+			require.Equal(t, []vectors.Guarantee{c.needs}, violated(report), report.String())
+			report = run(t, cases, vectordriver.Options{Waive: []vectors.Guarantee{c.needs}}, fileAdapter(c.design...))
+			require.Equal(t, verdict.Pass, report.Verdict, report.String())
+			require.Equal(t, vectordriver.Waived, status(report, c.needs))
+		})
+	}
+}
+
+func TestWaiverOfExactDeletionExcusesNoMore(t *testing.T) {
+	suite.Integration(t)
+	needFUSE(t)
+	cases, options := stored(t, "delete-records-070"), vectordriver.Options{Waive: []vectors.Guarantee{vectors.ExactDeletion}}
+	report := run(t, cases, options, fileAdapter(neverDeletes))
+	require.Equal(t, []string{"no deletion has removed a message; configure smaller segments"}, report.Undecided)
+
+	// This log returns to the start 0 at each restart.
+	log, removed := fileAdapter(wholeSegments), []string(nil)
+	restarted := false
+	report = run(t, cases, options, vectordriver.Func(func(q adapter.Request) adapter.Reply {
+		reply := log(q)
+		restarted = q.Do == adapter.Open || restarted && q.Do != adapter.Apply
+		if v := reply.View; v != nil && *v.Start == 0 && len(v.Messages) >= segmentMessages {
+			removed = v.Messages
+		} else if v != nil && restarted && *v.Start > 0 && *v.Start <= len(removed) {
+			v.Messages, v.Start = slices.Concat(removed[:*v.Start], v.Messages), new(0)
+		}
+		return reply
+	}))
+	require.Contains(t, violated(report), vectors.DurableRemoval, report.String())
+}
+
+func TestErrorThatIsReportedLateStopsTheLog(t *testing.T) {
+	suite.Integration(t)
+	needFUSE(t)
+	report := run(t, stored(t, "delete-records-030"), vectordriver.Options{}, fileAdapter(reportsErrorsLate))
+	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+}
+
+// This log cannot go on after any error, and passes unless it claims that it can.
+func TestFailedRequestCountsAsStopped(t *testing.T) {
+	suite.Integration(t)
+	needFUSE(t)
+	log := fileAdapter(failedRollDropsLater)
+	report := run(t, stored(t, "delete-records-030"), vectordriver.Options{}, vectordriver.Func(func(q adapter.Request) adapter.Reply {
+		reply := log(q)
+		reply.Features = slices.DeleteFunc(reply.Features, func(f adapter.Feature) bool { return f == adapter.SurvivesErrors })
+		return reply
+	}))
+	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+}
+
+func TestFailureThatOnlyPOSIXAllowsIsMarked(t *testing.T) {
+	needFUSE(t)
+	cases := stored(t, "delete-records-013")
+	report := run(t, cases, vectordriver.Options{}, fileAdapter(noFileSync))
+	require.Equal(t, verdict.Pass, report.Verdict, "ext4 writes a file before a rename with which it replaces another\n%s", report)
+
+	report = run(t, cases, vectordriver.Options{POSIX: true}, fileAdapter(noFileSync))
+	require.Equal(t, verdict.Fail, report.Verdict)
+	for _, k := range report.Kinds {
+		require.True(t, k.Shortest.OnlyPOSIX)
+	}
+	require.Contains(t, report.String(), "  missing   an fsync of state")
+	require.Contains(t, report.String(), "POSIX allows this power loss, but ext4 does not")
+}
+
+func TestEqualDisksAreRecoveredOnce(t *testing.T) {
+	needFUSE(t)
+	cases := stored(t, "purge-009")
+	own := run(t, cases, vectordriver.Options{}, vectordriver.WithOwnFaults(t, fileAdapter()))
+	require.Equal(t, verdict.Pass, own.Verdict, own.String())
+	report := run(t, cases, vectordriver.Options{}, fileAdapter())
+	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+	require.Equal(t, own.Faults[0], report.Faults[0], "both crash at each call")
+	reached := 0
+	for _, f := range report.Faults {
+		reached += f.Runs
+	}
+	require.Less(t, report.Runs, reached)
+	require.Less(t, report.Runs, own.Runs)
+}
+
+// stuck is an adapter that keeps a file open, and then replies no more. It writes its process ID and its directory.
+const stuck = `
+read hello; echo '{"result":"ok","suites":["purge"],"features":["directory"]}'
+read open; dir=${open#*'"dir":"'}; dir=${dir%%'"'*}
+exec 3>"$dir/file"
+echo "$$ $dir" >"$0.tmp"; mv "$0.tmp" "$0"
+exec sleep 600`
+
+func TestNothingOutlivesATimeoutOrAnInterrupt(t *testing.T) {
+	needFUSE(t)
+	for _, interrupt := range []bool{false, true} {
+		file := filepath.Join(t.TempDir(), "adapter")
+		process := &vectordriver.Process{Command: []string{"sh", "-c", stuck, file}, Timeout: time.Minute}
+		declared, err := vectordriver.Hello(t.Context(), process)
+		require.NoError(t, err)
+		ctx, cancel := context.WithCancel(t.Context())
+		if interrupt {
+			go func() {
+				for _, err := os.Stat(file); err != nil && ctx.Err() == nil; _, err = os.Stat(file) {
+					time.Sleep(10 * time.Millisecond)
+				}
+				cancel()
+			}()
+		} else {
+			process.Timeout = 3 * time.Second
+		}
+		report, err := vectordriver.Run(ctx, []vectordriver.Adapter{process}, declared, stored(t, "purge-009"), vectordriver.Options{})
+		cancel()
+		if interrupt {
+			require.ErrorIs(t, err, context.Canceled)
+		} else {
+			require.NoError(t, err)
+			require.Equal(t, verdict.Undecided, report.Verdict)
+		}
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		pid, dir, _ := strings.Cut(strings.TrimSpace(string(text)), " ")
+		require.NoDirExists(t, "/proc/"+pid)
+		require.NoDirExists(t, filepath.Dir(dir))
+	}
+}
+
+// guideAdapter returns the command of the adapter in docs/vectors.md, after some replacements in its text.
+func guideAdapter(t *testing.T, oldNew ...string) []string {
+	guide, err := os.ReadFile("../../../docs/vectors.md")
+	require.NoError(t, err)
+	_, text, _ := strings.Cut(string(guide), "```python\n")
+	text, _, _ = strings.Cut(text, "```")
+	return []string{"python3", "-c", strings.NewReplacer(oldNew...).Replace(text)}
+}
+
+func TestAdapterOfTheGuide(t *testing.T) {
+	suite.Integration(t)
+	needFUSE(t)
+	report := runCommand(t, stored(t, "delete-records-013"), vectordriver.Options{}, guideAdapter(t)...)
+	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+
+	report = runCommand(t, stored(t, "delete-records-010"), vectordriver.Options{FailFast: true}, guideAdapter(t, "EXTRA", "FULL")...)
+	require.Contains(t, report.String(), "  missing   an fsync of the data directory after the removal of log.db-journal\n")
+}
+
+// exiting turns an adapter's errors into exits, after which it has forgotten both replicas.
+type exiting struct {
+	vectordriver.Func
+	exits int
+}
+
+func (e *exiting) Ask(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
+	reply, err := e.Func.Ask(ctx, q)
+	if reply.Result != adapter.Error && reply.Result != adapter.Stopped {
+		return reply, err
+	}
+	e.Func, e.exits = fileAdapter(), e.exits+1
+	return adapter.Reply{}, &vectordriver.ExitError{Status: "exit status 1"}
+}
+
+func TestLogMayExitAfterAnIOError(t *testing.T) {
+	needFUSE(t)
+	a := &exiting{Func: fileAdapter()}
+	report := run(t, stored(t, "purge-054"), vectordriver.Options{}, a)
+	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+	require.Positive(t, a.exits)
+}

@@ -1,0 +1,30 @@
+package vectordriver
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/traces/vectors/adapter"
+)
+
+// WithOwnFaults turns an adapter with the feature Directory into one that seems to inject the faults itself, so that
+// one log tests both protocols.
+func WithOwnFaults(t *testing.T, log Adapter) Func {
+	declared, err := Hello(t.Context(), log)
+	require.NoError(t, err)
+	dir, err := mountDirectory(log, declared)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, dir.unmount(context.Background())) })
+	return func(q adapter.Request) adapter.Reply {
+		if q.Do == adapter.Hello {
+			features := slices.DeleteFunc(slices.Clone(declared.Features), func(f adapter.Feature) bool { return f == adapter.Directory })
+			return adapter.Reply{Result: adapter.OK, Suites: declared.Suites, Features: features}
+		}
+		reply, err := dir.Ask(t.Context(), q)
+		require.NoError(t, err)
+		return reply
+	}
+}

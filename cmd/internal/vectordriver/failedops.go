@@ -1,0 +1,149 @@
+package vectordriver
+
+import (
+	"slices"
+
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+// This file follows a replica that lives on after an op has failed.
+
+// offer records another way to go on after the run's fault, which a later run takes.
+func (r *run) offer(way detour) {
+	if r.plan.detour == noDetour && !slices.Contains(r.detours, way) {
+		r.detours = append(r.detours, way)
+	}
+}
+
+// applyFailed goes on after the result Error.
+func (r *run) applyFailed(s vectors.Step, op adapter.Op, reply adapter.Reply) error {
+	r.offer(restartAtOnce)
+	switch {
+	case op.Kind.Removes():
+		r.checkNoWatermark(reply)
+		r.owed = []adapter.Op{numbered(s.Resend[s.Retry[0]], op.Number)}
+		if next := r.next(); r.nextIsWrite() && next.Ops[0].Kind == vectors.Append && len(next.Interrupted) > 0 {
+			r.offer(skipRetry)
+		}
+		return nil
+	case op.Kind != vectors.Append:
+		return r.applyAll(subject, []adapter.Op{op})
+	}
+
+	// The replica may serve any part of the batch, and must have lost nothing else.
+	t, before := r.interrupted[r.step], r.after[r.step-1].outcomes[0]
+	t.outcomes = slices.DeleteFunc(slices.Clone(t.outcomes), func(o vectors.Outcome) bool {
+		return o.MaxStart != before.Start || o.Bookmark != before.Bookmark || !hasPrefix(o.Messages, before.Messages) ||
+			!hasPrefix(r.after[r.step].outcomes[0].Messages, o.Messages)
+	})
+	if err := r.resume(t, r.declared.has(adapter.Replays)); err != nil {
+		return err
+	}
+	if r.noteUnacknowledged(op); r.replays && r.unacknowledged == nil {
+		r.pending = []adapter.Op{op}
+	}
+	r.replays = false
+	return r.catchUp()
+}
+
+func hasPrefix(messages, prefix []string) bool {
+	return len(prefix) <= len(messages) && slices.Equal(messages[:len(prefix)], prefix)
+}
+
+// offerWhileOwed sends an op that follows a failed removal, unless the replica has refused an earlier one.
+func (r *run) offerWhileOwed(op adapter.Op) error {
+	accepted := false
+	if len(r.owed) == 1 {
+		reply, err := r.ask(adapter.Request{Do: adapter.Apply, Op: &op})
+		if err != nil {
+			return err
+		}
+		accepted = reply.Result == adapter.OK
+	}
+	if r.plan.detour == skipRetry {
+		return r.restartWithoutRetry(op, accepted)
+	}
+	if !accepted {
+		r.owed = append(r.owed, op)
+	}
+	return nil
+}
+
+// retry sends the failed removal again, and then the ops that were refused.
+func (r *run) retry() error {
+	removal, refused := r.owed[0], r.owed[1:]
+	r.owed = nil
+	reply, err := r.ask(adapter.Request{Do: adapter.Apply, Op: &removal})
+	if err == nil {
+		err = r.checkReply(removal, r.Steps[r.plan.step].Reply, reply)
+	}
+	if err != nil {
+		return err
+	}
+	return r.applyAll(subject, refused)
+}
+
+// restartWithoutRetry crashes the replica after the append that follows a failed removal. The append's outcomes assume
+// that the removal is complete, so those that the removal's own interruption allows take their needs from there.
+func (r *run) restartWithoutRetry(op adapter.Op, accepted bool) error {
+	t, before := r.interrupted[r.step], r.after[r.plan.step-1].outcomes[0]
+	t.outcomes = slices.Clone(t.outcomes)
+	for i := range t.outcomes {
+		o := &t.outcomes[i]
+		for _, earlier := range r.interrupted[r.plan.step].outcomes {
+			extended := earlier.End == before.End && o.End > before.End && hasPrefix(o.Messages, earlier.Messages)
+			if o.Start != earlier.Start || o.MaxStart != earlier.MaxStart || o.Bookmark != earlier.Bookmark ||
+				!extended && !slices.Equal(o.Messages, earlier.Messages) {
+				continue
+			}
+			partial := extended && slices.Contains(o.Needs, vectors.AtomicAppend)
+			if o.Needs = earlier.Needs; partial {
+				o.Needs = withNeed(o.Needs, vectors.AtomicAppend)
+			}
+			break
+		}
+		if accepted && r.declared.has(adapter.DurableAppends) && !slices.Contains(o.Messages, op.Messages[len(op.Messages)-1]) {
+			o.Needs = withNeed(o.Needs, vectors.DurableAppends)
+		}
+	}
+	t.sort()
+	r.owed = nil
+	if err := r.crash(subject, false); err != nil {
+		return err
+	}
+	if err := r.recover(t, nil); err != nil {
+		return err
+	}
+	r.offTable = true // later outcomes assume that the removal had completed before the append
+	return r.catchUp()
+}
+
+func withNeed(needs []vectors.Guarantee, g vectors.Guarantee) []vectors.Guarantee {
+	if slices.Contains(needs, g) {
+		return needs
+	}
+	return append(slices.Clip(needs), g)
+}
+
+// stopsLate reports whether a request has failed because of an I/O error in an earlier one. A log with a background
+// thread can report such an error only later.
+func (r *run) stopsLate(request adapter.Request, reply adapter.Reply, exited bool) bool {
+	return r.dir != nil && r.erred && !reply.Reached && (exited || request.Replica == subject && reply.Result == adapter.Stopped)
+}
+
+// endAfterLateStop requires that the replica starts again. The case has no outcomes for a crash at this point, so the
+// run ends, and another restarts the replica directly after the error.
+func (r *run) endAfterLateStop() error {
+	r.offer(restartAtOnce)
+	if err := r.crash(subject, false); err != nil {
+		return err
+	}
+	if _, err := r.must(adapter.Request{Do: adapter.Recover, Journal: r.recoveryJournal(), Lost: new(false)}); err != nil {
+		return err
+	}
+	if _, err := r.view(subject); err != nil {
+		return err
+	}
+	return errEnded
+}

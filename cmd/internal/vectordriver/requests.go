@@ -1,0 +1,78 @@
+package vectordriver
+
+import (
+	"errors"
+
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+func (r *run) create(replica int) error {
+	request := adapter.Request{Do: adapter.Create, Replica: replica, Suite: r.Suite}
+	reply, err := r.adapter.Ask(r.ctx, request)
+	if err == nil && reply.Result != adapter.OK {
+		err = &ProtocolError{adapter.Create, "expected the result ok, found " + resultText(reply)}
+	}
+	return err
+}
+
+// must sends a request that has to succeed.
+func (r *run) must(request adapter.Request) (adapter.Reply, error) {
+	reply, err := r.ask(request)
+	if err == nil && reply.Result != adapter.OK {
+		err = r.failed(request, reply)
+	}
+	return reply, err
+}
+
+// ask sends a request. It returns errUnreached if the request had a fault and did not reach it.
+func (r *run) ask(request adapter.Request) (adapter.Reply, error) {
+	reply, err := r.adapter.Ask(r.ctx, request)
+	exit, exited := errors.AsType[*ExitError](err)
+	// The same request has succeeded without its fault, so an adapter that ends has reached the fault.
+	if reply.Reached = request.Fault != nil && (reply.Reached || exited); reply.Reached {
+		r.calls = append(r.calls, callName(request.Fault, reply))
+	}
+	r.story = append(r.story, exchange{request: request, reply: reply})
+	if r.dir != nil {
+		r.observe(request, reply)
+	}
+	switch {
+	case r.stopsLate(request, reply, exited):
+		return reply, r.endAfterLateStop()
+	case exited:
+		return reply, r.stop(vectors.Opens, "the adapter exits", "a reply", exit.Error())
+	case err != nil:
+		return reply, err
+	case !knownResult(reply.Result):
+		return reply, &ProtocolError{request.Do, `"result" must be ok, invalid, refused, error or stopped`}
+	case request.Fault != nil && !reply.Reached && reply.Result != adapter.Refused:
+		return reply, errUnreached
+	}
+	return reply, nil
+}
+
+// observe takes note of what the driver's disk has seen of a request.
+func (r *run) observe(request adapter.Request, reply adapter.Reply) {
+	seen := r.dir.latest
+	if seen.exited { // the peer has ended too, and is built again when it is needed
+		r.peerCreated, r.peerApplied, r.peerPending = false, nil, append(r.peerApplied, r.peerPending...)
+	}
+	if request.Replica != subject {
+		return
+	}
+	r.story[len(r.story)-1].loss = seen.loss
+	r.stepCalls[r.step] = max(r.stepCalls[r.step], seen.calls)
+	r.readCache = r.readCache || seen.cachedOnly
+	r.erred = request.Do != adapter.Crash && (r.erred || reply.Reached && request.Fault.Kind == adapter.ErrorAtCall)
+	if request.Do == adapter.Recover && r.step == r.plan.step {
+		r.restartCalls = seen.calls
+	}
+	if at := r.siteOf(r.plan); seen.frozen != nil && len(r.calls) == 1 && r.frozen != nil && r.frozen[at] == nil {
+		r.frozen[at] = seen.frozen
+	}
+}
+
+func knownResult(r adapter.Result) bool {
+	return r == adapter.OK || r == adapter.Invalid || r == adapter.Refused || r == adapter.Error || r == adapter.Stopped
+}
