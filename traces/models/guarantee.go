@@ -13,18 +13,24 @@ import (
 
 // An auxiliary property often fails a few steps before a client sees any harm, and says little about that harm.
 
-// auxiliary reports whether the named property is a type invariant, an inductive invariant or a refinement.
+// contractProperties say that a replica follows the clients' contract. Some of their conjuncts are about internals, and
+// the specification has no words for those.
+var contractProperties = []string{"Exact", "RefinesPartition"}
+
+// auxiliary reports whether the named property is a type invariant, an inductive invariant, or the refinement of
+// another design.
 func auxiliary(property string) bool {
-	return property == "Inv" || strings.HasSuffix(property, "TypeOK") || strings.HasPrefix(property, "Refines")
+	return property == "Inv" || strings.HasSuffix(property, "TypeOK") ||
+		strings.HasPrefix(property, "Refines") && !slices.Contains(contractProperties, property)
 }
 
-// violatesAuxiliary reports whether the outcome is an unexpected violation of an auxiliary property. That includes the
-// conjuncts of Exact that are about a replica's internals, for which the specification has no words.
+// violatesAuxiliary reports whether the outcome is an unexpected violation of an auxiliary property, or of a conjunct
+// about internals.
 func (o Outcome) violatesAuxiliary() bool {
 	if o.Model.Expect != ExpectPass || o.Verdict != tlc.Fail || o.Harm == nil {
 		return false
 	}
-	return auxiliary(o.Got()) || o.Got() == "Exact" && !o.Harm.worded
+	return auxiliary(o.Got()) || slices.Contains(contractProperties, o.Got()) && !o.Harm.worded
 }
 
 // guarantees returns the properties of a configuration that are not auxiliary.
