@@ -106,11 +106,15 @@ func (c comparison) describeChange(part *FailedPart) {
 	is, was := c.subject, c.other
 	part.Actual, part.Expected = is.notation(is.value), demand[c.relation]+was.notation(was.value)
 	changes := c.listDifferences(func(d difference) string { return d.name() + " " + change(was, d.other, d.subject) })
-	if part.Sentence = was.phrase + " " + change(was, was.value, is.value); changes != "" {
+	switch whole := was.phrase + " " + change(was, was.value, is.value); {
+	case c.witness && changes == "":
+		part.Sentence = whole
+	case c.witness:
 		part.Sentence = "in " + was.phrase + ", " + changes
-	}
-	if !c.witness {
-		part.Sentence += ", but must " + demandedChange[c.relation]
+	case changes == "":
+		part.Sentence = whole + ", but must " + demandedChange[c.relation]
+	default:
+		part.Sentence = was.phrase + " must not change, but in it " + changes
 	}
 }
 
@@ -202,7 +206,9 @@ func (c comparison) listDifferences(describe func(difference) string) string {
 	for _, d := range list[:min(len(list), maxDifferences)] {
 		clauses = append(clauses, describe(d))
 	}
-	if more := len(list) - maxDifferences; more > 0 {
+	if more := len(list) - maxDifferences; more == 1 {
+		clauses = append(clauses, "one more differs")
+	} else if more > 1 {
 		clauses = append(clauses, fmt.Sprintf("%d more differ", more))
 	}
 	return strings.Join(clauses, "; ")

@@ -52,23 +52,6 @@ func parseConfig(text string) Config {
 	return c
 }
 
-// reConfigWord matches a comment, a string or a word of a configuration.
-var reConfigWord = regexp.MustCompile(`(?s)\(\*.*?\*\)|\\\*[^\n]*|"[^"]*"|\w+`)
-
-// WithoutProperties returns the text of a configuration without its invariants and temporal properties.
-func WithoutProperties(text string) string {
-	drop := false
-	return reConfigWord.ReplaceAllStringFunc(text, func(word string) string {
-		if configSections[word] {
-			drop = strings.HasPrefix(word, "INVARIANT") || strings.HasPrefix(word, "PROPERT")
-		}
-		if drop {
-			return ""
-		}
-		return word
-	})
-}
-
 const oneOf = "one of "
 
 // violated returns the name of the property that a TLC violation message refers to. TLC's message
