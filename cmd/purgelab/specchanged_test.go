@@ -22,6 +22,8 @@ func TestSpecCheckChanged(t *testing.T) {
 		{"comment", "Ordered.tla", "read it first", "read\n   that first", false, exitPass, "only comments"},
 		{"early reclaim", "Ordered.tla", "    /\\ disk.marker.st = \"complete\"\n", "", true, exitViolated,
 			`(?s)changed  Ordered!Reclaim\n.*4  Reclaim +deletes .*generation 0.*verdict fail: random-ordered violates Bootable`},
+		{"a refinement fails first", "Ordered.tla", "cleanup.synced = Subdirs", `"segs" \in cleanup.synced`, true, exitViolated,
+			`(?s)violated: RefinesPurgeInPlace.*verdict fail: \S+ violates NoResurrectedBookmark`},
 		{"unused", "Recovery.tla", "Asked ==", "Spare == 1\nAsked ==", true, exitUndecided, "no model reaches Recovery!Spare"},
 		{"unevaluated", "models/MCKeepLast.tla", "After(follower, log[applied'])", "IF applied < 50 THEN After(follower, log[applied']) ELSE Empty",
 			true, exitUndecided, `no model evaluates MCKeepLast.tla:\d+ \(Empty\)`},

@@ -1,6 +1,7 @@
 package models
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -56,7 +57,7 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 		if len(queue) > 0 && queue[0].proof && len(running) == 0 {
 			queue = queue[1:]
 			if p.Prove != nil && !p.Prove() {
-				queue = p.forGuarantees(queue)
+				queue = p.forGuarantees(queue, "")
 			}
 			continue
 		}
@@ -84,7 +85,7 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 			continue
 		case next.Verdict == tlc.Pass:
 		case next.violatesAuxiliary() && !p.checksGuarantees(t.Model):
-			queue = p.forGuarantees(queue)
+			queue = p.forGuarantees(queue, p.edit.after.config(t.Model))
 		case next.Verdict == tlc.Fail || ctx.Err() != nil:
 			queue, running = nil, nil
 		case next.Result != nil && len(next.Result.Errors) > 0:
@@ -105,12 +106,34 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 
 func (p *Plan) checksGuarantees(m Model) bool { return len(guarantees(p.edit.after.config(m))) > 0 }
 
-// forGuarantees returns the turns of a queue that give a second opinion.
-func (p *Plan) forGuarantees(queue []turn) []turn {
-	queue = slices.DeleteFunc(queue, func(t turn) bool {
-		return t.proof || t.Expect != ExpectPass || !t.quick() || !p.checksGuarantees(t.Model)
+// forGuarantees returns the turns of a queue that give a second opinion on the failure of a model with the configuration
+// cfg, or of a proof. It prefers the models with the same switches, which take the same branches, and then the cheap ones.
+func (p *Plan) forGuarantees(queue []turn, cfg string) []turn {
+	var chosen []turn
+	distance := map[string]int{}
+	for _, t := range queue {
+		_, listed := distance[t.Name]
+		if !listed && !t.proof && t.Expect == ExpectPass && t.quick() && (!t.preview || !t.Samples()) && p.checksGuarantees(t.Model) {
+			chosen, distance[t.Name] = append(chosen, t), differentSwitches(cfg, p.edit.after.config(t.Model))
+		}
+	}
+	slices.SortStableFunc(chosen, func(a, b turn) int {
+		return cmp.Or(distance[a.Name]-distance[b.Name], cmp.Compare(a.seconds(), b.seconds()))
 	})
-	return queue[:placeAfter(queue, secondOpinion*time.Second)]
+	return chosen[:placeAfter(chosen, secondOpinion*time.Second)]
+}
+
+// differentSwitches counts the names that are TRUE in only one of two configurations.
+func differentSwitches(a, b string) int {
+	inOne := map[string]bool{}
+	for _, x := range slices.Concat(assignments(a), assignments(b)) {
+		if x.value == "TRUE" && inOne[x.name] {
+			delete(inOne, x.name)
+		} else if x.value == "TRUE" {
+			inOne[x.name] = true
+		}
+	}
+	return len(inOne)
 }
 
 // placeAfter returns the number of turns at the front of a queue that are expected to begin within d.
