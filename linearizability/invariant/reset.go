@@ -110,14 +110,14 @@ func (c *Checker) resetBooted(p *reference, id int, v *replica.View) {
 	r := &a.replicas[id]
 	f := &v.Facts
 	if f.Generation < r.reset || f.Settled < r.done {
-		c.report(p, id, "GenerationMonotone", "boot-loses-generation",
+		c.wrongFloor(p, id, "GenerationMonotone", "boot-loses-generation",
 			"restarted in generation %d with purge %d complete, after resetting to generation %d and completing purge %d", actual(f.Generation), f.Settled, expected(r.reset), r.done)
 	}
 	if f.Generation > r.reset && f.Generation > r.synced && !r.staged {
-		c.report(p, id, "NoErrorNoAdvance", "boot-invents-generation", "restarted in generation %d, but no purge had reset its messages", f.Generation)
+		c.wrongFloor(p, id, "NoErrorNoAdvance", "boot-invents-generation", "restarted in generation %d, but no purge had reset its messages", f.Generation)
 	}
 	if f.Generation == 0 && f.Boundary > 0 {
-		c.report(p, id, "IncarnationIsolation", "floor-without-purge",
+		c.wrongFloor(p, id, "IncarnationIsolation", "floor-without-purge",
 			"restarted with a floor at op %d, but incarnation %d was never purged", f.Boundary, f.Incarnation)
 	}
 	found := floorChoice{replica: id, gen: f.Generation, floor: f.Boundary, term: v.Term, at: c.now, renumbered: r.renumbered}
@@ -131,10 +131,10 @@ func (c *Checker) resetBooted(p *reference, id int, v *replica.View) {
 	case f.Generation != r.reset || r.reset == 0 || f.Boundary == r.floor || r.renumbered || r.staged:
 		c.resetFloor(p, id, f.Generation, f.Boundary)
 	case f.Boundary > r.floor:
-		c.report(p, id, "RetryIdempotent", "boot-raises-floor",
+		c.wrongFloor(p, id, "RetryIdempotent", "boot-raises-floor",
 			"generation %d was reset twice: its floor moved from op %d to op %d across a restart", f.Generation, expected(r.floor), actual(f.Boundary))
 	default:
-		c.report(p, id, "BoundaryScope", "boot-lowers-floor",
+		c.wrongFloor(p, id, "BoundaryScope", "boot-lowers-floor",
 			"the floor of generation %d fell from op %d to op %d across a restart", f.Generation, expected(r.floor), actual(f.Boundary))
 	}
 	c.floorBooted(p, id, v, r.renumbered)
@@ -177,7 +177,7 @@ func (c *Checker) resetFloor(p *reference, id int, g op.Generation, floor op.Num
 		a.floors[g] = floorChoice{replica: id, gen: g, floor: floor}
 	case first.floor == floor:
 	case first.replica == id && !a.chosenByAnother(id, g, floor):
-		c.report(p, id, "BoundaryAgreement", "own-floor-changes",
+		c.wrongFloor(p, id, "BoundaryAgreement", "own-floor-changes",
 			"the floor of generation %d is op %d, but was op %d earlier on this replica", g, actual(floor), expected(first.floor))
 	default:
 		c.report(p, id, "BoundaryAgreement", "floors-differ",
@@ -206,7 +206,7 @@ func (c *Checker) observeReset(p *reference, e *observe.Event) {
 		r.found, r.over, r.held = e.Generation, false, nil
 	case "ResetFrontier":
 		if e.Generation <= r.reset {
-			c.report(p, e.Replica, "RetryIdempotent", "reset-repeated",
+			c.wrongFloor(p, e.Replica, "RetryIdempotent", "reset-repeated",
 				"reset generation %d a second time, when its log ended at offset %d", e.Generation, r.now.end)
 		}
 		r.cleaned = min(r.cleaned, e.Generation-1)

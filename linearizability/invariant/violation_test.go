@@ -145,3 +145,17 @@ func TestLiveReplicaIsReportedBeforeItsTrial(t *testing.T) {
 	list := c.Violations()
 	require.Equal(t, []string{"", "Checkpoint", "a power loss"}, []string{list[0].Trial, string(list[0].Action), list[len(list)-1].Trial})
 }
+
+// A replica that forgets a purge repeats it with another floor. That is a bug, and not the cause floors-differ.
+func TestForgottenPurgeExcusesNothing(t *testing.T) {
+	r := newResets()
+	r.purges(1, 1, 5)
+	r.c.resetBooted(r.c.parts[0], 1, &replica.View{})
+	r.purges(1, 1, 9)
+	r.seen("a", at(1, 0))
+	r.seen("b", at(1, 0))
+	require.Contains(t, r.found(), "OffsetUnique")
+	for _, v := range r.c.Violations() {
+		require.Empty(t, v.Cause, v.Check)
+	}
+}
