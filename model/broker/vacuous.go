@@ -168,7 +168,11 @@ func (p *Partition) Hollow(e Evidence) []Hollow {
 	}
 	for _, a := range []Allowance{StaleReads, LaggingConsumers} {
 		// One such read is not enough, because a healthy cluster delivers the message that it had in flight.
-		if len(e.Seen) == 0 && p.readsAcross(e.Excused[a], 2, func(*operation.Op, *message) bool { return true }) {
+		excused := e.Excused[a]
+		if a == StaleReads && p.StaleReads { // a read that needs both allowances is listed under one
+			excused = slices.Concat(excused, e.Excused[Holes])
+		}
+		if len(e.Seen) == 0 && p.readsAcross(excused, 2, func(*operation.Op, *message) bool { return true }) {
 			out = append(out, Hollow{a, fmt.Sprintf("no acknowledged purge is seen to take effect, and %s excuses reading older messages after one; %s", a, remedy)})
 		}
 	}

@@ -72,7 +72,7 @@ func requireRightVerdicts(t *testing.T, c Contract, fault grossFault, r *rand.Ra
 		var right bool
 		switch {
 		case fault == correct:
-			right = total.Verdict == verdict.Pass || total.Verdict == verdict.Undecided && s.lacksOneOf(total.Reason)
+			right = total.Verdict == verdict.Pass || total.Verdict == verdict.Undecided && (s.lacksOneOf(total.Reason) || namesSkipped(total.Reason, history))
 		case total.Verdict != verdict.Undecided:
 			right = total.Verdict == verdict.Fail
 		case fault == onlyErrors: // a broker that serves nothing may be down
@@ -82,6 +82,24 @@ func requireRightVerdicts(t *testing.T, c Contract, fault grossFault, r *rand.Ra
 		}
 		require.True(t, right, "%s, %+v: %s\n%s", where, s, total, text)
 	}
+}
+
+// namesSkipped reports whether a reason names a message that the client did not read again after an empty poll during a crash.
+func namesSkipped(reason string, history []exchange) bool {
+	_, rest, named := strings.Cut(reason, "a poll missed the acknowledged message ")
+	payload, _, _ := strings.Cut(rest, ",")
+	crashed, skipped := false, false
+	for _, x := range history {
+		switch {
+		case x.process == "nemesis":
+			crashed = x.f == "kill"
+		case slices.ContainsFunc(x.records, func(m stored) bool { return m.payload == payload }):
+			skipped = false
+		case crashed && x.records != nil:
+			skipped = true
+		}
+	}
+	return named && skipped
 }
 
 // lacksOneOf reports whether a reason names a field or an event that the style omits.
