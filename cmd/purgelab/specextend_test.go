@@ -69,7 +69,7 @@ AckedPurgeHides == up = "serve" => mem.gen >= acked
 `), 0o666))
 	out := specCheckOutput(t, exitViolated, filepath.Join(dir, "models", "MCOrderedLocalDemo.cfg"), "--module", "Mine")
 	require.Contains(t, out, "checked with acked added to its VIEW, because AckedPurgeHides reads that variable")
-	require.Regexp(t, `(?s)\d  PurgeBegin +records.*5  AckPurge\n.*mem.gen is 0 and acked is 1;`, out)
+	require.Regexp(t, `(?s)\d  PurgeBegin +records.*5  AckPurge\n +acked: 0 → 1.*mem.gen is 0 and acked is 1;`, out)
 }
 
 // A variable that is added to a module breaks the refinements of that module, but not its other models.

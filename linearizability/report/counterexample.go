@@ -175,10 +175,10 @@ func (c *collector) splitState(s tlc.Step) modelState {
 			}
 		case v.Shape == tlc.Record && b.Name == "disk":
 			for k, field := range v.Keys {
-				put(state.shared, &d.Shared, "disk."+field.Text, plain(v.Items[k]))
+				put(state.shared, &d.Shared, "disk."+field.Text, v.Items[k].Plain())
 			}
 		default:
-			put(state.shared, &d.Shared, b.Name, plain(v))
+			put(state.shared, &d.Shared, b.Name, v.Plain())
 		}
 	}
 	return state
@@ -189,7 +189,7 @@ var statusWords = map[string]string{"TRUE": "serving", "serve": "serving", "up":
 // replicaCell returns the row label and the cell text for one field of a replica in a TLC state. It
 // formats the value as the page does for a simulated run.
 func replicaCell(field string, v tlc.Value) (row, text string) {
-	row, text = field, plain(v)
+	row, text = field, v.Plain()
 	for _, f := range fieldRows {
 		if f.field == field {
 			row = f.row
@@ -215,56 +215,15 @@ func modelBookmarks(v tlc.Value) string {
 		return strings.TrimPrefix(offset.Text, "-1")
 	}
 	if v.Shape != tlc.Function {
-		return strings.TrimPrefix(plain(v), "-1")
+		return strings.TrimPrefix(v.Plain(), "-1")
 	}
 	var list []string
 	for i, key := range v.Keys {
 		if offset := modelBookmarks(v.Items[i]); offset != "" {
-			list = append(list, plain(key)+"="+offset)
+			list = append(list, key.Plain()+"="+offset)
 		}
 	}
 	return strings.Join(list, ", ")
-}
-
-// opFields gives readable names to the fields of the specification's log entries.
-var opFields = map[string]string{
-	"purge.g": "generation", "append.n": "messages", "store.o": "offset",
-	"settle.g": "generation", "store.g": "generation", "commit.n": "messages", "advance.o": "offset",
-}
-
-// unsetFields holds the values with which the fields of a log entry say nothing.
-var unsetFields = map[string]string{
-	"append.id": "NoSession", "commit.at": "-1", "store.g": "-1",
-	"append.g": "0", "append.o": "-1", "purge.o": "-1", "other.g": "0", "other.o": "-1",
-}
-
-// plain prints a value without TLA+ notation. An op, which is a record whose field k
-// is its kind, becomes kind(fields).
-func plain(v tlc.Value) string {
-	if v.Shape == tlc.Atom {
-		return strings.Trim(v.Text, `"`)
-	}
-	kind, _ := v.Field("k")
-	isOp := strings.HasPrefix(kind.Text, `"`)
-	var parts []string
-	for i, item := range v.Items {
-		switch {
-		case len(v.Keys) == 0:
-			parts = append(parts, plain(item))
-		case !isOp:
-			parts = append(parts, plain(v.Keys[i])+"="+plain(item))
-		case v.Keys[i].Text != "k" && plain(item) != unsetFields[plain(kind)+"."+v.Keys[i].Text]:
-			parts = append(parts, cmp.Or(opFields[plain(kind)+"."+v.Keys[i].Text], v.Keys[i].Text)+"="+plain(item))
-		}
-	}
-	text := strings.Join(parts, ", ")
-	switch {
-	case isOp:
-		return plain(kind) + "(" + text + ")"
-	case v.Shape == tlc.Tuple:
-		return "[" + text + "]"
-	}
-	return "{" + text + "}"
 }
 
 // parameterWords labels the parameters of a TLA+ action when a counterexample is printed: n=3 becomes
@@ -278,12 +237,12 @@ func (c *collector) modelStep(number int, s tlc.Step) (step, int) {
 	out := step{Number: number, Time: int64(number), Action: excerpt.Name(name), Kind: a.kind, States: map[int][]string{}}
 	var facts []string
 	for _, argument := range s.Arguments {
-		facts = append(facts, argument.Name+"="+plain(argument.Parsed()))
+		facts = append(facts, argument.Name+"="+argument.Parsed().Plain())
 	}
 	if last, _ := s.Lookup("last"); last.Shape == tlc.Record && s.Back == 0 {
 		last = last.Sorted()
 		for i, key := range last.Keys {
-			value := plain(last.Items[i])
+			value := last.Items[i].Plain()
 			word, known := parameterWords[key.Text]
 			switch {
 			case key.Text == "a":

@@ -5,19 +5,21 @@ import "purgelab/traces/tlc"
 // provedActions describes the actions of the proved modules, which use some names in another sense.
 var provedActions = map[string]map[string]action{
 	"Purge": {
-		"Commit":        actions["CommitElsewhere"],
-		"ApplyAppend":   {"applies an append", routine},
-		"ApplyStore":    {"applies a store of the bookmark", routine},
-		"Skip":          {"skips an op", routine},
-		"Checkpoint":    actions["Checkpoint"],
-		"PurgeBegin":    actions["PurgeBegin"],
-		"PurgeSwitch":   actions["PurgeSwitch"],
-		"PurgeComplete": actions["PurgeComplete"],
-		"Reclaim":       {"removes a directory", routine},
-		"Boot":          actions["Boot"],
-		"PowerLoss":     actions["PowerLoss"],
-		"Install":       actions["CommitInstall"],
-		"Poll":          {"the consumer reads the next message", routine},
+		"Commit":         actions["CommitElsewhere"],
+		"ApplyAppend":    {"applies an append", routine},
+		"ApplyStore":     {"applies a store of the bookmark", routine},
+		"ApplyOther":     {"applies an op without an effect", routine},
+		"PurgeDuplicate": actions["PurgeDuplicate"],
+		"Skip":           {"skips an op", routine}, // in a specification that an earlier release exported
+		"Checkpoint":     actions["Checkpoint"],
+		"PurgeBegin":     actions["PurgeBegin"],
+		"PurgeSwitch":    actions["PurgeSwitch"],
+		"PurgeComplete":  actions["PurgeComplete"],
+		"Reclaim":        {"removes a directory", routine},
+		"Boot":           actions["Boot"],
+		"PowerLoss":      actions["PowerLoss"],
+		"Install":        actions["CommitInstall"],
+		"Poll":           {"the consumer reads the next message", routine},
 	},
 	"PurgeInPlace": {
 		"Commit":        actions["CommitElsewhere"],
@@ -62,8 +64,8 @@ func actionOf(s tlc.Step) (string, action) {
 		return s.Action, provedActions[s.Module][s.Action]
 	case s.Action == "Refuse" && ofContract:
 		return s.Action, action{"a request is refused", routine}
-	case actions[s.Action].text == "" && actions[plain(inner)].text != "":
-		return plain(inner), actions[plain(inner)]
+	case actions[s.Action].text == "" && actions[inner.Plain()].text != "":
+		return inner.Plain(), actions[inner.Plain()]
 	}
 	return s.Action, actions[s.Action]
 }

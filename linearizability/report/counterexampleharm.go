@@ -11,8 +11,7 @@ import (
 // Detail is one labelled line of an explanation.
 type Detail struct{ Label, Text string }
 
-// HarmText returns the lines that end a counterexample: the property, the part of it that fails, and the
-// actual and the expected value.
+// HarmText returns the lines that end a counterexample: the property, the part of it that fails, and its values.
 func HarmText(h *models.Harm) string {
 	if h == nil {
 		return ""

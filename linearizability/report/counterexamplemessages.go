@@ -25,9 +25,9 @@ func modelMessages(state, stored tlc.Value) string {
 		switch first, last := max(offset, intField(state, "start")), offset+count-1; {
 		case first > last || intField(entry, "op") > intField(state, "applied"):
 		case first == last:
-			list = append(list, fmt.Sprintf("m%s at %d", plain(name), first))
+			list = append(list, fmt.Sprintf("m%s at %d", name.Plain(), first))
 		default:
-			list = append(list, fmt.Sprintf("m%s at %d..%d", plain(name), first, last))
+			list = append(list, fmt.Sprintf("m%s at %d..%d", name.Plain(), first, last))
 		}
 	}
 	return cmp.Or(strings.Join(list, ", "), "none")

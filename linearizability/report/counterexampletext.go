@@ -37,6 +37,8 @@ func CounterexampleText(trace []tlc.Step) string {
 			st.Action, changes = "", nil
 		} else if !slices.Contains(d.Rows, messagesRow) {
 			changes = append(changes, c.sharedChanges(trace[i-1], s)...)
+		} else {
+			changes = append(changes, addedChanges(trace[i-1], s)...)
 		}
 		if st.Replica > 0 && len(d.Columns) > 1 {
 			st.Text = replicaLabel(d.Columns[st.Replica-1]) + " " + st.Text
@@ -94,10 +96,29 @@ func (c *collector) changesIn(st step, known lastValues) (lines []string) {
 
 // sharedChanges returns a line for each component of a shared variable that a step changes. It leaves out the
 // variables that only record history.
-func (c *collector) sharedChanges(before, after tlc.Step) (lines []string) {
+func (c *collector) sharedChanges(before, after tlc.Step) []string {
 	after.State = slices.DeleteFunc(slices.Clone(after.State), func(b tlc.Binding) bool {
 		return !slices.Contains(c.data.Shared, b.Name) && b.Name != "disk" || b.Name == "view" || strings.HasPrefix(b.Name, "ghost_")
 	})
+	return changeLines(before, after)
+}
+
+// summarized lists the variables of the detailed modules. The table of replicas and the words for their actions
+// stand for them.
+var summarized = strings.Fields(`
+	log commit intent leader progress rep up mem cleanup disk work held last
+	journal stage root peers dropped known pin pull common first
+	primary proposed upgraded mapped shown written removed phase
+	ghost_hist ghost_last ghost_top ghost_found ghost_crashes ghost_shown ghost_reset ghost_owed ghost_seqs
+	ghost_made ghost_told ghost_seen ghost_down ghost_terms ghost_installs ghost_exports ghost_elections ghost_inherited`)
+
+// addedChanges returns a line for each change of any other variable, such as one that a user has added.
+func addedChanges(before, after tlc.Step) []string {
+	after.State = slices.DeleteFunc(slices.Clone(after.State), func(b tlc.Binding) bool { return slices.Contains(summarized, b.Name) })
+	return changeLines(before, after)
+}
+
+func changeLines(before, after tlc.Step) (lines []string) {
 	for _, change := range tlc.Diff(before, after) {
 		lines = append(lines, excerpt.Message(change.String()))
 	}
