@@ -238,10 +238,10 @@ OnlyKeptOrStraddling == \A b \in batches :
     Swept(b.p) /\ b.base < cut[b.p] => Kept(b) \/ b.end > cut[b.p]
 
 \* The words in which a counterexample reports these expressions.
-\* TERM Start(p)     the low watermark of partition {p}
-\* TERM End(p)       the high watermark of partition {p}
-\* TERM Earliest(p)  the answer of ListOffsets(Earliest) for partition {p}
-\* TERM Latest(p)    the answer of ListOffsets(Latest) for partition {p}
-\* TERM lock[b.p]    the connection that has locked partition {b.p} (-1: none)
-\* TERM lock[q]      the connection for whose lock EndTxn waits
+\* REFERENCE Start(p)  the low watermark of partition {p}
+\* REFERENCE End(p)    the high watermark of partition {p}
+\* TERM Earliest(p)    the answer of ListOffsets(Earliest) for partition {p}
+\* TERM Latest(p)      the answer of ListOffsets(Latest) for partition {p}
+\* TERM lock[b.p]      the connection that has locked partition {b.p} (-1: none)
+\* TERM lock[q]        the connection for whose lock EndTxn waits
 ==============================================================================
