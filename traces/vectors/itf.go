@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 )
 
@@ -48,6 +49,7 @@ type state struct {
 	Allowed     []View    `json:"allowed,omitzero"`
 	Reply       *Reply    `json:"reply,omitzero"`
 	Faults      *Int      `json:"faults,omitzero"`
+	WriteFaults *Int      `json:"writeFaults,omitzero"` // optional
 	Resend      []Op      `json:"resend,omitzero"`
 	Retry       []Int     `json:"retry,omitzero"`
 	Outcomes    []Outcome `json:"outcomes,omitzero"`
@@ -61,6 +63,10 @@ func (c *Case) Write(w io.Writer) error {
 	if c.Version > 1 {
 		head.Version, head.Quick = strconv.Itoa(c.Version), strconv.FormatBool(c.Quick)
 		vars = `"reply","faults","resend","retry","outcomes","interrupted"`
+	}
+	hasWriteFaults := slices.ContainsFunc(c.Steps, func(s Step) bool { return s.WriteFaults > 0 })
+	if hasWriteFaults {
+		vars += `,"writeFaults"`
 	}
 	meta, err := json.Marshal(head)
 	if err != nil {
@@ -76,6 +82,9 @@ func (c *Case) Write(w io.Writer) error {
 			s.Outcomes, s.Interrupted = orEmpty(step.Outcomes), orEmpty(step.Interrupted)
 		} else {
 			s.Allowed = orEmpty(step.Allowed)
+		}
+		if hasWriteFaults {
+			s.WriteFaults = &step.WriteFaults
 		}
 		if lines[i], err = json.Marshal(s); err != nil {
 			return err
@@ -209,6 +218,9 @@ func parseStep(raw []byte, version int) (Step, error) {
 	if version > 1 {
 		step.Reply, step.Faults, step.Resend, step.Retry = *s.Reply, *s.Faults, s.Resend, s.Retry
 		step.Outcomes, step.Interrupted = s.Outcomes, s.Interrupted
+	}
+	if version > 1 && s.WriteFaults != nil {
+		step.WriteFaults = *s.WriteFaults
 	}
 	return step, nil
 }

@@ -31,6 +31,9 @@ func addOutcomes(s *Step, v tlc.Value, journal []Op) {
 	reply := field(v, "reply")
 	s.Allowed, s.Resend = nil, []Op{}
 	s.Reply, s.Faults = Reply{text(field(reply, "result")), number(reply, "start")}, number(v, "faults")
+	if s.writes() {
+		s.Faults, s.WriteFaults = 0, s.Faults
+	}
 
 	// TLC prints an op to send again as its number, the count of messages to leave out, and its offset.
 	indexes := map[[3]Int]Int{}

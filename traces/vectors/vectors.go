@@ -39,7 +39,16 @@ type Step struct {
 	Retry       []Int     // the op to send after a removal has failed; set if that removal has Faults
 	Reply       Reply
 	Faults      Int // 1 to inject a fault at each call, and 2 to add one in the recovery that follows
+	// WriteFaults takes the place of Faults in an append or a bookmark op, which has no op to Retry. A driver
+	// that knows only Faults thus never injects one there.
+	WriteFaults Int
 }
+
+// FaultsPerRun returns the Faults or the WriteFaults of the step.
+func (s *Step) FaultsPerRun() Int { return max(s.Faults, s.WriteFaults) }
+
+// writes reports whether the step applies an op that is no removal.
+func (s *Step) writes() bool { return s.Action == Apply && !s.Ops[0].Kind.Removes() }
 
 // Reply is the expected reply to a step.
 type Reply struct {

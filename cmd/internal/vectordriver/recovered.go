@@ -39,7 +39,7 @@ type recoveryKey struct {
 func (c *caseRunner) recoveryKey(p plan, disk uint64) recoveryKey {
 	crashes := slices.ContainsFunc(c.Steps[p.step+1:], func(s vectors.Step) bool { return s.Action == vectors.Crash })
 	key := recoveryKey{disk, p.step, p.direct, p.detour, crashes && !p.fault.powered, nil}
-	if c.Steps[p.step].Faults > 1 {
+	if c.Steps[p.step].FaultsPerRun() > 1 {
 		key.fault = p.fault
 	}
 	return key

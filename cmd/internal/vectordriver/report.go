@@ -244,7 +244,7 @@ func faultsRemoval(cases []Case, results []*caseResult) bool {
 			continue
 		}
 		for k, s := range c.Steps {
-			if s.Faults > 0 && s.Action == vectors.Apply && len(s.Outcomes[0].Messages) < messagesBefore(c, k) {
+			if s.FaultsPerRun() > 0 && s.Action == vectors.Apply && len(s.Outcomes[0].Messages) < messagesBefore(c, k) {
 				return true
 			}
 		}

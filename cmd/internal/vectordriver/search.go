@@ -102,7 +102,7 @@ func (c *caseRunner) failsFast() bool {
 func (c *caseRunner) takes(step int, f *fault) bool {
 	s := c.Steps[step]
 	if f != journalLoss {
-		return s.Faults > 0 && (s.Action != vectors.Apply || c.declared.supports(s.Ops[0]))
+		return s.FaultsPerRun() > 0 && (s.Action != vectors.Apply || c.declared.supports(s.Ops[0]))
 	}
 	return s.Action == vectors.Recover ||
 		s.Action == vectors.Install && c.declared.has(adapter.Snapshots) && c.Steps[step-1].Action != vectors.Recover
@@ -202,7 +202,7 @@ func (c *caseRunner) injectAtCall(ctx context.Context, p plan, explained []findi
 // injectSecond repeats a run with a crash, and adds a fault at each call of the recovery from that crash.
 func (c *caseRunner) injectSecond(ctx context.Context, first *run, explained []finding) error {
 	p := first.plan
-	if s := c.Steps[p.step]; s.Faults < 2 || s.Action == vectors.Recover {
+	if s := c.Steps[p.step]; s.FaultsPerRun() < 2 || s.Action == vectors.Recover {
 		return nil
 	}
 	var kinds []adapter.FaultKind

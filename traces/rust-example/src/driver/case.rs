@@ -23,7 +23,10 @@ pub struct Step {
     picks: Picks,
     pub reply: Expected,
     /// 1 for a fault at each call, and 2 for another in the recovery that follows.
-    pub faults: u8,
+    faults: u8,
+    /// The same for an append or a bookmark op.
+    #[serde(default, rename = "writeFaults")]
+    write_faults: u8,
     /// The ops that `retry` and `redo` refer to.
     pub resend: Vec<Op>,
     pub retry: Vec<usize>,
@@ -33,6 +36,11 @@ pub struct Step {
 }
 
 impl Step {
+    /// Returns the most faults that one run injects from this step on.
+    pub fn faults(&self) -> u8 {
+        self.faults.max(self.write_faults)
+    }
+
     /// Returns the ops that are committed at the start of the step.
     pub fn ops(&self) -> &[Op] {
         self.picks.ops.as_deref().unwrap_or_default()

@@ -129,7 +129,7 @@ impl<P: Partition> Runner<'_, P> {
                 self.context.options.has(Feature::Snapshots) && steps[step - 1].action != Action::Recover
             }
             (Injection::JournalLoss, action) => action == Action::Recover,
-            _ => steps[step].faults > 0,
+            _ => steps[step].faults() > 0,
         }
     }
 
@@ -161,7 +161,7 @@ impl<P: Partition> Runner<'_, P> {
     fn second_faults(&self, plan: Plan) -> &'static [FaultKind] {
         let (step, options) = (&self.context.case.steps[plan.step], self.context.options);
         match plan.injection {
-            _ if step.faults < 2 || step.action == Action::Recover => &[],
+            _ if step.faults() < 2 || step.action == Action::Recover => &[],
             Injection::Crash if options.has(Feature::PowerLoss) => &[],
             Injection::Crash | Injection::CrashThenPowerLoss if options.has(Feature::IoErrors) => {
                 &[FaultKind::Crash, FaultKind::Error]
