@@ -238,7 +238,8 @@ OnlyKeptOrStraddling == \A b \in batches :
     Swept(b.p) /\ b.base < cut[b.p] => Kept(b) \/ b.end > cut[b.p]
 
 \* The words in which a counterexample reports these expressions.
-\* REFERENCE Start(p)  the low watermark of partition {p}
+\* REFERENCE cut[p]    the highest acknowledged cutoff
+\* TERM Start(p)       the low watermark of partition {p}
 \* REFERENCE End(p)    the high watermark of partition {p}
 \* TERM Earliest(p)    the answer of ListOffsets(Earliest) for partition {p}
 \* TERM Latest(p)      the answer of ListOffsets(Latest) for partition {p}
