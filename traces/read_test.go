@@ -75,7 +75,7 @@ func TestMalformedTraces(t *testing.T) {
 // Valid events are read back as they were written, except that a repeated Commit is written once.
 func TestRoundTrip(t *testing.T) {
 	for _, d := range designs {
-		f := fuzz.NewWithSeed(1).NilChance(0)
+		f := fuzz.NewWithSeed(1).NilChance(0).Funcs(func(*error, fuzz.Continue) {}) // a trace omits Event.Err
 		var events []observe.Event
 		for i := range 500 {
 			var e observe.Event
