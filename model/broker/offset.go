@@ -107,7 +107,7 @@ func (p *Partition) initialEnds(empty int64, needs func(i int32) span) []int64 {
 			highest = max(highest, need.lo)
 			if need.lo == need.hi {
 				ends = append(ends, need.lo)
-			} else if o.F == operation.Append && p.deadline(i) != search.Forever {
+			} else if o.F == operation.Append && (p.deadline(i) != search.Forever || len(p.placed) == 0 && o.Outcome == operation.Unknown) {
 				unplaced += int64(len(o.Ask.Payloads))
 			}
 		}

@@ -29,6 +29,12 @@ func (p *Partition) Blank() string {
 	if m := p.missedWithoutPosition(); m != nil {
 		return fmt.Sprintf("a poll by offset returned nothing, and may have missed %s; an append's reply needs the field position", m)
 	}
+	mayBeGet := func(o *operation.Op) bool {
+		return p.Kind == Stream && !p.Cursors && !p.Opaque && o.Ask.Strategy == op.AtOffset && o.Ask.Max == nil && isEmptyPoll(o)
+	}
+	if m := p.unreturned(p.effectiveByCall(mayBeGet), anyMessage); m != nil {
+		return fmt.Sprintf("a poll by offset returned nothing, and may have missed %s; a poll needs the field max", m)
+	}
 	return ""
 }
 
@@ -84,7 +90,8 @@ func (p *Partition) Unplaced(e Evidence) string {
 	sparesOldest := func(removal *operation.Op, m *message) bool {
 		return offsetOf(removal.Ask.At) > 0 && m.append != noOp && p.of[m.append][0] == m && p.Ops[m.append].Call <= firstStored
 	}
-	if len(e.Seen) == 0 && p.readsAcross(polls, 1, sparesOldest) {
+	// Where a log may skip offsets, the order that was found has chosen them, so no reply shows a removal for certain.
+	if (len(e.Seen) == 0 || p.Kind == Log && p.Holes) && p.readsAcross(polls, 1, sparesOldest) {
 		return "no acknowledged removal is seen to take effect, and the oldest message is read after one; " + remedy
 	}
 	if m := p.readAcrossCommit(); m != nil {

@@ -25,6 +25,13 @@ var usualAllowances = map[string][]string{
 // stylesPerHistory is the number of styles in which each history is recorded. The first omits nothing.
 const stylesPerHistory = 3
 
+// rareSeeds lists, for a contract and a fault, the seeds of styles that the default seeds do not reach.
+var rareSeeds = map[string][]uint64{
+	"kafka " + string(correct):  {1338}, // no positions, a used log, and appends that time out
+	"nats returns nothing":      {448},  // polls by offset without max
+	"continue ignores removals": {1708}, // holes and stale reads, and no positions
+}
+
 // However a history is recorded, a correct broker never fails, and a grossly broken one never passes. If the style hides
 // the fault, the reason names a field or an event that the history lacks. Each seed gives 56 histories.
 func TestVerdictDoesNotDependOnStyle(t *testing.T) {
@@ -32,13 +39,17 @@ func TestVerdictDoesNotDependOnStyle(t *testing.T) {
 		for k, fault := range grossFaults {
 			t.Run(name+" "+string(fault), func(t *testing.T) {
 				t.Parallel()
+				chosen := slices.Clone(rareSeeds[name+" "+string(fault)])
 				for seed := range seeds.Count() {
-					r := rand.New(rand.NewPCG(seed+1, uint64(n*len(grossFaults)+k)))
+					chosen = append(chosen, seed+1)
+				}
+				for _, seed := range chosen {
+					r := rand.New(rand.NewPCG(seed, uint64(n*len(grossFaults)+k)))
 					c := find(t, name)
 					if r.IntN(2) == 0 {
 						c = find(t, name, usualAllowances[name]...)
 					}
-					requireRightVerdicts(t, c, fault, r, seed == 0, fmt.Sprintf("seed %d, %s", seed+1, c.Describe()))
+					requireRightVerdicts(t, c, fault, r, seed == 1, fmt.Sprintf("seed %d, %s", seed, c.Describe()))
 				}
 			})
 		}
