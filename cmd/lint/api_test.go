@@ -55,13 +55,29 @@ func TestMovedTypes(t *testing.T) {
 	}
 }
 
+// A type that no program could name may move to a public package, but another type may not replace it.
+func TestPublishedTypes(t *testing.T) {
+	old := writeModule(t, map[string]string{
+		"a":          `package a; import "purgelab/internal/b"; type T struct{ F b.U }`,
+		"internal/b": `package b; type U struct{ X int }`,
+	})
+	for name, compatible := range map[string]bool{"U": true, "V": false} {
+		current := writeModule(t, map[string]string{
+			"a": `package a; import "purgelab/b"; type T struct{ F b.` + name + ` }`,
+			"b": `package b; type U struct{ X int }; type V struct{ Y int }`,
+		})
+		changes := incompatibleChanges(t, old, current)
+		require.Equal(t, compatible, len(changes) == 0, "%s: %v", name, changes)
+	}
+}
+
 // writeModule creates a module with one file for each package, and returns its directory.
 func writeModule(t *testing.T, sources map[string]string) string {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module purgelab\n\ngo 1.26\n"), 0o644))
 	for name, source := range sources {
-		require.NoError(t, os.Mkdir(filepath.Join(dir, name), 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name, name+".go"), []byte(source), 0o644))
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, name), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name, "source.go"), []byte(source), 0o644))
 	}
 	return dir
 }
@@ -69,8 +85,8 @@ func writeModule(t *testing.T, sources map[string]string) string {
 func incompatibleChanges(t *testing.T, oldDir, newDir string) (changes []string) {
 	old, current := loadAPI(t, oldDir), loadAPI(t, newDir)
 	undoMoves(old, current)
-	mergeInternalPackages(old)
-	mergeInternalPackages(current)
+	mergeUnnamablePackages(old, old)
+	mergeUnnamablePackages(current, old)
 	for _, c := range apidiff.ModuleChanges(old, current).Changes {
 		if !c.Compatible {
 			changes = append(changes, c.Message)
@@ -136,20 +152,35 @@ func undoMoves(old, current *apidiff.Module) {
 	}
 }
 
-// mergeInternalPackages moves the other types of a module's internal packages into one. A program can use
-// such a type, but cannot name its package.
-func mergeInternalPackages(m *apidiff.Module) {
+// mergeUnnamablePackages moves into one package the other types of those packages of m that the release did not offer,
+// because they were internal or did not exist. A program for the release can use such a type, but cannot name its package.
+func mergeUnnamablePackages(m, release *apidiff.Module) {
 	merged := types.NewPackage(m.Path+"/internal", "internal")
+	unnamable := func(path string) bool {
+		return strings.HasPrefix(path, m.Path+"/") && !slices.ContainsFunc(release.Packages, func(p *types.Package) bool { return p.Path() == path })
+	}
 	for _, p := range m.Packages {
-		for _, imported := range p.Imports() {
+		for _, imported := range importsThroughInternal(p) {
 			for _, name := range imported.Scope().Names() {
-				t, _ := imported.Scope().Lookup(name).(*types.TypeName)
-				if t != nil && strings.HasPrefix(t.Pkg().Path(), m.Path+"/") && strings.Contains(t.Pkg().Path(), "/internal/") {
+				if t, _ := imported.Scope().Lookup(name).(*types.TypeName); t != nil && unnamable(t.Pkg().Path()) {
 					*t = *types.NewTypeName(t.Pos(), merged, name, t.Type())
 				}
 			}
 		}
 	}
+}
+
+// importsThroughInternal returns the packages that p imports directly or through internal ones.
+func importsThroughInternal(p *types.Package) []*types.Package {
+	all := slices.Clone(p.Imports())
+	for i := 0; i < len(all); i++ {
+		for _, imported := range all[i].Imports() {
+			if strings.Contains(all[i].Path(), "/internal/") && !slices.Contains(all, imported) {
+				all = append(all, imported)
+			}
+		}
+	}
+	return all
 }
 
 // rename gives the type behind an alias the alias's package and name, if the path of its own package matches.
