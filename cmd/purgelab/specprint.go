@@ -89,7 +89,10 @@ func (p *specPrinter) print(o models.Outcome) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l := specLine{Name: o.Model.Name, Verdict: o.Verdict, Expected: o.Model.Expect, Got: o.Got(), Modified: o.Modified, Problem: o.Problem}
-	l.Sample, l.NotRun, l.Notes = o.Sample, o.NotRun, o.Notes
+	l.Sample, l.NotRun = o.Sample, o.NotRun
+	if o.Notes != "" {
+		l.Notes = strings.Split(o.Notes, "\n")
+	}
 	if o.Result != nil {
 		l.Distinct, l.Depth, l.Seconds = o.Result.Distinct, o.Result.Depth, o.Result.Seconds
 		if l.Workers = o.Result.Workers; l.Workers == 1 && p.workers > 1 && o.Sample == nil {

@@ -61,7 +61,8 @@ type Outcome struct {
 	// NotRun reports that the check ended before this model's turn.
 	NotRun bool
 	// Notes says how the check departed from the model's configuration, for example because its view was unsafe.
-	Notes []string
+	// It has a line for each departure.
+	Notes string
 }
 
 // Got returns the result in the format of Model.Expect: "pass", or the name of the violated
@@ -161,7 +162,7 @@ func checkWith(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensi
 	outcome := runModel(ctx, tool, m.Uncounted(), o, e.and(safe))
 	outcome.Model = m
 	if outcome.Result == nil || outcome.Result.Code != tlc.CodeParse {
-		outcome.Notes = notes
+		outcome.Notes = strings.Join(notes, "\n")
 	}
 	return outcome
 }

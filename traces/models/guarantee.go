@@ -58,7 +58,7 @@ func preferGuarantee(ctx context.Context, tool tlc.Tool, first Outcome, o Option
 	if second.Verdict != tlc.Fail || !slices.Contains(wanted, second.Got()) {
 		return first
 	}
-	second.Notes = append(second.Notes, fmt.Sprintf("%s is violated too; this counterexample shows the guarantee", first.Got()))
+	second.Notes = strings.TrimSpace(fmt.Sprintf("%s\n%s is violated too; this counterexample shows the guarantee", second.Notes, first.Got()))
 	second.Result.Seconds += first.Result.Seconds
 	return second
 }

@@ -30,7 +30,7 @@ func TestGuaranteeIsShownInPlaceOfInv(t *testing.T) {
 	o := checkOne(t.Context(), sharedTLC(t), modelNamed(t, "delete-records-fencing").Uncounted(), Options{Dir: dir})
 	require.Equal(t, tlc.Fail, o.Verdict)
 	require.False(t, auxiliary(o.Got()), o.Got())
-	require.Equal(t, []string{"Inv is violated too; this counterexample shows the guarantee"}, o.Notes)
+	require.Equal(t, "Inv is violated too; this counterexample shows the guarantee", o.Notes)
 	require.Regexp(t, "a fetch finds offset 0|start offset of partition 0 fell from 1 to 0", o.Harm.Summary())
 }
 
