@@ -107,6 +107,9 @@ func dropConsumers(_ *Contract, o *operation.Op) {
 func claimNoEnd(o *operation.Op) {
 	if o.F == operation.Poll && o.Ask.Strategy != op.Last {
 		o.Ask.Max = nil
+		if len(o.Answer.Records) == 0 { // an empty poll implies that without max too
+			o.Answer.Records = nil
+		}
 	} else if o.F == operation.Poll {
 		forgetOutcome(o)
 	}
