@@ -114,12 +114,22 @@ func streamTarget(t *testing.T, quirks func(n int64) string) Options {
 	return o
 }
 
+// A sweep shrinks only a few of the failures that resemble each other, and a workload that meets two bugs shrinks to
+// either. The broker therefore has one bug until the first failure has been shrunk, and the other one afterwards.
 func TestSweepListsTheVariantsOfAGroup(t *testing.T) {
 	suite.Integration(t)
-	o := streamTarget(t, func(int64) string { return "purges-forget-naks ignores-naks-after-purges" })
+	bugs := []string{"ignores-naks-after-purges", "purges-forget-naks"}
+	var failures atomic.Int64
+	o := streamTarget(t, func(int64) string { return bugs[min(failures.Load(), 1)] })
 	o.Vary = true
-	w := Sweep{Options: o, From: 1, To: 40, Jobs: 4}
-	r, err := w.Run(t.Context())
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	w := Sweep{Options: o, From: 1, To: 40, Jobs: 1, Finished: func(r *Result) {
+		if r.Verdict == verdict.Fail && failures.Add(1) == 2 {
+			cancel()
+		}
+	}}
+	r, err := w.Run(ctx)
 	require.NoError(t, err)
 	require.Len(t, r.Groups, 1, titles(r.Groups))
 	require.Regexp(t, "^nak ignored in a consumer's poll after pull(,| and) .*, on one node$", r.Groups[0].Title())
