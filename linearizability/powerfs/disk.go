@@ -39,7 +39,7 @@ import (
 const label vfs.Label = "fuse"
 
 // ErrUnavailable marks the error of a machine that cannot mount the disk.
-var ErrUnavailable = errors.New("the power fault needs FUSE on Linux")
+var ErrUnavailable = errors.New("a disk that can lose power needs FUSE on Linux")
 
 // Disk is an in-memory file system, mounted with FUSE, that can simulate a power loss.
 type Disk struct {
@@ -169,10 +169,11 @@ func (d *Disk) LosePower(state State, r *rand.Rand) (loss *Loss, err error) {
 		return nil, err
 	}
 	d.mu.Lock()
+	before := d.snapshot(nil, nil)
 	if state.Rule == Unnamed && r.IntN(2) != 0 {
-		loss = loseAtRandom(d.disk, r, d.journaled)
+		loss = before.loseAtRandom(d.disk, r)
 	} else {
-		loss, err = loseAs(d.disk, state, d.journaled)
+		loss, err = before.loseAs(d.disk, state)
 	}
 	d.reset(d.disk)
 	d.mu.Unlock()

@@ -43,6 +43,17 @@ func precedesOnExt4(c, later *change) bool {
 	return c.sameFile(later) && (samePage || c.extends() && later.extends())
 }
 
+// markFlushed marks the writes to each file that has replaced another in a rename which the journal has committed.
+// Such a rename may no longer be among the changes, because an fsync of its directory has made it durable.
+func (s *Snapshot) markFlushed(changes []change) []change {
+	for i := range changes {
+		c := &changes[i]
+		replaced := s.attributes[c.parts[0].Inode].replaced
+		c.flushed = c.Kind == Write && c.number < replaced && replaced < s.journaled
+	}
+	return changes
+}
+
 // keepReplacements keeps the writes to each file that a kept rename has put in the place of another.
 func keepReplacements(changes []change) {
 	for i := range changes {

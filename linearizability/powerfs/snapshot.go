@@ -48,18 +48,11 @@ func (d *Disk) Snapshot() *Snapshot {
 	return d.snapshot(nil, nil)
 }
 
-// LosePower returns the disk after a power loss with the given outcome. Unlike After, it knows that ext4 has written
-// the data of a file that has replaced another, even if an fsync of the directory has since made that rename durable.
+// LosePower returns the disk after a power loss with the given outcome.
 func (s *Snapshot) LosePower(state State) (*Snapshot, *Loss, error) {
 	after := *s
 	after.disk, after.lostPower = s.disk.Snapshot(nil), true
-	changes := unsynced(after.disk)
-	for i := range changes {
-		c := &changes[i]
-		replaced := s.attributes[c.parts[0].Inode].replaced
-		c.flushed = c.Kind == Write && c.number < replaced && replaced < s.journaled
-	}
-	loss, err := loseChanges(after.disk, changes, state, s.journaled)
+	loss, err := s.loseAs(after.disk, state)
 	return &after, loss, err
 }
 
@@ -94,13 +87,12 @@ func (s *Snapshot) Unsynced() (calls []Call) {
 
 // After returns the files that a power loss with the given outcome leaves.
 func (s *Snapshot) After(state State) (Files, *Loss, error) {
-	disk := s.disk.Snapshot(nil)
-	loss, err := loseAs(disk, state, s.journaled)
+	after, loss, err := s.LosePower(state)
 	if err != nil {
 		return nil, nil, err
 	}
 	var files Files
-	disk.Walk(func(path string, inode uint64, dir bool, data []byte) {
+	after.disk.Walk(func(path string, inode uint64, dir bool, data []byte) {
 		a, known := s.attributes[inode]
 		if !known {
 			a = *newAttributes(inode)

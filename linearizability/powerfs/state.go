@@ -134,12 +134,9 @@ func (c *change) tearAt() int64 {
 	return 0
 }
 
-// loseAs applies a power loss with a named outcome to a disk. journaled is as in Disk.
-func loseAs(disk *crashfs.Disk, state State, journaled int) (*Loss, error) {
-	return loseChanges(disk, unsynced(disk), state, journaled)
-}
-
-func loseChanges(disk *crashfs.Disk, changes []change, state State, journaled int) (*Loss, error) {
+// loseAs applies a power loss with a named outcome to a disk that equals the snapshot.
+func (s *Snapshot) loseAs(disk *crashfs.Disk, state State) (*Loss, error) {
+	changes := s.markFlushed(unsynced(disk))
 	named, matched := -1, 0
 	for i := range changes {
 		c := &changes[i]
@@ -152,7 +149,7 @@ func loseChanges(disk *crashfs.Disk, changes []change, state State, journaled in
 		case KeepAll, TearOne:
 			c.kept = true
 		case KeepJournaled:
-			c.kept = c.flushed || c.Kind != Write && c.number < journaled
+			c.kept = c.flushed || c.Kind != Write && c.number < s.journaled
 		case KeepOne:
 			c.kept = i == named
 		case DropOne:
@@ -179,13 +176,13 @@ func loseChanges(disk *crashfs.Disk, changes []change, state State, journaled in
 		survives[c.Call] = c.kept || c.torn
 	}
 	disk.PowerLossKeeping(func(c crashfs.Change) bool { return survives[c.Origin] })
-	return describeLoss(changes, journaled), nil
+	return describeLoss(changes, s.journaled), nil
 }
 
-// loseAtRandom applies a power loss that keeps each change of names, each length of a file and each sector with
-// probability one half.
-func loseAtRandom(disk *crashfs.Disk, r *rand.Rand, journaled int) *Loss {
-	changes, byCall, lastKept := unsynced(disk), map[any]*change{}, map[*change]bool{}
+// loseAtRandom applies a power loss to a disk that equals the snapshot. It keeps each change of names, each length of
+// a file and each sector with probability one half.
+func (s *Snapshot) loseAtRandom(disk *crashfs.Disk, r *rand.Rand) *Loss {
+	changes, byCall, lastKept := s.markFlushed(unsynced(disk)), map[any]*change{}, map[*change]bool{}
 	for i := range changes {
 		c := &changes[i]
 		byCall[c.Call], c.kept = c, c.Kind == Write || r.IntN(2) == 0
@@ -206,7 +203,7 @@ func loseAtRandom(disk *crashfs.Disk, r *rand.Rand, journaled int) *Loss {
 		invisible := c.extends() && c.parts[0].Offset >= c.parts[0].Length && !lastKept[c]
 		c.torn = c.torn && !c.kept && !invisible
 	}
-	return describeLoss(changes, journaled)
+	return describeLoss(changes, s.journaled)
 }
 
 // syncPaths returns the files or directories whose fsync makes the change durable.

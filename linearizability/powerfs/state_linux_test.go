@@ -71,6 +71,8 @@ func TestNamedStates(t *testing.T) {
 		"fsync after a rename":   {commands: "mv b a; sync a", state: State{Rule: KeepNone}, files: "a=aaaa b=bbbb", onlyPOSIX: true},
 		"journaled":              {commands: "printf c >c; sync c; rm a", state: State{Rule: KeepJournaled}, files: "a=aaaa b=bbbb c=c"},
 		"empty replacement":      {commands: "printf c >c; mv c a", state: one(DropOne, Write, "c", 1), files: "a= b=bbbb", onlyPOSIX: true},
+		"synced replacement":     {commands: "printf c >c; mv c a; sync .", state: State{Rule: KeepJournaled}, files: "a=c b=bbbb"},
+		"lost replacement":       {commands: "printf c >c; mv c a; sync .", state: State{Rule: KeepNone}, files: "a= b=bbbb", onlyPOSIX: true},
 		"torn append":            {commands: "printf xxxx >>a", state: one(TearOne, Write, "a", 1), files: "a=aaaaxx b=bbbb", torn: true, onlyPOSIX: true},
 		"hole":                   {commands: "printf x >>a; printf y >>a", state: one(DropOne, Write, "a", 1), files: "a=aaaa0y b=bbbb", torn: true, onlyPOSIX: true},
 	} {
@@ -104,7 +106,7 @@ func TestRandomLossReportsTornWrites(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(32) {
 		disk := snapshot.disk.Snapshot(nil)
-		loss := loseAtRandom(disk, rand.New(rand.NewPCG(seed, 0)), 0)
+		loss := snapshot.loseAtRandom(disk, rand.New(rand.NewPCG(seed, 0)))
 		disk.Walk(func(path string, _ uint64, _ bool, data []byte) {
 			if path == "a" {
 				seen[string(data)] = true
