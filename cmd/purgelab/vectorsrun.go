@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
+	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -87,6 +90,10 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	// Like probe, this command survives a second interrupt, because it must stop its adapters and unmount its disks.
+	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	cmd.SetContext(ctx)
 	adapters, err := f.adapters(command, cmd.ErrOrStderr())
 	if err != nil {
 		return err

@@ -66,9 +66,11 @@ type observation struct {
 
 func mountDirectory(log Adapter, declared Declaration) (*directory, error) {
 	host, err := powerfs.MountHost()
-	if err != nil {
-		return nil, fmt.Errorf("the feature %s needs FUSE on Linux. Without FUSE, an adapter must inject the faults itself; "+
-			`see "Adapters with their own faults" in docs/vector-adapter.md. Mounting failed: %w`, adapter.Directory, err)
+	if errors.Is(err, powerfs.ErrUnavailable) {
+		return nil, fmt.Errorf("%w\nWithout FUSE, an adapter must inject the faults itself, in place of the feature %s; "+
+			`see "Adapters with their own faults" in docs/vector-adapter.md`, err, adapter.Directory)
+	} else if err != nil {
+		return nil, fmt.Errorf("mounting the driver's disk: %w", err)
 	}
 	return &directory{log: log, declared: declared, host: host}, nil
 }
