@@ -146,6 +146,16 @@ LatestMonotone == [][ SameGeneration => EndOf(Latest) <= EndOf(Latest)' ]_truth
 AutoCommitMonotone ==
     [][ did' = "PollAutoCommit" => \A k \in Owners : Latest.bm[k] <= Latest'.bm[k] ]_truth
 
+(* Two names have a definition for each level.
+
+   Exact is Effects!HoldsExactly in the four ...Shows modules that define it, which
+   differ in when it applies and where the messages are. The proved modules cannot
+   import it, and ResetRecordGroup has no single contract state, because floors differ.
+
+   NoStuckReplica is about journals in Recovery, about the only replica that may install
+   a snapshot in MCTransferLiveness, and about every running replica in
+   SIMTransferLiveness. *)
+
 \* The words in which a counterexample reports these expressions.
 \* TERM gen[r]                       the generation of replica {r}
 \* TERM gen[s]                       the generation of replica {s}

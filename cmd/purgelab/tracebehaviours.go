@@ -28,12 +28,14 @@ func newTraceBehavioursCmd() *cobra.Command {
 writes random behaviours to <model>-<seed>.ndjson; the same --seed gives the same ones.
 --cover writes a set that takes every transition to <model>-cover.ndjson. Each action
 is recorded with its parameters and the resulting state. 'purgelab trace replay' runs
-these files on the implementation. In the manual, docs/traces.md describes the format.
+these files on the implementation. With --count, a model whose name ends in -long suits
+one replica; its other models are sized for --cover, and have only two or three ops.
 
 --counterexample takes a model that violates a property, either because of a defect
 (defect-stale-read) or because of a limit of its design (limit-reset-record-offset).
 It converts TLC's counterexample into a scenario, tlc-<defect>.txt, runs the scenario
-with and without the defect of the same name, and validates the resulting traces.
+with and without the defect of the same name, and validates the resulting traces. It
+searches only the paths that replicas can follow, and is undecided if scenarios lack a step.
 
 --vectors writes version 1 of a suite of test vectors, for drivers that read only that.
 'purgelab vectors generate' writes the current version.`,

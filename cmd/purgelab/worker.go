@@ -21,6 +21,10 @@ func newWorkerCmd() *cobra.Command {
 JetStream, one sweep after another, until interrupted. Workers can join and leave
 at any time. A worker must be the same executable as the sweep.
 
+If the sweep dies, repeat its command, and it resumes. Give concurrent sweeps different
+queues, as in nats://HOST/NAME. The sweep trusts its workers' verdicts, so admit only
+your own machines.
+
 The login comes from PURGELAB_USER and PURGELAB_PASSWORD, PURGELAB_TOKEN or
 PURGELAB_NATS_CREDS.
 

@@ -98,6 +98,10 @@ const (
 )
 
 // table has the kinds of fault, in the order in which reports print them.
+//
+// A new fault needs only a constant and a row, as intents.go shows. Plan files, counters and pages read the row, and
+// its generator joins the profile Rare, and so the default sweep. If the cluster cannot produce the effect yet, add a
+// method to sim.Cluster with a random generator of its own, so that existing seeds keep their runs.
 var table = []kind{
 	{name: Partition, label: "network partition", inject: (*Injection).partition},
 	{name: Isolate, label: "clients cut off", inject: (*Injection).isolate},

@@ -59,7 +59,8 @@ var (
 )
 
 // Causes lists the causes of expected violations, which docs/guarantees.md documents. Each needs two planted bugs in
-// TestExcusesAreCheckedAndNarrow, in package run.
+// TestExcusesAreCheckedAndNarrow, in package run: one that produces the cause wrongly, and one that does unrelated
+// harm after it.
 var Causes = []*Cause{floorsDiffer, floorAhead, floorKept, syncRetried, journalLost, bareOffset}
 
 // Explain returns the Text of the cause with the given name, or the name if it is unknown.

@@ -50,7 +50,14 @@ type findingKind struct {
 const maxViolations = 4
 
 // report records that a check has failed. The values become both the message and, by their types, the
-// fields of the violation, so the two cannot disagree.
+// fields of the violation, so the two cannot disagree. Wrap two values that must agree in expected and actual.
+//
+// An invariant is a call of report, and any violation fails the run. A check that needs the simulator's view of a
+// disk is a row in impl/sim/report.go instead, and arrives here through Cluster.report. A new property needs a row in
+// linearizability/internal/property and in docs/guarantees.md, and then a run of "make matrix".
+//
+// If a known weakness of a design may fail the check, list the check under its Cause, and pass the generation, and
+// the bookmark's key if there is one. A cause explains violations only there.
 func (c *Checker) report(p *reference, replica int, property, check, format string, values ...any) {
 	c.record(p.id, replica, property, check, fmt.Sprintf(format, values...), values...)
 }

@@ -12,7 +12,8 @@ type Coverage struct {
 	// Purges counts the purges that removed at least one message.
 	Purges int `json:"purges"`
 	// Retries counts the repeats of a purge that found messages which were appended after it. A client,
-	// a new leader or a replica whose step failed may repeat a purge.
+	// a new leader or a replica whose step failed may repeat a purge. Only a replica's repeats appear
+	// in a trace, as PurgeDuplicate or RetryPurge.
 	Retries int `json:"retries"`
 	// Recoveries counts the restarts of a replica between the first and the last step of a purge. In the
 	// design advance, the last step is the checkpoint that stores the new start offset.

@@ -8,6 +8,18 @@ import (
 	"purgelab/linearizability/faults"
 )
 
+// This file makes the choices of the default sweep. Each seed chooses every setting that no flag fixes:
+//
+//   - The design is ordered, with or without in-place, advance or reset-record.
+//   - About half of the runs of reset-record have three replicas. In most of them, followers learn of a purge when
+//     their journals end at the leader's floor, so the floors agree and no violation is expected.
+//   - Most runs use the fault profiles aimed and rare, and some leave out half of the kinds of request. A failed fsync
+//     usually loses its data.
+//   - A trial recovery follows each rare step, such as an install or a failed disk call. Some runs also make trials at
+//     random disk calls. Disks with injected corruption and replicas with a message store get none.
+//   - In most runs, clients read everything after each fault, and from every replica at the end. Damage on a follower
+//     then appears in the history.
+
 // DefaultSeeds is the number of seeds of the default sweep, which runs them with Settings.Explore.
 const DefaultSeeds = 3000
 

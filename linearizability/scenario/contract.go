@@ -268,7 +268,7 @@ func (k *contractSteps) request(q specRequest, was *specState, names map[message
 	case q.F == "purge" && q.G == was.Gen && q.G == was.Settled && !expects:
 		return "purge again", nil
 	}
-	return "", &NoStepError{k.act, fmt.Sprintf("this form of %s (see docs/traces.md#counterexamples)", q.F)}
+	return "", &NoStepError{k.act, fmt.Sprintf("this form of %s", q.F)}
 }
 
 var (

@@ -93,6 +93,13 @@ var byNewConsumer = Option{Field: FieldKey, Need: declared(FeatureNewConsumers)}
 
 // Kinds is the table of requests. The order of its rows is the order in which a varied probe draws
 // the features to omit, so a new row goes last.
+//
+// The lists of functions, the field checks of histories, scripts and adapters, and the values of --without derive from
+// the rows. A new kind of request also needs:
+//
+//  1. a step in the models of the contracts that define it, in model/broker;
+//  2. a case in the generators: linearizability/internal/shortscript, and probe/internal/traffic for random probes;
+//  3. a translation in each adapter that offers its feature.
 var Kinds = []Kind{
 	{
 		F: Append, Required: FieldPayloads, Writes: true, Contracts: contracts,

@@ -21,7 +21,8 @@ var shortening string
 const replaysPerStep = 10
 
 // shorten replaces the counterexample in res, and its explanation, if it finds a shorter one. res is the result
-// of a weighted model with the options o.
+// of a weighted model with the options o. The shorter one may keep needless steps, because each replay draws the
+// outcome of a crash again.
 func shorten(ctx context.Context, tool tlc.Tool, o tlc.Options, res *tlc.Result) {
 	invariant, action, err := violatedFormula(o, res.Property)
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"purgelab/linearizability/powerfs"
 )
 
-// Table lists every fault, in the order of the command's help.
+// Table lists every fault, in the order of the command's help. Options, scripts, shrinking and bug reports read
+// the fields of each. Define a new fault in a file of its own, and list it here and in docs/probe.md.
 var Table = []*Fault{
 	Kill, KillOne, KillLeader, KillAll, KillPurge, KillBookmark, Restart, Pause, Partition, Power, PowerOne, FsyncError,
 	ErrorCall, KillCall, PowerCall, HoldCall, TraceCalls, Lag, Wipe, Command,

@@ -16,7 +16,9 @@ import (
 //
 // A request may fail during a fault or a race. A request that fails outside a fault is sent again with
 // traffic.Player.Repeat, which records the evidence that tells a broken broker from a slow one. After the last fault,
-// the final reads include an append, and requireRemoval adds the removal.
+// the final reads include an append, and requireRemoval adds the removal, which the history shows only if it fails.
+// A request that creates the topic or concerns a consumer's deliveries is not repeated, because a correct broker may
+// refuse it.
 //
 // A node with a failed call may refuse requests until its restart, so the rule does not apply in between. A request
 // that hangs then gets a warning, because the restart would otherwise hide it.

@@ -10,6 +10,9 @@
 // be derived from a recording, so each such trial is a script that the caller plays.
 //
 // Races (races.go) have their own scripts: a pair of requests, of which the first is held at each of its calls in turn.
+// Further trials send both kinds of request again before the restart, which shows a lock that was never released. On
+// one NATS node, a lowered message limit races the other removals too. A limit removes one message at a time, so the
+// count of a purge that overlaps it is not checked.
 //
 // Every crash state has a script too, which names it and replays it alone.
 package crashstate
