@@ -57,6 +57,7 @@ func TestRustExample(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(crate, "Cargo.toml"), manifest, 0o666))
 
 	require.Contains(t, cargo(t, crate, "cargo", "test", "--test", "vectors"), "6 passed; 0 failed; 0 ignored")
+	require.Contains(t, cargo(t, crate, "cargo", "test", "--test", "evidence"), "1 passed; 0 failed; 0 ignored")
 	cargo(t, crate, "cargo", "clippy", "--all-targets", "--", "--deny", "warnings")
 
 	// Both drivers must print the same table. Each row names the suite, and the example's options, bug and waivers.
@@ -69,14 +70,18 @@ func TestRustExample(t *testing.T) {
 		"purge resend bookmark-stored-before-checkpoint same-instant",
 		"delete-records resend start-stored-lazily",
 		"delete-records deletion-raises-bookmark bookmark-stays",
+		"delete-records resend deletion-stops-at-batch",
+		"delete-records deletion-stops-at-batch exact-deletion",
+		"delete-records resend durable-appends recovery-trusts-cache",
 		"delete-records negative-offset-deletes-everything",
 	} {
 		t.Run(settings, func(t *testing.T) {
 			words := strings.Fields(settings)
 			cases := sample(13, quick(generated(t, words[0])))
-			for _, stored := range only(words[0], load(t, storedCases)) { // they show the bugs that a sample can miss
-				if !slices.ContainsFunc(cases, func(c vectordriver.Case) bool { return c.Name == stored.Name }) {
-					cases = append(cases, stored)
+			// These show the bugs that a sample can miss.
+			for _, extra := range only(words[0], append(load(t, storedCases), stored(t, "delete-records-030")...)) {
+				if !slices.ContainsFunc(cases, func(c vectordriver.Case) bool { return c.Name == extra.Name }) {
+					cases = append(cases, extra)
 				}
 			}
 			slices.SortFunc(cases, func(a, b vectordriver.Case) int { return strings.Compare(a.Name, b.Name) })
@@ -96,12 +101,9 @@ func TestRustExample(t *testing.T) {
 			}
 			inRust := cargo(t, crate, filepath.Join(target, "debug", "table"), append([]string{dir}, words...)...)
 			report := runCommand(t, cases, options, command...)
-			// The Rust driver lacks the last three guarantees, which the example must therefore keep.
+			// The last row is failed-fsync, which only the driver's disk tests.
 			rows := tableRows(t, report.String())
-			require.Equal(t, rows[:len(rows)-3], tableRows(t, inRust))
-			for _, row := range report.Guarantees[len(report.Guarantees)-3:] {
-				require.Zero(t, row.Broken, report.String())
-			}
+			require.Equal(t, rows[:len(rows)-1], tableRows(t, inRust))
 			broken := slices.ContainsFunc(report.Guarantees, func(row vectordriver.Row) bool { return row.Broken > 0 })
 			require.Equal(t, len(words) > 1, broken, "the sample must show the bug\n%s", report)
 		})

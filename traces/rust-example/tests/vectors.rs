@@ -90,6 +90,7 @@ fn delete_records_catches_bugs() {
 fn a_waiver_excuses_its_own_kind() -> Result<()> {
     assert_needs_waiver(&DELETE_RECORDS, Bug::StartStoredLazily, "durable-removal")?;
     assert_needs_waiver(&DELETE_RECORDS, Bug::DeletionRaisesBookmark, "bookmark-stays")?;
+    assert_needs_waiver(&DELETE_RECORDS, Bug::DeletionStopsAtBatch, "exact-deletion")?;
     assert_needs_waiver(&PURGE, Bug::BookmarkStoredBeforeCheckpoint, "same-instant")
 }
 
@@ -97,4 +98,5 @@ fn a_waiver_excuses_its_own_kind() -> Result<()> {
 fn a_log_is_held_to_durable_appends_if_it_declares_them() {
     let log = Options { durable_appends: true, bug: Some(Bug::AppendNotDurable), ..Options::default() };
     assert_violates(&PURGE, log, &WAIVABLE, "durable-appends");
+    assert_violates(&PURGE, Options { resend: true, bug: Some(Bug::RecoveryTrustsCache), ..log }, &[], "durable-reads");
 }

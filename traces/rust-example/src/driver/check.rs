@@ -1,13 +1,16 @@
 //! Compares replies and views with those of the case.
 
-use super::case::{Expected, Outcome};
-use super::run::{Flow, Run, Stop};
+use std::borrow::Cow;
+
+use super::allowances::{DURABLE_READS, EXACT_DELETION};
+use super::case::{Action, Expected, Outcome};
+use super::run::{Flow, Run, SUBJECT, Stop};
 use super::table::Table;
 use super::{Failure, Feature, Op, Partition, Reply, View, Violation};
 
 impl<P: Partition> Run<'_, P> {
     /// Records a violation. Those before the step of the fault belong to the runs without a fault.
-    fn note(&mut self, guarantee: &str, what: impl FnOnce() -> String) {
+    pub fn note(&mut self, guarantee: &str, what: impl FnOnce() -> String) {
         let Self { step, plan, .. } = *self;
         if step < plan.step || self.result.violations.get(guarantee).is_some_and(|known| known.step <= step) {
             return;
@@ -36,7 +39,8 @@ impl<P: Partition> Run<'_, P> {
         let valid = expected.result == "ok";
         let right = match reply {
             Ok(_) if !deletes => return Ok(()),
-            Ok(start) => valid && start == Some(expected.start),
+            Ok(Some(start)) if valid => self.check_watermark(expected.start, start)?,
+            Ok(_) => false,
             Err(Failure::Invalid { watermark }) if deletes => !valid && watermark.is_none_or(|start| start == -1),
             Err(failure) if valid => return self.failed(failure),
             Err(_) => false,
@@ -49,8 +53,18 @@ impl<P: Partition> Run<'_, P> {
         Ok(())
     }
 
+    /// Returns whether a deletion may answer with a watermark.
+    fn check_watermark(&mut self, expected: i64, watermark: i64) -> Flow<bool> {
+        let allowed = watermark == expected || self.stops_short(expected, watermark)?;
+        if allowed {
+            self.result.tested.extend((expected > 0).then(|| EXACT_DELETION.into()));
+            self.raise_floor(watermark);
+        }
+        Ok(allowed)
+    }
+
     /// Looks up a replica's view in a table, and returns its outcome.
-    pub fn check<'t>(&mut self, replica: usize, table: &'t Table) -> Flow<&'t Outcome> {
+    pub fn check<'t>(&mut self, replica: usize, table: &'t Table) -> Flow<Cow<'t, Outcome>> {
         let mut view = self.must(replica, P::view)?;
         if !self.has(Feature::Bookmarks) {
             view.bookmark = -1;
@@ -62,7 +76,19 @@ impl<P: Partition> Run<'_, P> {
             let Outcome { start, end, messages, bookmark, .. } = table.outcomes[0].clone();
             format!("expected for example {:?}, found {view:?}", View { start, end, messages, bookmark })
         };
-        let outcome = table.look_up(&view, &self.context.options.waived).or_else(|broken| self.stop(broken, what))?;
+        let outcome = self.look_up(replica, table, &view);
+        if replica == SUBJECT {
+            self.shown.clone_from(&view);
+        }
+        let recovers = self.context.case.steps[self.step].action == Action::Recover;
+        if recovers && self.unacknowledged.is_some() && self.has(Feature::DurableAppends) {
+            self.result.tested.insert(DURABLE_READS.into());
+            let has_appends = outcome.as_ref().is_ok_and(|o| !o.needs.iter().any(|need| need == "durable-appends"));
+            if !has_appends && self.lacks_only_unacknowledged(table, &view) {
+                return self.stop(DURABLE_READS, what);
+            }
+        }
+        let outcome = outcome.or_else(|broken| self.stop(broken, what))?;
         for guarantee in &outcome.needs {
             self.note(guarantee, what);
         }

@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, bail};
 
+use super::allowances::EXACT_DELETION;
 use super::case::{Action, Case};
+use super::evidence::Evidence;
 use super::run::{Ending, Run};
 use super::table::Table;
-use super::{Fault, FaultKind, Feature, Options, Partition, Violation};
+use super::{Fault, FaultKind, Feature, Options, Partition, View, Violation};
 
 const MAX_CALLS: usize = 5000;
 
@@ -60,6 +62,14 @@ pub struct Plan {
     /// Replaces the crashes and snapshots before the step with the ops that they commit.
     pub direct: bool,
     pub detour: Option<Detour>,
+    /// Gives no recovery the messages that are checkpointed.
+    pub withholds: bool,
+}
+
+impl Plan {
+    fn new(injection: Injection, step: usize) -> Self {
+        Self { injection, step, call: None, second: None, direct: false, detour: None, withholds: false }
+    }
 }
 
 /// Another way to go on after a fault. The usual way repeats the request, which can repair the damage.
@@ -76,9 +86,9 @@ pub struct CaseResult {
     pub tested: BTreeSet<String>,
     /// The earliest violation of each guarantee.
     pub violations: BTreeMap<String, Violation>,
-    pub reached: Vec<FaultKind>,
-    pub installed: usize,
-    pub refused: usize,
+    /// Deletions may stop below their offset.
+    pub inexact: bool,
+    pub evidence: Evidence,
 }
 
 /// What the runs of one case share.
@@ -94,18 +104,16 @@ pub struct Context<'a, P> {
 pub fn run_case<P: Partition>(case: &Case, options: &Options, create: &dyn Fn() -> Result<P>) -> Result<CaseResult> {
     let after = case.steps.iter().map(|step| Table::new(&step.outcomes, options)).collect();
     let interrupted = case.steps.iter().map(|step| Table::new(&step.interrupted, options)).collect();
-    let mut runner =
-        Runner { context: Context { case, options, create, after, interrupted }, result: Default::default() };
-    let plan = |injection, step| Plan { injection, step, call: None, second: None, direct: false, detour: None };
+    let inexact = options.waived.iter().any(|name| name == EXACT_DELETION);
+    let context = Context { case, options, create, after, interrupted };
+    let mut runner = Runner { context, result: CaseResult { inexact, ..Default::default() }, after_crash: Vec::new() };
 
-    runner.run(plan(Injection::Crash, 0))?;
-    if options.has(Feature::PowerLoss) {
-        runner.run(plan(Injection::PowerLoss, 0))?;
-    }
+    runner.run_without_faults()?;
     for step in 0..case.steps.len() {
+        runner.after_crash.clear();
         for injection in Injection::ALL {
             if injection.needs().iter().all(|&feature| options.has(feature)) && runner.takes(step, injection) {
-                runner.inject(plan(injection, step))?;
+                runner.inject(Plan::new(injection, step))?;
             }
         }
     }
@@ -115,11 +123,40 @@ pub fn run_case<P: Partition>(case: &Case, options: &Options, create: &dyn Fn() 
 struct Runner<'a, P> {
     context: Context<'a, P>,
     result: CaseResult,
+    /// The recoveries of the runs with a process crash in the current step, by the call of that crash.
+    after_crash: Vec<Vec<View>>,
 }
 
 impl<P: Partition> Runner<'_, P> {
     fn run(&mut self, plan: Plan) -> Result<Ending> {
         Run::new(&self.context, &mut self.result, plan).follow()
+    }
+
+    fn run_without_faults(&mut self) -> Result<()> {
+        let mut plan = Plan::new(Injection::Crash, 0);
+        let mut ending = self.run(plan)?;
+        if self.context.options.has(Feature::PowerLoss) {
+            let after_crashes = ending.recoveries;
+            plan.injection = Injection::PowerLoss;
+            ending = self.run(plan)?;
+            self.result.evidence.power_lost = ending.recoveries != after_crashes;
+        }
+        if ending.failed.is_none() {
+            // What this run finds is no violation, because a partition may rely on its journal.
+            let mut ignored = CaseResult { inexact: self.result.inexact, ..Default::default() };
+            let withheld = Run::new(&self.context, &mut ignored, Plan { withholds: true, ..plan }).follow()?;
+            self.result.evidence.needs_journal = withheld.failed.is_some();
+        }
+        Ok(())
+    }
+
+    /// Compares a run that has a power loss at a call with the one that has a process crash there.
+    fn compare_with_crash(&mut self, injection: Injection, call: usize, recoveries: Vec<View>) {
+        if injection == Injection::Crash {
+            self.after_crash.push(recoveries);
+        } else if injection == Injection::PowerLoss {
+            self.result.evidence.power_lost |= self.after_crash.get(call).is_some_and(|crash| *crash != recoveries);
+        }
     }
 
     fn takes(&self, step: usize, injection: Injection) -> bool {
@@ -145,11 +182,12 @@ impl<P: Partition> Runner<'_, P> {
             plan.call = Some(call);
             let ending = self.run(plan)?;
             let Some(kind) = plan.injection.at_call().filter(|_| ending.faults > 0) else { return Ok(()) };
+            self.compare_with_crash(plan.injection, call, ending.recoveries);
             for detour in ending.detours {
                 self.run(Plan { detour: Some(detour), ..plan })?;
             }
-            if !self.result.reached.contains(&kind) {
-                self.result.reached.push(kind);
+            if !self.result.evidence.reached.contains(&kind) {
+                self.result.evidence.reached.push(kind);
             }
             for &kind in self.second_faults(plan) {
                 self.inject_second(plan, kind)?;

@@ -3,8 +3,10 @@
 //! The driver holds no model. It injects a fault, looks up what the partition shows among the outcomes of the case,
 //! and sends the ops that the outcome lists. docs/vectors.md says what only `purgelab vectors run` does.
 
+mod allowances;
 mod case;
 mod check;
+mod evidence;
 mod faults;
 mod partition;
 mod recovery;
@@ -37,23 +39,15 @@ pub fn run<P: Partition>(cases: &[Case], options: &Options, create: impl Fn() ->
         ensure!(WAIVABLE.contains(&name.as_str()), "{name:?} cannot be waived; only these can: {WAIVABLE:?}");
     }
     let mut report = Report::new(&options.waived);
-    let (mut ran, mut reached, mut installed, mut refused) = (0, Vec::new(), 0, 0);
+    let mut evidence = Vec::new();
     for case in cases {
         let recreates = case.steps.iter().flat_map(|step| step.ops()).any(|op| op.kind == "recreate");
         if !recreates || options.has(Feature::Recreate) {
             let result = faults::run_case(case, options, &create)?;
             report.add(&result);
-            reached.extend(result.reached);
-            (ran, installed, refused) = (ran + 1, installed + result.installed, refused + result.refused);
+            evidence.push(result.evidence);
         }
     }
-    let unused = |feature, kind| options.has(feature) && !reached.contains(&kind);
-    report.undecided = if ran == 0 {
-        Some("no case has run".into())
-    } else if unused(Feature::CrashPoints, FaultKind::Crash) || unused(Feature::IoErrors, FaultKind::Error) {
-        Some("the partition declares a kind of fault, but never reached one".into())
-    } else {
-        (refused > 0 && installed == 0).then(|| "the partition declares snapshots, but refused every one".into())
-    };
+    report.undecided = evidence::doubt(&evidence, options, &report).map(String::from);
     Ok(report)
 }

@@ -69,7 +69,7 @@ impl Op {
 }
 
 /// What clients see.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct View {
     pub start: i64,
     pub end: i64,

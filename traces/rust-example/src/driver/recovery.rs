@@ -2,6 +2,7 @@
 
 use std::mem;
 
+use super::allowances::EXACT_DELETION;
 use super::run::{Answer, Flow, PEER, Run, SUBJECT};
 use super::table::Table;
 use super::{Fault, Feature, Op, Partition};
@@ -22,14 +23,21 @@ impl<P: Partition> Run<'_, P> {
     }
 
     pub fn recover(&mut self, table: &Table, fault: Option<Fault>) -> Flow {
-        let journal = self.journal.clone();
+        let mut journal = self.journal.clone();
+        for op in journal[..self.checkpointed].iter_mut().filter(|op| self.plan.withholds && op.kind == "append") {
+            *op = noop(op.number, op.incarnation);
+        }
         match self.ask_with(fault, |p| p.recover(&journal, false))? {
             Answer::Down | Answer::Failed(_) => {
                 self.crash(SUBJECT, self.plan.injection.loses_power())?;
                 self.recover(table, None)
             }
             Answer::Replied(Err(failure)) => self.failed(failure),
-            Answer::Replied(Ok(())) => self.resume(table, self.has(Feature::Replay)),
+            Answer::Replied(Ok(())) => {
+                let flow = self.resume(table, self.has(Feature::Replay));
+                self.recoveries.push(self.shown.clone());
+                flow
+            }
         }
     }
 
@@ -37,7 +45,9 @@ impl<P: Partition> Run<'_, P> {
     /// committed again.
     fn resume(&mut self, table: &Table, replays: bool) -> Flow {
         let outcome = self.check(SUBJECT, table)?;
-        (self.replays, self.off_table) = (replays, !outcome.needs.is_empty());
+        // An inexact deletion is no reason for a checkpoint, which would hide what later crashes lose.
+        (self.replays, self.off_table) = (replays, outcome.needs.iter().any(|need| need != EXACT_DELETION));
+        self.floor.acknowledged = self.floor.acknowledged.min(self.shown.start);
         self.pending.clear();
         if !replays {
             let resend = &self.context.case.steps[self.step].resend;
@@ -78,6 +88,7 @@ impl<P: Partition> Run<'_, P> {
             self.drop_journal(PEER)?;
         }
         self.journal.clear();
+        self.checkpointed = 0;
         self.peer_pending.clear();
         Ok(())
     }

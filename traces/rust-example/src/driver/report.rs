@@ -4,13 +4,34 @@ use std::fmt;
 
 use anyhow::{Result, ensure};
 
+use super::allowances::{DURABLE_READS, EXACT_DELETION};
 use super::faults::CaseResult;
 
-const FIXED: [&str; 4] = ["opens", "messages", "bookmarks", "replies"];
-
 /// The guarantees that [`super::Options::waived`] may name.
-pub const WAIVABLE: [&str; 5] =
-    ["durable-removal", "atomic-removal", "atomic-append", "same-instant", "bookmark-stays"];
+pub const WAIVABLE: [&str; 7] = [
+    "durable-removal",
+    "atomic-removal",
+    "atomic-append",
+    "same-instant",
+    "bookmark-stays",
+    EXACT_DELETION,
+    DURABLE_READS,
+];
+
+const ROWS: [&str; 12] = [
+    "opens",
+    "messages",
+    "bookmarks",
+    "replies",
+    "durable-removal",
+    "atomic-removal",
+    "atomic-append",
+    "same-instant",
+    "bookmark-stays",
+    "durable-appends",
+    EXACT_DELETION,
+    DURABLE_READS,
+];
 
 pub struct Report {
     pub rows: Vec<Row>,
@@ -36,12 +57,11 @@ pub struct Violation {
 
 impl Report {
     pub(super) fn new(waived: &[String]) -> Self {
-        let names = FIXED.into_iter().chain(WAIVABLE).chain(["durable-appends"]);
         let row = |guarantee| {
             let waived = waived.iter().any(|name| name == guarantee);
             Row { guarantee, waived, tested: 0, broken: 0, shortest: None }
         };
-        Self { rows: names.map(row).collect(), undecided: None }
+        Self { rows: ROWS.map(row).into(), undecided: None }
     }
 
     pub(super) fn add(&mut self, result: &CaseResult) {

@@ -5,9 +5,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use anyhow::Result;
 
+use super::allowances::Floor;
 use super::case::{Action, Step};
 use super::faults::{CaseResult, Context, Detour, Injection, Plan};
-use super::{Failure, Fault, FaultKind, Feature, Op, Partition, Reply};
+use super::{Failure, Fault, FaultKind, Feature, Op, Partition, Reply, View};
 
 pub const SUBJECT: usize = 0;
 pub const PEER: usize = 1;
@@ -26,7 +27,10 @@ pub struct Ending {
     pub faults: usize,
     /// The other ways to go on after its fault.
     pub detours: Vec<Detour>,
-    failed: Option<usize>,
+    /// The view after each recovery.
+    pub recoveries: Vec<View>,
+    /// The step in which a violation has ended the run.
+    pub failed: Option<usize>,
 }
 
 impl Ending {
@@ -60,6 +64,13 @@ pub struct Run<'a, P> {
     pub off_table: bool,
     /// A removal that has failed, and the ops that the replica has refused since.
     owed: Vec<Op>,
+    /// The number of the last op that a checkpoint or an install has made durable.
+    pub checkpointed: usize,
+    /// The latest view that was checked, and the messages of a failed append that the replica serves.
+    pub shown: View,
+    pub unacknowledged: Option<View>,
+    pub floor: Floor,
+    pub recoveries: Vec<View>,
     /// The names of the calls at which faults were reached.
     pub calls: Vec<String>,
     pub detours: Vec<Detour>,
@@ -79,6 +90,11 @@ impl<'a, P: Partition> Run<'a, P> {
             replays: false,
             off_table: false,
             owed: Vec::new(),
+            checkpointed: 0,
+            shown: View::default(),
+            unacknowledged: None,
+            floor: Floor::default(),
+            recoveries: Vec::new(),
             calls: Vec::new(),
             detours: Vec::new(),
         }
@@ -94,7 +110,7 @@ impl<'a, P: Partition> Run<'a, P> {
             Err(Stop::Violated) => Some(self.step),
             _ => None,
         };
-        Ok(Ending { faults: self.calls.len(), detours: self.detours, failed })
+        Ok(Ending { faults: self.calls.len(), detours: self.detours, recoveries: self.recoveries, failed })
     }
 
     fn take(&mut self, step: &Step) -> Flow {
@@ -123,6 +139,9 @@ impl<'a, P: Partition> Run<'a, P> {
         let early = self.plan.call.is_some() && self.step + 1 < self.plan.step;
         if self.owed.is_empty() && self.pending.is_empty() && !self.replays && !early {
             self.check(SUBJECT, after)?;
+            if step.action == Action::Install {
+                self.floor = Floor { acknowledged: self.shown.start, checkpointed: self.shown.start };
+            }
         }
         Ok(())
     }
@@ -166,6 +185,9 @@ impl<'a, P: Partition> Run<'a, P> {
             if self.has(Feature::Bookmarks) || !op.kind.ends_with("Bookmark") {
                 self.journal.push(Op { number: self.journal.len() + 1, ..op.clone() });
             }
+            if op.kind == "recreate" {
+                self.floor = Floor::default();
+            }
         }
         self.peer_pending.extend_from_slice(&self.journal[first..]);
         self.journal[first..].to_vec()
@@ -195,13 +217,17 @@ impl<'a, P: Partition> Run<'a, P> {
             }
             Answer::Down | Answer::Failed(Failure::Error(_)) => {
                 self.restart()?;
-                // The view may show the bookmark, but the replica has not acknowledged it.
+                if self.next().is_some_and(|next| next.action == Action::Install) {
+                    return Ok(()); // a snapshot replaces whatever the crash has left
+                }
                 if !self.replays && op.kind.ends_with("Bookmark") {
+                    // The view may show the bookmark, but the replica has not acknowledged it.
                     let again = self.commit(step.ops());
                     self.pending.extend(again);
+                } else if !self.replays {
+                    self.note_unacknowledged(&op);
                 }
-                // A snapshot replaces whatever the crash has left.
-                if self.next().is_some_and(|next| next.action == Action::Install) { Ok(()) } else { self.catch_up() }
+                self.catch_up()
             }
             Answer::Failed(failure) => self.check_reply(&op, &step.reply, Err(failure)),
             Answer::Replied(reply) => self.check_reply(&op, &step.reply, reply),
@@ -230,10 +256,14 @@ impl<'a, P: Partition> Run<'a, P> {
     }
 
     pub fn apply_all(&mut self, replica: usize, ops: &[Op]) -> Flow {
-        ops.iter().try_for_each(|op| match self.ask(replica, |p| p.apply(op))? {
-            Ok(_) | Err(Failure::Invalid { .. }) => Ok(()),
-            Err(failure) => self.failed(failure),
-        })
+        for op in ops {
+            match self.ask(replica, |p| p.apply(op))? {
+                Ok(Some(watermark)) if replica == SUBJECT && op.kind == "deleteRecords" => self.raise_floor(watermark),
+                Ok(_) | Err(Failure::Invalid { .. }) => {}
+                Err(failure) => return self.failed(failure),
+            }
+        }
+        Ok(())
     }
 
     pub fn checkpoint(&mut self, fault: Option<Fault>) -> Flow {
@@ -244,7 +274,11 @@ impl<'a, P: Partition> Run<'a, P> {
                 self.checkpoint(None)
             }
             Answer::Failed(_) => self.checkpoint(None),
-            Answer::Replied(reply) => reply.or_else(|failure| self.failed(failure)),
+            Answer::Replied(Err(failure)) => self.failed(failure),
+            Answer::Replied(Ok(())) => {
+                (self.checkpointed, self.floor.checkpointed) = (self.journal.len(), self.floor.acknowledged);
+                Ok(())
+            }
         }
     }
 

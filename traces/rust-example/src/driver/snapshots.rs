@@ -2,6 +2,7 @@
 
 use std::mem;
 
+use super::allowances::Floor;
 use super::case::Step;
 use super::faults::Detour;
 use super::recovery::noop;
@@ -30,6 +31,7 @@ impl<P: Partition> Run<'_, P> {
     /// restarted, and the replica's have not.
     fn offer_snapshot(&mut self, fault: Option<Fault>, restarted: bool) -> Flow {
         self.catch_up_peer()?;
+        self.floor = Floor::default(); // the peer's deletions may have stopped elsewhere
         let snapshot = self.ask(PEER, P::snapshot)?;
         match self.ask_with(fault, |p| p.install(snapshot?))? {
             Answer::Down if self.plan.detour.is_some() => {
@@ -39,9 +41,9 @@ impl<P: Partition> Run<'_, P> {
             Answer::Down => self.restart()?,
             Answer::Failed(_) => {}
             Answer::Replied(Ok(())) => {
-                self.result.installed += 1;
+                self.result.evidence.installed += 1;
                 self.pending.clear();
-                (self.replays, self.off_table) = (false, false);
+                (self.replays, self.off_table, self.checkpointed) = (false, false, self.journal.len());
                 return Ok(());
             }
             Answer::Replied(Err(Failure::Refused)) => return self.after_refusal(fault, restarted),
@@ -54,7 +56,7 @@ impl<P: Partition> Run<'_, P> {
     }
 
     fn after_refusal(&mut self, fault: Option<Fault>, restarted: bool) -> Flow {
-        self.result.refused += 1;
+        self.result.evidence.refused += 1;
         match self.pending.iter().position(Op::removes) {
             _ if restarted => self.drop_journal(SUBJECT)?,
             Some(removal) if removal + 1 < self.pending.len() && !self.replays => {
@@ -88,11 +90,11 @@ impl<P: Partition> Run<'_, P> {
         let snapshot = self.ask(SUBJECT, P::snapshot)?;
         match self.ask(PEER, |p| p.install(snapshot?))? {
             Ok(()) => {
-                self.result.installed += 1;
+                self.result.evidence.installed += 1;
                 self.peer_pending.clear();
                 self.check(PEER, &self.context.after[self.step])?;
             }
-            Err(Failure::Refused) => self.result.refused += 1,
+            Err(Failure::Refused) => self.result.evidence.refused += 1,
             Err(failure) => return self.failed(failure),
         }
         Ok(())

@@ -96,7 +96,8 @@ impl Log {
                 _ => Err(Failure::Invalid { watermark: None }),
             };
         }
-        let start = self.state.start.max(cutoff);
+        let split = self.batches.iter().find(|batch| batch.end() > cutoff && self.has(Bug::DeletionStopsAtBatch));
+        let start = self.state.start.max(split.map_or(cutoff, |batch| batch.base.min(cutoff)));
         self.state.start = start;
         if self.has(Bug::CutRemovesWholeBatch) {
             self.batches.retain(|batch| batch.base >= start);
@@ -183,7 +184,9 @@ impl Partition for Log {
 
     fn recover(&mut self, _journal: &[Op], lost: bool) -> Reply {
         // A process crash can leave a rename that is visible but not durable.
-        self.disk.sync_directory(disk::parent(CHECKPOINT))?;
+        if !self.has(Bug::RecoveryTrustsCache) {
+            self.disk.sync_directory(disk::parent(CHECKPOINT))?;
+        }
         if !self.has(Bug::MarkerNotDurable) {
             self.disk.sync_directory(disk::parent(RECORD))?;
         }

@@ -34,6 +34,8 @@ pub enum Bug {
     StartStoredLazily,
     BookmarkStoredBeforeCheckpoint,
     DeletionRaisesBookmark,
+    DeletionStopsAtBatch,
+    RecoveryTrustsCache,
     AppendNotDurable,
 }
 
