@@ -13,16 +13,20 @@ type Aftermath struct {
 
 // PowerLosses returns different disks that a power loss can leave on ext4, or under POSIX if posix is set. The first
 // has lost the most. The others keep every name but no data, or differ by one of the latest changes from keeping
-// all or nothing.
-func (s *Snapshot) PowerLosses(posix bool) (all []Aftermath) {
+// all or nothing. The last ones have a torn record, which is a write that holds one of the messages.
+func (s *Snapshot) PowerLosses(posix bool, messages []string) (all []Aftermath) {
 	var digests []uint64
-	add := func(from *Snapshot, state State) {
-		disk, loss, err := from.LosePower(state)
-		if err != nil || loss.OnlyPOSIX && !posix && len(all) > 0 { // the error means that the write cannot be torn
+	keep := func(after Aftermath) {
+		if after.Loss.OnlyPOSIX && !posix && len(all) > 0 {
 			return
 		}
-		if digest := disk.Digest(); !slices.Contains(digests, digest) {
-			digests, all = append(digests, digest), append(all, Aftermath{disk, loss})
+		if digest := after.Disk.Digest(); !slices.Contains(digests, digest) {
+			digests, all = append(digests, digest), append(all, after)
+		}
+	}
+	add := func(from *Snapshot, state State) {
+		if disk, loss, err := from.LosePower(state); err == nil { // or else the write cannot be torn
+			keep(Aftermath{disk, loss})
 		}
 	}
 	add(s, Harshest(posix))
@@ -36,6 +40,11 @@ func (s *Snapshot) PowerLosses(posix bool) (all []Aftermath) {
 	for n := changes; n > max(changes-singleChanges, 0); n-- {
 		for _, rule := range []Rule{DropOne, KeepOne, TearOne} {
 			add(s, State{rule, Selector{Kind: Any, Nth: n}})
+		}
+	}
+	for n := changes; n > max(changes-singleChanges, 0); n-- {
+		for _, after := range s.tornRecords(n-1, messages) {
+			keep(after)
 		}
 	}
 	return all

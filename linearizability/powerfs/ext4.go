@@ -18,7 +18,7 @@ func possibleOnExt4(changes []change, journaled int) bool {
 		switch {
 		case c.forgotten() || c.kept:
 			continue
-		case c.flushed, c.torn && c.extends() && c.tearAt()%page != 0, c.Kind != Write && c.number < journaled:
+		case c.flushed, c.torn && c.recordBytes == 0 && c.extends() && c.tearAt()%page != 0, c.Kind != Write && c.number < journaled:
 			return false
 		}
 		for _, later := range changes[i+1:] {

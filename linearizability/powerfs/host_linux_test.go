@@ -78,7 +78,7 @@ func TestPowerLossesOfAFileThatWasNotSynced(t *testing.T) {
 		require.NoError(t, err)
 		defer dir.Close()
 		require.NoError(t, dir.Sync())
-		for _, after := range d.Snapshot().PowerLosses(posix) {
+		for _, after := range d.Snapshot().PowerLosses(posix, nil) {
 			all = append(all, textOn(t, h.Boot(after.Disk), "f"))
 		}
 		return all

@@ -38,6 +38,10 @@ func describeLoss(changes []change, journaled int) *Loss {
 		case c.kept:
 			l.Kept, l.Torn = append(l.Kept, c.String()), l.Torn || c.extends() && shortened[file]
 			continue
+		case c.recordBytes > 0:
+			text := fmt.Sprintf("all but %d of the bytes of %s, where longer messages would put the end of a page", c.recordBytes, c)
+			l.Dropped, l.Torn = append(l.Dropped, text), true
+			continue
 		case c.torn:
 			l.Dropped, l.Torn = append(l.Dropped, "a part of "+c.String()), true
 			continue
@@ -90,11 +94,11 @@ func (c *change) String() string {
 	case Rename:
 		return fmt.Sprintf("the rename of %s to %s", c.Path, c.To)
 	case Link:
-		return "the name " + c.To
+		return "the link " + c.To
 	case Unlink, Rmdir:
 		return "the removal of " + c.Path
 	}
-	return "the name " + c.Path
+	return "the creation of " + c.Path
 }
 
 // Add adds the loss of another node. Each of its descriptions gets a prefix.

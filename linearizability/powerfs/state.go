@@ -50,6 +50,8 @@ type change struct {
 	parts []crashfs.Unsynced
 	// kept is set if all of the change survives the power loss, and torn if a part of it does.
 	kept, torn bool
+	// recordBytes is the length that survives of a torn record, or 0. See records.go.
+	recordBytes int64
 	// flushed is set for a write that ext4 has saved before it committed a rename of the file.
 	flushed bool
 }
@@ -171,12 +173,17 @@ func (s *Snapshot) loseAs(disk *crashfs.Disk, state State) (*Loss, error) {
 			return nil, ErrNoChange
 		}
 	}
+	return s.lose(disk, changes), nil
+}
+
+// lose drops the changes of a disk that are neither kept nor torn.
+func (s *Snapshot) lose(disk *crashfs.Disk, changes []change) *Loss {
 	survives := map[any]bool{}
 	for _, c := range changes {
 		survives[c.Call] = c.kept || c.torn
 	}
 	disk.PowerLossKeeping(func(c crashfs.Change) bool { return survives[c.Origin] })
-	return describeLoss(changes, s.journaled), nil
+	return describeLoss(changes, s.journaled)
 }
 
 // loseAtRandom applies a power loss to a disk that equals the snapshot. It keeps each change of names, each length of

@@ -47,7 +47,9 @@ type machine struct {
 // A crashChoice selects one of the disks that a crash can leave.
 type crashChoice struct {
 	posix bool
-	loss  int // an index of Snapshot.PowerLosses
+	// loss is an index of Snapshot.PowerLosses, which tears the writes that hold one of the messages.
+	loss     int
+	messages []string
 	// reboots makes a process crash drop the data that a failed fsync has left in the page cache.
 	reboots bool
 }
@@ -113,7 +115,7 @@ func (d *directory) Ask(ctx context.Context, q adapter.Request) (adapter.Reply, 
 	return reply, err
 }
 
-// create opens the log on an empty disk, and makes all that it has written durable.
+// create opens the log on an empty disk.
 func (d *directory) create(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
 	for replica := q.Replica; replica <= peer; replica++ { // a run begins with the subject
 		if err := d.closeLog(ctx, replica); err != nil {
@@ -122,14 +124,11 @@ func (d *directory) create(ctx context.Context, q adapter.Request) (adapter.Repl
 	}
 	m := &d.machines[q.Replica]
 	d.suite, m.crashed, m.incarnation = q.Suite, nil, 1
-	reply, err := d.boot(ctx, adapter.Request{Replica: q.Replica, Journal: []adapter.Op{}, Lost: new(false)})
-	if err == nil && reply.Result != adapter.OK {
+	reply, err := d.boot(ctx, adapter.Request{Replica: q.Replica, Journal: []adapter.Op{}, Lost: new(false), Fault: q.Fault})
+	if err == nil && reply.Result != adapter.OK && !reply.Reached {
 		err = &ProtocolError{adapter.Open, "expected the result ok in an empty directory, found " + resultText(reply)}
 	}
-	if err != nil {
-		return reply, err
-	}
-	return reply, errors.Join(d.host.WriteBack(), m.disk.Sync())
+	return reply, err
 }
 
 // boot opens the log on a new disk, which holds what the last crash has left.
@@ -156,7 +155,7 @@ func (d *directory) crash(ctx context.Context, replica int, power bool) error {
 	var err error
 	switch {
 	case power && d.next.loss > 0:
-		all := m.crashed.PowerLosses(d.next.posix)
+		all := m.crashed.PowerLosses(d.next.posix, d.next.messages)
 		chosen := all[min(d.next.loss, len(all)-1)] // a log with threads may have fewer than in an earlier run
 		m.crashed, d.latest.loss = chosen.Disk, chosen.Loss
 	case power:

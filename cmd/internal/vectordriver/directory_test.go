@@ -85,6 +85,27 @@ func TestBrokenLogsFail(t *testing.T) {
 	}
 }
 
+// An adapter with faults of its own decides itself whether it tears records, and its creation gets no fault.
+func TestBugsThatOnlyTheDriversDiskShows(t *testing.T) {
+	suite.Integration(t)
+	needFUSE(t)
+	for _, c := range []struct {
+		traits []trait
+		report string
+	}{
+		{[]trait{keepsTornRecord, appendsState}, "where longer messages would put the end of a page"},
+		{[]trait{createsStateInPlace}, "requests  create [stops at write state]; crash; recover"},
+		{[]trait{neverSyncsFormat}, "missing   an fsync of format after the write"},
+	} {
+		t.Run(string(c.traits[0]), func(t *testing.T) {
+			options := vectordriver.Options{Waive: vectordriver.Waivable, FailFast: true}
+			report := run(t, stored(t, "delete-records-030"), options, fileAdapter(c.traits...))
+			require.Equal(t, []vectors.Guarantee{vectors.Opens}, violated(report), report.String())
+			require.Contains(t, report.String(), c.report)
+		})
+	}
+}
+
 func TestLogThatLivesOffTheJournalDoesNotPass(t *testing.T) {
 	needFUSE(t)
 	cases := stored(t, "purge-009")

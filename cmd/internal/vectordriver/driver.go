@@ -153,6 +153,9 @@ func Run(ctx context.Context, adapters []Adapter, declared Declaration, cases []
 			if err := shrink(ctx, newCaseRunner(adapters[0], declared, o, c), &k.Shortest); err != nil {
 				return nil, fmt.Errorf("%s: %w", c.Name, err)
 			}
+			if !slices.Contains(k.Faults, k.Shortest.Fault) { // it has turned out to need no crash
+				k.Faults = slices.Insert(k.Faults, 0, k.Shortest.Fault)
+			}
 		}
 	}
 	return report, nil

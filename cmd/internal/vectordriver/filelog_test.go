@@ -34,6 +34,9 @@ const (
 	intentOutlivesPurge  trait = "takes appends while the intent of a purge is on its disk"
 	appliesStaleOps      trait = "applies ops of an older incarnation"
 	checksRangeLate      trait = "removes sealed segments before it checks an offset"
+	keepsTornRecord      trait = "appends after a torn record"
+	createsStateInPlace  trait = "creates its first state in place"
+	neverSyncsFormat     trait = "does not sync the file that it writes at its creation"
 	neverDeletes         trait = "deletes nothing"
 )
 
@@ -115,9 +118,19 @@ func (l *fileLog) open(q adapter.Request) error {
 	}
 	text, err := os.ReadFile(l.path("state"))
 	if errors.Is(err, fs.ErrNotExist) {
-		return l.save(l.now)
+		return l.create()
 	} else if err != nil {
 		return err
+	}
+	if format, err := os.ReadFile(l.path("format")); err == nil && len(format) == 0 {
+		return errors.New("unknown format")
+	}
+	if l.has(appendsState) {
+		if text, err = l.withoutTornRecord(text); err != nil {
+			return err
+		} else if len(bytes.Trim(text, "\x00")) == 0 {
+			return l.create()
+		}
 	}
 	lines := bytes.Split(bytes.TrimRight(text, "\x00\n"), []byte("\n"))
 	if err := json.Unmarshal(bytes.TrimLeft(lines[len(lines)-1], "\x00"), &l.now); err != nil {
@@ -140,6 +153,28 @@ func (l *fileLog) open(q adapter.Request) error {
 		return nil
 	}
 	return errors.Join(l.sync("state"), l.sync("."))
+}
+
+func (l *fileLog) create() error {
+	if l.has(neverSyncsFormat) {
+		if err := os.WriteFile(l.path("format"), []byte("1"), 0o666); err != nil {
+			return err
+		}
+	}
+	if l.has(createsStateInPlace) {
+		text, _ := json.Marshal(l.now) // cannot fail
+		return errors.Join(l.write("state", 0, text), l.sync("."))
+	}
+	return l.save(l.now)
+}
+
+// withoutTornRecord cuts off what follows the last complete line of the file "state".
+func (l *fileLog) withoutTornRecord(text []byte) ([]byte, error) {
+	whole := text[:bytes.LastIndexByte(text, '\n')+1]
+	if len(whole) == len(text) || l.has(keepsTornRecord) && !bytes.HasSuffix(text, []byte{0}) {
+		return whole, nil
+	}
+	return whole, os.Truncate(l.path("state"), int64(len(whole)))
 }
 
 func (l *fileLog) removeIntent() error {

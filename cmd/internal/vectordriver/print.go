@@ -138,7 +138,11 @@ func (k Kind) String() string {
 	fmt.Fprintf(&b, "  shortest  %s, step %d, %s\n", f.Case, f.Step, f.Conditions)
 	fmt.Fprintf(&b, "  requests  %s\n  expected  %s\n  found     %s\n", f.Requests, f.Expected, f.Found)
 	printList(&b, "dropped", nextLine, f.Dropped)
-	printList(&b, "missing", nextLine, f.Fsyncs)
+	if len(f.Fsyncs) > 1 {
+		printList(&b, "missing", nextLine, append([]string{"at least one of these:"}, f.Fsyncs...))
+	} else {
+		printList(&b, "missing", nextLine, f.Fsyncs)
+	}
 	if f.OnlyPOSIX {
 		b.WriteString("  disk      POSIX allows this power loss, but ext4 does not in its default mode\n")
 	}

@@ -62,7 +62,7 @@ func (c *caseRunner) disksAfter(p plan) []uint64 {
 		return []uint64{frozen.Digest()}
 	}
 	if c.disks[at] == nil {
-		for _, after := range frozen.PowerLosses(c.posix) {
+		for _, after := range frozen.PowerLosses(c.posix, c.messages) {
 			c.disks[at] = append(c.disks[at], after.Disk.Digest())
 		}
 	}

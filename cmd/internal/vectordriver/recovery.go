@@ -7,13 +7,33 @@ import (
 
 func (r *run) crash(replica int, power bool) error {
 	if r.dir != nil {
-		r.dir.next = crashChoice{posix: r.posix, reboots: r.plan.reboots}
+		r.dir.next = crashChoice{posix: r.posix, messages: r.messages, reboots: r.plan.reboots}
 		if r.step == r.plan.step && len(r.calls) == 1 {
 			r.dir.next.loss = r.plan.loss
 		}
 	}
 	_, err := r.must(adapter.Request{Do: adapter.Crash, Replica: replica, Power: &power})
 	return err
+}
+
+// createSubject creates the replica under test. Only the driver's disk can inject a fault into that.
+func (r *run) createSubject() error {
+	fault := r.fault()
+	if fault == nil {
+		err := r.create(subject)
+		if r.dir != nil {
+			r.stepCalls[r.step] = r.dir.latest.calls
+		}
+		return err
+	}
+	reply, err := r.ask(adapter.Request{Do: adapter.Create, Suite: r.Suite, Fault: fault})
+	if err != nil || reply.Result == adapter.OK && !r.needsRestart(fault, reply) {
+		return err
+	}
+	if err := r.restart(); err != nil {
+		return err
+	}
+	return r.catchUp()
 }
 
 // restart crashes and recovers the replica after a fault within the current step.

@@ -92,7 +92,7 @@ func (r *run) take(s vectors.Step) error {
 	var err error
 	switch skip := r.skips(); {
 	case s.Action == vectors.Init:
-		err = r.create(subject)
+		err = r.createSubject()
 	case s.Action == vectors.Crash:
 		r.commitElsewhere(s.Ops)
 		if skip {

@@ -36,6 +36,7 @@ type caseRunner struct {
 	options     Options
 	after       []table   // the outcomes after each step
 	interrupted []table   // the outcomes of a crash within each step
+	messages    []string  // those by which the disk recognizes a record
 	faultless   []finding // what the runs without a fault have found
 
 	posix    bool            // a power loss may leave what only POSIX allows
@@ -53,6 +54,7 @@ func newCaseRunner(a Adapter, declared Declaration, o Options, c Case) *caseRunn
 		runner.after = append(runner.after, newTable(s.Outcomes, s.Resend, declared))
 		runner.interrupted = append(runner.interrupted, newTable(s.Interrupted, s.Resend, declared))
 	}
+	runner.interrupted[0], runner.messages = runner.after[0], c.distinctiveMessages()
 	return runner
 }
 
@@ -101,6 +103,10 @@ func (c *caseRunner) failsFast() bool {
 // takes reports whether a step gets a fault.
 func (c *caseRunner) takes(step int, f *fault) bool {
 	s := c.Steps[step]
+	if s.Action == vectors.Init && f != journalLoss {
+		// Every case begins with the same creation, so a few of them are enough.
+		return c.dir != nil && c.Steps[1].FaultsPerRun() > 0
+	}
 	if f != journalLoss {
 		return s.FaultsPerRun() > 0 && (s.Action != vectors.Apply || c.declared.supports(s.Ops[0]))
 	}

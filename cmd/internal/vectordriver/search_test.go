@@ -97,6 +97,7 @@ func TestFailureIsShrunk(t *testing.T) {
 		return q.Op != nil && q.Op.Kind == vectors.Append && q.Op.Number > 2
 	}))
 	require.Equal(t, "append 3 messages; checkpoint; purge to generation 1; append 1 message; view", f.Requests)
+	require.Equal(t, "none", f.Fault)
 }
 
 func TestFailureWithoutAFaultComesFirst(t *testing.T) {

@@ -32,7 +32,6 @@ func shrink(ctx context.Context, c *caseRunner, f *Failure) error {
 		}
 		r.findings[i].fromCache = f.finding.fromCache
 		if same := r.failure(r.findings[i]); same.Call == f.Call && same.OnlyPOSIX == f.OnlyPOSIX {
-			same.Fault = f.Fault // which a list of known failures names
 			p, *f = shorter, same
 		}
 	}

@@ -3,6 +3,7 @@ package vectordriver
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"purgelab/cmd/internal/text"
@@ -23,14 +24,15 @@ type exchange struct {
 // storyText lists the requests that can have changed the replica under test.
 func storyText(story []exchange) string {
 	var parts []string
-	incarnation := 1
+	incarnation, purged := 1, false
 	for i, x := range story {
 		do := x.request.Do
 		looks := do == adapter.GetView || do == adapter.Read
 		if x.request.Replica == peer && do != adapter.Install && do != adapter.Recover || looks && i < len(story)-1 {
 			continue
 		}
-		parts = append(parts, x.text(incarnation))
+		purged = purged || x.purges()
+		parts = append(parts, x.text(incarnation, purged))
 		if op := x.request.Op; op != nil {
 			incarnation = max(incarnation, op.Incarnation)
 		}
@@ -38,11 +40,16 @@ func storyText(story []exchange) string {
 	return strings.Join(parts, "; ")
 }
 
-func (x exchange) text(current int) string {
+func (x exchange) purges() bool {
+	return x.request.Op != nil && x.request.Op.Kind == vectors.Purge ||
+		slices.ContainsFunc(x.missed, func(o adapter.Op) bool { return o.Kind == vectors.Purge })
+}
+
+func (x exchange) text(current int, purged bool) string {
 	if x.missed != nil {
 		names := make([]string, len(x.missed))
 		for i, o := range x.missed {
-			names[i] = opText(o, current)
+			names[i] = opText(o, current, purged)
 		}
 		return "(committed elsewhere: " + strings.Join(names, ", ") + ")"
 	}
@@ -50,7 +57,7 @@ func (x exchange) text(current int) string {
 	what := string(q.Do)
 	switch {
 	case q.Do == adapter.Apply:
-		what = opText(*q.Op, current)
+		what = opText(*q.Op, current, purged)
 	case q.Do == adapter.Crash && *q.Power:
 		what = "power loss"
 	case q.Do == adapter.Recover && *q.Lost:
@@ -72,15 +79,15 @@ func (x exchange) text(current int) string {
 	return what
 }
 
-// opText describes an op. current is the highest incarnation before it.
-func opText(o adapter.Op, current int) string {
+// opText describes an op. current is the highest incarnation before it, and purged is set once generations matter.
+func opText(o adapter.Op, current int, purged bool) string {
 	what := string(o.Kind)
 	switch o.Kind {
 	case vectors.Append:
 		what = "append " + text.Plural(len(o.Messages), "message")
 	case vectors.StoreBookmark:
 		what = fmt.Sprint("store offset ", o.Offset)
-		if o.Generation > 0 {
+		if purged {
 			what += fmt.Sprint(" of generation ", o.Generation)
 		}
 	case vectors.DeleteBookmark:
