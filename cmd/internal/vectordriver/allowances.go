@@ -100,13 +100,20 @@ func (r *run) noteUnacknowledged(op adapter.Op) {
 	}
 }
 
-// lacksOnlyUnacknowledged reports whether a view would have lost no append if it had the rest of the one that the
-// replica has served without acknowledging it.
-func (r *run) lacksOnlyUnacknowledged(t table, v view) bool {
+// withUnacknowledged returns the outcome that a view would have with the rest of the append that the replica has served
+// without acknowledging it. It returns nil unless that outcome has every acknowledged append.
+func (r *run) withUnacknowledged(t table, v view) *vectors.Outcome {
 	u := r.unacknowledged
-	if u == nil || v.end < u.start || v.end >= u.end || v.bookmark >= v.end {
-		return false
+	if v.end < u.start || v.end >= u.end || v.bookmark >= v.end {
+		return nil
 	}
 	o := r.lookUp(subject, t, view{v.start, u.end, slices.Concat(v.messages, u.messages[v.end-u.start:]), v.bookmark})
-	return o != nil && subset(o.Needs, r.options.Waive)
+	if !hasAppends(o) {
+		return nil
+	}
+	return o
+}
+
+func hasAppends(o *vectors.Outcome) bool {
+	return o != nil && !slices.Contains(o.Needs, vectors.DurableAppends)
 }

@@ -106,7 +106,8 @@ func (r *run) check(replica int, t table) (*vectors.Outcome, error) {
 	}
 	if r.unacknowledged != nil && r.Steps[r.step].Action == vectors.Recover && r.declared.has(adapter.DurableAppends) {
 		r.tested[vectors.DurableReads] = true
-		if (outcome == nil || slices.Contains(outcome.Needs, vectors.DurableAppends)) && r.lacksOnlyUnacknowledged(t, v) {
+		if completed := r.withUnacknowledged(t, v); completed != nil && !hasAppends(outcome) {
+			r.noteNeeds(completed, t, v)
 			return nil, r.stop(vectors.DurableReads, symptoms[vectors.DurableReads], t.expected(v), v.String())
 		}
 	}
@@ -114,10 +115,14 @@ func (r *run) check(replica int, t table) (*vectors.Outcome, error) {
 		g, symptom := t.diagnose(v)
 		return nil, r.stop(g, symptom, t.expected(v), v.String())
 	}
-	for _, g := range outcome.Needs {
-		r.note(g, symptomOf(outcome.Needs), t.expected(v), v.String())
-	}
+	r.noteNeeds(outcome, t, v)
 	return outcome, r.checkReads(replica, v)
+}
+
+func (r *run) noteNeeds(o *vectors.Outcome, t table, v view) {
+	for _, g := range o.Needs {
+		r.note(g, symptomOf(o.Needs), t.expected(v), v.String())
+	}
 }
 
 // symptomOf describes an outcome by its needs. A view with several is far from every correct state, and may

@@ -17,11 +17,10 @@ import (
 	"purgelab/traces/vectors"
 )
 
-// A realLog lists all that a sample of the delete-records suite finds in an unmodified log on the driver's disk.
+// A realLog lists all that the delete-records suite finds in an unmodified log on the driver's disk.
 type realLog struct {
-	// sample has the numbers of the cases. If wholeQuickRun is set, the nightly suite runs every quick case instead.
-	sample        []int
-	wholeQuickRun bool
+	// sample has the numbers of some cases that show all of it. The nightly suite adds the quick run.
+	sample []int
 	// waived has the guarantees that the log does not give. It must violate each, or it needs no waiver.
 	waived []vectors.Guarantee
 	bugs   []recordedBug
@@ -50,12 +49,14 @@ func TestKafkaLog(t *testing.T) {
 		"dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+jars)
 
 	kafka := realLog{
-		sample: []int{16, 491},
+		sample: []int{36, 120, 491},
 		waived: []vectors.Guarantee{
 			// UnifiedLog.maybeIncrementLogStartOffset leaves the new start to a periodic checkpoint, and its
 			// comment accepts the loss. See kafka-deletion-undone.
 			vectors.DurableRemoval,
-			vectors.FailedFsync,
+			// A follower installs no snapshot. It truncates its log, and then fetches one batch after another.
+			vectors.AtomicRemoval,
+			vectors.DurableReads, vectors.FailedFsync,
 		},
 		bugs: []recordedBug{{
 			// Only after a crash before the deletion does the broker find the old log, and set it aside.
@@ -78,22 +79,41 @@ func TestNATSFileStore(t *testing.T) {
 	prepare(t, "sh", "testdata/nats/build.sh", dir)
 
 	nats := realLog{
-		sample: []int{10, 386},
-		waived: []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync},
+		sample: []int{8, 9, 78, 108, 128},
+		waived: []vectors.Guarantee{
+			// fileStore.compactLocked unlinks whole blocks, oldest first, and then writes a tombstone for each
+			// further message. Nothing records the purge as a whole.
+			vectors.AtomicRemoval,
+			// The store takes one message at a time.
+			vectors.AtomicAppend,
+			vectors.DurableReads, vectors.FailedFsync,
+		},
 		bugs: []recordedBug{{
 			// A full purge writes a tombstone for the newest message into a new block, and commits by moving
 			// that block. A fault between the two removes only the newest message.
 			name:     "nats-killed-purge",
 			violates: []vectors.Guarantee{vectors.Messages},
-			report:   `delete records below -1 \[`,
+			report:   `delete records below -?\d+ \[`,
 		}, {
 			name:     "nats-power-purge",
-			violates: []vectors.Guarantee{vectors.Messages},
-			report:   `delete records below -1; power loss`,
+			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableRemoval},
+			report:   `the rename of msgs to __msgs__`,
+		}, {
+			name:     "a purge of whole blocks is undone",
+			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableRemoval},
+			report:   `the removal of msgs/\d+\.blk`,
 		}, {
 			name:     "a repeated purge is acknowledged while its tombstones are not durable",
 			violates: []vectors.Guarantee{vectors.DurableRemoval},
-			calls:    `^fsync msgs/\d+\.blk`,
+			calls:    `^fsync msgs/\d+\.blk`, report: `\]; crash; recover; delete records`,
+		}, {
+			name:     "a message that recovery has served leaves a gap",
+			violates: []vectors.Guarantee{vectors.Messages},
+			calls:    `^fsync msgs/\d+\.blk`, report: `messages? \[stops at \S+ \S+\]; crash; recover`,
+		}, {
+			name:     "a purge is undone after a failed compaction",
+			violates: []vectors.Guarantee{vectors.DurableRemoval},
+			calls:    `^\w+ msgs/\d+\.new`,
 		}},
 	}
 	nats.check(t, filepath.Join(dir, "nats-adapter"))
@@ -109,13 +129,17 @@ func library(t *testing.T, name string) string {
 
 func TestTidwallWAL(t *testing.T) {
 	wal := realLog{
-		sample: []int{1, 10, 30, 51, 60, 77}, wholeQuickRun: true,
+		sample: []int{1, 10, 30, 51, 60, 77},
 		// It never fsyncs its directory, and writes a batch to each of its segments in turn.
 		waived: []vectors.Guarantee{vectors.DurableRemoval, vectors.AtomicAppend, vectors.DurableReads, vectors.FailedFsync},
 		bugs: []recordedBug{{
 			name:     "a truncation is undone even after Sync",
 			violates: []vectors.Guarantee{vectors.Messages},
 			report:   `missing +an fsync of the data directory after the rename of \d+\.START`,
+		}, {
+			name:     "Open fails after a torn append",
+			violates: []vectors.Guarantee{vectors.Opens},
+			report:   `stopped: log corrupt\n +dropped +all but \d+ of the bytes`,
 		}, {
 			name:     "zeros are served as empty entries",
 			violates: []vectors.Guarantee{vectors.Messages},
@@ -127,7 +151,7 @@ func TestTidwallWAL(t *testing.T) {
 
 func TestRaftWAL(t *testing.T) {
 	wal := realLog{
-		sample: []int{10, 30}, wholeQuickRun: true,
+		sample: []int{10, 30},
 		waived: []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync},
 		bugs: []recordedBug{{
 			name:     "every append fails after an interrupted rotation",
@@ -143,15 +167,11 @@ func TestRaftWAL(t *testing.T) {
 }
 
 func (l realLog) check(t *testing.T, adapter ...string) {
-	cases := generated(t, vectors.DeleteRecordsSuite)
-	if l.wholeQuickRun && suite.Exhaustive() {
-		cases = quick(cases)
-	} else {
-		cases = slices.DeleteFunc(cases, func(c vectordriver.Case) bool {
-			return !slices.ContainsFunc(l.sample, func(n int) bool { return c.Name == fmt.Sprintf("%s-%03d", c.Suite, n) })
-		})
-		require.Len(t, cases, len(l.sample))
-	}
+	cases := slices.DeleteFunc(generated(t, vectors.DeleteRecordsSuite), func(c vectordriver.Case) bool {
+		sampled := slices.ContainsFunc(l.sample, func(n int) bool { return c.Name == fmt.Sprintf("%s-%03d", c.Suite, n) })
+		return !sampled && !(c.Quick && suite.Exhaustive())
+	})
+	require.GreaterOrEqual(t, len(cases), len(l.sample))
 	report := runCommand(t, cases, vectordriver.Options{Waive: l.waived}, adapter...)
 	t.Log(report)
 	require.Empty(t, report.Undecided)

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use super::case::Outcome;
 use super::run::{Flow, Run, SUBJECT};
-use super::table::{Table, subset};
+use super::table::Table;
 use super::{Op, Partition, View};
 
 pub const EXACT_DELETION: &str = "exact-deletion";
@@ -87,15 +87,18 @@ impl<P: Partition> Run<'_, P> {
         }
     }
 
-    /// Returns whether a view would have lost no append if it had the rest of the one that the replica has served
-    /// without acknowledging it.
-    pub fn lacks_only_unacknowledged(&self, table: &Table, view: &View) -> bool {
-        let Some(served) = &self.unacknowledged else { return false };
+    /// Returns the outcome that a view would have with the rest of the append that the replica has served without
+    /// acknowledging it, if that outcome has every acknowledged append.
+    pub fn with_unacknowledged<'t>(&self, table: &'t Table, view: &View) -> Option<Cow<'t, Outcome>> {
+        let served = self.unacknowledged.as_ref()?;
         if !(served.start..served.end).contains(&view.end) || view.bookmark >= view.end {
-            return false;
+            return None;
         }
         let messages = [&view.messages[..], &served.messages[(view.end - served.start) as usize..]].concat();
-        let outcome = self.look_up(SUBJECT, table, &View { end: served.end, messages, ..*view });
-        outcome.is_ok_and(|outcome| subset(&outcome.needs, &self.context.options.waived))
+        self.look_up(SUBJECT, table, &View { end: served.end, messages, ..*view }).ok().filter(|o| has_appends(o))
     }
+}
+
+pub fn has_appends(outcome: &Outcome) -> bool {
+    !outcome.needs.iter().any(|need| need == "durable-appends")
 }

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::allowances::{DURABLE_READS, EXACT_DELETION};
+use super::allowances::{DURABLE_READS, EXACT_DELETION, has_appends};
 use super::case::{Action, Expected, Outcome};
 use super::run::{Flow, Run, SUBJECT, Stop};
 use super::table::Table;
@@ -83,8 +83,11 @@ impl<P: Partition> Run<'_, P> {
         let recovers = self.context.case.steps[self.step].action == Action::Recover;
         if recovers && self.unacknowledged.is_some() && self.has(Feature::DurableAppends) {
             self.result.tested.insert(DURABLE_READS.into());
-            let has_appends = outcome.as_ref().is_ok_and(|o| !o.needs.iter().any(|need| need == "durable-appends"));
-            if !has_appends && self.lacks_only_unacknowledged(table, &view) {
+            let lacks_appends = !outcome.as_ref().is_ok_and(|outcome| has_appends(outcome));
+            if let Some(completed) = self.with_unacknowledged(table, &view).filter(|_| lacks_appends) {
+                for guarantee in &completed.needs {
+                    self.note(guarantee, what);
+                }
                 return self.stop(DURABLE_READS, what);
             }
         }

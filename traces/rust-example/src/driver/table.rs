@@ -83,6 +83,6 @@ fn same_log(outcome: &Outcome, view: &View) -> bool {
         && outcome.messages.get((view.start - outcome.start) as usize..) == Some(&view.messages)
 }
 
-pub fn subset(some: &[String], all: &[String]) -> bool {
+fn subset(some: &[String], all: &[String]) -> bool {
     some.iter().all(|name| all.contains(name))
 }
