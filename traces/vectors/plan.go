@@ -17,6 +17,9 @@ type plan struct {
 	subject     int   // the position in the path of the situation that the case is about, or -1
 }
 
+// A situation gets faults before each ending, and once after each situation that can precede it. An append or a
+// bookmark op gets none if it only prepares a removal or a snapshot.
+
 // plans returns paths in which every situation is followed by every ending, and which together contain
 // every pair. A path consists of an opening, simple moves that lead to its situation, the ending, and its
 // share of the pairs. The paths of the first quick endings have no share, so that a simple bug has a short
