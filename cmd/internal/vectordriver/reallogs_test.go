@@ -49,7 +49,7 @@ func TestKafkaLog(t *testing.T) {
 		"dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+jars)
 
 	kafka := realLog{
-		sample: []int{36, 120, 491},
+		sample: []int{36, 114, 120, 491},
 		waived: []vectors.Guarantee{
 			// UnifiedLog.maybeIncrementLogStartOffset leaves the new start to a periodic checkpoint, and its
 			// comment accepts the loss. See kafka-deletion-undone.
@@ -67,6 +67,10 @@ func TestKafkaLog(t *testing.T) {
 			name:     "a recovery that cannot write a producer snapshot truncates the log",
 			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableAppends},
 			report:   `recover \[\w+ \S+\.snapshot fails, result ok\]`,
+		}, {
+			name:     "a follower that restarts its log at the leader's start is left with a gap",
+			violates: []vectors.Guarantee{vectors.Opens},
+			report:   `(?s)install \[stops at .*NoSuchElementException`,
 		}},
 	}
 	kafka.check(t, "java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
@@ -109,7 +113,8 @@ func TestNATSFileStore(t *testing.T) {
 		}, {
 			name:     "a message that recovery has served leaves a gap",
 			violates: []vectors.Guarantee{vectors.Messages},
-			calls:    `^fsync msgs/\d+\.blk`, report: `messages? \[stops at \S+ \S+\]; crash; recover`,
+			// The report groups it with nats-power-purge, which a power loss at a write shows too.
+			calls: `^(write|fsync) msgs/\d+\.blk`, report: `messages? \[stops at \S+ \S+\]; crash; recover`,
 		}, {
 			name:     "a purge is undone after a failed compaction",
 			violates: []vectors.Guarantee{vectors.DurableRemoval},
