@@ -292,7 +292,7 @@ func guideAdapter(t *testing.T, oldNew ...string) []string {
 func TestAdapterOfTheGuide(t *testing.T) {
 	suite.Integration(t)
 	needFUSE(t)
-	report := runCommand(t, stored(t, "delete-records-013"), vectordriver.Options{}, guideAdapter(t)...)
+	report := runCommand(t, stored(t, "delete-records-013", "delete-records-030"), vectordriver.Options{}, guideAdapter(t)...)
 	require.Equal(t, verdict.Pass, report.Verdict, report.String())
 
 	report = runCommand(t, stored(t, "delete-records-010"), vectordriver.Options{FailFast: true}, guideAdapter(t, "EXTRA", "FULL")...)
