@@ -37,8 +37,6 @@ type Outcome struct {
 	// New is the violation of a script that has failed. It may be one that a known bug hid, and that only a
 	// replay without that bug's steps has shown.
 	New *reduce.Suspect
-	// ByResemblance is set if New was not compared itself, because it resembles a violation that has proved new.
-	ByResemblance bool
 	// Known holds the violations that known scripts excuse.
 	Known []Match
 	// Disturbed is set if a fault, a busy machine or an interrupt may be why the status is Undecided. CutShort is
@@ -189,12 +187,8 @@ func (j *Judge) conclude(ctx context.Context, all []*inquiry) []*inquiry {
 func (j *Judge) outcomeOf(q *inquiry, over bool) Outcome {
 	o := Outcome{Status: outcome.Undecided, Run: q.own.Recording, Known: q.known, CutShort: over}
 	for _, s := range q.open {
-		proved := s.screened == nil && !s.mayBeKnown
-		if s.cause == nil && (proved || j.precedents.resemblesNew(s.Failure, j.Workloads)) {
-			if proved {
-				j.precedents.addNew(s.Suspect, j.Workloads)
-			}
-			o.Status, o.New, o.ByResemblance = outcome.Failed, s.Suspect, !proved
+		if o.New = j.asNew(s); o.New != nil {
+			o.Status = outcome.Failed
 			return o
 		} else if !over {
 			return Outcome{}
@@ -217,6 +211,21 @@ func (j *Judge) outcomeOf(q *inquiry, over bool) Outcome {
 		}
 	}
 	return o
+}
+
+// asNew returns a violation if it has proved new or resembles one that has, and otherwise nil.
+func (j *Judge) asNew(s *suspect) *reduce.Suspect {
+	if s.cause != nil {
+		return nil
+	}
+	if s.screened == nil && !s.mayBeKnown {
+		j.precedents.addNew(s.Suspect, j.Workloads)
+		return s.Suspect
+	}
+	if p := j.precedents.similarTo(s.Failure, j.Workloads); p != nil {
+		return s.WithPrecedent(p)
+	}
+	return nil
 }
 
 // ending says why a run is incomplete.

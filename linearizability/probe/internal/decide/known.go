@@ -27,7 +27,7 @@ type Precedents struct {
 
 	mu     sync.Mutex
 	causes []*cause
-	proved []*triage.Failure
+	proved []*reduce.Precedent
 }
 
 // NewPrecedents returns the precedents with which a search begins.
@@ -47,29 +47,30 @@ func (p *Precedents) addCauses(causes ...*cause) {
 	p.causes = append(p.causes, causes...)
 }
 
-func (p *Precedents) current() (causes []*cause, proved []*triage.Failure) {
+func (p *Precedents) current() (causes []*cause, proved []*reduce.Precedent) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.causes, p.proved
 }
 
 func (p *Precedents) addNew(s *reduce.Suspect, anyRead bool) {
-	f := *s.Failure
-	if s.Shrunk != nil {
-		f.Script = s.Shrunk.Script
-	}
-	if !p.resemblesNew(&f, anyRead) {
+	if added := s.AsPrecedent(); p.similarTo(&added.Failure, anyRead) == nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.proved = append(p.proved, &f)
+		p.proved = append(p.proved, added)
 	}
 }
 
-// resemblesNew reports whether a failure does the harm of one that has proved new, at the same read, and has all that
-// one needs. The verdict is then fail anyway, so it gets no examination of its own.
-func (p *Precedents) resemblesNew(f *triage.Failure, anyRead bool) bool {
+// similarTo returns a failure that has proved new if f does the same harm, at the same read, and has all that it
+// needs. The verdict is then fail anyway, so f gets no examination of its own. Otherwise it returns nil.
+func (p *Precedents) similarTo(f *triage.Failure, anyRead bool) *reduce.Precedent {
 	_, proved := p.current()
-	return slices.ContainsFunc(proved, func(other *triage.Failure) bool { return (anyRead || f.Read() == other.Read()) && f.Resembles(other) })
+	for _, other := range proved {
+		if (anyRead || f.Read() == other.Read()) && f.Resembles(&other.Failure) {
+			return other
+		}
+	}
+	return nil
 }
 
 // excuse removes the violations that a known cause explains. The script must still fail with only the cause's steps,

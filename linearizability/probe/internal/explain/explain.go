@@ -117,6 +117,8 @@ func (x *Explainer) write(d *bugreport.Directory, s *reduce.Suspect, shrunk *red
 		v = triage.Worst(shrunk.Run.Result.Violations)
 		if old := d.Result.Baseline; old != nil && old.Comparison != "" {
 			v.Reason += "; before the script was shrunk, " + old.Comparison
+		} else if s.Precedent != nil {
+			v.Reason += s.Precedent.Note()
 		}
 	}
 	f := &group.Finding{Failure: *shrunk.Failure, Reproduction: r, Reason: v.Reason, Recorded: x.recorded(shrunk.Failure)}

@@ -147,7 +147,7 @@ func (x *Scripts) addShrunk(f *failed, shrunk *reduce.Shrunk, hurried bool) (err
 	switch {
 	case same >= 0:
 		finding = x.findings[same]
-	case f.ByResemblance && !f.leads() && (shrunk.Reproduced < shrunk.Replays || triage.Recognize(x.known, shrunk.Failure) != nil):
+	case f.New.Precedent != nil && !f.leads() && (shrunk.Reproduced < shrunk.Replays || triage.Recognize(x.known, shrunk.Failure) != nil):
 		// Its script may be that of an old or a known bug, so it gets no report.
 		x.close(f, finding)
 		return nil

@@ -3,6 +3,7 @@ package search
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -48,6 +49,24 @@ func TestBuildsAreCompared(t *testing.T) {
 			require.Equal(t, c.want, s.Verdict, s.String())
 			require.Contains(t, s.String(), c.text)
 		})
+	}
+}
+
+// Only the first failure of a kind is compared, and the order of the batches decides which one that is. Any
+// of the others may become the group's example.
+func TestEveryReportQuotesTheComparison(t *testing.T) {
+	for comparison, w := range map[string]*world{
+		"the baseline cannot run the script that far": {own: always(emptying, losesBookmarks), old: always(emptying, lacksBookmarks)},
+		`in \d+ of \d+ on the baseline`:               {own: always(emptying, forgets), old: []bug{{emptying, forgets, 0.2}}},
+	} {
+		s := w.search(t, Exhaustive{Steps: 3}, 0)
+		reports := s.Groups[0].Seeds
+		require.Greater(t, len(reports), 1, s.String())
+		for _, number := range reports {
+			report, err := os.ReadFile(filepath.Join(result.ScriptDir(s.Out, number), result.BugFile))
+			require.NoError(t, err)
+			require.Regexp(t, comparison, string(report))
+		}
 	}
 }
 

@@ -47,8 +47,44 @@ type Suspect struct {
 	Run       *play.Recording
 	// Shrunk is nil unless the comparison with the known scripts has needed it.
 	Shrunk *Shrunk
+	// Precedent is nil unless the violation counts as new only because it resembles one that has proved new.
+	Precedent *Precedent
 	// cited holds the history's lines that are evidence of a workload's violation.
 	cited []int
+}
+
+// Precedent is a failure that has proved new.
+type Precedent struct {
+	triage.Failure
+	// Comparison is that of result.Baseline. It is empty if the baseline has simply passed the script.
+	Comparison string
+}
+
+// Note returns the clause that the reason of a similar failure ends with, or "".
+func (p *Precedent) Note() string {
+	if p.Comparison == "" {
+		return ""
+	}
+	return "; for a similar script, " + p.Comparison
+}
+
+// AsPrecedent returns the precedent that a suspect sets once it has proved new.
+func (s *Suspect) AsPrecedent() *Precedent {
+	p := &Precedent{Failure: *s.Failure}
+	if s.Shrunk != nil {
+		p.Script = s.Shrunk.Script
+	}
+	if old := s.Run.Result.Baseline; old != nil {
+		p.Comparison = old.Comparison
+	}
+	return p
+}
+
+// WithPrecedent returns a copy of a suspect that counts as new because it resembles p.
+func (s Suspect) WithPrecedent(p *Precedent) *Suspect {
+	s.Precedent = p
+	s.Violation.Reason += p.Note()
+	return &s
 }
 
 // Suspects returns a suspect for each harm that a run shows, the worst first, so that a known one hides no other.
