@@ -65,7 +65,7 @@ func TestKafkaLog(t *testing.T) {
 			report:   `re-create as incarnation 2 \[`,
 		}, {
 			name:     "a recovery that cannot write a producer snapshot truncates the log",
-			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableAppends},
+			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableAppends, vectors.SameInstant},
 			report:   `recover \[\w+ \S+\.snapshot fails, result ok\]`,
 		}, {
 			name:     "a follower that restarts its log at the leader's start is left with a gap",
