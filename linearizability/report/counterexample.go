@@ -265,7 +265,7 @@ func (c *collector) modelStep(number int, s tlc.Step) (step, int) {
 	if s.Back > 0 {
 		facts = append(facts, fmt.Sprintf("from step %d", s.Back))
 	}
-	out.Text = stepText(a, strings.Join(facts, ", "))
+	out.Text = cmp.Or(s.Caption, stepText(a, strings.Join(facts, ", ")))
 	size := eventSize + len(out.Text) + len(out.Parameters)
 	if len(s.State) == 0 {
 		return out, size // the state stays as it is

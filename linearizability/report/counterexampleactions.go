@@ -2,7 +2,8 @@ package report
 
 import "purgelab/traces/tlc"
 
-// provedActions describes the actions of the proved modules, which use some names in another sense.
+// provedActions describes the actions of the proved modules, which use some names in another sense. A step's own caption
+// takes the place of the text.
 var provedActions = map[string]map[string]action{
 	"Purge": {
 		"Commit":         actions["CommitElsewhere"],

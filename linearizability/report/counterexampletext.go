@@ -16,7 +16,7 @@ import (
 func CounterexampleText(trace []tlc.Step) string {
 	described := func(s tlc.Step) bool {
 		_, a := actionOf(s)
-		return s.Number > 1 && len(s.State) > 0 && a.text != ""
+		return s.Number > 1 && len(s.State) > 0 && (a.text != "" || s.Caption != "" || s.Effects != nil)
 	}
 	if !slices.ContainsFunc(trace, described) {
 		return tlc.Table(trace)
@@ -35,6 +35,8 @@ func CounterexampleText(trace []tlc.Step) string {
 		changes := c.changesIn(st, known)
 		if i == 0 {
 			st.Action, changes = "", nil
+		} else if s.Effects != nil && len(d.Columns) == 0 {
+			changes = s.Effects
 		} else if !slices.Contains(d.Rows, messagesRow) {
 			changes = append(changes, c.sharedChanges(trace[i-1], s)...)
 		} else {

@@ -26,7 +26,7 @@ type Options struct {
 	// its recorded count.
 	Enough   bool
 	Coverage bool     // count how often each action is taken, in models that must pass
-	Shorten  bool     // shorten the counterexample of a simulation, which takes a second run
+	Shorten  bool     // shorten the counterexample of a simulation or of a liveness property
 	Observer Observer // receives interim reports; may be nil
 
 	trees *syntaxTrees // shared by the models of one check; may be nil
@@ -182,7 +182,7 @@ func runModel(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensio
 	opt := tlc.Options{
 		Dir: o.Dir, Module: m.Module, Config: m.Cfg, Name: m.Name, Keep: o.Keep,
 		Workers: o.Workers, Timeout: o.Timeout, Short: short,
-		Deadlock: m.Deadlock, Coverage: o.Coverage && m.Expect == ExpectPass, NameSteps: true,
+		Deadlock: m.Deadlock, Coverage: o.Coverage && m.Expect == ExpectPass, NameSteps: true, Shorten: o.Shorten,
 	}
 	if o.Observer != nil {
 		opt.Progress = func(p tlc.Progress) { o.Observer.Progress(m, p) }
@@ -205,6 +205,7 @@ func runModel(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensio
 	}
 	verdict, problem := Compare(expected, res, res.Workers > 1)
 	dirs, root := searchPath(o.Dir, m.Module)
+	addCaptions(dirs, root, res.Trace)
 	switch {
 	case verdict == tlc.Fail && res.Property == tlc.Assumption:
 		problem = describeAssumption(dirs, res.Reason)

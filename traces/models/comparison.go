@@ -242,13 +242,7 @@ func differences(path string, subject, other tlc.Value) (list []difference) {
 	if subject.Shape != other.Shape || subject.Shape == tlc.Atom || subject.Shape == tlc.Set || !sameKeys || len(subject.Items) != len(other.Items) {
 		return []difference{{path, subject, other}}
 	}
-	for i := range subject.Items {
-		selector := fmt.Sprintf("[%d]", i+1)
-		if subject.Shape == tlc.Record {
-			selector = "." + subject.Keys[i].Text
-		} else if subject.Shape == tlc.Function {
-			selector = "[" + subject.Keys[i].String() + "]"
-		}
+	for i, selector := range selectors(subject) {
 		list = append(list, differences(path+selector, subject.Items[i], other.Items[i])...)
 	}
 	return list

@@ -61,7 +61,7 @@ func harmOf(dirs []string, res *tlc.Result) *Harm {
 		h.worded = h.worded || words.worded
 		for i, d := range c.Path {
 			// A property may only stand for one of the same name in an instance.
-			name := d.Name[strings.LastIndex(d.Name, "!")+1:]
+			name := bareName(d)
 			switch statement := excerpt.Message(src.statement(d)); {
 			case i == 0 || name == res.Failure.Formula && len(part.Definitions) == 1:
 				h.Statement, part.Definitions = cmp.Or(h.Statement, statement), []string{res.Failure.Formula}
@@ -72,28 +72,54 @@ func harmOf(dirs []string, res *tlc.Result) *Harm {
 				part.Definitions = append(part.Definitions, name)
 			}
 		}
+		if action := actionIn(part.Definitions); action != "" && res.Failure.OnlyGuards {
+			part.Sentence = fmt.Sprintf("the step has the effect of %s, whose guard %s is false: %s", action, part.Expression, part.Sentence)
+		}
 		if !slices.ContainsFunc(h.Parts, func(p FailedPart) bool { return p.Sentence == part.Sentence }) {
 			h.Parts = append(h.Parts, part)
 		} else {
 			h.Others++
 		}
 		if c.Awaited != nil && h.Never == "" {
-			h.Never = never(src, *c.Awaited)
+			h.Never = words.never(*c.Awaited)
 		}
 	}
 	return h
 }
 
+// bareName returns the name of a definition without its instances.
+func bareName(d tlc.Definition) string { return d.Name[strings.LastIndex(d.Name, "!")+1:] }
+
+// actionIn returns the definition that follows the next-state relation on a path of definitions, or "".
+func actionIn(path []string) string {
+	for i := len(path) - 2; i >= 0; i-- {
+		if strings.HasSuffix(path[i], "Next") {
+			return path[i+1]
+		}
+	}
+	return ""
+}
+
 // never states that an awaited formula does not come true.
-func never(src *sources, a tlc.Awaited) string {
-	formula, verb := src.expression(a.Span), " never holds"
-	if inner, ok := strings.CutPrefix(formula, "[]"); ok {
-		formula, verb = strings.TrimSpace(inner), " never comes to hold permanently"
+func (p *phrasing) never(a tlc.Awaited) string {
+	formula, permanently := strings.CutPrefix(p.src.expression(a.Span), "[]")
+	formula = strings.TrimSpace(formula)
+	verb, claim, since := " never holds", "it is never true that ", ""
+	if permanently {
+		verb, claim = " never comes to hold permanently", "it never stays true that "
 	}
 	if a.Since > 1 {
-		verb += fmt.Sprintf(" from step %d on", a.Since)
+		since = fmt.Sprintf(" from step %d on", a.Since)
+		claim = since[1:] + ", " + claim
 	}
-	return excerpt.Message(formula) + verb
+	w, ok := p.src.wording(a.Span.Module, formula)
+	if !ok && strings.HasPrefix(formula, "(") {
+		w, ok = p.src.wording(a.Span.Module, formula[1:len(formula)-1])
+	}
+	if phrase, _, filled := fill(w.phrase, bindings(p.Bound).valueOf); ok && filled {
+		return claim + phrase
+	}
+	return excerpt.Message(formula) + verb + since
 }
 
 // Summary returns the harm in one line, or "" if it is not known.

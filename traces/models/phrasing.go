@@ -13,7 +13,8 @@ import (
 )
 
 // A phrasing puts one failed condition into words. The operator of the condition decides the form of the
-// sentence, and TERM comments only name its operands, so an edit of the condition cannot make it false.
+// sentence, and TERM comments only name its operands, so an edit of the condition cannot make it false. A HARM comment
+// replaces the sentence, but only while the condition is the one that it quotes.
 type phrasing struct {
 	src *sources
 	tlc.Condition
@@ -82,28 +83,17 @@ func (o operand) source() string {
 	return " (" + strings.TrimSuffix(o.phrase, ",") + ")"
 }
 
-var (
-	rePlaceholder = regexp.MustCompile(`\{([^{}]+)\}`)
-	reSelector    = regexp.MustCompile(`^(?:\.(\w+)|\[(\d+)\])`)
-	// reHistory matches the current value of a history variable, or a part of it.
-	reHistory = regexp.MustCompile(`^ghost_\w+(?:\.\w+|\[[^']*\])*$`)
-	reReplica = regexp.MustCompile(`\breplica r(\d+)`)
-)
+// reHistory matches the current value of a history variable, or a part of it.
+var reHistory = regexp.MustCompile(`^ghost_\w+(?:\.\w+|\[[^']*\])*$`)
 
 func (p *phrasing) operand(t tlc.Term) operand {
 	text := p.src.expression(t.Span)
 	o := operand{wording{phrase: excerpt.Message(text)}, text, parsed(t.Value), t.Constant}
 	w, ok := p.src.wording(t.Span.Module, text)
 	reference := w.reference || reHistory.MatchString(text)
-	var used []string
-	w.phrase = rePlaceholder.ReplaceAllStringFunc(w.phrase, func(placeholder string) string {
-		expression := placeholder[1 : len(placeholder)-1]
-		v, found := p.valueOf(expression)
-		ok, used = ok && found, append(used, expression)
-		return strings.Trim(v.String(), `"`)
-	})
-	if ok {
-		w.phrase = excerpt.Message(reReplica.ReplaceAllString(w.phrase, "replica $1"))
+	phrase, used, filled := fill(w.phrase, p.valueOf)
+	if ok && filled {
+		w.phrase = phrase
 		o.wording, p.worded = w, true
 		for _, expression := range used {
 			p.mentioned[reWord.FindString(expression)] = true
@@ -120,25 +110,7 @@ func (p *phrasing) valueOf(expression string) (tlc.Value, bool) {
 			return parsed(t.Value), true
 		}
 	}
-	name := reWord.FindString(expression)
-	i := slices.IndexFunc(p.names, func(n tlc.Named) bool { return n.Name == name })
-	if i < 0 {
-		return tlc.Value{}, false
-	}
-	v, ok := p.names[i].Parsed(), true
-	for rest := strings.TrimPrefix(expression, name); ok && rest != ""; {
-		match := reSelector.FindStringSubmatch(rest)
-		if match == nil {
-			return v, false
-		}
-		if index, _ := strconv.Atoi(match[2]); v.Shape == tlc.Tuple && index >= 1 && index <= len(v.Items) {
-			v = v.Items[index-1]
-		} else {
-			v, ok = v.Field(match[1])
-		}
-		rest = rest[len(match[0]):]
-	}
-	return v, ok
+	return bindings(p.names).valueOf(expression)
 }
 
 // part returns the failed part, without its definitions.
@@ -174,7 +146,23 @@ func (p *phrasing) part() FailedPart {
 		part.Expression = "~(" + part.Expression + ")"
 	}
 	part.Sentence = p.circumstances() + part.Sentence + p.bindings(part.Expression)
+	if sentence, ok := p.harmCaption(part.Expression); ok {
+		part.Sentence, p.worded = p.circumstances()+sentence, true
+	}
 	return part
+}
+
+// harmCaption returns the sentence of a HARM comment for the failed expression. The outermost definition that has one decides.
+func (p *phrasing) harmCaption(expression string) (string, bool) {
+	for _, d := range p.Path {
+		for _, c := range captionsIn(p.src.text(d.Span.Module), "HARM") {
+			if c.key == bareName(d)+": "+expression {
+				sentence, _, ok := fill(c.words, p.valueOf)
+				return sentence, ok
+			}
+		}
+	}
+	return "", false
 }
 
 // formula describes a condition that is no comparison. If it is a quantifier, sets are those that it ranges over.

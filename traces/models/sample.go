@@ -113,6 +113,7 @@ func simulate(ctx context.Context, tool tlc.Tool, m Model, o tlc.Options, e exte
 	}
 	if weighted {
 		e, counted.Actions = e.and(counting), map[string]int{}
+		o.Shorten = false // the launcher cannot replay steps that draw random values
 	}
 	res, err := runExtended(ctx, tool, o, m.countingSituations(e))
 	if err != nil {
@@ -125,6 +126,7 @@ func simulate(ctx context.Context, tool tlc.Tool, m Model, o tlc.Options, e exte
 		return res, &counted, nil
 	}
 	if !weighted {
+		sample.ShortenedFrom = res.ShortenedFrom
 		return res, sample, nil
 	}
 	if found := len(res.Trace); shortened && res.Verdict == tlc.Fail && found > 2 {

@@ -42,7 +42,7 @@ func (s *sources) expression(span tlc.Span) string {
 }
 
 var (
-	reCommentMark = regexp.MustCompile(`(?m)^[\s(\\*]*(?:ACTION|WHO|TERM|REFERENCE|LABEL|Go:)\s.*$|\(\*+|\*+\)|^\s*\\\*+`)
+	reCommentMark = regexp.MustCompile(`(?m)^[\s(\\*]*(?:ACTION|WHO|TERM|REFERENCE|STEP|STATE|HARM|LABEL|Go:)\s.*$|\(\*+|\*+\)|^\s*\\\*+`)
 	reSentence    = regexp.MustCompile(`^.*?[.!?](?:\s|$)`)
 )
 

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"time"
 )
@@ -112,7 +111,10 @@ func writeArchive(ctx context.Context, tool Tool, dir, made string) error {
 	ctx, cancel := context.WithTimeout(ctx, archiveLimit)
 	defer cancel()
 	o := Options{Module: "Archive.tla", Config: "Archive.cfg", Short: true, Heap: "512m"}
-	cmd := exec.CommandContext(ctx, tool.Java, append([]string{"-XX:ArchiveClassesAtExit=" + made}, tool.command(o, dir)...)...)
+	cmd, err := javaCommand(ctx, tool.Java, dir, append([]string{"-XX:ArchiveClassesAtExit=" + made}, tool.command(o, dir)...)...)
+	if err != nil {
+		return err
+	}
 	cmd.Dir, cmd.WaitDelay = dir, 5*time.Second
 	out, err := cmd.CombinedOutput()
 	if err != nil {

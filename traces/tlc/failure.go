@@ -1,6 +1,7 @@
 package tlc
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -14,6 +15,8 @@ type Failure struct {
 	// Conditions has an expression for each of those that come closest. Others counts the rest.
 	Conditions []Condition
 	Others     int
+	// OnlyGuards says that the step has the effect of the closest actions, so that Conditions holds their false guards.
+	OnlyGuards bool
 	// Problem says why there is no explanation. The other fields are then empty.
 	Problem string
 }
@@ -89,6 +92,9 @@ func (o Options) explanation() string {
 	if o.NameSteps {
 		words = append(words, "-steps")
 	}
+	if o.Shorten && o.NameSteps {
+		words = append(words, "-shorten")
+	}
 	return strings.Join(append(words, o.Explain.Properties...), " ")
 }
 
@@ -114,4 +120,36 @@ func nameSteps(trace []Step, text string) {
 			s.State = slices.DeleteFunc(s.State, func(b Binding) bool { return b.Name == "last" && b.Value.Shape == Record })
 		}
 	}
+}
+
+// A revisedTrace replaces the states of a counterexample after the first Kept ones. Back is as in Step.
+type revisedTrace struct {
+	Kept   int
+	States []string
+	Back   int
+}
+
+// reviseTrace applies the launcher's revision of the counterexample. The names of the new steps follow in a later message.
+func (r *reader) reviseTrace(text string) error {
+	var revised revisedTrace
+	if err := json.Unmarshal([]byte(text), &revised); err != nil {
+		return err
+	}
+	old := r.result.Trace
+	trace := slices.Clone(old[:min(revised.Kept, len(old))])
+	for _, text := range revised.States {
+		state, err := parseState(text)
+		if err != nil {
+			return err
+		}
+		trace = append(trace, Step{Number: len(trace) + 1, Action: cmp.Or(r.closing, "Next"), State: state})
+	}
+	if n := len(old); n > 0 && len(old[n-1].State) == 0 { // the behaviour stutters or loops
+		trace = append(trace, Step{Number: len(trace) + 1, Action: old[n-1].Action, Back: revised.Back})
+	}
+	if len(trace) < len(old) {
+		r.result.ShortenedFrom = len(old)
+	}
+	r.result.Trace = trace
+	return nil
 }

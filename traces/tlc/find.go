@@ -101,7 +101,16 @@ var banner = regexp.MustCompile(`(?m)^TLC2 Version (.+?)\s*$`)
 // ask returns the version of a jar. It starts TLC without a module, which prints the version before
 // it fails.
 func ask(ctx context.Context, tool Tool) string {
-	out, _ := exec.CommandContext(ctx, tool.Java, "-cp", tool.path(), "tlc2.TLC").CombinedOutput()
+	scratch, err := os.MkdirTemp("", "purgelab-jvm-")
+	if err != nil {
+		return unknownBuild
+	}
+	defer os.RemoveAll(scratch)
+	cmd, err := javaCommand(ctx, tool.Java, scratch, "-cp", tool.path(), "tlc2.TLC")
+	if err != nil {
+		return unknownBuild
+	}
+	out, _ := cmd.CombinedOutput()
 	if m := banner.FindSubmatch(out); m != nil {
 		return "TLC " + string(m[1])
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -31,7 +32,10 @@ func (t Tool) start(ctx context.Context, o Options, meta string, stderr io.Write
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.CommandContext(ctx, t.Java, t.command(o, meta)...)
+	cmd, err := javaCommand(ctx, t.Java, meta, t.command(o, meta)...)
+	if err != nil {
+		return nil, err
+	}
 	cmd.Dir, cmd.Stderr, cmd.WaitDelay = o.Dir, stderr, 5*time.Second
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -66,9 +70,22 @@ func exitCode(cmd *exec.Cmd) (int, error) {
 	return cmd.ProcessState.ExitCode(), err
 }
 
-// command returns Java's arguments for a single run. TLC unpacks its standard modules into meta.
+// javaCommand returns the command that starts a JVM for TLC. The directory scratch receives TLC's standard modules. It is
+// also the JVM's home, in which a file turns off TLC's report of usage statistics.
+func javaCommand(ctx context.Context, java, scratch string, args ...string) (*exec.Cmd, error) {
+	settings := filepath.Join(scratch, ".tlaplus")
+	if err := os.MkdirAll(settings, 0o777); err != nil {
+		return nil, err
+	}
+	if err := os.WriteFile(filepath.Join(settings, "esc.txt"), []byte("NO_STATISTICS\n"), 0o666); err != nil {
+		return nil, err
+	}
+	return exec.CommandContext(ctx, java, append([]string{"-Djava.io.tmpdir=" + scratch, "-Duser.home=" + scratch}, args...)...), nil
+}
+
+// command returns Java's arguments for a single run. TLC keeps its states in the directory meta.
 func (t Tool) command(o Options, meta string) []string {
-	args := append(t.javaFlags(o), "-Djava.io.tmpdir="+meta, "-Dpurgelab.explain="+o.explanation())
+	args := append(t.javaFlags(o), "-Dpurgelab.explain="+o.explanation())
 	if len(o.Library) > 0 {
 		args = append(args, "-DTLA-Library="+o.library())
 	}

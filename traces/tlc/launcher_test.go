@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -47,12 +48,12 @@ func compileLauncher(t *testing.T, sources []string, comment string) []byte {
 
 	var jar bytes.Buffer
 	w := zip.NewWriter(&jar)
-	files, err := filepath.Glob(filepath.Join(classes, "purgelab", "*.class"))
+	files, err := fs.Glob(os.DirFS(classes), "purgelab/*.class")
 	require.NoError(t, err)
-	for _, file := range files {
-		class, err := os.ReadFile(file)
+	for _, file := range append(files, "PurgelabMarks.class") {
+		class, err := os.ReadFile(filepath.Join(classes, file))
 		require.NoError(t, err)
-		entry, err := w.Create("purgelab/" + filepath.Base(file))
+		entry, err := w.Create(file)
 		require.NoError(t, err)
 		_, err = entry.Write(class)
 		require.NoError(t, err)

@@ -49,6 +49,7 @@ const (
 	msgTemporalBehaviour  = 2264 // "The following behavior constitutes a counter-example:"
 	msgFailure            = 9001 // from the launcher: a Failure as JSON
 	msgStepNames          = 9002 // from the launcher: the actions of the steps after the first, as JSON
+	msgRevisedTrace       = 9003 // from the launcher: a revisedTrace as JSON
 	messageFrame          = "@!@!@"
 	frameStart, frameEnd  = messageFrame + "STARTMSG ", messageFrame + "ENDMSG "
 	maxLine               = 64 << 20
@@ -109,6 +110,7 @@ var (
 	reQueue    = regexp.MustCompile(`([\d,]+) states left on queue`)
 	reDepth    = regexp.MustCompile(`complete state graph search is (\d+)`)
 	reState    = regexp.MustCompile(`^(\d+): (?:<?(Initial predicate|Stuttering|Back to state)|<(.+?) line \d+, col )`)
+	reClosing  = regexp.MustCompile(`Back to state: <(.+?) line \d+, col `)
 	reModule   = regexp.MustCompile(` of module ([A-Za-z0-9_]+)>`)
 	reCoverage = regexp.MustCompile(`^<(\S+) line .* of module ([A-Za-z0-9_]+)(?: \([^)]*\))?>: ([\d,]+):([\d,]+)`)
 	reName     = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
@@ -126,6 +128,7 @@ type reader struct {
 	progress  func(Progress) // gets interim reports, if set
 	finished  bool
 	badState  error
+	closing   string // TLC's name for the action that closes a loop
 }
 
 func (r *reader) message(m Message) {
@@ -164,6 +167,8 @@ func (r *reader) message(m Message) {
 		r.state(m)
 	case msgFailure:
 		res.Failure = cmp.Or(res.Failure, parseFailure(m.Text))
+	case msgRevisedTrace:
+		r.badState = cmp.Or(r.badState, r.reviseTrace(m.Text))
 	case msgStepNames:
 		nameSteps(res.Trace, m.Text)
 	case msgCoverageStart:
@@ -231,6 +236,9 @@ func (r *reader) state(m Message) {
 		s.Module = mod[1]
 	}
 	if m.Number == msgBackToState {
+		if named := reClosing.FindStringSubmatch(head); named != nil {
+			r.closing = named[1]
+		}
 		s.Back = s.Number
 		s.Number = len(r.result.Trace) + 1
 	}

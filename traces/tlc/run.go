@@ -40,8 +40,12 @@ type Options struct {
 	// Explain names formulas of the module. If a counterexample violates one, Result.Failure says why.
 	Explain Config
 	// NameSteps gives each step of a counterexample the name and the arguments of its innermost action,
-	// unless that action records itself in a variable "last", as Table describes.
+	// unless that action records itself in a variable "last", as Table describes. It also adds the step that
+	// closes a loop.
 	NameSteps bool
+	// Shorten removes needless steps from the counterexample of a simulation or of a liveness property. It needs Explain
+	// and NameSteps, and has no effect on a specification that records its actions in a variable "last".
+	Shorten bool
 
 	// Line, if set, gets the lines that the specification prints (PrintT), instead of
 	// Result.Output.

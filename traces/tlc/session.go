@@ -38,7 +38,9 @@ func startSession(java string, command []string) (_ *session, err error) {
 			os.RemoveAll(s.scratch)
 		}
 	}()
-	s.cmd = exec.Command(java, append([]string{"-Djava.io.tmpdir=" + s.scratch}, command...)...)
+	if s.cmd, err = javaCommand(context.Background(), java, s.scratch, command...); err != nil {
+		return nil, err
+	}
 	s.cmd.Dir, s.cmd.Stderr, s.cmd.WaitDelay = s.scratch, s, 5*time.Second
 	if s.in, err = s.cmd.StdinPipe(); err != nil {
 		return nil, err

@@ -99,6 +99,8 @@ type Result struct {
 
 	Expressions []ExpressionCount // the coverage of expressions, if coverage was asked for
 	Failure     *Failure          // why the counterexample violates a formula of Options.Explain
+
+	ShortenedFrom int // the length of Trace before Options.Shorten reduced it, or 0
 }
 
 // Step is one state of a counterexample with the action that led to it.
@@ -110,6 +112,11 @@ type Step struct {
 	Back   int // for the last step of a loop: the number of the step it goes back to
 
 	Arguments []Named // of the action; see Options.NameSteps
+
+	// Caption says what the action does, and Effects what it changes, in the words of the specification. Package models
+	// sets them. Effects is nil if the specification has no words for its state.
+	Caption string
+	Effects []string
 }
 
 // Binding is one variable of a TLA+ state, with its value.

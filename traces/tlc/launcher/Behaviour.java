@@ -11,6 +11,11 @@ record Behaviour(List<TLCState> states, int loopStart) {
         return loopStart == FINITE;
     }
 
+    /** Reports whether the behaviour repeats several states, and does not merely stay in its last one. */
+    boolean cycles() {
+        return !finite() && loopStart < last();
+    }
+
     int last() {
         return states.size() - 1;
     }

@@ -3,12 +3,13 @@ package purgelab;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import tla2sany.semantic.OpDefNode;
 import tlc2.TLCGlobals;
 import tlc2.output.EC;
-import tlc2.tool.Simulator;
 import tlc2.tool.StateVec;
 import tlc2.tool.TLCState;
 import tlc2.tool.TLCStateInfo;
@@ -17,6 +18,7 @@ import tlc2.tool.impl.Tool;
 /** Collects the states of the counterexample that TLC prints, and explains why it violates a formula. */
 final class Counterexample {
     private static final String NAME_STEPS = "-steps";
+    private static final String SHORTEN = "-shorten";
     private static final Pattern BACK_TO_STATE = Pattern.compile("(\\d+): Back to state");
 
     private final List<TLCState> states = new ArrayList<>();
@@ -58,7 +60,7 @@ final class Counterexample {
 
     /**
      * Prints why the counterexample violates one of the formulas that a request names. The words of the
-     * request are "[]Name" for an invariant, "Name" for a temporal property, and NAME_STEPS.
+     * request are "[]Name" for an invariant, "Name" for a temporal property, NAME_STEPS and SHORTEN.
      */
     void explain(String request) {
         if (violation == 0) {
@@ -66,18 +68,20 @@ final class Counterexample {
         }
         List<String> words = new ArrayList<>(List.of(request.split(" ")));
         boolean nameSteps = words.remove(NAME_STEPS);
+        // A breadth-first search gives a shortest counterexample, unless it ends in a loop.
+        boolean shorten = words.remove(SHORTEN) && (TLCGlobals.simulator != null || loopStart != Behaviour.FINITE);
         try {
-            Tool tool = (Tool) (TLCGlobals.simulator == null ? TLCGlobals.mainChecker.tool
-                    : StaticState.field(Simulator.class, "tool").get(TLCGlobals.simulator));
+            Tool tool = Evaluator.runningTool();
+            Behaviour shown = new Behaviour(states, loopStart);
             if (endsWithStep(tool)) {
-                explain(tool, suspects(words));
+                shown = explain(tool, suspects(words), shown, shorten);
             } else {
                 Messages.unexplained("the last two states that TLC printed are not a step of the model");
             }
             if (nameSteps && !states.isEmpty()) {
-                Messages.stepNames(StepNames.of(tool, new Behaviour(states, Behaviour.FINITE)));
+                Messages.stepNames(StepNames.of(tool, shown.cycles() ? withClosingStep(tool, shown) : shown));
             }
-        } catch (LinkageError | ReflectiveOperationException e) {
+        } catch (LinkageError e) {
             Messages.unexplained("this build of TLC is not supported");
         } catch (RuntimeException | StackOverflowError e) {
             Messages.unexplained(e.toString());
@@ -96,18 +100,50 @@ final class Counterexample {
         return formulas;
     }
 
-    private void explain(Tool tool, List<String> formulas) {
+    /** Returns the counterexample to show, which is the printed one unless that has been shortened. */
+    private Behaviour explain(Tool tool, List<String> formulas, Behaviour printed, boolean shorten) {
         for (Behaviour behaviour : candidates(tool)) {
             for (String formula : formulas) {
                 String name = formula.replace("[]", "");
                 OpDefNode definition = tool.getSpecProcessor().getRootModule().getOpDef(name);
-                Finding finding = new Explainer(tool, behaviour).formula(definition, formula.startsWith("[]"));
-                if (finding.fails()) {
-                    Messages.failure(Map.of("Formula", name, "Conditions", finding.describe(), "Others", finding.others()));
-                    return;
+                Function<Behaviour, Finding> check = b -> new Explainer(tool, b).formula(definition, formula.startsWith("[]"));
+                Finding finding = check.apply(behaviour);
+                if (!finding.fails()) {
+                    continue;
                 }
+                Behaviour shown = shorten ? shortened(tool, printed, b -> check.apply(b).fails()) : printed;
+                if (shown != printed) {
+                    Messages.revisedTrace(shown, 1);
+                    finding = check.apply(shown);
+                }
+                Messages.failure(Map.of("Formula", name, "Conditions", finding.describe(), "Others", finding.others(),
+                        "OnlyGuards", finding.onlyGuardsFail()));
+                return shown;
             }
         }
+        return printed;
+    }
+
+    private static Behaviour shortened(Tool tool, Behaviour printed, Predicate<Behaviour> violates) {
+        try {
+            return new Shortener(tool, printed, violates).shorten();
+        } catch (LinkageError | RuntimeException unsupported) {
+            return printed;
+        }
+    }
+
+    /** TLC prints no state for the step that closes a loop. This appends that state, so the loop begins one state later. */
+    private static Behaviour withClosingStep(Tool tool, Behaviour lasso) {
+        // With a view, that state only resembles the first one of the loop.
+        TLCStateInfo end = tool.getState(lasso.states().get(lasso.loopStart()).fingerPrint(), lasso.states().get(lasso.last()));
+        if (end == null) {
+            return lasso;
+        }
+        List<TLCState> longer = new ArrayList<>(lasso.states());
+        longer.add(end.state);
+        Behaviour closed = new Behaviour(longer, lasso.loopStart() + 1);
+        Messages.revisedTrace(closed, lasso.states().size());
+        return closed;
     }
 
     /**

@@ -1,5 +1,7 @@
 package purgelab;
 
+import java.util.ArrayList;
+import java.util.List;
 import tla2sany.semantic.FormalParamNode;
 import tla2sany.semantic.LevelConstants;
 import tla2sany.semantic.LevelNode;
@@ -7,8 +9,10 @@ import tla2sany.semantic.OpApplNode;
 import tla2sany.semantic.SemanticNode;
 import tla2sany.semantic.Subst;
 import tla2sany.semantic.SubstInNode;
+import tlc2.TLCGlobals;
 import tlc2.tool.EvalControl;
 import tlc2.tool.IContextEnumerator;
+import tlc2.tool.Simulator;
 import tlc2.tool.TLCState;
 import tlc2.tool.coverage.CostModel;
 import tlc2.tool.impl.Tool;
@@ -30,6 +34,18 @@ final class Evaluator {
         this.behaviour = behaviour;
     }
 
+    /** Returns TLC's evaluator for the current run, or null while TLC is still reading the model. */
+    static Tool runningTool() {
+        if (TLCGlobals.simulator == null) {
+            return TLCGlobals.mainChecker == null ? null : (Tool) TLCGlobals.mainChecker.tool;
+        }
+        try {
+            return (Tool) StaticState.field(Simulator.class, "tool").get(TLCGlobals.simulator);
+        } catch (ReflectiveOperationException e) {
+            throw new LinkageError("this build of TLC is not supported", e);
+        }
+    }
+
     Value value(SemanticNode node, Scope s) {
         if (++evaluations > LIMIT) {
             throw new IllegalStateException("the formula has more than " + LIMIT + " conditions");
@@ -44,6 +60,16 @@ final class Evaluator {
     /** Enumerates the values of a quantifier's variables. */
     IContextEnumerator contexts(OpApplNode quantifier, Scope s) {
         return tool.contexts(quantifier, s.context(), current(s), next(s), control(s));
+    }
+
+    /** Returns the scope of a quantifier's body for each value of its variables. */
+    List<Scope> scopes(OpApplNode quantifier, Scope s) {
+        List<Scope> list = new ArrayList<>();
+        IContextEnumerator values = contexts(quantifier, s);
+        for (Context c = values.nextElement(); c != null; c = values.nextElement()) {
+            list.add(s.with(c));
+        }
+        return list;
     }
 
     boolean withoutPrimes(SemanticNode node, Scope s) {

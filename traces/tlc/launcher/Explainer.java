@@ -62,7 +62,9 @@ final class Explainer {
         OpApplNode e = (OpApplNode) node;
         int opcode = BuiltInOPs.getOpCode(e.getOperator().getName());
         if (opcode != 0) {
-            return builtIn(opcode, e, s, want);
+            Finding finding = builtIn(opcode, e, s, want);
+            boolean assigns = (opcode == OPCODE_eq || opcode == OPCODE_in) && Nodes.opcode(e.getArgs()[0]) == OPCODE_prime;
+            return assigns ? finding.asEffect() : finding;
         }
         Object meaning = tool.lookup(e.getOperator(), s.context(), false);
         if (meaning instanceof LazyValue argument) {
@@ -88,7 +90,7 @@ final class Explainer {
             case OPCODE_ite -> known(args[0], s) ? check(args[evaluator.holds(args[0], s) ? 1 : 2], s, want) : Finding.UNKNOWN;
             case OPCODE_case -> cases(e, s, want);
             case OPCODE_prime -> guardsOnly ? Finding.UNKNOWN : check(args[0], s.with(Scope.Mode.PRIMED), want);
-            case OPCODE_unchanged -> unchanged(args[0], s, want);
+            case OPCODE_unchanged -> unchanged(args[0], s, want).asEffect();
             case OPCODE_sa -> subscripted(args[0], args[1], s, want, true);
             case OPCODE_aa -> subscripted(args[0], args[1], s, want, false);
             case OPCODE_enabled -> enabled(e, s, want);
@@ -121,6 +123,8 @@ final class Explainer {
                 sum = sum.and(part.get());
             } else if (disjunctions > 0) {
                 sum = sum.and(unguarded(part));
+            } else {
+                return sum.asEffect(); // the remaining parts are not known to match the step
             }
         }
         return sum;
@@ -131,7 +135,7 @@ final class Explainer {
         try {
             return part.get();
         } catch (RuntimeException | StackOverflowError e) {
-            return new Finding(1, 0, List.of(), 0);
+            return new Finding(1, 0, List.of(), 0, Finding.Effects.DIFFER);
         }
     }
 
@@ -179,7 +183,10 @@ final class Explainer {
         if (!all && (parts.isEmpty() || e.getLevel() < LevelConstants.TemporalLevel && evaluator.withoutPrimes(e, s))) {
             boolean found = !parts.isEmpty() && evaluator.holds(e, s) == want;
             Condition missing = new Condition(evaluator, e, s, want, "empty", e.getBdedQuantBounds());
-            return found ? Finding.HOLDS : new Finding(evaluator.withoutPrimes(e, s) ? 1 : IMPOSSIBLE_ACTION, 0, List.of(missing), 0);
+            if (found) {
+                return Finding.HOLDS;
+            }
+            return evaluator.withoutPrimes(e, s) ? Finding.failure(missing) : new Finding(IMPOSSIBLE_ACTION, 0, List.of(missing), 0).asEffect();
         }
         return junction(all, parts);
     }

@@ -7,6 +7,7 @@ import java.util.Map;
 final class Messages {
     private static final int FAILURE = 9001;
     private static final int STEP_NAMES = 9002;
+    private static final int REVISED_TRACE = 9003;
 
     static void unexplained(String why) {
         failure(Map.of("Problem", why));
@@ -18,6 +19,12 @@ final class Messages {
 
     static void stepNames(List<?> names) {
         print(STEP_NAMES, names);
+    }
+
+    /** Replaces the counterexample that TLC has printed, except for its first states. */
+    static void revisedTrace(Behaviour behaviour, int kept) {
+        List<String> states = behaviour.states().stream().skip(kept).map(Object::toString).toList();
+        print(REVISED_TRACE, Map.of("Kept", kept, "States", states, "Back", behaviour.cycles() ? behaviour.loopStart() + 1 : 0));
     }
 
     private static void print(int number, Object value) {

@@ -5,6 +5,7 @@ import java.util.List;
 import tla2sany.semantic.FormalParamNode;
 import tla2sany.semantic.OpDefNode;
 import tla2sany.semantic.SemanticNode;
+import tlc2.tool.Action;
 import tlc2.util.Context;
 
 /**
@@ -30,6 +31,11 @@ record Scope(Context context, List<OpDefNode> path, List<Bound> bound, int state
         PRIMED,
         /** The expression stands under ENABLED, so only its guards have a value. */
         GUARDS,
+    }
+
+    /** Returns the scope of a formula of the specification, in the first state. */
+    static Scope of(Action formula) {
+        return new Scope(formula.con, List.of(), List.of(), 0, Mode.STEP, null);
     }
 
     Scope with(Context inner) {

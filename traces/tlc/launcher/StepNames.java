@@ -1,5 +1,6 @@
 package purgelab;
 
+import static purgelab.Nodes.*;
 import static tlc2.tool.ToolGlobals.*;
 
 import java.util.ArrayList;
@@ -11,7 +12,6 @@ import tla2sany.semantic.OpDefNode;
 import tla2sany.semantic.SemanticNode;
 import tla2sany.semantic.SubstInNode;
 import tlc2.tool.Action;
-import tlc2.tool.BuiltInOPs;
 import tlc2.tool.IContextEnumerator;
 import tlc2.tool.TLCState;
 import tlc2.tool.impl.Tool;
@@ -49,7 +49,7 @@ final class StepNames {
             String label = labelOf(behaviour.states().get(i + 1));
             Map<String, Object> name = null;
             if (label.isEmpty() || label.equals(labelOf(behaviour.states().get(i)))) {
-                Scope s = new Scope(next.con, List.of(), List.of(), i, Scope.Mode.STEP, null);
+                Scope s = Scope.of(next).at(i);
                 name = new StepNames(tool, behaviour, label).find(next.pred, s, UNNAMED, true);
             }
             names.add(name == null ? UNNAMED : name);
@@ -81,7 +81,7 @@ final class StepNames {
             for (Context c = values.nextElement(); found == null && c != null; c = values.nextElement()) {
                 found = find(argumentsOf(node)[0], s.with(c), enclosing, alternative);
             }
-        } else if (definitionOf(node, s) != null && choiceAmong(argumentsOf(node), s) != null) {
+        } else if (called(tool, node, s) != null && choiceAmong(argumentsOf(node), s) != null) {
             // The operator takes the next-state action as an argument. It may draw random values, so it is not evaluated.
             found = find(choiceAmong(argumentsOf(node), s), s, enclosing, true);
         } else if (evaluator.holds(node, s)) {
@@ -92,7 +92,7 @@ final class StepNames {
 
     /** Names the action within a conjunction or a call that the step satisfies. */
     private Map<String, Object> inside(SemanticNode node, Scope s, Map<String, Object> enclosing, boolean alternative) {
-        OpDefNode definition = definitionOf(node, s);
+        OpDefNode definition = called(tool, node, s);
         if (definition != null) {
             if (label.contains("\"" + definition.getName() + "\"")) {
                 return UNNAMED;
@@ -106,7 +106,7 @@ final class StepNames {
         }
         SemanticNode action = choiceAmong(argumentsOf(node), s);
         for (SemanticNode conjunct : argumentsOf(node)) {
-            boolean named = definitionOf(conjunct, s) != null || isConjunction(conjunct);
+            boolean named = called(tool, conjunct, s) != null || isConjunction(conjunct);
             if (action == null && alternative && named && !evaluator.withoutPrimes(conjunct, s)) {
                 action = conjunct;
             }
@@ -116,7 +116,7 @@ final class StepNames {
 
     /** Reports whether node is a disjunction of actions, perhaps behind names, quantifiers and further conjuncts. */
     private boolean chooses(SemanticNode node, Scope s) {
-        OpDefNode definition = definitionOf(node, s);
+        OpDefNode definition = called(tool, node, s);
         if (node instanceof SubstInNode instance) {
             return chooses(instance.getBody(), evaluator.substitute(instance, s));
         } else if (evaluator.withoutPrimes(node, s)) {
@@ -136,27 +136,12 @@ final class StepNames {
         return null;
     }
 
-    /** Returns the definition that node calls, or null. */
-    private OpDefNode definitionOf(SemanticNode node, Scope s) {
-        return opcode(node) == 0 && tool.lookup(((OpApplNode) node).getOperator(), s.context(), false) instanceof OpDefNode d
-                && d.getBody() != null ? d : null;
-    }
-
-    private static ExprOrOpArgNode[] argumentsOf(SemanticNode node) {
-        return ((OpApplNode) node).getArgs();
-    }
-
     private static boolean isDisjunction(SemanticNode node) {
         return opcode(node) == OPCODE_dl || opcode(node) == OPCODE_lor;
     }
 
     private static boolean isConjunction(SemanticNode node) {
         return opcode(node) == OPCODE_cl || opcode(node) == OPCODE_land;
-    }
-
-    /** Returns 0 for the call of a definition, and -1 for a node that applies no operator. */
-    private static int opcode(SemanticNode node) {
-        return node instanceof OpApplNode e ? BuiltInOPs.getOpCode(e.getOperator().getName()) : -1;
     }
 
     private Map<String, Object> describe(OpApplNode call, OpDefNode definition, Scope s) {
