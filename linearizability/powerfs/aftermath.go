@@ -2,58 +2,81 @@ package powerfs
 
 import "slices"
 
-// singleChanges is the number of the latest unsynced changes that PowerLosses drops, keeps or tears one at a time.
-const singleChanges = 4
+// maxTrials bounds the disks that Minimize tries.
+const maxTrials = 40
 
 // Aftermath is a disk after a power loss, and what it has lost.
 type Aftermath struct {
 	Disk *Snapshot
 	Loss *Loss
+
+	before  *Snapshot
+	outcome outcome
 }
 
-// PowerLosses returns different disks that a power loss can leave on ext4, or under POSIX if posix is set. The first
-// has lost the most. The others keep every name but no data, or differ by one of the latest changes from keeping
-// all or nothing. The last ones have a torn record, which is a write that holds one of the messages.
-func (s *Snapshot) PowerLosses(posix bool, messages []string) (all []Aftermath) {
-	var digests []uint64
-	keep := func(after Aftermath) {
-		if after.Loss.OnlyPOSIX && !posix && len(all) > 0 {
-			return
-		}
-		if digest := after.Disk.Digest(); !slices.Contains(digests, digest) {
-			digests, all = append(digests, digest), append(all, after)
-		}
+// Aftermath returns the result of a power loss that leaves the given state.
+func (s *Snapshot) Aftermath(state State) (Aftermath, error) {
+	o, err := s.named(state)
+	if err != nil {
+		return Aftermath{}, err
 	}
-	add := func(from *Snapshot, state State) {
-		if disk, loss, err := from.LosePower(state); err == nil { // or else the write cannot be torn
-			keep(Aftermath{disk, loss})
-		}
-	}
-	add(s, Harshest(posix))
-	changes := len(unsynced(s.disk))
-	if changes == 0 {
-		return all
-	}
-	committed := *s // by ext4's timer
-	committed.journaled = s.calls + 1
-	add(&committed, State{Rule: KeepJournaled})
-	for n := changes; n > max(changes-singleChanges, 0); n-- {
-		for _, rule := range []Rule{DropOne, KeepOne, TearOne} {
-			add(s, State{rule, Selector{Kind: Any, Nth: n}})
-		}
-	}
-	for n := changes; n > max(changes-singleChanges, 0); n-- {
-		for _, after := range s.tornRecords(n-1, messages) {
-			keep(after)
-		}
-	}
-	return all
+	return s.aftermath(o), nil
 }
 
-// Harshest returns the state that loses the most on ext4, or under POSIX if posix is set.
-func Harshest(posix bool) State {
-	if posix {
-		return State{Rule: KeepNone}
+func (s *Snapshot) aftermath(o outcome) Aftermath {
+	return Aftermath{Disk: s.after(o), Loss: s.describe(o), before: s, outcome: o}
+}
+
+// after returns the disk that an outcome leaves.
+func (s *Snapshot) after(o outcome) *Snapshot {
+	after := *s
+	after.disk = s.disk.Snapshot(nil)
+	after.lostPower = true
+	o.apply(after.disk)
+	return &after
+}
+
+// Minimize returns a power loss that drops less, and of which fails is still true. It restores all changes, then those
+// of each file or directory, and then each single one, with at most 40 calls of fails. If ext4 can leave a, it can
+// leave the result.
+func (a Aftermath) Minimize(fails func(Aftermath) bool) Aftermath {
+	groups := []func(*change) bool{everyChange}
+	var singles []func(*change) bool
+	seen := map[uint64]bool{}
+	for i := range a.outcome {
+		c := &a.outcome[i]
+		if c.kept() {
+			continue
+		}
+		singles = append(singles, c.is)
+		if !seen[c.inode()] {
+			seen[c.inode()] = true
+			groups = append(groups, c.sameFile)
+		}
 	}
-	return State{Rule: KeepJournaled}
+	failed := map[uint64]bool{a.Disk.Digest(): true}
+	for _, restored := range slices.Concat(groups, singles) {
+		smaller := a.restore(restored)
+		digest := smaller.Disk.Digest()
+		if _, tried := failed[digest]; !tried {
+			if len(failed) > maxTrials {
+				break
+			}
+			failed[digest] = fails(smaller)
+		}
+		if failed[digest] {
+			a = smaller
+		}
+	}
+	return a
+}
+
+// restore returns the power loss that also keeps the selected changes, and all that they need.
+func (a Aftermath) restore(selected func(*change) bool) Aftermath {
+	o := a.outcome.keeping(selected)
+	o.keepDependencies()
+	if !a.Loss.OnlyPOSIX {
+		o.completeOnExt4(a.before.journal.certain)
+	}
+	return a.before.aftermath(o)
 }

@@ -31,11 +31,15 @@ func (d *Disk) recount() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, a := range d.attributes {
-		a.links, a.dirtied, a.resized, a.delayed = 0, 0, 0, pages{}
+		a.links = 0
+		a.ext4Inode = ext4Inode{filled: a.filled.minus(a.delayed)}
 	}
 	d.disk.Walk(func(name string, _ uint64, dir bool, data []byte) {
 		a := d.attributesOf(name)
-		if a.links, a.pages = a.links+1, pagesOf(data); dir {
+		a.links++
+		a.pages = pagesOf(data)
+		a.filled = a.filled.without(int64(len(data)), maxOffset).plus(a.pages)
+		if dir {
 			d.attributesOf(path.Dir(name)).links++
 		}
 		if dir && name != "." {

@@ -102,8 +102,8 @@ type Call struct {
 	number int
 	// lastPath is the former path of a file that has been unlinked. It decides which Watch sees the call.
 	lastPath string
-	// replacement is the inode of the file that a rename puts in the place of another, or 0.
-	replacement uint64
+	// placement is nil unless the call is the origin of a change.
+	*placement
 }
 
 // Within reports whether covers accepts each path that the call concerns.
@@ -219,9 +219,8 @@ func (d *Disk) intercept(c Call) (short bool, status syscall.Errno) {
 		w.trap.Delay()
 		d.mu.Lock()
 	}
-	d.calls++
-	c.number = d.calls
-	d.disk.SetOrigin(new(c))
+	c.number = d.nextCall()
+	d.setOrigin(c)
 	w := d.watchOf(c)
 	if w == nil {
 		return false, 0
@@ -237,7 +236,7 @@ func (d *Disk) intercept(c Call) (short bool, status syscall.Errno) {
 		return false, 0
 	case w.trap.Suspend != nil:
 		d.suspendCall(w, c)
-		d.disk.SetOrigin(new(c))
+		d.setOrigin(c)
 		return false, 0
 	case w.trap.Kill != nil:
 		w.trap.Kill()
@@ -250,6 +249,13 @@ func (d *Disk) intercept(c Call) (short bool, status syscall.Errno) {
 		return false, syscall.ENOSPC
 	}
 	return false, syscall.EIO
+}
+
+// setOrigin attributes the next changes to a call.
+func (d *Disk) setOrigin(c Call) {
+	c.placement = &placement{}
+	d.origin = &c
+	d.disk.SetOrigin(d.origin)
 }
 
 // interceptRead is intercept for a call that changes nothing.

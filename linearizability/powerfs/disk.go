@@ -5,12 +5,13 @@
 // all that POSIX promises, and less than common file systems give. An Image is one of those.
 //
 // A Disk has no special files, extended attributes or RENAME_WHITEOUT; see Disk.Lacking. The kernel does not tell it
-// of a syncfs, nor of the range of a synchronous write with O_DIRECT or RWF_DSYNC, which therefore syncs the whole file.
-// It stores owners and permissions but does not enforce them, a read leaves
+// of a sync, syncfs or sync_file_range, nor of the range of a synchronous write with O_DIRECT or RWF_DSYNC, which
+// therefore syncs the whole file. It stores owners and permissions but does not enforce them, a read leaves
 // the access time, and a power loss keeps the latest times, owners and permissions.
 //
 // A State names one outcome of a power loss. A Snapshot yields the files of any such outcome later, so one
-// recording of a program gives all its crash states.
+// recording of a program gives all its crash states. outcome.go has the model of a power loss, ext4.go the rules by
+// which ext4 excludes some outcomes, and journal.go the calls that commit its journal.
 //
 // A Host serves many disks under one mount, each of which starts from a Snapshot.
 //
@@ -60,8 +61,10 @@ type Disk struct {
 	failed  int
 	// suspend, if not nil, runs when the current call has taken effect and released the lock.
 	suspend func()
-	// calls counts the calls so far. journaled is the number of the latest at which ext4 would have committed its journal.
-	calls, journaled int
+	// calls counts the calls so far, and origin is the one that is taking effect.
+	calls   int
+	origin  *Call
+	journal journal
 	// attributes holds what crashfs does not keep, by inode number.
 	attributes map[uint64]*attributes
 }
@@ -75,14 +78,8 @@ type attributes struct {
 	fsyncFailed                 bool   // some data may be in the cache only
 	owner                       owner
 	links                       int
-	pages                       pages
-	// These tell whether an fsync commits ext4's journal. dirtied is the number of the latest call that has changed the
-	// inode, and resized of the latest that has created or truncated it. delayed holds the pages whose write-back will
-	// make the file longer.
-	dirtied, resized int
-	delayed          pages
-	// replaced is the number of the latest rename with which the file has replaced another.
-	replaced int
+	pages                       pages // those with disk space; the others are holes
+	ext4Inode
 	// lastPath is the latest path of a file, or the directory of one that never had a name.
 	lastPath string
 }
@@ -170,10 +167,13 @@ func (d *Disk) LosePower(state State, r *rand.Rand) (loss *Loss, err error) {
 	}
 	d.mu.Lock()
 	before := d.snapshot(nil, nil)
+	o, err := before.named(state)
 	if state.Rule == Unnamed && r.IntN(2) != 0 {
-		loss = before.loseAtRandom(d.disk, r)
-	} else {
-		loss, err = before.loseAs(d.disk, state)
+		o = before.random(r)
+	}
+	if err == nil {
+		o.apply(d.disk)
+		loss = before.describe(o)
 	}
 	d.reset(d.disk)
 	d.mu.Unlock()
@@ -201,7 +201,7 @@ func (d *Disk) Lacking() string { return *cmp.Or(d.lacking.Load(), new("")) }
 func (d *Disk) Sync() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.journaled = d.calls
+	d.commitAll()
 	return d.syncTree(".")
 }
 

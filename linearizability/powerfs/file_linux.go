@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"syscall"
 
@@ -22,6 +21,10 @@ import (
 type file struct {
 	inode
 	content vfs.File
+	// flushOnClose is set from a truncation to zero until the next close. closed is a handle whose close has found nothing to
+	// flush. That close does not count if the handle is written again, as after a shell's dup2.
+	flushOnClose bool
+	closed       *handle
 }
 
 // handle is an open file. The disk's lock guards it.
@@ -31,6 +34,8 @@ type handle struct {
 	// does not name the range.
 	syncing []uint32
 }
+
+func (h *handle) direct() bool { return h.flags&syscall.O_DIRECT != 0 }
 
 // thread returns the ID of the calling thread, or 0 for the kernel.
 func thread(ctx context.Context) uint32 {
@@ -70,20 +75,37 @@ func (f *file) Setattr(_ context.Context, _ fs.FileHandle, in *fuse.SetAttrIn, o
 		if _, status := f.disk.intercept(f.call(Truncate)); status != fs.OK {
 			return status
 		}
-		before, _ := f.content.Size() // the truncation reports the same error
-		if int64(size) <= before {
-			f.pages = f.pages.without(int64(size), math.MaxInt64)
-		}
-		if err := f.content.Truncate(label, int64(size)); err != nil {
+		if err := f.truncate(int64(size)); err != nil {
 			return errno(err)
 		}
-		if f.dirtied, f.delayed = f.disk.calls, (pages{}); int64(size) != before {
-			f.resized = f.disk.calls
-		}
-		f.touch()
 	}
 	f.set(in)
+	f.dirtied = f.disk.nextCall()
 	return f.stat(&out.Attr)
+}
+
+func (f *file) truncate(size int64) error {
+	before, err := f.content.Size()
+	if end := min(before, roundUp(size)); err == nil && size < end {
+		// The kernel zeroes the rest of the last page, and may write that page before the new length.
+		_, err = f.content.WriteAt(label, make([]byte, end-size), size)
+	}
+	if err != nil {
+		return err
+	}
+	if size <= before {
+		f.pages = f.pages.without(size, maxOffset)
+		f.emptied(size, maxOffset)
+	}
+	if size != before {
+		f.resized = f.disk.calls
+	}
+	if size == 0 {
+		f.flushOnClose = true
+		f.closed = nil
+	}
+	f.touch()
+	return f.content.Truncate(label, size)
 }
 
 func (f *file) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
@@ -91,8 +113,14 @@ func (f *file) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32, sys
 	return &handle{flags: flags}, 0, f.read(Open)
 }
 
-func (f *file) Flush(context.Context, fs.FileHandle) syscall.Errno {
+func (f *file) Flush(_ context.Context, open fs.FileHandle) syscall.Errno {
 	defer f.lock()()
+	if f.flushOnClose && f.delayed.count() > 0 {
+		f.flush(f.disk.nextCall())
+	} else if f.flushOnClose {
+		f.closed = open.(*handle)
+	}
+	f.flushOnClose = false
 	return f.read(Close)
 }
 
@@ -110,7 +138,7 @@ func (f *file) Read(_ context.Context, _ fs.FileHandle, buf []byte, offset int64
 
 func (f *file) Write(ctx context.Context, open fs.FileHandle, data []byte, offset int64) (uint32, syscall.Errno) {
 	defer f.lock()()
-	c := f.call(Write)
+	h, c := open.(*handle), f.call(Write)
 	c.Bytes, c.WriteBack = len(data), thread(ctx) == 0
 	short, status := f.disk.intercept(c)
 	if status != fs.OK {
@@ -121,19 +149,22 @@ func (f *file) Write(ctx context.Context, open fs.FileHandle, data []byte, offse
 	}
 	size, _ := f.content.Size() // the write reports the same error
 	end := offset + int64(len(data))
-	if end > size {
-		f.delayed = f.delayed.with(end-1, end)
+	f.pages = f.pages.with(offset, end)
+	f.wrote(f.disk.origin, offset, end, size)
+	f.disk.origin.direct = h.direct() && aligned(offset, len(data)) && !c.WriteBack
+	if f.closed == h {
+		f.flushOnClose = true
+		f.closed = nil
 	}
-	f.pages, f.dirtied = f.pages.with(offset, end), f.disk.calls
 	n, err := f.content.WriteAt(label, data, offset)
 	if err == nil && f.fsyncFailed {
 		err = f.dirtyPages(offset, offset+int64(n))
 	}
 	f.touch()
 	// The kernel sends no fsync for a synchronous write that bypasses its cache.
-	if h, ok := open.(*handle); ok && err == nil && h.flags&syscall.O_DSYNC != 0 {
+	if err == nil && h.flags&syscall.O_DSYNC != 0 {
 		err = f.syncRange(offset-offset%page, roundUp(end), h.flags&syscall.O_SYNC != syscall.O_SYNC)
-		if id := thread(ctx); err == nil && id != 0 && h.flags&syscall.O_DIRECT == 0 && !slices.Contains(h.syncing, id) {
+		if id := thread(ctx); err == nil && id != 0 && !h.direct() && !slices.Contains(h.syncing, id) {
 			h.syncing = append(h.syncing, id)
 		}
 	}
@@ -168,13 +199,17 @@ func (f *file) Allocate(_ context.Context, _ fs.FileHandle, offset, length uint6
 		return status
 	}
 	from, to := int64(offset), int64(offset+length)
+	allocated, filled := f.pages.count(), f.filled.count()
 	size, err := f.content.Size()
 	if err == nil && mode&zeroing != 0 && from < size {
 		_, err = f.content.WriteAt(label, make([]byte, min(to, size)-from), from)
-		f.delayed = f.delayed.without(from-from%page, roundUp(to))
+		zeroed := pages{}.with(from, to)
+		f.disk.origin.remapped = zeroed.minus(zeroed.without(from, to))
+		f.emptied(from, to)
 	}
 	if err == nil && mode&unix.FALLOC_FL_KEEP_SIZE == 0 && to > size {
-		err, f.resized, f.delayed = f.content.Truncate(label, to), f.disk.calls, pages{}
+		err = f.content.Truncate(label, to)
+		f.resized = f.disk.calls
 	}
 	switch {
 	case mode&unix.FALLOC_FL_PUNCH_HOLE == 0:
@@ -184,6 +219,10 @@ func (f *file) Allocate(_ context.Context, _ fs.FileHandle, offset, length uint6
 	case from < size:
 		f.pages = f.pages.without(from, to)
 	}
+	if f.pages.count() != allocated || f.filled.count() != filled {
+		f.resized = f.disk.calls
+	}
+	f.stamped = f.disk.calls
 	f.touch()
 	return errno(err)
 }
@@ -211,19 +250,17 @@ func (f *file) Fsync(ctx context.Context, open fs.FileHandle, flags uint32) sysc
 	if h, ok := open.(*handle); ok {
 		if i := slices.Index(h.syncing, thread(ctx)); i >= 0 { // the write has synced its range
 			h.syncing = slices.Delete(h.syncing, i, i+1)
-			return errno(f.fsync(func(vfs.Label) error { return nil }, func() {}, false))
+			return errno(f.fsync(func(vfs.Label) error { return nil }, func() {}))
 		}
 	}
-	return errno(f.syncRange(0, math.MaxInt64, flags&dataOnly != 0))
+	return errno(f.syncRange(0, maxOffset, flags&dataOnly != 0))
 }
 
 // syncRange is an fsync of the pages [from, to). If dataOnly is set, it leaves times and link counts behind.
 func (f *file) syncRange(from, to int64, dataOnly bool) error {
-	rest := f.delayed.without(from, to)
-	commits := rest.count() < f.delayed.count() || f.resized > f.disk.journaled || !dataOnly && f.dirtied > f.disk.journaled
 	return f.fsync(func(vfs.Label) error {
 		crashfs.SyncRange(f.content, from, to)
-		f.delayed = rest
+		f.disk.synced(&f.ext4Inode, from, to, dataOnly)
 		return nil
-	}, f.markClean, commits)
+	}, f.markClean)
 }

@@ -41,12 +41,12 @@ func (h *Host) Close() error {
 // Boot adds a disk that continues from a snapshot, with its unsynced changes. The disk is empty if from is nil.
 func (h *Host) Boot(from *Snapshot) *Disk {
 	h.boots++
-	d := &Disk{dir: filepath.Join(h.root.dir, strconv.FormatUint(h.boots, 10)), attributes: map[uint64]*attributes{}}
+	d := &Disk{dir: filepath.Join(h.root.dir, strconv.FormatUint(h.boots, 10), "data"), attributes: map[uint64]*attributes{}}
 	if from == nil {
 		from = &Snapshot{disk: crashfs.New(), lostPower: true}
 	}
 	d.reset(from.disk.Snapshot(nil))
-	d.calls, d.journaled = from.calls, from.journaled
+	d.calls, d.journal = from.calls, from.journal
 	for inode, a := range from.attributes {
 		d.attributes[inode] = &a
 	}

@@ -6,10 +6,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
+
+	"purgelab/impl/vfs/crashfs"
 )
 
 // hosted is the part of a Disk that places it on a Host. It is zero for a disk with a mount of its own.
@@ -19,19 +22,49 @@ type hosted struct {
 }
 
 func (h *Host) mount() error {
-	h.root.top = &fs.Inode{}
-	return h.root.serve(h.root.top)
+	h.root.reset(crashfs.New())
+	root := &parent{disk: h.root}
+	h.root.top = root.EmbeddedInode()
+	return h.root.serve(root)
+}
+
+// parent is a directory above a disk of a Host. A log may fsync it, to make the name of its own directory durable.
+type parent struct {
+	fs.Inode
+	disk *Disk
+}
+
+var _ fs.NodeFsyncer = (*parent)(nil)
+
+func (p *parent) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
+	p.disk.mu.Lock()
+	defer p.disk.endCall()
+	_, status := p.disk.intercept(Call{Kind: Fsync, Path: ".."})
+	if status == fs.OK {
+		p.disk.commitAll()
+	}
+	return status
 }
 
 func (h *Host) attach(d *Disk) {
-	top := &directory{inode{disk: d, attributes: d.attributesOf(".")}}
-	d.hosted = hosted{h.boots, h.root.top.NewPersistentInode(context.Background(), top, fs.StableAttr{Mode: fuse.S_IFDIR})}
-	h.root.top.AddChild(filepath.Base(d.dir), d.top, false)
+	add := func(to *fs.Inode, path string, dir fs.InodeEmbedder) *fs.Inode {
+		child := to.NewPersistentInode(context.Background(), dir, fs.StableAttr{Mode: fuse.S_IFDIR})
+		to.AddChild(filepath.Base(path), child, false)
+		return child
+	}
+	above := add(h.root.top, filepath.Dir(d.dir), &parent{disk: d})
+	d.hosted = hosted{h.boots, add(above, d.dir, &directory{inode{disk: d, attributes: d.attributesOf(".")}})}
 }
 
 func (h *Host) detach(d *Disk) {
-	name := filepath.Base(d.dir)
+	name := filepath.Base(filepath.Dir(d.dir))
+	above := h.root.top.GetChild(name)
+	if above == nil {
+		return
+	}
 	h.root.top.RmChild(name)
+	above.RmChild(filepath.Base(d.dir))
+	above.ForgetPersistent()
 	d.top.ForgetPersistent()
 	_ = h.root.top.NotifyEntry(name) // fails if the kernel has never looked the name up
 }

@@ -83,9 +83,10 @@ func TestPowerLossesOfAFileThatWasNotSynced(t *testing.T) {
 		}
 		return all
 	}
-	require.Equal(t, []string{"new!"}, texts(true, false))
-	require.Equal(t, []string{"", "new!"}, texts(false, false))
-	require.Equal(t, []string{"", "new!", "ne"}, texts(true, true))
+	const zeros = "\x00\x00\x00\x00"
+	require.Equal(t, []string{"new!", zeros}, texts(true, false))
+	require.Equal(t, []string{"", zeros, "new!"}, texts(false, false))
+	require.Equal(t, []string{"", "new!", zeros, "ne"}, texts(true, true))
 }
 
 // A page fault on the disk would block the process that serves it, so another process maps the page.

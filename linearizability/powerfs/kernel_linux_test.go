@@ -16,12 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stretchr/testify/require"
-
-	"purgelab/impl/vfs/crashfs"
-	"purgelab/linearizability/suite"
 )
-
-// The tests of this file compare the Disk with ext4.
 
 // fileBytes bounds the files. Beyond four extents, ext4 would count a block of its own as part of a file.
 const fileBytes = 4 * page
@@ -45,13 +40,17 @@ func (c *caller) offset() int64 {
 
 // call makes one call, and describes it with its result.
 func (c *caller) call() string {
-	if len(c.fds) > 0 && c.IntN(2) == 0 {
+	if len(c.fds) > 0 && c.IntN(3) != 0 {
 		i := c.IntN(len(c.fds))
+		if fd := c.fds[i]; c.IntN(10) == 0 {
+			c.fds = slices.Delete(c.fds, i, i+1)
+			return fmt.Sprintln("close descriptor", i, unix.Close(fd))
+		}
 		return fmt.Sprint("descriptor ", i, ": ", c.callOn(c.fds[i]))
 	}
 	files, dirs := []string{"a", "b", "c", "d/a", "d/b", "e/a"}, []string{"d", "e", "d/e"}
 	a, b, dir := pick(c, files...), pick(c, files...), pick(c, dirs...)
-	switch c.IntN(12) {
+	switch c.IntN(14) {
 	case 0:
 		return fmt.Sprintln("mkdir", dir, unix.Mkdir(c.at(dir), 0o750))
 	case 1:
@@ -70,6 +69,12 @@ func (c *caller) call() string {
 		return c.open(pick(c, dir, "."), unix.O_DIRECTORY)
 	case 8:
 		return fmt.Sprintln("symlink", unix.Symlink("a", c.at("c")))
+	case 9:
+		data := c.data(c.offset())
+		return fmt.Sprintln("replace", a, len(data), errors.Unwrap(os.WriteFile(c.at("new"), data, 0o640)), unix.Rename(c.at("new"), c.at(a)))
+	case 10:
+		data := c.data(c.offset())
+		return fmt.Sprintln("rewrite", a, len(data), errors.Unwrap(os.WriteFile(c.at(a), data, 0o640)))
 	}
 	return c.open(a, unix.O_RDWR|unix.O_CREAT|pick(c, 0, 0, unix.O_EXCL, unix.O_TRUNC, unix.O_DSYNC, unix.O_SYNC))
 }
@@ -85,7 +90,7 @@ func (c *caller) open(name string, flags int) string {
 func (c *caller) callOn(fd int) string {
 	from := c.offset()
 	n := min(max(c.offset(), 1), fileBytes-from)
-	kinds, s := 10, unix.Stat_t{}
+	kinds, s := 12, unix.Stat_t{}
 	if unix.Fstat(fd, &s) == nil && s.Mode&unix.S_IFMT == unix.S_IFDIR {
 		kinds = 4
 	}
@@ -105,10 +110,37 @@ func (c *caller) callOn(fd int) string {
 			n = min(n, size-from-1) // how much a hole at the end frees is up to the kernel
 		}
 		return fmt.Sprintln("fallocate", mode, from, n, unix.Fallocate(fd, mode, from, n))
+	case 6, 7, 8: // an append
+		from = s.Size
+		n = min(pick(c, n, 1+n%100), fileBytes-from)
 	}
-	aged := unix.Futimes(fd, longAgo) // the write then changes the inode, however coarse the kernel's clock is
-	written, err := unix.Pwrite(fd, bytes.Repeat([]byte{byte(1 + c.IntN(255))}, int(n)), from)
-	return fmt.Sprintln("write", from, written, aged, err)
+	written, err := unix.Pwrite(fd, c.data(n), from)
+	return fmt.Sprintln("write", from, written, err)
+}
+
+func (c *caller) data(n int64) []byte { return bytes.Repeat([]byte{byte(1 + c.IntN(255))}, int(n)) }
+
+// background does something that the kernel or another program may do at any time: it commits the journal, or writes
+// some pages of a file back. A Disk never learns of those.
+func (c *caller) background(r *rand.Rand) string {
+	text := ""
+	if len(c.fds) > 0 && r.IntN(3) != 0 {
+		i, from, n := r.IntN(len(c.fds)), r.Int64N(fileBytes/page)*page, r.Int64N(3)*page
+		flags := []int{unix.SYNC_FILE_RANGE_WRITE, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT}[r.IntN(2)]
+		text = fmt.Sprintln("(write back descriptor", i, from, n, flags, unix.SyncFileRange(c.fds[i], from, n, flags), ")")
+	}
+	if text == "" || r.IntN(2) == 0 {
+		text += fmt.Sprintln("(commit", fsyncPath(filepath.Dir(c.root)), ")")
+	}
+	return text
+}
+
+func fsyncPath(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
 }
 
 // state describes every name and every open file.
@@ -147,95 +179,6 @@ func (c *caller) close() {
 	for _, fd := range c.fds {
 		_ = unix.Close(fd) // fails after the power is cut
 	}
-}
-
-func TestDiskAgreesWithExt4(t *testing.T) {
-	ours, ourDir := mounted(t, FUSE)
-	ext4, ext4Dir := mounted(t, Ext4)
-	d, seeds, compared := ours.(*Disk), uint64(300), 0
-	if !suite.Exhaustive() {
-		seeds = 10
-	}
-	for seed := range seeds {
-		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
-			begin := func(v Volume, dir string) *caller {
-				c := &caller{Rand: rand.New(rand.NewPCG(seed, 0)), root: filepath.Join(dir, "top")}
-				require.NoError(t, errors.Join(empty(dir), os.MkdirAll(c.at("d"), 0o755), v.Sync()))
-				return c
-			}
-			require.NoError(t, d.Restore(nil, true))
-			a, b, calls := begin(ext4, ext4Dir), begin(d, ourDir), ""
-			func() {
-				defer a.close()
-				defer b.close()
-				for range 20 + seed*7%60 {
-					want := a.call()
-					calls += want
-					require.Equal(t, want, b.call(), calls)
-					require.Equal(t, a.state(t), b.state(t), calls)
-				}
-				require.NoError(t, ext4.CutPower())
-			}()
-			losePower(t, ext4)
-			_, snapshot := d.Watch(Trap{Records: true}).Close()
-			compared += requireDurable(t, snapshot, ext4Dir, calls)
-		})
-	}
-	t.Logf("%d durable bytes compared", compared)
-}
-
-// requireDurable checks that a directory has every name, removal and byte that a snapshot calls durable, or
-// committed to ext4's journal. It returns the number of those bytes.
-func requireDurable(t *testing.T, s *Snapshot, dir, calls string) (compared int) {
-	open := map[uint64][]crashfs.Unsynced{}
-	for _, u := range s.disk.Unsynced() {
-		if !u.Names() || u.Origin.(*Call).number >= s.journaled {
-			open[u.Inode] = append(open[u.Inode], u)
-		}
-	}
-	isOpen := func(name string) bool {
-		for ; name != "."; name = filepath.Dir(name) {
-			parent, _ := s.disk.Inode(filepath.Dir(name))
-			if base := filepath.Base(name); slices.ContainsFunc(open[parent], func(u crashfs.Unsynced) bool { return u.From == base || u.To == base }) {
-				return true
-			}
-		}
-		return false
-	}
-	require.NoError(t, filepath.WalkDir(dir, func(name string, _ os.DirEntry, err error) error {
-		name, _ = filepath.Rel(dir, name)
-		_, exists := s.disk.Inode(name)
-		require.True(t, exists || isOpen(name), "%s is back after\n%s", name, calls)
-		return err
-	}))
-	files, _, err := s.After(State{Rule: KeepJournaled})
-	require.NoError(t, err)
-	plain, _, err := s.After(State{Rule: KeepNone})
-	require.NoError(t, err)
-	for _, f := range slices.Concat(files, plain) {
-		if id, _ := s.disk.Inode(f.Path); id != f.id || isOpen(f.Path) {
-			continue
-		}
-		info, err := os.Lstat(filepath.Join(dir, f.Path))
-		if require.NoError(t, err, calls); !info.Mode().IsRegular() {
-			continue
-		}
-		data, err := os.ReadFile(filepath.Join(dir, f.Path))
-		if require.NoError(t, err); open[f.id] == nil {
-			require.Equal(t, len(f.data), len(data), "the length of %s after\n%s", f.Path, calls)
-		}
-		for i, want := range f.data {
-			if slices.ContainsFunc(open[f.id], func(u crashfs.Unsynced) bool {
-				return min(u.Offset, u.Length) <= int64(i) && (u.End == 0 || int64(i) < u.End)
-			}) {
-				continue
-			}
-			if compared++; i >= len(data) || data[i] != want {
-				t.Fatalf("ext4 has lost byte %d of %s after\n%s", i, f.Path, calls)
-			}
-		}
-	}
-	return compared
 }
 
 func TestSynchronousWriteSyncsOnlyItsRange(t *testing.T) {

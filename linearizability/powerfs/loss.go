@@ -22,31 +22,59 @@ type Loss struct {
 	Torn bool `json:"torn,omitempty"`
 	// OnlyPOSIX is set if ext4 cannot leave this state in its default mode, although POSIX allows it.
 	OnlyPOSIX bool `json:"only_posix,omitempty"`
+	// Assumption, unless it is empty, is a clause that must be true for ext4 to tear a write in this way.
+	Assumption string `json:"-"`
+	// Lost has one element for each dropped change, in the order of the calls.
+	Lost []Lost `json:"-"`
 }
 
-func describeLoss(changes []change, journaled int) *Loss {
-	l := &Loss{OnlyPOSIX: !possibleOnExt4(changes, journaled)}
-	// shortened holds the files that have lost an append, and lastDropped the latest dropped change by the path to fsync.
-	shortened, lastDropped := map[uint64]bool{}, map[string]int{}
+// Lost is a change that has not survived whole.
+type Lost struct {
+	Call
+	// Number is the value of Disk.Calls during the call, and Text the change's element of Loss.Dropped.
+	Number int
+	Text   string
+	Fate   Fate
+}
+
+// Fate says how a change was lost.
+type Fate string
+
+const (
+	Dropped     Fate = "dropped"
+	Torn        Fate = "torn"
+	Zeroed      Fate = "zeroed" // an append has kept its length, but no data
+	FsyncFailed Fate = "failed fsync"
+)
+
+// The values of Loss.Assumption.
+const (
+	longerMessages = "longer messages put the end of a page there"
+	partialPage    = "the drive writes only some sectors of a page"
+)
+
+// describe says what an outcome of the snapshot keeps and drops.
+func (s *Snapshot) describe(o outcome) *Loss {
+	l := &Loss{OnlyPOSIX: !s.possibleOnExt4(o)}
+	lastDropped := map[string]int{} // by the path to fsync
 	var paths []string
-	for i := range changes {
-		c := &changes[i]
-		switch file := c.parts[0].Inode; {
+	for i, end := range o.visibleEnds() {
+		c := &o[i]
+		switch {
 		case c.forgotten():
-			l.Dropped = append(l.Dropped, c.String()+", whose fsync had failed")
+			l.addDropped(FsyncFailed, c, c.String()+", whose fsync had failed")
 			continue
-		case c.kept:
-			l.Kept, l.Torn = append(l.Kept, c.String()), l.Torn || c.extends() && shortened[file]
+		case c.kept(), c.extends() && c.keepsAllData() && end >= c.lastPart().End:
+			l.Kept = append(l.Kept, c.String())
 			continue
-		case c.recordBytes > 0:
-			text := fmt.Sprintf("all but %d of the bytes of %s, where longer messages would put the end of a page", c.recordBytes, c)
-			l.Dropped, l.Torn = append(l.Dropped, text), true
+		case c.keepsSomeData() && end > c.parts[0].Offset:
+			l.addTorn(c)
 			continue
-		case c.torn:
-			l.Dropped, l.Torn = append(l.Dropped, "a part of "+c.String()), true
-			continue
+		case c.extends() && end > c.parts[0].Length:
+			l.addDropped(Zeroed, c, "the data, but not the new length, of "+c.String())
+			l.Torn = true
 		default:
-			l.Dropped, shortened[file] = append(l.Dropped, c.String()), shortened[file] || c.extends()
+			l.addDropped(Dropped, c, c.String())
 		}
 		for _, path := range c.syncPaths() {
 			if _, seen := lastDropped[path]; !seen {
@@ -56,11 +84,46 @@ func describeLoss(changes []change, journaled int) *Loss {
 		}
 	}
 	for _, path := range paths {
-		l.Fsyncs = append(l.Fsyncs, describeFsync(path, changes[lastDropped[path]:]))
+		l.Fsyncs = append(l.Fsyncs, describeFsync(path, o[lastDropped[path]:]))
 	}
 	l.DroppedCount = len(l.Dropped)
 	l.Kept, l.Dropped, l.Fsyncs = bounded(l.Kept), bounded(l.Dropped), bounded(l.Fsyncs)
 	return l
+}
+
+// visibleEnds returns, for each change, the offset from which its bytes cannot show after the power loss.
+func (o outcome) visibleEnds() []int64 {
+	ends, lengths := make([]int64, len(o)), o.lengths()
+	for i := range slices.Backward(o) {
+		c := &o[i]
+		ends[i] = lengths[c.inode()]
+		if c.resizes() && c.keepsMetadata {
+			lengths[c.inode()] = min(ends[i], c.lastPart().Offset)
+		}
+	}
+	return ends
+}
+
+func (l *Loss) addDropped(fate Fate, c *change, text string) {
+	l.Dropped = append(l.Dropped, text)
+	l.Lost = append(l.Lost, Lost{Call: *c.Call, Number: c.number, Text: text, Fate: fate})
+}
+
+func (l *Loss) addTorn(c *change) {
+	text := "a part of " + c.String()
+	switch {
+	case c.Kind == Truncate:
+		text = c.String() + ", but not the zeros with which it fills the rest of that page"
+	case c.cut > 0:
+		text = fmt.Sprintf("all but %d of the bytes of %s", c.cut-c.parts[0].Offset, c)
+	}
+	l.addDropped(Torn, c, text)
+	l.Torn = true
+	if c.assumesBoundary {
+		l.Assumption = longerMessages
+	} else if slices.ContainsFunc(c.pages, func(p pageChange) bool { return p.kept != 0 && p.kept != p.written }) {
+		l.Assumption = partialPage
+	}
 }
 
 // describeFsync describes the fsync of a path that would have saved the first of the changes, before any of the others survived.
@@ -69,7 +132,7 @@ func describeFsync(path string, changes []change) string {
 		path = "the data directory"
 	}
 	text := fmt.Sprintf("an fsync of %s after %s", path, &changes[0])
-	if i := slices.IndexFunc(changes, func(c change) bool { return c.kept }); i > 0 {
+	if i := slices.IndexFunc(changes, func(c change) bool { return c.kept() }); i > 0 {
 		text += ", and before " + changes[i].String()
 	}
 	return text
@@ -87,10 +150,10 @@ func (c *change) String() string {
 	case Write:
 		return fmt.Sprintf("the write of %d bytes at offset %d of %s", c.Bytes, c.parts[0].Offset, c.Path)
 	case Truncate, Allocate:
-		if hole := c.parts[0]; hole.End > 0 {
+		if hole := c.parts[0]; c.Kind == Allocate && hole.End > 0 {
 			return fmt.Sprintf("the zeroing of %d bytes at offset %d of %s", hole.End-hole.Offset, hole.Offset, c.Path)
 		}
-		return fmt.Sprintf("the change of the length of %s to %d", c.Path, c.parts[0].Offset)
+		return fmt.Sprintf("the change of the length of %s to %d", c.Path, c.lastPart().Offset)
 	case Rename:
 		return fmt.Sprintf("the rename of %s to %s", c.Path, c.To)
 	case Link:

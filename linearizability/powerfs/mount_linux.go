@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/crashfs"
 )
 
 func (d *Disk) mount() error {
@@ -104,13 +105,21 @@ func (d *Disk) lacks(call string) syscall.Errno {
 	return syscall.EOPNOTSUPP
 }
 
-// Writev notices the writes with which the kernel saves a mapped page. Only the raw requests mark those.
+// Writev notices the writes with which the kernel saves a mapped page. Only the raw requests mark those. It
+// also refuses an unaligned write with O_DIRECT, as ext4 does.
 func (m rawCalls) Writev(cancel <-chan struct{}, in *fuse.WriteIn, data [][]byte) (uint32, fuse.Status) {
 	if in.WriteFlags&fuse.WRITE_CACHE != 0 {
 		m.disk.mapped.Store(true)
 		in.Pid = 0 // the kernel writes, whichever thread has asked for it
+	} else if in.Flags&syscall.O_DIRECT != 0 && !aligned(int64(in.Offset), int(in.Size)) {
+		return 0, fuse.EINVAL
 	}
 	return m.RawFileSystem.Writev(cancel, in, data)
+}
+
+// aligned reports whether a write consists of whole sectors.
+func aligned(offset int64, length int) bool {
+	return offset%crashfs.Sector == 0 && length%crashfs.Sector == 0
 }
 
 // inode holds the fields and methods common to the files and directories of a mounted Disk.
@@ -146,9 +155,9 @@ func (n *inode) read(kind string) syscall.Errno {
 	return n.disk.interceptRead(n.call(kind))
 }
 
-// fsync calls the function sync, unless the fsync is to fail. If a trap fails it, fsync calls failed. commits is
-// set if ext4 would commit its journal. The caller holds the disk's lock.
-func (n *inode) fsync(sync func(vfs.Label) error, failed func(), commits bool) error {
+// fsync calls the function sync, unless the fsync is to fail. If a trap fails it, fsync calls failed.
+// The caller holds the disk's lock.
+func (n *inode) fsync(sync func(vfs.Label) error, failed func()) error {
 	if n.disk.failing {
 		n.disk.failed++
 		return syscall.EIO
@@ -159,9 +168,6 @@ func (n *inode) fsync(sync func(vfs.Label) error, failed func(), commits bool) e
 			failed()
 		}
 		return status
-	}
-	if commits {
-		n.disk.journaled = n.disk.calls
 	}
 	return sync(label)
 }
@@ -239,7 +245,7 @@ func (n *directory) lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	if err != nil {
 		return nil, errno(err)
 	}
-	f := &file{inode{disk: n.disk, attributes: a}, content}
+	f := &file{inode: inode{disk: n.disk, attributes: a}, content: content}
 	if child == nil {
 		child = n.NewInode(ctx, f, fs.StableAttr{Mode: a.kind(), Ino: n.disk.number(a.id)}) // hard links share the inode
 	}
@@ -285,7 +291,7 @@ func (n *directory) Tmpfile(ctx context.Context, flags, mode uint32, out *fuse.E
 	a := newAttributes(id)
 	a.initialize(ctx, mode, n.disk.calls)
 	n.disk.attributes[id], a.lastPath = a, n.join(".")
-	f := &file{inode{disk: n.disk, attributes: a}, content}
+	f := &file{inode: inode{disk: n.disk, attributes: a}, content: content}
 	return n.NewInode(ctx, f, fs.StableAttr{Mode: fuse.S_IFREG, Ino: n.disk.number(id)}), &handle{flags: flags}, 0, f.stat(&out.Attr)
 }
 
@@ -356,9 +362,7 @@ func (n *directory) Rename(_ context.Context, name string, parent fs.InodeEmbedd
 		return n.disk.lacks("renameat2 with RENAME_WHITEOUT")
 	}
 	c, exchanges := Call{Kind: Rename, Path: n.join(name), To: destination.join(newName)}, flags&unix.RENAME_EXCHANGE != 0
-	if _, replaces := n.disk.disk.Inode(c.To); replaces && !exchanges {
-		c.replacement, _ = n.disk.disk.Inode(c.Path)
-	}
+	_, replaces := n.disk.disk.Inode(c.To)
 	_, status := n.disk.intercept(c)
 	c.Path, c.To = n.join(name), destination.join(newName) // an ancestor may have moved while the call was suspended
 	if status == fs.OK && exchanges {
@@ -366,8 +370,8 @@ func (n *directory) Rename(_ context.Context, name string, parent fs.InodeEmbedd
 	} else if status == fs.OK {
 		status = n.rename(c.Path, c.To)
 	}
-	if a := n.disk.attributes[c.replacement]; status == fs.OK && c.replacement != 0 && a != nil {
-		a.replaced = n.disk.calls
+	if status == fs.OK && replaces && !exchanges {
+		n.disk.attributesOf(c.To).flush(n.disk.origin.number)
 	}
 	if status == fs.OK {
 		destination.received(c.To, n)
@@ -401,10 +405,11 @@ func (n *directory) rename(from, to string) syscall.Errno {
 func (n *directory) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
 	defer n.lock()()
 	sync := func(l vfs.Label) error {
+		n.disk.commitAll()
 		if n.links == 0 {
 			return nil
 		}
 		return n.disk.files.SyncDir(l, n.join("."))
 	}
-	return errno(n.fsync(sync, func() {}, true))
+	return errno(n.fsync(sync, func() {}))
 }

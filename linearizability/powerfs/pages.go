@@ -6,8 +6,7 @@ import (
 	"math/bits"
 )
 
-// pages is the set of a file's pages that have disk space. The others are holes. Its methods return changed copies, so
-// that a Snapshot can share it.
+// pages is a set of a file's pages. Its methods return changed copies, so that a Snapshot can share it.
 type pages struct{ set big.Int }
 
 // pagesOf returns the pages of some data that are not all zeros.
@@ -32,6 +31,16 @@ func (p pages) without(from, to int64) (q pages) {
 	return q
 }
 
+func (p pages) plus(other pages) (q pages) {
+	q.set.Or(&p.set, &other.set)
+	return q
+}
+
+func (p pages) minus(other pages) (q pages) {
+	q.set.AndNot(&p.set, &other.set)
+	return q
+}
+
 // holds reports whether the byte at an offset lies in one of the pages.
 func (p pages) holds(offset int64) bool { return p.set.Bit(int(offset/page)) == 1 }
 
@@ -53,3 +62,6 @@ func pageMask(first, end int64) *big.Int {
 
 // roundUp returns the first boundary of a page at or after an offset.
 func roundUp(offset int64) int64 { return (offset + page - 1) / page * page }
+
+// roundDown returns the last boundary of a page at or before an offset.
+func roundDown(offset int64) int64 { return offset - offset%page }

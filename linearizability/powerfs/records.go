@@ -7,34 +7,29 @@ import (
 	"purgelab/impl/vfs/crashfs"
 )
 
-// ext4 tears a write only at the boundary of a page, and the messages of a test are too short to reach one. Real
-// messages have every length, so that boundary can fall anywhere in a record. This file tears records accordingly. It
-// leaves alone what no message moves across a boundary, such as an index entry, a file's header or a padded block.
+// ext4 tears a write only at the boundary of a page, and most messages of a test are too short to reach one. This file
+// assumes that messages of other lengths move that boundary into a record, and lets the file end there. It never leaves
+// zeros for the rest, because a log may rely on those beginning at a sector. It leaves alone what no message moves across a
+// boundary, such as an index entry, a file's header or a padded block.
 
-// tornRecords returns the disks on which all unsynced changes survive, except for the end of the one with the given
-// index. It returns none unless that change writes one of the messages.
-func (s *Snapshot) tornRecords(index int, messages []string) (all []Aftermath) {
-	for _, at := range s.tearsOfRecord(unsynced(s.disk)[index], messages) {
-		after := *s
-		after.disk, after.lostPower = s.disk.Snapshot(nil), true
-		changes := s.markFlushed(unsynced(after.disk))
-		for i := range changes {
-			changes[i].kept = i != index
-		}
-		c := &changes[index]
-		c.torn, c.recordBytes = true, at-c.parts[0].Offset
-		if after.disk.Shorten(c.parts[0], at) {
-			all = append(all, Aftermath{&after, s.lose(after.disk, changes)})
+// tornRecords returns the outcomes in which a file ends within change i. It returns none unless that change appends one
+// of the messages.
+func (s *Snapshot) tornRecords(all outcome, i int, messages []string) (torn []outcome) {
+	for _, at := range s.tearsOfRecord(all[i], messages) {
+		if at > all[i].parts[0].Length && at < all[i].parts[0].End {
+			o := all.clone()
+			o[i].assumesBoundary = true
+			torn = append(torn, s.endingAt(o, i, at))
 		}
 	}
-	return all
+	return torn
 }
 
 // tearsOfRecord returns the offsets at which longer messages could put the boundary of a page in a write. One is within
 // its last message. If an earlier message of the file decides where the write begins, another is within its header.
 func (s *Snapshot) tearsOfRecord(c change, messages []string) (offsets []int64) {
 	w := c.parts[0]
-	if c.Kind != Write || c.forgotten() || len(c.parts) > 1 || fillsBlock(w.Offset, w.End-w.Offset) {
+	if !c.extends() || c.forgotten() || len(c.parts) > 1 || fillsBlock(w.Offset, w.End-w.Offset) {
 		return nil
 	}
 	var file []byte

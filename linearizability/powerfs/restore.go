@@ -38,7 +38,7 @@ func (d *Disk) load(files Files) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.reset(crashfs.New())
-	d.disk.SetOrigin(&Call{})
+	d.setOrigin(Call{})
 	d.attributes = map[uint64]*attributes{}
 	names := map[uint64]string{} // of the files so far, by their earlier inode
 	for _, f := range files {

@@ -14,7 +14,7 @@ import (
 type Snapshot struct {
 	disk       *crashfs.Disk
 	attributes map[uint64]attributes
-	journaled  int
+	journal    journal
 	calls      int
 	// lostPower is set if a power loss has changed the files since the attributes were copied.
 	lostPower bool
@@ -22,7 +22,7 @@ type Snapshot struct {
 
 // snapshot copies the disk, without the directory entries whose names omit accepts. The caller holds its lock.
 func (d *Disk) snapshot(omit func(name string) bool, earlier *Snapshot) *Snapshot {
-	s := &Snapshot{disk: d.disk.Snapshot(omit), attributes: map[uint64]attributes{}, journaled: d.journaled, calls: d.calls}
+	s := &Snapshot{disk: d.disk.Snapshot(omit), attributes: map[uint64]attributes{}, journal: d.journal, calls: d.calls}
 	keep := func(_ string, inode uint64, _ bool, _ []byte) {
 		if a := d.attributes[inode]; a != nil {
 			s.attributes[inode] = *a
@@ -50,23 +50,20 @@ func (d *Disk) Snapshot() *Snapshot {
 
 // LosePower returns the disk after a power loss with the given outcome.
 func (s *Snapshot) LosePower(state State) (*Snapshot, *Loss, error) {
-	after := *s
-	after.disk, after.lostPower = s.disk.Snapshot(nil), true
-	loss, err := s.loseAs(after.disk, state)
-	return &after, loss, err
+	after, err := s.Aftermath(state)
+	return after.Disk, after.Loss, err
 }
 
 // Digest returns a hash of the files as they are, and as a power loss would leave them.
 func (s *Snapshot) Digest() uint64 {
 	hashes := binary.LittleEndian.AppendUint64(nil, s.disk.Digest())
-	parts := s.disk.Unsynced()
-	for _, part := range parts {
-		hashes = fmt.Append(hashes, part.Offset, part.End, part.Forgotten, ";")
+	none := s.unsynced()
+	for _, c := range none {
+		hashes = fmt.Append(hashes, c.parts[0].Offset, c.parts[0].End, c.forgotten(), c.number <= s.journal.certain, ";")
 	}
-	if len(parts) > 0 {
-		for _, rule := range []Rule{KeepJournaled, KeepNone} {
-			after, _, _ := s.LosePower(State{Rule: rule}) // only a state that names a change can fail
-			hashes = binary.LittleEndian.AppendUint64(hashes, after.disk.Digest())
+	if len(none) > 0 {
+		for _, o := range []outcome{s.journaled(none), none} {
+			hashes = binary.LittleEndian.AppendUint64(hashes, s.after(o).disk.Digest())
 		}
 	}
 	return xxhash.Sum64(hashes)
@@ -74,12 +71,12 @@ func (s *Snapshot) Digest() uint64 {
 
 // CachedOnly reports whether some data is in the page cache only, because its fsync has failed.
 func (s *Snapshot) CachedOnly() bool {
-	return slices.ContainsFunc(unsynced(s.disk), func(c change) bool { return c.forgotten() })
+	return slices.ContainsFunc(s.unsynced(), func(c change) bool { return c.forgotten() })
 }
 
 // Unsynced returns the calls whose changes are not durable, in order.
 func (s *Snapshot) Unsynced() (calls []Call) {
-	for _, c := range unsynced(s.disk) {
+	for _, c := range s.unsynced() {
 		calls = append(calls, *c.Call)
 	}
 	return calls
@@ -91,15 +88,21 @@ func (s *Snapshot) After(state State) (Files, *Loss, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	var files Files
-	after.disk.Walk(func(path string, inode uint64, dir bool, data []byte) {
+	return after.files(), loss, nil
+}
+
+// Export writes the files, as the page cache shows them, to a directory that is empty or does not exist.
+func (s *Snapshot) Export(dir string) error { return export(s.files(), dir) }
+
+func (s *Snapshot) files() (files Files) {
+	s.disk.Walk(func(path string, inode uint64, dir bool, data []byte) {
 		a, known := s.attributes[inode]
 		if !known {
 			a = *newAttributes(inode)
 		}
 		files = append(files, File{Path: path, Dir: dir, data: data, attributes: a})
 	})
-	return files, loss, nil
+	return files
 }
 
 // Files lists the contents of a disk, each directory before its entries.

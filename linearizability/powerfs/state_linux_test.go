@@ -105,8 +105,9 @@ func TestRandomLossReportsTornWrites(t *testing.T) {
 	_, snapshot := afterShell(t, "printf xxxx >>a")
 	seen := map[string]bool{}
 	for seed := range uint64(32) {
-		disk := snapshot.disk.Snapshot(nil)
-		loss := snapshot.loseAtRandom(disk, rand.New(rand.NewPCG(seed, 0)))
+		after := snapshot.aftermath(snapshot.random(rand.New(rand.NewPCG(seed, 0))))
+		disk, loss := after.Disk.disk, after.Loss
+		require.False(t, loss.OnlyPOSIX)
 		disk.Walk(func(path string, _ uint64, _ bool, data []byte) {
 			if path == "a" {
 				seen[string(data)] = true

@@ -11,7 +11,7 @@ import (
 func TestFaultsAtCallsPrintAsTheyParse(t *testing.T) {
 	text := header + "\ntarget nats\nnodes 3\n\nappend m1\nwrite-back\nerror-call leader write a/*.log nth=2 error=short\npurge\n" +
 		"power-call all rename a/* during=recovery\ntrace-calls follower\npurge\n" +
-		"power-call all fsync a keep=unlink:a:b/*:2\npurge\npower all keep=none\npower leader keep=journaled\npower all tear=write:*.log\n"
+		"power-call all fsync a keep=unlink:a:b/*:2\npurge\npower all keep=none\npower leader keep=journaled\npower all tear=write:*.log\npower all zero=write:a\n"
 	s, err := Parse("s", text)
 	require.NoError(t, err)
 	require.Equal(t, text, s.String())
@@ -39,6 +39,7 @@ func TestMalformedFaultsAtCalls(t *testing.T) {
 		"power all drop=fsync:a":                            "a call that changes the disk",
 		"power all drop=write:":                             "expected a pattern",
 		"power all drop=write:a:0":                          "whole number",
+		"power all zero=unlink:a":                           "only a write",
 		"power all tear=unlink:a":                           "only a write",
 		"power all keep=none drop=write:a":                  "only one of",
 		"kill-call all fsync a":                             "a request must follow",

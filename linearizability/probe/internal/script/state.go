@@ -18,9 +18,10 @@ import (
 //	keep=unlink:log/*:2   only the change of the second unsynced unlink in log is kept
 //	drop=write:start      only that change is dropped
 //	tear=write:log/*      only the second half of that write is dropped
+//	zero=write:log/*      the file keeps its length, but not the data of that write and later ones
 var (
 	wholeRules  = map[string]powerfs.Rule{"keep=all": powerfs.KeepAll, "keep=none": powerfs.KeepNone, "keep=journaled": powerfs.KeepJournaled}
-	changeRules = map[string]powerfs.Rule{"keep": powerfs.KeepOne, "drop": powerfs.DropOne, "tear": powerfs.TearOne}
+	changeRules = map[string]powerfs.Rule{"keep": powerfs.KeepOne, "drop": powerfs.DropOne, "tear": powerfs.TearOne, "zero": powerfs.ZeroOne}
 	namedChange = regexp.MustCompile(`^([a-z]+):(.*?)(?::([0-9]+))?$`)
 )
 
@@ -46,7 +47,7 @@ func (s *Step) parseState(name, value string) (err error) {
 	state, match := &s.Target.State, namedChange.FindStringSubmatch(value)
 	switch whole := wholeRules[name+"="+value]; {
 	case state.Rule != powerfs.Unnamed:
-		return fmt.Errorf("%s takes only one of keep, drop and tear", s.Verb)
+		return fmt.Errorf("%s takes only one of keep, drop, tear and zero", s.Verb)
 	case whole != powerfs.Unnamed:
 		state.Rule = whole
 		return nil
@@ -54,6 +55,8 @@ func (s *Step) parseState(name, value string) (err error) {
 		return fmt.Errorf("expected keep=none, keep=all, keep=journaled, or a call that changes the disk, as in %s=write:log/*.seg:2, not %q", name, value)
 	case changeRules[name] == powerfs.TearOne && match[1] != powerfs.Write:
 		return fmt.Errorf("only a write can be torn, not %q", value)
+	case changeRules[name] == powerfs.ZeroOne && match[1] != powerfs.Write:
+		return fmt.Errorf("only a write can leave zeros, not %q", value)
 	}
 	*state = powerfs.State{Rule: changeRules[name], Change: powerfs.Selector{Kind: match[1], Pattern: match[2], Nth: 1}}
 	if match[3] != "" {

@@ -62,6 +62,7 @@ func describeState(s powerfs.State) string {
 		powerfs.KeepOne:       "only " + change + " is kept",
 		powerfs.DropOne:       "only " + change + " is lost",
 		powerfs.TearOne:       "only the second half of " + change + " is lost",
+		powerfs.ZeroOne:       "only the data of " + change + " and of later writes to that file is lost, and the file keeps its new length",
 	}[s.Rule]
 	if !named {
 		return ""

@@ -137,23 +137,16 @@ func (r *recording) kills() []*state {
 	return states
 }
 
-// outcomes names what a crash can do to a disk: keep everything, drop everything, keep or drop one change, or tear the last write.
+// outcomes names what a crash can do to a disk.
 func (r *recording) outcomes(snapshot *powerfs.Snapshot, crash *fault.Fault) []powerfs.State {
-	states, unsynced := []powerfs.State{{Rule: powerfs.KeepAll}}, snapshot.Unsynced()
 	if crash == fault.KillCall {
-		return states
-	} else if len(unsynced) == 0 { // a replay must also drop the mapped pages, which reach the disk when the node is killed
+		return []powerfs.State{{Rule: powerfs.KeepAll}}
+	}
+	unsynced := snapshot.Unsynced()
+	if len(unsynced) == 0 { // a replay must also drop the mapped pages, which reach the disk when the node is killed
 		return []powerfs.State{{Rule: powerfs.KeepNone}}
 	}
-	states = append(states, powerfs.State{Rule: powerfs.KeepNone}, powerfs.State{Rule: powerfs.KeepJournaled})
-	var lastWrite []powerfs.State
-	for _, change := range script.Selectors(unsynced, r.topic) {
-		states = append(states, powerfs.State{Rule: powerfs.DropOne, Change: change}, powerfs.State{Rule: powerfs.KeepOne, Change: change})
-		if change.Kind == powerfs.Write {
-			lastWrite = []powerfs.State{{Rule: powerfs.TearOne, Change: change}}
-		}
-	}
-	return append(states, lastWrite...)
+	return snapshot.States(script.Selectors(unsynced, r.topic))
 }
 
 // compare puts first the states that ext4 can leave, then those without a torn write, and then those whose step is plainer.
