@@ -32,7 +32,7 @@ func (d *Disk) recount() {
 	defer d.mu.Unlock()
 	for _, a := range d.attributes {
 		a.links = 0
-		a.ext4Inode = ext4Inode{filled: a.filled.minus(a.delayed)}
+		a.ext4Inode = ext4Inode{filled: a.filled.minus(a.delayed), preallocated: a.preallocated}
 	}
 	d.disk.Walk(func(name string, _ uint64, dir bool, data []byte) {
 		a := d.attributesOf(name)

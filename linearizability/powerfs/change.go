@@ -21,6 +21,8 @@ type change struct {
 	parts []crashfs.Unsynced
 	// flushed is the number of the first later call at which ext4 starts to write the file back, or 0.
 	flushed int
+	// allocatedEnds is that of the file's ext4Inode.
+	allocatedEnds []int64
 
 	keepsMetadata bool
 	// cut, unless it is 0, is the length that an append gives its file in place of its own end. It needs keepsMetadata.
@@ -61,7 +63,8 @@ func (s *Snapshot) unsynced() (changes outcome) {
 			continue
 		}
 		if n := len(changes); n == 0 || changes[n-1].Call != call {
-			changes = append(changes, change{Call: call, flushed: s.attributes[part.Inode].flushAfter(call.number)})
+			file := s.attributes[part.Inode]
+			changes = append(changes, change{Call: call, flushed: file.flushAfter(call.number), allocatedEnds: file.allocatedEnds})
 		}
 		changes[len(changes)-1].add(part)
 	}

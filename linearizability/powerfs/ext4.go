@@ -12,7 +12,7 @@ var ext4Rules = []func(o outcome, committed int) (added bool){
 	journalKeepsOrder,
 	appendWithinBlockJournalsLength,
 	flushJournalsLength,
-	fileEndsAtWriteOrPage,
+	fileEndsAtCallOrPage,
 	holeIsJournaled,
 	directWritePrecedesCommit,
 	newBlockIsWhole,
@@ -39,9 +39,11 @@ func (c *change) flushedBy(call int) bool {
 	return c.Kind == Write && c.flushed > 0 && c.flushed <= call
 }
 
-// fileEndsAtWriteOrPage: a partial write-back leaves a file that ends at the boundary of a page.
-func fileEndsAtWriteOrPage(o outcome, _ int) bool {
-	return o.keepMetadata(func(c *change) bool { return c.cut%page != 0 && !c.assumesBoundary })
+// fileEndsAtCallOrPage: a file ends where a write or an fallocate has ended, or, after a partial write-back, with a page.
+func fileEndsAtCallOrPage(o outcome, _ int) bool {
+	return o.keepMetadata(func(c *change) bool {
+		return c.cut%page != 0 && !c.assumesBoundary && !slices.Contains(c.allocatedEnds, c.cut)
+	})
 }
 
 // holeIsJournaled: fallocate zeroes whole pages by a change of metadata.

@@ -41,9 +41,6 @@ func TestDiskAgreesWithExt4(t *testing.T) {
 			left := readTree(t, ext4Dir)
 			o, found := s.explain(left)
 			require.True(t, found, "the model does not allow\n%s\nafter\n%s\nIt expects\n%s", left, calls, s.after(s.journaled(s.unsynced())).tree())
-			if seed%4 == 0 && !maps.Equal(left, s.after(s.journaled(s.unsynced())).tree()) { //DEBUG
-				t.Logf("UNUSUAL\n%s\n%s\nmodel\n%s", calls, left, s.after(s.journaled(s.unsynced())).tree()) //DEBUG
-			} //DEBUG
 			for kind := range o.damage() {
 				seen[kind]++
 			}
@@ -52,9 +49,40 @@ func TestDiskAgreesWithExt4(t *testing.T) {
 			}
 		})
 	}
-	for _, kind := range slices.Sorted(maps.Keys(seen)) {
+	for _, kind := range slices.Sorted(maps.Keys(tried)) {
 		t.Logf("%s: left by ext4 in %d seeds, tried in %d", kind, seen[kind], tried[kind])
+	}
+	for kind := range seen {
 		require.Positive(t, tried[kind], kind)
+	}
+}
+
+// TestDiskKeepsWhatExt4Keeps has calls after which ext4 leaves only one state, although POSIX allows more.
+func TestDiskKeepsWhatExt4Keeps(t *testing.T) {
+	host := newHost(t)
+	ext4, ext4Dir := mounted(t, Ext4)
+	for name, commands := range map[string]string{
+		"write to preallocated space": "fallocate -l 8192 c; sync c; rm b; printf x 1<>c; sync -d c",
+		"write to a hole":             "truncate -s 8192 c; sync c; rm b; printf x 1<>c; sync -d c",
+		"append":                      "rm b; printf x >>a; sync -d a",
+		"chmod":                       "rm b; chmod 600 a; sync a",
+		"rename":                      "rm b; mv a c; sync c",
+		"direct write":                "dd if=b of=a bs=512 conv=sync,notrunc oflag=direct; sync .",
+		"fsync of the parent":         "rm b; sync ..",
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, top := host.Boot(nil), filepath.Join(ext4Dir, name)
+			require.NoError(t, os.Mkdir(top, 0o755))
+			for _, dir := range []string{d.Dir(), top} {
+				shell(t, dir, "printf aaaa >a; printf bbbb >b; sync a b .; "+commands)
+			}
+			losePower(t, ext4)
+			s := d.Snapshot()
+			require.Greater(t, len(s.PowerLosses(true, nil)), 1)
+			for _, after := range s.PowerLosses(false, nil) {
+				require.Equal(t, readTree(t, top), after.Disk.tree())
+			}
+		})
 	}
 }
 
@@ -110,6 +138,8 @@ func (o outcome) damage() map[string]bool {
 		switch {
 		case c.kept():
 			continue
+		case c.cut > 0 && !c.keepsSomeData():
+			kind = "zeros up to a page boundary"
 		case c.cut > 0:
 			kind = "the file ends at a page boundary"
 		case shows && c.keepsSomeData() && c.keepsAllData():

@@ -101,6 +101,7 @@ func (f *file) truncate(size int64) error {
 		f.resized = f.disk.calls
 	}
 	if size == 0 {
+		f.preallocated = false
 		f.flushOnClose = true
 		f.closed = nil
 	}
@@ -189,7 +190,7 @@ func (f *file) dirtyPages(from, to int64) error {
 	return err
 }
 
-func (f *file) Allocate(_ context.Context, _ fs.FileHandle, offset, length uint64, mode uint32) syscall.Errno {
+func (f *file) Allocate(_ context.Context, open fs.FileHandle, offset, length uint64, mode uint32) syscall.Errno {
 	defer f.lock()()
 	const zeroing = unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_ZERO_RANGE
 	if mode&^(unix.FALLOC_FL_KEEP_SIZE|zeroing) != 0 {
@@ -214,6 +215,7 @@ func (f *file) Allocate(_ context.Context, _ fs.FileHandle, offset, length uint6
 	switch {
 	case mode&unix.FALLOC_FL_PUNCH_HOLE == 0:
 		f.pages = f.pages.with(from, to)
+		f.preallocated = true
 	case to >= size && from < size: // ext4 ends the hole with the file's last page
 		f.pages = f.pages.without(from, roundUp(size))
 	case from < size:
@@ -222,6 +224,10 @@ func (f *file) Allocate(_ context.Context, _ fs.FileHandle, offset, length uint6
 	if f.pages.count() != allocated || f.filled.count() != filled {
 		f.resized = f.disk.calls
 	}
+	if f.resized == f.disk.calls && open.(*handle).flags&syscall.O_DSYNC != 0 && mode&zeroing == 0 {
+		f.disk.commitAll()
+	}
+	f.allocatedEnds = append(slices.Clip(f.allocatedEnds), to)
 	f.stamped = f.disk.calls
 	f.touch()
 	return errno(err)

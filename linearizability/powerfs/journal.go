@@ -8,7 +8,7 @@ import "slices"
 // holds all calls up to the fsync. But a timer or another program may have committed it earlier.
 type journal struct{ certain, usual int }
 
-// commitAll records an fsync of a directory, which always commits the running transaction.
+// commitAll records a call that always commits the running transaction, such as an fsync of a directory.
 func (d *Disk) commitAll() { d.journal = journal{certain: d.calls, usual: d.calls} }
 
 // Calls returns the number of the latest call. The numbers rise, also across a reboot on a Host, and may have gaps.
@@ -37,6 +37,10 @@ type ext4Inode struct {
 	lastDelayed     int
 	// flushes lists the calls since the last fsync at which ext4 has started to write the file back.
 	flushes []int
+	// preallocated is set if fallocate has given the file blocks. allocatedEnds holds the offsets at which those calls
+	// have ended since the last fsync.
+	preallocated  bool
+	allocatedEnds []int64
 }
 
 // placement tells how the data of a call reaches the disk on ext4.
@@ -67,8 +71,13 @@ func (n *ext4Inode) emptied(from, to int64) {
 	n.delayed = n.delayed.without(from, to)
 }
 
-// flush records that ext4 starts to write the file back. Snapshots share the earlier list.
-func (n *ext4Inode) flush(call int) { n.flushes = append(slices.Clip(n.flushes), call) }
+// flush records that ext4 starts to write the file back. It does so only for data without blocks, which a preallocated
+// file may not have.
+func (n *ext4Inode) flush(call int) {
+	if !n.preallocated {
+		n.flushes = append(slices.Clip(n.flushes), call) // snapshots share the earlier list
+	}
+}
 
 // flushAfter returns the first flush after a call, or 0.
 func (n ext4Inode) flushAfter(call int) int {
@@ -101,5 +110,6 @@ func (d *Disk) synced(n *ext4Inode, from, to int64, dataOnly bool) {
 	}
 	if to == maxOffset {
 		n.flushes = nil
+		n.allocatedEnds = nil
 	}
 }

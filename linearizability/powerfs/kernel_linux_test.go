@@ -50,7 +50,7 @@ func (c *caller) call() string {
 	}
 	files, dirs := []string{"a", "b", "c", "d/a", "d/b", "e/a"}, []string{"d", "e", "d/e"}
 	a, b, dir := pick(c, files...), pick(c, files...), pick(c, dirs...)
-	switch c.IntN(14) {
+	switch c.IntN(15) {
 	case 0:
 		return fmt.Sprintln("mkdir", dir, unix.Mkdir(c.at(dir), 0o750))
 	case 1:
@@ -75,6 +75,9 @@ func (c *caller) call() string {
 	case 10:
 		data := c.data(c.offset())
 		return fmt.Sprintln("rewrite", a, len(data), errors.Unwrap(os.WriteFile(c.at(a), data, 0o640)))
+	case 11:
+		from := c.Int64N(fileBytes/page) * page
+		return fmt.Sprintln("direct write", a, from, writeDirect(c.at(a), c.data(page), from))
 	}
 	return c.open(a, unix.O_RDWR|unix.O_CREAT|pick(c, 0, 0, unix.O_EXCL, unix.O_TRUNC, unix.O_DSYNC, unix.O_SYNC))
 }
@@ -133,6 +136,31 @@ func (c *caller) background(r *rand.Rand) string {
 		text += fmt.Sprintln("(commit", fsyncPath(filepath.Dir(c.root)), ")")
 	}
 	return text
+}
+
+func writeDirect(path string, data []byte, offset int64) error {
+	fd, err := unix.Open(path, unix.O_WRONLY|unix.O_CREAT|unix.O_DIRECT|unix.O_CLOEXEC, 0o640)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(fd)
+	buffer, err := unix.Mmap(-1, 0, len(data), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE) // aligned
+	if err != nil {
+		return err
+	}
+	copy(buffer, data)
+	_, err = unix.Pwrite(fd, buffer, offset)
+	return errors.Join(err, unix.Munmap(buffer))
+}
+
+func TestDirectWriteMustBeAligned(t *testing.T) {
+	for _, kind := range []string{FUSE, Ext4} {
+		_, dir := mounted(t, kind)
+		path := filepath.Join(dir, "f")
+		require.NoError(t, writeDirect(path, make([]byte, 512), 512), kind)
+		require.ErrorIs(t, writeDirect(path, make([]byte, 100), 0), unix.EINVAL, kind)
+		require.ErrorIs(t, writeDirect(path, make([]byte, 512), 100), unix.EINVAL, kind)
+	}
 }
 
 func fsyncPath(path string) error {

@@ -52,7 +52,7 @@ func (o outcome) equal(other outcome) bool {
 func (s *Snapshot) sample(posix bool, messages []string) []outcome {
 	none := s.unsynced()
 	all := none.keeping(everyChange)
-	wanted := slices.Concat([]outcome{s.journaled(none), none}, s.withoutData(none), all.withoutEachFile())
+	wanted := slices.Concat([]outcome{s.journaled(none), none}, s.withoutData(none), all.withoutEachFile(), []outcome{all})
 	var onlyPOSIX, assumed []outcome
 	for i := len(none) - 1; i >= max(len(none)-singleChanges, 0); i-- {
 		alone := none.keeping(none[i].is)
@@ -164,7 +164,7 @@ func (s *Snapshot) tornPages(all outcome, i int) (torn []outcome) {
 	for _, at := range []int64{first + page, last} {
 		torn = append(torn, all.withoutBytes(i, at, last+page), all.withoutBytes(i, first, at))
 		if c.extends() && at > c.parts[0].Length {
-			torn = append(torn, s.endingAt(all, i, at))
+			torn = append(torn, s.endingAt(all, i, at), s.endingAt(all.withoutPagesOf(i), i, at))
 		}
 	}
 	return torn

@@ -36,6 +36,9 @@ func (d *Disk) snapshot(omit func(name string) bool, earlier *Snapshot) *Snapsho
 		durable := s.disk.Snapshot(nil)
 		durable.PowerLossAs(nil)
 		durable.Walk(keep)
+		for _, part := range s.disk.Unsynced() {
+			keep("", part.Inode, false, nil)
+		}
 	}
 	s.disk.Walk(keep)
 	return s

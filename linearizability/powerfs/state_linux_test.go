@@ -16,19 +16,19 @@ import (
 	"purgelab/linearizability/suite"
 )
 
+func shell(t *testing.T, dir, commands string) {
+	output, err := exec.Command("sh", "-ec", `cd "$0"; `+commands, dir).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+}
+
 // afterShell runs shell commands on a disk whose files a and b are durable, and returns the disk afterwards.
 func afterShell(t *testing.T, commands string) (*Disk, *Snapshot) {
 	d, f := openOnDisk(t)
 	require.NoError(t, f.Close())
-	shell := func(commands string) {
-		cmd := exec.Command("sh", "-ec", "cd \"$0\"; "+commands, d.dir)
-		output, err := cmd.CombinedOutput()
-		require.NoError(t, err, "%s", output)
-	}
-	shell("rm f; printf aaaa >a; printf bbbb >b")
+	shell(t, d.dir, "rm f; printf aaaa >a; printf bbbb >b")
 	require.NoError(t, d.Sync())
 	w := d.Watch(Trap{Records: true})
-	shell(commands)
+	shell(t, d.dir, commands)
 	_, after := w.Close()
 	return d, after
 }
@@ -74,6 +74,9 @@ func TestNamedStates(t *testing.T) {
 		"synced replacement":     {commands: "printf c >c; mv c a; sync .", state: State{Rule: KeepJournaled}, files: "a=c b=bbbb"},
 		"lost replacement":       {commands: "printf c >c; mv c a; sync .", state: State{Rule: KeepNone}, files: "a= b=bbbb", onlyPOSIX: true},
 		"torn append":            {commands: "printf xxxx >>a", state: one(TearOne, Write, "a", 1), files: "a=aaaaxx b=bbbb", torn: true, onlyPOSIX: true},
+		"zeros":                  {commands: "printf x >>a; printf y >>a", state: one(ZeroOne, Write, "a", 1), files: "a=aaaa00 b=bbbb", torn: true},
+		"committed append":       {commands: "printf x >>a; sync .", state: State{Rule: KeepJournaled}, files: "a=aaaa0 b=bbbb", torn: true},
+		"committed rewrite":      {commands: "printf x >a; sync .", state: State{Rule: KeepJournaled}, files: "a=x b=bbbb"},
 		"hole":                   {commands: "printf x >>a; printf y >>a", state: one(DropOne, Write, "a", 1), files: "a=aaaa0y b=bbbb", torn: true, onlyPOSIX: true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -93,7 +93,7 @@ func TestBugsThatOnlyTheDriversDiskShows(t *testing.T) {
 		traits []trait
 		report string
 	}{
-		{[]trait{keepsTornRecord, appendsState}, "where longer messages would put the end of a page"},
+		{[]trait{keepsTornRecord, appendsState}, "of the bytes of the write"},
 		{[]trait{createsStateInPlace}, "requests  create [stops at write state]; crash; recover"},
 		{[]trait{neverSyncsFormat}, "missing   an fsync of format after the write"},
 	} {
