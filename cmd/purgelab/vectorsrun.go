@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,6 +20,7 @@ import (
 	"purgelab/cmd/internal/vectordriver"
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
+	"purgelab/linearizability/cmdline"
 	"purgelab/traces/replay"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
@@ -28,6 +31,7 @@ type vectorsRun struct {
 	suite, defect     *choice
 	cases, waive      []string
 	known, writeKnown string
+	out               string
 	quick, replica    bool
 	posix, failFast   bool
 	showStderr        bool
@@ -44,7 +48,7 @@ func newVectorsRunCmd() *cobra.Command {
 		Long: `Run the cases in the given directories or files, by default in "` + defaultVectors + `", on the log
 behind the program ADAPTER. Each case is repeated with a crash, a power loss and an
 I/O error at each storage call. The result is a table of guarantees, and the shortest
-case of each kind of failure. In the manual, docs/vectors.md is the guide, and
+case for each cause of failure. In the manual, docs/vectors.md is the guide, and
 docs/vector-adapter.md defines the adapter's protocol.
 
 Exit codes: 0 no new failure, 1 a guarantee is violated, 2 undecided, 3 bad usage, a
@@ -62,6 +66,7 @@ malformed file or a malformed reply.`,
 	flags.StringSliceVar(&f.waive, "waive", nil, "accept violations of these `guarantees`: "+waivableList())
 	flags.StringVar(&f.known, "known", "", "accept the failures that this `file` lists")
 	flags.StringVar(&f.writeKnown, "write-known", "", "list this run's failures in a `file`, for --known")
+	flags.StringVar(&f.out, "out", "", "save each failure's disk, requests and report below this `directory`")
 	flags.BoolVar(&f.posix, "posix", false, "also try the power losses that POSIX allows and ext4 does not")
 	flags.BoolVar(&f.failFast, "fail-fast", false, "stop at the first failure that is neither waived nor known")
 	flags.BoolVar(&f.showStderr, "show-stderr", false, "pass on what the adapter writes to its standard error")
@@ -114,6 +119,9 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	if err := f.prepareOut(declared); err != nil {
+		return err
+	}
 
 	var reports []*vectordriver.Report
 	for _, cases := range suites {
@@ -124,7 +132,8 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 		if err != nil {
 			return adapterError(cmd, err)
 		}
-		if err := printVectorsReport(cmd, report, len(reports) == 0); err != nil {
+		saveErr := f.save(report) // the report is worth printing even so
+		if err := cmp.Or(printVectorsReport(cmd, report, len(reports) == 0), saveErr); err != nil {
 			return err
 		}
 		reports = append(reports, report)
@@ -145,6 +154,34 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 		code = worse(code, r.Verdict.ExitCode())
 	}
 	return exitWith(code)
+}
+
+func (f *vectorsRun) prepareOut(declared vectordriver.Declaration) error {
+	if f.out == "" {
+		return nil
+	}
+	if !slices.Contains(declared.Features, adapter.Directory) {
+		return usageError("--out needs an adapter with the feature %s; the driver cannot see the disk of any other", adapter.Directory)
+	}
+	return makeDir("out", f.out)
+}
+
+// save writes each new kind of failure to a new directory below --out. It replaces nothing.
+func (f *vectorsRun) save(report *vectordriver.Report) error {
+	for i := range report.Kinds {
+		k := &report.Kinds[i]
+		if f.out == "" || k.Known {
+			continue
+		}
+		dir, _, err := reserveDir(f.out, k.Shortest.Case+"-"+string(k.Shortest.Guarantee))
+		if err != nil {
+			return err
+		}
+		if err := k.Save(dir); err != nil {
+			return usageError("--out: %w", err)
+		}
+	}
+	return nil
 }
 
 func (f *vectorsRun) options() (o vectordriver.Options, err error) {
@@ -236,15 +273,20 @@ func (f *vectorsRun) load(files []string, declared vectordriver.Declaration) ([]
 		}
 		names = []string{f.suite.value}
 	}
+	hasSuite := false
 	all, err := vectordriver.Load(files, func(c *vectors.Case) bool {
+		hasSuite = hasSuite || slices.Contains(names, c.Suite)
 		return slices.Contains(names, c.Suite) && (c.Quick || !f.quick)
 	})
 	if err != nil {
 		return nil, usageError("%w", err)
 	}
+	if !hasSuite {
+		generate := cmdline.New("vectors", "generate").Flag("suite", names[0]).Flag("out", filepath.Dir(files[0]))
+		return nil, usageError("no chosen case belongs to the adapter's suite %s; write its cases with: %s", names[0], generate)
+	}
 	if len(all) == 0 {
-		return nil, usageError("none of the %s is chosen by the flags and belongs to the suite %s",
-			plural(len(files), "case"), strings.Join(names, " or "))
+		return nil, usageError("--quick: no chosen case of the suite %s belongs to the quick run", strings.Join(names, " or "))
 	}
 	var suites [][]vectordriver.Case
 	for _, name := range vectordriver.Suites {

@@ -90,6 +90,7 @@ const (
 	ExactDeletion Guarantee = "exact-deletion"
 	DurableReads  Guarantee = "durable-reads"
 	FailedFsync   Guarantee = "failed-fsync"
+	TornWrites    Guarantee = "torn-writes"
 )
 
 // Action is the kind of a step.

@@ -1,7 +1,9 @@
 package vectordriver
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"purgelab/traces/vectors"
@@ -15,24 +17,29 @@ type finding struct {
 	symptom         string // the same words for every finding of a kind
 	expected, found string
 	exchanges       int // the length of the run's story so far
-	// fromCache is set if the finding needs a recovery that reads the data of a failed fsync from the page cache.
-	fromCache bool
+	// blamed is FailedFsync or TornWrites if the finding needs the disk of that guarantee, and otherwise empty.
+	blamed vectors.Guarantee
 }
 
-func (f finding) reportedAs() vectors.Guarantee {
-	if f.fromCache {
-		return vectors.FailedFsync
-	}
-	return f.guarantee
-}
+func (f finding) reportedAs() vectors.Guarantee { return cmp.Or(f.blamed, f.guarantee) }
 
 func (f finding) sameAs(g finding) bool {
 	return f.step == g.step && f.guarantee == g.guarantee && f.symptom == g.symptom
 }
 
+// errorPattern returns the log's own error without its numbers, paths and quoted values, or "" for a wrong view.
+func (f finding) errorPattern() string {
+	if f.guarantee != vectors.Opens {
+		return ""
+	}
+	return variableWord.ReplaceAllLiteralString(f.found, "*")
+}
+
+var variableWord = regexp.MustCompile(`"[^"]*"|'[^']*'|\S*[0-9/]\S*`)
+
 // note records a finding. Those before the step of the fault belong to the runs without a fault.
 func (r *run) note(g vectors.Guarantee, symptom, expected, found string) {
-	f := finding{r.step, g, symptom, expected, found, len(r.story), false}
+	f := finding{r.step, g, symptom, expected, found, len(r.story), ""}
 	if r.step >= r.plan.step && !slices.ContainsFunc(r.findings, f.sameAs) {
 		r.findings = append(r.findings, f)
 	}
@@ -134,6 +141,14 @@ func symptomOf(needs []vectors.Guarantee) string {
 	return fmt.Sprintf("the state is allowed only without each of %v", needs)
 }
 
+// The symptoms of some views that no waiver allows.
+const (
+	messageLost       = "a message is lost"
+	messageForbidden  = "a message is readable that must not be"
+	noAllowedState    = "the offsets and messages form no allowed state"
+	bookmarkBeyondEnd = "the bookmark is at or beyond the end"
+)
+
 var symptoms = map[vectors.Guarantee]string{
 	vectors.DurableRemoval: "a completed removal is undone",
 	vectors.AtomicRemoval:  "a removal or an install is half done",
@@ -208,7 +223,7 @@ func (t table) diagnose(v view) (vectors.Guarantee, string) {
 	if slices.ContainsFunc(t.outcomes, func(o vectors.Outcome) bool { return v.sameLog(&o) }) {
 		switch {
 		case v.bookmark >= v.end:
-			return vectors.Bookmarks, "the bookmark is at or beyond the end"
+			return vectors.Bookmarks, bookmarkBeyondEnd
 		case v.bookmark == noBookmark:
 			return vectors.Bookmarks, "the bookmark is lost"
 		}
@@ -225,14 +240,14 @@ func (t table) diagnose(v view) (vectors.Guarantee, string) {
 		}
 	}
 	if slices.ContainsFunc(v.messages, func(m string) bool { return !allowed[m] }) {
-		return vectors.Messages, "a message is readable that must not be"
+		return vectors.Messages, messageForbidden
 	}
 	for m, outcomes := range required {
 		if outcomes == len(t.outcomes) && !slices.Contains(v.messages, m) {
-			return vectors.Messages, "a message is lost"
+			return vectors.Messages, messageLost
 		}
 	}
-	return vectors.Messages, "the offsets and messages form no allowed state"
+	return vectors.Messages, noAllowedState
 }
 
 // expected describes the outcomes that need no waiver. It shows the one that is most like a view.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 
 	"purgelab/linearizability/powerfs"
 	"purgelab/traces/vectors/adapter"
@@ -21,12 +20,16 @@ type directory struct {
 	host     *powerfs.Host
 	machines [2]machine
 	suite    string
-	// background is set once the log has made a call between requests, or during a read. Each request then lasts until
-	// the adapter is idle.
-	background bool
-	// vainWaits counts those waits until one of them sees a call, after which it is negative.
-	vainWaits int
+	threads  *threads
+	// transcript holds what the log has been sent since the subject was created.
+	transcript []sentRequest
 
+	// long is the message that is padded, or "".
+	long string
+	// surveys is set if a request with a crash copies the disk before each of its calls.
+	surveys bool
+	// target identifies the call of the next fault, unless it is zero.
+	target callID
 	// next says what the next crash does to the disk.
 	next crashChoice
 	// latest describes the latest request.
@@ -41,6 +44,7 @@ type machine struct {
 	open bool
 	// crashed is the disk from which the next boot starts. It is nil before a crash.
 	crashed     *powerfs.Snapshot
+	loss        *powerfs.Loss // of that crash
 	incarnation int
 }
 
@@ -52,14 +56,24 @@ type crashChoice struct {
 	messages []string
 	// reboots makes a process crash drop the data that a failed fsync has left in the page cache.
 	reboots bool
+	// fixed, unless it is zero, is the result of the crash.
+	fixed powerfs.Aftermath
 }
 
 // An observation is what the disk has seen of a request.
 type observation struct {
-	calls int
+	calls []callID
+	// before holds the disk before each of them, in a survey.
+	before []*powerfs.Snapshot
+	// firstCall is the disk's number for the first of them. It is 0 for a request that only reads.
+	firstCall int
+	// hit is the call of the fault. acknowledged is set if the reply ok has come before the crash, or despite the error.
+	hit          powerfs.Call
+	acknowledged bool
 	// frozen is the disk before the call of a crash.
 	frozen *powerfs.Snapshot
-	loss   *powerfs.Loss
+	// aftermath is what a crash has left.
+	aftermath powerfs.Aftermath
 	// cachedOnly is set if a crash has left data in the page cache only.
 	cachedOnly bool
 	// exited is set if the adapter has ended, and so closed both replicas.
@@ -74,7 +88,7 @@ func mountDirectory(log Adapter, declared Declaration) (*directory, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("mounting the driver's disk: %w", err)
 	}
-	return &directory{log: log, declared: declared, host: host}, nil
+	return &directory{log: log, declared: declared, host: host, threads: newThreads(log)}, nil
 }
 
 // unmount closes the logs, unless ctx has ended, and removes the disks.
@@ -123,7 +137,10 @@ func (d *directory) create(ctx context.Context, q adapter.Request) (adapter.Repl
 		}
 	}
 	m := &d.machines[q.Replica]
-	d.suite, m.crashed, m.incarnation = q.Suite, nil, 1
+	d.suite, m.crashed, m.loss, m.incarnation = q.Suite, nil, nil, 1
+	if q.Replica == subject {
+		d.transcript = make([]sentRequest, 0, len(d.transcript))
+	}
 	reply, err := d.boot(ctx, adapter.Request{Replica: q.Replica, Journal: []adapter.Op{}, Lost: new(false), Fault: q.Fault})
 	if err == nil && reply.Result != adapter.OK && !reply.Reached {
 		err = &ProtocolError{adapter.Open, "expected the result ok in an empty directory, found " + resultText(reply)}
@@ -137,36 +154,47 @@ func (d *directory) boot(ctx context.Context, q adapter.Request) (adapter.Reply,
 	if m.disk != nil {
 		d.host.Remove(m.disk)
 	}
+	from, sent := powerfs.Aftermath{Disk: m.crashed, Loss: m.loss}, len(d.transcript)
 	*m = machine{disk: d.host.Boot(m.crashed), open: true, incarnation: m.incarnation}
 	q.Do, q.Suite, q.Dir, q.Incarnation = adapter.Open, d.suite, m.disk.Dir(), m.incarnation
-	return d.sendWatched(ctx, q)
+	reply, err := d.sendWatched(ctx, q)
+	if sent < len(d.transcript) {
+		d.transcript[sent].opened = from
+	}
+	return reply, err
 }
 
 // crash fixes the disk of the next boot, and closes the log.
 func (d *directory) crash(ctx context.Context, replica int, power bool) error {
 	m := &d.machines[replica]
-	d.noticeBackground(m)
+	d.noticeStrayCalls(m)
 	if m.crashed == nil {
 		if err := d.host.WriteBack(); err != nil {
 			return err
 		}
 		m.crashed = m.disk.Snapshot()
 	}
-	var err error
-	switch {
-	case power && d.next.loss > 0:
-		all := m.crashed.PowerLosses(d.next.posix, d.next.messages)
-		chosen := all[min(d.next.loss, len(all)-1)] // a log with threads may have fewer than in an earlier run
-		m.crashed, d.latest.loss = chosen.Disk, chosen.Loss
-	case power:
-		m.crashed, d.latest.loss, err = m.crashed.LosePower(powerfs.Harshest(d.next.posix))
-	case !m.crashed.CachedOnly():
-	case d.next.reboots:
-		m.crashed, d.latest.loss, err = m.crashed.LosePower(powerfs.State{Rule: powerfs.KeepAll})
-	default:
-		d.latest.cachedOnly = true
-	}
+	after, err := d.next.aftermath(m.crashed, power)
+	m.crashed, m.loss = after.Disk, after.Loss
+	d.latest.aftermath = after
+	d.latest.cachedOnly = after.Loss == nil && err == nil && m.crashed.CachedOnly()
 	return errors.Join(err, d.closeLog(ctx, replica))
+}
+
+// aftermath returns what the crash leaves of a disk. Its Loss is nil if the page cache survives.
+func (c crashChoice) aftermath(disk *powerfs.Snapshot, power bool) (powerfs.Aftermath, error) {
+	switch {
+	case c.fixed.Disk != nil:
+		return c.fixed, nil
+	case power && c.loss > 0:
+		all := disk.PowerLosses(c.posix, c.messages)
+		return all[min(c.loss, len(all)-1)], nil // a log with threads may have fewer than in an earlier run
+	case power:
+		return disk.Aftermath(powerfs.Harshest(c.posix))
+	case c.reboots && disk.CachedOnly():
+		return disk.Aftermath(powerfs.State{Rule: powerfs.KeepAll})
+	}
+	return powerfs.Aftermath{Disk: disk}, nil
 }
 
 // closeLog ignores a failure of the log, because nothing reads its disk again.
@@ -183,7 +211,14 @@ func (d *directory) closeLog(ctx context.Context, replica int) error {
 }
 
 func (d *directory) send(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
+	if d.long != "" {
+		q = lengthen(q, d.long)
+	}
+	d.transcript = append(d.transcript, sentRequest{Request: q})
 	reply, err := d.log.Ask(ctx, q)
+	if d.long != "" {
+		reply = shorten(reply, d.long)
+	}
 	if err != nil {
 		_, d.latest.exited = errors.AsType[*ExitError](err)
 		d.machines[subject].open, d.machines[peer].open = false, false
@@ -203,76 +238,4 @@ func (d *directory) lacking(replica int) string {
 		return call
 	}
 	return d.host.Lacking()
-}
-
-// isWriteBack selects the writes with which the kernel saves a mapped page. Such a page outlives its process, and the
-// error of its write-back would show in a later request, so no fault falls there.
-func isWriteBack(c powerfs.Call) bool { return c.WriteBack }
-
-// sendWatched sends a request that may write, counts its calls, and injects its fault.
-func (d *directory) sendWatched(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
-	m, fault := &d.machines[q.Replica], q.Fault
-	q.Fault = nil
-	trap, frozen := powerfs.Trap{Ignores: isWriteBack}, make(chan *powerfs.Snapshot, 1)
-	if fault != nil {
-		trap.Selector = powerfs.Selector{Kind: powerfs.Any, Nth: fault.Call + 1}
-	}
-	if disk := m.disk; fault != nil && fault.Kind == adapter.CrashAtCall {
-		trap.Suspend = func() { frozen <- disk.Snapshot() }
-		if err := d.host.WriteBack(); err != nil {
-			return adapter.Reply{}, err
-		}
-	}
-
-	d.noticeBackground(m)
-	watch := m.disk.Watch(trap)
-	reply, err := d.send(ctx, q)
-	d.awaitThreads(watch)
-	m.idle = m.disk.Watch(powerfs.Trap{Ignores: isWriteBack})
-	calls, _ := watch.Close()
-
-	d.latest.calls = len(calls)
-	for _, c := range calls {
-		if c.Hit {
-			reply.Reached, reply.Call = true, c.Kind+" "+randomPart.ReplaceAllString(c.Path, "$1*")
-		}
-	}
-	if reply.Reached && trap.Suspend != nil {
-		m.crashed = <-frozen
-		d.latest.frozen = m.crashed
-	}
-	if reply.Reached && d.latest.exited { // many logs end their process after an I/O error
-		reply.Result, reply.Why, err = adapter.Stopped, err.Error(), nil
-	}
-	return reply, err
-}
-
-// randomPart matches a UUID or a long number without leading zeros in a file's name. It would keep a list of known failures from matching again.
-var randomPart = regexp.MustCompile(`(^|[^0-9a-f])([0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[1-9][0-9]{6,})\b`)
-
-// maxVainWaits is the number of waits without a call after which a log counts as one that only writes when it reads,
-// as one with lazily created indexes does.
-const maxVainWaits = 200
-
-// awaitThreads lets the log's background threads finish the work of a request.
-func (d *directory) awaitThreads(watch *powerfs.Watch) {
-	process, ok := d.log.(*Process)
-	if !ok || !d.background || d.vainWaits >= maxVainWaits {
-		return
-	}
-	before, _ := watch.Progress()
-	process.awaitIdle()
-	if after, _ := watch.Progress(); after.After(before) {
-		d.vainWaits = -1
-	} else if d.vainWaits >= 0 {
-		d.vainWaits++
-	}
-}
-
-// noticeBackground ends the time between two requests.
-func (d *directory) noticeBackground(m *machine) {
-	if m.idle != nil {
-		calls, _ := m.idle.Close()
-		m.idle, d.background = nil, d.background || len(calls) > 0
-	}
 }

@@ -93,7 +93,7 @@ func TestBugsThatOnlyTheDriversDiskShows(t *testing.T) {
 		traits []trait
 		report string
 	}{
-		{[]trait{keepsTornRecord, appendsState}, "of the bytes of the write"},
+		{[]trait{keepsTornRecord, appendsState}, "whose last message is longer than a page"},
 		{[]trait{createsStateInPlace}, "requests  create [stops at write state]; crash; recover"},
 		{[]trait{neverSyncsFormat}, "missing   an fsync of format after the write"},
 	} {
@@ -229,7 +229,8 @@ func TestEqualDisksAreRecoveredOnce(t *testing.T) {
 	require.Equal(t, verdict.Pass, own.Verdict, own.String())
 	report := run(t, cases, vectordriver.Options{}, fileAdapter())
 	require.Equal(t, verdict.Pass, report.Verdict, report.String())
-	require.Equal(t, own.Faults[0], report.Faults[0], "both crash at each call")
+	const replies = 4 // of the checkpoint, the append and both purges
+	require.Equal(t, own.Faults[0].Runs+replies, report.Faults[0].Runs, "both crash at each call")
 	reached := 0
 	for _, f := range report.Faults {
 		reached += f.Runs
@@ -320,4 +321,43 @@ func TestLogMayExitAfterAnIOError(t *testing.T) {
 	report := run(t, stored(t, "purge-054"), vectordriver.Options{}, a)
 	require.Equal(t, verdict.Pass, report.Verdict, report.String())
 	require.Positive(t, a.exits)
+}
+
+// The log rebuilds itself from a journal that begins with the first op.
+func TestLogThatReplaysItsWholeJournalPasses(t *testing.T) {
+	needFUSE(t)
+	log := fileAdapter(replays)
+	own := vectordriver.WithOwnFaults(t, vectordriver.Func(func(q adapter.Request) adapter.Reply {
+		if q.Do != adapter.Open || len(q.Journal) == 0 || q.Journal[0].Number > 1 {
+			return log(q)
+		}
+		require.NoError(t, os.Remove(filepath.Join(q.Dir, "state")))
+		log(q)
+		return log(adapter.Request{Do: adapter.Replay, Journal: q.Journal})
+	}))
+	report := run(t, stored(t, "purge-009"), vectordriver.Options{}, without(t, withoutFaults(t, own), adapter.PowerLoss))
+	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+}
+
+// The log reports the error of a cleanup in its next append, and removes its file. The case lists no
+// outcomes for a crash in that append.
+func TestViewIsComparedAfterALateStop(t *testing.T) {
+	needFUSE(t)
+	log, dir, failed := fileAdapter(), "", false
+	a := vectordriver.Func(func(q adapter.Request) adapter.Reply {
+		switch {
+		case q.Do == adapter.Open:
+			dir, failed = q.Dir, false
+		case q.Do == adapter.Apply && failed:
+			require.NoError(t, os.Remove(filepath.Join(dir, "state")))
+			return adapter.Reply{Result: adapter.Stopped}
+		}
+		reply := log(q)
+		if q.Do == adapter.Open && len(q.Journal) > 0 {
+			failed = os.WriteFile(filepath.Join(dir, "cleanup"), nil, 0o666) != nil
+		}
+		return reply
+	})
+	report := run(t, stored(t, "delete-records-013"), vectordriver.Options{}, a)
+	require.Equal(t, []vectors.Guarantee{vectors.DurableAppends}, violated(report), report.String())
 }

@@ -6,8 +6,8 @@
 // adapters with faults of their own, and TestRustExample requires the same rows from both.
 //
 // Read the files in this order: faults.go defines the faults, search.go chooses the runs of a case, run.go follows
-// one run, check.go compares replies and views, and report.go sums up the failures. directory.go injects the
-// faults for an adapter that has none of its own.
+// one run, check.go compares replies and views, cause.go explains a failure, and report.go sums up the results.
+// directory.go and injection.go inject the faults for an adapter that has none of its own.
 package vectordriver
 
 import (
@@ -52,7 +52,7 @@ func (e *ProtocolError) Error() string {
 // Waivable lists the guarantees that a user may waive.
 var Waivable = []vectors.Guarantee{
 	vectors.DurableRemoval, vectors.AtomicRemoval, vectors.AtomicAppend, vectors.SameInstant, vectors.BookmarkStays,
-	vectors.ExactDeletion, vectors.DurableReads, vectors.FailedFsync,
+	vectors.ExactDeletion, vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites,
 }
 
 // Options are the user's choices for a run of a suite.
@@ -66,10 +66,13 @@ type Options struct {
 	FailFast bool
 	// TrustsPowerLoss is set for purgelab's own replica, whose disk is known to lose what was not fsynced.
 	TrustsPowerLoss bool
+
+	knownSymptoms map[string]bool // see Known.withoutFaults
 }
 
 func (o Options) isNew(f Failure) bool {
-	return !slices.Contains(o.Waive, f.Guarantee) && !o.Known.has(f)
+	known := o.Known[f.line()] || f.concurrent && o.knownSymptoms[withoutFault(f.line())]
+	return !known && !slices.Contains(o.Waive, f.Guarantee)
 }
 
 // Declaration is an adapter's reply to Hello.
@@ -142,27 +145,24 @@ func Run(ctx context.Context, adapters []Adapter, declared Declaration, cases []
 			adapters[i] = dir
 		}
 	}
-	results, err := runCases(ctx, adapters, declared, cases, o)
+	o.knownSymptoms = o.Known.withoutFaults()
+	found := &examples{bySignature: map[string]Failure{}}
+	results, err := runCases(ctx, adapters, declared, cases, found, o)
 	if err != nil {
 		return nil, err
 	}
-	report := newReport(declared, cases, results, o)
-	for i := range report.Kinds {
-		if k := &report.Kinds[i]; !k.Known {
-			c := cases[slices.IndexFunc(cases, func(c Case) bool { return c.Name == k.Shortest.Case })]
-			if err := shrink(ctx, newCaseRunner(adapters[0], declared, o, c), &k.Shortest); err != nil {
-				return nil, fmt.Errorf("%s: %w", c.Name, err)
-			}
-			if !slices.Contains(k.Faults, k.Shortest.Fault) { // it has turned out to need no crash
-				k.Faults = slices.Insert(k.Faults, 0, k.Shortest.Fault)
-			}
-		}
+	x := &repeater{caseRunner: newCaseRunner(adapters[0], declared, o, cases[0]), ctx: ctx, cases: cases}
+	timedOut := some(results, func(c *caseResult) bool { return c.undecided != "" })
+	report := newReport(declared, cases, results, x.dir != nil && !timedOut && x.dir.storesElsewhere(ctx, cases[0].Suite), o)
+	report.Kinds = found.kinds(report.failures, o, x)
+	if _, late := errors.AsType[*TimeoutError](x.err); x.err != nil && !late {
+		return nil, x.err
 	}
-	return report, nil
+	return report, ctx.Err()
 }
 
 // runCases returns the result of each case, which is nil if the case did not begin.
-func runCases(ctx context.Context, adapters []Adapter, declared Declaration, cases []Case, o Options) ([]*caseResult, error) {
+func runCases(ctx context.Context, adapters []Adapter, declared Declaration, cases []Case, found *examples, o Options) ([]*caseResult, error) {
 	results := make([]*caseResult, len(cases))
 	var next, timeouts atomic.Int64
 	var failed atomic.Bool
@@ -177,6 +177,7 @@ func runCases(ctx context.Context, adapters []Adapter, declared Declaration, cas
 				} else if err != nil {
 					return fmt.Errorf("%s: %w", cases[i].Name, err)
 				}
+				found.take(result.failures, o)
 				results[i] = result
 				if o.FailFast && slices.ContainsFunc(result.failures, o.isNew) {
 					failed.Store(true)

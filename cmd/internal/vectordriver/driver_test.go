@@ -174,18 +174,24 @@ func TestEarlyFailureDoesNotHideLaterFaults(t *testing.T) {
 	require.Positive(t, report.Faults[0].Runs)
 }
 
+// knownFailures writes the failures of a report as an editor on Windows would, and reads them again.
+func knownFailures(t *testing.T, report *vectordriver.Report) vectordriver.Known {
+	var list bytes.Buffer
+	require.NoError(t, vectordriver.WriteKnown(&list, []*vectordriver.Report{report}))
+	file := filepath.Join(t.TempDir(), "known.txt")
+	require.NoError(t, os.WriteFile(file, []byte("\ufeff"+strings.ReplaceAll(list.String(), "\n", "\r\n")), 0o666))
+	known, err := vectordriver.ReadKnown(file)
+	require.NoError(t, err)
+	return known
+}
+
 func TestKnownFailuresHideNoNewOne(t *testing.T) {
 	cases := only(vectors.PurgeSuite, load(t, storedCases))
 	old := without(t, withoutFaults(t, ownReplica(t, replica.Variants{}, "duplicate-purge-wipes")), adapter.PowerLoss)
 	first := run(t, cases, vectordriver.Options{}, old)
 	require.Equal(t, verdict.Fail, first.Verdict)
 
-	var list bytes.Buffer
-	require.NoError(t, vectordriver.WriteKnown(&list, []*vectordriver.Report{first}))
-	file := filepath.Join(t.TempDir(), "known.txt")
-	require.NoError(t, os.WriteFile(file, []byte("\ufeff"+strings.ReplaceAll(list.String(), "\n", "\r\n")), 0o666))
-	known, err := vectordriver.ReadKnown(file)
-	require.NoError(t, err)
+	known := knownFailures(t, first)
 	options := vectordriver.Options{Known: known}
 
 	again := run(t, cases, options, old)
@@ -227,14 +233,16 @@ func TestKnownFailuresDoNotExcuseMissingFaults(t *testing.T) {
 			r.Result = adapter.Error
 		}
 	})
-	var list bytes.Buffer
-	require.NoError(t, vectordriver.WriteKnown(&list, []*vectordriver.Report{run(t, cases, vectordriver.Options{}, a)}))
-	file := filepath.Join(t.TempDir(), "known.txt")
-	require.NoError(t, os.WriteFile(file, list.Bytes(), 0o666))
-	known, err := vectordriver.ReadKnown(file)
-	require.NoError(t, err)
-
+	known := knownFailures(t, run(t, cases, vectordriver.Options{}, a))
 	report := run(t, cases, vectordriver.Options{Known: known}, a)
 	require.Positive(t, report.Blocked)
 	require.Equal(t, verdict.Undecided, report.Verdict, report.String())
+}
+
+func TestExitNamesTheCauseBeforeAStackDump(t *testing.T) {
+	const script = `exec 3>&1 >&2; echo starting; echo 'panic: disk on fire'; yes 'goroutine 7 [select]:' | head -n 2000; exit 2`
+	process := &vectordriver.Process{Command: []string{"sh", "-c", script}, Timeout: time.Minute}
+	_, err := vectordriver.Hello(t.Context(), process)
+	require.ErrorContains(t, err, ": panic: disk on fire")
+	require.NotContains(t, err.Error(), "goroutine")
 }

@@ -34,7 +34,7 @@ func (r *run) applyFailed(s vectors.Step, op adapter.Op, reply adapter.Reply) er
 	// The replica may serve any part of the batch, and must have lost nothing else.
 	t, before := r.interrupted[r.step], r.after[r.step-1].outcomes[0]
 	t.outcomes = slices.DeleteFunc(slices.Clone(t.outcomes), func(o vectors.Outcome) bool {
-		return o.MaxStart != before.Start || o.Bookmark != before.Bookmark || !hasPrefix(o.Messages, before.Messages) ||
+		return o.MaxStart != before.Start || !r.after[r.step-1].hasBookmark(o.Bookmark) || !hasPrefix(o.Messages, before.Messages) ||
 			!hasPrefix(r.after[r.step].outcomes[0].Messages, o.Messages)
 	})
 	if err := r.resume(t, r.declared.has(adapter.Replays)); err != nil {
@@ -124,26 +124,4 @@ func withNeed(needs []vectors.Guarantee, g vectors.Guarantee) []vectors.Guarante
 		return needs
 	}
 	return append(slices.Clip(needs), g)
-}
-
-// stopsLate reports whether a request has failed because of an I/O error in an earlier one. A log with a background
-// thread can report such an error only later.
-func (r *run) stopsLate(request adapter.Request, reply adapter.Reply, exited bool) bool {
-	return r.dir != nil && r.erred && !reply.Reached && (exited || request.Replica == subject && reply.Result == adapter.Stopped)
-}
-
-// endAfterLateStop requires that the replica starts again. The case has no outcomes for a crash at this point, so the
-// run ends, and another restarts the replica directly after the error.
-func (r *run) endAfterLateStop() error {
-	r.offer(restartAtOnce)
-	if err := r.crash(subject, false); err != nil {
-		return err
-	}
-	if _, err := r.must(adapter.Request{Do: adapter.Recover, Journal: r.recoveryJournal(), Lost: new(false)}); err != nil {
-		return err
-	}
-	if _, err := r.view(subject); err != nil {
-		return err
-	}
-	return errEnded
 }

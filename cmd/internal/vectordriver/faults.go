@@ -3,6 +3,7 @@ package vectordriver
 import (
 	"slices"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/traces/vectors/adapter"
 )
 
@@ -53,20 +54,28 @@ type plan struct {
 	fault *fault // decides which crashes lose power, even if it is not armed
 	step  int    // the step of the fault; earlier steps have only process crashes
 	armed bool
-	call  int
+	call  int // or afterReply
 	// second, if set, is a fault in the recovery that follows the first.
 	second *adapter.Fault
+	// targets identify the calls of both faults in a log with concurrent calls, whose numbers vary.
+	targets [2]callID
 	// direct replaces the crashes and snapshots before the step with the ops that they commit.
 	direct bool
 	// omits lists further steps to replace in that way. An op among them is left out.
 	omits []int
 	// loss selects one of the disks that the power loss at the call can leave. Only the driver's disk has several.
-	loss   int
+	loss int
+	// fixed replaces the results of some crashes of the replica, which it counts from 0.
+	fixed map[int]powerfs.Aftermath
+	// long is the message that is padded to more than a page, or "".
+	long   string
 	detour detour
+	// surveys ends the run at its fault. See survey.
+	surveys bool
 	// reboots drops the data of a failed fsync from the page cache when the replica restarts.
 	reboots bool
 	// withholds keeps the checkpointed messages out of the journal that a recovery gets.
-	withholds bool
+	withholds withholding
 }
 
 // A detour is another way to go on after a fault. The usual way repeats the request, which can repair the damage.
@@ -78,4 +87,6 @@ const (
 	restartAtOnce
 	// skipRetry sends the append that follows a failed removal, and then restarts the replica.
 	skipRetry
+	// losePowerAtOnce cuts the power after a request that has succeeded despite an I/O error.
+	losePowerAtOnce
 )

@@ -171,6 +171,11 @@ func (l *fileLog) create() error {
 // withoutTornRecord cuts off what follows the last complete line of the file "state".
 func (l *fileLog) withoutTornRecord(text []byte) ([]byte, error) {
 	whole := text[:bytes.LastIndexByte(text, '\n')+1]
+	// A power loss can keep the end of a line, but not all of its earlier pages.
+	last := bytes.LastIndexByte(bytes.TrimSuffix(whole, []byte("\n")), '\n') + 1
+	if line := whole[last:]; bytes.Contains(line, []byte{0}) && !json.Valid(bytes.TrimLeft(line, "\x00")) {
+		return whole[:last], os.Truncate(l.path("state"), int64(last))
+	}
 	if len(whole) == len(text) || l.has(keepsTornRecord) && !bytes.HasSuffix(text, []byte{0}) {
 		return whole, nil
 	}

@@ -11,15 +11,23 @@ import (
 	"strings"
 
 	"purgelab/model/excerpt"
+	"purgelab/traces/vectors"
 )
 
 // Known is a set of failures that a user expects. Each is named by its case, its step, its guarantee and
 // symptom, and its fault and call, so that a failure that differs in any of these is new.
+//
+// A failure is attributed to the first fault that leaves its disk. In a log with concurrent calls that fault varies, so
+// only its step counts.
 type Known map[string]bool
 
 // line returns the failure's entry in a list of known failures.
 func (f Failure) line() string {
-	line := fmt.Sprintf("%s step %d: %s: %s; fault %s", f.Case, f.Step, f.Guarantee, f.Symptom, f.Fault)
+	guarantee := f.Guarantee
+	if guarantee == vectors.TornWrites { // lists that are older than this guarantee must still match
+		guarantee = f.finding.guarantee
+	}
+	line := fmt.Sprintf("%s step %d: %s: %s; fault %s", f.Case, f.Step, guarantee, f.Symptom, f.Fault)
 	if f.FaultStep > 0 {
 		line += fmt.Sprint(" in step ", f.FaultStep)
 	}
@@ -67,14 +75,31 @@ func WriteKnown(w io.Writer, reports []*Report) error {
 	return err
 }
 
-func (k Known) has(f Failure) bool { return k[f.line()] }
+var faultOfLine = regexp.MustCompile(`; fault (?:crash|power-loss|io-error)\S*( in step \d+)? at .*`)
+
+// withoutFault returns a line without the kind and the call of a fault within a step.
+func withoutFault(line string) string { return faultOfLine.ReplaceAllString(line, "; fault$1") }
+
+// withoutFaults applies withoutFault to each line.
+func (k Known) withoutFaults() map[string]bool {
+	lines := map[string]bool{}
+	for line := range k {
+		lines[withoutFault(line)] = true
+	}
+	return lines
+}
 
 // notSeen counts the known failures of the given cases that are not among failures.
 func (k Known) notSeen(failures []Failure, cases map[string]bool) int {
-	left := maps.Clone(k)
+	left, concurrent := maps.Clone(k), map[string]bool{}
 	for _, f := range failures {
 		delete(left, f.line())
+		if f.concurrent {
+			concurrent[withoutFault(f.line())] = true
+		}
 	}
-	maps.DeleteFunc(left, func(line string, _ bool) bool { return !cases[knownLine.FindStringSubmatch(line)[1]] })
+	maps.DeleteFunc(left, func(line string, _ bool) bool {
+		return concurrent[withoutFault(line)] || !cases[knownLine.FindStringSubmatch(line)[1]]
+	})
 	return len(left)
 }

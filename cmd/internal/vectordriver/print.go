@@ -2,6 +2,7 @@ package vectordriver
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -80,6 +81,9 @@ func (r *Report) notes() [][2]string {
 	if len(untested) > 0 {
 		add("not tested", "the adapter does not declare %s", strings.Join(untested, ", "))
 	}
+	if r.ShortMessagesOnly {
+		add("not tested", "messages that cross a page, because the log fails to store one of %d KiB", len(padding)>>10)
+	}
 	if r.FailedFast {
 		add("stopped", "at the first failure")
 	}
@@ -95,7 +99,11 @@ func (r *Report) notes() [][2]string {
 	for _, reason := range r.Undecided {
 		add("undecided", "%s", reason)
 	}
-	add("verdict", "%s", r.Verdict)
+	if r.FileSystem == "" {
+		add("verdict", "%s", r.Verdict)
+	} else {
+		add("verdict", "%s, with the crash states of %s", r.Verdict, r.FileSystem)
+	}
 	return notes
 }
 
@@ -129,14 +137,43 @@ func printList(b *strings.Builder, label, separator string, list []string) {
 	}
 }
 
+// printLine prints a labelled line, unless its text is empty.
+func printLine(b *strings.Builder, label, text string) {
+	if text != "" {
+		printList(b, label, "", []string{text})
+	}
+}
+
+func (v Violation) String() string {
+	f := v.Shortest
+	example := fmt.Sprintf("%s, step %d", f.Case, f.Step)
+	if f.FailedFsync != "" {
+		example += ", after a failed " + f.FailedFsync
+	}
+	if f.OnlyPOSIX {
+		example += ", only under POSIX"
+	}
+	if f.Assumption != "" {
+		example += ", if " + f.Assumption
+	}
+	return fmt.Sprintf("%s: %s (%s; %s)", f.Guarantee, f.Symptom, text.Plural(v.Cases, "case"), example)
+}
+
 func (k Kind) String() string {
 	f := k.Shortest
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s (%s)\n", f.Guarantee, f.Symptom, text.Plural(k.Cases, "case"))
+	fmt.Fprintf(&b, "%s: %s (%s)\n", f.Guarantee, f.Symptom, text.Plural(k.Violations[0].Cases, "case"))
+	printLine(&b, "cause", k.Cause)
+	label := "also"
+	for _, v := range k.Violations[1:] {
+		printLine(&b, label, v.String())
+		label = ""
+	}
 	fmt.Fprintf(&b, "  faults    %s\n", strings.Join(k.Faults, ", "))
 	printList(&b, "calls", "; ", k.Calls)
 	fmt.Fprintf(&b, "  shortest  %s, step %d, %s\n", f.Case, f.Step, f.Conditions)
 	fmt.Fprintf(&b, "  requests  %s\n  expected  %s\n  found     %s\n", f.Requests, f.Expected, f.Found)
+	printLine(&b, "failed", f.FailedFsync)
 	printList(&b, "dropped", nextLine, f.Dropped)
 	if len(f.Fsyncs) > 1 {
 		printList(&b, "missing", nextLine, append([]string{"at least one of these:"}, f.Fsyncs...))
@@ -146,6 +183,8 @@ func (k Kind) String() string {
 	if f.OnlyPOSIX {
 		b.WriteString("  disk      POSIX allows this power loss, but ext4 does not in its default mode\n")
 	}
+	printLine(&b, "assumes", f.Assumption)
+	printLine(&b, "saved", k.Saved)
 	return b.String()
 }
 
@@ -160,7 +199,7 @@ func (r *Report) JUnit() []junit.Case {
 			c.Reason = fmt.Sprintf("%s in %d of %s", row.Status, row.Broken, text.Plural(row.Tested, "case"))
 		}
 		for _, k := range r.Kinds {
-			if k.Shortest.Guarantee == row.Guarantee && !k.Known {
+			if !k.Known && slices.ContainsFunc(k.Violations, func(v Violation) bool { return v.Shortest.Guarantee == row.Guarantee }) {
 				c.Output += k.String()
 			}
 		}

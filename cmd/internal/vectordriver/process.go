@@ -10,7 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -28,7 +28,7 @@ const (
 // ExitError means that the adapter ended instead of replying.
 type ExitError struct {
 	Status string // such as "exit status 1"
-	Stderr string // the end of its standard error
+	Stderr string // the cause, from its standard error
 }
 
 func (e *ExitError) Error() string {
@@ -60,6 +60,10 @@ type Process struct {
 	output  *os.File
 	replies *bufio.Reader
 	stderr  *lastWrites
+
+	// The goroutines of the driver's disk read these.
+	pid  atomic.Int64 // 0 unless the process runs
+	pipe replyPipe
 }
 
 // Ask implements Adapter.
@@ -87,6 +91,9 @@ func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Rep
 	case err != nil:
 		return adapter.Reply{}, p.end(exitGrace)
 	}
+	if request.Do == adapter.Close || request.Do == adapter.Crash {
+		p.stderr.forget() // the adapter has survived the errors so far
+	}
 	var reply adapter.Reply
 	if err := json.Unmarshal(line, &reply); err != nil {
 		cause := fmt.Sprintf("%v, in the line %s; other output belongs on standard error", err, excerpt.Name(string(bytes.TrimSpace(line))))
@@ -106,6 +113,7 @@ func (p *Process) exchange(ctx context.Context, request adapter.Request) ([]byte
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = output.SetReadDeadline(time.Now()) })()
+	p.pipe.expect()
 	if _, err := input.Write(append(text, '\n')); err != nil {
 		return nil, err
 	}
@@ -140,8 +148,11 @@ func (p *Process) start() error {
 		return errors.Join(fmt.Errorf("starting the adapter: %w", err), input.Close(), output.Close())
 	}
 	p.cmd, p.input, p.output, p.stderr = cmd, input, output, stderr
-	p.replies = bufio.NewReaderSize(output, maxReplyBytes)
-	return nil
+	p.replies = bufio.NewReaderSize(&p.pipe, maxReplyBytes)
+	p.pid.Store(int64(cmd.Process.Pid))
+	conn, err := output.SyscallConn()
+	p.pipe.connect(conn)
+	return err
 }
 
 // Close ends the adapter's input, and kills it unless it exits soon.
@@ -161,28 +172,8 @@ func (p *Process) end(grace time.Duration) *ExitError {
 	// The process is not reaped yet, so its ID still names its group.
 	_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
 	_ = p.cmd.Wait() // ProcessState has the outcome
-	exit := &ExitError{p.cmd.ProcessState.String(), p.stderr.String()}
+	exit := &ExitError{p.cmd.ProcessState.String(), p.stderr.cause()}
+	p.pid.Store(0)
 	p.cmd = nil
 	return exit
-}
-
-// lastWrites keeps the end of what is written to it.
-type lastWrites struct {
-	mu   sync.Mutex
-	text []byte
-}
-
-func (w *lastWrites) Write(p []byte) (int, error) {
-	const keep = 4096
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.text = append(w.text, p...)
-	w.text = w.text[max(len(w.text)-keep, 0):]
-	return len(p), nil
-}
-
-func (w *lastWrites) String() string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return string(bytes.TrimSpace(w.text))
 }

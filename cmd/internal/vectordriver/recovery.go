@@ -11,6 +11,10 @@ func (r *run) crash(replica int, power bool) error {
 		if r.step == r.plan.step && len(r.calls) == 1 {
 			r.dir.next.loss = r.plan.loss
 		}
+		if replica == subject {
+			r.dir.next.fixed = r.plan.fixed[r.crashes]
+			r.crashes++
+		}
 	}
 	_, err := r.must(adapter.Request{Do: adapter.Crash, Replica: replica, Power: &power})
 	return err
@@ -38,8 +42,11 @@ func (r *run) createSubject() error {
 
 // restart crashes and recovers the replica after a fault within the current step.
 func (r *run) restart() error {
-	if err := r.crash(subject, r.plan.fault.power); err != nil {
+	if err := r.crash(subject, r.plan.fault.power || r.plan.detour == losePowerAtOnce); err != nil {
 		return err
+	}
+	if r.acknowledged {
+		return r.recover(r.afterAcknowledgement(r.step), r.plan.second)
 	}
 	return r.recover(r.interrupted[r.step], r.plan.second)
 }
@@ -138,10 +145,22 @@ func (r *run) dropJournal(replica int) error {
 	if _, err := r.must(adapter.Request{Do: adapter.Checkpoint, Replica: replica}); err != nil {
 		return err
 	}
+	before, err := r.view(replica)
+	if err != nil {
+		return err
+	}
 	if err := r.crash(replica, false); err != nil {
 		return err
 	}
-	return r.bootWithoutJournal(replica)
+	if err := r.bootWithoutJournal(replica); err != nil {
+		return err
+	}
+	after, err := r.view(replica)
+	if t := tableOf(before, r.inexact); err == nil && r.lookUp(replica, t, after) == nil {
+		g, symptom := t.diagnose(after)
+		return r.stop(g, symptom, before.String(), after.String())
+	}
+	return err
 }
 
 func (r *run) bootWithoutJournal(replica int) error {

@@ -1,10 +1,8 @@
 package vectordriver
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/vectors"
@@ -32,6 +30,10 @@ type Report struct {
 	Fixed int `json:"known_not_seen"`
 	// FailedFast is set if Options.FailFast has ended the run.
 	FailedFast bool `json:"failed_fast,omitempty"`
+	// FileSystem is "ext4" or "POSIX", whose states the power losses have left. It is empty if the adapter injects them.
+	FileSystem string `json:"file_system,omitempty"`
+	// ShortMessagesOnly is set if the log has failed to store each message that was longer than a page.
+	ShortMessagesOnly bool `json:"short_messages_only,omitempty"`
 
 	failures []Failure // of the guarantees that are not waived
 }
@@ -64,70 +66,16 @@ type FaultCount struct {
 	Missing adapter.Feature `json:"missing_feature,omitempty"`
 }
 
-// Failure is a guarantee that one run of a case has not kept.
-type Failure struct {
-	Case       string            `json:"case"`
-	Step       int               `json:"step"`
-	Guarantee  vectors.Guarantee `json:"guarantee"`
-	Symptom    string            `json:"symptom"`
-	Fault      string            `json:"fault"`
-	FaultStep  int               `json:"fault_step,omitempty"`
-	Call       string            `json:"call,omitempty"`
-	Conditions string            `json:"conditions"`
-	Expected   string            `json:"expected"`
-	Found      string            `json:"found"`
-	Requests   string            `json:"requests"`
-	// Dropped lists the changes that power losses have dropped from the driver's disk, and Fsyncs the calls that would
-	// have saved them. OnlyPOSIX is set if ext4 does not leave such a disk.
-	Dropped   []string `json:"dropped,omitempty"`
-	Fsyncs    []string `json:"missing_fsyncs,omitempty"`
-	OnlyPOSIX bool     `json:"only_posix,omitempty"`
-
-	// These repeat the run.
-	finding finding
-	plan    plan
-	posix   bool
-
-	cause string // the kind of step that has the fault, and whether that is a crash, an error or neither
-}
-
-// rank orders failures by the faults that they need.
-func (f Failure) rank() int {
-	switch {
-	case f.Fault == noFault:
-		return 0
-	case !f.plan.armed:
-		return 1
-	case f.plan.second == nil:
-		return 2
-	}
-	return 3
-}
-
-// plainer orders the failures that need fewer faults first, and then the shorter ones.
-func plainer(a, b Failure) int {
-	return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.Step, b.Step))
-}
-
-// Kind groups the failures that have the same guarantee and symptom, and the same sort of fault in the same
-// kind of step. Known failures form kinds of their own.
-type Kind struct {
-	Shortest Failure  `json:"shortest"`
-	Cases    int      `json:"cases"`
-	Faults   []string `json:"faults"`
-	Calls    []string `json:"calls,omitempty"` // those at which the first fault causes it
-	Known    bool     `json:"known"`
-}
-
 var guarantees = []vectors.Guarantee{
 	vectors.Opens, vectors.Messages, vectors.Bookmarks, vectors.Replies,
 	vectors.DurableRemoval, vectors.AtomicRemoval, vectors.AtomicAppend, vectors.SameInstant, vectors.BookmarkStays,
-	vectors.DurableAppends, vectors.ExactDeletion, vectors.DurableReads, vectors.FailedFsync,
+	vectors.DurableAppends, vectors.ExactDeletion, vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites,
 }
 
-// newReport sums up the results of the cases. A result is nil if its case did not begin.
-func newReport(declared Declaration, cases []Case, results []*caseResult, o Options) *Report {
-	r := &Report{Suite: cases[0].Suite, Features: declared.Features, Kinds: []Kind{}}
+// newReport sums up the results of the cases. A result is nil if its case did not begin. storesElsewhere is
+// set if the log keeps messages outside its directory.
+func newReport(declared Declaration, cases []Case, results []*caseResult, storesElsewhere bool, o Options) *Report {
+	r := &Report{Suite: cases[0].Suite, Features: declared.Features, FileSystem: fileSystem(declared, o)}
 	var failures []Failure
 	tested, injected, ran, notRun := map[vectors.Guarantee]int{}, map[*fault]int{}, map[string]bool{}, 0
 	for i, result := range results {
@@ -161,9 +109,14 @@ func newReport(declared Declaration, cases []Case, results []*caseResult, o Opti
 	}
 	slices.SortStableFunc(failures, plainer)
 	for _, g := range guarantees {
-		r.addGuarantee(g, tested[g], failures, o)
+		var none evidence
+		supported := none.supports(g) || !storesElsewhere && some(results, func(c *caseResult) bool { return c.supports(g) })
+		r.addGuarantee(g, tested[g], supported, failures, o)
 	}
-	slices.SortStableFunc(r.Kinds, func(a, b Kind) int { return cmp.Compare(a.Shortest.rank(), b.Shortest.rank()) })
+	r.ShortMessagesOnly = some(results, func(c *caseResult) bool { return c.refusesLong }) && !some(results, func(c *caseResult) bool { return c.storesLong })
+	if storesElsewhere {
+		r.Undecided = append(r.Undecided, "the log serves a message that its directory does not hold, so no fault reaches its data; open must read everything from dir")
+	}
 	for _, f := range faults {
 		r.Faults = append(r.Faults, FaultCount{f.name, injected[f], f.missing(declared)})
 	}
@@ -184,15 +137,25 @@ func newReport(declared Declaration, cases []Case, results []*caseResult, o Opti
 	return r
 }
 
-// addGuarantee adds the row of a guarantee, and the kinds of its failures. The failures are sorted by plainer.
-func (r *Report) addGuarantee(g vectors.Guarantee, tested int, failures []Failure, o Options) {
-	type key struct {
-		symptom, cause string
-		known, posix   bool
+func fileSystem(declared Declaration, o Options) string {
+	switch {
+	case !declared.has(adapter.Directory):
+		return ""
+	case o.POSIX:
+		return "POSIX"
 	}
+	return "ext4"
+}
+
+func some(results []*caseResult, has func(*caseResult) bool) bool {
+	return slices.ContainsFunc(results, func(c *caseResult) bool { return c != nil && has(c) })
+}
+
+// addGuarantee adds the row of a guarantee. The failures are sorted by plainer.
+func (r *Report) addGuarantee(g vectors.Guarantee, tested int, supported bool, failures []Failure, o Options) {
 	row := Row{Guarantee: g, Tested: tested}
 	waived := slices.Contains(o.Waive, g)
-	broken, kinds, kindCases := map[string]bool{}, map[key]int{}, map[key]map[string]bool{}
+	broken := map[string]bool{}
 	for _, f := range failures {
 		if f.Guarantee != g {
 			continue
@@ -205,22 +168,8 @@ func (r *Report) addGuarantee(g vectors.Guarantee, tested int, failures []Failur
 			continue
 		}
 		r.failures = append(r.failures, f)
-		k := key{f.Symptom, f.cause, o.Known.has(f), f.OnlyPOSIX}
-		if !k.known {
+		if o.isNew(f) {
 			row.New++
-		}
-		if kindCases[k] == nil {
-			kinds[k], kindCases[k] = len(r.Kinds), map[string]bool{}
-			r.Kinds = append(r.Kinds, Kind{Shortest: f, Known: k.known})
-		}
-		kindCases[k][f.Case] = true
-		kind := &r.Kinds[kinds[k]]
-		kind.Cases = len(kindCases[k])
-		if !slices.Contains(kind.Faults, f.Fault) {
-			kind.Faults = append(kind.Faults, f.Fault)
-		}
-		if first, _, _ := strings.Cut(f.Call, nextCall); first != "" && !slices.Contains(kind.Calls, first) {
-			kind.Calls = append(kind.Calls, first)
 		}
 	}
 	switch row.Broken = len(broken); {
@@ -228,10 +177,10 @@ func (r *Report) addGuarantee(g vectors.Guarantee, tested int, failures []Failur
 		row.Status = Waived
 	case row.Broken > 0:
 		row.Status = Violated
-	case tested > 0:
+	case tested > 0 && supported:
 		row.Status = Held
 	default:
-		row.Status = NotTested
+		row.Status, row.Tested = NotTested, 0
 	}
 	r.Guarantees = append(r.Guarantees, row)
 }
@@ -275,18 +224,16 @@ func (r *Report) addDoubts(notRun int, removals bool) {
 
 // addMissingEvidence adds the doubts about an adapter that a broken log could hide behind.
 func (r *Report) addMissingEvidence(declared Declaration, results []*caseResult, o Options) {
-	some := func(has func(*caseResult) bool) bool {
-		return slices.ContainsFunc(results, func(c *caseResult) bool { return c != nil && has(c) })
-	}
-	if some(func(c *caseResult) bool { return c.needsJournal }) {
-		r.Undecided = append(r.Undecided, "the log recovers only if the journal has the messages that it has checkpointed, so its disk may keep nothing")
+	if some(results, func(c *caseResult) bool { return c.needsJournal }) {
+		r.Undecided = append(r.Undecided, "the log recovers only if the journal has the messages that it has checkpointed, so its disk may keep nothing; "+
+			"let recover read those messages from the disk, or declare the feature directory")
 	}
 	ownPowerLoss := declared.has(adapter.PowerLoss) && !declared.has(adapter.Directory) && !o.TrustsPowerLoss
-	if ownPowerLoss && r.Cases > 0 && !some(func(c *caseResult) bool { return c.powerLost }) {
+	if ownPowerLoss && r.Cases > 0 && !some(results, func(c *caseResult) bool { return c.powerLost }) {
 		r.Undecided = append(r.Undecided, "the adapter declares power-loss, but no power loss has lost more than a process crash, so a missing fsync would not show")
 	}
 	inexact := slices.ContainsFunc(r.Guarantees, func(row Row) bool { return row.Guarantee == vectors.ExactDeletion && row.Status == Waived })
-	if inexact && !some(func(c *caseResult) bool { return c.startRose }) {
+	if inexact && !some(results, func(c *caseResult) bool { return c.startRose }) {
 		r.Undecided = append(r.Undecided, "no deletion has removed a message; configure smaller segments")
 	}
 }

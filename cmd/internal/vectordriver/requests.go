@@ -27,6 +27,9 @@ func (r *run) must(request adapter.Request) (adapter.Reply, error) {
 
 // ask sends a request. It returns errUnreached if the request had a fault and did not reach it.
 func (r *run) ask(request adapter.Request) (adapter.Reply, error) {
+	if r.dir != nil && request.Fault != nil {
+		r.dir.target = r.plan.targets[min(len(r.calls), 1)]
+	}
 	reply, err := r.adapter.Ask(r.ctx, request)
 	exit, exited := errors.AsType[*ExitError](err)
 	// The same request has succeeded without its fault, so an adapter that ends has reached the fault.
@@ -48,6 +51,8 @@ func (r *run) ask(request adapter.Request) (adapter.Reply, error) {
 		return reply, &ProtocolError{request.Do, `"result" must be ok, invalid, refused, error or stopped`}
 	case request.Fault != nil && !reply.Reached && reply.Result != adapter.Refused:
 		return reply, errUnreached
+	case reply.Reached && r.plan.surveys:
+		return reply, errEnded
 	}
 	return reply, nil
 }
@@ -55,21 +60,36 @@ func (r *run) ask(request adapter.Request) (adapter.Reply, error) {
 // observe takes note of what the driver's disk has seen of a request.
 func (r *run) observe(request adapter.Request, reply adapter.Reply) {
 	seen := r.dir.latest
+	r.transcript = r.dir.transcript
+	x := &r.story[len(r.story)-1]
+	x.sent = len(r.transcript)
 	if seen.exited { // the peer has ended too, and is built again when it is needed
 		r.peerCreated, r.peerApplied, r.peerPending = false, nil, append(r.peerApplied, r.peerPending...)
 	}
 	if request.Replica != subject {
 		return
 	}
-	r.story[len(r.story)-1].loss = seen.loss
-	r.stepCalls[r.step] = max(r.stepCalls[r.step], seen.calls)
+	x.aftermath, x.firstCall = seen.aftermath, seen.firstCall
+	if reply.Reached {
+		x.hit, x.acknowledged = new(seen.hit), seen.acknowledged
+	}
+	if len(seen.calls) > len(r.stepCalls[r.step]) {
+		r.stepCalls[r.step] = seen.calls
+	}
+	if seen.acknowledged && len(r.calls) == 1 && request.Do != adapter.Recover && request.Do != adapter.Create {
+		r.acknowledged = true
+		if request.Fault.Kind == adapter.ErrorAtCall {
+			r.offer(losePowerAtOnce)
+		}
+	}
+	r.assumesTear = r.assumesTear || seen.aftermath.Loss != nil && seen.aftermath.Loss.Assumption != ""
 	r.readCache = r.readCache || seen.cachedOnly
 	r.erred = request.Do != adapter.Crash && (r.erred || reply.Reached && request.Fault.Kind == adapter.ErrorAtCall)
 	if request.Do == adapter.Recover && r.step == r.plan.step {
 		r.restartCalls = seen.calls
 	}
 	if at := r.siteOf(r.plan); seen.frozen != nil && len(r.calls) == 1 && r.frozen != nil && r.frozen[at] == nil {
-		r.frozen[at] = seen.frozen
+		r.frozen[at] = &frozenDisk{disk: seen.frozen, acknowledged: r.acknowledged}
 	}
 }
 

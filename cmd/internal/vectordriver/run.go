@@ -39,6 +39,10 @@ type run struct {
 	// checkpointed is the number of the last op that a checkpoint or an install has made durable.
 	checkpointed int
 	erred        bool // the replica has had an I/O error since it started
+	// acknowledged is set if the request with the first fault has been answered ok, and before the instant of a crash.
+	acknowledged bool
+	stepDone     bool // the replica has acknowledged all of the current step
+	crashes      int  // of the replica so far
 
 	shown          view  // the latest view that was checked
 	unacknowledged *view // the messages of a failed append that the replica serves
@@ -59,17 +63,23 @@ type run struct {
 	recoveredCheckpoint bool     // a recovery has followed a checkpoint
 
 	// Only the driver's disk tells these.
-	stepCalls    []int // the most calls of a request in each step
-	restartCalls int   // the calls of the recovery from the fault
-	readCache    bool  // a recovery could read data that was in the page cache only
+	stepCalls    [][]callID // the most calls of a request in each step
+	restartCalls []callID   // the calls of the recovery from the fault
+	readCache    bool       // a recovery could read data that was in the page cache only
+	assumesTear  bool       // a power loss has torn a write where ext4 does that only under an assumption
+	transcript   []sentRequest
 }
 
 func (c *caseRunner) run(ctx context.Context, p plan) (*run, error) {
 	c.runs++
-	r := &run{caseRunner: c, ctx: ctx, plan: p, journal: []adapter.Op{}, stepCalls: make([]int, len(c.Steps))}
+	r := &run{caseRunner: c, ctx: ctx, plan: p, journal: []adapter.Op{}, stepCalls: make([][]callID, len(c.Steps))}
+	if c.dir != nil {
+		c.dir.long, c.dir.surveys = p.long, p.surveys
+		c.dir.threads.searching = !p.armed && p.step == 0
+	}
 	var err error
 	for i := 0; i < len(c.Steps) && err == nil; i++ {
-		r.step = i
+		r.step, r.stepDone = i, false
 		err = r.take(c.Steps[i])
 	}
 	if _, late := errors.AsType[*TimeoutError](err); late {
@@ -126,6 +136,7 @@ func (r *run) take(s vectors.Step) error {
 	if r.plan.armed && r.step < r.plan.step-1 {
 		return nil // the same run without the fault has checked this step
 	}
+	r.stepDone = true
 	_, err = r.check(subject, r.after[r.step])
 	if s.Action == vectors.Install {
 		r.floor = floor{r.shown.start, r.shown.start}
@@ -221,11 +232,16 @@ func (r *run) apply(s vectors.Step) error {
 	case err != nil:
 		return err
 	case r.needsRestart(fault, reply):
+		if r.acknowledged {
+			if err := r.checkReply(ops[0], s.Reply, reply); err != nil {
+				return err
+			}
+		}
 		if err := r.restart(); err != nil || r.next().Action == vectors.Install {
 			return err // a snapshot replaces whatever the crash has left
 		}
 		switch {
-		case r.replays:
+		case r.replays, r.acknowledged:
 		case isBookmarkOp(ops[0].Kind): // the view may show it, but the replica has not acknowledged it
 			r.pending = append(r.pending, r.commit(s.Ops)...)
 		default:
@@ -262,15 +278,18 @@ func (r *run) checkpoint(fault *adapter.Fault) error {
 	case err != nil:
 		return err
 	case r.needsRestart(fault, reply):
+		if r.acknowledged {
+			r.noteCheckpoint()
+		}
 		if err := r.restart(); err != nil {
 			return err
 		}
-		if err := r.catchUp(); err != nil {
+		if err := r.catchUp(); err != nil || r.acknowledged {
 			return err
 		}
 		return r.checkpoint(nil)
 	case reply.Result == adapter.OK:
-		r.checkpointed, r.floor.checkpointed = len(r.journal), r.floor.acknowledged
+		r.noteCheckpoint()
 		return nil
 	case reply.Reached:
 		return r.checkpoint(nil)
@@ -278,7 +297,12 @@ func (r *run) checkpoint(fault *adapter.Fault) error {
 	return r.failed(request, reply)
 }
 
+func (r *run) noteCheckpoint() {
+	r.checkpointed, r.floor.checkpointed = len(r.journal), r.floor.acknowledged
+}
+
 // needsRestart reports whether a request's fault has stopped the replica.
 func (r *run) needsRestart(fault *adapter.Fault, reply adapter.Reply) bool {
-	return reply.Reached && (fault.Kind == adapter.CrashAtCall || reply.Result == adapter.Stopped || r.plan.detour == restartAtOnce)
+	atOnce := r.plan.detour == restartAtOnce || r.plan.detour == losePowerAtOnce
+	return reply.Reached && (fault.Kind == adapter.CrashAtCall || reply.Result == adapter.Stopped || atOnce)
 }

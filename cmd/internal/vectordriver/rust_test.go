@@ -101,9 +101,9 @@ func TestRustExample(t *testing.T) {
 			}
 			inRust := cargo(t, crate, filepath.Join(target, "debug", "table"), append([]string{dir}, words...)...)
 			report := runCommand(t, cases, options, command...)
-			// The last row is failed-fsync, which only the driver's disk tests.
+			// The last rows are failed-fsync and torn-writes, which only the driver's disk tests.
 			rows := tableRows(t, report.String())
-			require.Equal(t, rows[:len(rows)-1], tableRows(t, inRust))
+			require.Equal(t, rows[:len(rows)-2], tableRows(t, inRust))
 			broken := slices.ContainsFunc(report.Guarantees, func(row vectordriver.Row) bool { return row.Broken > 0 })
 			require.Equal(t, len(words) > 1, broken, "the sample must show the bug\n%s", report)
 		})

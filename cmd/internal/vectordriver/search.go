@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )
@@ -23,6 +24,8 @@ type caseResult struct {
 	tested    map[vectors.Guarantee]bool
 	failures  []Failure
 	undecided string
+	// storesLong is set if the log has stored a message that is longer than a page, and refusesLong if it has failed to.
+	storesLong, refusesLong bool
 	evidence
 }
 
@@ -63,17 +66,20 @@ func runCase(ctx context.Context, a Adapter, declared Declaration, o Options, c 
 		return &caseResult{leftOut: true}, nil
 	}
 	runner := newCaseRunner(a, declared, o, c)
-	knewBackground := runner.dir == nil || runner.dir.background
+	wasConcurrent := runner.concurrent()
 	err := runner.runAll(ctx)
 	if err == nil && o.POSIX && runner.dir != nil {
 		runner.posix = true
 		err = runner.runAll(ctx)
 	}
-	if err == nil && !knewBackground && runner.dir.background {
+	if err == nil && !wasConcurrent && runner.concurrent() {
 		return runCase(ctx, a, declared, o, c) // the calls of its threads have had no faults
 	}
 	return runner.caseResult, err
 }
+
+// concurrent reports whether the log has made calls from background threads.
+func (c *caseRunner) concurrent() bool { return c.dir != nil && c.dir.threads.concurrent.Load() }
 
 func (c *caseRunner) runAll(ctx context.Context) error {
 	c.controls, c.recovered = map[string]*run{}, newRecovered()
@@ -107,11 +113,13 @@ func (c *caseRunner) takes(step int, f *fault) bool {
 		// Every case begins with the same creation, so a few of them are enough.
 		return c.dir != nil && c.Steps[1].FaultsPerRun() > 0
 	}
+	if s.Action == vectors.Install && !c.declared.has(adapter.Snapshots) {
+		return false
+	}
 	if f != journalLoss {
 		return s.FaultsPerRun() > 0 && (s.Action != vectors.Apply || c.declared.supports(s.Ops[0]))
 	}
-	return s.Action == vectors.Recover ||
-		s.Action == vectors.Install && c.declared.has(adapter.Snapshots) && c.Steps[step-1].Action != vectors.Recover
+	return s.Action == vectors.Recover || s.Action == vectors.Install && c.Steps[step-1].Action != vectors.Recover
 }
 
 // control returns the run of a plan without its fault. Plans whose crashes lose power in the same steps share it.
@@ -149,25 +157,62 @@ func (c *caseRunner) inject(ctx context.Context, p plan) error {
 		c.blocked++
 		return nil
 	}
-	p.armed = true
 	if p.fault == journalLoss {
+		p.armed = true
 		_, err := c.runFault(ctx, p, control.findings)
 		return err
 	}
-	return c.eachCall(p, control.stepCalls[p.step], func(call int) (bool, error) {
-		p.call = call
-		return c.injectAtCall(ctx, p, control.findings)
-	})
+	if err := c.tearLongMessage(ctx, p, control); err != nil {
+		return err
+	}
+	return c.injectAtEachCall(ctx, p, control)
 }
 
-// eachCall tries the calls of a request. The driver's disk has counted them in an earlier run. An adapter with faults
+// injectAtEachCall gives the plan's fault to each call of its step. On the driver's disk, a crash also follows the reply.
+func (c *caseRunner) injectAtEachCall(ctx context.Context, p plan, control *run) error {
+	p.armed = true
+	s, calls := c.Steps[p.step], control.stepCalls[p.step]
+	if len(calls) > 1 {
+		if err := c.survey(ctx, p); err != nil {
+			return err
+		}
+	}
+	err := c.eachCall(p, calls, func(call int, target callID) (bool, error) {
+		p.call, p.targets[0] = call, target
+		atWrite := c.dir != nil && calls[call].kind == powerfs.Write
+		if atWrite && p.long != "" {
+			return true, nil // the next fsync, or the reply, follows the same writes
+		}
+		reached, err := c.injectAtCall(ctx, p, atWrite, control.findings)
+		if reached {
+			c.noteFaultIn(s)
+		}
+		return reached, err
+	})
+	if err != nil || c.dir == nil || p.fault == ioError || s.Action == vectors.Recover {
+		return err
+	}
+	p.call, p.targets[0] = afterReply, callID{}
+	_, err = c.injectAtCall(ctx, p, false, control.findings)
+	return err
+}
+
+// eachCall tries the calls of a request. The driver's disk has recorded them in an earlier run. An adapter with faults
 // of its own is asked for one after another, until it does not reach one.
-func (c *caseRunner) eachCall(p plan, counted int, try func(call int) (reached bool, err error)) error {
+func (c *caseRunner) eachCall(p plan, recorded []callID, try func(call int, target callID) (reached bool, err error)) error {
 	for call := range maxCalls {
-		if c.dir != nil && call == counted {
+		if c.dir != nil && call == len(recorded) {
 			return nil
 		}
-		if reached, err := try(call); err != nil || !reached && c.dir == nil {
+		var reached bool
+		var err error
+		if c.concurrent() {
+			reached, err = try(call, recorded[call])
+		}
+		if err == nil && !reached { // only its number identifies a call on a file with a random name
+			reached, err = try(call, callID{})
+		}
+		if err != nil || !reached && c.dir == nil {
 			return err
 		}
 	}
@@ -175,16 +220,28 @@ func (c *caseRunner) eachCall(p plan, counted int, try func(call int) (reached b
 	return &ProtocolError{adapter.Do(c.Steps[p.step].Action), cause}
 }
 
-// injectAtCall runs the plan with each disk that its fault can leave, and with each way to go on from there.
-func (c *caseRunner) injectAtCall(ctx context.Context, p plan, explained []finding) (reached bool, err error) {
-	for ; p.loss < max(len(c.disksAfter(p)), 1); p.loss++ {
-		if disks := c.disksAfter(p); p.loss < len(disks) && c.seen[c.recoveryKey(p, disks[p.loss])] {
-			c.injected[p.fault]++
-			continue
+// injectAtCall runs the plan with each disk that its fault can leave, and with each way to go on from there. Within
+// a series of writes, only the latest is torn.
+func (c *caseRunner) injectAtCall(ctx context.Context, p plan, atWrite bool, explained []finding) (reached bool, err error) {
+	for ; p.loss < max(len(c.statesAfter(p)), 1); p.loss++ {
+		var planned *recoveryKey
+		if states := c.statesAfter(p); p.loss < len(states) {
+			state := states[p.loss]
+			if p.long != "" && !state.tornAtPage || atWrite && state.tornEarlier {
+				continue
+			}
+			planned = new(c.recoveryKey(p, state.digest, state.acknowledged))
+			if c.seen[*planned] {
+				c.injected[p.fault]++
+				continue
+			}
 		}
 		r, err := c.runFault(ctx, p, explained)
 		if err != nil || !r.reachedAll() {
 			return false, err
+		}
+		if planned != nil && !c.concurrent() {
+			c.seen[*planned] = true
 		}
 		if r.repeats {
 			continue
@@ -211,19 +268,17 @@ func (c *caseRunner) injectSecond(ctx context.Context, first *run, explained []f
 	if s := c.Steps[p.step]; s.FaultsPerRun() < 2 || s.Action == vectors.Recover {
 		return nil
 	}
-	var kinds []adapter.FaultKind
-	switch {
-	case p.fault == powerLoss:
-		kinds = []adapter.FaultKind{adapter.CrashAtCall}
-	case p.fault == crashThenPowerLoss, p.fault == processCrash && !c.declared.has(adapter.PowerLoss):
-		kinds = []adapter.FaultKind{adapter.CrashAtCall}
-		if c.declared.has(adapter.IOErrors) {
-			kinds = append(kinds, adapter.ErrorAtCall)
-		}
+	// The runs of crashThenPowerLoss recover from the same disks as those of processCrash.
+	if p.fault == ioError || p.fault == processCrash && c.declared.has(adapter.PowerLoss) {
+		return nil
+	}
+	kinds := []adapter.FaultKind{adapter.CrashAtCall}
+	if c.declared.has(adapter.IOErrors) {
+		kinds = append(kinds, adapter.ErrorAtCall)
 	}
 	for _, kind := range kinds {
-		err := c.eachCall(p, first.restartCalls, func(call int) (bool, error) {
-			p.second = &adapter.Fault{Kind: kind, Call: call}
+		err := c.eachCall(p, first.restartCalls, func(call int, target callID) (bool, error) {
+			p.second, p.targets[1] = &adapter.Fault{Kind: kind, Call: call}, target
 			r, err := c.runFault(ctx, p, explained)
 			return r.reachedAll(), err
 		})
@@ -241,52 +296,12 @@ func (c *caseRunner) runFault(ctx context.Context, p plan, explained []finding) 
 		return r, err
 	}
 	c.injected[p.fault]++
+	if r.assumesTear {
+		c.blameTear(r)
+	}
 	if r.readCache {
 		err = c.blameFailedFsync(ctx, r, explained)
 	}
 	c.record(r, explained)
 	return r, err
-}
-
-// blameFailedFsync looks at a run whose recovery could read data that a failed fsync had left in the page cache only.
-// If the run has failed, it is repeated with a reboot in place of that restart. A failure that then disappears
-// violates FailedFsync, whatever its symptom.
-func (c *caseRunner) blameFailedFsync(ctx context.Context, r *run, explained []finding) error {
-	c.tested[vectors.FailedFsync] = true
-	matters := func(f finding) bool {
-		return !slices.Contains(c.options.Waive, f.guarantee) && !slices.ContainsFunc(explained, f.sameAs)
-	}
-	if !slices.ContainsFunc(r.findings, matters) {
-		return nil
-	}
-	p := r.plan
-	p.reboots = true
-	rebooted, err := c.run(ctx, p)
-	if err != nil || !slices.Equal(rebooted.calls, r.calls) {
-		return err
-	}
-	for i, f := range r.findings {
-		r.findings[i].fromCache = matters(f) && !slices.ContainsFunc(rebooted.findings, f.sameAs)
-	}
-	c.record(rebooted, slices.Concat(explained, r.findings))
-	return nil
-}
-
-// record adds the findings of a run to the result, except those that a run with fewer faults has explained.
-func (c *caseRunner) record(r *run, explained []finding) {
-	for _, f := range r.findings {
-		if slices.ContainsFunc(explained, f.sameAs) {
-			continue
-		}
-		// Most runs of a lazy log need a waiver, and the report shows only the shortest.
-		if g := f.reportedAs(); slices.Contains(c.options.Waive, g) &&
-			slices.ContainsFunc(c.failures, func(other Failure) bool { return other.Guarantee == g && other.Step <= f.step }) {
-			continue
-		}
-		failure := r.failure(f)
-		onExt4 := func(other Failure) bool { return !other.OnlyPOSIX && other.finding.sameAs(f) }
-		if !c.posix || failure.OnlyPOSIX && !slices.ContainsFunc(c.failures, onExt4) {
-			c.failures = append(c.failures, failure)
-		}
-	}
 }

@@ -2,40 +2,129 @@ package vectordriver
 
 import (
 	"context"
-	"errors"
+	"fmt"
+	"maps"
 	"slices"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
 )
+
+// A repeater runs variants of a failure's plan, to find out what the failure needs.
+type repeater struct {
+	*caseRunner
+	ctx   context.Context
+	cases []Case
+	// earlier holds the runs of the current case by their plans.
+	earlier map[string]*run
+	// err is the first error of a run. No run follows it, so the remaining failures stay as they are.
+	err error
+}
+
+// turnTo prepares the runs of a failure's case.
+func (x *repeater) turnTo(f Failure) {
+	if x.earlier == nil || x.Name != f.Case || x.posix != f.posix {
+		c := x.cases[slices.IndexFunc(x.cases, func(c Case) bool { return c.Name == f.Case })]
+		x.caseRunner, x.earlier = newCaseRunner(x.adapter, x.declared, x.options, c), map[string]*run{}
+		x.posix = f.posix
+	}
+	if f.concurrent { // another process of the adapter may have shown that
+		x.dir.threads.concurrent.Store(true)
+	}
+}
+
+// runOnce returns the run of a plan, or nil if the adapter cannot run it or does not reach its faults.
+func (x *repeater) runOnce(p plan) *run {
+	lacksCrashes := p.fault.atCall == adapter.CrashAtCall && !x.declared.has(adapter.CrashPoints)
+	if x.err != nil || p.armed && lacksCrashes {
+		return nil
+	}
+	first := p
+	first.second = nil
+	key := fmt.Sprint(first, p.second)
+	r := x.earlier[key]
+	if r == nil {
+		var err error
+		if r, err = x.run(x.ctx, p); err != nil {
+			x.err = fmt.Errorf("%s: %w", x.Name, err)
+			return nil
+		}
+		if p.fixed == nil {
+			x.earlier[key] = r
+		}
+	}
+	if p.armed && !r.reachedAll() {
+		return nil
+	}
+	return r
+}
+
+// repeat reports whether another plan fails in the same way, and describes that failure.
+func (x *repeater) repeat(f Failure, p plan) (Failure, bool) {
+	r := x.runOnce(p)
+	if r == nil {
+		return f, false
+	}
+	i := slices.IndexFunc(r.findings, f.finding.sameAs)
+	if i < 0 || r.findings[i].errorPattern() != f.finding.errorPattern() {
+		return f, false
+	}
+	found := r.findings[i]
+	found.blamed = f.finding.blamed
+	same := r.failure(found)
+	same.signature, same.plan.fixed = f.signature, nil
+	return same, true
+}
+
+// minimize lets each power loss of a failure drop only the changes that the failure needs.
+func (x *repeater) minimize(f Failure) Failure {
+	fixed := map[int]powerfs.Aftermath{}
+	for n := 0; x.dir != nil && n < len(f.crashes()); n++ {
+		crash := f.crashes()[n]
+		if len(crash.lost()) == 0 {
+			continue
+		}
+		// Minimize does not ask about a smaller loss that leaves the same disk as one that has failed.
+		described := crash.aftermath.Loss
+		fails := func(smaller powerfs.Aftermath) bool {
+			p := f.plan
+			p.fixed = maps.Clone(fixed)
+			p.fixed[n] = smaller
+			same, fails := x.repeat(f, p)
+			if fails {
+				f, described = same, smaller.Loss
+			}
+			return fails
+		}
+		fixed[n] = crash.aftermath.Minimize(fails)
+		if !slices.Equal(described.Dropped, fixed[n].Loss.Dropped) {
+			fails(fixed[n])
+		}
+	}
+	return f
+}
+
+// crashes returns the crashes of the replica under test.
+func (f Failure) crashes() []exchange {
+	return slices.DeleteFunc(slices.Clone(f.story), func(x exchange) bool { return x.request.Do != adapter.Crash || x.request.Replica != subject })
+}
 
 // shrink repeats the run of a failure without each step in turn, and describes the shortest run that still fails in
 // the same way. It leaves out only what changes no expected value: crashes, snapshots, and ops without an effect.
-func shrink(ctx context.Context, c *caseRunner, f *Failure) error {
-	p := f.plan
-	c.posix = f.posix
+func (x *repeater) shrink(f Failure) Failure {
 	for step := f.Step - 1; step > 0; step-- {
-		steps := c.omittable(p, step)
+		p := f.plan
+		steps := x.omittable(p, step)
 		if len(steps) == 0 || slices.Contains(steps, f.Step) || p.armed && slices.Contains(steps, p.step) {
 			continue
 		}
-		shorter := p
-		shorter.omits = slices.Concat(p.omits, steps)
-		r, err := c.run(ctx, shorter)
-		if _, late := errors.AsType[*TimeoutError](err); late {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		i := slices.IndexFunc(r.findings, f.finding.sameAs)
-		if i < 0 {
-			continue
-		}
-		r.findings[i].fromCache = f.finding.fromCache
-		if same := r.failure(r.findings[i]); same.Call == f.Call && same.OnlyPOSIX == f.OnlyPOSIX {
-			p, *f = shorter, same
+		p.omits = slices.Concat(p.omits, steps)
+		if same, fails := x.repeat(f, p); fails && same.Call == f.Call && same.OnlyPOSIX == f.OnlyPOSIX && same.Assumption == f.Assumption {
+			f = same
 		}
 	}
-	return nil
+	return f
 }
 
 // omittable returns the steps that can be left out together with one, or nil.

@@ -37,6 +37,12 @@ func (r *run) offerSnapshot(fault *adapter.Fault, restarted bool) error {
 	switch {
 	case err != nil:
 		return err
+	case r.needsRestart(fault, reply) && r.acknowledged:
+		r.checkpointed = len(r.journal)
+		if err := r.restart(); err != nil {
+			return err
+		}
+		return r.catchUp()
 	case r.needsRestart(fault, reply):
 		if err := r.restart(); err != nil {
 			return err

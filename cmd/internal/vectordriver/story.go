@@ -17,8 +17,43 @@ import (
 type exchange struct {
 	request adapter.Request
 	reply   adapter.Reply
-	missed  []adapter.Op  // set instead, for ops that are committed without the replica
-	loss    *powerfs.Loss // of a crash on the driver's disk
+	missed  []adapter.Op // set instead, for ops that are committed without the replica
+
+	// Only the driver's disk tells these. See observation.
+	aftermath    powerfs.Aftermath
+	firstCall    int
+	hit          *powerfs.Call
+	acknowledged bool
+	sent         int // the length of the transcript after the request
+}
+
+func (x exchange) hasIOError() bool {
+	return x.reply.Reached && x.request.Fault.Kind == adapter.ErrorAtCall
+}
+
+// lost returns the changes that a crash has dropped.
+func (x exchange) lost() []powerfs.Lost {
+	if x.aftermath.Loss == nil {
+		return nil
+	}
+	return x.aftermath.Loss.Lost
+}
+
+// callPattern names the call of the request's fault, and those on other files with the same role.
+func (x exchange) callPattern() string {
+	name := callName(x.request.Fault, x.reply)
+	if x.reply.Call == "" {
+		return name
+	}
+	return filePattern(name)
+}
+
+// requestName names the kind of a request, or that of its op.
+func requestName(q adapter.Request) string {
+	if q.Op != nil {
+		return string(q.Op.Kind)
+	}
+	return string(q.Do)
 }
 
 // storyText lists the requests that can have changed the replica under test.
@@ -69,6 +104,10 @@ func (x exchange) text(current int, purged bool) string {
 		what = "peer: " + what
 	}
 	switch result := x.reply.Result; {
+	case x.reply.Reached && q.Fault.Call == afterReply:
+		return what + " [acknowledged]"
+	case x.acknowledged && q.Fault.Kind == adapter.CrashAtCall:
+		return fmt.Sprintf("%s [acknowledged, and then stops at %s]", what, callName(q.Fault, x.reply))
 	case x.reply.Reached && q.Fault.Kind == adapter.CrashAtCall:
 		return fmt.Sprintf("%s [stops at %s]", what, callName(q.Fault, x.reply))
 	case x.reply.Reached:
@@ -122,7 +161,7 @@ func resultText(reply adapter.Reply) string {
 }
 
 func messagesText(messages []string) string {
-	return "[" + excerpt.Message(strings.Join(messages, " ")) + "]"
+	return "[" + excerpt.Message(strings.Join(replaced(messages, "", `""`), " ")) + "]"
 }
 
 // stepName names the kind of a step, or that of its op.
@@ -131,52 +170,4 @@ func stepName(s vectors.Step) string {
 		return string(s.Ops[0].Kind)
 	}
 	return string(s.Action)
-}
-
-// noFault is the Fault of a failure that needs none.
-const noFault = "none"
-
-// nextCall separates the calls of two faults.
-const nextCall = ", then "
-
-// failure describes a finding of the run for the report.
-func (r *run) failure(f finding) Failure {
-	out := Failure{
-		Case: r.Name, Step: f.step, Guarantee: f.reportedAs(), Symptom: f.symptom, Expected: f.expected, Found: f.found,
-		Fault: noFault, Conditions: "without a fault", Requests: storyText(r.story[:f.exchanges]),
-		finding: f, plan: r.plan, posix: r.posix,
-	}
-	for _, x := range r.story[:f.exchanges] {
-		if x.loss != nil {
-			out.Dropped, out.Fsyncs = append(out.Dropped, x.loss.Dropped...), append(out.Fsyncs, x.loss.Fsyncs...)
-			out.OnlyPOSIX = out.OnlyPOSIX || x.loss.OnlyPOSIX && r.posix
-		}
-	}
-	if !r.plan.armed {
-		for _, x := range r.story[:f.exchanges] {
-			if x.request.Do == adapter.Crash && *x.request.Power {
-				out.Fault, out.Conditions = "power-loss-between-steps", "after a power loss between steps"
-				break
-			} else if x.request.Do == adapter.Crash {
-				out.Fault, out.Conditions = "crash-between-steps", "after a crash between steps"
-			}
-		}
-		return out
-	}
-	out.Fault, out.FaultStep, out.Call = r.plan.fault.name, r.plan.step, strings.Join(r.calls, nextCall)
-	out.Conditions = fmt.Sprintf("after %s in step %d (%s)", r.plan.fault.text, r.plan.step, stepName(r.Steps[r.plan.step]))
-	out.cause = stepName(r.Steps[r.plan.step]) + " " + string(r.plan.fault.atCall)
-	if second := r.plan.second; second != nil {
-		out.Fault += "+" + string(second.Kind)
-		out.Conditions += map[adapter.FaultKind]string{
-			adapter.CrashAtCall: " and another in the recovery", adapter.ErrorAtCall: " and an I/O error in the recovery",
-		}[second.Kind]
-	}
-	if r.plan.reboots {
-		out.Conditions += ", with a reboot at the restart"
-	}
-	if r.plan.fault == crashThenPowerLoss {
-		out.Conditions += ", where later crashes lose power"
-	}
-	return out
 }

@@ -46,6 +46,21 @@ func newTable(all []vectors.Outcome, resend []vectors.Op, declared Declaration) 
 	return t
 }
 
+// tableOf returns the table of a replica that has checkpointed a view. A recovery may still raise the bookmark to the
+// last deleted offset, and complete an inexact deletion.
+func tableOf(v view, inexact bool) table {
+	start := vectors.Int(v.start)
+	o := vectors.Outcome{Start: start, MaxStart: start, End: vectors.Int(v.end), Messages: v.messages, Bookmark: vectors.Int(v.bookmark)}
+	if inexact {
+		o.MaxStart += vectors.Int(len(v.messages))
+	}
+	raised := o
+	if v.bookmark != noBookmark {
+		raised.Bookmark = max(o.Bookmark, start-1)
+	}
+	return table{outcomes: []vectors.Outcome{o, raised}}
+}
+
 func (t table) sort() {
 	slices.SortStableFunc(t.outcomes, func(a, b vectors.Outcome) int { return len(a.Needs) - len(b.Needs) })
 }
@@ -66,6 +81,10 @@ func (v view) String() string {
 	}
 	return fmt.Sprintf("%s, bookmark %d", text, v.bookmark)
 }
+
+func (v view) has(message string) bool { return slices.Contains(v.messages, message) }
+
+func (v view) offsetOf(message string) int { return v.start + slices.Index(v.messages, message) }
 
 func viewOf(o vectors.Outcome) view {
 	return view{int(o.Start), int(o.End), o.Messages, int(o.Bookmark)}
@@ -91,6 +110,10 @@ func (t table) lookUp(v view, waived []vectors.Guarantee) *vectors.Outcome {
 		}
 	}
 	return first
+}
+
+func (t table) hasBookmark(bookmark vectors.Int) bool {
+	return slices.ContainsFunc(t.outcomes, func(o vectors.Outcome) bool { return o.Bookmark == bookmark })
 }
 
 // ops returns the ops that a step's list of indexes stands for.

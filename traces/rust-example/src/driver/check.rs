@@ -99,6 +99,23 @@ impl<P: Partition> Run<'_, P> {
         Ok(outcome)
     }
 
+    /// Compares a restarted replica with the view that it has checkpointed. A recovery may still raise the bookmark to
+    /// the last deleted offset, and complete an inexact deletion.
+    pub fn check_unchanged(&mut self, replica: usize, before: &View) -> Flow {
+        let view = self.must(replica, P::view)?;
+        let what = || format!("expected {before:?}, found {view:?}");
+        let deleted_more = self.result.inexact && before.messages.ends_with(&view.messages);
+        let same_messages = view.start == before.start && view.messages == before.messages;
+        if view.end != before.end || !(same_messages || deleted_more) {
+            return self.stop("messages", what);
+        }
+        let raised = before.bookmark >= 0 && view.bookmark == before.bookmark.max(before.start - 1);
+        if self.has(Feature::Bookmarks) && view.bookmark != before.bookmark && !raised {
+            return self.stop("bookmarks", what);
+        }
+        Ok(())
+    }
+
     /// A run without a fault reads from every offset after each step. The other runs do that at their end, and
     /// otherwise read only at both ends of the log, from the fault on.
     fn check_reads(&mut self, replica: usize, view: &View) -> Flow {

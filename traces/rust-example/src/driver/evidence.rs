@@ -1,7 +1,8 @@
 //! Tells whether the absence of violations means anything. The driver cannot see a partition's disk, so a partition
 //! could pass with one that keeps nothing, or with one that loses nothing.
 
-use super::allowances::EXACT_DELETION;
+use super::allowances::{DURABLE_READS, EXACT_DELETION};
+use super::case::{Action, Step};
 use super::{FaultKind, Feature, Options, Report};
 
 #[derive(Default)]
@@ -17,6 +18,28 @@ pub struct Evidence {
     pub power_lost: bool,
     /// A deletion has raised the start.
     pub start_rose: bool,
+    /// A fault has fallen in a call of such an op.
+    fault_in_append: bool,
+    fault_in_removal: bool,
+}
+
+impl Evidence {
+    pub fn note_fault_in(&mut self, step: &Step) {
+        if step.action == Action::Apply {
+            self.fault_in_append |= step.ops()[0].kind == "append";
+            self.fault_in_removal |= step.ops()[0].removes();
+        }
+    }
+
+    /// Returns whether a guarantee can count as held. One about durability needs a fault in the calls that store its
+    /// data.
+    pub fn supports(&self, guarantee: &str) -> bool {
+        match guarantee {
+            "durable-appends" | DURABLE_READS => self.fault_in_append,
+            "durable-removal" => self.fault_in_removal,
+            _ => true,
+        }
+    }
 }
 
 /// Returns why a run cannot pass, given the evidence of each of its cases.
@@ -31,7 +54,10 @@ pub fn doubt(cases: &[Evidence], options: &Options, report: &Report) -> Option<&
     } else if some(&|case| case.refused > 0) && !some(&|case| case.installed > 0) {
         Some("the partition declares snapshots, but refused every one")
     } else if some(&|case| case.needs_journal) {
-        Some("the partition recovers only if the journal has its checkpointed messages, so its disk may keep nothing")
+        Some(
+            "the partition recovers only if the journal has its checkpointed messages, so its disk may keep nothing; \
+             let recover skip the ops that are checkpointed",
+        )
     } else if options.has(Feature::PowerLoss) && !some(&|case| case.power_lost) {
         Some("no power loss has lost more than a process crash, so a missing fsync would not show")
     } else if inexact && !some(&|case| case.start_rose) {

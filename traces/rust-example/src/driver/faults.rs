@@ -183,6 +183,7 @@ impl<P: Partition> Runner<'_, P> {
             let ending = self.run(plan)?;
             let Some(kind) = plan.injection.at_call().filter(|_| ending.faults > 0) else { return Ok(()) };
             self.compare_with_crash(plan.injection, call, ending.recoveries);
+            self.result.evidence.note_fault_in(&self.context.case.steps[plan.step]);
             for detour in ending.detours {
                 self.run(Plan { detour: Some(detour), ..plan })?;
             }
@@ -201,10 +202,8 @@ impl<P: Partition> Runner<'_, P> {
         match plan.injection {
             _ if step.faults() < 2 || step.action == Action::Recover => &[],
             Injection::Crash if options.has(Feature::PowerLoss) => &[],
-            Injection::Crash | Injection::CrashThenPowerLoss if options.has(Feature::IoErrors) => {
-                &[FaultKind::Crash, FaultKind::Error]
-            }
             Injection::IoError | Injection::JournalLoss => &[],
+            _ if options.has(Feature::IoErrors) => &[FaultKind::Crash, FaultKind::Error],
             _ => &[FaultKind::Crash],
         }
     }

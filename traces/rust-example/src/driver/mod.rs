@@ -48,6 +48,11 @@ pub fn run<P: Partition>(cases: &[Case], options: &Options, create: impl Fn() ->
             evidence.push(result.evidence);
         }
     }
+    for row in &mut report.rows {
+        if row.broken == 0 && !evidence.iter().any(|case| case.supports(row.guarantee)) {
+            row.tested = 0;
+        }
+    }
     report.undecided = evidence::doubt(&evidence, options, &report).map(String::from);
     Ok(report)
 }

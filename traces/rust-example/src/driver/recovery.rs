@@ -96,7 +96,9 @@ impl<P: Partition> Run<'_, P> {
     /// Makes a running replica lose its journal, and nothing else.
     pub fn drop_journal(&mut self, replica: usize) -> Flow {
         self.must(replica, P::checkpoint)?;
+        let before = self.must(replica, P::view)?;
         self.crash(replica, false)?;
-        self.must(replica, |p| p.recover(&[], true))
+        self.must(replica, |p| p.recover(&[], true))?;
+        self.check_unchanged(replica, &before)
     }
 }

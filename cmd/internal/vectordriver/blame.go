@@ -1,0 +1,74 @@
+package vectordriver
+
+import (
+	"context"
+	"slices"
+
+	"purgelab/traces/vectors"
+)
+
+// This file decides which findings of a run are reported, and under which guarantee.
+
+// blameTear looks at a run whose torn write rests on an assumption. A failure violates TornWrites, whatever its symptom.
+func (c *caseRunner) blameTear(r *run) {
+	c.tested[vectors.TornWrites] = true
+	for i, f := range r.findings {
+		if !slices.Contains(c.options.Waive, f.guarantee) {
+			r.findings[i].blamed = vectors.TornWrites
+		}
+	}
+}
+
+// blameFailedFsync looks at a run whose recovery could read data that a failed fsync had left in the page cache only.
+// If the run has failed, it is repeated with a reboot in place of that restart. A failure that then disappears
+// violates FailedFsync, whatever its symptom.
+func (c *caseRunner) blameFailedFsync(ctx context.Context, r *run, explained []finding) error {
+	c.tested[vectors.FailedFsync] = true
+	matters := func(f finding) bool {
+		return !slices.Contains(c.options.Waive, f.guarantee) && !slices.ContainsFunc(explained, f.sameAs)
+	}
+	if !slices.ContainsFunc(r.findings, matters) {
+		return nil
+	}
+	p := r.plan
+	p.reboots = true
+	rebooted, err := c.run(ctx, p)
+	if err != nil || !slices.Equal(rebooted.calls, r.calls) {
+		return err
+	}
+	for i, f := range r.findings {
+		if matters(f) && !slices.ContainsFunc(rebooted.findings, f.sameAs) {
+			r.findings[i].blamed = vectors.FailedFsync
+		}
+	}
+	if rebooted.assumesTear {
+		c.blameTear(rebooted)
+	}
+	c.record(rebooted, slices.Concat(explained, r.findings))
+	return nil
+}
+
+// record adds the findings of a run to the result, except those that a run with fewer faults has explained.
+func (c *caseRunner) record(r *run, explained []finding) {
+	for _, f := range r.findings {
+		if slices.ContainsFunc(explained, f.sameAs) {
+			continue
+		}
+		// Most runs of a lazy log need a waiver, and the report shows only the shortest.
+		if g := f.reportedAs(); slices.Contains(c.options.Waive, g) &&
+			slices.ContainsFunc(c.failures, func(other Failure) bool { return other.Guarantee == g && other.Step <= f.step }) {
+			continue
+		}
+		withoutAssumption := func(other Failure) bool {
+			return other.Assumption == "" && other.FaultStep == r.plan.step && other.finding.sameAs(f) && other.finding.errorPattern() == f.errorPattern()
+		}
+		if f.blamed == vectors.TornWrites && slices.ContainsFunc(c.failures, withoutAssumption) {
+			continue
+		}
+		failure := r.failure(f)
+		onExt4 := func(other Failure) bool { return !other.OnlyPOSIX && other.finding.sameAs(f) }
+		if !c.posix || failure.OnlyPOSIX && !slices.ContainsFunc(c.failures, onExt4) {
+			c.failures = append(c.failures, failure)
+		}
+	}
+}

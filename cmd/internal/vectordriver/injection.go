@@ -1,0 +1,197 @@
+package vectordriver
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"purgelab/linearizability/powerfs"
+	"purgelab/traces/vectors/adapter"
+)
+
+// afterReply is the number of the call for a crash that falls right after the reply, and theReply its name.
+const (
+	afterReply = -1
+	theReply   = "the reply"
+)
+
+// holdLimit bounds the time for which a call is held after the reply. The write-back of mapped pages can wait for a lock
+// that the kernel has taken for that call.
+const holdLimit = 2 * time.Second
+
+// A callID identifies a call of a request, however the calls of several threads interleave.
+type callID struct {
+	kind, file string // see filePattern
+	nth        int    // among the calls with that kind and file, from 1
+}
+
+// An injection records the calls of one request on the driver's disk, and injects its fault.
+//
+// The call of a crash is held while the log's other threads run. If the log replies meanwhile, the reply does not depend
+// on that call, and the crash falls after the acknowledgement. The result thus does not depend on which thread is faster.
+type injection struct {
+	disk    *powerfs.Disk
+	threads *threads
+	request string         // see requestName
+	fault   *adapter.Fault // may be nil
+	target  callID         // unless it is zero, it replaces the number of the fault's call
+
+	// The disk's lock guards these.
+	calls  []callID
+	counts map[callID]int
+	hit    callID
+	before []*powerfs.Snapshot // the disk before each call, in a survey
+
+	answered, holding atomic.Bool
+	upcoming          atomic.Pointer[powerfs.Snapshot] // the disk before the next call, in a survey
+	release           chan struct{}
+
+	once sync.Once
+	// frozen is the disk at the instant of the crash, and acknowledged is set if the reply came before it.
+	frozen       *powerfs.Snapshot
+	acknowledged bool
+}
+
+func (in *injection) crashes() bool { return in.fault != nil && in.fault.Kind == adapter.CrashAtCall }
+
+func (in *injection) replied() bool { return in.answered.Load() || in.threads.replyWritten() }
+
+// isWriteBack selects the writes with which the kernel saves a mapped page. Such a page outlives its process, and the
+// error of its write-back would show in a later request, so no fault falls there.
+func isWriteBack(c powerfs.Call) bool { return c.WriteBack }
+
+// spares records a call, and reports whether it gets no fault.
+func (in *injection) spares(c powerfs.Call) bool {
+	if isWriteBack(c) {
+		return true
+	}
+	id := callID{kind: c.Kind, file: filePattern(c.Path)}
+	in.counts[id]++
+	id.nth = in.counts[id]
+	in.calls = append(in.calls, id)
+	if disk := in.upcoming.Load(); disk != nil {
+		in.before = append(in.before, disk)
+	}
+	late := in.replied()
+	if late || in.holding.Load() {
+		in.threads.concurrent.Store(true)
+	}
+
+	hits := false
+	switch {
+	case in.fault == nil || in.hit != callID{}:
+	case in.fault.Call == afterReply:
+		hits = late
+	case in.target != callID{}:
+		hits = id == in.target
+	default:
+		hits = len(in.calls)-1 == in.fault.Call
+	}
+	if hits {
+		in.hit = id
+	}
+	return !hits
+}
+
+// hold runs before the call of a crash takes effect.
+func (in *injection) hold() {
+	in.holding.Store(true)
+	defer in.holding.Store(false)
+	in.threads.awaitOthers(in.request, in.hit, &in.holding)
+	if in.replied() {
+		in.threads.concurrent.Store(true)
+		select {
+		case <-in.release:
+		case <-time.After(holdLimit):
+		}
+	}
+	in.freeze(false)
+}
+
+// freeze fixes the instant of the crash, unless that has passed.
+func (in *injection) freeze(acknowledged bool) {
+	in.once.Do(func() { in.frozen, in.acknowledged = in.disk.Snapshot(), acknowledged })
+}
+
+// sendWatched sends a request that may write, records its calls, and injects its fault.
+func (d *directory) sendWatched(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
+	m := &d.machines[q.Replica]
+	in := &injection{
+		disk: m.disk, threads: d.threads, request: requestName(q), fault: q.Fault, target: d.target,
+		counts: map[callID]int{}, release: make(chan struct{}),
+	}
+	defer close(in.release)
+	trap := powerfs.Trap{Ignores: in.spares, Selector: powerfs.Selector{Kind: powerfs.Any, Nth: 1}}
+	if in.crashes() && d.surveys {
+		trap.Delay = func() { in.upcoming.Store(in.disk.Snapshot()) }
+	}
+	if in.crashes() {
+		trap.Suspend = in.hold
+		if err := d.host.WriteBack(); err != nil {
+			return adapter.Reply{}, err
+		}
+	}
+
+	d.noticeStrayCalls(m)
+	d.threads.expectReply()
+	d.latest.firstCall = m.disk.Calls() + 1
+	watch := m.disk.Watch(trap)
+	q.Fault = nil
+	reply, err := d.send(ctx, q)
+	in.answered.Store(true)
+	atReply := in.crashes() && in.fault.Call == afterReply
+	if !atReply {
+		d.threads.awaitBackground(&in.holding)
+	}
+	if atReply || in.holding.Load() {
+		err = errors.Join(err, d.host.WriteBack())
+		in.freeze(true)
+	}
+	m.idle = m.disk.Watch(powerfs.Trap{Ignores: isWriteBack})
+	hits, _ := watch.Close()
+
+	d.latest.calls, d.latest.before = in.calls, in.before
+	switch {
+	case atReply && reply.Result == adapter.OK:
+		reply.Reached, reply.Call = true, theReply
+	case !atReply && len(hits) > 0:
+		reply.Reached, reply.Call = true, hits[0].Kind+" "+randomPart.ReplaceAllString(hits[0].Path, "$1*")
+		d.latest.hit = hits[0]
+	default:
+		return reply, err
+	}
+	d.latest.acknowledged = reply.Result == adapter.OK
+	if sent := &d.transcript[len(d.transcript)-1]; in.crashes() {
+		in.freeze(false)
+		m.crashed, d.latest.frozen = in.frozen, in.frozen
+		d.latest.acknowledged = d.latest.acknowledged && in.acknowledged
+		sent.crashedAt = reply.Call
+	} else {
+		sent.failedCall = reply.Call
+	}
+	if d.latest.exited { // many logs end their process after an I/O error
+		reply.Result, reply.Why, err = adapter.Stopped, err.Error(), nil
+	}
+	return reply, err
+}
+
+// noticeStrayCalls ends the time between two requests that may write.
+func (d *directory) noticeStrayCalls(m *machine) {
+	if m.idle != nil {
+		calls, _ := m.idle.Close()
+		m.idle = nil
+		d.threads.suspected = d.threads.suspected || len(calls) > 0
+	}
+}
+
+// randomPart matches a UUID or a long number without leading zeros in a file's name. It would keep a list of known failures from matching again.
+var randomPart = regexp.MustCompile(`(^|[^0-9a-f])([0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[1-9][0-9]{6,})\b`)
+
+// variablePart matches a UUID, the random name of a temporary file, or a number.
+var variablePart = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\btmp\w{6,8}\b|[0-9a-f]{8,}|[0-9]+`)
+
+// filePattern replaces the parts of a path that differ between files with the same role, such as segments, with "<n>".
+func filePattern(path string) string { return variablePart.ReplaceAllLiteralString(path, "<n>") }

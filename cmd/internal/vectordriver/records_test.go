@@ -1,0 +1,171 @@
+package vectordriver_test
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/cmd/internal/vectordriver"
+	"purgelab/linearizability/suite"
+	"purgelab/linearizability/verdict"
+	"purgelab/traces/vectors"
+)
+
+// These tests run the broken and the correct logs of testdata/logs/records.py. It is a process, so the driver sees its threads.
+
+// python is the interpreter itself. A version manager's python3 is a shell script that takes longer than a case does.
+var python = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output()
+})
+
+func recordLog(t *testing.T, switches string) []string {
+	interpreter, err := python()
+	require.NoError(t, err)
+	script, err := filepath.Abs("testdata/logs/records.py")
+	require.NoError(t, err)
+	return append([]string{string(interpreter), "-S", script}, strings.Fields(switches)...)
+}
+
+// runRecordLog runs the case of delete-records with the given number.
+func runRecordLog(t *testing.T, number, switches string, o vectordriver.Options) *vectordriver.Report {
+	suite.Integration(t)
+	needFUSE(t)
+	return runCommand(t, stored(t, "delete-records-"+number), o, recordLog(t, switches)...)
+}
+
+func waiving(guarantees ...vectors.Guarantee) vectordriver.Options {
+	return vectordriver.Options{Waive: guarantees}
+}
+
+func causes(r *vectordriver.Report) (list []string) {
+	for _, k := range r.Kinds {
+		list = append(list, k.Cause)
+	}
+	return list
+}
+
+const (
+	unsyncedWrite = "the log depends on the write of log before an fsync has made it durable"
+	ignoredError  = "append succeeds although a call on log has failed"
+	zeroedWrite   = "a power loss leaves zeros in the place of a write of log"
+)
+
+func TestEachBugHasOneCauseWhateverIsWaived(t *testing.T) {
+	for switches, want := range map[string][]string{
+		"never-syncs":              {unsyncedWrite},
+		"acks-before-fsync":        {unsyncedWrite},
+		"acks-during-fsync":        {unsyncedWrite},
+		"acks-failed-op":           {ignoredError},
+		"acks-failed-fsync":        {ignoredError},
+		"zero-tail":                {zeroedWrite},
+		"zero-tail acks-failed-op": {zeroedWrite, ignoredError},
+	} {
+		t.Run(switches, func(t *testing.T) {
+			report := runRecordLog(t, "002", switches, waiving(vectordriver.Waivable...))
+			require.Equal(t, verdict.Fail, report.Verdict)
+			require.Equal(t, want, causes(report), report.String())
+		})
+	}
+}
+
+func TestCorrectLogsPass(t *testing.T) {
+	for _, switches := range []string{"", "syncs-in-thread", "prepares-in-thread", "short-messages"} {
+		t.Run(switches, func(t *testing.T) {
+			report := runRecordLog(t, "002", switches, waiving())
+			require.Contains(t, report.String(), "verdict    pass, with the crash states of ext4\n")
+			require.Equal(t, vectordriver.Held, status(report, vectors.DurableAppends))
+			require.Equal(t, switches == "short-messages", report.ShortMessagesOnly)
+		})
+	}
+	t.Run("raises-bookmark", func(t *testing.T) {
+		report := runRecordLog(t, "010", "raises-bookmark", waiving(vectors.BookmarkStays))
+		require.Equal(t, verdict.Pass, report.Verdict, report.String())
+		require.Equal(t, vectordriver.Waived, status(report, vectors.BookmarkStays))
+	})
+}
+
+func TestDurabilityIsHeldOnlyAfterFaultsInItsCalls(t *testing.T) {
+	report := runRecordLog(t, "002", "memory-only", waiving())
+	require.Equal(t, verdict.Undecided, report.Verdict, report.String())
+	require.Equal(t, vectordriver.NotTested, status(report, vectors.DurableAppends))
+
+	// Only the recovery of this case has faults.
+	report = runRecordLog(t, "013", "", waiving())
+	require.Equal(t, vectordriver.NotTested, status(report, vectors.DurableAppends))
+	require.Equal(t, vectordriver.NotTested, status(report, vectors.DurableRemoval))
+}
+
+func TestAcknowledgedDeletionBinds(t *testing.T) {
+	report := runRecordLog(t, "010", "acks-before-fsync", vectordriver.Options{FailFast: true})
+	require.Equal(t, []vectors.Guarantee{vectors.DurableRemoval}, violated(report), report.String())
+}
+
+func TestTearThatRestsOnAnAssumptionCanBeWaived(t *testing.T) {
+	report := runRecordLog(t, "001", "short-header", waiving())
+	require.Equal(t, []vectors.Guarantee{vectors.TornWrites}, violated(report), report.String())
+	require.Contains(t, report.String(), "  assumes   longer messages put the end of a page there\n")
+	require.Equal(t, verdict.Pass, runRecordLog(t, "001", "short-header", waiving(vectors.TornWrites)).Verdict)
+}
+
+func TestReportNamesTheChangeThatMatters(t *testing.T) {
+	report := runRecordLog(t, "002", "trusts-cache writes-hint", waiving())
+	require.Equal(t, []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync}, violated(report), report.String())
+	require.Len(t, report.Kinds, 1, report.String())
+	for _, v := range report.Kinds[0].Violations {
+		require.Len(t, v.Shortest.Lost, 1)
+		require.Equal(t, "log", v.Shortest.Lost[0].Path)
+	}
+	require.Contains(t, report.String(), "after a failed fsync log, in append")
+	require.NotContains(t, report.String(), "spare")
+}
+
+func TestKnownFailuresMatchALogWithThreads(t *testing.T) {
+	const switches = "prepares-in-thread zero-tail"
+	options := vectordriver.Options{Known: knownFailures(t, runRecordLog(t, "002", switches, waiving()))}
+	require.NotEmpty(t, options.Known)
+	report := runRecordLog(t, "002", switches, options)
+	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+	require.Zero(t, report.Fixed)
+	options.FailFast = true
+	require.Equal(t, verdict.Fail, runRecordLog(t, "002", switches+" acks-before-fsync", options).Verdict)
+}
+
+// saved saves the first kind of failure, and returns its directory and the text of its report.
+func saved(t *testing.T, report *vectordriver.Report) (dir, text string) {
+	dir = t.TempDir()
+	require.NotEmpty(t, report.Kinds, report.String())
+	require.NoError(t, report.Kinds[0].Save(dir))
+	written, err := os.ReadFile(filepath.Join(dir, "report.txt"))
+	require.NoError(t, err)
+	return dir, string(written)
+}
+
+func TestSavedDiskIsARegressionTest(t *testing.T) {
+	report := runRecordLog(t, "002", "zero-tail", vectordriver.Options{FailFast: true})
+	for switches, want := range map[string]string{"zero-tail": `"messages": ["", ""`, "": `"messages": []`} {
+		dir, text := saved(t, report)
+		require.NotContains(t, text, "live")
+		requests, err := os.ReadFile(filepath.Join(dir, "after.jsonl"))
+		require.NoError(t, err)
+		command := recordLog(t, switches)
+		log := exec.CommandContext(t.Context(), command[0], command[1:]...)
+		log.Dir, log.Stdin = dir, bytes.NewReader(requests)
+		replies, err := log.Output()
+		require.NoError(t, err)
+		require.Contains(t, string(replies), want)
+	}
+}
+
+func TestFailedRepairOfATornTailIsFound(t *testing.T) {
+	report := runRecordLog(t, "064", "repair-erases", vectordriver.Options{Waive: vectordriver.Waivable, FailFast: true})
+	require.Equal(t, []string{"a call on log fails in recover"}, causes(report), report.String())
+	require.Equal(t, "power-loss+error", report.Kinds[0].Shortest.Fault)
+	_, text := saved(t, report)
+	require.Contains(t, text, "needs a live fault: in line 1 of after.jsonl, the call truncate log must fail with EIO")
+}

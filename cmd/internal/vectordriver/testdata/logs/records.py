@@ -1,0 +1,207 @@
+"""Usage: purgelab vectors run DIR -- python3 records.py [SWITCH]...
+
+A log in one file, with a record for each op: its length, its CRC-32 and its JSON text. Without a switch it is correct.
+"""
+import json
+import os
+import queue
+import struct
+import sys
+import threading
+import zlib
+from typing import Any, Callable
+
+SWITCHES = {
+    # Correct designs.
+    "syncs-in-thread": "A thread does the fsync, and the reply waits for it.",
+    "prepares-in-thread": "During each op, a thread prepares a spare file.",
+    "raises-bookmark": "A deletion raises the bookmark to the last deleted offset. The log survives a failed write.",
+    "short-messages": "A record of more than 1000 bytes is refused.",
+    "writes-hint": "Each op rewrites a file that nothing reads or syncs.",
+    # Bugs.
+    "never-syncs": "The log makes no fsync.",
+    "acks-before-fsync": "A thread begins the fsync after the reply.",
+    "acks-during-fsync": "A thread begins the fsync before the reply, which does not wait for it.",
+    "acks-failed-op": "An op whose write or fsync fails is acknowledged. The error fails every later request.",
+    "acks-failed-fsync": "An op whose fsync fails is acknowledged.",
+    "memory-only": "The ops stay in memory across `close`. The directory holds only a lock file, which each op syncs.",
+    "zero-tail": "Eight zero bytes are a valid record, because the CRC-32 of no bytes is 0.",
+    "short-header": "The recovery fails if the file ends within a header.",
+    "repair-erases": "If cutting off a torn record fails, the recovery empties the file.",
+    "trusts-cache": "The recovery does not make durable what it has read.",
+}
+ON = frozenset(sys.argv[1:])
+HEADER = struct.Struct("<II")
+Object = dict[str, Any]
+
+jobs: queue.Queue[Callable[[], None]] = queue.Queue()
+after_reply: list[Callable[[], None]] = []
+
+
+def work() -> None:
+    while True:
+        job = jobs.get()
+        try:
+            job()
+        except OSError as error:
+            log.error = error
+        jobs.task_done()
+
+
+def sync_path(path: str, flags: int = os.O_RDONLY) -> None:
+    fd = os.open(path, flags)
+    try:
+        os.fsync(fd)
+    finally:
+        os.close(fd)
+
+
+class Log:
+    def __init__(self) -> None:
+        self.directory = ""
+        self.fd = -1
+        self.size = 0
+        self.error: OSError | None = None  # stops the log
+        self.start = 0
+        self.messages: list[str] = []
+        self.bookmark = -1
+
+    def open(self, directory: str) -> None:
+        self.directory = directory
+        if "memory-only" in ON:
+            sync_path(directory + "/LOCK", os.O_CREAT)
+            return
+        self.fd = os.open(directory + "/log", os.O_RDWR | os.O_CREAT)
+        data = os.read(self.fd, 1 << 16)
+        self.replay(data)
+        if self.size < len(data):
+            self.repair()
+        if not ON & {"never-syncs", "trusts-cache"}:
+            os.pwrite(self.fd, data[: self.size], 0)  # a failed fsync may have left it in the page cache only
+            os.fsync(self.fd)
+            sync_path(directory)
+
+    def replay(self, data: bytes) -> None:
+        while self.size + HEADER.size <= len(data):
+            length, checksum = HEADER.unpack_from(data, self.size)
+            body = data[self.size + HEADER.size :][:length]
+            if zlib.crc32(body) != checksum or (length == 0 and "zero-tail" not in ON):
+                return
+            self.perform(json.loads(body) if body else {"kind": "append", "messages": [""]})
+            self.size += HEADER.size + length
+        if self.size < len(data) and "short-header" in ON:
+            raise OSError("short header")
+
+    def repair(self) -> None:
+        try:
+            os.ftruncate(self.fd, self.size)
+        except OSError:
+            if "repair-erases" in ON:
+                os.ftruncate(self.fd, 0)
+                os.fsync(self.fd)
+            raise
+
+    def close(self) -> None:
+        jobs.join()
+        if self.fd >= 0:
+            os.close(self.fd)
+        self.fd = -1
+
+    def apply(self, op: Object) -> Object:
+        if "prepares-in-thread" in ON:
+            jobs.put(self.prepare)
+        if "writes-hint" in ON:
+            self.prepare()
+        try:
+            self.store(json.dumps(op).encode())
+        except OSError as error:
+            if "acks-failed-op" not in ON:
+                raise
+            self.error = error
+        return self.perform(op)
+
+    def prepare(self) -> None:
+        with open(self.directory + "/spare", "wb", buffering=0) as spare:
+            spare.write(b"spare")
+
+    def store(self, body: bytes) -> None:
+        if "memory-only" in ON:
+            sync_path(self.directory + "/LOCK")
+            return
+        if "short-messages" in ON and len(body) > 1000:
+            raise OSError("record too long")
+        self.size += os.pwrite(self.fd, HEADER.pack(len(body), zlib.crc32(body)) + body, self.size)
+        if "acks-before-fsync" in ON:
+            after_reply.append(self.sync)
+        elif "acks-during-fsync" in ON:
+            begun = threading.Event()
+            jobs.put(begun.set)
+            jobs.put(self.sync)
+            begun.wait()
+        elif "syncs-in-thread" in ON:
+            jobs.put(self.sync)
+            jobs.join()
+            if self.error:
+                raise self.error
+        elif "never-syncs" not in ON:
+            self.sync()
+
+    def sync(self) -> None:
+        try:
+            os.fsync(self.fd)
+        except OSError as error:
+            if "acks-failed-fsync" not in ON:
+                self.error = error
+                raise
+
+    def perform(self, op: Object) -> Object:
+        if op["kind"] == "append":
+            self.messages += op["messages"]
+        elif op["kind"] == "storeBookmark":
+            self.bookmark = op["offset"]
+        elif op["kind"] == "deleteRecords":
+            offset = len(self.messages) if op["offset"] == -1 else op["offset"]
+            if not 0 <= offset <= len(self.messages):
+                return {"result": "invalid"}
+            self.start = max(self.start, offset)
+            if "raises-bookmark" in ON and self.bookmark >= 0:
+                self.bookmark = max(self.bookmark, self.start - 1)
+            return {"start": self.start}
+        return {}
+
+
+def answer(request: Object) -> Object:
+    global log
+    if request["do"] == "hello":
+        more = ["bookmarks", "survives-errors"] if "raises-bookmark" in ON else []
+        return {"suites": ["delete-records"], "features": ["directory", "durable-appends", *more]}
+    if request["do"] == "open":
+        if "memory-only" not in ON or not os.listdir(request["dir"]):
+            log = Log()
+        log.open(request["dir"])
+    elif request["do"] == "close":
+        log.close()
+    elif log.error:
+        raise log.error
+    elif request["do"] == "apply":
+        return log.apply(request["op"])
+    elif request["do"] == "view":
+        messages = log.messages[log.start :]
+        return {"view": {"start": log.start, "end": len(log.messages), "messages": messages, "bookmark": log.bookmark}}
+    elif request["do"] == "read":
+        return {"messages": log.messages[max(request["from"], log.start) :]}
+    return {}
+
+
+if unknown := ON - SWITCHES.keys():
+    sys.exit(f"unknown switch {unknown}")
+log = Log()
+threading.Thread(target=work, daemon=True).start()
+for line in sys.stdin:
+    try:
+        reply = {"result": "ok"} | answer(json.loads(line))
+    except OSError as failure:
+        reply = {"result": "stopped" if log.error else "error", "why": str(failure)}
+    print(json.dumps(reply), flush=True)
+    while after_reply:
+        jobs.put(after_reply.pop())
