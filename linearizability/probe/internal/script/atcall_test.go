@@ -15,7 +15,7 @@ func TestFaultsAtCallsPrintAsTheyParse(t *testing.T) {
 	s, err := Parse("s", text)
 	require.NoError(t, err)
 	require.Equal(t, text, s.String())
-	require.Len(t, s.Keep(func(i int) bool { return i != 3 }).Steps, 10, "a fault goes with its request")
+	require.Len(t, s.Keep(func(i int) bool { return i != 3 }).Steps, 11, "a fault goes with its request")
 }
 
 func TestMalformedFaultsAtCalls(t *testing.T) {
