@@ -78,5 +78,8 @@ func (a Aftermath) restore(selected func(*change) bool) Aftermath {
 	if !a.Loss.OnlyPOSIX {
 		o.completeOnExt4(a.before.journal.certain)
 	}
+	for i := range o {
+		o[i].restored = o[i].restored || o[i].kept() && !a.outcome[i].kept()
+	}
 	return a.before.aftermath(o)
 }

@@ -31,6 +31,8 @@ type change struct {
 	assumesBoundary bool
 	// pages lists the data by offset. It lacks what a failed fsync has dropped.
 	pages []pageChange
+	// restored is set if the change survives only because Minimize has found its loss irrelevant.
+	restored bool
 }
 
 // pageChange is the data that a call has written to one page.

@@ -132,7 +132,7 @@ func describeFsync(path string, changes []change) string {
 		path = "the data directory"
 	}
 	text := fmt.Sprintf("an fsync of %s after %s", path, &changes[0])
-	if i := slices.IndexFunc(changes, func(c change) bool { return c.kept() }); i > 0 {
+	if i := slices.IndexFunc(changes, func(c change) bool { return c.kept() && !c.restored }); i > 0 {
 		text += ", and before " + changes[i].String()
 	}
 	return text

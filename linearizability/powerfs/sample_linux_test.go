@@ -57,6 +57,7 @@ func TestMinimizeLeavesTheChangeThatMatters(t *testing.T) {
 
 	least := harshest.Minimize(hasB)
 	require.Equal(t, []string{"the removal of b", "the creation of d"}, least.Loss.Dropped, "ext4 keeps names in order")
+	require.Equal(t, []string{"an fsync of the data directory after the creation of d"}, least.Loss.Fsyncs)
 	dir := filepath.Join(t.TempDir(), "disk")
 	require.NoError(t, least.Disk.Export(dir))
 	require.Equal(t, "a=yaaa b=bbbb c=", contentsOf(t, dir))
