@@ -112,6 +112,23 @@ func (w *partition) assignIntent(req *op.Request) {
 	}
 }
 
+// acceptPurge commits a purge intent, and answers client c without waiting for any replica.
+func (w *partition) acceptPurge(c *client) string {
+	if c.open != nil {
+		w.end(c)
+	}
+	req := &op.Request{Kind: op.Purge, Partition: w.shard}
+	if w.deleted || w.targetIncarnation(c, req) != w.latest {
+		return w.ask(c, req, 0) // it is refused like any other purge
+	}
+	w.assignIntent(req)
+	reply := &op.Reply{Position: op.Position{Incarnation: w.latest, Generation: req.Intent}}
+	w.rec.Invoke(c.process, w.now, req)
+	w.rec.Accept(c.process, w.now, reply)
+	w.place = w.rec.Last()
+	return w.words(req, reply)
+}
+
 func (w *partition) send(k *call) {
 	w.token++
 	k.token = w.token

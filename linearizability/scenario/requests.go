@@ -209,6 +209,21 @@ func readDelete(r *reader) (func(*partition, *client) *op.Request, error) {
 	return fixed(q)(r)
 }
 
+// readPurgeStep parses a "purge" step that waits for its reply. With the option "accepted", the reply
+// comes when the intent is committed, not when the partition has applied it.
+func readPurgeStep(r *reader, s *Scenario, client int) (func(*partition) string, error) {
+	column := r.peek().column
+	if !r.flag("accepted") {
+		return readAsk(r, s, client, readPurge)
+	}
+	for _, d := range s.Designs {
+		if !d.Intents() {
+			return nil, r.bad(column, "purge accepted: design %s has no purge intents", d)
+		}
+	}
+	return func(w *partition) string { return w.acceptPurge(w.clients[client]) }, nil
+}
+
 // readPurge parses a "purge" step, and returns a function that builds the request. The option
 // "again" repeats the latest purge, and "expecting POSITION" makes the purge conditional.
 func readPurge(r *reader) (func(*partition, *client) *op.Request, error) {

@@ -132,6 +132,7 @@ func TestMistakes(t *testing.T) {
 		{head + "rot r1 p0/marker -1 -> rotten\n", `f.txt:6:18: "-1": must be an integer of at least 0`},
 		{head + "append a -> 0\n~~ 0\n", "f.txt:7:3: the answer must differ from the expected one above"},
 		{head + "look r1 -> 0\n~~ 1\n", "f.txt:7:1: a ~~ line must follow a client request"},
+		{"scenario: x\nsays: y\ndesign: ordered advance\n\npurge accepted -> generation 1\n", "f.txt:5:7: purge accepted: design advance has no purge intents"},
 		{head + "~~ 1\n", "f.txt:6:1: a ~~ line must follow a step that has an answer"},
 		{head + "append a -> 0\n~~ 1\n~~ 2\n", "f.txt:8:1: the step already has a !! or ~~ line"},
 		{head + "# nothing\n", "f.txt:6:1: the scenario has no steps"},

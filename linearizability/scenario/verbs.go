@@ -72,7 +72,7 @@ func init() {
 		"earliest":        asked(fixed(op.Request{Kind: op.ListOffsets, Which: op.EarliestOffset})),
 		"latest":          asked(fixed(op.Request{Kind: op.ListOffsets, Which: op.LatestOffset})),
 		"delete-records":  asked(readDelete),
-		"purge":           asked(readPurge),
+		"purge":           {answers: true, asks: true, read: readPurgeStep},
 		"repeat":          asked(readRepeat),
 
 		"begin":   {read: readBegin(false)},
