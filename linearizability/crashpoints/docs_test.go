@@ -50,8 +50,8 @@ func TestDocumentedSteps(t *testing.T) {
 		section, _, _ = strings.Cut(section, "\n## ")
 		section, _, _ = strings.Cut(section, "\n### ")
 		var shown []string
-		for _, row := range regexp.MustCompile("(?m)^\\| `([a-z.-]+)` \\|").FindAllStringSubmatch(section, -1) {
-			shown = append(shown, row[1])
+		for _, row := range regexp.MustCompile("(?m)^\\| `([a-z.`, -]+)` \\|").FindAllStringSubmatch(section, -1) {
+			shown = append(shown, strings.Split(row[1], "`, `")...)
 		}
 		require.Equal(t, steps(t, o), shown, name)
 	}
