@@ -42,6 +42,8 @@ var designProperties = map[string]string{
 	"ResetRecordGroup": `TypeOK GenerationMonotone StartMonotone LatestMonotone BookmarkBound NoLateProgress NextContract
 		Linearizable Exact CanCatchUp RefinesAgreement CommittedPrefixSafe NoPhantomEmpty`,
 	"TransferResetGroup": "TransferTypeOK InstallAtomic OfferFreshness CanDownload",
+	"Iggy4130":           "NoResurrectedMessage NoResurrectedBookmark NoFreshLoss AppendAfterReplySurvives",
+	"Iggy4130Group":      "NoResurrectedMessage NoFreshLoss SameMessages GroupRecovers",
 }
 
 // reOmits matches the comment in which a configuration says why it does not check some properties.
