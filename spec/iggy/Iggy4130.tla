@@ -10,9 +10,9 @@
    - The two records name their incarnation, and may outlive it.
 
    Each incarnation is purged once. One consumer, which also stands for a group,
-   reads the message at offset 0. Removing the messages is one durable step that
-   does not fail, and so is writing the reset record. There are no checkpoints:
-   a boot replays the whole journal.
+   reads the message at offset 0. Removing the messages is one durable step, and
+   so is writing a record. There are no checkpoints: a boot replays the whole
+   journal.
 
    A configuration may replace each operator marked RULE, by one of the fixes or
    mutants below. docs/findings.md has the results. *)
@@ -21,7 +21,7 @@ EXTENDS Integers, Sequences
 CONSTANTS
     Alone,        \* whether the partition has no other replica
     Policies,     \* the possible values of `persisted`
-    Hazards,      \* which of "dropped unlink" and "late store" may occur
+    Hazards,      \* which of "kept segment", "dropped unlink" and "late store" may occur
     MaxMessages, MaxStores, MaxCrashes, MaxIncarnation
 ASSUME Alone \/ {} \notin Policies
 
@@ -66,6 +66,10 @@ CleanupOwed == memory.gen > memory.done
 -------------------------------------------------------------------------------
 (* RULE: a failed step of the cleanup ends the attempt. *)
 StepAfterFailure == "none"
+
+(* RULE: without a durable journal, a failed unlink of a segment is only logged. The
+   fix is "none", which ends the attempt. *)
+StepAfterKeptSegment == IF Alone THEN "record" ELSE "none"
 
 (* RULE: the messages are removed only until the reset record exists. *)
 NeedsReset == memory.gen < intent
@@ -141,9 +145,9 @@ Fsyncs(kind) == Alone /\ kind \in persisted
 
 (* The history after the next op. It does not depend on the floor. *)
 Owed ==
-    CASE NextOp.m <= ghost_purged -> ghost_owed
-      [] NextOp.m > ghost_purged /\ NextOp.k = "append" -> [ghost_owed EXCEPT !.messages = @ \cup {NextOp.m}]
-      [] OTHER -> [ghost_owed EXCEPT !.bookmark = NextOp.m]
+    LET fresh == NextOp.m > ghost_purged IN
+    IF NextOp.k = "append" THEN [ghost_owed EXCEPT !.messages = IF fresh THEN @ \cup {NextOp.m} ELSE @]
+    ELSE [ghost_owed EXCEPT !.bookmark = IF fresh THEN NextOp.m ELSE 0]
 
 SkipOp ==
     /\ Committed /\ memory.applied < memory.floor
@@ -185,13 +189,18 @@ AnswerPurge ==
     /\ UNCHANGED <<partition, journal, memory, storage, read, ghost_count, ghost_purged, ghost_owed>>
 
 (* The purge covers every message that precedes the first reset record. *)
-RemoveMessages ==
+ResetMessages(nextStep) ==
     /\ Idle /\ NeedsReset
-    /\ memory' = [memory EXCEPT !.step = "record"]
-    /\ files' = [files EXCEPT !.messages = {}] /\ durable' = [durable EXCEPT !.messages = {}]
+    /\ memory' = [memory EXCEPT !.step = nextStep]
+    /\ files' = [files EXCEPT !.messages = {}]
     /\ IF memory.gen < intent THEN ghost_purged' = ghost_count.messages /\ ghost_owed' = Nothing
                               ELSE UNCHANGED <<ghost_purged, ghost_owed>>
     /\ UNCHANGED <<partition, journal, dropped, records, read, ghost_count, ghost_reply>>
+
+RemoveMessages == ResetMessages("record") /\ durable' = [durable EXCEPT !.messages = {}]
+
+(* The replica no longer reads the old segment, but the disk still holds it. *)
+SegmentUnlinkFails == "kept segment" \in Hazards /\ ResetMessages(StepAfterKeptSegment) /\ UNCHANGED durable
 
 Record(floor) == [incarnation |-> incarnation, gen |-> intent, floor |-> floor]
 
@@ -285,7 +294,7 @@ Next ==
     \/ RequestPurge \/ AnswerPurge \/ RemoveMessages \/ WriteResetRecord
     \/ UnlinkBookmark \/ SyncDirectory \/ CompletePurge
     \/ \E step \in {"unlink", "fsync", "complete"} : StepFails(step)
-    \/ SyncDropsUnlink \/ RetryCleanup
+    \/ SegmentUnlinkFails \/ SyncDropsUnlink \/ RetryCleanup
     \/ ProcessCrash \/ PowerLoss \/ Boot \/ LoadBookmark \/ Recreate
 
 Spec == Init /\ [][Next]_vars
@@ -308,28 +317,29 @@ NoFreshLoss == CaughtUp =>
 AppendAfterReplySurvives == CaughtUp => \A m \in ghost_reply.applied : m \in files.messages
 
 \* The words in which a counterexample reports the steps, the state and the harm.
-\* STEP SendMessage       a client sends m{m}, which enters the journal
-\* STEP ReadMessage       the consumer reads m{m} at offset 0
-\* STEP SendStore         the consumer stores offset 0, which enters the journal
-\* STEP SkipOp            the replica skips a committed op at or below its floor
-\* STEP ApplyAppend       the replica applies a committed append
-\* STEP ApplyStore        the replica applies a committed store
-\* STEP WriteBack         the operating system writes the bookmark file to the disk
-\* STEP RequestPurge      the metadata plane commits a purge
-\* STEP AnswerPurge       the client gets the reply to its purge
-\* STEP RemoveMessages    the replica removes its messages
-\* STEP WriteResetRecord  the replica writes the reset record, with its last op as the floor
-\* STEP UnlinkBookmark    the replica unlinks any bookmark file
-\* STEP SyncDirectory     the fsync of the bookmark directory succeeds
-\* STEP CompletePurge     the replica records the purge as complete
-\* STEP StepFails         the cleanup's step "{step}" fails
-\* STEP SyncDropsUnlink   the fsync of the bookmark directory fails, and the file system drops the unlink
-\* STEP RetryCleanup      the replica retries the cleanup
-\* STEP ProcessCrash      the process crashes
-\* STEP PowerLoss         the machine loses power
-\* STEP Boot              the replica starts, and reads its purge records
-\* STEP LoadBookmark      the replica loads its bookmarks, and serves
-\* STEP Recreate          the partition is deleted and created again; its purge records stay behind
+\* STEP SendMessage         a client sends m{m}, which enters the journal
+\* STEP ReadMessage         the consumer reads m{m} at offset 0
+\* STEP SendStore           the consumer stores offset 0, which enters the journal
+\* STEP SkipOp              the replica skips a committed op at or below its floor
+\* STEP ApplyAppend         the replica applies a committed append
+\* STEP ApplyStore          the replica applies a committed store
+\* STEP WriteBack           the operating system writes the bookmark file to the disk
+\* STEP RequestPurge        the metadata plane commits a purge
+\* STEP AnswerPurge         the client gets the reply to its purge
+\* STEP RemoveMessages      the replica removes its messages
+\* STEP SegmentUnlinkFails  the replica starts an empty log, but fails to unlink the old segment
+\* STEP WriteResetRecord    the replica writes the reset record, with its last op as the floor
+\* STEP UnlinkBookmark      the replica unlinks any bookmark file
+\* STEP SyncDirectory       the fsync of the bookmark directory succeeds
+\* STEP CompletePurge       the replica records the purge as complete
+\* STEP StepFails           the cleanup's step "{step}" fails
+\* STEP SyncDropsUnlink     the fsync of the bookmark directory fails, and the file system drops the unlink
+\* STEP RetryCleanup        the replica retries the cleanup
+\* STEP ProcessCrash        the process crashes
+\* STEP PowerLoss           the machine loses power
+\* STEP Boot                the replica starts, and reads its purge records
+\* STEP LoadBookmark        the replica loads its bookmarks, and serves
+\* STEP Recreate            the partition is deleted and created again; its purge records stay behind
 \* STATE m \in files.messages  messages: m{m}
 \* STATE files.bookmark        message that the bookmark file marks (0: none)
 \* STATE memory.bookmark       message that the bookmark in use marks (0: none)
