@@ -485,6 +485,7 @@ CanCatchUp ==
 \* TERM rep[r].gen         the generation of replica {r}
 \* TERM rep[leader].gen    the leader's generation
 \* REFERENCE ghost_seen.g  the generation in an earlier reply
+\* HARM OffsetUnique: x.id = y.id  offset {x.o} of generation {x.g} names both m{x.id} and m{y.id}
 
 \* A view may omit what only describes the latest step.
 \* LABEL last

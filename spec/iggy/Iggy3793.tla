@@ -58,10 +58,8 @@ SentAfterReply(r) == {n \in 1 .. rep[r].applied : log[n].k = "append" /\ log[n].
 (* An append that is sent after a purge's reply survives that purge. *)
 AppendAfterReplySurvives == \A r \in Replicas : ~Cleaning(r) => \A n \in SentAfterReply(r) : n \in Messages(r)
 
-\* The words in which a counterexample reports the steps, the state and the harm.
+\* The words in which a counterexample reports the steps and the harm.
 \* STEP LearnOfPurge  the leader learns of the purge from the metadata plane
 \* STEP AnswerPurge   the client gets the reply to its purge
-\* STATE learned   -
-\* STATE answered  -
 \* HARM AppendAfterReplySurvives: n \in Messages(r)  m{n} was sent after the purge's reply and committed, but replica {r} has lost it
 =================================================================================

@@ -343,9 +343,9 @@ AppendAfterReplySurvives == CaughtUp => \A m \in ghost_reply.applied : m \in fil
 \* STATE m \in files.messages  messages: m{m}
 \* STATE files.bookmark        message that the bookmark file marks (0: none)
 \* STATE memory.bookmark       message that the bookmark in use marks (0: none)
-\* STATE memory.gen            generation
-\* STATE memory.done           completed generation
-\* STATE memory.floor          floor
+\* STATE memory.gen            generation in memory
+\* STATE memory.done           completed generation in memory
+\* STATE memory.floor          floor in memory
 \* STATE memory.applied        applied op
 \* STATE incarnation           incarnation
 \* STATE memory.status         -
@@ -357,6 +357,10 @@ AppendAfterReplySurvives == CaughtUp => \A m \in ghost_reply.applied : m \in fil
 \* STATE journal               -
 \* STATE intent                -
 \* STATE read                  -
+\* STATE ghost_count           -
+\* STATE ghost_purged          -
+\* STATE ghost_owed            -
+\* STATE ghost_reply           -
 \* HARM NoResurrectedMessage: m > ghost_purged  the replica shows m{m}, which was purged
 \* HARM NoResurrectedBookmark: memory.bookmark > ghost_purged  the bookmark is the offset of the purged m{memory.bookmark}, so its consumer skips a new message at that offset
 \* HARM NoFreshLoss: m \in files.messages  the replica lacks the committed m{m}, which no purge covers

@@ -206,6 +206,9 @@ GroupRecovers == <>[]Recovered
 \* STATE replica[r].serves          -
 \* STATE ops                        -
 \* STATE intent                     -
+\* STATE ghost_sent                 -
+\* STATE ghost_purged               -
+\* STATE ghost_restarts             -
 \* TERM Recovered  every op is committed and every replica serves
 \* HARM NoFreshLoss: m \in replica[r].messages  replica {r} lacks m{m}, which the leader accepted and acknowledged after its purge
 \* HARM NoResurrectedMessage: m > ghost_purged  replica {r} has purged, but shows m{m} from before the leader's purge

@@ -38,4 +38,9 @@ NeverReplacesLegacy == [][ ~(last'.a = "CommitInstall" /\ last'.r = r3 /\ droppe
    its files as those of the marker's generation. *)
 AnyDirectory(r)  == {rep[r].boundary}
 KeepsFiles(r, n) == [rep[r] EXCEPT !.up = TRUE]
+
+\* The words in which a counterexample reports these expressions.
+\* HARM NeverReplacesLegacy: ~(last'.a = "CommitInstall")  a replica installs a snapshot
+\* HARM NeverReplacesLegacy: ~(last'.r = r3)  it is the replica that had the old marker
+\* HARM NeverReplacesLegacy: ~(dropped = Len(Story))  the log no longer holds the ops up to {dropped}
 ===============================================================================

@@ -68,7 +68,7 @@ AfterNewestBase(p) == Greatest({0} \cup {b.base + 1 : b \in {x \in batches : x.p
 Refuses(p, o)    == FALSE
 BelowStart(p, o) == o < Start(p)
 
-(* For Fetchable: a Fetch returns whatever is stored, unless it is refused. *)
+(* A Fetch returns whatever is stored, unless it is refused. This replaces Fetchable. *)
 StoredAndNotRefused(p, o) == Stored(p, o) /\ ~Refuses(p, o)
 
 (* The clamp: every engine keeps the batch at the high watermark - 1. *)
@@ -361,10 +361,11 @@ OnlyKeptOrStraddling == \A b \in batches : Swept(b.p) /\ b.base < cut[b.p] => b 
 \* STATE refused[p]          cutoff of partition {p} that was answered with an error (0: none)
 \* STATE position            position of the consumer (-1: none)
 \* STATE lock[p]             lock of partition {p} (-1: free, 1: DeleteRecords, 2: EndTxn)
-\* STATE b \in removed       removed but not committed: {b.base}..{b.end - 1} of partition {b.p}
+\* STATE b \in removed       removed but not committed: offset {b.base}..{b.end - 1} of partition {b.p}
 \* STATE wants               -
 \* STATE removals            -
 \* STATE doomed              -
+\* STATE cut                 -
 \* TERM Earliest(p)      the answer of ListOffsets(Earliest) for partition {p}
 \* TERM Latest(p)        the answer of ListOffsets(Latest) for partition {p}
 \* REFERENCE Start(p)    the low watermark of partition {p}

@@ -160,4 +160,10 @@ RefinesPartition == Client!NamedSpec
 \* REFERENCE commit                  the last committed op
 \* TERM rep'[r]                      the state of replica {r}
 \* REFERENCE Carried(Newborn, log')  the result of the new incarnation's log
+\* HARM NeverLeadsInCleanup: ~(last'.a = "BecomeLeader")  a replica wins an election
+\* HARM NeverLeadsInCleanup: ~(rep[r].cleanup.active)  replica {r} is in its cleanup
+\* HARM NeverLeadsInCleanup: ~(commit > rep[last'.r].cleanup.p)  op {commit}, which follows the purge, is committed
+\* HARM NeverOutlivesMarker: ~(rep[r].cleanup.active)  replica {r} has the marker of an unfinished purge
+\* HARM NeverOutlivesMarker: rep[r].up  replica {r} has crashed
+\* HARM NeverOutlivesMarker: ~(rep'[r].gen < rep[r].cleanup.g)  the new incarnation lacks the purge to generation {rep[r].cleanup.g}
 =============================================================================

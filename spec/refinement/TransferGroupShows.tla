@@ -70,4 +70,7 @@ NeverRefusesOlder ==
 \* REFERENCE pin[s].f.segs   that of its offer
 \* TERM pull[last'.r].i      the incarnation of the installed snapshot
 \* REFERENCE Incarnation     the current one
+\* HARM NeverWithdraws: ~(pull[r] # NoPull)  replica {r} has begun to download a snapshot
+\* HARM NeverWithdraws: ~(pull[r].got = 0)  replica {r} has no chunk of it yet
+\* HARM NeverWithdraws: ~(last'.a = "PurgeBegin")  a replica that offers a snapshot begins a purge
 =============================================================================
