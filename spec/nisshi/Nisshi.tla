@@ -379,6 +379,6 @@ OnlyKeptOrStraddling == \A b \in batches : Swept(b.p) /\ b.base < cut[b.p] => b 
 \* HARM NoRemovalUnderLock: lock[b.p] # Deleter  DeleteRecords holds the lock of partition {b.p} while it removes records, so producers must wait
 \* HARM DeletionSucceeds: Requested = {}  the client is still asking for it
 \* HARM NoErrorNoDeletion: Start(p) < refused[p]  the client got an error for cutoff {refused[p]}, but the low watermark of partition {p} is now {Start(p)}
-\* HARM NoDeletedAfterSweep: o >= cut[p]  a Fetch returns offset {o} of partition {p}, although the records below {cut[p]} are deleted and no removal will take it
+\* HARM NoDeletedAfterSweep: o >= cut[p]  a Fetch returns offset {o} of partition {p}, although the records below {cut[p]} are deleted and nothing is left to remove
 \* HARM OnlyKeptOrStraddling: b \in KeptOrStraddling  the batch at offset {b.base} of partition {b.p} is wholly deleted and not kept for Latest, but it is still stored
 ==============================================================================
