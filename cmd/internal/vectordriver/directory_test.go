@@ -94,6 +94,7 @@ func TestBugsThatOnlyTheDriversDiskShows(t *testing.T) {
 		report string
 	}{
 		{[]trait{keepsTornRecord, appendsState}, "whose last message is longer than a page"},
+		{[]trait{noFileSync}, "leaves zeros in the place of a write of state.tmp"},
 		{[]trait{createsStateInPlace}, "requests  create [stops at write state]; crash; recover"},
 		{[]trait{neverSyncsFormat}, "missing   an fsync of format after the write"},
 	} {
@@ -210,15 +211,15 @@ func TestFailedRequestCountsAsStopped(t *testing.T) {
 func TestFailureThatOnlyPOSIXAllowsIsMarked(t *testing.T) {
 	needFUSE(t)
 	cases := stored(t, "delete-records-013")
-	report := run(t, cases, vectordriver.Options{}, fileAdapter(noFileSync))
-	require.Equal(t, verdict.Pass, report.Verdict, "ext4 writes a file before a rename with which it replaces another\n%s", report)
+	report := run(t, cases, vectordriver.Options{}, fileAdapter(appendsState))
+	require.Equal(t, verdict.Pass, report.Verdict, "on ext4, the fsync of a new file saves its name too\n%s", report)
 
-	report = run(t, cases, vectordriver.Options{POSIX: true}, fileAdapter(noFileSync))
+	report = run(t, cases, vectordriver.Options{POSIX: true}, fileAdapter(appendsState))
 	require.Equal(t, verdict.Fail, report.Verdict)
 	for _, k := range report.Kinds {
 		require.True(t, k.Shortest.OnlyPOSIX)
 	}
-	require.Contains(t, report.String(), "  missing   an fsync of state")
+	require.Contains(t, report.String(), "  missing   an fsync of the data directory after the creation of state")
 	require.Contains(t, report.String(), "POSIX allows this power loss, but ext4 does not")
 }
 
@@ -279,25 +280,6 @@ func TestNothingOutlivesATimeoutOrAnInterrupt(t *testing.T) {
 		require.NoDirExists(t, "/proc/"+pid)
 		require.NoDirExists(t, filepath.Dir(dir))
 	}
-}
-
-// guideAdapter returns the command of the adapter in docs/vectors.md, after some replacements in its text.
-func guideAdapter(t *testing.T, oldNew ...string) []string {
-	guide, err := os.ReadFile("../../../docs/vectors.md")
-	require.NoError(t, err)
-	_, text, _ := strings.Cut(string(guide), "```python\n")
-	text, _, _ = strings.Cut(text, "```")
-	return []string{"python3", "-c", strings.NewReplacer(oldNew...).Replace(text)}
-}
-
-func TestAdapterOfTheGuide(t *testing.T) {
-	suite.Integration(t)
-	needFUSE(t)
-	report := runCommand(t, stored(t, "delete-records-013", "delete-records-030"), vectordriver.Options{}, guideAdapter(t)...)
-	require.Equal(t, verdict.Pass, report.Verdict, report.String())
-
-	report = runCommand(t, stored(t, "delete-records-010"), vectordriver.Options{FailFast: true}, guideAdapter(t, "EXTRA", "FULL")...)
-	require.Contains(t, report.String(), "  missing   an fsync of the data directory after the removal of log.db-journal\n")
 }
 
 // exiting turns an adapter's errors into exits, after which it has forgotten both replicas.

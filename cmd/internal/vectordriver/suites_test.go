@@ -56,20 +56,35 @@ func digest(t *testing.T, cases []vectordriver.Case) string {
 // bothSuites holds the cases of the cache once a test has read them.
 var bothSuites []vectordriver.Case
 
-// generate writes both suites into the cache.
-func generate(t *testing.T) {
+// generate writes both suites into the cache. If deleteRecords is not empty, it is a directory that already has that suite.
+func generate(t *testing.T, deleteRecords string) {
 	tool, err := tlc.Find(t.Context(), suite.ToolPath(), os.Stderr)
 	require.NoError(t, err)
 	require.NoError(t, os.RemoveAll(cacheDir()))
 	require.NoError(t, os.MkdirAll(cacheDir(), 0o777))
 	for _, name := range vectordriver.Suites {
-		gen := vectors.Generator{Tool: tool, Spec: "../../../spec", Version: adapter.Version}
-		written, err := tracefiles.WriteVectors(t.Context(), gen, name, cacheDir())
+		if name == vectors.DeleteRecordsSuite && deleteRecords != "" {
+			err = os.CopyFS(cacheDir(), os.DirFS(deleteRecords))
+		} else {
+			gen := vectors.Generator{Tool: tool, Spec: "../../../spec", Version: adapter.Version}
+			_, err = tracefiles.WriteVectors(t.Context(), gen, name, cacheDir())
+		}
 		require.NoError(t, err)
-		require.Less(t, written.Bytes, int64(3<<20), "a suite must stay small enough to commit")
+		require.Less(t, cachedBytes(t, name), int64(3<<20), "a suite must stay small enough to commit")
 	}
 	bothSuites = load(t, cacheDir())
 	require.Equal(t, wantDigest, digest(t, bothSuites))
+}
+
+func cachedBytes(t *testing.T, suite string) (total int64) {
+	files, err := filepath.Glob(filepath.Join(cacheDir(), suite+"-*"))
+	require.NoError(t, err)
+	for _, file := range files {
+		info, err := os.Stat(file)
+		require.NoError(t, err)
+		total += info.Size()
+	}
+	return total
 }
 
 // generated returns all cases of a suite.
@@ -79,7 +94,7 @@ func generated(t *testing.T, name string) []vectordriver.Case {
 			bothSuites, _ = vectordriver.Load(files, func(*vectors.Case) bool { return true })
 		}
 		if digest(t, bothSuites) != wantDigest {
-			generate(t)
+			generate(t, "")
 		}
 	}
 	return only(name, bothSuites)
@@ -132,7 +147,14 @@ func ownReplica(t *testing.T, variants replica.Variants, bug string) vectordrive
 
 func TestGeneratedSuites(t *testing.T) {
 	suite.Integration(t)
-	generate(t)
+	// TLC takes a minute for the suite that the guide generates, so the other tests use the same files.
+	reader := t.TempDir()
+	t.Run("the guide works", func(t *testing.T) { followGuide(t, reader) })
+	written := filepath.Join(reader, "vectors")
+	if _, err := os.Stat(written); err != nil { // the flag -run has left out the guide
+		written = ""
+	}
+	generate(t, written)
 
 	t.Run("stored cases are current", func(t *testing.T) {
 		for _, stored := range load(t, storedCases, moreCases) {
