@@ -17,8 +17,8 @@ func RemoveAll(fs FS, label Label, path string) error {
 	switch err := fs.Remove(label, path); {
 	case err == nil || errors.Is(err, ErrNotExist):
 		return nil
-	case Failed(listErr):
-		return errors.Join(err, listErr) // the failed List kept the directory from being emptied
+	case errors.Is(err, ErrExist) && Failed(listErr):
+		return listErr // the failed List kept the directory from being emptied
 	default:
 		return err
 	}

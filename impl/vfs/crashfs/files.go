@@ -1,7 +1,6 @@
 package crashfs
 
 import (
-	"fmt"
 	"io"
 	"strings"
 
@@ -12,39 +11,6 @@ import (
 type files struct {
 	d    *Disk
 	boot uint64
-}
-
-// find returns the node at path, nil if there is none.
-func (d *Disk) find(path string) *node {
-	n := d.root
-	if path == "." {
-		return n
-	}
-	for more := true; more; {
-		var name string
-		name, path, more = strings.Cut(path, "/")
-		if !n.dir {
-			return nil
-		}
-		if n = n.lookup(name); n == nil {
-			return nil
-		}
-	}
-	return n
-}
-
-// parent returns the directory that holds path's last element, and that
-// element.
-func (d *Disk) parent(path string) (*node, string, error) {
-	dir, name := ".", path
-	if i := strings.LastIndexByte(path, '/'); i >= 0 {
-		dir, name = path[:i], path[i+1:]
-	}
-	n := d.find(dir)
-	if n == nil || !n.dir || name == "" || name == "." || name == ".." {
-		return nil, "", vfs.ErrNotExist
-	}
-	return n, name, nil
 }
 
 func (f *files) dead() bool { return f.d.crashed || f.boot != f.d.boot }
@@ -66,7 +32,7 @@ func (f *files) Create(label vfs.Label, path string) (vfs.File, error) {
 		n = f.d.node(false)
 		dir.change(nameOp{to: name, n: n, origin: f.d.origin})
 	case n.dir:
-		return nil, f.d.fail(c, vfs.ErrExist)
+		return nil, f.d.fail(c, errIsDir)
 	default:
 		n.truncate(0, f.d.origin)
 	}
@@ -82,12 +48,12 @@ func (f *files) Open(path string) (vfs.File, error) {
 	if f.dead() {
 		return nil, f.d.fail(c, vfs.ErrCrashed)
 	}
-	n := f.d.find(path)
-	if n == nil {
-		return nil, f.d.fail(c, vfs.ErrNotExist)
+	n, err := f.d.resolve(path)
+	if err != nil {
+		return nil, f.d.fail(c, err)
 	}
 	if n.dir {
-		return nil, f.d.fail(c, fmt.Errorf("is a directory"))
+		return nil, f.d.fail(c, errIsDir)
 	}
 	return &file{d: f.d, boot: f.boot, n: n, path: path}, nil
 }
@@ -103,16 +69,19 @@ func (f *files) Rename(label vfs.Label, from, to string) error {
 	if err != nil {
 		return f.d.fail(c, err)
 	}
-	b, toName, err := f.d.parent(to)
-	if err != nil {
-		return f.d.fail(c, err)
-	}
 	n := a.lookup(fromName)
 	if n == nil {
 		return f.d.fail(c, vfs.ErrNotExist)
 	}
-	if old := b.lookup(toName); n.dir || old != nil && old.dir {
-		return f.d.fail(c, fmt.Errorf("cannot rename or replace a directory"))
+	if n.dir {
+		return f.d.fail(c, errIsDir)
+	}
+	b, toName, err := f.d.parent(to)
+	if err != nil {
+		return f.d.fail(c, err)
+	}
+	if old := b.lookup(toName); old != nil && old.dir {
+		return f.d.fail(c, vfs.ErrExist)
 	} else if old == n {
 		return after() // two names of one file: POSIX leaves both
 	}
@@ -136,7 +105,7 @@ func (f *files) Remove(label vfs.Label, path string) error {
 		return f.d.fail(c, vfs.ErrNotExist)
 	}
 	if n.dir && len(n.cur) > 0 {
-		return f.d.fail(c, fmt.Errorf("directory not empty"))
+		return f.d.fail(c, errNotEmpty)
 	}
 	dir.change(nameOp{from: name, origin: f.d.origin})
 	return after()
@@ -171,19 +140,19 @@ func (f *files) Link(label vfs.Label, from, to string) error {
 	if err != nil {
 		return err
 	}
-	n := f.d.find(from)
-	if n == nil {
-		return f.d.fail(c, vfs.ErrNotExist)
+	n, err := f.d.resolve(from)
+	if err != nil {
+		return f.d.fail(c, err)
 	}
 	dir, name, err := f.d.parent(to)
 	if err != nil {
 		return f.d.fail(c, err)
 	}
-	if n.dir {
-		return f.d.fail(c, fmt.Errorf("is a directory"))
-	}
 	if dir.lookup(name) != nil {
 		return f.d.fail(c, vfs.ErrExist)
+	}
+	if n.dir {
+		return f.d.fail(c, errNotPermitted)
 	}
 	dir.change(nameOp{to: name, n: n, origin: f.d.origin})
 	return after()
@@ -195,9 +164,12 @@ func (f *files) List(path string) ([]string, error) {
 	if f.dead() {
 		return nil, f.d.fail(c, vfs.ErrCrashed)
 	}
-	n := f.d.find(path)
-	if n == nil || !n.dir {
-		return nil, f.d.fail(c, vfs.ErrNotExist)
+	n, err := f.d.resolve(path)
+	if err != nil {
+		return nil, f.d.fail(c, err)
+	}
+	if !n.dir {
+		return nil, f.d.fail(c, errNotDir)
 	}
 	out := make([]string, len(n.cur))
 	for i, e := range n.cur {
@@ -219,11 +191,14 @@ func (f *files) SyncDir(label vfs.Label, path string) error {
 	if err != nil {
 		return err
 	}
-	n := f.d.find(path)
-	if n == nil || !n.dir {
-		return f.d.fail(c, vfs.ErrNotExist)
+	switch n, err := f.d.resolve(path); {
+	case err != nil:
+		return f.d.fail(c, err)
+	case n.dir:
+		n.syncNames()
+	default:
+		n.sync() // fsync takes a file too
 	}
-	n.syncNames()
 	return after()
 }
 
@@ -241,7 +216,7 @@ func (f *file) check(op string) error {
 		return f.d.fail(Call{Op: op, Path: f.path}, vfs.ErrCrashed)
 	}
 	if f.closed {
-		return f.d.fail(Call{Op: op, Path: f.path}, fmt.Errorf("file is closed"))
+		return f.d.fail(Call{Op: op, Path: f.path}, errClosed)
 	}
 	return nil
 }
@@ -257,11 +232,11 @@ func (f *file) mutate(c Call) (func() error, error) {
 
 // ReadAt implements vfs.File.
 func (f *file) ReadAt(p []byte, off int64) (int, error) {
+	if off < 0 {
+		return 0, f.d.fail(Call{Op: "read", Path: f.path}, errNegative)
+	}
 	if err := f.check("read"); err != nil {
 		return 0, err
-	}
-	if off < 0 {
-		return 0, f.d.fail(Call{Op: "read", Path: f.path}, fmt.Errorf("invalid offset %d", off))
 	}
 	if off >= int64(len(f.n.data)) {
 		if len(p) == 0 {
@@ -279,12 +254,12 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 // WriteAt implements vfs.File.
 func (f *file) WriteAt(label vfs.Label, p []byte, off int64) (int, error) {
 	c := Call{Label: label, Op: "write", Path: f.path, Offset: off, Bytes: len(p)}
+	if off < 0 {
+		return 0, f.d.fail(c, errNegative)
+	}
 	after, err := f.mutate(c)
 	if err != nil {
 		return 0, err
-	}
-	if off < 0 {
-		return 0, f.d.fail(c, fmt.Errorf("invalid offset %d", off))
 	}
 	f.n.write(p, off, f.d.origin)
 	if err := after(); err != nil {
@@ -311,7 +286,7 @@ func (f *file) Truncate(label vfs.Label, size int64) error {
 		return err
 	}
 	if size < 0 {
-		return f.d.fail(c, fmt.Errorf("invalid size %d", size))
+		return f.d.fail(c, errInvalid)
 	}
 	f.n.truncate(size, f.d.origin)
 	return after()
@@ -325,8 +300,11 @@ func (f *file) Size() (int64, error) {
 	return int64(len(f.n.data)), nil
 }
 
-// Close implements vfs.File. It succeeds even after a crash.
+// Close implements vfs.File. It succeeds even after a crash, but only once.
 func (f *file) Close() error {
+	if f.closed {
+		return f.check("close")
+	}
 	f.closed = true
 	return nil
 }
