@@ -62,6 +62,7 @@ func TestRottenMemberRecord(t *testing.T) {
 			r := c.replicas[id-1]
 			require.ErrorContains(t, r.Report().Suspect, "p0/member")
 			require.Equal(t, last, r.Standing().Evidence)
+			require.True(t, r.Standing().Copied, "it may have been joining")
 			require.Equal(t, dataDir, r.dir.Member.Kept)
 			require.Equal(t, id, c.begin(), "nobody else has all of it")
 			c.reach("a base everywhere", c.copied)

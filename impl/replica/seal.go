@@ -58,6 +58,9 @@ func (r *Replica) Standing() Standing {
 		return s
 	}
 	s := Standing{Suspect: r.group.joining, Evidence: publicEvidence(r.dir.Member.Evidence), Baseless: r.copy != nil && r.copy.baseless}
+	if r.dir.Member.KeepsCopy() {
+		s.Evidence.Intact, s.Copied = true, true
+	}
 	if !r.group.joining && r.jr != nil {
 		s.Evidence = publicEvidence(datadir.EvidenceOf(r.jr))
 	}

@@ -59,6 +59,13 @@ var states = map[string]struct {
 	"kept log that was given up for another reason": {
 		func(_ *testing.T, _ *crashfs.Disk, d *Dir) error { return d.Renounce(d.Rand, Evidence{}, Root) }, Holdings{},
 	},
+	"kept log of a member that was joining": {
+		func(t *testing.T, _ *crashfs.Disk, d *Dir) error {
+			require.NoError(t, d.Renounce(d.Rand, Evidence{}, Root))
+			return d.Renounce(d.Rand, writeLog(t, d, d.JournalPath(), 5), d.Member.DataDir)
+		},
+		Holdings{Evidence: log5, Of: 1, Copied: true},
+	},
 	"log of a member that is joining": {
 		func(t *testing.T, _ *crashfs.Disk, d *Dir) error {
 			err := d.Renounce(d.Rand, Evidence{}, Root)

@@ -23,9 +23,13 @@ type Member struct {
 	Kept string
 	// Joining is true until this member is a voter.
 	Joining bool
-	// Evidence describes the log in Kept.
+	// Evidence describes the log in Kept. If that log is readable but may lack what the machine has
+	// acknowledged, Term and Last are set and Intact is false.
 	Evidence Evidence
 }
+
+// KeepsCopy reports whether the log in Kept was readable, but must not count towards a majority of intact logs.
+func (m *Member) KeepsCopy() bool { return !m.Evidence.Intact && m.Evidence.Term > 0 }
 
 // MachineOf returns the number of the machine that a member runs on.
 func MachineOf(member uint64) int { return int(member & 0xff) }
@@ -100,6 +104,9 @@ func (d *Dir) CheckOwner() error {
 // that is at least as up to date, that one is kept instead.
 func (d *Dir) Renounce(rng *rand.Rand, e Evidence, old string) error {
 	was := d.Member
+	if was.Joining && !was.Evidence.Intact {
+		e.Intact = false // the machine has lost its own log, and this one is an unfinished copy
+	}
 	next := Member{Joining: true, Kept: old, Evidence: e}
 	if was.Kept != "" && !e.Above(was.Evidence) {
 		next.Kept, next.Evidence = was.Kept, was.Evidence

@@ -21,6 +21,8 @@ func (d *Dir) surveyKept() (Holdings, error) {
 		return Holdings{Evidence: found}, nil
 	case d.Member.Evidence.Intact: // the log has changed since the member was renounced
 		return Holdings{}, nil
+	case d.Member.KeepsCopy():
+		return Holdings{Evidence: found, Copied: true}, nil
 	}
 	if _, answer, err := record.Read(d.FS, d.corruptionFlag(name), d.Identity); answer != record.Value {
 		return Holdings{}, IOError(err)
