@@ -131,6 +131,9 @@ func (m *marks) write(o *Options, k op.Key, v version, needed [2]op.Number) erro
 		}
 		if _, err := x.h.WriteAt("bookmark.write", twice(encodeMark(o, disk)), 0); err != nil {
 			x.stale, x.dirty = true, true
+			if !ok {
+				x.h.Close() // x is not in the list, so a retry creates the file again
+			}
 			return err
 		}
 		x.disk, x.dirty, x.stale = disk, true, false

@@ -46,6 +46,7 @@ func Open(o Options) (*Engine, engine.Report, error) {
 	}
 	f := &e.facts
 	if err := e.marks.load(&e.o, f, f.Applied, marks); err != nil {
+		e.Close()
 		return fail(err)
 	}
 	f.Front = max(f.Front, e.marks.lastOp())
