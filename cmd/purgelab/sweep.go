@@ -144,7 +144,7 @@ was not executed, 3 bad usage.`,
 			}
 			warnOneSeed(cmd, seeds, from, &s)
 			warnUncaught(cmd, &s, sum.Verdict(), &sum.Effects)
-			if left := len(sum.Done) - sum.Runs; left > 0 && (!failFast || len(sum.Reds) == 0) {
+			if left := len(sum.Done) - sum.Runs; left > 0 && !sum.Stopped {
 				return &exitError{sum.Verdict().ExitCode(), fmt.Errorf("interrupted: %s left; repeat the command to resume", plural(left, "run"))}
 			}
 			return exitWith(sum.Verdict().ExitCode())
@@ -300,9 +300,20 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.Tr
 	if len(groups) > 0 {
 		fmt.Fprintf(&b, "replay %s\n", groups[0].Cheapest.Replay)
 	}
+	if of.Faults == string(faults.None) && s.Verdict() == verdict.Pass {
+		fmt.Fprintln(&b, noFaultsNote(of))
+	}
 	fmt.Fprintf(&b, "verdict %s: %s\n", s.Verdict(), runCounts(s))
 	_, err := w.Write(b.Bytes())
 	return err
+}
+
+// noFaultsNote qualifies the pass of a sweep whose runs had no fault plan.
+func noFaultsNote(of *run.Settings) string {
+	if of.Vary || of.Tune != "" { // some parameters are faults of their own
+		return "the fault profile was none; --explore without --faults lets each seed choose one"
+	}
+	return "no faults were injected; --explore lets each seed choose its faults and settings, as the default sweep does"
 }
 
 // printGroup summarizes runs that did not pass for the same probable cause. It prints how many there
