@@ -116,10 +116,13 @@ func (p *Plane) Force(partition op.Partition, i op.Incarnation) (meta.Reply, err
 	return p.Call(meta.Request{Kind: meta.ForceIncarnation, Partition: partition, Incarnation: i, Session: p.session, Sequence: p.sequence})
 }
 
+// maxPlaneSteps bounds the steps that follow from one input, far above what correct replicas need.
+const maxPlaneSteps = 1_000_000
+
 // deliver passes an input to the metadata replica on machine id, and then delivers messages until
 // none is in flight.
 func (p *Plane) deliver(id int, in meta.Input) error {
-	for {
+	for range maxPlaneSteps {
 		out, err := p.replicas[id].Step(in)
 		if err != nil {
 			return err
@@ -139,4 +142,5 @@ func (p *Plane) deliver(id int, in meta.Input) error {
 			return nil
 		}
 	}
+	return ErrLivelock
 }

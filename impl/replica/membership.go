@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hashicorp/go-hclog"
+
 	"purgelab/impl/consensus"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
@@ -148,7 +150,7 @@ func (r *Replica) admitMember(id uint64) {
 		}
 	}
 	if err := r.node.ProposeChange(c); err != nil {
-		r.log.Debug("membership change rejected", "error", err)
+		r.logError(hclog.Debug, "membership change rejected", err)
 		return
 	}
 	r.group.changeTicks = changeTimeoutTicks

@@ -34,6 +34,7 @@
 //	snapshot_*.go         state transfer to a replica that fell behind
 //	seal.go, lineage.go   ending an incarnation and continuing in the next one;
 //	base_*.go             copying the log that it inherits
+//	waiting.go            what a stuck replica waits for
 //	defects.go            the bugs that can be switched on
 //
 // The internal packages hold the parts with rules of their own: design (the three
@@ -66,6 +67,7 @@ type Replica struct {
 	report Report
 
 	quietUntil int64 // see warnRetry
+	lastError  loggedError
 
 	// The current step.
 	now int64
@@ -116,5 +118,6 @@ func (r *Replica) replaceWith(next *Replica) {
 func (r *Replica) warn(msg string, err error) { r.logError(hclog.Warn, msg, err) }
 
 func (r *Replica) logError(level hclog.Level, msg string, err error) {
+	r.lastError = loggedError{msg, err}
 	r.log.Log(level, msg, "replica", r.cfg.ID, "partition", r.cfg.Partition, "error", err)
 }

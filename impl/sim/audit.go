@@ -116,6 +116,7 @@ func (c *Cluster) auditTick(m *machine, h int, dropped bool) {
 	}
 	c.o.Audit.Ticked(c.now/Millisecond, m.ID, op.Partition(h), s.Replica, s.intents, dropped || s.syncing == s.Replica)
 	v := s.Replica.View()
+	c.followJournal(m, h, &v)
 	for _, x := range [...]struct {
 		check check
 		err   error

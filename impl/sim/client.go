@@ -29,6 +29,7 @@ type client struct {
 	leader       []int            // by shard: the machine to ask first
 	incarnations []op.Incarnation // by shard: the last one seen; 0 means the first
 
+	sessionless  int           // see checkRegistration
 	producers    []producer    // by shard
 	acknowledged []*op.Request // its latest mutations; see stray.go
 
@@ -386,6 +387,7 @@ func (c *Cluster) deliverAnswer(id int, slot int32) {
 	if cl.register != nil {
 		cl.sessions[r.Partition], cl.sequence[r.Partition] = a.reply.Session, 0
 		cl.register = nil
+		c.checkRegistration(cl, r.Partition, &a.reply)
 		c.script.Returned(c.now, call, Answered, a.reply)
 		c.begin(cl)
 		return

@@ -16,7 +16,8 @@ import (
 // follower learns of it when its journal ends at the leader's floor, and later entries wait until it has purged.
 //
 // That only delays and shortens messages, as a real network and a real leader may. Floors still differ in some
-// runs, as when a follower is elected before it has purged.
+// runs, as when a follower is elected before it has purged. Without faults, only an election can make them
+// differ; see Options.EqualFloors.
 
 // floor is the last op that the purge to a generation discards.
 type floor struct {
@@ -118,6 +119,9 @@ func (c *Cluster) admitEntries(h int, m *replica.Message) bool {
 	g := &s.gate
 	if g.floor != next {
 		g.floor, g.since = next, c.now
+	}
+	if v := s.Replica.View(); c.o.EqualFloors && v.Purging && !v.Idle {
+		g.since = c.now // a long purge is not a blocked one
 	}
 	if c.now-g.since > maxGateWait {
 		return true

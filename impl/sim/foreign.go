@@ -52,10 +52,12 @@ func (c *Cluster) ForeignDisk(id int, whose Whose, down int64) (mend func()) {
 	for _, h := range used {
 		dir := c.runningShard(m, h).dir()
 		d, err := c.usedBy(m, h, whose, dir)
-		if err == nil {
-			err = copyTree(d.FS(), m.Disk.FS(), dir)
-		}
 		if err != nil {
+			err = fmt.Errorf("as the only member of a new group, on a disk without faults: %w", err)
+			c.report(Refusal{Replica: id, Partition: op.Partition(h), Err: err, check: loneReplicaFails})
+			break
+		}
+		if err := copyTree(d.FS(), m.Disk.FS(), dir); err != nil {
 			panic(fmt.Sprintf("sim: foreign disk: %v", err)) // no fault is armed on this disk
 		}
 	}
@@ -111,18 +113,35 @@ func (c *Cluster) usedBy(m *machine, h int, whose Whose, dir string) (*crashfs.D
 		return nil, err
 	}
 	r, err := replica.Open(cfg)
-	for in := (replica.Input{Tick: true}); err == nil; {
-		if v := r.View(); v.Role == consensus.Leader && v.Facts.Applied > op.Number(1) {
-			return d, r.Stop()
-		}
-		var out replica.Output
-		if out, err = r.Step(in); out.Work {
-			in = replica.Input{Work: true}
-		} else {
-			in = replica.Input{Tick: true}
-		}
+	if err != nil {
+		return nil, err
 	}
-	return nil, err
+	if err := leadAlone(r); err != nil {
+		return nil, err
+	}
+	if c.o.RareProbes && cfg.Rand.IntN(2) == 0 { // the journal alone must show whose disk it is
+		err = cfg.FS.Remove("sim.foreign.remove", dir+"/member")
+	}
+	return d, errors.Join(err, r.Stop())
+}
+
+// loneSteps bounds the steps of leadAlone, far above what a correct replica needs.
+const loneSteps = 1000
+
+// leadAlone runs the only member of a new group until it leads and has applied an op.
+func leadAlone(r Member) error {
+	work := false
+	for range loneSteps {
+		if v := r.View(); v.Role == consensus.Leader && v.Facts.Applied > 1 {
+			return nil
+		}
+		out, err := r.Step(replica.Input{Work: work, Tick: !work})
+		if err != nil {
+			return err
+		}
+		work = out.Work
+	}
+	return fmt.Errorf("it has applied no op as the leader after %d steps; it %s", loneSteps, describeWait(r))
 }
 
 // copyTree durably copies a directory tree.

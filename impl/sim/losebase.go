@@ -134,6 +134,7 @@ func (c *Cluster) loseDisk(m *machine, down int64) {
 	c.emptyDisk(m, ofPartitions)
 	c.syncRoot(m)
 	m.rotten, m.of = true, op.Partition(0)
+	m.damages++
 	c.Effects.Replaced++
 	c.schedule(down, event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -38,7 +39,7 @@ func planeObstacle(check string, id int, format string, args ...any) *Obstacle {
 }
 
 // replicaObstacle returns an obstacle that includes the progress of a running replica, and the error that
-// keeps it from making more.
+// keeps it from making more, or else what it waits for.
 func (c *Cluster) replicaObstacle(check string, id, p int, format string, args ...any) *Obstacle {
 	o, m := obstacle(check, id, p, format, args...), c.Member(id, p)
 	v := m.View()
@@ -48,19 +49,47 @@ func (c *Cluster) replicaObstacle(check string, id, p int, format string, args .
 	}
 	if o.Err != nil {
 		o.Text += fmt.Sprintf("; replica %d keeps failing with: %v", id, o.Err)
+	} else {
+		o.Text += fmt.Sprintf("; replica %d %s", id, describeWait(m))
 	}
 	return o
+}
+
+// describeGroup returns a clause for each replica of a partition that says what it waits for.
+func (c *Cluster) describeGroup(p int) (clauses string) {
+	for id := 1; id <= c.o.Replicas; id++ {
+		if m := c.Member(id, p); m != nil {
+			clauses += fmt.Sprintf("; replica %d %s", id, describeWait(m))
+		} else {
+			clauses += fmt.Sprintf("; replica %d is down%s", id, describeError(c.machines[id].stoppedBy))
+		}
+	}
+	return clauses
+}
+
+// describeWait says what a running replica waits for, and gives its last error.
+func describeWait(m Member) string {
+	r, ok := m.(interface {
+		WaitsFor() []string
+		LastError() error
+	})
+	if !ok {
+		return "is running"
+	}
+	return "waits for " + cmp.Or(strings.Join(r.WaitsFor(), " and for "), "nothing") + describeError(r.LastError())
+}
+
+func describeError(last error) string {
+	if last == nil {
+		return ""
+	}
+	return fmt.Sprintf(" (last error: %v)", last)
 }
 
 // Waiting describes the request of a client that waits for its reply, and the state of the leader that
 // owes it. It returns nil if no client waits.
 func (c *Cluster) Waiting() *Obstacle {
-	var cl *client
-	for i := range c.clients {
-		if x := &c.clients[i]; x.state != finished && x.current() != nil && (cl == nil || x.began < cl.began) {
-			cl = x
-		}
-	}
+	cl := c.longestWaiting()
 	if cl == nil {
 		return nil
 	}
@@ -76,12 +105,29 @@ func (c *Cluster) Waiting() *Obstacle {
 	case cl.asked != nil:
 		o = planeObstacle("command-unanswered", c.MetaLeader(), "%s; it awaits the metadata plane's reply to a %v command", text, cl.asked.Kind)
 	case id == 0:
-		o = obstacle(check, 0, p, "%s; the partition has no leader", text)
+		o = obstacle(check, 0, p, "%s; the partition has no leader%s", text, c.describeGroup(p))
 	default:
 		o = c.replicaObstacle(check, id, p, "%s; replica %d leads, and %s", text, id, c.describeLeader(id, p))
 	}
 	o.Request = r
 	return o
+}
+
+// LongestWait returns the age of the oldest call that has no reply, in microseconds.
+func (c *Cluster) LongestWait() int64 {
+	if cl := c.longestWaiting(); cl != nil {
+		return c.now - cl.began
+	}
+	return 0
+}
+
+func (c *Cluster) longestWaiting() (cl *client) {
+	for i := range c.clients {
+		if x := &c.clients[i]; x.state != finished && x.current() != nil && (cl == nil || x.began < cl.began) {
+			cl = x
+		}
+	}
+	return cl
 }
 
 // describeLeader lists the parts of a leader's state that can make it delay or refuse a request.

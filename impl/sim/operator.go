@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 
 	"purgelab/impl/corrupt"
 	"purgelab/impl/meta"
@@ -21,11 +22,14 @@ import (
 type operator struct {
 	rand    *rand.Rand
 	repairs int // so far
+	seals   int // of Options.RecoverySeals so far
 }
 
 const (
 	// maxRepairPause is the longest time between two repairs.
 	maxRepairPause = Second
+	// maxSealDelay is the longest time from a step of a recovery to the seal that follows it.
+	maxSealDelay = 40 * Millisecond
 	// forceAttempts bounds the force commands after a seal. They are sent forcePause apart,
 	// until a replica has reported.
 	forceAttempts = 100
@@ -68,6 +72,24 @@ func (c *Cluster) repair(h int) bool {
 	return true
 }
 
+// sealAfterRecovery may end an incarnation soon after one of its replicas has replaced its log. The reports for the
+// next incarnation then include a log that is new, incomplete or set aside.
+func (c *Cluster) sealAfterRecovery(e *observe.Event) {
+	o, h := &c.operator, int(e.Partition)
+	recovers := e.Action == "Rejoin" || e.Action == "Joined" || e.Action == "CommitInstall"
+	if !recovers || c.o.Repairs == 0 || c.o.Replicas == 1 || o.seals == c.o.RecoverySeals || o.rand.IntN(2) == 0 {
+		return
+	}
+	o.seals++
+	c.After(o.rand.Int64N(maxSealDelay), func() {
+		l, i := &c.lines[h], c.shards[h].incarnation
+		if !c.patient && l.sealed < i && max(l.First, l.Begun) == i && slices.Contains(c.Live(), h) {
+			l.sealed = i
+			c.sendAsAdmin(&meta.Request{Kind: meta.SealPartition, Partition: c.planeID(h), Incarnation: i})
+		}
+	})
+}
+
 // force simulates an operator who forces the unavailable partition h to restart as a new incarnation.
 // Normally the metadata plane waits for enough replicas to report what logs they hold. force polls, up to
 // the given number of attempts, for just one report, and then orders the restart.
@@ -97,6 +119,7 @@ func (c *Cluster) rebuild(m *machine, h int) bool {
 	}
 	c.o.Audit.Rebuilt()
 	m.rotten, m.of = true, op.Partition(h)
+	m.damages++
 	s.Stop()
 	c.trace.of[m.ID][h].Observe(observe.Event{Action: "ProcessCrash"})
 	s.damaged = fmt.Errorf("%w: an operator asked to rebuild the replica", corrupt.ErrCorrupt)

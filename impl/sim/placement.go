@@ -286,7 +286,9 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 		return
 	}
 	s.exists, s.intents, s.bootedAt, s.verified = true, nil, c.now, false
+	s.evidence.beginBoot(at.incarnation, m.damages)
 	err = s.Boot(at.incarnation)
+	damage := s.damaged
 	s.damaged = nil
 	if err != nil {
 		// The replica may have renounced its member before a crash cut the startup short.
@@ -297,6 +299,13 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 	if m.foreign != nil {
 		c.tookForeign(m, h)
 		return
+	}
+	if damage != nil {
+		c.checkRenounced(m, h, damage)
+	}
+	if c.o.Design.Agrees() {
+		s.evidence.due = "Boot" // a replica that copies its base does not report its boot
+		c.trySeals(m, h)
 	}
 	c.auditStartup(m, op.Partition(h), suspicion(s.Replica, c.mayLoseWrites()))
 	if m.of == op.Partition(h) {
@@ -315,6 +324,10 @@ func (c *Cluster) bootConfig(m *machine, h int) replica.Config {
 	s, at := &m.members[h], c.runningShard(m, h)
 	cfg := c.config(m, at)
 	cfg.FS, cfg.SyncBeside = c.buffered(cfg.FS), c.o.SyncBeside
+	if c.o.RareProbes {
+		s.files = &handles{FS: cfg.FS}
+		cfg.FS = s.files
+	}
 	cfg.Base, cfg.Damaged, cfg.Sink = host.Base(c.planned(m.meta.plane.State(), at.partition)), s.damaged, &c.trace.of[m.ID][h]
 	cfg.Rand = Split(c.o.Seed, fmt.Sprintf("replica-%d-%d-%d", m.ID, h, s.Boots))
 	cfg.Defects, cfg.Plane, cfg.Hold, cfg.Compact, cfg.Transfer = c.o.Defects, true, c.o.Hold, c.o.Compact, c.o.Transfer

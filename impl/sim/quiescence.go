@@ -21,7 +21,7 @@ func (c *Cluster) Obstacle() *Obstacle {
 	}
 	for id := 1; id <= c.o.Replicas; id++ {
 		if m := &c.machines[id]; !m.up && !m.left {
-			return obstacle("machine-down", id, 0, "machine %d is down", id)
+			return obstacle("machine-down", id, 0, "machine %d is down%s", id, describeError(m.stoppedBy))
 		}
 	}
 	if o := c.metaObstacle(); o != nil {
@@ -39,7 +39,7 @@ func (c *Cluster) Obstacle() *Obstacle {
 		}
 		leader := c.Leader(p)
 		if leader == 0 {
-			return obstacle("no-leader", 0, p, "partition %d has no leader", p)
+			return obstacle("no-leader", 0, p, "partition %d has no leader%s", p, c.describeGroup(p))
 		}
 		lead := c.machines[leader].members[p].Replica.View()
 		intended := c.planned(plane, c.shards[p].partition).Highest()

@@ -46,6 +46,7 @@ func (c *Cluster) Damage(id, p int, pattern string, r *rand.Rand) string {
 		return ""
 	}
 	m.rotten, m.of = true, op.Partition(p)
+	m.damages++
 	c.Effects.Rotten++
 	return file
 }

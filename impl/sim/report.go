@@ -21,7 +21,7 @@ type Reporter interface {
 // of the checks that need the simulator's view of its disk.
 type Refusal struct {
 	At        int64 // milliseconds
-	Replica   int
+	Replica   int   // 0 if it is not known
 	Partition op.Partition
 	Err       error
 	check     check // zero if the replica returned Err
@@ -43,8 +43,25 @@ var (
 	unreadableDuringPurge = check{property: "NoHiddenFresh", name: "unreadable-during-purge"}
 	lossWithoutFault      = check{property: "AckDurable", name: "loss-without-fault"}
 	sealNotDurable        = check{property: "AckDurable", name: "seal-not-durable", trial: "a power loss"}
+	shortLogCounts        = check{property: "AckDurable", name: "short-log-counts"}
+	damagedMemberRuns     = check{property: "AckDurable", name: "damaged-member-runs"}
+	intactLogDiscounted   = check{property: "NoStuckReplica", name: "intact-log-discounted"}
+	logNotReported        = check{property: "NoStuckReplica", name: "log-not-reported"}
+	loneReplicaFails      = check{property: "NoStuckReplica", name: "lone-replica-fails"}
+	registrationRefused   = check{property: "NoStuckReplica", name: "registration-refused"}
+	retriesWithoutPause   = check{property: "NoStuckReplica", name: "retries-without-pause"}
+	appendToFullDisk      = check{property: "NoStuckReplica", name: "append-to-full-disk"}
+	fileNotClosed         = check{property: "NoStuckReplica", name: "file-not-closed"}
+	shutdownNotDurable    = check{property: "AckDurable", name: "shutdown-not-durable", trial: "a power loss"}
+	repliesRepeated       = check{property: "SessionOnce", name: "replies-repeated"}
 	planeRecoveryFails    = check{property: "AckDurable", name: "plane-recovery-fails", trial: "a power loss"}
 )
+
+// after returns the check as it is made on a copy of the disk.
+func (c check) after(trial string) check {
+	c.trial = trial
+	return c
+}
 
 func (r Refusal) String() string {
 	event, step := "stopped", ""
@@ -53,6 +70,9 @@ func (r Refusal) String() string {
 	}
 	if r.action != "" {
 		step = ", in " + string(r.action)
+	}
+	if r.Replica == 0 {
+		return fmt.Sprintf("a replica %s at %d ms: %v", event, r.At, r.Err)
 	}
 	if r.Partition == meta.OwnPartition {
 		return fmt.Sprintf("replica %d of the metadata plane %s at %d ms%s: %v", r.Replica, event, r.At, step, r.Err)
@@ -64,10 +84,23 @@ func (r Refusal) String() string {
 func (c *Cluster) report(r Refusal) {
 	r.At = c.now / Millisecond
 	c.Refusals = append(c.Refusals, r)
+	if reporter, ok := c.o.Watch.(Reporter); ok && len(c.Refusals) == 1 {
+		r.sendTo(reporter)
+	}
+}
+
+// reportAndContinue is like report, but lets a run that has a Reporter go on, so that its history shows the harm.
+func (c *Cluster) reportAndContinue(r Refusal) {
 	reporter, ok := c.o.Watch.(Reporter)
-	if !ok || len(c.Refusals) > 1 {
+	if !ok {
+		c.report(r)
 		return
 	}
+	r.At = c.now / Millisecond
+	r.sendTo(reporter)
+}
+
+func (r *Refusal) sendTo(reporter Reporter) {
 	o, property := r.obstacle(), "NoStuckReplica"
 	if r.check.name != "" {
 		property, o.Text, o.Trial, o.Unlocated = r.check.property, r.Err.Error(), r.check.trial, true

@@ -1,5 +1,11 @@
 package sim
 
+import (
+	"fmt"
+
+	"purgelab/model/op"
+)
+
 // shutDown runs before a planned crash of machine m. With Options.CleanShutdowns, one time in three
 // it stops the machine's replicas cleanly, as a server does on SIGTERM; it skips replicas that are
 // waiting for an fsync. The caller then crashes the machine, unless a fault during the shutdown has
@@ -15,9 +21,60 @@ func (c *Cluster) shutDown(m *machine) {
 		if !ok || s.syncing == s.Replica {
 			continue
 		}
-		if err := r.Close(); err != nil {
+		if err := safely(r.Close); err != nil {
 			c.stopped(m, h, err)
 		}
 		s.Stop()
 	}
+}
+
+// Close ends a run with an orderly shutdown of every replica, and adds those that fail to Refusals. With
+// Options.RareProbes, each must have closed all its files, and the leaders must trust their disks after a power loss.
+// The cluster must not run again.
+func (c *Cluster) Close() {
+	for h := range c.shards {
+		leader := c.Leader(h)
+		for id := 1; id <= c.o.Replicas; id++ {
+			c.closeReplica(&c.machines[id], h, id == leader)
+		}
+	}
+}
+
+func (c *Cluster) closeReplica(m *machine, h int, reopen bool) {
+	s := &m.members[h]
+	r, ok := s.Replica.(interface{ Close() error })
+	if !ok || s.syncing == s.Replica {
+		return
+	}
+	fail := func(failed check, err error) {
+		c.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: exportPanic(err), check: failed, action: "Shutdown"})
+	}
+	last := s.Replica.View().Last
+	switch err := safely(r.Close); {
+	case err != nil:
+		fail(check{}, err)
+	case !c.o.RareProbes:
+	case len(s.files.open) > 0 && !m.mayBeCorrupt(): // a recovery that meets corruption may abandon a file
+		fail(fileNotClosed, fmt.Errorf("it has never closed %s (open files: %d)", s.files.open[0].path, len(s.files.open)))
+	case reopen && c.mayProbe(m):
+		if err := c.checkShutdown(m, h, last); err != nil {
+			fail(shutdownNotDurable, err)
+		}
+	}
+}
+
+// checkShutdown returns an error unless a replica that has shut down recovers its log up to op last after a power loss.
+func (c *Cluster) checkShutdown(m *machine, h int, last op.Number) error {
+	cfg, disk := *m.members[h].config, m.Disk.Clone()
+	disk.PowerLossAs(nil)
+	cfg.Sink, cfg.Executed, cfg.Damaged = nil, nil, nil
+	cfg.BootID++
+	r, err := c.recoverFrom(disk, cfg, false)
+	if err != nil {
+		return fmt.Errorf("it would not recover from its orderly shutdown: %w", err)
+	}
+	if got := r.View().Last; got != last {
+		return fmt.Errorf("it shut down with a log up to op %d, but would recover one up to op %d", last, got)
+	}
+	return nil
 }

@@ -3,7 +3,11 @@ package sim
 import (
 	"fmt"
 
+	"go.etcd.io/raft/v3/raftpb"
+
+	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/model/op"
 )
 
 const (
@@ -29,5 +33,66 @@ func (c *Cluster) spaceOf(m *machine) func() replica.Space {
 			return replica.Space{Spare: -1, Reserve: diskReserve}
 		}
 		return replica.Space{Spare: 1 << 40, Reserve: diskReserve}
+	}
+}
+
+// fullFollowers records what a leader has heard of full disks, and what it has sent to them nevertheless.
+type fullFollowers struct {
+	until map[follower]int64 // the time for which it must remember a full disk
+	sent  map[entryID]int    // the receiver of each uncommitted entry that it could have withheld
+}
+
+type follower struct {
+	incarnation  op.Incarnation
+	member, term uint64
+}
+
+type entryID struct {
+	incarnation op.Incarnation
+	op          op.Number
+	term        uint64
+}
+
+// fullMemory is shorter than any election timeout, after which a leader forgets a silent follower.
+const fullMemory = 4 * Tick
+
+// followSpace records the messages that a replica has received and sent in one step. in may be nil.
+func (c *Cluster) followSpace(s *slot, in *replica.Message, out []replica.Message) {
+	f := &s.full
+	if f.until == nil {
+		f.until, f.sent = map[follower]int64{}, map[entryID]int{}
+	}
+	if in != nil && (in.Raft.GetType() == raftpb.MsgAppResp || in.Raft.GetType() == raftpb.MsgHeartbeatResp) {
+		from := follower{in.Incarnation, in.Raft.GetFrom(), s.Replica.View().Term}
+		delete(f.until, from)
+		if in.Raft.GetVote() != 0 { // this field marks a full disk
+			f.until[from] = c.now + fullMemory
+		}
+	}
+	for _, m := range out {
+		if c.now >= f.until[follower{m.Incarnation, m.Raft.GetTo(), m.Raft.GetTerm()}] {
+			continue
+		}
+		v := s.Replica.View()
+		for _, e := range m.Raft.GetEntries() {
+			if n := op.Number(e.GetIndex()) + s.Shift; n > v.Committed && v.Leader == v.ID && !v.DiskFull {
+				f.sent[entryID{m.Incarnation, n, e.GetTerm()}] = m.To
+			}
+		}
+	}
+}
+
+// checkWithheld fails the run if a commit shows that the leader has sent an append to a full disk which it did not need.
+func (c *Cluster) checkWithheld(e *observe.Event) {
+	s := &c.machines[e.Replica].members[e.Partition]
+	if e.Action == "ChangeMembers" {
+		clear(s.full.until) // the messages of this step were sent to another group
+	}
+	if e.Action != "Commit" || e.Asks != op.Append {
+		return
+	}
+	if to, ok := s.full.sent[entryID{s.Incarnation, e.Op, e.Term}]; ok {
+		err := fmt.Errorf("it sent the append of op %d to replica %d, which had reported a full disk and was not needed for a majority", e.Op, to)
+		c.report(Refusal{Replica: e.Replica, Partition: e.Partition, Err: err, check: appendToFullDisk, action: e.Action})
 	}
 }

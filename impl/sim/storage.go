@@ -15,8 +15,10 @@ import (
 // storage is the state of a machine's injected disk faults.
 type storage struct {
 	armed    []armedRule
-	rotten   bool         // some bytes were corrupted on the medium or in a read
-	rottenAt int64        // when that last happened to a shard
+	rotten   bool  // some bytes were corrupted on the medium or in a read
+	rottenAt int64 // when that last happened to a shard
+	damages  int   // how often a fault or an operator has damaged or discarded a shard's data
+	retries  retries
 	doubts   int          // armed rules that may corrupt bytes
 	of       op.Partition // the shard that the corruption affects
 	gone     bool         // that shard's replica has stopped on the corruption
@@ -73,6 +75,9 @@ func (c *Cluster) brokeCall(m *machine, e *faultfs.Error) {
 	}
 	*n++
 	m.lastFault = lastFault{c.now, "a disk fault", e}
+	if c.o.RareProbes && n == &c.Effects.DiskFaults && e.Label != "" {
+		c.checkRetries(m, e)
+	}
 	if c.resets != nil {
 		c.resets.FaultHit(m.ID, e.Label)
 	}
@@ -97,14 +102,14 @@ func (c *Cluster) MendDisk(id int) {
 // diskRestart is the typical duration of a reboot after a disk error.
 const diskRestart = 200 * Millisecond
 
-// restartForDisk reboots a machine if err is an I/O error, and reports whether it did. The reboot
-// is simulated as a power loss, to discard cached data that never reached the disk.
+// restartForDisk reboots a machine if err is an I/O error that an injected fault may have caused, and reports
+// whether it did. The reboot is simulated as a power loss, to discard cached data that never reached the disk.
 //
 // An I/O error while a corrupt replica rejoins its group is a special case. A real server would try
 // again, but the simulator reboots only in runs with an invariant checker in Options.Audit. Other
 // runs leave the replica down, because a reboot would change the results of saved seeds.
 func (c *Cluster) restartForDisk(m *machine, err error) bool {
-	if m.Faults == nil || !vfs.Failed(err) || errors.Is(err, corrupt.ErrCorrupt) && c.o.Audit == nil {
+	if m.Faults == nil || m.lastFault.err == nil || !vfs.Failed(err) || errors.Is(err, corrupt.ErrCorrupt) && c.o.Audit == nil {
 		return false
 	}
 	c.Effects.DiskRestarts++

@@ -65,6 +65,14 @@ func (c *Cluster) maybeSendStray(cl *client) {
 	}
 }
 
+// RegisterUnused sends n registrations to machine id's replica of partition p, one every half millisecond. No client
+// awaits the replies, so they add ops to the log and nothing to the history.
+func (c *Cluster) RegisterUnused(id, p, n int) {
+	for i := range int64(n) {
+		c.After(i*Millisecond/2, func() { c.sendStray(id, &op.Request{Kind: op.Register, Partition: op.Partition(p)}) })
+	}
+}
+
 func (c *Cluster) sendStray(to int, r *op.Request) {
 	c.strays.sent++
 	if d, _ := c.net.route(0, to, false, &c.Effects); d != lostInTransit {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -32,7 +33,8 @@ func (c *Cluster) Unfinished() string {
 		}
 		for id := 1; id <= c.o.Replicas; id++ {
 			if m := &c.machines[id]; m.members[h].Replica != nil && !c.Lost(h) {
-				if why := m.Unfinished(c.runningShard(m, h).dir(), new(m.members[h].Replica.View()), c.o.PromptRemoval); why != "" {
+				v := m.members[h].Replica.View()
+				if why := cmp.Or(m.Unfinished(c.runningShard(m, h).dir(), &v, c.o.PromptRemoval), c.overdue(m, h, &v)); why != "" {
 					return fmt.Sprintf("replica %d of partition %d %s", id, h, why)
 				}
 			}

@@ -58,14 +58,15 @@ type Checker struct {
 	promises [2]bool
 	promised [][]promises // by partition and replica
 	// replicated holds the highest op that any follower has acknowledged. No later op can be committed.
-	replicated map[lifetime]op.Number
-	evicted    map[session]bool
-	policy     replica.Policy
-	sound      bool
-	audit      *Audit // nil if the run has none
-	sessions   int    // size of a session table, for the model of reset-record
-	findings   findings
-	causes     occurrences
+	replicated  map[lifetime]op.Number
+	evicted     map[session]bool
+	policy      replica.Policy
+	sound       bool
+	equalFloors bool   // see EqualFloors
+	audit       *Audit // nil if the run has none
+	sessions    int    // size of a session table, for the model of reset-record
+	findings    findings
+	causes      occurrences
 	// steps holds, by partition and replica, the event that the next call of Stepped follows, if any.
 	steps     [][]observe.Action
 	lastFault func(replica int) string // nil if it is not known

@@ -113,9 +113,19 @@ func (c *Checker) record(part op.Partition, replica int, property, check, text s
 // Faults gives the checker a function such as sim.Cluster.LastFault, from which it sets Violation.Fault.
 func (c *Checker) Faults(last func(replica int) string) { c.lastFault = last }
 
+// Failed reports whether a check has failed that no cause can explain.
+func (c *Checker) Failed() bool {
+	return slices.ContainsFunc(c.findings.list, func(f finding) bool { return !f.excusable() })
+}
+
+// excusable reports whether a cause lists the check.
+func (f *finding) excusable() bool {
+	return slices.ContainsFunc(Causes, func(c *Cause) bool { return slices.Contains(c.Checks, f.Check) })
+}
+
 func (f *finding) kind() findingKind {
 	k := findingKind{property: f.Property, check: f.Check, partition: f.Partition, trial: f.Trial != ""}
-	if slices.ContainsFunc(Causes, func(c *Cause) bool { return slices.Contains(c.Checks, f.Check) }) {
+	if f.excusable() {
 		k.gen, k.key = f.Generation, f.key
 	}
 	return k

@@ -28,6 +28,9 @@ type resetPart struct {
 	model    *resetModel       // nil unless ModelResets was called
 	// wrongFloor is set once a replica has had a floor that the design does not prescribe.
 	wrongFloor bool
+	// resetByAll is the generation that every replica had reached at the second of the elections.
+	elections  int
+	resetByAll op.Generation
 }
 
 // floorChoice records where one replica placed a purge in its log. The purge discards all entries up to

@@ -1,6 +1,7 @@
 package invariant
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -18,6 +19,8 @@ type floorOrigins struct {
 	journalEnd op.Number // 0 if it is unknown
 	home       string    // the active data directory
 	current    *ancestry // nil if the floor has no known origin, or the run has no model
+	// unreached is the last cut whose floor lay beyond the journal when the next reset may have begun.
+	unreached cut
 	// stored lists what the replica has begun to write to each data directory, oldest first.
 	stored []storedAncestry
 	// offered holds the ancestries of the snapshots that it has offered.
@@ -77,6 +80,8 @@ func (c *Checker) observeFloors(p *reference, e *observe.Event) {
 	a := c.resets[p.id]
 	r, o := &a.replicas[e.Replica], &a.origins[e.Replica]
 	switch e.Action {
+	case "BecomeLeader":
+		a.noteElection()
 	case "Boot", "Journal":
 		o.journalEnd = e.Last
 	case "ResetFrontier":
@@ -95,8 +100,13 @@ func (c *Checker) observeFloors(p *reference, e *observe.Event) {
 				"began the reset to generation %d, but was told of purges only up to generation %d", actual(e.Generation), expected(o.requested))
 		}
 		if o.current != nil {
-			o.stored = append(o.stored, storedAncestry{o.home, a.model.reset(o.current, cut{e.Generation, e.Op}, e.Applied)})
+			o.noteResetAttempt()
+			next := a.model.reset(o.current, cut{e.Generation, e.Op}, r.last)
+			next.overtakesTwice = o.unreached == o.current.cut && r.last < o.current.floor
+			o.stored = append(o.stored, storedAncestry{o.home, next})
 		}
+	case "ProcessCrash", "PowerLoss", "StepFails", "RecordNotSynced": // these can hide the first step of a reset
+		o.noteResetAttempt()
 	case "ResetRecord":
 		c.adoptFloor(p, e.Replica, o.home, cut{e.Generation, e.Op})
 	case "OfferTransfer":
@@ -119,6 +129,30 @@ func (c *Checker) observeFloors(p *reference, e *observe.Event) {
 		}
 		a.model.applied = max(a.model.applied, e.Op)
 	}
+}
+
+// noteResetAttempt is called when a replica may have begun a reset, which it would resume after a restart.
+func (o *floorOrigins) noteResetAttempt() {
+	if o.current != nil && o.requested > o.current.gen && o.journalEnd < o.current.floor {
+		o.unreached = o.current.cut
+	}
+}
+
+// EqualFloors tells the checker that the run has no faults, and that the simulator tells each follower of a purge when
+// its journal ends at the leader's floor. Floors that differ are then unexpected, unless the leader has changed.
+func (c *Checker) EqualFloors() { c.equalFloors = true }
+
+// noteElection records which generations a change of the leader can affect.
+func (a *resetPart) noteElection() {
+	a.elections++
+	if a.elections == 2 {
+		a.resetByAll = slices.MinFunc(a.replicas[1:], func(x, y resetReplica) int { return cmp.Compare(x.reset, y.reset) }).reset
+	}
+}
+
+// underFirstLeader reports whether every reset to generation g preceded the first change of the leader.
+func (a *resetPart) underFirstLeader(g op.Generation) bool {
+	return a.elections < 2 || g <= a.resetByAll
 }
 
 // adoptFloor records that a replica now runs from the given data directory and cut, and checks the floor's origin.
@@ -193,7 +227,9 @@ func (c *Checker) compareFloors(p *reference) {
 	}
 	times := a.resetTimes()
 	occurred := func(cause *Cause, g op.Generation) {
-		c.occurred(scope{cause: cause, partition: p.id, gen: g}, times[g])
+		if !c.equalFloors || !a.underFirstLeader(g) {
+			c.occurred(scope{cause: cause, partition: p.id, gen: g}, times[g])
+		}
 	}
 	floors := a.someFloors()
 	for _, x := range a.chosen {

@@ -54,6 +54,9 @@ type ancestry struct {
 	*generationModel
 	previous *ancestry // nil in generation 0
 	applied  op.Number // the last op that had been applied when the reset began
+	// overtakesTwice is set if the reset could not wait for the ops up to the previous floor, because the journal
+	// lacked them. A replica keeps the offsets of only one purged generation, so the design leaves their replies open.
+	overtakesTwice bool
 }
 
 func newResetModel() *resetModel {
@@ -68,7 +71,7 @@ func (m *resetModel) reset(previous *ancestry, at cut, applied op.Number) *ances
 	if m.generations[at] == nil {
 		m.generations[at] = &generationModel{cut: at}
 	}
-	return &ancestry{m.generations[at], previous, applied}
+	return &ancestry{generationModel: m.generations[at], previous: previous, applied: applied}
 }
 
 func (m *resetModel) origin() *ancestry { return m.reset(nil, cut{}, 0) }
@@ -116,17 +119,13 @@ func (a *ancestry) generationOf(n op.Number) *generationModel {
 func (m *resetModel) replyTo(a *ancestry, n op.Number) (reply op.Reply, ok bool) {
 	x := m.logged(n)
 	for r := a; r.previous != nil && n <= r.floor; r = r.previous {
-		if n > r.applied && (r.overtakesTwice() || usesBookmark(x.request) && m.needsMessages(r.applied+1, n, x.request.Key)) {
+		if n > r.applied && (r.overtakesTwice || usesBookmark(x.request) && m.needsMessages(r.applied+1, n, x.request.Key)) {
 			return op.Reply{}, false
 		}
 	}
 	_, reply = x.execute(m.stateAt(a.generationOf(n), n-1))
 	return reply, true
 }
-
-// overtakesTwice reports whether a reset began before the ops up to the previous floor were applied, as after
-// a crash. A replica keeps the offsets of only one purged generation.
-func (a *ancestry) overtakesTwice() bool { return a.applied < a.previous.floor }
 
 // needsMessages reports whether one of the ops from first to last moves a bookmark to a message that it finds by
 // its timestamp. A replica that has purged the messages cannot tell where that bookmark is.

@@ -243,3 +243,23 @@ func TestHistoryIsCheckedOutsideTheDoubt(t *testing.T) {
 	}
 	require.True(t, before && after, "before: %t, after: %t", before, after)
 }
+
+// A follower that puts off its reset until its journal has grown applies no op too early, and still takes the end of
+// its journal. Only the settings show that its floor is wrong.
+func TestFloorsMustAgreeWithoutFaults(t *testing.T) {
+	resetsWithNextAppend := changeInputs(func(r *replica.Replica) func(*replica.Input) {
+		var held []replica.Intent
+		var end op.Number
+		return func(in *replica.Input) {
+			switch v := r.View(); {
+			case in.Intents != nil && v.Leader != v.ID:
+				held, end, *in = slices.Clone(in.Intents), v.Last, replica.Input{Now: in.Now}
+			case in.Work && held != nil && v.Last > end:
+				*in, held = replica.Input{Now: in.Now, Intents: held}, nil
+			}
+		}
+	})
+	s := Settings{Seed: 1, Design: "reset-record", Ops: 100, Tune: "agreed-floors=1,purge-weight=3"}
+	requirePass(t, s)
+	requireCaught(t, s, resetsWithNextAppend, "floors-differ")
+}

@@ -138,7 +138,7 @@ func (w *Sweep) runSeed(ctx context.Context, seed uint64, failing *atomic.Bool) 
 		return nil, err
 	}
 	failing.Store(w.reports(r))
-	if !w.reports(r) || w.Out == "" || !s.NoTrace {
+	if !w.reports(r) || w.Out == "" || !s.NoTrace || r.abandoned {
 		return r, nil
 	}
 	r.Settings.NoTrace = false

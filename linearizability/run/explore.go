@@ -12,7 +12,8 @@ import (
 //
 //   - The design is ordered, with or without in-place, advance or reset-record.
 //   - About half of the runs of reset-record have three replicas. In most of them, followers learn of a purge when
-//     their journals end at the leader's floor, so the floors agree and no violation is expected.
+//     their journals end at the leader's floor, so the floors agree and no violation is expected. Some have
+//     no faults, and fail if the floors differ.
 //   - Most runs use the fault profiles aimed and rare, and some leave out half of the kinds of request. A failed fsync
 //     usually loses its data.
 //   - A trial recovery follows each rare step, such as an install or a failed disk call. Some runs also make trials at
@@ -40,6 +41,8 @@ var exploredTuning = map[string][]int{
 	"full-disks":      {0, 0, 0, 0, 0, 0, 10, 30},
 	"failing-steps":   {0, 0, 0, 3},
 	"repairs":         {0, 0, 0, 0, 0, 0, 1, 3},
+	"recovery-seals":  {0, 1, 2},
+	"final-deposal":   append(make([]int, 18), 20, 30),
 	"late-entries":    {0, 1},
 	"journal-bytes":   {0, 256},
 	"plane-heartbeat": {3, 3, 3, 3, 3, 0},
@@ -150,8 +153,9 @@ func (s *Settings) exploreResetFaults() {
 		choose(s, "replicas", &s.Replicas, 1, 1, 1, 1, 1, 3)
 	}
 	choose(s, "replicas", &s.Replicas, 1, 1, 3, 3, 3)
-	if s.Replicas > 1 { // few runs have this design's state transfer
-		choose(s, "reset-rare", class, faults.Rare, "", "")
+	if s.Replicas > 1 {
+		choose(s, "reset-rare", class, faults.Rare, "", "") // few runs have this design's state transfer
+		choose(s, "equal-floors", class, faults.None, "", "", "", "", "", "", "")
 	}
 }
 

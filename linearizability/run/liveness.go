@@ -66,6 +66,7 @@ func (m *simulation) unfinished() *sim.Obstacle {
 func (m *simulation) within(ctx context.Context, ticks int64, done func() bool) (stuck *sim.Obstacle, err error) {
 	c, reached := m.cluster, false
 	err = c.RunUntil(ctx, ticks*sim.Tick, func() bool {
+		m.clock.Store(c.Now())
 		m.abandonUnavailable()
 		reached = len(c.Refusals) == 0 && done()
 		return reached || len(c.Refusals) > 0
@@ -84,7 +85,7 @@ func (m *simulation) within(ctx context.Context, ticks int64, done func() bool) 
 
 // serve tests liveness by sending an append and a purge to every partition. In the designs that use
 // consensus, it first stops a minority of the machines permanently. It runs after the history and
-// the trace are complete, so they do not include these requests.
+// the trace are complete, so they do not include these requests. Finally the replicas shut down.
 func (m *simulation) serve(ctx context.Context, s *Settings) (stuck *sim.Obstacle, err error) {
 	c := m.cluster
 	m.trace.keep = false
@@ -97,7 +98,11 @@ func (m *simulation) serve(ctx context.Context, s *Settings) (stuck *sim.Obstacl
 	}
 	m.script.probe(c)
 	c.Resume()
-	return m.within(ctx, ServeTicks, func() bool { return m.script.unserved == nil && c.Idle() && c.Obstacle() == nil })
+	stuck, err = m.within(ctx, ServeTicks, func() bool { return m.script.unserved == nil && c.Idle() && c.Obstacle() == nil })
+	if stuck == nil && err == nil {
+		c.Close()
+	}
+	return stuck, err
 }
 
 // probe queues the requests that test liveness at the end of a run: one client appends to every

@@ -76,8 +76,8 @@ func TestRareProbesFollowOnlyRareSteps(t *testing.T) {
 		}
 		return boots("rare-probes=1") - boots("")
 	}
-	require.Zero(t, probes("none"))
-	require.Positive(t, probes("process-crash"))
+	require.Equal(t, 1, probes("none"), "only after the shutdown")
+	require.Greater(t, probes("process-crash"), 1)
 }
 
 func TestPlaneAuditChecksEveryDesign(t *testing.T) {

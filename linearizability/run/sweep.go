@@ -97,7 +97,7 @@ type Summary struct {
 	To         uint64              `json:"to"`
 	Traces     bool                `json:"traces,omitempty"`  // traces are validated
 	Done       []bool              `json:"done"`              // by seed - From
-	Stopped    bool                `json:"stopped,omitempty"` // by Sweep.StopAtRed
+	Stopped    bool                `json:"stopped,omitempty"` // by Sweep.StopAtRed, or by a call that never returns
 	Runs       int                 `json:"runs"`
 	Operations int                 `json:"operations"`
 	Steps      uint64              `json:"steps"`
@@ -200,7 +200,8 @@ func (w *Sweep) Run(ctx context.Context) (*Summary, error) {
 	err = execute(ctx, left, func(o *Outcome) error {
 		mu.Lock()
 		defer mu.Unlock()
-		if w.StopAtRed && o.Red != nil && o.Red.Verdict == verdict.Fail {
+		// A call that never returns keeps a core busy until the process exits.
+		if o.Red != nil && o.Red.Verdict == verdict.Fail && (w.StopAtRed || o.Red.Check == endlessCall) {
 			sum.Stopped = true
 			stop()
 		}

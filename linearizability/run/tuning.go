@@ -46,7 +46,7 @@ func (p *parameter) values(s *Settings) []int {
 //	rare-probes       1: the same, but only after rare steps, such as an install or a failed disk call
 //	lossy-fsync       1: every injected failure of a file's fsync loses the data
 //	agreed-floors     1: under reset-record, followers learn of a purge when their journals end at the
-//	                  leader's floor
+//	                  leader's floor; without faults, floors that differ are then unexpected
 //	clock-skew-ms     the largest offset of a wall clock; each boot draws a new one
 //	clock-drift       the largest error of a machine's tick rate, in percent
 //	election-ticks    the election timeout, a multiple of the heartbeat interval (30)
@@ -67,6 +67,8 @@ func (p *parameter) values(s *Settings) []int {
 //	stalls            how often a replica's disk work hangs for longer than an election
 //	transfer-crashes  how often the receiver of a snapshot crashes before an fsync, and resumes
 //	late-entries      1: log entries that the network lost arrive during a later snapshot transfer
+//	final-deposal     after the workload, the leader is cut off while its successor commits this many ops; it
+//	                  must then replace a longer uncommitted tail while the partition is idle
 //	plane-heartbeat   the metadata plane's heartbeat in ticks, a quarter of its election timeout (10)
 //	think-ms          the longest pause of a client between two requests (30)
 //	fill-first        1: before most purges, clients make sure that there are messages and a bookmark
@@ -87,6 +89,7 @@ func (p *parameter) values(s *Settings) []int {
 //	plane-sessions    the size of the metadata plane's session table (65,536)
 //	plane-commands    commands on topics that no machine runs; implies topic-commands
 //	repairs           an operator's seals, forced incarnations and rebuilds
+//	recovery-seals    with repairs, further seals that follow a snapshot install or a stage of a rejoin
 var parameters = []parameter{
 	{"async-fsync", 1, 1, []int{0, 1, 1}},
 	{"write-buffer", 1, 1 << 30, []int{0, 0, 100, 1000, 1 << 16}},
@@ -115,6 +118,7 @@ var parameters = []parameter{
 	{"stalls", 1, 100, []int{0, 0, 3}},
 	{"transfer-crashes", 1, 100, []int{0, 3}},
 	{"late-entries", 1, 1, []int{0}},
+	{"final-deposal", 1, 100, []int{0}},
 	{"plane-heartbeat", 2, 20, []int{0}},
 	{"think-ms", 1, 100, []int{0}},
 	{"fill-first", 1, 1, []int{0}},
@@ -133,6 +137,7 @@ var parameters = []parameter{
 	{"plane-sessions", 1, sessionTable, []int{0, 0, 2, 4, 8}},
 	{"plane-commands", 1, 10_000, []int{0, 0, 50, 150}},
 	{"repairs", 1, 100, []int{0, 0, 0, 1, 3}},
+	{"recovery-seals", 1, 100, []int{0}},
 }
 
 // TuningNames lists the parameters that Settings.Tune accepts.
@@ -219,7 +224,7 @@ func (t tuning) drawn(s *Settings) tuning {
 	out := tuning{}
 	for _, p := range parameters {
 		n, fixed := t[p.name]
-		if !fixed && s.mayDraw(p.name) {
+		if !fixed && s.mayDraw(p.name, out) {
 			choose(s, p.name, &n, p.values(s)...)
 		}
 		if n != 0 {
@@ -230,8 +235,8 @@ func (t tuning) drawn(s *Settings) tuning {
 }
 
 // mayDraw reports whether the seed may choose a value for the named low-level parameter. Some
-// parameters need faults or compaction to be enabled.
-func (s *Settings) mayDraw(name string) bool {
+// parameters need faults, compaction or an earlier parameter to be enabled.
+func (s *Settings) mayDraw(name string, earlier tuning) bool {
 	faulty := s.Faults != string(faults.None)
 	switch name {
 	case "compact-bytes":
@@ -240,12 +245,16 @@ func (s *Settings) mayDraw(name string) bool {
 		return faulty
 	case "transfer-crashes", "late-entries":
 		return faulty && s.CompactOps > 0
+	case "final-deposal":
+		return faulty && !s.planned() && s.CompactOps > 0 && s.Replicas > 1 && s.rejoins()
 	case "stores", "store-failures":
 		return !s.inPlace()
 	case "agreed-floors":
 		return !s.rejoins() && s.Replicas > 1
 	case "lossy-fsync":
 		return faulty
+	case "recovery-seals":
+		return earlier["repairs"] > 0 && s.Replicas > 1 && s.rejoins()
 	case "repairs":
 		return faulty && s.Clients <= maxClientsWithIncarnations
 	}
@@ -270,6 +279,7 @@ func (t tuning) apply(o *sim.Options) {
 	if o.Design.Agrees() {
 		o.Stores = sim.Stores{Every: t["stores"], Failures: t["store-failures"]}
 		o.Producers, o.Strays, o.Repairs, o.TransferCrashes = t["producers"], t["stray-requests"], t["repairs"], t["transfer-crashes"]
+		o.RecoverySeals = t["recovery-seals"]
 		o.Topics, o.PlaneCommands, o.PlaneSessions = t["topic-commands"] == 1, t["plane-commands"], cmp.Or(t["plane-sessions"], o.PlaneSessions)
 	}
 	o.CheckpointOps = cmp.Or(t["checkpoint-ops"], o.CheckpointOps)

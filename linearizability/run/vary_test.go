@@ -143,6 +143,9 @@ func TestEveryParameterChangesTheRun(t *testing.T) {
 		if slices.Contains([]string{"plane-audit", "rare-probes", "lossy-fsync", "agreed-floors"}, p.name) {
 			continue // see rare_test.go
 		}
+		if p.name == "recovery-seals" {
+			continue // see TestSealsFollowRecoveries
+		}
 		if p.name == "late-entries" {
 			continue // see TestLateEntriesOvertakeSnapshots
 		}

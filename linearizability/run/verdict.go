@@ -21,6 +21,9 @@ import (
 // early, a property that was not violated is undecided.
 func (m *simulation) evaluate(ctx context.Context) *Result {
 	r := m.seen
+	if r.abandoned {
+		return r
+	}
 	r.Violations = m.watch.Violations()
 	add := func(v verdict.Verdict, property, reason string) {
 		r.Results = append(r.Results, verdict.Result{Verdict: v, Property: property, Reason: reason})

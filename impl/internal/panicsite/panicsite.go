@@ -4,6 +4,8 @@ package panicsite
 import (
 	"fmt"
 	"runtime"
+	"runtime/debug"
+	"slices"
 	"strings"
 )
 
@@ -26,4 +28,13 @@ func Describe() string {
 		panicking = panicking || f.Function == "runtime.gopanic"
 	}
 	return strings.Join(where, " < ")
+}
+
+// InReplica reports whether the current goroutine's stack, which includes that of a panic during a deferred
+// call, has a frame of a partition's replica, its storage engine or the metadata plane.
+func InReplica() bool {
+	stack := string(debug.Stack())
+	return slices.ContainsFunc([]string{"replica", "engine", "journal", "meta"}, func(pkg string) bool {
+		return strings.Contains(stack, "\npurgelab/impl/"+pkg)
+	})
 }
