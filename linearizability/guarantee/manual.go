@@ -32,22 +32,13 @@ func (m *Matrix) UpdateManual(text string) (string, error) {
 
 // expectedViolations renders a table of the properties that each purge design is known to violate.
 // Each design has two rows for its default settings: one for a replica group and one for a single
-// replica. Other settings get a row only if they change which properties are violated.
+// replica.
 func (m *Matrix) expectedViolations() string {
 	p := &page{m: m}
 	table := batch.Table{Header: []string{"Configuration", "Expected violations"}}
 	for _, s := range m.subjects() {
-		base := Subject{s.Design, "", "tagged", persisted, persisted, s.Replicas}
-		own, inherited := m.violatedBy(s), m.violatedBy(base)
-		extra := slices.DeleteFunc(slices.Clone(own), func(p string) bool { return slices.Contains(inherited, p) })
-		switch {
-		case s == base:
-			table.Add("**"+s.Name()+"**", propertyList(own))
-		case slices.Equal(own, inherited):
-		case len(inherited) > 0 && len(own) == len(inherited)+len(extra):
-			table.Add(s.Name(), fmt.Sprintf("as %s, plus %s", base.Name(), propertyList(extra)))
-		default:
-			table.Add(s.Name(), propertyList(own))
+		if s == (Subject{s.Design, "", "tagged", persisted, persisted, s.Replicas}) {
+			table.Add(s.Name(), propertyList(m.violatedBy(s)))
 		}
 	}
 	p.b.WriteString(table.Markdown())

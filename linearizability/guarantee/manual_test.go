@@ -58,11 +58,8 @@ func TestUpdateManual(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "before\n"+summaryBegin+strings.ReplaceAll(`| Configuration | Expected violations |
 |---|---|
-| **ordered** | none |
-| ordered, bare positions | 'NextContract' |
-| **reset-record** | 'OffsetUnique' |
-| reset-record, bare positions | as reset-record, plus 'NextContract' |
-| reset-record, retry-sync | none |
+| ordered | none |
+| reset-record | 'OffsetUnique' |
 
 The matrix covers 6 configurations and 1 fault classes with 30 simulated runs.
 TLC and the simulator both checked 0 cells and disagree on 0; 0 are undecided.
