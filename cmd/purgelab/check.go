@@ -171,7 +171,7 @@ func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string,
 		return nil, &exitError{exitUsage, err}
 	}
 	if err == nil && f.certificate != "" {
-		err = writeCertificate(cmd, f.certificate, c, h, found.Partitions)
+		err = writeCertificate(cmd, f.certificate, c, found.History, found.Partitions)
 	}
 	withNextOffset := ""
 	if err == nil && !f.declaresCommits(cmd, h) {
@@ -197,7 +197,7 @@ func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string,
 	line := &checkLine{
 		File: h.Path, Partitions: found.Partitions, NotJudged: found.NotJudged, Checker: check.DecidedBy(found.Partitions),
 		Contract: c.Declaration(), Evidence: found.Evidence, AcceptedBy: acceptors, Result: found.Total, Findings: found.Findings,
-		AcceptedWith: c.AcceptingAllowances(cmd.Context(), h, found), Readings: h.Readings, WithNextOffset: withNextOffset,
+		AcceptedWith: c.AcceptingAllowances(cmd.Context(), h, found), Readings: found.History.Readings, WithNextOffset: withNextOffset,
 		defaultContract: unchosen,
 	}
 	return line, printCheck(text, h, c, found, line)
@@ -223,18 +223,8 @@ func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report
 	if replies == 0 && total.Verdict == verdict.Undecided {
 		fmt.Fprintln(out, "  the history contains no reply that can be checked; record outcomes and return times")
 	}
-	for _, r := range report.Partitions {
-		partition := cmp.Or(r.Name, fmt.Sprint(r.Partition))
-		if r.Verdict == verdict.Undecided {
-			fmt.Fprintf(out, "  partition %s: %s\n", partition, r.Reason)
-		}
-		for _, v := range r.Violations {
-			decisive := v.Shown[len(v.Shown)-1]
-			fmt.Fprintf(out, "  partition %s: %s:%d: %s\n    guarantee: %s\n", partition, cmp.Or(decisive.File, name), decisive.Line, v.Reason, v.Promise)
-			if err := printShown(out, "    ", v.Shown); err != nil {
-				return err
-			}
-		}
+	if err := printPartitions(out, name, report.Partitions); err != nil {
+		return err
 	}
 	fmt.Fprintf(out, "  contract: %s\n", c.Describe())
 	if line.defaultContract && total.Verdict != verdict.Pass {
@@ -266,6 +256,50 @@ func printCheck(out io.Writer, h *contract.History, c *contract.Contract, report
 	return nil
 }
 
+// shownPartitions limits the failing partitions that the text describes, and likewise the undecided ones.
+const shownPartitions = 3
+
+// printPartitions prints the partitions of the named history that do not pass.
+func printPartitions(out io.Writer, name string, all []check.Result) error {
+	for _, kind := range []struct {
+		verdict verdict.Verdict
+		verb    string
+	}{{verdict.Fail, "fail"}, {verdict.Undecided, "are undecided"}} {
+		results := slices.DeleteFunc(slices.Clone(all), func(r check.Result) bool { return r.Verdict != kind.verdict })
+		if len(results) > shownPartitions {
+			fmt.Fprintf(out, "  %d of %d partitions %s; %d follow, and --json lists all\n", len(results), len(all), kind.verb, shownPartitions)
+			results = distinctFirst(results)[:shownPartitions]
+		}
+		for _, r := range results {
+			partition := cmp.Or(r.Name, fmt.Sprint(r.Partition))
+			if r.Verdict == verdict.Undecided {
+				fmt.Fprintf(out, "  partition %s: %s\n", partition, r.Reason)
+			}
+			for _, v := range r.Violations {
+				decisive := v.Shown[len(v.Shown)-1]
+				fmt.Fprintf(out, "  partition %s: %s:%d: %s\n    guarantee: %s\n", partition, cmp.Or(decisive.File, name), decisive.Line, v.Reason, v.Promise)
+				if err := printShown(out, "    ", v.Shown); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// distinctFirst moves the first result with each class of violation to the front.
+func distinctFirst(results []check.Result) []check.Result {
+	var distinct, repeated []check.Result
+	for _, r := range results {
+		if slices.ContainsFunc(distinct, func(earlier check.Result) bool { return earlier.Class == r.Class }) {
+			repeated = append(repeated, r)
+		} else {
+			distinct = append(distinct, r)
+		}
+	}
+	return append(distinct, repeated...)
+}
+
 // pageFiles returns the name of the HTML report of each history. With several histories, each name
 // gets the history's file name as a suffix, and also a number if it would not be unique.
 func pageFiles(html string, histories [][]string) []string {
@@ -289,7 +323,7 @@ func pageFiles(html string, histories [][]string) []string {
 // checkPage builds the HTML report of a checked history.
 func checkPage(h *contract.History, c *contract.Contract, found *contract.Report, replay string) report.Page {
 	total := found.Total
-	r := report.Checked(h, found.Partitions, report.Order)
+	r := report.Checked(found.History, found.Partitions, report.Order)
 	r.Name, r.Verdict, r.Reason, r.Replay = h.Path, total.Verdict.String(), total.Reason, replay
 	page := report.Page{
 		Title: "purgelab check: " + h.Path, Verdict: r.Verdict, Runs: []report.Run{r},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/run"
 )
 
 // contractFlags say how a history file is read, and against which broker's contract it is checked.
@@ -48,6 +50,11 @@ func (f *contractFlags) read(cmd *cobra.Command, paths []string) (*contract.Hist
 	}
 	if _, err := f.contract(cmd, nil); err != nil && !f.defersToFile(cmd) {
 		return nil, nil, err
+	}
+	for _, path := range paths {
+		if file := filepath.Join(path, run.HistoryFile); path != "" && fileExists(file) {
+			return nil, nil, usageError("%s: is the directory of a run; check its history with 'purgelab check %s', or see its results with 'purgelab report %[1]s'", path, file)
+		}
 	}
 	h, err := contract.Load(foreign.Format(f.format.value), paths...)
 	if err != nil {

@@ -13,6 +13,8 @@ import (
 type Availability struct {
 	// FaultFree lists, in order, the periods that the history declares to have no active fault.
 	FaultFree []Period
+	// Settled lists, in order, the logical times of the settled events.
+	Settled []int64
 	// Undeclared is set if the history has no event that could begin such a period.
 	Undeclared bool
 	// ErrorReplies holds the errors that the broker itself returned, by the Line of the operation.
@@ -46,6 +48,29 @@ type ErrorReply struct {
 	Time string
 	// Returned is the logical time of the last event up to the reply, or operation.Never.
 	Returned int64
+
+	kafka fields.KafkaError // "" if the text names none of Kafka's errors
+}
+
+// OfKafka reports whether the error is one of Kafka's. Only then can the following methods return true.
+func (e ErrorReply) OfKafka() bool { return e.kafka != "" }
+
+// TopicMissing reports whether the error says that the topic or the partition does not exist.
+func (e ErrorReply) TopicMissing() bool {
+	return e.kafka == fields.KafkaUnknownTopic || e.kafka == fields.KafkaUnknownTopicID
+}
+
+// TopicExists reports whether the error refuses a creation because the topic exists.
+func (e ErrorReply) TopicExists() bool { return e.kafka == "TOPIC_ALREADY_EXISTS" }
+
+// TimedOut reports whether a client gives the error when it has no reply, so that the request may still be on its way.
+func (e ErrorReply) TimedOut() bool {
+	return e.kafka == "REQUEST_TIMED_OUT" || e.kafka == "NETWORK_EXCEPTION" || e.OfKafka() && fields.KafkaErrorNamed(string(e.kafka)) == ""
+}
+
+// MayBeOutdated reports whether the error is right for a client that still has the ID or the sequence numbers of a deleted topic.
+func (e ErrorReply) MayBeOutdated() bool {
+	return e.kafka == fields.KafkaUnknownTopicID || e.kafka == "OUT_OF_ORDER_SEQUENCE_NUMBER"
 }
 
 // loggedError is an ErrorReply as its file gives it. Its time is nil if it is not recorded.
@@ -53,16 +78,17 @@ type loggedError struct {
 	line  int // of the operation
 	text  string
 	cause Cause
+	kafka fields.KafkaError
 	time  *stamp
 }
 
 // failureOf returns the error in an event or a row. Its text is "" if there is none.
 func failureOf(v *fields.Values) loggedError {
-	text, cause := v.RecordedError()
+	text, kafka, cause := v.RecordedError()
 	if code := v.Op.Answer.Code; text == "" && code != op.OK && !history.Judged(code) {
 		text = code.String()
 	}
-	return loggedError{text: text, cause: Cause(cause)}
+	return loggedError{text: text, cause: Cause(cause), kafka: kafka}
 }
 
 // addErrorReply records the error of an operation whose completion has the given type.
@@ -85,6 +111,9 @@ type timeout struct {
 func (r *Reader) availability() (a Availability) {
 	open := false
 	for _, e := range r.nemesis {
+		if e.f == settledEvent {
+			a.Settled = append(a.Settled, r.source.instantAt(e.time))
+		}
 		switch begins := e.f == settledEvent || e.f == faultFreeEvent; {
 		case begins && !open:
 			a.FaultFree, open = append(a.FaultFree, Period{r.source.instantAt(e.time), operation.Never}), true
@@ -108,7 +137,7 @@ func (r *Reader) errorReplies() (replies map[int]ErrorReply) {
 		replies = map[int]ErrorReply{}
 	}
 	for _, e := range r.loggedErrors {
-		reply := ErrorReply{Text: e.text, Cause: e.cause, Returned: operation.Never}
+		reply := ErrorReply{Text: e.text, Cause: e.cause, Returned: operation.Never, kafka: e.kafka}
 		if e.time != nil {
 			reply.Returned, reply.Time = r.source.instantAt(*e.time), r.clock.text(*e.time)
 		}

@@ -36,7 +36,7 @@ type fence struct{ calledBy, at int64 }
 func (t *timeline) annotate(ops []operation.Op) {
 	writes := map[op.Partition][]*operation.Op{}
 	for i := range ops {
-		if o := &ops[i]; (o.F == operation.Append || o.Removes() || o.Repositions()) && o.Outcome != operation.NoEffect {
+		if o := &ops[i]; (o.F == operation.Append || o.Removes() || o.Repositions() || o.F == operation.DeleteTopic) && o.Outcome != operation.NoEffect {
 			writes[o.Partition] = append(writes[o.Partition], o)
 		}
 	}

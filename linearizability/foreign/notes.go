@@ -15,20 +15,19 @@ type Note struct{ What, Why string }
 // These notes tell the user how often the reader skipped or specially treated something in a history
 // file. The first string of each names the subject, and the second is a format for the count.
 var (
-	emptyFiles         = Note{"empty files", "%d skipped"}
-	titleRows          = Note{"title rows", "%d skipped above the header"}
-	repeatedHeaders    = Note{"repeated headers", "%d skipped"}
-	commentedRows      = Note{"commented-out rows", "%d skipped"}
-	unendedRows        = Note{"last rows without a newline", "%d taken as complete; a cut-off last cell cannot be detected"}
-	nemesisRows        = Note{"nemesis rows", "%d skipped"}
-	registrations      = Note{"register operations", "%d skipped"}
-	unusedAnswers      = Note{"answers of info and fail operations", "%d ignored"}
-	unorderedCalls     = Note{"order within a process", "a call at the time of its process's previous return overlaps that operation (%d of them)"}
-	transactions       = Note{"transactions", "transactions are not checked, only their sends and polls (%d in this history)"}
-	adminOperations    = Note{"administrative operations", "%d skipped"}
-	emptyPolls         = Note{"polls without records", "%d skipped: the consumer may not have fetched yet"}
-	overlappingReplies = Note{"replies during the re-creation of a topic", "%d ignored: the request may have reached either topic"}
-	abortedReads       = Note{"uncommitted polls of failed sends", "%d skipped"}
+	emptyFiles      = Note{"empty files", "%d skipped"}
+	titleRows       = Note{"title rows", "%d skipped above the header"}
+	repeatedHeaders = Note{"repeated headers", "%d skipped"}
+	commentedRows   = Note{"commented-out rows", "%d skipped"}
+	unendedRows     = Note{"last rows without a newline", "%d taken as complete; a cut-off last cell cannot be detected"}
+	nemesisRows     = Note{"nemesis rows", "%d skipped"}
+	registrations   = Note{"register operations", "%d skipped"}
+	unusedAnswers   = Note{"answers of info and fail operations", "%d ignored"}
+	unorderedCalls  = Note{"order within a process", "a call at the time of its process's previous return overlaps that operation (%d of them)"}
+	transactions    = Note{"transactions", "transactions are not checked, only their sends and polls (%d in this history)"}
+	adminOperations = Note{"administrative operations", "%d skipped"}
+	emptyPolls      = Note{"polls without records", "%d skipped: the consumer may not have fetched yet"}
+	abortedReads    = Note{"uncommitted polls of failed sends", "%d skipped"}
 )
 
 // maxListed limits how many of the input's ignored fields the notes list by name.
@@ -39,10 +38,10 @@ type notes struct {
 	renamed [][2]string // each synonym, and the field that it was read as
 	commas  string      // how a table's cells with commas were read
 	joined  string      // the fields that together name a log
-	// recreated is set if a re-creation has split a partition.
-	recreated bool
-	order     []Note
-	counts    map[Note]int
+	// recordKeys is set if the field key has been read as the key of a record.
+	recordKeys bool
+	order      []Note
+	counts     map[Note]int
 	// skipped is set by each call of ignore.
 	skipped bool
 }
@@ -84,8 +83,8 @@ func (n *notes) readings() (out []string) {
 	if n.joined != "" {
 		out = append(out, "the fields "+n.joined+" together as the name of a log")
 	}
-	if n.recreated {
-		out = append(out, "each re-creation of a topic as a new partition, whose name ends with #2, #3 and so on")
+	if n.recordKeys {
+		out = append(out, "the field key of a Produce as the record's key; a compacted topic needs --limits per_subject=1")
 	}
 	return out
 }

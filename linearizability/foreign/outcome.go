@@ -26,11 +26,8 @@ func (r *Reader) noteKafkaWords(v *fields.Values, line, column int) {
 	if v.KafkaNumber {
 		r.restrict(operation.Kafka, line, column, "code: a number is an error code of Kafka, and needs --semantics kafka; otherwise give the code's name")
 	}
-	if v.DeletesTopic() {
-		if r.topicDeletions == nil {
-			r.topicDeletions = map[int]bool{}
-		}
-		r.topicDeletions[line] = true
+	if v.RecordKey {
+		r.notes.recordKeys = true
 	}
 }
 

@@ -74,8 +74,6 @@ type Reader struct {
 	loggedErrors []loggedError
 	timeouts     []timeout
 	restrictions []Restriction
-	// topicDeletions holds the lines of the DeleteTopics requests.
-	topicDeletions map[int]bool
 
 	decoder    fields.Decoder
 	marks      blocks[mark]
@@ -168,9 +166,6 @@ func (r *Reader) Finish() (*Recording, error) {
 	}
 	if err == nil {
 		err = r.separateTopics(out.Ops)
-	}
-	if err == nil {
-		out.Ops, err = r.separateRecreations(out.Ops)
 	}
 	if err == nil {
 		err = r.applyNemesis(out.Ops)

@@ -160,6 +160,6 @@ func (p *Partition) mayOmit(o *operation.Op, key search.Key) bool {
 	_, hasBlindPoll := p.model.(*logModel).tracksPeak[key]
 	partial := o.Partial() && !(len(o.Answer.Records) > 0 && o.Answer.Records[0].At != nil)
 	unchecked := o.F == operation.Register || !granted(o) && (!o.Answer.Code.HasBounds() || o.Answer.Code == op.StaleIncarnation) && p.Protocol || p.late(o)
-	return partial || unchecked || hasBlindPoll || p.stale(o) || refused(o) && p.Holes || o.Ask.Which == op.OffsetForTimestamp ||
+	return partial || unchecked || o.Ask.OfPoll || hasBlindPoll || p.stale(o) || refused(o) && p.Holes || o.Ask.Which == op.OffsetForTimestamp ||
 		o.F == operation.Poll && granted(o) && len(o.Answer.Records) == 0 && !p.exhausts(o)
 }

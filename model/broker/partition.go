@@ -39,7 +39,7 @@ type Partition struct {
 	messages
 	expiry           highWater  // see expiries
 	retainedMessages []*message // the cache of retained
-	// creation is the recreate-topic with which the partition begins empty, or noOp.
+	// creation is the deletion or the re-creation after which the partition begins empty, or noOp.
 	creation int32
 
 	// rollsBack says that the history has a new-incarnation operation. successions lists those that
@@ -116,7 +116,9 @@ func New(rules Rules, ops []operation.Op) *Partition {
 	if p.rollsBack = p.has(operation.NewIncarnation); !rules.Protocol {
 		p.mergeRetries()
 	}
-	p.creation = int32(slices.IndexFunc(p.Ops, func(o operation.Op) bool { return o.F == operation.RecreateTopic && granted(&o) }))
+	p.creation = int32(slices.IndexFunc(p.Ops, func(o operation.Op) bool {
+		return o.F == operation.RecreateTopic && granted(&o) || rules.Placed && o.DeletesTopic() && o.Outcome != operation.NoEffect
+	}))
 	p.indexMessages()
 	p.checkStoredOnce()
 	p.checkConsumers()
@@ -132,7 +134,7 @@ func New(rules Rules, ops []operation.Op) *Partition {
 	}
 	for i := range ops {
 		// A Pulsar truncation that failed may have moved some of the cursors.
-		if p.repeat[i] || ops[i].F == operation.NewIncarnation || ops[i].F == operation.RecreateTopic || ops[i].F == operation.CreateTopic || ops[i].F == operation.Register && !rules.Protocol || p.Ops[i].Outcome == operation.NoEffect && !(rules.Cursors && ops[i].F == operation.Purge) {
+		if p.repeat[i] || ops[i].F == operation.NewIncarnation || ops[i].ManagesTopic() || ops[i].F == operation.Register && !rules.Protocol || p.Ops[i].Outcome == operation.NoEffect && !(rules.Cursors && ops[i].F == operation.Purge) {
 			continue
 		}
 		before := len(p.Steps)
@@ -154,10 +156,11 @@ func (p *Partition) checkSupported() {
 	switch {
 	case p.Limits.isSet() && p.any(func(o *operation.Op) bool { return o.F == operation.Append && granted(o) && o.Answer.Position == nil }):
 		p.Unsupported = "limits need the position of every acknowledged append"
+	case p.Placed:
 	case p.creation != noOp && p.any(func(o *operation.Op) bool {
 		return o != &p.Ops[p.creation] && o.Outcome != operation.NoEffect && (o.F == operation.RecreateTopic || answered(o) && o.Process >= 0 && o.Call < p.Ops[p.creation].Return)
 	}), p.creation == noOp && p.has(operation.RecreateTopic) && p.any(answered):
-		p.Unsupported = "a request was served while the topic may not have existed; record a recreate-topic or a CreateTopics that succeeded before it, " +
+		p.Unsupported = "a request was served while the topic may not have existed; record a recreate-topic that succeeded before it, " +
 			"or record the request as info"
 	}
 }
@@ -229,7 +232,7 @@ func (p *Partition) ExplainOmitted(order *search.Order, i int32, o *operation.Op
 func (p *Partition) Counts() (checked, unknown, replies int) {
 	for n := range p.Steps {
 		i := p.Steps[n].Op
-		if n > 0 && i == p.Steps[n-1].Op || p.parts[n].isInstant() {
+		if n > 0 && i == p.Steps[n-1].Op || p.parts[n].isInstant() || p.Ops[i].Ask.OfPoll {
 			continue
 		}
 		checked++
@@ -339,6 +342,9 @@ func isBlind(o *operation.Op) bool {
 func (p *Partition) stale(o *operation.Op) bool {
 	if o.F == operation.Poll && o.Ask.Key == operation.NewConsumer && p.LaggingConsumers && !consumes(o) {
 		return !o.Settled()
+	}
+	if o.Ask.OfPoll { // a new leader serves polls before its high watermark has caught up
+		return !o.Settled() && (p.StaleReads || p.ShortPolls && o.Ask.Which == op.LatestOffset)
 	}
 	return p.StaleReads && !o.Settled() && (o.F == operation.Poll && !consumes(o) || o.F == operation.ListOffsets && p.Kind == Log && !p.LeaderOffsets)
 }

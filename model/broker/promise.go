@@ -37,6 +37,7 @@ var promises = map[Class]string{
 	"":                "every reply is the one that the contract gives at some instant between its call and its return",
 	LimitExceeded:     "a stream is within its limits on size when it acknowledges an append",
 	DeletedConsumer:   "a deleted consumer gets no message until it is created again",
+	DeletedTopic:      "a deleted topic is absent until it is created again",
 	NotRedelivered:    "a stored message that is not acknowledged is delivered again after its ack wait",
 	KeepsFailing:      "with no fault active, the broker serves a valid request",
 	WrongCounter:      "a settled broker reports how many messages it stores, where each consumer is, and how many it has yet to get",
@@ -69,6 +70,8 @@ func (p *Partition) PromiseOf(v *Violation) string {
 		return slices.ContainsFunc(v.Ops, func(i int32) bool { return p.Ops[i].F == f })
 	}
 	switch c := v.Class; {
+	case c == OldBookmark && cites(operation.DeleteTopic):
+		return "the deletion of a topic deletes its bookmarks"
 	case c == OldBookmark && (cites(operation.RecreateTopic) || !p.Restarts):
 		return "a topic that is deleted and created again has no bookmarks"
 	case c == RetriedTwice && slices.ContainsFunc(v.Ops, func(i int32) bool { return hasDedupID(&p.Ops[i]) }):

@@ -39,6 +39,12 @@ type Rules struct {
 	// RemovedBefore is the time of a deletion of the topic that another partition's history records, or 0. No poll
 	// needs to return the messages that were acknowledged before it.
 	RemovedBefore int64
+	// Placed says that the operations are those of one life of a topic, also where they overlap its creation. A deletion
+	// among them has ended the previous life, whatever its outcome.
+	Placed bool
+	// MayLackAppends and MayLackReads say that a pass needs no acknowledged append, and no poll that returned a message.
+	// A life of a topic may be too short for either.
+	MayLackAppends, MayLackReads bool
 
 	// Rules of a Log.
 	Restarts          bool // a purge deletes the bookmarks and restarts offsets at 0
@@ -100,3 +106,6 @@ func (r *Rules) IsReference() bool {
 	waives := r.ShortPolls || r.StaleReads || r.Retention || r.Holes || r.AcceptedPurges || r.UndoneCuts || r.LowWatermarks
 	return r.Complete && !waives && !r.NextOffsetCommits
 }
+
+// RemovesUnasked reports whether a message may disappear although no removal was in progress or sent after its append.
+func (r *Rules) RemovesUnasked() bool { return r.Retention || r.Limits.isSet() || r.AcceptedPurges }

@@ -23,7 +23,7 @@ func (p *Partition) Blank() string {
 		return "no read recorded its result; a reply needs the field position, found or count"
 	case p.recordsNone(isQuery) && p.has(operation.StoreBookmark):
 		return "no get-bookmark recorded its result; its reply needs the field position or found"
-	case p.any(isOwnAppend) && !slices.ContainsFunc(p.all, p.exists):
+	case !p.MayLackAppends && p.any(isOwnAppend) && !slices.ContainsFunc(p.all, p.exists):
 		return "no append was acknowledged, and no message was read"
 	}
 	if m := p.missedWithoutPosition(); m != nil {
@@ -138,7 +138,7 @@ func (p *Partition) Hollow(e Evidence) []Hollow {
 	var out []Hollow
 	for _, consumer := range []bool{false, true} {
 		alike := func(o *operation.Op) bool { return o.F == operation.Poll && consumes(o) == consumer }
-		if p.any(func(o *operation.Op) bool { return alike(o) && len(o.Answer.Records) > 0 }) {
+		if p.MayLackReads || p.any(func(o *operation.Op) bool { return alike(o) && len(o.Answer.Records) > 0 }) {
 			continue
 		}
 		polls := "read by position"

@@ -66,6 +66,7 @@ const (
 	LimitExceeded     Class = "limit not enforced"
 	NotRedelivered    Class = "missing redelivery"
 	DeletedConsumer   Class = "deleted consumer served"
+	DeletedTopic      Class = "deleted topic served"
 	WrongCounter      Class = "wrong counter"
 	PartialPurge      Class = "partial purge"
 	WrongSize         Class = "wrong stored size"

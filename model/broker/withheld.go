@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"slices"
 
 	"purgelab/model/op"
@@ -67,13 +68,34 @@ func (p *Partition) asksFor(poll *operation.Op, m *message) bool {
 	return true
 }
 
-// Unreturned returns a message that was acknowledged after a time and that poll i asks for, although no poll returned it
-// and no request may have removed it. It reports whether there is one.
-func (p *Partition) Unreturned(i int32, after int64) (op.Payload, bool) {
-	if m := p.unreturned([]int32{i}, func(m *message) bool { return m.stored > after }); m != nil {
-		return m.payload, true
+// Awaited is an acknowledged message that no request may have removed.
+type Awaited struct {
+	Payload     op.Payload
+	HasPosition bool
+	// Stored is a time by which it had been stored, and LastRead the last reply that returned it, or 0.
+	Stored, LastRead int64
+}
+
+// AwaitedBy returns the messages that a poll asks for, and that were acknowledged before it was sent. Where their
+// positions are known, the lowest comes first.
+func (p *Partition) AwaitedBy(poll *operation.Op) (awaited []Awaited) {
+	if p.Opaque { // p.Ops has the ranks of the positions
+		i := slices.IndexFunc(p.Ops, func(o operation.Op) bool { return o.Line == poll.Line && o.Call == poll.Call })
+		if i < 0 {
+			return nil
+		}
+		poll = &p.Ops[i]
 	}
-	return "", false
+	asked := slices.DeleteFunc(slices.Clone(p.retained()), func(m *message) bool { return !p.asksFor(poll, m) })
+	slices.SortStableFunc(asked, func(a, b *message) int { return cmp.Compare(a.at, b.at) })
+	for _, m := range asked {
+		a := Awaited{Payload: m.payload, HasPosition: m.at != unknown, Stored: m.stored}
+		for _, i := range m.readers {
+			a.LastRead = max(a.LastRead, p.Ops[i].Return)
+		}
+		awaited = append(awaited, a)
+	}
+	return awaited
 }
 
 func anyMessage(*message) bool { return true }

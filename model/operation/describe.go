@@ -15,6 +15,11 @@ func Printable[T ~string](name T) string { return excerpt.Name(string(name)) }
 // DescribeRequest describes the request, using the names and positions of the history file.
 func (o *Op) DescribeRequest() string {
 	a := &o.Ask
+	if a.OfPoll && a.Which == op.LatestOffset {
+		return "poll, reported end"
+	} else if a.OfPoll {
+		return "poll, reported start"
+	}
 	words := []string{o.Name()}
 	add := func(present bool, format string, args ...any) {
 		if present {

@@ -20,10 +20,12 @@ const (
 	DeleteConsumer = "delete-consumer"
 	// SeekConsumer makes a consumer forget its deliveries and continue at Ask.At.
 	SeekConsumer = "seek-consumer"
-	// RecreateTopic deletes the topic and creates it again. The history records the new topic as
-	// another partition, and this is its first operation.
+	// RecreateTopic deletes the topic and creates it again, and both are complete at its reply. A history may record
+	// the new topic as another partition, whose first operation this is.
 	RecreateTopic = "recreate-topic"
-	// CreateTopic asks to create the topic although it exists. Whatever the reply, it changes nothing.
+	// DeleteTopic deletes the topic, with its messages and its consumers' positions.
+	DeleteTopic = "delete-topic"
+	// CreateTopic creates the topic if it is absent, and otherwise changes nothing.
 	CreateTopic = "create-topic"
 	// DeleteMessage removes the message at Ask.At. EraseMessage also overwrites it on disk.
 	DeleteMessage = "delete-message"
@@ -70,6 +72,7 @@ const (
 	FeatureProducerTime   Feature = "producer-time" // an append sets the timestamp of its message
 	FeatureNewConsumers   Feature = "new-consumers" // a poll with a key and a start is the first one of a new consumer
 	FeatureCreateTopic    Feature = CreateTopic
+	FeatureDeleteTopic    Feature = DeleteTopic // only recorded histories have it; no adapter offers it
 	FeatureDeleteMessage  Feature = DeleteMessage
 	FeatureEraseMessage   Feature = EraseMessage
 	FeatureRollup         Feature = "rollup"
@@ -188,5 +191,8 @@ var Kinds = []Kind{
 			{Field: FieldSubject, Contracts: NATS | Redis, Need: bySubject.Need},
 			{Field: FieldKey, Narrows: true, Contracts: streams, Need: declared(FeatureCountPending)},
 		},
+	}, {
+		F: DeleteTopic, Writes: true, NamesFault: true, Contracts: contracts &^ Pulsar,
+		Need: Need{Feature: FeatureDeleteTopic},
 	},
 }

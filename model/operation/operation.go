@@ -86,6 +86,10 @@ type Ask struct {
 	// NextOffset marks Kafka's OffsetCommit and OffsetFetch. Their bookmark is the next offset to read, whichever
 	// convention the rest of the history follows.
 	NextOffset bool
+	// Exclusive marks Kafka's CreateTopics, which succeeds only if the topic is absent.
+	Exclusive bool
+	// OfPoll marks a list-offsets that no client sent. It stands for the start or the end in the reply to a poll.
+	OfPoll bool
 	// Gradual marks a purge with Keep that removes one message at a time, as a lowered limit does.
 	Gradual bool
 	Rollup  Rollup    // for append
@@ -121,13 +125,15 @@ type Answer struct {
 	Gauges map[Gauge]int64
 }
 
-// Name returns the name under which a history records the request. It differs from F only if Ask.NextOffset is set.
+// Name returns the name under which a history records the request. It differs from F only with Ask.NextOffset or Ask.Exclusive.
 func (o *Op) Name() string {
 	switch {
 	case o.Ask.NextOffset && o.F == StoreBookmark:
 		return "OffsetCommit"
 	case o.Ask.NextOffset && o.F == GetBookmark:
 		return "OffsetFetch"
+	case o.Ask.Exclusive:
+		return "CreateTopics"
 	}
 	return o.F
 }
@@ -136,6 +142,12 @@ func (o *Op) Name() string {
 func (o *Op) Repositions() bool {
 	return o.F == CreateConsumer || o.F == DeleteConsumer || o.F == SeekConsumer
 }
+
+// DeletesTopic reports whether the operation asks for the deletion of the topic.
+func (o *Op) DeletesTopic() bool { return o.F == DeleteTopic || o.F == RecreateTopic }
+
+// ManagesTopic reports whether the operation asks for the deletion or the creation of the topic.
+func (o *Op) ManagesTopic() bool { return o.DeletesTopic() || o.F == CreateTopic }
 
 // Removes reports whether the operation asks for the removal of messages.
 func (o *Op) Removes() bool {

@@ -2,6 +2,7 @@ package tracefiles
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
 	"purgelab/traces"
 	"purgelab/traces/behaviours"
@@ -108,7 +110,20 @@ func ReadTrace(file string) (*traces.Trace, error) {
 		return nil, err
 	}
 	defer f.Close()
-	return traces.Read(f, file)
+	trace, err := traces.Read(f, file)
+	if err != nil && isHistory(file) {
+		return nil, &traces.LineError{File: file, Line: 1, Err: errors.New("this is a client history, not a trace: check it with 'purgelab check'")}
+	}
+	return trace, err
+}
+
+// isHistory reports whether a regular file holds a client history in any format.
+func isHistory(file string) bool {
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	r, err := (&foreign.Reader{Protocol: true}).ReadFiles([]string{file}, foreign.Auto)
+	return err == nil && len(r.Ops) > 0
 }
 
 // open opens a file and decompresses it, as for a history.

@@ -68,9 +68,20 @@ func (c *Contract) WithNextOffsetCommits(ctx context.Context, h *History, report
 	if report.Total.Verdict != verdict.Pass && next.passes(ctx, h, report.Partitions) {
 		return verdict.Pass, true
 	}
-	return verdict.Fail, report.Total.Verdict != verdict.Fail && slices.ContainsFunc(operation.ByPartition(ops), func(part []operation.Op) bool {
-		return slices.ContainsFunc(part, ambiguous) && decide.Refutes(ctx, broker.New(h.Excerpt.Weaken(rules, part)))
+	h, err = next.resolveBriefly(ctx, h)
+	if err != nil || report.Total.Verdict == verdict.Fail {
+		return verdict.Fail, false
+	}
+	topology := newTopology(h, h.Operations())
+	return verdict.Fail, slices.ContainsFunc(operation.ByPartition(h.Operations()), func(part []operation.Op) bool {
+		return slices.ContainsFunc(part, ambiguous) && decide.Refutes(ctx, topology.prepare(rules, part))
 	})
+}
+
+func (c *Contract) resolveBriefly(ctx context.Context, h *History) (*History, error) {
+	ctx, cancel := context.WithTimeout(ctx, acceptorTimeout)
+	defer cancel()
+	return c.Resolve(ctx, h)
 }
 
 // AllowanceHint words the result of AcceptingAllowances for a user.
@@ -81,6 +92,13 @@ func AllowanceHint(names []string) string {
 // passes reports whether the history passes. The results, if any, are those of its partitions under a
 // stricter contract. Their excerpts are tried first, because they refute most contracts at once.
 func (c *Contract) passes(ctx context.Context, h *History, stricter []check.Result) bool {
+	h, err := c.resolveBriefly(ctx, h)
+	if err != nil {
+		return false
+	}
+	if h.lives != nil {
+		stricter = nil // the other contract may have assigned the replies to other lives
+	}
 	rules, ops, err := c.prepare(h)
 	if err != nil {
 		return false
@@ -100,7 +118,10 @@ func (c *Contract) passes(ctx context.Context, h *History, stricter []check.Resu
 	topology := newTopology(h, ops)
 	return !slices.ContainsFunc(parts, func(part []operation.Op) bool {
 		p := topology.prepare(rules, part)
-		if topology.outage(p, part).Verdict != verdict.Pass {
+		r := check.Result{Result: verdict.Result{Verdict: verdict.Pass}, Partition: part[0].Partition}
+		h.addLifecycle(&r)
+		topology.addOutage(&r, p, part)
+		if r.Verdict != verdict.Pass {
 			return true
 		}
 		ctx, cancel := context.WithTimeout(ctx, acceptorTimeout)

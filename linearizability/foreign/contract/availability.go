@@ -1,11 +1,8 @@
 package contract
 
 import (
-	"fmt"
 	"slices"
-	"sort"
 
-	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
@@ -13,12 +10,12 @@ import (
 	"purgelab/model/operation"
 )
 
-// A request that fails constrains no linearization, so a broker that stops working stays linearizable. One rule finds
-// such a broker: once no fault is active, it must serve each valid request. The rule looks at streaks, which are the
-// requests of one group that fail in a row:
+// A request that fails constrains no linearization, so a broker that stops working stays linearizable. The rules in this
+// file find such a broker: once no fault is active, it must serve each valid request.
 //
-//   - A streak violates it if the broker is to blame for the errors, and is neither down nor electing a leader (proof).
-//   - Otherwise one that lasts to the end leaves the history undecided (doubt), or is at least mentioned.
+//	progress.go  says which requests must be served, and who is responsible for a failure
+//	streak.go    collects the requests that fail in a row
+//	outage.go    puts a finding into words
 
 // AvailabilityProperty is the property that a broker violates if it keeps failing a valid request.
 const AvailabilityProperty = "Available"
@@ -27,170 +24,251 @@ const AvailabilityProperty = "Available"
 // verdict, only minFaultFree of them need to be in the fault-free period.
 const repeatedFailures, minFaultFree = 3, 2
 
-// outage is the result of the rule. Unless it is a failure, its Reason describes requests that stay unserved, or is "".
-type outage struct {
-	verdict.Result
-	violation *check.Violation
+// rule is one way in which a streak shows that the broker makes no progress.
+type rule struct {
+	verdict verdict.Verdict
+	scopes  []scope
+	// find returns nil if the rule does not apply.
+	find func(*progress, *streak) *finding
+	word func(*progress, *finding) string
 }
 
-// outage applies the rule to a partition. The operations of part are those from which p was made.
-func (t *topology) outage(p *broker.Partition, part []operation.Op) outage {
-	result := outage{Result: verdict.Result{Verdict: verdict.Pass, Property: AvailabilityProperty}}
-	x := newProgress(t, p, part)
-	if x == nil {
-		return result
-	}
-	for _, s := range slices.Concat(x.streaks(ofShape), x.streaks(ofSession), x.streaks(ofPartition)) {
-		if result.violation = x.proof(s); result.violation != nil {
-			result.Verdict, result.Reason = verdict.Fail, ""
-			break
-		}
-		s.failures = calledAfter(s.failures, t.lastCreation(part))
-		if !s.lasts || len(s.failures) == 0 || result.Verdict == verdict.Undecided {
-			continue
-		}
-		unserved := !x.othersServed(s) || x.errorOf(s.last()) != "" || len(s.failures) >= repeatedFailures
-		if doubt := x.doubt(s); doubt != "" {
-			result.Verdict, result.Reason = verdict.Undecided, doubt
-		} else if unserved && result.Reason == "" {
-			result.Reason = x.describe(s)
-		}
-	}
-	return result
+// availabilityRules lists the rules, the strictest first. The comment of each function gives the reason for its rule.
+var availabilityRules = []rule{
+	{verdict.Fail, []scope{ofShape}, (*progress).removalsFailBetweenAppends, (*progress).wordFailedRemovals},
+	{verdict.Fail, []scope{ofShape, ofSession, ofRequest}, (*progress).errorsLastToTheEnd, (*progress).wordLastingErrors},
+	{verdict.Undecided, []scope{ofShape, ofSession, ofPartition}, (*progress).finalContentsUnknown, (*progress).wordUnknownContents},
+	{verdict.Undecided, []scope{ofShape, ofSession, ofPartition}, (*progress).lastAppendUnread, (*progress).wordUnreadAppend},
+	{verdict.Undecided, []scope{ofShape, ofSession, ofPartition}, (*progress).failuresLastToTheEnd, (*progress).wordLastingFailures},
+	{verdict.Undecided, []scope{ofSession, ofPartition}, (*progress).requestNeverReturns, (*progress).wordPendingRequest},
+	{verdict.Undecided, []scope{ofOffset}, (*progress).recordUnreadable, (*progress).wordUnreadableRecord},
+	{verdict.Undecided, []scope{ofRequest}, (*progress).oneRequestKeepsFailing, (*progress).wordLastingFailures},
+	{verdict.Undecided, []scope{ofShape, ofRequest}, (*progress).errorsLastToTheDeletion, (*progress).wordErrorsBeforeDeletion},
+	{verdict.Pass, []scope{ofShape, ofSession, ofPartition, ofRequest}, (*progress).staysUnserved, (*progress).wordUnserved},
 }
 
-// proof returns the violation that a streak shows within one fault-free period, or nil. No election explains errors that
-// last to the end, or those of removals between acknowledged appends.
-func (x *progress) proof(s *streak) *check.Violation {
-	if len(s.failures) < repeatedFailures || s.scope == ofPartition || s.scope == ofSession && s.success == nil {
+// finding is what a rule has found in a streak.
+type finding struct {
+	rule   *rule
+	streak *streak
+	// failures are those of the streak that count, and faultFree is set if no fault was active during any of them.
+	failures  []*operation.Op
+	faultFree bool
+	// cited holds the operations that prove a violation. The decisive error is last.
+	cited []*operation.Op
+	// payload is the message that stays unread, if the rule concerns one.
+	payload op.Payload
+}
+
+// worstFinding returns the first finding with the worst verdict, or nil.
+func (x *progress) worstFinding() (worst *finding) {
+	for of := range scopes {
+		for _, s := range x.streaks(of) {
+			for n := range availabilityRules {
+				r := &availabilityRules[n]
+				if !slices.Contains(r.scopes, of) || worst != nil && verdict.Worst(worst.rule.verdict, r.verdict) == worst.rule.verdict {
+					continue
+				}
+				if f := r.find(x, s); f != nil {
+					f.rule, f.streak = r, s
+					worst = f
+				}
+			}
+		}
+	}
+	return worst
+}
+
+// removalsFailBetweenAppends finds the broker's errors for a kind of removal that has worked before. It applies even if the
+// broker recovers: the acknowledged appends between the errors show that it was neither down nor electing a leader.
+func (x *progress) removalsFailBetweenAppends(s *streak) *finding {
+	if len(s.failures) < repeatedFailures || s.success == nil || !s.failures[0].Removes() {
 		return nil
 	}
-	first := s.failures[0]
 	appended := func(o *operation.Op) bool {
-		return o.F == operation.Append && o.Answer.Code == op.OK && o.Partition == first.Partition
-	}
-	other := func(o *operation.Op) bool {
-		return s.scope == ofShape || o.Partition == first.Partition && x.groupOf(ofShape, o) == x.groupOf(ofShape, first)
+		return o.F == operation.Append && o.Answer.Code == op.OK && o.Partition == x.number
 	}
 	for _, period := range x.FaultFree {
-		failures := calledAfter(s.failures, period.From)
-		failures = failures[:len(failures)-len(calledAfter(failures, period.To))]
-		errors := slices.DeleteFunc(slices.Clone(failures), func(o *operation.Op) bool {
-			return x.end(o) > period.To || x.causeOf(s, o) != foreign.CauseBroker
-		})
-		if s.scope == ofShape && s.success != nil && first.Removes() {
-			if cited := x.cite(errors, appended, true); cited != nil {
-				return x.violation(s, len(failures), cited, "the broker acknowledged appends in between")
-			}
-		}
-		if s.lasts && period.To == operation.Never {
-			if cited := x.cite(calledAfter(errors, x.lastCreation(x.part)), other, false); cited != nil {
-				return x.violation(s, len(failures), cited, s.ending())
-			}
+		failures := x.during(period, s.failures)
+		if cited := x.alternating(x.brokerErrors(s, failures), appended); cited != nil {
+			return &finding{failures: failures, faultFree: true, cited: cited}
 		}
 	}
 	return nil
 }
 
-// cite returns repeatedFailures errors that follow each other, and the selected requests that the broker served between them.
-// One must be served after the second error, and with alternating, between each two. Otherwise the result is nil. It always
-// ends with an error.
-func (x *progress) cite(errors []*operation.Op, selects func(*operation.Op) bool, alternating bool) (cited []*operation.Op) {
-	count, end := 0, int64(0)
-	for _, o := range errors {
-		var between *operation.Op
-		if count > 0 {
-			between = x.servedBetween(end, o.Call, selects)
-		}
-		if between != nil {
-			cited = append(cited, between)
-		} else if o.Call <= end || count > 0 && alternating {
-			continue
-		}
-		if cited, count, end = append(cited, o), count+1, x.end(o); count < repeatedFailures {
-			continue
-		}
-		if between != nil {
-			return cited
-		}
-		if later := x.servedBetween(end, operation.Never, selects); later != nil {
-			return slices.Insert(cited, 0, later)
-		}
-		break
+// errorsLastToTheEnd finds the broker's errors from which it never recovers. It must serve another request meanwhile, or
+// else it may be down.
+func (x *progress) errorsLastToTheEnd(s *streak) *finding {
+	period, declared := x.finalPeriod()
+	if !declared || len(s.final) < repeatedFailures {
+		return nil
 	}
-	return nil
-}
-
-// doubt returns why a streak that lasts to the end rules out a pass, or "". It must repeat, unless a request never returns
-// or the final read fails. A fault that is still active excuses it, and so do errors for which the client is responsible.
-func (x *progress) doubt(s *streak) string {
-	since, prefix, remedy := int64(0), "", "; record a fault-free event, so that the check can tell whether a fault explains that"
-	if n := len(x.FaultFree) - 1; n >= 0 && x.FaultFree[n].To == operation.Never {
-		if since, prefix, remedy = x.FaultFree[n].From, "with no fault active, ", ""; x.errorOf(s.last()) == "" && s.last().Outcome == operation.NoEffect {
-			remedy = "; if the broker answered with an error, record it as code or error_reply"
-		}
-	} else if !x.Undeclared || s.scope != ofPartition && (x.othersServed(s) || x.Protocol) {
-		// A fault may have ended a session, or hit a rare request. The simulator records no faults, and checks progress itself.
-		return ""
+	alike := func(o *operation.Op) bool {
+		return o.Partition == x.number && x.groupOf(ofShape, o) == x.groupOf(ofShape, s.failures[0])
 	}
-	failures := calledAfter(s.failures, since)
-	if unread := x.unread(s.last(), since); unread != "" && !(x.Undeclared && x.Protocol) {
-		return fmt.Sprintf("%s: %s %s%s", unread, x.quote(s.last()), x.outcomeOf(s.last()), remedy)
-	}
-	needed := repeatedFailures
-	switch {
-	case s.scope == ofPartition && len(failures) < len(s.failures): // nothing shows that the broker has recovered
-		failures, prefix = s.failures, ""
+	f := &finding{failures: x.during(period, s.final), faultFree: true}
+	switch errors := x.brokerErrors(s, f.failures); {
 	case s.scope == ofShape:
-		needed = max(needed-len(s.failures)+len(failures), minFaultFree)
+		f.cited = x.outlasted(errors, anyRequest)
+	case s.scope == ofSession && s.success != nil: // the broker treats this session unlike the others
+		f.cited = x.outlasted(errors, alike)
+	case s.scope == ofRequest: // a later success may mean that the broker recovered after the client had given up
+		f.cited = x.alternating(errors, alike)
 	}
-	blamesClient := !slices.ContainsFunc(failures, func(o *operation.Op) bool { return x.causeOf(s, o) != foreign.CauseClient })
-	if x.inARow(failures) >= needed && !(blamesClient && x.servedBetween(failures[0].Call, operation.Never, anyRequest) != nil) {
-		return prefix + x.describe(s) + x.hungBefore(failures[0], since) + remedy
+	if f.cited == nil {
+		return nil
 	}
-	pending := slices.IndexFunc(failures, func(o *operation.Op) bool { return x.end(o) == operation.Never && x.errorOf(o) == "" })
-	if pending >= 0 && (s.scope == ofSession && !x.Undeclared || s.scope == ofPartition && len(failures) >= repeatedFailures) {
-		return fmt.Sprintf("%s%s never returned; the broker hangs, or the recording ended too early%s", prefix, x.quote(failures[pending]), remedy)
-	}
-	return ""
+	return f
 }
 
-// unread says what a failed poll after a time leaves unknown if no later poll was served. It returns "" for any other request.
-func (x *progress) unread(o *operation.Op, since int64) string {
-	lastRead := x.lastServed[operation.Poll]
-	if o.F != operation.Poll || o.Call <= max(lastRead, since) {
-		return ""
+// finalContentsUnknown finds a failed poll that was the only one since the broker had recovered. Nothing then shows what
+// the faults have left.
+func (x *progress) finalContentsUnknown(s *streak) *finding {
+	poll, lastRead := x.finalPoll(s), x.lastServed[operation.Poll]
+	if poll == nil {
+		return nil
 	}
-	if o.Settled() && lastRead <= o.Under().Settled || !x.Undeclared && lastRead <= since && x.end(o) != operation.Never {
-		return "no poll succeeded after the last settled or fault-free event, so the broker's final contents are unknown"
+	period, declared := x.finalPeriod()
+	unreadSinceSettled := poll.Settled() && lastRead <= poll.Under().Settled
+	unreadSinceFault := declared && lastRead <= period.From && x.end(poll) != operation.Never
+	if !unreadSinceSettled && !unreadSinceFault {
+		return nil
 	}
-	if payload, ok := x.Unreturned(x.failedPolls[o], lastRead); ok {
-		return fmt.Sprintf("no poll succeeded after %s had been acknowledged, so it may be lost", operation.Printable(payload))
-	}
-	return ""
+	return &finding{failures: []*operation.Op{poll}}
 }
 
-// calledAfter returns the operations that were called after a time. They must be sorted by call.
-func calledAfter(ops []*operation.Op, time int64) []*operation.Op {
-	return ops[sort.Search(len(ops), func(n int) bool { return ops[n].Call > time }):]
-}
-
-// servedBetween returns a selected operation that was called and answered between two times, or nil. Another creation of
-// the same topic does not count.
-func (x *progress) servedBetween(from, to int64, selects func(*operation.Op) bool) *operation.Op {
-	witnesses := x.ops
-	if !x.single {
-		witnesses = x.all()
+// lastAppendUnread finds a failed poll that was the only one to ask for an acknowledged message, which may thus be lost.
+func (x *progress) lastAppendUnread(s *streak) *finding {
+	poll := x.finalPoll(s)
+	if poll == nil {
+		return nil
 	}
-	for _, o := range calledAfter(witnesses, from) {
-		if o.Call >= to {
-			break
-		}
-		if x.served(o) && o.Return < to && selects(o) {
-			return o
+	for _, m := range x.AwaitedBy(poll) {
+		if m.LastRead == 0 && m.Stored > x.lastServed[operation.Poll] {
+			return &finding{failures: []*operation.Op{poll}, payload: m.Payload}
 		}
 	}
 	return nil
 }
 
-func anyRequest(*operation.Op) bool { return true }
+// finalPoll returns the last failure of a streak if no fault excuses it, and it is a poll after which none was served.
+func (x *progress) finalPoll(s *streak) *operation.Op {
+	failures, _ := x.unexcused(s)
+	if len(failures) == 0 || x.simulated() || lastOf(failures).F != operation.Poll || x.othersServed(s) {
+		return nil
+	}
+	return lastOf(failures)
+}
+
+// failuresLastToTheEnd finds repeated failures of any kind. They prove nothing, because a correct broker may be slow or
+// electing a leader, but the history does not show that they end.
+func (x *progress) failuresLastToTheEnd(s *streak) *finding {
+	failures, judged := x.unexcused(s)
+	if !judged {
+		return nil
+	}
+	f, needed := &finding{failures: failures, faultFree: !x.Undeclared}, repeatedFailures
+	switch duringFaults := len(s.final) - len(failures); {
+	case duringFaults == 0:
+	case s.scope == ofPartition: // nothing shows that the broker has recovered from the fault
+		f.failures, f.faultFree = s.final, false
+	case s.scope == ofShape: // the failures have outlasted the fault
+		needed = max(repeatedFailures-duringFaults, minFaultFree)
+	}
+	if x.inARow(f.failures) < needed {
+		return nil
+	}
+	// A broker must keep refusing a faulty client, but the history must show that it serves someone.
+	if len(x.withoutClientErrors(s, f.failures)) == 0 && x.servedBetween(f.failures[0].Call, operation.Never, anyRequest) != nil {
+		return nil
+	}
+	return f
+}
+
+// requestNeverReturns finds a client that is still waiting when the recording ends, and so cannot repeat its request.
+func (x *progress) requestNeverReturns(s *streak) *finding {
+	failures, judged := x.unexcused(s)
+	faultFree := !x.Undeclared
+	switch {
+	case !judged:
+		return nil
+	case s.scope == ofSession && x.Undeclared: // an unrecorded fault may have ended this one session
+		return nil
+	case s.scope == ofPartition && len(s.final) < repeatedFailures:
+		return nil
+	case s.scope == ofPartition && len(failures) < len(s.final): // nothing shows that the broker has recovered from the fault
+		failures, faultFree = s.final, false
+	}
+	for _, o := range failures {
+		if x.end(o) == operation.Never && x.errorOf(o) == "" {
+			return &finding{failures: []*operation.Op{o}, faultFree: faultFree}
+		}
+	}
+	return nil
+}
+
+// recordUnreadable finds an acknowledged message that polls keep asking for, and that nobody gets afterwards. It is as good
+// as lost, whatever the errors are, and whatever the broker serves at other offsets.
+func (x *progress) recordUnreadable(s *streak) *finding {
+	failures := x.withoutClientErrors(s, x.outsideFaults(s.final))
+	if len(failures) < repeatedFailures {
+		return nil
+	}
+	awaited := x.AwaitedBy(lastOf(failures))
+	// A message without a position may precede the offset, so it counts only if no poll ever returned it.
+	n := slices.IndexFunc(awaited, func(m broker.Awaited) bool { return m.HasPosition || m.LastRead == 0 })
+	if n < 0 {
+		return nil
+	}
+	failures = calledAfter(failures, max(awaited[n].Stored, awaited[n].LastRead))
+	if x.inARow(failures) < repeatedFailures {
+		return nil
+	}
+	return &finding{failures: failures, faultFree: !x.Undeclared, payload: awaited[n].Payload}
+}
+
+// oneRequestKeepsFailing finds a request that a client has repeated and given up. An election explains that, unless the
+// errors are the broker's, or it served the same request with other arguments between them.
+func (x *progress) oneRequestKeepsFailing(s *streak) *finding {
+	failures := x.withoutClientErrors(s, x.outsideFaults(s.final))
+	if len(failures) < repeatedFailures {
+		return nil
+	}
+	f := &finding{failures: failures, faultFree: !x.Undeclared}
+	if x.inARow(x.brokerErrors(s, failures)) >= repeatedFailures {
+		return f
+	}
+	alike := func(o *operation.Op) bool { return o.Partition == x.number && o.F == failures[0].F }
+	if period, declared := x.finalPeriod(); declared && x.alternating(x.during(period, failures), alike) != nil {
+		return f
+	}
+	return nil
+}
+
+// errorsLastToTheDeletion finds the broker's errors that only the deletion of the topic ends. Many tests delete their
+// topic at the end, and that is no recovery.
+func (x *progress) errorsLastToTheDeletion(s *streak) *finding {
+	if !s.lasts || x.life == nil || x.life.Next == nil || x.life.Next.F != operation.DeleteTopic {
+		return nil
+	}
+	existed := foreign.Period{From: x.life.Exists, To: x.life.Next.Call}
+	errors := x.brokerErrors(s, x.outsideFaults(x.during(existed, s.failures)))
+	if x.inARow(errors) < repeatedFailures {
+		return nil
+	}
+	return &finding{failures: errors, faultFree: !x.Undeclared}
+}
+
+// staysUnserved finds the other requests that were not repeated with success, so that a pass can mention them. It skips an
+// occasional timeout after which the broker served such a request.
+func (x *progress) staysUnserved(s *streak) *finding {
+	switch {
+	case len(s.final) >= repeatedFailures:
+	case len(s.final) == 0, s.scope == ofRequest:
+		return nil
+	case x.othersServed(s) && x.errorOf(lastOf(s.final)) == "":
+		return nil
+	}
+	return &finding{failures: s.final}
+}

@@ -191,3 +191,20 @@ func TestErrorReplyNeedsAFailure(t *testing.T) {
 		require.ErrorContains(t, err, "error_reply: allowed only on a request that failed")
 	}
 }
+
+func TestSuccessAtAnotherOffsetEndsNoFailures(t *testing.T) {
+	const stored, other = "Produce payloads=a position=0 / Produce payloads=b position=1 / Fetch at=0 records=0=a;1=b", "Fetch at=1 records=1=b / "
+	assertResults(t, find(t, "kafka", "short-polls"), stored, map[string]string{
+		"calm / " + thrice("Fetch at=0 code=-1 / "+other):                            "fail: with other arguments",
+		"calm / " + thrice("Fetch at=0 code=6 / ") + other:                           "undecided: acknowledged message a",
+		"calm / " + thrice("Fetch at=0 / ") + other:                                  "undecided: returned nothing",
+		thrice("Fetch at=0 code=6 / ") + other:                                       "undecided: record a fault-free event",
+		"calm / " + thrice("Fetch at=0 code=-1 / ") + other + "DeleteTopics":         "undecided: until the topic was deleted",
+		"calm / " + thrice("DeleteRecords at=1 code=-1 / ") + "DeleteRecords at=0":   "undecided: delete-records at 1",
+		"calm / " + thrice("DeleteRecords at=1 code=7 / DeleteRecords at=0 / "):      "undecided: delete-records at 1",
+		"calm / " + thrice("DeleteRecords at=1 code=6 / ") + "DeleteRecords at=2":    "pass",
+		"calm / " + thrice("Fetch at=1 code=6 / ") + "Fetch at=0 records=0=a;1=b":    "pass",
+		"calm / " + thrice("Fetch at=0 code=-1 / "+other) + "Fetch at=0 records=0=a": "pass",
+		"calm / " + thrice("Fetch at=2 / "):                                          "pass",
+	})
+}

@@ -36,7 +36,7 @@ func TestCases(t *testing.T) {
 			require.NoError(t, err)
 			rep, err := c.Judge(t.Context(), h, Options{})
 			require.NoError(t, err)
-			r := rep.Partitions[0]
+			r := rep.Partitions[max(0, slices.IndexFunc(rep.Partitions, func(r check.Result) bool { return r.Verdict == verdict.Fail }))]
 			require.Equal(t, row[3:], []string{rep.Total.Verdict.String(), string(r.Class), fmt.Sprint(r.Line)}, r.Reason)
 			for _, v := range r.Violations {
 				require.NotEmpty(t, v.Promise)

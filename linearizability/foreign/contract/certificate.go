@@ -2,6 +2,7 @@ package contract
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -24,6 +25,10 @@ func (c *Contract) HasCertificates() bool { return c.base.Kind == broker.Log }
 // WriteCertificate writes the linearization of each partition of a history that passed. Every
 // result in passed must include a linearization.
 func (c *Contract) WriteCertificate(w io.Writer, h *History, passed []check.Result) error {
+	h, err := c.Resolve(context.Background(), h)
+	if err != nil {
+		return err
+	}
 	parts := partitionFinder(operation.ByPartition(h.Operations()))
 	for _, r := range passed {
 		if err := judge.Write(w, r.Partition, parts(r.Partition), r.Order); err != nil {
@@ -38,6 +43,10 @@ func (c *Contract) WriteCertificate(w io.Writer, h *History, passed []check.Resu
 // because another order may be valid.
 func (c *Contract) VerifyCertificate(ctx context.Context, h *History, certificate io.Reader) (verdict.Result, int, error) {
 	r := verdict.Result{Property: check.Property}
+	h, err := c.Resolve(ctx, h)
+	if err != nil {
+		return r, 0, err
+	}
 	rules, ops, err := c.prepare(h)
 	if err != nil {
 		return r, 0, err
@@ -50,7 +59,11 @@ func (c *Contract) VerifyCertificate(ctx context.Context, h *History, certificat
 	count, topology := 0, newTopology(h, ops)
 	for _, part := range parts {
 		n := part[0].Partition
-		if weak, excerpt := h.Excerpt.Weaken(rules, part); weak.IsReference() {
+		placed := check.Result{Result: verdict.Result{Verdict: verdict.Pass}, Partition: n}
+		h.addLifecycle(&placed)
+		if placed.Verdict != verdict.Pass {
+			err = errors.New(placed.Reason)
+		} else if weak, excerpt := h.Excerpt.Weaken(rules, part); weak.IsReference() {
 			err = model.Verify(c.Semantics(), excerpt, orders[n])
 		} else {
 			err = decide.Replay(ctx, topology.prepare(rules, part), orders[n], c.allowances())

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/lifecycle"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
 )
@@ -33,11 +34,12 @@ type Contract struct {
 	// limits may be durations. Empty: the unit that the history declares, if any.
 	TimeUnit string
 
-	id      operation.Contracts // selects its requests in operation.Kinds
-	base    broker.Rules
-	strict  bool            // it is the contract of docs/contract.md
-	limited bool            // it defines the Limits that remove messages
-	allowed map[string]bool // the allowances in force, by name
+	id       operation.Contracts // selects its requests in operation.Kinds
+	base     broker.Rules
+	deletion lifecycle.Behaviour
+	strict   bool            // it is the contract of docs/contract.md
+	limited  bool            // it defines the Limits that remove messages
+	allowed  map[string]bool // the allowances in force, by name
 }
 
 // DefaultDeliveryLimit is how often RabbitMQ 4 lets a message be requeued, by default, before it
@@ -116,7 +118,8 @@ var Contracts = named([]Contract{
 			LowWatermarks: true, SampledCuts: true, UncheckedCommits: true, ProducerTime: true, AwaitsReplication: true, LeaderOffsets: true,
 			WholeBatches: true,
 		},
-		limited: true,
+		deletion: lifecycle.Behaviour{Lags: true, AutoCreates: true},
+		limited:  true,
 	},
 	{
 		id:      operation.Iggy,
@@ -126,11 +129,12 @@ var Contracts = named([]Contract{
 		base:    broker.Rules{Restarts: true, AcceptedPurges: true, LateDeletions: true, UnboundedPolls: true, SplitAutoCommit: true},
 	},
 	{
-		id:      operation.Redis,
-		Systems: "Redis and Valkey Streams",
-		Says:    "all messages are removed, or those below an id, or all but the newest; consumers keep their place",
-		Options: []Option{shortPolls, staleReads, redelivery, retention},
-		base:    broker.Rules{Kind: broker.Stream, Holes: true, Opaque: true, AlwaysAdvances: true},
+		id:       operation.Redis,
+		Systems:  "Redis and Valkey Streams",
+		Says:     "all messages are removed, or those below an id, or all but the newest; consumers keep their place",
+		Options:  []Option{shortPolls, staleReads, redelivery, retention},
+		base:     broker.Rules{Kind: broker.Stream, Holes: true, Opaque: true, AlwaysAdvances: true},
+		deletion: lifecycle.Behaviour{AutoCreates: true},
 	},
 })
 

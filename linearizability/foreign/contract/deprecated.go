@@ -78,6 +78,10 @@ func (c *Contract) Claims(h *History) (claims *Claims, ok bool, err error) {
 	if !c.HasCertificates() {
 		return nil, false, nil
 	}
+	h, err = c.Resolve(context.Background(), h)
+	if err != nil {
+		return nil, true, err
+	}
 	rules, ops, err := c.prepare(h)
 	if err != nil {
 		return nil, true, err

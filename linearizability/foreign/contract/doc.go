@@ -19,6 +19,11 @@
 //   - A fetch between the high watermark and the leader's log end is empty (LocalLog.read).
 //   - A fetch returns whole batches, also their deleted records (LogSegment.read). The checker ignores
 //     the records before the offset if they can be in the batch that holds it.
+//   - A fetch reads the high watermark and the start before the records (Partition.readRecords).
+//   - The controller answers DeleteTopics and CreateTopics. Each broker applies them later, and deletes
+//     the committed offsets after the log (BrokerMetadataPublisher.onMetadataUpdate). A Produce or a
+//     DeleteRecords that waits for followers then fails, although it has taken effect (DelayedProduce,
+//     DelayedDeleteRecords). A consumer's poll only logs that a topic is unknown (FetchCollector).
 //   - OffsetCommit accepts any offset, and OffsetDelete an absent one (OffsetMetadataManager).
 //   - Timestamps may decrease. A query by time finds the first match in offset order
 //     (FileRecords.searchForTimestamp).

@@ -21,7 +21,9 @@ func (h *History) citeForeignAppends(r *check.Result, part, all []operation.Op) 
 		}
 		if origin, payload := foreignAppend(v, part, all); origin != nil {
 			where := "partition " + excerpt.Name(h.PartitionName(origin.Partition))
-			if h.isEarlierCreation(origin, part) {
+			if life := h.lives[r.Partition]; life != nil && life.Previous != nil && life.Previous.F == operation.DeleteTopic && h.isEarlierCreation(origin, part) {
+				where = "the topic before it was deleted"
+			} else if h.isEarlierCreation(origin, part) {
 				where = "the topic before it was deleted and created again"
 			}
 			v.Reason = fmt.Sprintf("%s: %s was read here, but it was appended to %s", v.Class, operation.Printable(payload), where)
@@ -34,9 +36,12 @@ func (h *History) citeForeignAppends(r *check.Result, part, all []operation.Op) 
 	}
 }
 
-// isEarlierCreation reports whether a partition begins with the re-creation of the topic to which o went.
+// isEarlierCreation reports whether a partition begins with the deletion of the topic to which o went.
 func (h *History) isEarlierCreation(o *operation.Op, part []operation.Op) bool {
-	return h.source.TopicName(o.Partition) == h.source.TopicName(part[0].Partition) &&
+	if old, life := h.lives[o.Partition], h.lives[part[0].Partition]; old != nil && life != nil {
+		return old.Partition == life.Partition && old.Next != nil && life.Previous != nil && old.Next.Call <= life.Previous.Call
+	}
+	return h.topicName(o.Partition) == h.topicName(part[0].Partition) &&
 		slices.ContainsFunc(part, func(first operation.Op) bool { return first.F == operation.RecreateTopic && o.Call < first.Return })
 }
 

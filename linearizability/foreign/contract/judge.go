@@ -36,6 +36,8 @@ type Report struct {
 	// Evidence is what a pass rests on. It is nil unless the total verdict is a pass.
 	Evidence *check.Evidence
 	Findings
+	// History is the result of Contract.Resolve, to which Partitions refer.
+	History *History `json:"-"`
 }
 
 // Findings counts anomalies in a history, such as appends erased by a late purge or never read.
@@ -72,11 +74,17 @@ func Check(ctx context.Context, history io.Reader, semantics string, allowances 
 // Judge checks a history against the contract. It returns a *foreign.Error if the contract cannot
 // apply to an operation, and another error if an HTML timeline could not be written.
 func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, error) {
+	limited, cancel := decide.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	h, err := c.Resolve(limited, h)
+	if err != nil {
+		return nil, err
+	}
 	rules, ops, err := c.prepare(h)
 	if err != nil {
 		return nil, err
 	}
-	rep, recorded := &Report{}, surveyOf(ops)
+	rep, recorded := &Report{History: h}, surveyOf(ops)
 	topology := newTopology(h, ops)
 	var unserved []NotJudged
 	for _, part := range operation.ByPartition(ops) {
@@ -84,7 +92,8 @@ func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, e
 		recorded.unchecked += p.Unchecked
 		r, order := check.Partition(ctx, p, c.allowances(), check.Options{Semantics: c.Semantics(), Timeout: o.Timeout, Checker: o.Checker})
 		h.citeForeignAppends(&r, part, ops)
-		if note := topology.outage(p, part).addTo(&r); len(unserved) < maxUnserved {
+		h.addLifecycle(&r)
+		if note := topology.addOutage(&r, p, part); len(unserved) < maxUnserved {
 			unserved = append(unserved, note...)
 		}
 		rep.Partitions = append(rep.Partitions, r)

@@ -102,8 +102,8 @@ func TestRecreationUnderTheSameName(t *testing.T) {
 			"Produce payloads=b position=1 call=25 return=80\nFetch at=0 call=25 return=80 records=0=a;1=b": verdict.Pass,
 			"Produce payloads=b call=25 outcome=info\nFetch at=0 records=0=b":                               verdict.Pass,
 			"Produce payloads=b call=21 return=22 code=UNKNOWN_SERVER_ERROR\nFetch at=0 records=0=b":        verdict.Fail,
-			"Fetch at=0 records=0=a":        verdict.Fail,
-			"Produce payloads=b position=1": verdict.Fail,
+			"settled process=nemesis\nFetch at=0 records=0=a":                                               verdict.Fail,
+			"settled process=nemesis\nProduce payloads=b position=1":                                        verdict.Fail,
 		})
 	}
 	requireKafkaVerdicts(t, "fault-free process=nemesis\n"+old, map[string]verdict.Verdict{
@@ -133,4 +133,46 @@ func TestExcerptShowsWhenAnErrorCame(t *testing.T) {
 	h := loadScript(t, "Produce payloads=a code=UNKNOWN_SERVER_ERROR return=17.5\nFetch at=0 records=0=a\nDeleteRecords at=1\nFetch at=0 records=0=a")
 	_, _, _, returned := reportOf(t, find(t, "kafka"), h).Total.Shown[0].Labels()
 	require.Equal(t, "17.5", returned)
+}
+
+func TestErrorDependsOnItsRequestAndReporter(t *testing.T) {
+	assertResults(t, find(t, "kafka"), usedTopic, map[string]string{
+		thrice("Produce payloads=b code=CORRUPT_MESSAGE / OffsetCommit key=g at=1 / "): "pass",
+		thrice("Fetch at=0 code=CORRUPT_MESSAGE / OffsetCommit key=g at=1 / "):         `fail: like "poll at 0" failed in a row, the last one cited with "CORRUPT_MESSAGE"`,
+		thrice("Fetch at=0 code=MESSAGE_TOO_LARGE / OffsetCommit key=g at=1 / "):       "undecided",
+		"Produce payloads=b code=NOT_ENOUGH_REPLICAS / Fetch at=1 records=1=b":         "fail: failed append read",
+		"Produce payloads=b code=NotEnoughReplicasException / Fetch at=1 records=1=b":  "pass",
+	})
+	assertResults(t, find(t, "kafka"), "calm / Produce payloads=a position=0 process=old / DeleteTopics / CreateTopics / Produce payloads=b position=0", map[string]string{
+		thrice("Produce payloads=c code=UNKNOWN_TOPIC_ID process=old / Fetch at=0 records=0=b / "): "pass",
+		thrice("Produce payloads=c code=UNKNOWN_TOPIC_ID process=new / Fetch at=0 records=0=b / "): "undecided",
+	})
+}
+
+func TestBoundsOfAFetch(t *testing.T) {
+	const trimmed = "Produce payloads=a;b position=0 / DeleteRecords at=1"
+	assertResults(t, find(t, "kafka"), trimmed, map[string]string{
+		"Fetch at=1 records=1=b start=1 end=2":                                   "pass",
+		"Fetch at=1 records=1=b start=-1 end=-1":                                 "pass",
+		"Fetch at=1 records=1=b start=0 end=2":                                   "fail: deletion had no effect",
+		"Fetch at=1 records=1=b start=1 end=3":                                   "fail: the log ends at 2",
+		"Fetch at=1 records=1=b start=1 end=1":                                   "fail: latest regressed",
+		"Produce payloads=c position=2 return=99 / Fetch at=2 records=2=c end=2": "pass",
+	})
+	assertResults(t, find(t, "kafka", "short-polls"), trimmed, map[string]string{
+		"Fetch at=1 end=1 / Fetch at=1 records=1=b": "pass",
+		"settled / Fetch at=1 records=1=b end=1":    "fail",
+	})
+	report := reportOf(t, find(t, "continue"), loadScript(t, "append payloads=a position=0\npoll strategy=first records=0=a end=7"))
+	require.Contains(t, fmt.Sprint(report.NotJudged), "start and end of a successful poll")
+}
+
+func TestKeyOfARecord(t *testing.T) {
+	c := find(t, "kafka")
+	c.Limits.PerSubject = 1
+	assertResults(t, c, "Produce payloads=a position=0 key=k", map[string]string{
+		"Produce payloads=b position=1 key=k / Fetch at=0 key=k records=1=b":                                "pass",
+		"Produce payloads=b position=1 key=l / Fetch at=0 key=l records=1=b":                                "fail: lost append",
+		"Produce payloads=b position=1 key=l / OffsetCommit group=g at=1 / Fetch group=g key=l records=1=b": "pass",
+	})
 }

@@ -33,7 +33,7 @@ func (c *Contract) given() []NotJudged {
 // survey notes which optional fields the replies of a history record.
 type survey struct {
 	positions, generations, timestamps, sequences, purges, records bool
-	pollsWithoutMax, purgesWithoutCount, lookUps                   bool
+	pollsWithoutMax, purgesWithoutCount, lookUps, pollBounds       bool
 	unchecked                                                      int
 	// initialEnd is the end of the log when the recording began, if the log was not empty.
 	initialEnd *operation.Position
@@ -54,6 +54,7 @@ func surveyOf(ops []operation.Op) survey {
 		s.generations = s.generations || at != nil && at.Incarnation != 0
 		s.timestamps = s.timestamps || timestamp != nil
 		s.sequences = s.sequences || o.Ask.Sequence != nil || o.Ask.DedupID != ""
+		s.pollBounds = s.pollBounds || reportsBounds(o)
 		s.purges = s.purges || o.Removes()
 		s.lookUps = s.lookUps || o.F != operation.Append && o.Ask.Timestamp != nil
 		s.pollsWithoutMax = s.pollsWithoutMax || o.F == operation.Poll && o.Ask.Max == nil && len(o.Answer.Records) > 0
@@ -79,6 +80,7 @@ func (c *Contract) missing(s survey, excerpt broker.Excerpt) []NotJudged {
 	add(!s.purges, "purge", "no purge was answered")
 	add(!s.records, "order and loss", "no poll returned a message")
 	add(s.pollsWithoutMax, "complete polls", "a poll that returned messages has no max")
+	add(s.pollBounds, "start and end of a successful poll", "only the contract kafka defines them")
 	add(s.purgesWithoutCount && !log && !c.base.Cursors, "count of a purge", "a purge has no count")
 	add(s.unchecked > 0, "some replies",
 		fmt.Sprintf("%d would pass in any state of the broker; record their results, or remove an allowance, to check them", s.unchecked))

@@ -7,7 +7,6 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/internal/decide"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/excerpt"
@@ -15,22 +14,97 @@ import (
 	"purgelab/model/operation"
 )
 
-// This file words the results of the rule in availability.go.
+// This file words the findings of the rules in availability.go.
 
-// addTo makes the result of a partition fail, or its pass undecided. A violation of linearizability takes precedence. It
+// addOutage makes the result of a partition fail, or its pass undecided. A violation of linearizability takes precedence. It
 // returns a note on the unserved requests that the result does not mention.
-func (o outage) addTo(r *check.Result) []NotJudged {
-	switch {
-	case r.Verdict == verdict.Fail:
-	case o.violation != nil:
-		r.Result, r.Checker, r.Evidence, r.Order = o.Result, decide.Rules, nil, nil
-		r.Add(*o.violation)
-	case o.Verdict == verdict.Undecided && r.Verdict == verdict.Pass:
-		r.Result, r.Checker, r.Evidence, r.Order = o.Result, "", nil, nil
-	case o.Reason != "":
-		return []NotJudged{{"availability", o.Reason}}
+func (t *topology) addOutage(r *check.Result, p *broker.Partition, part []operation.Op) []NotJudged {
+	x := newProgress(t, p, part)
+	if x == nil || r.Verdict == verdict.Fail {
+		return nil
+	}
+	switch f := x.worstFinding(); {
+	case f == nil:
+	case f.rule.verdict == verdict.Fail:
+		r.Property, r.Checker, r.Evidence, r.Order = AvailabilityProperty, decide.Rules, nil, nil
+		r.Add(x.violation(f))
+	case f.rule.verdict == verdict.Pass:
+		return []NotJudged{{"availability", x.sentence(f)}}
+	case r.Verdict == verdict.Pass:
+		leaveUndecided(r, AvailabilityProperty, x.sentence(f)+x.remedy(f))
+	default:
+		return []NotJudged{{"availability", x.sentence(f) + x.remedy(f)}}
 	}
 	return nil
+}
+
+func (x *progress) sentence(f *finding) string {
+	if f.faultFree {
+		return "with no fault active, " + f.rule.word(x, f)
+	}
+	return f.rule.word(x, f)
+}
+
+// remedy names what the history could record to decide a finding, or returns "".
+func (x *progress) remedy(f *finding) string {
+	switch last := lastOf(f.failures); {
+	case last.HasAnswer() && x.served(last):
+		return "; record a settled event, and poll after it"
+	case x.Undeclared:
+		return "; record a fault-free event, so that the check can tell whether a fault explains that"
+	case x.errorOf(last) == "" && last.Outcome == operation.NoEffect:
+		return "; if the broker answered with an error, record it as code or error_reply"
+	}
+	return ""
+}
+
+func (x *progress) wordFailedRemovals(f *finding) string {
+	return x.wordErrors(f) + "; the broker acknowledged appends in between"
+}
+
+func (x *progress) wordLastingErrors(f *finding) string {
+	switch text := x.wordErrors(f); {
+	case f.streak.scope == ofSession:
+		return text + "; the broker never served that session again, although it served such requests of others"
+	case f.streak.scope == ofRequest:
+		return text + "; it never succeeded afterwards, although the broker served it with other arguments in between"
+	case f.streak.success == nil:
+		return text + "; it never succeeded, although the broker served other requests"
+	default:
+		return text + "; it never succeeded again, although the broker served other requests"
+	}
+}
+
+func (x *progress) wordErrors(f *finding) string {
+	last := lastOf(f.cited)
+	return fmt.Sprintf("%d requests like %q failed in a row, the last one cited with %q", len(f.failures), last.DescribeRequest(), x.errorOf(last))
+}
+
+func (x *progress) wordUnknownContents(f *finding) string {
+	return "no poll succeeded after the last settled or fault-free event, so the broker's final contents are unknown: " + x.wordFailure(f.failures[0])
+}
+
+func (x *progress) wordUnreadAppend(f *finding) string {
+	return fmt.Sprintf("no poll succeeded after %s had been acknowledged, so it may be lost: %s", operation.Printable(f.payload), x.wordFailure(f.failures[0]))
+}
+
+func (x *progress) wordLastingFailures(f *finding) string {
+	period, _ := x.finalPeriod()
+	return x.wordUnserved(f) + x.hungBefore(f.failures[0], period.From)
+}
+
+func (x *progress) wordPendingRequest(f *finding) string {
+	return x.quote(f.failures[0]) + " never returned; the broker hangs, or the recording ended too early"
+}
+
+func (x *progress) wordUnreadableRecord(f *finding) string {
+	return fmt.Sprintf("%d polls asked for the acknowledged message %s, and neither they nor a later one returned it: %s",
+		len(f.failures), operation.Printable(f.payload), x.wordFailure(lastOf(f.failures)))
+}
+
+func (x *progress) wordErrorsBeforeDeletion(f *finding) string {
+	return fmt.Sprintf("%d requests like %s failed until the topic was deleted, the last one with %q",
+		len(f.failures), x.quote(f.failures[0]), x.errorOf(lastOf(f.failures)))
 }
 
 // quote names a request and its place in the input.
@@ -39,35 +113,38 @@ func (h *History) quote(o *operation.Op) string {
 	return fmt.Sprintf("%q (%s:%d)", o.DescribeRequest(), file, line)
 }
 
-func (x *progress) outcomeOf(o *operation.Op) string {
-	if text := x.errorOf(o); text != "" {
-		return fmt.Sprintf("was refused with %q", text)
+func (x *progress) wordFailure(o *operation.Op) string {
+	switch text := x.errorOf(o); {
+	case text != "":
+		return fmt.Sprintf("%s was refused with %q", x.quote(o), text)
+	case o.HasAnswer():
+		return x.quote(o) + " returned nothing"
 	}
-	return "failed or timed out"
+	return x.quote(o) + " failed or timed out"
 }
 
-// describe words a streak that lasts to the end, and names its last error.
-func (x *progress) describe(s *streak) string {
-	first := s.failures[0]
-	text := fmt.Sprintf("the last %d requests like %s failed or timed out", len(s.failures), x.quote(first))
+// wordUnserved words a streak that lasts to the end, and names its last error.
+func (x *progress) wordUnserved(f *finding) string {
+	s, first := f.streak, f.streak.final[0]
+	text := fmt.Sprintf("the last %d requests like %s failed or timed out", len(s.final), x.quote(first))
 	switch g := x.groupOf(s.scope, first); {
-	case len(s.failures) == 1:
-		return fmt.Sprintf("%s %s, and was not repeated with success", x.quote(first), x.outcomeOf(first))
+	case len(s.final) == 1:
+		return x.wordFailure(first) + ", and was not repeated with success"
 	case s.scope == ofPartition:
-		text = fmt.Sprintf("the last %d requests failed or timed out, beginning with %s", len(s.failures), x.quote(first))
+		text = fmt.Sprintf("the last %d requests failed or timed out, beginning with %s", len(s.final), x.quote(first))
 	case s.scope == ofSession:
 		who := "process " + excerpt.Name(x.ProcessName(first.Process))
 		if g.producer {
 			who = fmt.Sprint("session ", g.sender)
 		}
-		text = fmt.Sprintf("the last %d %s requests of %s failed or timed out, beginning with %s", len(s.failures), first.F, who, x.quote(first))
+		text = fmt.Sprintf("the last %d %s requests of %s failed or timed out, beginning with %s", len(s.final), first.F, who, x.quote(first))
 	}
-	if x.servedBetween(s.last().Call, operation.Never, anyRequest) != nil {
+	if x.servedBetween(lastOf(s.final).Call, operation.Never, anyRequest) != nil {
 		text += ", although the broker still served others"
 	} else if s.scope != ofSession {
 		text += ", so the broker may have stopped working"
 	}
-	for _, o := range slices.Backward(s.failures) {
+	for _, o := range slices.Backward(s.final) {
 		if x.errorOf(o) == "" {
 			continue
 		}
@@ -94,21 +171,11 @@ func (x *progress) hungBefore(o *operation.Op, since int64) (text string) {
 	return text
 }
 
-// ending says why a streak that lasts to the end is a violation.
-func (s *streak) ending() string {
-	switch {
-	case s.scope == ofSession:
-		return "the broker never served that session again, although it served such requests of others"
-	case s.success == nil:
-		return "it never succeeded, although the broker served other requests"
-	}
-	return "it never succeeded again, although the broker served other requests"
-}
-
-// violation words the violation of a streak that has count failures in one fault-free period. The cited operations end
-// with the decisive error. The last success and the removal that followed it come before them.
-func (x *progress) violation(s *streak, count int, cited []*operation.Op, suffix string) *check.Violation {
-	last, since := cited[len(cited)-1], s.failures[0].Call
+// violation words a finding that fails the history. The last success and the removal that followed it come before the
+// cited operations.
+func (x *progress) violation(f *finding) check.Violation {
+	s, cited := f.streak, slices.Clone(f.cited)
+	since := s.failures[0].Call
 	if n := slices.IndexFunc(cited, func(o *operation.Op) bool { return !x.served(o) }); n >= 0 {
 		since = cited[n].Call
 	}
@@ -121,17 +188,18 @@ func (x *progress) violation(s *streak, count int, cited []*operation.Op, suffix
 			cited, since = slices.Insert(cited, 0, o), 0
 		}
 	}
-	v := &check.Violation{
-		Class: judge.Class(broker.KeepsFailing), Promise: (&broker.Violation{Class: broker.KeepsFailing}).Promise(),
-		Reason: fmt.Sprintf("%s: with no fault active, %d requests like %q failed in a row, the last one cited with %q; %s",
-			broker.KeepsFailing, count, last.DescribeRequest(), x.errorOf(last), suffix),
-	}
+	v := newViolation(broker.KeepsFailing, x.sentence(f))
 	for _, o := range cited {
-		shown := check.Show(o)
-		if text := x.errorOf(o); text != "" {
-			shown.Answer = "error: " + text
-		}
-		v.Shown = append(v.Shown, shown)
+		v.Shown = append(v.Shown, showWithError(o, x.errorOf(o)))
 	}
 	return v
+}
+
+// showWithError describes a cited operation. The text of its error may be "".
+func showWithError(o *operation.Op, text string) verdict.Shown {
+	shown := check.Show(o)
+	if text != "" {
+		shown.Answer = "error: " + text
+	}
+	return shown
 }

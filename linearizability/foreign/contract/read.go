@@ -7,6 +7,7 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/internal/lifecycle"
 	"purgelab/model/broker"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -32,6 +33,11 @@ type History struct {
 
 	source       foreign.Source
 	restrictions []foreign.Restriction
+	// resolved marks a result of Contract.Resolve. lives holds its partitions that are a life of a topic, and lifeNames
+	// the names of those that follow a deletion.
+	resolved  bool
+	lives     map[op.Partition]*lifecycle.Life
+	lifeNames map[op.Partition]string
 }
 
 // Load reads one history from a file, or from one file per client; the path "-" is standard
@@ -84,7 +90,9 @@ func (h *History) Locate(line int) (file string, fileLine int) {
 func (h *History) ProcessName(p int) string { return h.source.ProcessName(p) }
 
 // PartitionName returns the name that the history file uses for partition p, unescaped.
-func (h *History) PartitionName(p op.Partition) string { return h.source.PartitionName(p) }
+func (h *History) PartitionName(p op.Partition) string {
+	return cmp.Or(h.lifeNames[p], h.source.PartitionName(p))
+}
 
 // TimeText returns the time of a call or return as the history file writes it.
 func (h *History) TimeText(instant int64) string { return h.source.TimeText(instant) }

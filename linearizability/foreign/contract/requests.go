@@ -65,6 +65,8 @@ func (c *Contract) Accepts(o *operation.Op) error {
 		return errors.New("which, at: a consumer begins at a position, or else at earliest or latest")
 	case o.F == operation.ListOffsets && c.id == operation.Kafka && a.Which == op.OffsetForTimestamp && a.Timestamp != nil && *a.Timestamp < 0:
 		return fmt.Errorf("timestamp: %d is no time to Kafka; ask for the start or the end with the field which", *a.Timestamp)
+	case o.F == operation.Append && c.id == operation.Kafka && c.Limits.PerSubject > 0 && a.Key != "" && a.Subject == "":
+		return errors.New("key: names a consumer; give the record's key as subject, or call the request Produce")
 	case o.F == operation.Poll && a.AutoCommit && a.Key == "":
 		return errors.New("key: a poll with auto_commit needs the consumer")
 	}

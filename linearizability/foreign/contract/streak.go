@@ -1,56 +1,14 @@
 package contract
 
 import (
-	"cmp"
 	"slices"
+	"sort"
 
 	"purgelab/linearizability/foreign"
 	"purgelab/model/broker"
-	"purgelab/model/excerpt"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
-
-// progress holds the requests of one partition for the rule in availability.go.
-type progress struct {
-	*topology
-	*broker.Partition
-	foreign.Availability
-	part []operation.Op
-	ops  []*operation.Op // by call
-	// lastServed holds, by name, the call of the last request that was served.
-	lastServed map[string]int64
-	// failedPolls holds the index in part of each poll that was not.
-	failedPolls map[*operation.Op]int32
-	// managed holds the consumers that are deleted, created or moved.
-	managed map[string]bool
-	// outOfSequence is the result of findSequenceGaps.
-	outOfSequence map[*operation.Op]bool
-}
-
-// newProgress returns nil if the broker served every request, or if the history is an excerpt.
-func newProgress(t *topology, p *broker.Partition, part []operation.Op) *progress {
-	x := &progress{topology: t, Partition: p, Availability: t.Availability, part: part}
-	x.lastServed, x.failedPolls, x.managed = map[string]int64{}, map[*operation.Op]int32{}, map[string]bool{}
-	failed := false
-	for i := range part {
-		o := &part[i]
-		switch x.ops, failed = append(x.ops, o), failed || !x.served(o); {
-		case o.Repositions():
-			x.managed[o.Ask.Key] = true
-		case x.served(o):
-			x.lastServed[o.F] = max(x.lastServed[o.F], o.Call)
-		case o.F == operation.Poll:
-			x.failedPolls[o] = int32(i)
-		}
-	}
-	if !failed || t.Excerpt != broker.Whole {
-		return nil
-	}
-	x.ops = sortedByCall(x.ops)
-	x.outOfSequence = x.findSequenceGaps()
-	return x
-}
 
 // scope says which requests of a partition a streak follows.
 type scope uint8
@@ -62,6 +20,12 @@ const (
 	ofSession
 	// ofPartition follows all requests.
 	ofPartition
+	// ofOffset follows the polls at one offset. One that withholds the stored messages counts as failed.
+	ofOffset
+	// ofRequest follows the repetitions of one request, with its position, time or payload.
+	ofRequest
+	// scopes is the number of scopes.
+	scopes
 )
 
 // group identifies the requests that one streak follows.
@@ -72,9 +36,12 @@ type group struct {
 	arguments operation.Fields
 	producer  bool
 	sender    int64
+	at        operation.Position
+	time      op.Timestamp
+	payload   op.Payload
 }
 
-// streak holds the requests of a group that failed in a row.
+// streak holds the requests of a group that failed in a row, by call.
 type streak struct {
 	scope    scope
 	failures []*operation.Op
@@ -82,139 +49,145 @@ type streak struct {
 	success *operation.Op
 	// lasts is set if the broker never served the group again.
 	lasts bool
+	// final holds the failures that no deletion of the topic explains. It is empty unless the streak lasts.
+	final []*operation.Op
 }
 
-func (s *streak) last() *operation.Op { return s.failures[len(s.failures)-1] }
-
-// othersServed reports whether a request of the same name was served after the last failure of a streak.
-func (x *progress) othersServed(s *streak) bool { return x.lastServed[s.last().F] > s.last().Call }
-
 func (x *progress) groupOf(s scope, o *operation.Op) (g group) {
-	switch {
-	case s == ofSession && (o.Ask.Session != 0 || o.Ask.Sequence != nil):
-		g = group{f: o.F, producer: true, sender: int64(o.Ask.Session)}
-	case s == ofSession:
-		g = group{f: o.F, sender: int64(o.Process)}
-	case s == ofShape:
-		g = group{f: o.F, strategy: o.Ask.Strategy, which: o.Ask.Which, arguments: o.Ask.Arguments()}
+	switch a := &o.Ask; s {
+	case ofShape:
+		g = group{f: o.F, strategy: a.Strategy, which: a.Which, arguments: a.Arguments()}
 		if x.Kind != broker.Queue { // a queue's key is a channel, which an error closes
-			g.key = o.Ask.Key
+			g.key = a.Key
+		}
+	case ofSession:
+		g = group{f: o.F, sender: int64(o.Process)}
+		if a.Session != 0 || a.Sequence != nil {
+			g.producer, g.sender = true, int64(a.Session)
+		}
+	case ofOffset:
+		g = group{at: *a.At, key: a.Subject}
+	case ofRequest:
+		g = x.groupOf(ofShape, o)
+		switch {
+		case len(a.Payloads) > 0:
+			g.payload = a.Payloads[0]
+		case a.At != nil:
+			g.at = *a.At
+		case a.Timestamp != nil:
+			g.time = *a.Timestamp
 		}
 	}
 	return g
 }
 
+// follows reports whether a scope has a group for o.
+func (s scope) follows(o *operation.Op) bool {
+	switch a := &o.Ask; s {
+	case ofOffset:
+		return o.F == operation.Poll && a.Strategy == op.AtOffset && a.At != nil
+	case ofRequest:
+		return len(a.Payloads) > 0 || a.At != nil || a.Timestamp != nil
+	}
+	return true
+}
+
 // streaks returns the streaks of one scope, in the order of their first failures.
 func (x *progress) streaks(of scope) (all []*streak) {
-	current, servedUntil, successes := map[group]*streak{}, map[group]int64{}, map[string]*operation.Op{}
+	fails := func(o *operation.Op) bool { return !x.served(o) || of == ofOffset && x.mayWithhold(o) }
+	servedUntil := map[group]int64{} // has only the groups with a failure, which are few
 	for _, o := range x.ops {
-		if !x.mustServe(o) {
+		if of.follows(o) && fails(o) {
+			servedUntil[x.groupOf(of, o)] = 0
+		}
+	}
+	if len(servedUntil) == 0 {
+		return nil
+	}
+	current, successes := map[group]*streak{}, map[string]*operation.Op{}
+	for _, o := range x.ops {
+		if !x.mustServe(o) || !of.follows(o) {
 			continue
 		}
 		g := x.groupOf(of, o)
-		switch s := current[g]; {
-		case x.served(o):
-			if servedUntil[g] = max(servedUntil[g], o.Return); o.Answer.Code == op.OK {
-				successes[o.F] = o
-			}
-			if s != nil {
-				s.lasts = false
-				delete(current, g)
-			}
-		case o.Call <= servedUntil[g] && x.end(o) != operation.Never: // that success may be the later of the two
-		case s != nil:
-			s.failures = append(s.failures, o)
+		switch until, hasFailure := servedUntil[g]; {
+		case !hasFailure:
+		case !fails(o):
+			servedUntil[g] = max(until, x.end(o))
+			delete(current, g)
+		case o.Call <= until && x.end(o) != operation.Never: // that success may be the later of the two
+		case current[g] != nil:
+			current[g].failures = append(current[g].failures, o)
 		default:
-			current[g] = &streak{of, []*operation.Op{o}, successes[o.F], true}
+			current[g] = &streak{scope: of, failures: []*operation.Op{o}, success: successes[o.F]}
 			all = append(all, current[g])
 		}
+		if o.HasAnswer() && o.Answer.Code == op.OK {
+			successes[o.F] = o
+		}
+	}
+	for _, s := range current {
+		s.lasts, s.final = true, without(s.failures, x.mayLackTopic)
 	}
 	return slices.DeleteFunc(all, func(s *streak) bool { // Kafka refuses deletions in a topic that is only compacted
 		return s.success == nil && s.failures[0].Removes() && x.Kind == broker.Log && x.Limits.PerSubject > 0
 	})
 }
 
-// findSequenceGaps returns the appends that failed before the broker had refused their producer's next sequence number.
-// A producer whose request timed out, or that skipped a number, is rightly refused until it sends that number.
-func (x *progress) findSequenceGaps() map[*operation.Op]bool {
-	gaps, next := map[*operation.Op]bool{}, map[op.Session]op.Sequence{}
-	for _, o := range x.ops {
-		switch expected, known := next[o.Ask.Session]; {
-		case o.F != operation.Append || o.Ask.Sequence == nil:
-		case x.served(o):
-			next[o.Ask.Session] = max(expected, *o.Ask.Sequence+op.Sequence(len(o.Ask.Payloads)))
-		case known && *o.Ask.Sequence > expected:
-			gaps[o] = true
-		case x.errorOf(o) != "" && x.ErrorReplies[o.Line].Cause == foreign.CauseBroker:
-			delete(next, o.Ask.Session)
-		}
-	}
-	return gaps
+// othersServed reports whether a request of the same name was served after the last failure of a streak.
+func (x *progress) othersServed(s *streak) bool {
+	return x.lastServed[lastOf(s.failures).F] > lastOf(s.failures).Call
 }
 
-// mustServe reports whether the contract has a reply to o in every state.
-func (x *progress) mustServe(o *operation.Op) bool {
-	a := &o.Ask
-	switch o.F {
-	case operation.Append:
-		return len(a.Payloads) > 0
-	case operation.Purge, operation.ListOffsets, operation.DeleteMessage, operation.EraseMessage:
-		return true
-	case operation.Count:
-		return !x.managed[a.Key]
-	case operation.DeleteRecords:
-		return !x.LateDeletions // Iggy deletes only sealed segments
-	case operation.Poll:
-		if x.Prefetch && o.Outcome == operation.Unknown && x.errorOf(o) == "" && (x.Undeclared || x.end(o) == operation.Never) {
-			return false // it stands for the deliveries that a consumer has not taken
-		}
-		// A stream's first position is 1, and it may refuse to read below that.
-		return !x.managed[a.Key] && (a.Max == nil || *a.Max > 0) && (x.Kind == broker.Log || a.At == nil || a.At.Offset > 0 || x.Holes)
-	case operation.StoreBookmark, operation.GetBookmark, operation.DeleteBookmark:
-		return x.Kind == broker.Log
+// finalPeriod returns the fault-free period that lasts until the history ends. It reports whether there is one.
+func (x *progress) finalPeriod() (foreign.Period, bool) {
+	if n := len(x.FaultFree) - 1; n >= 0 && x.FaultFree[n].To == operation.Never {
+		return x.FaultFree[n], true
 	}
-	return false
+	return foreign.Period{}, false
 }
 
-// served reports whether o got a reply that the model judges. It does not judge the claim that a
-// request is invalid, nor any refusal of a stream's or a queue's append or unconditional purge.
-func (x *progress) served(o *operation.Op) bool {
-	switch code := o.Answer.Code; {
-	case !o.HasAnswer():
-		return false
-	case code == op.OK || x.Protocol:
-		return true
-	case x.Kind != broker.Log && (o.F == operation.Append || o.F == operation.Purge && o.Ask.Expected == nil):
-		return false
-	default:
-		return code != op.BadRequest
+// simulated reports whether the history is the simulator's, which records no faults and checks progress itself.
+func (x *progress) simulated() bool { return x.Undeclared && x.Protocol }
+
+// unexcused returns the final failures of a streak that follow the last fault. If a fault may explain why the streak never
+// ends, judged is false.
+func (x *progress) unexcused(s *streak) (failures []*operation.Op, judged bool) {
+	switch period, declared := x.finalPeriod(); {
+	case declared:
+		return calledAfter(s.final, period.From), true
+	case !x.Undeclared: // a fault is still active
+		return nil, false
+	case s.scope == ofPartition: // no fault hides that the broker serves nothing
+		return s.final, true
+	case x.simulated(), x.othersServed(s): // an unrecorded fault may have ended a session, or hit a rare request
+		return nil, false
 	}
+	return s.final, true
 }
 
-// errorOf returns the error with which the broker answered o, or "".
-func (x *progress) errorOf(o *operation.Op) string {
-	if o.HasAnswer() && !x.served(o) {
-		return o.Answer.Code.String()
+// outsideFaults returns the failures of all fault-free periods. If the history declares none, no fault is known to excuse any.
+func (x *progress) outsideFaults(failures []*operation.Op) (outside []*operation.Op) {
+	if x.Undeclared && !x.simulated() || len(failures) == 0 {
+		return failures
 	}
-	return excerpt.Message(x.ErrorReplies[o.Line].Text)
+	for _, period := range x.FaultFree {
+		outside = append(outside, x.during(period, failures)...)
+	}
+	return outside
 }
 
-// causeOf returns who is responsible for a failure of a streak. The broker may call a request invalid that it has never
-// served, and refuse a producer that may have skipped a sequence number.
-func (x *progress) causeOf(s *streak, o *operation.Op) foreign.Cause {
-	cause := x.ErrorReplies[o.Line].Cause
-	if cause == foreign.CauseBroker && (x.errorOf(o) == "" || o.HasAnswer() && s.success == nil || x.outOfSequence[o]) {
-		return foreign.CauseUnclear
-	}
-	return cause
+// during returns the failures that began and ended in a period.
+func (x *progress) during(period foreign.Period, failures []*operation.Op) []*operation.Op {
+	return without(calledAfter(failures, period.From), func(o *operation.Op) bool { return x.end(o) > period.To })
 }
 
-// end returns the time at which the client learned that o had failed, or stopped waiting, or else operation.Never.
-func (x *progress) end(o *operation.Op) int64 {
-	if o.Return != operation.Never {
-		return o.Return
-	}
-	return cmp.Or(x.GaveUp[o.Line], x.ErrorReplies[o.Line].Returned, operation.Never)
+func (x *progress) brokerErrors(s *streak, failures []*operation.Op) []*operation.Op {
+	return without(failures, func(o *operation.Op) bool { return x.causeOf(s, o) != foreign.CauseBroker })
+}
+
+func (x *progress) withoutClientErrors(s *streak, failures []*operation.Op) []*operation.Op {
+	return without(failures, func(o *operation.Op) bool { return x.causeOf(s, o) == foreign.CauseClient })
 }
 
 // inARow counts the failures that follow each other. Requests that were sent at the same time by several processes do not.
@@ -229,3 +202,63 @@ func (x *progress) inARow(failures []*operation.Op) int {
 	}
 	return max(count, most)
 }
+
+// alternating returns repeatedFailures of the errors with, between each two, a selected request that was served. It returns
+// nil if there are not so many.
+func (x *progress) alternating(errors []*operation.Op, selects func(*operation.Op) bool) (cited []*operation.Op) {
+	for _, o := range errors {
+		if cited == nil {
+			cited = append(cited, o)
+		} else if between := x.servedBetween(x.end(lastOf(cited)), o.Call, selects); between != nil {
+			cited = append(cited, between, o)
+		}
+		if len(cited) == 2*repeatedFailures-1 {
+			return cited
+		}
+	}
+	return nil
+}
+
+// outlasted is like alternating, but needs only one served request, at any time after the last error but one. The result
+// still ends with an error.
+func (x *progress) outlasted(errors []*operation.Op, selects func(*operation.Op) bool) (cited []*operation.Op) {
+	var sequential []*operation.Op
+	for _, o := range errors {
+		if sequential == nil || len(sequential) < repeatedFailures && x.end(lastOf(sequential)) < o.Call {
+			sequential = append(sequential, o)
+		}
+	}
+	if len(sequential) < repeatedFailures {
+		return nil
+	}
+	cited = append(cited, sequential[0])
+	var between *operation.Op
+	for _, o := range sequential[1:] {
+		between = x.servedBetween(x.end(lastOf(cited)), o.Call, selects)
+		if between != nil {
+			cited = append(cited, between)
+		}
+		cited = append(cited, o)
+	}
+	if between != nil {
+		return cited
+	}
+	if later := x.servedBetween(x.end(lastOf(cited)), operation.Never, selects); later != nil {
+		return slices.Insert(cited, 0, later)
+	}
+	return nil
+}
+
+// calledAfter returns the operations that were called after a time. They must be sorted by call.
+func calledAfter(ops []*operation.Op, time int64) []*operation.Op {
+	return ops[sort.Search(len(ops), func(n int) bool { return ops[n].Call > time }):]
+}
+
+// without returns a copy of ops that lacks the selected ones.
+func without(ops []*operation.Op, selects func(*operation.Op) bool) []*operation.Op {
+	return slices.DeleteFunc(slices.Clone(ops), selects)
+}
+
+func lastOf(ops []*operation.Op) *operation.Op { return ops[len(ops)-1] }
+
+func anyRequest(*operation.Op) bool { return true }

@@ -12,7 +12,6 @@ import (
 	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/broker"
 	"purgelab/model/operation"
 )
 
@@ -25,6 +24,9 @@ var usualAllowances = map[string][]string{
 // stylesPerHistory is the number of styles in which each history is recorded. The first omits nothing.
 const stylesPerHistory = 3
 
+// streamsPerContract separates the random numbers of the contracts. Changing it invalidates rareSeeds.
+const streamsPerContract = 7
+
 // rareSeeds lists, for a contract and a fault, the seeds of styles that the default seeds do not reach.
 var rareSeeds = map[string][]uint64{
 	"kafka " + string(correct):  {1338}, // no positions, a used log, and appends that time out
@@ -33,23 +35,30 @@ var rareSeeds = map[string][]uint64{
 }
 
 // However a history is recorded, a correct broker never fails, and a grossly broken one never passes. If the style hides
-// the fault, the reason names a field or an event that the history lacks. Each seed gives 56 histories.
+// the fault, the reason names a field or an event that the history lacks. Each seed gives 86 histories.
 func TestVerdictDoesNotDependOnStyle(t *testing.T) {
 	for n, name := range Names() {
 		for k, fault := range grossFaults {
+			if !fault.supports(find(t, name)) {
+				continue
+			}
 			t.Run(name+" "+string(fault), func(t *testing.T) {
 				t.Parallel()
 				chosen := slices.Clone(rareSeeds[name+" "+string(fault)])
 				for seed := range seeds.Count() {
 					chosen = append(chosen, seed+1)
 				}
-				for _, seed := range chosen {
-					r := rand.New(rand.NewPCG(seed, uint64(n*len(grossFaults)+k)))
+				for i, seed := range chosen {
+					r := rand.New(rand.NewPCG(seed, uint64(n*streamsPerContract+k)))
+					var extras *rand.Rand
+					if i >= len(rareSeeds[name+" "+string(fault)]) {
+						extras = rand.New(rand.NewPCG(^seed, uint64(k)))
+					}
 					c := find(t, name)
 					if r.IntN(2) == 0 {
 						c = find(t, name, usualAllowances[name]...)
 					}
-					requireRightVerdicts(t, c, fault, r, seed == 1, fmt.Sprintf("seed %d, %s", seed, c.Describe()))
+					requireRightVerdicts(t, c, fault, r, extras, seed == 1, fmt.Sprintf("seed %d, %s", seed, c.Describe()))
 				}
 			})
 		}
@@ -58,19 +67,22 @@ func TestVerdictDoesNotDependOnStyle(t *testing.T) {
 
 // refuted reports whether a history is not linearizable. It saves the search for an explanation, which takes most of a check's time.
 func refuted(t *testing.T, c Contract, h *History) bool {
+	h, err := c.Resolve(t.Context(), h)
+	require.NoError(t, err)
 	rules, ops, err := c.prepare(h)
 	require.NoError(t, err)
-	return slices.ContainsFunc(operation.ByPartition(ops), func(part []operation.Op) bool { return decide.Refutes(t.Context(), broker.New(rules, part)) })
+	topology := newTopology(h, ops)
+	return slices.ContainsFunc(operation.ByPartition(ops), func(part []operation.Op) bool { return decide.Refutes(t.Context(), topology.prepare(rules, part)) })
 }
 
 // requireRightVerdicts checks one history in several styles. With explains, a failure also gets its explanation.
-func requireRightVerdicts(t *testing.T, c Contract, fault grossFault, r *rand.Rand, explains bool, where string) {
-	history := grossHistory(c, fault, r)
+func requireRightVerdicts(t *testing.T, c Contract, fault grossFault, r, extras *rand.Rand, explains bool, where string) {
+	history := grossHistory(c, fault, r, extras)
 	for n := range stylesPerHistory {
 		s := randomStyle(c, r, n == 0)
 		text := s.record(c, history)
 		h := loadText(t, text)
-		if fault != correct && !explains && refuted(t, c, h) {
+		if fault != correct && !fault.isPartial() && !explains && refuted(t, c, h) {
 			continue
 		}
 		report := reportOf(t, c, h)
@@ -84,6 +96,8 @@ func requireRightVerdicts(t *testing.T, c Contract, fault grossFault, r *rand.Ra
 		switch {
 		case fault == correct:
 			right = total.Verdict == verdict.Pass || total.Verdict == verdict.Undecided && (s.lacksOneOf(total.Reason) || namesSkipped(total.Reason, history))
+		case fault.isPartial(): // its replies are right
+			right = total.Property == AvailabilityProperty || total.Verdict == verdict.Undecided && (s.lacksOneOf(total.Reason) || namesSkipped(total.Reason, history))
 		case total.Verdict != verdict.Undecided:
 			right = total.Verdict == verdict.Fail
 		case fault == onlyErrors: // a broker that serves nothing may be down

@@ -19,9 +19,15 @@ const (
 	ignoresRemovals grossFault = "ignores removals"
 	ignoresCommits  grossFault = "ignores commits"
 	onlyErrors      grossFault = "answers only with errors"
+	keepsTopic      grossFault = "keeps a deleted topic"
+	deadOffset      grossFault = "has a dead offset"
+	deadRequest     grossFault = "has a dead kind of request"
+	deadPartition   grossFault = "has a dead partition"
 )
 
-var grossFaults = []grossFault{correct, returnsNothing, forgets, invents, ignoresRemovals, ignoresCommits, onlyErrors}
+var grossFaults = []grossFault{
+	correct, returnsNothing, forgets, invents, ignoresRemovals, ignoresCommits, onlyErrors, keepsTopic, deadOffset, deadRequest, deadPartition,
+}
 
 // stored is a message of a mock broker. Its batch is the position of the first message of its append.
 type stored struct {
@@ -37,6 +43,7 @@ type exchange struct {
 	records       []stored
 	refusal, text string // a reply code, or the name of a Kafka error
 	timedOut      bool
+	partition     int
 }
 
 // maxTimeouts limits the appends of unknown outcome in a history. Without positions, each multiplies the cost of a search.
@@ -45,8 +52,10 @@ const maxTimeouts = 2
 // mockBroker is a broker of any contract, with a client that runs rounds of appends, reads, commits and removals.
 type mockBroker struct {
 	Contract
-	r     *rand.Rand
-	fault grossFault
+	r *rand.Rand
+	// extras, if not nil, draws the steps of stylepartial_test.go.
+	extras *rand.Rand
+	fault  grossFault
 	// active is set once the fault has begun, and crashed while an injected crash is not healed.
 	active, crashed bool
 
@@ -67,8 +76,8 @@ type mockBroker struct {
 func (b *mockBroker) is(f grossFault) bool { return b.active && b.fault == f }
 
 // grossHistory returns what the clients of a broker with a fault saw.
-func grossHistory(c Contract, fault grossFault, r *rand.Rand) []exchange {
-	b := &mockBroker{Contract: c, r: r, fault: fault, strategy: []string{"first", "offset"}[r.IntN(2)]}
+func grossHistory(c Contract, fault grossFault, r, extras *rand.Rand) []exchange {
+	b := &mockBroker{Contract: c, r: r, extras: extras, fault: fault, strategy: []string{"first", "offset"}[r.IntN(2)]}
 	if b.reset(); r.IntN(3) == 0 && c.base.Kind != broker.Queue && !c.base.Restarts {
 		b.start += 100 // the log has been used before
 		b.end, b.acked = b.start, b.start
@@ -87,8 +96,15 @@ func grossHistory(c Contract, fault grossFault, r *rand.Rand) []exchange {
 		if round > 0 && fault == correct && r.IntN(4) == 0 && c.Name != "pulsar" {
 			b.do("recreate-topic", nil, func(*exchange) { b.reset() })
 		}
+		if extras != nil && round > 0 && c.Name != "pulsar" && fault != keepsTopic && extras.IntN(3) == 0 {
+			b.deleteAndCreate()
+		}
+		if extras != nil && fault == correct && c.Name == "kafka" && extras.IntN(2) == 0 {
+			b.elect()
+		}
 		b.round(round == rounds-1)
 	}
+	b.showFault()
 	return b.history
 }
 

@@ -51,13 +51,15 @@ func randomStyle(c Contract, r *rand.Rand, complete bool) style {
 var (
 	kafkaNames = map[string]string{
 		"append": "Produce", "poll": "Fetch", "delete-records": "DeleteRecords", "store-bookmark": "OffsetCommit", "get-bookmark": "OffsetFetch",
+		"delete-topic": "DeleteTopics", "create-topic": "CreateTopics",
 	}
 	kafkaErrorForms = map[string][3]any{
-		"":                       {"NONE", 0, "none"},
-		"offset-out-of-range":    {"OFFSET_OUT_OF_RANGE", 1, "OffsetOutOfRangeException"},
-		"UNKNOWN_SERVER_ERROR":   {"UNKNOWN_SERVER_ERROR", -1, "org.apache.kafka.common.errors.UnknownServerException"},
-		"NOT_LEADER_OR_FOLLOWER": {"NOT_LEADER_OR_FOLLOWER", 6, "NotLeaderOrFollowerException"},
-		"PRODUCER_FENCED":        {"PRODUCER_FENCED", 90, "ProducerFencedException"},
+		"":                           {"NONE", 0, "none"},
+		"offset-out-of-range":        {"OFFSET_OUT_OF_RANGE", 1, "OffsetOutOfRangeException"},
+		"UNKNOWN_SERVER_ERROR":       {"UNKNOWN_SERVER_ERROR", -1, "org.apache.kafka.common.errors.UnknownServerException"},
+		"NOT_LEADER_OR_FOLLOWER":     {"NOT_LEADER_OR_FOLLOWER", 6, "NotLeaderOrFollowerException"},
+		"UNKNOWN_TOPIC_OR_PARTITION": {"UNKNOWN_TOPIC_OR_PARTITION", 3, "UnknownTopicOrPartitionException"},
+		"PRODUCER_FENCED":            {"PRODUCER_FENCED", 90, "ProducerFencedException"},
 	}
 )
 
@@ -195,6 +197,9 @@ func (s style) asTable(rows []row) string {
 		if s.has("topic") && r.outcome != "" {
 			row["topic"] = "orders"
 		}
+		if r.partition != 0 {
+			row["partition"] = r.partition
+		}
 		maps.Copy(row, r.ask)
 		maps.Copy(row, r.reply)
 		maps.Copy(columns, row)
@@ -218,6 +223,9 @@ func (s style) asLines(rows []row) string {
 		event := map[string]any{"process": r.process, "type": kind, "f": r.f, "time": time, "value": value}
 		if s.has("topic") && r.outcome != "" {
 			event["topic"] = "orders"
+		}
+		if r.partition != 0 {
+			event["partition"] = r.partition
 		}
 		_ = json.NewEncoder(&text).Encode(event) // these values can be encoded
 	}

@@ -13,27 +13,47 @@ import (
 // topology is what the check of one partition needs to know of the others.
 type topology struct {
 	*History
-	// created holds, by topic, the return of its last recreate-topic.
+	// created holds, by topic, the return of its last recreate-topic that the history records as a partition of its own.
 	created map[string]int64
 	// single is set if all partitions are creations of one topic's only partition.
 	single bool
 	// all returns the operations that may have taken effect, by call.
 	all func() []*operation.Op
+	// firstCalls returns the first call of each process.
+	firstCalls func() map[int]int64
+	// written and read hold the recorded partitions in some life of which an append succeeded, or a poll returned a message.
+	written, read map[op.Partition]bool
 }
 
 func newTopology(h *History, ops []operation.Op) *topology {
-	t := &topology{History: h, created: map[string]int64{}}
+	t := &topology{History: h, created: map[string]int64{}, written: map[op.Partition]bool{}, read: map[op.Partition]bool{}}
 	t.all = sync.OnceValue(func() []*operation.Op { return sortedByCall(operation.Effective(ops)) })
+	t.firstCalls = sync.OnceValue(func() map[int]int64 {
+		calls := map[int]int64{}
+		for i := range ops {
+			calls[ops[i].Process] = min(cmp.Or(calls[ops[i].Process], operation.Never), ops[i].Call)
+		}
+		return calls
+	})
 	partitions, recreations := map[op.Partition]bool{}, 0
 	for i := range ops {
-		if o := &ops[i]; o.Outcome != operation.NoEffect {
-			if partitions[o.Partition] = true; o.F == operation.RecreateTopic {
-				topic := h.source.TopicName(o.Partition)
-				t.created[topic], recreations = max(t.created[topic], o.Return), recreations+1
-			}
+		o := &ops[i]
+		if o.Outcome == operation.NoEffect {
+			continue
+		}
+		partitions[o.Partition] = true
+		switch life := h.lives[o.Partition]; {
+		case life != nil && len(o.Answer.Records) > 0:
+			t.read[life.Partition] = true
+		case life != nil && o.F == operation.Append && o.HasAnswer() && o.Answer.Code == op.OK:
+			t.written[life.Partition] = true
+		case life == nil && o.F == operation.RecreateTopic:
+			topic := h.topicName(o.Partition)
+			t.created[topic] = max(t.created[topic], o.Return)
+			recreations++
 		}
 	}
-	t.single = len(partitions)-recreations <= 1
+	t.single = len(partitions)-recreations <= 1 && h.lives == nil
 	return t
 }
 
@@ -42,13 +62,16 @@ func sortedByCall(ops []*operation.Op) []*operation.Op {
 	return ops
 }
 
-// lastCreation returns the time by which the topic of a partition was last created again, or 0.
-func (t *topology) lastCreation(part []operation.Op) int64 {
-	return t.created[t.source.TopicName(part[0].Partition)]
-}
-
 // prepare returns the operations of a partition as a problem for the checkers.
 func (t *topology) prepare(rules broker.Rules, part []operation.Op) *broker.Partition {
-	rules.RemovedBefore = t.lastCreation(part)
+	rules.RemovedBefore = t.created[t.topicName(part[0].Partition)]
+	if life := t.lives[part[0].Partition]; life != nil {
+		rules.Placed = true
+		rules.MayLackAppends = life.Next != nil && t.written[life.Partition] || life.Exists == operation.Never
+		rules.MayLackReads = life.Next != nil && t.read[life.Partition]
+		if life.Next != nil {
+			rules.RemovedBefore = operation.Never
+		}
+	}
 	return broker.New(t.Excerpt.Weaken(rules, part))
 }

@@ -8,6 +8,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
+	"purgelab/model/search"
 )
 
 // Decision is the verdict on one partition's history, with the violations that explain a failure or
@@ -75,6 +76,12 @@ func Accepts(ctx context.Context, p *broker.Partition, allowances ...broker.Allo
 // Refutes reports whether a short search finds that the history is not linearizable.
 func Refutes(ctx context.Context, p *broker.Partition) bool {
 	return solve(ctx, p, Options{Checker: Fast, Limits: furtherLimits(&p.Problem)}).Verdict == verdict.Fail
+}
+
+// RefutesWithin is like Refutes with the given limit on steps. It also returns the steps that it has taken.
+func RefutesWithin(ctx context.Context, p *broker.Partition, steps int64) (refuted bool, taken int64) {
+	o := solve(ctx, p, Options{Checker: Fast, Limits: search.Limits{Steps: steps, Bytes: DefaultBytes}})
+	return o.Verdict == verdict.Fail, o.Steps
 }
 
 // Vacuous returns the reason why a history's pass proves nothing, or "" if the pass is meaningful.

@@ -31,9 +31,13 @@ type Values struct {
 	ErrorReply string
 	// KafkaNumber is set if the code was read as one of Kafka's numbers, although the request does not have Kafka's name.
 	KafkaNumber bool
+	// RecordKey is set if the field key of a Produce was read as its subject.
+	RecordKey bool
 
 	kafkaRequest bool       // the request has Kafka's name
 	kafkaError   KafkaError // see Failure
+	thrown       bool       // a client has thrown kafkaError as an exception
+	namesGroup   bool       // Op.Ask.Key is from a synonym such as group
 }
 
 // Decoder decodes the request and reply fields of the events in one history.

@@ -22,7 +22,7 @@ var kafkaRequests = map[string]string{
 	"offsetcommit":  operation.StoreBookmark,
 	"offsetfetch":   operation.GetBookmark,
 	"offsetdelete":  operation.DeleteBookmark,
-	"deletetopics":  operation.RecreateTopic, // see Values.DeletesTopic
+	"deletetopics":  operation.DeleteTopic,
 	"createtopics":  operation.CreateTopic,
 }
 
@@ -47,14 +47,12 @@ func (d *Decoder) Function(f *form.Value, functions []string, v *Values) (int, e
 	}
 	v.Op.F = functions[i]
 	v.Op.Ask.NextOffset = v.kafkaRequest && (v.Op.F == operation.StoreBookmark || v.Op.F == operation.GetBookmark)
+	v.Op.Ask.Exclusive = v.kafkaRequest && v.Op.F == operation.CreateTopic
 	if v.kafkaRequest && v.Op.F == operation.Poll {
 		v.Op.Ask.Strategy = op.AtOffset
 	}
 	return i, nil
 }
-
-// DeletesTopic reports whether the request is a DeleteTopics, which is only the first half of a recreate-topic.
-func (v *Values) DeletesTopic() bool { return v.kafkaRequest && v.Op.F == operation.RecreateTopic }
 
 // FinishRow is Finish for the row of a table, which holds both a request and its reply. A ListOffsets always has a
 // timestamp, so the column timestamp is that of the request unless another one says what was asked.
@@ -73,6 +71,7 @@ func (v *Values) FinishRow() error {
 func (v *Values) Finish() error {
 	if v.kafkaRequest {
 		v.dropAbsent()
+		v.readRecordKey()
 	}
 	switch ask := &v.Op.Ask; {
 	case v.kafkaRequest && v.Op.F == operation.Poll && ask.At == nil && ask.Key != "":
@@ -86,6 +85,17 @@ func (v *Values) Finish() error {
 		return v.readQuery()
 	}
 	return nil
+}
+
+// readRecordKey takes the field key for the key of a record, unless the request needs a group and names none.
+func (v *Values) readRecordKey() {
+	switch ask := &v.Op.Ask; {
+	case ask.Key == "" || v.namesGroup:
+	case v.Op.F == operation.Append && ask.Subject == "":
+		ask.Subject, ask.Key, v.RecordKey = ask.Key, "", true
+	case v.Op.F == operation.Poll && ask.At != nil && ask.Strategy != op.Next && !ask.AutoCommit:
+		ask.Key = ""
+	}
 }
 
 // dropAbsent removes the fields of a reply that Kafka has filled with -1.
@@ -153,7 +163,7 @@ func (d *Decoder) code(x *form.Value, v *Values) error {
 	case e == KafkaOutOfRange:
 		v.Op.Answer.Code = op.OffsetOutOfRange
 	case e != "":
-		v.kafkaError = e
+		v.kafkaError, v.thrown = e, isException(x.Text)
 	case isException(x.Text):
 		v.kafkaError = KafkaError(d.texts.of(x.Text))
 	default:
@@ -169,23 +179,24 @@ func (v *Values) Failure() (failed, noEffect bool) {
 		return false, false
 	}
 	v.Op.Answer = operation.Answer{}
-	return true, !v.Op.Writes() || v.kafkaError.PromisesNoEffect() || v.DeletesTopic() && v.kafkaError == unknownTopic
+	return true, !v.Op.Writes() || v.kafkaError.hasNoEffect(v.Op.F, v.thrown)
 }
 
-// RecordedError returns the error of a request that failed, and its cause. The text is "" if the history records none.
+// RecordedError returns the error of a request that failed, which of Kafka's it is, and its cause.
+// The text is "" if the history records none.
 //
 // An error_reply blames the broker, unless it names one of Kafka's errors. Only the recorder can know that a topic
 // exists, so its error_reply also stands if the broker denies that.
-func (v *Values) RecordedError() (text string, cause Cause) {
-	e := v.kafkaError
+func (v *Values) RecordedError() (text string, e KafkaError, cause Cause) {
+	e = v.kafkaError
 	if name, _, _ := strings.Cut(v.ErrorReply, ":"); e == "" && name != "" {
 		// Other brokers use the same words, as in "invalid request".
 		if v.kafkaRequest || isException(name) || name == strings.ToUpper(name) {
 			e = KafkaErrorNamed(v.ErrorReply)
 		}
 	}
-	if v.ErrorReply != "" && (e == "" || e == unknownTopic || e == KafkaOutOfRange) {
-		return v.ErrorReply, Broker
+	if v.ErrorReply != "" && (e == "" || e == KafkaUnknownTopic || e == KafkaOutOfRange) {
+		return v.ErrorReply, e, Broker
 	}
-	return cmp.Or(v.ErrorReply, string(e)), e.Cause()
+	return cmp.Or(v.ErrorReply, string(e)), e, e.Cause(v.Op.F)
 }

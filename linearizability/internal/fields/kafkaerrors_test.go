@@ -2,11 +2,12 @@ package fields
 
 import (
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/model/operation"
 )
 
 // The file lists the values of org.apache.kafka.common.protocol.Errors.
@@ -21,13 +22,16 @@ func TestErrorsAreThoseOfKafka(t *testing.T) {
 			require.Equal(t, want, kafkaCode(text), text)
 		}
 		if strings.Contains(row[1], "AUTHORIZATION") || strings.Contains(exception, "ProducerFenced") {
-			require.Equal(t, Client, want.Cause(), want)
+			require.Equal(t, Client, want.Cause(operation.Append), want)
 		}
-		require.False(t, retriable && want.Cause() == Broker, want)
+		require.False(t, retriable && want.Cause(operation.Append) == Broker, want)
 		all = append(all, want)
 	}
 	require.Len(t, kafkaErrorNames, len(all)+1)
-	require.Subset(t, all, slices.Concat(brokerErrors, clientErrors, rejections))
+	require.Subset(t, all, rejections)
+	for _, row := range causes {
+		require.Subset(t, all, row.errors)
+	}
 }
 
 func TestErrorsAsClientsPrintThem(t *testing.T) {

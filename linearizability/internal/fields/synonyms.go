@@ -132,6 +132,9 @@ func resemblesPosition(v *form.Value) bool {
 // The argument unsure holds the fields for which no synonym is certain.
 func (d *Decoder) ReadSynonyms(extras []Extra, v *Values, missing, unsure operation.Fields, read func(operation.Fields, *form.Value) error) error {
 	o := &v.Op
+	if v.kafkaRequest && missing.Has(operation.RequestFields) && (o.F == operation.Poll || o.Ask.Key == "") {
+		missing |= operation.FieldKey // beside a group, the field key is that of a record
+	}
 	var taken operation.Fields
 	for _, doubtful := range []bool{false, true} {
 		for _, x := range extras {
@@ -159,6 +162,7 @@ func (d *Decoder) ReadSynonyms(extras []Extra, v *Values, missing, unsure operat
 				return ambiguous(x.Name, o.F, field)
 			}
 			taken |= field
+			v.namesGroup = v.namesGroup || field == operation.FieldKey
 			d.Renamed(x.Name.Text, field.String())
 			if err := About(x.Name.Text, read(field, x.Value)); err != nil {
 				return err

@@ -72,6 +72,8 @@ type HistoryResult struct {
 	excerpt broker.Excerpt
 }
 
+var errAbsentTopic = errors.New("a reply of a deleted topic cannot be minimized, because any omitted operation might create the topic")
+
 // ErrNeedsWholeHistory reports a violation that no part of a history shows.
 var ErrNeedsWholeHistory = errors.New("a request that keeps failing cannot be minimized, because any omitted operation might be its success")
 
@@ -127,6 +129,9 @@ func History(ctx context.Context, r *Recorded, o HistoryOptions) (*HistoryResult
 	}
 	if all[first].Class == judge.Class(broker.KeepsFailing) {
 		return nil, ErrNeedsWholeHistory
+	}
+	if all[first].Class == judge.Class(broker.DeletedTopic) {
+		return nil, errAbsentTopic
 	}
 	w := &wrong{
 		Recorded: r, partition: all[first].Partition, until: operation.Never,

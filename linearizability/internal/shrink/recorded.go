@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
@@ -39,6 +40,9 @@ func Events(c *contract.Contract, name string, events []history.Event) (*Recorde
 // c. It also returns a function that writes the shrunk history as JSON lines, including a line that
 // states those guarantees.
 func Of(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *HistoryResult) error) {
+	if resolved, err := c.Resolve(context.Background(), h); err == nil { // otherwise Judge returns the error
+		h = resolved
+	}
 	ops := h.Operations()
 	r := &Recorded{Name: h.Path}
 	for i := range ops {
@@ -75,8 +79,27 @@ func Of(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *
 		} else {
 			d.TimeUnit = "" // the file numbers its events
 		}
-		return errors.Join(write(w, cut(ops, small.Ops, small.Until)), d.Write(w))
+		return errors.Join(write(w, asOneLife(cut(ops, small.Ops, small.Until))), d.Write(w))
 	}
+}
+
+// asOneLife rewrites the operations of a partition so that a reader does not split them again at the deletion with which
+// they begin. That becomes an instant recreate-topic, and the requests that were sent before it get negative processes.
+func asOneLife(ops []operation.Op) []operation.Op {
+	i := slices.IndexFunc(ops, func(o operation.Op) bool { return o.DeletesTopic() && o.Outcome != operation.NoEffect })
+	if i < 0 {
+		return ops
+	}
+	first := &ops[i]
+	if first.F == operation.DeleteTopic || !first.HasAnswer() {
+		first.F, first.Outcome, first.Return = operation.RecreateTopic, operation.Answered, first.Call
+	}
+	for n := range ops {
+		if o := &ops[n]; n != i && o.HasAnswer() && o.Process >= 0 && o.Call < first.Return {
+			o.Process = -1 - n
+		}
+	}
+	return ops
 }
 
 // cut returns the operations with the given indexes, truncated at the given time. It drops the

@@ -25,6 +25,6 @@ func TestHistoriesKnowEveryError(t *testing.T) {
 		_, err := outcome(operation.Answer{}, code)
 		require.Equal(t, err == nil, known == fields.KafkaOutOfRange, e.Message)
 		require.Equal(t, errors.Is(err, adapter.ErrNoEffect), known.PromisesNoEffect(), e.Message)
-		require.True(t, known.Cause() != fields.Broker || adapter.IsReply(err), e.Message)
+		require.True(t, known.Cause(operation.Append) != fields.Broker || adapter.IsReply(err), e.Message)
 	}
 }

@@ -1,0 +1,105 @@
+package contract
+
+import (
+	"cmp"
+	"fmt"
+
+	"purgelab/linearizability/check"
+	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/internal/lifecycle"
+	"purgelab/linearizability/judge"
+	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
+	"purgelab/model/operation"
+)
+
+// This file adds what package lifecycle has found to the results, and puts it into words.
+
+// addLifecycle completes the result of a partition that is one life of a topic.
+func (h *History) addLifecycle(r *check.Result) {
+	life := h.lives[r.Partition]
+	if life == nil {
+		return
+	}
+	switch {
+	case r.Verdict != verdict.Fail:
+	case life.Basis == lifecycle.Tentative:
+		file, line := h.Locate(r.Line)
+		leaveUndecided(r, check.Property, fmt.Sprintf("the reply at %s:%d could not be placed before or after the topic's deletions within the limits of the search; "+
+			"record a fence after a deletion of unknown outcome, and a settled event after each", file, line))
+	case life.Basis == lifecycle.Exhausted:
+		for n := range r.Violations {
+			r.Violations[n].Reason += "; no other timing of the topic's deletion explains the replies"
+		}
+	}
+	switch p := life.Problem; {
+	case p == nil:
+	case p.Kind == lifecycle.ServedWhileAbsent:
+		r.Checker, r.Evidence, r.Order = decide.Rules, nil, nil
+		r.Add(h.servedWhileAbsent(p))
+	case r.Verdict == verdict.Pass:
+		leaveUndecided(r, check.Property, h.wordProblem(p))
+	}
+}
+
+// leaveUndecided replaces the verdict of a result, and drops what supported it.
+func leaveUndecided(r *check.Result, property, reason string) {
+	*r = check.Result{
+		Result:    verdict.Result{Verdict: verdict.Undecided, Property: property, Reason: reason},
+		Partition: r.Partition, Operations: r.Operations, Unknown: r.Unknown, Steps: r.Steps, Replies: r.Replies,
+	}
+}
+
+func (h *History) servedWhileAbsent(p *lifecycle.Problem) check.Violation {
+	v := newViolation(broker.DeletedTopic, fmt.Sprintf("the reply to %q shows the topic after its deletion had been applied, and before it was created again", p.Reply.DescribeRequest()))
+	for _, o := range []*operation.Op{p.Deletion, p.Creation, p.Reply} {
+		if o != nil {
+			v.Shown = append(v.Shown, showWithError(o, h.errorText(o)))
+		}
+	}
+	return v
+}
+
+// newViolation returns a violation that no search has found. The caller adds the operations.
+func newViolation(class broker.Class, note string) check.Violation {
+	return check.Violation{Class: judge.Class(class), Promise: (&broker.Violation{Class: class}).Promise(), Reason: fmt.Sprintf("%s: %s", class, note)}
+}
+
+func (h *History) wordProblem(p *lifecycle.Problem) string {
+	const remedy = "record a settled event after the deletion"
+	switch reply := h.quote(p.Reply); p.Kind {
+	case lifecycle.EndlessDelay:
+		return fmt.Sprintf("the old topic served %s after %s, and no later reply shows that this was only a delay; %s, and repeat the request",
+			reply, h.quote(p.Deletion), remedy)
+	case lifecycle.DoubtfulLoss:
+		return fmt.Sprintf("%s was acknowledged after %s, and either reached the deleted topic or was lost; %s", reply, h.quote(cmp.Or(p.Creation, p.Deletion)), remedy)
+	case lifecycle.SurplusCreation:
+		return fmt.Sprintf("%s succeeded although the topic existed; record the deletion that preceded it, or its code", reply)
+	case lifecycle.UnseenCreation:
+		return fmt.Sprintf("%s found the topic after %s, and no reply shows a new topic, so the deletion may have had no effect; append to the topic afterwards",
+			reply, h.quote(p.Deletion))
+	default:
+		return fmt.Sprintf("the reply to %s could not be placed before or after %s within the limits of the search; %s", reply, h.quote(p.Deletion), remedy)
+	}
+}
+
+// readingsOfLives tells the user what the check has assumed about the deletions.
+func (h *History) readingsOfLives() (readings []string) {
+	late, autoCreated := 0, map[*operation.Op]bool{}
+	for _, life := range h.lives {
+		late += life.Late
+		if life.AutoCreated {
+			autoCreated[life.Previous] = true
+		}
+	}
+	if len(h.lifeNames) > 0 {
+		readings = append(readings, "what follows each deletion of a topic as a new partition, whose name ends with #2, #3 and so on")
+	}
+	if late > 0 {
+		readings = append(readings, fmt.Sprintf("%d of the replies as those of a broker that had not yet applied an acknowledged deletion", late))
+	}
+	if len(autoCreated) > 0 {
+		readings = append(readings, fmt.Sprintf("the topic as created automatically, or by a request without a reply, after %d of the deletions", len(autoCreated)))
+	}
+	return readings
+}

@@ -1,0 +1,125 @@
+package contract
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/internal/lifecycle"
+	"purgelab/model/op"
+	"purgelab/model/operation"
+)
+
+// Resolve returns the history in the form that the contract checks, to which the partitions of a Report refer. Each life
+// of a topic that is deleted is a partition of its own, and under kafka the start and the end in the reply to a poll are
+// operations. The result is h itself if that changes nothing. The errors are those of Judge, which calls Resolve.
+func (c *Contract) Resolve(ctx context.Context, h *History) (*History, error) {
+	if h.resolved || !slices.ContainsFunc(h.Foreign, func(o operation.Op) bool { return o.ManagesTopic() || c.checksBoundsOf(&o) }) {
+		return h, nil
+	}
+	rules, ops, err := c.prepare(h)
+	if err != nil {
+		return nil, err
+	}
+	out := *h
+	out.Foreign, out.resolved = c.withPollBounds(ops), true
+	lives, err := lifecycle.Split(ctx, &lifecycle.History{
+		Behaviour: c.deletion, Availability: h.Availability, Ops: out.Foreign, Rules: rules, Excerpt: h.Excerpt, TopicOf: h.source.TopicName,
+	})
+	switch {
+	case err != nil:
+		deletion := ops[slices.IndexFunc(ops, func(o operation.Op) bool { return o.DeletesTopic() })]
+		file, line := h.Locate(deletion.Line)
+		return nil, &foreign.Error{File: file, Line: line, Column: deletion.Column, Err: err}
+	case len(lives) > 0:
+		out.separate(lives)
+	case len(out.Foreign) == len(ops):
+		return h, nil
+	}
+	return &out, nil
+}
+
+// reportsBounds reports whether o is a successful poll whose reply has the log's start or end.
+func reportsBounds(o *operation.Op) bool {
+	return o.F == operation.Poll && o.HasAnswer() && o.Answer.Code == op.OK && (o.Answer.Start != nil || o.Answer.End != nil)
+}
+
+func (c *Contract) checksBoundsOf(o *operation.Op) bool {
+	return c.id == operation.Kafka && reportsBounds(o)
+}
+
+// withPollBounds turns the bounds in the reply to each poll into queries of the same duration, because Kafka reads each
+// bound and the records at different instants (Partition.readRecords). It does not change ops.
+func (c *Contract) withPollBounds(ops []operation.Op) []operation.Op {
+	if !slices.ContainsFunc(ops, func(o operation.Op) bool { return c.checksBoundsOf(&o) }) {
+		return ops
+	}
+	var out []operation.Op
+	for _, o := range ops {
+		var bounds [2]*int64
+		if c.checksBoundsOf(&o) {
+			bounds = [2]*int64{o.Answer.Start, o.Answer.End}
+			o.Answer.Start, o.Answer.End = nil, nil
+		}
+		out = append(out, o)
+		for n, which := range [2]op.Which{op.EarliestOffset, op.LatestOffset} {
+			if bounds[n] != nil && *bounds[n] >= 0 {
+				o.F, o.Before, o.FromStart = operation.ListOffsets, nil, false
+				o.Ask = operation.Ask{Which: which, OfPoll: true}
+				o.Answer = operation.Answer{Position: operation.At(*bounds[n])}
+				out = append(out, o)
+			}
+		}
+	}
+	return out
+}
+
+// separate replaces partitions by their lives. The first life keeps the number, and the others get the lowest free ones.
+func (h *History) separate(lives map[op.Partition][]*lifecycle.Life) {
+	var ops []operation.Op
+	used := map[op.Partition]bool{}
+	for _, o := range h.Foreign {
+		used[o.Partition] = true
+		if lives[o.Partition] == nil {
+			ops = append(ops, o)
+		}
+	}
+	h.lives, h.lifeNames = map[op.Partition]*lifecycle.Life{}, map[op.Partition]string{}
+	free := op.Partition(0)
+	for _, p := range slices.Sorted(maps.Keys(lives)) {
+		for n, life := range lives[p] {
+			number := p
+			if n > 0 {
+				for used[free] {
+					free++
+				}
+				number, used[free] = free, true
+				h.lifeNames[number] = fmt.Sprintf("%s#%d", h.PartitionName(p), n+1)
+			}
+			for _, o := range life.Ops {
+				o.Partition = number
+				ops = append(ops, o)
+			}
+			h.lives[number], life.Ops = life, nil
+		}
+	}
+	slices.SortStableFunc(ops, func(a, b operation.Op) int {
+		if h.Format == foreign.CSV {
+			return cmp.Compare(a.Line, b.Line)
+		}
+		return cmp.Compare(a.Call, b.Call)
+	})
+	h.Foreign = ops
+	h.Readings = slices.Concat(h.Readings, h.readingsOfLives())
+}
+
+// topicName returns the topic of a partition or of a life, or "" if the history names none.
+func (h *History) topicName(p op.Partition) string {
+	if life := h.lives[p]; life != nil {
+		p = life.Partition
+	}
+	return h.source.TopicName(p)
+}
