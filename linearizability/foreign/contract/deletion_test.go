@@ -66,6 +66,8 @@ func TestKafkaDeletesLate(t *testing.T) {
 		"CreateTopics / Produce payloads=b position=0 / Fetch at=0 records=0=a":        "fail: a was read here",
 		"CreateTopics / Produce payloads=b position=0 / Produce payloads=c position=0": "fail: position reused",
 
+		"CreateTopics / Produce payloads=b / DeleteRecords at=-1 / Fetch at=0 records=0=b": "fail",
+
 		// The producer's first attempt reaches the old topic.
 		"Produce payloads=b position=0 return=99 / Fetch at=1 records=1=b / CreateTopics": "pass",
 		// The second topic is empty when it is deleted.

@@ -133,24 +133,33 @@ func (x *assignment) irrelevant(ctx context.Context, life int, ops []operation.O
 }
 
 // reversals returns a conflict for each request that the guess gives an older life than one that had been answered before
-// it was sent. A broker that lags may do that until it has settled, but one group has only one coordinator.
+// it was sent.
 func (x *assignment) reversals() (found []conflict) {
 	for b, later := range x.ambiguous {
 		if x.guess[b] == slices.Max(x.domains[b]) || x.Rules.StaleReads && !later.Writes() && !later.Settled() {
 			continue
 		}
-		from := x.windows[x.guess[b]+1].from
 		for a, earlier := range x.ambiguous[:b] {
-			if x.guess[a] <= x.guess[b] || earlier.Return >= later.Call {
-				continue
-			}
-			if !x.Lags || x.settledAfter(max(from, earlier.Return)) < later.Call || server(later) != "" && server(later) == server(earlier) {
+			if x.guess[a] > x.guess[b] && earlier.Return < later.Call && !x.mayLagBehind(later, earlier) {
 				found = append(found, conflict{guesses: []guess{{variable: b, hi: x.guess[b]}, {variable: a, hi: x.guess[b], outside: true}}})
 				break
 			}
 		}
 	}
 	return found
+}
+
+// mayLagBehind reports whether the broker that serves a request may lack a deletion that an earlier reply has shown.
+func (x *assignment) mayLagBehind(later, earlier *operation.Op) bool {
+	switch {
+	case x.settledAfter(earlier.Return) < later.Call:
+		return false
+	case earlier.F == operation.Append: // all in-sync replicas have the new topic
+		return false
+	case server(later) != "" && server(later) == server(earlier): // a group has one coordinator
+		return false
+	}
+	return x.Lags
 }
 
 // firstWrong returns the first reply at which the operations of a life fail.
