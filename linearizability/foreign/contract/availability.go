@@ -231,7 +231,11 @@ func (x *progress) recordUnreadable(s *streak) *finding {
 // oneRequestKeepsFailing finds a request that a client has repeated and given up. An election explains that, unless the
 // errors are the broker's, or it served the same request with other arguments between them.
 func (x *progress) oneRequestKeepsFailing(s *streak) *finding {
-	failures := x.withoutClientErrors(s, x.outsideFaults(s.final))
+	period, declared := x.finalPeriod()
+	if !declared && !x.Undeclared || x.simulated() {
+		return nil
+	}
+	failures := x.withoutClientErrors(s, calledAfter(s.final, period.From))
 	if len(failures) < repeatedFailures {
 		return nil
 	}
@@ -240,7 +244,7 @@ func (x *progress) oneRequestKeepsFailing(s *streak) *finding {
 		return f
 	}
 	alike := func(o *operation.Op) bool { return o.Partition == x.number && o.F == failures[0].F }
-	if period, declared := x.finalPeriod(); declared && x.alternating(x.during(period, failures), alike) != nil {
+	if declared && x.alternating(failures, alike) != nil {
 		return f
 	}
 	return nil

@@ -105,16 +105,17 @@ func TestDeletionOfUnknownOutcome(t *testing.T) {
 func TestPlainDeletion(t *testing.T) {
 	const used = "calm / append payloads=a position=1 / poll strategy=first records=1=a"
 	assertResults(t, find(t, "nats"), used, map[string]string{
-		"delete-topic / " + thrice("poll strategy=first outcome=fail error_reply=absent / "): "pass",
-		"delete-topic / create-topic / create-topic / append payloads=b position=1":          "pass",
-		"delete-topic / poll strategy=first records=1=a":                                     "fail: deleted topic served",
-		"delete-topic / append payloads=b position=1":                                        "fail: deleted topic served",
-		"delete-topic / create-topic outcome=info / append payloads=b position=1":            "pass",
-		"recreate-topic return=99 / poll strategy=first records=1=a / poll strategy=first":   "pass",
-		"recreate-topic return=99 / poll strategy=first / poll strategy=first records=1=a":   "fail",
-		"recreate-topic return=99 / poll strategy=first records=1=x":                         "fail",
-		"delete-topic / " + thrice("create-topic outcome=fail error_reply=broken / "):        "undecided: broken",
-		thrice("delete-topic outcome=fail error_reply=broken / "):                            "undecided: broken",
+		"delete-topic / " + thrice("poll strategy=first outcome=fail error_reply=absent / "):     "pass",
+		"delete-topic / create-topic / create-topic / append payloads=b position=1":              "pass",
+		"delete-topic / poll strategy=first records=1=a":                                         "fail: deleted topic served",
+		"delete-topic / append payloads=b position=1":                                            "fail: deleted topic served",
+		"delete-topic / delete-topic partition=1 / create-topic / append payloads=b partition=1": "pass",
+		"delete-topic / create-topic outcome=info / append payloads=b position=1":                "pass",
+		"recreate-topic return=99 / poll strategy=first records=1=a / poll strategy=first":       "pass",
+		"recreate-topic return=99 / poll strategy=first / poll strategy=first records=1=a":       "fail",
+		"recreate-topic return=99 / poll strategy=first records=1=x":                             "fail",
+		"delete-topic / " + thrice("create-topic outcome=fail error_reply=broken / "):            "undecided: broken",
+		thrice("delete-topic outcome=fail error_reply=broken / "):                                "undecided: broken",
 	})
 	assertResults(t, find(t, "redis"), used, map[string]string{"delete-topic / poll strategy=first / append payloads=b position=1": "pass"})
 }

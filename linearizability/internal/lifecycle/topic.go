@@ -63,11 +63,19 @@ func (h *History) topics() (topics []*topic) {
 			t.add(p, parts[p])
 		}
 	}
+	for _, t := range topics {
+		if first(t.admin, isCreation) == nil { // the history records the creations only once
+			t.admin = append(t.admin, filter(lowest[h.TopicOf(t.lead)].admin, isCreation)...)
+			slices.SortStableFunc(t.admin, byCall)
+		}
+	}
 	return topics
 }
 
 func byCall(a, b *operation.Op) int   { return cmp.Compare(a.Call, b.Call) }
 func byReturn(a, b *operation.Op) int { return cmp.Compare(a.Return, b.Return) }
+
+func isCreation(o *operation.Op) bool { return o.F == operation.CreateTopic }
 
 func mayDelete(o *operation.Op) bool {
 	return o.DeletesTopic() && (succeeded(o) || o.Outcome == operation.Unknown)
@@ -92,7 +100,7 @@ func provesAbsence(o *operation.Op) bool { return o.Ask.Exclusive && succeeded(o
 
 // add adds the requests of a partition. Its creations count unless another partition's do, which they would repeat.
 func (t *topic) add(p op.Partition, part []*operation.Op) {
-	if first(t.admin, func(o *operation.Op) bool { return o.F == operation.CreateTopic }) == nil {
+	if first(t.admin, isCreation) == nil {
 		t.admin = append(t.admin, filter(part, (*operation.Op).ManagesTopic)...)
 		slices.SortStableFunc(t.admin, byCall)
 	}
@@ -196,11 +204,10 @@ func (a *attempt) qualify(triedAll bool, unanswered *operation.Op) {
 func (t *topic) try(ctx context.Context, s schedule, compared bool) (*attempt, error) {
 	a := &attempt{surplus: s.surplus != nil}
 	for _, p := range slices.Sorted(maps.Keys(t.parts)) {
-		x, err := newAssignment(t, p, t.windows(s, t.parts[p]))
+		x, err := t.assign(ctx, s, p, compared)
 		if err != nil {
 			return nil, err
 		}
-		x.search(ctx, compared)
 		a.lives = append(a.lives, x.lives(ctx)...)
 		if returnOf(x.wrong) < returnOf(a.wrong) {
 			a.wrong = x.wrong
@@ -208,4 +215,26 @@ func (t *topic) try(ctx context.Context, s schedule, compared bool) (*attempt, e
 	}
 	t.checkCreations(s, a)
 	return a, nil
+}
+
+// assign searches one partition. It assumes a slow broker only if nothing else explains the replies. If that does not
+// either, the first failure has the plainer explanation.
+func (t *topic) assign(ctx context.Context, s schedule, p op.Partition, compared bool) (*assignment, error) {
+	tried := slices.CompactFunc([][]window{t.windows(s, t.parts[p], false), t.windows(s, t.parts[p], true)}, slices.Equal)
+	var failed *assignment
+	for _, windows := range tried {
+		x, err := newAssignment(t, p, windows)
+		if err != nil {
+			return nil, err
+		}
+		x.search(ctx, compared || len(tried) > 1)
+		if x.wrong == nil {
+			return x, nil
+		}
+		// The search for a slow broker may get past a real delay, and then meet an unrelated violation.
+		if failed == nil || x.lifeAt(x.wrong.Return) > x.lifeAt(failed.wrong.Return) {
+			failed = x
+		}
+	}
+	return failed, nil
 }

@@ -25,15 +25,15 @@ type window struct {
 // windows returns the windows of a partition, whose requests are part.
 //
 // The delay of a deletion ends at a settled event, or when the new topic acknowledges its first append: all in-sync
-// replicas then have that topic.
-func (t *topic) windows(s schedule, part []*operation.Op) []window {
+// replicas then have that topic. With slow, an old topic that was still empty may have acknowledged such an append.
+func (t *topic) windows(s schedule, part []*operation.Op, slow bool) []window {
 	appends := filter(part, func(o *operation.Op) bool { return o.F == operation.Append && succeeded(o) })
 	windows := make([]window, len(s.epochs))
 	for n, e := range s.epochs {
 		windows[n] = window{epoch: e, closed: never, staleUntil: never, absentUntil: min(returnOf(e.creation), s.endOf(n))}
 	}
 	if t.Lags {
-		t.findRestarts(windows, appends)
+		t.findRestarts(windows, appends, slow)
 	}
 	for n := len(windows) - 1; n > 0; n-- {
 		w, old := &windows[n], &windows[n-1]
@@ -61,7 +61,7 @@ func (t *topic) windows(s schedule, part []*operation.Op) []window {
 
 // findRestarts sets the field restart. Each life acknowledges offset 0 at most once, and such an append is taken to be that
 // of the newest life that it can have reached.
-func (t *topic) findRestarts(windows []window, appends []*operation.Op) {
+func (t *topic) findRestarts(windows []window, appends []*operation.Op, slow bool) {
 	seen := map[op.Payload]bool{} // a retry gets the offset of its first attempt
 	restarts := filter(appends, func(o *operation.Op) bool {
 		if o.Answer.Position == nil || o.Answer.Position.Offset != 0 || len(o.Ask.Payloads) == 0 || seen[o.Ask.Payloads[0]] {
@@ -82,7 +82,7 @@ func (t *topic) findRestarts(windows []window, appends []*operation.Op) {
 		}
 		// If that life has had its first append, the earlier ones were acknowledged late, by lives that seemed to be unused.
 		free := newest
-		for free > 0 && firsts[free] != nil && firsts[free].Call <= t.applied(windows[free].epoch) {
+		for slow && free > 0 && firsts[free] != nil && firsts[free].Call <= t.applied(windows[free].epoch) {
 			free--
 		}
 		if firsts[free] == nil {
