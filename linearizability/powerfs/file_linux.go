@@ -111,7 +111,7 @@ func (f *file) truncate(size int64) error {
 
 func (f *file) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
 	defer f.lock()()
-	return &handle{flags: flags}, 0, f.read(Open)
+	return &handle{flags: flags}, f.disk.openOptions(flags), f.read(Open)
 }
 
 func (f *file) Flush(_ context.Context, open fs.FileHandle) syscall.Errno {

@@ -11,7 +11,8 @@ import (
 
 // Host is one mount that serves many disks, each in a directory of its own. A reboot is a new disk in a new
 // directory. It needs no remount, the kernel has cached nothing of it, and a thread or a mapping that outlives
-// a crash reaches only the old disk. A Host is not safe for concurrent use.
+// a crash reaches only the old disk. Trap.Reads does not see all reads and closes of these disks.
+// A Host is not safe for concurrent use.
 type Host struct {
 	root  *Disk // has the mount, and no files
 	boots uint64

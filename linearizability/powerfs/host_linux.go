@@ -99,3 +99,14 @@ func (n *inode) topDirectory() *fs.Inode {
 
 // number returns an inode number that no other disk of the host has. The JVM tells locked files apart by it.
 func (d *Disk) number(inode uint64) uint64 { return d.boot<<32 | inode }
+
+// openOptions spares a disk of a Host the requests that only a trap with Reads needs.
+func (d *Disk) openOptions(flags uint32) uint32 {
+	switch {
+	case d.top == nil:
+		return 0
+	case flags&syscall.O_ACCMODE == syscall.O_RDONLY:
+		return fuse.FOPEN_KEEP_CACHE | fuse.FOPEN_NOFLUSH
+	}
+	return fuse.FOPEN_KEEP_CACHE
+}

@@ -39,6 +39,9 @@ func (d *Disk) serve(top fs.InodeEmbedder) error {
 		},
 		EntryTimeout: &forever, AttrTimeout: &forever, NullPermissions: true,
 	}
+	if d.top != nil { // a Host, which never uses the name of a disk again
+		options.NegativeTimeout = &forever
+	}
 	root := fs.NewNodeFS(top, options)
 	server, err := fuse.NewServer(rawCalls{root, d}, d.dir, &options.MountOptions)
 	if err == nil {
