@@ -17,6 +17,9 @@ type Log interface {
 	Close() error
 }
 
+// A Confirmer is a Log with work to do for a deletion that has already taken effect.
+type Confirmer interface{ ConfirmDeletion() error }
+
 type request struct {
 	Do, Dir string
 	From    int
@@ -76,6 +79,8 @@ func answer(l Log, q request, reply object) error {
 	default:
 		if q.Op.Offset > start {
 			err = l.DeleteBefore(q.Op.Offset)
+		} else if c, ok := l.(Confirmer); ok {
+			err = c.ConfirmDeletion()
 		}
 		if err == nil {
 			reply["start"], _, err = l.Bounds()

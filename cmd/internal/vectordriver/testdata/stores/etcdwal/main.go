@@ -94,6 +94,9 @@ func (l *log) DeleteBefore(offset int) error {
 	return l.ReleaseLockTo(uint64(offset))
 }
 
+// ConfirmDeletion syncs the snapshot record, which recovery may have read from the page cache.
+func (l *log) ConfirmDeletion() error { return l.WAL.Sync() }
+
 func (l *log) Bounds() (start, end int, err error) { return l.start, l.start + len(l.entries), nil }
 
 func (l *log) Read(offset int) (string, error) { return string(l.entries[offset-l.start].Data), nil }
