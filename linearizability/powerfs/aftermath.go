@@ -10,6 +10,11 @@ type Aftermath struct {
 	Disk *Snapshot
 	Loss *Loss
 
+	*derivation // a pointer keeps Aftermath comparable
+}
+
+// derivation is the disk before a power loss, and the outcome that was applied to it.
+type derivation struct {
 	before  *Snapshot
 	outcome outcome
 }
@@ -24,7 +29,7 @@ func (s *Snapshot) Aftermath(state State) (Aftermath, error) {
 }
 
 func (s *Snapshot) aftermath(o outcome) Aftermath {
-	return Aftermath{Disk: s.after(o), Loss: s.describe(o), before: s, outcome: o}
+	return Aftermath{Disk: s.after(o), Loss: s.describe(o), derivation: &derivation{s, o}}
 }
 
 // after returns the disk that an outcome leaves.

@@ -30,7 +30,7 @@ type Loss struct {
 
 // Lost is a change that has not survived whole.
 type Lost struct {
-	Call
+	*Call // shared with the snapshots
 	// Number is the value of Disk.Calls during the call, and Text the change's element of Loss.Dropped.
 	Number int
 	Text   string
@@ -106,7 +106,7 @@ func (o outcome) visibleEnds() []int64 {
 
 func (l *Loss) addDropped(fate Fate, c *change, text string) {
 	l.Dropped = append(l.Dropped, text)
-	l.Lost = append(l.Lost, Lost{Call: *c.Call, Number: c.number, Text: text, Fate: fate})
+	l.Lost = append(l.Lost, Lost{Call: c.Call, Number: c.number, Text: text, Fate: fate})
 }
 
 func (l *Loss) addTorn(c *change) {
