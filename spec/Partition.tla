@@ -370,6 +370,7 @@ NamedSpec == Init /\ [][UNCHANGED vars \/ Named]_vars
 \* The words in which a counterexample reports these expressions.
 \* TERM last'  what the client sees
 \* REFERENCE [a |-> a, s |-> s, q |-> q, r |-> r]  the contract's reply
+\* HARM Poll: last' = [a |-> a, s |-> s, q |-> q, r |-> r]  a poll gets a wrong reply: the contract answers {r.code} at offset {r.pos.o} of generation {r.pos.g}, with a message count of {r.n}
 
 \* A view may omit what only describes the latest step.
 \* LABEL last

@@ -190,4 +190,6 @@ AutoCommitMonotone ==
 \* REFERENCE IF "pos" \in DOMAIN reply THEN reply.pos.o ELSE -1  the offset in the session's reply
 \* TERM \E f \in dirs[r] : f.g = marker[r].g /\ f.applied >= marker[r].p  replica {r} has a directory of generation {marker[r].g} with a checkpoint at op {marker[r].p} or later
 \* TERM dirs[r]                      the set of its directories
+\* HARM NoFreshLoss: Shown(At(safeAt[r])) \subseteq safe[r]  replica {r} lacks a durable copy of a message at its right offset: after op {safeAt[r]}, its durable messages are {safe[r]}, but must include {Shown(At(safeAt[r]))} (each is <<offset, op>>)
+\* HARM NoHiddenFresh: Shown(At(applied[r])) \subseteq msgs[r]  replica {r} hides a message or has changed its offset: after op {applied[r]}, it shows {msgs[r]}, but must show at least {Shown(At(applied[r]))} (each is <<offset, op>>)
 =============================================================================
