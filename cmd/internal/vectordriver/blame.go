@@ -63,6 +63,7 @@ func (c *caseRunner) record(r *run, explained []finding) {
 			return other.Assumption == "" && other.FaultStep == r.plan.step && other.finding.sameAs(f) && other.finding.errorPattern() == f.errorPattern()
 		}
 		if f.blamed == vectors.TornWrites && slices.ContainsFunc(c.failures, withoutAssumption) {
+			c.tearMasked = true
 			continue
 		}
 		failure := r.failure(f)

@@ -20,6 +20,8 @@ type evidence struct {
 	startRose bool
 	// faultInAppend and faultInRemoval are set if a fault has fallen in a call of such an op.
 	faultInAppend, faultInRemoval bool
+	// tearMasked is set if the log has failed on a tear with an assumption just as it does without one.
+	tearMasked bool
 
 	afterCrash map[site][]string // the recoveries of each run with a process crash
 }
@@ -31,13 +33,16 @@ func (e *evidence) noteFaultIn(s vectors.Step) {
 	}
 }
 
-// supports reports whether a guarantee can count as held. One about durability needs a fault in the calls that store its data.
-func (e *evidence) supports(g vectors.Guarantee) bool {
+// canHold reports whether a guarantee without a violation counts as held. One about durability needs a fault in the calls
+// that store its data.
+func canHold(g vectors.Guarantee, results []*caseResult, storesElsewhere bool) bool {
 	switch g {
 	case vectors.DurableAppends, vectors.DurableReads:
-		return e.faultInAppend
+		return !storesElsewhere && some(results, func(c *caseResult) bool { return c.faultInAppend })
 	case vectors.DurableRemoval:
-		return e.faultInRemoval
+		return !storesElsewhere && some(results, func(c *caseResult) bool { return c.faultInRemoval })
+	case vectors.TornWrites:
+		return !some(results, func(c *caseResult) bool { return c.tearMasked })
 	}
 	return true
 }

@@ -241,7 +241,10 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 	l.checkBugs(t, report)
 	for _, row := range report.Guarantees {
 		ofBookmarks := row.Guarantee == vectors.Bookmarks || row.Guarantee == vectors.BookmarkStays // no adapter stores them
-		require.Equal(t, ofBookmarks, row.Status == vectordriver.NotTested, "%s is %s", row.Guarantee, row.Status)
+		// A recorded bug that needs no assumption can mask TornWrites.
+		if row.Guarantee != vectors.TornWrites {
+			require.Equal(t, ofBookmarks, row.Status == vectordriver.NotTested, "%s is %s", row.Guarantee, row.Status)
+		}
 		require.Equal(t, slices.Contains(l.waived, row.Guarantee), row.Status == vectordriver.Waived, "%s is %s", row.Guarantee, row.Status)
 	}
 	for _, f := range report.Faults {

@@ -111,6 +111,9 @@ func TestTearThatRestsOnAnAssumptionCanBeWaived(t *testing.T) {
 	require.Equal(t, []vectors.Guarantee{vectors.TornWrites}, violated(report), report.String())
 	require.Contains(t, report.String(), "  assumes   longer messages put the end of a page there\n")
 	require.Equal(t, verdict.Pass, runRecordLog(t, "001", "short-header", waiving(vectors.TornWrites)).Verdict)
+
+	// This log fails with and without a tear.
+	require.Equal(t, vectordriver.NotTested, status(runRecordLog(t, "002", "never-syncs", waiving()), vectors.TornWrites))
 }
 
 func TestReportNamesTheChangeThatMatters(t *testing.T) {

@@ -109,9 +109,7 @@ func newReport(declared Declaration, cases []Case, results []*caseResult, stores
 	}
 	slices.SortStableFunc(failures, plainer)
 	for _, g := range guarantees {
-		var none evidence
-		supported := none.supports(g) || !storesElsewhere && some(results, func(c *caseResult) bool { return c.supports(g) })
-		r.addGuarantee(g, tested[g], supported, failures, o)
+		r.addGuarantee(g, tested[g], canHold(g, results, storesElsewhere), failures, o)
 	}
 	r.ShortMessagesOnly = some(results, func(c *caseResult) bool { return c.refusesLong }) && !some(results, func(c *caseResult) bool { return c.storesLong })
 	if storesElsewhere {
