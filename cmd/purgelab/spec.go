@@ -16,7 +16,7 @@ func newSpecCmd() *cobra.Command {
 	return group(&cobra.Command{
 		Use:   "spec",
 		Short: "List, model-check, prove or export the TLA+ specification",
-	}, newSpecListCmd(), newSpecCheckCmd(), newSpecProveCmd(), newSpecExportCmd())
+	}, newSpecListCmd(), newSpecCheckCmd(locateTLC), newSpecProveCmd(), newSpecExportCmd())
 }
 
 func newSpecListCmd() *cobra.Command {

@@ -102,7 +102,7 @@ func (c *changeCheck) check() (string, error) {
 	case edit.Empty():
 		return "no module or model differs from the built-in specification", nil
 	}
-	tool, err := locateTLC(c.cmd)
+	tool, err := c.locateTLC(c.cmd)
 	if err != nil {
 		return "", err
 	}
@@ -123,15 +123,7 @@ func (c *changeCheck) check() (string, error) {
 	}
 	c.reseed(c.cmd, plan.Models)
 	c.printPlan(plan)
-	proved := slices.DeleteFunc(proof.Files(), func(file string) bool { return !plan.Alters(file) })
-	if err := c.checkAndProve(tool, plan, proved); err != nil {
-		return "", err
-	}
-	if n := len(plan.Unchecked); n > 0 {
-		return "", undecidedError("no counterexample in %s, but the change breaks %s that others need: %s",
-			plural(len(plan.Models), "model"), plural(n, "module"), plan.Unchecked[0].Problem)
-	}
-	if err := c.checkReach(tool, plan, proved); err != nil {
+	if err := c.decide(tool, plan); err != nil {
 		return "", err
 	}
 	if err := c.printBounds(plan); err != nil {
@@ -184,22 +176,61 @@ func (c *changeCheck) printBounds(plan *models.Plan) error {
 	return nil
 }
 
-// checkAndProve runs the plan's models, with the proofs of the files in between. A counterexample of TLC outranks a
-// failed proof, and any failure outranks an undecided check.
-func (c *changeCheck) checkAndProve(tool tlc.Tool, plan *models.Plan, files []string) error {
+// decide runs the plan's models, with the proofs in between, and reviews them. Only a model can show that the change
+// is wrong. The error of an undecided change gives all its causes.
+func (c *changeCheck) decide(tool tlc.Tool, plan *models.Plan) error {
+	files := slices.DeleteFunc(proof.Files(), func(file string) bool { return !plan.Alters(file) })
 	var proofErr error
 	plan.Prove = sync.OnceValue(func() bool {
 		proofErr = c.prove(files)
 		return codeOf(proofErr) != exitViolated
 	})
 	err := c.checkModels(tool, plan)
-	if err == nil {
-		plan.Prove() // there may have been no model
+	if codeOf(err) == exitViolated || err != nil && c.cmd.Context().Err() != nil {
+		return err
 	}
-	if err == nil || codeOf(err) != exitViolated && codeOf(proofErr) == exitViolated {
+	plan.Prove() // there may have been no model
+	if codeOf(proofErr) == exitUsage {
 		return proofErr
 	}
+	causes := c.review(tool, plan, files)
+	if proofErr != nil {
+		causes = append(causes, proofErr.Error())
+	}
+	if causes = c.withUndecidedModels(causes, plan, files); causes != nil {
+		return undecidedError("%s", strings.Join(causes, "; "))
+	}
 	return err
+}
+
+// withUndecidedModels adds the models that have not passed to the other causes of an undecided verdict. files were given
+// to the prover.
+func (c *changeCheck) withUndecidedModels(causes []string, plan *models.Plan, files []string) []string {
+	var unfit, lost, open []string
+	for _, u := range plan.Unchecked {
+		unfit = append(unfit, cmp.Or(strings.Join(u.Models, ", "), "a module"))
+	}
+	for _, o := range c.outcomes {
+		switch {
+		case o.Verdict == tlc.Pass:
+		case o.Obstacle == models.Unfit:
+			unfit = append(unfit, o.Model.Name)
+		case o.Obstacle != models.LostRefinement:
+			open = append(open, o.Model.Name)
+		case !slices.ContainsFunc(lost, func(known string) bool { return strings.HasPrefix(known, o.Problem) }):
+			lost = append(lost, strings.TrimSuffix(o.Problem+": "+o.Harm.Summary(), ": "))
+		}
+	}
+	if open != nil {
+		causes = append(causes, "no verdict for "+strings.Join(open, ", "))
+	}
+	if unfit != nil {
+		lost = append(lost, "the change keeps these models from being checked: "+strings.Join(unfit, ", "))
+	}
+	if causes == nil && lost != nil && len(files) > 0 {
+		lost[0] = fmt.Sprintf("the edited %s keeps its guarantees, but %s", strings.Join(files, " and "), lost[0])
+	}
+	return append(causes, lost...)
 }
 
 func (c *changeCheck) checkModels(tool tlc.Tool, plan *models.Plan) error {
@@ -210,8 +241,12 @@ func (c *changeCheck) checkModels(tool tlc.Tool, plan *models.Plan) error {
 	p.workers, p.raw, c.options.Observer = c.options.Workers, c.raw, p
 	shown := map[string]bool{}
 	c.outcomes = plan.Check(c.cmd.Context(), tool, c.options, func(o models.Outcome) {
+		if o.Obstacle == models.Unfit {
+			c.print(models.Unchecked{Problem: o.Problem, Models: []string{o.Model.Name}}, "cannot check %s: %s", o.Model.Name, o.Problem)
+			return
+		}
 		if o.Verdict == tlc.Undecided && shown[o.Problem] {
-			o.Result, o.Problem = nil, "the same error as above"
+			o.Result, o.Problem = nil, "the same as above"
 		}
 		shown[o.Problem] = true
 		p.print(o)
@@ -251,7 +286,7 @@ func (c *changeCheck) prove(files []string) error {
 		case err != nil:
 			return err
 		case code == exitViolated:
-			return &exitError{code, fmt.Errorf("the proof of %s fails: either the change is wrong, or Inv is too weak for it", file)}
+			return &exitError{code, fmt.Errorf("no model that ran finds a violation of a guarantee, but the induction for %s fails: Inv may need strengthening, or the change is wrong beyond the bounds", file)}
 		case code != exitPass:
 			return undecidedError("the proof of %s did not finish", file)
 		}
@@ -259,38 +294,15 @@ func (c *changeCheck) prove(files []string) error {
 	return nil
 }
 
-// checkReach returns an error unless the checks have exercised every change, and no action is disabled.
-func (c *changeCheck) checkReach(tool tlc.Tool, plan *models.Plan, proved []string) error {
+// review prints how the checks have exercised each change, and returns what they have left unchecked.
+func (c *changeCheck) review(tool tlc.Tool, plan *models.Plan, proved []string) []string {
 	fmt.Fprintln(c.cmd.ErrOrStderr(), "checking that the models reach the change, and that it disables no action")
-	reaches, err := plan.Reach(c.cmd.Context(), tool, c.options, c.outcomes, proved)
-	if err != nil {
-		return undecidedError("%w", err)
-	}
-	var missed []string
-	for _, r := range reaches {
+	review := plan.Review(c.cmd.Context(), tool, c.options, c.outcomes, proved)
+	for _, r := range review.Reaches {
 		c.print(r, "%s: %s", r.Name, cmp.Or(r.Note, fmt.Sprintf("taken %s in %s", plural(int(r.Steps), "time"), plural(r.Models, "model"))))
-		if r.Line > 0 {
-			missed = append(missed, fmt.Sprintf("%s at line %d", r.Name, r.Line))
-		} else if !r.Reached {
-			missed = append(missed, r.Name)
-		}
 	}
-	if missed != nil {
-		return undecidedError("no model reaches %s", strings.Join(missed, ", "))
-	}
-	cache, err := tlc.CacheDir()
-	if err != nil {
-		return undecidedError("%w", err)
-	}
-	disabled, err := plan.Disabled(c.cmd.Context(), tool, c.options, c.outcomes, cache)
-	if err != nil {
-		return undecidedError("%w", err)
-	}
-	for _, d := range disabled {
+	for _, d := range review.Disabled {
 		c.print(d, "%s: never taken in %s, but %s without the change", d.Action, d.Model, plural(int(d.Steps), "time"))
 	}
-	if disabled != nil {
-		return undecidedError("the change disables %s, so the models check less than before", plural(len(disabled), "action"))
-	}
-	return nil
+	return review.Gaps
 }

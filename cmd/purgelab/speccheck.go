@@ -11,9 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/cmd/internal/junit"
-	"purgelab/linearizability/report"
-	"purgelab/linearizability/verdict"
+	"purgelab/spec"
 	"purgelab/traces/models"
 	"purgelab/traces/tlc"
 )
@@ -30,12 +28,14 @@ type specCheck struct {
 	raw      bool
 	seed     int64
 	junit    junitFlag
+
+	locateTLC func(*cobra.Command) (tlc.Tool, error)
 }
 
-func newSpecCheckCmd() *cobra.Command {
-	c := &specCheck{options: models.Options{Shorten: true}, tier: newChoice("smoke", models.Tiers...)}
+func newSpecCheckCmd(locateTLC func(*cobra.Command) (tlc.Tool, error)) *cobra.Command {
+	c := &specCheck{options: models.Options{Shorten: true}, tier: newChoice("smoke", models.Tiers...), locateTLC: locateTLC}
 	cmd := &cobra.Command{
-		Use:   "check [NAME | FILE.cfg]...",
+		Use:   "check [NAME | FILE.cfg | FILE.tla]...",
 		Short: "Model-check the specification with TLC",
 		Long: `Run TLC on the named models, on your own configuration files, or on a tier:
 one of the nested sets of models demo, smoke, full and nightly.
@@ -44,6 +44,7 @@ A model passes if TLC finds what the manifest expects: no violation, or, for a
 defect, witness or limit, a violation of one particular property. The number of
 states is compared too, unless you have changed the model's files or constants.
 A FILE.cfg that the manifest does not list is expected to have no violation.
+A FILE.tla stands for the FILE.cfg beside it.
 
 The random-* models sample long logs instead of trying every short one. Each says
 how much it has sampled, and is undecided if it reaches one of its situations too
@@ -53,16 +54,20 @@ rarely; --seed draws another sample.
 specification. It runs the models of the full tier (or of --tier) that depend on
 them, the witnesses, and the proof of a changed proved module. The samples, small
 models, liveness models and proofs take turns, until one fails. An edit outside
-the definitions counts as a change of the whole module. The result is undecided
-if no model evaluates a changed expression, if the change disables an action, or
-if it breaks a module that some model needs. A pass prints its bounds.
+the definitions counts as a change of the whole module. A pass prints its bounds.
+
+However the models are selected, an edit is undecided if they never take one of
+its steps, check one of its properties or evaluate one of its expressions, or if
+it disables an action. A configuration can excuse a definition with the comment
+"\* OMITS Name: reason". An edit is also undecided if it only breaks a proof,
+another design's refinement, or a module that some model needs.
 
 A VIEW or SYMMETRY that could hide a violation is widened or dropped, and a line
 below the model says why.
 
 A counterexample is printed step by step when a model is named or fails, and ends
-with the part of the property that fails and its values. That of a sample is
-shortened first. --raw prints the steps as TLA+ values, and
+with the part of the property that fails and its values. That of a sample or of a
+liveness property is shortened first. --raw prints the steps as TLA+ values, and
 --html writes a page that shows the replicas' states after each step.
 Progress (states, depth, queue) goes to standard error once a minute.
 
@@ -99,8 +104,10 @@ Exit codes: 0 all as expected, 1 a model failed, 2 undecided, 3 bad usage.`,
 
 func isConfigFile(arg string) bool { return strings.HasSuffix(arg, ".cfg") }
 
+func isModuleFile(arg string) bool { return strings.HasSuffix(arg, ".tla") }
+
 func (c *specCheck) run(cmd *cobra.Command, args []string) error {
-	files := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return !isConfigFile(arg) })
+	files := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return !isConfigFile(arg) && !isModuleFile(arg) })
 	if err := useEnclosingSpec(cmd, files); err != nil {
 		return err
 	}
@@ -118,6 +125,14 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 	}
 	if c.changed {
 		return c.runChanged(cmd, dir)
+	}
+	for i, arg := range args {
+		if !isModuleFile(arg) {
+			continue
+		}
+		if args[i], err = models.ConfigBeside(dir, manifest, arg); err != nil {
+			return &exitError{exitUsage, err}
+		}
 	}
 	list, err := c.selectModels(cmd.ErrOrStderr(), dir, manifest, args)
 	if err != nil {
@@ -139,7 +154,7 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 			return usageError("--set %w", err)
 		}
 	}
-	tool, err := locateTLC(cmd)
+	tool, err := c.locateTLC(cmd)
 	if err != nil {
 		return err
 	}
@@ -157,11 +172,14 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 	refused := func(o models.Outcome) bool {
 		return len(c.settings) > 0 && o.Verdict == tlc.Fail && o.Got() == tlc.Assumption
 	}
-	outcomes := models.Check(cmd.Context(), tool, list, c.options, func(o models.Outcome) {
+	outcomes, err := c.checkSelected(cmd, tool, list, func(o models.Outcome) {
 		if !refused(o) {
 			p.print(o)
 		}
 	})
+	if err != nil {
+		return &exitError{exitUsage, err}
+	}
 	if i := slices.IndexFunc(outcomes, refused); i >= 0 {
 		return usageError("--set %s: model %s: %s", strings.Join(c.settings, " "), outcomes[i].Model.Name, outcomes[i].Problem)
 	}
@@ -193,6 +211,25 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 	return err
 }
 
+// checkSelected checks the models, and reviews how they differ from the built-in specification.
+func (c *specCheck) checkSelected(cmd *cobra.Command, tool tlc.Tool, list []models.Model, done func(models.Outcome)) ([]models.Outcome, error) {
+	// In a checkout, --update records what the next build will have as its built-in specification.
+	if _, origin, _ := resolveSpec(cmd); c.update && origin == originCheckout {
+		return models.Check(cmd.Context(), tool, list, c.options, done), nil
+	}
+	original, err := builtInSpec()
+	if err != nil { // a check of --spec does not require a writable cache
+		if original, err = os.MkdirTemp("", "purgelab-spec-"); err != nil {
+			return nil, err
+		}
+		defer os.RemoveAll(original)
+		if _, err := models.Export(spec.Files, original); err != nil {
+			return nil, err
+		}
+	}
+	return models.CheckAgainst(cmd.Context(), tool, original, list, c.options, done)
+}
+
 // reseed gives the models that sample the seed of --seed, if that flag is set.
 func (c *specCheck) reseed(cmd *cobra.Command, list []models.Model) {
 	for i := range list {
@@ -214,67 +251,6 @@ func (c *specCheck) printEstimate(w io.Writer, list []models.Model) {
 	}
 	fmt.Fprintf(w, "checking %s of the %s tier: about %s of processor time%s\n",
 		plural(len(list), "model"), c.tier.value, time.Duration(seconds)*time.Second, hint)
-}
-
-// modelCase returns the JUnit test case of a model check, with TLC's counterexample if any.
-func modelCase(o models.Outcome) junit.Case {
-	c := junit.Case{Name: o.Model.Name, Reason: o.Problem, Output: fmt.Sprintf("expected %s, got %s\n", o.Model.Expect, o.Got())}
-	c.Verdict = map[tlc.Verdict]verdict.Verdict{tlc.Pass: verdict.Pass, tlc.Fail: verdict.Fail}[o.Verdict]
-	if o.Result != nil {
-		c.Time = time.Duration(o.Result.Seconds * float64(time.Second))
-		if len(o.Result.Trace) > 0 {
-			c.Output += tlc.Table(o.Result.Trace) + report.HarmText(o.Harm)
-		}
-	}
-	return c
-}
-
-// specPage builds the HTML report of the model checks. args, if any, name the models in the order
-// of outcomes.
-func specPage(cmd *cobra.Command, outcomes []models.Outcome, args []string) report.Page {
-	page := report.Page{Title: "purgelab spec check: " + plural(len(outcomes), "model"), Verdict: report.Pass}
-	for i, o := range outcomes {
-		if o.Verdict == tlc.Fail || o.Verdict == tlc.Undecided && page.Verdict == report.Pass {
-			page.Verdict = o.Verdict.String()
-		}
-		page.Models = append(page.Models, report.ModelOf(o))
-		if o.Result == nil || o.Result.Verdict != tlc.Fail {
-			continue
-		}
-		name := o.Model.Name
-		if len(args) == len(outcomes) {
-			name = args[i]
-		}
-		page.Runs = append(page.Runs, report.Counterexample(o, modelReplay(cmd, o.Model, name)))
-	}
-	if len(outcomes) == 1 && len(args) == 1 {
-		page.Title = "purgelab spec check: " + args[0]
-	} else if len(outcomes) == 1 {
-		page.Title = "purgelab spec check: " + outcomes[0].Model.Name
-	}
-	if page.Verdict == report.Pass && len(page.Runs) > 0 {
-		page.Lead = "The check passes because TLC found the expected violation."
-	}
-	return page
-}
-
-// modelReplay returns the command that checks one model again, given its name or its .cfg file.
-func modelReplay(cmd *cobra.Command, m models.Model, name string) string {
-	var unused []string
-	if !m.Samples() {
-		unused = []string{"seed"}
-	}
-	line, enclosed := replayLine(cmd, append(unused, "module")...), false
-	if isConfigFile(name) {
-		line = replayLine(cmd, unused...)
-		if abs, err := filepath.Abs(name); err == nil {
-			_, enclosed = models.Enclosing(abs)
-		}
-	}
-	if spec := cmd.Flag("spec"); !spec.Changed && !enclosed && spec.Value.String() != "" {
-		line.Flag("spec", relativeToWorkDir(spec.Value.String())) // another argument selected it
-	}
-	return line.Args(name).String()
 }
 
 // checkUsage rejects flags of "spec check" that would be ignored, or would make --update record wrong

@@ -32,6 +32,8 @@ func specDir(cmd *cobra.Command) (string, error) {
 	return dir, nil
 }
 
+const originCheckout = "checkout"
+
 // resolveSpec locates the specification as specDir does, but prints nothing. origin says why dir
 // was chosen, and is empty for the copy embedded in the binary.
 func resolveSpec(cmd *cobra.Command) (dir, origin string, err error) {
@@ -47,7 +49,7 @@ func resolveSpec(cmd *cobra.Command) (dir, origin string, err error) {
 		return dir, origin, err
 	}
 	if root, err := models.Root(); err == nil {
-		return filepath.Join(root, "spec"), "checkout", nil
+		return filepath.Join(root, "spec"), originCheckout, nil
 	}
 	dir, err = builtInSpec()
 	return dir, "", err

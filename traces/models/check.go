@@ -61,8 +61,12 @@ type Outcome struct {
 	// NotRun reports that the check ended before this model's turn.
 	NotRun bool
 	// Notes says how the check departed from the model's configuration, for example because its view was unsafe.
-	// It has a line for each departure.
+	// It has a line for each departure, and for a user's model one that says what was checked.
 	Notes string
+	// Obstacle may be set for an undecided model of an edited specification.
+	Obstacle Obstacle
+
+	guaranteesHold bool // the model passes without its auxiliary properties
 }
 
 // Got returns the result in the format of Model.Expect: "pass", or the name of the violated

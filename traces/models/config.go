@@ -46,3 +46,16 @@ func without(cfg string, prefixes, properties []string) string {
 var propertySections = []string{"INVARIANT", "PROPERT"}
 
 func checksProperties(cfg string) bool { return len(section(cfg, propertySections...)) > 0 }
+
+// constantsOf returns a configuration's assignments of the forms Name <- Operator and Name = value.
+func constantsOf(cfg string) (replaced, values map[string]string) {
+	replaced, values = map[string]string{}, map[string]string{}
+	for _, a := range assignments(cfg) {
+		if a.operator == "<-" {
+			replaced[a.name] = a.value
+		} else {
+			values[a.name] = a.value
+		}
+	}
+	return replaced, values
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"purgelab/traces/tlc"
@@ -63,6 +64,37 @@ func FromFile(dir string, list []Model, file, module string) (Model, error) {
 		m.Module = sibling
 	}
 	return m, nil
+}
+
+// ConfigBeside returns the configuration that has the name and the directory of a module's file. If there is none, the
+// error names the models of the list, from the specification in dir, that use a module of that name.
+func ConfigBeside(dir string, list []Model, file string) (string, error) {
+	if _, err := os.Stat(file); err != nil {
+		return "", err
+	}
+	cfg := strings.TrimSuffix(file, ".tla") + ".cfg"
+	if isFile(cfg) {
+		return cfg, nil
+	}
+	r, err := readRevision(dir)
+	if err != nil {
+		return "", err
+	}
+	var users []string
+	importers := r.importersOf([]string{moduleName(file)})
+	for _, m := range slices.SortedStableFunc(slices.Values(list), func(a, b Model) int { return lateness(a) - lateness(b) }) {
+		if importers[moduleName(m.Module)] {
+			users = append(users, m.Name)
+		}
+	}
+	hint := "no model uses this module"
+	if more := len(users) - maxSuggestions; more > 0 {
+		users = append(users[:maxSuggestions], fmt.Sprintf("and %d more", more))
+	}
+	if users != nil {
+		hint = "these models use the module: " + strings.Join(users, ", ")
+	}
+	return "", fmt.Errorf("%s: there is no %s beside it; %s", file, filepath.Base(cfg), hint)
 }
 
 // findModule resolves a module given by path or by name. A name is looked up beside the

@@ -108,7 +108,7 @@ func Record(dir string, outcomes []Outcome) (int, error) {
 	changed := 0
 	for _, o := range outcomes {
 		i := slices.IndexFunc(list, func(m Model) bool { return m.Name == o.Model.Name })
-		if i < 0 || !list[i].counted() || o.Got() != ExpectPass {
+		if i < 0 || !list[i].counted() || o.Got() != ExpectPass || o.Verdict == tlc.Undecided && o.Problem != "" {
 			continue
 		}
 		m := list[i]

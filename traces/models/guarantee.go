@@ -2,7 +2,6 @@ package models
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -20,8 +19,11 @@ var contractProperties = []string{"Exact", "RefinesPartition"}
 // auxiliary reports whether the named property is a type invariant, an inductive invariant, or the refinement of
 // another design.
 func auxiliary(property string) bool {
-	return property == "Inv" || strings.HasSuffix(property, "TypeOK") ||
-		strings.HasPrefix(property, "Refines") && !slices.Contains(contractProperties, property)
+	return property == "Inv" || strings.HasSuffix(property, "TypeOK") || refinement(property)
+}
+
+func refinement(property string) bool {
+	return strings.HasPrefix(property, "Refines") && !slices.Contains(contractProperties, property)
 }
 
 // violatesAuxiliary reports whether the outcome is an unexpected violation of an auxiliary property, or of a conjunct
@@ -56,9 +58,10 @@ func preferGuarantee(ctx context.Context, tool tlc.Tool, first Outcome, o Option
 	others := slices.DeleteFunc(section(string(cfg), propertySections...), func(name string) bool { return slices.Contains(wanted, name) })
 	second := checkWith(ctx, tool, first.Model, o, extension{dropProperties: others})
 	if second.Verdict != tlc.Fail || !slices.Contains(wanted, second.Got()) {
+		first.guaranteesHold = second.Verdict == tlc.Pass
 		return first
 	}
-	second.Notes = strings.TrimSpace(fmt.Sprintf("%s\n%s is violated too; this counterexample shows the guarantee", second.Notes, first.Got()))
+	second.note(first.Got() + " is violated too; this counterexample shows the guarantee")
 	second.Result.Seconds += first.Result.Seconds
 	return second
 }

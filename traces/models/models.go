@@ -22,8 +22,8 @@
 // Each tier includes those before it: demo, smoke, full, nightly.
 //
 // To check an edited copy, ReadEdit compares its text with the original, Edit.Plan selects models
-// from the syntax trees, and Plan.Check runs them. Plan.Reach and Plan.Disabled then say whether
-// their passes mean anything.
+// from the syntax trees, and Plan.Check runs them. Plan.Review then says whether their passes mean
+// anything. CheckAgainst makes the same review of models that the user has selected.
 package models
 
 import (

@@ -85,6 +85,7 @@ type Plan struct {
 	Prove func() bool
 
 	edit  *Edit
+	named bool                       // the user has selected the models, so they need not cover the whole specification
 	uses  map[string]map[string]bool // see revision.usedBy
 	trees *syntaxTrees
 	turns []turn // the models in their order, with the previews of samples and the turn of the proofs
@@ -112,8 +113,13 @@ func (e *Edit) Plan(ctx context.Context, tool tlc.Tool, tier string) (*Plan, err
 	return e.plan(tier)
 }
 
+func (e *Edit) newPlan() *Plan {
+	trees := &syntaxTrees{parsed: []parsedModules{{sources: e.after.modules, outline: e.after.outline}}}
+	return &Plan{edit: e, Changes: e.changes(), uses: map[string]map[string]bool{}, trees: trees}
+}
+
 func (e *Edit) plan(tier string) (*Plan, error) {
-	p := &Plan{edit: e, Changes: e.changes(), uses: map[string]map[string]bool{}}
+	p := e.newPlan()
 	list := slices.Clone(e.after.models)
 	for _, path := range e.after.unlisted() {
 		m, err := e.after.modelFor(path)
@@ -123,7 +129,6 @@ func (e *Edit) plan(tier string) (*Plan, error) {
 		m.Name += ".cfg"
 		list = append(list, m)
 	}
-	p.trees = &syntaxTrees{parsed: []parsedModules{{sources: e.after.modules, outline: e.after.outline}}}
 	for _, module := range slices.Sorted(maps.Keys(e.after.broken)) {
 		u := Unchecked{Problem: e.after.broken[module]}
 		importers := e.after.importersOf([]string{module})
@@ -165,7 +170,14 @@ func (e *Edit) plan(tier string) (*Plan, error) {
 // parse outlines the parts of both copies that the edit can affect.
 func (e *Edit) parse(ctx context.Context, tool tlc.Tool) error {
 	names := slices.Clone(e.Modules)
-	anyModule := len(e.after.unlisted()) > 0
+	anyModule := false
+	for _, path := range e.after.unlisted() {
+		if m, err := FromFile(e.after.dir, e.after.models, path, ""); err == nil {
+			names = append(names, moduleName(m.Module))
+		} else {
+			anyModule = true
+		}
+	}
 	for _, m := range e.after.models {
 		if e.configured[m.Name] || anyModule {
 			names = append(names, moduleName(m.Module))
@@ -238,10 +250,7 @@ func isWitness(property string) bool { return strings.HasPrefix(property, "Never
 // testsChangedProperty reports whether model m must violate a property that has changed, apart from
 // the definitions that it shares with the model's steps.
 func (p *Plan) testsChangedProperty(m Model) bool {
-	r := p.edit.after
-	ids, steps := r.uses(moduleName(m.Module), r.config(m), m.Expect), r.behaviourOf(m)
-	maps.DeleteFunc(ids, func(id string, _ bool) bool { return steps[id] })
-	return p.touches(ids)
+	return p.touches(p.edit.after.propertyOnly(m, m.Expect))
 }
 
 func (m Model) quick() bool { return Within(m.Tier, "smoke") }

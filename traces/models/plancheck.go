@@ -18,7 +18,7 @@ const firstAttempt, attemptGrowth = 20 * time.Second, 4
 // models within it, and any that ran beside that one would have wasted their time.
 const headStart = 30 * time.Second
 
-// secondOpinion limits, in seconds of the manifest, the models that look for a violated guarantee after a proof or a
+// secondOpinion limits, in seconds of the manifest, the models that look for a violated guarantee after a
 // refinement has failed.
 const secondOpinion = 40
 
@@ -26,8 +26,9 @@ const secondOpinion = 40
 // model that fails. After an error of TLC no pass is possible, so it then runs only the quick models that
 // can still give a counterexample.
 //
-// A failed proof may start in an unreachable state, and a model of a refinement shows no harm to clients. After
-// either, a few quick models look for a violated guarantee. The last outcome that fails is thus the most useful.
+// A model of a refinement shows no harm to clients, so after its failure a few quick models look for a violated
+// guarantee. The last outcome that fails is thus the most useful. A failed proof may start in an unreachable state, so
+// it only moves such models to the front. An outcome with an Obstacle does not stop the check either.
 func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Outcome)) []Outcome {
 	tool, release := tool.Shared()
 	defer release()
@@ -57,7 +58,8 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 		if len(queue) > 0 && queue[0].proof && len(running) == 0 {
 			queue = queue[1:]
 			if p.Prove != nil && !p.Prove() {
-				queue = p.forGuarantees(queue, "")
+				front := p.forGuarantees(queue, "")
+				queue = append(front, slices.DeleteFunc(queue, func(t turn) bool { return slices.Contains(front, t) })...)
 			}
 			continue
 		}
@@ -80,10 +82,19 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 		}
 		t := running[0].turn
 		running = running[1:]
+		next, queue = p.qualify(next), p.postponeIdleSamples(queue, next)
 		switch {
+		case slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Model == t.Uncounted() }): // its preview has met an obstacle
+			continue
+		case next.Obstacle != "":
+			next.Model = t.Uncounted()
+			queue = slices.DeleteFunc(queue, func(later turn) bool { return later.Model == t.Model })
 		case t.preview && next.Verdict != tlc.Fail && ctx.Err() == nil:
 			continue
 		case next.Verdict == tlc.Pass:
+			if next.Got() == ExpectPass && slices.Contains(p.Configured, t.Name) {
+				next.note(describeCheck(p.edit.after.config(t.Model)))
+			}
 		case next.violatesAuxiliary() && !p.checksGuarantees(t.Model):
 			queue = p.forGuarantees(queue, p.edit.after.config(t.Model))
 		case next.Verdict == tlc.Fail || ctx.Err() != nil:

@@ -2,11 +2,7 @@ package models
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 
 	"purgelab/traces/internal/sany"
@@ -28,6 +24,9 @@ type Reach struct {
 	Note string `json:"note,omitempty"`
 	// Line locates, in the definition's module, the first changed expression that no model evaluated.
 	Line int `json:"line,omitempty"`
+
+	gap     string // the sentence for Review.Gaps, if the definition keeps the edit from passing
+	skipped bool   // a pass must say that it does not cover the definition
 }
 
 func isAction(u *sany.Unit) bool { return u.Operator && u.Level == sany.ActionLevel }
@@ -51,75 +50,123 @@ func stepsOf(u *sany.Unit, res *tlc.Result) (steps int64, known bool) {
 	return steps, known
 }
 
-// taken adds up the steps of action u. It sets Note if every model that counts them has none.
+// taken adds up the steps of action u.
 func (p *Plan) taken(u *sany.Unit, outcomes []Outcome) Reach {
 	r := Reach{Name: u.ID()}
 	for _, o := range outcomes {
 		if o.Verdict != tlc.Pass || !p.uses[o.Model.Name][u.ID()] {
 			continue
 		}
-		if steps, known := stepsOf(u, o.Result); steps > 0 {
-			r.Reached, r.Steps, r.Models, r.Note = true, r.Steps+steps, r.Models+1, ""
-		} else if known && !r.Reached {
-			r.Note = "no model takes this action"
+		if steps, _ := stepsOf(u, o.Result); steps > 0 {
+			r.Steps, r.Models = r.Steps+steps, r.Models+1
 		}
 	}
 	return r
 }
 
-// Reach reports on each changed or added definition, given the outcomes of Check, which must all have
-// passed. proved names the files whose proofs have passed too.
+// Reach reports on each changed or added definition, given the outcomes of Check. Only the models that have passed
+// can reach one. proved names the files whose proofs have passed too.
 func (p *Plan) Reach(ctx context.Context, tool tlc.Tool, o Options, outcomes []Outcome, proved []string) ([]Reach, error) {
 	var list []Reach
+	var marks []*mark
+	copied := p.edit.copied()
 	for _, c := range p.Changes {
-		if c.How == "removed" {
+		if c.How == "removed" || copied[c.Name] {
 			continue
 		}
-		u, r := p.edit.after.outline.Units[c.Name], Reach{Name: c.Name}
-		var changed []tlc.Span
-		if u != nil {
-			r, changed = p.taken(u, outcomes), p.edit.changedExpressions(u)
-		}
-		switch users := p.users(c.Name, p.Models); {
-		case r.Note != "":
-		case slices.ContainsFunc(proved, func(file string) bool { return p.provedBy(file, c.Name) }):
-			if !r.Reached {
-				r.Reached, r.Note = true, "used by the proof"
-			}
-		case len(users) == 0 && len(p.users(c.Name, p.Omitted)) > 0:
-			r.Note = "only models of a larger tier use it"
+		u, users := p.edit.after.outline.Units[c.Name], p.users(c.Name, p.Models)
+		inProof := slices.ContainsFunc(proved, func(file string) bool { return p.provedBy(file, c.Name) })
+		r := Reach{Name: c.Name, Reached: true}
+		switch {
+		case u != nil && p.omittedBy(u) != "":
+			r.Note, r.skipped = "not checked, because "+p.omittedBy(u)+" omits it", true
+		case len(users) == 0 && inProof:
+			r.Note = "used by the proof"
 		case len(users) == 0:
-			r.Note = "no model uses it, or the configurations replace it"
-		case len(changed) == 0:
-			r.Reached, r.Note = true, "used by "+users[0].Name
+			r = p.unused(c, u)
+		case u == nil:
+			r.Note = "used by " + users[0].Name
 		default:
-			var model string
-			var err error
-			if changed, model, err = p.unevaluated(ctx, tool, o, c.Name, changed, outcomes); err != nil {
-				return nil, err
+			r = p.taken(u, outcomes)
+			r.Reached, r.Note = true, "used by "+users[0].Name
+			own := p.marksOf(u, users)
+			// A proof covers the branches that lie beyond the bounds. It does not show that a new property says anything.
+			if inProof && c.How == "changed" || p.onlyInInv(u) {
+				own = slices.DeleteFunc(own, func(k *mark) bool { return !k.step })
 			}
-			if r.Reached = len(changed) == 0; !r.Reached {
-				r.Note = "no model evaluates " + p.edit.after.describe(changed[0])
-			} else if r.Steps == 0 {
-				r.Note = "evaluated in " + model
-			}
-		}
-		if !r.Reached && len(changed) > 0 {
-			r.Line = changed[0].From.Line
+			marks = append(marks, own...)
 		}
 		list = append(list, r)
 	}
+	if err := p.reachMarks(ctx, tool, o, marks, outcomes); err != nil {
+		return nil, err
+	}
+	for i := range list {
+		p.noteMarks(&list[i], marks)
+	}
 	return list, nil
+}
+
+// marksOf returns the marks for the changed steps of unit u, and then those for its changed expressions.
+func (p *Plan) marksOf(u *sany.Unit, users []Model) (marks []*mark) {
+	changed := p.edit.changedExpressions(u)
+	isStep := slices.ContainsFunc(users, func(m Model) bool { return p.edit.after.behaviourOf(m)[u.ID()] })
+	for _, span := range u.Steps {
+		if isStep && (len(u.Steps) == 1 || slices.ContainsFunc(changed, span.Contains)) {
+			marks = append(marks, &mark{Span: span, unit: u.ID(), step: true})
+		}
+	}
+	for _, span := range changed {
+		marks = append(marks, &mark{Span: span, unit: u.ID()})
+	}
+	return marks
+}
+
+// noteMarks completes r with the first mark of its definition that no model has reached.
+func (p *Plan) noteMarks(r *Reach, marks []*mark) {
+	for _, k := range marks {
+		switch {
+		case k.unit != r.Name:
+			continue
+		case k.reachedBy != "":
+			r.Note = "evaluated in " + k.reachedBy
+			continue
+		case !k.tried:
+			r.Note = "no model that uses it has passed"
+		case k.step:
+			r.Note = "no model takes this action"
+			if len(p.edit.after.outline.Units[k.unit].Steps) > 1 {
+				r.Note = "no model takes " + p.edit.after.describe(k.Span)
+			}
+			r.gap = fmt.Sprintf("no model takes the step %s at line %d (check its guard, its UNCHANGED and the bounds)", r.Name, k.From.Line)
+		default:
+			r.Note = "no model evaluates " + p.edit.after.describe(k.Span)
+			r.gap = r.Note + ", in " + r.Name
+		}
+		r.Reached, r.Line = false, k.From.Line
+		return
+	}
+	if r.Steps > 0 {
+		r.Note = ""
+	}
 }
 
 // changedExpressions returns the expressions of unit u that a model must evaluate to exercise the edit.
 func (e *Edit) changedExpressions(u *sany.Unit) []tlc.Span {
 	var old *sany.Branch
+	var others []*sany.Branch
 	if was := e.before.outline.Units[u.ID()]; was != nil {
 		old = was.Tree
+	} else {
+		// A new definition may hold the former text of another, as when Next gets a new name.
+		for _, other := range e.before.outline.Units {
+			if other.Body.Module == u.Body.Module {
+				others = append(others, other.Tree)
+			}
+		}
 	}
 	// TLC gives no value to a declaration, an instance or a temporal formula as a whole.
-	return slices.DeleteFunc(u.Tree.Changed(old), func(s tlc.Span) bool {
+	return slices.DeleteFunc(u.Tree.Changed(old, others...), func(s tlc.Span) bool {
 		return s == u.Body && (!u.Operator || u.Level == sany.TemporalLevel)
 	})
 }
@@ -136,75 +183,4 @@ func (r *revision) describe(s tlc.Span) string {
 	}
 	last := line[len(line)-1]
 	return fmt.Sprintf("%s (%s)", place, oneLine(text[line[0].offset:last.offset+len(last.text)]))
-}
-
-// Disabled is an action that a model takes only in the original specification.
-type Disabled struct {
-	Action string `json:"disabled"`
-	Model  string `json:"model"`
-	Steps  int64  `json:"taken_before"`
-}
-
-// Disabled compares the actions that each quick model took with those that it takes in the original, and
-// returns the lost actions of the first model that has any. The outcomes must all have passed. The counts
-// of the original are kept in the directory cache.
-func (p *Plan) Disabled(ctx context.Context, tool tlc.Tool, o Options, outcomes []Outcome, cache string) ([]Disabled, error) {
-	before, after := p.edit.before, p.edit.after
-	for _, now := range outcomes {
-		i := slices.IndexFunc(before.models, func(m Model) bool { return m.Name == now.Model.Name })
-		if i < 0 || !before.models[i].counted() || !now.Model.quick() {
-			continue
-		}
-		m, steps := before.models[i], after.behaviourOf(now.Model)
-		if !p.touches(steps) && now.Result.Distinct == m.Distinct {
-			continue
-		}
-		original, err := before.steps(ctx, tool, o, m, cache)
-		if err != nil {
-			return nil, err
-		}
-		var lost []Disabled
-		for _, id := range slices.Sorted(maps.Keys(original)) {
-			// A removed action may only have a new name, in which case no state is missing.
-			disabled := now.Result.Distinct < m.Distinct
-			if u := after.outline.Units[id]; u != nil {
-				n, known := stepsOf(u, now.Result)
-				disabled = known && n == 0 || !isAction(u) || !steps[id]
-			}
-			if disabled {
-				lost = append(lost, Disabled{id, m.Name, original[id]})
-			}
-		}
-		if lost != nil {
-			return lost, nil
-		}
-	}
-	return nil, nil
-}
-
-// steps returns the actions that model m takes, with their counts.
-func (r *revision) steps(ctx context.Context, tool tlc.Tool, o Options, m Model, cache string) (map[string]int64, error) {
-	hash, err := m.hash(r.dir, tool.Build)
-	if err != nil {
-		return nil, err
-	}
-	file, counts := filepath.Join(cache, "steps-"+hash+".json"), map[string]int64{}
-	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &counts) == nil && len(counts) > 0 {
-		return counts, nil
-	}
-	run := checkOne(ctx, tool, m, Options{Dir: r.dir, Workers: o.Workers, Timeout: o.Timeout, Coverage: true})
-	if run.Verdict != tlc.Pass {
-		return nil, fmt.Errorf("%s, without the change: %s", m.Name, run.Problem)
-	}
-	counts = map[string]int64{}
-	for id := range r.behaviourOf(m) {
-		if n, _ := stepsOf(r.outline.Units[id], run.Result); n > 0 {
-			counts[id] = n
-		}
-	}
-	text, err := json.Marshal(counts)
-	if err != nil {
-		return nil, err
-	}
-	return counts, replaceFile(file, text)
 }

@@ -47,15 +47,8 @@ func readReduced(dir string, m Model) (*reducedModel, error) {
 	r := &reducedModel{sources: map[string]string{}, Model: sany.Model{
 		Modules: append(defects, root), Specification: name("SPECIFICATION"), Next: name("NEXT"), View: name("VIEW"), Symmetry: name("SYMMETRY"),
 		Formulas: section(cfg, "INVARIANT", "PROPERT", "CONSTRAINT", "ACTION_CONSTRAINT"),
-		Replaced: map[string]string{}, Values: map[string]string{},
 	}}
-	for _, a := range assignments(cfg) {
-		if a.operator == "<-" {
-			r.Replaced[a.name] = a.value
-		} else {
-			r.Values[a.name] = a.value
-		}
-	}
+	r.Replaced, r.Values = constantsOf(cfg)
 	for _, module := range r.Modules {
 		if err := walkModules(dirs, module, verbatim, func(name, text string) { r.sources[name] = text }); err != nil {
 			return nil, err

@@ -26,6 +26,10 @@ type revision struct {
 	broken  map[string]string   // set by parse: the first error of each module that it has left out
 }
 
+func newRevision(dir string, list []Model) *revision {
+	return &revision{dir: dir, models: list, modules: map[string]string{}, configs: map[string]string{}, imports: map[string][]string{}}
+}
+
 func readRevision(dir string) (*revision, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -35,7 +39,7 @@ func readRevision(dir string) (*revision, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &revision{dir: dir, models: list, modules: map[string]string{}, configs: map[string]string{}, imports: map[string][]string{}}
+	r := newRevision(dir, list)
 	paths := map[string]bool{}
 	for _, m := range list {
 		paths[tlc.Locate(dir, m.Module)], paths[tlc.Locate(dir, m.Cfg)] = true, true
@@ -60,11 +64,21 @@ func readRevision(dir string) (*revision, error) {
 		case r.modules[moduleName(path)] != "":
 			return nil, fmt.Errorf("%s: the specification has a second module of this name; remove one", path)
 		default:
-			r.modules[moduleName(path)] = string(text)
-			r.imports[moduleName(path)] = reWord.FindAllString(imports(string(text)), -1)
+			r.addModule(moduleName(path), string(text))
 		}
 	}
 	return r, nil
+}
+
+func (r *revision) addModule(name, text string) {
+	r.modules[name], r.imports[name] = text, reWord.FindAllString(imports(text), -1)
+}
+
+func (r *revision) model(name string) (Model, bool) {
+	if i := slices.IndexFunc(r.models, func(m Model) bool { return m.Name == name }); i >= 0 {
+		return r.models[i], true
+	}
+	return Model{}, false
 }
 
 func moduleName(file string) string { return strings.TrimSuffix(filepath.Base(file), ".tla") }
@@ -89,6 +103,18 @@ func (r *revision) importersOf(names []string) map[string]bool {
 		}
 	}
 	return closure(names, func(name string) []string { return importers[name] })
+}
+
+// importedBy returns the names of model m's module, and of all that it imports.
+func (r *revision) importedBy(m Model) map[string]bool {
+	return closure([]string{moduleName(m.Module)}, func(name string) []string { return r.imports[name] })
+}
+
+// parseOnly outlines those of the named modules that exist.
+func (r *revision) parseOnly(ctx context.Context, tool tlc.Tool, names []string) (err error) {
+	roots := slices.DeleteFunc(slices.Sorted(slices.Values(names)), func(name string) bool { return r.modules[name] == "" })
+	r.outline, err = sany.ParseOutline(ctx, tool, r.modules, slices.Compact(roots))
+	return err
 }
 
 // parse outlines the named modules, and all that import one of them. It leaves out the modules with semantic errors,
@@ -164,7 +190,7 @@ func (r *revision) uses(module, cfg string, names ...string) map[string]bool {
 // usedBy returns the IDs of the units on which model m depends, and the names of its modules.
 func (r *revision) usedBy(m Model) map[string]bool {
 	ids := r.uses(moduleName(m.Module), r.config(m), slices.Concat(formulas(r.config(m)), m.situationNames(), []string{sany.Assumptions})...)
-	maps.Copy(ids, closure([]string{moduleName(m.Module)}, func(name string) []string { return r.imports[name] }))
+	maps.Copy(ids, r.importedBy(m))
 	return ids
 }
 
@@ -178,6 +204,13 @@ func (r *revision) behaviourOf(m Model) map[string]bool {
 		}
 	}
 	return r.uses(moduleName(m.Module), r.config(m), names...)
+}
+
+// propertyOnly returns the IDs of the units on which a property of model m depends, and its steps do not.
+func (r *revision) propertyOnly(m Model, property string) map[string]bool {
+	ids, steps := r.uses(moduleName(m.Module), r.config(m), property), r.behaviourOf(m)
+	maps.DeleteFunc(ids, func(id string, _ bool) bool { return steps[id] })
+	return ids
 }
 
 // modelFor returns the model of an unlisted configuration. If the file's name does not identify the

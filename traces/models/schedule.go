@@ -3,6 +3,9 @@ package models
 import (
 	"cmp"
 	"slices"
+
+	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc"
 )
 
 // Each kind of check finds wrong rules that the others miss: a sample those that need a long log, an exhaustive model
@@ -15,6 +18,7 @@ type turn struct {
 	// preview says that this is a cheap run, which counts only if it fails, and that the model has a second turn. A
 	// sample checks only its first behaviours, in which it finds most faults. An exhaustive model does not count its actions.
 	preview bool
+	lead    bool // the sample is the simplest that reaches the edit, and so the likeliest to fail: its preview is twice as long
 	proof   bool
 }
 
@@ -27,9 +31,17 @@ const (
 func (t turn) model() Model {
 	m := t.Uncounted()
 	if t.preview && t.Samples() {
-		m.Count = max(1, m.Count/previewShare)
+		m.Count = max(1, m.Count/t.divisor())
 	}
 	return m
+}
+
+// divisor returns the factor by which the preview of a sample is shorter than the sample.
+func (t turn) divisor() int {
+	if t.lead {
+		return previewShare / 2
+	}
+	return previewShare
 }
 
 // countsActions reports whether the turn always measures coverage, for Plan.Reach and Plan.Disabled.
@@ -41,7 +53,7 @@ func (t turn) seconds() float64 {
 	case t.proof:
 		return proofSeconds
 	case t.preview && t.Samples():
-		return t.Seconds / previewShare
+		return t.Seconds / float64(t.divisor())
 	case t.countsActions():
 		return coverageCost * t.Seconds
 	}
@@ -76,19 +88,22 @@ func alternate(lanes ...lane) (merged []turn) {
 }
 
 // schedule orders the plan's models. First come the user's own configurations, and the tests of a changed property.
-// Then the kinds of check alternate. The larger models and the witnesses come last.
+// Then the kinds of check alternate. The larger models and the witnesses follow, and last those whose constants switch
+// the edit off.
 func (p *Plan) schedule() {
-	var first, previews, samples, liveness, small, rest []turn
+	var first, previews, samples, liveness, small, rest, off []turn
 	livenessShare := 1.0
 	for _, m := range p.Models {
 		switch t := (turn{Model: m}); {
 		case m.Tier == "" || m.Expect != ExpectPass && p.testsChangedProperty(m):
 			first = append(first, t)
+		case p.switchesEditOff(m):
+			off = append(off, t)
 		case m.Expect != ExpectPass:
 			rest = append(rest, t)
 		case m.Samples() && m.quick(): // in the order of the manifest, which begins with the simplest
 			samples = append(samples, t)
-			previews = append(previews, turn{Model: m, preview: true})
+			previews = append(previews, turn{Model: m, preview: true, lead: previews == nil})
 		case p.edit.after.checksLiveness(m):
 			liveness = append(liveness, t)
 			if p.changesGuardOf(m) {
@@ -105,19 +120,86 @@ func (p *Plan) schedule() {
 		previews[i].preview = previews[i].Seconds > smallSeconds
 	}
 	samples = slices.DeleteFunc(samples, func(t turn) bool { return t.Seconds <= smallSeconds })
-	for _, list := range [][]turn{first, liveness, small, rest} {
+	for _, list := range [][]turn{first, liveness, small, rest, off} {
 		slices.SortStableFunc(list, p.cheaper)
 	}
 	slices.SortStableFunc(rest, func(a, b turn) int { return lateness(a.Model) - lateness(b.Model) })
 	p.turns = slices.Concat(first, alternate(
-		lane{4, append(previews, samples...)}, lane{livenessShare, liveness}, lane{1, small}, lane{1, []turn{{proof: true}}},
-	), rest)
+		lane{4, sampleTurns(previews, samples)}, lane{livenessShare, liveness}, lane{1, small}, lane{1, []turn{{proof: true}}},
+	), rest, off)
 	p.Models = nil
 	for _, t := range p.turns {
 		if !t.proof && !t.preview {
 			p.Models = append(p.Models, t.Model)
 		}
 	}
+}
+
+// sampleTurns begins with the first preview. The whole samples then get as much time as the other previews, so that a
+// fault which lies just beyond a preview does not wait for all of those.
+func sampleTurns(previews, samples []turn) []turn {
+	first := min(1, len(previews))
+	turns := slices.Clone(previews[:first])
+	for _, t := range alternate(lane{1, previews[first:]}, lane{1, samples}) {
+		if !slices.Contains(turns, turn{Model: t.Model}) { // else the whole sample has overtaken its preview
+			turns = append(turns, t)
+		}
+	}
+	return turns
+}
+
+// switchesEditOff reports whether the constants of model m keep it from evaluating any changed expression.
+func (p *Plan) switchesEditOff(m Model) bool {
+	r := p.edit.after
+	var changed []tlc.Span
+	for _, c := range p.Changes {
+		u := r.outline.Units[c.Name]
+		if u == nil || !u.Operator || u.Level == sany.TemporalLevel {
+			return false
+		}
+		changed = append(changed, p.edit.changedExpressions(u)...)
+	}
+	model := sany.Model{
+		Modules:  []string{moduleName(m.Module)},
+		Formulas: section(r.config(m), "SPECIFICATION", "INIT", "NEXT", "INVARIANT", "PROPERT", "CONSTRAINT", "ACTION_CONSTRAINT"),
+	}
+	model.Replaced, model.Values = constantsOf(r.config(m))
+	return !p.edit.configured[m.Name] && !r.outline.MayEvaluate(model, changed)
+}
+
+// postponeIdleSamples handles the constants that disable an action by way of a variable, which switchesEditOff misses. If a
+// sample has taken none of the edited actions, it moves the samples with the same switches and actions to the end of the queue.
+func (p *Plan) postponeIdleSamples(queue []turn, done Outcome) []turn {
+	if done.Sample == nil || done.Sample.Actions == nil {
+		return queue
+	}
+	edited, r := p.editedActions(done.Model), p.edit.after
+	if edited == nil || slices.ContainsFunc(edited, func(name string) bool { return done.Sample.Actions[name] > 0 }) {
+		return queue
+	}
+	var useful, idle []turn
+	for _, t := range queue {
+		if t.Samples() && differentSwitches(r.config(t.Model), r.config(done.Model)) == 0 && slices.Equal(p.editedActions(t.Model), edited) {
+			idle = append(idle, t)
+		} else {
+			useful = append(useful, t)
+		}
+	}
+	return append(useful, idle...)
+}
+
+// editedActions returns the sorted names of model m's actions that have an ACTION header and depend on the edit.
+func (p *Plan) editedActions(m Model) (names []string) {
+	r := p.edit.after
+	src := &sources{texts: r.modules}
+	for id := range r.behaviourOf(m) {
+		u := r.outline.Units[id]
+		if isAction(u) && p.touches(r.uses(u.Body.Module, "", u.Name)) && src.isAction(tlc.Definition{Span: u.Text}) {
+			names = append(names, u.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // cheaper compares two models by their time. Of two equally cheap ones, that with simpler steps has the clearer counterexample.

@@ -76,7 +76,7 @@ func TestAnyTokenIsRefusedOrChecked(t *testing.T) {
 	}
 }
 
-// On the whole specification, a changed number lies in a changed definition, and every expression can hold a trap.
+// On the whole specification, a changed number lies in a changed definition, and every expression can hold a mark.
 func TestChangedExpressionsOfTheSpecification(t *testing.T) {
 	suite.Integration(t)
 	tool, random := findTLC(t), rand.New(rand.NewPCG(1, 0))
@@ -103,12 +103,12 @@ func TestChangedExpressionsOfTheSpecification(t *testing.T) {
 	require.Empty(t, digits)
 
 	edit.before.outline = &sany.Outline{}
-	spans := map[string][]tlc.Span{}
+	var marks []*mark
 	for _, u := range units {
-		spans[u.Body.Module] = append(spans[u.Body.Module], edit.changedExpressions(u)...)
+		for _, span := range slices.Concat(u.Steps, edit.changedExpressions(u)) {
+			marks = append(marks, &mark{Span: span})
+		}
 	}
-	for name, list := range spans {
-		edit.after.modules[name] = withTraps(edit.after.modules[name], list)
-	}
+	edit.after.modules = withMarks(edit.after.modules, "", marks)
 	require.NoError(t, edit.after.parse(t.Context(), tool, edit.Modules, edit.Modules))
 }

@@ -25,12 +25,15 @@ type Branch struct {
 
 // Changed returns the innermost branches of b that differ from the earlier version old, which may be nil.
 // They do not overlap. If TLC has evaluated each of them, it has evaluated every changed expression.
-func (b *Branch) Changed(old *Branch) []tlc.Span {
+// A branch that comes from old, or from one of the others, counts as a whole.
+func (b *Branch) Changed(old *Branch, others ...*Branch) []tlc.Span {
 	known := map[[sha256.Size]byte]bool{}
+	pending := slices.Clone(others)
 	if old != nil {
-		for pending := []*Branch{old}; len(pending) > 0; pending = append(pending[1:], pending[0].inner...) {
-			known[pending[0].Digest] = true
-		}
+		pending = append(pending, old)
+	}
+	for ; len(pending) > 0; pending = append(pending[1:], pending[0].inner...) {
+		known[pending[0].Digest] = true
 	}
 	return b.changed(old, known)
 }

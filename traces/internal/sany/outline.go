@@ -30,8 +30,9 @@ const (
 	Theorems    = "THEOREM"
 )
 
-// The levels of a formula that is more than a constant or a state function.
+// The levels of an expression that is more than a constant.
 const (
+	StateLevel    = 1
 	ActionLevel   = 2
 	TemporalLevel = 3
 )
@@ -41,6 +42,9 @@ type Unit struct {
 	Name     string
 	Body     tlc.Span
 	Operator bool // it is the definition of an operator
+	Formula  bool // that operator has a truth value, as far as its syntax shows
+	Variable bool // it declares a variable
+	Arity    int
 	Level    int
 	Text     tlc.Span // the body, and the name and parameters before it
 	Tree     *Branch
@@ -51,6 +55,8 @@ type Unit struct {
 	// Guards locates the conditions on the current state that an action requires. For a state predicate, it
 	// holds the body.
 	Guards []tlc.Span
+	// Steps locates an action and its alternatives, apart from those that only name another action or only stutter.
+	Steps []tlc.Span
 
 	tree []*element
 }
@@ -65,6 +71,9 @@ const outlineRoot = "PurgelabOutline"
 // ParseOutline parses the modules named by roots, and those that they import. sources holds the text of
 // each module by name.
 func ParseOutline(ctx context.Context, tool tlc.Tool, sources map[string]string, roots []string) (*Outline, error) {
+	if len(roots) == 0 {
+		return &Outline{Units: map[string]*Unit{}}, nil
+	}
 	text := "---- MODULE " + outlineRoot + " ----\n"
 	for i, root := range roots {
 		text += fmt.Sprintf("---- MODULE %s%d ----\nEXTENDS %s\n====\n", outlineRoot, i, root)
@@ -120,6 +129,7 @@ func (o *outliner) declare(module *element) {
 		case statements[e.tag] != "":
 			u.Name = numbered(statements[e.tag])
 		case e.tag == "OpDeclNode":
+			u.Variable = isVariable(e)
 		case e.tag != "UserDefinedOpKind":
 			continue
 		case body.tag == "SubstInNode" || body.span().Module != module.name():
@@ -133,6 +143,7 @@ func (o *outliner) declare(module *element) {
 			})
 		default:
 			u.Operator, u.Body, u.Assignments, u.Guards = true, body.span(), o.assignments(body), o.guards(body, false)
+			u.Formula, u.Arity, u.Steps = o.isFormula(body, map[*element]bool{}), e.number("arity"), o.steps(body, wholeBody)
 			if !u.Text.Contains(u.Body) { // SANY locates a recursive operator at its declaration
 				u.Text = u.Body
 			}

@@ -1,0 +1,132 @@
+package models
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"purgelab/traces/tlc"
+)
+
+// Disabled is an action that a model takes only in the original specification.
+type Disabled struct {
+	Action string `json:"disabled"`
+	Model  string `json:"model"`
+	Steps  int64  `json:"taken_before"`
+}
+
+// Disabled compares the actions that each quick model took with those that it takes in the original, and
+// returns the lost actions of the first model that has any. It skips the outcomes that have not passed. The counts
+// of the original are kept in the directory cache.
+func (p *Plan) Disabled(ctx context.Context, tool tlc.Tool, o Options, outcomes []Outcome, cache string) ([]Disabled, error) {
+	after := p.edit.after
+	anyQuick := slices.ContainsFunc(p.Models, func(m Model) bool { return m.counted() && m.quick() })
+	for _, now := range outcomes {
+		if now.Verdict != tlc.Pass || !now.Model.counted() || !now.Model.quick() && (anyQuick || !p.named) {
+			continue
+		}
+		m, original, err := p.originalSteps(ctx, tool, o, now, cache)
+		if err != nil {
+			return nil, err
+		}
+		if original != nil && now.Result.Coverage == nil {
+			again := now.Model.Uncounted()
+			again.Seconds = now.Result.Seconds
+			now = checkOne(ctx, tool, again, Options{Dir: after.dir, Workers: o.Workers, Timeout: o.Timeout, Coverage: true, trees: p.trees})
+			if now.Verdict != tlc.Pass {
+				return nil, fmt.Errorf("%s, while counting its actions: %s", m.Name, now.Problem)
+			}
+		}
+		steps := after.behaviourOf(now.Model)
+		var lost []Disabled
+		for _, id := range slices.Sorted(maps.Keys(original)) {
+			// A removed action may only have a new name, in which case no state is missing.
+			disabled := now.Result.Distinct < m.Distinct
+			if u := after.outline.Units[id]; u != nil {
+				n, known := stepsOf(u, now.Result)
+				disabled = known && n == 0 || !isAction(u) || !steps[id]
+			}
+			if disabled {
+				lost = append(lost, Disabled{id, m.Name, original[id]})
+			}
+		}
+		if lost != nil {
+			return lost, nil
+		}
+	}
+	return nil, nil
+}
+
+// originalSteps returns the counterpart of an outcome's model in the original specification, and the actions that it takes.
+// Those are nil if there is no counterpart, or if the edit cannot have disabled one.
+func (p *Plan) originalSteps(ctx context.Context, tool tlc.Tool, o Options, now Outcome, cache string) (Model, map[string]int64, error) {
+	before, after := p.edit.before, p.edit.after
+	m, listed := before.model(now.Model.Name)
+	listed = listed && m.counted() && m.Module == now.Model.Module
+	if listed && (!p.named || significant(before.config(m)) == significant(after.config(now.Model))) {
+		if !p.touches(after.behaviourOf(now.Model)) && now.Result.Distinct == m.Distinct {
+			return m, nil, nil
+		}
+		counts, err := before.steps(ctx, tool, o, m, cache)
+		return m, counts, err
+	}
+	// The user's bounds may disable actions by themselves, so the original gets the same ones.
+	m = now.Model.Uncounted()
+	cfg, scope := without(after.config(m), propertySections, nil), before.outline.Scopes[moduleName(m.Module)]
+	names := section(cfg, "SPECIFICATION", "INIT", "NEXT", "CONSTRAINT", "ACTION_CONSTRAINT", "VIEW", "SYMMETRY")
+	for _, a := range assignments(cfg) {
+		if a.operator == "<-" {
+			names = append(names, a.name, a.value)
+		}
+	}
+	i := slices.IndexFunc(before.models, func(other Model) bool { return moduleName(other.Module) == moduleName(m.Module) })
+	if !p.touches(after.behaviourOf(m)) || slices.ContainsFunc(names, func(name string) bool { return scope[name] == nil }) {
+		return m, nil, nil
+	}
+	scratch, err := os.MkdirTemp("", "purgelab-original-")
+	if err != nil {
+		return m, nil, err
+	}
+	defer os.RemoveAll(scratch)
+	m.Module, m.Cfg, m.Seconds = filepath.Base(m.Module), filepath.Join(scratch, "original.cfg"), now.Result.Seconds
+	if i >= 0 {
+		m.Module = before.models[i].Module // it may lie outside the search path
+	}
+	m.Deadlock, before.configs[m.Cfg] = true, cfg
+	if err := os.WriteFile(m.Cfg, []byte(cfg), 0o666); err != nil {
+		return m, nil, err
+	}
+	counts, err := before.steps(ctx, tool, o, m, cache)
+	return m, counts, err
+}
+
+// steps returns the actions that model m takes, with their counts.
+func (r *revision) steps(ctx context.Context, tool tlc.Tool, o Options, m Model, cache string) (map[string]int64, error) {
+	hash, err := m.hash(r.dir, tool.Build)
+	if err != nil {
+		return nil, err
+	}
+	file, counts := filepath.Join(cache, "steps-"+hash+".json"), map[string]int64{}
+	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &counts) == nil && len(counts) > 0 {
+		return counts, nil
+	}
+	run := checkOne(ctx, tool, m, Options{Dir: r.dir, Workers: o.Workers, Timeout: o.Timeout, Coverage: true})
+	if run.Verdict != tlc.Pass {
+		return nil, fmt.Errorf("%s, without the change: %s", m.Name, run.Problem)
+	}
+	counts = map[string]int64{}
+	for id := range r.behaviourOf(m) {
+		if n, _ := stepsOf(r.outline.Units[id], run.Result); n > 0 {
+			counts[id] = n
+		}
+	}
+	text, err := json.Marshal(counts)
+	if err != nil {
+		return nil, err
+	}
+	return counts, replaceFile(file, text)
+}

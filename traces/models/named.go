@@ -1,0 +1,194 @@
+package models
+
+import (
+	"context"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"purgelab/traces/tlc"
+)
+
+// CheckAgainst is like Check, but compares the modules of each model with the specification in the directory original.
+// Those models whose modules differ are judged together, as by Plan.Check and Plan.Review, and done gets their outcomes last.
+func CheckAgainst(ctx context.Context, tool tlc.Tool, original string, list []Model, o Options, done func(Outcome)) ([]Outcome, error) {
+	tool, release := tool.Shared()
+	defer release()
+	before, err := readRevision(original)
+	if err != nil {
+		return nil, err
+	}
+	groups, err := groupsOf(before, o.Dir, list)
+	if err != nil {
+		return nil, err
+	}
+	var outcomes []Outcome
+	Check(ctx, tool, list, o, func(next Outcome) {
+		i := len(outcomes)
+		held := slices.ContainsFunc(groups, func(g *group) bool { return slices.Contains(g.edited, i) })
+		if cfg, err := os.ReadFile(tlc.Locate(o.Dir, next.Model.Cfg)); err == nil && next.Got() == ExpectPass && (held || next.Modified || next.Model.Tier == "") {
+			next.note(describeCheck(string(cfg)))
+		}
+		outcomes = append(outcomes, next)
+		if !held {
+			done(next)
+		}
+	})
+	for _, g := range groups {
+		g.judge(ctx, tool, o, outcomes)
+		for _, i := range g.edited {
+			done(outcomes[i])
+		}
+	}
+	return outcomes, nil
+}
+
+// A group holds the models for which each name stands for the same module.
+type group struct {
+	Edit
+	files  map[string]string // by module
+	edited []int             // the indexes of the models that import one of Edit.Modules
+}
+
+func groupsOf(before *revision, dir string, list []Model) (groups []*group, err error) {
+	byDir := map[string]*group{}
+	for i, m := range list {
+		// A model is as it was exported, perhaps by an earlier release, if it has the fingerprint of its own manifest.
+		// The model's check reports an error.
+		if modified, err := m.modified(dir); err != nil || m.Fingerprint != "" && !modified {
+			continue
+		}
+		dirs, _ := searchPath(dir, m.Module)
+		if byDir[dirs[0]] == nil {
+			files, err := moduleFiles(dirs)
+			if err != nil {
+				return nil, err
+			}
+			at := slices.IndexFunc(groups, func(g *group) bool { return g.agrees(files) })
+			if at < 0 {
+				at, groups = len(groups), append(groups, newGroup(before, dir))
+			}
+			groups[at].read(files)
+			byDir[dirs[0]] = groups[at]
+		}
+		if err := byDir[dirs[0]].add(i, m); err != nil {
+			return nil, err
+		}
+	}
+	return groups, nil
+}
+
+func newGroup(before *revision, dir string) *group {
+	return &group{Edit: Edit{before: before, after: newRevision(dir, nil)}, files: map[string]string{}}
+}
+
+func (g *group) agrees(files map[string]string) bool {
+	for name, path := range files {
+		if known := g.files[name]; known != "" && known != filepath.Clean(path) {
+			return false
+		}
+	}
+	return true
+}
+
+// read adds the modules of a search path. TLC reports one that is needed and cannot be read.
+func (g *group) read(files map[string]string) {
+	for name, path := range files {
+		if g.files[name] != "" || !isFile(path) {
+			continue
+		}
+		if text, err := os.ReadFile(path); err == nil {
+			g.files[name] = filepath.Clean(path)
+			g.after.addModule(name, string(text))
+		}
+	}
+}
+
+// add adds model m, which has index i, if it imports an edited module.
+func (g *group) add(i int, m Model) error {
+	edited := slices.DeleteFunc(slices.Sorted(maps.Keys(g.after.importedBy(m))), func(name string) bool {
+		was, is := g.before.modules[name], g.after.modules[name]
+		return was == is || significant(was) == significant(is)
+	})
+	if len(edited) == 0 {
+		return nil
+	}
+	g.edited, g.Modules = append(g.edited, i), slices.Compact(slices.Sorted(slices.Values(append(g.Modules, edited...))))
+	path := tlc.Locate(g.after.dir, m.Cfg)
+	cfg, err := os.ReadFile(path)
+	g.after.models, g.after.configs[path] = append(g.after.models, m), string(cfg)
+	return err
+}
+
+// judge revises the outcomes of the group's models.
+func (g *group) judge(ctx context.Context, tool tlc.Tool, o Options, outcomes []Outcome) {
+	if !slices.ContainsFunc(g.edited, func(i int) bool { return !outcomes[i].conclusive() }) {
+		return
+	}
+	var review Review
+	if p, err := g.plan(ctx, tool); err != nil {
+		review.Gaps = []string{"cannot compare the model with the built-in specification: " + err.Error()}
+	} else {
+		var own []Outcome
+		for _, i := range g.edited {
+			outcomes[i] = p.qualify(outcomes[i])
+			own = append(own, outcomes[i])
+		}
+		review = p.Review(ctx, tool, o, own, nil)
+	}
+	for _, i := range g.edited {
+		outcomes[i].apply(review)
+	}
+}
+
+// conclusive reports whether the outcome stands whatever the edit is, as the violation of a guarantee does.
+func (o Outcome) conclusive() bool {
+	if o.Result == nil || o.Result.Code == tlc.CodeParse {
+		return true
+	}
+	if o.Model.Expect != ExpectPass {
+		return o.Verdict == tlc.Pass
+	}
+	return o.Verdict == tlc.Fail && !auxiliary(o.Got())
+}
+
+func (o *Outcome) apply(review Review) {
+	if o.Model.Expect != ExpectPass || o.Verdict == tlc.Fail {
+		return
+	}
+	for _, r := range review.Reaches {
+		if r.skipped {
+			o.note(r.Name + ": " + r.Note)
+		}
+	}
+	if gaps := strings.Join(review.Gaps, "; "); gaps != "" && o.Verdict == tlc.Pass {
+		o.Verdict, o.Problem = tlc.Undecided, gaps
+	} else {
+		o.note(gaps) // they may explain an error of TLC
+	}
+}
+
+// plan parses the modules of the group's models, and their originals.
+func (g *group) plan(ctx context.Context, tool tlc.Tool) (*Plan, error) {
+	var roots, originals []string
+	for _, m := range g.after.models {
+		roots = append(roots, moduleName(m.Module))
+	}
+	if slices.ContainsFunc(g.Modules, func(name string) bool { return g.before.modules[name] != "" }) {
+		originals = slices.Concat(roots, g.Modules)
+	}
+	if err := g.after.parseOnly(ctx, tool, roots); err != nil {
+		return nil, err
+	}
+	if err := g.before.parseOnly(ctx, tool, originals); err != nil {
+		return nil, err
+	}
+	p := g.newPlan()
+	p.named, p.Models = true, g.after.models
+	for _, m := range p.Models {
+		p.uses[m.Name] = g.after.usedBy(m)
+	}
+	return p, nil
+}
