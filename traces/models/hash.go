@@ -32,7 +32,11 @@ func HashModule(h io.Writer, dirs []string, name string) error {
 type reading func(text string) (hashed, imports string)
 
 func imports(text string) string {
-	return strings.Join(reImport.FindAllString(blankComments(text), -1), " ")
+	code := blankComments(text)
+	// The expression is slow, so it gets only the text before the first definition that follows the last import.
+	last := max(0, strings.LastIndex(code, "EXTENDS"), strings.LastIndex(code, "INSTANCE"))
+	rest, _, _ := strings.Cut(code[last:], "==")
+	return strings.Join(reImport.FindAllString(code[:last+len(rest)], -1), " ")
 }
 
 func verbatim(text string) (string, string) { return text, imports(text) }

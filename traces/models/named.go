@@ -24,12 +24,17 @@ func CheckAgainst(ctx context.Context, tool tlc.Tool, original string, list []Mo
 	if err != nil {
 		return nil, err
 	}
+	unedited := !slices.ContainsFunc(groups, func(g *group) bool { return g.edited != nil })
 	var outcomes []Outcome
 	Check(ctx, tool, list, o, func(next Outcome) {
 		i := len(outcomes)
 		held := slices.ContainsFunc(groups, func(g *group) bool { return slices.Contains(g.edited, i) })
-		if cfg, err := os.ReadFile(tlc.Locate(o.Dir, next.Model.Cfg)); err == nil && next.Got() == ExpectPass && (held || next.Modified || next.Model.Tier == "") {
+		own := held || next.Modified || next.Model.Tier == ""
+		if cfg, err := os.ReadFile(tlc.Locate(o.Dir, next.Model.Cfg)); err == nil && own && next.Got() == ExpectPass {
 			next.note(describeCheck(string(cfg)))
+		}
+		if unedited && next.Verdict == tlc.Pass && next.Model.Expect == ExpectPass {
+			next.noteStrayModules(before, o.Dir)
 		}
 		outcomes = append(outcomes, next)
 		if !held {
@@ -101,7 +106,10 @@ func (g *group) read(files map[string]string) {
 		}
 		if text, err := os.ReadFile(path); err == nil {
 			g.files[name] = filepath.Clean(path)
-			g.after.addModule(name, string(text))
+			g.after.modules[name], g.after.imports[name] = g.before.modules[name], g.before.imports[name]
+			if string(text) != g.before.modules[name] {
+				g.after.addModule(name, string(text))
+			}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package models
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -103,7 +104,11 @@ func (e *Edit) copied() map[string]bool {
 			continue
 		}
 		own := definitionTexts(e.after.modules[module])
+		names := slices.Collect(maps.Keys(own))
 		for _, original := range e.before.modules {
+			if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(original, "\n"+name) }) {
+				continue
+			}
 			var same []string
 			texts := definitionTexts(original)
 			for name, text := range texts {
@@ -112,7 +117,7 @@ func (e *Edit) copied() map[string]bool {
 				}
 			}
 			for _, id := range same {
-				ids[id] = ids[id] || 2*len(same) > len(texts)
+				ids[id] = ids[id] || 2*len(same) > len(texts) && len(same) > 1
 			}
 		}
 	}
