@@ -65,7 +65,7 @@ func (p *Plan) taken(u *sany.Unit, outcomes []Outcome) Reach {
 }
 
 // Reach reports on each changed or added definition, given the outcomes of Check. Only the models that have passed
-// can reach one. proved names the files whose proofs have passed too.
+// can reach one. proved names the files that are proved too.
 func (p *Plan) Reach(ctx context.Context, tool tlc.Tool, o Options, outcomes []Outcome, proved []string) ([]Reach, error) {
 	var list []Reach
 	var marks []*mark
@@ -85,10 +85,10 @@ func (p *Plan) Reach(ctx context.Context, tool tlc.Tool, o Options, outcomes []O
 		case len(users) == 0:
 			r = p.unused(c, u)
 		case u == nil:
-			r.Note = "used by " + users[0].Name
+			r.Note = "used by " + firstPassed(users, outcomes).Name
 		default:
 			r = p.taken(u, outcomes)
-			r.Reached, r.Note = true, "used by "+users[0].Name
+			r.Reached, r.Note = true, "used by "+firstPassed(users, outcomes).Name
 			own := p.marksOf(u, users)
 			// A proof covers the branches that lie beyond the bounds. It does not show that a new property says anything.
 			if inProof && c.How == "changed" || p.onlyInInv(u) {
@@ -105,6 +105,13 @@ func (p *Plan) Reach(ctx context.Context, tool tlc.Tool, o Options, outcomes []O
 		p.noteMarks(&list[i], marks)
 	}
 	return list, nil
+}
+
+// firstPassed returns the first of the models that has passed, or else the first.
+func firstPassed(list []Model, outcomes []Outcome) Model {
+	return list[max(0, slices.IndexFunc(list, func(m Model) bool {
+		return slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Model.Name == m.Name && o.Verdict == tlc.Pass })
+	}))]
 }
 
 // marksOf returns the marks for the changed steps of unit u, and then those for its changed expressions.
