@@ -60,9 +60,9 @@ type group struct {
 func groupsOf(before *revision, dir string, list []Model) (groups []*group, err error) {
 	byDir := map[string]*group{}
 	for i, m := range list {
-		// A model is as it was exported, perhaps by an earlier release, if it has the fingerprint of its own manifest.
-		// The model's check reports an error.
-		if modified, err := m.modified(dir); err != nil || m.Fingerprint != "" && !modified {
+		// If its own manifest has a state count for these files, a model is as it was recorded, perhaps by an earlier
+		// release. If a file cannot be read, the model's check says so.
+		if modified, err := m.modified(dir); err != nil || m.counted() && m.Distinct != 0 && !modified {
 			continue
 		}
 		dirs, _ := searchPath(dir, m.Module)

@@ -51,6 +51,7 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 	type run struct {
 		turn
 		result chan Outcome
+		cancel func()
 	}
 	var outcomes []Outcome
 	var running []run
@@ -64,7 +65,8 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 			continue
 		}
 		if len(queue) > 0 && !queue[0].proof && len(running) < jobs {
-			r, own := run{queue[0], make(chan Outcome, 1)}, o
+			ctx, cancel := context.WithCancel(ctx)
+			r, own := run{queue[0], make(chan Outcome, 1), cancel}, o
 			if limited(r.Model) {
 				own.Timeout = limits[r.Name]
 			}
@@ -96,7 +98,12 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 				next.note(describeCheck(p.edit.after.config(t.Model)))
 			}
 		case next.violatesAuxiliary() && !p.checksGuarantees(t.Model):
-			queue = p.forGuarantees(queue, p.edit.after.config(t.Model))
+			// The counterexample must not depend on which models have started meanwhile.
+			for _, r := range slices.Backward(running) {
+				r.cancel()
+				queue = slices.Insert(queue, 0, r.turn)
+			}
+			queue, running = p.forGuarantees(queue, p.edit.after.config(t.Model)), nil
 		case next.Verdict == tlc.Fail || ctx.Err() != nil:
 			queue, running = nil, nil
 		case next.Result != nil && len(next.Result.Errors) > 0:
