@@ -140,6 +140,7 @@ func TestErrorDependsOnItsRequestAndReporter(t *testing.T) {
 		thrice("Produce payloads=b code=CORRUPT_MESSAGE / OffsetCommit key=g at=1 / "): "pass",
 		thrice("Fetch at=0 code=CORRUPT_MESSAGE / OffsetCommit key=g at=1 / "):         `fail: like "poll at 0" failed in a row, the last one cited with "CORRUPT_MESSAGE"`,
 		thrice("Fetch at=0 code=MESSAGE_TOO_LARGE / OffsetCommit key=g at=1 / "):       "undecided",
+		"OffsetCommit key=g at=0 code=3 / OffsetFetch key=g position=0":                "fail",
 		"Produce payloads=b code=NOT_ENOUGH_REPLICAS / Fetch at=1 records=1=b":         "fail: failed append read",
 		"Produce payloads=b code=NotEnoughReplicasException / Fetch at=1 records=1=b":  "pass",
 	})

@@ -100,10 +100,10 @@ func (e KafkaError) PromisesNoEffect() bool { return slices.Contains(rejections,
 // hasNoEffect reports whether the write f certainly changed nothing. If a client has thrown the error, it is that of the
 // last attempt, and an earlier one may have stored the records (Sender.canRetry) or deleted the topic.
 func (e KafkaError) hasNoEffect(f string, thrown bool) bool {
-	switch {
+	switch missing := e == KafkaUnknownTopic || e == KafkaUnknownTopicID; {
 	case f == operation.Append && thrown:
 		return false
-	case f == operation.DeleteTopic && (e == KafkaUnknownTopic || e == KafkaUnknownTopicID):
+	case missing && (f == operation.DeleteTopic || f == operation.StoreBookmark): // both look the topic up first
 		return !thrown
 	}
 	return e.PromisesNoEffect()
