@@ -57,6 +57,10 @@ var promises = map[string]string{
 	"NoRemovalUnderLock":   "No transaction holds the lock that producers need while it removes records.",
 	"OffsetsAreWatermarks": "The earliest and the latest offset are the low and the high watermark.",
 	"OnlyKeptOrStraddling": "After the sweep, only the kept batch and a batch that straddles the start hold deleted records.",
+
+	"AppendAfterReplySurvives": "An append that is sent after a purge's reply survives that purge.",
+	"GroupRecovers":            "Once the restarts have ended, every op commits and every replica serves.",
+	"SameMessages":             "Replicas that have applied the same ops and purges show the same messages.",
 }
 
 // Promise states a property in one sentence.
