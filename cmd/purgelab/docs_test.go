@@ -263,6 +263,17 @@ func TestArchitectureNamesOnlyPackagesThatExist(t *testing.T) {
 	}
 }
 
+func TestReadmeCountsTheTrackRecord(t *testing.T) {
+	record, err := os.ReadFile("../../docs/bugs/README.md")
+	require.NoError(t, err)
+	harmful, _, found := strings.Cut(string(record), "\n## Other bugs\n")
+	require.True(t, found)
+	rows := strings.Count(harmful, "\n| ") - strings.Count(harmful, "\n| Release ")
+	readme, err := os.ReadFile("../../README.md")
+	require.NoError(t, err)
+	require.Equal(t, fmt.Sprintf("has %d bugs", rows), regexp.MustCompile(`has \d+ bugs`).FindString(string(readme)))
+}
+
 func TestParseDoc(t *testing.T) {
 	doc := strings.Split("text\n```console exit=1\n$ purgelab run --seed 7  # a remark\nseed 7: fail\nmore\n$ make demo\n```\n```\n$ not run\n```", "\n")
 	blocks, err := parseDoc(doc)

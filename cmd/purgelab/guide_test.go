@@ -2,85 +2,124 @@ package main
 
 import (
 	"bytes"
-	"context"
-	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/suite"
 )
 
-// guideSection returns the text under a heading of docs/verify.md.
-func guideSection(t *testing.T, heading string) []byte {
-	page, err := os.ReadFile("../../docs/verify.md")
-	require.NoError(t, err)
-	_, page, found := bytes.Cut(page, []byte("\n## "+heading+"\n"))
-	require.True(t, found, heading)
-	page, _, _ = bytes.Cut(page, []byte("\n## "))
-	return page
+// The tests of the guides do what a reader does: they start in an empty directory outside the checkout,
+// save each file, and run each command in a shell. TestMain has put purgelab on the PATH.
+
+const tutorialPage = "tutorial.md"
+
+// measured matches a line with a duration or a version, whose numbers vary.
+var measured = regexp.MustCompile(`\d\.\d`)
+
+// maskedIfMeasured keeps the numbers of all other lines, because a guide's text explains them.
+func maskedIfMeasured(line string) string {
+	if measured.MatchString(line) {
+		return masked(line)
+	}
+	return strings.Join(strings.Fields(line), " ")
 }
 
-// TestOwnRuleExample exports the specification, edits it and checks it, as docs/verify.md does. TLC
-// must print the counterexample that the page shows.
-func TestOwnRuleExample(t *testing.T) {
+// run runs the step's command in dir.
+func (s guideStep) run(t *testing.T, dir string) (code int, stdout, stderr string) {
+	var out, errs bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", s.text)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &out, &errs
+	err := cmd.Run()
+	require.NotNil(t, cmd.ProcessState, err)
+	t.Logf("%.1f CPU s: %s", (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), s.text)
+	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
+}
+
+// follow takes the step in dir, and requires the exit code and the output that the page shows.
+func (s guideStep) follow(t *testing.T, dir string) {
+	if s.file != "" {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, s.file), []byte(s.text), 0o644))
+		return
+	}
+	code, out, errs := s.run(t, dir)
+	require.Equal(t, s.exit, code, "%s printed:\n%s%s", s.text, out, errs)
+	printed := strings.Split(strings.TrimRight(out, "\n"), "\n")
+	assert.True(t, len(s.output) == 0 || agreeAfter(maskedIfMeasured, s.output, printed), "%s printed:\n%s", s.text, out)
+}
+
+// If a change to the simulator alters the tutorial's run, sweep with the same flags for a seed that
+// reports a "lost append". Then update the text, and take docs/failure-page.png from that run's page.
+func TestTutorial(t *testing.T) {
 	suite.Integration(t)
-	section := strings.Replace(string(guideSection(t, "Check your own rule")), "```text", "```console", 1)
-	blocks, err := parseDoc(strings.Split(section, "\n"))
-	require.NoError(t, err)
-	t.Chdir(t.TempDir())
-	var codes []int
-	for _, c := range blocks[0].commands {
-		if c.args[0] != "purgelab" {
-			require.NoError(t, exec.Command("sh", "-c", strings.Join(c.args, " ")).Run(), c.args)
-			continue
-		}
-		var out bytes.Buffer
-		codes = append(codes, execute(t.Context(), c.args[1:], &out, io.Discard))
-		require.True(t, len(c.output) == 0 || agree(c.output, strings.Split(out.String(), "\n")), out.String())
-	}
-	require.Equal(t, []int{exitPass, exitViolated}, codes)
-}
-
-// TestHistoryExamples checks each history of docs/brokers.md. The command must print the lines that the page shows before "…".
-func TestHistoryExamples(t *testing.T) {
-	page, err := os.ReadFile("../../docs/brokers.md")
-	require.NoError(t, err)
-	examples := regexp.MustCompile("(?s)```csv\n(.*?)```\n\n```text\n\\$ purgelab (.*?)\n(.*?)…").FindAllStringSubmatch(string(page), -1)
-	require.Len(t, examples, 2)
-	t.Chdir(t.TempDir())
-	for _, example := range examples {
-		args := strings.Fields(example[2])
-		require.NoError(t, os.WriteFile(args[1], []byte(example[1]), 0o644))
-		var out bytes.Buffer
-		require.Equal(t, exitViolated, execute(t.Context(), args, &out, &out), out.String())
-		require.Regexp(t, "^"+regexp.QuoteMeta(example[3]), out.String())
+	dir := t.TempDir()
+	for _, step := range readGuide(t, tutorialPage) {
+		step.follow(t, dir)
 	}
 }
 
-// TestTraceExample follows the worked example of docs/verify.md command by command, outside
-// a checkout. Each command must print the lines that the page shows before "…".
-func TestTraceExample(t *testing.T) {
+func TestVerifyGuide(t *testing.T) {
 	suite.Integration(t)
-	page := guideSection(t, "Write your own trace")
-	t.Chdir(t.TempDir())
-	file := regexp.MustCompile("(?s)Save this as `(.*?)`:\n\n```json\n(.*?)```").FindSubmatch(page)
-	require.NotNil(t, file)
-	require.NoError(t, os.WriteFile(string(file[1]), file[2], 0o644))
-	var codes []int
-	for _, c := range regexp.MustCompile(`(?m)^\$ (.*)\n([^$…]*)`).FindAllStringSubmatch(string(page), -1) {
-		args, ok := strings.CutPrefix(c[1], "purgelab ")
-		if !ok {
-			require.NoError(t, exec.Command("sh", "-c", c[1]).Run(), c[1])
-			continue
-		}
-		var out bytes.Buffer
-		codes = append(codes, execute(context.Background(), strings.Fields(args), &out, io.Discard))
-		require.Regexp(t, "^"+regexp.QuoteMeta(c[2]), out.String(), c[1])
+	root, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	samples := map[string]string{
+		"purgelab spec check agreed-log --set MaxTerm=3": "purgelab spec check agreed-log --set MaxTerm=2",
+		"purgelab spec prove":                            "purgelab spec prove " + filepath.Join(root, "spec", "Purge.tla"),
 	}
-	require.Equal(t, []int{exitPass, exitViolated}, codes)
+	dir := t.TempDir()
+	for _, step := range readGuide(t, "verify.md") {
+		if sample, long := samples[step.text]; long && !suite.Exhaustive() {
+			step.text = sample
+		}
+		step.follow(t, dir)
+	}
+}
+
+// The broker guide's searches of NATS take minutes, so each gets a time limit, after which any verdict is
+// possible. The commands for the reader's own broker cannot run here; only their flags are checked.
+func TestBrokerGuide(t *testing.T) {
+	suite.E2E(t, "nats")
+	suite.E2E(t, "redis")
+	if !powerfs.Available() {
+		suite.Unsupported(t, powerfs.ErrUnavailable)
+	}
+	t.Setenv("PATH", suite.Installed(t, "redis", "bin")+string(filepath.ListSeparator)+os.Getenv("PATH"))
+	ownBrokers := []string{"./new-server", "log.py", "nisshi"}
+	dir := t.TempDir()
+	for _, step := range readGuide(t, "brokers.md") {
+		mentions := func(text string) bool { return strings.Contains(step.text, text) }
+		switch {
+		case slices.ContainsFunc(ownBrokers, mentions):
+			requireProbeFlags(t, step.text)
+		case mentions("go install"):
+			// The probe's tests build this release with the same flags, so it is compiled only once.
+			step.text = strings.Replace(step.text, "go install", "GOTOOLCHAIN=auto go install -gcflags='github.com/nats-io/nats-server/v2/server=-N -l'", 1)
+			step.follow(t, dir)
+		case mentions("purgelab probe nats"):
+			step.text = strings.NewReplacer("--exhaustive", "--exhaustive --time-limit 3s", "1..20", "1..1").Replace(step.text)
+			code, out, errs := step.run(t, dir)
+			require.NotEqual(t, exitUsage, code, "%s printed:\n%s%s", step.text, out, errs)
+			require.Regexp(t, `(?ms)^broker +nats-server .*^verdict `, out, "%s printed:\n%s", step.text, errs)
+		default:
+			step.follow(t, dir)
+		}
+	}
+}
+
+// requireProbeFlags requires that the probe has the flags on the first line of its command in a script.
+func requireProbeFlags(t *testing.T, script string) {
+	line := regexp.MustCompile(`purgelab probe .*`).FindString(script)
+	args := strings.Fields(regexp.MustCompile(`'[^']*'?`).ReplaceAllString(line, "quoted"))
+	require.NotEmpty(t, args, script)
+	cmd, flags, err := newRootCmd().Find(args[1:])
+	require.NoError(t, err)
+	require.NoError(t, cmd.ParseFlags(flags), script)
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -36,23 +35,6 @@ func exportEdited(t *testing.T, file string, edits ...string) string {
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o666))
 	return dir
-}
-
-// The guide's example of an added step gives the counterexample that the guide shows, and its fix passes.
-func TestGuideAddsStep(t *testing.T) {
-	suite.Integration(t)
-	guide, err := os.ReadFile("../../docs/verify.md")
-	require.NoError(t, err)
-	blocks := regexp.MustCompile("(?s)```tla\n(.*?)```.*?```cfg\n(.*?)```.*?\\$ purgelab spec check EarlyAck.cfg\n(.*?)\n```").FindStringSubmatch(string(guide))
-	require.NotNil(t, blocks)
-	t.Chdir(t.TempDir())
-	require.NoError(t, os.WriteFile("EarlyAck.tla", []byte(blocks[1]), 0o666))
-	require.NoError(t, os.WriteFile("EarlyAck.cfg", []byte(blocks[2]), 0o666))
-	out := specCheckOutput(t, exitViolated, "EarlyAck.cfg")
-	require.True(t, agreeAfter(maskedIfMeasured, strings.Split(blocks[3], "\n"), strings.Split(out, "\n")), out)
-
-	require.NoError(t, os.WriteFile("EarlyAck.tla", []byte(strings.ReplaceAll(blocks[1], "marker.g", "mem.gen")), 0o666))
-	specCheckOutput(t, exitPass, "EarlyAck.cfg")
 }
 
 // A configuration that is copied with its view does not hide the user's variable.
