@@ -83,7 +83,7 @@ func TestVerifyGuide(t *testing.T) {
 	}
 }
 
-// The broker guide's searches of NATS take minutes, so each gets a time limit, after which any verdict is
+// The broker guide's searches take minutes, so each gets a time limit, after which any verdict is
 // possible. The commands for the reader's own broker cannot run here; only their flags are checked.
 func TestBrokerGuide(t *testing.T) {
 	suite.E2E(t, "nats")
@@ -103,11 +103,11 @@ func TestBrokerGuide(t *testing.T) {
 			// The probe's tests build this release with the same flags, so it is compiled only once.
 			step.text = strings.Replace(step.text, "go install", "GOTOOLCHAIN=auto go install -gcflags='github.com/nats-io/nats-server/v2/server=-N -l'", 1)
 			step.follow(t, dir)
-		case mentions("purgelab probe nats"):
-			step.text = strings.NewReplacer("--exhaustive", "--exhaustive --time-limit 3s", "1..20", "1..1").Replace(step.text)
+		case mentions("purgelab probe nats"), mentions("purgelab probe exec") && !suite.Exhaustive():
+			step.text = strings.NewReplacer("--exhaustive", "--exhaustive --time-limit 3s", "1..20", "1..1 --time-limit 10s").Replace(step.text)
 			code, out, errs := step.run(t, dir)
 			require.NotEqual(t, exitUsage, code, "%s printed:\n%s%s", step.text, out, errs)
-			require.Regexp(t, `(?ms)^broker +nats-server .*^verdict `, out, "%s printed:\n%s", step.text, errs)
+			require.Regexp(t, `(?ms)^broker .*^verdict `, out, "%s printed:\n%s", step.text, errs)
 		default:
 			step.follow(t, dir)
 		}

@@ -22,7 +22,7 @@ func newTraceReplayCmd() *cobra.Command {
 including their crashes and the exact unsynced writes that survive them. After every
 action, the state of the replica and its disk must equal the specification's state,
 field by field. Replay of a file stops at the first difference. In the manual,
-docs/verify.md#replay-the-specification has an example.
+docs/verify.md#replay-the-specification states the limits.
 
 A directory stands for the behaviours and test vectors below it, which are recognized
 by their content. The replica runs a test vector of version 1 once with process crashes
