@@ -37,7 +37,7 @@ func (h *History) addLifecycle(r *check.Result) {
 	case p.Kind == lifecycle.ServedWhileAbsent:
 		r.Checker, r.Evidence, r.Order = decide.Rules, nil, nil
 		r.Add(h.servedWhileAbsent(p))
-	case r.Verdict == verdict.Pass:
+	case r.Verdict == verdict.Pass, r.Verdict == verdict.Undecided && p.Kind == lifecycle.LongDelay:
 		leaveUndecided(r, check.Property, h.wordProblem(p))
 	}
 }
@@ -73,6 +73,8 @@ func (h *History) wordProblem(p *lifecycle.Problem) string {
 			reply, h.quote(p.Deletion), remedy)
 	case lifecycle.DoubtfulLoss:
 		return fmt.Sprintf("%s was acknowledged after %s, and either reached the deleted topic or was lost; %s", reply, h.quote(cmp.Or(p.Creation, p.Deletion)), remedy)
+	case lifecycle.LongDelay:
+		return fmt.Sprintf("the reply to %s is wrong unless a slow broker still served the old topic long after %s; %s", reply, h.quote(p.Deletion), remedy)
 	case lifecycle.SurplusCreation:
 		return fmt.Sprintf("%s succeeded although the topic existed; record the deletion that preceded it, or its code", reply)
 	case lifecycle.UnseenCreation:

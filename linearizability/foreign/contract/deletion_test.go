@@ -63,15 +63,22 @@ func TestKafkaDeletesLate(t *testing.T) {
 		"OffsetFetch key=g position=-1 / OffsetFetch key=g position=1":                 "fail",
 		"Fetch at=0 records=0=x / CreateTopics / Produce payloads=b position=0":        "fail: x",
 		"CreateTopics / Produce payloads=b position=5":                                 "fail: no other timing",
-		"CreateTopics / Produce payloads=b position=0 / Fetch at=0 records=0=a":        "fail: a was read here",
+		"CreateTopics / Produce payloads=b position=0 / Fetch at=0 records=0=a":        "undecided: unless a slow broker",
 		"CreateTopics / Produce payloads=b position=0 / Produce payloads=c position=0": "fail: position reused",
 
-		"CreateTopics / Produce payloads=b / DeleteRecords at=-1 / Fetch at=0 records=0=b": "fail",
+		"CreateTopics / Produce payloads=b / DeleteRecords at=-1 / Fetch at=0 records=0=b":           "undecided: unless a slow broker",
+		"CreateTopics / settled / Produce payloads=b / DeleteRecords at=-1 / Fetch at=0 records=0=b": "fail",
+
+		"CreateTopics / Produce payloads=b position=0 / settled / Fetch at=0 records=0=a": "fail: a was read here",
+		"CreateTopics / Produce payloads=b position=0 / Fetch at=0 records=0=x":           "fail: x",
+		"CreateTopics / Produce payloads=b position=0 / Fetch at=0":                       "fail: lost append",
 
 		// The producer's first attempt reaches the old topic.
 		"Produce payloads=b position=0 return=99 / Fetch at=1 records=1=b / CreateTopics": "pass",
 		// The second topic is empty when it is deleted.
 		"CreateTopics / DeleteTopics / CreateTopics / Produce payloads=b position=0 / Produce payloads=c position=0": "undecided: or was lost",
+		"CreateTopics / DeleteTopics / CreateTopics / Produce payloads=b position=0 / settled / Fetch at=0":          "undecided: or was lost",
+		"CreateTopics / DeleteTopics / CreateTopics / settled / Produce payloads=b position=0 / Fetch at=0":          "fail: lost append",
 	})
 	assertResults(t, find(t, "kafka", "stale-reads"), usedTopic+" / DeleteTopics / CreateTopics / Produce payloads=b position=0", map[string]string{
 		"Fetch at=0 records=0=a / Fetch at=0 records=0=b": "pass",
@@ -81,17 +88,18 @@ func TestKafkaDeletesLate(t *testing.T) {
 
 func TestDeletionOfUnknownOutcome(t *testing.T) {
 	assertResults(t, find(t, "kafka"), usedTopic, map[string]string{
-		"DeleteTopics code=7 / Produce payloads=b position=1":                                 "pass",
-		"DeleteTopics code=7 / Produce payloads=b position=1 / Produce payloads=c position=0": "pass",
-		"DeleteTopics code=7 / Fetch at=0 records=0=a / " + thrice("Fetch at=0 code=3 / "):    "pass",
-		"DeleteTopics code=7 / Produce payloads=b position=0 / Fetch at=0 records=0=a":        "fail",
-		"DeleteTopics code=7 / CreateTopics / settled / Fetch at=0 records=0=a":               "fail",
-		"DeleteTopics code=7 / fence / settled / Fetch at=0 records=0=a / Fetch at=1 code=1":  "fail",
-		"DeleteTopics code=UnknownTopicOrPartitionException / CreateTopics / Fetch at=0":      "pass",
-		"DeleteTopics code=3 / Fetch at=0":                                                    "fail: lost append",
-		thrice("DeleteTopics code=3 / ") + "Fetch at=0 records=0=a":                           "undecided: UNKNOWN_TOPIC",
-		thrice("DeleteTopics code=-1 / ") + "Fetch at=0 records=0=a":                          "fail: keeps failing",
-		thrice("DeleteTopics code=TOPIC_DELETION_DISABLED / CreateTopics code=36 / "):         "pass",
+		"DeleteTopics code=7 / Produce payloads=b position=1":                                    "pass",
+		"DeleteTopics code=7 / Produce payloads=b position=1 / Produce payloads=c position=0":    "pass",
+		"DeleteTopics code=7 / Fetch at=0 records=0=a / " + thrice("Fetch at=0 code=3 / "):       "pass",
+		"DeleteTopics code=7 / Produce payloads=b position=0 / Fetch at=0 records=0=a":           "undecided: unless a slow broker",
+		"DeleteTopics code=7 / Produce payloads=b position=0 / settled / Fetch at=0 records=0=a": "fail",
+		"DeleteTopics code=7 / CreateTopics / settled / Fetch at=0 records=0=a":                  "fail",
+		"DeleteTopics code=7 / fence / settled / Fetch at=0 records=0=a / Fetch at=1 code=1":     "fail",
+		"DeleteTopics code=UnknownTopicOrPartitionException / CreateTopics / Fetch at=0":         "pass",
+		"DeleteTopics code=3 / Fetch at=0":                                                       "fail: lost append",
+		thrice("DeleteTopics code=3 / ") + "Fetch at=0 records=0=a":                              "undecided: UNKNOWN_TOPIC",
+		thrice("DeleteTopics code=-1 / ") + "Fetch at=0 records=0=a":                             "fail: keeps failing",
+		thrice("DeleteTopics code=TOPIC_DELETION_DISABLED / CreateTopics code=36 / "):            "pass",
 
 		// It deletes the next topic.
 		"DeleteTopics code=7 / DeleteTopics / CreateTopics / Produce payloads=b position=0 / Produce payloads=c position=0": "pass",

@@ -67,10 +67,6 @@ func (k *laggingKafka) delete() string {
 const requestKinds = 6
 
 func (k *laggingKafka) serve(kind int) string {
-	// A first append that is sent after a creation, and reaches the old topic, looks like lost data. The contract excludes it.
-	if t := k.metadata[k.leader]; kind == 0 && t != nil && t.log == nil && k.leader+2 < len(k.metadata) {
-		k.leader = len(k.metadata) - 1
-	}
 	t, g, at := k.metadata[k.leader], k.metadata[k.coordinator], k.r.IntN(3)
 	row := [requestKinds]string{
 		fmt.Sprint("Produce payloads=m", len(k.rows)), fmt.Sprint("OffsetCommit key=g at=", at), "OffsetFetch key=g",

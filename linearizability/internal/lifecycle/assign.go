@@ -33,6 +33,8 @@ type assignment struct {
 	*topic
 	partition op.Partition
 	windows   []window
+	// longDelay is set if the windows have been prolonged.
+	longDelay bool
 	members   [][]member // by life, then by call
 	// By variable: the request, the lives that may have served it with the likeliest first, and the current guess.
 	ambiguous []*operation.Op
@@ -127,7 +129,9 @@ func (x *assignment) surprise(o *operation.Op, life int) int64 {
 
 // mayRepeat reports whether an earlier attempt of a client's request may have changed an older life. A deletion makes the
 // leader fail the writes that wait for its followers.
-func (x *assignment) mayRepeat(o *operation.Op) bool { return x.Lags && server(o) == "" }
+func (x *assignment) mayRepeat(o *operation.Op, life int) bool {
+	return x.Lags && server(o) == "" && o.Call <= x.windows[life].usuallyClosed
+}
 
 // unanswered returns a request that takes effect before the reply to o, or never.
 func unanswered(o operation.Op) operation.Op {
@@ -148,7 +152,7 @@ func (x *assignment) rolesIn(life int) []role {
 		case m.variable == fixed:
 		case x.guess[m.variable] == life:
 			roles[i] = included
-		case x.guess[m.variable] > life && x.mayRepeat(m.Op):
+		case x.guess[m.variable] > life && x.mayRepeat(m.Op, life):
 		case m.Writes():
 			roles[i] = excluded
 		}

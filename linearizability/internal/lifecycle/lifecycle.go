@@ -16,6 +16,7 @@
 //	assign.go    lists the lives that may have given each reply
 //	search.go    checks an assignment of the replies, and learns from its failure
 //	solve.go     finds an assignment that avoids the known conflicts
+//	delay.go     tests whether an unusually slow broker explains a failure
 //	result.go    builds the lives, and looks for evidence that each delay has ended
 package lifecycle
 
@@ -110,6 +111,8 @@ const (
 	EndlessDelay
 	// DoubtfulLoss is a late append that the new topic lacks, and that nothing else ties to the old one.
 	DoubtfulLoss
+	// LongDelay is a reply that is wrong unless a broker served the old topic after the new one seemed to be in use.
+	LongDelay
 	// SurplusCreation is the successful creation of a topic that existed.
 	SurplusCreation
 	// UnseenCreation is the refusal to create a deleted topic, of which no reply shows a new life.

@@ -37,7 +37,7 @@ func (x *assignment) lives(ctx context.Context) []*Life {
 			l.Exists, l.AutoCreated = min(l.Exists, o.Return), true
 		}
 	}
-	for n := 0; n+1 < len(lives) && x.complete; n++ {
+	for n := 0; n+1 < len(lives) && x.complete && !x.longDelay; n++ {
 		x.checkDelay(ctx, n, lives[n])
 	}
 	x.addAdminRequests(lives)

@@ -103,7 +103,7 @@ func (x *assignment) learn(ctx context.Context, life int, roles []role) conflict
 		last := sort.Search(len(suspects)-1, func(n int) bool { return failsWith(n + 1) })
 		i := suspects[last]
 		g := guess{variable: x.members[life][i].variable, lo: life, hi: life, outside: roles[i] == excluded}
-		if g.outside && x.mayRepeat(x.members[life][i].Op) {
+		if g.outside && x.mayRepeat(x.members[life][i].Op, life) {
 			g.hi = len(x.windows)
 		}
 		c.roles[i] = roles[i]
@@ -154,7 +154,7 @@ func (x *assignment) mayLagBehind(later, earlier *operation.Op) bool {
 	switch {
 	case x.settledAfter(earlier.Return) < later.Call:
 		return false
-	case earlier.F == operation.Append: // all in-sync replicas have the new topic
+	case earlier.F == operation.Append && !x.longDelay: // all in-sync replicas have the new topic
 		return false
 	case server(later) != "" && server(later) == server(earlier): // a group has one coordinator
 		return false

@@ -29,6 +29,8 @@ type topic struct {
 	lead op.Partition
 	// work is what the search may still spend.
 	work int
+	// triesLongDelays is set if a failure must also hold with prolonged windows.
+	triesLongDelays bool
 }
 
 // topics returns the topics that need splitting. A history may record a deletion once for each partition. A partition
@@ -129,9 +131,26 @@ func (a *attempt) explainsMore(b *attempt) bool {
 	return returnOf(a.wrong) > returnOf(b.wrong) || a.wrong == nil && !a.hasProblem()
 }
 
-// split tries the outcomes of the unanswered deletions until one schedule explains every reply. It changes one outcome at a
-// time, and continues from the schedule that explains most.
+// split returns the lives of all partitions. A long delay never gives a pass, so it is tried only after every schedule has failed.
 func (t *topic) split(ctx context.Context) ([]*Life, error) {
+	_, open := t.deletions()
+	t.triesLongDelays = len(open) == 0 // there is only one schedule
+	work := t.work
+	mayFail := func(l *Life) bool { return l.Basis != Tentative }
+	best, err := t.bestAttempt(ctx)
+	if err == nil && best.wrong != nil && t.Lags && !t.triesLongDelays && slices.ContainsFunc(best.lives, mayFail) {
+		t.work, t.triesLongDelays = work, true
+		best, err = t.bestAttempt(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return best.lives, nil
+}
+
+// bestAttempt tries the outcomes of the unanswered deletions until one schedule explains every reply. It changes one outcome
+// at a time, and continues from the schedule that explains most.
+func (t *topic) bestAttempt(ctx context.Context) (*attempt, error) {
 	known, open := t.deletions()
 	queue := [][]int{make([]int, len(open))}
 	queued := map[string]bool{fmt.Sprint(queue[0]): true}
@@ -154,14 +173,14 @@ func (t *topic) split(ctx context.Context) ([]*Life, error) {
 		} else if queue = queue[1:]; len(queue) < maxSchedules {
 			queue = append(queue, neighbours(choice, open, returnOf(a.wrong), queued)...)
 		}
-		if best.wrong == nil && !best.hasProblem() {
+		if best.wrong == nil && (t.triesLongDelays || !best.hasProblem()) {
 			break
 		}
 	}
 	if len(open) > 0 {
 		best.qualify(len(queue) == 0, open[0][0].request)
 	}
-	return best.lives, nil
+	return best, nil
 }
 
 func (t *topic) maySearch(ctx context.Context) bool { return t.work > 0 && ctx.Err() == nil }
@@ -221,13 +240,14 @@ func (t *topic) try(ctx context.Context, s schedule, compared bool) (*attempt, e
 // either, the first failure has the plainer explanation.
 func (t *topic) assign(ctx context.Context, s schedule, p op.Partition, compared bool) (*assignment, error) {
 	tried := slices.CompactFunc([][]window{t.windows(s, t.parts[p], false), t.windows(s, t.parts[p], true)}, slices.Equal)
+	prolonged := t.prolonged(tried[len(tried)-1])
 	var failed *assignment
 	for _, windows := range tried {
 		x, err := newAssignment(t, p, windows)
 		if err != nil {
 			return nil, err
 		}
-		x.search(ctx, compared || len(tried) > 1)
+		x.search(ctx, compared || len(tried) > 1 || !slices.Equal(windows, prolonged))
 		if x.wrong == nil {
 			return x, nil
 		}
@@ -235,6 +255,9 @@ func (t *topic) assign(ctx context.Context, s schedule, p op.Partition, compared
 		if failed == nil || x.lifeAt(x.wrong.Return) > x.lifeAt(failed.wrong.Return) {
 			failed = x
 		}
+	}
+	if t.triesLongDelays && slices.ContainsFunc(s.epochs[1:], t.lags) {
+		return t.assumeLongDelay(ctx, failed, prolonged), nil
 	}
 	return failed, nil
 }

@@ -14,7 +14,11 @@ type window struct {
 	epoch
 	// closed is the time by which the next deletion has been applied. It never falls from one life to the next.
 	closed int64
-	// staleUntil takes its place for a read that may come from a replica that is behind.
+	// usuallyClosed is earlier than closed if the window has been prolonged.
+	usuallyClosed int64
+	// writableUntil is the last call of a write that a prolonged window admits, or never.
+	writableUntil int64
+	// staleUntil takes the place of closed for a read that may come from a replica that is behind.
 	staleUntil int64
 	// absentUntil is the time until which a client may find no topic.
 	absentUntil int64
@@ -30,7 +34,7 @@ func (t *topic) windows(s schedule, part []*operation.Op, slow bool) []window {
 	appends := filter(part, func(o *operation.Op) bool { return o.F == operation.Append && succeeded(o) })
 	windows := make([]window, len(s.epochs))
 	for n, e := range s.epochs {
-		windows[n] = window{epoch: e, closed: never, staleUntil: never, absentUntil: min(returnOf(e.creation), s.endOf(n))}
+		windows[n] = window{epoch: e, closed: never, writableUntil: never, staleUntil: never, absentUntil: min(returnOf(e.creation), s.endOf(n))}
 	}
 	if t.Lags {
 		t.findRestarts(windows, appends, slow)
@@ -46,6 +50,7 @@ func (t *topic) windows(s schedule, part []*operation.Op, slow bool) []window {
 	}
 	for n := range windows {
 		w := &windows[n]
+		w.usuallyClosed = w.closed
 		if n > 0 && !t.lags(w.epoch) {
 			continue
 		}
@@ -109,6 +114,9 @@ func (t *topic) reachable(windows []window, o *operation.Op) (lives []int) {
 	stale := t.Rules.StaleReads && !o.Writes()
 	n := sort.Search(len(windows), func(n int) bool { return o.Call <= windows[n].closed || stale && o.Call <= windows[n].staleUntil })
 	for end := t.end(o); n < len(windows) && windows[n].from <= end; n++ {
+		if o.Writes() && o.Call > windows[n].writableUntil {
+			continue
+		}
 		if born := windows[n].born; born <= end && born != never || findsNoBookmark(o) {
 			lives = append(lives, n)
 		}
