@@ -170,6 +170,9 @@ func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string,
 	if _, ok := errors.AsType[*foreign.Error](err); ok {
 		return nil, &exitError{exitUsage, err}
 	}
+	if err == nil {
+		found = found.Resolved()
+	}
 	if err == nil && f.certificate != "" {
 		err = writeCertificate(cmd, f.certificate, c, found.History, found.Partitions)
 	}

@@ -45,7 +45,7 @@ func (c *Contract) AcceptingAllowances(ctx context.Context, h *History, report *
 	for _, o := range c.Options {
 		weaker := *c
 		weaker.allowed = map[string]bool{o.Name: true}
-		if maps.Copy(weaker.allowed, c.allowed); !c.allows(o) && weaker.passes(ctx, h, report.Partitions) {
+		if maps.Copy(weaker.allowed, c.allowed); !c.allows(o) && weaker.passes(ctx, h, report.Resolved().Partitions) {
 			accepting = append(accepting, o.Name)
 		}
 	}
@@ -65,7 +65,7 @@ func (c *Contract) WithNextOffsetCommits(ctx context.Context, h *History, report
 	if err != nil || c.NextOffsetCommits || c.id == operation.Iggy || rules.Protocol || !slices.ContainsFunc(ops, ambiguous) {
 		return other, false
 	}
-	if report.Total.Verdict != verdict.Pass && next.passes(ctx, h, report.Partitions) {
+	if report.Total.Verdict != verdict.Pass && next.passes(ctx, h, report.Resolved().Partitions) {
 		return verdict.Pass, true
 	}
 	h, err = next.resolveBriefly(ctx, h)

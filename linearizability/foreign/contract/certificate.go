@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -25,9 +26,17 @@ func (c *Contract) HasCertificates() bool { return c.base.Kind == broker.Log }
 // WriteCertificate writes the linearization of each partition of a history that passed. Every
 // result in passed must include a linearization.
 func (c *Contract) WriteCertificate(w io.Writer, h *History, passed []check.Result) error {
-	h, err := c.Resolve(context.Background(), h)
-	if err != nil {
-		return err
+	if !h.resolved && slices.ContainsFunc(h.Foreign, c.needsResolving) { // passed lacks the order of each life
+		report, err := c.Judge(context.Background(), h, Options{})
+		if err != nil {
+			return err
+		}
+		h = report.Resolved().History
+		wanted := map[op.Partition]bool{}
+		for _, r := range passed {
+			wanted[r.Partition] = true
+		}
+		passed = slices.DeleteFunc(report.Resolved().Partitions, func(r check.Result) bool { return !wanted[h.RecordedPartition(r.Partition)] })
 	}
 	parts := partitionFinder(operation.ByPartition(h.Operations()))
 	for _, r := range passed {
@@ -43,10 +52,30 @@ func (c *Contract) WriteCertificate(w io.Writer, h *History, passed []check.Resu
 // because another order may be valid.
 func (c *Contract) VerifyCertificate(ctx context.Context, h *History, certificate io.Reader) (verdict.Result, int, error) {
 	r := verdict.Result{Property: check.Property}
-	h, err := c.Resolve(ctx, h)
+	resolved, err := c.Resolve(ctx, h)
 	if err != nil {
 		return r, 0, err
 	}
+	if resolved.lives == nil {
+		return c.replay(ctx, resolved, certificate)
+	}
+	text, err := io.ReadAll(certificate)
+	if err != nil {
+		return r, 0, err
+	}
+	r, count, err := c.replay(ctx, resolved, bytes.NewReader(text))
+	if r.Verdict != verdict.Pass {
+		if entries, ok := mayBeOldCertificate(h.Operations(), text); ok {
+			r, err = c.verifyBySearch(ctx, resolved)
+			count = entries
+		}
+	}
+	return r, count, err
+}
+
+// replay checks each partition of a resolved history in the order that a certificate gives.
+func (c *Contract) replay(ctx context.Context, h *History, certificate io.Reader) (verdict.Result, int, error) {
+	r := verdict.Result{Property: check.Property}
 	rules, ops, err := c.prepare(h)
 	if err != nil {
 		return r, 0, err

@@ -78,22 +78,25 @@ func (c *Contract) Claims(h *History) (claims *Claims, ok bool, err error) {
 	if !c.HasCertificates() {
 		return nil, false, nil
 	}
-	h, err = c.Resolve(context.Background(), h)
+	resolved, err := c.Resolve(context.Background(), h)
 	if err != nil {
 		return nil, true, err
 	}
-	rules, ops, err := c.prepare(h)
+	rules, ops, err := c.prepare(resolved)
 	if err != nil {
 		return nil, true, err
 	}
 	claims = &Claims{}
-	for _, part := range operation.ByPartition(ops) {
+	for _, part := range operation.ByPartition(h.Operations()) {
 		claims.Ops = append(claims.Ops, c.weakened(c.dense(foreign.ToNative(part)), timesIncomplete(part))...)
+	}
+	for _, part := range operation.ByPartition(ops) {
 		if p := broker.New(rules, part); len(p.Violations) > 0 {
 			r, _ := check.Partition(context.Background(), p, nil, check.Options{})
 			claims.Wrongs = append(claims.Wrongs, r)
 		}
 	}
+	claims.Wrongs = h.recordedResults(resolved, claims.Wrongs)
 	return claims, true, nil
 }
 

@@ -36,9 +36,14 @@ type Report struct {
 	// Evidence is what a pass rests on. It is nil unless the total verdict is a pass.
 	Evidence *check.Evidence
 	Findings
-	// History is the result of Contract.Resolve, to which Partitions refer.
+	// History is the history to which Partitions refer.
 	History *History `json:"-"`
+
+	resolved *Report
 }
+
+// Resolved returns the report for the result of Contract.Resolve, in which each life of a deleted topic is a partition.
+func (r *Report) Resolved() *Report { return cmp.Or(r.resolved, r) }
 
 // Findings counts anomalies in a history, such as appends erased by a late purge or never read.
 // They do not violate the rules being checked, but a user may still want to know about them.
@@ -68,18 +73,32 @@ func Check(ctx context.Context, history io.Reader, semantics string, allowances 
 	if err != nil {
 		return nil, err
 	}
+	if h, err = c.Resolve(ctx, h); err != nil {
+		return nil, err
+	}
 	return c.Judge(ctx, h, Options{})
 }
 
 // Judge checks a history against the contract. It returns a *foreign.Error if the contract cannot
 // apply to an operation, and another error if an HTML timeline could not be written.
+// The report has one result for each partition of h, and its indexes refer to the operations of h.
 func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, error) {
 	limited, cancel := decide.WithTimeout(ctx, o.Timeout)
 	defer cancel()
-	h, err := c.Resolve(limited, h)
+	resolved, err := c.Resolve(limited, h)
 	if err != nil {
 		return nil, err
 	}
+	byLife, err := c.judgeResolved(ctx, resolved, o)
+	if byLife == nil || resolved == h {
+		return byLife, err
+	}
+	report := *byLife
+	report.History, report.Partitions, report.resolved = h, h.recordedResults(resolved, byLife.Partitions), byLife
+	return &report, err
+}
+
+func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*Report, error) {
 	rules, ops, err := c.prepare(h)
 	if err != nil {
 		return nil, err

@@ -13,11 +13,11 @@ import (
 	"purgelab/model/operation"
 )
 
-// Resolve returns the history in the form that the contract checks, to which the partitions of a Report refer. Each life
+// Resolve returns the history in the form that the contract checks, to which the partitions of Report.Resolved refer. Each life
 // of a topic that is deleted is a partition of its own, and under kafka the start and the end in the reply to a poll are
 // operations. The result is h itself if that changes nothing. The errors are those of Judge, which calls Resolve.
 func (c *Contract) Resolve(ctx context.Context, h *History) (*History, error) {
-	if h.resolved || !slices.ContainsFunc(h.Foreign, func(o operation.Op) bool { return o.ManagesTopic() || c.checksBoundsOf(&o) }) {
+	if h.resolved || !slices.ContainsFunc(h.Foreign, c.needsResolving) {
 		return h, nil
 	}
 	rules, ops, err := c.prepare(h)
@@ -40,6 +40,10 @@ func (c *Contract) Resolve(ctx context.Context, h *History) (*History, error) {
 		return h, nil
 	}
 	return &out, nil
+}
+
+func (c *Contract) needsResolving(o operation.Op) bool {
+	return o.ManagesTopic() || c.checksBoundsOf(&o)
 }
 
 // reportsBounds reports whether o is a successful poll whose reply has the log's start or end.
@@ -118,8 +122,5 @@ func (h *History) separate(lives map[op.Partition][]*lifecycle.Life) {
 
 // topicName returns the topic of a partition or of a life, or "" if the history names none.
 func (h *History) topicName(p op.Partition) string {
-	if life := h.lives[p]; life != nil {
-		p = life.Partition
-	}
-	return h.source.TopicName(p)
+	return h.source.TopicName(h.RecordedPartition(p))
 }

@@ -41,6 +41,8 @@ type Recorded struct {
 
 	// judgeExcerpt is Judge for an excerpt. It may be nil.
 	judgeExcerpt func(ctx context.Context, ops []int, until int64, kind broker.Excerpt) ([]check.Result, error)
+	// minimize, if not nil, minimizes the resolved history instead, in which no reply can move to another life of its topic.
+	minimize func(ctx context.Context, name string, o HistoryOptions) (*HistoryResult, error)
 }
 
 // Call is what the shrinker knows of an operation: its place in the history, and the messages that
@@ -70,6 +72,8 @@ type HistoryResult struct {
 	Ended  error
 
 	excerpt broker.Excerpt
+	// resolved is the result for the resolved history, if that differs from the recorded one.
+	resolved *HistoryResult
 }
 
 var errAbsentTopic = errors.New("a reply of a deleted topic cannot be minimized, because any omitted operation might create the topic")
@@ -115,6 +119,9 @@ type wrong struct {
 // History minimizes a failing history. If ctx ends during the search, the result is the best
 // so far. The error is a *NotWrongError if the history does not fail.
 func History(ctx context.Context, r *Recorded, o HistoryOptions) (*HistoryResult, error) {
+	if r.minimize != nil {
+		return r.minimize(ctx, r.Name, o)
+	}
 	var ops []int
 	for i := range r.Calls {
 		ops = append(ops, i)

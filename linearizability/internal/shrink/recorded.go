@@ -40,9 +40,44 @@ func Events(c *contract.Contract, name string, events []history.Event) (*Recorde
 // c. It also returns a function that writes the shrunk history as JSON lines, including a line that
 // states those guarantees.
 func Of(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *HistoryResult) error) {
-	if resolved, err := c.Resolve(context.Background(), h); err == nil { // otherwise Judge returns the error
-		h = resolved
+	r, write := asGiven(c, h)
+	resolved, err := c.Resolve(context.Background(), h)
+	if err != nil || resolved == h { // Judge returns the error
+		return r, write
 	}
+	byLife, writeLife := asGiven(c, resolved)
+	r.minimize = func(ctx context.Context, name string, o HistoryOptions) (*HistoryResult, error) {
+		named := *byLife
+		named.Name = name
+		small, err := History(ctx, &named, o)
+		if err != nil {
+			return nil, err
+		}
+		return small.asRecorded(h, resolved), nil
+	}
+	return r, func(w io.Writer, small *HistoryResult) error {
+		if small.resolved == nil {
+			return write(w, small)
+		}
+		return writeLife(w, small.resolved)
+	}
+}
+
+// asRecorded translates a result for resolved, which Contract.Resolve has derived from h, into one for h.
+func (r *HistoryResult) asRecorded(h, resolved *contract.History) *HistoryResult {
+	out, origins := *r, h.Origins(resolved)
+	out.Ops, out.Before, out.resolved = nil, h.Len(), r
+	for _, i := range r.Ops {
+		out.Ops = append(out.Ops, origins[i])
+	}
+	slices.Sort(out.Ops)
+	out.Ops = slices.Compact(out.Ops)
+	out.Result.Partition = resolved.RecordedPartition(r.Result.Partition)
+	return &out
+}
+
+// asGiven is Of without the split of a deleted topic into its lives.
+func asGiven(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writer, *HistoryResult) error) {
 	ops := h.Operations()
 	r := &Recorded{Name: h.Path}
 	for i := range ops {

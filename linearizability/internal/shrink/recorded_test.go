@@ -1,0 +1,74 @@
+package shrink
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/foreign/contract"
+	"purgelab/linearizability/verdict"
+	"purgelab/model/operation"
+)
+
+// The check adds operations for the bounds of a Fetch, and a partition for each life of a topic. Its caller has neither.
+func TestResultsIndexTheCallersHistory(t *testing.T) {
+	const rows = `process,call,return,f,partition,offset,payloads,records,start,end
+p,1,2,Produce,0,0,a,,,
+p,3,4,Produce,1,0,b,,,
+c,5,6,Fetch,1,0,,0=b,0,1
+admin,7,8,%s,0,,,,,
+admin,9,10,create-topic,0,,,,,
+nemesis,11,11,settled,,,,,,
+p,12,13,Produce,1,%d,x,,,
+c,14,15,Fetch,1,%[2]d,,%s,,
+`
+	c, err := contract.Find("kafka")
+	require.NoError(t, err)
+	for request, offset := range map[string]int{"DeleteTopics": 0, "recreate-topic": 0, "create-topic": 1} {
+		t.Run(request, func(t *testing.T) {
+			judge := func(records string) (*contract.History, []operation.Op, *contract.Report) {
+				h, err := contract.LoadStream("history", strings.NewReader(fmt.Sprintf(rows, request, offset, records)))
+				require.NoError(t, err)
+				parts := operation.ByPartition(h.Operations())
+				report, err := c.Judge(t.Context(), h, contract.Options{})
+				require.NoError(t, err)
+				require.Len(t, report.Partitions, len(parts))
+				return h, parts[1], report
+			}
+			var ordered, cited, kept []int
+			var certificate, minimized bytes.Buffer
+
+			h, part, report := judge(fmt.Sprint(offset, "=x"))
+			for _, x := range report.Partitions[1].Order {
+				ordered = append(ordered, operation.Effective(part)[x.Index].Line)
+			}
+			require.Equal(t, []int{3, 4, 8, 9}, ordered)
+			require.NoError(t, c.WriteCertificate(&certificate, h, report.Partitions))
+			verified, _, err := c.VerifyCertificate(t.Context(), h, &certificate)
+			require.NoError(t, err)
+			require.Equal(t, "pass Linearizable", verified.String())
+
+			h, part, report = judge("")
+			for _, i := range report.Partitions[1].Violations[0].Support {
+				cited = append(cited, part[i].Line)
+			}
+			require.Subset(t, cited, []int{8, 9})
+			recorded, write := Of(&c, h)
+			require.Len(t, recorded.Calls, h.Len())
+			small, err := History(t.Context(), recorded, HistoryOptions{Jobs: 1})
+			require.NoError(t, err)
+			for _, i := range small.Ops {
+				kept = append(kept, h.Operations()[i].Line)
+			}
+			require.Subset(t, kept, cited)
+			require.EqualValues(t, 1, small.Result.Partition)
+			require.NoError(t, write(&minimized, small))
+			report, err = contract.Check(t.Context(), &minimized, "kafka")
+			require.NoError(t, err)
+			require.Equal(t, verdict.Fail, report.Total.Verdict)
+		})
+	}
+}
