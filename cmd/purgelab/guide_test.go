@@ -104,7 +104,7 @@ func TestBrokerGuide(t *testing.T) {
 			step.text = strings.Replace(step.text, "go install", "GOTOOLCHAIN=auto go install -gcflags='github.com/nats-io/nats-server/v2/server=-N -l'", 1)
 			step.follow(t, dir)
 		case mentions("purgelab probe nats"), mentions("purgelab probe exec") && !suite.Exhaustive():
-			step.text = strings.NewReplacer("--exhaustive", "--exhaustive --time-limit 3s", "1..20", "1..1 --time-limit 10s").Replace(step.text)
+			step.text = strings.NewReplacer("--exhaustive", "--exhaustive --time-limit 3s", "1..20", "1..1 --shrink-timeout 3s").Replace(step.text)
 			code, out, errs := step.run(t, dir)
 			require.NotEqual(t, exitUsage, code, "%s printed:\n%s%s", step.text, out, errs)
 			require.Regexp(t, `(?ms)^broker .*^verdict `, out, "%s printed:\n%s", step.text, errs)
