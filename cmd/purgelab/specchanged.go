@@ -197,7 +197,8 @@ func (c *changeCheck) decide(tool tlc.Tool, plan *models.Plan) error {
 	if proofErr != nil {
 		causes = append(causes, proofErr.Error())
 	}
-	if causes = c.withUndecidedModels(causes, plan, files); causes != nil {
+	causes = c.withUndecidedModels(causes, plan, files)
+	if causes != nil {
 		return undecidedError("%s", strings.Join(causes, "; "))
 	}
 	return err

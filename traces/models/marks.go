@@ -99,7 +99,8 @@ func (p *Plan) runMarked(ctx context.Context, tool tlc.Tool, o Options, m Model,
 			k.reachedBy, progress = m.Name, true
 		}
 	}
-	if finished = run.Got() == m.Expect; !finished && !progress {
+	finished = run.Got() == m.Expect
+	if !finished && !progress {
 		return false, errors.New(run.Problem)
 	}
 	return finished, nil

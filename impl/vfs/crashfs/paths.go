@@ -39,7 +39,8 @@ func (d *Disk) resolve(path string) (*node, error) {
 		if err := n.mayHold(name); err != nil {
 			return nil, err
 		}
-		if n = n.lookup(name); n == nil {
+		n = n.lookup(name)
+		if n == nil {
 			return nil, vfs.ErrNotExist
 		}
 	}

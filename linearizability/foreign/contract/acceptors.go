@@ -45,7 +45,8 @@ func (c *Contract) AcceptingAllowances(ctx context.Context, h *History, report *
 	for _, o := range c.Options {
 		weaker := *c
 		weaker.allowed = map[string]bool{o.Name: true}
-		if maps.Copy(weaker.allowed, c.allowed); !c.allows(o) && weaker.passes(ctx, h, report.Resolved().Partitions) {
+		maps.Copy(weaker.allowed, c.allowed)
+		if !c.allows(o) && weaker.passes(ctx, h, report.Resolved().Partitions) {
 			accepting = append(accepting, o.Name)
 		}
 	}

@@ -55,7 +55,8 @@ func (o *outliner) steps(e *element, at place) (spans []tlc.Span) {
 // hasPrime reports whether e, or a definition that it uses, has a prime. An action without one can only stutter.
 func (o *outliner) hasPrime(e *element, seen map[*element]bool) bool {
 	if strings.HasSuffix(e.tag, "Ref") {
-		if e = o.entry(e); seen[e] || e.tag != "UserDefinedOpKind" {
+		e = o.entry(e)
+		if seen[e] || e.tag != "UserDefinedOpKind" {
 			return e.name() == "'"
 		}
 		seen[e] = true

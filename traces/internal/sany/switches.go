@@ -27,7 +27,8 @@ type switchSearch struct {
 
 func (s switchSearch) reaches(e *element) bool {
 	if strings.HasSuffix(e.tag, "Ref") {
-		if e = s.meaning(s.entry(e)); e == nil || s.entered[e] {
+		e = s.meaning(s.entry(e))
+		if e == nil || s.entered[e] {
 			return false
 		}
 		s.entered[e] = true
