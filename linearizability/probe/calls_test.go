@@ -106,6 +106,16 @@ func TestNodeMustStartAfterAPlainPowerLoss(t *testing.T) {
 	require.Contains(t, r.Reason, "exited by itself")
 }
 
+func TestAttemptsGoOnAfterARefusalButCannotPass(t *testing.T) {
+	t.Parallel()
+	// The seed of each attempt decides whether the temporary file survives the power loss. With the last one, it does not.
+	r := replayOnFiles(t, refusesDamage, "attempts 8\nappend m1\npurge\nfsync-error all\nappend m2\n")
+	require.Equal(t, verdict.Undecided, r.Verdict, r.Reason)
+	require.Equal(t, 8, r.Attempts)
+	require.Regexp(t, `^in attempt \d \(seed \d\), .*exited by itself.*the last attempt, which passed$`, r.Reason)
+	require.Contains(t, string(readFile(t, filepath.Join(r.Out, ResultFile))), `"verdict": "undecided"`)
+}
+
 func TestStateThatTheDiskLacksIsUndecided(t *testing.T) {
 	t.Parallel()
 	r := replayOnFiles(t, "", "append m1\npower all drop=write:log.tmp\n")

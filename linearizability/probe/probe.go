@@ -17,6 +17,7 @@ package probe
 
 import (
 	"context"
+	"fmt"
 
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/play"
@@ -38,12 +39,14 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	return runAttempts(ctx, c)
 }
 
-// runAttempts runs a probe. It repeats a replay until one fails, or as many have passed as the script has
-// attempts. A race may end so that a later step cannot run, and such replays do not count.
+// runAttempts runs a probe. It repeats a replay until one fails, or until the script has had its attempts. A race may
+// end so that a later step cannot run, and such replays do not count. A fault may also leave damage on which the broker
+// may refuse to start. The replay can then no longer pass, but a later attempt may still fail.
 func runAttempts(ctx context.Context, c config.Config) (*Result, error) {
-	// Replays may be incomplete this many times for each that passes, and before the first.
+	// Replays may be incomplete this many times for each that counts, and before the first.
 	const maxIncomplete = 10
-	for attempt, passed := 1, 0; ; attempt++ {
+	refusal := ""
+	for attempt, counted := 1, 0; ; attempt++ {
 		if c.Script != nil {
 			c.Attempt = attempt
 		}
@@ -51,13 +54,24 @@ func runAttempts(ctx context.Context, c config.Config) (*Result, error) {
 		if err != nil {
 			return nil, err
 		}
-		r, stepFailed := p.Result, p.Run.SkippedStep()
-		if r.Verdict == verdict.Pass {
-			passed++
-		} else if r.Verdict == verdict.Fail || !stepFailed || ctx.Err() != nil || attempt-passed == maxIncomplete*(passed+1) {
+		r := p.Result
+		switch {
+		case c.Script == nil || c.Script.Attempts == 1:
+			return r, nil
+		case r.Verdict == verdict.Pass:
+			counted++
+		case r.Verdict == verdict.Fail || ctx.Err() != nil:
+			return r, nil
+		case p.Run.RefusedToStart:
+			counted++
+			refusal = fmt.Sprintf("in attempt %d (seed %d), %s", attempt, c.Seed, r.Reason)
+		case !p.Run.SkippedStep() || attempt-counted == maxIncomplete*(counted+1):
 			return r, nil
 		}
-		if c.Script == nil || c.Script.Attempts == 1 || passed == c.Script.Attempts {
+		if counted == c.Script.Attempts {
+			if r.Verdict == verdict.Pass && refusal != "" {
+				return r, p.MarkUndecided(refusal + "; the saved files are those of the last attempt, which passed")
+			}
 			return r, nil
 		}
 		c.Force = true

@@ -7,9 +7,11 @@ import (
 	"purgelab/linearizability/probe/internal/decide"
 	"purgelab/linearizability/probe/internal/decide/reduce"
 	"purgelab/linearizability/probe/internal/explain"
+	"purgelab/linearizability/probe/internal/explain/bugreport"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/probe/internal/result"
+	"purgelab/linearizability/verdict"
 )
 
 // Probe is one workload or replay that has passed through all stages.
@@ -22,6 +24,14 @@ type Probe struct {
 // RunOne runs a probe that is no part of a search.
 func RunOne(ctx context.Context, c config.Config) (*Probe, error) {
 	return runProbe(ctx, c, decide.NewPrecedents(nil), explain.New(nil))
+}
+
+// MarkUndecided changes the probe's verdict, in its result and in its files.
+func (p *Probe) MarkUndecided(reason string) error {
+	p.Result.Verdict, p.Result.Reason = verdict.Undecided, reason
+	d := bugreport.Open(p.Run, p.Output)
+	d.Result = p.Result
+	return bugreport.WriteFiles(d)
 }
 
 func runProbe(ctx context.Context, c config.Config, precedents *decide.Precedents, x *explain.Explainer) (*Probe, error) {
