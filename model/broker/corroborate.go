@@ -74,12 +74,14 @@ func (p *Partition) reclassifyIgnored(v *Violation) {
 		if !p.Ops[removal].Removes() || refused(&p.Ops[removal]) {
 			continue
 		}
-		if read := p.readOfEffect(removal, wrong, at); read != noOp && read != v.decisive() {
-			v.Class, v.Note = StaleStart, fmt.Sprintf("%s; the reply to %q shows that the message at %s is gone", v.Note, p.Ops[read].DescribeRequest(), p.position(at))
-			v.cite(read)
-		}
+		shown := "%s; the reply to %q shows that no message is stored at %s"
 		if n, ok := p.placedAt(at); ok {
+			shown = "%s; the reply to %q shows that the message at %s is gone"
 			v.cite(p.placed[n].append)
+		}
+		if read := p.readOfEffect(removal, wrong, at); read != noOp && read != v.decisive() {
+			v.Class, v.Note = StaleStart, fmt.Sprintf(shown, v.Note, p.Ops[read].DescribeRequest(), p.position(at))
+			v.cite(read)
 		}
 		return
 	}
@@ -102,7 +104,7 @@ func (p *Partition) readOfEffect(removal int32, wrong *operation.Op, at int64) i
 	return noOp
 }
 
-// showsGone reports whether the reply to operation i shows that the log no longer has the message at a position.
+// showsGone reports whether the reply to operation i shows that the log has no message at a position.
 func (p *Partition) showsGone(i int32, at int64) bool {
 	o := &p.Ops[i]
 	n, placed := p.placedAt(at)
@@ -110,7 +112,11 @@ func (p *Partition) showsGone(i int32, at int64) bool {
 	switch {
 	case asksEarliest(o):
 		return offsetOf(o.Answer.Position) > at
-	case !placed || p.placed[n].stored >= o.Call || o.F != operation.Poll || consumes(o) || o.Unread() || !Matches(o.Ask.Subject, p.placed[n].subject):
+	case o.F != operation.Poll || consumes(o) || o.Unread():
+		return false
+	case !placed: // a purge beyond the end skips positions
+		return o.Ask.Strategy == op.First && o.Ask.Subject == "" && len(p.of[i]) > 0 && p.of[i][0].at > at
+	case p.placed[n].stored >= o.Call || !Matches(o.Ask.Subject, p.placed[n].subject):
 		return false
 	case o.Ask.Strategy != op.First && (o.Ask.Strategy != op.AtOffset || from > at):
 		return false

@@ -42,14 +42,34 @@ func (p *Partition) reclassifyMessage(v *Violation, m *message) {
 		p.reclassifySpared(v, m)
 	case v.Class == LostAppend && wrong.F == operation.Poll && wrong.Ask.Strategy == op.Last && len(wrong.Answer.Records) > 0:
 		if wrong.Ask.Key == operation.NewConsumer || m.needed > wrong.Return {
-			v.Class = WrongStart
-			v.Note = fmt.Sprintf("the poll for the newest messages began at %s, and left out the newer message %s", operation.Printable(wrong.Answer.Records[0].Payload), m)
+			p.reclassifyNewest(v, m)
 		}
 	case v.Class == LostAppend && wrong.F == operation.Poll && wrong.Ask.Strategy == op.Last && p.stillReadable(m, wrong):
 		v.Class, v.Note = WrongStart, fmt.Sprintf("the poll for the newest messages returned nothing, although %s can still be read", m)
 	case v.Class == LostAppend && asksEarliest(wrong) && p.stillReadable(m, wrong):
 		v.Class, v.Note = WrongEarliest, fmt.Sprintf("the reply shows the start at %s, although the older message %s can still be read", wrong.Answer.Position, m)
 	}
+}
+
+// reclassifyNewest handles a poll for the newest messages that lacks message m, although the log has not lost it.
+func (p *Partition) reclassifyNewest(v *Violation, m *message) {
+	first := p.Ops[v.decisive()].Answer.Records[0].Payload
+	format := "the poll for the newest messages began at %s, as if %s had been removed"
+	if began := p.named(first); began != nil {
+		v.cite(began.append)
+		if p.surelyNewer(m, began) {
+			format = "the poll for the newest messages began at %s, and left out the newer message %s"
+		}
+	}
+	v.Class, v.Note = WrongStart, fmt.Sprintf(format, operation.Printable(first), m)
+}
+
+// surelyNewer reports whether the positions or the times of two appended messages show that m follows the other.
+func (p *Partition) surelyNewer(m, other *message) bool {
+	if m.at != unknown && other.at != unknown && !p.reusesOffsets() {
+		return m.at > other.at
+	}
+	return p.Ops[m.append].Call > other.stored
 }
 
 func asksEarliest(o *operation.Op) bool {

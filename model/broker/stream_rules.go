@@ -70,7 +70,7 @@ func (m *streamModel) checkSurvivors() {
 				class, purge = LostAppend, m.purgeBetween(lost.append, get)
 			}
 			m.report(class, m.readerAfter(older, m.Ops[get].Return), by(older.append, lost.append, get, purge),
-				"%s at %d is missing, although %s, an older message of its subject, is read afterwards", lost, lost.at, older)
+				"%s at %s is missing, although %s, an older message of its subject, is read afterwards", lost, m.position(lost.at), older)
 			return
 		}
 		if older == nil || lost.needed > older.needed {

@@ -253,6 +253,8 @@ list-offsets {} {"position":2}`), Options{})
 func TestExplanationsClaimOnlyWhatTheHistoryShows(t *testing.T) {
 	const (
 		subjects = "append payloads=a subject=x position=1\nappend payloads=b subject=x position=2\nappend payloads=c subject=y position=3\n"
+		entries  = "append payloads=a position=9-0\nappend payloads=b position=10-0\n"
+		missed   = "poll strategy=offset at=10-0 max=3\npoll strategy=first max=2 records=9-0=a;10-0=b"
 		emptied  = "append payloads=a position=1\npoll key=c max=1\n"
 	)
 	for _, c := range []struct {
@@ -275,6 +277,16 @@ func TestExplanationsClaimOnlyWhatTheHistoryShows(t *testing.T) {
 			loadScript(t, subjects+"poll strategy=last key=new subject=x max=1 records=1=a"), find(t, "nats"),
 			"read began at the wrong message: the poll for the newest messages began at a, and left out the newer message b",
 		},
+		{
+			loadScript(t, "append payloads=a position=0\nappend payloads=b position=1\npoll strategy=last max=2 records=b\npoll strategy=first max=1 records=a"),
+			find(t, "continue"), "the poll for the newest messages began at b, as if a had been removed",
+		},
+		{
+			loadScript(t, subjects+"purge at=5 count=3\nappend payloads=d position=5\nlist-offsets which=earliest position=4\npoll strategy=first max=1 records=5=d"),
+			find(t, "nats"), "shows that no message is stored at 4",
+		},
+		{loadScript(t, entries+missed), find(t, "redis"), "b at 10-0 is missing"},
+		{loadScript(t, entries+"purge return=\n"+missed), find(t, "redis"), `if the unanswered "purge" had not taken effect`},
 		{loadScript(t, subjects+"poll strategy=offset key=new at=2 max=1 records=1=a"), find(t, "nats"), "read began at the wrong message: the poll from 2 began at a at 1"},
 		{loadScript(t, subjects+"poll strategy=last subject=x max=1 records=1=a"), find(t, "nats"), "lost append: b at 2 is missing"},
 	} {

@@ -163,6 +163,9 @@ func TestUnansweredRequestGetsBothReadings(t *testing.T) {
 				continue
 			}
 			planted := alone[0].Shown[len(alone[0].Shown)-1]
+			if fastReport(t, c, ops[:planted.Line]).Total.Verdict != verdict.Fail {
+				continue // only a later operation shows that the reply is wrong, so the removal has nothing to explain
+			}
 			removal := operation.Op{Process: 9, F: operation.Purge, Call: planted.Call - 1, Return: operation.Never, Line: len(ops) + 1}
 			ops = slices.Insert(ops, planted.Line-1, removal)
 			report := fastReport(t, c, ops)

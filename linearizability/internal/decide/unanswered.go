@@ -35,7 +35,11 @@ func bothReadings(ctx context.Context, p *broker.Partition, v *broker.Violation)
 	for _, request := range suspects {
 		ops := prefix(last)
 		omit(&ops[request])
-		without, ok := onlyEarlierViolation(ctx, broker.New(rules, ops), last)
+		omitted := broker.New(rules, ops)
+		if p.Ops[request].F == operation.Append && len(omitted.Violations) > 0 {
+			continue // a read has returned the request's message, which leaves no doubt about its outcome
+		}
+		without, ok := onlyEarlierViolation(ctx, omitted, last)
 		if !ok || !passesWithout(ctx, rules, prefix(decisive(&without)), noReply) {
 			continue
 		}
@@ -87,9 +91,6 @@ func unansweredBefore(p *broker.Partition, v *broker.Violation) (requests []int3
 // onlyEarlierViolation returns the violation of p if it precedes the reply to p.Ops[last], and if that reply is right
 // once the violation is set aside.
 func onlyEarlierViolation(ctx context.Context, p *broker.Partition, last int32) (broker.Violation, bool) {
-	if len(p.Violations) > 0 { // a read has returned the request's message, which leaves no doubt about its outcome
-		return broker.Violation{}, false
-	}
 	found, ok := deadEndOf(ctx, p)
 	if !ok || p.Ops[decisive(&found)].Return >= p.Ops[last].Return {
 		return found, false
