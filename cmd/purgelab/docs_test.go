@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/cmd/internal/doctest"
 	"purgelab/linearizability/suite"
 )
 
@@ -33,118 +33,6 @@ import (
 // For `$ make TARGET` the test only checks that the target exists. Outside the nightly suite it
 // only parses the flags of slow commands and of commands that read their output.
 
-// block is one fenced block of shell commands in the documentation.
-type block struct {
-	line     int // of the fence, from 0
-	exit     int
-	commands []docCommand
-}
-
-// docCommand is a command with the output that the document shows.
-type docCommand struct {
-	first, last int // lines of the output: [first, last)
-	args        []string
-	output      []string
-}
-
-// parseDoc finds the fenced blocks of shell commands in a Markdown document.
-func parseDoc(lines []string) ([]block, error) {
-	var out []block
-	in := false
-	for i, l := range lines {
-		switch {
-		case !in && strings.HasPrefix(l, "```console"):
-			in = true
-			b := block{line: i}
-			if exit, ok := strings.CutPrefix(l, "```console exit="); ok {
-				n, err := strconv.Atoi(exit)
-				if err != nil {
-					return nil, fmt.Errorf("line %d: exit code: %w", i+1, err)
-				}
-				b.exit = n
-			}
-			out = append(out, b)
-		case in && l == "```":
-			in = false
-		case in:
-			b := &out[len(out)-1]
-			if cmd, ok := strings.CutPrefix(l, "$ "); ok {
-				cmd, _, _ = strings.Cut(cmd, "  #")
-				b.commands = append(b.commands, docCommand{first: i + 1, last: i + 1, args: strings.Fields(cmd)})
-				continue
-			}
-			if len(b.commands) == 0 {
-				return nil, fmt.Errorf("line %d: output before a command", i+1)
-			}
-			c := &b.commands[len(b.commands)-1]
-			c.output, c.last = append(c.output, l), i+1
-		}
-	}
-	return out, nil
-}
-
-var (
-	number = regexp.MustCompile(`[0-9][0-9.,]*(e[+-]?[0-9]+)?`)
-	hex    = regexp.MustCompile(`\b[0-9a-f]{12,}\b`)
-	spaces = regexp.MustCompile(` +`)
-)
-
-// byTLC matches the TLC version in a command's output.
-var byTLC = regexp.MustCompile(`TLC \S+ of \d+ \w+ \d+ \(.*\)`)
-
-// masked removes the parts of a line that may vary: numbers, the list of faults, the details of a
-// violation and the TLC version.
-func masked(l string) string {
-	if strings.HasPrefix(l, "faults ") {
-		return "faults"
-	}
-	if strings.HasPrefix(l, "fail ") {
-		l, _, _ = strings.Cut(l, ":")
-	}
-	l = byTLC.ReplaceAllString(l, "TLC")
-	l = number.ReplaceAllString(hex.ReplaceAllString(l, "#"), "#")
-	return spaces.ReplaceAllString(strings.TrimSpace(l), " ")
-}
-
-const anyLines = "…"
-
-// agree reports whether a command's output matches what the document shows.
-func agree(shown, printed []string) bool { return agreeAfter(masked, shown, printed) }
-
-// agreeAfter is agree with another function that removes what may vary in a line.
-func agreeAfter(mask func(string) string, shown, printed []string) bool {
-	for i, s := range shown {
-		if s == anyLines {
-			for k := range len(printed) - i + 1 {
-				if agreeAfter(mask, shown[i+1:], printed[i+k:]) {
-					return true
-				}
-			}
-			return false
-		}
-		if i >= len(printed) || mask(s) != mask(printed[i]) {
-			return false
-		}
-	}
-	return len(shown) == len(printed)
-}
-
-// shorten abbreviates a command's new output as the document abbreviates the old: it keeps the same
-// number of lines before and after the "…".
-func shorten(shown, printed []string) []string {
-	for i, s := range shown {
-		if s == anyLines {
-			after := len(shown) - i - 1
-			if i+after >= len(printed) {
-				return printed
-			}
-			out := append(append([]string{}, printed[:i]...), anyLines)
-			return append(out, printed[len(printed)-after:]...)
-		}
-	}
-	return printed
-}
-
 func TestDocs(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
@@ -163,7 +51,7 @@ func testDoc(t *testing.T, root, name string) {
 	makefile, err := os.ReadFile(filepath.Join(root, "Makefile"))
 	require.NoError(t, err)
 	lines := strings.Split(string(raw), "\n")
-	blocks, err := parseDoc(lines)
+	blocks, err := doctest.ConsoleBlocks(lines)
 	require.NoError(t, err)
 	t.Chdir(workspace(t, root))
 	type change struct {
@@ -173,33 +61,33 @@ func testDoc(t *testing.T, root, name string) {
 	var changes []change
 	var unwritten []string // --out of the commands that were skipped
 	for _, b := range blocks {
-		for _, c := range b.commands {
-			switch c.args[0] {
+		for _, c := range b.Commands {
+			switch c.Args[0] {
 			case "make":
-				require.Contains(t, string(makefile), "\n"+c.args[len(c.args)-1]+":", "line %d", c.first)
+				require.Contains(t, string(makefile), "\n"+c.Args[len(c.Args)-1]+":", "line %d", c.First)
 				continue
 			case "purgelab":
 			default:
 				continue
 			}
-			if !suite.Exhaustive() && (isSlow(t, c.args[1:]) || readsAny(c.args, unwritten)) {
-				if i := slices.Index(c.args, "--out"); i >= 0 {
-					unwritten = append(unwritten, c.args[i+1])
+			if !suite.Exhaustive() && (isSlow(t, c.Args[1:]) || readsAny(c.Args, unwritten)) {
+				if i := slices.Index(c.Args, "--out"); i >= 0 {
+					unwritten = append(unwritten, c.Args[i+1])
 				}
 				continue
 			}
 			var out, errs bytes.Buffer
-			code := execute(context.Background(), c.args[1:], &out, &errs)
-			require.Equal(t, b.exit, code, "line %d: %v\n%s%s", c.first, c.args, out.String(), errs.String())
+			code := execute(context.Background(), c.Args[1:], &out, &errs)
+			require.Equal(t, b.Exit, code, "line %d: %v\n%s%s", c.First, c.Args, out.String(), errs.String())
 			printed := strings.Split(strings.TrimRight(out.String(), "\n"), "\n")
 			if log := checkoutNotice.ReplaceAllString(errs.String(), ""); log != "" && code != exitPass {
 				printed = append(printed, strings.Split(strings.TrimRight(log, "\n"), "\n")...)
 			}
 			if *update {
-				changes = append(changes, change{c.first, c.last, shorten(c.output, printed)})
-			} else if len(c.output) > 0 && !agree(c.output, printed) {
-				t.Errorf("%s:%d: %s\nshown:\n%s\nprinted:\n%s\nto show what is printed now: go test ./cmd/purgelab -run TestDocs -update", filepath.Base(name), c.first, strings.Join(c.args, " "),
-					strings.Join(c.output, "\n"), strings.Join(printed, "\n"))
+				changes = append(changes, change{c.First, c.Last, doctest.Shorten(c.Output, printed)})
+			} else if len(c.Output) > 0 && !doctest.Agree(c.Output, printed) {
+				t.Errorf("%s:%d: %s\nshown:\n%s\nprinted:\n%s\nto show what is printed now: go test ./cmd/purgelab -run TestDocs -update", filepath.Base(name), c.First, strings.Join(c.Args, " "),
+					strings.Join(c.Output, "\n"), strings.Join(printed, "\n"))
 			}
 		}
 	}
@@ -272,30 +160,4 @@ func TestReadmeCountsTheTrackRecord(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	require.NoError(t, err)
 	require.Equal(t, fmt.Sprintf("has %d bugs", rows), regexp.MustCompile(`has \d+ bugs`).FindString(string(readme)))
-}
-
-func TestParseDoc(t *testing.T) {
-	doc := strings.Split("text\n```console exit=1\n$ purgelab run --seed 7  # a remark\nseed 7: fail\nmore\n$ make demo\n```\n```\n$ not run\n```", "\n")
-	blocks, err := parseDoc(doc)
-	require.NoError(t, err)
-	require.Len(t, blocks, 1)
-	require.Equal(t, 1, blocks[0].exit)
-	require.Equal(t, []docCommand{
-		{first: 3, last: 5, args: []string{"purgelab", "run", "--seed", "7"}, output: []string{"seed 7: fail", "more"}},
-		{first: 6, last: 6, args: []string{"make", "demo"}},
-	}, blocks[0].commands)
-	_, err = parseDoc([]string{"```console", "output"})
-	require.ErrorContains(t, err, "line 2")
-}
-
-func TestAgree(t *testing.T) {
-	shown := strings.Split("seed 7: pass\n…\n12  runs", "\n")
-	require.True(t, agree(shown, []string{"seed 8: pass", "x", "y", "300 runs"}))
-	require.True(t, agree(shown, []string{"seed 8: pass", "300 runs"}))
-	require.False(t, agree(shown, []string{"seed 8: undecided", "x", "300 runs"}))
-	require.False(t, agree(shown, []string{"seed 8: pass", "x", "300 runs", "more"}))
-	require.False(t, agree([]string{"a", "b"}, []string{"a"}))
-	require.True(t, agree([]string{"fail  Linearizable: x", "faults  2 storm"}, []string{"fail  Linearizable: y", "faults  1 storm, 3 isolate"}))
-	require.False(t, agree([]string{"fail  Linearizable: x"}, []string{"fail  SessionOnce: x"}))
-	require.Equal(t, []string{"a", "…", "d"}, shorten([]string{"x", "…", "y"}, []string{"a", "b", "c", "d"}))
 }

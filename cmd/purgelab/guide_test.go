@@ -1,18 +1,16 @@
 package main
 
 import (
-	"bytes"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/cmd/internal/doctest"
 	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/suite"
 )
@@ -22,47 +20,13 @@ import (
 
 const tutorialPage = "tutorial.md"
 
-// measured matches a line with a duration or a version, whose numbers vary.
-var measured = regexp.MustCompile(`\d\.\d`)
-
-// maskedIfMeasured keeps the numbers of all other lines, because a guide's text explains them.
-func maskedIfMeasured(line string) string {
-	if measured.MatchString(line) {
-		return masked(line)
-	}
-	return strings.Join(strings.Fields(line), " ")
-}
-
-// run runs the step's command in dir.
-func (s guideStep) run(t *testing.T, dir string) (code int, stdout, stderr string) {
-	var out, errs bytes.Buffer
-	cmd := exec.CommandContext(t.Context(), "sh", "-ec", s.text)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &out, &errs
-	err := cmd.Run()
-	require.NotNil(t, cmd.ProcessState, err)
-	t.Logf("%.1f CPU s: %s", (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), s.text)
-	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
-}
-
-// follow takes the step in dir, and requires the exit code and the output that the page shows.
-func (s guideStep) follow(t *testing.T, dir string) {
-	if s.file != "" {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, s.file), []byte(s.text), 0o644))
-		return
-	}
-	code, out, errs := s.run(t, dir)
-	require.Equal(t, s.exit, code, "%s printed:\n%s%s", s.text, out, errs)
-	printed := strings.Split(strings.TrimRight(out, "\n"), "\n")
-	assert.True(t, len(s.output) == 0 || agreeAfter(maskedIfMeasured, s.output, printed), "%s printed:\n%s", s.text, out)
-}
-
 // If a change to the simulator alters the tutorial's run, sweep with the same flags for a seed that
 // reports a "lost append". Then update the text, and take docs/failure-page.png from that run's page.
 func TestTutorial(t *testing.T) {
 	suite.Integration(t)
 	dir := t.TempDir()
-	for _, step := range readGuide(t, tutorialPage) {
-		step.follow(t, dir)
+	for _, step := range doctest.ReadGuide(t, "../../docs/"+tutorialPage) {
+		step.Follow(t, dir)
 	}
 }
 
@@ -75,11 +39,11 @@ func TestVerifyGuide(t *testing.T) {
 		"purgelab spec prove":                            "purgelab spec prove " + filepath.Join(root, "spec", "Purge.tla"),
 	}
 	dir := t.TempDir()
-	for _, step := range readGuide(t, "verify.md") {
-		if sample, long := samples[step.text]; long && !suite.Exhaustive() {
-			step.text = sample
+	for _, step := range doctest.ReadGuide(t, "../../docs/verify.md") {
+		if sample, long := samples[step.Text]; long && !suite.Exhaustive() {
+			step.Text = sample
 		}
-		step.follow(t, dir)
+		step.Follow(t, dir)
 	}
 }
 
@@ -94,22 +58,22 @@ func TestBrokerGuide(t *testing.T) {
 	t.Setenv("PATH", suite.Installed(t, "redis", "bin")+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	ownBrokers := []string{"./new-server", "log.py", "nisshi"}
 	dir := t.TempDir()
-	for _, step := range readGuide(t, "brokers.md") {
-		mentions := func(text string) bool { return strings.Contains(step.text, text) }
+	for _, step := range doctest.ReadGuide(t, "../../docs/brokers.md") {
+		mentions := func(text string) bool { return strings.Contains(step.Text, text) }
 		switch {
 		case slices.ContainsFunc(ownBrokers, mentions):
-			requireProbeFlags(t, step.text)
+			requireProbeFlags(t, step.Text)
 		case mentions("go install"):
 			// The probe's tests build this release with the same flags, so it is compiled only once.
-			step.text = strings.Replace(step.text, "go install", "GOTOOLCHAIN=auto go install -gcflags='github.com/nats-io/nats-server/v2/server=-N -l'", 1)
-			step.follow(t, dir)
+			step.Text = strings.Replace(step.Text, "go install", "GOTOOLCHAIN=auto go install -gcflags='github.com/nats-io/nats-server/v2/server=-N -l'", 1)
+			step.Follow(t, dir)
 		case mentions("purgelab probe nats"), mentions("purgelab probe exec") && !suite.Exhaustive():
-			step.text = strings.NewReplacer("--exhaustive", "--exhaustive --time-limit 3s", "1..20", "1..1 --shrink-timeout 3s").Replace(step.text)
-			code, out, errs := step.run(t, dir)
-			require.NotEqual(t, exitUsage, code, "%s printed:\n%s%s", step.text, out, errs)
-			require.Regexp(t, `(?ms)^broker .*^verdict `, out, "%s printed:\n%s", step.text, errs)
+			step.Text = strings.NewReplacer("--exhaustive", "--exhaustive --time-limit 3s", "1..20", "1..1 --shrink-timeout 3s").Replace(step.Text)
+			code, out, errs := step.Run(t, dir)
+			require.NotEqual(t, exitUsage, code, "%s printed:\n%s%s", step.Text, out, errs)
+			require.Regexp(t, `(?ms)^broker .*^verdict `, out, "%s printed:\n%s", step.Text, errs)
 		default:
-			step.follow(t, dir)
+			step.Follow(t, dir)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/cmd/internal/doctest"
 	"purgelab/linearizability/suite"
 )
 
@@ -43,8 +44,8 @@ func TestServerGuide(t *testing.T) {
 	t.Setenv("PATH", filepath.Dir(suite.Purgelabd(t))+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	t.Setenv("TURSO_GO_CACHE_DIR", t.TempDir())
 	var script string
-	for _, step := range readGuide(t, "operations.md") {
-		script += step.text
+	for _, step := range doctest.ReadGuide(t, "../../docs/operations.md") {
+		script += step.Text
 	}
 
 	out := runWithServers(t, serverGuidePrelude+script)
