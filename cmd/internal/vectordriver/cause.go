@@ -2,7 +2,6 @@ package vectordriver
 
 import (
 	"fmt"
-	"path"
 	"slices"
 
 	"purgelab/linearizability/powerfs"
@@ -22,18 +21,62 @@ func newCause(format string, args ...any) cause {
 	return cause{text, []string{text}}
 }
 
+// explain returns a failure with minimal power losses, and its cause. A failure that depends on timing gets no cause,
+// because a run with less damage could pass by chance.
+func (x *repeater) explain(f Failure) (Failure, cause) {
+	if _, recurs := x.repeat(f, f.plan); !recurs {
+		if x.err == nil {
+			f.Conditions += "; a second run did not fail in this way"
+		}
+		return f, symptomCause(f.finding, crashBetweenSteps)
+	}
+	if !f.plan.armed { // it may turn out to need no crash
+		f = x.shrink(f)
+	}
+	f = x.minimize(f)
+	return f, x.causeOf(f)
+}
+
 // causeOf returns the cause of a failure whose power losses are minimal.
 func (x *repeater) causeOf(f Failure) cause {
+	if simpler, found := x.withoutSecondFault(f); found {
+		return x.causeOf(simpler)
+	}
 	if at := slices.IndexFunc(f.story, exchange.hasIOError); at >= 0 {
 		return x.causeOfError(f, at)
 	}
 	if lost, found := f.culprit(); found {
 		return lost.cause(f.finding)
 	}
-	if f.plan.armed && f.plan.fault != journalLoss {
+	if slices.ContainsFunc(f.story, exchange.reachedFault) {
 		return x.causeOfCrash(f)
 	}
 	return symptomCause(f.finding, f.Fault)
+}
+
+// withoutSecondFault returns the failure that the loss of the same change causes in the same step, if the recovery has no
+// fault. That fault has then only changed the symptom.
+func (x *repeater) withoutSecondFault(f Failure) (Failure, bool) {
+	lost, found := f.culprit()
+	if !found || f.plan.second == nil {
+		return f, false
+	}
+	p := f.plan
+	p.second = nil
+	r := x.runOnce(p)
+	if r == nil {
+		return f, false
+	}
+	for _, other := range r.findings {
+		if other.step != f.Step || other.guarantee != f.finding.guarantee {
+			continue
+		}
+		simpler := x.minimize(r.failure(other))
+		if same, found := simpler.culprit(); found && same.Text == lost.Text {
+			return simpler, true
+		}
+	}
+	return f, false
 }
 
 // symptomCause groups the failures that need no particular call, which only their symptoms tell apart.
@@ -88,7 +131,8 @@ func withCrashForError(p plan) plan {
 }
 
 // causeOfCrash explains a failure that needs no dropped change. It moves the crash to earlier calls, until the failure
-// ends. That call has left the disk from which the log does not recover.
+// ends. That call has left the disk from which the log does not recover. If even a crash before the first call fails,
+// the cause names the call that ends the danger.
 func (x *repeater) causeOfCrash(f Failure) cause {
 	p, restart := f.plan, powerLossBetweenSteps
 	p.targets = [2]callID{}
@@ -101,23 +145,47 @@ func (x *repeater) causeOfCrash(f Failure) cause {
 	if p.second != nil {
 		last = p.second.Call
 	}
-	if x.dir != nil && p.second == nil {
+	crashesAfterReply := x.dir != nil && p.second == nil
+	if crashesAfterReply {
 		if _, fails := x.repeat(f, p.withLastCall(afterReply)); fails {
 			return symptomCause(f.finding, restart)
 		}
 	}
 	for call := last - 1; call >= 0; call-- {
-		r := x.runOnce(p.withLastCall(call))
-		if r == nil || slices.ContainsFunc(r.findings, f.finding.sameAs) {
-			continue
-		}
-		for _, stopped := range slices.Backward(r.story) {
-			if stopped.reply.Reached {
-				return newCause("%s is interrupted after %s", requestName(stopped.request), stopped.callPattern())
-			}
+		if r := x.runOnce(p.withLastCall(call)); r != nil && !slices.ContainsFunc(r.findings, f.finding.sameAs) {
+			stopped := lastFaulted(r.story)
+			return newCause("%s is interrupted after %s", requestName(stopped.request), stopped.callPattern())
 		}
 	}
-	return symptomCause(f.finding, restart)
+	bySymptom := symptomCause(f.finding, restart)
+	if !crashesAfterReply || p.call == afterReply {
+		return bySymptom
+	}
+	stopped := x.latestFailingCrash(f, p)
+	return newCause("%s is interrupted before %s", requestName(stopped.request), stopped.callPattern()).alsoKnownAs(bySymptom.keys[0])
+}
+
+// latestFailingCrash moves the crash of a plan to later calls for as long as the failure remains, and returns the
+// request that the last of those crashes has interrupted.
+func (x *repeater) latestFailingCrash(f Failure, p plan) exchange {
+	for call := p.call + 1; call < maxCalls; call++ {
+		later, fails := x.repeat(f, p.withLastCall(call))
+		if !fails {
+			break
+		}
+		f = later
+	}
+	return lastFaulted(f.story)
+}
+
+// lastFaulted returns the last request that has reached its fault. The story must have one.
+func lastFaulted(story []exchange) exchange {
+	for _, x := range slices.Backward(story) {
+		if x.reachedFault() {
+			return x
+		}
+	}
+	panic("vectordriver: no request has reached a fault")
 }
 
 // withLastCall returns the plan with its last fault at another call.
@@ -128,80 +196,4 @@ func (p plan) withLastCall(call int) plan {
 		p.call = call
 	}
 	return p
-}
-
-// A culprit is the lost change that a failure needs.
-type culprit struct {
-	powerfs.Lost
-	lostAt  int    // the index of the power loss in the story
-	request string // the one that made the change
-	// inherited is set if that request was not acknowledged, and the log has gone on with its change.
-	inherited bool
-	// inFlight is set if the power loss has interrupted that request.
-	inFlight bool
-}
-
-// culprit returns the first change that the last power loss of a failure has dropped. Any later one that remains after
-// minimizing depends on it, or would hide its loss.
-func (f Failure) culprit() (culprit, bool) {
-	for at, x := range slices.Backward(f.story) {
-		for _, lost := range x.lost() {
-			if lost.Fate == powerfs.FsyncFailed { // no power loss keeps it, so the failure may not need its loss
-				continue
-			}
-			c := culprit{Lost: lost, lostAt: at, request: string(adapter.Create)}
-			for i, earlier := range f.story[:at] {
-				if 0 < earlier.firstCall && earlier.firstCall <= lost.Number {
-					c.request = requestName(earlier.request)
-					unfinished := earlier.reply.Reached && !earlier.acknowledged
-					c.inherited = unfinished && i < at-1
-					c.inFlight = unfinished && i == at-1
-				}
-			}
-			if f.plan.long != "" && c.Kind == powerfs.Write && c.Fate == powerfs.Dropped { // FUSE has split the long write
-				c.Fate = powerfs.Torn
-			}
-			return c, true
-		}
-	}
-	return culprit{}, false
-}
-
-func (c culprit) cause(f finding) cause {
-	synced := path.Dir(c.Path) // what an fsync must name to make the change durable
-	if c.Kind == powerfs.Write || c.Kind == powerfs.Truncate || c.Kind == powerfs.Allocate {
-		synced = c.Path
-	}
-	unreadable := f.guarantee == vectors.Opens || f.symptom == messageForbidden || f.guarantee == vectors.AtomicAppend
-	switch {
-	case c.Fate != powerfs.Dropped && (unreadable || c.inFlight):
-		return mishandles(c.Fate, c.Path, f)
-	case c.inherited:
-		return reliesOnUnsynced(synced)
-	}
-	// One fsync saves all the changes that a request makes in a file or a directory.
-	return newCause("the log depends on the %s of %s before an fsync has made it durable", c.Kind, fileText(c.Path)).
-		alsoKnownAs(c.request + " syncs " + filePattern(synced))
-}
-
-// mishandles returns the cause of a failure that needs a damaged write. A tear can leave zeros too, so the log's
-// reaction tells the causes apart.
-func mishandles(fate powerfs.Fate, file string, f finding) cause {
-	text := "a power loss tears a write of " + fileText(file)
-	if fate == powerfs.Zeroed {
-		text = "a power loss leaves zeros in the place of a write of " + fileText(file)
-	}
-	return cause{text, []string{text + "; " + f.symptom, fmt.Sprintf("damaged %s; %s; %s", fileText(file), f.symptom, f.errorPattern())}}
-}
-
-func reliesOnUnsynced(file string) cause {
-	return newCause("the log relies on changes of %s that an interrupted or failed request has not made durable", fileText(file))
-}
-
-// fileText names the files that have the same role as one.
-func fileText(file string) string {
-	if file == "." {
-		return "the data directory"
-	}
-	return filePattern(file)
 }

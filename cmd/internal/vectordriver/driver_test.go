@@ -246,3 +246,17 @@ func TestExitNamesTheCauseBeforeAStackDump(t *testing.T) {
 	require.ErrorContains(t, err, ": panic: disk on fire")
 	require.NotContains(t, err.Error(), "goroutine")
 }
+
+func TestFailureThatDoesNotRecurGetsNoCause(t *testing.T) {
+	interrupted, failed := false, false
+	failsOnce := altered(t, func(q adapter.Request, r *adapter.Reply) {
+		if q.Do == adapter.Recover && interrupted && !failed {
+			r.Result, failed = adapter.Stopped, true
+		}
+		interrupted = interrupted || r.Reached && q.Fault.Call > 0
+	})
+	report := run(t, stored(t, "delete-records-010"), vectordriver.Options{FailFast: true}, failsOnce)
+	require.Equal(t, verdict.Fail, report.Verdict)
+	require.Equal(t, []string{""}, causes(report), report.String())
+	require.Contains(t, report.String(), "a second run did not fail in this way")
+}

@@ -90,11 +90,7 @@ func (e *examples) kinds(failures []Failure, o Options, x *repeater) []Kind {
 	for _, f := range slices.SortedFunc(maps.Values(e.bySignature), byCase) {
 		x.turnTo(f)
 		example := explained{known: !o.isNew(f)}
-		if !f.plan.armed { // it may turn out to need no crash
-			f = x.shrink(f)
-		}
-		example.Failure = x.minimize(f)
-		example.cause = x.causeOf(example.Failure)
+		example.Failure, example.cause = x.explain(f)
 
 		merged, others := group{example}, []group(nil)
 		for _, g := range groups {

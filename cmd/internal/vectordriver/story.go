@@ -27,6 +27,8 @@ type exchange struct {
 	sent         int // the length of the transcript after the request
 }
 
+func (x exchange) reachedFault() bool { return x.reply.Reached }
+
 func (x exchange) hasIOError() bool {
 	return x.reply.Reached && x.request.Fault.Kind == adapter.ErrorAtCall
 }
