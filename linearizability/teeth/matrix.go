@@ -218,6 +218,10 @@ func (m *builder) controlRunLayers(ctx context.Context, seeds []*seedSearch) Con
 		}
 	}
 	err := batch.Run(ctx, m.o.Jobs, slices.Values(list), run.Run, func(s run.Settings, r *run.Result) {
+		// A run without a reply shows nothing, which matters only if the same seed has caught a defect.
+		if r.Unanswered() && len(caught[s.Replay()]) == 0 {
+			return
+		}
 		control.Runs++
 		switch r.Verdict {
 		case verdict.Fail:

@@ -102,7 +102,7 @@ var Table = []Tooth{
 	{"commit-during-cleanup", "reset-record", "HeldCommits", traceBoot, nil, faults.All},
 	{"complete-before-cleanup", "reset-record", "CompletionLast", specHistoryTraceBoot, nil, faults.All},
 	{"completion-failure-ignored", "reset-record", "NextContract", specTraceBoot, []string{"NoStuckReplica"}, faults.Cleanup},
-	{"damaged-record-absent", "reset-record", "GenerationMonotone", historyTraceBoot, nil, faults.Damaged},
+	{"damaged-record-absent", "reset-record", "GenerationMonotone", historyTraceBoot, []string{"HistoryAgreement"}, faults.Damaged},
 	{"dirsync-failure-ignored", "reset-record", "NoResurrectedBookmark", specHistoryTraceBoot, []string{"NextContract"}, faults.Cleanup},
 	{"floor-kept-across-incarnations", "reset-record", "IncarnationIsolation", specHistoryTraceBoot, []string{"NoHiddenFresh", "BoundaryScope"}, faults.Network},
 	{"floor-kept-across-sequences", "reset-record", "NoHiddenFresh", specHistoryTraceBoot, nil, faults.PowerAll},
