@@ -14,11 +14,13 @@ type cause struct {
 	text string // empty if the failure needs no particular call
 	// Two failures have the same cause if they share a key.
 	keys []string
+	// racy is set if the repeated runs have differed by their timing, and so have shown no cause.
+	racy bool
 }
 
 func newCause(format string, args ...any) cause {
 	text := fmt.Sprintf(format, args...)
-	return cause{text, []string{text}}
+	return cause{text: text, keys: []string{text}}
 }
 
 // explain returns a failure with minimal power losses, and its cause. A failure that depends on timing gets no cause,
@@ -28,7 +30,7 @@ func (x *repeater) explain(f Failure) (Failure, cause) {
 		if x.err == nil {
 			f.Conditions += "; a second run did not fail in this way"
 		}
-		return f, symptomCause(f.finding, crashBetweenSteps)
+		return f, racyCause(f.finding)
 	}
 	if !f.plan.armed { // it may turn out to need no crash
 		f = x.shrink(f)
@@ -46,6 +48,9 @@ func (x *repeater) causeOf(f Failure) cause {
 		return x.causeOfError(f, at)
 	}
 	if lost, found := f.culprit(); found {
+		if crashed, fails := x.crashBefore(f, lost); fails {
+			return x.causeOf(x.minimize(crashed))
+		}
 		return lost.cause(f.finding)
 	}
 	if slices.ContainsFunc(f.story, exchange.reachedFault) {
@@ -79,9 +84,33 @@ func (x *repeater) withoutSecondFault(f Failure) (Failure, bool) {
 	return f, false
 }
 
+// crashBefore replaces a power loss that has dropped a change of the interrupted request with a process crash before
+// that change. If the failure remains, no fsync would have prevented it.
+func (x *repeater) crashBefore(f Failure, lost culprit) (Failure, bool) {
+	p := f.plan
+	if !lost.inFlight || lost.Fate != powerfs.Dropped || p.fault != powerLoss {
+		return f, false
+	}
+	p.fault, p.loss = crashThenPowerLoss, 0
+	order := lastFaulted(f.story).order
+	for i, call := range slices.Backward(order.calls[:order.begun]) {
+		if call.kind != lost.Kind || call.file != filePattern(lost.Path) {
+			continue
+		}
+		if r := x.runOnce(p.movedTo(i, order)); r != nil && lastFaulted(r.story).hit.Path == lost.Path {
+			return x.repeat(f, r.plan)
+		}
+	}
+	return f, false
+}
+
 // symptomCause groups the failures that need no particular call, which only their symptoms tell apart.
 func symptomCause(f finding, fault string) cause {
 	return cause{keys: []string{fmt.Sprintf("%s; %s; %s", f.symptom, f.errorPattern(), fault)}}
+}
+
+func racyCause(f finding) cause {
+	return cause{keys: symptomCause(f, crashBetweenSteps).keys, racy: true}
 }
 
 // causeOfError explains a failure whose request with the given index has had an I/O error.
@@ -89,7 +118,7 @@ func (x *repeater) causeOfError(f Failure, at int) cause {
 	failed := f.story[at]
 	crashes := []plan{withCrashForError(f.plan)}
 	if failed.acknowledged && f.plan.second == nil {
-		crashes = append(crashes, crashes[0].withLastCall(afterReply))
+		crashes = append(crashes, crashes[0].movedAfterReply())
 	}
 	for _, p := range crashes {
 		if crashed, fails := x.repeat(f, p); fails {
@@ -109,12 +138,15 @@ func (x *repeater) causeOfError(f Failure, at int) cause {
 	case found && lost.lostAt > at:
 		return lost.cause(f.finding)
 	case f.plan.reboots:
-		return cause{"a failed fsync and a reboot leave " + fileText(failed.hit.Path) + " without its data", mishandles(powerfs.Zeroed, failed.hit.Path, f.finding).keys}
+		return cause{
+			text: "a failed fsync and a reboot leave " + fileText(failed.hit.Path) + " without its data",
+			keys: mishandles(powerfs.Zeroed, failed.hit.Path, f.finding).keys,
+		}
 	}
 	return newCause("%s fails in %s", call, request)
 }
 
-func (c cause) alsoKnownAs(key string) cause { return cause{c.text, append(c.keys, key)} }
+func (c cause) alsoKnownAs(key string) cause { return cause{text: c.text, keys: append(c.keys, key)} }
 
 // withCrashForError returns the plan with a crash in the place of its I/O error.
 func withCrashForError(p plan) plan {
@@ -135,25 +167,24 @@ func withCrashForError(p plan) plan {
 // the cause names the call that ends the danger.
 func (x *repeater) causeOfCrash(f Failure) cause {
 	p, restart := f.plan, powerLossBetweenSteps
-	p.targets = [2]callID{}
 	powered := p
 	powered.fault, powered.loss = processCrash, 0
 	if _, fails := x.repeat(f, powered); fails || p.fault == processCrash {
 		p, restart = powered, crashBetweenSteps
 	}
-	last := p.call
-	if p.second != nil {
-		last = p.second.Call
-	}
 	crashesAfterReply := x.dir != nil && p.second == nil
 	if crashesAfterReply {
-		if _, fails := x.repeat(f, p.withLastCall(afterReply)); fails {
+		if _, fails := x.repeat(f, p.movedAfterReply()); fails {
 			return symptomCause(f.finding, restart)
 		}
 	}
-	for call := last - 1; call >= 0; call-- {
-		if r := x.runOnce(p.withLastCall(call)); r != nil && !slices.ContainsFunc(r.findings, f.finding.sameAs) {
-			stopped := lastFaulted(r.story)
+	failing := lastFaulted(f.story)
+	for r := range x.earlierCrashes(p, failing) {
+		switch stopped := lastFaulted(r.story); {
+		case slices.ContainsFunc(r.findings, f.finding.sameAs):
+		case f.concurrent && stopped.order.lacksEarlierCallOf(failing.order):
+			return racyCause(f.finding)
+		default:
 			return newCause("%s is interrupted after %s", requestName(stopped.request), stopped.callPattern())
 		}
 	}
@@ -163,37 +194,4 @@ func (x *repeater) causeOfCrash(f Failure) cause {
 	}
 	stopped := x.latestFailingCrash(f, p)
 	return newCause("%s is interrupted before %s", requestName(stopped.request), stopped.callPattern()).alsoKnownAs(bySymptom.keys[0])
-}
-
-// latestFailingCrash moves the crash of a plan to later calls for as long as the failure remains, and returns the
-// request that the last of those crashes has interrupted.
-func (x *repeater) latestFailingCrash(f Failure, p plan) exchange {
-	for call := p.call + 1; call < maxCalls; call++ {
-		later, fails := x.repeat(f, p.withLastCall(call))
-		if !fails {
-			break
-		}
-		f = later
-	}
-	return lastFaulted(f.story)
-}
-
-// lastFaulted returns the last request that has reached its fault. The story must have one.
-func lastFaulted(story []exchange) exchange {
-	for _, x := range slices.Backward(story) {
-		if x.reachedFault() {
-			return x
-		}
-	}
-	panic("vectordriver: no request has reached a fault")
-}
-
-// withLastCall returns the plan with its last fault at another call.
-func (p plan) withLastCall(call int) plan {
-	if p.second != nil {
-		p.second = &adapter.Fault{Kind: p.second.Kind, Call: call}
-	} else {
-		p.call = call
-	}
-	return p
 }

@@ -75,7 +75,7 @@ func mishandles(fate powerfs.Fate, file string, f finding) cause {
 	if fate == powerfs.Zeroed {
 		text = "a power loss leaves zeros in the place of a write of " + fileText(file)
 	}
-	return cause{text, []string{text + "; " + f.symptom, fmt.Sprintf("damaged %s; %s; %s", fileText(file), f.symptom, f.errorPattern())}}
+	return cause{text: text, keys: []string{text + "; " + f.symptom, fmt.Sprintf("damaged %s; %s; %s", fileText(file), f.symptom, f.errorPattern())}}
 }
 
 func reliesOnUnsynced(file string) cause {

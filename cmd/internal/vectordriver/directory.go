@@ -72,6 +72,7 @@ type observation struct {
 	acknowledged bool
 	// frozen is the disk before the call of a crash.
 	frozen *powerfs.Snapshot
+	order  callOrder
 	// aftermath is what a crash has left.
 	aftermath powerfs.Aftermath
 	// cachedOnly is set if a crash has left data in the page cache only.

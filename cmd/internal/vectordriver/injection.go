@@ -45,6 +45,7 @@ type injection struct {
 	hit    callID
 	before []*powerfs.Snapshot // the disk before each call, in a survey
 
+	begun             atomic.Int64 // the length of calls
 	answered, holding atomic.Bool
 	upcoming          atomic.Pointer[powerfs.Snapshot] // the disk before the next call, in a survey
 	release           chan struct{}
@@ -53,6 +54,7 @@ type injection struct {
 	// frozen is the disk at the instant of the crash, and acknowledged is set if the reply came before it.
 	frozen       *powerfs.Snapshot
 	acknowledged bool
+	begunAtCrash int
 }
 
 func (in *injection) crashes() bool { return in.fault != nil && in.fault.Kind == adapter.CrashAtCall }
@@ -72,6 +74,7 @@ func (in *injection) spares(c powerfs.Call) bool {
 	in.counts[id]++
 	id.nth = in.counts[id]
 	in.calls = append(in.calls, id)
+	in.begun.Add(1)
 	if disk := in.upcoming.Load(); disk != nil {
 		in.before = append(in.before, disk)
 	}
@@ -113,7 +116,10 @@ func (in *injection) hold() {
 
 // freeze fixes the instant of the crash, unless that has passed.
 func (in *injection) freeze(acknowledged bool) {
-	in.once.Do(func() { in.frozen, in.acknowledged = in.disk.Snapshot(), acknowledged })
+	in.once.Do(func() {
+		in.frozen, in.acknowledged = in.disk.Snapshot(), acknowledged
+		in.begunAtCrash = int(in.begun.Load())
+	})
 }
 
 // sendWatched sends a request that may write, records its calls, and injects its fault.
@@ -167,6 +173,7 @@ func (d *directory) sendWatched(ctx context.Context, q adapter.Request) (adapter
 	if sent := &d.transcript[len(d.transcript)-1]; in.crashes() {
 		in.freeze(false)
 		m.crashed, d.latest.frozen = in.frozen, in.frozen
+		d.latest.order = callOrder{in.calls, in.hit, in.begunAtCrash}
 		d.latest.acknowledged = d.latest.acknowledged && in.acknowledged
 		sent.crashedAt = reply.Call
 	} else {

@@ -81,9 +81,14 @@ func (e explained) sameCause(other explained) bool {
 	return e.known == other.known && slices.ContainsFunc(e.cause.keys, func(key string) bool { return slices.Contains(other.cause.keys, key) })
 }
 
+func (e explained) sameSymptom(other explained) bool {
+	return e.known == other.known && e.Guarantee == other.Guarantee && e.Symptom == other.Symptom && e.finding.errorPattern() == other.finding.errorPattern()
+}
+
 // kinds finds the cause of each example, and groups the failures by it.
 func (e *examples) kinds(failures []Failure, o Options, x *repeater) []Kind {
 	var groups []group
+	var racy []explained
 	byCase := func(a, b Failure) int {
 		return cmp.Or(cmp.Compare(a.Case, b.Case), cmp.Compare(a.signature, b.signature))
 	}
@@ -91,21 +96,19 @@ func (e *examples) kinds(failures []Failure, o Options, x *repeater) []Kind {
 		x.turnTo(f)
 		example := explained{known: !o.isNew(f)}
 		example.Failure, example.cause = x.explain(f)
-
-		merged, others := group{example}, []group(nil)
-		for _, g := range groups {
-			if slices.ContainsFunc(g, example.sameCause) {
-				merged = append(g, merged...)
-			} else {
-				others = append(others, g)
-			}
+		if example.cause.racy {
+			racy = append(racy, example)
+		} else {
+			groups = withExample(groups, example)
 		}
-		groups = append(others, merged)
+	}
+	for _, example := range racy {
+		groups = withRacyExample(groups, example)
 	}
 
 	kinds := []Kind{}
 	for _, g := range groups {
-		slices.SortStableFunc(g, func(a, b explained) int { return plainer(a.Failure, b.Failure) })
+		slices.SortStableFunc(g, betterExplained)
 		if first := &g[0]; first.plan.armed && !first.known {
 			x.turnTo(first.Failure)
 			if shorter := x.shrink(first.Failure); len(shorter.plan.omits) > 0 {
@@ -116,6 +119,41 @@ func (e *examples) kinds(failures []Failure, o Options, x *repeater) []Kind {
 	}
 	slices.SortStableFunc(kinds, func(a, b Kind) int { return plainer(a.Shortest, b.Shortest) })
 	return kinds
+}
+
+// withExample merges an example with all groups that have its cause.
+func withExample(groups []group, example explained) []group {
+	merged, others := group{example}, []group(nil)
+	for _, g := range groups {
+		if slices.ContainsFunc(g, example.sameCause) {
+			merged = append(g, merged...)
+		} else {
+			others = append(others, g)
+		}
+	}
+	return append(others, merged)
+}
+
+// withRacyExample adds an example without a cause to the group that has its symptom, if exactly one does.
+func withRacyExample(groups []group, example explained) []group {
+	hasSymptom := func(g group) bool { return slices.ContainsFunc(g, example.sameSymptom) }
+	i := slices.IndexFunc(groups, hasSymptom)
+	if i < 0 || slices.ContainsFunc(groups[i+1:], hasSymptom) {
+		return withExample(groups, example)
+	}
+	groups[i] = append(groups[i], example)
+	return groups
+}
+
+// betterExplained is like plainer, but orders the racy examples last.
+func betterExplained(a, b explained) int {
+	switch {
+	case a.cause.racy == b.cause.racy:
+		return plainer(a.Failure, b.Failure)
+	case a.cause.racy:
+		return 1
+	}
+	return -1
 }
 
 // kind sums up those of the failures that belong to the group.

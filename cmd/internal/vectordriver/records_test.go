@@ -74,6 +74,13 @@ func TestEachBugHasOneCauseWhateverIsWaived(t *testing.T) {
 	}
 }
 
+// The thread and the random marker keep the driver from seeing that two faults leave the same disk. The thread's calls
+// fall anywhere between the others, and are no cause.
+func TestPowerLossThatEqualsAnEarlierCrashHasItsCause(t *testing.T) {
+	report := runRecordLog(t, "002", "prepares-in-thread stale-marker", waiving())
+	require.Equal(t, []string{"append is interrupted after create run/marker"}, causes(report), report.String())
+}
+
 func TestCorrectLogsPass(t *testing.T) {
 	for _, switches := range []string{"", "syncs-in-thread", "prepares-in-thread", "short-messages"} {
 		t.Run(switches, func(t *testing.T) {

@@ -72,6 +72,7 @@ func (r *run) observe(request adapter.Request, reply adapter.Reply) {
 	x.aftermath, x.firstCall = seen.aftermath, seen.firstCall
 	if reply.Reached {
 		x.hit, x.acknowledged = new(seen.hit), seen.acknowledged
+		x.order = seen.order
 	}
 	if len(seen.calls) > len(r.stepCalls[r.step]) {
 		r.stepCalls[r.step] = seen.calls

@@ -192,8 +192,7 @@ func (c *caseRunner) injectAtEachCall(ctx context.Context, p plan, control *run)
 	if err != nil || c.dir == nil || p.fault == ioError || s.Action == vectors.Recover {
 		return err
 	}
-	p.call, p.targets[0] = afterReply, callID{}
-	_, err = c.injectAtCall(ctx, p, false, control.findings)
+	_, err = c.injectAtCall(ctx, p.movedAfterReply(), false, control.findings)
 	return err
 }
 

@@ -23,6 +23,7 @@ type exchange struct {
 	aftermath    powerfs.Aftermath
 	firstCall    int
 	hit          *powerfs.Call
+	order        callOrder
 	acknowledged bool
 	sent         int // the length of the transcript after the request
 }

@@ -28,6 +28,7 @@ SWITCHES = {
     "zero-tail": "Eight zero bytes are a valid record, because the CRC-32 of no bytes is 0.",
     "short-header": "The recovery fails if the file ends within a header.",
     "repair-erases": "If cutting off a torn record fails, the recovery empties the file.",
+    "stale-marker": "Each op creates and removes a marker with random contents. The recovery fails if it finds one.",
     "trusts-cache": "The recovery does not make durable what it has read.",
 }
 ON = frozenset(sys.argv[1:])
@@ -71,6 +72,10 @@ class Log:
         if "memory-only" in ON:
             sync_path(directory + "/LOCK", os.O_CREAT)
             return
+        if "stale-marker" in ON:
+            os.makedirs(directory + "/run", exist_ok=True)
+            if os.listdir(directory + "/run"):
+                raise OSError("stale marker")
         self.fd = os.open(directory + "/log", os.O_RDWR | os.O_CREAT)
         data = os.read(self.fd, 1 << 16)
         self.replay(data)
@@ -112,6 +117,8 @@ class Log:
             jobs.put(self.prepare)
         if "writes-hint" in ON:
             self.prepare()
+        if "stale-marker" in ON:
+            self.mark()
         try:
             self.store(json.dumps(op).encode())
         except OSError as error:
@@ -123,6 +130,13 @@ class Log:
     def prepare(self) -> None:
         with open(self.directory + "/spare", "wb", buffering=0) as spare:
             spare.write(b"spare")
+
+    def mark(self) -> None:
+        with open(self.directory + "/run/marker", "wb", buffering=0) as marker:
+            marker.write(os.urandom(8))
+            os.fsync(marker.fileno())
+        os.unlink(self.directory + "/run/marker")
+        sync_path(self.directory + "/run")
 
     def store(self, body: bytes) -> None:
         if "memory-only" in ON:

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/server/v3/storage/wal"
@@ -65,9 +66,19 @@ func (l *log) readFrom(snapshot *walpb.Snapshot) (err error) {
 	}
 	l.start = int(snapshot.GetIndex())
 	if _, _, l.entries, err = l.ReadAll(); err != nil {
-		return errors.Join(err, l.Close())
+		l.abandon()
 	}
-	return nil
+	return err
+}
+
+// abandon closes a log that cannot be read. If its fsync fails, Close keeps the files locked. etcd's server ignores that
+// error, and its Repair then waits until the garbage collector closes them.
+func (l *log) abandon() {
+	err := l.Close()
+	l.WAL = nil
+	if err != nil {
+		runtime.GC()
+	}
 }
 
 func (l *log) committed() *raftpb.HardState {

@@ -1,0 +1,159 @@
+package vectordriver_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/cmd/internal/vectordriver"
+	"purgelab/linearizability/suite"
+	"purgelab/traces/vectors"
+)
+
+// This file compares what the vectors find in a real log with the track record. reallogs_test.go lists the logs.
+
+// A realLog lists all that the delete-records suite finds in an unmodified log on the driver's disk.
+type realLog struct {
+	// sample has the numbers of the cases that the end-to-end suite runs.
+	sample []int
+	// The nightly suite adds the quick run, and every stride-th long case.
+	stride int
+	// waived has the guarantees that the log does not give. It must violate each, or it needs no waiver.
+	waived []vectors.Guarantee
+	bugs   []recordedBug
+	// blocked is the number of faults that the sample's steps do not get, because a bug ends their case before them.
+	blocked int
+}
+
+// A recordedBug is a row of docs/bugs/README.md.
+type recordedBug struct {
+	// row is a part of the row's text, and shownBy the number of the case that its command runs.
+	row      string
+	shownBy  int
+	violates []vectors.Guarantee
+	// cause matches all of Kind.Cause, and calls, unless it is empty, each call at which a fault causes the bug.
+	cause, calls string
+	// report matches the three lines with a failure's requests, what it has found, and the changes that it needs to lose.
+	report string
+	// masksTears is set if the bug fails the runs that would test TornWrites, even without their assumption.
+	masksTears bool
+}
+
+// The causes that several logs have, as patterns that lack the file.
+const (
+	unsyncedCause  = `the log depends on the %s before an fsync has made it durable`
+	inheritedCause = `the log relies on changes of %s that an interrupted or failed request has not made durable`
+)
+
+func (b recordedBug) explains(kind vectordriver.Kind, f vectordriver.Failure) bool {
+	matches := func(pattern, text string) bool { return regexp.MustCompile(pattern).MatchString(text) }
+	otherCall := func(call string) bool { return !matches(b.calls, call) }
+	return slices.Contains(b.violates, f.Guarantee) &&
+		matches("^("+b.cause+")$", kind.Cause) &&
+		matches(b.report, f.Requests+"\n"+f.Found+"\n"+strings.Join(f.Dropped, "; ")) &&
+		(b.calls == "" || len(kind.Calls) > 0 && !slices.ContainsFunc(kind.Calls, otherCall))
+}
+
+func caseName(number int) string { return fmt.Sprintf("%s-%03d", vectors.DeleteRecordsSuite, number) }
+
+func (l realLog) check(t *testing.T, adapter ...string) {
+	l.checkTrackRecord(t)
+	all := generated(t, vectors.DeleteRecordsSuite)
+	runCases := func(t *testing.T, cases []vectordriver.Case) *vectordriver.Report {
+		report := runCommand(t, cases, vectordriver.Options{Waive: l.waived}, adapter...)
+		t.Log(report)
+		require.Empty(t, report.Undecided)
+		return report
+	}
+	t.Run("sample", func(t *testing.T) {
+		cases := numbered(all, l.sample)
+		report := runCases(t, cases)
+		require.Equal(t, len(l.sample), report.Cases)
+		require.Equal(t, l.blocked, report.Blocked, "every other step must get its faults")
+		kinds := l.checkReport(t, report, cases)
+		for _, b := range l.bugsShownBy(cases) {
+			inItsCase := func(v vectordriver.Violation) bool { return v.Shortest.Case == caseName(b.shownBy) }
+			require.True(t, slices.ContainsFunc(kinds[b.row][0].Violations, inItsCase), "the row's command must show this bug: %s", b.row)
+		}
+	})
+	t.Run("quick", func(t *testing.T) {
+		suite.Nightly(t)
+		l.checkReport(t, runCases(t, quick(all)), quick(all))
+	})
+	t.Run("long", func(t *testing.T) {
+		suite.Nightly(t)
+		long := slices.DeleteFunc(slices.Clone(all), func(c vectordriver.Case) bool { return c.Quick })
+		l.kindsByRow(t, runCases(t, every(l.stride, long)))
+	})
+}
+
+// numbered returns the cases with the given numbers.
+func numbered(cases []vectordriver.Case, numbers []int) []vectordriver.Case {
+	return slices.DeleteFunc(slices.Clone(cases), func(c vectordriver.Case) bool {
+		return !slices.ContainsFunc(numbers, func(n int) bool { return c.Name == caseName(n) })
+	})
+}
+
+// bugsShownBy returns the bugs whose commands run one of the cases.
+func (l realLog) bugsShownBy(cases []vectordriver.Case) []recordedBug {
+	return slices.DeleteFunc(slices.Clone(l.bugs), func(b recordedBug) bool { return len(numbered(cases, []int{b.shownBy})) == 0 })
+}
+
+// checkReport requires that a run has shown each bug of its cases once, has tested each guarantee and each fault, and
+// has needed each waiver. It returns the result of kindsByRow.
+func (l realLog) checkReport(t *testing.T, report *vectordriver.Report, cases []vectordriver.Case) map[string][]vectordriver.Kind {
+	kinds, masksTears := l.kindsByRow(t, report), false
+	for _, b := range l.bugsShownBy(cases) {
+		require.Len(t, kinds[b.row], 1, "the report must show this bug once: %s", b.row)
+		masksTears = masksTears || b.masksTears
+	}
+	for _, row := range report.Guarantees {
+		ofBookmarks := row.Guarantee == vectors.Bookmarks || row.Guarantee == vectors.BookmarkStays // no adapter stores them
+		masked := row.Guarantee == vectors.TornWrites && masksTears
+		require.Equal(t, ofBookmarks || masked, row.Status == vectordriver.NotTested, "%s is %s", row.Guarantee, row.Status)
+		require.Equal(t, slices.Contains(l.waived, row.Guarantee), row.Status == vectordriver.Waived, "%s is %s", row.Guarantee, row.Status)
+	}
+	for _, f := range report.Faults {
+		require.Equal(t, f.Missing == "", f.Runs > 0, f.Fault)
+	}
+	return kinds
+}
+
+// kindsByRow requires that each violation is a recorded bug, and returns the kinds of failure that show each bug.
+func (l realLog) kindsByRow(t *testing.T, report *vectordriver.Report) map[string][]vectordriver.Kind {
+	kinds := map[string][]vectordriver.Kind{}
+	for _, kind := range report.Kinds {
+		rows := map[string]bool{}
+		for _, v := range kind.Violations {
+			i := slices.IndexFunc(l.bugs, func(b recordedBug) bool { return b.explains(kind, v.Shortest) })
+			require.GreaterOrEqual(t, i, 0, "neither a waiver nor a row of the track record covers %q in %s", v.Shortest.Requests, kind)
+			rows[l.bugs[i].row] = true
+		}
+		for row := range rows {
+			kinds[row] = append(kinds[row], kind)
+		}
+	}
+	return kinds
+}
+
+// checkTrackRecord requires that the row of each bug links its script, or has the command that runs its case.
+func (l realLog) checkTrackRecord(t *testing.T) {
+	text, err := os.ReadFile("../../../docs/bugs/README.md")
+	require.NoError(t, err)
+	for _, b := range l.bugs {
+		row := regexp.MustCompile(regexp.QuoteMeta(b.row) + `(\.txt\)|.*--case ` + caseName(b.shownBy) + ` -- )`)
+		require.True(t, row.Match(text), "no row of the track record matches %s", row)
+	}
+}
+
+// prepare runs a command that fetches or builds what an adapter needs.
+func prepare(t *testing.T, command ...string) {
+	out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+}
