@@ -49,10 +49,11 @@ func TestKafkaLog(t *testing.T) {
 			cause:    `recover succeeds although a call on vectors-<n>/<n>\.log has failed`,
 			report:   `power loss; recover \[truncate \S+\.log fails, result ok\]`,
 		}, {
+			// A power loss undoes the old segment's rename until the leader epochs have been fsynced.
 			row: "A follower's log has a gap", shownBy: 114,
 			violates: []vectors.Guarantee{vectors.Opens},
 			cause:    `install is interrupted after create vectors-<n>/<n>\.log`,
-			calls:    `^\w+ vectors-0/\d+\.`,
+			calls:    `^\w+ vectors-0/(\d+|leader-epoch-checkpoint)\.`,
 			report:   `(?s)install \[stops at .*NoSuchElementException`,
 		}},
 	}
