@@ -50,6 +50,14 @@ func TestEachSideIsHeldAtEachCall(t *testing.T) {
 	require.Empty(t, p.Missing())
 }
 
+func TestScopeOfRacesIsEmptyUntilTheyHaveRun(t *testing.T) {
+	p := planOf(0, fault.HoldCall)
+	require.NotEmpty(t, p.Missing())
+	require.Zero(t, p.Scopes()[0].Steps)
+	passRaces(t, p, fault.Waited)
+	require.Equal(t, raceLength, p.Scopes()[0].Steps)
+}
+
 func TestRacesThatNeverOverlapDoNotPass(t *testing.T) {
 	for _, skews := range []bool{false, true} {
 		p := planOf(0, fault.HoldCall)

@@ -159,6 +159,9 @@ func (p *Plan) Scopes() []exhaustive.Scope {
 	calls.Trials, calls.Refusals = maps.Clone(calls.Trials), maps.Clone(calls.Refusals)
 	s, complete := exhaustive.Scope{Theme: callsTheme, Calls: &calls}, true
 	for length, subjects := range p.subjects {
+		if len(subjects) == 0 && s.Steps == 0 {
+			continue // no script is this short, so there is no progress to report
+		}
 		share, open := 0.0, false
 		for _, subject := range subjects {
 			if share, open = share+float64(subject.decided)/float64(subject.decided+subject.open), open || subject.open > 0; subject.traced {
