@@ -1,0 +1,109 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/cmd/internal/doctest"
+	"purgelab/linearizability/powerfs"
+	"purgelab/linearizability/suite"
+)
+
+// The guide's searches take minutes, so each is cut to a sample. The nightly suite runs in full those whose verdict the
+// guide states. Two commands need a server that only the reader has; the test checks their flags.
+func TestBrokerGuide(t *testing.T) {
+	suite.E2E(t, "nats")
+	suite.E2E(t, "redis")
+	if !powerfs.Available() {
+		suite.Unsupported(t, powerfs.ErrUnavailable)
+	}
+	t.Setenv("PATH", suite.Installed(t, "redis", "bin")+string(filepath.ListSeparator)+os.Getenv("PATH"))
+	dir := t.TempDir()
+	checkout := natsCheckout(t, filepath.Join(dir, "nats-server"))
+	for _, step := range doctest.ReadGuide(t, "../../docs/brokers.md") {
+		mentions := func(text string) bool { return strings.Contains(step.Text, text) }
+		statesVerdict := mentions("./nats-server") || mentions("redis-server")
+		switch {
+		case mentions("log.py"), mentions("nisshi"):
+			requireProbeFlags(t, step.Text)
+		case mentions("go install"):
+			// The probe's tests build this release with the same flags, so it is compiled only once.
+			step.Text = strings.Replace(step.Text, "go install", "GOTOOLCHAIN=auto go install -gcflags='github.com/nats-io/nats-server/v2/server=-N -l'", 1)
+			step.Follow(t, dir)
+		case mentions("git worktree"):
+			require.NotEqual(t, exitViolated, sampleSearch(t, step, checkout), "the branch equals its base")
+			require.FileExists(t, filepath.Join(checkout, "out", "probe.xml"))
+		case mentions("git bisect"):
+			requireBisectFindsCommit(t, step, checkout)
+		case statesVerdict && suite.Exhaustive():
+			step.Output = nil // the machine's speed decides which scripts run
+			step.Follow(t, dir)
+		case statesVerdict:
+			require.Contains(t, []int{step.Exit, exitUndecided}, sampleSearch(t, step, dir), step.Text)
+		case mentions("purgelab probe"):
+			sampleSearch(t, step, dir)
+		default:
+			step.Follow(t, dir)
+		}
+	}
+}
+
+// sampleSearch runs a search with a time limit, and returns its exit code.
+func sampleSearch(t *testing.T, step doctest.Step, dir string) int {
+	step.Text = strings.NewReplacer("--exhaustive", "--exhaustive --time-limit 3s", "1..20", "1..1 --shrink-timeout 3s").Replace(step.Text)
+	code, out, errs := step.Run(t, dir)
+	t.Log(out)
+	require.NotEqual(t, exitUsage, code, errs)
+	require.Regexp(t, `(?ms)^broker .*^verdict `, out, errs)
+	return code
+}
+
+// natsCheckout returns a Git repository with one commit, origin/main, whose program runs the given server.
+func natsCheckout(t *testing.T, server string) string {
+	t.Setenv("NATS_SERVER", server)
+	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
+	checkout := filepath.Join(t.TempDir(), "nats")
+	require.NoError(t, os.CopyFS(checkout, os.DirFS("testdata/nats-wrapper")))
+	doctest.Step{Text: `go mod init wrapper
+		git init
+		git config user.name test
+		git config user.email test@example.com
+		git add .
+		git commit -m base
+		git update-ref refs/remotes/origin/main HEAD`}.Follow(t, checkout)
+	return checkout
+}
+
+// requireBisectFindsCommit adds commits to the checkout, of which the fifth loses data. The third does not compile, and
+// is the first that Git tries.
+func requireBisectFindsCommit(t *testing.T, bisect doctest.Step, checkout string) {
+	source, err := os.ReadFile(filepath.Join(checkout, "main.go"))
+	require.NoError(t, err)
+	for _, value := range []string{"false", "false", "undefined", "false", "true", "true"} {
+		changed := strings.Replace(string(source), "losesData = false", "losesData = "+value, 1)
+		doctest.Step{File: "main.go", Text: changed}.Follow(t, checkout)
+		doctest.Step{Text: "git commit --all --allow-empty -m " + value}.Follow(t, checkout)
+	}
+	doctest.Step{Text: "git tag culprit HEAD~1"}.Follow(t, checkout)
+	doctest.Step{File: "script.txt", Text: "purgelab script 1\ntarget nats\nappend m1\nkill all\n"}.Follow(t, checkout)
+
+	bisect.Follow(t, checkout)
+
+	doctest.Step{Text: "git describe --tags refs/bisect/bad", Output: []string{"culprit"}}.Follow(t, checkout)
+	doctest.Step{Text: "git bisect log | grep -c '^# skip'", Output: []string{"1"}}.Follow(t, checkout)
+}
+
+// requireProbeFlags requires that the probe has the flags on the first line of its command in a script.
+func requireProbeFlags(t *testing.T, script string) {
+	line := regexp.MustCompile(`purgelab probe .*`).FindString(script)
+	args := strings.Fields(regexp.MustCompile(`'[^']*'?`).ReplaceAllString(line, "quoted"))
+	require.NotEmpty(t, args, script)
+	cmd, flags, err := newRootCmd().Find(args[1:])
+	require.NoError(t, err)
+	require.NoError(t, cmd.ParseFlags(flags), script)
+}
