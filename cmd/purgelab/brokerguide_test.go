@@ -14,8 +14,11 @@ import (
 	"purgelab/linearizability/suite"
 )
 
+// smallBroker has the files that the guide tells its reader to copy.
+const smallBroker = "testdata/small-broker"
+
 // The guide's searches take minutes, so each is cut to a sample. The nightly suite runs in full those whose verdict the
-// guide states. Two commands need a server that only the reader has; the test checks their flags.
+// guide states. nisshi takes half an hour to compile, so the test only checks the flags of its command.
 func TestBrokerGuide(t *testing.T) {
 	suite.E2E(t, "nats")
 	suite.E2E(t, "redis")
@@ -27,9 +30,13 @@ func TestBrokerGuide(t *testing.T) {
 	checkout := natsCheckout(t, filepath.Join(dir, "nats-server"))
 	for _, step := range doctest.ReadGuide(t, "../../docs/brokers.md") {
 		mentions := func(text string) bool { return strings.Contains(step.Text, text) }
-		statesVerdict := mentions("./nats-server") || mentions("redis-server")
+		statesVerdict := mentions("./nats-server") || mentions("redis-server") || mentions("log.py")
+		if mentions("log.py") {
+			require.NoError(t, os.CopyFS(dir, os.DirFS(smallBroker)))
+			requireScriptShowsTheBug(t, step)
+		}
 		switch {
-		case mentions("log.py"), mentions("nisshi"):
+		case mentions("nisshi"):
 			requireProbeFlags(t, step.Text)
 		case mentions("go install"):
 			// The probe's tests build this release with the same flags, so it is compiled only once.
@@ -61,6 +68,29 @@ func sampleSearch(t *testing.T, step doctest.Step, dir string) int {
 	require.NotEqual(t, exitUsage, code, errs)
 	require.Regexp(t, `(?ms)^broker .*^verdict `, out, errs)
 	return code
+}
+
+// requireScriptShowsTheBug replays the script that the guide shows as the result of a search of smallBroker. The script
+// must fail, and pass once the log fsyncs its start before it unlinks its messages.
+func requireScriptShowsTheBug(t *testing.T, search doctest.Step) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(smallBroker)))
+	script := "purgelab script 1\ntarget exec\n"
+	for _, line := range search.Output {
+		if strings.HasPrefix(line, " ") {
+			script += strings.TrimSpace(line) + "\n"
+		}
+	}
+	doctest.Step{File: "script.txt", Text: script}.Follow(t, dir)
+	replay := strings.Replace(search.Text, "--exhaustive --faults power-call", "--replay script.txt --out out --force", 1)
+	doctest.Step{Text: replay, Exit: exitViolated}.Follow(t, dir)
+
+	source, err := os.ReadFile(filepath.Join(dir, "log.py"))
+	require.NoError(t, err)
+	const unlink = "self.unlink_deleted_batches()"
+	fixed := strings.Replace(string(source), unlink, "fsync(self.start_file); "+unlink, 1)
+	doctest.Step{File: "log.py", Text: fixed}.Follow(t, dir)
+	doctest.Step{Text: replay}.Follow(t, dir)
 }
 
 // natsCheckout returns a Git repository with one commit, origin/main, whose program runs the given server.
