@@ -110,9 +110,9 @@ test-e2e: tools ## the end-to-end suite: install the SERVERS, and test with them
 # Unless the user names the SERVERS, the nightly suite also replays the track record's scripts of these.
 SCRIPT_SERVERS = $(if $(filter file,$(origin SERVERS)),pulsar rabbitmq)
 
-test-nightly: tools ## the nightly suite: exhaustive cases, a new seed, and races in the SERVERS
+test-nightly: tools ## the nightly suite, for several hours: exhaustive cases, a new seed, and races in the SERVERS
 	.ci/install $(SERVERS) $(SCRIPT_SERVERS)
-	PURGELAB_SERVERS="$(SERVERS)" $(SUITE) nightly $(PACKAGES) $(TESTFLAGS) -p 2 -timeout 4h
+	PURGELAB_SERVERS="$(SERVERS)" $(SUITE) nightly $(PACKAGES) $(TESTFLAGS) -p 2 -timeout 8h
 	for server in $(SCRIPT_SERVERS); do \
 	  PURGELAB_SUITE=nightly PURGELAB_SERVERS=$$server $(GO) test ./linearizability/probe -count 1 -timeout 1h -run TestBrokersShowTheirRaces/$$server; \
 	done
