@@ -42,6 +42,10 @@ type Observer interface {
 // ones run with options that favour a fast start.
 const shortSeconds = 60
 
+// longListSeconds is the expected running time of one JVM from which a list of short models repays that compiler.
+// It exceeds shortSeconds because different models make Java compile more code.
+const longListSeconds = 300
+
 // Outcome is the result of checking one model.
 type Outcome struct {
 	Model  Model
@@ -91,6 +95,9 @@ func Check(ctx context.Context, tool tlc.Tool, list []Model, o Options, done fun
 	if jobs <= 0 {
 		jobs = defaultJobs(o.Workers)
 	}
+	if isLong(list, jobs) {
+		tool = tool.Optimizing()
+	}
 	order := make([]int, len(list))
 	for i := range order {
 		order[i] = i
@@ -132,6 +139,17 @@ func Check(ctx context.Context, tool tlc.Tool, list []Model, o Options, done fun
 func defaultJobs(workers int) int { return max(1, runtime.NumCPU()/max(1, workers)) }
 
 func (m Model) short() bool { return m.Seconds > 0 && m.Seconds < shortSeconds }
+
+// isLong reports whether the short models of a list are expected to keep each job busy for longListSeconds.
+func isLong(list []Model, jobs int) bool {
+	var seconds float64
+	for _, m := range list {
+		if m.short() {
+			seconds += m.Seconds
+		}
+	}
+	return seconds >= float64(jobs)*longListSeconds
+}
 
 func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	if ctx.Err() != nil {

@@ -54,3 +54,17 @@ func TestSharedJVMGivesTheSameOutline(t *testing.T) {
 		require.Equal(t, u.Tree, got.Units[id].Tree, id)
 	}
 }
+
+func TestOnlyLongListsUseTheOptimizingCompiler(t *testing.T) {
+	all, err := Load(specDir)
+	require.NoError(t, err)
+	tier := func(name string) []Model {
+		list, err := Select(all, name, nil)
+		require.NoError(t, err)
+		return list
+	}
+	require.True(t, isLong(tier("smoke"), 2))
+	require.False(t, isLong(tier("smoke"), 16), "each JVM compiles for itself")
+	require.False(t, isLong(tier("demo"), 1))
+	require.False(t, isLong([]Model{{Seconds: 1}, {Seconds: 1000}}, 1), "a long model has a JVM of its own")
+}

@@ -27,6 +27,7 @@ type Tool struct {
 
 	launcher string // the path of launcher.jar; if empty, each JVM gets a temporary copy
 	pool     *pool  // set by Shared
+	optimize bool   // set by Optimizing
 }
 
 func (t Tool) String() string { return t.Build + " (" + t.Source + ")" }

@@ -94,9 +94,12 @@ func (t Tool) command(o Options, meta string) []string {
 
 func (o Options) library() string { return strings.Join(o.Library, string(os.PathListSeparator)) }
 
-// shortRunFlags tune the JVM for a run of less than a minute, of which the JIT compiler would take a large part.
+// noOptimizingCompiler suits a JVM that works for less than a minute, of which that compiler would take a large part.
+const noOptimizingCompiler = "-XX:TieredStopAtLevel=1"
+
+// shortRunFlags tune the JVM for a run of less than a minute.
 var shortRunFlags = []string{
-	"-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
+	"-XX:-UsePerfData",
 	"-Xmn24m",                    // reusing a small young generation saves page faults and cache misses
 	"-XX:MaxTenuringThreshold=0", // what survives one collection is the syntax tree or a queued state
 }
@@ -116,6 +119,9 @@ func (t Tool) javaFlags(o Options) []string {
 	}
 	if o.Short {
 		flags = append(flags, shortRunFlags...)
+	}
+	if o.Short && !t.optimize {
+		flags = append(flags, noOptimizingCompiler)
 	}
 	if o.Short && runtime.GOOS == "linux" {
 		// Java warns if the kernel has no huge pages.

@@ -23,6 +23,13 @@ func (t Tool) Shared() (shared Tool, release func()) {
 	return t, t.pool.close
 }
 
+// Optimizing returns a tool whose shared JVMs use Java's optimizing compiler for short runs too. That pays off
+// if each JVM serves such runs for minutes. It has no effect on a tool that does not share its JVMs.
+func (t Tool) Optimizing() Tool {
+	t.optimize = t.pool != nil
+	return t
+}
+
 // A pool holds the JVMs that are waiting for their next run.
 type pool struct {
 	mu     sync.Mutex

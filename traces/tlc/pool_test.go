@@ -43,6 +43,20 @@ func TestSharedJVM(t *testing.T) {
 	require.Empty(t, shared.pool.idle)
 }
 
+func TestOnlySharedJVMsOptimizeShortRuns(t *testing.T) {
+	shared := sharedTool(t)
+	o := Options{Dir: "testdata", Module: "Lamp.tla", Config: "pass.cfg", Heap: "512m", Short: true}
+	for _, used := range []Tool{shared, shared.Optimizing()} {
+		res, err := Run(t.Context(), used, o)
+		require.NoError(t, err)
+		require.EqualValues(t, 35, res.Distinct)
+	}
+	require.Len(t, shared.pool.idle, 2)
+	require.Contains(t, shared.pool.idle[0].command, noOptimizingCompiler)
+	require.NotContains(t, shared.pool.idle[1].command, noOptimizingCompiler)
+	require.Contains(t, tool(t).Optimizing().javaFlags(o), noOptimizingCompiler)
+}
+
 func TestOtherJarsShareNoJVM(t *testing.T) {
 	own := tool(t)
 	own.Build = "TLC 2.20 of a user"
