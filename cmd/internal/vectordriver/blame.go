@@ -11,7 +11,9 @@ import (
 
 // blameTear looks at a run whose torn write rests on an assumption. A failure violates TornWrites, whatever its symptom.
 func (c *caseRunner) blameTear(r *run) {
-	c.tested[vectors.TornWrites] = true
+	if !r.repeats { // such a run has ended before its recovery
+		c.tested[vectors.TornWrites] = true
+	}
 	for i, f := range r.findings {
 		if !slices.Contains(c.options.Waive, f.guarantee) {
 			r.findings[i].blamed = vectors.TornWrites

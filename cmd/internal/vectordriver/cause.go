@@ -91,7 +91,7 @@ func (x *repeater) crashBefore(f Failure, lost culprit) (Failure, bool) {
 	if !lost.inFlight || lost.Fate != powerfs.Dropped || p.fault != powerLoss {
 		return f, false
 	}
-	p.fault, p.loss = crashThenPowerLoss, 0
+	p.fault, p.loss = crashThenPowerLoss, lossChoice{}
 	order := lastFaulted(f.story).order
 	for i, call := range slices.Backward(order.calls[:order.begun]) {
 		if call.kind != lost.Kind || call.file != filePattern(lost.Path) {
@@ -168,7 +168,7 @@ func withCrashForError(p plan) plan {
 func (x *repeater) causeOfCrash(f Failure) cause {
 	p, restart := f.plan, powerLossBetweenSteps
 	powered := p
-	powered.fault, powered.loss = processCrash, 0
+	powered.fault, powered.loss = processCrash, lossChoice{}
 	if _, fails := x.repeat(f, powered); fails || p.fault == processCrash {
 		p, restart = powered, crashBetweenSteps
 	}

@@ -51,8 +51,8 @@ type machine struct {
 // A crashChoice selects one of the disks that a crash can leave.
 type crashChoice struct {
 	posix bool
-	// loss is an index of Snapshot.PowerLosses, which tears the writes that hold one of the messages.
-	loss     int
+	// loss selects from Snapshot.PowerLosses, which tears the writes that hold one of the messages.
+	loss     lossChoice
 	messages []string
 	// reboots makes a process crash drop the data that a failed fsync has left in the page cache.
 	reboots bool
@@ -187,9 +187,8 @@ func (c crashChoice) aftermath(disk *powerfs.Snapshot, power bool) (powerfs.Afte
 	switch {
 	case c.fixed.Disk != nil:
 		return c.fixed, nil
-	case power && c.loss > 0:
-		all := disk.PowerLosses(c.posix, c.messages)
-		return all[min(c.loss, len(all)-1)], nil // a log with threads may have fewer than in an earlier run
+	case power && c.loss.index > 0:
+		return c.loss.among(disk.PowerLosses(c.posix, c.messages)), nil
 	case power:
 		return disk.Aftermath(powerfs.Harshest(c.posix))
 	case c.reboots && disk.CachedOnly():

@@ -28,3 +28,16 @@ func WithOwnFaults(t *testing.T, log Adapter) Func {
 		return reply
 	}
 }
+
+// RunAsConcurrent runs a case as if the log had made calls from background threads.
+func RunAsConcurrent(t *testing.T, log Adapter, c Case) *Report {
+	declared, err := Hello(t.Context(), log)
+	require.NoError(t, err)
+	dir, err := mountDirectory(log, declared)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, dir.unmount(context.Background())) }()
+	dir.threads.concurrent.Store(true)
+	result, err := runCase(t.Context(), dir, declared, Options{}, c)
+	require.NoError(t, err)
+	return newReport(declared, []Case{c}, []*caseResult{result}, false, Options{})
+}

@@ -64,7 +64,9 @@ type plan struct {
 	// omits lists further steps to replace in that way. An op among them is left out.
 	omits []int
 	// loss selects one of the disks that the power loss at the call can leave. Only the driver's disk has several.
-	loss int
+	loss lossChoice
+	// search is set while the plan goes through those disks.
+	search *lossSearch
 	// fixed replaces the results of some crashes of the replica, which it counts from 0.
 	fixed map[int]powerfs.Aftermath
 	// long is the message that is padded to more than a page, or "".

@@ -35,6 +35,7 @@ type frozenDisk struct {
 
 // A crashState describes one of the disks that a crash can leave.
 type crashState struct {
+	id           lossID
 	digest       uint64
 	acknowledged bool
 	// tornAtPage is set if a write is torn, and that needs no assumption.
@@ -93,8 +94,8 @@ func (c *caseRunner) survey(ctx context.Context, p plan) error {
 	return nil
 }
 
-// statesAfter returns the disks that a plan's crash can leave, by plan.loss. It returns nil until some run has crashed
-// at that call.
+// statesAfter returns the disks that a plan's crash can leave, by lossChoice.index. It returns nil until some run has
+// crashed at that call.
 func (c *caseRunner) statesAfter(p plan) []crashState {
 	frozen := c.frozen[c.siteOf(p)]
 	if frozen == nil || p.fault == ioError {
@@ -113,10 +114,11 @@ func (c *caseRunner) statesAfter(p plan) []crashState {
 				latest = max(latest, lost.Number)
 			}
 		}
-		for i, after := range all {
+		for i, id := range lossIDs(all) {
+			after := all[i]
 			torn := lastTorn(after.Loss)
 			frozen.afterPowerLoss = append(frozen.afterPowerLoss, crashState{
-				digest: after.Disk.Digest(), acknowledged: frozen.acknowledged,
+				id: id, digest: after.Disk.Digest(), acknowledged: frozen.acknowledged,
 				tornAtPage: tornAtPage(after.Loss), tornEarlier: i > 0 && 0 < torn && torn < latest,
 			})
 		}

@@ -89,8 +89,8 @@ func (r *run) observe(request adapter.Request, reply adapter.Reply) {
 	if request.Do == adapter.Recover && r.step == r.plan.step {
 		r.restartCalls = seen.calls
 	}
-	if at := r.siteOf(r.plan); seen.frozen != nil && len(r.calls) == 1 && r.frozen != nil && r.frozen[at] == nil {
-		r.frozen[at] = &frozenDisk{disk: seen.frozen, acknowledged: r.acknowledged}
+	if seen.frozen != nil && len(r.calls) == 1 && r.frozen != nil {
+		r.noteFrozen(seen.frozen)
 	}
 }
 

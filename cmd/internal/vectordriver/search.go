@@ -219,28 +219,24 @@ func (c *caseRunner) eachCall(p plan, recorded []callID, try func(call int, targ
 	return &ProtocolError{adapter.Do(c.Steps[p.step].Action), cause}
 }
 
-// injectAtCall runs the plan with each disk that its fault can leave, and with each way to go on from there. Within
-// a series of writes, only the latest is torn.
+// injectAtCall runs the plan with each disk that its fault can leave, and with each way to go on from there.
 func (c *caseRunner) injectAtCall(ctx context.Context, p plan, atWrite bool, explained []finding) (reached bool, err error) {
-	for ; p.loss < max(len(c.statesAfter(p)), 1); p.loss++ {
-		var planned *recoveryKey
-		if states := c.statesAfter(p); p.loss < len(states) {
-			state := states[p.loss]
-			if p.long != "" && !state.tornAtPage || atWrite && state.tornEarlier {
-				continue
-			}
-			planned = new(c.recoveryKey(p, state.digest, state.acknowledged))
-			if c.seen[*planned] {
-				c.injected[p.fault]++
-				continue
-			}
+	p.search = &lossSearch{tried: map[lossID]bool{}, atWrite: atWrite}
+	for runs := 0; runs < maxRunsPerLoss*max(len(c.statesAfter(p)), 1); runs++ {
+		var found bool
+		if p.loss, found = c.nextLoss(p); !found {
+			break
 		}
+		states := c.statesAfter(p)
 		r, err := c.runFault(ctx, p, explained)
 		if err != nil || !r.reachedAll() {
 			return false, err
 		}
-		if planned != nil && !c.concurrent() {
-			c.seen[*planned] = true
+		p.loss = r.plan.loss
+		p.search.tried[p.loss.id] = true
+		if states != nil && !c.concurrent() {
+			planned := states[p.loss.index]
+			c.seen[c.recoveryKey(p, planned.digest, planned.acknowledged)] = true
 		}
 		if r.repeats {
 			continue
@@ -248,7 +244,7 @@ func (c *caseRunner) injectAtCall(ctx context.Context, p plan, atWrite bool, exp
 		c.compareWithCrash(r)
 		explained := slices.Concat(explained, r.findings)
 		for _, way := range r.detours {
-			other := p
+			other := r.plan
 			other.detour = way
 			if _, err := c.runFault(ctx, other, explained); err != nil {
 				return false, err
@@ -291,6 +287,7 @@ func (c *caseRunner) injectSecond(ctx context.Context, first *run, explained []f
 // runFault makes one run with faults, and records it if it has reached them.
 func (c *caseRunner) runFault(ctx context.Context, p plan, explained []finding) (*run, error) {
 	r, err := c.run(ctx, p)
+	r.plan.search = nil // a run that repeats this plan keeps its loss
 	if err != nil || !r.reachedAll() {
 		return r, err
 	}
