@@ -1,7 +1,11 @@
 package models
 
 import (
+	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -67,4 +71,20 @@ func TestOnlyLongListsUseTheOptimizingCompiler(t *testing.T) {
 	require.False(t, isLong(tier("smoke"), 16), "each JVM compiles for itself")
 	require.False(t, isLong(tier("demo"), 1))
 	require.False(t, isLong([]Model{{Seconds: 1}, {Seconds: 1000}}, 1), "a long model has a JVM of its own")
+}
+
+func TestCheckStartsTheOptimizingCompilerForALongList(t *testing.T) {
+	m := modelNamed(t, "ordered-group-demo")
+	m.Seconds = shortSeconds - 1
+	for length, optimizes := range map[int]bool{1: false, longListSeconds/shortSeconds + 1: true} {
+		tool, dir := findTLC(t), t.TempDir()
+		tool.Java = filepath.Join(dir, "java")
+		require.NoError(t, os.WriteFile(tool.Java, fmt.Appendf(nil, "#!/bin/sh\necho \"$@\" >>%q/arguments\n", dir), 0o777))
+		Check(t.Context(), tool, slices.Repeat([]Model{m}, length), Options{Dir: specDir, Jobs: 1}, nil)
+		arguments, err := os.ReadFile(filepath.Join(dir, "arguments"))
+		require.NoError(t, err)
+		require.Contains(t, string(arguments), "purgelab.Session")
+		withoutCompiler := regexp.MustCompile(`TieredStopAtLevel.*purgelab\.Session`).Match(arguments)
+		require.Equal(t, optimizes, !withoutCompiler, "%s", arguments)
+	}
 }
