@@ -223,10 +223,11 @@ func (c *caseRunner) eachCall(p plan, recorded []callID, try func(call int, targ
 func (c *caseRunner) injectAtCall(ctx context.Context, p plan, atWrite bool, explained []finding) (reached bool, err error) {
 	p.search = &lossSearch{tried: map[lossID]bool{}, atWrite: atWrite}
 	for runs := 0; runs < maxRunsPerLoss*max(len(c.statesAfter(p)), 1); runs++ {
-		var found bool
-		if p.loss, found = c.nextLoss(p); !found {
+		loss, found := c.nextLoss(p)
+		if !found {
 			break
 		}
+		p.loss = loss
 		states := c.statesAfter(p)
 		r, err := c.runFault(ctx, p, explained)
 		if err != nil || !r.reachedAll() {
