@@ -36,6 +36,9 @@ func TestBrowser(t *testing.T) {
 	options := slices.Concat(chromedp.DefaultExecAllocatorOptions[:], []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath(program), chromedp.DisableGPU, chromedp.Flag("no-sandbox", os.Geteuid() == 0),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
+		// Keep a sandboxed iframe in the page's process. Otherwise Chromium routes a click by the layout that it
+		// last drew, which may be out of date, and the tab does not see the iframe's console messages.
+		chromedp.Flag("disable-site-isolation-trials", true),
 	})
 	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute)
 	defer cancel()
@@ -54,6 +57,7 @@ func TestBrowser(t *testing.T) {
 		})
 	}
 	test("problems are noticed", testProblemsAreNoticed)
+	test("click where an iframe was", testClickWhereIframeWas)
 	test("violations and stepper", testStepper)
 	test("zoom and pan", testZoomAndPan)
 	test("checked history", testCheckedHistory)
@@ -75,6 +79,26 @@ func testProblemsAreNoticed(b *tab) {
 	problems := strings.Join(b.takeProblems(), "\n")
 	require.Contains(b.t, problems, "request")
 	require.Contains(b.t, problems, "log")
+
+	b.open(b.save(`<iframe sandbox="allow-scripts" srcdoc="<script>console.error(1)</script>"></iframe>`))
+	require.Equal(b.t, []string{"console: error"}, b.takeProblems())
+}
+
+// testClickWhereIframeWas clicks before the browser has drawn a change of the layout, as a test may when
+// the viewer has just pushed porcupine's iframe down.
+func testClickWhereIframeWas(b *tab) {
+	b.open(b.save(`<button hidden style="width: 200px; height: 200px" onclick="this.textContent = 'clicked'"></button>
+		<iframe sandbox="allow-scripts" srcdoc="text"></iframe>`))
+	_, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot()) // draws the first layout
+	require.NoError(b.t, err)
+	evaluate[chromedp.Void](b, `
+		document.querySelector('button').hidden = false;
+		requestAnimationFrame(() => {
+			const end = Date.now() + 300;
+			while (Date.now() < end); // delays the drawing of the second layout
+		})`)
+	b.do(chromedp.MouseClickXY(100, 100))
+	b.expect("button", "clicked")
 }
 
 func testStepper(b *tab) {
