@@ -57,9 +57,12 @@ var promises = map[string]string{
 	"NoRemovalUnderLock":   "No transaction holds the lock that producers need while it removes records.",
 	"OffsetsAreWatermarks": "The earliest and the latest offset are the low and the high watermark.",
 	"OnlyKeptOrStraddling": "After the sweep, only the kept batch and a batch that straddles the start hold deleted records.",
+	"RemovalFreesRecords":  "A removal that succeeds frees the requested records, except for those that the clamp keeps.",
 
 	"AppendAfterReplySurvives": "An append that is sent after a purge's reply survives that purge.",
+	"EveryReplicaPurges":       "Once the restarts have ended, every replica has purged.",
 	"GroupRecovers":            "Once the restarts have ended, every op commits and every replica serves.",
+	"QuorumReturns":            "Once the restarts have ended, a majority serves, so that an op can commit.",
 	"SameMessages":             "Replicas that have applied the same ops and purges show the same messages.",
 }
 

@@ -14,8 +14,8 @@
    so is writing a record. There are no checkpoints: a boot replays the whole
    journal.
 
-   A configuration may replace each operator marked RULE, by one of the fixes or
-   mutants below. docs/findings.md has the results. *)
+   A configuration may replace each operator marked BOUND, and each one marked RULE
+   by one of the fixes or mutants below. docs/findings.md has the results. *)
 EXTENDS Integers, Sequences
 
 CONSTANTS
@@ -94,6 +94,9 @@ Own(record) == record.incarnation = incarnation
 
 (* RULE: the purge is answered once the metadata plane has committed it. *)
 MayReply == TRUE
+
+(* BOUND: a step of the cleanup may fail. FALSE shows that a loss needs no fault. *)
+CleanupMayFail == TRUE
 
 (* The fixes, for Trusted, Accepted and MayReply. *)
 TaggedAsCurrent(f)        == f.tag = memory.gen
@@ -229,7 +232,7 @@ CompletePurge ==
     /\ UNCHANGED <<partition, journal, files, durable, dropped, read, ghosts>>
 
 StepFails(step) ==
-    /\ memory.step = step
+    /\ CleanupMayFail /\ memory.step = step
     /\ memory' = [memory EXCEPT !.step = StepAfterFailure]
     /\ UNCHANGED <<partition, journal, storage, read, ghosts>>
 
@@ -316,13 +319,28 @@ NoFreshLoss == CaughtUp =>
 (* An append that is sent after the purge's reply survives that purge. *)
 AppendAfterReplySurvives == CaughtUp => \A m \in ghost_reply.applied : m \in files.messages
 
+-------------------------------------------------------------------------------
+(* THE WITNESSES. The fixed model violates each, so it reaches the situation that failed. *)
+
+(* The replica boots after a complete purge, and finds a purged bookmark file. *)
+NeverBootsWithOldBookmark == ~(memory.done > 0 /\ memory.status = "recovering" /\ files.bookmark \in 1 .. ghost_purged)
+
+(* The disk keeps a segment that the purge has failed to unlink. *)
+NeverKeepsSegment == \A m \in durable.messages : m \in files.messages
+
+(* The replica acknowledges an append that was sent after the purge's reply. *)
+NeverAppliesAfterReply == \A m \in ghost_reply.applied : m \notin files.messages
+
+(* The consumer has yet to store an offset that it read before the purge, and that exists again. *)
+NeverHoldsOldOffset == ~(read.m > 0 /\ read.gen < memory.gen /\ files.messages # {})
+
 \* The words in which a counterexample reports the steps, the state and the harm.
 \* STEP SendMessage         a client sends m{m}, which enters the journal
 \* STEP ReadMessage         the consumer reads m{m} at offset 0
 \* STEP SendStore           the consumer stores offset 0, which enters the journal
 \* STEP SkipOp              the replica skips a committed op at or below its floor
-\* STEP ApplyAppend         the replica applies a committed append
-\* STEP ApplyStore          the replica applies a committed store
+\* STEP ApplyAppend         the replica applies and acknowledges a committed append
+\* STEP ApplyStore          the replica applies a committed bookmark write
 \* STEP WriteBack           the operating system writes the bookmark file to the disk
 \* STEP RequestPurge        the metadata plane commits a purge
 \* STEP AnswerPurge         the client gets the reply to its purge
@@ -366,4 +384,12 @@ AppendAfterReplySurvives == CaughtUp => \A m \in ghost_reply.applied : m \in fil
 \* HARM NoFreshLoss: m \in files.messages  the replica lacks the committed m{m}, which no purge covers
 \* HARM NoFreshLoss: memory.bookmark = ghost_owed.bookmark  the replica has lost the committed bookmark of m{ghost_owed.bookmark}, which no purge covers
 \* HARM AppendAfterReplySurvives: m \in files.messages  m{m} was sent after the purge's reply and acknowledged, but it is gone
+\* HARM NeverBootsWithOldBookmark: ~(memory.done > 0)  the purge is complete
+\* HARM NeverBootsWithOldBookmark: ~(memory.status = "recovering")  the replica is booting
+\* HARM NeverBootsWithOldBookmark: ~(files.bookmark \in 1 .. ghost_purged)  the bookmark file marks a purged message
+\* HARM NeverKeepsSegment: m \in files.messages  the replica no longer shows m{m}, but its disk holds it
+\* HARM NeverAppliesAfterReply: m \notin files.messages  the replica shows m{m}, which was sent after the purge's reply
+\* HARM NeverHoldsOldOffset: ~(read.m > 0)  the consumer has read offset 0
+\* HARM NeverHoldsOldOffset: ~(read.gen < memory.gen)  the replica has purged since
+\* HARM NeverHoldsOldOffset: ~(files.messages # {})  that offset exists again
 ===============================================================================

@@ -6,8 +6,8 @@
    module DeleteRecords, and selects one of the specifications at the end.
    docs/findings.md has the results.
 
-   A batch is what an engine removes as a whole: one record on Postgres, and one
-   object in the object store. An append, a Fetch and the re-creation of the topic
+   A batch is what an engine removes as a whole: one record on the SQL engines, and
+   one object in the object store. An append, a Fetch and the re-creation of the topic
    are one step each. Compaction, retention, the last stable offset and the fields
    of an error's reply are left out. Each transaction reads the row that it has
    locked, so the owner and the cache are unused. *)
@@ -207,12 +207,16 @@ Finds(x)  == ByName(x)
    keys, which hold the topic's name, the partition and the base offset. *)
 Deletes(x) == IF ObjectStore THEN {b \in batches : \E f \in x.found : f.p = b.p /\ f.base = b.base} ELSE x.found
 
-(* The fix on Postgres, for Finds: the statement also reads the current watermarks. *)
-BelowCurrentStart(x) == ByName(x) \cap Removable(x.p, Start(x.p))
-
-(* The fix on the object store, for Finds and Deletes: the keys hold the topic's ID. *)
+(* The fix, for Finds: the removal names an ID that it read with the watermark, and that
+   is never reused. That is the partition's row ID on the SQL engines. On the object store
+   it is the topic's ID, which the keys hold, so the fix replaces Deletes too. *)
 ListedById(x)  == {b \in ByName(x) : b.id = x.id}
 DeletedById(x) == x.found
+
+(* Two changes that do harm or are not enough, for Finds. The first also requires a batch
+   to lie below the current watermarks. The second uses the current start as its cutoff. *)
+BelowCurrentStart(x) == ByName(x) \cap Removable(x.p, Start(x.p))
+UpToCurrentStart(x)  == {b \in batches : b.p = x.p /\ b.end <= Start(x.p)}
 
 (* The watermark's lock is released before the removal. *)
 RemovesUnderLock == FALSE
@@ -274,6 +278,22 @@ EachPartition ==
     \/ \E x \in removals : FindBatches(x) \/ DeleteBatches(x) \/ RemovalFails(x)
 
 ------------------------------------------------------------------------------
+(* LIBSQL AND TURSO: one transaction runs the same statement as on Postgres, and only
+   then writes the watermark. Finds therefore sees the old watermark. The statement is
+   skipped unless the clamped cutoff is above that watermark, and there is no sweep. *)
+
+RemoveAndCommit(p) ==
+    LET x == Removal(p, request[p]) IN
+    /\ WritesWatermark(p) /\ Unlock(Deleter)
+    /\ batches' = IF x.below > Start(p) THEN batches \ Finds(x) ELSE batches
+    /\ row' = [row EXCEPT ![p].marks.start = request[p]]
+    /\ cut' = [cut EXCEPT ![p] = request[p]]
+    /\ request' = [request EXCEPT ![p] = 0]
+    /\ UNCHANGED <<topic, bookmark, cache, doomed, seen, written, removed, final, position>>
+
+OneTransaction == \E p \in Parts : PartitionWaits(p) \/ GrantLock(Deleter, p) \/ RemoveAndCommit(p) \/ WatermarkFails(p)
+
+------------------------------------------------------------------------------
 (* THE SPECIFICATIONS. *)
 
 EndTxn == EndTxnCommits \/ \E p \in Parts : EndTxnWaits(p) \/ GrantLock(Coordinator, p)
@@ -290,6 +310,8 @@ WholeRequestSpec == NisshiInit /\ [][WholeRequestNext]_all /\ Fairness /\ SF_all
 FinalSpec ==
     /\ NisshiInit /\ [][FinalNext]_all /\ Fairness
     /\ SF_all(EachPartition) /\ SF_all(\E p \in Parts : CommitWatermark(p))
+
+OneTransactionSpec == NisshiInit /\ [][Clients \/ OneTransaction]_all
 
 ------------------------------------------------------------------------------
 (* THE PROPERTIES, beside those of DeleteRecords. *)
@@ -333,6 +355,26 @@ KeptOrStraddling == {b \in batches : Kept(b) \/ b.end > cut[b.p]}
    start hold deleted records. *)
 OnlyKeptOrStraddling == \A b \in batches : Swept(b.p) /\ b.base < cut[b.p] => b \in KeptOrStraddling
 
+(* The removal x frees its topic's records from offset `from` up to its clamped cutoff. *)
+Frees(x, from) == \A b \in batches' : b.p = x.p /\ b.base >= from => b.end > x.below
+
+(* A removal that succeeds frees the requested records, except for those that the clamp keeps. *)
+RemovalFreesRecords == [][
+    /\ \A x \in removals : x.id = topic.id /\ DeleteBatches(x) => Frees(x, 0)
+    /\ \A p \in Parts : RemoveAndCommit(p) => Frees(Removal(p, request[p]), Start(p))]_all
+
+------------------------------------------------------------------------------
+(* THE WITNESSES. A fixed model violates each, so it reaches the situation that failed. *)
+
+(* A removal is still to run when a new topic of that name has a batch below its cutoff. *)
+NeverRemovesLate == \A x \in removals : \A b \in ByName(x) : b.id = x.id
+
+(* A request has a batch to remove, and has yet to write its watermark. *)
+NeverRemovesBeforeWatermark == \A p \in Parts : \A b \in Removable(p, request[p]) : lock[p] # Deleter
+
+(* The newest batch holds several records. *)
+NeverEndsWithLongBatch == \A b \in {x \in batches : Kept(x)} : b.end = b.base + 1
+
 \* The words in which a counterexample reports the steps, the state and the harm.
 \* STEP AppendBatch          a producer appends a batch to partition {p}, up to offset {end - 1}
 \* STEP RequestDeletion      a client sends DeleteRecords
@@ -351,6 +393,7 @@ OnlyKeptOrStraddling == \A b \in batches : Swept(b.p) /\ b.base < cut[b.p] => b 
 \* STEP PartitionWaits       DeleteRecords asks for the lock of partition {p}
 \* STEP CommitWatermark      DeleteRecords commits the low watermark of partition {p}; its removal is yet to run
 \* STEP WatermarkFails       the write of the low watermark of partition {p} fails
+\* STEP RemoveAndCommit      DeleteRecords runs its removal, then writes the low watermark of partition {p}, and commits
 \* STEP FindBatches          the removal for cutoff {x.cutoff} looks up its batches in partition {x.p}
 \* STEP DeleteBatches        the removal for cutoff {x.cutoff} deletes what it has looked up
 \* STEP RemovalFails         the removal for cutoff {x.cutoff} fails
@@ -380,5 +423,9 @@ OnlyKeptOrStraddling == \A b \in batches : Swept(b.p) /\ b.base < cut[b.p] => b 
 \* HARM DeletionSucceeds: Requested = {}  the client is still asking for it
 \* HARM NoErrorNoDeletion: Start(p) < refused[p]  the client got an error for cutoff {refused[p]}, but the low watermark of partition {p} is now {Start(p)}
 \* HARM NoDeletedAfterSweep: o >= cut[p]  a Fetch returns offset {o} of partition {p}, although the records below {cut[p]} are deleted and nothing is left to remove
+\* HARM Frees: b.end > x.below  the removal has succeeded, but the deleted record at offset {b.base} of partition {b.p} is still stored, and not kept for Latest
 \* HARM OnlyKeptOrStraddling: b \in KeptOrStraddling  the batch at offset {b.base} of partition {b.p} is wholly deleted and not kept for Latest, but it is still stored
+\* HARM NeverRemovesLate: b.id = x.id  the old topic's removal is still to run, and the new topic's record at offset {b.base} lies below its cutoff
+\* HARM NeverRemovesBeforeWatermark: lock[p] # Deleter  DeleteRecords is about to remove the record at offset {b.base}, and has yet to write the watermark
+\* HARM NeverEndsWithLongBatch: b.end = b.base + 1  the newest batch holds the offsets {b.base} to {b.end - 1}
 ==============================================================================

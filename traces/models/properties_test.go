@@ -43,7 +43,7 @@ var designProperties = map[string]string{
 		Linearizable Exact CanCatchUp RefinesAgreement CommittedPrefixSafe NoPhantomEmpty`,
 	"TransferResetGroup": "TransferTypeOK InstallAtomic OfferFreshness CanDownload",
 	"Iggy4130":           "NoResurrectedMessage NoResurrectedBookmark NoFreshLoss AppendAfterReplySurvives",
-	"Iggy4130Group":      "NoResurrectedMessage NoFreshLoss SameMessages GroupRecovers",
+	"Iggy4130Group":      "NoResurrectedMessage NoFreshLoss AppendAfterReplySurvives SameMessages GroupRecovers EveryReplicaPurges",
 }
 
 // reOmits matches the comment in which a configuration says why it does not check some properties.
