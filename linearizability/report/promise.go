@@ -52,7 +52,7 @@ var promises = map[string]string{
 	"NoDeletedFirstRecord": "The first record that a new consumer reads is not a deleted one.",
 	"NoEndlessReset":       "A consumer does not alternate for ever between a refused fetch and its reset.",
 	"NoErrorNoDeletion":    "A deletion that was answered with an error has not moved the start offset.",
-	"NoLockCycle":          "A deletion and the end of a transaction never wait for each other.",
+	"NoLockCycle":          "Two transactions never wait for each other.",
 	"NoLostRecord":         "Every acknowledged record from the highest acknowledged cutoff on can be fetched.",
 	"NoRemovalUnderLock":   "No transaction holds the lock that producers need while it removes records.",
 	"OffsetsAreWatermarks": "The earliest and the latest offset are the low and the high watermark.",

@@ -20,4 +20,10 @@ WriteUnfenced(s, p, marks) ==
     /\ Unblocked(s, p)
     /\ row' = [row EXCEPT ![p].marks = marks]
     /\ cache' = [cache EXCEPT ![s][p] = marks]
+
+(* No two servers each hold the lock that the other waits for. *)
+NoLockCycle == \A s, t \in Servers, p, q \in Parts :
+    lock[p] = s /\ wants[s] = q /\ lock[q] = t => wants[t] # p
+
+\* HARM NoLockCycle: wants[t] # p  server {s} holds partition {p} and waits for {q}, while server {t} holds {q} and waits for {p}
 =============================================================================
