@@ -127,7 +127,7 @@ func (c *Config) identity() record.Identity {
 // directory returns a datadir.Dir for the replica's directory, without reading the disk.
 func (c *Config) directory() datadir.Dir {
 	return datadir.Dir{Options: datadir.Options{
-		FS: c.FS, Path: c.Dir, Identity: c.identity(), JournalBytes: c.JournalBytes, SegmentBytes: c.SegmentBytes,
+		FS: c.FS, Path: c.Dir, Identity: c.identity(), Alone: len(c.Members) == 1, JournalBytes: c.JournalBytes, SegmentBytes: c.SegmentBytes,
 		BookmarkSlack: c.BookmarkSlack, RemoveLast: c.PromptRemoval,
 		OpenEngine: c.design().Storage.Open, Defects: c.Defects, Calls: &engine.Calls{Blocking: c.RunCall}, Rand: c.Rand,
 	}}

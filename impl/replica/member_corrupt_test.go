@@ -104,6 +104,19 @@ func TestRottenMemberRecordOfOneSealed(t *testing.T) {
 	}
 }
 
+// A journal that ends before the ops in the storage engine has lost some, which the replica may have acknowledged.
+func TestJournalBehindItsEngineNeverCounts(t *testing.T) {
+	c := newClusterOf(t, 3, func(cfg *Config) { cfg.Policy, cfg.CheckpointOps = allReplicated, 1 })
+	c.elect()
+	c.append("a", "b")
+	c.crash(1, false)
+	require.NoError(t, c.disks[0].FS().Remove("test", "p0/journal/00000001.log"))
+	require.NoError(t, c.boot(1))
+	require.ErrorAs(t, c.replicas[0].Report().Suspect, new(*ForgottenError))
+	c.step(1, Input{Seal: true})
+	require.Equal(t, emptyCopy, c.replicas[0].Standing())
+}
+
 // emptyCopy is the recovery status of a rejoining member that is stopped for a new incarnation
 // before it has received any entry.
 var emptyCopy = Standing{Suspect: true, Sealed: true, Copied: true, Evidence: Evidence{Intact: true, Term: 1, Last: 1}}

@@ -47,7 +47,9 @@ type Options struct {
 	// Path of the directory, which exists.
 	Path string
 	// Identity is written to every file, so that another replica's disk is detected.
-	Identity                   record.Identity
+	Identity record.Identity
+	// Alone is true if the partition has no other replica, so that no log on this disk can be a copy.
+	Alone                      bool
 	JournalBytes, SegmentBytes int
 	BookmarkSlack              int
 	RemoveLast                 bool // see engine.Options
@@ -151,12 +153,17 @@ func (d *Dir) readRecord(file string, v any) (record.Answer, error) {
 	if answer != record.Value {
 		return answer, err
 	}
-	if err := codec.Decode(b, v); errors.Is(err, framed.ErrVersion) {
+	return decodeRecord(file, b, v)
+}
+
+// decodeRecord decodes the value of an intact record into v.
+func decodeRecord(file string, value []byte, v any) (record.Answer, error) {
+	if err := codec.Decode(value, v); errors.Is(err, framed.ErrVersion) {
 		return record.Unsupported, fmt.Errorf("%s: %w", file, err)
 	} else if err != nil {
-		return answer, fmt.Errorf("%s: %w: %w", file, corrupt.ErrCorrupt, err)
+		return record.Value, fmt.Errorf("%s: %w: %w", file, corrupt.ErrCorrupt, err)
 	}
-	return answer, nil
+	return record.Value, nil
 }
 
 func (d *Dir) writeRecord(label vfs.Label, file string, v any) error {

@@ -125,6 +125,16 @@ func TestLoad(t *testing.T) {
 	require.ErrorAs(t, d.Load(), new(*record.ForeignError), "the journal shows whose disk it is")
 }
 
+func TestLoneReplicaTrustsARecordOfVersion1(t *testing.T) {
+	d := format(t, crashfs.New(), 1)
+	d.Alone = true
+	log := writeLog(t, d, d.JournalPath(), 3)
+	require.NoError(t, errors.Join(d.Renounce(d.Rand, log, Root), d.writeRecord("test", d.memberFile(), &d.Member), d.Load()))
+	found, err := d.Survey(nil)
+	require.NoError(t, err)
+	require.Equal(t, Holdings{Evidence: log}, found)
+}
+
 func TestRenounceKeepsTheMostUpToDateLog(t *testing.T) {
 	d := format(t, crashfs.New(), 1)
 	require.NoError(t, d.Renounce(d.Rand, writeLog(t, d, d.JournalPath(), 4), Root))

@@ -66,6 +66,19 @@ var states = map[string]struct {
 		},
 		Holdings{Evidence: log5, Of: 1, Copied: true},
 	},
+	"kept log whose record is of version 1": {
+		func(_ *testing.T, _ *crashfs.Disk, d *Dir) error {
+			return errors.Join(d.Renounce(d.Rand, log5, Root), d.writeRecord("test", d.memberFile(), &d.Member))
+		},
+		Holdings{Evidence: log5, Of: 1, Copied: true},
+	},
+	"kept log whose record was of version 1, after another rejoin": {
+		func(t *testing.T, _ *crashfs.Disk, d *Dir) error {
+			require.NoError(t, errors.Join(d.Renounce(d.Rand, log5, Root), d.writeRecord("test", d.memberFile(), &d.Member), d.Load()))
+			return d.Renounce(d.Rand, writeLog(t, d, d.JournalPath(), 3), d.Member.DataDir)
+		},
+		Holdings{Evidence: log5, Of: 1, Copied: true},
+	},
 	"log of a member that is joining": {
 		func(t *testing.T, _ *crashfs.Disk, d *Dir) error {
 			err := d.Renounce(d.Rand, Evidence{}, Root)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"purgelab/impl/internal/codec"
 	"purgelab/impl/record"
 )
 
@@ -11,6 +12,10 @@ import (
 // that cannot prove that it still holds every write that it acknowledged must not vote or
 // acknowledge under that identity again, so it gives the identity up and joins the group as a new
 // member with an empty log.
+//
+// A record that vouches for the log in Kept has version 2, unless the replica is Options.Alone. Releases up to 0.4.0
+// also set Evidence.Intact for an unfinished copy, and nothing on the disk tells their records from right ones. Load
+// therefore takes the log of a record of version 1 for a copy.
 type Member struct {
 	_ struct{} `cbor:",toarray"`
 	// ID has the machine's number in its low byte. The ID of a machine's first member
@@ -46,7 +51,29 @@ func (d *Dir) memberFile() string { return d.Path + "/member" }
 
 func (d *Dir) firstMember() Member { return Member{ID: uint64(d.Identity.Replica), DataDir: Root} }
 
-func (d *Dir) writeMember() error { return d.writeRecord(memberLabel, d.memberFile(), &d.Member) }
+// vouches reports whether the member record says that the log in Kept counts towards a majority of several machines.
+func (d *Dir) vouches() bool { return d.Member.Evidence.Intact && !d.Alone }
+
+func (d *Dir) writeMember() error {
+	value := codec.Encode(&d.Member)
+	if d.vouches() {
+		value = append([]byte(codec.Version2), value...)
+	}
+	return record.Write(d.FS, memberLabel, d.memberFile(), d.Identity, value)
+}
+
+func (d *Dir) readMember() (record.Answer, error) {
+	value, answer, err := record.Read(d.FS, d.memberFile(), d.Identity)
+	if answer != record.Value {
+		return answer, err
+	}
+	value, version2 := codec.CutVersion2(value)
+	answer, err = decodeRecord(d.memberFile(), value, &d.Member)
+	if d.vouches() && !version2 {
+		d.Member.Evidence.Intact = false
+	}
+	return answer, err
+}
 
 const memberLabel = "replica.member"
 
@@ -70,7 +97,7 @@ func (d *Dir) Format() error {
 // fails, d.Member has the values of a newly created replica. A missing file gives a *LostError.
 func (d *Dir) Load() error {
 	d.Member = d.firstMember()
-	answer, err := d.readRecord(d.memberFile(), &d.Member)
+	answer, err := d.readMember()
 	if answer != record.Absent {
 		return err
 	}
