@@ -50,6 +50,22 @@ func TestAdvance(t *testing.T) {
 	require.Equal(t, want, c.do(purge), "also after a power loss")
 }
 
+func TestMalformedRequestsGetOnlyTheirError(t *testing.T) {
+	c := newCluster(t, 1, 0)
+	c.elect()
+	c.append("a")
+	for _, kind := range []op.Kind{op.Append, op.Poll, op.StoreBookmark, op.DeleteBookmark, op.DeleteRecords} {
+		want := op.Reply{Code: op.BadRequest}
+		if kind == op.DeleteRecords {
+			want.Position.Offset = -1 // there is no low watermark
+		}
+		for _, r := range []op.Request{{Session: 1}, {Sequence: 1}} {
+			r.Kind, r.Payloads, r.Max, r.AutoCommit = kind, []op.Payload{"b"}, 1, kind == op.Poll
+			require.Equal(t, want, c.do(&r), kind)
+		}
+	}
+}
+
 func TestVariantsPrintAsTheyAreRead(t *testing.T) {
 	for _, list := range []string{"", "keep-floor", "tagged-bookmarks,keep-floor,retry-sync"} {
 		v, err := ParseVariants(list)

@@ -90,7 +90,7 @@ func (c *Cluster) rotSite(m *machine, h int, spans []corrupt.Span, r *rand.Rand)
 		return ""
 	}
 	m.rotten, m.rottenAt, m.of = true, c.now, op.Partition(h)
-	m.damages++
+	m.scar(x.file)
 	c.Effects.Rotten++
 	switch x.of {
 	case corrupt.Journal:
@@ -135,7 +135,8 @@ func (c *Cluster) Misplace(id, h int, r *rand.Rand) string {
 		return ""
 	}
 	m.rotten, m.rottenAt, m.of = true, c.now, op.Partition(h)
-	m.damages++
+	m.scar(from.file)
+	m.scar(to.file)
 	c.Effects.Misdirected++
 	return fmt.Sprintf("the write to %s byte %d landed at %s byte %d", from.file, from.at, to.file, to.at)
 }
@@ -173,7 +174,6 @@ func (c *Cluster) Deceive(id, h int, rule faultfs.Rule, hit func()) (mend func()
 	m.doubts++
 	drop := c.BreakDisk(id, rule, func() {
 		m.rotten, m.rottenAt = true, c.now
-		m.damages++
 		if hit != nil {
 			hit()
 		}

@@ -5,100 +5,155 @@ import (
 	"fmt"
 	"slices"
 
+	"go.etcd.io/raft/v3/raftpb"
+
+	"purgelab/impl/host"
+	"purgelab/impl/journal"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )
 
 // A new incarnation begins when a majority of the machines report an intact log of their own. A wrong report loses
 // acknowledged writes only if further faults hit the other machines, which few runs arrange. This file therefore
-// compares each report with what the machine has applied, and with what the faults have done to its disk:
+// compares each report with what the machine has acknowledged, and with what its disk holds:
 //
-//   - A log that counts as intact holds every op that the machine has applied as a voter. A power loss excuses
-//     only the ops after the last one whose policy requires an fsync.
-//   - A log counts as intact unless a fault has damaged the disk since the machine began to write that log.
+//   - A reported log is on the disk, and ends where the report says.
+//   - A log that counts as intact holds every committed op that the machine has acknowledged or applied as a voter. A
+//     power loss excuses only the ops after the last one whose policy requires an fsync.
+//   - A log counts as intact unless the disk gives a reason against that; see damage.go.
 //   - A member that has stopped on corruption, or that an operator has rebuilt, does not run again.
 //
 // The report of every sealed replica is checked, and so are those of trialseal.go.
 
+// commits describes the committed ops of a partition's latest incarnation.
+type commits struct {
+	incarnation op.Incarnation
+	last        op.Number
+	term        uint64      // of op last
+	persisted   []op.Number // the ops that require an fsync, ascending
+}
+
 // ledger is the simulator's own record of one machine's log in one incarnation.
 type ledger struct {
-	incarnation op.Incarnation
-	base        op.Number // the last op of the earlier incarnations; 0 until the machine has copied them
-	member      uint64
-	voter       bool
-
+	shard
+	base op.Number // the last op of the earlier incarnations; 0 until the machine has copied them
 	// The log must reach op owed, and after a power loss op synced.
 	owed, synced op.Number
-	persisted    []op.Number // committed ops above owed that require an fsync
-
-	// These are values of storage.damages: when the latest member began, and when the latest voter did.
-	memberDamages, voterDamages int
 }
 
 // evidence is the state of these checks for one replica.
 type evidence struct {
-	ledgers     []ledger       // by ascending incarnation
+	ledgers []ledger // by ascending incarnation
+	member  uint64
+	voter   bool
+	// acked is the last op that the voter has acknowledged to the leader of ackedTerm, and checkpoint that of its latest checkpoint.
+	acked, checkpoint op.Number
+	ackedTerm         uint64
+
+	// These are reasons why the log may not count; see damage.go. lostMember is the member whose files were lost.
+	lost, misled bool
+	lostMember   uint64
+
 	sealChecked bool           // since the last boot
 	due         observe.Action // the event after which a trial seal is due, or ""
 }
 
 func (e *evidence) current() *ledger { return &e.ledgers[len(e.ledgers)-1] }
 
-// beginBoot is called before a replica of incarnation i is opened.
-func (e *evidence) beginBoot(i op.Incarnation, damages int) {
-	e.sealChecked = false
-	if len(e.ledgers) == 0 || e.current().incarnation != i {
-		e.ledgers = append(e.ledgers, ledger{incarnation: i, memberDamages: damages, voterDamages: damages})
+// beginBoot is called before a replica is opened.
+func (e *evidence) beginBoot(at shard) {
+	e.sealChecked, e.acked = false, 0
+	if len(e.ledgers) == 0 || e.current().incarnation != at.incarnation {
+		e.ledgers, e.voter = append(e.ledgers, ledger{shard: at}), false
+		e.lostMember = 0 // any voter of this incarnation has files of its own
 	}
-	e.current().persisted = nil
 }
 
 // follow records the member as which a replica runs.
-func (l *ledger) follow(v *replica.View, damages int) {
+func (e *evidence) follow(v *replica.View) {
 	if v.Sealed {
 		return
 	}
-	if l.member != 0 && l.member != v.Member {
-		l.memberDamages = damages
-	}
-	l.member, l.voter, l.base = v.Member, !v.Joining && !v.Copying, max(l.base, v.Base)
-	if l.voter {
-		l.voterDamages = l.memberDamages
+	l := e.current()
+	e.member, e.voter, l.base = v.Member, !v.Joining && !v.Copying, max(l.base, v.Base)
+	if e.voter {
+		e.lost, e.misled = e.lost && e.lostMember == e.member, false
 	}
 }
 
 // losePower releases a machine from the ops that it did not have to fsync.
 func (e *evidence) losePower() {
+	e.acked = 0
 	for i := range e.ledgers {
 		e.ledgers[i].owed = e.ledgers[i].synced
 	}
 }
 
-// followEvidence updates a replica's ledger with one of its events, and asks for trial seals.
+// followEvidence updates the ledgers with an event of a replica, and asks for trial seals.
 func (c *Cluster) followEvidence(e *observe.Event) {
 	x := &c.machines[e.Replica].members[e.Partition].evidence
 	switch e.Action {
 	case "Commit":
-		if l := x.current(); l.voter && c.requiresSync(e.Asks) {
-			l.persisted = append(l.persisted, e.Op)
-		}
+		c.followCommit(x.current(), e)
 	case "Materialize", "PurgeComplete":
-		if l := x.current(); l.voter {
-			l.applied(e.Applied)
-		}
+		x.owe(&c.lines[e.Partition].commits, e.Applied)
 	case "Rejoin":
-		x.current().voter = false
+		x.voter, x.acked = false, 0
+	case "Checkpoint":
+		x.checkpoint, x.due = e.Op, cmp.Or(x.due, e.Action)
 	case "Boot", "CommitInstall", "Joined", "ChangeMembers":
-		x.due = cmp.Or(x.due, e.Action)
+		if x.due == "" || x.due == "Checkpoint" {
+			x.due = e.Action
+		}
 	}
 }
 
-func (l *ledger) applied(n op.Number) {
+// followCommit takes the event of a replica that is about to apply an op to the log of l. If no replica has done so
+// before, the op is now owed by each voter that has acknowledged it.
+func (c *Cluster) followCommit(l *ledger, e *observe.Event) {
+	log := &c.lines[e.Partition].commits
+	if l.incarnation > log.incarnation {
+		*log = commits{incarnation: l.incarnation}
+	}
+	if l.incarnation < log.incarnation || e.Op <= max(log.last, l.base) || l.base == 0 {
+		return
+	}
+	log.last, log.term = e.Op, e.Term
+	if c.requiresSync(e.Asks) {
+		log.persisted = append(log.persisted, e.Op)
+	}
+	for id := 1; id <= c.o.Replicas; id++ {
+		c.machines[id].members[e.Partition].evidence.oweAcknowledged(log)
+	}
+}
+
+// followAcknowledgement takes a Raft message, or nil, that the replica in slot s of partition h sends.
+func (c *Cluster) followAcknowledgement(s *slot, h int, m *raftpb.Message) {
+	if index, ok := host.Acknowledges(m); ok && s.evidence.voter {
+		s.evidence.acked, s.evidence.ackedTerm = index+s.Shift, m.GetTerm()
+		s.evidence.oweAcknowledged(&c.lines[h].commits)
+	}
+}
+
+// oweAcknowledged makes a voter owe the committed ops that it has acknowledged. An acknowledgement in another term than
+// that of the last committed op may be for other entries.
+func (e *evidence) oweAcknowledged(log *commits) {
+	if e.ackedTerm == log.term {
+		e.owe(log, min(e.acked, log.last))
+	}
+}
+
+// owe makes a voter owe the ops up to n, which are committed.
+func (e *evidence) owe(log *commits, n op.Number) {
+	if !e.voter {
+		return
+	}
+	l := e.current()
 	l.owed = max(l.owed, n)
-	for len(l.persisted) > 0 && l.persisted[0] <= n {
-		l.synced = max(l.synced, l.persisted[0])
-		l.persisted = l.persisted[1:]
+	if i, _ := slices.BinarySearch(log.persisted, n+1); i > 0 && l.incarnation == log.incarnation {
+		l.synced = max(l.synced, log.persisted[i-1])
 	}
 }
 
@@ -119,7 +174,7 @@ func (c *Cluster) requiresSync(kind op.Kind) bool {
 // checkRenounced fails the run if a replica that was told of damage at its boot still runs as the damaged member.
 func (c *Cluster) checkRenounced(m *machine, h int, damage error) {
 	s := &m.members[h]
-	if v := s.Replica.View(); !v.Sealed && !v.Copying && v.Member == s.evidence.current().member {
+	if v := s.Replica.View(); !v.Sealed && !v.Copying && v.Member == s.evidence.member {
 		err := fmt.Errorf("it still runs as member %x, although it was told that this member's data is damaged (%v)", v.Member, damage)
 		c.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: damagedMemberRuns, action: "Boot"})
 	}
@@ -137,17 +192,38 @@ func (c *Cluster) checkSeal(m *machine, h int) {
 		return
 	}
 	s.evidence.sealChecked = true
-	if failed, err := s.evidence.check(report, m.damages); err != nil {
+	if failed, err := s.evidence.check(m.ID, report, m.Disk, m.scars); err != nil {
 		c.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: failed})
 	}
 }
 
-// check returns the check that applies to a report, and an error if it fails.
-func (e *evidence) check(report replica.Standing, damages int) (check, error) {
-	if report.Evidence.Intact && !report.Copied {
+// check returns the check that applies to the report of machine id, and an error if it fails.
+func (e *evidence) check(id int, report replica.Standing, disk *crashfs.Disk, scars []uint64) (check, error) {
+	damaged := e.mayDiscount(disk, scars)
+	switch {
+	case report.Evidence.Intact && !damaged && !e.isOnDisk(id, report, disk):
+		return logNotOnDisk, fmt.Errorf("it reports a log that ends at index %d of term %d, but its disk has none", report.Evidence.Last, report.Evidence.Term)
+	case report.Evidence.Intact && !report.Copied:
 		return shortLogCounts, e.checkCounted(report)
+	case damaged:
+		return intactLogDiscounted, nil
 	}
-	return intactLogDiscounted, e.checkDiscounted(report, damages)
+	return intactLogDiscounted, e.checkDiscounted(report)
+}
+
+// isOnDisk reports whether machine id has a journal that ends where its report says.
+func (e *evidence) isOnDisk(id int, report replica.Standing, disk *crashfs.Disk) bool {
+	at := shard{e.current().partition, cmp.Or(report.Of, e.current().incarnation)}
+	fs := disk.Clone().FS()
+	return slices.ContainsFunc(journalsUnder(disk, at.dir()), func(dir string) bool {
+		jr, _, err := journal.Open(journal.Options{FS: fs, Dir: dir, Identity: host.Identity(id, at.partition, at.incarnation)})
+		if err != nil {
+			return false
+		}
+		defer jr.Close()
+		term, err := jr.Term(jr.Last())
+		return err == nil && term == report.Evidence.Term && jr.Last() == report.Evidence.Last
+	})
 }
 
 // checkCounted returns an error if a log that counts as intact lacks an op that the machine owes.
@@ -155,26 +231,23 @@ func (e *evidence) checkCounted(report replica.Standing) error {
 	of := cmp.Or(report.Of, e.current().incarnation)
 	for _, l := range e.ledgers {
 		switch last := l.base - 1 + report.Evidence.Last; {
-		case l.owed <= l.base: // the machine has applied no op of this incarnation
+		case l.owed <= l.base: // the machine owes no op of this incarnation
 		case l.incarnation > of:
-			return fmt.Errorf("its log of incarnation %d counts as intact, but it had applied op %d as a voter of incarnation %d", of, l.owed, l.incarnation)
+			return fmt.Errorf("its log of incarnation %d counts as intact, but it had acknowledged op %d as a voter of incarnation %d", of, l.owed, l.incarnation)
 		case l.incarnation == of && last < l.owed:
-			return fmt.Errorf("its log counts as intact and ends at op %d, but it had applied op %d as a voter", last, l.owed)
+			return fmt.Errorf("its log counts as intact and ends at op %d, but it had acknowledged op %d as a voter", last, l.owed)
 		}
 	}
 	return nil
 }
 
-// checkDiscounted returns an error unless a fault explains why a machine's log does not count as intact.
-func (e *evidence) checkDiscounted(report replica.Standing, damages int) error {
+// checkDiscounted returns an error if an undamaged machine whose log does not count has ever had one.
+func (e *evidence) checkDiscounted(report replica.Standing) error {
 	for _, l := range slices.Backward(e.ledgers) {
-		if l.voterDamages != damages {
-			return nil
-		}
 		if l.base > 0 {
-			return fmt.Errorf("no fault has damaged its log of incarnation %d, but that log does not count towards a majority (readable: %t, copied: %t)",
+			return fmt.Errorf("its disk holds its log of incarnation %d undamaged, but that log does not count towards a majority (readable: %t, copied: %t)",
 				l.incarnation, report.Evidence.Intact, report.Copied)
 		}
 	}
-	return nil // the machine has never had a log
+	return nil
 }

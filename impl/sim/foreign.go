@@ -47,6 +47,11 @@ func (c *Cluster) ForeignDisk(id int, whose Whose, down int64) (mend func()) {
 		return nil
 	}
 	c.down(m, true)
+	for h := range m.members {
+		if x := &m.members[h].evidence; x.hasScar(m.Disk, m.scars) { // the files will come back under other inodes
+			x.loseData()
+		}
+	}
 	m.foreign = m.Disk.Clone()
 	c.emptyDisk(m, ofPartitions)
 	for _, h := range used {

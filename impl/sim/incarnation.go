@@ -35,6 +35,7 @@ type lineage struct {
 	sealed, forced op.Incarnation
 	running        op.Incarnation // the latest incarnation that has begun, or 0 for the first
 	acked          []acknowledgement
+	commits        commits // see evidence.go
 }
 
 // acknowledgement is a replica's successful reply to a mutation, which a new incarnation may lose.

@@ -134,7 +134,9 @@ func (c *Cluster) loseDisk(m *machine, down int64) {
 	c.emptyDisk(m, ofPartitions)
 	c.syncRoot(m)
 	m.rotten, m.of = true, op.Partition(0)
-	m.damages++
+	for h := range m.members {
+		m.members[h].evidence.loseData()
+	}
 	c.Effects.Replaced++
 	c.schedule(down, event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
 }

@@ -41,7 +41,7 @@ func (c *Cluster) LoseMessages(id, h int, r *rand.Rand, down int64) bool {
 		return false // the replica has removed that file itself
 	}
 	m.rotten, m.rottenAt, m.of = true, c.now, op.Partition(h)
-	m.damages++
+	m.members[h].evidence.loseData()
 	c.Effects.Rotten++
 	c.Effects.RottenMessages++
 	return true

@@ -119,7 +119,6 @@ func (c *Cluster) rebuild(m *machine, h int) bool {
 	}
 	c.o.Audit.Rebuilt()
 	m.rotten, m.of = true, op.Partition(h)
-	m.damages++
 	s.Stop()
 	c.trace.of[m.ID][h].Observe(observe.Event{Action: "ProcessCrash"})
 	s.damaged = fmt.Errorf("%w: an operator asked to rebuild the replica", corrupt.ErrCorrupt)

@@ -286,7 +286,8 @@ func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 		return
 	}
 	s.exists, s.intents, s.bootedAt, s.verified = true, nil, c.now, false
-	s.evidence.beginBoot(at.incarnation, m.damages)
+	s.evidence.beginBoot(at)
+	s.evidence.noteDoubts(m.Disk, m.scars, s.damaged != nil)
 	err = s.Boot(at.incarnation)
 	damage := s.damaged
 	s.damaged = nil

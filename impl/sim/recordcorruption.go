@@ -46,7 +46,7 @@ func (c *Cluster) Damage(id, p int, pattern string, r *rand.Rand) string {
 		return ""
 	}
 	m.rotten, m.of = true, op.Partition(p)
-	m.damages++
+	m.scar(file)
 	c.Effects.Rotten++
 	return file
 }

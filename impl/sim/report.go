@@ -46,6 +46,7 @@ var (
 	shortLogCounts        = check{property: "AckDurable", name: "short-log-counts"}
 	damagedMemberRuns     = check{property: "AckDurable", name: "damaged-member-runs"}
 	intactLogDiscounted   = check{property: "NoStuckReplica", name: "intact-log-discounted"}
+	logNotOnDisk          = check{property: "AckDurable", name: "log-not-on-disk"}
 	logNotReported        = check{property: "NoStuckReplica", name: "log-not-reported"}
 	loneReplicaFails      = check{property: "NoStuckReplica", name: "lone-replica-fails"}
 	registrationRefused   = check{property: "NoStuckReplica", name: "registration-refused"}

@@ -15,9 +15,9 @@ import (
 // storage is the state of a machine's injected disk faults.
 type storage struct {
 	armed    []armedRule
-	rotten   bool  // some bytes were corrupted on the medium or in a read
-	rottenAt int64 // when that last happened to a shard
-	damages  int   // how often a fault or an operator has damaged or discarded a shard's data
+	rotten   bool     // some bytes were corrupted on the medium or in a read
+	rottenAt int64    // when that last happened to a shard
+	scars    []uint64 // the inodes of the files whose bytes a fault has changed; see damage.go
 	retries  retries
 	doubts   int          // armed rules that may corrupt bytes
 	of       op.Partition // the shard that the corruption affects
@@ -74,6 +74,13 @@ func (c *Cluster) brokeCall(m *machine, e *faultfs.Error) {
 		n = &c.Effects.FlippedWrites
 	}
 	*n++
+	switch {
+	case n == &c.Effects.DiskFaults:
+	case e.Op == "read":
+		m.misread(e.Path)
+	default:
+		m.scar(e.Path)
+	}
 	m.lastFault = lastFault{c.now, "a disk fault", e}
 	if c.o.RareProbes && n == &c.Effects.DiskFaults && e.Label != "" {
 		c.checkRetries(m, e)

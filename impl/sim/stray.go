@@ -94,13 +94,19 @@ func (c *Cluster) malformed(like *op.Request) op.Request {
 	one := []op.Payload{c.strayPayload()}
 	list := []op.Request{
 		{Kind: op.Append},
-		{Kind: op.Append, Payloads: one, Sequence: 1},
-		{Kind: op.Append, Payloads: one, Session: max(1, like.Session)},
 		{Kind: op.Poll, AutoCommit: true},
 		{Kind: op.NewIncarnation},
 	}
+	mutations := []op.Request{{Kind: op.Append, Payloads: one}, {Kind: op.StoreBookmark}, {Kind: op.DeleteBookmark}, {Kind: op.DeleteRecords}}
 	if c.o.Design.Intents() {
 		list = append(list, op.Request{Kind: op.Purge})
+	} else {
+		mutations = append(mutations, op.Request{Kind: op.Purge})
+	}
+	for _, withSession := range mutations { // each gets only one of session and sequence
+		withSequence := withSession
+		withSession.Session, withSequence.Sequence = max(1, like.Session), 1
+		list = append(list, withSession, withSequence)
 	}
 	r := list[c.strays.rand.IntN(len(list))]
 	r.Partition, r.Incarnation = like.Partition, like.Incarnation

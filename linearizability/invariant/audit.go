@@ -2,6 +2,7 @@ package invariant
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 
 	"purgelab/impl/consensus"
@@ -155,8 +156,21 @@ func (a *Audit) Replied(at int64, id int, part op.Partition, answer *replica.Ans
 	if x := a.copiesOf(r.Partition, r); x != nil && (code.Retriable() || code == op.StorageError) && !x.refused() {
 		c.report(p, id, "SessionOnce", "refused-after-effect", "refused a request with %v after it took effect as op %d", code, x.ops[len(x.ops)-1])
 	}
-	if code == op.BadRequest && a.wellFormed(r) {
-		c.report(p, id, "NoStuckReplica", "refused-as-malformed", "refused a well-formed %v request as malformed", r.Kind)
+	if code == op.BadRequest {
+		a.checkBadRequest(p, id, r, &answer.Reply)
+	}
+}
+
+// checkBadRequest checks that a request which was refused as malformed is so, and that the reply has nothing but the error.
+func (a *Audit) checkBadRequest(p *reference, id int, r *op.Request, reply *op.Reply) {
+	want := op.Reply{Code: op.BadRequest}
+	if r.Kind == op.DeleteRecords {
+		want.Position.Offset = -1 // there is no low watermark
+	}
+	if a.wellFormed(r) {
+		a.c.report(p, id, "NoStuckReplica", "refused-as-malformed", "refused a well-formed %v request as malformed", r.Kind)
+	} else if !reflect.DeepEqual(*reply, want) {
+		a.c.report(p, id, "SessionOnce", "refusal-with-result", "refused a malformed %v request with the reply %+v, not %+v", r.Kind, *reply, want)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
 	"purgelab/linearizability/faults"
+	"purgelab/model/op"
 )
 
 // misreports is a replica that says the same about the origin of every log.
@@ -40,6 +41,46 @@ func TestTrialSealFindsAnEmptyLog(t *testing.T) {
 	s := Settings{Tune: "rare-probes=1", Plan: plan(faults.Fault{At: 900, For: 20, Kind: faults.ReplaceDisk, Replicas: []int{2}})}
 	formats := changeConfig(func(c *replica.Config) { require.NoError(t, replica.Format(*c)) })
 	require.Contains(t, requireCaught(t, s, formats, "short-log-counts"), "after a seal at this point")
+}
+
+// exaggerates is a replica that reports one more op than its log has.
+type exaggerates struct{ *replica.Replica }
+
+func (e exaggerates) Standing() replica.Standing {
+	s := e.Replica.Standing()
+	s.Evidence.Last++
+	return s
+}
+
+func TestReportedLogMustBeOnTheDisk(t *testing.T) {
+	s := Settings{Bookmarks: "replicated", Plan: plan(faults.Fault{At: 900, For: 20, Kind: faults.PowerLoss, Replicas: []int{1, 2, 3}})}
+	requireCaught(t, s, wrapReplicas(func(r *replica.Replica) sim.Member { return exaggerates{r} }), "log-not-on-disk")
+}
+
+func TestTrialSealFindsAJournalBehindItsCheckpoint(t *testing.T) {
+	s := Settings{Ops: 40, Tune: "rare-probes=1,checkpoint-ops=5", Defect: "commit-clamped"}
+	require.Contains(t, requireCaught(t, s, openReplica, "short-log-counts"), "the loss of the newest journal file")
+}
+
+// The flag makes a replica verify its old log. A wrong read leaves that log undamaged, so it must count again.
+func TestWrongReadIsNoReasonToDiscountALog(t *testing.T) {
+	s := Settings{Ops: 40, Tune: "rare-probes=1,checkpoint-ops=5"}
+	dropsFlag := changeConfig(func(c *replica.Config) {
+		if c.Damaged != nil {
+			require.NoError(t, c.FS.Remove("test", c.Dir+"/doubt"))
+		}
+	})
+	require.Contains(t, requireCaught(t, s, dropsFlag, "intact-log-discounted"), "a stop on a wrong read")
+}
+
+func TestRefusalOfAMalformedRequestHasNoResult(t *testing.T) {
+	requireCaught(t, Settings{Design: "advance", Tune: "stray-requests=100"}, changeOutputs(func(out *replica.Output) {
+		for i := range out.Answers {
+			if reply := &out.Answers[i].Reply; reply.Code == op.BadRequest {
+				reply.Position.Offset = 0
+			}
+		}
+	}), "refusal-with-result")
 }
 
 func TestRebuiltReplicaMustBeANewMember(t *testing.T) {

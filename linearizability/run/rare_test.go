@@ -76,8 +76,8 @@ func TestRareProbesFollowOnlyRareSteps(t *testing.T) {
 		}
 		return boots("rare-probes=1") - boots("")
 	}
-	require.Equal(t, 1, probes("none"), "only after the shutdown")
-	require.Greater(t, probes("process-crash"), 1)
+	require.Equal(t, 4, probes("none"), "three after the first checkpoint, and one after the shutdown")
+	require.Greater(t, probes("process-crash"), 4)
 }
 
 func TestPlaneAuditChecksEveryDesign(t *testing.T) {
