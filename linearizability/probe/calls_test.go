@@ -16,6 +16,7 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault/cluster"
+	"purgelab/linearizability/probe/internal/search"
 	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
@@ -172,6 +173,24 @@ func TestSearchFindsTheFaultyCall(t *testing.T) {
 	}
 }
 
+// requireFailureOfRequiredScripts runs only what a pass requires, so that the result holds for every time limit.
+func requireFailureOfRequiredScripts(t *testing.T, x *Exhaustive) {
+	t.Helper()
+	search.OnlyRequired(x)
+	x.ShrinkTimeout = 0
+	r := searchUntil(t, x, func(r *SweepResult) bool { return len(r.Groups) > 0 })
+	require.Equal(t, verdict.Fail, r.Verdict, "%v %s", r.Undecided, r.Reason)
+}
+
+// The other bugs of a fileServer have tests of their own, which run only the required trials too.
+func TestRequiredTrialsCatchEveryBugOfTheDisk(t *testing.T) {
+	suite.Integration(t)
+	t.Parallel()
+	for quirk, fault := range map[string]string{retriesFsync: "error-call", clearsMarkerAtBoot: "kill-call", needsUnsyncedLog: "power-call"} {
+		t.Run(quirk, func(t *testing.T) { requireFailureOfRequiredScripts(t, searchCalls(t, isolatedTopics+quirk, 0, fault)) })
+	}
+}
+
 func TestTrialsShareOnlyABrokerThatIsolatesItsTopics(t *testing.T) {
 	suite.Integration(t)
 	t.Parallel()
@@ -218,10 +237,11 @@ func searchUntil(t *testing.T, x *Exhaustive, done func(*SweepResult) bool) *Swe
 	return r
 }
 
-// searchForScript requires that the first script which a search reports has steps that match a pattern. With one
+// searchForScript requires that the first script which the required trials of a search report has steps that match a pattern. With one
 // job, the order of the failures does not depend on the timing of the batches.
 func searchForScript(t *testing.T, x *Exhaustive, pattern string) {
 	x.Jobs = 1
+	search.OnlyRequired(x)
 	r := searchUntil(t, x, hasScript)
 	require.Equal(t, verdict.Fail, r.Verdict, r.Reason)
 	require.True(t, r.Groups[0].Reproduced, "%v %v", titles(r.Groups), r.Warnings)
@@ -235,7 +255,9 @@ func hasScript(r *SweepResult) bool { return slices.ContainsFunc(r.Groups, isRep
 func TestSearchFindsAMissingBarrier(t *testing.T) {
 	suite.Integration(t)
 	t.Parallel()
-	r := searchUntil(t, searchCalls(t, isolatedTopics+lacksBarrier, 3, "power-call"), hasScript)
+	x := searchCalls(t, isolatedTopics+lacksBarrier, 3, "power-call")
+	search.OnlyRequired(x)
+	r := searchUntil(t, x, hasScript)
 	require.NotEmpty(t, r.Groups, r.Reason)
 	found := r.Groups[0].Scripts[0]
 	require.Regexp(t, `power-call all \S+ \S+ .*(drop|keep)=`, strings.Join(found.StepLines(), "\n"), "neither keeping nor dropping everything shows it")
@@ -297,6 +319,7 @@ func TestSearchWithoutATrialOfEachFaultIsUndecided(t *testing.T) {
 	require.Positive(t, r.Scopes[0].Calls.Trials["power-call"])
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Subset(t, r.Missing, []string{"purge with error-call", "append with error-call", "poll with error-call"})
+	require.Regexp(t, `not tried: \d+ of the planned trials of error-call, in purge\nnot tried: any fault in \d+ `, strings.Join(r.Scopes[0].Calls.Exceptions(), "\n"))
 }
 
 func TestSearchWithoutCallsIsUndecided(t *testing.T) {
@@ -316,6 +339,7 @@ func TestSearchOfCallsPassesACorrectBroker(t *testing.T) {
 	require.Equal(t, 2, scope.Steps)
 	require.Equal(t, scope.Calls.Seen, scope.Calls.Hit)
 	require.Len(t, scope.Calls.Trials, 3)
+	require.NotContains(t, strings.Join(scope.Calls.Exceptions(), "\n"), "not tried")
 }
 
 // BenchmarkCrashStates counts the crash states per second that a search decides on the linked NATS. Shrinking is

@@ -86,18 +86,20 @@ func TestExhaustivePassesCorrectMocks(t *testing.T) {
 	}
 }
 
-func TestExhaustiveFindsTheShortestScript(t *testing.T) {
-	suite.Integration(t)
+// plantedBug is a quirk of a mock, with a search that finds it.
+type plantedBug struct {
+	profile adapter.Profile
+	quirks  string
+	steps   int
+	nodes   int
+	faults  []string
+	want    string // the settings and steps of the first group's script
+}
+
+func plantedBugs() []plantedBug {
 	stream, confirmedAcks, kill := streamProfile(), queueProfile(), []string{"kill"}
 	confirmedAcks.SilentAcks = false
-	cases := []struct {
-		profile adapter.Profile
-		quirks  string
-		steps   int
-		nodes   int
-		faults  []string
-		want    string // the settings and steps of the first group's script
-	}{
+	return []plantedBug{
 		// Storage
 		{subjectProfile(), "blocks:ignores-keep", 2, 1, nil, "blocks=small; append m1 subject=a; purge keep=1"},
 		{stream, "limit:keeps-one-less", 3, 1, nil, "limit=two; append m1; append m2"},
@@ -125,6 +127,23 @@ func TestExhaustiveFindsTheShortestScript(t *testing.T) {
 		{stream, "forgets-purges-at-the-second-restart", 2, 1, kill, "append m1; purge; kill all; kill all"},
 		{stream, "forgets-purges-when-idle", 2, 1, nil, "append m1; purge; wait 60ms"},
 	}
+}
+
+func TestRequiredScriptsCatchEveryPlantedBug(t *testing.T) {
+	suite.Integration(t)
+	for _, c := range plantedBugs() {
+		t.Run(c.quirks, func(t *testing.T) {
+			t.Parallel()
+			x := exhaustiveMock(t, c.profile, c.quirks, 0)
+			x.Nodes, x.Faults = c.nodes, c.faults
+			requireFailureOfRequiredScripts(t, x)
+		})
+	}
+}
+
+func TestExhaustiveFindsTheShortestScript(t *testing.T) {
+	suite.Integration(t)
+	cases := plantedBugs()
 	probes := make([]*Exhaustive, len(cases))
 	for i, c := range cases {
 		probes[i] = exhaustiveMock(t, c.profile, c.quirks, c.steps)

@@ -69,7 +69,7 @@ func TestSearchFindsARace(t *testing.T) {
 				o.Faults = []string{fault.HoldCall.Name}
 				return &Exhaustive{Options: o, Steps: 2}
 			}
-			exploreUntilFailure(t, search(deletesUnlocked))
+			requireFailureOfRequiredScripts(t, search(deletesUnlocked))
 			r := explore(t, search(locksEachRequest))
 			require.Equal(t, verdict.Pass, r.Verdict, "%v %v %s", titles(r.Groups), r.Undecided, r.Reason)
 			calls := r.Scopes[0].Calls
@@ -84,7 +84,7 @@ func TestSearchFailsAndKillsAtTheCallsToAStore(t *testing.T) {
 	t.Parallel()
 	o := raceOptions(t, "s3", ignoresFailedPut)
 	o.Faults = []string{fault.ErrorCall.Name}
-	exploreUntilFailure(t, &Exhaustive{Options: o, Steps: 2, CallWindow: 10 * time.Millisecond})
+	requireFailureOfRequiredScripts(t, &Exhaustive{Options: o, Steps: 2, CallWindow: 10 * time.Millisecond})
 
 	o = raceOptions(t, "postgres", locksEachRequest)
 	o.Faults = []string{fault.ErrorCall.Name, fault.KillCall.Name}

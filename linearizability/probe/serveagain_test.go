@@ -13,6 +13,7 @@ import (
 	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/play/runner"
+	"purgelab/linearizability/probe/internal/search"
 	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
@@ -35,9 +36,10 @@ func TestRequiredTrialsIncludeAnAppendAndARead(t *testing.T) {
 	for quirk, want := range map[string]verdict.Verdict{repeatsAppend: verdict.Fail, ignoresFailedGet: verdict.Fail, locksEachRequest: verdict.Pass} {
 		o := raceOptions(t, "s3", quirk)
 		o.Faults = []string{fault.ErrorCall.Name}
-		r := searchUntil(t, &Exhaustive{Options: o, Steps: 2, CallWindow: 10 * time.Millisecond}, func(r *SweepResult) bool { return len(r.Missing) == 0 })
-		require.Equal(t, want == verdict.Fail, len(r.Groups) > 0, quirk)
-		require.Positive(t, r.Evidence.PurgesSeen, quirk)
+		x := &Exhaustive{Options: o, CallWindow: 10 * time.Millisecond}
+		search.OnlyRequired(x)
+		r := searchUntil(t, x, func(r *SweepResult) bool { return len(r.Groups) > 0 })
+		require.Equal(t, want, r.Verdict, "%s: %s", quirk, r.Reason)
 	}
 }
 

@@ -24,11 +24,7 @@ type Example struct {
 // Examples returns a script of at most n steps for each kind of removal, for each request that creates, deletes or
 // seeks something, and for each reason to refuse a request. All are in Scripts.
 func (s *Space) Examples(n int) (examples []Example) {
-	candidates := s.Scripts(1)
-	for length := 2; length <= min(n, exampleSteps); length++ {
-		candidates = append(candidates, s.Novel(length)...)
-	}
-	for _, script := range candidates {
+	for _, script := range s.exampleCandidates(n) {
 		e, ok := script.asExample()
 		if !ok {
 			continue
@@ -37,6 +33,59 @@ func (s *Space) Examples(n int) (examples []Example) {
 			examples = append(examples, e)
 		} else if script.merit() > examples[i].merit() {
 			examples[i] = e
+		}
+	}
+	return examples
+}
+
+// exampleCandidates returns the scripts of at most n steps from which examples are chosen, the shortest first.
+func (s *Space) exampleCandidates(n int) []*Script {
+	scripts := s.Scripts(1)
+	for length := 2; length <= min(n, exampleSteps); length++ {
+		scripts = append(scripts, s.Novel(length)...)
+	}
+	return scripts
+}
+
+// Neighbours returns two scripts of at most n steps for each kind of request that is no removal. The request directly
+// precedes a removal of messages in one, and ends the other after such a removal. One more script ends with a Close, and one with a
+// removal that leaves several messages. All are in Scripts.
+func (s *Space) Neighbours(n int) (examples []Example) {
+	candidates := s.exampleCandidates(n)
+	isQueue := !slices.ContainsFunc(candidates, func(s *Script) bool { return s.stored != 0 }) // its scripts do not track what is stored
+	removes := func(s *Script) bool {
+		return s.Len() > 1 && isPurge(s.step) && (s.previous.stored&^s.stored != 0 || isQueue && s.Steps()[0].F == operation.Append)
+	}
+	isOther := func(s *Script) bool { return s.previous != nil && !isPurge(s.step) && !s.idle }
+	named := map[string]bool{}
+	for _, script := range candidates {
+		var name string
+		switch before := script.previous; {
+		case isOther(before) && removes(script):
+			name = before.step.F + " before a removal"
+		case removes(before) && isOther(script):
+			name = script.step.F + " after a removal"
+		case isOther(script) && script.step.F == Close:
+			name = Close
+		case isPurge(script.step) && bits.OnesCount32(script.stored) > 1:
+			name = "a removal that leaves several messages"
+		default:
+			continue
+		}
+		if addAll(named, name) {
+			examples = append(examples, Example{Script: script, Name: name})
+		}
+	}
+	return examples
+}
+
+// BacklogExamples returns, for each kind of removal, the script of Backlogs that has the most messages, unless it has more
+// than n steps.
+func (s *Space) BacklogExamples(n int) (examples []Example) {
+	named := map[string]bool{}
+	for _, script := range slices.Backward(s.Backlogs()) {
+		if e, _ := script.asExample(); script.Len() <= n && addAll(named, e.Name) {
+			examples = append(examples, Example{Script: script, Name: e.Name + " of a backlog"})
 		}
 	}
 	return examples

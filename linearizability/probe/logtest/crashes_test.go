@@ -233,7 +233,7 @@ func TestCrashesReportsEachFlaw(t *testing.T) {
 			}
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
-			c := Config{Steps: 2, TimeLimit: 2 * time.Minute, CallWindow: briefWindow}
+			c := Config{Steps: 2, TimeLimit: time.Nanosecond, CallWindow: briefWindow} // the required trials must suffice
 			switch flaw {
 			case rewritesInPlace, savesLazily, movesSecondLog:
 				c.NoFsync = true

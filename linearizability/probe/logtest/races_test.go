@@ -70,7 +70,7 @@ func TestCrashesPassesAConcurrentLog(t *testing.T) {
 
 func TestCrashesFindsARace(t *testing.T) {
 	c, call := concurrent, countCall(t)
-	if c.TimeLimit = 5 * time.Minute; isChild() {
+	if c.TimeLimit = time.Nanosecond; isChild() { // the required trials must suffice
 		c.serve(t, call, openLocked(true))
 	}
 	if suite.Integration(t); !powerfs.Available() {

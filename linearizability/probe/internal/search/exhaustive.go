@@ -59,7 +59,13 @@ type Exhaustive struct {
 	Known []string
 	// Updated, if not nil, receives the result so far after each change. It must not keep it.
 	Updated func(*SweepResult)
+
+	onlyRequired bool
 }
+
+// OnlyRequired makes x run only the scripts that a pass requires, which is the least that a time limit can leave of a
+// search that passes. Tests use it to show that no limit hides a bug.
+func OnlyRequired(x *Exhaustive) { x.onlyRequired = true }
 
 // exploring is the state of one call of Exhaustive.Run.
 type exploring struct {
@@ -109,6 +115,7 @@ func (x *Exhaustive) explore(ctx context.Context, root *config.Config, newPlayer
 		limit = DefaultTimeLimit
 	}
 	e := &exploring{Exhaustive: x, harness: h, root: root, out: play.NewOutput(&root.Options), updated: time.Now()}
+	e.scripts.onlyRequired = x.onlyRequired
 	if e.search, err = begin(root, x.Jobs, limit, x.Known); err != nil {
 		return nil, err
 	}

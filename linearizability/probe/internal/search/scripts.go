@@ -13,6 +13,8 @@ type source interface {
 	Next() []*exhaustive.Case
 	// RequiredLeft reports whether Next has yet to return a required script.
 	RequiredLeft() bool
+	// Requires reports whether a pass needs a script that Next has just returned.
+	Requires(*exhaustive.Case) bool
 	// Decided records that a script has passed or failed.
 	Decided(*exhaustive.Case)
 	// Missing names the required scripts that are not decided.
@@ -27,6 +29,8 @@ type scripts struct {
 	issued int
 	// names describes each extra script, and is empty once that is decided.
 	names []string
+	// onlyRequired drops the other scripts; see OnlyRequired.
+	onlyRequired bool
 }
 
 func (s *scripts) require(name string, steps *script.Script) {
@@ -34,11 +38,16 @@ func (s *scripts) require(name string, steps *script.Script) {
 }
 
 func (s *scripts) Next() []*exhaustive.Case {
-	if s.issued == len(s.extra) {
+	switch {
+	case s.issued < len(s.extra):
+		s.issued++
+		return s.extra[s.issued-1 : s.issued]
+	case !s.onlyRequired:
 		return s.source.Next()
+	case s.source.RequiredLeft():
+		return slices.DeleteFunc(s.source.Next(), func(c *exhaustive.Case) bool { return !s.Requires(c) })
 	}
-	s.issued++
-	return s.extra[s.issued-1 : s.issued]
+	return nil
 }
 
 func (s *scripts) RequiredLeft() bool { return s.issued < len(s.extra) || s.source.RequiredLeft() }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -75,6 +76,9 @@ func (w *Sweep) Run(ctx context.Context) (*SweepResult, error) {
 	err = batch.Run(ctx, jobs, s.seeds, s.runSeed, func(uint64, struct{}) {})
 	if ctx.Err() != nil {
 		err = nil
+	}
+	if next := w.From + s.begun.Load(); next > w.From && next <= w.To && w.To < math.MaxUint64 {
+		s.summary.Warnings = append(s.summary.Warnings, fmt.Sprintf("the seeds %d..%d were not tried", next, w.To))
 	}
 	return &s.summary, errors.Join(err, s.save(outcome.Basis{Interrupted: ctx.Err() != nil || err != nil}), s.writePage())
 }

@@ -62,8 +62,7 @@ func (p *Plan) addFailedCalls(s *site, r *recording) {
 	for i := range r.calls {
 		ranks[i] = s.rank + p.novelty(s, own, fault.ErrorCall.Name, r.around(i)).delay()
 	}
-	eachFailure := s.store || s.variant != recreationVariant // a new topic has many files
-	for n, then := range s.endings() {
+	for _, then := range s.endings() {
 		losesPower := then.steps[len(then.steps)-1].IsFault()
 		if !losesPower && s.variant == unsyncedVariant {
 			continue
@@ -72,9 +71,7 @@ func (p *Plan) addFailedCalls(s *site, r *recording) {
 		for i, call := range r.calls {
 			for k, failure := range r.Calls[i].Failures() {
 				t := &trial{site: s, rank: ranks[i] + max(then.delay, min(k, 1)*delayVariation), fault: fault.ErrorCall, calls: r.calls[i : i+1], place: i}
-				if s.requiresEachCall() && then.delay == 0 && (n == 0 && eachFailure || k == 0) || s.Example && s.variant == "" && n+i+k == 0 {
-					t.require()
-				}
+				t.required = s.requiresFailure(k, then)
 				cases = append(cases, p.newCase(t, slices.Concat(s.withFault(fault.ErrorCall, fault.Target{Selector: call, Failure: failure}), then.steps)))
 			}
 		}
@@ -82,16 +79,13 @@ func (p *Plan) addFailedCalls(s *site, r *recording) {
 			p.release(cases)
 			continue
 		}
-		control := &trial{site: s, rank: slices.Min(ranks) + then.delay, guarded: cases}
-		if p.trials[cases[0]].required {
-			control.require()
-		}
-		p.waiting.add(p.newCase(control, slices.Concat(s.completed(), then.steps)), control.rank)
+		control := &trial{site: s, rank: slices.Min(ranks) + then.delay, guarded: cases, required: s.requiresFailure(0, then)}
+		p.enqueue(p.newCase(control, slices.Concat(s.completed(), then.steps)))
 	}
 }
 
 func (p *Plan) release(cases []*exhaustive.Case) {
 	for _, c := range cases {
-		p.waiting.add(c, p.trials[c].rank)
+		p.enqueue(c)
 	}
 }

@@ -31,13 +31,10 @@ import (
 	"purgelab/linearizability/probe/internal/script"
 )
 
-// Cases run in the order of their rank. Each step of a script adds rankPerStep to it, and each of these
-// reasons its delay. The first trials thus meet as many different calls as they can.
+// The required cases (required.go) run before the others, and both in the order of their rank. Each step of a script adds
+// rankPerStep to it, and each of these reasons its delay. The first trials thus meet as many different calls as they can.
 const (
 	rankPerStep = 2
-	// A pass needs a trial of each fault for each kind of removal, and at each call of the main subject. Those trials
-	// and their traces have requiredRank, which is below all others.
-	requiredRank = 3
 
 	delayShape     = 1  // the script has unusual arguments or settings
 	delayPause     = 1  // the trial waits for seconds
@@ -73,8 +70,8 @@ type Plan struct {
 	scripts *exhaustive.Plan
 
 	mu sync.Mutex
-	// fresh holds the first traces of the scripts, and waiting all other cases, each by rank.
-	fresh, waiting queue
+	// required holds the cases that a pass needs, fresh the first traces of the other scripts, and waiting the rest.
+	required, fresh, waiting queue
 	// freshTurn is set if the next batch may come from fresh although other cases wait.
 	freshTurn bool
 	trials    map[*exhaustive.Case]*trial // those that are not decided
@@ -115,11 +112,9 @@ type trial struct {
 	guarded []*exhaustive.Case
 	// repeated is set if the trial's call did not come in an earlier run.
 	repeated bool
-	// required is set if no pass is possible while the trial is open.
-	required bool
+	// required is set if no pass is possible while the trial is open, and played if it has run.
+	required, played bool
 }
-
-func (t *trial) require() { t.required, t.rank = true, requiredRank }
 
 // NewPlan returns the plan for the scripts and faults of another, whose faults must all be at calls. Without
 // a simulated disk, the only fault can be fault.Kill.
@@ -172,9 +167,9 @@ func (p *Plan) list() {
 		for _, role := range roles {
 			for _, site := range p.firstSites(s, role, rank) {
 				c := p.newTrace(site, rank, novel)
-				if s.Example {
-					p.trials[c].require()
-					p.waiting.add(c, requiredRank)
+				if site.isRequired() {
+					p.trials[c].required = true
+					p.enqueue(c)
 				} else {
 					p.fresh.add(c, rank)
 				}
@@ -185,8 +180,20 @@ func (p *Plan) list() {
 
 // listDue lists the required scripts, and those whose turn has come.
 func (p *Plan) listDue() {
-	for n := len(p.subjects); n <= p.scripts.Steps && (n <= exhaustive.ExampleSteps || !p.onlyRaces() && rankPerStep*n <= min(p.fresh.lowest(), p.waiting.lowest())); n++ {
+	isDue := func(length int) bool {
+		return !p.onlyRaces() && p.required.empty() && rankPerStep*length <= min(p.fresh.lowest(), p.waiting.lowest())
+	}
+	for n := len(p.subjects); n <= p.scripts.Steps && (n <= exhaustive.ExampleSteps || isDue(n)); n++ {
 		p.list()
+	}
+}
+
+// enqueue makes an open case wait for its turn.
+func (p *Plan) enqueue(c *exhaustive.Case) {
+	if t := p.trials[c]; t.required {
+		p.required.add(c, t.rank)
+	} else {
+		p.waiting.add(c, t.rank)
 	}
 }
 
@@ -196,18 +203,19 @@ func (p *Plan) Next() []*exhaustive.Case {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.listDue()
-	if len(p.tracing) > 0 && p.waiting.lowest() > requiredRank { // other cases would slow the traces that all races need
+	from, lead := &p.waiting, maxLead
+	switch {
+	case !p.required.empty():
+		from, lead = &p.required, noRank
+	case len(p.tracing) > 0: // other cases would slow the traces that all races need
 		return nil
-	}
-	// Longer scripts are many, and most make no new call. They get at most every second batch.
-	from := &p.waiting
-	if p.fresh.lowest() < p.waiting.lowest() && (p.freshTurn || p.waiting.lowest() == noRank) {
-		from = &p.fresh
+	case p.fresh.lowest() < p.waiting.lowest() && (p.freshTurn || p.waiting.empty()):
+		from = &p.fresh // longer scripts are many, and most make no new call, so they get at most every second batch
 	}
 	p.freshTurn = from != &p.fresh
 	var first *trial
 	weight := 0
-	batch := from.take(func(c *exhaustive.Case) bool {
+	batch := from.take(lead, func(c *exhaustive.Case) bool {
 		t := p.trials[c]
 		fits := first == nil || weight < p.batchLimit(first) && t.batchKey == first.batchKey && p.shares(first) && p.shares(t)
 		if first = cmp.Or(first, t); fits {

@@ -2,6 +2,8 @@ package crashstate
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -85,6 +87,7 @@ func TestEachFailureOfEachCallOfOneRemovalIsRequired(t *testing.T) {
 	calls := []powerfs.Call{{Kind: powerfs.Write, Path: "start"}, {Kind: powerfs.Unlink, Path: "1.log"}, {Kind: powerfs.Unlink, Path: "2.log"}}
 	p.addFailedCalls(p.trials[trace].site, recordingOf(calls))
 	p.Decided(trace)
+	const endings = 4
 	failed := map[string]int{}
 	for p.RequiredLeft() {
 		require.Equal(t, []string{"delete-records with error-call"}, p.Missing())
@@ -96,17 +99,33 @@ func TestEachFailureOfEachCallOfOneRemovalIsRequired(t *testing.T) {
 		p.Decided(c)
 	}
 	require.Equal(t, map[string]int{
-		"error-call all write start": 2, "error-call all write start error=ENOSPC": 1, "error-call all write start error=short": 1,
-		"error-call all unlink *.log": 2, "error-call all unlink *.log nth=2": 2,
+		"error-call all write start": endings, "error-call all write start error=ENOSPC": endings, "error-call all write start error=short": endings,
+		"error-call all unlink *.log": endings, "error-call all unlink *.log nth=2": endings,
 	}, failed)
+}
+
+func TestRequiredRemovalsTakeAPartOfAnAppendAWholeOneAndAll(t *testing.T) {
+	var scripts []string
+	for p := planOf(0, fault.PowerCall); p.RequiredLeft(); {
+		s := p.trials[p.Next()[0]]
+		scripts = append(scripts, strings.Join((&script.Script{Steps: append(slices.Clip(s.Before), s.Purge)}).Lines(), "; "))
+	}
+	require.Equal(t, []string{
+		"append m1; store-bookmark at=m1 key=consumer-1; delete-records at=-1",
+		"append m0; append m1 m2; store-bookmark at=m2 key=consumer-1; delete-records at=m2",
+		"append m1; delete-records at=-1",
+		"append m1 m2; delete-records at=m2",
+	}, scripts)
 }
 
 func TestRequiredCrashStateThatWasNotBootedStaysMissing(t *testing.T) {
 	p := planOf(0, fault.KillCall)
-	trace := p.Next()[0]
-	s := p.trials[trace].site
-	p.Decided(trace)
-	require.False(t, p.RequiredLeft())
+	var s *site
+	for p.RequiredLeft() {
+		trace := p.Next()[0]
+		s = p.trials[trace].site
+		p.Decided(trace)
+	}
 	s.pending, s.requiredStates = map[string]novelty{"state": novel}, map[string]bool{"state": true}
 	p.traceAgain(s)
 	require.True(t, p.RequiredLeft())
@@ -116,8 +135,14 @@ func TestRequiredCrashStateThatWasNotBootedStaysMissing(t *testing.T) {
 func TestCrashIsFollowedByADifferentRemoval(t *testing.T) {
 	p := planOf(0, fault.KillCall)
 	first := p.trials[p.Next()[0]].site
+	for first.Empties {
+		first = p.trials[p.Next()[0]].site
+	}
 	p.addSequels(first, &recording{}, first.rank+delayVariation)
 	next := p.trials[p.Next()[0]]
+	for next.sequel != thenOther {
+		next = p.trials[p.Next()[0]]
+	}
 	require.True(t, next.required)
 	require.Equal(t, "delete-records at=m2", next.request.String())
 	require.Equal(t, []string{"heal", "append m3", "append m4", "delete-records at=m4", "kill all"}, (&script.Script{Steps: next.afterCrash()}).Lines())

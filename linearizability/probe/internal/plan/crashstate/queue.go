@@ -27,10 +27,12 @@ func (q queue) lowest() int {
 	return noRank
 }
 
-// take removes the cases that accept selects from the lowest rank and from the maxLead ranks after it, in order.
-func (q queue) take(accept func(*exhaustive.Case) bool) (batch []*exhaustive.Case) {
+func (q queue) empty() bool { return q.lowest() == noRank }
+
+// take removes the cases that accept selects from the lowest rank and from the lead ranks after it, in order.
+func (q queue) take(lead int, accept func(*exhaustive.Case) bool) (batch []*exhaustive.Case) {
 	lowest := q.lowest()
-	for rank := lowest; rank < len(q) && rank <= lowest+maxLead; rank++ {
+	for rank := lowest; rank < len(q) && rank-lowest <= lead; rank++ {
 		q[rank] = slices.DeleteFunc(q[rank], func(c *exhaustive.Case) bool {
 			accepted := accept(c)
 			if accepted {

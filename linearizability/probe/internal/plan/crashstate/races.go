@@ -36,8 +36,8 @@ var skews = []time.Duration{200 * time.Microsecond, 0, time.Millisecond}
 type pair struct {
 	second side
 	rank   int
-	// required is set if a pass needs one of the pair's trials.
-	required bool
+	// required is set if a pass needs one of the pair's trials, and eachCall if it needs a hold of each call.
+	required, eachCall bool
 }
 
 // raceTopics returns the topics on which races run, the plainest first.
@@ -92,7 +92,9 @@ func (p *Plan) heldRoles(first side) []fault.Role {
 
 // addPairs pairs a site with the sides that can race it, and queues its trace. shape is 0 for the plainest topic.
 func (p *Plan) addPairs(s *site, sides []side, shape int) {
-	first, rank := side{s.request}, requiredRank+1+min(shape, 1)*delayRaceShape+max(shape-1, 0)
+	first, rank := side{s.request}, rankPerStep*raceLength+min(shape, 1)*delayRaceShape+max(shape-1, 0)
+	main := slices.IndexFunc(sides, func(s side) bool { return s[0].Removes() })
+	isMain := func(s side) bool { return main >= 0 && s[0].String() == sides[main][0].String() }
 	for _, second := range sides {
 		related := first.related(second)
 		if s.role == fault.Follower { // the leader orders the requests, so what matters is that it goes on
@@ -100,6 +102,8 @@ func (p *Plan) addPairs(s *site, sides []side, shape int) {
 		}
 		switch {
 		case !first.races(second, s.Topic) || s.role == fault.Follower && !second[0].Writes():
+		case shape == 0 && s.role != fault.Follower && (isMain(first) || isMain(second)):
+			s.pairs = append(s.pairs, &pair{second: second, rank: rank, required: true, eachCall: true})
 		case related:
 			s.pairs = append(s.pairs, &pair{second: second, rank: rank, required: shape == 0})
 		default:
@@ -124,9 +128,7 @@ func (s *site) withHold(target fault.Target) []script.Step {
 
 // addRace queues a trial. Unless it is a trace, its steps are followed by those that show the harm of a race.
 func (p *Plan) addRace(t *trial, required bool, steps []script.Step) {
-	if required {
-		t.require()
-	}
+	t.required = required
 	if t.pair == nil && required {
 		p.tracing[t.site] = true
 	} else if t.pair != nil {
@@ -140,7 +142,7 @@ func (p *Plan) addRace(t *trial, required bool, steps []script.Step) {
 			steps = append(steps, script.Step{Verb: p.Restart.Verb, Role: fault.All})
 		}
 	}
-	p.waiting.add(p.newCase(t, (&script.Script{Steps: steps}).Renamed().Steps), t.rank)
+	p.enqueue(p.newCase(t, (&script.Script{Steps: steps}).Renamed().Steps))
 }
 
 func (p *Plan) addSkews(s *site, delay int) {
@@ -165,7 +167,7 @@ func (p *Plan) addHolds(s *site, calls []powerfs.Selector) {
 			add := func(after, again bool, delay int) {
 				t := &trial{site: s, pair: pair, rank: pair.rank + delay, fault: fault.HoldCall, calls: calls[i : i+1], place: i, again: again}
 				steps := slices.Concat(s.withHold(fault.Target{Selector: call, After: after}), pair.second.asSecond(s.Topic))
-				p.addRace(t, pair.required && depth == 0 && !after, append(steps, read, heal))
+				p.addRace(t, pair.required && depth == 0 && !after || pair.eachCall && !again, append(steps, read, heal))
 			}
 			if add(false, false, depth); powerfs.SuspendsAfter(call.Kind) {
 				add(true, false, depth+delayAfter)

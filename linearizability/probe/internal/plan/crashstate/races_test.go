@@ -17,12 +17,20 @@ import (
 )
 
 // passRaces lets every script of a plan pass, on a broker whose requests all make three calls.
-func passRaces(t *testing.T, p *Plan, overlap fault.Overlap) (scripts []string) {
+func passRaces(t *testing.T, p *Plan, overlap fault.Overlap) []string {
+	return passRacesWhile(t, p, overlap, func() bool { return true })
+}
+
+func passRacesWhile(t *testing.T, p *Plan, overlap fault.Overlap, goOn func() bool) (scripts []string) {
 	hold := fault.Event{Fault: fault.HoldCall.Name, Overlap: overlap}
 	for _, kind := range powerfs.ReadKinds {
 		hold.Calls = append(hold.Calls, fault.Call{Call: powerfs.Call{Kind: kind, Path: "log"}})
 	}
-	for batch := p.Next(); batch != nil; batch = p.Next() {
+	for goOn() {
+		batch := p.Next()
+		if batch == nil {
+			break
+		}
 		r := &Run{Case: batch[0], Recording: &runner.Recording{Topic: runner.Topic{Name: "topic"}}}
 		if r.HasCallFault() {
 			r.Events = []fault.Event{hold}
@@ -45,6 +53,17 @@ func TestEachSideIsHeldAtEachCall(t *testing.T) {
 			i := slices.IndexFunc(scripts, func(s string) bool { return strings.Contains(s, call+"; "+pair) })
 			require.Greater(t, i, previous, "%s; %s", call, pair)
 			previous = i
+		}
+	}
+	require.Empty(t, p.Missing())
+}
+
+func TestOneRemovalIsRequiredAtEachCallBesideEachRequest(t *testing.T) {
+	p := planOf(0, fault.HoldCall)
+	required := strings.Join(passRacesWhile(t, p, fault.Waited, p.RequiredLeft), "\n")
+	for _, pair := range []string{"delete-records at=m3; store-bookmark", "store-bookmark at=m3 key=consumer-1; delete-records at=m3;"} {
+		for _, call := range []string{"read log", "open log", "close log", "read log when=after"} {
+			require.Contains(t, required, call+"; "+pair)
 		}
 	}
 	require.Empty(t, p.Missing())

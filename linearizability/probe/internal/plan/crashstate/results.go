@@ -21,7 +21,7 @@ func (p *Plan) Separate(c *exhaustive.Case) {
 	} else if p.separate[t.batchKey] = true; p.batch == firstBatch {
 		p.batch = 1
 	}
-	p.waiting.add(c, t.rank)
+	p.enqueue(c)
 }
 
 // Observe adds the trials that follow from a run. broken is set if it has a violation, or its broker did not
@@ -30,9 +30,11 @@ func (p *Plan) Observe(r *Run, broken bool) (traced bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	t := p.trials[r.Case]
-	switch {
-	case t == nil:
+	if t == nil {
 		return false
+	}
+	t.played = true
+	switch {
 	case t.pairs != nil:
 		p.raced(t, r)
 	case t.guarded != nil:
@@ -47,8 +49,8 @@ func (p *Plan) Missed(c *exhaustive.Case) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if t := p.trials[c]; !t.repeated {
-		t.repeated = true
-		p.waiting.add(c, t.rank)
+		t.repeated, t.played = true, false
+		p.enqueue(c)
 		return
 	}
 	p.scope.Missed++
@@ -157,6 +159,7 @@ func (p *Plan) Scopes() []exhaustive.Scope {
 	}
 	calls := p.scope
 	calls.Trials, calls.Refusals = maps.Clone(calls.Trials), maps.Clone(calls.Refusals)
+	p.listUntried(&calls)
 	s, complete := exhaustive.Scope{Theme: callsTheme, Calls: &calls}, true
 	for length, subjects := range p.subjects {
 		if len(subjects) == 0 && s.Steps == 0 {
@@ -177,47 +180,38 @@ func (p *Plan) Scopes() []exhaustive.Scope {
 	return []exhaustive.Scope{s}
 }
 
-// Missing describes what a pass needs and does not have yet: the required trials that are not decided, which Next
-// hands out first, and then a trial of each fault and a call to put it at.
-func (p *Plan) Missing() (missing []string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.listDue()
+// listUntried describes the trials that the plan knows and has not run, and the scripts whose trials it does not know yet.
+func (p *Plan) listUntried(scope *exhaustive.CallScope) {
+	counts, sites := map[*fault.Fault]int{}, map[*fault.Fault]map[*site]bool{}
 	for _, t := range p.trials {
-		if !t.required {
-			continue
+		f, n := t.fault, 1
+		if t.isTrace() && t.expanded {
+			f, n = p.crash(t.site), len(t.pending)
 		}
-		for _, f := range p.scripts.Faults {
-			if f == t.fault || t.isTrace() && f == p.crash(t.site) || t.fault == nil && t.failsCalls && f.FailsCall {
-				missing = append(missing, t.request.Kind()+" with "+f.Name)
+		switch {
+		case t.played:
+		case t.isTrace() && !t.expanded:
+			scope.Unrecorded++
+		case f != nil && n > 0:
+			if sites[f] == nil {
+				sites[f] = map[*site]bool{}
 			}
+			counts[f] += n
+			sites[f][t.site] = true
 		}
-	}
-	if missing != nil {
-		return slices.Compact(slices.Sorted(slices.Values(missing)))
-	}
-	if p.scope.Seen == 0 && p.Store {
-		return []string{"a call to the store (the broker must reach it at {store})"}
-	} else if p.scope.Seen == 0 && !p.asked(fault.Kill) && !p.OnlySkews {
-		return []string{"a call in the data directory (the broker may keep its data elsewhere, or write it later)"}
 	}
 	for _, f := range p.scripts.Faults {
-		if p.scope.Trials[f.Name] == 0 {
-			missing = append(missing, "a trial of "+f.Name)
+		names := map[string]bool{}
+		for s := range sites[f] {
+			names[s.name()] = true
+		}
+		if len(names) > 0 {
+			scope.Untried = append(scope.Untried, exhaustive.Untried{Fault: f.Name, Trials: counts[f], Requests: slices.Sorted(maps.Keys(names))})
 		}
 	}
-	if missing == nil {
-		return p.missingOverlap()
+	if listed := len(p.subjects) - 1; listed < p.scripts.Steps && !p.onlyRaces() {
+		scope.Unlisted = listed + 1
 	}
-	return missing
-}
-
-// RequiredLeft reports whether Next has a required case to hand out. A running one may add further ones.
-func (p *Plan) RequiredLeft() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.listDue()
-	return p.waiting.lowest() <= requiredRank
 }
 
 // Neighbours reports whether two open cases have the same fault at the same call, or at adjacent calls of one trace.

@@ -93,10 +93,12 @@ type site struct {
 // kind is equal for the sites of different scripts whose calls run the same code of the broker.
 func (s *site) kind() string { return fmt.Sprint(s.Topic.Settings, s.role, s.variant, s.harmsDisk) }
 
-// requiresEachCall reports whether a pass needs a trial at each of the site's calls. Those are the calls of one
-// removal, one append, one read and one deletion of the topic.
-func (s *site) requiresEachCall() bool {
-	return s.main && (s.sequel == thenOther || s.appends == 1 || slices.Contains([]string{"", readVariant, recreationVariant}, s.variant))
+// name describes the site for users.
+func (s *site) name() string {
+	if s.recovery {
+		return "recovery"
+	}
+	return s.request.Kind()
 }
 
 // crash returns the fault whose crash states or races the site gets, or nil.

@@ -188,36 +188,34 @@ func (p *Plan) traced(run *Run, mapped bool) (due []*state) {
 		return nil
 	}
 	states := r.states(crash, cluster)
-	if t.variant == recreationVariant { // each needs a broker of its own
-		states = slices.DeleteFunc(states, func(s *state) bool { return s.NamesChange() })
-	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	own, earlier := map[string]bool{}, t.pending
-	covered := map[powerfs.Selector]bool{}
+	namesChange := func(s *state) bool { return s.NamesChange() }
+	if t.variant == recreationVariant && slices.ContainsFunc(states, namesChange) { // each needs a broker of its own
+		states = slices.DeleteFunc(states, namesChange)
+		p.leaveOut("the power losses that keep or drop a single change of a topic's deletion")
+	}
+	own, earlier, wasRequired := map[string]bool{}, t.pending, t.requiredStates
 	t.pending, t.requiredStates = map[string]novelty{}, map[string]bool{} // a state that this run has not met again is dropped
 	for i, s := range states {
 		steps := s.steps(t.site, crash)
 		s.key = (&script.Script{Steps: steps}).Key()
-		n := p.novelty(t.site, own, r.around(s.place), s.lines == r.past.Lines(r.To), s.Rule, s.Change.Kind, fault.Pattern(s.Change.Pattern))
+		description := fmt.Sprintln(r.around(s.place), s.lines == r.past.Lines(r.To), s.Rule, s.Change.Kind, fault.Pattern(s.Change.Pattern))
+		n := p.novelty(t.site, own, description)
 		if first, known := earlier[s.key]; known {
 			n = first
 		} else if t.variant == "" && (s.place == len(r.calls) && s.Rule <= powerfs.KeepNone || i == 0) {
 			n = novel // equal calls, or none, do not show that this removal has reached the disk
 		}
-		required := i == 0 && t.required
-		for _, call := range s.covers {
-			required, covered[call] = required || t.requiresEachCall() && !covered[call] && !t.hit[call], true
-		}
 		if s.trial = (&trial{site: t.site, rank: t.site.rank + n.delay(), fault: crash, calls: s.covers, place: s.place}); t.booted[s.key] {
 			continue
 		}
-		if required {
-			s.trial.require()
-			n, t.requiredStates[s.key] = novel, true
+		if wasRequired[s.key] || t.requiresState(description) {
+			s.trial.required, t.requiredStates[s.key] = true, true
+			n = novel
 		}
 		if cluster || t.store || t.variant == recreationVariant || mapped && crash == fault.KillCall {
-			p.waiting.add(p.handOut(s), s.trial.rank)
+			p.enqueue(p.handOut(s))
 		} else if t.pending[s.key] = n; n <= t.tier {
 			due = append(due, s)
 		}
@@ -243,10 +241,8 @@ func (p *Plan) traceAgain(s *site) {
 	if len(s.pending) > 0 {
 		tier := slices.Min(slices.Collect(maps.Values(s.pending)))
 		c := p.newTrace(s, s.rank+tier.delay(), tier)
-		if len(s.requiredStates) > 0 {
-			p.trials[c].require()
-		}
-		p.waiting.add(c, p.trials[c].rank)
+		p.trials[c].required = len(s.requiredStates) > 0
+		p.enqueue(c)
 	}
 }
 

@@ -16,35 +16,61 @@ type subject struct {
 	// open and decided count its traces and trials.
 	open, decided int
 	traced        bool
-	// main is set for one example, whose topic has messages and a consumer's stored position.
-	main bool
+	// main is set for the examples of which a pass needs every site; see subjectsOf. All but the first have secondMain too.
+	main, secondMain bool
+	// recoveryStates describes the required crash states of a main subject's recoveries.
+	recoveryStates map[string]bool
+}
+
+func newMainSubject(p exhaustive.Purging) *subject {
+	return &subject{Purging: p, main: true, recoveryStates: map[string]bool{}}
 }
 
 func (s *subject) hasMessages() bool {
 	return slices.ContainsFunc(s.Before, func(step script.Step) bool { return step.Verb == operation.Append })
 }
 
-// subjectsOf returns a subject for each script. If one is an example with messages, the main subject comes first.
+// subjectsOf returns a subject for each script, after the main subjects. Those are made from the examples of a plain purge
+// and of DeleteRecords, or else from the first example.
 func subjectsOf(purgings []exhaustive.Purging) (subjects []*subject) {
-	var example *subject
+	var examples []*subject
 	for _, purging := range purgings {
 		s := &subject{Purging: purging}
-		// A purge has more to do than a deletion, because it may remove bookmarks too.
-		better := example == nil || s.Purge.Kind() == operation.Purge
-		if subjects = append(subjects, s); s.Example && s.hasMessages() && better {
-			example = s
+		subjects = append(subjects, s)
+		if s.Example && s.hasMessages() {
+			examples = append(examples, s)
 		}
 	}
-	if example == nil {
-		return subjects
+	isOther := func(s *subject) bool {
+		return s.Purge.Kind() != operation.Purge && s.Purge.Verb != operation.DeleteRecords
 	}
-	main := &subject{Purging: example.Purging, main: true}
-	if stores := storePosition(main.Topic, main.Before[0].Ask.Payloads); stores != nil {
-		main.Before, example.Example = slices.Concat(main.Before, stores), false
+	if plain := slices.DeleteFunc(slices.Clone(examples), isOther); len(plain) > 0 {
+		examples = plain
 	} else {
-		subjects = slices.DeleteFunc(subjects, func(s *subject) bool { return s == example })
+		examples = examples[:min(len(examples), 1)]
 	}
-	return slices.Insert(subjects, 0, main)
+	var mains []*subject
+	for i, example := range examples {
+		main := newMainSubject(withMoreState(example.Purging))
+		main.secondMain = i > 0
+		mains = append(mains, main)
+		if len(main.Before) == len(example.Before) {
+			subjects = slices.DeleteFunc(subjects, func(s *subject) bool { return s == example })
+		}
+	}
+	return append(mains, subjects...)
+}
+
+// withMoreState gives an example's removal more to do. A consumer stores its position. A cut within the example's first
+// append also removes an earlier append, which a broker may keep in a file of its own.
+func withMoreState(p exhaustive.Purging) exhaustive.Purging {
+	p.Before = slices.Concat(p.Before, storePosition(p.Topic, p.Before[0].Ask.Payloads))
+	if !p.Empties && p.Purge.At.Message != "" {
+		earlier := p.Append(0)
+		earlier.Ask.Payloads = []op.Payload{"m0"}
+		p.Before = slices.Insert(p.Before, 0, earlier)
+	}
+	return p
 }
 
 // storePosition returns the steps with which a consumer stores a position among a topic's first messages, or nil if

@@ -51,8 +51,8 @@ func (p *Plan) expand(s *site, r *recording) {
 	if s.redundant {
 		return
 	}
-	if len(r.calls) == 0 && s.requiresEachCall() {
-		p.leaveOut(fmt.Sprintf("faults within the required %s, in which the broker made no call", s.request.Kind()))
+	if len(r.calls) == 0 && s.main && !s.recovery {
+		p.leaveOut(fmt.Sprintf("faults within the required %s, in which the broker made no call", s.name()))
 	}
 	for _, call := range r.calls {
 		s.hit[call] = false
@@ -81,10 +81,8 @@ func (p *Plan) addSite(from *site, name string, rank int, change func(*site)) {
 	}
 	change(s)
 	c := p.newTrace(s, rank, novel)
-	if s.requiresEachCall() {
-		p.trials[c].require()
-	}
-	p.waiting.add(c, p.trials[c].rank)
+	p.trials[c].required = s.isRequired()
+	p.enqueue(c)
 }
 
 // addAppends adds a site for each of the n appends that follow a purge.
@@ -123,7 +121,7 @@ func (p *Plan) addRecreation(first *site, rank int) {
 		}
 		return
 	}
-	of := &subject{Purging: first.Purging, main: true}
+	of := newMainSubject(first.Purging)
 	of.Topic, p.subjects[of.Length] = t, append(p.subjects[of.Length], of)
 	p.addSite(first, recreationVariant, rank, func(s *site) { s.subject, s.request = of, script.Step{Verb: operation.RecreateTopic} })
 }
@@ -137,7 +135,7 @@ func (p *Plan) addEarlierWrites(first *site) {
 		}
 		before := p.writtenBack(first.Before[:i])
 		key := fmt.Sprint((&script.Script{Steps: before}).Key(), step.String())
-		if step.Writes() && !step.Removes() && p.novelty(first, map[string]bool{}, key) == novel {
+		if step.Writes() && !step.Removes() && p.novelty(first, map[string]bool{}, key, first.main) == novel {
 			p.addSite(first, "earlier "+step.Kind(), first.rank+delayVariation, func(s *site) { s.before, s.request = before, step })
 		}
 	}
@@ -148,17 +146,20 @@ func (p *Plan) addVariants(first *site, r *recording) {
 	// The variants of a purge whose calls are not new wait as its own crash states do.
 	n := p.novelty(first, map[string]bool{}, "variants", first.hasMessages(), r.patterns())
 	rank, appends := first.rank+n.delay(), minAppends
-	if p.addEarlierWrites(first); n == novel && first.hasMessages() {
+	p.addEarlierWrites(first)
+	if !first.hasMessages() {
+		appends = 1
+	} else if n == novel || first.main {
+		appends = maxAppends
+	}
+	if first.hasMessages() && (n == novel || first.isRequired()) {
 		window := cmp.Or(p.Window, fault.QuietInTrace)
 		p.addSite(first, lookoutVariant, rank+delayPause, func(s *site) { s.window = min(lookoutFactor*window, window+maxLookout) })
-		appends = maxAppends
-	} else if !first.hasMessages() {
-		appends = 1
 	}
 	if len(r.calls) == 0 && !first.hasMessages() {
 		return
 	}
-	if first.main {
+	if first.main && !first.secondMain {
 		p.addRead(first, rank+delayAppend)
 		p.addRecreation(first, rank+delayVariation)
 	}
@@ -208,12 +209,9 @@ func (p *Plan) addKills(of *subject, rank int) {
 	s := &site{subject: of, request: of.Purge, appends: 1}
 	steps := append(slices.Clone(of.Before), of.Purge, of.Append(0))
 	for i := range steps {
-		t := &trial{site: s, rank: rank, fault: fault.Kill}
-		if i == len(of.Before) && of.Example {
-			t.require()
-		}
-		if p.novelty(s, map[string]bool{}, (&script.Script{Steps: steps[:i+1]}).Key()) == novel {
-			p.waiting.add(p.newCase(t, slices.Concat(steps[:i+1], []script.Step{killAll, heal, read, of.Append(1), killAll})), t.rank)
+		t := &trial{site: s, rank: rank, fault: fault.Kill, required: i >= len(of.Before) && of.Example}
+		if p.novelty(s, map[string]bool{}, (&script.Script{Steps: steps[:i+1]}).Key()) == novel || t.required {
+			p.enqueue(p.newCase(t, slices.Concat(steps[:i+1], []script.Step{killAll, heal, read, of.Append(1), killAll})))
 		}
 	}
 }

@@ -19,8 +19,9 @@ type Purging struct {
 	Length int
 	Before []script.Step
 	Purge  script.Step
-	// Example is set for one script of each kind of removal.
-	Example bool
+	// Example is set for one script of each kind of removal. If no example of a request Empties the log, it is also set
+	// for one script in which that request does.
+	Example, Empties bool
 	// Append returns a step that appends the nth new message after the script, from 0.
 	Append func(n int) script.Step
 }
@@ -33,16 +34,22 @@ func (p *Plan) HasPurges() bool { return !p.space(shortscript.Faults, &p.Default
 
 // Purgings lists the shard's scripts of one length. The shapes take turns, so that each has a script early.
 func (p *Plan) Purgings(length int) (all []Purging) {
-	listed, kinds := map[string]bool{}, map[string]bool{}
+	listed, kinds, emptying := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	list := func(theme shortscript.Theme, t *Topic) (own []Purging) {
-		examples := map[string]bool{}
-		for _, e := range p.space(theme, t).Examples(min(p.Steps, ExampleSteps)) {
-			if s, ok := newPurging(theme, t, e.Steps()); ok && !e.Refused && !kinds[e.Name] {
+		examples, space, steps := map[string]bool{}, p.space(theme, t), min(p.Steps, ExampleSteps)
+		for _, e := range space.Examples(steps) {
+			if s, ok := newPurging(theme, t, e.Script); ok && !e.Refused && !kinds[e.Name] {
 				kinds[e.Name], examples[s.key()] = true, true
+				emptying[s.Purge.Verb] = emptying[s.Purge.Verb] || s.Empties
 			}
 		}
-		for _, requests := range p.space(theme, t).Scripts(length) {
-			s, ok := newPurging(theme, t, requests.Steps())
+		for _, requests := range space.Removals(steps) {
+			if s, ok := newPurging(theme, t, requests); ok && s.Empties && !emptying[s.Purge.Verb] {
+				examples[s.key()], emptying[s.Purge.Verb] = true, true
+			}
+		}
+		for _, requests := range space.Scripts(length) {
+			s, ok := newPurging(theme, t, requests)
 			if !ok || listed[s.key()] {
 				continue
 			}
@@ -72,12 +79,15 @@ func (s *Purging) key() string {
 }
 
 // newPurging returns false unless the last request removes messages.
-func newPurging(theme shortscript.Theme, t *Topic, requests []shortscript.Step) (Purging, bool) {
+func newPurging(theme shortscript.Theme, t *Topic, sequence *shortscript.Script) (Purging, bool) {
+	requests := sequence.Steps()
 	last := requests[len(requests)-1]
 	if !isRemoval(last) {
 		return Purging{}, false
 	}
 	s := Purging{Topic: t, Theme: theme, Length: len(requests), Purge: t.steps(last, nil)[0]}
+	appended, stored := sequence.Messages()
+	s.Empties = len(appended) > 0 && len(stored) == 0
 	for i, request := range requests[:len(requests)-1] {
 		s.Before = append(s.Before, t.steps(request, requests[i+1:])...)
 	}
@@ -117,9 +127,22 @@ type CallScope struct {
 	Hidden int `json:"hidden,omitempty"`
 	// LeftOut describes the calls and the races that get no trial.
 	LeftOut []string `json:"left_out,omitempty"`
+	// Untried describes the trials that were planned and did not run. Unrecorded counts the requests and recoveries whose
+	// calls were not recorded, so that they have no trials yet. Nor have the scripts with Unlisted or more requests, unless that is 0.
+	Untried    []Untried `json:"untried,omitempty"`
+	Unrecorded int       `json:"unrecorded,omitempty"`
+	Unlisted   int       `json:"unlisted,omitempty"`
 	// Later describes the latest call that came after the window in which calls get faults, if one was seen.
 	Later string     `json:"later_call,omitempty"`
 	Races RaceCounts `json:"races,omitzero"`
+}
+
+// Untried counts the trials of one fault that did not run.
+type Untried struct {
+	Fault  string `json:"fault"`
+	Trials int    `json:"trials"`
+	// Requests names the kinds of request at whose calls they are, or "recovery".
+	Requests []string `json:"requests"`
 }
 
 // RaceCounts counts the decided trials of hold-call by the way in which their two requests overlapped.
@@ -160,6 +183,15 @@ func (c *CallScope) Exceptions() (lines []string) {
 	}
 	for _, what := range c.LeftOut {
 		lines = append(lines, "left out: "+what)
+	}
+	for _, u := range c.Untried {
+		lines = append(lines, fmt.Sprintf("not tried: %d of the planned trials of %s, in %s", u.Trials, u.Fault, strings.Join(u.Requests, ", ")))
+	}
+	if c.Unrecorded > 0 {
+		lines = append(lines, fmt.Sprintf("not tried: any fault in %d of the planned requests and recoveries, whose calls were not recorded", c.Unrecorded))
+	}
+	if c.Unlisted > 0 {
+		lines = append(lines, fmt.Sprintf("not tried: the scripts with %d or more requests", c.Unlisted))
 	}
 	if c.Later != "" {
 		lines = append(lines, "warning: "+c.Later)

@@ -46,7 +46,15 @@ func (p *pattern) faults() (names []string) {
 
 // describe returns the words that follow a request in the description of a script, as in " with kill".
 func (p *pattern) describe() string {
-	if faults := p.faults(); len(faults) > 0 {
+	faults := p.faults()
+	switch {
+	case p.long && len(faults) == 0:
+		return " with a pause"
+	case p.long && p.sampled:
+		return " between " + strings.Join(faults, " and ")
+	case slices.ContainsFunc(p.last, func(s script.Step) bool { return s.Verb == script.KillCatchUp }):
+		return " with " + strings.Join(append(faults, script.KillCatchUp), " and ")
+	case len(faults) > 0:
 		return " with " + strings.Join(faults, " and ")
 	}
 	return ""

@@ -21,8 +21,7 @@ type requirement struct {
 	decided     bool
 }
 
-// Missing describes the required scripts of the plan's shard that are not decided, as in "faults: purge keep with
-// kill". Each theme requires each of its kinds of removal with each of its faults, and every refusal is provoked once.
+// Missing describes the required scripts of the plan's shard that are not decided, as in "faults: purge keep with kill".
 func (p *Plan) Missing() (descriptions []string) {
 	for _, r := range p.required {
 		if !r.decided {
@@ -35,36 +34,37 @@ func (p *Plan) Missing() (descriptions []string) {
 // RequiredLeft reports whether Next has yet to hand out a required script.
 func (p *Plan) RequiredLeft() bool {
 	return p.issued < len(p.protocol) || slices.ContainsFunc(p.lanes, func(l *lane) bool {
-		return slices.ContainsFunc(l.queues, func(q *queue) bool { return q.required() && q.taken < len(l.required) })
+		return slices.ContainsFunc(l.queues, func(q *queue) bool { return q.required() && q.open() })
 	})
 }
 
-// addRequired moves the required scripts to the front of their lanes. A shape contributes only the requests that the
-// default topic lacks.
+// Requires reports whether a pass needs a case.
+func (p *Plan) Requires(c *Case) bool { return c.requirement != nil }
+
+// addRequired moves the required scripts to the front of their lanes. A time limit can end a search anywhere, so a pass is
+// worth only as much as these scripts:
+//
+//   - Each theme has each of its kinds of removal with each of its patterns of faults, and every refusal is provoked once.
+//   - With at most one fault, each other kind of request also precedes a removal, and follows one.
+//   - The theme Storage has its scripts under each shape, and each kind of removal on a large backlog.
+//
+// In the other themes, a shape contributes only the requests that the default topic lacks. A broker that starts slowly
+// gets two faults only in the theme Storage.
 func (p *Plan) addRequired() {
 	covered := map[string]bool{}
 	for _, l := range p.lanes {
-		if l.pattern.long || l.topic.shape > 0 && !l.addsRequests() {
+		isShape, isStorage := l.topic.shape > 0, l.theme == shortscript.Storage
+		if l.pattern.long && (isShape || p.SlowStart) || isShape && !isStorage && !l.addsRequests() {
 			continue
 		}
-		var scripts []placed
-		for _, e := range l.space.Examples(p.Steps) {
-			description := fmt.Sprintf("%s: %s%s", l.theme, e.Name, l.pattern.describe())
-			goal := description
-			if e.Refused {
-				goal = e.Name
-			}
-			spans := l.pattern.spans(e.Steps())
-			if covered[goal] || len(spans) == 0 {
-				continue
-			}
-			covered[goal] = true
-			for _, s := range l.placeAt(e.Script, spans[len(spans)-1]) { // the fault follows or surrounds the last request
-				s.requirement = &requirement{description: description}
-				scripts, p.required = append(scripts, s), append(p.required, s.requirement)
-			}
+		examples := l.space.Examples(p.Steps)
+		if (!isShape || isStorage) && !l.pattern.long && l.theme != shortscript.Transfer {
+			examples = append(examples, l.space.Neighbours(p.Steps)...)
 		}
-		l.require(scripts)
+		l.require(novel, examples, covered)
+		if !isShape && isStorage {
+			l.require(extra, l.space.BacklogExamples(p.Steps), covered)
+		}
 	}
 }
 
@@ -76,16 +76,41 @@ func (l *lane) addsRequests() bool {
 	return !l.topic.Faultless && slices.ContainsFunc(l.topic.Profile.Features, isNew)
 }
 
-// require adds the queue of the lane's required scripts.
-func (l *lane) require(scripts []placed) {
+// require adds a queue of required scripts. It leaves out the examples that another lane has covered.
+func (l *lane) require(kind queueKind, examples []shortscript.Example, covered map[string]bool) {
+	var scripts []placed
+	for _, e := range examples {
+		description := fmt.Sprintf("%s: %s%s", l.theme, e.Name, l.pattern.describe())
+		if l.topic.shape > 0 && l.theme == shortscript.Storage {
+			description += " under " + l.describeTopic()
+		}
+		goal := description
+		if e.Refused {
+			goal = e.Name
+		}
+		spans := l.pattern.spans(e.Steps())
+		if covered[goal] || len(spans) == 0 {
+			continue
+		}
+		covered[goal] = true
+		for _, s := range l.placeAt(e.Script, spans[len(spans)-1]) { // the fault follows or surrounds the last request
+			if !l.isRequired(s) {
+				s.requirement = &requirement{description: description}
+				scripts, l.required = append(scripts, s), append(l.required, s)
+				l.plan.required = append(l.plan.required, s.requirement)
+			}
+		}
+	}
+	if scripts == nil {
+		return
+	}
 	rank := float64(requiredRank)
 	if len(l.pattern.faults()) == 0 {
 		rank = undisturbedRank
 	} else if l.theme == shortscript.Transfer {
 		rank = transferRank
 	}
-	l.required = scripts
-	q := l.add(novel, pace{delay: rank}, 0, true, true, nil)
+	q := l.add(kind, pace{delay: rank}, 0, true, true, nil)
 	q.shortest, q.list = 1, func() []placed { return slices.Clone(scripts) }
 }
 

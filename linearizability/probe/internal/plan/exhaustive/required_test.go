@@ -40,16 +40,21 @@ func TestEachRemovalIsRequiredWithEachFault(t *testing.T) {
 	rollup.Profile.Features = append(slices.Clip(rollup.Profile.Features), operation.FeatureRollup)
 	o.Shapes, o.LifecycleShapes = append(o.Shapes, rollup), []Topic{rollup}
 	batches, steps := playRequired(t, New(o))
-	require.Len(t, batches, 4)
+	require.Equal(t, 13, len(batches), "one for each pattern of faults and each server")
 	for _, removal := range []string{"purge", "purge at", "purge keep", "purge subject"} {
 		for _, form := range []string{
 			"storage: % with kill and restart", "consumers: %", "faults: % with kill", "faults: % with restart",
 			"lifecycle: %", "lifecycle: % with kill", "lifecycle: % with restart",
+			"storage: % with kill and restart under blocks=on", "storage: % under memory=on",
+			"faults: % with kill and kill", "faults: % between kill and restart", "faults: % with a pause",
 		} {
 			description := strings.Replace(form, "%", removal, 1)
 			require.Contains(t, steps[description], "append m1", description)
 		}
 	}
+	require.Contains(t, steps["storage: purge keep of a backlog with kill and restart"], "append m1..m1027")
+	require.Equal(t, "append m1 subject=a; purge; append m2 subject=a; kill all; heal", steps["faults: append after a removal with kill"])
+	require.Contains(t, steps["consumers: return before a removal"], "nak m1 key=consumer-1; purge")
 	require.Contains(t, steps, "faults: rollup subject with kill", "only a shape has this removal")
 	require.Equal(t, "append m1 m2 subject=a; poll key=consumer-1 max=100 strategy=next; purge keep=1; kill all; heal", steps["faults: purge keep with kill"])
 }
@@ -91,9 +96,10 @@ func TestShardsShareTheRequiredScripts(t *testing.T) {
 func TestSlowBrokerBeginsWithoutFaultsAndSharesRestarts(t *testing.T) {
 	o := streamOptions(4)
 	o.Nodes, o.SlowStart, o.Topics = 1, true, 450
+	o.Shapes = o.Shapes[:1] // the others need a broker of their own
 	p := New(o)
 	batches, steps := playRequired(t, p)
-	require.Len(t, batches, 4)
+	require.Equal(t, 4, len(batches))
 	require.Contains(t, steps, "storage: purge keep")
 	require.Empty(t, faultsOf(batches[0][0]))
 	for _, batch := range batches {
