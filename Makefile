@@ -63,14 +63,17 @@ install: build server ## install purgelab and purgelabd in PREFIX/bin (default ~
 	install -m 755 $(BIN) $(SERVER) "$(DESTDIR)$(PREFIX)/bin"
 	@case ":$$PATH:" in *":$(PREFIX)/bin:"*) ;; *) echo "Add $(PREFIX)/bin to PATH to run purgelab by name." ;; esac
 
-dist: ## archives for PLATFORMS, with SHA256SUMS, in out/dist
+# The manual links to the sources, so an archive has them too: the files that Git tracks, or else these.
+SOURCES := README.md ARCHITECTURE.md LICENSE Makefile go.mod go.sum .ci docs spec model impl linearizability traces cmd
+
+dist: ## archives of the programs, the manual and the sources for PLATFORMS, with SHA256SUMS, in out/dist
 	rm -rf "$(OUT)/dist"
 	@for platform in $(PLATFORMS); do \
 	  name=purgelab-$${platform/\//-}; dir="$(OUT)/dist/$$name"; \
 	  echo "building $$dir.tar.gz"; \
 	  CGO_ENABLED=0 GOOS=$${platform%/*} GOARCH=$${platform#*/} \
 	    $(GO) build -buildvcs=auto -trimpath -o "$$dir/" ./cmd/purgelab ./cmd/purgelabd; \
-	  cp -R README.md ARCHITECTURE.md LICENSE docs "$$dir"; \
+	  { git ls-files --error-unmatch . 2>/dev/null || printf '%s\n' $(SOURCES); } | tar -cf - -T - | tar -xf - -C "$$dir"; \
 	  tar -C "$(OUT)/dist" -czf "$$dir.tar.gz" "$$name"; \
 	  rm -r "$$dir"; \
 	done
