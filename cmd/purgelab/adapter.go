@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"purgelab/model/spelling"
 )
 
 //go:embed adapters/*.py
@@ -27,7 +29,7 @@ docs/adapters.md describes the protocol.`,
 		ValidArgs: names,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || !slices.Contains(names, args[0]) {
-				return usageError("name one adapter: %s", strings.Join(names, " or "))
+				return usageError("name one adapter: %s%s", strings.Join(names, " or "), didYouMean("", spelling.Similar(strings.Join(args, " "), names)))
 			}
 			source, err := exampleAdapters.ReadFile("adapters/" + args[0] + ".py")
 			if err == nil {

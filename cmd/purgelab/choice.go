@@ -56,8 +56,12 @@ func completeChoices(cmd *cobra.Command, flag string, c *choice) {
 	completeList(cmd, flag, c.legal)
 }
 
+// completeList lets the shell complete a flag's names, and a usage error suggest them.
 func completeList(cmd *cobra.Command, flag string, legal []string) {
 	err := cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(legal, cobra.ShellCompDirectiveNoFileComp))
+	if err == nil && cmd.Flags().Lookup(flag) != nil {
+		err = cmd.Flags().SetAnnotation(flag, legalValues, legal)
+	}
 	if err != nil {
 		panic(err) // the flag does not exist: a bug of the caller
 	}

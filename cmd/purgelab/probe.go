@@ -71,7 +71,7 @@ func newProbeCmd() *cobra.Command {
 	fs.IntVar(&f.Rate, "rate", f.Rate, "most requests per second in all; 0: no limit")
 	fs.DurationVar(&f.Timeout, "timeout", f.Timeout, "how long a client waits for an answer")
 	fs.Uint64Var(&f.Seed, "seed", f.Seed, "selects the requests and faults, but not their timing")
-	fs.BoolVar(&f.exhaustive, "exhaustive", false, "run short scripts, the simplest first; for 2m unless bounded")
+	fs.BoolVar(&f.exhaustive, "exhaustive", false, "run short scripts: those that a pass needs, and others for up to 2m")
 	fs.IntVar(&f.steps, "steps", 0, "with --exhaustive: most requests of a script")
 	fs.StringVar(&f.shard, "shard", "", "with --exhaustive: run only part `K/N` of the scripts")
 	fs.DurationVar(&f.callWindow, "call-window", 0, "how long calls are recorded after a reply (default: 400ms)")
@@ -104,12 +104,14 @@ func newProbeCmd() *cobra.Command {
 	fs.StringVar(&f.Store, "store", "", "URL of the broker's Postgres or S3 server, whose calls get the faults through a proxy at {store}")
 	fs.StringVar(&f.CleanupCommand, "cleanup-command", "", "shell command that removes what one {cluster} of --node-command has left in an external store")
 	fs.StringVar(&f.Server.Design, "design", "", "purge design: ordered (default), advance or reset-record")
+	completeList(cmd, "design", designNames())
 	fs.StringVar(&f.Server.Defect, "defect", "", "bug to switch on in every node")
 	fs.StringVar(&f.Server.Storage, "storage", "", "storage URL; {node}, {data} and {run} become the node's number, its data directory and a random word")
 	fs.StringArrayVar(&f.Server.Args, "server-arg", nil, "a further `flag` of every node; may be repeated")
 	fs.StringSliceVar(&f.Addrs, "addr", nil, "host:port of a running broker, or of several of its nodes")
 	f.tls.add(fs)
 	fs.StringVar(&f.Login.Mechanism, "sasl", probe.Mechanisms()[0], "Kafka's SASL mechanism: "+strings.Join(probe.Mechanisms(), ", "))
+	completeList(cmd, "sasl", probe.Mechanisms())
 	fs.StringVar(&f.Out, "out", "", "output directory (default: out/TARGET-DATE-TIME)")
 	f.junit.add(cmd)
 	fs.BoolVar(&f.Force, "force", false, "replace an earlier probe in the output directory")
@@ -122,6 +124,9 @@ func newProbeCmd() *cobra.Command {
 
 func (f *probeCommand) run(cmd *cobra.Command, args []string) (err error) {
 	f.takeArguments(args, cmd.ArgsLenAtDash())
+	if advice, ok := otherBrokers[strings.ToLower(f.Target)]; ok {
+		return usageError("unknown target %q: %s", f.Target, advice)
+	}
 	cmd.Flags().Visit(func(flag *pflag.Flag) { f.Fixed = append(f.Fixed, flag.Name) })
 	if f.Out == "" {
 		var release func()

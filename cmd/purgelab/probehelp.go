@@ -7,7 +7,6 @@ import (
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"purgelab/linearizability/probe"
 )
@@ -33,11 +32,19 @@ var probeTargets = []probeTarget{
 	{"exec", "any broker, through an adapter program (docs/adapters.md)", "--exhaustive -- python3 adapter.py", ""},
 }
 
+// otherBrokers says how to probe the brokers that have no target of their own.
+var otherBrokers = map[string]string{
+	"nisshi": kafkaAdvice, "tansu": kafkaAdvice, "redpanda": kafkaAdvice, "kfake": kafkaAdvice,
+	"redis": redisAdvice, "valkey": redisAdvice, "jetstream": "use 'purgelab probe nats'",
+}
+
+const (
+	kafkaAdvice = "it speaks Kafka's protocol, so use 'purgelab probe kafka' with --node-command or --addr (docs/brokers.md#probe-a-kafka-compatible-broker)"
+	redisAdvice = "use 'purgelab probe exec' with the program that 'purgelab adapter redis' prints (docs/brokers.md#probe-your-own-broker)"
+)
+
 // probeFlagGroups lists every flag of the probe command in the order of its help.
-var probeFlagGroups = []struct {
-	title string
-	flags []string
-}{
+var probeFlagGroups = []flagGroup{
 	{"What to run (default: one random workload)", []string{"exhaustive", "steps", "call-window", "shard", "replay", "vary", "seeds", "time-limit", "jobs", "known"}},
 	{"Random workload", []string{"seed", "clients", "duration", "rate", "without"}},
 	{"Faults", []string{"faults", "fault-interval", "disk", "fault-command", "heal-command"}},
@@ -84,14 +91,14 @@ func printProbeHelp(cmd *cobra.Command, _ []string) {
 	out := cmd.OutOrStdout()
 	i := slices.IndexFunc(probeTargets, func(t probeTarget) bool { return t.name == cmd.Flags().Arg(0) })
 	if i < 0 {
-		fmt.Fprintf(out, "%s\n\nUsage:\n  %s\n\nExamples:\n%s\n\n", cmd.Long, cmd.UseLine(), cmd.Example)
-		fmt.Fprintf(out, "Use \"%s TARGET --help\" for the flags and settings of a target.\n", cmd.CommandPath())
+		printIntroduction(cmd)
+		fmt.Fprintf(out, "\nUse \"%s TARGET --help\" for the flags and settings of a target.\n", cmd.CommandPath())
 		return
 	}
 	t := probeTargets[i]
 	fmt.Fprintf(out, "Test the purge of %s. Begin with:\n  %s %s %s\n", t.broker, cmd.CommandPath(), t.name, t.example)
 	for _, group := range probeFlagGroups {
-		fmt.Fprintf(out, "\n%s:\n%s", group.title, flagUsages(cmd, t.name, group.flags))
+		fmt.Fprintf(out, "\n%s:\n%s", group.title, flagUsages(cmd, flagsOfTarget(t.name, group.flags)))
 		if t.login != "" && slices.Contains(group.flags, "addr") {
 			fmt.Fprintf(out, "  Login for --addr: %s.\n", t.login)
 		}
@@ -99,21 +106,12 @@ func printProbeHelp(cmd *cobra.Command, _ []string) {
 	fmt.Fprintf(out, "\nSettings for --set:\n%s", settingsHelp(t.name))
 }
 
-// flagUsages describes those of the named flags that concern a target.
-func flagUsages(cmd *cobra.Command, target string, names []string) string {
-	shown := pflag.NewFlagSet(target, pflag.ContinueOnError)
-	shown.SortFlags = false
-	for _, name := range names {
-		if only, restricted := targetFlags[name]; !restricted || slices.Contains(only, target) {
-			shown.AddFlag(cmd.Flag(name))
-		}
-	}
-	const shorthands = "    " // an empty column, because no flag has one
-	var b strings.Builder
-	for line := range strings.Lines(shown.FlagUsagesWrapped(helpWidth + len(shorthands))) {
-		b.WriteString(strings.Replace(strings.TrimPrefix(line, shorthands), " (default [])", "", 1))
-	}
-	return b.String()
+// flagsOfTarget returns those of the named flags that concern a target.
+func flagsOfTarget(target string, names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		only, restricted := targetFlags[name]
+		return restricted && !slices.Contains(only, target)
+	})
 }
 
 func settingsHelp(target string) string {

@@ -20,6 +20,12 @@ func probeHelp(t *testing.T, args ...string) string {
 	return out.String()
 }
 
+func TestSweepHelpShowsEachFlagOnce(t *testing.T) {
+	var out strings.Builder
+	require.Equal(t, exitPass, execute(t.Context(), []string{"sweep", "--help"}, &out, &out))
+	newSweepCmd().Flags().VisitAll(func(f *pflag.Flag) { require.Equal(t, 1, strings.Count(out.String(), "\n  --"+f.Name+" "), f.Name) })
+}
+
 func TestProbeHelpShowsOneTarget(t *testing.T) {
 	var all string
 	for _, target := range probe.Targets() {

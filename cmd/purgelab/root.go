@@ -28,14 +28,18 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		ran = true
 		return checkFlags(cmd)
 	}
-	err := root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
 	if err != nil && !ran {
 		// cobra refused the command line itself.
 		err = &exitError{exitUsage, err}
 	}
 	var e *exitError
 	if err != nil && (!errors.As(err, &e) || e.err != nil) {
-		fmt.Fprintln(stderr, "purgelab:", err)
+		hint := ""
+		if codeOf(err) == exitUsage {
+			hint = suggestValues(cmd)
+		}
+		fmt.Fprintf(stderr, "purgelab: %v%s\n", err, hint)
 	}
 	return codeOf(err)
 }
@@ -49,17 +53,20 @@ func newRootCmd() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "purgelab",
 		Short: "Check that purging a partition of a replicated log is correct",
-		Long: `purgelab checks that purging a message broker's partition is correct. It
-model-checks a TLA+ specification with TLC, runs replicas under injected faults and
-checks their client histories for linearizability, and validates traces of those
-runs against the specification. It also checks histories recorded from real brokers.
-In the manual, start with docs/tutorial.md.
+		Long: `purgelab checks that purging a message broker's partition is correct. Start with:
+
+  purgelab spec check       Model-check the TLA+ specification with TLC
+  purgelab sweep            Test the replica for linearizability, under simulated faults
+  purgelab trace generate   Write traces of the replica, for TLC to validate
+
+In the manual, docs/tutorial.md follows one bug, and docs/troubleshooting.md
+explains errors and summaries.
 
 Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
-		Example: `  purgelab demo
-  purgelab run --seed 7 --replicas 3 --faults all --out out/seven
-  purgelab check history.jsonl --semantics kafka
-  purgelab spec check --tier demo`,
+		Example: `  purgelab spec check --tier demo
+  purgelab sweep --explore --seeds 1..100
+  purgelab trace generate --explore --seed 381 --out out/traces
+  purgelab probe nats --exhaustive --known track-record`,
 		Args:          rejectUnknownCommand,
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -75,22 +82,11 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 	root.PersistentFlags().Var(logLevel, "log-level", "one of "+logLevel.list())
 	markNotReplayed(root.PersistentFlags(), "json", "log-level")
 	completeChoices(root, "log-level", logLevel)
-	addGroup(root, "everyday", "Everyday commands:",
-		newDemoCmd(),
-		newCheckCmd(),
-		newProbeCmd(),
-		newRunCmd(),
-		newSweepCmd(),
-		newWorkerCmd(),
-		newMinimizeCmd(),
-		newReportCmd(),
-		newScenarioCmd(),
-		newSpecCmd(),
-		newTraceCmd(),
-		newVectorsCmd(),
-	)
+	addGroup(root, "design", "Check a purge design:", newSpecCmd(), newSweepCmd(), newTraceCmd(), newDemoCmd())
+	addGroup(root, "broker", "Test your own broker:", newProbeCmd(), newVectorsCmd(), newCheckCmd(), newAdapterCmd())
+	addGroup(root, "runs", "Work with runs:", newRunCmd(), newScenarioCmd(), newMinimizeCmd(), newReportCmd(), newWorkerCmd())
 	addGroup(root, "self-check", "Self-checks of purgelab:", newTeethCmd(), newDefectsCmd(), newPoliciesCmd(), newMatrixCmd())
-	addGroup(root, "setup", "Setup and help:", newToolsCmd(), newAdapterCmd(), newVersionCmd())
+	addGroup(root, "setup", "Setup and help:", newToolsCmd(), newVersionCmd())
 	root.SetHelpCommandGroupID("setup")
 	root.SetCompletionCommandGroupID("setup")
 	exemplifyCompletion(root)

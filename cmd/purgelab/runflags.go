@@ -73,6 +73,7 @@ func (f *runFlags) add(cmd *cobra.Command) {
 	fs.BoolVar(&f.vary, "vary", false, "let the seed choose every setting that no flag fixes, instead of using its default")
 	fs.BoolVar(&f.explore, "explore", false, "like --vary, but as the default sweep does: over every design and variant, with faults aimed at purges, recoveries and installs")
 	fs.StringVar(&f.tune, "tune", "", "comma-separated low-level parameters, `NAME=NUMBER`: "+strings.Join(run.TuningNames(), ", "))
+	completeList(cmd, "tune", run.TuningNames())
 	fs.DurationVar(&f.timeout, "timeout", 30*time.Second, "time limit for checking one history")
 }
 

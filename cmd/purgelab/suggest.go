@@ -7,26 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"purgelab/linearizability/probe"
+	"purgelab/model/spelling"
 )
-
-// maxTypos is the largest edit distance at which a name is suggested.
-const maxTypos = 2
-
-// similar returns the names that are closest to a mistyped one, and those that begin with it.
-func similar(typed string, names []string) []string {
-	// cobra compares only the names of commands, so each name becomes one.
-	var parent cobra.Command
-	for _, name := range names {
-		parent.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})
-	}
-	for typos := 1; typos <= maxTypos && typos < len(typed); typos++ {
-		parent.SuggestionsMinimumDistance = typos
-		if found := parent.SuggestionsFor(typed); len(found) > 0 {
-			return found
-		}
-	}
-	return nil
-}
 
 // didYouMean returns a line to append to an error message, or "" if there are no names to suggest.
 func didYouMean(prefix string, names []string) string {
@@ -36,8 +20,19 @@ func didYouMean(prefix string, names []string) string {
 	return "\nDid you mean '" + prefix + strings.Join(names, "' or '"+prefix) + "'?"
 }
 
-// suggestCommand suggests subcommands of cmd. It also finds one whose parent was left out, as in
-// "purgelab prove".
+// topics maps the words under which users look for a command to the commands that they want.
+var topics = []struct{ words, commands []string }{
+	{[]string{"tlc", "tla", "tla+", "model", "models", "model-check", "modelcheck"}, []string{"spec check"}},
+	{[]string{"proof", "z3"}, []string{"spec prove"}},
+	{[]string{"linearizability", "linearizable", "porcupine", "jepsen"}, []string{"sweep", "check"}},
+	{[]string{"simulate", "simulation", "sim", "fuzz"}, []string{"sweep", "run"}},
+	{[]string{"test", "tests", "verify"}, []string{"spec check", "sweep", "probe", "vectors run"}},
+	{[]string{"history"}, []string{"check"}},
+	{[]string{"shrink"}, []string{"minimize"}},
+}
+
+// suggestCommand suggests subcommands of cmd. It also finds a command by its topic, a target of the probe, and a command
+// whose parent was left out, as in "purgelab prove".
 func suggestCommand(cmd *cobra.Command, typed string) string {
 	var names, nested []string
 	for _, child := range cmd.Commands() {
@@ -50,14 +45,55 @@ func suggestCommand(cmd *cobra.Command, typed string) string {
 			}
 		}
 	}
-	return didYouMean(cmd.CommandPath()+" ", append(nested, similar(typed, names)...))
+	found := append(nested, spelling.Similar(typed, names)...)
+	if cmd.HasParent() {
+		return didYouMean(cmd.CommandPath()+" ", found)
+	}
+	if slices.Contains(probe.Targets(), typed) {
+		found = []string{"probe " + typed}
+	}
+	for _, topic := range topics {
+		// A command's own spelling takes precedence over a topic that is only similar.
+		if slices.Contains(topic.words, strings.ToLower(typed)) || found == nil && spelling.Similar(typed, topic.words) != nil {
+			found = topic.commands
+		}
+	}
+	return didYouMean(cmd.CommandPath()+" ", found)
+}
+
+// legalValues is the annotation of a flag that lists the names which it takes.
+const legalValues = "purgelab-legal-values"
+
+// suggestValues suggests names for the values of cmd's flags that are not legalValues. A value may be a list, and may
+// have the form NAME=VALUE. A choice has refused such values while it was parsed.
+func suggestValues(cmd *cobra.Command) (lines string) {
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if _, checked := f.Value.(*choice); checked {
+			return
+		}
+		values, legal := strings.Split(f.Value.String(), ","), f.Annotations[legalValues]
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		for _, value := range values {
+			if name, _, _ := strings.Cut(value, "="); !slices.Contains(legal, name) {
+				lines += didYouMean("--"+f.Name+" ", spelling.Similar(name, legal))
+			}
+		}
+	})
+	return lines
 }
 
 // flagSynonyms pairs the flags that mean the same in different commands.
 var flagSynonyms = map[string]string{"nodes": "replicas", "replicas": "nodes"}
 
-// suggestFlag suggests flags of cmd if err is about an unknown flag.
+// suggestFlag suggests flags of cmd if err is about an unknown flag, and names if it is about the value of a choice.
 func suggestFlag(cmd *cobra.Command, err error) string {
+	if bad, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		if c, ok := bad.GetFlag().Value.(*choice); ok {
+			return didYouMean("--"+bad.GetFlag().Name+" ", spelling.Similar(bad.GetValue(), c.legal))
+		}
+	}
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok {
 		return ""
@@ -75,7 +111,7 @@ func suggestFlag(cmd *cobra.Command, err error) string {
 	if other := flagSynonyms[typed]; slices.Contains(names, other) {
 		return didYouMean("--", []string{other})
 	}
-	return didYouMean("--", similar(typed, names))
+	return didYouMean("--", spelling.Similar(typed, names))
 }
 
 // rejectUnknownCommand validates the arguments of the root command, which takes none.

@@ -161,7 +161,19 @@ was not executed, 3 bad usage.`,
 	markNotReplayed(cmd.Flags(), "jobs", "out", "fresh", "fail-fast")
 	remote.add(cmd, "hand the seeds to workers through the queue at this `URL`, nats://HOST[:PORT][/NAME]")
 	cases.add(cmd)
+	groupFlags(cmd, sweepFlagGroups)
 	return cmd
+}
+
+// sweepFlagGroups lists every flag of the sweep command in the order of its help.
+var sweepFlagGroups = []flagGroup{
+	{"What to run", []string{"seeds", "explore", "vary", "fail-fast", "fresh", "jobs"}},
+	{"Cluster", []string{"design", "variant", "replicas", "partitions", "messages", "bookmarks", "purge-ack", "hold", "compact-ops"}},
+	{"Workload", []string{"clients", "ops", "positions", "recreate", "workload"}},
+	{"Faults", []string{"faults", "defect", "tune"}},
+	{"Checks", []string{"checker", "timeout", "traces", "spec"}},
+	{"Workers on other machines", []string{"queue", "tls", "tls-ca", "tls-cert", "tls-key"}},
+	{"Output", []string{"out", "junit", "json", "log-level"}},
 }
 
 // distribute makes a sweep hand its seeds to the workers of a NATS queue, if --queue names one.

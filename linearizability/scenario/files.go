@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"purgelab/linearizability/internal/textfile"
+	"purgelab/model/spelling"
 )
 
 // maxFileMiB limits the size of a scenario file.
@@ -50,11 +51,11 @@ func Find(name string) (*Scenario, error) {
 	}
 	text, err := textfile.ReadFile(name, maxFileMiB)
 	if os.IsNotExist(err) && !strings.ContainsAny(name, "./") {
-		names := ""
+		var names []string
 		for _, s := range own {
-			names += "\n  " + s.Name
+			names = append(names, s.Name)
 		}
-		return nil, fmt.Errorf("unknown scenario %q: give a file or one of these names:%s", name, names)
+		return nil, fmt.Errorf("unknown scenario %q%s: give a file or a built-in name; 'purgelab scenario' runs and lists all of those", name, spelling.Hint(name, names))
 	}
 	if err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/internal/textfile"
 	"purgelab/linearizability/invariant"
+	"purgelab/model/spelling"
 	"purgelab/traces/behaviours"
 )
 
@@ -185,7 +186,7 @@ func (s *Scenario) header(r *reader, seen map[string]bool, policies map[string]*
 		s.Variants = v
 	case "defect":
 		if _, err := defect.Parse(value); err != nil {
-			return r.bad(at, "%v", err)
+			return r.bad(at, "%v%s", err, spelling.Hint(value, defect.Names()))
 		}
 		s.Defect = value
 	case "red":
@@ -224,7 +225,7 @@ func (s *Scenario) header(r *reader, seen map[string]bool, policies map[string]*
 		}
 		*map[string]*int{"checkpoint": &s.Checkpoint, "segment": &s.Segment, "journal": &s.Journal, "compact": &s.Compact}[name] = n
 	default:
-		return r.bad(1, "unknown header field %q: must be one of %s", name, strings.Join(headerFields, ", "))
+		return r.bad(1, "unknown header field %q: must be one of %s%s", name, strings.Join(headerFields, ", "), spelling.Hint(name, headerFields))
 	}
 	return nil
 }
@@ -268,7 +269,7 @@ func (s *Scenario) step(r *reader) error {
 	}
 	v, ok := verbs[verb.text]
 	if !ok {
-		return r.bad(verb.column, "unknown step %q: must be one of %v", verb.text, verbNames())
+		return r.bad(verb.column, "unknown step %q: must be one of %v%s", verb.text, verbNames(), spelling.Hint(verb.text, verbNames()))
 	}
 	if !slices.Contains(s.clients, client) {
 		s.clients = append(s.clients, client)

@@ -48,6 +48,7 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
+	"purgelab/model/spelling"
 )
 
 // Layer is one method of finding bugs, such as model checking or trace validation.
@@ -138,7 +139,7 @@ func Select(table []Tooth, names []string) ([]Tooth, error) {
 	for _, name := range names {
 		i := slices.IndexFunc(table, func(t Tooth) bool { return sameDefect(t.Name, name) })
 		if i < 0 {
-			return nil, fmt.Errorf("unknown defect %q: 'purgelab defects' lists the names", name)
+			return nil, fmt.Errorf("unknown defect %q%s: 'purgelab defects' lists the names", name, spelling.Hint(name, defect.Names()))
 		}
 		out = append(out, table[i])
 	}

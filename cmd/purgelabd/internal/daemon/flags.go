@@ -18,6 +18,7 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/host"
 	"purgelab/impl/replica"
+	"purgelab/model/spelling"
 )
 
 // StorageVariable is the environment variable that replaces --storage. Unlike a flag, it
@@ -135,9 +136,17 @@ func (f *Flags) complete() (c broker.Config, s listen.Security, err error) {
 		parse(&c.Design, "design", f.design, replica.ParseDesign),
 		parse(&c.Policy.Messages, "messages", f.messages, replica.ParseDurability),
 		parse(&c.Policy.Bookmarks, "bookmarks", f.bookmarks, replica.ParseDurability),
-		parse(&c.Defects, "defect", f.defect, defect.Parse),
+		parse(&c.Defects, "defect", f.defect, parseDefect),
 		parse(&c.BootID, "boot-id-file", f.bootIDFile, readBootID),
 	)
+}
+
+func parseDefect(name string) (defect.Set, error) {
+	set, err := defect.Parse(name)
+	if err != nil {
+		return 0, fmt.Errorf("%w%s", err, spelling.Hint(name, defect.Names()))
+	}
+	return set, nil
 }
 
 func parse[T any](to *T, flag, value string, parse func(string) (T, error)) (err error) {

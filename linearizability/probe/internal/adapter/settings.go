@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"purgelab/model/spelling"
 )
 
 // Setting is a configuration option of the broker or of its topic. The user gives it a value with
@@ -38,7 +40,7 @@ type Setting struct {
 func (s *Setting) Check(value string) error {
 	if s.Max == 0 {
 		if words := slices.Concat(s.Values, s.Undrawn); !slices.Contains(words, value) {
-			return fmt.Errorf("%s must be one of %s, not %q", s.Name, strings.Join(words, ", "), value)
+			return fmt.Errorf("%s must be one of %s, not %q%s", s.Name, strings.Join(words, ", "), value, spelling.Hint(value, words))
 		}
 		return nil
 	}

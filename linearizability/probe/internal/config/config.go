@@ -15,6 +15,7 @@ import (
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/script/source"
+	"purgelab/model/spelling"
 )
 
 // targets lists the kinds of broker.
@@ -68,7 +69,7 @@ func FindTarget(name string) (adapter.Target, error) {
 	if i := slices.Index(TargetNames(), name); i >= 0 {
 		return targets[i], nil
 	}
-	return adapter.Target{}, fmt.Errorf("unknown target %q; the targets are %s", name, strings.Join(TargetNames(), ", "))
+	return adapter.Target{}, fmt.Errorf("unknown target %q%s; the targets are %s", name, spelling.Hint(name, TargetNames()), strings.Join(TargetNames(), ", "))
 }
 
 // WithTarget returns options that probe a broker which FindTarget does not know. It is no method, because other

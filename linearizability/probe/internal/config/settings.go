@@ -8,6 +8,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
+	"purgelab/model/spelling"
 )
 
 // designSetting is the key in Options.Settings that selects purgelabd's purge design.
@@ -36,7 +37,7 @@ func (o *Config) completeSettings() error {
 			for _, s := range known {
 				names = append(names, s.Name)
 			}
-			return fmt.Errorf("unknown setting %q; the settings of %s are %s", name, o.Target, strings.Join(names, ", "))
+			return fmt.Errorf("unknown setting %q%s; the settings of %s are %s", name, spelling.Hint(name, names), o.Target, strings.Join(names, ", "))
 		}
 		if err := known[i].Check(given[name]); err != nil {
 			return fmt.Errorf("the setting %w", err)

@@ -91,12 +91,12 @@ func TestDrawnRequestsKeepAPurgeAndARead(t *testing.T) {
 
 func TestInvalidSettings(t *testing.T) {
 	for message, change := range map[string]func(*Options){
-		`unknown setting "block"; the settings of nats are payload-bytes, sync`: func(o *Options) { o.Settings["block"] = "small" },
-		"storage must be one of file, memory":                                   func(o *Options) { o.Settings["storage"] = "disk" },
-		"a whole number from 1 to 1000000":                                      func(o *Options) { o.Settings["payload-bytes"] = "1e3" },
-		"need not survive a fault":                                              func(o *Options) { o.Settings["storage"], o.Faults = "memory", []string{"kill"} },
-		"only to a broker that the probe start":                                 func(o *Options) { o.Settings["sync"], o.Addrs = "always", []string{"localhost:1"} },
-		"the fault wipe needs a cluster":                                        func(o *Options) { o.Faults = []string{"wipe"} },
+		`unknown setting "block" (similar: blocks); the settings of nats are payload-bytes, sync`: func(o *Options) { o.Settings["block"] = "small" },
+		"storage must be one of file, memory":                                                     func(o *Options) { o.Settings["storage"] = "disk" },
+		"a whole number from 1 to 1000000":                                                        func(o *Options) { o.Settings["payload-bytes"] = "1e3" },
+		"need not survive a fault":                                                                func(o *Options) { o.Settings["storage"], o.Faults = "memory", []string{"kill"} },
+		"only to a broker that the probe start":                                                   func(o *Options) { o.Settings["sync"], o.Addrs = "always", []string{"localhost:1"} },
+		"the fault wipe needs a cluster":                                                          func(o *Options) { o.Faults = []string{"wipe"} },
 		"contradicts": func(o *Options) {
 			o.Target, o.Server.Design, o.Settings["design"] = "purgelabd", "ordered", "advance"
 		},

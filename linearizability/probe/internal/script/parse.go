@@ -17,6 +17,7 @@ import (
 	"purgelab/model/excerpt"
 	"purgelab/model/op"
 	"purgelab/model/operation"
+	"purgelab/model/spelling"
 )
 
 var (
@@ -24,6 +25,20 @@ var (
 	caseName    = regexp.MustCompile(`^[a-z0-9-]{1,80}$`)
 	reference   = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9_]*)([+-][0-9]{1,15})?$`)
 )
+
+// plainVerbs are the steps that are neither requests nor faults, and take no arguments.
+var plainVerbs = []string{Heal, Elect, Snapshot, KillCatchUp, CatchUp, Read, Close, WriteBack, Bystander}
+
+// allVerbs lists the words with which a step can begin.
+func allVerbs() []string {
+	all := slices.Concat(requestVerbs, slices.Sorted(maps.Values(verbs)), plainVerbs, []string{Wait, CheckSpace, Case})
+	for _, f := range fault.Table {
+		if fault.OfStep(f.Verb) != nil {
+			all = append(all, f.Verb)
+		}
+	}
+	return all
+}
 
 // parser holds the state that the script's lines have defined so far.
 type parser struct {
@@ -158,8 +173,8 @@ func (p *parser) step(number int, words []string) (err error) {
 		s.Name = args[0]
 	case s.Verb == Case:
 		err = errors.New("case takes one name of lower-case letters, digits and hyphens")
-	case !slices.Contains([]string{Heal, Elect, Snapshot, KillCatchUp, CatchUp, Read, Close, WriteBack, Bystander}, s.Verb):
-		err = fmt.Errorf("unknown step %q; docs/probe.md lists the steps", s.Verb)
+	case !slices.Contains(plainVerbs, s.Verb):
+		err = fmt.Errorf("unknown step %q%s; docs/probe.md lists the steps", s.Verb, spelling.Hint(s.Verb, allVerbs()))
 	case len(args) > 0:
 		err = fmt.Errorf("%s takes no arguments", s.Verb)
 	case s.inOutage():
@@ -236,7 +251,7 @@ func (p *parser) request(s *Step, args []string) (err error) {
 		case !isField:
 			payloads, err = append(payloads, arg), p.message(s, op.Payload(arg))
 		case !slices.Contains(requestFields, name):
-			err = fmt.Errorf("unknown field %q; the fields are %s", name, strings.Join(requestFields, ", "))
+			err = fmt.Errorf("unknown field %q%s; the fields are %s", name, spelling.Hint(name, requestFields), strings.Join(requestFields, ", "))
 		case twice || text == "":
 			err = fmt.Errorf("expected each field once, as NAME=VALUE, not %q", arg)
 		case name == "dedup_id" && !messageName.MatchString(text):

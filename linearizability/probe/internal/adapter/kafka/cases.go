@@ -13,6 +13,7 @@ import (
 	"purgelab/linearizability/internal/kafkacase"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/excerpt"
+	"purgelab/model/spelling"
 )
 
 // demand begins the name of a case that fails unless the server supports a feature.
@@ -77,7 +78,7 @@ func (b *broker) RunCase(ctx context.Context, name string) error {
 		for _, c := range kafkacase.Cases {
 			names = append(names, c.Name)
 		}
-		return adapter.Setup(fmt.Errorf("unknown case %q; the cases are %s", name, strings.Join(names, ", ")))
+		return adapter.Setup(fmt.Errorf("unknown case %q%s; the cases are %s", name, spelling.Hint(name, names), strings.Join(names, ", ")))
 	}
 	c = c.Under(own.waivers())
 	answers, err := run(ctx, c)

@@ -6,6 +6,7 @@ package purgelabd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/cluster"
+	"purgelab/model/spelling"
 )
 
 // Target probes purgelabd, on one node or on a cluster.
@@ -44,10 +46,13 @@ var compaction = []string{"--compact-ops", strconv.Itoa(compactOps), "--file-kib
 const compactOps, fileKiB = 16, 2
 
 func checkServer(s *adapter.Server) error {
-	_, err := defect.Parse(s.Defect)
-	if err == nil && s.Design != "" {
-		_, err = replica.ParseDesign(s.Design)
+	if _, err := defect.Parse(s.Defect); err != nil {
+		return fmt.Errorf("%w%s", err, spelling.Hint(s.Defect, defect.Names()))
 	}
+	if s.Design == "" {
+		return nil
+	}
+	_, err := replica.ParseDesign(s.Design)
 	return err
 }
 

@@ -13,6 +13,7 @@ import (
 	"purgelab/docs/bugs"
 	"purgelab/linearizability/internal/textfile"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/model/spelling"
 )
 
 // TrackRecord names all scripts that are part of this program, where a directory of scripts is expected.
@@ -109,7 +110,8 @@ func findInTrackRecord(name string, missing error) (sources []Script, err error)
 	case path.Dir(name) != "." && path.Ext(name) != "":
 		return nil, missing // a path was meant
 	}
-	return nil, fmt.Errorf("%w, and the track record has no script of that name; %s names all of these:\n  %s", missing, TrackRecord, strings.Join(names, "\n  "))
+	return nil, fmt.Errorf("%w, and the track record has no script of that name%s; docs/bugs/README.md lists its scripts",
+		missing, spelling.Hint(name, append(names, TrackRecord)))
 }
 
 // scriptFiles lists the files of a tree whose names end in .txt.

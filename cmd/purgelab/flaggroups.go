@@ -1,0 +1,45 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// flagGroup lists the flags that a command's help shows under one title.
+type flagGroup struct {
+	title string
+	flags []string
+}
+
+// groupFlags makes a command's help show its flags in groups.
+func groupFlags(cmd *cobra.Command, groups []flagGroup) {
+	cmd.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
+		printIntroduction(cmd)
+		for _, group := range groups {
+			fmt.Fprintf(cmd.OutOrStdout(), "\n%s:\n%s", group.title, flagUsages(cmd, group.flags))
+		}
+	})
+}
+
+// printIntroduction prints a command's help without its flags.
+func printIntroduction(cmd *cobra.Command) {
+	fmt.Fprintf(cmd.OutOrStdout(), "%s\n\nUsage:\n  %s\n\nExamples:\n%s\n", cmd.Long, cmd.UseLine(), cmd.Example)
+}
+
+// flagUsages describes the named flags, in that order.
+func flagUsages(cmd *cobra.Command, names []string) string {
+	shown := pflag.NewFlagSet(cmd.Name(), pflag.ContinueOnError)
+	shown.SortFlags = false
+	for _, name := range names {
+		shown.AddFlag(cmd.Flag(name))
+	}
+	const shorthands = "    " // an empty column, because no flag has one
+	var b strings.Builder
+	for line := range strings.Lines(shown.FlagUsagesWrapped(helpWidth + len(shorthands))) {
+		b.WriteString(strings.Replace(strings.TrimPrefix(line, shorthands), " (default [])", "", 1))
+	}
+	return b.String()
+}
