@@ -17,8 +17,11 @@ import (
 // smallBroker has the files that the guide tells its reader to copy.
 const smallBroker = "testdata/small-broker"
 
-// The guide's searches take minutes, so each is cut to a sample. The nightly suite runs in full those whose verdict the
-// guide states. nisshi takes half an hour to compile, so the test only checks the flags of its command.
+// firstFailure matches the line of progress with which a search reports that its verdict is certain.
+var firstFailure = regexp.MustCompile(`fail in [1-9]`)
+
+// The guide's searches take minutes, so the test shortens them, and changes nothing else. A search whose verdict the guide
+// states must reach that verdict, and the nightly suite runs it in full. nisshi takes half an hour to compile, so the test only checks the flags of its command.
 func TestBrokerGuide(t *testing.T) {
 	suite.E2E(t, "nats")
 	suite.E2E(t, "redis")
@@ -39,8 +42,8 @@ func TestBrokerGuide(t *testing.T) {
 		case mentions("nisshi"):
 			requireProbeFlags(t, step.Text)
 		case mentions("go install"):
-			// The probe's tests build this release with the same flags, so it is compiled only once.
-			step.Text = strings.Replace(step.Text, "go install", "GOTOOLCHAIN=auto go install -gcflags='github.com/nats-io/nats-server/v2/server=-N -l'", 1)
+			// These flags only save time: the probe's tests build this release with them, so it is compiled once.
+			step.Text = strings.Replace(step.Text, "go install", "go install -gcflags='github.com/nats-io/nats-server/v2/server=-N -l'", 1)
 			step.Follow(t, dir)
 		case mentions("git worktree"):
 			require.NotEqual(t, exitViolated, sampleSearch(t, step, checkout), "the branch equals its base")
@@ -50,8 +53,12 @@ func TestBrokerGuide(t *testing.T) {
 		case statesVerdict && suite.Exhaustive():
 			step.Output = nil // the machine's speed decides which scripts run
 			step.Follow(t, dir)
+		case statesVerdict && step.Exit == exitViolated:
+			step.Output, step.InterruptAt = nil, firstFailure
+			step.Follow(t, dir)
 		case statesVerdict:
-			require.Contains(t, []int{step.Exit, exitUndecided}, sampleSearch(t, step, dir), step.Text)
+			step.Text = strings.Replace(step.Text, "--steps 2", "--steps 1", 1)
+			step.Follow(t, dir)
 		case mentions("purgelab probe"):
 			sampleSearch(t, step, dir)
 		default:

@@ -25,7 +25,7 @@ kafka() { java -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=
 kafka-topics.sh() { kafka TopicCommand "$@"; }
 kafka-delete-records.sh() { kafka DeleteRecordsCommand "$@"; }
 kafka-get-offsets.sh() { kafka GetOffsetShell "$@"; }
-curl() { command curl --silent --show-error --noproxy localhost "$@" && echo; }
+curl() { command curl --silent --show-error "$@" && echo; }
 `
 
 // TestServerGuide runs the commands of docs/operations.md in one shell. They must print the replies that the

@@ -21,6 +21,8 @@ type Step struct {
 	Exit   int
 	// Exact makes Follow also compare the numbers that look like a duration or a version.
 	Exact bool
+	// InterruptAt, if not nil, ends the command with SIGINT once its standard error matches. Text must be one command.
+	InterruptAt *regexp.Regexp
 }
 
 var (
@@ -67,10 +69,31 @@ func (s Step) Run(t *testing.T, dir string) (code int, stdout, stderr string) {
 	var out, errs bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", s.Text)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &out, &errs
+	if s.InterruptAt != nil {
+		cmd.Args[2] = "exec " + s.Text
+		cmd.Stderr = &interrupter{cmd: cmd, at: s.InterruptAt, text: &errs}
+	}
 	err := cmd.Run()
 	require.NotNil(t, cmd.ProcessState, err)
 	t.Logf("%.1f CPU s: %s", (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), s.Text)
 	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
+}
+
+// interrupter collects a command's output, and interrupts the command once, when the output first matches.
+type interrupter struct {
+	cmd  *exec.Cmd
+	at   *regexp.Regexp
+	text *bytes.Buffer
+	done bool
+}
+
+func (w *interrupter) Write(p []byte) (int, error) {
+	w.text.Write(p)
+	if !w.done && w.at.Match(w.text.Bytes()) {
+		w.done = true
+		_ = w.cmd.Process.Signal(os.Interrupt) // the command may have ended by itself
+	}
+	return len(p), nil
 }
 
 // Follow takes the step in dir, and requires the exit code and the output that the page shows.
