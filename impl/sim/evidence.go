@@ -192,16 +192,17 @@ func (c *Cluster) checkSeal(m *machine, h int) {
 		return
 	}
 	s.evidence.sealChecked = true
-	if failed, err := s.evidence.check(m.ID, report, m.Disk, m.scars); err != nil {
+	if failed, err := s.evidence.check(m.ID, report, m.Disk, m.scars, false); err != nil {
 		c.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: failed})
 	}
 }
 
-// check returns the check that applies to the report of machine id, and an error if it fails.
-func (e *evidence) check(id int, report replica.Standing, disk *crashfs.Disk, scars []uint64) (check, error) {
+// check returns the check that applies to the report of machine id, and an error if it fails. isTrial is set if the report
+// comes from correct reads of the disk as it is now.
+func (e *evidence) check(id int, report replica.Standing, disk *crashfs.Disk, scars []uint64, isTrial bool) (check, error) {
 	damaged := e.mayDiscount(disk, scars)
 	switch {
-	case report.Evidence.Intact && !damaged && !e.isOnDisk(id, report, disk):
+	case report.Evidence.Intact && (isTrial || !damaged) && !e.isOnDisk(id, report, disk):
 		return logNotOnDisk, fmt.Errorf("it reports a log that ends at index %d of term %d, but its disk has none", report.Evidence.Last, report.Evidence.Term)
 	case report.Evidence.Intact && !report.Copied:
 		return shortLogCounts, e.checkCounted(report)

@@ -36,6 +36,8 @@ const (
 	forcePause    = 2 * Millisecond
 )
 
+var errRebuild = fmt.Errorf("%w: an operator asked to rebuild the replica", corrupt.ErrCorrupt)
+
 func (c *Cluster) scheduleRepair() {
 	o := &c.operator
 	if o.repairs == c.o.Repairs || c.patient {
@@ -121,7 +123,7 @@ func (c *Cluster) rebuild(m *machine, h int) bool {
 	m.rotten, m.of = true, op.Partition(h)
 	s.Stop()
 	c.trace.of[m.ID][h].Observe(observe.Event{Action: "ProcessCrash"})
-	s.damaged = fmt.Errorf("%w: an operator asked to rebuild the replica", corrupt.ErrCorrupt)
+	s.damaged = errRebuild
 	m.current[c.shards[h].partition] = noShard
 	c.followPlane(m)
 	return true

@@ -47,13 +47,17 @@ var (
 	powerLoss     = trialStep{"a power loss", (*trialDisk).losePower}
 	corruptMember = trialStep{"corruption of the member record", (*trialDisk).corruptMember}
 	wrongRead     = trialStep{"a stop on a wrong read", (*trialDisk).stopOnWrongRead}
+	rebuild       = trialStep{"an operator's rebuild", (*trialDisk).rebuild}
 	cutJournal    = trialStep{"the loss of the newest journal file", (*trialDisk).cutJournal}
 
 	// A machine that has lost data must not forget that in a second failure.
 	secondFailures = [][]trialStep{{powerLoss, restart}, {corruptMember, restart}}
-	// After a checkpoint, the disk shows which ops the journal must have. A replica must notice if it has lost them, and
-	// must not discard a log that has them all.
-	firstFailures = [][]trialStep{{cutJournal, restart}, {wrongRead, restart}, {wrongRead, restart, cutJournal}}
+	// After a checkpoint, the disk shows which ops the journal must have. A replica must notice and remember that it has
+	// lost them, and must not discard a log that has them all.
+	firstFailures = [][]trialStep{
+		{cutJournal, restart}, {cutJournal, restart, rebuild, restart}, {cutJournal, restart, corruptMember, restart},
+		{wrongRead, restart}, {wrongRead, restart, cutJournal},
+	}
 )
 
 func (d *trialDisk) restart() error {
@@ -82,6 +86,11 @@ func (d *trialDisk) stopOnWrongRead() error {
 	d.config.Damaged = fmt.Errorf("%w: a read returned wrong bytes", corrupt.ErrCorrupt)
 	who := host.Identity(d.config.ID, d.config.Partition, d.current().incarnation)
 	return record.Write(d.FS(), "sim.trial.flag", path.Join(d.home, corruptionFlag), who, nil)
+}
+
+func (d *trialDisk) rebuild() error {
+	d.config.Damaged = errRebuild
+	return nil
 }
 
 // cutJournal removes the journal's last file. No replica can notice that it has lost ops after its checkpoint.
@@ -159,7 +168,7 @@ func (c *Cluster) trySeal(m *machine, h int, v *replica.View, steps ...trialStep
 	}
 	failed := logNotReported
 	if err == nil {
-		failed, err = d.check(m.ID, report, d.Disk, d.scars)
+		failed, err = d.check(m.ID, report, d.Disk, d.scars, true)
 	}
 	if err != nil && !m.explains(op.Partition(h), err) {
 		c.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: failed.after(describeTrial(steps))})

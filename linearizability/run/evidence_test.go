@@ -66,9 +66,7 @@ func TestTrialSealFindsAJournalBehindItsCheckpoint(t *testing.T) {
 func TestWrongReadIsNoReasonToDiscountALog(t *testing.T) {
 	s := Settings{Ops: 40, Tune: "rare-probes=1,checkpoint-ops=5"}
 	dropsFlag := changeConfig(func(c *replica.Config) {
-		if c.Damaged != nil {
-			require.NoError(t, c.FS.Remove("test", c.Dir+"/doubt"))
-		}
+		_ = c.FS.Remove("test", c.Dir+"/doubt") // most startups have none
 	})
 	require.Contains(t, requireCaught(t, s, dropsFlag, "intact-log-discounted"), "a stop on a wrong read")
 }

@@ -76,8 +76,8 @@ func TestRareProbesFollowOnlyRareSteps(t *testing.T) {
 		}
 		return boots("rare-probes=1") - boots("")
 	}
-	require.Equal(t, 4, probes("none"), "three after the first checkpoint, and one after the shutdown")
-	require.Greater(t, probes("process-crash"), 4)
+	require.Equal(t, 8, probes("none"), "seven in the trial seals after the first checkpoint, and one after the shutdown")
+	require.Greater(t, probes("process-crash"), 8)
 }
 
 func TestPlaneAuditChecksEveryDesign(t *testing.T) {
