@@ -48,8 +48,8 @@ func (s *Space) exampleCandidates(n int) []*Script {
 }
 
 // Neighbours returns two scripts of at most n steps for each kind of request that is no removal. The request directly
-// precedes a removal of messages in one, and ends the other after such a removal. One more script ends with a Close, and one with a
-// removal that leaves several messages. All are in Scripts.
+// precedes a removal of messages in one, and ends the other after such a removal. One more script ends with a Close, and one
+// leaves several messages in the log. All are in Scripts.
 func (s *Space) Neighbours(n int) (examples []Example) {
 	candidates := s.exampleCandidates(n)
 	isQueue := !slices.ContainsFunc(candidates, func(s *Script) bool { return s.stored != 0 }) // its scripts do not track what is stored
@@ -67,8 +67,8 @@ func (s *Space) Neighbours(n int) (examples []Example) {
 			name = script.step.F + " after a removal"
 		case isOther(script) && script.step.F == Close:
 			name = Close
-		case isPurge(script.step) && bits.OnesCount32(script.stored) > 1:
-			name = "a removal that leaves several messages"
+		case bits.OnesCount32(script.stored) > 1:
+			name = "several messages after a removal"
 		default:
 			continue
 		}
@@ -79,13 +79,14 @@ func (s *Space) Neighbours(n int) (examples []Example) {
 	return examples
 }
 
-// BacklogExamples returns, for each kind of removal, the script of Backlogs that has the most messages, unless it has more
-// than n steps.
+// BacklogExamples returns a script of Backlogs for each size and each kind of removal, unless it has more than n steps.
 func (s *Space) BacklogExamples(n int) (examples []Example) {
 	named := map[string]bool{}
-	for _, script := range slices.Backward(s.Backlogs()) {
-		if e, _ := script.asExample(); script.Len() <= n && addAll(named, e.Name) {
-			examples = append(examples, Example{Script: script, Name: e.Name + " of a backlog"})
+	for _, script := range s.Backlogs() {
+		e, _ := script.asExample()
+		name := fmt.Sprintf("%s of %d messages", e.Name, len(script.previous.step.Ask.Payloads))
+		if script.Len() <= n && addAll(named, name) {
+			examples = append(examples, Example{Script: script, Name: name})
 		}
 	}
 	return examples

@@ -46,7 +46,7 @@ func (p *Plan) Requires(c *Case) bool { return c.requirement != nil }
 //
 //   - Each theme has each of its kinds of removal with each of its patterns of faults, and every refusal is provoked once.
 //   - With at most one fault, each other kind of request also precedes a removal, and follows one.
-//   - The theme Storage has its scripts under each shape, and each kind of removal on a large backlog.
+//   - The theme Storage has its scripts under each shape, and each kind of removal on backlogs.
 //
 // In the other themes, a shape contributes only the requests that the default topic lacks. A broker that starts slowly
 // gets two faults only in the theme Storage.

@@ -52,7 +52,7 @@ func TestEachRemovalIsRequiredWithEachFault(t *testing.T) {
 			require.Contains(t, steps[description], "append m1", description)
 		}
 	}
-	require.Contains(t, steps["storage: purge keep of a backlog with kill and restart"], "append m1..m1027")
+	require.Contains(t, steps["storage: purge keep of 1027 messages with kill and restart"], "append m1..m1027")
 	require.Equal(t, "append m1 subject=a; purge; append m2 subject=a; kill all; heal", steps["faults: append after a removal with kill"])
 	require.Contains(t, steps["consumers: return before a removal"], "nak m1 key=consumer-1; purge")
 	require.Contains(t, steps, "faults: rollup subject with kill", "only a shape has this removal")
