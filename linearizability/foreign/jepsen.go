@@ -18,6 +18,12 @@ type workload struct {
 	ops       []operation.Op
 	consumers []consumer // by process index
 	failed    map[message]bool
+	// sends holds the key of each send, by its index in ops.
+	sends map[int]topicKey
+	// lastEmpty holds the call of the last poll that returned nothing for an assigned key, and lastBlank that of the last
+	// wholly empty poll of a consumer that may have had any key.
+	lastEmpty map[topicKey]int64
+	lastBlank int64
 }
 
 // consumer maps each key (a partition, in Jepsen's terms) to the position at which the consumer's
@@ -48,6 +54,7 @@ type message struct {
 
 func (r *Reader) finishJepsen() ([]operation.Op, error) {
 	w := &workload{Reader: r, consumers: make([]consumer, len(r.processes.all)), failed: map[message]bool{}}
+	w.sends, w.lastEmpty = map[int]topicKey{}, map[topicKey]int64{}
 	marks := r.marks.pointers()
 	if err := w.order(marks); err != nil {
 		return nil, err
@@ -75,6 +82,9 @@ func (r *Reader) finishJepsen() ([]operation.Op, error) {
 		default:
 			r.notes.count(adminOperations)
 		}
+	}
+	for i, key := range w.sends {
+		w.ops[i].Missed = w.ops[i].Return < max(w.lastEmpty[key], w.lastBlank)
 	}
 	return w.ops, nil
 }
@@ -185,6 +195,9 @@ func (w *workload) transaction(s span) error {
 		if committed {
 			step = result
 		}
+		if committed && !step.send {
+			w.addEmptyKeys(s, step)
+		}
 		switch {
 		case step.send:
 			b := step.batches[0]
@@ -205,6 +218,19 @@ func (w *workload) transaction(s span) error {
 	return nil
 }
 
+// addEmptyKeys records the keys for which a successful poll returned nothing.
+func (w *workload) addEmptyKeys(s span, poll microOp) {
+	assigned := w.consumers[s.call.process]
+	if assigned == nil && len(poll.batches) == 0 {
+		w.lastBlank = max(w.lastBlank, s.call.instant)
+	}
+	for key := range assigned {
+		if !slices.ContainsFunc(poll.batches, func(b batch) bool { return b.key == key.key }) {
+			w.lastEmpty[key] = max(w.lastEmpty[key], s.call.instant)
+		}
+	}
+}
+
 func (w *workload) add(s span, f string, key int) *operation.Op {
 	w.topics.assign(len(w.ops), w.topics.ofSpan(s))
 	w.ops = append(w.ops, operation.Op{
@@ -215,6 +241,7 @@ func (w *workload) add(s span, f string, key int) *operation.Op {
 }
 
 func (w *workload) send(s span, b batch, follows bool) {
+	w.sends[len(w.ops)] = w.keyOf(s, b.key)
 	o := w.add(s, operation.Append, b.key)
 	o.Ask.Payloads, o.Follows = []op.Payload{b.records[0].Payload}, follows
 	switch s.outcome() {

@@ -26,6 +26,9 @@ func (p *Partition) Blank() string {
 	case !p.MayLackAppends && p.any(isOwnAppend) && !slices.ContainsFunc(p.all, p.exists):
 		return "no append was acknowledged, and no message was read"
 	}
+	if m := p.missedByUnplacedPoll(); m != nil {
+		return fmt.Sprintf("a poll missed the acknowledged message %s, and no poll returned it; poll until every message has been read", m)
+	}
 	if m := p.missedWithoutPosition(); m != nil {
 		return fmt.Sprintf("a poll by offset returned nothing, and may have missed %s; an append's reply needs the field position", m)
 	}
@@ -50,6 +53,20 @@ func (p *Partition) recordsNone(selects func(*operation.Op) bool) bool {
 		!p.any(func(o *operation.Op) bool {
 			return selects(o) && answered(o) && (granted(o) && recorded(o) || !granted(o) && o.F != operation.Poll)
 		})
+}
+
+// missedByUnplacedPoll returns a message that no poll returned, and whose append is marked as missed, or nil. Retention
+// explains that only if some other message was read.
+func (p *Partition) missedByUnplacedPoll() *message {
+	if !p.any(func(o *operation.Op) bool { return o.Missed }) || p.RemovesUnasked() && p.highestRead() != nil {
+		return nil
+	}
+	for _, m := range p.retained() {
+		if p.Ops[m.append].Missed && len(m.readers) == 0 {
+			return m
+		}
+	}
+	return nil
 }
 
 // missedWithoutPosition returns a message that an empty poll by offset may have missed, and whose position the history lacks.

@@ -66,6 +66,9 @@ type Op struct {
 	// operation to the same partition: the nearest earlier append in the list with
 	// the same Partition.
 	Follows bool
+	// Missed marks a send of a Jepsen history after whose acknowledgement a poll returned nothing for its partition.
+	// Such a poll has no offset, and is no operation.
+	Missed bool
 	// Again says that more than one copy of the request was sent.
 	Again     bool
 	Outcome   Outcome

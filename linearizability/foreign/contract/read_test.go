@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
 
@@ -187,5 +188,25 @@ func TestPointThatMaySeparateThousands(t *testing.T) {
 				require.NoError(t, err, times)
 			}
 		}
+	}
+}
+
+// A Jepsen history is undecided where its table would be.
+func TestJepsenPollsThatMissAMessage(t *testing.T) {
+	request := func(f, ask, reply string) string {
+		return "{:process 0 :type :invoke :f :" + f + " :value " + ask + "}\n{:process 0 :type :ok :f :" + f + " :value " + reply + "}\n"
+	}
+	send, empty := request("send", `[[:send "k" 7]]`, `[[:send "k" [0 7]]]`), request("poll", "[[:poll]]", "[[:poll {}]]")
+	assign := func(keys string) string { return request("assign", keys, keys) }
+	for text, want := range map[string]verdict.Verdict{
+		send + empty:                   verdict.Undecided,
+		assign(`["k"]`) + send + empty: verdict.Undecided,
+		assign(`["j"]`) + send + empty: verdict.Pass,
+		empty + send:                   verdict.Pass,
+		send + empty + request("poll", "[[:poll]]", `[[:poll {"k" [[0 7]]}]]`): verdict.Pass,
+	} {
+		report, err := Check(t.Context(), strings.NewReader(text), "kafka", "short-polls")
+		require.NoError(t, err)
+		require.Equal(t, want, report.Total.Verdict, "%s%s", text, report.Total)
 	}
 }
