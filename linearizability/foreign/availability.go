@@ -48,6 +48,8 @@ type ErrorReply struct {
 	Time string
 	// Returned is the logical time of the last event up to the reply, or operation.Never.
 	Returned int64
+	// Thrown is set if the history names a client's exception, which describes only the last of its attempts.
+	Thrown bool
 
 	kafka fields.KafkaError // "" if the text names none of Kafka's errors
 }
@@ -80,6 +82,8 @@ type loggedError struct {
 	cause Cause
 	kafka fields.KafkaError
 	time  *stamp
+	// thrown is ErrorReply.Thrown.
+	thrown bool
 }
 
 // failureOf returns the error in an event or a row. Its text is "" if there is none.
@@ -88,7 +92,7 @@ func failureOf(v *fields.Values) loggedError {
 	if code := v.Op.Answer.Code; text == "" && code != op.OK && !history.Judged(code) {
 		text = code.String()
 	}
-	return loggedError{text: text, cause: Cause(cause), kafka: kafka}
+	return loggedError{text: text, cause: Cause(cause), kafka: kafka, thrown: v.Thrown()}
 }
 
 // addErrorReply records the error of an operation whose completion has the given type.
@@ -137,7 +141,7 @@ func (r *Reader) errorReplies() (replies map[int]ErrorReply) {
 		replies = map[int]ErrorReply{}
 	}
 	for _, e := range r.loggedErrors {
-		reply := ErrorReply{Text: e.text, Cause: e.cause, Returned: operation.Never, kafka: e.kafka}
+		reply := ErrorReply{Text: e.text, Cause: e.cause, Returned: operation.Never, Thrown: e.thrown, kafka: e.kafka}
 		if e.time != nil {
 			reply.Returned, reply.Time = r.source.instantAt(*e.time), r.clock.text(*e.time)
 		}

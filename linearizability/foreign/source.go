@@ -97,6 +97,16 @@ func (s *Source) After(by, unit string) (func(instant int64) int64, error) {
 	}, nil
 }
 
+// Elapsed returns the time between two instants, in the unit of the history's times. It reports whether that is seconds,
+// because the times are ISO-8601.
+func (s *Source) Elapsed(from, to int64) (elapsed float64, seconds bool) {
+	if !s.hasTime(from) || !s.hasTime(to) {
+		return float64(to - from), false
+	}
+	a, b := s.times[from-1], s.times[to-1]
+	return float64(b.whole-a.whole) + float64(b.fraction-a.fraction)/wholeUnit, s.clock.kind != numericTime
+}
+
 // instantAt converts timestamp t to a logical time, a rank in the order of events. It returns the
 // rank of the last event whose timestamp is at most t.
 func (s *Source) instantAt(t stamp) int64 {

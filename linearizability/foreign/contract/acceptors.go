@@ -69,7 +69,7 @@ func (c *Contract) WithNextOffsetCommits(ctx context.Context, h *History, report
 	if report.Total.Verdict != verdict.Pass && next.passes(ctx, h, report.Resolved().Partitions) {
 		return verdict.Pass, true
 	}
-	h, err = next.resolveBriefly(ctx, h)
+	h, err = next.resolveBriefly(ctx, h, false)
 	if err != nil || report.Total.Verdict == verdict.Fail {
 		return verdict.Fail, false
 	}
@@ -79,10 +79,10 @@ func (c *Contract) WithNextOffsetCommits(ctx context.Context, h *History, report
 	})
 }
 
-func (c *Contract) resolveBriefly(ctx context.Context, h *History) (*History, error) {
+func (c *Contract) resolveBriefly(ctx context.Context, h *History, passOnly bool) (*History, error) {
 	ctx, cancel := context.WithTimeout(ctx, acceptorTimeout)
 	defer cancel()
-	return c.Resolve(ctx, h)
+	return c.resolve(ctx, h, passOnly)
 }
 
 // AllowanceHint words the result of AcceptingAllowances for a user.
@@ -93,7 +93,7 @@ func AllowanceHint(names []string) string {
 // passes reports whether the history passes. The results, if any, are those of its partitions under a
 // stricter contract. Their excerpts are tried first, because they refute most contracts at once.
 func (c *Contract) passes(ctx context.Context, h *History, stricter []check.Result) bool {
-	h, err := c.resolveBriefly(ctx, h)
+	h, err := c.resolveBriefly(ctx, h, true)
 	if err != nil {
 		return false
 	}

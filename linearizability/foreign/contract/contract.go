@@ -21,8 +21,9 @@ type Contract struct {
 	// NextOffsetCommits says that the history records a bookmark as Kafka does: as the next
 	// offset to read, not the last one read.
 	NextOffsetCommits bool
-	// MaxPurgeDelay bounds how long after its acknowledgement an accepted purge may apply:
-	// a number in the history's time unit, or a duration for ISO-8601 times. Empty: no bound.
+	// MaxPurgeDelay bounds how long after its acknowledgement an accepted purge, or under kafka the deletion of a topic,
+	// may apply: a number in the history's time unit, or a duration. Empty: no bound for a purge, and
+	// DefaultDeletionDelay for a deletion.
 	MaxPurgeDelay string
 	// DeliveryLimit is the queue's limit under the allowance delivery-limit; nil selects
 	// DefaultDeliveryLimit.
@@ -45,6 +46,11 @@ type Contract struct {
 // DefaultDeliveryLimit is how often RabbitMQ 4 lets a message be requeued, by default, before it
 // may drop the message.
 const DefaultDeliveryLimit = 20
+
+// DefaultDeletionDelay is the longest delay of a topic's deletion that a pass assumes, if the unit of the history's times
+// is known. It is the default of request.timeout.ms, after which Kafka's clients give up on a broker. No broker promises
+// it, so a longer delay leaves the history undecided.
+const DefaultDeletionDelay = "30s"
 
 // Option names one guarantee of a contract that a user can waive with --allow, to check a broker
 // that does not give that guarantee.

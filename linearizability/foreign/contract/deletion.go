@@ -3,6 +3,8 @@ package contract
 import (
 	"cmp"
 	"fmt"
+	"math"
+	"strconv"
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/internal/decide"
@@ -25,7 +27,7 @@ func (h *History) addLifecycle(r *check.Result) {
 	case r.Verdict != verdict.Fail:
 	case life.Basis == lifecycle.Tentative:
 		file, line := h.Locate(r.Line)
-		leaveUndecided(r, check.Property, fmt.Sprintf("the reply at %s:%d could not be placed before or after the topic's deletions within the limits of the search; "+
+		leaveUndecided(r, check.Property, fmt.Sprintf("the reply at %s:%d could not be placed before or after the topic's deletions, and the search has not ruled out every timing; "+
 			"record a fence after a deletion of unknown outcome, and a settled event after each", file, line))
 	case life.Basis == lifecycle.Exhausted:
 		for n := range r.Violations {
@@ -34,10 +36,13 @@ func (h *History) addLifecycle(r *check.Result) {
 	}
 	switch p := life.Problem; {
 	case p == nil:
+	case p.Kind == lifecycle.Impossible:
+		r.Checker, r.Evidence, r.Order = decide.Rules, nil, nil
+		r.Add(impossiblePoll(p))
 	case p.Kind == lifecycle.ServedWhileAbsent:
 		r.Checker, r.Evidence, r.Order = decide.Rules, nil, nil
 		r.Add(h.servedWhileAbsent(p))
-	case r.Verdict == verdict.Pass, r.Verdict == verdict.Undecided && p.Kind == lifecycle.LongDelay:
+	case r.Verdict == verdict.Pass, r.Verdict == verdict.Undecided && (p.Kind == lifecycle.LongDelay || p.Kind == lifecycle.StuckConsumer):
 		leaveUndecided(r, check.Property, h.wordProblem(p))
 	}
 }
@@ -47,6 +52,27 @@ func leaveUndecided(r *check.Result, property, reason string) {
 	*r = check.Result{
 		Result:    verdict.Result{Verdict: verdict.Undecided, Property: property, Reason: reason},
 		Partition: r.Partition, Operations: r.Operations, Unknown: r.Unknown, Steps: r.Steps, Replies: r.Replies,
+	}
+}
+
+func impossiblePoll(p *lifecycle.Problem) check.Violation {
+	class := broker.Gap
+	if p.Break.Got < p.Break.Want {
+		class = broker.WrongOrder
+	}
+	v := newViolation(class, fmt.Sprintf("the poll returned offset %d in place of offset %d, which is wrong before and after any deletion of the topic",
+		p.Break.Got, p.Break.Want))
+	v.Shown = append(v.Shown, check.Show(p.Reply))
+	return v
+}
+
+// noteSurvivingCommits says of each commit that has outlived its topic what Kafka promises.
+func (c *Contract) noteSurvivingCommits(r *check.Result, life *lifecycle.Life) {
+	for n, v := range r.Violations {
+		if c.id == operation.Kafka && life != nil && life.Previous != nil && broker.Class(v.Class) == broker.OldBookmark {
+			r.Violations[n].Reason += "; Kafka only tries to remove a deleted topic's offsets, and a coordinator that is still loading " +
+				`logs "Could not delete offsets for deleted topics"`
+		}
 	}
 }
 
@@ -74,7 +100,17 @@ func (h *History) wordProblem(p *lifecycle.Problem) string {
 	case lifecycle.DoubtfulLoss:
 		return fmt.Sprintf("%s was acknowledged after %s, and either reached the deleted topic or was lost; %s", reply, h.quote(cmp.Or(p.Creation, p.Deletion)), remedy)
 	case lifecycle.LongDelay:
-		return fmt.Sprintf("the reply to %s is wrong unless a slow broker still served the old topic long after %s; %s", reply, h.quote(p.Deletion), remedy)
+		return fmt.Sprintf("the reply to %s is wrong unless a slow broker still served the old topic long after %s; %s, or set --max-purge-delay",
+			reply, h.quote(p.Deletion), remedy)
+	case lifecycle.StuckConsumer:
+		return fmt.Sprintf("the last poll of a consumer, %s, is empty and at a position from before %s, so the consumer may be stuck; "+
+			"poll until it reads the new topic", reply, h.quote(p.Deletion))
+	case lifecycle.DoubtfulReset:
+		return fmt.Sprintf("%s began at another offset, which is wrong unless the consumer reset its position after %s; "+
+			"record the offset to which it was reset", reply, h.quote(p.Deletion))
+	case lifecycle.DeniedDeletion:
+		return fmt.Sprintf("%s did not find the topic, which then vanished; with no fault active, only a change of controller explains that, "+
+			"so record one as a fault", reply)
 	case lifecycle.SurplusCreation:
 		return fmt.Sprintf("%s succeeded although the topic existed; record the deletion that preceded it, or its code", reply)
 	case lifecycle.UnseenCreation:
@@ -87,9 +123,9 @@ func (h *History) wordProblem(p *lifecycle.Problem) string {
 
 // readingsOfLives tells the user what the check has assumed about the deletions.
 func (h *History) readingsOfLives() (readings []string) {
-	late, autoCreated := 0, map[*operation.Op]bool{}
+	late, outdated, autoCreated := 0, 0, map[*operation.Op]bool{}
 	for _, life := range h.lives {
-		late += life.Late
+		late, outdated = late+life.Late, outdated+life.Outdated
 		if life.AutoCreated {
 			autoCreated[life.Previous] = true
 		}
@@ -100,8 +136,39 @@ func (h *History) readingsOfLives() (readings []string) {
 	if late > 0 {
 		readings = append(readings, fmt.Sprintf("%d of the replies as those of a broker that had not yet applied an acknowledged deletion", late))
 	}
+	if outdated > 0 {
+		readings = append(readings, fmt.Sprintf("%d of the polls as those of a consumer that still had its position in a deleted topic", outdated))
+	}
 	if len(autoCreated) > 0 {
 		readings = append(readings, fmt.Sprintf("the topic as created automatically, or by a request without a reply, after %d of the deletions", len(autoCreated)))
 	}
 	return readings
+}
+
+// readingOfDelay states the longest delay of a deletion that the check has assumed, and whether that was bounded.
+func (c *Contract) readingOfDelay(h *History, bounded bool) []string {
+	longest, unit, assumed := 0.0, cmp.Or(c.TimeUnit, h.TimeUnit()), false
+	for _, life := range h.lives {
+		if life.Next == nil || life.Next.F != operation.DeleteTopic {
+			continue
+		}
+		if life.Delay == nil { // the history does not pass
+			return nil
+		}
+		elapsed, seconds := h.source.Elapsed(life.Delay.From, life.Delay.To)
+		longest, assumed = max(longest, elapsed), true
+		if seconds {
+			unit = "s"
+		}
+	}
+	text := "the longest delay of a deletion as " + strconv.FormatFloat(math.Round(longest*1e9)/1e9, 'f', -1, 64)
+	switch {
+	case !assumed || !c.deletion.Lags:
+		return nil
+	case longest == 0:
+		return []string{text}
+	case !bounded:
+		return []string{text + " in the history's unit of time; no bound applies without --time-unit or --max-purge-delay"}
+	}
+	return []string{fmt.Sprintf("%s%s; --max-purge-delay is %s", text, unit, cmp.Or(c.MaxPurgeDelay, DefaultDeletionDelay))}
 }

@@ -13,7 +13,10 @@ import (
 )
 
 // shorthand expands the scripts of assertResults.
-var shorthand = strings.NewReplacer(" / ", "\n", "settled", "settled process=nemesis", "calm", "fault-free process=nemesis", "fence", "fence process=nemesis")
+var shorthand = strings.NewReplacer(
+	" / ", "\n", "settled", "settled process=nemesis", "calm", "fault-free process=nemesis", "fence", "fence process=nemesis",
+	"consume", "Fetch process=consumer",
+)
 
 // assertResults checks scripts whose rows are separated by a slash. Each maps to its verdict, and to a part of the reason.
 func assertResults(t *testing.T, c Contract, before string, scripts map[string]string) {
@@ -86,6 +89,59 @@ func TestKafkaDeletesLate(t *testing.T) {
 	})
 }
 
+func TestConsumerLagsBehindADeletion(t *testing.T) {
+	const recreated = "Produce payloads=a;b;c;d position=0 / consume at=0 records=0=a;1=b;2=c / DeleteTopics / CreateTopics / Produce payloads=x;y position=0"
+	assertResults(t, find(t, "kafka", "short-polls"), recreated, map[string]string{
+		"consume at=3 / consume at=3 / consume at=0 records=0=x;1=y":           "pass",
+		"settled / consume at=3 / consume at=0 records=0=x;1=y":                "pass",
+		"consume at=3 / consume at=3":                                          "undecided: may be stuck",
+		"consume at=3 / Fetch at=0 records=0=x;1=y":                            "undecided: may be stuck",
+		"settled / consume at=9 / consume at=0 records=0=x;1=y":                "fail",
+		"consume at=0 records=0=x;1=y / settled / consume at=3 / consume at=2": "fail",
+
+		// The consumer resets its position during a poll.
+		"consume at=3 records=1=y":                                              "pass",
+		"Produce payloads=z;v;w position=2 / consume at=3 records=4=w":          "undecided: unless the consumer reset",
+		"settled / consume at=0 records=0=x;1=y / consume at=2 records=1=y;2=x": "fail",
+
+		// It has fetched d before the deletion.
+		"consume at=3 records=3=d / consume at=0 records=0=x;1=y": "pass",
+		"consume at=2 records=2=c / consume at=0 records=0=x;1=y": "undecided: unless a slow broker",
+		"consume at=0 records=0=x / consume at=1 records=1=b":     "fail",
+	})
+	assertResults(t, find(t, "kafka"), recreated, map[string]string{
+		"settled / consume at=3 / consume at=0 records=0=x;1=y": "fail",
+		"consume at=3 records=1=y":                              "fail: in place of offset 3",
+	})
+}
+
+func TestDeletionDelayIsBounded(t *testing.T) {
+	const script = "Produce payloads=a position=0 call=1 return=2 / DeleteTopics call=3 return=4 / CreateTopics call=5 return=6 / " +
+		"Produce payloads=b position=1 call=64 return=65 / Produce payloads=x position=0 call=66 return=67"
+	for _, test := range []struct {
+		unit, bound string
+		want        verdict.Verdict
+		reading     string
+	}{
+		{"", "", verdict.Pass, "as 60 in the history's unit of time; no bound applies"},
+		{"ms", "", verdict.Pass, "as 60ms; --max-purge-delay is 30s"},
+		{"s", "", verdict.Undecided, ""},
+		{"s", "1m", verdict.Pass, "as 60s; --max-purge-delay is 1m"},
+		{"s", "59s", verdict.Fail, ""},
+		{"", "59", verdict.Fail, ""},
+	} {
+		c := find(t, "kafka")
+		c.TimeUnit, c.MaxPurgeDelay = test.unit, test.bound
+		report := reportOf(t, c, loadScript(t, shorthand.Replace(script))).Resolved()
+		assert.Equal(t, test.want, report.Total.Verdict, "%+v: %s", test, report.Total)
+		assert.Contains(t, strings.Join(report.History.Readings, "\n"), test.reading)
+	}
+}
+
+func TestCommitOutlivesItsTopic(t *testing.T) {
+	assertResults(t, find(t, "kafka"), usedTopic, map[string]string{"DeleteTopics / settled / OffsetFetch key=g position=1": "fail: Kafka only tries"})
+}
+
 func TestDeletionOfUnknownOutcome(t *testing.T) {
 	assertResults(t, find(t, "kafka"), usedTopic, map[string]string{
 		"DeleteTopics code=7 / Produce payloads=b position=1":                                    "pass",
@@ -96,7 +152,8 @@ func TestDeletionOfUnknownOutcome(t *testing.T) {
 		"DeleteTopics code=7 / CreateTopics / settled / Fetch at=0 records=0=a":                  "fail",
 		"DeleteTopics code=7 / fence / settled / Fetch at=0 records=0=a / Fetch at=1 code=1":     "fail",
 		"DeleteTopics code=UnknownTopicOrPartitionException / CreateTopics / Fetch at=0":         "pass",
-		"DeleteTopics code=3 / Fetch at=0":                                                       "fail: lost append",
+		"DeleteTopics code=3 / Fetch at=0":                                                       "undecided: only a change of controller",
+		"kill process=nemesis / DeleteTopics code=3 / Fetch at=0":                                "pass",
 		thrice("DeleteTopics code=3 / ") + "Fetch at=0 records=0=a":                              "undecided: UNKNOWN_TOPIC",
 		thrice("DeleteTopics code=-1 / ") + "Fetch at=0 records=0=a":                             "fail: keeps failing",
 		thrice("DeleteTopics code=TOPIC_DELETION_DISABLED / CreateTopics code=36 / "):            "pass",
@@ -107,6 +164,7 @@ func TestDeletionOfUnknownOutcome(t *testing.T) {
 		"Produce payloads=p position=0 partition=1 / DeleteTopics code=7 / fence / settled / Fetch at=1 code=1 / Fetch at=0 partition=1 records=0=p": "fail",
 		// Too many outcomes to try
 		thrice(thrice(thrice("DeleteTopics code=7 / "))) + "Produce payloads=b position=7": "undecided: could not be placed",
+		thrice(thrice(thrice("DeleteTopics code=7 / "))) + "Fetch at=0 records=0=a;2=a":    "fail: in place of offset 1",
 	})
 }
 

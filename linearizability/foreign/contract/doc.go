@@ -24,6 +24,8 @@
 //     the committed offsets after the log (BrokerMetadataPublisher.onMetadataUpdate). A Produce or a
 //     DeleteRecords that waits for followers then fails, although it has taken effect (DelayedProduce,
 //     DelayedDeleteRecords). A consumer's poll only logs that a topic is unknown (FetchCollector).
+//   - A coordinator only logs a failure to delete those offsets (GroupCoordinatorService.onPartitionsDeleted).
+//   - A broker sends a forwarded DeleteTopics again after a change of controller (NodeToControllerChannelManager).
 //   - OffsetCommit accepts any offset, and OffsetDelete an absent one (OffsetMetadataManager).
 //   - Timestamps may decrease. A query by time finds the first match in offset order
 //     (FileRecords.searchForTimestamp).
@@ -183,5 +185,6 @@
 //   - Records polled by a fail or info operation are checked, unless they include a failed send, but
 //     do not advance the consumer.
 //   - An acknowledged send that no poll returned is lost if a later offset was polled, and otherwise
-//     unseen. Lost writes fail the check, except under retention; unseen writes are counted.
+//     unseen. Lost writes fail the check, except under retention. Unseen writes are counted, and leave the
+//     history undecided if a later poll returned nothing for their key.
 package contract

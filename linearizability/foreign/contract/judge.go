@@ -112,6 +112,7 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 		r, order := check.Partition(ctx, p, c.allowances(), check.Options{Semantics: c.Semantics(), Timeout: o.Timeout, Checker: o.Checker})
 		h.citeForeignAppends(&r, part, ops)
 		h.addLifecycle(&r)
+		c.noteSurvivingCommits(&r, h.lives[r.Partition])
 		if note := topology.addOutage(&r, p, part); len(unserved) < maxUnserved {
 			unserved = append(unserved, note...)
 		}

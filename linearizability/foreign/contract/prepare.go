@@ -85,8 +85,10 @@ func (c *Contract) rules(h *History) (broker.Rules, error) {
 	case c.DeliveryLimit != nil && !r.LimitsDelivery:
 		err = errors.New("--delivery-limit needs --semantics rabbitmq --allow delivery-limit")
 	case c.MaxPurgeDelay == "":
+	case c.deletion.Lags:
+		_, err = c.deletionDeadline(h)
 	case !r.AcceptedPurges:
-		err = errors.New("--max-purge-delay needs --semantics iggy or --allow accepted-purges")
+		err = errors.New("--max-purge-delay needs --semantics iggy or kafka, or --allow accepted-purges")
 	default:
 		r.PurgeDeadline, err = c.after(h, "--max-purge-delay", c.MaxPurgeDelay)
 	}
@@ -96,6 +98,15 @@ func (c *Contract) rules(h *History) (broker.Rules, error) {
 		}
 	}
 	return r, err
+}
+
+// deletionDeadline returns lifecycle.History.Deadline. It is nil if the default applies, and the unit of time is unknown.
+func (c *Contract) deletionDeadline(h *History) (func(instant int64) int64, error) {
+	deadline, err := c.after(h, "--max-purge-delay", cmp.Or(c.MaxPurgeDelay, DefaultDeletionDelay))
+	if !c.deletion.Lags || c.MaxPurgeDelay == "" && err != nil {
+		return nil, nil
+	}
+	return deadline, err
 }
 
 // after returns a function that adds the value of a setting to a logical time; see foreign.Source.After.

@@ -17,6 +17,11 @@ import (
 // of a topic that is deleted is a partition of its own, and under kafka the start and the end in the reply to a poll are
 // operations. The result is h itself if that changes nothing. The errors are those of Judge, which calls Resolve.
 func (c *Contract) Resolve(ctx context.Context, h *History) (*History, error) {
+	return c.resolve(ctx, h, false)
+}
+
+// resolve is Resolve. With passOnly, the result shows only whether the history passes.
+func (c *Contract) resolve(ctx context.Context, h *History, passOnly bool) (*History, error) {
 	if h.resolved || !slices.ContainsFunc(h.Foreign, c.needsResolving) {
 		return h, nil
 	}
@@ -24,10 +29,15 @@ func (c *Contract) Resolve(ctx context.Context, h *History) (*History, error) {
 	if err != nil {
 		return nil, err
 	}
+	deadline, err := c.deletionDeadline(h)
+	if err != nil {
+		return nil, err
+	}
 	out := *h
 	out.Foreign, out.resolved = c.withPollBounds(ops), true
 	lives, err := lifecycle.Split(ctx, &lifecycle.History{
 		Behaviour: c.deletion, Availability: h.Availability, Ops: out.Foreign, Rules: rules, Excerpt: h.Excerpt, TopicOf: h.source.TopicName,
+		Deadline: deadline, Promised: c.MaxPurgeDelay != "", PassOnly: passOnly,
 	})
 	switch {
 	case err != nil:
@@ -36,6 +46,7 @@ func (c *Contract) Resolve(ctx context.Context, h *History) (*History, error) {
 		return nil, &foreign.Error{File: file, Line: line, Column: deletion.Column, Err: err}
 	case len(lives) > 0:
 		out.separate(lives)
+		out.Readings = slices.Concat(out.Readings, out.readingsOfLives(), c.readingOfDelay(&out, deadline != nil))
 	case len(out.Foreign) == len(ops):
 		return h, nil
 	}
@@ -117,7 +128,6 @@ func (h *History) separate(lives map[op.Partition][]*lifecycle.Life) {
 		return cmp.Compare(a.Call, b.Call)
 	})
 	h.Foreign = ops
-	h.Readings = slices.Concat(h.Readings, h.readingsOfLives())
 }
 
 // topicName returns the topic of a partition or of a life, or "" if the history names none.

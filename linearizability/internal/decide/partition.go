@@ -8,6 +8,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
+	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
@@ -82,6 +83,23 @@ func Refutes(ctx context.Context, p *broker.Partition) bool {
 func RefutesWithin(ctx context.Context, p *broker.Partition, steps int64) (refuted bool, taken int64) {
 	o := solve(ctx, p, Options{Checker: Fast, Limits: search.Limits{Steps: steps, Bytes: DefaultBytes}})
 	return o.Verdict == verdict.Fail, o.Steps
+}
+
+// FirstWrong returns the reply at which a search of the given steps finds that the history is not linearizable, or nil.
+func FirstWrong(ctx context.Context, p *broker.Partition, steps int64) *operation.Op {
+	limits := search.Limits{Steps: steps, Bytes: DefaultBytes}
+	o := solve(ctx, p, Options{Checker: Fast, Limits: limits})
+	if o.Verdict != verdict.Fail {
+		return nil
+	}
+	if len(p.Violations) > 0 {
+		return &p.Ops[decisive(&p.Violations[0])]
+	}
+	d, err := Locate(ctx, &p.Problem, o, limits)
+	if err != nil {
+		return nil
+	}
+	return &p.Ops[p.Steps[d.Step].Op]
 }
 
 // Vacuous returns the reason why a history's pass proves nothing, or "" if the pass is meaningful.

@@ -182,6 +182,9 @@ func (v *Values) Failure() (failed, noEffect bool) {
 	return true, !v.Op.Writes() || v.kafkaError.hasNoEffect(v.Op.F, v.thrown)
 }
 
+// Thrown reports whether the code names the exception of a client.
+func (v *Values) Thrown() bool { return v.thrown }
+
 // RecordedError returns the error of a request that failed, which of Kafka's it is, and its cause.
 // The text is "" if the history records none.
 //

@@ -98,12 +98,14 @@ func (e KafkaError) Cause(f string) Cause {
 func (e KafkaError) PromisesNoEffect() bool { return slices.Contains(rejections, e) }
 
 // hasNoEffect reports whether the write f certainly changed nothing. If a client has thrown the error, it is that of the
-// last attempt, and an earlier one may have stored the records (Sender.canRetry) or deleted the topic.
+// last attempt, and an earlier one may have stored the records (Sender.canRetry) or the commit. A broker
+// repeats a deletion that it has forwarded if the controller changes (NodeToControllerChannelManager), so no error that
+// says the topic is missing shows that the deletion had no effect.
 func (e KafkaError) hasNoEffect(f string, thrown bool) bool {
 	switch missing := e == KafkaUnknownTopic || e == KafkaUnknownTopicID; {
 	case f == operation.Append && thrown:
 		return false
-	case missing && (f == operation.DeleteTopic || f == operation.StoreBookmark): // both look the topic up first
+	case missing && f == operation.StoreBookmark: // the broker looks the topic up first
 		return !thrown
 	}
 	return e.PromisesNoEffect()

@@ -7,23 +7,23 @@
 //	life 2                  ├── absent ──┤ creation ├──── exists, at first empty ────
 //
 // A history does not say which life served a request near a deletion, nor whether a deletion of unknown outcome took
-// effect. Split searches for an answer to both with which every life is linearizable. It ignores no reply: each is checked
-// in one life, or is one that an absent topic gives, or else the result has a Problem or a life that fails.
+// effect. Split looks for an answer to both with which every life is linearizable. A pass needs one in which each delay
+// ends with the new topic's first append. A failure needs proof that none exists even with a slow broker, whose delay only
+// a settled event or the user's bound ends. Everything between is undecided, and so is a search that gives up.
 //
-//	topic.go     finds the requests that delete and create a topic, and tries the outcomes of the unanswered ones
-//	schedule.go  orders these requests
-//	window.go    derives when each life of a partition can serve requests
-//	assign.go    lists the lives that may have given each reply
-//	search.go    checks an assignment of the replies, and learns from its failure
-//	solve.go     finds an assignment that avoids the known conflicts
-//	delay.go     tests whether an unusually slow broker explains a failure
-//	result.go    builds the lives, and looks for evidence that each delay has ended
+//	topic.go      finds the requests that delete and create a topic, and tries the outcomes of the unanswered ones
+//	schedule.go   orders these requests, and derives when each life can serve others
+//	partition.go  indexes a partition's requests, and finds the replies that are wrong in every life
+//	placement.go  narrows down the lives of each reply by its time, payloads and offsets
+//	client.go     recognizes the polls of a client that has not found the new topic
+//	search.go     searches for the lives of the remaining replies
+//	result.go     builds the lives, and looks for evidence that each delay has ended
 package lifecycle
 
 import (
 	"context"
 	"fmt"
-	"sort"
+	"slices"
 
 	"purgelab/linearizability/foreign"
 	"purgelab/model/broker"
@@ -58,6 +58,12 @@ type History struct {
 	Excerpt broker.Excerpt
 	// TopicOf returns the name of a partition's topic.
 	TopicOf func(op.Partition) string
+	// Deadline, if not nil, returns the time by which every broker has applied what the controller did by the given time.
+	// Unless the user has Promised that, a longer delay only prevents a pass.
+	Deadline func(int64) int64
+	Promised bool
+	// PassOnly spares the search for a slow broker, which never gives a pass. A life that fails then proves nothing.
+	PassOnly bool
 }
 
 // Life is a partition from one deletion of its topic to the next.
@@ -75,10 +81,14 @@ type Life struct {
 	MayBeDeleted int64
 	// AutoCreated is set if the life has served requests although no creation of it succeeded.
 	AutoCreated bool
-	// Late counts the replies to requests that were sent after the acknowledgement of Next.
-	Late    int
-	Basis   Basis
-	Problem *Problem
+	// Late counts the replies to requests that were sent after the acknowledgement of Next. Delay lasts from that
+	// acknowledgement to the last such call. It is nil unless the replies have been placed as a pass needs.
+	Late  int
+	Delay *foreign.Period
+	// Outdated counts the polls of consumers that still had their position in a deleted topic.
+	Outdated int
+	Basis    Basis
+	Problem  *Problem
 }
 
 // Basis says what it means if a life is not linearizable.
@@ -99,20 +109,29 @@ type Problem struct {
 	Reply *operation.Op
 	// Deletion and Creation are the requests that it concerns. Either may be nil.
 	Deletion, Creation *operation.Op
+	Break              *broker.Break // with Impossible
 }
 
-// ProblemKind says what is wrong with a reply. Only ServedWhileAbsent is a violation.
+// ProblemKind says what is wrong with a reply. Only Impossible and ServedWhileAbsent are violations.
 type ProblemKind uint8
 
 const (
+	// Impossible is a poll whose offsets no topic returns.
+	Impossible ProblemKind = iota
 	// ServedWhileAbsent is a reply of a topic that has been deleted, and not yet created.
-	ServedWhileAbsent ProblemKind = iota
+	ServedWhileAbsent
 	// EndlessDelay is a late reply of the old topic, after which no reply shows the deletion.
 	EndlessDelay
 	// DoubtfulLoss is a late append that the new topic lacks, and that nothing else ties to the old one.
 	DoubtfulLoss
-	// LongDelay is a reply that is wrong unless a broker served the old topic after the new one seemed to be in use.
+	// LongDelay is a reply that is wrong unless a broker served the old topic after the new one's first append, or the Deadline.
 	LongDelay
+	// StuckConsumer is a consumer's last poll, which is empty and at its position in a deleted topic.
+	StuckConsumer
+	// DoubtfulReset is a poll that begins at another offset than it asked for, which only its client's reset explains.
+	DoubtfulReset
+	// DeniedDeletion is a deletion that did not find the topic in a fault-free period, although the topic then vanished.
+	DeniedDeletion
 	// SurplusCreation is the successful creation of a topic that existed.
 	SurplusCreation
 	// UnseenCreation is the refusal to create a deleted topic, of which no reply shows a new life.
@@ -137,12 +156,19 @@ func Split(ctx context.Context, h *History) (map[op.Partition][]*Life, error) {
 	return lives, nil
 }
 
-// settledAfter returns the first settled event that follows a time.
-func (h *History) settledAfter(time int64) int64 {
-	if n := sort.Search(len(h.Settled), func(n int) bool { return h.Settled[n] >= time }); n < len(h.Settled) {
-		return h.Settled[n]
+// spread returns the time by which every broker has applied what the controller did by the given time.
+func (h *History) spread(time int64, slow bool) int64 {
+	if !h.Lags {
+		return time
 	}
-	return never
+	by := never
+	if n, _ := slices.BinarySearch(h.Settled, time); n < len(h.Settled) {
+		by = h.Settled[n]
+	}
+	if h.Deadline != nil && (h.Promised || !slow) {
+		by = min(by, h.Deadline(time))
+	}
+	return by
 }
 
 // end returns the time after which a request can no longer reach the broker.

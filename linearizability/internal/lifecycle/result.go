@@ -4,44 +4,126 @@ import (
 	"context"
 	"slices"
 
+	"purgelab/linearizability/foreign"
 	"purgelab/model/operation"
 )
 
-// report keeps the first problem of a life, unless a later one is its first violation.
+// member is a request in a life. The checker does not get the reply of an open one.
+type member struct {
+	index       int
+	open, reset bool
+}
+
+// members returns the requests that may have reached each life, by call.
+func (s *placement) members() [][]member {
+	lives := make([][]member, len(s.windows))
+	for i, r := range s.requests {
+		sp := s.spans[i]
+		for n := sp.hi; sp.has(n) || s.mayRepeat(r, n); n-- {
+			switch {
+			case !r.HasAnswer() && (!r.Writes() || r.Outcome == operation.NoEffect):
+				lives[n] = append(lives[n], member{index: i})
+			case r.HasAnswer() && sp.is(n) && (r.impossible != nil || s.saysNothing(r, n)):
+				lives[n] = append(lives[n], member{index: i, open: true})
+			case !s.exists(r, n):
+			case !r.HasAnswer() || sp.is(n):
+				lives[n] = append(lives[n], member{index: i, reset: s.resets(r, n)})
+			case r.Writes():
+				lives[n] = append(lives[n], member{index: i, open: true})
+			}
+		}
+	}
+	return lives
+}
+
+// operations returns the input of the checker for life n.
+func (x *assignment) operations(n int, members []member) []operation.Op {
+	ops := make([]operation.Op, 0, len(members)+1)
+	if n > 0 {
+		ops = append(ops, *x.windows[n].request)
+	}
+	for _, m := range members {
+		o := *x.ops[m.index]
+		if m.open {
+			o = unanswered(o)
+		} else if m.reset {
+			o.Ask.At = o.Answer.Records[0].At
+		}
+		ops = append(ops, o)
+	}
+	return ops
+}
+
+// unanswered returns a request that takes effect before the reply to o, or never.
+func unanswered(o operation.Op) operation.Op {
+	conditions := o.Under()
+	conditions.Settled = never
+	if o.Outcome == operation.Answered {
+		conditions.Fence = o.Return
+	}
+	o.Outcome, o.Answer, o.Return, o.Conditions = operation.Unknown, operation.Answer{}, never, &conditions
+	return o
+}
+
+// report keeps the first problem of a life, unless a later one is more surely a violation.
 func (l *Life) report(p *Problem) {
-	if l.Problem == nil || p.Kind == ServedWhileAbsent && l.Problem.Kind != ServedWhileAbsent {
+	if l.Problem == nil || p.Kind <= ServedWhileAbsent && p.Kind < l.Problem.Kind {
 		l.Problem = p
 	}
 }
 
 // lives returns the result of the search.
-func (x *assignment) lives(ctx context.Context) []*Life {
-	lives := make([]*Life, len(x.windows))
-	for n, w := range x.windows {
-		lives[n] = &Life{
-			Partition: x.partition, Ops: x.operations(n, x.roles[n]), Previous: w.request, MayBeDeleted: never,
-			Basis: x.basis, Problem: x.problems[n],
+func (x *assignment) lives(ctx context.Context) ([]*Life, error) {
+	s, lives, copies := x.result, make([]*Life, len(x.windows)), -len(x.requests)
+	for n, members := range s.members() {
+		copies += len(members)
+		if copies > maxCopies {
+			return nil, ErrTooManyCopies
 		}
+		w := x.windows[n]
+		lives[n] = &Life{Partition: x.number, Ops: x.operations(n, members), Previous: w.request, MayBeDeleted: never, Basis: x.basis(n), Problem: x.problems[n]}
 		if n > 0 {
 			lives[n-1].Next, lives[n].Exists = w.request, returnOf(w.creation)
 		}
 	}
-	for v := 0; v < len(x.ambiguous) && x.complete; v++ {
-		x.homes[x.ambiguous[v]] = x.guess[v]
-	}
-	for _, o := range x.parts[x.partition] {
-		n := x.homes[o]
+	for _, r := range x.requests {
+		n := s.home(r)
 		l := lives[n]
-		l.Requests = append(l.Requests, o)
-		if n > 0 && needsTopic(o) && x.windows[n].creation == nil {
-			l.Exists, l.AutoCreated = min(l.Exists, o.Return), true
+		l.Requests = append(l.Requests, r.Op)
+		if n > 0 && needsTopic(r.Op) && x.windows[n].creation == nil {
+			l.Exists, l.AutoCreated = min(l.Exists, r.Return), true
+		}
+		if r.impossible != nil {
+			l.report(&Problem{Kind: Impossible, Reply: r.Op, Break: r.impossible})
+		} else if x.found && r.HasAnswer() {
+			s.checkConsumer(r, n, l)
 		}
 	}
-	for n := 0; n+1 < len(lives) && x.complete && !x.longDelay; n++ {
+	for n := 0; n+1 < len(lives) && x.found && !x.slow; n++ {
 		x.checkDelay(ctx, n, lives[n])
 	}
 	x.addAdminRequests(lives)
-	return lives
+	return lives, nil
+}
+
+// home returns the life under which a request is listed.
+func (s *placement) home(r *request) int {
+	if !r.HasAnswer() {
+		return s.lifeAt(r.Call)
+	}
+	return s.byLikelihood(r, s.spans[r.index])[0]
+}
+
+// basis says what it means if life n of the result fails.
+func (x *assignment) basis(n int) Basis {
+	choice := slices.ContainsFunc(x.replies, func(r *request) bool { return x.reach[r.index].has(n) && !x.reach[r.index].is(n) })
+	switch {
+	case !choice && (n == x.blamed || x.exact):
+		return Certain
+	case n == x.blamed && x.problems[n] == nil:
+		return Exhausted
+	}
+	return Tentative
 }
 
 // addAdminRequests adds the deletions and creations, and what they show of the topic's existence at the end.
@@ -53,10 +135,10 @@ func (x *assignment) addAdminRequests(lives []*Life) {
 			last.MayBeDeleted = min(last.MayBeDeleted, o.Call)
 		case succeeded(o):
 			last.MayBeDeleted = never
-		case x.ErrorReplies[o.Line].TopicExists() && o.Call > began && x.partition == x.lead: // an automatic creation may omit the others
+		case x.ErrorReplies[o.Line].TopicExists() && o.Call > began && x.number == x.lead: // an automatic creation may omit the others
 			last.Exists, last.MayBeDeleted = min(last.Exists, x.end(o)), never
 		}
-		if o.Partition != x.partition {
+		if o.Partition != x.number {
 			continue
 		}
 		last.Requests = append(last.Requests, o)
@@ -72,14 +154,22 @@ func (x *assignment) checkDelay(ctx context.Context, n int, l *Life) {
 	next := &x.windows[n+1]
 	late := filter(l.Requests, func(o *operation.Op) bool { return o.HasAnswer() && o.Call > next.to })
 	l.Late = len(filter(late, func(o *operation.Op) bool { return !o.Ask.OfPoll }))
+	l.Delay = &foreign.Period{From: next.to, To: next.to}
+	isRetriedFirst := func(r operation.Record) bool {
+		return r.At != nil && r.At.Offset == 0 && slices.ContainsFunc(x.appends[r.Payload], func(a *request) bool { return x.result.spans[a.index].lo > n })
+	}
 	checked := map[string]bool{}
 	for _, o := range slices.Backward(late) {
+		l.Delay.To = max(l.Delay.To, o.Call)
 		continuesOld := o.Answer.Position != nil && o.Answer.Position.Offset > 0
 		precedesCreation := next.creation != nil && o.Call <= next.creation.Return
 		if o.F == operation.Append && !continuesOld && !precedesCreation {
-			l.report(&Problem{DoubtfulLoss, o, next.request, next.creation})
+			l.report(&Problem{Kind: DoubtfulLoss, Reply: o, Deletion: next.request, Creation: next.creation})
 		}
-		restarted := next.restart != nil && next.restart.Return > o.Call
+		if slices.ContainsFunc(o.Answer.Records, isRetriedFirst) { // nothing ties the poll to the old topic
+			l.report(&Problem{Kind: LongDelay, Reply: o, Deletion: next.request})
+		}
+		restarted := x.result.opened[n+1] != never && x.result.opened[n+1] > o.Call
 		if !restarted && !checked[server(o)] && !x.showsDeletionAfter(ctx, o, n, l) {
 			l.report(&Problem{Kind: EndlessDelay, Reply: o, Deletion: next.request})
 		}
@@ -90,13 +180,13 @@ func (x *assignment) checkDelay(ctx context.Context, n int, l *Life) {
 // showsDeletionAfter reports whether the server of a late reply of life n later gives one that this life cannot have given.
 func (x *assignment) showsDeletionAfter(ctx context.Context, late *operation.Op, n int, l *Life) bool {
 	ops := slices.Clone(l.Ops)
-	for _, o := range x.parts[x.partition] {
-		switch {
-		case x.end(o) < late.Call || server(o) != server(late):
-		case x.ErrorReplies[o.Line].TopicMissing():
+	for _, r := range x.requests {
+		switch home := x.result.home(r); {
+		case r.until < late.Call || server(r.Op) != server(late):
+		case x.ErrorReplies[r.Line].TopicMissing():
 			return true
-		case o.HasAnswer() && x.homes[o] > n:
-			ops = append(ops, *o)
+		case r.HasAnswer() && home > n && !x.result.isOutdated(r, home):
+			ops = append(ops, *r.Op)
 		}
 	}
 	return x.refutes(ctx, ops, thoroughSteps)

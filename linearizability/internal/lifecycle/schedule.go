@@ -3,7 +3,9 @@ package lifecycle
 import (
 	"cmp"
 	"slices"
+	"sort"
 
+	"purgelab/linearizability/foreign"
 	"purgelab/model/operation"
 )
 
@@ -27,8 +29,8 @@ func (t *topic) deletions() (known []deletion, open [][]deletion) {
 	return known, open
 }
 
-// repeatsDeletion reports whether a deletion did not find the topic, and another one explains that. Otherwise its
-// client's own first attempt may have deleted the topic.
+// repeatsDeletion reports whether a deletion did not find the topic, and another one explains that. Otherwise an
+// earlier attempt, by its client or by the broker that forwarded it, may have deleted the topic.
 func (t *topic) repeatsDeletion(o *operation.Op) bool {
 	if !t.ErrorReplies[o.Line].TopicMissing() {
 		return false
@@ -124,8 +126,8 @@ func (s *schedule) endOf(n int) int64 {
 // firstServed returns the time of the first reply that shows the topic to exist.
 func (t *topic) firstServed() int64 {
 	time := never
-	for _, part := range t.parts {
-		time = min(time, returnOf(first(part, needsTopic)))
+	for _, p := range t.parts {
+		time = min(time, returnOf(first(p.ops, needsTopic)))
 	}
 	return time
 }
@@ -171,19 +173,25 @@ func (s *schedule) matchCreations(creations []*operation.Op, served int64) {
 	}
 }
 
-// checkCreations adds the problems of the replies to creations to an attempt. Its first lives are those of one partition.
-func (t *topic) checkCreations(s schedule, a *attempt) {
+// checkAdmin adds the problems of deletions and creations to an attempt. Its first lives are those of one partition.
+func (t *topic) checkAdmin(s schedule, a *attempt) {
 	last := a.lives[len(s.epochs)-1]
 	if s.surplus != nil {
 		last.report(&Problem{Kind: SurplusCreation, Reply: s.surplus})
 	}
+	for n, e := range s.epochs[1:] {
+		calm := func(p foreign.Period) bool { return p.From < e.from && e.to <= p.To }
+		if reply := t.ErrorReplies[e.request.Line]; reply.TopicMissing() && !reply.Thrown && slices.ContainsFunc(t.FaultFree, calm) {
+			a.lives[n+1].report(&Problem{Kind: DeniedDeletion, Reply: e.request})
+		}
+	}
 	shown := slices.ContainsFunc(a.lives, func(l *Life) bool { return l.Next == nil && l.AutoCreated })
 	for _, o := range filter(t.admin, func(o *operation.Op) bool { return t.ErrorReplies[o.Line].TopicExists() }) {
-		n := latestEpoch(s.epochs, t.end(o))
+		n := max(sort.Search(len(s.epochs), func(n int) bool { return s.epochs[n].from >= t.end(o) })-1, 0)
 		switch e := s.epochs[n]; {
 		case n == 0 || o.Call <= e.to:
-		case t.end(o) < e.born && o.Call > t.applied(e):
-			a.lives[n].report(&Problem{ServedWhileAbsent, o, e.request, e.creation})
+		case t.end(o) < e.born && o.Call > t.applied(e, true):
+			a.lives[n].report(&Problem{Kind: ServedWhileAbsent, Reply: o, Deletion: e.request, Creation: e.creation})
 			a.wrong = cmp.Or(a.wrong, e.request)
 		case a.lives[n] == last && e.creation == nil && !shown:
 			last.report(&Problem{Kind: UnseenCreation, Reply: o, Deletion: e.request})
@@ -191,19 +199,36 @@ func (t *topic) checkCreations(s schedule, a *attempt) {
 	}
 }
 
-// latestEpoch returns the index of the last epoch that may have begun before a time.
-func latestEpoch(epochs []epoch, time int64) int {
-	n, _ := slices.BinarySearchFunc(epochs, time, func(e epoch, time int64) int { return cmp.Compare(e.from, time) })
-	return max(n-1, 0)
-}
-
 // lags reports whether brokers may apply the deletion of an epoch after its reply. A recreate-topic has waited for them.
 func (t *topic) lags(e epoch) bool { return t.Lags && e.request.F == operation.DeleteTopic }
 
-// applied returns the time by which the events of the test show that every broker has applied the deletion of an epoch.
-func (t *topic) applied(e epoch) int64 {
+// applied returns the time by which every broker has applied the deletion of an epoch.
+func (t *topic) applied(e epoch, slow bool) int64 {
 	if t.lags(e) {
-		return t.settledAfter(e.to)
+		return t.spread(e.to, slow)
 	}
 	return e.to
+}
+
+// window is the time in which one life can serve requests, as far as the schedule shows: from born to closed.
+type window struct {
+	epoch
+	// closed is the time by which the next deletion has been applied. It never falls from one life to the next.
+	closed int64
+	// absentUntil is the time until which a client may find no topic.
+	absentUntil int64
+}
+
+func (t *topic) windows(s schedule, slow bool) []window {
+	windows, closed := make([]window, len(s.epochs)), never
+	for n, e := range slices.Backward(s.epochs) {
+		windows[n] = window{e, closed, min(returnOf(e.creation), s.endOf(n))}
+		if n == 0 || t.lags(e) {
+			windows[n].absentUntil = t.spread(windows[n].absentUntil, slow)
+		}
+		if n > 0 {
+			closed = min(closed, t.applied(e, slow))
+		}
+	}
+	return windows
 }

@@ -2,6 +2,8 @@ package lifecycle
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"slices"
 	"sort"
 
@@ -10,197 +12,225 @@ import (
 	"purgelab/model/operation"
 )
 
-// The search guesses a life for each reply that several may have given, and checks the lives. From one that fails, it
-// learns a conflict: the fewest guesses that make it fail, whatever the others are. It then guesses again, until all
-// lives pass or the conflicts exclude every assignment.
-
 // A check of a life may take stepsPerOp steps for each operation, and in addition thoroughSteps if its result decides the
 // verdict, or else briefSteps.
 const stepsPerOp, thoroughSteps, briefSteps = 20, 1_000_000, 2_000
 
-// refutes reports whether the checker finds the operations of a life not to be linearizable.
+// assignment is the search for the lives of one partition under one schedule.
+type assignment struct {
+	*topic
+	*partition
+	windows []window
+	// slow is set if only a settled event or a promised deadline ends a delay, and exact if a slow broker has the same windows.
+	slow, exact bool
+	// reach holds, by request, the lives whose windows it overlaps.
+	reach []span
+	// base is an offset from which the history has every append of the first life.
+	base     int64
+	checked  map[string]bool // whether the checker has refuted a life, by its members
+	problems map[int]*Problem
+
+	// result is what the search shows. It explains every reply if found is set. If no placement does, wrong is a reply
+	// of the life blamed, and refutation may be the proof. Otherwise the search has given up.
+	result     *placement
+	found      bool
+	refutation *proof
+	wrong      *operation.Op
+	blamed     int
+}
+
+// proof shows that no placement below some point explains the replies. It has a case for each life of a reply, or else
+// none, because the point itself fails. failed holds the placements at its ends, the likeliest first.
+type proof struct {
+	reply  *request
+	cases  map[int]*proof
+	failed []*placement
+}
+
+// assign searches one partition. With always, it checks the lives even if there is no choice.
+func (t *topic) assign(ctx context.Context, s schedule, p *partition, slow, always bool) *assignment {
+	x := &assignment{
+		topic: t, partition: p, windows: t.windows(s, slow), slow: slow, base: math.MaxInt64,
+		checked: map[string]bool{}, problems: map[int]*Problem{}, blamed: -1,
+	}
+	x.exact = slices.Equal(x.windows, t.windows(s, true))
+	x.result = x.begin()
+	choice := slices.ContainsFunc(p.replies, func(r *request) bool { return x.reach[r.index].lo < x.reach[r.index].hi })
+	switch {
+	case x.wrong != nil:
+	case !always && !choice && x.result.misfit == nil && x.exact:
+		x.found = true
+	default:
+		x.refutation = x.search(ctx, x.result, thoroughSteps)
+	}
+	return x
+}
+
+// begin returns the placement that needs no choice. It reports the replies that no window admits.
+func (x *assignment) begin() *placement {
+	s := &placement{assignment: x, opened: slices.Repeat([]int64{never}, len(x.windows))}
+	for _, r := range x.requests {
+		home := x.lifeAt(r.Call)
+		sp := span{sort.Search(len(x.windows), func(n int) bool { return r.Call <= x.windows[n].closed }), x.lifeAt(r.until)}
+		for r.HasAnswer() && sp.lo <= sp.hi && !x.exists(r, sp.hi) && !s.findsNoTopic(r, sp.hi) {
+			sp.hi--
+		}
+		if w := x.windows[home]; sp.lo > sp.hi && x.problems[home] == nil {
+			x.problems[home] = &Problem{Kind: ServedWhileAbsent, Reply: r.Op, Deletion: w.request, Creation: w.creation}
+			if r.Return < returnOf(x.wrong) {
+				x.wrong, x.blamed = r.Op, home
+			}
+		}
+		if sp.lo > sp.hi || r.Outcome == operation.NoEffect || !r.HasAnswer() && !r.Writes() || r.impossible != nil {
+			sp = span{home, home}
+		}
+		if sp.hi == 0 && r.F == operation.Append && r.first != unknown {
+			x.base = min(x.base, r.first)
+		}
+		x.reach = append(x.reach, sp)
+	}
+	used := func(r *request) bool { return x.reach[r.index].hi == 0 && r.next > 0 }
+	if x.windows[0].creation != nil && x.Excerpt == broker.Whole && !slices.ContainsFunc(x.replies, used) {
+		x.base = 0
+	}
+	s.spans = x.reach
+	return s.with(nil, nil)
+}
+
+// lifeAt returns the last life that may have begun by a time.
+func (x *assignment) lifeAt(time int64) int {
+	return sort.Search(len(x.windows), func(n int) bool { return x.windows[n].from > time }) - 1
+}
+
+// exists reports whether life n may have been created in time to serve a request.
+func (x *assignment) exists(r *request, n int) bool {
+	return x.windows[n].born != never && x.windows[n].born <= r.until || findsNoBookmark(r.Op)
+}
+
+// search returns a proof that s cannot be completed. It returns nil if it has completed s, or has given up.
+//
+// It tries the likeliest life of every open reply at once. If that fails, it finds the first reply at which the guesses
+// suffice to fail, and tries each of its lives. A proof for one that also holds without the choice spares it the others.
+func (x *assignment) search(ctx context.Context, s *placement, steps int) *proof {
+	if s.misfit != nil {
+		return &proof{failed: []*placement{s}}
+	}
+	guess := s.guess()
+	if !guess.fails(ctx, thoroughSteps) {
+		x.result, x.found = guess, true
+		return nil
+	}
+	open := slices.DeleteFunc(slices.Clone(x.replies), func(r *request) bool { return s.spans[r.index].lo == s.spans[r.index].hi })
+	if len(open) == 0 || s.fails(ctx, steps) {
+		return &proof{failed: []*placement{s}}
+	}
+	guessed := func(r *request) int { return guess.spans[r.index].lo }
+	r := open[sort.Search(len(open)-1, func(n int) bool { return x.maySearch(ctx) && s.with(open[:n+1], guessed).fails(ctx, briefSteps) })]
+	p := &proof{reply: r, cases: map[int]*proof{}}
+	for _, n := range s.byLikelihood(r, s.spans[r.index]) {
+		if !x.maySearch(ctx) {
+			x.result = guess
+			x.giveUp(r)
+			return nil
+		}
+		c := x.search(ctx, s.with([]*request{r}, func(*request) int { return n }), briefSteps)
+		if c == nil || c.cases != nil && c.holds(ctx, s) {
+			return c
+		}
+		p.cases[n], p.failed = c, append(p.failed, c.failed...)
+	}
+	return p
+}
+
+// holds reports whether a proof also refutes s. A nil proof has no cases.
+func (p *proof) holds(ctx context.Context, s *placement) bool {
+	if p == nil || p.cases == nil || s.misfit != nil {
+		return s.fails(ctx, briefSteps)
+	}
+	return s.maySearch(ctx) && !slices.ContainsFunc(s.byLikelihood(p.reply, s.spans[p.reply.index]), func(n int) bool {
+		return !p.cases[n].holds(ctx, s.with([]*request{p.reply}, func(*request) int { return n }))
+	})
+}
+
+// fails reports whether a placement is wrong, whatever becomes of its open replies.
+func (s *placement) fails(ctx context.Context, steps int) bool {
+	if s.misfit != nil {
+		return true
+	}
+	for n, members := range s.members() {
+		key := fmt.Sprint(n, steps, members)
+		if _, ok := s.checked[key]; !ok {
+			s.checked[key] = s.refutes(ctx, s.operations(n, members), steps)
+		}
+		s.work -= len(members)
+		if s.checked[key] {
+			return true
+		}
+	}
+	return false
+}
+
+// refutes reports whether the checker finds the operations of a life not to be linearizable. One that gives up does not.
 func (t *topic) refutes(ctx context.Context, ops []operation.Op, steps int) bool {
 	const setupWork = 20
-	if len(ops) == 0 {
-		return false
-	}
-	rules := t.Rules
-	rules.Placed = true
-	refuted, taken := decide.RefutesWithin(ctx, broker.New(t.Excerpt.Weaken(rules, ops)), int64(steps+stepsPerOp*len(ops)))
+	refuted, taken := decide.RefutesWithin(ctx, t.problem(ops), int64(steps+stepsPerOp*len(ops)))
 	t.work -= setupWork + len(ops) + int(taken)
 	return refuted
 }
 
-// search sets the roles. With always, it checks the lives even if there is nothing to guess.
-func (x *assignment) search(ctx context.Context, always bool) {
-	if x.wrong != nil || len(x.ambiguous) == 0 && !always {
-		x.complete = x.wrong == nil
-		return
-	}
-	s := newSolver(x.domains, func(variable, life int) int64 { return x.surprise(x.ambiguous[variable], life) })
-	passed := make([][]role, len(x.windows))
-	for {
-		var core []int
-		x.guess, core = s.solve()
-		if x.guess == nil && s.steps > 0 {
-			x.present(s.conflicts, core)
-			return
-		}
-		if len(s.conflicts) > 0 && (x.guess == nil || !x.maySearch(ctx)) {
-			x.giveUp(s.conflicts[len(s.conflicts)-1])
-			return
-		}
-		found := x.conflicts(ctx, passed)
-		if x.wrong != nil {
-			return
-		}
-		if len(found) == 0 {
-			x.roles, x.basis, x.complete = passed, Tentative, true
-			return
-		}
-		s.conflicts = append(s.conflicts, found...)
-	}
+func (t *topic) problem(ops []operation.Op) *broker.Partition {
+	rules := t.Rules
+	rules.Placed = true
+	return broker.New(t.Excerpt.Weaken(rules, ops))
 }
 
-// conflicts checks the guess. passed holds the roles with which each life has passed before.
-func (x *assignment) conflicts(ctx context.Context, passed [][]role) (found []conflict) {
-	for life := range x.windows {
-		switch roles := x.rolesIn(life); {
-		case passed[life] != nil && slices.Equal(roles, passed[life]):
-		case !x.refutes(ctx, x.operations(life, roles), thoroughSteps):
-			passed[life] = roles
-		default:
-			c := x.learn(ctx, life, roles)
-			if len(c.guesses) == 0 {
-				x.blame(x.firstWrong(ctx, x.operations(life, nil)))
-				return nil
+// present selects the likeliest end of the refutation in which one life fails by itself, so that the checker can explain it.
+func (x *assignment) present(ctx context.Context) {
+	for _, end := range x.refutation.failed {
+		lives := span{0, len(x.windows) - 1}.lives()
+		if end.misfit != nil {
+			lives = end.byLikelihood(end.misfit, x.reach[end.misfit.index])
+		}
+		for _, n := range lives {
+			s := *end
+			if s.misfit != nil {
+				s.spans = slices.Clone(s.spans)
+				s.spans[s.misfit.index] = span{n, n}
 			}
-			found = append(found, c)
-		}
-	}
-	return append(found, x.reversals()...)
-}
-
-// learn returns the conflict in the roles with which a life fails. It finds the shortest prefix of the roles that still
-// fails, keeps the last of them, and repeats that with the rest of the prefix.
-func (x *assignment) learn(ctx context.Context, life int, roles []role) conflict {
-	c := conflict{life: life, roles: make([]role, len(roles))}
-	irrelevant := x.irrelevant(ctx, life, x.operations(life, roles))
-	var suspects []int
-	for i, r := range roles {
-		if r != undetermined && !irrelevant(*x.members[life][i].Op) {
-			suspects = append(suspects, i)
-		}
-	}
-	failsWith := func(count int) bool {
-		tried := slices.Clone(c.roles)
-		for _, i := range suspects[:count] {
-			tried[i] = roles[i]
-		}
-		return x.maySearch(ctx) && x.refutes(ctx, slices.DeleteFunc(x.operations(life, tried), irrelevant), briefSteps)
-	}
-	for len(suspects) > 0 && !failsWith(0) {
-		last := sort.Search(len(suspects)-1, func(n int) bool { return failsWith(n + 1) })
-		i := suspects[last]
-		g := guess{variable: x.members[life][i].variable, lo: life, hi: life, outside: roles[i] == excluded}
-		if g.outside && x.mayRepeat(x.members[life][i].Op, life) {
-			g.hi = len(x.windows)
-		}
-		c.roles[i] = roles[i]
-		c.guesses = append(c.guesses, g)
-		suspects = suspects[:last]
-	}
-	return c
-}
-
-// irrelevant selects requests without which the operations of a life still fail, because undetermined writes slow down the
-// checker. Where commits do not depend on the log, the replies of each server stand or fall alone. Only in the first
-// life does the log show whether a group may have an earlier commit.
-func (x *assignment) irrelevant(ctx context.Context, life int, ops []operation.Op) func(operation.Op) bool {
-	consumes := func(m member) bool { return m.F == operation.Poll && m.Writes() }
-	if x.Rules.UncheckedCommits && !slices.ContainsFunc(x.members[life], consumes) {
-		tried := map[string]bool{}
-		for i := range ops {
-			suspect := server(&ops[i])
-			others := func(o operation.Op) bool { return !o.DeletesTopic() && server(&o) != suspect }
-			if !tried[suspect] && (life > 0 || suspect == "") && x.refutes(ctx, slices.DeleteFunc(slices.Clone(ops), others), briefSteps) {
-				return others
-			}
-			tried[suspect] = true
-		}
-	}
-	return func(operation.Op) bool { return false }
-}
-
-// reversals returns a conflict for each request that the guess gives an older life than one that had been answered before
-// it was sent.
-func (x *assignment) reversals() (found []conflict) {
-	for b, later := range x.ambiguous {
-		if x.guess[b] == slices.Max(x.domains[b]) || x.Rules.StaleReads && !later.Writes() && !later.Settled() {
-			continue
-		}
-		for a, earlier := range x.ambiguous[:b] {
-			if x.guess[a] > x.guess[b] && earlier.Return < later.Call && !x.mayLagBehind(later, earlier) {
-				found = append(found, conflict{guesses: []guess{{variable: b, hi: x.guess[b]}, {variable: a, hi: x.guess[b], outside: true}}})
-				break
+			ops := s.operations(n, s.members()[n])
+			if wrong := decide.FirstWrong(ctx, x.problem(ops), int64(thoroughSteps+stepsPerOp*len(ops))); wrong != nil {
+				x.result, x.wrong, x.blamed = &s, wrong, n
+				return
 			}
 		}
 	}
-	return found
+	x.giveUp(x.replies[len(x.replies)-1])
 }
 
-// mayLagBehind reports whether the broker that serves a request may lack a deletion that an earlier reply has shown.
-func (x *assignment) mayLagBehind(later, earlier *operation.Op) bool {
-	switch {
-	case x.settledAfter(earlier.Return) < later.Call:
-		return false
-	case earlier.F == operation.Append && !x.longDelay: // all in-sync replicas have the new topic
-		return false
-	case server(later) != "" && server(later) == server(earlier): // a group has one coordinator
-		return false
+func (x *assignment) giveUp(r *request) {
+	n := x.reach[r.index].hi
+	x.problems[n] = &Problem{Kind: SearchLimit, Reply: r.Op, Deletion: x.windows[max(n, min(1, len(x.windows)-1))].request}
+}
+
+// orSlow returns what to show of a refuted search, and of the same search for a slow broker. If both are refuted, the
+// first has the plainer explanation, unless the second has got past a real delay to an unrelated violation.
+func (x *assignment) orSlow(ctx context.Context, slow *assignment) *assignment {
+	isRelated := func(o *operation.Op) bool {
+		reads := func(record operation.Record) bool { return slices.Contains(x.wrong.Ask.Payloads, record.Payload) }
+		return len(x.problems) == 0 && (o.Call <= x.wrong.Return || slices.ContainsFunc(o.Answer.Records, reads))
 	}
-	return x.Lags
-}
-
-// firstWrong returns the first reply at which the operations of a life fail.
-func (x *assignment) firstWrong(ctx context.Context, ops []operation.Op) *operation.Op {
-	replies := filter(operation.Effective(ops), (*operation.Op).HasAnswer)
-	slices.SortStableFunc(replies, byReturn)
-	return replies[sort.Search(len(replies)-1, func(n int) bool {
-		var prefix []operation.Op
-		for _, o := range ops {
-			if o.Return <= replies[n].Return || !o.HasAnswer() {
-				prefix = append(prefix, o)
-			} else if o.Call <= replies[n].Return {
-				prefix = append(prefix, unanswered(o))
-			}
-		}
-		return x.refutes(ctx, prefix, briefSteps)
-	})]
-}
-
-// present selects the failure that explains why no assignment avoids the conflicts with the indexes in core. It is the
-// first one that involves their last reply, because the earlier replies fit.
-func (x *assignment) present(conflicts []conflict, core []int) {
-	slices.Sort(core)
-	var shown conflict
-	for _, n := range core {
-		for _, g := range conflicts[n].guesses {
-			if o := x.ambiguous[g.variable]; conflicts[n].roles != nil && (x.wrong == nil || o.Return > x.wrong.Return) {
-				x.wrong, shown = o, conflicts[n]
-			}
-		}
+	if life := max(x.blamed, 1); slow.found {
+		slow.problems[life] = &Problem{Kind: LongDelay, Reply: x.wrong, Deletion: x.windows[life].request}
 	}
-	if x.wrong == nil {
-		x.giveUp(conflicts[core[0]])
-		return
+	if slow.refutation == nil {
+		return slow
 	}
-	x.roles[shown.life], x.basis = shown.roles, Exhausted
-}
-
-// giveUp names a reply of a conflict that the search has not resolved.
-func (x *assignment) giveUp(c conflict) {
-	variable := c.guesses[0].variable
-	life := slices.Max(x.domains[variable])
-	x.problems[life] = &Problem{Kind: SearchLimit, Reply: x.ambiguous[variable], Deletion: x.windows[life].request}
+	if r := slow.refutation.failed[0].misfit; r != nil && isRelated(r.Op) {
+		return x
+	}
+	slow.present(ctx)
+	if slow.wrong != nil && isRelated(slow.wrong) {
+		return x
+	}
+	return slow
 }

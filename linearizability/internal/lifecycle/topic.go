@@ -22,15 +22,13 @@ const (
 // topic holds the partitions that the same requests delete and create.
 type topic struct {
 	*History
-	// admin holds those requests, and parts the others of each partition. All are sorted by call.
+	// admin holds those requests by call, and parts the others.
 	admin []*operation.Op
-	parts map[op.Partition][]*operation.Op
+	parts []*partition
 	// lead is the partition in which the history records the deletions.
 	lead op.Partition
 	// work is what the search may still spend.
 	work int
-	// triesLongDelays is set if a failure must also hold with prolonged windows.
-	triesLongDelays bool
 }
 
 // topics returns the topics that need splitting. A history may record a deletion once for each partition. A partition
@@ -52,7 +50,7 @@ func (h *History) topics() (topics []*topic) {
 		deleted := maps.Clone(lowest)
 		for _, p := range numbers {
 			if name := h.TopicOf(p); deleted[name] == nil && leads(parts[p]) {
-				t := &topic{History: h, lead: p, parts: map[op.Partition][]*operation.Op{}, work: baseWork}
+				t := &topic{History: h, lead: p, work: baseWork}
 				t.add(p, parts[p])
 				delete(parts, p)
 				topics = append(topics, t)
@@ -106,7 +104,7 @@ func (t *topic) add(p op.Partition, part []*operation.Op) {
 		t.admin = append(t.admin, filter(part, (*operation.Op).ManagesTopic)...)
 		slices.SortStableFunc(t.admin, byCall)
 	}
-	t.parts[p] = filter(part, func(o *operation.Op) bool { return !o.ManagesTopic() })
+	t.parts = append(t.parts, t.newPartition(p, filter(part, func(o *operation.Op) bool { return !o.ManagesTopic() })))
 	t.work += workPerOp * len(part)
 }
 
@@ -133,14 +131,12 @@ func (a *attempt) explainsMore(b *attempt) bool {
 
 // split returns the lives of all partitions. A long delay never gives a pass, so it is tried only after every schedule has failed.
 func (t *topic) split(ctx context.Context) ([]*Life, error) {
-	_, open := t.deletions()
-	t.triesLongDelays = len(open) == 0 // there is only one schedule
-	work := t.work
-	mayFail := func(l *Life) bool { return l.Basis != Tentative }
-	best, err := t.bestAttempt(ctx)
-	if err == nil && best.wrong != nil && t.Lags && !t.triesLongDelays && slices.ContainsFunc(best.lives, mayFail) {
-		t.work, t.triesLongDelays = work, true
-		best, err = t.bestAttempt(ctx)
+	known, open := t.deletions()
+	work, mayFail := t.work, func(l *Life) bool { return l.Basis != Tentative }
+	best, err := t.bestAttempt(ctx, known, open, len(open) == 0)
+	if err == nil && best.wrong != nil && t.Lags && !t.PassOnly && len(open) > 0 && slices.ContainsFunc(best.lives, mayFail) {
+		t.work = work
+		best, err = t.bestAttempt(ctx, known, open, true)
 	}
 	if err != nil {
 		return nil, err
@@ -149,9 +145,8 @@ func (t *topic) split(ctx context.Context) ([]*Life, error) {
 }
 
 // bestAttempt tries the outcomes of the unanswered deletions until one schedule explains every reply. It changes one outcome
-// at a time, and continues from the schedule that explains most.
-func (t *topic) bestAttempt(ctx context.Context) (*attempt, error) {
-	known, open := t.deletions()
+// at a time, and continues from the schedule that explains most. With slow, a slow broker may explain them.
+func (t *topic) bestAttempt(ctx context.Context, known []deletion, open [][]deletion, slow bool) (*attempt, error) {
 	queue := [][]int{make([]int, len(open))}
 	queued := map[string]bool{fmt.Sprint(queue[0]): true}
 	var best *attempt
@@ -163,7 +158,7 @@ func (t *topic) bestAttempt(ctx context.Context) (*attempt, error) {
 				deletions = append(deletions, d)
 			}
 		}
-		a, err := t.try(ctx, t.newSchedule(deletions), len(open) > 0)
+		a, err := t.try(ctx, t.newSchedule(deletions), len(open) > 0, slow)
 		if err != nil {
 			return nil, err
 		}
@@ -173,7 +168,7 @@ func (t *topic) bestAttempt(ctx context.Context) (*attempt, error) {
 		} else if queue = queue[1:]; len(queue) < maxSchedules {
 			queue = append(queue, neighbours(choice, open, returnOf(a.wrong), queued)...)
 		}
-		if best.wrong == nil && (t.triesLongDelays || !best.hasProblem()) {
+		if best.wrong == nil && (slow || !best.hasProblem()) {
 			break
 		}
 	}
@@ -220,44 +215,25 @@ func (a *attempt) qualify(triedAll bool, unanswered *operation.Op) {
 }
 
 // try splits each partition under one schedule. With compared, it also checks the lives that leave no choice.
-func (t *topic) try(ctx context.Context, s schedule, compared bool) (*attempt, error) {
+func (t *topic) try(ctx context.Context, s schedule, compared, slow bool) (*attempt, error) {
 	a := &attempt{surplus: s.surplus != nil}
-	for _, p := range slices.Sorted(maps.Keys(t.parts)) {
-		x, err := t.assign(ctx, s, p, compared)
+	for _, p := range t.parts {
+		x := t.assign(ctx, s, p, false, compared)
+		if x.refutation != nil {
+			x.present(ctx)
+		}
+		if x.wrong != nil && slow && !t.PassOnly && slices.ContainsFunc(s.epochs[1:], t.lags) {
+			x = x.orSlow(ctx, t.assign(ctx, s, p, true, true))
+		}
+		lives, err := x.lives(ctx)
 		if err != nil {
 			return nil, err
 		}
-		a.lives = append(a.lives, x.lives(ctx)...)
+		a.lives = append(a.lives, lives...)
 		if returnOf(x.wrong) < returnOf(a.wrong) {
 			a.wrong = x.wrong
 		}
 	}
-	t.checkCreations(s, a)
+	t.checkAdmin(s, a)
 	return a, nil
-}
-
-// assign searches one partition. It assumes a slow broker only if nothing else explains the replies. If that does not
-// either, the first failure has the plainer explanation.
-func (t *topic) assign(ctx context.Context, s schedule, p op.Partition, compared bool) (*assignment, error) {
-	tried := slices.CompactFunc([][]window{t.windows(s, t.parts[p], false), t.windows(s, t.parts[p], true)}, slices.Equal)
-	prolonged := t.prolonged(tried[len(tried)-1])
-	var failed *assignment
-	for _, windows := range tried {
-		x, err := newAssignment(t, p, windows)
-		if err != nil {
-			return nil, err
-		}
-		x.search(ctx, compared || len(tried) > 1 || !slices.Equal(windows, prolonged))
-		if x.wrong == nil {
-			return x, nil
-		}
-		// The search for a slow broker may get past a real delay, and then meet an unrelated violation.
-		if failed == nil || x.lifeAt(x.wrong.Return) > x.lifeAt(failed.wrong.Return) {
-			failed = x
-		}
-	}
-	if t.triesLongDelays && slices.ContainsFunc(s.epochs[1:], t.lags) {
-		return t.assumeLongDelay(ctx, failed, prolonged), nil
-	}
-	return failed, nil
 }
