@@ -1,7 +1,6 @@
 package contract
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -53,21 +52,20 @@ func TestFaultsPlantedAroundDeletions(t *testing.T) {
 	suite.Integration(t)
 	t.Parallel()
 	c := find(t, "kafka", "short-polls")
-	files := []string{"k1-default-async", "k1-default-slow", "k3-default-commits", "k3-default-rapid", "k1-recreated-thrice"}
+	files := []string{"k1-default-async", "k1-default-slow", "k3-topics-default-consumer", "k1-recreated-thrice"}
 	for name, plant := range recordFaults {
 		for seed := range max(seeds.Count()/8, 1) {
 			r, file := rand.New(rand.NewPCG(seed, uint64(len(name)))), files[(int(seed)+len(name))%len(files)]
 			h, err := Load(foreign.Auto, "testdata/cases/kafka/"+file+".csv.zst")
 			require.NoError(t, err)
-			place := ""
-			for place == "" {
-				poll := &h.Foreign[r.IntN(len(h.Foreign))]
-				if n := len(poll.Answer.Records); n > 2 && plant(h.Foreign, poll, 1+r.IntN(n-2)) {
-					place = fmt.Sprintf("%s:%d", file, poll.Line)
-				}
-			}
+			places := r.Perm(len(h.Foreign))
+			n := slices.IndexFunc(places, func(i int) bool {
+				count := len(h.Foreign[i].Answer.Records)
+				return count > 2 && plant(h.Foreign, &h.Foreign[i], 1+r.IntN(count-2))
+			})
+			require.GreaterOrEqual(t, n, 0, "%s has no place for a record that is %s", file, name)
 			total := reportOf(t, c, h).Total
-			assert.Equal(t, verdict.Fail, total.Verdict, "%s record at %s: %s", name, place, total)
+			assert.Equal(t, verdict.Fail, total.Verdict, "%s record at %s:%d: %s", name, file, h.Foreign[places[n]].Line, total)
 		}
 	}
 }
