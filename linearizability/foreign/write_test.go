@@ -46,6 +46,7 @@ func normalized(ops []operation.Op) (out []any) {
 	sortByCall(ops)
 	for i := range ops {
 		x := one{op: ops[i]}
+		x.op.Missed = false // it stands for a poll that is no operation
 		for k := range ops {
 			if ops[k].Outcome != operation.Unknown && ops[k].Return < ops[i].Call {
 				x.over = append(x.over, ops[k].F)

@@ -127,7 +127,9 @@ func (x *assignment) search(ctx context.Context, s *placement, steps int) *proof
 	guessed := func(r *request) int { return guess.spans[r.index].lo }
 	r := open[sort.Search(len(open)-1, func(n int) bool { return x.maySearch(ctx) && s.with(open[:n+1], guessed).fails(ctx, briefSteps) })]
 	p := &proof{reply: r, cases: map[int]*proof{}}
-	for _, n := range s.byLikelihood(r, s.spans[r.index]) {
+	lives, sp := s.byLikelihood(r, s.spans[r.index]), s.spans[r.index]
+	later := span{lives[0] + 1, sp.hi}.lives() // they come first, because they add no delay
+	for _, n := range slices.Concat(later, lives[:1], lives[1+len(later):]) {
 		if !x.maySearch(ctx) {
 			x.result = guess
 			x.giveUp(r)
@@ -137,7 +139,10 @@ func (x *assignment) search(ctx context.Context, s *placement, steps int) *proof
 		if c == nil || c.cases != nil && c.holds(ctx, s) {
 			return c
 		}
-		p.cases[n], p.failed = c, append(p.failed, c.failed...)
+		p.cases[n] = c
+	}
+	for _, n := range lives {
+		p.failed = append(p.failed, p.cases[n].failed...)
 	}
 	return p
 }
