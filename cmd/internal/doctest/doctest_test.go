@@ -1,6 +1,7 @@
 package doctest
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -61,4 +62,10 @@ rm a.txt
 		{Text: "grep -c two b.txt", Output: []string{"0"}, Exit: 1},
 		{Text: "rm a.txt\n"},
 	}, parseGuide(t, page))
+}
+
+func TestStepIsInterruptedWhenItsOutputMatches(t *testing.T) {
+	step := Step{Text: `sh -c 'trap "exit 7" INT; echo found >&2; while :; do sleep 0.01; done'`, InterruptAt: regexp.MustCompile("found")}
+	code, _, stderr := step.Run(t, t.TempDir())
+	require.Equal(t, []any{7, "found\n"}, []any{code, stderr})
 }

@@ -199,6 +199,7 @@ func (l mappedLog) DeleteBefore(offset int64) error {
 }
 
 func TestCrashesKeepsMappedWritesAtAKill(t *testing.T) {
+	suite.Integration(t)
 	Config{Steps: 2, NoFsync: true, TimeLimit: time.Second, CallWindow: briefWindow, SkipWithoutFUSE: true}.TestCrashes(t, func(t *testing.T, dir string) Log {
 		f, err := os.OpenFile(filepath.Join(dir, "start"), os.O_RDWR|os.O_CREATE, 0o644)
 		require.NoError(t, err)

@@ -22,7 +22,9 @@ func TestExample(t *testing.T) {
 }
 
 // TestExampleCrashes adds kills, power losses and I/O errors. To see a failure, remove an fsync from replaceFile.
+// It takes about half a minute, and runs with PURGELAB_SUITE=integration.
 func TestExampleCrashes(t *testing.T) {
+	suite.Integration(t)
 	c := logtest.Config{SkipWithoutFUSE: true}
 	if !suite.Exhaustive() {
 		c.TimeLimit = time.Second
