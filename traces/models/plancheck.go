@@ -84,7 +84,7 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 		}
 		t := running[0].turn
 		running = running[1:]
-		next, queue = p.qualify(next), p.postponeIdleSamples(queue, next)
+		next = p.qualify(next)
 		switch {
 		case slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Model == t.Uncounted() }): // its preview has met an obstacle
 			continue

@@ -24,7 +24,7 @@ type turn struct {
 
 const (
 	previewShare = 4  // a preview has one in this many of its sample's behaviours
-	smallSeconds = 10 // up to this size a sample needs no preview, and an exhaustive model gets one
+	smallSeconds = 10 // a model above this size is large; a large sample gets a preview, and so does a small exhaustive model
 	proofSeconds = 20
 )
 
@@ -89,7 +89,7 @@ func alternate(lanes ...lane) (merged []turn) {
 
 // schedule orders the plan's models. First come the user's own configurations, and the tests of a changed property.
 // Then the kinds of check alternate. The larger models and the witnesses follow, and last those whose constants switch
-// the edit off.
+// the edit off. Every sample that can evaluate the edit has its first turn before any large model.
 func (p *Plan) schedule() {
 	var first, previews, samples, liveness, small, rest, off []turn
 	livenessShare := 1.0
@@ -101,9 +101,8 @@ func (p *Plan) schedule() {
 			off = append(off, t)
 		case m.Expect != ExpectPass:
 			rest = append(rest, t)
-		case m.Samples() && m.quick(): // in the order of the manifest, which begins with the simplest
+		case m.Samples():
 			samples = append(samples, t)
-			previews = append(previews, turn{Model: m, preview: true, lead: previews == nil})
 		case p.edit.after.checksLiveness(m):
 			liveness = append(liveness, t)
 			if p.changesGuardOf(m) {
@@ -115,18 +114,20 @@ func (p *Plan) schedule() {
 			rest = append(rest, t)
 		}
 	}
-	// A small sample runs whole in place of its preview.
-	for i := range previews {
-		previews[i].preview = previews[i].Seconds > smallSeconds
+	// Within a tier the samples keep the order of the manifest, which begins with the simplest.
+	slices.SortStableFunc(samples, earlierTier)
+	for i, t := range samples {
+		previews = append(previews, turn{Model: t.Model, preview: t.Seconds > smallSeconds, lead: i == 0})
 	}
 	samples = slices.DeleteFunc(samples, func(t turn) bool { return t.Seconds <= smallSeconds })
 	for _, list := range [][]turn{first, liveness, small, rest, off} {
 		slices.SortStableFunc(list, p.cheaper)
 	}
-	slices.SortStableFunc(rest, func(a, b turn) int { return lateness(a.Model) - lateness(b.Model) })
+	slices.SortStableFunc(rest, earlierTier)
 	p.turns = slices.Concat(first, alternate(
-		lane{4, sampleTurns(previews, samples)}, lane{livenessShare, liveness}, lane{1, small}, lane{1, []turn{{proof: true}}},
+		lane{4, slices.Concat(previews, samples)}, lane{livenessShare, liveness}, lane{1, small}, lane{1, []turn{{proof: true}}},
 	), rest, off)
+	p.turns = samplesFirst(p.turns, previews)
 	p.Models = nil
 	for _, t := range p.turns {
 		if !t.proof && !t.preview {
@@ -135,17 +136,21 @@ func (p *Plan) schedule() {
 	}
 }
 
-// sampleTurns begins with the first preview. The whole samples then get as much time as the other previews, so that a
-// fault which lies just beyond a preview does not wait for all of those.
-func sampleTurns(previews, samples []turn) []turn {
-	first := min(1, len(previews))
-	turns := slices.Clone(previews[:first])
-	for _, t := range alternate(lane{1, previews[first:]}, lane{1, samples}) {
-		if !slices.Contains(turns, turn{Model: t.Model}) { // else the whole sample has overtaken its preview
-			turns = append(turns, t)
+// samplesFirst moves the turns of large models behind the first turn of the last of the given samples.
+func samplesFirst(turns, firstTurns []turn) []turn {
+	if len(firstTurns) == 0 {
+		return turns
+	}
+	end := slices.Index(turns, firstTurns[len(firstTurns)-1])
+	var early, large []turn
+	for _, t := range turns[:end] {
+		if t.Seconds > smallSeconds && !t.preview {
+			large = append(large, t)
+		} else {
+			early = append(early, t)
 		}
 	}
-	return turns
+	return slices.Concat(early, turns[end:end+1], large, turns[end+1:])
 }
 
 // switchesEditOff reports whether the constants of model m keep it from evaluating any changed expression.
@@ -167,41 +172,6 @@ func (p *Plan) switchesEditOff(m Model) bool {
 	return !p.edit.configured[m.Name] && !r.outline.MayEvaluate(model, changed)
 }
 
-// postponeIdleSamples handles the constants that disable an action by way of a variable, which switchesEditOff misses. If a
-// sample has taken none of the edited actions, it moves the samples with the same switches and actions to the end of the queue.
-func (p *Plan) postponeIdleSamples(queue []turn, done Outcome) []turn {
-	if done.Sample == nil || done.Sample.Actions == nil {
-		return queue
-	}
-	edited, r := p.editedActions(done.Model), p.edit.after
-	if edited == nil || slices.ContainsFunc(edited, func(name string) bool { return done.Sample.Actions[name] > 0 }) {
-		return queue
-	}
-	var useful, idle []turn
-	for _, t := range queue {
-		if t.Samples() && differentSwitches(r.config(t.Model), r.config(done.Model)) == 0 && slices.Equal(p.editedActions(t.Model), edited) {
-			idle = append(idle, t)
-		} else {
-			useful = append(useful, t)
-		}
-	}
-	return append(useful, idle...)
-}
-
-// editedActions returns the sorted names of model m's actions that have an ACTION header and depend on the edit.
-func (p *Plan) editedActions(m Model) (names []string) {
-	r := p.edit.after
-	src := &sources{texts: r.modules}
-	for id := range r.behaviourOf(m) {
-		u := r.outline.Units[id]
-		if isAction(u) && p.touches(r.uses(u.Body.Module, "", u.Name)) && src.isAction(tlc.Definition{Span: u.Text}) {
-			names = append(names, u.Name)
-		}
-	}
-	slices.Sort(names)
-	return names
-}
-
 // cheaper compares two models by their time. Of two equally cheap ones, that with simpler steps has the clearer counterexample.
 func (p *Plan) cheaper(a, b turn) int {
 	if a.Seconds != b.Seconds {
@@ -209,6 +179,8 @@ func (p *Plan) cheaper(a, b turn) int {
 	}
 	return len(p.edit.after.behaviourOf(a.Model)) - len(p.edit.after.behaviourOf(b.Model))
 }
+
+func earlierTier(a, b turn) int { return lateness(a.Model) - lateness(b.Model) }
 
 // lateness ranks the models that take no turns by their tier. Those that must fail follow the quick ones, which can
 // give a counterexample.

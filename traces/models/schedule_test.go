@@ -1,9 +1,7 @@
 package models
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -51,19 +49,6 @@ func TestWiderBounds(t *testing.T) {
 	}
 }
 
-func TestSampleContinuesBetweenPreviews(t *testing.T) {
-	var previews, samples []turn
-	for i, name := range strings.Split("abcdef", "") {
-		m := Model{Name: name, Mode: "simulate", Count: 8, Seconds: 20}
-		previews, samples = append(previews, turn{Model: m, preview: true, lead: i == 0}), append(samples, turn{Model: m})
-	}
-	var order []string
-	for _, next := range sampleTurns(previews, samples) {
-		order = append(order, fmt.Sprint(next.Name, next.model().Count))
-	}
-	require.Equal(t, "a4 b2 c2 a8 d2 e2 f2 b8 c8 d8 e8 f8", strings.Join(order, " "))
-}
-
 func TestModelsThatCannotReachTheEditRunLast(t *testing.T) {
 	suite.Integration(t)
 	edit, err := ReadEdit(specDir, editedSpec(t, "TransferGroup.tla", "e.op <= pin[s].n", "e.op < pin[s].n")) // under IF InPlace
@@ -76,10 +61,19 @@ func TestModelsThatCannotReachTheEditRunLast(t *testing.T) {
 	const sample, exhaustive = "random-in-place-transfer-group", "in-place-transfer-group-few"
 	require.Less(t, place(plan.turns, sample), place(plan.turns, exhaustive))
 	require.Less(t, place(plan.turns, exhaustive), place(plan.turns, "random-ordered-transfer-group"))
+}
 
-	done := Outcome{Model: modelNamed(t, sample), Sample: &Sample{Actions: map[string]int{"Commit": 9}}}
-	queue := plan.postponeIdleSamples(plan.turns, done)
-	require.Greater(t, place(queue, sample), place(queue, exhaustive))
-	done.Sample.Actions["StageChunk"] = 1
-	require.Equal(t, plan.turns, plan.postponeIdleSamples(plan.turns, done))
+// No large model may delay a sample that can evaluate the edit, even if a changed guard gives liveness a large share.
+func TestEverySampleHasATurnBeforeAnyLargeModel(t *testing.T) {
+	suite.Integration(t)
+	edit, err := ReadEdit(specDir, editedSpec(t, "TransferGroup.tla", `/\ n > 0`, `/\ n > 0 /\ rep[s].end > 0`))
+	require.NoError(t, err)
+	plan, err := edit.Plan(t.Context(), sharedTLC(t), "full")
+	require.NoError(t, err)
+	large := slices.IndexFunc(plan.turns, func(t turn) bool { return t.Seconds > smallSeconds && !t.preview })
+	samples := slices.DeleteFunc(slices.Clone(plan.Models), func(m Model) bool { return !m.Samples() || plan.switchesEditOff(m) })
+	require.Greater(t, len(samples), 2)
+	for _, m := range samples {
+		require.True(t, slices.ContainsFunc(plan.turns[:large], func(t turn) bool { return t.Model == m }), m.Name)
+	}
 }
