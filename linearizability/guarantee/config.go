@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -25,42 +24,21 @@ func (l *level) config(dir string, known []string) (*config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("models: %w", err)
 	}
-	text := string(raw)
-	for _, k := range slices.Sorted(maps.Keys(l.set)) {
-		line := regexp.MustCompile(`(?m)^    ` + regexp.QuoteMeta(k) + ` (=|<-) .*$`)
-		if !line.MatchString(text) {
-			return nil, fmt.Errorf("models: spec/%s does not set the constant %s", l.cfg, k)
+	file := tlc.ParseConfigFile(string(raw))
+	for _, name := range slices.Sorted(maps.Keys(l.set)) {
+		if _, ok := file.Constant(name); !ok {
+			return nil, fmt.Errorf("models: spec/%s does not set the constant %s", l.cfg, name)
 		}
-		text = line.ReplaceAllLiteralString(text, "    "+k+" "+l.set[k])
+		file = file.Set(name, l.set[name])
 	}
-	return parseConfig(text).only(func(p string) bool {
+	return newConfig(file).only(func(p string) bool {
 		p = l.matrixName(p)
 		return !strings.HasPrefix(p, "Refines") && !strings.HasSuffix(p, "Spec") && !slices.Contains(known, p) && (l.only == nil || slices.Contains(l.only, p))
 	}), nil
 }
 
-func parseConfig(text string) *config {
-	c := &config{}
-	var list *[]string
-	for line := range strings.Lines(text) {
-		words := strings.Fields(line)
-		if len(words) > 0 && line[0] != ' ' {
-			switch words[0] {
-			case "INVARIANT", "INVARIANTS":
-				list, words = &c.invariants, words[1:]
-			case "PROPERTY", "PROPERTIES":
-				list, words = &c.properties, words[1:]
-			default:
-				list = nil
-			}
-		}
-		if list == nil {
-			c.head += line
-		} else {
-			*list = append(*list, words...)
-		}
-	}
-	return c
+func newConfig(file tlc.ConfigFile) *config {
+	return &config{file.WithoutProperties().String(), file.Names("INVARIANT"), file.Names("PROPERTY")}
 }
 
 func (c *config) String() string {

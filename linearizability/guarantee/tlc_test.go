@@ -158,7 +158,7 @@ func TestLevels(t *testing.T) {
 }
 
 func TestConfig(t *testing.T) {
-	c := parseConfig("SPECIFICATION Spec\nINVARIANT One\nPROPERTIES\n    Two\n    Three\nVIEW View\n")
+	c := newConfig(tlc.ParseConfigFile("SPECIFICATION Spec\nINVARIANT One\nPROPERTIES\n    Two\n    Three\nVIEW View\n"))
 	require.Equal(t, []string{"One", "Two", "Three"}, c.all())
 	require.Equal(t, "SPECIFICATION Spec\nVIEW View\nINVARIANTS\n    One\nPROPERTIES\n    Two\n    Three\n", c.String())
 	c = c.only(func(p string) bool { return p == "Two" })

@@ -7,10 +7,10 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/models"
 	"purgelab/traces/tlc"
 )
@@ -93,8 +93,6 @@ var incarnationAdapters = map[string]adapter{
 	},
 }
 
-var begins = regexp.MustCompile(`(?m)^\s*Begins = TRUE$`)
-
 // replicaModule is the template of the TLA+ module in which TLC looks for a counterexample to replay
 // on a single Go replica. It extends one of the SIM*.tla modules, which allow only steps that the Go
 // code can take.
@@ -144,18 +142,18 @@ func Counterexample(ctx context.Context, tool tlc.Tool, spec string, m models.Mo
 		return nil, "", err
 	}
 	at := adapters[m.Module]
-	cfg, err := os.ReadFile(tlc.Locate(spec, m.Cfg))
+	cfg, err := config.Read(tlc.Locate(spec, m.Cfg))
 	if err != nil {
 		return nil, "", fmt.Errorf("behaviours: model %s: %w", m.Name, err)
 	}
 	if m.Module == contractModule {
 		return violation(ctx, tool, tlc.Options{Dir: spec, Module: m.Module, Config: m.Cfg}, m, contractHeader(cfg))
 	}
-	if x, ok := incarnationAdapters[m.Module]; ok && begins.Match(cfg) {
+	if x, ok := incarnationAdapters[m.Module]; ok && cfg.Value("Begins") == "TRUE" {
 		at = x
 	}
 	h := modules[at.module]
-	text, err := at.config(string(cfg), h.Replicas > 0)
+	text, err := at.config(cfg, h.Replicas > 0)
 	if err != nil {
 		return nil, "", fmt.Errorf("behaviours: model %s: %s: %w", m.Name, m.Cfg, err)
 	}
@@ -211,33 +209,28 @@ func violation(ctx context.Context, tool tlc.Tool, o tlc.Options, m models.Model
 
 // config rewrites a model's TLC configuration so that TLC explores only steps that the Go replicas
 // can replay. For a replica group, it also limits symmetry reduction to the followers.
-func (d *adapter) config(text string, group bool) (string, error) {
-	other := map[string]string{"SPECIFICATION": "CountedSpec"}
-	maps.Copy(other, d.other)
-	if d.fair == "" { // liveness checking allows no view or symmetry
-		other["VIEW"] = "CountedView"
-		if !strings.Contains(text, "\nVIEW ") { // AgreedLog's models have none
-			text += "\nVIEW none\n"
+func (d *adapter) config(cfg config.File, group bool) (string, error) {
+	for _, name := range slices.Sorted(maps.Keys(d.other)) {
+		if _, ok := cfg.Constant(name); !ok {
+			return "", fmt.Errorf("it does not set the constant %s", name)
 		}
-		if group {
-			other["SYMMETRY"] = "Followers"
+		if d.other[name] == "" {
+			cfg = cfg.WithoutConstants(name)
+		} else {
+			cfg = cfg.Set(name, d.other[name])
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(other)) {
-		line := regexp.MustCompile(`(?m)^\s*` + name + ` .*$`)
-		if n := len(line.FindAllString(text, -1)); n != 1 {
-			return "", fmt.Errorf("%s appears %d times, expected once", name, n)
+	cfg = cfg.Set(config.Specification, "CountedSpec")
+	if d.fair == "" { // liveness checking allows no view or symmetry
+		cfg = cfg.Set(config.View, "CountedView")
+		if group {
+			cfg = cfg.Set(config.Symmetry, "Followers")
 		}
-		with := ""
-		if other[name] != "" {
-			with = name + " " + other[name]
-		}
-		text = line.ReplaceAllLiteralString(text, with)
 	}
 	if d.set != "" {
-		text += "\nCONSTANTS " + d.set + "\n"
+		cfg = cfg.With("CONSTANTS " + d.set)
 	}
-	return text, nil
+	return cfg.String(), nil
 }
 
 // actOf converts a step of a TLC counterexample to an Act. It omits ghost variables, which exist only

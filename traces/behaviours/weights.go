@@ -3,10 +3,10 @@ package behaviours
 import (
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
 )
 
@@ -17,8 +17,6 @@ var weighted = []string{
 	"SIMAdvance.tla", "SIMTransferAdvance.tla", "SIMAdvanceGroup.tla",
 	"SIMResetRecord.tla", "SIMTransferReset.tla",
 }
-
-var simSpec = regexp.MustCompile(`(?m)^SPECIFICATION\s+SimSpec\b`)
 
 // weightedPrinting is like printing, but draws each step by weight. It does not use the hook Taken,
 // because Weighted evaluates the next-state action twice.
@@ -34,9 +32,10 @@ DrawnNext == \E luck \in Luck : PrintFrom /\ Weighted(luck, SimNext, last, log)
 // withWeights returns the module and the configuration that draw weighted behaviours of a module with
 // the configuration cfg. It returns false if they have no weights, as in an older export.
 func withWeights(spec, module, cfg string) (newModule, newCfg string, ok bool) {
-	if _, err := os.Stat(tlc.Locate(spec, "MCReplayWeights.tla")); err != nil || !slices.Contains(weighted, module) || !simSpec.MatchString(cfg) {
+	file := config.Parse(cfg)
+	if _, err := os.Stat(tlc.Locate(spec, "MCReplayWeights.tla")); err != nil || !slices.Contains(weighted, module) || file.Name(config.Specification) != "SimSpec" {
 		return "", "", false
 	}
 	newModule = fmt.Sprintf(weightedPrinting, strings.TrimSuffix(module, ".tla"))
-	return newModule, simSpec.ReplaceAllString(cfg, "INIT DrawnInit\nNEXT DrawnNext\nCONSTANT WeightOf <- DrawnWeightOf"), true
+	return newModule, file.Without(config.Specification).With("INIT DrawnInit\nNEXT DrawnNext\nCONSTANT WeightOf <- DrawnWeightOf").String(), true
 }

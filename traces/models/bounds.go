@@ -32,15 +32,15 @@ func (p *Plan) Bounds() ([]Bounds, error) {
 		if m.Samples() {
 			b.Limits = []string{fmt.Sprint("behaviours=", m.Count), fmt.Sprint("steps=", m.Steps), fmt.Sprint("seed=", m.Seed)}
 		}
-		for _, a := range assignments(p.edit.after.config(m)) {
-			n, err := strconv.Atoi(a.value)
-			maximum := err == nil && strings.HasPrefix(a.name, "Max")
-			if !read[a.name] || !maximum && n == 0 && !strings.HasPrefix(a.value, "{") {
+		for _, a := range p.edit.after.config(m).Constants() {
+			n, err := strconv.Atoi(a.Value)
+			maximum := err == nil && strings.HasPrefix(a.Name, "Max")
+			if !read[a.Name] || !maximum && n == 0 && !strings.HasPrefix(a.Value, "{") {
 				continue
 			}
-			b.Limits = append(b.Limits, a.name+"="+strings.Join(strings.Fields(a.value), ""))
+			b.Limits = append(b.Limits, a.Name+"="+strings.Join(strings.Fields(a.Value), ""))
 			if maximum && !m.Samples() && b.Raised == "" {
-				b.Raised = fmt.Sprintf("%s=%d", a.name, n+1)
+				b.Raised = fmt.Sprintf("%s=%d", a.Name, n+1)
 			}
 		}
 		list = append(list, b)

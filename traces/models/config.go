@@ -1,61 +1,39 @@
 package models
 
 import (
-	"regexp"
-	"slices"
-	"strings"
+	"purgelab/traces/internal/config"
+	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc"
 )
 
-// reKeyword matches a word that begins a section of a TLC configuration.
-var reKeyword = regexp.MustCompile(`^(?:SPECIFICATION|INIT|NEXT|INVARIANTS?|PROPERTY|PROPERTIES|CONSTANTS?|` +
-	`(?:ACTION_)?CONSTRAINTS?|SYMMETRY|VIEW|ALIAS|CHECK_DEADLOCK|POSTCONDITIONS?)$`)
-
-func hasAnyPrefix(word string, prefixes []string) bool {
-	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(word, prefix) })
+// readConfig returns the configuration of model m of the specification in dir.
+func (m Model) readConfig(dir string) (config.File, error) {
+	return config.Read(tlc.Locate(dir, m.Cfg))
 }
 
-// section returns the names in the sections of a configuration whose keywords begin with one of the prefixes.
-func section(cfg string, prefixes ...string) (names []string) {
-	wanted := false
-	for _, word := range formulas(cfg) {
-		if reKeyword.MatchString(word) {
-			wanted = hasAnyPrefix(word, prefixes)
-		} else if wanted {
-			names = append(names, word)
-		}
+func checksProperties(cfg config.File) bool { return cfg.Properties() != nil }
+
+// analysedModel describes a configuration of the given modules to package sany.
+func analysedModel(cfg config.File, modules ...string) sany.Model {
+	m := sany.Model{
+		Modules: modules, Specification: cfg.Name(config.Specification), Next: cfg.Name(config.Next),
+		View: cfg.Name(config.View), Symmetry: cfg.Name(config.Symmetry),
+		Formulas: cfg.Names(config.Invariant, config.Property, config.Constraint, config.ActionConstraint),
+		Replaced: map[string]string{}, Values: map[string]string{},
 	}
-	return names
-}
-
-// without returns a configuration without comments, without the sections whose keywords begin with one of the prefixes,
-// and without the given invariants and properties.
-func without(cfg string, prefixes, properties []string) string {
-	keyword := ""
-	return reToken.ReplaceAllStringFunc(blankComments(cfg), func(word string) string {
-		if reKeyword.MatchString(word) {
-			keyword = word
+	for _, a := range cfg.Constants() {
+		name := a.Name
+		if a.Module != "" {
+			name = a.Module + "!" + name
 		}
-		if hasAnyPrefix(keyword, prefixes) || hasAnyPrefix(keyword, propertySections) && slices.Contains(properties, word) {
-			return ""
-		}
-		return word
-	})
-}
-
-// propertySections holds the prefixes of the keywords under which a configuration lists what TLC checks.
-var propertySections = []string{"INVARIANT", "PROPERT"}
-
-func checksProperties(cfg string) bool { return len(section(cfg, propertySections...)) > 0 }
-
-// constantsOf returns a configuration's assignments of the forms Name <- Operator and Name = value.
-func constantsOf(cfg string) (replaced, values map[string]string) {
-	replaced, values = map[string]string{}, map[string]string{}
-	for _, a := range assignments(cfg) {
-		if a.operator == "<-" {
-			replaced[a.name] = a.value
+		if a.Operator == "<-" {
+			m.Replaced[name] = a.Value
 		} else {
-			values[a.name] = a.value
+			m.Values[name] = a.Value
 		}
 	}
-	return replaced, values
+	return m
 }
+
+// sameConfig reports whether two configurations differ at most in their comments and blank lines.
+func sameConfig(a, b config.File) bool { return significant(a.String()) == significant(b.String()) }

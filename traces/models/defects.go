@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"purgelab/traces/internal/config"
 )
 
 // A defect switch takes effect through operator overrides, as spec/models/MCDefects.tla
@@ -64,22 +66,17 @@ func variantsOf(dirs []string, root string) ([]variant, error) {
 
 // matchSwitches makes the defect flags in a TLC configuration take effect. For each flag that is
 // TRUE, it adds overrides that replace TLA+ operators with their buggy versions. It returns the new
-// text and the modules that define those versions, or cfg unchanged if it is already consistent.
+// configuration and the modules that define those versions, or cfg unchanged if it is already consistent.
 //
 // The configuration's set Overridden names the defects that have overrides. If one of them is now
 // switched off, its overrides are removed. All other existing overrides are kept.
-func matchSwitches(cfg string, variants []variant) (text string, modules []string) {
-	list := assignments(cfg)
-	values := map[string]string{}
-	for _, a := range list {
-		values[a.name] = a.value
-	}
-	had := reWord.FindAllString(values[overridden], -1)
+func matchSwitches(cfg config.File, variants []variant) (matched config.File, modules []string) {
+	had := reWord.FindAllString(cfg.Value(overridden), -1)
 	want, obsolete := map[string]bool{}, map[string]bool{}
 	overrides := map[string]string{} // by operator
 	stale := false
 	for _, v := range variants {
-		on, listed := values[v.switchName] == "TRUE", slices.Contains(had, v.switchName)
+		on, listed := cfg.Value(v.switchName) == "TRUE", slices.Contains(had, v.switchName)
 		stale, obsolete[v.name()] = stale || on != listed, on || listed
 		if on {
 			want[`"`+v.switchName+`"`], overrides[v.operator] = true, v.name()
@@ -89,17 +86,18 @@ func matchSwitches(cfg string, variants []variant) (text string, modules []strin
 	if !stale {
 		return cfg, nil
 	}
-	text = cfg
-	for _, a := range slices.Backward(list) {
-		if a.name == overridden || obsolete[a.value] {
-			text = text[:a.from] + text[a.to:]
+	removed := []string{overridden}
+	for _, a := range cfg.Constants() {
+		if obsolete[a.Value] {
+			removed = append(removed, a.Name)
 		}
 	}
+	matched = cfg.WithoutConstants(removed...)
 	if len(want) > 0 {
-		text += fmt.Sprintf("\nCONSTANTS\n%s = {%s}\n", overridden, strings.Join(slices.Sorted(maps.Keys(want)), ", "))
+		matched = matched.Set(overridden, "= {"+strings.Join(slices.Sorted(maps.Keys(want)), ", ")+"}")
 	}
 	for _, operator := range slices.Sorted(maps.Keys(overrides)) {
-		text += fmt.Sprintf("%s <- %s\n", operator, overrides[operator])
+		matched = matched.With(fmt.Sprintf("CONSTANT %s <- %s", operator, overrides[operator]))
 	}
-	return text, slices.Compact(modules)
+	return matched, slices.Compact(modules)
 }

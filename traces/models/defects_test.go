@@ -11,10 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/suite"
+	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
 )
 
-var reOverride = regexp.MustCompile(`(?m)^\s*(Overridden = .*|\w+ <- \w+_\w+)$`)
+var reOverride = regexp.MustCompile(`(?m)^(?:CONSTANT)?\s*(Overridden = .*|\w+ <- \w+_\w+)$`)
 
 func overridesIn(cfg string) (lines []string) {
 	for _, match := range reOverride.FindAllStringSubmatch(cfg, -1) {
@@ -36,8 +37,8 @@ func TestConfigurationsMatchTheirSwitches(t *testing.T) {
 			require.NoError(t, err)
 		}
 		cfg := readFile(t, tlc.Locate(specDir, m.Cfg))
-		derived, _ := matchSwitches(reOverride.ReplaceAllString(cfg, ""), byModule[m.Module])
-		require.ElementsMatch(t, overridesIn(cfg), overridesIn(derived), m.Name)
+		derived, _ := matchSwitches(config.Parse(reOverride.ReplaceAllString(cfg, "")), byModule[m.Module])
+		require.ElementsMatch(t, overridesIn(cfg), overridesIn(derived.String()), m.Name)
 		for _, v := range byModule[m.Module] {
 			used[v] = used[v] || strings.Contains(cfg, v.name())
 		}
@@ -59,8 +60,8 @@ func TestMatchSwitches(t *testing.T) {
 		"B = FALSE\nTwo <- B_Two\nOverridden = {\"B\"}":     nil,
 		"A=TRUE B=TRUE\nTwo <- B_Two\nOverridden = {\"B\"}": {`Overridden = {"A", "B"}`, "One <- A_One", "Two <- B_Two"},
 	} {
-		got, _ := matchSwitches(cfg, variants)
-		require.Equal(t, want, overridesIn(got), cfg)
+		got, _ := matchSwitches(config.Parse(cfg), variants)
+		require.Equal(t, want, overridesIn(got.String()), cfg)
 	}
 }
 

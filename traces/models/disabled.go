@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
 )
 
@@ -67,7 +68,7 @@ func (p *Plan) originalSteps(ctx context.Context, tool tlc.Tool, o Options, now 
 	before, after := p.edit.before, p.edit.after
 	m, listed := before.model(now.Model.Name)
 	listed = listed && m.counted() && m.Module == now.Model.Module
-	if listed && (!p.named || significant(before.config(m)) == significant(after.config(now.Model))) {
+	if listed && (!p.named || sameConfig(before.config(m), after.config(now.Model))) {
 		if !p.touches(after.behaviourOf(now.Model)) && now.Result.Distinct == m.Distinct {
 			return m, nil, nil
 		}
@@ -76,11 +77,11 @@ func (p *Plan) originalSteps(ctx context.Context, tool tlc.Tool, o Options, now 
 	}
 	// The user's bounds may disable actions by themselves, so the original gets the same ones.
 	m = now.Model.Uncounted()
-	cfg, scope := without(after.config(m), propertySections, nil), before.outline.Scopes[moduleName(m.Module)]
-	names := section(cfg, "SPECIFICATION", "INIT", "NEXT", "CONSTRAINT", "ACTION_CONSTRAINT", "VIEW", "SYMMETRY")
-	for _, a := range assignments(cfg) {
-		if a.operator == "<-" {
-			names = append(names, a.name, a.value)
+	cfg, scope := after.config(m).WithoutProperties(), before.outline.Scopes[moduleName(m.Module)]
+	names := slices.Concat(cfg.Behaviour(), cfg.Constraints(), cfg.Names(config.View, config.Symmetry))
+	for _, a := range cfg.Constants() {
+		if a.Operator == "<-" {
+			names = append(names, a.Name, a.Value)
 		}
 	}
 	i := slices.IndexFunc(before.models, func(other Model) bool { return moduleName(other.Module) == moduleName(m.Module) })
@@ -97,7 +98,7 @@ func (p *Plan) originalSteps(ctx context.Context, tool tlc.Tool, o Options, now 
 		m.Module = before.models[i].Module // it may lie outside the search path
 	}
 	m.Deadlock, before.configs[m.Cfg] = true, cfg
-	if err := os.WriteFile(m.Cfg, []byte(cfg), 0o666); err != nil {
+	if err := os.WriteFile(m.Cfg, []byte(cfg.String()), 0o666); err != nil {
 		return m, nil, err
 	}
 	counts, err := before.steps(ctx, tool, o, m, cache)

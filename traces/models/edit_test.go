@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/suite"
+	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
 )
 
@@ -116,7 +117,7 @@ func TestOverride(t *testing.T) {
 	writeFile(t, filepath.Join(dir, "models", "M.tla"), "I == <<N, On, Mode, Set, Ops, k>>\n")
 	m := Model{Name: "m", Module: "M.tla", Cfg: "M.cfg", Distinct: 5, Depth: 2, Fingerprint: "f"}
 	for setting, change := range map[string][2]string{
-		"N=3":           {" N = 2", " N = 3"},
+		"N=3":           {" N = 2 \\* bound", " N = 3"},
 		"On = true":     {"FALSE", "TRUE"},
 		"Mode=continue": {`"a = b"`, `"continue"`},
 		`Mode="c"`:      {`"a = b"`, `"c"`},
@@ -239,9 +240,9 @@ func TestOverrideAcceptsBoundsThatAreRead(t *testing.T) {
 		return Override(specDir, chosen[0], []string{setting}, t.TempDir())
 	}
 	for _, m := range list {
-		for _, a := range assignments(readFile(t, tlc.Locate(specDir, m.Cfg))) {
-			if m.Tier == "smoke" && m.counted() && slices.Contains([]string{"MaxOps", "MaxCrashes"}, a.name) {
-				_, err := set(m.Name, a.name+"=17")
+		for _, a := range config.Parse(readFile(t, tlc.Locate(specDir, m.Cfg))).Constants() {
+			if m.Tier == "smoke" && m.counted() && slices.Contains([]string{"MaxOps", "MaxCrashes"}, a.Name) {
+				_, err := set(m.Name, a.Name+"=17")
 				require.NoError(t, err)
 			}
 		}
@@ -271,7 +272,7 @@ Bound == Replaced \* Assumed
 Wide == E
 Next == f[1] /\ Bound
 ====`)
-	read, err := namesRead([]string{dir}, "M", "NEXT Next\nCONSTANTS Bound <- Wide Replaced = 1")
+	read, err := namesRead([]string{dir}, "M", config.Parse("NEXT Next\nCONSTANTS Bound <- Wide Replaced = 1"))
 	require.NoError(t, err)
 	for _, name := range []string{"A", "B", "C", "D", "E"} {
 		require.True(t, read[name], name)

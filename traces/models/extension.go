@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
 )
 
@@ -19,7 +20,7 @@ const extendedRoot = "ExtendedModel"
 type extension struct {
 	definitions    string   // in TLA+
 	config         string   // appended to the configuration
-	dropSections   []string // the prefixes of the keywords whose sections the configuration loses
+	dropSections   []string // the sections that the configuration loses
 	dropProperties []string // the invariants and properties that it loses
 }
 
@@ -34,7 +35,7 @@ func (e extension) and(other extension) extension {
 // runExtended is like tlc.Run, but first substitutes the faulty TLA+ operators of the defects
 // that the configuration switches on, and adds the extension e.
 func runExtended(ctx context.Context, tool tlc.Tool, o tlc.Options, e extension) (*tlc.Result, error) {
-	cfg, err := os.ReadFile(tlc.Locate(o.Dir, o.Config))
+	cfg, err := config.Read(tlc.Locate(o.Dir, o.Config))
 	if err != nil {
 		return nil, err
 	}
@@ -43,14 +44,9 @@ func runExtended(ctx context.Context, tool tlc.Tool, o tlc.Options, e extension)
 	if err != nil {
 		return nil, err
 	}
-	text, modules := matchSwitches(string(cfg), variants)
-	if len(e.dropSections)+len(e.dropProperties) > 0 {
-		text = without(text, e.dropSections, e.dropProperties)
-	}
-	if e.config != "" {
-		text += "\n" + e.config + "\n"
-	}
-	if text == string(cfg) {
+	matched, modules := matchSwitches(cfg, variants)
+	text := matched.Without(e.dropSections...).Unlist(e.dropProperties...).With(e.config).String()
+	if text == cfg.String() {
 		return tlc.Run(ctx, tool, o)
 	}
 	scratch, err := os.MkdirTemp("", "purgelab-model-")

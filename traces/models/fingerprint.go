@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"purgelab/traces/internal/comments"
 	"purgelab/traces/tlc"
 )
 
@@ -67,34 +67,7 @@ func significant(text string) string {
 	return b.String()
 }
 
-var reString = regexp.MustCompile(`^"(?:[^"\\\n]|\\.)*"`)
-
-// blankComments replaces TLA+ comments with spaces, so that all other text keeps its
-// offset. Block comments nest.
-func blankComments(text string) string {
-	out := []byte(text)
-	depth := 0
-	for i := 0; i < len(text); {
-		rest, n, comment := text[i:], 1, depth > 0
-		switch {
-		case strings.HasPrefix(rest, "(*"):
-			depth, n, comment = depth+1, 2, true
-		case depth > 0 && strings.HasPrefix(rest, "*)"):
-			depth, n = depth-1, 2
-		case depth == 0 && strings.HasPrefix(rest, `\*`):
-			line, _, _ := strings.Cut(rest, "\n")
-			n, comment = len(line), true
-		case depth == 0 && rest[0] == '"':
-			n = max(1, len(reString.FindString(rest)))
-		}
-		for end := i + n; i < end; i++ {
-			if comment && out[i] != '\n' {
-				out[i] = ' '
-			}
-		}
-	}
-	return string(out)
-}
+func blankComments(text string) string { return comments.Blank(text) }
 
 // Record updates the expected results in the file manifest.json in dir. For each exhaustive TLC run
 // that passed, it stores the number of states, the search depth and a hash of the model's files. The

@@ -2,11 +2,11 @@ package models
 
 import (
 	"context"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
 )
 
@@ -36,8 +36,8 @@ func (o Outcome) violatesAuxiliary() bool {
 }
 
 // guarantees returns the properties of a configuration that are not auxiliary.
-func guarantees(cfg string) []string {
-	return slices.DeleteFunc(section(cfg, propertySections...), auxiliary)
+func guarantees(cfg config.File) []string {
+	return slices.DeleteFunc(cfg.Properties(), auxiliary)
 }
 
 // guaranteeSearch limits the search for a violated guarantee, beyond the time that the first violation took.
@@ -46,8 +46,8 @@ const guaranteeSearch = time.Minute
 // preferGuarantee checks the model of an outcome again without its auxiliary properties. It returns the violation of
 // a guarantee if there is one, and otherwise the first outcome.
 func preferGuarantee(ctx context.Context, tool tlc.Tool, first Outcome, o Options) Outcome {
-	cfg, err := os.ReadFile(tlc.Locate(o.Dir, first.Model.Cfg))
-	wanted := slices.DeleteFunc(guarantees(string(cfg)), func(name string) bool { return name == first.Got() })
+	cfg, err := first.Model.readConfig(o.Dir)
+	wanted := slices.DeleteFunc(guarantees(cfg), func(name string) bool { return name == first.Got() })
 	if err != nil || len(wanted) == 0 {
 		return first
 	}
@@ -55,7 +55,7 @@ func preferGuarantee(ctx context.Context, tool tlc.Tool, first Outcome, o Option
 		o.Timeout = limit
 	}
 	o.Keep, o.Coverage = "", false
-	others := slices.DeleteFunc(section(string(cfg), propertySections...), func(name string) bool { return slices.Contains(wanted, name) })
+	others := slices.DeleteFunc(cfg.Properties(), func(name string) bool { return slices.Contains(wanted, name) })
 	second := checkWith(ctx, tool, first.Model, o, extension{dropProperties: others})
 	if second.Verdict != tlc.Fail || !slices.Contains(wanted, second.Got()) {
 		first.guaranteesHold = second.Verdict == tlc.Pass

@@ -24,7 +24,7 @@ var reEventually = regexp.MustCompile(`[^<]<>|~>`)
 
 // checksLiveness reports whether a property of model m says that something eventually happens.
 func (r *revision) checksLiveness(m Model) bool {
-	for id := range r.uses(moduleName(m.Module), r.config(m), formulas(r.config(m))...) {
+	for id := range r.uses(moduleName(m.Module), r.config(m), r.config(m).Names()...) {
 		if u := r.outline.Units[id]; u != nil && u.Level == sany.TemporalLevel {
 			lines := strings.Split(blankComments(r.modules[u.Body.Module]), "\n")
 			if reEventually.MatchString(" " + strings.Join(lines[u.Body.From.Line-1:u.Body.To.Line], " ")) {

@@ -30,8 +30,8 @@ func CheckAgainst(ctx context.Context, tool tlc.Tool, original string, list []Mo
 		i := len(outcomes)
 		held := slices.ContainsFunc(groups, func(g *group) bool { return slices.Contains(g.edited, i) })
 		own := held || next.Modified || next.Model.Tier == ""
-		if cfg, err := os.ReadFile(tlc.Locate(o.Dir, next.Model.Cfg)); err == nil && own && next.Got() == ExpectPass {
-			next.note(describeCheck(string(cfg)))
+		if cfg, err := next.Model.readConfig(o.Dir); err == nil && own && next.Got() == ExpectPass {
+			next.note(describeCheck(cfg))
 		}
 		if unedited && next.Verdict == tlc.Pass && next.Model.Expect == ExpectPass {
 			next.noteStrayModules(before, o.Dir)
@@ -124,9 +124,8 @@ func (g *group) add(i int, m Model) error {
 		return nil
 	}
 	g.edited, g.Modules = append(g.edited, i), slices.Compact(slices.Sorted(slices.Values(append(g.Modules, edited...))))
-	path := tlc.Locate(g.after.dir, m.Cfg)
-	cfg, err := os.ReadFile(path)
-	g.after.models, g.after.configs[path] = append(g.after.models, m), string(cfg)
+	cfg, err := m.readConfig(g.after.dir)
+	g.after.models, g.after.configs[tlc.Locate(g.after.dir, m.Cfg)] = append(g.after.models, m), cfg
 	return err
 }
 

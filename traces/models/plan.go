@@ -46,7 +46,7 @@ func ReadEdit(original, dir string) (*Edit, error) {
 		same := func(old Model) bool {
 			return old.Name == m.Name && old.Module == m.Module && old.Expect == m.Expect && old.Mode == m.Mode &&
 				old.Count == m.Count && old.Steps == m.Steps && old.Seed == m.Seed && old.Situations == m.Situations &&
-				significant(before.config(old)) == significant(after.config(m))
+				sameConfig(before.config(old), after.config(m))
 		}
 		if !slices.ContainsFunc(before.models, same) {
 			e.configured[m.Name] = true
@@ -238,7 +238,7 @@ func (p *Plan) Alters(file string) bool {
 
 // provedBy reports whether the proof of the module in the named file uses the unit with the given ID.
 func (p *Plan) provedBy(file, id string) bool {
-	return p.edit.after.uses(moduleName(file), "", sany.Theorems, sany.Assumptions, "Inv", "TypeOK")[id]
+	return p.edit.after.usesAsWritten(moduleName(file), sany.Theorems, sany.Assumptions, "Inv", "TypeOK")[id]
 }
 
 // witness reports whether the model shows that a situation is reachable, by violating a claim that it

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
 )
 
@@ -59,7 +60,7 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 		if len(queue) > 0 && queue[0].proof && len(running) == 0 {
 			queue = queue[1:]
 			if p.Prove != nil && !p.Prove() {
-				front := p.forGuarantees(queue, "")
+				front := p.forGuarantees(queue, config.File{})
 				queue = append(front, slices.DeleteFunc(queue, func(t turn) bool { return slices.Contains(front, t) })...)
 			}
 			continue
@@ -126,7 +127,7 @@ func (p *Plan) checksGuarantees(m Model) bool { return len(guarantees(p.edit.aft
 
 // forGuarantees returns the turns of a queue that give a second opinion on the failure of a model with the configuration
 // cfg, or of a proof. It prefers the models with the same switches, which take the same branches, and then the cheap ones.
-func (p *Plan) forGuarantees(queue []turn, cfg string) []turn {
+func (p *Plan) forGuarantees(queue []turn, cfg config.File) []turn {
 	var chosen []turn
 	distance := map[string]int{}
 	for _, t := range queue {
@@ -142,13 +143,13 @@ func (p *Plan) forGuarantees(queue []turn, cfg string) []turn {
 }
 
 // differentSwitches counts the names that are TRUE in only one of two configurations.
-func differentSwitches(a, b string) int {
+func differentSwitches(a, b config.File) int {
 	inOne := map[string]bool{}
-	for _, x := range slices.Concat(assignments(a), assignments(b)) {
-		if x.value == "TRUE" && inOne[x.name] {
-			delete(inOne, x.name)
-		} else if x.value == "TRUE" {
-			inOne[x.name] = true
+	for _, x := range slices.Concat(a.Constants(), b.Constants()) {
+		if x.Value == "TRUE" && inOne[x.Name] {
+			delete(inOne, x.Name)
+		} else if x.Value == "TRUE" {
+			inOne[x.Name] = true
 		}
 	}
 	return len(inOne)

@@ -1,11 +1,10 @@
 package models
 
 import (
-	"os"
 	"regexp"
 	"strings"
 
-	"purgelab/traces/tlc"
+	"purgelab/traces/internal/config"
 )
 
 // TLC accepts a value for every constant that a module declares, even if the model never uses it. A
@@ -20,17 +19,17 @@ var reUnit = regexp.MustCompile(`(?m)^(?:(?:LOCAL\s+)?(\w+)\s*(?:\([^()=]*\)|\[[
 
 // Names returns the names on which model m of the specification in dir can depend.
 func (m Model) Names(dir string) (map[string]bool, error) {
-	cfg, err := os.ReadFile(tlc.Locate(dir, m.Cfg))
+	cfg, err := m.readConfig(dir)
 	if err != nil {
 		return nil, err
 	}
 	dirs, root := searchPath(dir, m.Module)
-	return namesRead(dirs, root, string(cfg))
+	return namesRead(dirs, root, cfg)
 }
 
 // namesRead returns the names on which the formulas of a TLC configuration depend, after the
 // configuration's replacements. The modules are root and those that it imports from dirs.
-func namesRead(dirs []string, root, cfg string) (map[string]bool, error) {
+func namesRead(dirs []string, root string, cfg config.File) (map[string]bool, error) {
 	uses := map[string][]string{} // the words of each definition
 	var pending []string
 	withoutComments := func(text string) (string, string) { return blankComments(text), imports(text) }
@@ -53,22 +52,12 @@ func namesRead(dirs []string, root, cfg string) (map[string]bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, a := range assignments(cfg) {
-		if uses[a.name] = nil; a.operator == "<-" {
-			uses[a.name] = []string{a.value}
+	for _, a := range cfg.Constants() {
+		if uses[a.Name] = nil; a.Operator == "<-" {
+			uses[a.Name] = []string{a.Value}
 		}
 	}
-	return closure(append(pending, formulas(cfg)...), func(name string) []string { return uses[name] }), nil
-}
-
-// formulas returns the words of a configuration outside its assignments: the names of its formulas, each
-// after the keyword of its section.
-func formulas(cfg string) []string {
-	code, rest, from := blankComments(cfg), "", 0
-	for _, a := range assignments(cfg) {
-		rest, from = rest+code[from:a.from], a.to
-	}
-	return reWord.FindAllString(rest+code[from:], -1)
+	return closure(append(pending, cfg.Names()...), func(name string) []string { return uses[name] }), nil
 }
 
 var reUnnamedInstance = regexp.MustCompile(`(?m)^(?:LOCAL\s+)?INSTANCE\b`)

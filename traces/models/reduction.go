@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
 )
@@ -30,8 +30,8 @@ type reducedModel struct {
 
 // readReduced returns nil if model m has no reduction that could hide a violation.
 func readReduced(dir string, m Model) (*reducedModel, error) {
-	raw, err := os.ReadFile(tlc.Locate(dir, m.Cfg))
-	if err != nil || m.Samples() || len(section(string(raw), "VIEW", "SYMMETRY")) == 0 {
+	cfg, err := m.readConfig(dir)
+	if err != nil || m.Samples() || cfg.Names(config.View, config.Symmetry) == nil {
 		return nil, err
 	}
 	dirs, root := searchPath(dir, m.Module)
@@ -39,16 +39,11 @@ func readReduced(dir string, m Model) (*reducedModel, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg, defects := matchSwitches(string(raw), variants)
-	if !checksProperties(cfg) && slices.Equal(section(cfg, "CHECK_DEADLOCK"), []string{"FALSE"}) {
+	cfg, defects := matchSwitches(cfg, variants)
+	if !checksProperties(cfg) && cfg.Name(config.CheckDeadlock) == "FALSE" {
 		return nil, nil // it only generates behaviours
 	}
-	name := func(keyword string) string { return strings.Join(section(cfg, keyword), " ") }
-	r := &reducedModel{sources: map[string]string{}, Model: sany.Model{
-		Modules: append(defects, root), Specification: name("SPECIFICATION"), Next: name("NEXT"), View: name("VIEW"), Symmetry: name("SYMMETRY"),
-		Formulas: section(cfg, "INVARIANT", "PROPERT", "CONSTRAINT", "ACTION_CONSTRAINT"),
-	}}
-	r.Replaced, r.Values = constantsOf(cfg)
+	r := &reducedModel{sources: map[string]string{}, Model: analysedModel(cfg, append(defects, root)...)}
 	for _, module := range r.Modules {
 		if err := walkModules(dirs, module, verbatim, func(name, text string) { r.sources[name] = text }); err != nil {
 			return nil, err
@@ -86,9 +81,9 @@ func safeReductions(ctx context.Context, tool tlc.Tool, dir string, m Model, tre
 			reason, err = outline.Asymmetry(r.Model)
 		}
 		if err != nil {
-			drop("SYMMETRY", err)
+			drop(config.Symmetry, err)
 		} else if reason != "" {
-			drop("SYMMETRY", reason)
+			drop(config.Symmetry, reason)
 		}
 	}
 	if r.View == "" {
@@ -99,7 +94,7 @@ func safeReductions(ctx context.Context, tool tlc.Tool, dir string, m Model, tre
 		omissions, err = outline.Omissions(r.Model)
 	}
 	if err != nil {
-		drop("VIEW", err)
+		drop(config.View, err)
 	}
 	components := []string{r.View}
 	for _, o := range omissions {
@@ -107,7 +102,7 @@ func safeReductions(ctx context.Context, tool tlc.Tool, dir string, m Model, tre
 		notes = append(notes, fmt.Sprintf("checked with %s added to its VIEW, because %s reads that variable", o.Variable, o.Reader))
 	}
 	if omissions != nil {
-		e.dropSections = append(e.dropSections, "VIEW")
+		e.dropSections = append(e.dropSections, config.View)
 		e.definitions, e.config = fmt.Sprintf("%s == <<%s>>\n", safeView, strings.Join(components, ", ")), "VIEW "+safeView
 	}
 	return e, notes, nil

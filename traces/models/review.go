@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
 )
 
@@ -66,14 +67,14 @@ func (p *Plan) lacksProperties(m Model) bool {
 }
 
 // describeCheck says which specification and properties a configuration checks.
-func describeCheck(cfg string) string {
-	text := "checked " + strings.Join(section(cfg, "SPECIFICATION", "INIT", "NEXT"), " and ") + " against "
-	if properties := section(cfg, propertySections...); properties != nil {
+func describeCheck(cfg config.File) string {
+	text := "checked " + strings.Join(cfg.Behaviour(), " and ") + " against "
+	if properties := cfg.Properties(); properties != nil {
 		text += strings.Join(properties, ", ")
 	} else {
 		text += "no invariant or property"
 	}
-	if constraints := section(cfg, "CONSTRAINT", "ACTION_CONSTRAINT"); constraints != nil {
+	if constraints := cfg.Constraints(); constraints != nil {
 		text += "; constrained by " + strings.Join(constraints, ", ")
 	}
 	return text

@@ -1,6 +1,7 @@
 package models
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
 )
@@ -19,15 +21,15 @@ import (
 type revision struct {
 	dir     string
 	models  []Model
-	modules map[string]string   // the text of each module, by name
-	configs map[string]string   // the text of each configuration, by path
-	imports map[string][]string // the words of each module's EXTENDS and INSTANCE clauses
-	outline *sany.Outline       // set by parse
-	broken  map[string]string   // set by parse: the first error of each module that it has left out
+	modules map[string]string      // the text of each module, by name
+	configs map[string]config.File // by path
+	imports map[string][]string    // the words of each module's EXTENDS and INSTANCE clauses
+	outline *sany.Outline          // set by parse
+	broken  map[string]string      // set by parse: the first error of each module that it has left out
 }
 
 func newRevision(dir string, list []Model) *revision {
-	return &revision{dir: dir, models: list, modules: map[string]string{}, configs: map[string]string{}, imports: map[string][]string{}}
+	return &revision{dir: dir, models: list, modules: map[string]string{}, configs: map[string]config.File{}, imports: map[string][]string{}}
 }
 
 func readRevision(dir string) (*revision, error) {
@@ -60,7 +62,7 @@ func readRevision(dir string) (*revision, error) {
 		case err != nil:
 			return nil, err
 		case filepath.Ext(path) != ".tla":
-			r.configs[path] = string(text)
+			r.configs[path] = config.Parse(string(text))
 		case r.modules[moduleName(path)] != "":
 			return nil, fmt.Errorf("%s: the specification has a second module of this name; remove one", path)
 		default:
@@ -83,7 +85,7 @@ func (r *revision) model(name string) (Model, bool) {
 
 func moduleName(file string) string { return strings.TrimSuffix(filepath.Base(file), ".tla") }
 
-func (r *revision) config(m Model) string { return r.configs[tlc.Locate(r.dir, m.Cfg)] }
+func (r *revision) config(m Model) config.File { return r.configs[tlc.Locate(r.dir, m.Cfg)] }
 
 // unlisted returns the paths of the configurations that the manifest lacks.
 func (r *revision) unlisted() []string {
@@ -158,12 +160,12 @@ func closure[T comparable](from []T, next func(T) []T) map[T]bool {
 
 // uses returns the IDs of the units on which the given names of a module depend, after the
 // replacements of the configuration cfg.
-func (r *revision) uses(module, cfg string, names ...string) map[string]bool {
+func (r *revision) uses(module string, cfg config.File, names ...string) map[string]bool {
 	scope := r.outline.Scopes[module]
 	replaced := map[*sany.Unit][]*sany.Unit{}
-	for _, a := range assignments(cfg) {
-		if units := scope[a.name]; len(units) == 1 && a.operator == "<-" {
-			replaced[units[0]] = scope[a.value]
+	for _, a := range cfg.Constants() {
+		if units := r.outline.Scopes[cmp.Or(a.Module, module)][a.Name]; len(units) == 1 && a.Operator == "<-" {
+			replaced[units[0]] = scope[a.Value]
 		} else if len(units) == 1 {
 			replaced[units[0]] = nil
 		}
@@ -187,23 +189,21 @@ func (r *revision) uses(module, cfg string, names ...string) map[string]bool {
 	return ids
 }
 
+// usesAsWritten is like uses, without a configuration.
+func (r *revision) usesAsWritten(module string, names ...string) map[string]bool {
+	return r.uses(module, config.File{}, names...)
+}
+
 // usedBy returns the IDs of the units on which model m depends, and the names of its modules.
 func (r *revision) usedBy(m Model) map[string]bool {
-	ids := r.uses(moduleName(m.Module), r.config(m), slices.Concat(formulas(r.config(m)), m.situationNames(), []string{sany.Assumptions})...)
+	ids := r.uses(moduleName(m.Module), r.config(m), slices.Concat(r.config(m).Names(), m.situationNames(), []string{sany.Assumptions})...)
 	maps.Copy(ids, r.importedBy(m))
 	return ids
 }
 
 // behaviourOf returns the IDs of the units that define the initial states and the steps of model m.
 func (r *revision) behaviourOf(m Model) map[string]bool {
-	words := formulas(r.config(m))
-	var names []string
-	for i := 1; i < len(words); i++ {
-		if slices.Contains([]string{"SPECIFICATION", "INIT", "NEXT"}, words[i-1]) {
-			names = append(names, words[i])
-		}
-	}
-	return r.uses(moduleName(m.Module), r.config(m), names...)
+	return r.uses(moduleName(m.Module), r.config(m), r.config(m).Behaviour()...)
 }
 
 // propertyOnly returns the IDs of the units on which a property of model m depends, and its steps do not.
@@ -220,7 +220,7 @@ func (r *revision) modelFor(path string) (Model, error) {
 	if err == nil {
 		return m, nil
 	}
-	words := reWord.FindAllString(blankComments(r.configs[path]), -1)
+	words := reWord.FindAllString(blankComments(r.configs[path].String()), -1)
 	most, size := 0, 0
 	for _, listed := range r.models {
 		scope := r.outline.Scopes[moduleName(listed.Module)]

@@ -164,11 +164,8 @@ func (p *Plan) switchesEditOff(m Model) bool {
 		}
 		changed = append(changed, p.edit.changedExpressions(u)...)
 	}
-	model := sany.Model{
-		Modules:  []string{moduleName(m.Module)},
-		Formulas: section(r.config(m), "SPECIFICATION", "INIT", "NEXT", "INVARIANT", "PROPERT", "CONSTRAINT", "ACTION_CONSTRAINT"),
-	}
-	model.Replaced, model.Values = constantsOf(r.config(m))
+	model := analysedModel(r.config(m), moduleName(m.Module))
+	model.Formulas = append(model.Formulas, r.config(m).Behaviour()...)
 	return !p.edit.configured[m.Name] && !r.outline.MayEvaluate(model, changed)
 }
 

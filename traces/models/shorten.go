@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
 )
 
@@ -40,7 +41,7 @@ ShortenAction == [][(%s) \/ ShortenFound(last)]_last
 `, shortening, invariant, action),
 		config: "CONSTANTS ChooseStep <- ShortenChoose Scripted <- ShortenScripted\n" +
 			"CONSTRAINT ShortenGoesOn INVARIANT ShortenInvariant PROPERTY ShortenAction",
-		dropSections: propertySections,
+		dropSections: []string{config.Invariant, config.Property},
 	})
 	if err == nil && strings.HasPrefix(short.Property, "Shorten") && len(short.Trace) > 0 && len(short.Trace) < len(res.Trace) {
 		res.Trace, res.Failure = short.Trace, short.Failure
@@ -50,8 +51,8 @@ ShortenAction == [][(%s) \/ ShortenFound(last)]_last
 // violatedFormula returns a state predicate and an action, one of which a behaviour violates if and only if
 // it violates the property that TLC has reported.
 func violatedFormula(o tlc.Options, property string) (invariant, action string, err error) {
-	config, err := tlc.ReadConfig(tlc.Locate(o.Dir, o.Config))
-	if err != nil || slices.Contains(config.Invariants, property) {
+	listed, err := tlc.ReadConfig(tlc.Locate(o.Dir, o.Config))
+	if err != nil || slices.Contains(listed.Invariants, property) {
 		return property, "TRUE", err
 	}
 	dirs, root := searchPath(o.Dir, o.Module)
@@ -68,7 +69,7 @@ func violatedFormula(o tlc.Options, property string) (invariant, action string, 
 	})
 	var actions []string
 	for _, name := range reWord.FindAllString(property, -1) { // several, if TLC does not say which
-		if slices.Contains(config.Properties, name) {
+		if slices.Contains(listed.Properties, name) {
 			actions = append(actions, actionOf(name, extended, instantiated))
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
 )
 
@@ -36,8 +37,8 @@ func TestTableOfSubjects(t *testing.T) {
 		require.Contains(t, functions, function)
 		for _, m := range pair {
 			require.True(t, m.About(subject), m.Name)
-			cfg := readFile(t, tlc.Locate(specDir, m.Cfg))
-			require.Contains(t, formulas(cfg), property, m.Name)
+			cfg := config.Parse(readFile(t, tlc.Locate(specDir, m.Cfg)))
+			require.Contains(t, cfg.Names(), property, m.Name)
 			dirs, root := searchPath(specDir, m.Module)
 			read, err := namesRead(dirs, root, cfg)
 			require.NoError(t, err)

@@ -20,7 +20,7 @@ var reOmitted = regexp.MustCompile(`(?m)^\s*\\\* OMITS (\w+(?:, *\w+)*):`)
 // omittedBy returns the name of a model whose configuration the user has made omit unit u, or "".
 func (p *Plan) omittedBy(u *sany.Unit) string {
 	for _, m := range p.Models {
-		for _, match := range reOmitted.FindAllStringSubmatch(p.edit.after.config(m), -1) {
+		for _, match := range reOmitted.FindAllStringSubmatch(p.edit.after.config(m).String(), -1) {
 			if slices.Contains(reWord.FindAllString(match[1], -1), u.Name) && !p.edit.before.hasComment(match[0]) {
 				return m.Name
 			}
@@ -30,7 +30,7 @@ func (p *Plan) omittedBy(u *sany.Unit) string {
 }
 
 func (r *revision) hasComment(text string) bool {
-	return slices.ContainsFunc(r.models, func(m Model) bool { return strings.Contains(r.config(m), strings.TrimSpace(text)) })
+	return slices.ContainsFunc(r.models, func(m Model) bool { return strings.Contains(r.config(m).String(), strings.TrimSpace(text)) })
 }
 
 // unused judges a changed unit, or a changed module if u is nil, on which none of the plan's models depends.
@@ -64,7 +64,7 @@ func (p *Plan) usesSomeDefinition() bool {
 // onlyInInv reports whether unit u belongs to the inductive invariant of a proved module, and to none of its theorems.
 func (p *Plan) onlyInInv(u *sany.Unit) bool {
 	module, r := u.Body.Module, p.edit.after
-	return p.edit.before.outline.Units[module+"!Inv"] != nil && r.uses(module, "", "Inv")[u.ID()] && !r.uses(module, "", sany.Theorems)[u.ID()]
+	return p.edit.before.outline.Units[module+"!Inv"] != nil && r.usesAsWritten(module, "Inv")[u.ID()] && !r.usesAsWritten(module, sany.Theorems)[u.ID()]
 }
 
 var reFairness = regexp.MustCompile(`\b[WS]F_`)

@@ -2,8 +2,9 @@ package tlc
 
 import (
 	"os"
-	"regexp"
 	"strings"
+
+	"purgelab/traces/internal/config"
 )
 
 // Config lists the invariants and temporal properties that a TLC configuration file names.
@@ -12,18 +13,11 @@ type Config struct {
 	Properties []string // temporal properties, refinement included
 }
 
-var (
-	reBlockComment = regexp.MustCompile(`(?s)\(\*.*?\*\)`)
-	reLineComment  = regexp.MustCompile(`\\\*[^\n]*`)
-)
+// ConfigFile is the text of a TLC configuration, which can be read and edited by sections and constants.
+type ConfigFile = config.File
 
-// configSections are the words that begin a section of a configuration file.
-var configSections = map[string]bool{
-	"SPECIFICATION": true, "INIT": true, "NEXT": true, "INVARIANT": true, "INVARIANTS": true,
-	"PROPERTY": true, "PROPERTIES": true, "CONSTANT": true, "CONSTANTS": true, "CONSTRAINT": true,
-	"CONSTRAINTS": true, "ACTION_CONSTRAINT": true, "ACTION_CONSTRAINTS": true, "SYMMETRY": true,
-	"VIEW": true, "ALIAS": true, "CHECK_DEADLOCK": true, "POSTCONDITION": true,
-}
+// ParseConfigFile parses the text of a configuration.
+func ParseConfigFile(text string) ConfigFile { return config.Parse(text) }
 
 // ReadConfig reads a configuration file.
 func ReadConfig(path string) (Config, error) {
@@ -35,21 +29,8 @@ func ReadConfig(path string) (Config, error) {
 }
 
 func parseConfig(text string) Config {
-	text = reBlockComment.ReplaceAllString(text, " ")
-	text = reLineComment.ReplaceAllString(text, " ")
-	var c Config
-	section := ""
-	for _, word := range strings.Fields(text) {
-		switch {
-		case configSections[word]:
-			section = word
-		case strings.HasPrefix(section, "INVARIANT"):
-			c.Invariants = append(c.Invariants, word)
-		case strings.HasPrefix(section, "PROPERT"):
-			c.Properties = append(c.Properties, word)
-		}
-	}
-	return c
+	f := config.Parse(text)
+	return Config{Invariants: f.Names(config.Invariant), Properties: f.Names(config.Property)}
 }
 
 const oneOf = "one of "

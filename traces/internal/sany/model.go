@@ -3,6 +3,7 @@ package sany
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Model is a TLC configuration, with the modules in which its names are visible.
@@ -13,8 +14,9 @@ type Model struct {
 	// Formulas names the invariants, properties and constraints.
 	Formulas       []string
 	View, Symmetry string
-	Replaced       map[string]string // Name <- Operator
-	Values         map[string]string // Name = value
+	// Replaced and Values have the key Module!Name for an assignment that applies only within a module.
+	Replaced map[string]string // Name <- Operator
+	Values   map[string]string // Name = value
 	// Labels names the variables that only describe the latest step. Omissions explains them.
 	Labels []string
 }
@@ -35,15 +37,21 @@ func (o *Outline) analyse(m Model) (*analysis, error) {
 			}
 		}
 	}
+	symbol := func(name string) *element {
+		if module, local, ok := strings.Cut(name, "!"); ok && o.modules[module] != nil && a.names[name] == nil {
+			return o.declaration(module, local)
+		}
+		return a.names[name]
+	}
 	for name, by := range m.Replaced {
-		if a.names[name] == nil || a.names[by] == nil {
+		if symbol(name) == nil || a.names[by] == nil {
 			return nil, fmt.Errorf("the replacement of %s is not of the form Name <- Operator, with names of the module", name)
 		}
-		a.replaced[a.names[name]] = a.names[by]
+		a.replaced[symbol(name)] = a.names[by]
 	}
 	for name, value := range m.Values {
-		if symbol := a.names[name]; symbol != nil {
-			a.values[symbol] = value
+		if symbol(name) != nil {
+			a.values[symbol(name)] = value
 		}
 	}
 	for _, name := range slices.Concat(m.Formulas, []string{m.Specification, m.Next, m.View, m.Symmetry}) {
@@ -52,6 +60,16 @@ func (o *Outline) analyse(m Model) (*analysis, error) {
 		}
 	}
 	return a, nil
+}
+
+// declaration returns what a name stands for in a module, or nil.
+func (o *Outline) declaration(module, name string) *element {
+	for _, ref := range o.modules[module].Children {
+		if e := o.entry(ref); e.name() == name {
+			return e
+		}
+	}
+	return nil
 }
 
 // formula returns the expression that a name of the configuration stands for. It is empty for a name with a value.
