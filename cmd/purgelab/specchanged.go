@@ -129,7 +129,13 @@ func (c *changeCheck) check() (string, error) {
 	if err := c.printBounds(plan); err != nil {
 		return "", undecidedError("%w", err)
 	}
+	if len(plan.Models) == 0 && len(plan.Omitted) > 0 {
+		return "", undecidedError("no model of the %s tier uses the change: add --tier %s", tier, plan.Omitted[0].Tier)
+	}
 	reason := "no counterexample within the bounds of " + plural(len(plan.Models), "model")
+	if len(plan.Models) == 0 {
+		reason = "no model depends on the change"
+	}
 	if len(plan.Omitted) > 0 {
 		reason += fmt.Sprintf("; tiers above %s have %d more for this change", tier, len(plan.Omitted))
 	}
@@ -280,7 +286,7 @@ func (c *changeCheck) prove(files []string) error {
 	}
 	for _, file := range files {
 		path := relativeToWorkDir(filepath.Join(c.dir, file))
-		code, err := proveFiles(c.cmd, []string{path}, o)
+		code, err := proveFiles(c.cmd, []string{path}, o, tlc.Undecided)
 		switch {
 		case errors.Is(err, proof.ErrInput):
 			return undecidedError("the prover does not accept the change: %v", err)
@@ -303,7 +309,10 @@ func (c *changeCheck) review(tool tlc.Tool, plan *models.Plan, proved []string) 
 		c.print(r, "%s: %s", r.Name, cmp.Or(r.Note, fmt.Sprintf("taken %s in %s", plural(int(r.Steps), "time"), plural(r.Models, "model"))))
 	}
 	for _, d := range review.Disabled {
-		c.print(d, "%s: never taken in %s, but %s without the change", d.Action, d.Model, plural(int(d.Steps), "time"))
+		c.print(d, "%s", d)
+	}
+	for _, note := range review.Notes {
+		c.print(map[string]any{"note": note}, "%s", note)
 	}
 	return review.Gaps
 }

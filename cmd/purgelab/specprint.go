@@ -83,6 +83,7 @@ type specLine struct {
 	NotRun   bool           `json:"not_run,omitempty"`
 	Harm     *models.Harm   `json:"harm,omitempty"`
 	Notes    []string       `json:"notes,omitempty"`
+	Warnings []string       `json:"warnings,omitempty"`
 }
 
 func (p *specPrinter) print(o models.Outcome) {
@@ -95,6 +96,9 @@ func (p *specPrinter) print(o models.Outcome) {
 	}
 	if o.Result != nil {
 		l.Distinct, l.Depth, l.Seconds = o.Result.Distinct, o.Result.Depth, o.Result.Seconds
+		for _, w := range o.Result.Warnings {
+			l.Warnings = append(l.Warnings, w.Text)
+		}
 		if l.Workers = o.Result.Workers; l.Workers == 1 && p.workers > 1 && o.Sample == nil {
 			fmt.Fprintf(p.log, "%s: checked with one worker, because TLC can miss a liveness violation with several\n", l.Name)
 		}
@@ -138,6 +142,9 @@ func (p *specPrinter) print(o models.Outcome) {
 	}
 	if l.Modified {
 		fmt.Fprintln(p.out, "  modified model: the state count is not compared with the manifest")
+	}
+	for _, warning := range l.Warnings {
+		fmt.Fprintf(p.out, "  TLC warns: %s\n", warning)
 	}
 	for _, note := range l.Notes {
 		fmt.Fprintf(p.out, "  %s\n", note)

@@ -63,15 +63,16 @@ func runSpecProve(cmd *cobra.Command, files []string, o proof.Options) error {
 			files = append(files, relativeToWorkDir(filepath.Join(dir, name)))
 		}
 	}
-	code, err := proveFiles(cmd, files, o)
+	code, err := proveFiles(cmd, files, o, tlc.Fail)
 	if err != nil {
 		return err
 	}
 	return exitWith(code)
 }
 
-// proveFiles proves and prints the theorems of the files, and returns the exit code of their verdicts.
-func proveFiles(cmd *cobra.Command, files []string, o proof.Options) (int, error) {
+// proveFiles proves and prints the theorems of the files, and returns the exit code of their verdicts. A refuted step
+// may start in an unreachable state, so the caller chooses the verdict that is printed for it.
+func proveFiles(cmd *cobra.Command, files []string, o proof.Options, refuted tlc.Verdict) (int, error) {
 	modules, err := loadModules(cmd, files)
 	if err != nil {
 		return 0, err
@@ -87,6 +88,12 @@ func proveFiles(cmd *cobra.Command, files []string, o proof.Options) (int, error
 		o.Done = func(proof.Result) { b.step() }
 		results := m.Prove(cmd.Context(), z3, o)
 		b.done()
+		code = worse(code, map[tlc.Verdict]int{tlc.Pass: exitPass, tlc.Fail: exitViolated, tlc.Undecided: exitUndecided}[proof.Verdict(results)])
+		for i := range results {
+			if results[i].Verdict == tlc.Fail {
+				results[i].Verdict = refuted
+			}
+		}
 		write := printProof
 		if jsonWanted(cmd) {
 			write = proofJSON
@@ -94,7 +101,6 @@ func proveFiles(cmd *cobra.Command, files []string, o proof.Options) (int, error
 		if err := write(cmd.OutOrStdout(), m, results); err != nil {
 			return 0, err
 		}
-		code = worse(code, map[tlc.Verdict]int{tlc.Pass: exitPass, tlc.Fail: exitViolated, tlc.Undecided: exitUndecided}[proof.Verdict(results)])
 	}
 	return code, nil
 }

@@ -27,6 +27,7 @@ type variation struct {
 	guard, effect, unchanged string
 	wrongGuard               string
 	next, property           string
+	claim                    string // the property as a theorem states it
 	listing                  string // what the configuration checks
 }
 
@@ -36,7 +37,7 @@ var variations = []variation{{
 	variable: "acked", declarations: "VARIABLE acked", init: `Init /\ acked = 0`, vars: "<<vars, acked>>",
 	guard: `g = mem.gen /\ up /\ g > acked`, wrongGuard: `g = marker.g /\ up /\ g > acked`, effect: "acked' = g", unchanged: "vars",
 	next:     `(\E g \in Gens : Step(g)) \/ (Next /\ UNCHANGED acked)`,
-	property: "up => mem.gen >= acked", listing: "SPECIFICATION OwnSpec INVARIANT Safety INVARIANT Promise",
+	property: "up => mem.gen >= acked", claim: "[]Promise", listing: "SPECIFICATION OwnSpec INVARIANT Safety INVARIANT Promise",
 }, {
 	// Each of these steps is a Sweep too, so it adds no state.
 	name: "a removal in chunks", bounds: "CONSTANTS Ids = {0} Parts = {0} Servers = {1} Offsets = {0, 1}",
@@ -45,7 +46,7 @@ var variations = []variation{{
 	guard: "g.end <= Earliest(g.p)", wrongGuard: "g.base <= Earliest(g.p)", effect: `batches' = batches \ {g}`,
 	unchanged: "topic, row, bookmark, locks, cache, doomed, seen, acks",
 	next:      `Next \/ \E g \in batches : Step(g)`,
-	property:  `batches \subseteq written`, listing: "SPECIFICATION OwnSpec INVARIANT Safety INVARIANT Promise",
+	property:  `batches \subseteq written`, claim: "[]Promise", listing: "SPECIFICATION OwnSpec INVARIANT Safety INVARIANT Promise",
 }, {
 	// This step may leave its variable as it is, so with a contradicting UNCHANGED it still stutters.
 	name: "a published start offset", bounds: "CONSTANTS Ids = {0} Parts = {0} Servers = {1} Offsets = {0, 1}",
@@ -53,20 +54,23 @@ var variations = []variation{{
 	variable: "told", declarations: "VARIABLE told", init: `Init /\ told = 0`, vars: "<<vars, told>>",
 	guard: "g = Earliest(0)", wrongGuard: "g <= Earliest(0)", effect: "told' = g", unchanged: "vars",
 	next:     `(\E g \in Offsets : Step(g)) \/ (Next /\ UNCHANGED told)`,
-	property: "[][told' >= told]_told", listing: "SPECIFICATION OwnSpec INVARIANT Safety PROPERTY Promise",
+	property: "[][told' >= told]_told", claim: "Promise", listing: "SPECIFICATION OwnSpec INVARIANT Safety PROPERTY Promise",
 }}
 
 func (v variation) definitions() string {
 	return fmt.Sprintf(`%s
+ownVars == %s
+OwnInit == %s
 Step(g) == %s /\ %s /\ UNCHANGED <<%s>>
 OwnNext == %s
-OwnSpec == %s /\ [][OwnNext]_%s
+OwnSpec == OwnInit /\ [][OwnNext]_ownVars
 Promise == %s
+THEOREM OwnSpec => []Safety /\ %s
 
 Twice(n) == 2 * n
 Snapshot == <<%s>>
-FairSpec == OwnSpec /\ WF_vars(OwnNext)
-`, v.declarations, v.guard, v.effect, v.unchanged, v.next, v.init, v.vars, v.property, v.variable)
+FairSpec == OwnSpec /\ WF_ownVars(OwnNext)
+`, v.declarations, v.vars, v.init, v.guard, v.effect, v.unchanged, v.next, v.property, v.claim, v.variable)
 }
 
 var slips = []struct {
@@ -167,7 +171,7 @@ func TestEditsThatAreNotWrong(t *testing.T) {
 		{dir: waits, args: "--changed", nightly: true,
 			output: "verdict undecided: the edited DeleteRecords.tla keeps its guarantees, but Advance no longer refines"},
 		{dir: exportEdited(t, "Purge.tla", ` /\ ConsumerOK`, ""), args: "--changed", nightly: true,
-			output: "verdict undecided: .*Inv may need strengthening"},
+			output: "(?s)Purge: undecided: .*verdict undecided: .*Inv may need strengthening"},
 	} {
 		t.Run(c.args, func(t *testing.T) {
 			if c.nightly {

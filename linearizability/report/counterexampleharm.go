@@ -52,5 +52,6 @@ func harmDetails(h *models.Harm) (list []Detail) {
 	if h.Problem != "" {
 		add("Harm", "not known: "+h.Problem)
 	}
+	add("Hint", h.Hint)
 	return list
 }

@@ -7,7 +7,8 @@
 PurgelabEvaluated(purgelabMark) == TRUE
 
 (* IF PurgelabTaken(n) THEN A ELSE FALSE is reached when a step changes the state,
-   and satisfies the next-state action by way of A. *)
+   and satisfies the next-state action by way of A. A step that satisfies A but
+   leaves the state unchanged is reported separately. *)
 PurgelabTaken(purgelabMark) == TRUE
 
 (* An action constraint, given the number of marks and a record of the variables

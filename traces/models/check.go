@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
 )
@@ -158,7 +159,10 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	o.trees = cmp.Or(o.trees, &syntaxTrees{})
 	outcome := checkWith(ctx, tool, m, o, extension{})
 	if outcome.violatesAuxiliary() && !o.Enough {
-		return preferGuarantee(ctx, tool, outcome, o)
+		outcome = preferGuarantee(ctx, tool, outcome, o)
+	}
+	if outcome.Verdict == tlc.Fail && outcome.Harm != nil {
+		outcome.Harm.Hint = hintFor(ctx, tool, outcome, o)
 	}
 	return outcome
 }
@@ -212,9 +216,11 @@ func runModel(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensio
 	if o.Enough {
 		opt.Most = m.Distinct
 	}
-	if opt.Explain, err = tlc.ReadConfig(tlc.Locate(o.Dir, m.Cfg)); err != nil {
+	cfg, err := m.readConfig(o.Dir)
+	if err != nil {
 		return Outcome{Model: m, Problem: err.Error()}
 	}
+	opt.Explain = tlc.Config{Invariants: cfg.Names(config.Invariant), Properties: cfg.Names(config.Property)}
 	var res *tlc.Result
 	var sample *Sample
 	if m.Samples() {
@@ -235,6 +241,8 @@ func runModel(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensio
 		if problem = sample.shortfall(m); problem != "" {
 			verdict = tlc.Undecided
 		}
+	case verdict == tlc.Pass && res.Verdict == tlc.Pass && res.Distinct == 0 && (cfg.Behaviour() != nil || checksProperties(cfg)):
+		verdict, problem = tlc.Undecided, describeNoInitialState(m, cfg, res)
 	case verdict == tlc.Undecided && res.Code == tlc.CodeParse:
 		problem = sany.ReadErrors(strings.Join(slices.Concat(res.Output, res.Errors), "\n"), "").Error()
 	case evaluationFailed(res):

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
@@ -20,10 +21,20 @@ type Disabled struct {
 	Steps  int64  `json:"taken_before"`
 }
 
+// String says how often the model took the action before.
+func (d Disabled) String() string {
+	times := fmt.Sprint(d.Steps, " times")
+	if d.Steps == 1 {
+		times = "1 time"
+	}
+	return fmt.Sprintf("%s: never taken in %s, but %s without the change", d.Action, d.Model, times)
+}
+
 // Disabled compares the actions that each quick model took with those that it takes in the original, and
-// returns the lost actions of the first model that has any. It skips the outcomes that have not passed. The counts
+// returns each lost action once. It stops at a model that shows an action to be never taken. It skips the outcomes that have not passed. The counts
 // of the original are kept in the directory cache.
 func (p *Plan) Disabled(ctx context.Context, tool tlc.Tool, o Options, outcomes []Outcome, cache string) ([]Disabled, error) {
+	var lost []Disabled
 	after := p.edit.after
 	anyQuick := slices.ContainsFunc(p.Models, func(m Model) bool { return m.counted() && m.quick() })
 	for _, now := range outcomes {
@@ -43,7 +54,6 @@ func (p *Plan) Disabled(ctx context.Context, tool tlc.Tool, o Options, outcomes 
 			}
 		}
 		steps := after.behaviourOf(now.Model)
-		var lost []Disabled
 		for _, id := range slices.Sorted(maps.Keys(original)) {
 			// A removed action may only have a new name, in which case no state is missing.
 			disabled := now.Result.Distinct < m.Distinct
@@ -51,15 +61,43 @@ func (p *Plan) Disabled(ctx context.Context, tool tlc.Tool, o Options, outcomes 
 				n, known := stepsOf(u, now.Result)
 				disabled = known && n == 0 || !isAction(u) || !steps[id]
 			}
-			if disabled {
+			if disabled && !slices.ContainsFunc(lost, func(d Disabled) bool { return d.Action == id }) {
 				lost = append(lost, Disabled{id, m.Name, original[id]})
 			}
 		}
-		if lost != nil {
-			return lost, nil
+		if slices.ContainsFunc(lost, func(d Disabled) bool { return p.neverTaken(d, outcomes) }) {
+			break
 		}
 	}
-	return nil, nil
+	return lost, nil
+}
+
+// neverTaken reports whether a disabled action is still part of its model's next-state action, and is neither taken by
+// another model nor omitted on purpose.
+func (p *Plan) neverTaken(d Disabled, outcomes []Outcome) bool {
+	u := p.edit.after.outline.Units[d.Action]
+	return u != nil && isAction(u) && p.edit.after.behaviourOf(p.model(d.Model))[d.Action] && p.taken(u, outcomes).Steps == 0 && p.omittedBy(u) == ""
+}
+
+func (p *Plan) model(name string) Model {
+	return p.Models[slices.IndexFunc(p.Models, func(m Model) bool { return m.Name == name })]
+}
+
+// judgeDisabled returns the gap for the disabled actions that are never taken.
+func (p *Plan) judgeDisabled(list []Disabled, outcomes []Outcome) []remark {
+	var ids, names []string
+	var m Model
+	for _, d := range list {
+		if p.neverTaken(d, outcomes) {
+			u := p.edit.after.outline.Units[d.Action]
+			ids, names, m = append(ids, d.Action+" ("+placeOf(u.Text)+")"), append(names, u.Name), p.model(d.Model)
+		}
+	}
+	if ids == nil {
+		return nil
+	}
+	return []remark{{gap: true, text: fmt.Sprintf("the change disables %s, which %s no longer takes: check the guards that you edited, %s",
+		strings.Join(ids, ", "), m.Name, orOmit(strings.Join(names, ", "), m))}}
 }
 
 // originalSteps returns the counterpart of an outcome's model in the original specification, and the actions that it takes.

@@ -24,6 +24,8 @@ type Harm struct {
 	Others int          `json:"others,omitempty"`
 	// Problem says why Parts is empty.
 	Problem string `json:"problem,omitempty"`
+	// Hint names a cause of the violation that may lie in the model, and not in the design.
+	Hint string `json:"hint,omitempty"`
 
 	worded bool // the specification has words for an operand of Parts
 }

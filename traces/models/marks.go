@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/tlc"
 )
 
@@ -25,45 +25,76 @@ const marksModule = "PurgelabMarks"
 //go:embed PurgelabMarks.tla
 var marksText string
 
-// A mark is an expression that some model must evaluate, or a step that some model must take.
+// A mark is a place in a module that the models may reach.
 type mark struct {
 	tlc.Span
-	unit      string // the ID of the unit that contains it
-	step      bool
-	tried     bool   // a model that uses the unit has run
+	kind     markKind
+	unit     string // the ID of a unit that a model must use to reach it
+	model    string // the name of the only model that counts, if there is one
+	optional bool   // at most a note depends on it
+
+	tried     bool   // a model that uses the unit has run to its end
 	reachedBy string // the name of a model
+	stuttered bool   // a step that changes nothing has satisfied the action
 }
 
-// reachMarks finds out which of the marks the passing models reach.
+// A markKind says what reaches a mark.
+type markKind int
+
+const (
+	evaluated markKind = iota // TLC evaluates the expression
+	satisfied                 // TLC finds the predicate true
+	taken                     // a step changes the state by way of the action
+)
+
+// missed reports whether the mark is known to be unreachable in the models.
+func (k *mark) missed() bool { return k.tried && k.reachedBy == "" }
+
+// reachMarks finds out which of the marks the passing models reach. After an error, those that are not reached count as untried.
 func (p *Plan) reachMarks(ctx context.Context, tool tlc.Tool, o Options, marks []*mark, outcomes []Outcome) error {
 	passed := slices.DeleteFunc(slices.Clone(outcomes), func(o Outcome) bool { return o.Verdict != tlc.Pass })
 	for _, k := range marks {
 		inside := func(c tlc.ExpressionCount) bool { return c.Count > 0 && k.Contains(c.Span) }
-		if i := slices.IndexFunc(passed, func(o Outcome) bool { return slices.ContainsFunc(o.Result.Expressions, inside) }); i >= 0 && !k.step {
+		if i := slices.IndexFunc(passed, func(o Outcome) bool { return slices.ContainsFunc(o.Result.Expressions, inside) }); i >= 0 && k.kind == evaluated {
 			k.reachedBy = passed[i].Model.Name
 		}
 	}
+	err := p.runUntilReached(ctx, tool, o, marks, passed)
+	if err != nil && slices.ContainsFunc(marks, func(k *mark) bool { return k.optional }) {
+		// TLC may object to a mark in an unusual place, which must not hide a gap.
+		required := slices.DeleteFunc(slices.Clone(marks), func(k *mark) bool { return k.optional })
+		err = cmp.Or(p.runUntilReached(ctx, tool, o, required, passed), err)
+	}
+	return err
+}
+
+func (p *Plan) runUntilReached(ctx context.Context, tool tlc.Tool, o Options, marks []*mark, passed []Outcome) error {
+	var tried []*mark
 	for _, outcome := range passed {
 		m := outcome.Model.Uncounted()
 		m.Seconds = outcome.Result.Seconds
 		steps := p.edit.after.behaviourOf(m)
 		for finished := false; !finished; {
 			left := slices.DeleteFunc(slices.Clone(marks), func(k *mark) bool {
-				return k.reachedBy != "" || !p.uses[m.Name][k.unit] || k.step && !steps[k.unit]
+				return k.reachedBy != "" || !p.uses[m.Name][k.unit] || k.kind == taken && !steps[k.unit] || k.model != "" && k.model != m.Name
 			})
 			if len(left) == 0 {
 				break
 			}
 			var err error
 			if finished, err = p.runMarked(ctx, tool, o, m, left); err != nil {
-				return fmt.Errorf("cannot tell whether %s reaches %s: %w", m.Name, left[0].unit, err)
+				return fmt.Errorf("cannot tell what %s leaves unreached: %w", m.Name, err)
 			}
+			tried = append(tried, left...)
 		}
+	}
+	for _, k := range tried {
+		k.tried = true
 	}
 	return nil
 }
 
-var reReached = regexp.MustCompile(`purgelab_mark_(\d+)`)
+var reReached = regexp.MustCompile(`purgelab_(?:mark|stuttered)_\d+`)
 
 // runMarked runs model m with the marks, and notes those that it reaches. TLC stops at a mark in some places, such as
 // the tuple of an UNCHANGED. The run is then not finished, and must be repeated with the remaining marks.
@@ -84,18 +115,22 @@ func (p *Plan) runMarked(ctx context.Context, tool tlc.Tool, o Options, m Model,
 		}
 	}
 	m.Module, m.Cfg = filepath.Base(m.Module), tlc.Locate(r.dir, m.Cfg)
-	run := runModel(ctx, tool, m, Options{Dir: scratch, Workers: o.Workers, Timeout: o.Timeout}, safe.and(r.observing(m, len(marks))))
+	observed := safe.and(r.observing(m, len(marks))).and(extension{dropSections: []string{config.Postcondition}})
+	if m.Expect == ExpectPass && !m.Samples() && !slices.ContainsFunc(marks, func(k *mark) bool { return k.kind != taken }) {
+		observed.dropSections = append(observed.dropSections, config.Invariant, config.Property)
+	}
+	run := runModel(ctx, tool, m, Options{Dir: scratch, Workers: o.Workers, Timeout: o.Timeout}, observed)
 	if run.Result == nil {
 		return false, errors.New(run.Problem)
 	}
 	reached := map[string]bool{}
-	for _, match := range reReached.FindAllStringSubmatch(strings.Join(slices.Concat(run.Result.Output, run.Result.Errors), "\n"), -1) {
-		reached[match[1]] = true
+	for _, match := range reReached.FindAllString(strings.Join(slices.Concat(run.Result.Output, run.Result.Errors), "\n"), -1) {
+		reached[match] = true
 	}
 	progress := false
 	for i, k := range marks {
-		k.tried = true
-		if reached[strconv.Itoa(i)] {
+		k.stuttered = k.stuttered || reached[fmt.Sprint("purgelab_stuttered_", i)]
+		if reached[fmt.Sprint("purgelab_mark_", i)] {
 			k.reachedBy, progress = m.Name, true
 		}
 	}
@@ -114,7 +149,7 @@ func (r *revision) observing(m Model, marks int) extension {
 			fields = append(fields, name+" |-> "+name)
 		}
 	}
-	if fields == nil {
+	if fields == nil || r.config(m).Behaviour() == nil {
 		return extension{}
 	}
 	slices.Sort(fields)
@@ -127,8 +162,10 @@ func (r *revision) observing(m Model, marks int) extension {
 // withMarks returns a copy of the modules that has the marks, and in which module root extends marksModule. It sorts
 // the marks, and numbers them in that order.
 func withMarks(modules map[string]string, root string, marks []*mark) map[string]string {
-	// Of two marks that begin together, the outer one ends later.
-	slices.SortStableFunc(marks, func(a, b *mark) int { return cmp.Or(b.To.Line-a.To.Line, b.To.Column-a.To.Column) })
+	// An outer mark comes first.
+	slices.SortStableFunc(marks, func(a, b *mark) int {
+		return cmp.Or(b.To.Line-a.To.Line, b.To.Column-a.To.Column, a.From.Line-b.From.Line, a.From.Column-b.From.Column)
+	})
 	marked := maps.Clone(modules)
 	for name, text := range modules {
 		if name == root || slices.ContainsFunc(marks, func(k *mark) bool { return k.Module == name }) {
@@ -143,13 +180,16 @@ func withMarks(modules map[string]string, root string, marks []*mark) map[string
 func insertMarks(module, text string, marks []*mark) string {
 	before, after := map[tlc.Position]string{}, map[tlc.Position]string{}
 	for i, k := range marks {
-		operator := "PurgelabEvaluated"
-		if k.step {
-			operator = "PurgelabTaken"
+		opening, closing := fmt.Sprintf("(IF PurgelabEvaluated(%d) THEN (", i), ") ELSE FALSE)"
+		switch k.kind {
+		case taken:
+			opening = fmt.Sprintf("(IF PurgelabTaken(%d) THEN (", i)
+		case satisfied: // the comparison keeps TLC from taking the IF apart within a temporal formula
+			opening, closing = "(TRUE = IF (", fmt.Sprintf(") THEN PurgelabEvaluated(%d) ELSE FALSE)", i)
 		}
 		if k.Module == module {
-			before[k.From] += fmt.Sprintf("(IF %s(%d) THEN (\n%*s", operator, i, k.From.Column-1, "")
-			after[k.To] += fmt.Sprintf(") ELSE FALSE)\n%*s", k.To.Column, "")
+			before[k.From] += fmt.Sprintf("%s\n%*s", opening, k.From.Column-1, "")
+			after[k.To] = fmt.Sprintf("%s\n%*s", closing, k.To.Column, "") + after[k.To]
 		}
 	}
 	var out strings.Builder

@@ -23,7 +23,7 @@
 //
 // To check an edited copy, ReadEdit compares its text with the original, Edit.Plan selects models
 // from the syntax trees, and Plan.Check runs them. Plan.Review then says whether their passes mean
-// anything. CheckAgainst makes the same review of models that the user has selected.
+// anything. CheckAgainst makes the same review of models that the user has selected or configured.
 package models
 
 import (

@@ -2,6 +2,7 @@ package models
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -12,7 +13,8 @@ import (
 )
 
 // CheckAgainst is like Check, but compares the modules of each model with the specification in the directory original.
-// Those models whose modules differ are judged together, as by Plan.Check and Plan.Review, and done gets their outcomes last.
+// Those models whose modules or configurations differ are judged together, as by Plan.Check and Plan.Review, and done gets
+// their outcomes last.
 func CheckAgainst(ctx context.Context, tool tlc.Tool, original string, list []Model, o Options, done func(Outcome)) ([]Outcome, error) {
 	tool, release := tool.Shared()
 	defer release()
@@ -24,7 +26,7 @@ func CheckAgainst(ctx context.Context, tool tlc.Tool, original string, list []Mo
 	if err != nil {
 		return nil, err
 	}
-	unedited := !slices.ContainsFunc(groups, func(g *group) bool { return g.edited != nil })
+	unedited := !slices.ContainsFunc(groups, func(g *group) bool { return g.Modules != nil })
 	var outcomes []Outcome
 	Check(ctx, tool, list, o, func(next Outcome) {
 		i := len(outcomes)
@@ -54,7 +56,7 @@ func CheckAgainst(ctx context.Context, tool tlc.Tool, original string, list []Mo
 type group struct {
 	Edit
 	files  map[string]string // by module
-	edited []int             // the indexes of the models that import one of Edit.Modules
+	edited []int             // the indexes of the models that import one of Edit.Modules, or that the user has configured
 }
 
 func groupsOf(before *revision, dir string, list []Model) (groups []*group, err error) {
@@ -86,7 +88,7 @@ func groupsOf(before *revision, dir string, list []Model) (groups []*group, err 
 }
 
 func newGroup(before *revision, dir string) *group {
-	return &group{Edit: Edit{before: before, after: newRevision(dir, nil)}, files: map[string]string{}}
+	return &group{Edit: Edit{before: before, after: newRevision(dir, nil), configured: map[string]bool{}}, files: map[string]string{}}
 }
 
 func (g *group) agrees(files map[string]string) bool {
@@ -114,17 +116,20 @@ func (g *group) read(files map[string]string) {
 	}
 }
 
-// add adds model m, which has index i, if it imports an edited module.
+// add adds model m, which has index i, if it imports an edited module or the user has configured it.
 func (g *group) add(i int, m Model) error {
 	edited := slices.DeleteFunc(slices.Sorted(maps.Keys(g.after.importedBy(m))), func(name string) bool {
 		was, is := g.before.modules[name], g.after.modules[name]
 		return was == is || significant(was) == significant(is)
 	})
-	if len(edited) == 0 {
+	cfg, err := m.readConfig(g.after.dir)
+	// A built-in model for which Override has written a configuration is not the user's.
+	listed, builtIn := g.before.model(m.Name)
+	g.configured[m.Name] = m.Tier == "" || !builtIn || !filepath.IsAbs(m.Cfg) && !sameConfig(cfg, g.before.config(listed))
+	if len(edited) == 0 && (!g.configured[m.Name] || m.Expect != ExpectPass) {
 		return nil
 	}
 	g.edited, g.Modules = append(g.edited, i), slices.Compact(slices.Sorted(slices.Values(append(g.Modules, edited...))))
-	cfg, err := m.readConfig(g.after.dir)
 	g.after.models, g.after.configs[tlc.Locate(g.after.dir, m.Cfg)] = append(g.after.models, m), cfg
 	return err
 }
@@ -136,7 +141,7 @@ func (g *group) judge(ctx context.Context, tool tlc.Tool, o Options, outcomes []
 	}
 	var review Review
 	if p, err := g.plan(ctx, tool); err != nil {
-		review.Gaps = []string{"cannot compare the model with the built-in specification: " + err.Error()}
+		review.add(failure(ctx, fmt.Errorf("cannot compare the model with the built-in specification: %w", err)))
 	} else {
 		var own []Outcome
 		for _, i := range g.edited {
@@ -166,14 +171,27 @@ func (o *Outcome) apply(review Review) {
 		return
 	}
 	for _, r := range review.Reaches {
-		if r.skipped {
+		if r.skipped && r.gaps == "" {
 			o.note(r.Name + ": " + r.Note)
 		}
 	}
-	if gaps := strings.Join(review.Gaps, "; "); gaps != "" && o.Verdict == tlc.Pass {
-		o.Verdict, o.Problem = tlc.Undecided, gaps
-	} else {
-		o.note(gaps) // they may explain an error of TLC
+	for _, d := range review.Disabled {
+		if d.Model == o.Model.Name {
+			o.note(d.String())
+		}
+	}
+	var gaps []string
+	for _, k := range review.remarks {
+		switch {
+		case k.model != "" && k.model != o.Model.Name:
+		case k.gap && o.Verdict == tlc.Pass:
+			gaps = append(gaps, k.text)
+		default: // a gap may explain an error of TLC
+			o.note(k.text)
+		}
+	}
+	if gaps != nil {
+		o.Verdict, o.Problem = tlc.Undecided, strings.Join(gaps, "; ")
 	}
 }
 

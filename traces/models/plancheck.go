@@ -109,7 +109,7 @@ func (p *Plan) Check(ctx context.Context, tool tlc.Tool, o Options, done func(Ou
 			queue, running = nil, nil
 		case next.Result != nil && len(next.Result.Errors) > 0:
 			queue = slices.DeleteFunc(queue, func(t turn) bool { return !t.proof && (!t.quick() || t.Expect != ExpectPass) })
-		case limited(t.Model):
+		case limited(t.Model) && next.Got() != ExpectPass:
 			at := placeAfter(queue, limits[t.Name])
 			if limits[t.Name] *= attemptGrowth; at == len(queue) { // it delays no other model
 				delete(limits, t.Name)

@@ -25,7 +25,7 @@ type Reach struct {
 	// Line locates, in the definition's module, the first changed expression that no model evaluated.
 	Line int `json:"line,omitempty"`
 
-	gap     string // the sentence for Review.Gaps, if the definition keeps the edit from passing
+	gaps    string // the lines for Review.Gaps, if the definition keeps the edit from passing
 	skipped bool   // a pass must say that it does not cover the definition
 }
 
@@ -64,47 +64,113 @@ func (p *Plan) taken(u *sany.Unit, outcomes []Outcome) Reach {
 	return r
 }
 
+// An examination holds what the syntax trees say about the models of a plan, and the marks that answer the rest.
+type examination struct {
+	*Plan
+	proved   []string
+	own      map[string]bool // the IDs of the units that the user has written or changed
+	formulas map[string]*sany.Formulas
+	marks    []*mark
+
+	stepMarks   map[tlc.Span]*mark
+	conclusions map[string][]*mark // by the ID of a property that is vacuous unless one of them is reached
+	actionMarks map[string][]*mark // by the name of a model, for the built-in actions
+	stated      []*sany.Conjunct   // the specifications and the listed properties
+	checked     map[claim]bool     // their claims, once isChecked has needed them
+}
+
+func (p *Plan) examine(proved []string) *examination {
+	e := &examination{
+		Plan: p, proved: proved, own: map[string]bool{}, formulas: map[string]*sany.Formulas{},
+		stepMarks: map[tlc.Span]*mark{}, conclusions: map[string][]*mark{}, actionMarks: map[string][]*mark{},
+	}
+	copied := p.edit.copied()
+	for _, c := range p.Changes {
+		e.own[c.Name] = c.How != "removed" && !copied[c.Name]
+	}
+	for _, m := range p.Models {
+		e.markSteps(m)
+		e.readClaims(m)
+		e.markBuiltInActions(m)
+	}
+	for _, c := range p.Changes {
+		// TLC does not evaluate the tuple in a subscript.
+		if u := p.edit.after.outline.Units[c.Name]; e.own[c.Name] && u != nil && !u.Tuple && !e.coveredByProof(u) && p.omittedBy(u) == "" {
+			for _, span := range p.edit.changedExpressions(u) {
+				e.addMark(&mark{Span: span, unit: c.Name, kind: evaluated, optional: true})
+			}
+		}
+	}
+	return e
+}
+
+func (e *examination) addMark(k *mark) *mark {
+	e.marks = append(e.marks, k)
+	return k
+}
+
+func (e *examination) inProof(id string) bool {
+	return slices.ContainsFunc(e.proved, func(file string) bool { return e.provedBy(file, id) })
+}
+
+// coveredByProof reports whether a proof covers the branches of unit u that lie beyond the bounds. It does not show that
+// a new property says anything.
+func (e *examination) coveredByProof(u *sany.Unit) bool {
+	return e.inProof(u.ID()) && e.edit.before.outline.Units[u.ID()] != nil || e.onlyInInv(u)
+}
+
 // Reach reports on each changed or added definition, given the outcomes of Check. Only the models that have passed
 // can reach one. proved names the files that are proved too.
 func (p *Plan) Reach(ctx context.Context, tool tlc.Tool, o Options, outcomes []Outcome, proved []string) ([]Reach, error) {
-	var list []Reach
-	var marks []*mark
-	copied := p.edit.copied()
-	for _, c := range p.Changes {
-		if c.How == "removed" || copied[c.Name] {
+	e := p.examine(proved)
+	if err := p.reachMarks(ctx, tool, o, e.marks, outcomes); err != nil {
+		return nil, err
+	}
+	return e.reaches(outcomes), nil
+}
+
+func (e *examination) reaches(outcomes []Outcome) (list []Reach) {
+	untaken := e.untakenSteps()
+	for _, c := range e.Changes {
+		if !e.own[c.Name] {
 			continue
 		}
-		u, users := p.edit.after.outline.Units[c.Name], p.users(c.Name, p.Models)
-		inProof := slices.ContainsFunc(proved, func(file string) bool { return p.provedBy(file, c.Name) })
+		u, users := e.edit.after.outline.Units[c.Name], e.users(c.Name, e.Models)
 		r := Reach{Name: c.Name, Reached: true}
 		switch {
-		case u != nil && p.omittedBy(u) != "":
-			r.Note, r.skipped = "not checked, because "+p.omittedBy(u)+" omits it", true
-		case len(users) == 0 && inProof:
+		case u != nil && e.omittedBy(u) != "":
+			r.Note, r.skipped = "not checked, because "+e.omittedBy(u)+" omits it", true
+		case len(users) == 0 && e.inProof(c.Name):
 			r.Note = "used by the proof"
-		case len(users) == 0:
-			r = p.unused(c, u)
+		case len(users) == 0 && len(e.users(c.Name, e.Omitted)) > 0:
+			r = e.beyondTier(c.Name, u)
+		case u == nil && len(users) == 0:
+			r.Reached, r.Note = false, "no model uses it"
 		case u == nil:
 			r.Note = "used by " + firstPassed(users, outcomes).Name
+		case len(users) == 0:
+			r = e.unused(u)
 		default:
-			r = p.taken(u, outcomes)
+			r = e.taken(u, outcomes)
 			r.Reached, r.Note = true, "used by "+firstPassed(users, outcomes).Name
-			own := p.marksOf(u, users)
-			// A proof covers the branches that lie beyond the bounds. It does not show that a new property says anything.
-			if inProof && c.How == "changed" || p.onlyInInv(u) {
-				own = slices.DeleteFunc(own, func(k *mark) bool { return !k.step })
+			e.noteExpressions(&r)
+			e.noteSteps(&r, untaken[u], users[0])
+			e.noteProperty(&r, u, users[0])
+			if e.inTemporalFormula(u) { // the models may use it only for fairness
+				e.noteMissingStep(&r, u)
 			}
-			marks = append(marks, own...)
 		}
 		list = append(list, r)
 	}
-	if err := p.reachMarks(ctx, tool, o, marks, outcomes); err != nil {
-		return nil, err
+	return list
+}
+
+// refuse records why the definition prevents a pass. note is the short form.
+func (r *Reach) refuse(at tlc.Span, note, gap string) {
+	if r.gaps == "" {
+		r.Reached, r.Line, r.Note = false, at.From.Line, note
 	}
-	for i := range list {
-		p.noteMarks(&list[i], marks)
-	}
-	return list, nil
+	r.gaps += gap + "\n"
 }
 
 // firstPassed returns the first of the models that has passed, or else the first.
@@ -114,41 +180,19 @@ func firstPassed(list []Model, outcomes []Outcome) Model {
 	}))]
 }
 
-// marksOf returns the marks for the changed steps of unit u, and then those for its changed expressions.
-func (p *Plan) marksOf(u *sany.Unit, users []Model) (marks []*mark) {
-	changed := p.edit.changedExpressions(u)
-	isStep := slices.ContainsFunc(users, func(m Model) bool { return p.edit.after.behaviourOf(m)[u.ID()] })
-	for _, span := range u.Steps {
-		if isStep && (len(u.Steps) == 1 || slices.ContainsFunc(changed, span.Contains)) {
-			marks = append(marks, &mark{Span: span, unit: u.ID(), step: true})
-		}
-	}
-	for _, span := range changed {
-		marks = append(marks, &mark{Span: span, unit: u.ID()})
-	}
-	return marks
-}
-
-// noteMarks completes r with the first mark of its definition that no model has reached.
-func (p *Plan) noteMarks(r *Reach, marks []*mark) {
-	for _, k := range marks {
+// noteExpressions completes r with the first changed expression of its definition that no model has evaluated.
+func (e *examination) noteExpressions(r *Reach) {
+	for _, k := range e.marks {
 		switch {
-		case k.unit != r.Name:
+		case k.unit != r.Name || k.kind != evaluated || !k.optional:
 			continue
 		case k.reachedBy != "":
 			r.Note = "evaluated in " + k.reachedBy
 			continue
 		case !k.tried:
-			r.Note = "no model that uses it has passed"
-		case k.step:
-			r.Note = "no model takes this action"
-			if len(p.edit.after.outline.Units[k.unit].Steps) > 1 {
-				r.Note = "no model takes " + p.edit.after.describe(k.Span)
-			}
-			r.gap = fmt.Sprintf("no model takes the step %s at line %d (check its guard, its UNCHANGED and the bounds)", r.Name, k.From.Line)
+			r.Note = "not examined"
 		default:
-			r.Note = "no model evaluates " + p.edit.after.describe(k.Span)
-			r.gap = r.Note + ", in " + r.Name
+			r.Note, r.skipped = "no model evaluates "+e.edit.after.describe(k.Span), true
 		}
 		r.Reached, r.Line = false, k.From.Line
 		return
@@ -184,7 +228,7 @@ func (r *revision) describe(s tlc.Span) string {
 	line := slices.DeleteFunc(tokensOf(text), func(t token) bool {
 		return t.at.Line != s.From.Line || !s.Contains(tlc.Span{Module: s.Module, From: t.at, To: t.at})
 	})
-	place := fmt.Sprintf("%s.tla:%d", s.Module, s.From.Line)
+	place := placeOf(s)
 	if len(line) == 0 {
 		return place
 	}

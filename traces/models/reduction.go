@@ -22,28 +22,33 @@ import (
 //	\* LABEL last, ghost_last
 var reLabel = regexp.MustCompile(`(?m)^\\\* LABEL (\w+(?:, \w+)*)\s*$`)
 
-// A reducedModel is an exhaustive model with a view or a symmetry.
-type reducedModel struct {
+// modelSources holds what package sany needs to analyse a model.
+type modelSources struct {
 	sany.Model
 	sources map[string]string // the text of each module that it imports
 }
 
 // readReduced returns nil if model m has no reduction that could hide a violation.
-func readReduced(dir string, m Model) (*reducedModel, error) {
+func readReduced(dir string, m Model) (*modelSources, error) {
 	cfg, err := m.readConfig(dir)
 	if err != nil || m.Samples() || cfg.Names(config.View, config.Symmetry) == nil {
 		return nil, err
 	}
+	if !checksProperties(cfg) && cfg.Name(config.CheckDeadlock) == "FALSE" {
+		return nil, nil // it only generates behaviours
+	}
+	return readSources(dir, m, cfg)
+}
+
+// readSources reads the modules of model m, which has the configuration cfg.
+func readSources(dir string, m Model, cfg config.File) (*modelSources, error) {
 	dirs, root := searchPath(dir, m.Module)
 	variants, err := variantsOf(dirs, root)
 	if err != nil {
 		return nil, err
 	}
 	cfg, defects := matchSwitches(cfg, variants)
-	if !checksProperties(cfg) && cfg.Name(config.CheckDeadlock) == "FALSE" {
-		return nil, nil // it only generates behaviours
-	}
-	r := &reducedModel{sources: map[string]string{}, Model: analysedModel(cfg, append(defects, root)...)}
+	r := &modelSources{sources: map[string]string{}, Model: analysedModel(cfg, append(defects, root)...)}
 	for _, module := range r.Modules {
 		if err := walkModules(dirs, module, verbatim, func(name, text string) { r.sources[name] = text }); err != nil {
 			return nil, err
@@ -111,7 +116,7 @@ func safeReductions(ctx context.Context, tool tlc.Tool, dir string, m Model, tre
 // syntaxTrees parses the modules of several models, as seldom as possible. It is safe for concurrent use.
 type syntaxTrees struct {
 	mu       sync.Mutex
-	expected []*reducedModel // these are parsed together when the first is needed
+	expected []*modelSources // these are parsed together when the first is needed
 	parsed   []parsedModules
 }
 
@@ -135,7 +140,7 @@ func treesFor(dir string, list []Model) *syntaxTrees {
 	return trees
 }
 
-func (t *syntaxTrees) outlineOf(ctx context.Context, tool tlc.Tool, r *reducedModel) (*sany.Outline, error) {
+func (t *syntaxTrees) outlineOf(ctx context.Context, tool tlc.Tool, r *modelSources) (*sany.Outline, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.expected != nil {
@@ -150,7 +155,7 @@ func (t *syntaxTrees) outlineOf(ctx context.Context, tool tlc.Tool, r *reducedMo
 	return t.parsed[i].outline, t.parsed[i].err
 }
 
-func (t *syntaxTrees) parse(ctx context.Context, tool tlc.Tool, models ...*reducedModel) {
+func (t *syntaxTrees) parse(ctx context.Context, tool tlc.Tool, models ...*modelSources) {
 	p := parsedModules{sources: map[string]string{}}
 	var roots []string
 	for _, r := range models {
@@ -163,7 +168,7 @@ func (t *syntaxTrees) parse(ctx context.Context, tool tlc.Tool, models ...*reduc
 }
 
 // covers reports whether p holds the result for the modules of r. An error in more modules says nothing about those.
-func (p parsedModules) covers(r *reducedModel) bool {
+func (p parsedModules) covers(r *modelSources) bool {
 	if p.err != nil {
 		return maps.Equal(p.sources, r.sources)
 	}

@@ -3,6 +3,7 @@ package models
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -10,28 +11,68 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// Review says whether the passes of a plan's models mean anything.
+// Review says whether the passes of a plan's models mean anything. Only these things prevent a pass:
+//
+//   - a step of the user's that is never taken (steps.go, disabled.go);
+//   - a property of theirs that is not checked, is vacuous, or is checked only in the initial state (claims.go, unused.go);
+//   - TLC's warning that a variable changes while it is UNCHANGED.
+//
+// A model without an initial state is undecided even before the review. Everything else is a note.
 type Review struct {
 	Reaches  []Reach
 	Disabled []Disabled
-	// Gaps has a sentence for each part of the edit that went unchecked. The edit cannot pass unless it is empty.
+	// Gaps has a sentence for each thing that prevents a pass, which names the line that resolves it.
 	Gaps []string
+	// Notes says what else the models have left out, apart from what Reaches and Disabled say.
+	Notes []string
+
+	remarks []remark
+}
+
+// A remark is a gap or a note.
+type remark struct {
+	model string // the name of the model that it is about, or "" for the whole edit
+	text  string
+	gap   bool
+}
+
+func (r *Review) add(remarks ...remark) {
+	for _, k := range remarks {
+		if slices.Contains(r.remarks, k) {
+			continue
+		}
+		r.remarks = append(r.remarks, k)
+		if text := strings.TrimPrefix(k.model+": "+k.text, ": "); k.gap {
+			r.Gaps = append(r.Gaps, text)
+		} else {
+			r.Notes = append(r.Notes, text)
+		}
+	}
+}
+
+// failure returns the remark about a part of the review that could not be made. TLC's own verdict stands, unless the
+// user's time has run out.
+func failure(ctx context.Context, err error) remark {
+	return remark{text: err.Error(), gap: ctx.Err() != nil}
 }
 
 // Review makes the checks that follow the models, however those were selected. Its arguments are those of Reach.
 func (p *Plan) Review(ctx context.Context, tool tlc.Tool, o Options, outcomes []Outcome, proved []string) (r Review) {
-	var err error
-	if r.Reaches, err = p.Reach(ctx, tool, o, outcomes, proved); err != nil {
-		return Review{Gaps: []string{err.Error()}}
+	e := p.examine(proved)
+	if err := p.reachMarks(ctx, tool, o, e.marks, outcomes); err != nil {
+		r.add(failure(ctx, err))
 	}
+	r.Reaches = e.reaches(outcomes)
 	for _, reach := range r.Reaches {
-		if reach.gap != "" {
-			r.Gaps = append(r.Gaps, reach.gap)
+		for text := range strings.Lines(reach.gaps) {
+			r.add(remark{text: strings.TrimSpace(text), gap: true})
 		}
 	}
-	for _, m := range p.Models {
-		if p.lacksProperties(m) {
-			r.Gaps = append(r.Gaps, m.Name+" lists no INVARIANT and no PROPERTY")
+	for _, outcome := range outcomes {
+		if outcome.Verdict == tlc.Pass && outcome.Model.Expect == ExpectPass {
+			r.add(e.skippedSteps(outcome)...)
+			r.add(e.initialOnly(outcome.Model)...)
+			r.add(e.designNotes(outcome.Model)...)
 		}
 	}
 	if r.Gaps != nil {
@@ -42,32 +83,26 @@ func (p *Plan) Review(ctx context.Context, tool tlc.Tool, o Options, outcomes []
 		r.Disabled, err = p.Disabled(ctx, tool, o, outcomes, cache)
 	}
 	if err != nil {
-		r.Gaps = append(r.Gaps, err.Error())
+		r.add(failure(ctx, fmt.Errorf("cannot tell whether the change disables an action: %w", err)))
 	}
-	var actions []string
-	for _, d := range r.Disabled {
-		actions = append(actions, d.Action)
-	}
-	if actions != nil {
-		r.Gaps = append(r.Gaps, fmt.Sprintf("the change disables %s, so the models check less than before", strings.Join(actions, ", ")))
-	}
+	r.add(p.judgeDisabled(r.Disabled, outcomes)...)
 	return r
 }
 
-// lacksProperties reports whether a model of one of the designs has been left without anything to check.
-func (p *Plan) lacksProperties(m Model) bool {
-	before, after := p.edit.before, p.edit.after
-	if checksProperties(after.config(m)) {
-		return false
-	}
-	if listed, ok := before.model(m.Name); ok {
-		return checksProperties(before.config(listed))
-	}
-	return slices.ContainsFunc(after.extendedBy(moduleName(m.Module)), func(name string) bool { return before.modules[name] != "" })
+func placeOf(s tlc.Span) string { return fmt.Sprintf("%s.tla:%d", s.Module, s.From.Line) }
+
+// orOmit ends a gap with the comment that excuses the named definition in model m.
+func orOmit(name string, m Model) string { return "or add " + omitting(name, m) }
+
+func omitting(name string, m Model) string {
+	return fmt.Sprintf("`\\* OMITS %s: reason` to %s", name, filepath.Base(m.Cfg))
 }
 
 // describeCheck says which specification and properties a configuration checks.
 func describeCheck(cfg config.File) string {
+	if cfg.Behaviour() == nil {
+		return "checked only the assumptions, because the configuration names no specification"
+	}
 	text := "checked " + strings.Join(cfg.Behaviour(), " and ") + " against "
 	if properties := cfg.Properties(); properties != nil {
 		text += strings.Join(properties, ", ")

@@ -26,10 +26,15 @@ type revision struct {
 	imports map[string][]string    // the words of each module's EXTENDS and INSTANCE clauses
 	outline *sany.Outline          // set by parse
 	broken  map[string]string      // set by parse: the first error of each module that it has left out
+
+	tokens map[string][]token // of the modules that expression has read
 }
 
 func newRevision(dir string, list []Model) *revision {
-	return &revision{dir: dir, models: list, modules: map[string]string{}, configs: map[string]config.File{}, imports: map[string][]string{}}
+	return &revision{
+		dir: dir, models: list, modules: map[string]string{}, configs: map[string]config.File{}, imports: map[string][]string{},
+		tokens: map[string][]token{},
+	}
 }
 
 func readRevision(dir string) (*revision, error) {

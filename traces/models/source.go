@@ -31,7 +31,11 @@ func (s *sources) text(module string) string {
 // expression returns the text of a span on one line, without comments.
 func (s *sources) expression(span tlc.Span) string {
 	text := s.text(span.Module)
-	inside := slices.DeleteFunc(tokensOf(text), func(t token) bool {
+	return textOf(span, text, tokensOf(text))
+}
+
+func textOf(span tlc.Span, text string, tokens []token) string {
+	inside := slices.DeleteFunc(slices.Clone(tokens), func(t token) bool {
 		return !span.Contains(tlc.Span{Module: span.Module, From: t.at, To: t.at})
 	})
 	if len(inside) == 0 {
@@ -39,6 +43,19 @@ func (s *sources) expression(span tlc.Span) string {
 	}
 	last := inside[len(inside)-1]
 	return strings.Join(strings.Fields(blankComments(text[inside[0].offset:last.offset+len(last.text)])), " ")
+}
+
+// mentions reports whether a word or symbol occurs in a span.
+func (r *revision) mentions(span tlc.Span, word string) bool {
+	return slices.Contains(reToken.FindAllString(r.expression(span), -1), word)
+}
+
+// expression is like that of sources. It finds the tokens of each module only once.
+func (r *revision) expression(span tlc.Span) string {
+	if r.tokens[span.Module] == nil {
+		r.tokens[span.Module] = tokensOf(r.modules[span.Module])
+	}
+	return textOf(span, r.modules[span.Module], r.tokens[span.Module])
 }
 
 var (

@@ -104,9 +104,15 @@ func TestChangedExpressionsOfTheSpecification(t *testing.T) {
 
 	edit.before.outline = &sany.Outline{}
 	var marks []*mark
+	formulas := edit.after.outline.Formulas(sany.Model{})
 	for _, u := range units {
-		for _, span := range slices.Concat(u.Steps, edit.changedExpressions(u)) {
+		for _, span := range edit.changedExpressions(u) {
 			marks = append(marks, &mark{Span: span})
+		}
+		for _, s := range allSteps(formulas.StepsOf(u)) {
+			if s.Unit == u {
+				marks = append(marks, &mark{Span: s.Span, kind: taken})
+			}
 		}
 	}
 	edit.after.modules = withMarks(edit.after.modules, "", marks)

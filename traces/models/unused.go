@@ -1,6 +1,7 @@
 package models
 
 import (
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -33,93 +34,171 @@ func (r *revision) hasComment(text string) bool {
 	return slices.ContainsFunc(r.models, func(m Model) bool { return strings.Contains(r.config(m).String(), strings.TrimSpace(text)) })
 }
 
-// unused judges a changed unit, or a changed module if u is nil, on which none of the plan's models depends.
-func (p *Plan) unused(c Change, u *sany.Unit) Reach {
-	r := Reach{Name: c.Name, Note: "no model uses it, or the configurations replace it"}
-	switch {
-	case len(p.users(c.Name, p.Omitted)) > 0:
-		r.Note, r.gap = "only models of a larger tier use it", "no model reaches "+c.Name
-	case u == nil || c.How == "changed" && !p.named:
-		r.gap = "no model reaches " + c.Name
-	case p.named && p.onlyInInv(u):
-		r.Reached, r.Note, r.skipped = true, "part of the inductive invariant, which this check leaves out", true
-	case u.Formula && u.Level == sany.ActionLevel && (len(u.Steps) > 0 || u.Arity == 0):
-		r.gap = "no model takes or checks the action " + c.Name + " (add it to the next-state action of the SPECIFICATION, or to a PROPERTY)"
-	case u.Level == sany.TemporalLevel && u.Arity == 0 && !p.onlyAddsFairness(u):
-		r.gap = "no model checks " + c.Name + " (list it as the SPECIFICATION or as a PROPERTY)"
-	case u.Formula && u.Level == sany.StateLevel && u.Arity == 0:
-		r.gap = "no model checks " + c.Name + " (list it as an INVARIANT)"
-	case !p.usesSomeDefinition(): // it may be a replacement that the configuration does not name
-		r.gap = "no model reaches " + c.Name
-	default:
-		r.Reached, r.Note = true, "an auxiliary definition that no model uses"
+// beyondTier judges a changed unit, or a changed module if u is nil, that only the models above the plan's tier use.
+func (e *examination) beyondTier(id string, u *sany.Unit) Reach {
+	r, m := Reach{Name: id, Note: "only models of a larger tier use it"}, e.users(id, e.Omitted)[0]
+	if u != nil && (u.Changes || slices.Contains(e.edit.after.config(m).Properties(), u.Name)) {
+		r.refuse(u.Text, r.Note, fmt.Sprintf("no model of this tier takes or checks %s: add --tier %s", id, m.Tier))
 	}
 	return r
 }
 
-func (p *Plan) usesSomeDefinition() bool {
-	return slices.ContainsFunc(p.Changes, func(c Change) bool { return strings.Contains(c.Name, "!") && len(p.users(c.Name, p.Models)) > 0 })
+// unused judges a changed unit on which none of the plan's models depends.
+func (e *examination) unused(u *sany.Unit) Reach {
+	r := Reach{Name: u.ID(), Note: "no model uses it, or the configurations replace it"}
+	m, visible := e.modelThatSees(u)
+	switch {
+	case e.named && e.onlyInInv(u):
+		r.Reached, r.Note, r.skipped = true, "part of the inductive invariant, which this check leaves out", true
+	case u.IsTheorem():
+		e.noteTheorem(&r, u)
+	case !u.Formula:
+	case e.edit.after.addedByPlusCal(u):
+		r.Note, r.skipped = "no model checks this property, which the PlusCal translator adds", true
+	case e.edit.after.isStray(u.Body.Module, e.Models):
+		if u.Changes || u.Arity == 0 && u.Level >= sany.StateLevel {
+			r.refuse(u.Text, "no model uses its module", noModelUses(u.Body.Module))
+		}
+	case !visible: // only an instance has it, so no configuration can list it
+	case u.Level == sany.ActionLevel:
+		e.noteMissingStep(&r, u)
+		e.noteUnlisted(&r, u, m, sany.EveryStep)
+	case u.Level == sany.StateLevel:
+		e.noteUnlisted(&r, u, m, sany.Always)
+	case u.Level == sany.TemporalLevel && e.isSpecification(u, m):
+		e.noteSpecification(&r, u, m)
+	case u.Level == sany.TemporalLevel:
+		e.noteUnlisted(&r, u, m, sany.Initially)
+	}
+	return r
+}
+
+// addedByPlusCal reports whether u is the property that the PlusCal translator defines for every algorithm.
+func (r *revision) addedByPlusCal(u *sany.Unit) bool {
+	return u.Name == "Termination" && strings.Contains(r.modules[u.Body.Module], "END TRANSLATION") && r.mentions(u.Body, `"Done"`)
+}
+
+// isStray reports whether the named module is imported neither by a model of the manifest nor by one of the others.
+func (r *revision) isStray(module string, others []Model) bool {
+	importers := r.importersOf([]string{module})
+	return !slices.ContainsFunc(slices.Concat(r.models, others), func(m Model) bool { return importers[moduleName(m.Module)] })
+}
+
+// modelThatSees returns a model whose configuration could name unit u. It prefers those that the user has written.
+func (e *examination) modelThatSees(u *sany.Unit) (Model, bool) {
+	list := slices.DeleteFunc(slices.Concat(e.Models, e.edit.after.models), func(m Model) bool {
+		return !slices.Contains(e.edit.after.outline.Scopes[moduleName(m.Module)][u.Name], u) || m.Expect != ExpectPass
+	})
+	if len(list) == 0 {
+		return Model{}, false
+	}
+	return list[max(0, slices.IndexFunc(list, e.configuredByUser))], true
+}
+
+// isOutermost reports whether no other definition uses unit u, except as the action of a fairness condition. A definition
+// that uses it is judged in its place.
+func (e *examination) isOutermost(u *sany.Unit, f *sany.Formulas) bool {
+	mentions := func(leaf *sany.Conjunct) bool {
+		return leaf.When != sany.Fairness && e.edit.after.mentions(leaf.Span, u.Name)
+	}
+	for _, other := range e.edit.after.outline.Units {
+		if other == u || !other.Uses[u] || other.IsTheorem() {
+			continue
+		}
+		if other.Level != sany.TemporalLevel || u.Level != sany.ActionLevel {
+			return false
+		}
+		if c := f.Of(other, sany.Initially); !c.Has(sany.Fairness) || hasPart(c, u) || slices.ContainsFunc(c.Leaves(), mentions) {
+			return false
+		}
+	}
+	return true
+}
+
+func (e *examination) inTemporalFormula(u *sany.Unit) bool {
+	for _, other := range e.edit.after.outline.Units {
+		if other.Uses[u] && other.Level == sany.TemporalLevel && !other.IsTheorem() {
+			return true
+		}
+	}
+	return false
+}
+
+// noteMissingStep refuses an action that assigns to a variable, but belongs to no next-state action and to no property.
+func (e *examination) noteMissingStep(r *Reach, u *sany.Unit) {
+	m, visible := e.modelThatSees(u)
+	if !u.Changes || !visible || e.isListed(u) {
+		return
+	}
+	f := e.formulasOf(m)
+	missing := func(s *sany.Step) bool { return s.Assigned != nil && !e.isStep(s) }
+	if slices.ContainsFunc(allSteps(f.StepsOf(u)), missing) && e.isOutermost(u, f) && !e.isChecked(f.Of(u, sany.EveryStep)) {
+		r.refuse(u.Text, "it is no part of a next-state action", fmt.Sprintf(
+			"no model takes or checks the action %s, at %s: add it to the next-state action of %s or to a PROPERTY, %s",
+			u.ID(), placeOf(u.Text), strings.Join(e.edit.after.config(m).Behaviour(), " and "), orOmit(u.Name, m)))
+	}
+}
+
+// noteUnlisted refuses a formula without parameters that nothing uses, or that a theorem claims, unless other properties
+// check all of its conjuncts.
+func (e *examination) noteUnlisted(r *Reach, u *sany.Unit, m Model, when sany.When) {
+	f := e.formulasOf(m)
+	c := f.Of(u, when)
+	switch {
+	case r.gaps != "" || u.Arity > 0 || c.Has(sany.Hiding):
+	case e.isChecked(c):
+		r.Reached, r.Note = true, "the models check all of its conjuncts"
+	case when == sany.EveryStep && (!u.Changes || slices.ContainsFunc(allSteps(f.StepsOf(u)), e.isStep)): // a frame, or a set of steps
+	case e.isOutermost(u, f) || e.isClaimed(u):
+		refuseUnlisted(r, u, m)
+	}
+}
+
+func refuseUnlisted(r *Reach, u *sany.Unit, m Model) {
+	fix := "`PROPERTY " + u.Name + "`"
+	switch u.Level {
+	case sany.StateLevel:
+		fix = "`INVARIANT " + u.Name + "`"
+	case sany.ActionLevel:
+		fix = "a PROPERTY that is defined as `[][" + u.Name + "]_vars`"
+	}
+	r.refuse(u.Text, "no configuration lists it", fmt.Sprintf("no model checks %s, at %s: add %s or %s", u.ID(), placeOf(u.Text), fix, omitting(u.Name, m)))
+}
+
+// isSpecification reports whether unit u has an initial predicate and a next-state action, or is a fairness condition. The
+// specification of an instance is a property instead: that the model refines it.
+func (e *examination) isSpecification(u *sany.Unit, m Model) bool {
+	c := e.formulasOf(m).Of(u, sany.Initially)
+	if !slices.ContainsFunc(c.Leaves(), func(leaf *sany.Conjunct) bool { return leaf.Instance == "" }) {
+		return false
+	}
+	return c.Has(sany.Initially) && c.Has(sany.EveryStep) || c.Has(sany.Fairness) && !c.Has(sany.Temporal) && !c.Has(sany.Always)
+}
+
+// noteSpecification refuses a specification with steps of its own if the models take none of the user's steps.
+func (e *examination) noteSpecification(r *Reach, u *sany.Unit, m Model) {
+	c := e.formulasOf(m).Of(u, sany.Initially)
+	if e.isChecked(c) {
+		r.Reached, r.Note = true, "the models check all of its conjuncts"
+		return
+	}
+	ownSteps := slices.ContainsFunc(c.Leaves(), func(leaf *sany.Conjunct) bool { return leaf.When == sany.EveryStep && !e.isChecked(leaf) })
+	if !ownSteps {
+		return
+	}
+	r.Note, r.skipped = "no model checks this specification", true
+	ownBehaviour := slices.ContainsFunc(e.Models, func(m Model) bool { return e.touches(e.edit.after.behaviourOf(m)) })
+	extendsAnother := slices.ContainsFunc(slices.Collect(maps.Keys(u.Uses)), func(used *sany.Unit) bool {
+		return used != u && e.own[used.ID()] && used.Level == sany.TemporalLevel && e.formulasOf(m).Of(used, sany.Initially).Has(sany.EveryStep)
+	})
+	if !ownBehaviour && !extendsAnother {
+		r.refuse(u.Text, r.Note, fmt.Sprintf("no model checks %s, at %s, so its steps are never taken: write `SPECIFICATION %s`, %s",
+			u.ID(), placeOf(u.Text), u.Name, orOmit(u.Name, m)))
+	}
 }
 
 // onlyInInv reports whether unit u belongs to the inductive invariant of a proved module, and to none of its theorems.
 func (p *Plan) onlyInInv(u *sany.Unit) bool {
 	module, r := u.Body.Module, p.edit.after
 	return p.edit.before.outline.Units[module+"!Inv"] != nil && r.usesAsWritten(module, "Inv")[u.ID()] && !r.usesAsWritten(module, sany.Theorems)[u.ID()]
-}
-
-var reFairness = regexp.MustCompile(`\b[WS]F_`)
-
-// onlyAddsFairness reports whether unit u is made of fairness conditions, and of specifications that the models use. It
-// then allows no other behaviours than those.
-func (p *Plan) onlyAddsFairness(u *sany.Unit) bool {
-	text := (&sources{texts: p.edit.after.modules}).expression(u.Body)
-	fair := reFairness.MatchString(text)
-	for used := range u.Uses {
-		if used != u && used.Level == sany.TemporalLevel && len(p.users(used.ID(), p.Models)) == 0 {
-			fair = true // that unit is judged by itself
-		}
-	}
-	return fair && !strings.Contains(text, "[]") && !reEventually.MatchString(" "+text)
-}
-
-// definitionTexts returns the definitions of a module by name, without comments and layout.
-func definitionTexts(module string) map[string]string {
-	code, _, _ := strings.Cut(blankComments(module), "\n====")
-	texts := map[string]string{}
-	units := append(reUnit.FindAllStringSubmatchIndex(code, -1), []int{len(code)})
-	for i, at := range units[:len(units)-1] {
-		if at[2] >= 0 {
-			texts[code[at[2]:at[3]]] = strings.Join(strings.Fields(code[at[0]:units[i+1][0]]), " ")
-		}
-	}
-	return texts
-}
-
-// copied returns the IDs of the definitions that new modules have kept from a renamed copy of an original one. A module
-// counts as such a copy if it has more than half of that module's definitions.
-func (e *Edit) copied() map[string]bool {
-	ids := map[string]bool{}
-	for _, module := range e.Modules {
-		if e.before.modules[module] != "" {
-			continue
-		}
-		own := definitionTexts(e.after.modules[module])
-		names := slices.Collect(maps.Keys(own))
-		for _, original := range e.before.modules {
-			if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(original, "\n"+name) }) {
-				continue
-			}
-			var same []string
-			texts := definitionTexts(original)
-			for name, text := range texts {
-				if own[name] == text {
-					same = append(same, module+"!"+name)
-				}
-			}
-			for _, id := range same {
-				ids[id] = ids[id] || 2*len(same) > len(texts) && len(same) > 1
-			}
-		}
-	}
-	return ids
 }

@@ -200,13 +200,14 @@ func TestInheritance(t *testing.T) {
 	library := t.TempDir()
 	tool.Jar += string(os.PathListSeparator) + library
 	for body, want := range map[string]string{
-		"CONSTANT C":           "inheriting the declaration of C from module Base",
-		"CONSTANT F(_)":        "inheriting the declaration of F from module Base",
-		"EXTENDS RealTime":     "inheriting the declaration of now from module RealTime",
-		"ASSUME FALSE":         "inheriting an assumption or theorem from module Base",
-		"AXIOM Named == FALSE": "inheriting an assumption or theorem from module Base",
-		"THEOREM FALSE":        "inheriting an assumption or theorem from module Base",
-		"EXTENDS TLC\nF == 1":  "",
+		"CONSTANT C":            "inheriting the declaration of C from module Base",
+		"CONSTANT F(_)":         "inheriting the declaration of F from module Base",
+		"EXTENDS DeleteRecords": "may extend only the standard modules",
+		"EXTENDS RealTime":      "inheriting the declaration of now from module RealTime",
+		"ASSUME FALSE":          "inheriting an assumption or theorem from module Base",
+		"AXIOM Named == FALSE":  "inheriting an assumption or theorem from module Base",
+		"THEOREM FALSE":         "inheriting an assumption or theorem from module Base",
+		"EXTENDS TLC\nF == 1":   "",
 	} {
 		text := "---- MODULE Base ----\n" + body + "\n====\n"
 		require.NoError(t, os.WriteFile(filepath.Join(library, "Base.tla"), []byte(text), 0o666))

@@ -13,11 +13,11 @@ import (
 // Message is one framed message of TLC's -tool output.
 type Message struct {
 	Number int
-	Class  int // 0 ok, 1 error, 2 warning, 4 state
+	Class  int // 0 ok, 1 error, 2 bug of TLC, 3 warning, 4 state
 	Text   string
 }
 
-const classError = 1
+const classError, classWarning = 1, 3
 
 // The message numbers that this package interprets; tlc2.output.EC lists them all.
 const (
@@ -31,6 +31,8 @@ const (
 	msgTemporal           = 2116
 	msgBackToState        = 2122
 	msgAssertion          = 2132
+	msgUnchangedChanged   = 2143 // a warning
+	msgCollector          = 2401 // a warning about the garbage collector, which this package chooses
 	msgFinished           = 2186
 	msgSuccess            = 2193
 	msgDepth              = 2194
@@ -193,6 +195,9 @@ func (r *reader) message(m Message) {
 		}
 		if m.Class == classError {
 			res.Errors = append(res.Errors, strings.TrimSpace(m.Text))
+		}
+		if m.Class == classWarning && m.Number != msgCollector {
+			res.Warnings = append(res.Warnings, warningOf(m))
 		}
 	}
 }

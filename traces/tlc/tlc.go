@@ -96,6 +96,7 @@ type Result struct {
 	Coverage []ActionCount // per action, if asked for
 	Output   []string      // lines printed by the specification (PrintT)
 	Errors   []string      // the complete error messages
+	Warnings []Warning
 
 	Expressions []ExpressionCount // the coverage of expressions, if coverage was asked for
 	Failure     *Failure          // why the counterexample violates a formula of Options.Explain

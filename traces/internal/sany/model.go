@@ -21,15 +21,15 @@ type Model struct {
 	Labels []string
 }
 
-// analyse prepares the analysis of a model, or returns an error if its modules lack one of its names.
-func (o *Outline) analyse(m Model) (*analysis, error) {
-	a := &analysis{
+// analyse prepares the analysis of a model. If the modules lack one of its names, it also returns an error.
+func (o *Outline) analyse(m Model) (a *analysis, err error) {
+	a = &analysis{
 		entries: o.entries, names: map[string]*element{}, replaced: map[*element]*element{}, values: map[*element]string{},
 		opaque: map[*element]bool{}, definitions: map[*element]reads{}, steps: map[*element]step{},
 	}
 	for _, module := range m.Modules {
 		if o.modules[module] == nil {
-			return nil, fmt.Errorf("the syntax tree lacks module %s", module)
+			return a, fmt.Errorf("the syntax tree lacks module %s", module)
 		}
 		for _, ref := range o.modules[module].Children {
 			if e := o.entry(ref); e.name() != "" {
@@ -45,7 +45,8 @@ func (o *Outline) analyse(m Model) (*analysis, error) {
 	}
 	for name, by := range m.Replaced {
 		if symbol(name) == nil || a.names[by] == nil {
-			return nil, fmt.Errorf("the replacement of %s is not of the form Name <- Operator, with names of the module", name)
+			err = fmt.Errorf("the replacement of %s is not of the form Name <- Operator, with names of the module", name)
+			continue
 		}
 		a.replaced[symbol(name)] = a.names[by]
 	}
@@ -56,10 +57,10 @@ func (o *Outline) analyse(m Model) (*analysis, error) {
 	}
 	for _, name := range slices.Concat(m.Formulas, []string{m.Specification, m.Next, m.View, m.Symmetry}) {
 		if name != "" && a.names[name] == nil {
-			return nil, fmt.Errorf("the module does not define %s", name)
+			return a, fmt.Errorf("the module does not define %s", name)
 		}
 	}
-	return a, nil
+	return a, err
 }
 
 // declaration returns what a name stands for in a module, or nil.

@@ -20,7 +20,7 @@ type Outline struct {
 	// Assumptions and Theorems stand for all that the module has or inherits.
 	Scopes map[string]map[string][]*Unit
 
-	entries
+	outliner
 	modules map[string]*element
 }
 
@@ -55,14 +55,20 @@ type Unit struct {
 	// Guards locates the conditions on the current state that an action requires. For a state predicate, it
 	// holds the body.
 	Guards []tlc.Span
-	// Steps locates an action and its alternatives, apart from those that only name another action or only stutter.
-	Steps []tlc.Span
+	// Changes reports whether it is an action that can do more than stutter.
+	Changes bool
+	// Tuple reports whether the body is a tuple or the name of one, as that of vars is.
+	Tuple bool
 
+	node *element
 	tree []*element
 }
 
 // ID returns the name of the unit in the form Module!Name.
 func (u *Unit) ID() string { return u.Body.Module + "!" + u.Name }
+
+// IsTheorem reports whether the unit is a theorem or a lemma.
+func (u *Unit) IsTheorem() bool { return statements[u.node.tag] == Theorems }
 
 // outlineRoot is a generated module with a submodule for each root. It lets one process parse modules
 // whose names clash.
@@ -89,7 +95,7 @@ func ParseOutline(ctx context.Context, tool tlc.Tool, sources map[string]string,
 	for _, m := range modules {
 		o.declare(m)
 	}
-	out := &Outline{Units: map[string]*Unit{}, Scopes: map[string]map[string][]*Unit{}, entries: o.entries, modules: map[string]*element{}}
+	out := &Outline{Units: map[string]*Unit{}, Scopes: map[string]map[string][]*Unit{}, outliner: o, modules: map[string]*element{}}
 	for _, m := range modules {
 		out.Scopes[m.name()], out.modules[m.name()] = o.scope(m), m
 		for _, u := range o.units[m.name()] {
@@ -122,7 +128,7 @@ func (o *outliner) declare(module *element) {
 	}
 	for _, e := range own {
 		body := e.first("body").last()
-		u := &Unit{Name: e.name(), Body: e.span(), Text: e.span(), Level: e.number("level"), Uses: map[*Unit]bool{}, tree: []*element{e}}
+		u := &Unit{Name: e.name(), Body: e.span(), Text: e.span(), Level: e.number("level"), Uses: map[*Unit]bool{}, node: e, tree: []*element{e}}
 		switch {
 		case o.owner(u.Body) != nil: // a further operator of an instance
 			continue
@@ -143,7 +149,8 @@ func (o *outliner) declare(module *element) {
 			})
 		default:
 			u.Operator, u.Body, u.Assignments, u.Guards = true, body.span(), o.assignments(body), o.guards(body, false)
-			u.Formula, u.Arity, u.Steps = o.isFormula(body, map[*element]bool{}), e.number("arity"), o.steps(body, wholeBody)
+			u.Formula, u.Arity, u.Tuple = o.isFormula(body, map[*element]bool{}), e.number("arity"), o.isTuple(body)
+			u.Changes = u.Formula && u.Level == ActionLevel && o.changesState(body, map[*element]bool{})
 			if !u.Text.Contains(u.Body) { // SANY locates a recursive operator at its declaration
 				u.Text = u.Body
 			}
@@ -187,6 +194,11 @@ func (o *outliner) resolve(e *element) []*Unit {
 		}
 	}
 	return units
+}
+
+func (o *outliner) isTuple(e *element) bool {
+	d := o.applied(e)
+	return d.name() == "$Tuple" || d.tag == "UserDefinedOpKind" && d.number("arity") == 0 && len(d.all("recursive")) == 0 && o.isTuple(body(d))
 }
 
 // assignments computes Unit.Assignments for the expression e.

@@ -109,7 +109,9 @@ func Parse(ctx context.Context, tool tlc.Tool, file string) (*Module, error) {
 	// SANY requires that a file has the name of its module, which a user's copy may not.
 	name := string(header[1])
 	root, err := export(ctx, tool, map[string]string{name: string(source)}, name)
-	if err != nil {
+	if missing := missingModule.FindStringSubmatch(fmt.Sprint(err)); missing != nil {
+		return nil, fmt.Errorf("importing %s %w: a proved module must be self-contained, and may extend only the standard modules Naturals, Integers and Sequences", missing[1], ErrUnsupported)
+	} else if err != nil {
 		return nil, err
 	}
 	return convert(root, string(source))
@@ -157,8 +159,9 @@ func export(ctx context.Context, tool tlc.Tool, sources map[string]string, modul
 }
 
 var (
-	moduleStart  = regexp.MustCompile(`----[ \t]*MODULE`)
-	moduleHeader = regexp.MustCompile(`----\s*MODULE\s+(\w+)`)
+	missingModule = regexp.MustCompile(`(?:Cannot find source file for module |File does not exist: \S*?)(\w+)(?:\.tla| imported)`)
+	moduleStart   = regexp.MustCompile(`----[ \t]*MODULE`)
+	moduleHeader  = regexp.MustCompile(`----\s*MODULE\s+(\w+)`)
 )
 
 // readSource returns the text of a file without a byte order mark and with Unix line ends.

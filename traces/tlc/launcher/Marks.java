@@ -25,16 +25,21 @@ import tlc2.value.impl.RecordValue;
 /** Reports which marks a run of TLC reaches. traces/models/PurgelabMarks.tla describes them. */
 public final class Marks {
     private static final String REACHED = "purgelab_mark_";
+    private static final String STUTTERED = "purgelab_stuttered_";
     private static final int NO_MARK = -1;
 
     private static Marks current;
 
     private final Tool tool;
     private final Set<Integer> reached = new HashSet<>();
+    private final Set<Integer> stuttered = new HashSet<>();
     private final Map<SemanticNode, Boolean> pending = new IdentityHashMap<>();
 
     /** Evaluates on the step that is being observed. It is null while TLC itself evaluates. */
     private Evaluator step;
+
+    /** Whether that step leaves the state unchanged. */
+    private boolean stutters;
 
     private Marks(Tool tool) {
         this.tool = tool;
@@ -64,7 +69,8 @@ public final class Marks {
     public static synchronized int observe(RecordValue from, RecordValue to) {
         Marks marks = ofRun();
         SemanticNode next = marks.tool.getNextStateSpec().pred;
-        if (marks.hasPending(next) && !from.equals(to)) {
+        if (marks.hasPending(next)) {
+            marks.stutters = from.equals(to);
             marks.step = new Evaluator(marks.tool, new Behaviour(List.of(state(from), state(to)), Behaviour.FINITE));
             try {
                 marks.visit(next, Scope.of(marks.tool.getNextStateSpec()));
@@ -90,7 +96,15 @@ public final class Marks {
         }
     }
 
-    /** Reaches the marked actions through which the step satisfies node. The conjunctions around node hold. */
+    private void take(int mark) {
+        if (!stutters) {
+            reach(mark);
+        } else if (stuttered.add(mark)) {
+            System.out.println(STUTTERED + mark);
+        }
+    }
+
+    /** Takes the marked actions through which the step satisfies node. The conjunctions around node hold. */
     private void visit(SemanticNode node, Scope s) {
         if (node instanceof LetInNode let) {
             visit(let.getBody(), s);
@@ -117,7 +131,7 @@ public final class Marks {
             case OPCODE_implies -> visitIf(args.get(0), args.get(1), s);
             case OPCODE_ite -> {
                 if (markOf(e) != NO_MARK && step.holds(e, s)) {
-                    reach(markOf(e));
+                    take(markOf(e));
                 }
                 if (!visitIf(args.get(0), args.get(1), s)) {
                     visit(args.get(2), s);
