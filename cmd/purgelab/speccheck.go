@@ -202,6 +202,9 @@ func (c *specCheck) run(cmd *cobra.Command, args []string) error {
 		}
 	}
 	err = p.finish(outcomes)
+	if p.named && !p.json {
+		printFindings(p.out, dir, outcomes)
+	}
 	for _, o := range outcomes {
 		switch {
 		case codeOf(err) != exitUndecided || o.Result == nil:
