@@ -42,7 +42,8 @@ func (r *Review) add(remarks ...remark) {
 			continue
 		}
 		r.remarks = append(r.remarks, k)
-		if text := strings.TrimPrefix(k.model+": "+k.text, ": "); k.gap {
+		text := strings.TrimPrefix(k.model+": "+k.text, ": ")
+		if k.gap {
 			r.Gaps = append(r.Gaps, text)
 		} else {
 			r.Notes = append(r.Notes, text)

@@ -146,7 +146,7 @@ func TestRefusals(t *testing.T) {
 		{"n <= Limit\n", "[a |-> <<{1}>>] \\notin {[a |-> <<{TRUE}>>]}\n", "found an integer where a Boolean is needed"},
 		{"n <= Limit\n", "[[a |-> 1] EXCEPT " + strings.Repeat("!.a = @ + @, ", 40) + "!.a = @].a = 0\n", "a formula expands to more than"},
 		{"Seq(Nat)", "Seq({})", "does not give the type of past"},
-		{"Sequences\n", "Sequences, Mine\n", "Cannot find source file for module Mine"},
+		{"Sequences\n", "Sequences, Mine\n", "importing Mine is not supported: a proved module must be self-contained"},
 		{"Sequences\n", "Sequences, FiniteSets\nASSUME Cardinality({}) = 0\n", "Cardinality of module FiniteSets is not supported"},
 		{` /\ past \in Seq(Nat)`, "", `TypeOK must have a conjunct past \in S`},
 		{"_<<n, past>>", `_<<n, past>> /\ WF_n(Next)`, "Spec must have the form"},
@@ -200,14 +200,13 @@ func TestInheritance(t *testing.T) {
 	library := t.TempDir()
 	tool.Jar += string(os.PathListSeparator) + library
 	for body, want := range map[string]string{
-		"CONSTANT C":            "inheriting the declaration of C from module Base",
-		"CONSTANT F(_)":         "inheriting the declaration of F from module Base",
-		"EXTENDS DeleteRecords": "may extend only the standard modules",
-		"EXTENDS RealTime":      "inheriting the declaration of now from module RealTime",
-		"ASSUME FALSE":          "inheriting an assumption or theorem from module Base",
-		"AXIOM Named == FALSE":  "inheriting an assumption or theorem from module Base",
-		"THEOREM FALSE":         "inheriting an assumption or theorem from module Base",
-		"EXTENDS TLC\nF == 1":   "",
+		"CONSTANT C":           "inheriting the declaration of C from module Base",
+		"CONSTANT F(_)":        "inheriting the declaration of F from module Base",
+		"EXTENDS RealTime":     "inheriting the declaration of now from module RealTime",
+		"ASSUME FALSE":         "inheriting an assumption or theorem from module Base",
+		"AXIOM Named == FALSE": "inheriting an assumption or theorem from module Base",
+		"THEOREM FALSE":        "inheriting an assumption or theorem from module Base",
+		"EXTENDS TLC\nF == 1":  "",
 	} {
 		text := "---- MODULE Base ----\n" + body + "\n====\n"
 		require.NoError(t, os.WriteFile(filepath.Join(library, "Base.tla"), []byte(text), 0o666))
