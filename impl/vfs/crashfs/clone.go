@@ -1,34 +1,24 @@
 package crashfs
 
-import (
-	"bytes"
-	"slices"
-)
+import "slices"
 
 // Clone returns an independent copy of the disk, without its open files, hook and call log.
 func (d *Disk) Clone() *Disk {
-	return d.copyNodes(d.reachable(), func(_, copied *node) { copied.data = bytes.Clone(copied.data) })
+	return d.copyNodes(d.reachable(), func(_, copied *node) { copied.data = copied.data.clone() })
 }
 
-// Snapshot is like Clone, but copies a file's bytes only when either disk changes them. It therefore counts
+// Snapshot is like Clone, but copies a part of a file only when either disk changes that part. It therefore counts
 // as a change of d, and must not overlap another call. The snapshot lacks the directory entries whose
 // names omit accepts, unless omit is nil.
 func (d *Disk) Snapshot(omit func(name string) bool) *Disk {
 	return d.copyNodes(d.reachableWithout(omit), func(original, copied *node) {
-		original.shared, copied.shared = true, true
+		copied.data = original.data.share()
 		if omit != nil {
 			copied.cur = slices.DeleteFunc(copied.cur, func(e entry) bool { return omit(e.name) })
 			copied.stable = slices.DeleteFunc(copied.stable, func(e entry) bool { return omit(e.name) })
 			copied.pending = slices.DeleteFunc(copied.pending, func(op nameOp) bool { return omit(op.from) || omit(op.to) })
 		}
 	})
-}
-
-// unshare must precede each change of a file's bytes.
-func (n *node) unshare() {
-	if n.shared {
-		n.data, n.shared = bytes.Clone(n.data), false
-	}
 }
 
 // copyNodes returns a disk with copies of the given nodes. It passes each copy to adjust, which must

@@ -17,14 +17,14 @@
 //
 // # Representation
 //
-//	file       [ data: what the cache shows                      ]
+//	file       [ data: the extents that the cache shows           ]
 //	           [ undo: one entry per write or truncate since Sync ]
 //	directory  [ cur: sorted names  ][ stable: names at SyncDir   ]
 //	           [ pending: operations on names since SyncDir       ]
 //
 // The undo list holds only overwritten bytes, so an append costs one small entry, Sync copies
-// nothing, and a disk takes little more memory than its files. A power loss undoes the list and
-// then redoes the changes that survive.
+// nothing, and a disk takes little more memory than was written to its files. A power loss undoes
+// the list and then redoes the changes that survive.
 //
 // The model follows pebble's strict in-memory file system, but is deterministic.
 package crashfs

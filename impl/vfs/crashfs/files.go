@@ -238,13 +238,14 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 	if err := f.check("read"); err != nil {
 		return 0, err
 	}
-	if off >= int64(len(f.n.data)) {
+	if off >= f.n.data.size {
 		if len(p) == 0 {
 			return 0, nil
 		}
 		return 0, io.EOF
 	}
-	k := copy(p, f.n.data[off:])
+	k := int(min(int64(len(p)), f.n.data.size-off))
+	f.n.data.read(p[:k], off)
 	if k < len(p) {
 		return k, io.EOF
 	}
@@ -297,7 +298,7 @@ func (f *file) Size() (int64, error) {
 	if err := f.check("size"); err != nil {
 		return 0, err
 	}
-	return int64(len(f.n.data)), nil
+	return f.n.data.size, nil
 }
 
 // Close implements vfs.File. It succeeds even after a crash, but only once.

@@ -1,7 +1,6 @@
 package crashfs
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 )
@@ -13,11 +12,9 @@ type node struct {
 	mark uint64 // the last tree walk that visited this node
 
 	// File state.
-	data []byte // what the cache shows
-	undo []undo // one entry per change since the last Sync, oldest first
-	// shared is set if a snapshot may use the same array as data; see unshare.
-	shared bool
-	lost   bool // some changes, of bytes or of names, never become stable; see Forget
+	data Contents // what the cache shows
+	undo []undo   // one entry per change since the last Sync, oldest first
+	lost bool     // some changes, of bytes or of names, never become stable; see Forget
 
 	// Directory state.
 	cur     []entry // names in the cache, sorted
@@ -28,10 +25,12 @@ type node struct {
 
 // undo holds what is needed to revert one unsynced change to a file's bytes or length.
 type undo struct {
-	off   int64  // position of old in the file; for a truncation, the new size
-	n     int64  // bytes written; 0 for a truncation
-	prev  int64  // file length before the change
-	old   []byte // bytes that were replaced or cut
+	off  int64  // position of old in the file; for a truncation, the new size
+	n    int64  // bytes written; 0 for a truncation
+	prev int64  // file length before the change
+	old  []byte // bytes that a write has replaced
+	// uncut is the file before a truncation that has shortened it. Copies of the disk share it.
+	uncut *Contents
 	trunc bool
 	fate  fate
 	// dataLost is set if the bytes of a write never become stable, whatever its length does.
@@ -65,60 +64,27 @@ func (n *node) write(p []byte, off int64, origin any) {
 	if len(p) == 0 {
 		return
 	}
-	n.unshare()
-	end, prev := off+int64(len(p)), int64(len(n.data))
+	end, prev := off+int64(len(p)), n.data.size
 	u := undo{off: off, n: int64(len(p)), prev: prev, origin: origin}
 	if off < prev {
-		u.old = bytes.Clone(n.data[off:min(end, prev)])
+		u.old = n.data.Range(off, min(end, prev))
 	}
-	if off <= prev && end <= int64(cap(n.data)) {
-		n.data = n.data[:max(end, prev)] // the write covers all new bytes
-	} else if end > prev {
-		n.resize(end)
-	}
-	copy(n.data[off:end], p)
+	n.data.write(p, off)
 	n.undo = append(n.undo, u)
 }
 
 // truncate changes the file's length in the simulated page cache.
 func (n *node) truncate(size int64, origin any) {
-	prev := int64(len(n.data))
+	prev := n.data.size
 	if size == prev {
 		return
 	}
-	n.unshare()
 	u := undo{off: size, prev: prev, trunc: true, origin: origin}
 	if size < prev {
-		u.old = bytes.Clone(n.data[size:])
+		u.uncut = new(n.data.share())
 	}
-	n.resize(size)
+	n.data.resize(size)
 	n.undo = append(n.undo, u)
-}
-
-// resize sets the length of data; new bytes are zero.
-func (n *node) resize(size int64) {
-	prev := int64(len(n.data))
-	if size <= prev {
-		n.data = n.data[:size]
-		return
-	}
-	if size <= int64(cap(n.data)) {
-		n.data = n.data[:size]
-		clear(n.data[prev:])
-		return
-	}
-	// Double the capacity, or grow it by half once the file is large. A file that grows by
-	// appends is then copied about twice, and takes at most twice its size in memory.
-	room := 2 * int64(cap(n.data))
-	if room > 512<<10 {
-		room = room / 4 * 3
-	}
-	if prev > 0 && room < 16<<10 { // a second write: the file is a log, which will grow
-		room = min(max(2*room, 256), 16<<10)
-	}
-	grown := make([]byte, size, max(size, room))
-	copy(grown, n.data)
-	n.data = grown
 }
 
 // sync makes the file's cached contents durable.

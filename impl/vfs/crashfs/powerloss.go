@@ -1,7 +1,6 @@
 package crashfs
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"math/rand/v2"
@@ -79,13 +78,13 @@ func (n *node) loseBytes(r *rand.Rand) {
 // once if it changed the file's length.
 func (n *node) keepBytes(draw func(i int) bool) {
 	written := n.rewind()
-	length := int64(len(n.data))
+	length := n.data.size
 	for i, u := range n.undo {
 		keep := u.fate.or(draw)
 		if u.trunc {
 			if keep(i) {
 				length = u.off
-				n.resize(min(int64(len(n.data)), length))
+				n.data.resize(min(n.data.size, length))
 			}
 			continue
 		}
@@ -93,8 +92,7 @@ func (n *node) keepBytes(draw func(i int) bool) {
 		for at := u.off; at < end; {
 			next := min((at/Sector+1)*Sector, end)
 			if !u.dataLost && keep(i) {
-				n.resize(max(int64(len(n.data)), next))
-				copy(n.data[at:next], written[i][at-u.off:next-u.off])
+				n.data.write(written[i][at-u.off:next-u.off], at)
 			}
 			at = next
 		}
@@ -102,20 +100,23 @@ func (n *node) keepBytes(draw func(i int) bool) {
 			length = max(length, end)
 		}
 	}
-	n.resize(length)
+	n.data.resize(length)
 	n.undo, n.lost = nil, false
 }
 
 // rewind reverts all unsynced changes, newest first, so that n.data holds the durable contents. It
 // returns the bytes that each change had written.
 func (n *node) rewind() [][]byte {
-	n.unshare()
 	written := make([][]byte, len(n.undo))
 	for i := len(n.undo) - 1; i >= 0; i-- {
 		u := &n.undo[i]
-		written[i] = bytes.Clone(n.data[u.off : u.off+u.n])
-		n.resize(u.prev)
-		copy(n.data[min(u.off, u.prev):], u.old)
+		if u.uncut != nil {
+			n.data = *u.uncut
+			continue
+		}
+		written[i] = n.data.Range(u.off, u.off+u.n)
+		n.data.resize(u.prev)
+		n.data.write(u.old, u.off)
 	}
 	return written
 }
@@ -192,8 +193,12 @@ func (d *Disk) Digest() uint64 {
 	}
 	var walk func(n *node)
 	walk = func(n *node) {
-		put(len(n.data))
-		h.Write(n.data)
+		put(int(n.data.size))
+		for offset, data := range n.data.Data() {
+			put(int(offset))
+			put(len(data))
+			h.Write(data)
+		}
 		put(len(n.undo))
 		put(len(n.pending))
 		put(len(n.cur))

@@ -7,17 +7,10 @@ import "purgelab/impl/vfs"
 // call log.
 func (d *Disk) Rot(path string, off int64, mask byte) error {
 	n := d.find(path)
-	if n == nil || n.dir || off < 0 || off >= int64(len(n.data)) {
+	if n == nil || n.dir || off < 0 || off >= n.data.size {
 		return d.fail(Call{Op: "rot", Path: path, Offset: off}, vfs.ErrNotExist)
 	}
-	n.unshare()
-	n.data[off] ^= mask
-	for i := range n.undo {
-		if u := &n.undo[i]; off >= u.off && off < u.off+int64(len(u.old)) {
-			u.old = append([]byte(nil), u.old...) // clones share it
-			u.old[off-u.off] ^= mask
-		}
-	}
+	n.alter(off, 1, func(old []byte, _ int64) { old[0] ^= mask })
 	return nil
 }
 
@@ -25,9 +18,9 @@ func (d *Disk) Rot(path string, off int64, mask byte) error {
 // call, so it is not logged and cannot trigger an injected crash.
 func (d *Disk) Tear(path string, size int64) error {
 	n := d.find(path)
-	if n == nil || n.dir || len(n.undo) > 0 || size < 0 || size > int64(len(n.data)) {
+	if n == nil || n.dir || len(n.undo) > 0 || size < 0 || size > n.data.size {
 		return d.fail(Call{Op: "tear", Path: path, Offset: size}, vfs.ErrNotExist)
 	}
-	n.data = n.data[:size]
+	n.data.resize(size)
 	return nil
 }

@@ -1,7 +1,6 @@
 package crashfs
 
 import (
-	"bytes"
 	"slices"
 
 	"purgelab/impl/vfs"
@@ -17,14 +16,13 @@ func SyncRange(f vfs.File, from, to int64) {
 		n.sync()
 		return
 	}
-	size := int64(len(n.data))
-	synced := bytes.Clone(n.data[min(from, size):min(to, size)])
+	synced := n.data.Range(min(from, n.data.size), min(to, n.data.size))
 	changes, written := n.undo, n.rewind()
 	for i, u := range changes {
 		if !u.trunc {
 			continue
 		}
-		n.resize(u.off)
+		n.data.resize(u.off)
 		for k, earlier := range changes[:i] {
 			written[k] = written[k][:min(int64(len(written[k])), max(u.off-earlier.off, 0))]
 		}

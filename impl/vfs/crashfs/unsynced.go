@@ -50,18 +50,22 @@ func (d *Disk) Shorten(write Unsynced, end int64) bool {
 	}
 	n := nodes[i]
 	u := &n.undo[write.Nth]
-	n.unshare()
-	n.resize(max(u.prev, end))
+	n.data.resize(max(u.prev, end))
 	if u.n = end - u.off; u.n < int64(len(u.old)) {
-		copy(n.data[end:], u.old[u.n:])
+		n.data.write(u.old[u.n:], end)
 		u.old = u.old[:u.n]
 	}
 	return true
 }
 
-// Walk calls visit for each file and directory that the cache shows, in the order of their paths, with each
-// directory before its entries. visit must not change data, which stays valid until the disk changes.
+// Walk is like WalkContents, but passes a copy of each file's bytes, including its holes.
 func (d *Disk) Walk(visit func(path string, inode uint64, dir bool, data []byte)) {
+	d.WalkContents(func(path string, inode uint64, dir bool, data Contents) { visit(path, inode, dir, data.Bytes()) })
+}
+
+// WalkContents calls visit for each file and directory that the cache shows, in the order of their paths, with each
+// directory before its entries. data stays valid until the disk changes.
+func (d *Disk) WalkContents(visit func(path string, inode uint64, dir bool, data Contents)) {
 	var walk func(path string, n *node, above []*node)
 	walk = func(path string, n *node, above []*node) {
 		if slices.Contains(above, n) { // a power loss may keep only one of two moves of directories
