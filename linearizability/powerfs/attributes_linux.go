@@ -8,6 +8,8 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"purgelab/impl/vfs/crashfs"
 )
 
 // permissionBits selects the part of a mode that chmod sets.
@@ -34,11 +36,11 @@ func (d *Disk) recount() {
 		a.links = 0
 		a.ext4Inode = ext4Inode{filled: a.filled.minus(a.delayed), preallocated: a.preallocated}
 	}
-	d.disk.Walk(func(name string, _ uint64, dir bool, data []byte) {
+	d.disk.WalkContents(func(name string, _ uint64, dir bool, data crashfs.Contents) {
 		a := d.attributesOf(name)
 		a.links++
 		a.pages = pagesOf(data)
-		a.filled = a.filled.without(int64(len(data)), maxOffset).plus(a.pages)
+		a.filled = a.filled.without(data.Size(), maxOffset).plus(a.pages)
 		if dir {
 			d.attributesOf(path.Dir(name)).links++
 		}

@@ -143,6 +143,8 @@ type Trap struct {
 	Omit    func(name string) bool
 	// Delay, if not nil, runs before each call, while the disk serves other calls.
 	Delay func()
+	// Before is like Delay, for a function that needs the call.
+	Before func(Call)
 	// Hold, if not nil, runs before the call that is hit. Call.Time is taken after it.
 	Hold func()
 	// Suspend, if not nil, replaces the failure: the call that is hit waits for it, while other calls are served. If
@@ -203,6 +205,9 @@ func (w *Watch) Progress() (latest time.Time, hit bool) {
 func (w *Watch) Close() (calls []Call, after *Snapshot) {
 	w.list.mu.Lock()
 	defer w.list.mu.Unlock()
+	if w.trap.Records {
+		w.disk.awaitCloses()
+	}
 	w.list.watches = slices.DeleteFunc(w.list.watches, func(other *Watch) bool { return other == w })
 	if w.trap.Records {
 		after = w.disk.snapshot(w.trap.Omit, w.snapshot)
@@ -214,6 +219,12 @@ func (w *Watch) Close() (calls []Call, after *Snapshot) {
 // effect if status is not 0. A trap's Delay or Suspend releases the lock for a while. The kernel's locks keep the call's own
 // file or directory entries from changing meanwhile.
 func (d *Disk) intercept(c Call) (short bool, status syscall.Errno) {
+	d.awaitCloses()
+	if w := d.watchOf(c); w != nil && w.trap.Before != nil {
+		d.mu.Unlock()
+		w.trap.Before(c)
+		d.mu.Lock()
+	}
 	if w := d.watchOf(c); w != nil && w.trap.Delay != nil {
 		d.mu.Unlock()
 		w.trap.Delay()

@@ -26,6 +26,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -48,6 +49,7 @@ type Disk struct {
 	anyUser bool         // see MountKind
 	unmount func() error // nil while it is not mounted
 	hosted
+	openFiles
 
 	mapped  atomic.Bool // see WasMapped
 	lacking atomic.Pointer[string]
@@ -190,8 +192,8 @@ func (d *Disk) FailFsyncs(fail bool) (failed int) {
 }
 
 // WasMapped reports whether a program has written to a file through a memory mapping. The disk sees such a write
-// only when the kernel writes the page back, at the latest when the program ends. A Snapshot may therefore lack
-// writes that a kill would have kept.
+// only when the kernel writes the page back, at the latest when the program ends. Without Host.WriteBack, a Snapshot
+// may therefore lack writes that a kill would have kept.
 func (d *Disk) WasMapped() bool { return d.mapped.Load() }
 
 // Lacking names the latest call that the disk has refused because it does not have it, or returns "".
@@ -229,4 +231,20 @@ func (d *Disk) syncFile(name string) error {
 	}
 	d.attributesOf(name).delayed = pages{}
 	return errors.Join(f.Sync(label), f.Close())
+}
+
+// SyncFiles fsyncs the files whose paths selected accepts.
+func (d *Disk) SyncFiles(selected func(path string) bool) error {
+	paths := slices.DeleteFunc(d.Paths(), func(path string) bool { return !selected(path) })
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, path := range paths {
+		if file := d.attributesOf(path); file != nil { // or else a thread has removed it
+			d.synced(&file.ext4Inode, 0, maxOffset, false)
+			if err := d.syncFile(path); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

@@ -210,7 +210,7 @@ func (s *Snapshot) tree() tree {
 		if f.Dir {
 			f.Path += "/"
 		}
-		tr[f.Path] = string(f.data)
+		tr[f.Path] = string(f.data.Bytes())
 	}
 	return tr
 }
@@ -229,7 +229,7 @@ func (s *Snapshot) explain(want tree) (_ outcome, found bool) {
 		o := none.clone()
 		o.completeOnExt4(committed)
 		for _, f := range s.after(o).files() {
-			if data, exists := want[f.Path]; exists && data != string(f.data) {
+			if data, exists := want[f.Path]; exists && data != string(f.data.Bytes()) {
 				o.fitLength(f.id, int64(len(data)))
 				s.fitPages(o, f.id, []byte(data))
 			}
@@ -261,7 +261,7 @@ func (s *Snapshot) fitPages(o outcome, file uint64, want []byte) {
 			continue
 		}
 		files := s.after(o).files()
-		data := files[slices.IndexFunc(files, func(f File) bool { return f.id == file })].data
+		data := files[slices.IndexFunc(files, func(f File) bool { return f.id == file })].data.Bytes()
 		for k, p := range c.pages {
 			if !bytes.Equal(pageOf(data, p.offset), pageOf(want, p.offset)) {
 				c.pages[k].keep()

@@ -21,10 +21,8 @@ import (
 type file struct {
 	inode
 	content vfs.File
-	// flushOnClose is set from a truncation to zero until the next close. closed is a handle whose close has found nothing to
-	// flush. That close does not count if the handle is written again, as after a shell's dup2.
+	// flushOnClose is set from a truncation to zero until a handle is released.
 	flushOnClose bool
-	closed       *handle
 }
 
 // handle is an open file. The disk's lock guards it.
@@ -33,6 +31,8 @@ type handle struct {
 	// syncing holds the threads that are within a write with O_DSYNC. The kernel ends such a write with an fsync that
 	// does not name the range.
 	syncing []uint32
+	// closing is set from a close that may flush the file until the handle is released or used again.
+	closing bool
 }
 
 func (h *handle) direct() bool { return h.flags&syscall.O_DIRECT != 0 }
@@ -50,6 +50,7 @@ var _ interface {
 	fs.NodeSetattrer
 	fs.NodeOpener
 	fs.NodeFlusher
+	fs.NodeReleaser
 	fs.NodeReader
 	fs.NodeReadlinker
 	fs.NodeWriter
@@ -103,7 +104,6 @@ func (f *file) truncate(size int64) error {
 	if size == 0 {
 		f.preallocated = false
 		f.flushOnClose = true
-		f.closed = nil
 	}
 	f.touch()
 	return f.content.Truncate(label, size)
@@ -111,18 +111,10 @@ func (f *file) truncate(size int64) error {
 
 func (f *file) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
 	defer f.lock()()
-	return &handle{flags: flags}, f.disk.openOptions(flags), f.read(Open)
-}
-
-func (f *file) Flush(_ context.Context, open fs.FileHandle) syscall.Errno {
-	defer f.lock()()
-	if f.flushOnClose && f.delayed.count() > 0 {
-		f.flush(f.disk.nextCall())
-	} else if f.flushOnClose {
-		f.closed = open.(*handle)
+	if status := f.read(Open); status != fs.OK {
+		return nil, 0, status
 	}
-	f.flushOnClose = false
-	return f.read(Close)
+	return f.newHandle(flags), f.disk.openOptions(flags), fs.OK
 }
 
 func (f *file) Read(_ context.Context, _ fs.FileHandle, buf []byte, offset int64) (fuse.ReadResult, syscall.Errno) {
@@ -141,6 +133,7 @@ func (f *file) Write(ctx context.Context, open fs.FileHandle, data []byte, offse
 	defer f.lock()()
 	h, c := open.(*handle), f.call(Write)
 	c.Bytes, c.WriteBack = len(data), thread(ctx) == 0
+	f.disk.endClose(h)
 	short, status := f.disk.intercept(c)
 	if status != fs.OK {
 		return 0, status
@@ -153,10 +146,6 @@ func (f *file) Write(ctx context.Context, open fs.FileHandle, data []byte, offse
 	f.pages = f.pages.with(offset, end)
 	f.wrote(f.disk.origin, offset, end, size)
 	f.disk.origin.direct = h.direct() && aligned(offset, len(data)) && !c.WriteBack
-	if f.closed == h {
-		f.flushOnClose = true
-		f.closed = nil
-	}
 	n, err := f.content.WriteAt(label, data, offset)
 	if err == nil && f.fsyncFailed {
 		err = f.dirtyPages(offset, offset+int64(n))
@@ -254,6 +243,10 @@ func (f *file) Fsync(ctx context.Context, open fs.FileHandle, flags uint32) sysc
 	const dataOnly = 1 // fdatasync
 	defer f.lock()()
 	if h, ok := open.(*handle); ok {
+		if h.flags&writeBackFlags == writeBackFlags {
+			return fs.OK
+		}
+		f.disk.endClose(h)
 		if i := slices.Index(h.syncing, thread(ctx)); i >= 0 { // the write has synced its range
 			h.syncing = slices.Delete(h.syncing, i, i+1)
 			return errno(f.fsync(func(vfs.Label) error { return nil }, func() {}))

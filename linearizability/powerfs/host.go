@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"purgelab/impl/vfs/crashfs"
@@ -16,6 +17,10 @@ import (
 type Host struct {
 	root  *Disk // has the mount, and no files
 	boots uint64
+	disks []*Disk
+	// passOn makes the kernel pass on the changed pages of an open file, and waits for that. It is nil if this
+	// kernel has no call that does so.
+	passOn func(fd int) error
 }
 
 // MountHost mounts a Host without disks on a new temporary directory.
@@ -28,6 +33,7 @@ func MountHost() (*Host, error) {
 	if err := h.mount(); err != nil {
 		return nil, errors.Join(err, os.Remove(dir))
 	}
+	h.chooseWriteBack()
 	return h, nil
 }
 
@@ -55,15 +61,35 @@ func (h *Host) Boot(from *Snapshot) *Disk {
 		d.recount()
 	}
 	h.attach(d)
+	h.disks = append(h.disks, d)
 	return d
 }
 
 // Remove frees a disk of the host.
-func (h *Host) Remove(d *Disk) { h.detach(d) }
+func (h *Host) Remove(d *Disk) {
+	h.disks = slices.DeleteFunc(h.disks, func(other *Disk) bool { return other == d })
+	h.detach(d)
+}
 
 // WriteBack makes the kernel pass on the pages that programs have changed through a mapping, so that a Snapshot
 // has them. It makes nothing durable.
-func (h *Host) WriteBack() error { return h.writeBack() }
+//
+// MountHost tests that the kernel does so. If it does not, WriteBack fails once a program has used a mapping.
+func (h *Host) WriteBack() (err error) {
+	for _, d := range h.disks {
+		err = errors.Join(err, h.writeBack(d, func(string) bool { return true }))
+	}
+	return err
+}
+
+// WriteBackDuring is WriteBack for one disk, while a call on it is suspended. The kernel writes no page of a file that
+// is being truncated, so that file is left out.
+func (h *Host) WriteBackDuring(d *Disk, c Call) error {
+	return h.writeBack(d, func(path string) bool { return c.Kind != Truncate || path != c.Path })
+}
+
+// WasMapped is Disk.WasMapped for all disks that the host has had.
+func (h *Host) WasMapped() bool { return h.root.WasMapped() }
 
 // Lacking is Disk.Lacking for the calls that the mount refuses before they reach a disk.
 func (h *Host) Lacking() string { return h.root.Lacking() }

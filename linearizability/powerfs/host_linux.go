@@ -69,14 +69,6 @@ func (h *Host) detach(d *Disk) {
 	_ = h.root.top.NotifyEntry(name) // fails if the kernel has never looked the name up
 }
 
-func (h *Host) writeBack() error {
-	fd, err := unix.Open(h.root.dir, unix.O_RDONLY|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return &os.PathError{Op: "open", Path: h.root.dir, Err: err}
-	}
-	return errors.Join(os.NewSyscallError("syncfs", unix.Syncfs(fd)), unix.Close(fd))
-}
-
 // unmount detaches the mount at once. The kernel ends the server when the last file is closed.
 func (h *Host) unmount() error {
 	err := unix.Unmount(h.root.dir, unix.MNT_DETACH)

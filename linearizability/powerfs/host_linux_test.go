@@ -105,5 +105,5 @@ func TestKillSparesTheWriteBackOfAMappedPage(t *testing.T) {
 	require.True(t, calls[0].WriteBack)
 	files, _, err := d.Snapshot().After(State{Rule: KeepAll})
 	require.NoError(t, err)
-	require.EqualValues(t, 'a', files[len(files)-1].data[0])
+	require.EqualValues(t, 'a', files[len(files)-1].data.Bytes()[0])
 }

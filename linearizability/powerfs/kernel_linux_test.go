@@ -46,6 +46,13 @@ func (c *caller) call() string {
 			c.fds = slices.Delete(c.fds, i, i+1)
 			return fmt.Sprintln("close descriptor", i, unix.Close(fd))
 		}
+		if c.IntN(12) == 0 {
+			fd, err := unix.FcntlInt(uintptr(c.fds[i]), unix.F_DUPFD_CLOEXEC, 0)
+			if err == nil {
+				c.fds = append(c.fds, fd)
+			}
+			return fmt.Sprintln("dup descriptor", i, err)
+		}
 		return fmt.Sprint("descriptor ", i, ": ", c.callOn(c.fds[i]))
 	}
 	files, dirs := []string{"a", "b", "c", "d/a", "d/b", "e/a"}, []string{"d", "e", "d/e"}
@@ -220,7 +227,7 @@ func TestSynchronousWriteSyncsOnlyItsRange(t *testing.T) {
 		_, snapshot := d.Watch(Trap{Records: true}).Close()
 		files, _, err := snapshot.After(State{Rule: KeepNone})
 		require.NoError(t, err)
-		return strings.ReplaceAll(string(files[1].data), "\x00", "")
+		return strings.ReplaceAll(string(files[1].data.Bytes()), "\x00", "")
 	}
 	_, err = synchronous.WriteAt([]byte("header"), page)
 	require.NoError(t, err)

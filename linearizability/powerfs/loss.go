@@ -56,35 +56,24 @@ const (
 // describe says what an outcome of the snapshot keeps and drops.
 func (s *Snapshot) describe(o outcome) *Loss {
 	l := &Loss{OnlyPOSIX: !s.possibleOnExt4(o)}
-	lastDropped := map[string]int{} // by the path to fsync
-	var paths []string
 	for i, end := range o.visibleEnds() {
 		c := &o[i]
 		switch {
 		case c.forgotten():
 			l.addDropped(FsyncFailed, c, c.String()+", whose fsync had failed")
-			continue
 		case c.kept(), c.extends() && c.keepsAllData() && end >= c.lastPart().End:
 			l.Kept = append(l.Kept, c.String())
-			continue
 		case c.keepsSomeData() && end > c.parts[0].Offset:
 			l.addTorn(c)
-			continue
 		case c.extends() && end > c.parts[0].Length:
 			l.addDropped(Zeroed, c, "the data, but not the new length, of "+c.String())
 			l.Torn = true
 		default:
 			l.addDropped(Dropped, c, c.String())
 		}
-		for _, path := range c.syncPaths() {
-			if _, seen := lastDropped[path]; !seen {
-				paths = append(paths, path)
-			}
-			lastDropped[path] = i
-		}
 	}
-	for _, path := range paths {
-		l.Fsyncs = append(l.Fsyncs, describeFsync(path, o[lastDropped[path]:]))
+	for _, m := range o.missingFsyncs(l.Lost, noCall) {
+		l.Fsyncs = append(l.Fsyncs, m.String())
 	}
 	l.DroppedCount = len(l.Dropped)
 	l.Kept, l.Dropped, l.Fsyncs = bounded(l.Kept), bounded(l.Dropped), bounded(l.Fsyncs)
@@ -124,18 +113,6 @@ func (l *Loss) addTorn(c *change) {
 	} else if slices.ContainsFunc(c.pages, func(p pageChange) bool { return p.kept != 0 && p.kept != p.written }) {
 		l.Assumption = partialPage
 	}
-}
-
-// describeFsync describes the fsync of a path that would have saved the first of the changes, before any of the others survived.
-func describeFsync(path string, changes []change) string {
-	if path == "." {
-		path = "the data directory"
-	}
-	text := fmt.Sprintf("an fsync of %s after %s", path, &changes[0])
-	if i := slices.IndexFunc(changes, func(c change) bool { return c.kept() && !c.restored }); i > 0 {
-		text += ", and before " + changes[i].String()
-	}
-	return text
 }
 
 func bounded(list []string) []string {

@@ -284,7 +284,10 @@ func (n *directory) Create(ctx context.Context, name string, flags, mode uint32,
 		return nil, nil, 0, errno(err)
 	}
 	child, status := n.created(ctx, name, mode, out)
-	return child, &handle{flags: flags}, 0, status
+	if status != fs.OK {
+		return nil, nil, 0, status
+	}
+	return child, child.Operations().(*file).newHandle(flags), 0, fs.OK
 }
 
 // Tmpfile creates a file without a name. That changes nothing on the disk, so it is no Call.
@@ -295,7 +298,7 @@ func (n *directory) Tmpfile(ctx context.Context, flags, mode uint32, out *fuse.E
 	a.initialize(ctx, mode, n.disk.calls)
 	n.disk.attributes[id], a.lastPath = a, n.join(".")
 	f := &file{inode: inode{disk: n.disk, attributes: a}, content: content}
-	return n.NewInode(ctx, f, fs.StableAttr{Mode: fuse.S_IFREG, Ino: n.disk.number(id)}), &handle{flags: flags}, 0, f.stat(&out.Attr)
+	return n.NewInode(ctx, f, fs.StableAttr{Mode: fuse.S_IFREG, Ino: n.disk.number(id)}), f.newHandle(flags), 0, f.stat(&out.Attr)
 }
 
 func (n *directory) Mkdir(ctx context.Context, name string, mode uint32, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {

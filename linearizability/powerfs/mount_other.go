@@ -9,12 +9,18 @@ func (d *Disk) mount() error { return ErrUnavailable }
 // hosted is empty, because only Linux has a Host.
 type hosted struct{}
 
-func (h *Host) mount() error     { return ErrUnavailable }
-func (h *Host) attach(*Disk)     {}
-func (h *Host) detach(*Disk)     {}
-func (h *Host) writeBack() error { return ErrUnavailable }
-func (h *Host) unmount() error   { return nil }
+func (h *Host) mount() error   { return ErrUnavailable }
+func (h *Host) attach(*Disk)   {}
+func (h *Host) detach(*Disk)   {}
+func (h *Host) unmount() error { return nil }
 
 func mountImage(string, string, bool) (Volume, error) { return nil, errors.ErrUnsupported }
 
-func (d *Disk) recount() {}
+// openFiles is empty, because only Linux has open files on a Disk.
+type openFiles struct{}
+
+func (d *Disk) recount()     {}
+func (d *Disk) awaitCloses() {}
+
+func (h *Host) chooseWriteBack()                         {}
+func (h *Host) writeBack(*Disk, func(string) bool) error { return ErrUnavailable }

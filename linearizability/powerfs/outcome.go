@@ -139,7 +139,7 @@ func (o outcome) apply(disk *crashfs.Disk) {
 
 // truncate sets the durable length of a file, if that has a name.
 func truncate(disk *crashfs.Disk, file uint64, length int64) {
-	disk.Walk(func(path string, inode uint64, _ bool, _ []byte) {
+	disk.WalkContents(func(path string, inode uint64, _ bool, _ crashfs.Contents) {
 		if inode != file {
 			return
 		}

@@ -4,16 +4,22 @@ import (
 	"bytes"
 	"math/big"
 	"math/bits"
+	"slices"
+
+	"purgelab/impl/vfs/crashfs"
 )
 
 // pages is a set of a file's pages. Its methods return changed copies, so that a Snapshot can share it.
 type pages struct{ set big.Int }
 
-// pagesOf returns the pages of some data that are not all zeros.
-func pagesOf(data []byte) (p pages) {
-	for i := 0; i*page < len(data); i++ {
-		if own := data[i*page : min((i+1)*page, len(data))]; bytes.Count(own, []byte{0}) < len(own) {
-			p.set.SetBit(&p.set, i, 1)
+// pagesOf returns the pages of a file that are not all zeros.
+func pagesOf(file crashfs.Contents) (p pages) {
+	for offset, data := range file.Data() {
+		for own := range slices.Chunk(data, page) {
+			if bytes.Count(own, []byte{0}) < len(own) {
+				p.set.SetBit(&p.set, int(offset/page), 1)
+			}
+			offset += page
 		}
 	}
 	return p

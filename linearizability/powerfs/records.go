@@ -32,27 +32,35 @@ func (s *Snapshot) tearsOfRecord(c change, messages []string) (offsets []int64) 
 	if !c.extends() || c.forgotten() || len(c.parts) > 1 || fillsBlock(w.Offset, w.End-w.Offset) {
 		return nil
 	}
-	var file []byte
-	s.disk.Walk(func(_ string, inode uint64, _ bool, data []byte) {
+	var file crashfs.Contents
+	s.disk.WalkContents(func(_ string, inode uint64, _ bool, data crashfs.Contents) {
 		if inode == w.Inode {
 			file = data
 		}
 	})
-	if int64(len(file)) < w.End { // it has been truncated or removed
+	if file.Size() < w.End { // it has been truncated or removed
 		return nil
 	}
-	last := -1
+	last, record := -1, file.Range(w.Offset, w.End)
 	for _, m := range messages {
-		last = max(last, bytes.LastIndex(file[w.Offset:w.End], []byte(m)))
+		last = max(last, bytes.LastIndex(record, []byte(m)))
 	}
 	if last < 0 {
 		return nil
 	}
 	offsets = []int64{w.Offset + int64(last) + 1}
-	if slices.ContainsFunc(messages, func(m string) bool { return bytes.Contains(file[:w.Offset], []byte(m)) }) {
+	if hasMessageBefore(file, w.Offset, messages) {
 		offsets = append(offsets, w.Offset+1)
 	}
 	return offsets
+}
+
+func hasMessageBefore(file crashfs.Contents, end int64, messages []string) bool {
+	var text []byte // without the holes
+	for offset, data := range file.Data() {
+		text = append(text, data[:min(max(end-offset, 0), int64(len(data)))]...)
+	}
+	return slices.ContainsFunc(messages, func(m string) bool { return bytes.Contains(text, []byte(m)) })
 }
 
 // fillsBlock reports whether a write looks padded to whole sectors, or to a slot that never crosses one.

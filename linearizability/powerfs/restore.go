@@ -50,7 +50,11 @@ func (d *Disk) load(files Files) error {
 		} else if content, refused := d.files.Create(label, f.Path); refused != nil {
 			err = refused
 		} else {
-			_, err = content.WriteAt(label, f.data, 0)
+			err = content.Truncate(label, f.data.Size())
+			for offset, data := range f.data.Data() {
+				_, failed := content.WriteAt(label, data, offset)
+				err = errors.Join(err, failed)
+			}
 		}
 		if err != nil {
 			return err
@@ -77,7 +81,7 @@ func export(files Files, dir string) error {
 		case linked:
 			err = os.Link(first, path)
 		default:
-			err = errors.Join(os.WriteFile(path, f.data, mode), os.Chtimes(path, f.accessed, f.modified))
+			err = errors.Join(writeSparse(path, f.data, mode), os.Chtimes(path, f.accessed, f.modified))
 		}
 		if names[f.id] = path; err == nil && root && f.owner != (owner{}) {
 			err = os.Lchown(path, int(f.owner.user), int(f.owner.group))
@@ -87,4 +91,18 @@ func export(files Files, dir string) error {
 		}
 	}
 	return nil
+}
+
+// writeSparse creates a file, and leaves its holes unwritten.
+func writeSparse(path string, contents crashfs.Contents, mode fs.FileMode) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
+	if err != nil {
+		return err
+	}
+	for offset, data := range contents.Data() {
+		if _, err := f.WriteAt(data, offset); err != nil {
+			return errors.Join(err, f.Close())
+		}
+	}
+	return errors.Join(f.Truncate(contents.Size()), f.Close())
 }

@@ -23,24 +23,24 @@ type Snapshot struct {
 // snapshot copies the disk, without the directory entries whose names omit accepts. The caller holds its lock.
 func (d *Disk) snapshot(omit func(name string) bool, earlier *Snapshot) *Snapshot {
 	s := &Snapshot{disk: d.disk.Snapshot(omit), attributes: map[uint64]attributes{}, journal: d.journal, calls: d.calls}
-	keep := func(_ string, inode uint64, _ bool, _ []byte) {
+	keep := func(_ string, inode uint64, _ bool, _ crashfs.Contents) {
 		if a := d.attributes[inode]; a != nil {
 			s.attributes[inode] = *a
 		}
 	}
 	if earlier != nil {
 		for inode := range earlier.attributes {
-			keep("", inode, false, nil)
+			keep("", inode, false, crashfs.Contents{})
 		}
 	} else { // a power loss may bring back what the cache no longer shows
 		durable := s.disk.Snapshot(nil)
 		durable.PowerLossAs(nil)
-		durable.Walk(keep)
+		durable.WalkContents(keep)
 		for _, part := range s.disk.Unsynced() {
-			keep("", part.Inode, false, nil)
+			keep("", part.Inode, false, crashfs.Contents{})
 		}
 	}
-	s.disk.Walk(keep)
+	s.disk.WalkContents(keep)
 	return s
 }
 
@@ -48,7 +48,20 @@ func (d *Disk) snapshot(omit func(name string) bool, earlier *Snapshot) *Snapsho
 func (d *Disk) Snapshot() *Snapshot {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.awaitCloses()
 	return d.snapshot(nil, nil)
+}
+
+// Paths returns the path of each file, in order.
+func (d *Disk) Paths() (paths []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.disk.WalkContents(func(path string, _ uint64, dir bool, _ crashfs.Contents) {
+		if !dir {
+			paths = append(paths, path)
+		}
+	})
+	return paths
 }
 
 // LosePower returns the disk after a power loss with the given outcome.
@@ -98,7 +111,7 @@ func (s *Snapshot) After(state State) (Files, *Loss, error) {
 func (s *Snapshot) Export(dir string) error { return export(s.files(), dir) }
 
 func (s *Snapshot) files() (files Files) {
-	s.disk.Walk(func(path string, inode uint64, dir bool, data []byte) {
+	s.disk.WalkContents(func(path string, inode uint64, dir bool, data crashfs.Contents) {
 		a, known := s.attributes[inode]
 		if !known {
 			a = *newAttributes(inode)
@@ -115,7 +128,7 @@ type Files []File
 type File struct {
 	Path string
 	Dir  bool
-	data []byte
+	data crashfs.Contents
 	attributes
 }
 
@@ -123,9 +136,11 @@ type File struct {
 func (files Files) Digest() uint64 {
 	h := xxhash.New()
 	for _, f := range files {
-		fmt.Fprintf(h, "%q %t %q ", f.Path, f.Dir, f.target)
-		_, _ = h.Write(binary.AppendUvarint(nil, uint64(len(f.data)))) // cannot fail
-		_, _ = h.Write(f.data)
+		fmt.Fprintf(h, "%q %t %q %d;", f.Path, f.Dir, f.target, f.data.Size())
+		for offset, data := range f.data.Data() {
+			fmt.Fprintf(h, "%d %d;", offset, len(data))
+			_, _ = h.Write(data) // cannot fail
+		}
 	}
 	return h.Sum64()
 }
