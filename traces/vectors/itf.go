@@ -1,6 +1,7 @@
 package vectors
 
 import (
+	"bufio"
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
@@ -125,21 +126,48 @@ func ReadFile(name string, wanted func(*Case) bool) (*Case, error) {
 		return nil, err
 	}
 	defer f.Close()
-	data, err := readLimited(f)
-	if err == nil && bytes.HasPrefix(data, []byte("\x1f\x8b")) {
-		var text io.Reader
-		if text, err = gzip.NewReader(bytes.NewReader(data)); err == nil {
-			data, err = readLimited(text)
-		}
-	}
-	var c *Case
-	if err == nil {
-		c, err = parse(data, wanted)
-	}
+	c, err := read(f, wanted)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return c, nil
+}
+
+func read(file io.Reader, wanted func(*Case) bool) (*Case, error) {
+	buffered := bufio.NewReader(file)
+	text := io.Reader(buffered)
+	if magic, _ := buffered.Peek(2); string(magic) == "\x1f\x8b" {
+		var err error
+		if text, err = gzip.NewReader(buffered); err != nil {
+			return nil, err
+		}
+	}
+	// Most cases of a suite are long, and a quick run needs only their first line.
+	var head bytes.Buffer
+	if c := leadingMeta(io.TeeReader(io.LimitReader(text, MaxFileBytes), &head)); c != nil && wanted != nil && !wanted(c) {
+		return c, nil
+	}
+	data, err := readLimited(io.MultiReader(&head, text))
+	if err != nil {
+		return nil, err
+	}
+	return parse(data, wanted)
+}
+
+// leadingMeta returns a case without its steps, or nil unless the text begins with a valid #meta.
+func leadingMeta(text io.Reader) *Case {
+	d := json.NewDecoder(text)
+	for _, want := range []json.Token{json.Delim('{'), "#meta"} {
+		if token, _ := d.Token(); token != want {
+			return nil
+		}
+	}
+	var meta traceMeta
+	if d.Decode(&meta) != nil {
+		return nil
+	}
+	c, _ := meta.withoutSteps() // parse reports the error
+	return c
 }
 
 var errTooLarge = fmt.Errorf("the case exceeds the limit of %d MiB", MaxFileBytes>>20)
@@ -166,18 +194,9 @@ func parse(data []byte, wanted func(*Case) bool) (*Case, error) {
 	if err := json.Unmarshal(bytes.TrimPrefix(data, []byte("\ufeff")), &trace); err != nil {
 		return nil, fmt.Errorf("not an ITF trace: %w", err)
 	}
-	meta := trace.Meta
-	if modules[meta.Suite] == "" {
-		return nil, errors.New("not a test vector: #meta names no suite of 'purgelab vectors generate'")
-	}
-	c := &Case{Suite: meta.Suite, Description: meta.Description, Version: 1, Quick: meta.Quick == "true"}
-	switch {
-	case meta.Version == "2" && meta.Quick != "true" && meta.Quick != "false":
-		return nil, errors.New(`#meta needs the field "quick", which is "true" or "false"`)
-	case meta.Version == "2":
-		c.Version = 2
-	case meta.Version != "1":
-		return nil, fmt.Errorf(`unsupported version %.40q: expected "1" or "2"`, meta.Version)
+	c, err := trace.Meta.withoutSteps()
+	if err != nil {
+		return nil, err
 	}
 	if wanted != nil && !wanted(c) {
 		return c, nil
@@ -190,6 +209,22 @@ func parse(data []byte, wanted func(*Case) bool) (*Case, error) {
 		c.Steps = append(c.Steps, step)
 	}
 	return c, c.Validate()
+}
+
+func (meta traceMeta) withoutSteps() (*Case, error) {
+	if modules[meta.Suite] == "" {
+		return nil, errors.New("not a test vector: #meta names no suite of 'purgelab vectors generate'")
+	}
+	c := &Case{Suite: meta.Suite, Description: meta.Description, Version: 1, Quick: meta.Quick == "true"}
+	switch {
+	case meta.Version == "2" && meta.Quick != "true" && meta.Quick != "false":
+		return nil, errors.New(`#meta needs the field "quick", which is "true" or "false"`)
+	case meta.Version == "2":
+		c.Version = 2
+	case meta.Version != "1":
+		return nil, fmt.Errorf(`unsupported version %.40q: expected "1" or "2"`, meta.Version)
+	}
+	return c, nil
 }
 
 func parseStep(raw []byte, version int) (Step, error) {
