@@ -32,7 +32,8 @@ type vectorsRun struct {
 	cases, waive      []string
 	known, writeKnown string
 	out               string
-	quick, replica    bool
+	smoke, quick      bool
+	replica           bool
 	posix, failFast   bool
 	showStderr        bool
 	jobs              int
@@ -47,13 +48,14 @@ func newVectorsRunCmd() *cobra.Command {
 		Short: "Run test vectors on a log, and print the guarantees that it keeps",
 		Long: `Run the cases in the given directories or files, by default in "` + defaultVectors + `", on the log
 behind the program ADAPTER. Each case is repeated with a crash, a power loss and an
-I/O error at each storage call. The result is a table of guarantees, and the shortest
-case for each cause of failure. In the manual, docs/vectors.md is the guide, and
-docs/vector-adapter.md defines the adapter's protocol.
+I/O error at each storage call, the most different calls first. Each new failure is
+printed when it is found. The result is a table of guarantees, and the shortest case
+for each cause of failure. An interrupt prints the result so far. In the manual,
+docs/vectors.md is the guide, and docs/vector-adapter.md defines the adapter's protocol.
 
 Exit codes: 0 no new failure, 1 a guarantee is violated, 2 undecided, 3 bad usage, a
 malformed file or a malformed reply.`,
-		Example: `  purgelab vectors run --quick -- ./my-adapter
+		Example: `  purgelab vectors run --smoke -- ./my-adapter
   purgelab vectors run --waive durable-removal --known known.txt --junit report.xml -- ./my-adapter
   purgelab vectors run --quick --replica --defect marker-no-dirsync`,
 		RunE: f.run,
@@ -61,6 +63,7 @@ malformed file or a malformed reply.`,
 	flags := cmd.Flags()
 	flags.Var(f.suite, "suite", "run only this suite: "+f.suite.list()+" (default those that the adapter supports)")
 	completeChoices(cmd, "suite", f.suite)
+	flags.BoolVar(&f.smoke, "smoke", false, "like --quick, but stop once each kind of call has had its faults")
 	flags.BoolVar(&f.quick, "quick", false, "run only the short cases")
 	flags.StringSliceVar(&f.cases, "case", nil, "run only the cases with these `names`, such as purge-017")
 	flags.StringSliceVar(&f.waive, "waive", nil, "accept violations of these `guarantees`: "+waivableList())
@@ -125,10 +128,10 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 
 	var reports []*vectordriver.Report
 	for _, cases := range suites {
-		b := newBar(cmd.ErrOrStderr(), len(cases), cases[0].Suite)
-		options.Progress = b.step
+		progress := newVectorsProgress(cmd.ErrOrStderr(), cases[0].Suite)
+		options.Progress, options.Found = progress.update, progress.found
 		report, err := vectordriver.Run(cmd.Context(), adapters, declared, cases, options)
-		b.done()
+		progress.done()
 		if err != nil {
 			return adapterError(cmd, err)
 		}
@@ -140,20 +143,33 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 		for _, c := range report.JUnit() {
 			f.junit.record(c)
 		}
-		if report.FailedFast {
+		if report.FailedFast || report.Interrupted {
 			break
 		}
 	}
-	if f.writeKnown != "" {
-		if err := atomicfile.Write(f.writeKnown, func(w io.Writer) error { return vectordriver.WriteKnown(w, reports) }); err != nil {
-			return usageError("--write-known: %w", err)
-		}
+	if err := f.listFailures(cmd, reports); err != nil {
+		return err
 	}
 	code := exitPass
 	for _, r := range reports {
 		code = worse(code, r.Verdict.ExitCode())
 	}
 	return exitWith(code)
+}
+
+// listFailures writes the list of known failures, unless the run has ended early.
+func (f *vectorsRun) listFailures(cmd *cobra.Command, reports []*vectordriver.Report) error {
+	if f.writeKnown == "" {
+		return nil
+	}
+	if slices.ContainsFunc(reports, func(r *vectordriver.Report) bool { return !r.Complete || r.Interrupted }) {
+		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: --write-known: %s is not written, because the run has ended early\n", f.writeKnown)
+		return nil
+	}
+	if err := atomicfile.Write(f.writeKnown, func(w io.Writer) error { return vectordriver.WriteKnown(w, reports) }); err != nil {
+		return usageError("--write-known: %w", err)
+	}
+	return nil
 }
 
 func (f *vectorsRun) prepareOut(declared vectordriver.Declaration) error {
@@ -186,8 +202,9 @@ func (f *vectorsRun) save(report *vectordriver.Report) error {
 
 func (f *vectorsRun) options() (o vectordriver.Options, err error) {
 	o.POSIX, o.FailFast, o.TrustsPowerLoss = f.posix, f.failFast, f.replica
-	if f.failFast && f.writeKnown != "" {
-		return o, usageError("--write-known needs every failure, so it cannot be combined with --fail-fast")
+	o.Smoke, o.ListsFailures = f.smoke, f.writeKnown != ""
+	if (f.failFast || f.smoke) && f.writeKnown != "" {
+		return o, usageError("--write-known needs every failure, so it cannot be combined with --fail-fast or --smoke")
 	}
 	for _, name := range f.waive {
 		if !slices.Contains(vectordriver.Waivable, vectors.Guarantee(name)) {
@@ -276,7 +293,7 @@ func (f *vectorsRun) load(files []string, declared vectordriver.Declaration) ([]
 	hasSuite := false
 	all, err := vectordriver.Load(files, func(c *vectors.Case) bool {
 		hasSuite = hasSuite || slices.Contains(names, c.Suite)
-		return slices.Contains(names, c.Suite) && (c.Quick || !f.quick)
+		return slices.Contains(names, c.Suite) && (c.Quick || !f.quick && !f.smoke)
 	})
 	if err != nil {
 		return nil, usageError("%w", err)
@@ -286,7 +303,7 @@ func (f *vectorsRun) load(files []string, declared vectordriver.Declaration) ([]
 		return nil, usageError("no chosen case belongs to the adapter's suite %s; write its cases with: %s", names[0], generate)
 	}
 	if len(all) == 0 {
-		return nil, usageError("--quick: no chosen case of the suite %s belongs to the quick run", strings.Join(names, " or "))
+		return nil, usageError("--quick and --smoke run only the short cases, and no chosen case of the suite %s is one", strings.Join(names, " or "))
 	}
 	var suites [][]vectordriver.Case
 	for _, name := range vectordriver.Suites {

@@ -44,7 +44,7 @@ func (c *caseRunner) afterAcknowledgement(step int) table {
 // stopsLate reports whether a request has failed because of an I/O error in an earlier one. A log with a background
 // thread can report such an error only later.
 func (r *run) stopsLate(request adapter.Request, reply adapter.Reply, exited bool) bool {
-	return r.dir != nil && r.erred && !reply.Reached && (exited || request.Replica == subject && reply.Result == adapter.Stopped)
+	return r.erred && !reply.Reached && (exited || request.Replica == subject && reply.Result == adapter.Stopped)
 }
 
 // endAfterLateStop restarts the replica and checks its view. The case's later outcomes assume no crash at this point, so
@@ -110,6 +110,7 @@ func (r *run) checkAgainstLatestView() error {
 			}
 		case checkpointed.has(m):
 			note(vectors.Messages, messageLost)
+			r.noteLostAppend([]string{m})
 		case r.declared.has(adapter.DurableAppends) && (r.unacknowledged == nil || !r.unacknowledged.has(m)):
 			note(vectors.DurableAppends, symptoms[vectors.DurableAppends])
 		}

@@ -26,15 +26,13 @@ func (c *caseRunner) blameTear(r *run) {
 // violates FailedFsync, whatever its symptom.
 func (c *caseRunner) blameFailedFsync(ctx context.Context, r *run, explained []finding) error {
 	c.tested[vectors.FailedFsync] = true
-	matters := func(f finding) bool {
-		return !slices.Contains(c.options.Waive, f.guarantee) && !slices.ContainsFunc(explained, f.sameAs)
-	}
+	matters := func(f finding) bool { return c.matters(f, explained) }
 	if !slices.ContainsFunc(r.findings, matters) {
 		return nil
 	}
 	p := r.plan
 	p.reboots = true
-	rebooted, err := c.run(ctx, p)
+	rebooted, err := c.run(ctx, p, nil)
 	if err != nil || !slices.Equal(rebooted.calls, r.calls) {
 		return err
 	}
@@ -50,6 +48,11 @@ func (c *caseRunner) blameFailedFsync(ctx context.Context, r *run, explained []f
 	return nil
 }
 
+// matters reports whether a finding is neither waived nor explained by a run with fewer faults.
+func (c *caseRunner) matters(f finding, explained []finding) bool {
+	return !slices.Contains(c.options.Waive, f.guarantee) && !slices.ContainsFunc(explained, f.sameAs)
+}
+
 // record adds the findings of a run to the result, except those that a run with fewer faults has explained.
 func (c *caseRunner) record(r *run, explained []finding) {
 	for _, f := range r.findings {
@@ -61,17 +64,23 @@ func (c *caseRunner) record(r *run, explained []finding) {
 			slices.ContainsFunc(c.failures, func(other Failure) bool { return other.Guarantee == g && other.Step <= f.step }) {
 			continue
 		}
-		withoutAssumption := func(other Failure) bool {
-			return other.Assumption == "" && other.FaultStep == r.plan.step && other.finding.sameAs(f) && other.finding.errorPattern() == f.errorPattern()
-		}
-		if f.blamed == vectors.TornWrites && slices.ContainsFunc(c.failures, withoutAssumption) {
+		failure := r.failure(f)
+		if slices.ContainsFunc(c.failures, failure.isMaskedBy) {
 			c.tearMasked = true
 			continue
 		}
-		failure := r.failure(f)
+		all := len(c.failures)
+		c.failures = slices.DeleteFunc(c.failures, func(other Failure) bool { return other.isMaskedBy(failure) })
+		c.tearMasked = c.tearMasked || len(c.failures) < all
 		onExt4 := func(other Failure) bool { return !other.OnlyPOSIX && other.finding.sameAs(f) }
-		if !c.posix || failure.OnlyPOSIX && !slices.ContainsFunc(c.failures, onExt4) {
+		if !c.variant.posix || failure.OnlyPOSIX && !slices.ContainsFunc(c.failures, onExt4) {
 			c.failures = append(c.failures, failure)
 		}
 	}
+}
+
+// isMaskedBy reports whether f needs a tear with an assumption, and the log fails in the same way without one.
+func (f Failure) isMaskedBy(other Failure) bool {
+	return f.finding.blamed == vectors.TornWrites && other.Assumption == "" && other.FaultStep == f.FaultStep &&
+		other.finding.sameAs(f.finding) && other.finding.errorPattern() == f.finding.errorPattern()
 }

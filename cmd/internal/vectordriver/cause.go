@@ -16,6 +16,8 @@ type cause struct {
 	keys []string
 	// racy is set if the repeated runs have differed by their timing, and so have shown no cause.
 	racy bool
+	// repair, unless it is zero, is an fsync that the log lacks.
+	repair repair
 }
 
 func newCause(format string, args ...any) cause {
@@ -36,7 +38,11 @@ func (x *repeater) explain(f Failure) (Failure, cause) {
 		f = x.shrink(f)
 	}
 	f = x.minimize(f)
-	return f, x.causeOf(f)
+	c := x.causeOf(f)
+	if f.Symptom == symptoms[vectors.AtomicAppend] { // one atomic write removes them all, whichever fault cuts the batch
+		c = cause{text: c.text, keys: []string{f.Symptom}}
+	}
+	return f, c
 }
 
 // causeOf returns the cause of a failure whose power losses are minimal.
@@ -146,7 +152,10 @@ func (x *repeater) causeOfError(f Failure, at int) cause {
 	return newCause("%s fails in %s", call, request)
 }
 
-func (c cause) alsoKnownAs(key string) cause { return cause{text: c.text, keys: append(c.keys, key)} }
+func (c cause) alsoKnownAs(key string) cause {
+	c.keys = append(c.keys, key)
+	return c
+}
 
 // withCrashForError returns the plan with a crash in the place of its I/O error.
 func withCrashForError(p plan) plan {
@@ -172,7 +181,7 @@ func (x *repeater) causeOfCrash(f Failure) cause {
 	if _, fails := x.repeat(f, powered); fails || p.fault == processCrash {
 		p, restart = powered, crashBetweenSteps
 	}
-	crashesAfterReply := x.dir != nil && p.second == nil
+	crashesAfterReply := lastFaulted(f.story).hit != nil && p.second == nil
 	if crashesAfterReply {
 		if _, fails := x.repeat(f, p.movedAfterReply()); fails {
 			return symptomCause(f.finding, restart)

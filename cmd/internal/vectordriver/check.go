@@ -19,6 +19,8 @@ type finding struct {
 	exchanges       int // the length of the run's story so far
 	// blamed is FailedFsync or TornWrites if the finding needs the disk of that guarantee, and otherwise empty.
 	blamed vectors.Guarantee
+	// losesAppend is set if the finding also violates DurableAppends, although it counts under another guarantee.
+	losesAppend bool
 }
 
 func (f finding) reportedAs() vectors.Guarantee { return cmp.Or(f.blamed, f.guarantee) }
@@ -39,7 +41,7 @@ var variableWord = regexp.MustCompile(`"[^"]*"|'[^']*'|\S*[0-9/]\S*`)
 
 // note records a finding. Those before the step of the fault belong to the runs without a fault.
 func (r *run) note(g vectors.Guarantee, symptom, expected, found string) {
-	f := finding{r.step, g, symptom, expected, found, len(r.story), ""}
+	f := finding{step: r.step, guarantee: g, symptom: symptom, expected: expected, found: found, exchanges: len(r.story)}
 	if r.step >= r.plan.step && !slices.ContainsFunc(r.findings, f.sameAs) {
 		r.findings = append(r.findings, f)
 	}
@@ -120,10 +122,41 @@ func (r *run) check(replica int, t table) (*vectors.Outcome, error) {
 	}
 	if outcome == nil {
 		g, symptom := t.diagnose(v)
-		return nil, r.stop(g, symptom, t.expected(v), v.String())
+		err := r.stop(g, symptom, t.expected(v), v.String())
+		if replica == subject {
+			r.noteLostAppend(t.lacking(v))
+		}
+		return nil, err
 	}
 	r.noteNeeds(outcome, t, v)
 	return outcome, r.checkReads(replica, v)
+}
+
+// noteLostAppend marks the findings of the latest request if the replica has acknowledged one of the lost messages.
+func (r *run) noteLostAppend(lost []string) {
+	acknowledged := func(x exchange) bool {
+		if x.request.Replica != subject || x.request.Op == nil || x.reply.Result != adapter.OK || x.reply.Reached && !x.acknowledged {
+			return false
+		}
+		return slices.ContainsFunc(x.request.Op.Messages, func(m string) bool { return slices.Contains(lost, m) })
+	}
+	if !r.declared.has(adapter.DurableAppends) || r.crashes == 0 || !slices.ContainsFunc(r.story, acknowledged) {
+		return
+	}
+	for i, f := range r.findings {
+		r.findings[i].losesAppend = f.losesAppend || f.exchanges == len(r.story)
+	}
+}
+
+// lacking returns the messages that a view lacks, although each outcome without needs has them.
+func (t table) lacking(v view) []string {
+	lost := slices.DeleteFunc(slices.Clone(t.outcomes[0].Messages), v.has)
+	for _, o := range t.outcomes {
+		if len(o.Needs) == 0 {
+			lost = slices.DeleteFunc(lost, func(m string) bool { return !slices.Contains(o.Messages[o.MaxStart-o.Start:], m) })
+		}
+	}
+	return lost
 }
 
 func (r *run) noteNeeds(o *vectors.Outcome, t table, v view) {
@@ -186,15 +219,24 @@ func (r *run) view(replica int) (view, error) {
 	return view{}, &ProtocolError{adapter.GetView, fmt.Sprintf("the field %q is missing or null", missing)}
 }
 
-// checkReads compares reads with a view. A run without a fault reads from every offset after each step. The
-// other runs do that at their end, and otherwise read only at both ends of the log, from the fault on.
+// readsFrom reports whether the run reads from an offset after the current step. A run without a fault reads from every
+// offset after each step. The other runs do that at their end, and otherwise read only at both ends of the log. Padded
+// messages make reads expensive, so only the end of a run without a fault reads more than the last one.
+func (r *run) readsFrom(offset int, v view) bool {
+	faultless, atEnd := r.plan.step == 0, r.step == len(r.Steps)-1
+	if r.variant.padding > 0 {
+		return faultless && atEnd || offset == v.end-1
+	}
+	return faultless || atEnd || offset == v.start-1 || offset == v.end-1
+}
+
+// checkReads compares reads with a view, from the step of the fault on.
 func (r *run) checkReads(replica int, v view) error {
 	if r.step < r.plan.step {
 		return nil
 	}
-	everywhere := r.plan.step == 0 || r.step == len(r.Steps)-1
 	for from := max(v.start-1, 0); from <= v.end; from++ {
-		if !everywhere && from != v.start-1 && from != v.end-1 {
+		if !r.readsFrom(from, v) {
 			continue
 		}
 		reply, err := r.ask(adapter.Request{Do: adapter.Read, Replica: replica, From: &from})

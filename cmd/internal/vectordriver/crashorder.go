@@ -30,7 +30,7 @@ func (o callOrder) lacksEarlierCallOf(other callOrder) bool {
 // latest first.
 func (x *repeater) earlierCrashes(p plan, stopped exchange) iter.Seq[*run] {
 	order, last := stopped.order, stopped.request.Fault.Call
-	if x.dir != nil {
+	if stopped.hit != nil {
 		last = slices.Index(order.calls, order.held)
 	}
 	return func(yield func(*run) bool) {

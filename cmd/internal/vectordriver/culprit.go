@@ -2,6 +2,7 @@ package vectordriver
 
 import (
 	"fmt"
+	"math"
 	"path"
 	"slices"
 
@@ -13,13 +14,59 @@ import (
 // A culprit is the lost change that a failure needs.
 type culprit struct {
 	powerfs.Lost
-	lostAt  int    // the index of the power loss in the story
-	request string // the one that made the change
+	lostAt int // the index of the power loss in the story
+	origin
+}
+
+// An origin is the request that has made a change.
+type origin struct {
+	request string
 	// inherited is set if a fault has fallen in a call of that request, and the log has gone on with its change. A thread
 	// may have made that call after the reply.
 	inherited bool
 	// inFlight is set if the power loss has interrupted that request before its reply.
 	inFlight bool
+}
+
+// originOf returns the origin of the change with the given number. The story ends before the power loss that drops it.
+func originOf(story []exchange, number int) origin {
+	o := origin{request: string(adapter.Create)}
+	for i, x := range story {
+		if 0 < x.firstCall && x.firstCall <= number {
+			unfinished := x.reachedFault() && x.request.Fault.Call != afterReply
+			last := i == len(story)-1
+			o = origin{request: requestName(x.request), inherited: unfinished && !last, inFlight: unfinished && !x.acknowledged && last}
+		}
+	}
+	return o
+}
+
+// missingFsyncs describes the fsyncs that would have saved what the power losses of a story have dropped. recovery is set
+// if they have dropped only changes of the requests that they have interrupted, which no fsync could have saved.
+func missingFsyncs(story []exchange) (texts []string, recovery bool) {
+	dropped, inFlight := false, true
+	for at, x := range story {
+		if len(x.lost()) == 0 {
+			continue
+		}
+		inProgress := math.MaxInt
+		for _, lost := range x.lost() {
+			if originOf(story[:at], lost.Number).inFlight {
+				inProgress = min(inProgress, lost.Number)
+			} else if lost.Fate != powerfs.FsyncFailed {
+				inFlight = false
+			}
+		}
+		dropped = dropped || inProgress < math.MaxInt
+		for _, missing := range x.aftermath.MissingFsyncs(inProgress) {
+			text := missing.String()
+			if originOf(story[:at], missing.Number).inherited { // a fault has prevented the request's own fsync
+				text = "in the recovery or a later request, " + text
+			}
+			texts = append(texts, text)
+		}
+	}
+	return texts, dropped && inFlight && len(texts) == 0
 }
 
 // culprit returns the first change that the last power loss of a failure has dropped. Any later one that remains after
@@ -30,16 +77,8 @@ func (f Failure) culprit() (culprit, bool) {
 			if lost.Fate == powerfs.FsyncFailed { // no power loss keeps it, so the failure may not need its loss
 				continue
 			}
-			c := culprit{Lost: lost, lostAt: at, request: string(adapter.Create)}
-			for i, earlier := range f.story[:at] {
-				if 0 < earlier.firstCall && earlier.firstCall <= lost.Number {
-					c.request = requestName(earlier.request)
-					unfinished := earlier.reachedFault() && earlier.request.Fault.Call != afterReply
-					c.inherited = unfinished && i < at-1
-					c.inFlight = unfinished && !earlier.acknowledged && i == at-1
-				}
-			}
-			if f.plan.long != "" && c.Kind == powerfs.Write && c.Fate == powerfs.Dropped { // FUSE has split the long write
+			c := culprit{Lost: lost, lostAt: at, origin: originOf(f.story[:at], lost.Number)}
+			if (f.plan.long != "" || f.padding.bytes > 0 && c.inFlight) && c.Kind == powerfs.Write && c.Fate == powerfs.Dropped { // FUSE has split the long write
 				c.Fate = powerfs.Torn
 			}
 			return c, true
@@ -53,9 +92,8 @@ func (c culprit) cause(f finding) cause {
 	if c.Kind == powerfs.Write || c.Kind == powerfs.Truncate || c.Kind == powerfs.Allocate {
 		synced = c.Path
 	}
-	unreadable := f.guarantee == vectors.Opens || f.symptom == messageForbidden || f.guarantee == vectors.AtomicAppend
 	switch {
-	case c.Fate != powerfs.Dropped && (unreadable || c.inFlight):
+	case c.Fate != powerfs.Dropped && (f.rejectsOrInvents() || c.inFlight):
 		return mishandles(c.Fate, c.Path, f)
 	case c.inherited:
 		return reliesOnUnsynced(synced)
@@ -65,7 +103,14 @@ func (c culprit) cause(f finding) cause {
 	if c.Kind == powerfs.Rename && path.Dir(c.To) != synced {
 		fix += " and " + filePattern(path.Dir(c.To))
 	}
-	return newCause("the log depends on the %s of %s before an fsync has made it durable", c.Kind, fileText(c.Path)).alsoKnownAs(fix)
+	unsynced := newCause("the log depends on the %s of %s before an fsync has made it durable", c.Kind, fileText(c.Path))
+	unsynced.repair = repair{c.request, filePattern(synced)}
+	return unsynced.alsoKnownAs(fix)
+}
+
+// rejectsOrInvents reports whether the log has refused its disk, or has served what it should have discarded.
+func (f finding) rejectsOrInvents() bool {
+	return f.guarantee == vectors.Opens || f.symptom == messageForbidden || f.guarantee == vectors.AtomicAppend
 }
 
 // mishandles returns the cause of a failure that needs a damaged write. A tear can leave zeros too, so the log's
@@ -79,7 +124,9 @@ func mishandles(fate powerfs.Fate, file string, f finding) cause {
 }
 
 func reliesOnUnsynced(file string) cause {
-	return newCause("the log relies on changes of %s that an interrupted or failed request has not made durable", fileText(file))
+	c := newCause("the log relies on changes of %s that an interrupted or failed request has not made durable", fileText(file))
+	c.repair = repair{beforeOpen, filePattern(file)}
+	return c
 }
 
 // fileText names the files that have the same role as one.

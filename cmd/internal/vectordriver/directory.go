@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"purgelab/linearizability/powerfs"
+	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )
 
-// A directory gives crashes, power losses and I/O errors to an adapter with the feature Directory. It answers the
+// A directory is the injector that gives crashes, power losses and I/O errors to an adapter with the feature Directory. It answers the
 // requests of an adapter that has faults of its own, and sends Open and Close in place of Create, Crash and Recover.
 //
 // Nothing is killed. A crash takes a snapshot of the disk, lets the log finish its request, and closes it. The log is
@@ -20,20 +22,23 @@ type directory struct {
 	host     *powerfs.Host
 	machines [2]machine
 	suite    string
+	traits   *logTraits
 	threads  *threads
 	// transcript holds what the log has been sent since the subject was created.
 	transcript []sentRequest
 
-	// long is the message that is padded, or "".
-	long string
-	// surveys is set if a request with a crash copies the disk before each of its calls.
-	surveys bool
-	// target identifies the call of the next fault, unless it is zero.
-	target callID
-	// next says what the next crash does to the disk.
-	next crashChoice
-	// latest describes the latest request.
+	setup runSetup
+	// Both belong to the current request.
+	aim    aim
 	latest observation
+}
+
+// logTraits is what all processes of an adapter have shown of their log.
+type logTraits struct {
+	// concurrent is set once a call has overlapped another, or has ended after the reply to its request.
+	concurrent atomic.Bool
+	// maps is set once the log has stored to a mapping.
+	maps atomic.Bool
 }
 
 // A machine holds the disk of one replica.
@@ -68,7 +73,7 @@ type observation struct {
 	// firstCall is the disk's number for the first of them. It is 0 for a request that only reads.
 	firstCall int
 	// hit is the call of the fault. acknowledged is set if the reply ok has come before the crash, or despite the error.
-	hit          powerfs.Call
+	hit          *powerfs.Call
 	acknowledged bool
 	// frozen is the disk before the call of a crash.
 	frozen *powerfs.Snapshot
@@ -79,9 +84,13 @@ type observation struct {
 	cachedOnly bool
 	// exited is set if the adapter has ended, and so closed both replicas.
 	exited bool
+	// createdFile and freedFile tell whether the request has left a new path, or removed one. They need runSetup.studies.
+	createdFile, freedFile bool
+	// transcript ends with the request.
+	transcript []sentRequest
 }
 
-func mountDirectory(log Adapter, declared Declaration) (*directory, error) {
+func mountDirectory(log Adapter, declared Declaration, traits *logTraits) (*directory, error) {
 	host, err := powerfs.MountHost()
 	if errors.Is(err, powerfs.ErrUnavailable) {
 		return nil, fmt.Errorf("%w\nWithout FUSE, an adapter must inject the faults itself, in place of the feature %s; "+
@@ -89,11 +98,29 @@ func mountDirectory(log Adapter, declared Declaration) (*directory, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("mounting the driver's disk: %w", err)
 	}
-	return &directory{log: log, declared: declared, host: host, threads: newThreads(log)}, nil
+	return &directory{log: log, declared: declared, host: host, traits: traits, threads: newThreads(log, &traits.concurrent)}, nil
 }
 
-// unmount closes the logs, unless ctx has ended, and removes the disks.
-func (d *directory) unmount(ctx context.Context) error {
+func (d *directory) concurrent() bool { return d.traits.concurrent.Load() }
+
+func (d *directory) withholdings() []withholding { return []withholding{withholdPrefix} }
+
+// places adds the reply to the calls, and a long message to an append.
+func (d *directory) places(s vectors.Step, f *fault, calls []callID) (places []place) {
+	if f == powerLoss && s.Action == vectors.Apply && s.Ops[0].Kind == vectors.Append {
+		places = append(places, place{call: everyCall, long: true})
+	}
+	for call := range calls {
+		places = append(places, place{call: call})
+	}
+	if f != ioError && s.Action != vectors.Recover {
+		places = append(places, place{call: afterReply})
+	}
+	return places
+}
+
+// close closes the logs, unless ctx has ended, and removes the disks.
+func (d *directory) close(ctx context.Context) error {
 	for i := range d.machines {
 		if ctx.Err() == nil {
 			_ = d.closeLog(ctx, i) // the results are complete
@@ -102,9 +129,31 @@ func (d *directory) unmount(ctx context.Context) error {
 	return d.host.Close()
 }
 
-// Ask implements Adapter.
-func (d *directory) Ask(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
-	d.latest = observation{}
+func (d *directory) begin(setup runSetup) {
+	d.setup = setup
+	d.threads.searching = setup.studies
+	if d.host.WasMapped() {
+		d.traits.maps.Store(true)
+	}
+}
+
+func (d *directory) ask(ctx context.Context, q adapter.Request, at aim) (adapter.Reply, observation, error) {
+	d.aim, d.latest = at, observation{}
+	studies := d.setup.studies && (q.Do == adapter.Apply || q.Do == adapter.Checkpoint)
+	var before []string
+	if studies {
+		before = d.machines[q.Replica].disk.Paths()
+	}
+	reply, err := d.perform(ctx, q)
+	if studies {
+		after := d.machines[q.Replica].disk.Paths()
+		d.latest.createdFile, d.latest.freedFile = !subset(after, before), !subset(before, after)
+	}
+	d.latest.transcript = d.transcript
+	return reply, d.latest, err
+}
+
+func (d *directory) perform(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
 	m := &d.machines[q.Replica]
 	switch q.Do {
 	case adapter.Create:
@@ -157,6 +206,9 @@ func (d *directory) boot(ctx context.Context, q adapter.Request) (adapter.Reply,
 	}
 	from, sent := powerfs.Aftermath{Disk: m.crashed, Loss: m.loss}, len(d.transcript)
 	*m = machine{disk: d.host.Boot(m.crashed), open: true, incarnation: m.incarnation}
+	if err := d.repairAt(beforeOpen, m.disk); err != nil {
+		return adapter.Reply{}, err
+	}
 	q.Do, q.Suite, q.Dir, q.Incarnation = adapter.Open, d.suite, m.disk.Dir(), m.incarnation
 	reply, err := d.sendWatched(ctx, q)
 	if sent < len(d.transcript) {
@@ -175,7 +227,7 @@ func (d *directory) crash(ctx context.Context, replica int, power bool) error {
 		}
 		m.crashed = m.disk.Snapshot()
 	}
-	after, err := d.next.aftermath(m.crashed, power)
+	after, err := d.aim.crash.aftermath(m.crashed, power)
 	m.crashed, m.loss = after.Disk, after.Loss
 	d.latest.aftermath = after
 	d.latest.cachedOnly = after.Loss == nil && err == nil && m.crashed.CachedOnly()
@@ -211,14 +263,9 @@ func (d *directory) closeLog(ctx context.Context, replica int) error {
 }
 
 func (d *directory) send(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
-	if d.long != "" {
-		q = lengthen(q, d.long)
-	}
 	d.transcript = append(d.transcript, sentRequest{Request: q})
-	reply, err := d.log.Ask(ctx, q)
-	if d.long != "" {
-		reply = shorten(reply, d.long)
-	}
+	reply, err := d.log.Ask(ctx, d.setup.padding.lengthen(q))
+	reply = d.setup.padding.shorten(reply)
 	if err != nil {
 		_, d.latest.exited = errors.AsType[*ExitError](err)
 		d.machines[subject].open, d.machines[peer].open = false, false

@@ -268,12 +268,9 @@ func TestNothingOutlivesATimeoutOrAnInterrupt(t *testing.T) {
 		}
 		report, err := vectordriver.Run(ctx, []vectordriver.Adapter{process}, declared, stored(t, "purge-009"), vectordriver.Options{})
 		cancel()
-		if interrupt {
-			require.ErrorIs(t, err, context.Canceled)
-		} else {
-			require.NoError(t, err)
-			require.Equal(t, verdict.Undecided, report.Verdict)
-		}
+		require.NoError(t, err)
+		require.Equal(t, verdict.Undecided, report.Verdict)
+		require.Equal(t, interrupt, report.Interrupted)
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
 		pid, dir, _ := strings.Cut(strings.TrimSpace(string(text)), " ")

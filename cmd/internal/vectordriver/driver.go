@@ -5,9 +5,10 @@
 // has computed, and sends the ops that the outcome lists. traces/rust-example has the same driver in Rust for
 // adapters with faults of their own, and TestRustExample requires the same rows from both.
 //
-// Read the files in this order: faults.go defines the faults, search.go chooses the runs of a case, run.go follows
-// one run, check.go compares replies and views, cause.go explains a failure, and report.go sums up the results.
-// directory.go and injection.go inject the faults for an adapter that has none of its own.
+// Read the files in this order: faults.go defines the faults, target.go lists where they fall in a case, schedule.go
+// orders those of all cases, search.go makes their runs, run.go follows one run, check.go compares replies and views,
+// cause.go explains a failure, and report.go sums up the results. injector.go hides who injects the faults: the adapter
+// itself, or directory.go and injection.go.
 package vectordriver
 
 import (
@@ -15,9 +16,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
-
-	"golang.org/x/sync/errgroup"
 
 	"purgelab/model/excerpt"
 	"purgelab/traces/vectors"
@@ -57,9 +55,12 @@ var Waivable = []vectors.Guarantee{
 
 // Options are the user's choices for a run of a suite.
 type Options struct {
-	Waive    []vectors.Guarantee
-	Known    Known
-	Progress func() // if set, it is called after each case, from any goroutine
+	Waive []vectors.Guarantee
+	Known Known
+	// Smoke ends the run once each class of calls has had its faults.
+	Smoke bool
+	// ListsFailures must be set if WriteKnown gets the report.
+	ListsFailures bool
 	// POSIX repeats each case with the power losses that POSIX allows and ext4 does not. It needs the feature Directory.
 	POSIX bool
 	// FailFast ends the run at the first failure that is neither waived nor known.
@@ -67,12 +68,18 @@ type Options struct {
 	// TrustsPowerLoss is set for purgelab's own replica, whose disk is known to lose what was not fsynced.
 	TrustsPowerLoss bool
 
-	knownSymptoms map[string]bool // see Known.withoutFaults
+	// Progress and Found may be nil, and are called from any goroutine. Found gets each new kind of failure at once,
+	// with its first example.
+	Progress func(Progress)
+	Found    func(Kind)
+
+	knownSteps Known // see Known.withoutFaults
 }
 
-func (o Options) isNew(f Failure) bool {
-	known := o.Known[f.line()] || f.concurrent && o.knownSymptoms[withoutFault(f.line())]
-	return !known && !slices.Contains(o.Waive, f.Guarantee)
+// Progress says how far a round of runs has got.
+type Progress struct {
+	Round       string
+	Done, Total int
 }
 
 // Declaration is an adapter's reply to Hello.
@@ -128,66 +135,29 @@ func Hello(ctx context.Context, a Adapter) (Declaration, error) {
 	return declared, nil
 }
 
-// maxTimeouts is the number of requests without a reply after which no further case begins.
-const maxTimeouts = 3
-
-// Run runs the cases of one suite, each on whichever of the adapters is free. The report does not depend on
-// the number of adapters, unless FailFast ends the run. No disk stays mounted.
+// Run runs the cases of one suite, each on whichever of the adapters is free. The report does not depend on the number
+// of adapters, unless the run ends early. If ctx ends, Run returns the report so far. No disk stays mounted.
 func Run(ctx context.Context, adapters []Adapter, declared Declaration, cases []Case, o Options) (_ *Report, err error) {
-	if declared.has(adapter.Directory) {
-		adapters = slices.Clone(adapters)
-		for i, a := range adapters {
-			dir, mountErr := mountDirectory(a, declared)
-			if mountErr != nil {
-				return nil, mountErr
-			}
-			defer func() { err = errors.Join(err, dir.unmount(ctx)) }()
-			adapters[i] = dir
-		}
-	}
-	o.knownSymptoms = o.Known.withoutFaults()
-	found := &examples{bySignature: map[string]Failure{}}
-	results, err := runCases(ctx, adapters, declared, cases, found, o)
+	injectors, err := newInjectors(ctx, adapters, declared)
 	if err != nil {
 		return nil, err
 	}
-	x := &repeater{caseRunner: newCaseRunner(adapters[0], declared, o, cases[0]), ctx: ctx, cases: cases}
-	timedOut := some(results, func(c *caseResult) bool { return c.undecided != "" })
-	report := newReport(declared, cases, results, x.dir != nil && !timedOut && x.dir.storesElsewhere(ctx, cases[0].Suite), o)
-	report.Kinds = found.kinds(report.failures, o, x)
-	if _, late := errors.AsType[*TimeoutError](x.err); x.err != nil && !late {
-		return nil, x.err
-	}
-	return report, ctx.Err()
+	defer func() { err = errors.Join(err, closeInjectors(ctx, injectors)) }()
+	return runWith(ctx, injectors, declared, cases, o)
 }
 
-// runCases returns the result of each case, which is nil if the case did not begin.
-func runCases(ctx context.Context, adapters []Adapter, declared Declaration, cases []Case, found *examples, o Options) ([]*caseResult, error) {
-	results := make([]*caseResult, len(cases))
-	var next, timeouts atomic.Int64
-	var failed atomic.Bool
-	group, ctx := errgroup.WithContext(ctx)
-	for _, a := range adapters {
-		group.Go(func() error {
-			for i := next.Add(1) - 1; int(i) < len(cases) && timeouts.Load() < maxTimeouts && !failed.Load(); i = next.Add(1) - 1 {
-				result, err := runCase(ctx, a, declared, o, cases[i])
-				if _, late := errors.AsType[*TimeoutError](err); late {
-					timeouts.Add(1)
-					result.undecided = err.Error()
-				} else if err != nil {
-					return fmt.Errorf("%s: %w", cases[i].Name, err)
-				}
-				found.take(result.failures, o)
-				results[i] = result
-				if o.FailFast && slices.ContainsFunc(result.failures, o.isNew) {
-					failed.Store(true)
-				}
-				if o.Progress != nil {
-					o.Progress()
-				}
-			}
-			return nil
-		})
+func runWith(ctx context.Context, injectors []injector, declared Declaration, cases []Case, o Options) (*Report, error) {
+	o.knownSteps = o.Known.withoutFaults()
+	s := newSchedule(injectors, declared, cases, o)
+	err := s.run(ctx)
+	interrupted := ctx.Err() != nil
+	if err != nil && !interrupted {
+		return nil, err
 	}
-	return results, group.Wait()
+	report, x := newReport(s, interrupted), s.workers[0]
+	report.Kinds = s.found.kinds(ctx, x, report.failures)
+	if err := x.fatalError(); err != nil && ctx.Err() == nil {
+		return nil, err
+	}
+	return report, nil
 }

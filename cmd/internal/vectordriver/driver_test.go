@@ -174,6 +174,9 @@ func TestEarlyFailureDoesNotHideLaterFaults(t *testing.T) {
 	require.Positive(t, report.Faults[0].Runs)
 }
 
+// listing is the options of a run whose failures are written to a list.
+var listing = vectordriver.Options{ListsFailures: true}
+
 // knownFailures writes the failures of a report as an editor on Windows would, and reads them again.
 func knownFailures(t *testing.T, report *vectordriver.Report) vectordriver.Known {
 	var list bytes.Buffer
@@ -188,7 +191,7 @@ func knownFailures(t *testing.T, report *vectordriver.Report) vectordriver.Known
 func TestKnownFailuresHideNoNewOne(t *testing.T) {
 	cases := only(vectors.PurgeSuite, load(t, storedCases))
 	old := without(t, withoutFaults(t, ownReplica(t, replica.Variants{}, "duplicate-purge-wipes")), adapter.PowerLoss)
-	first := run(t, cases, vectordriver.Options{}, old)
+	first := run(t, cases, listing, old)
 	require.Equal(t, verdict.Fail, first.Verdict)
 
 	known := knownFailures(t, first)
@@ -221,7 +224,7 @@ func TestTimeoutsLeaveTheRunUndecided(t *testing.T) {
 	report := run(t, only(vectors.PurgeSuite, load(t, storedCases)), vectordriver.Options{}, a)
 	require.Equal(t, verdict.Undecided, report.Verdict)
 	require.Contains(t, report.Undecided[0], `purge-009, step 5: no reply to "recover" within 1s; the requests were: append`)
-	require.Contains(t, report.Undecided, "2 of the cases did not run after 3 timeouts")
+	require.Contains(t, report.Undecided, "1 of the cases did not run after 3 timeouts", "the fifth needs a re-creation")
 }
 
 // A known failure that blocks some faults must not excuse an adapter that injects none at all.
@@ -233,7 +236,7 @@ func TestKnownFailuresDoNotExcuseMissingFaults(t *testing.T) {
 			r.Result = adapter.Error
 		}
 	})
-	known := knownFailures(t, run(t, cases, vectordriver.Options{}, a))
+	known := knownFailures(t, run(t, cases, listing, a))
 	report := run(t, cases, vectordriver.Options{Known: known}, a)
 	require.Positive(t, report.Blocked)
 	require.Equal(t, verdict.Undecided, report.Verdict, report.String())

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"purgelab/linearizability/powerfs"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )
@@ -22,6 +21,8 @@ type evidence struct {
 	faultInAppend, faultInRemoval bool
 	// tearMasked is set if the log has failed on a tear with an assumption just as it does without one.
 	tearMasked bool
+	// rolled is set if an append to a log with messages has created a file, and freed if a removal has unlinked one.
+	rolled, freed bool
 
 	afterCrash map[site][]string // the recoveries of each run with a process crash
 }
@@ -47,33 +48,16 @@ func canHold(g vectors.Guarantee, results []*caseResult, storesElsewhere bool) b
 	return true
 }
 
-// storesElsewhere reports whether the log keeps messages outside its directory, where no fault reaches them. It appends
-// a message, and then opens the directory as it was before. If a request fails, the cases show that too.
-func (d *directory) storesElsewhere(ctx context.Context, suite string) bool {
-	const message = "m0"
-	var reply adapter.Reply
-	succeeds := func(q adapter.Request) bool {
-		var err error
-		reply, err = d.Ask(ctx, q)
-		return err == nil && reply.Result == adapter.OK
+// noteFiles takes note of a request that has rolled a segment, or freed one. A log may free it in a later checkpoint.
+func (r *run) noteFiles(q adapter.Request, seen observation) {
+	removes := q.Op != nil && q.Op.Kind.Removes()
+	r.removed = r.removed || removes
+	if q.Op != nil && q.Op.Kind == vectors.Append && len(r.shown.messages) > 0 {
+		r.rolled = r.rolled || seen.createdFile
 	}
-	d.long = ""
-	if !succeeds(adapter.Request{Do: adapter.Create, Suite: suite}) || d.host.WriteBack() != nil {
-		return false
+	if removes || r.removed && q.Do == adapter.Checkpoint {
+		r.freed = r.freed || seen.freedFile
 	}
-	d.next = crashChoice{fixed: powerfs.Aftermath{Disk: d.machines[subject].disk.Snapshot()}}
-	for _, q := range []adapter.Request{
-		{Do: adapter.Apply, Op: &adapter.Op{Number: 1, Kind: vectors.Append, Messages: []string{message}, Incarnation: 1}},
-		{Do: adapter.Checkpoint},
-		{Do: adapter.Crash, Power: new(false)},
-		{Do: adapter.Recover, Journal: []adapter.Op{}, Lost: new(false)},
-		{Do: adapter.GetView},
-	} {
-		if !succeeds(q) {
-			return false
-		}
-	}
-	return reply.View != nil && slices.Contains(reply.View.Messages, message)
 }
 
 // A withholding is a way to keep the checkpointed messages out of a journal.
@@ -90,12 +74,13 @@ const (
 // withholdJournal repeats a run that has passed, and gives no recovery the messages that are checkpointed. The
 // driver's own disk never does.
 func (c *caseRunner) withholdJournal(ctx context.Context, control *run) error {
-	if c.dir != nil || control.stopped || !control.recoveredCheckpoint {
+	ways := c.injector.withholdings()
+	if len(ways) == 1 || control.stopped || !control.recoveredCheckpoint {
 		return nil
 	}
 	p := control.plan
-	for _, p.withholds = range []withholding{withholdAppends, withholdPrefix} {
-		if r, err := c.run(ctx, p); err != nil || !r.stopped {
+	for p.withholds = 1; p.withholds < len(ways); p.withholds++ {
+		if r, err := c.run(ctx, p, nil); err != nil || !r.stopped {
 			return err
 		}
 	}
@@ -106,10 +91,10 @@ func (c *caseRunner) withholdJournal(ctx context.Context, control *run) error {
 // recoveryJournal returns the journal that a recovery gets.
 func (r *run) recoveryJournal() []adapter.Op {
 	r.recoveredCheckpoint = r.recoveredCheckpoint || r.checkpointed > 0
-	if r.dir != nil || r.plan.withholds == withholdPrefix {
+	switch r.injector.withholdings()[r.plan.withholds] {
+	case withholdPrefix:
 		return r.journal[r.checkpointed:]
-	}
-	if r.plan.withholds == withholdNothing {
+	case withholdNothing:
 		return r.journal
 	}
 	journal := slices.Clone(r.journal)

@@ -15,15 +15,15 @@ import (
 func WithOwnFaults(t *testing.T, log Adapter) Func {
 	declared, err := Hello(t.Context(), log)
 	require.NoError(t, err)
-	dir, err := mountDirectory(log, declared)
+	dir, err := mountDirectory(log, declared, &logTraits{})
 	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, dir.unmount(context.Background())) })
+	t.Cleanup(func() { require.NoError(t, dir.close(context.Background())) })
 	return func(q adapter.Request) adapter.Reply {
 		if q.Do == adapter.Hello {
 			features := slices.DeleteFunc(slices.Clone(declared.Features), func(f adapter.Feature) bool { return f == adapter.Directory })
 			return adapter.Reply{Result: adapter.OK, Suites: declared.Suites, Features: features}
 		}
-		reply, err := dir.Ask(t.Context(), q)
+		reply, _, err := dir.ask(t.Context(), q, aim{})
 		require.NoError(t, err)
 		return reply
 	}
@@ -33,11 +33,11 @@ func WithOwnFaults(t *testing.T, log Adapter) Func {
 func RunAsConcurrent(t *testing.T, log Adapter, c Case) *Report {
 	declared, err := Hello(t.Context(), log)
 	require.NoError(t, err)
-	dir, err := mountDirectory(log, declared)
+	dir, err := mountDirectory(log, declared, &logTraits{})
 	require.NoError(t, err)
-	defer func() { require.NoError(t, dir.unmount(context.Background())) }()
+	defer func() { require.NoError(t, dir.close(context.Background())) }()
 	dir.threads.concurrent.Store(true)
-	result, err := runCase(t.Context(), dir, declared, Options{}, c)
+	report, err := runWith(t.Context(), []injector{dir}, declared, []Case{c}, Options{})
 	require.NoError(t, err)
-	return newReport(declared, []Case{c}, []*caseResult{result}, false, Options{})
+	return report
 }

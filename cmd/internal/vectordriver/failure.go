@@ -36,14 +36,21 @@ type Failure struct {
 	// FailedFsync describes the fsync that has had an I/O error.
 	FailedFsync string `json:"failed_fsync,omitempty"`
 
+	// NoFsyncInTime is set if the log has had no chance to fsync any of the dropped changes, so that no fsync is missing.
+	NoFsyncInTime bool `json:"no_fsync_in_time,omitempty"`
+
 	// These repeat the run.
 	finding finding
 	plan    plan
-	posix   bool
+	variant variant
+	padding padding
+
+	calls []string // the names of the calls at which its faults have fallen
 
 	// concurrent is set if the log makes calls from background threads.
 	concurrent bool
 	signature  string // see signatureOf
+	taken      bool   // by examples
 	// Both end with the request that shows the failure.
 	story      []exchange
 	transcript []sentRequest
@@ -69,10 +76,10 @@ func (f Failure) rank() int {
 // plainer orders the failures that need fewer faults first, and then the shorter ones.
 func plainer(a, b Failure) int {
 	return cmp.Or(
-		cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.Step, b.Step), cmp.Compare(a.Case, b.Case),
+		cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.variant.padding, b.variant.padding), cmp.Compare(a.Step, b.Step), cmp.Compare(a.Case, b.Case),
 		cmp.Compare(slices.Index(guarantees, a.Guarantee), slices.Index(guarantees, b.Guarantee)),
 		cmp.Compare(slices.Index(faults, a.plan.fault), slices.Index(faults, b.plan.fault)),
-		cmp.Compare(a.plan.long, b.plan.long), cmp.Compare(a.plan.call, b.plan.call),
+		cmp.Compare(a.plan.long, b.plan.long), cmp.Compare(a.plan.call, b.plan.call), cmp.Compare(a.plan.loss.index, b.plan.loss.index),
 	)
 }
 
@@ -90,49 +97,70 @@ const nextCall = ", then "
 func (r *run) failure(f finding) Failure {
 	out := Failure{
 		Case: r.Name, Step: f.step, Guarantee: f.reportedAs(), Symptom: f.symptom, Expected: f.expected, Found: f.found,
-		Fault: noFault, Conditions: "without a fault", Requests: storyText(r.story[:f.exchanges]),
-		finding: f, plan: r.plan, posix: r.posix, concurrent: r.concurrent(),
+		Requests: storyText(r.story[:f.exchanges]),
+		finding:  f, plan: r.plan, variant: r.variant, padding: r.paddingOf(r.plan), concurrent: r.injector.concurrent(),
 		story: r.story[:f.exchanges], transcript: r.transcript[:r.story[f.exchanges-1].sent],
 	}
 	for _, x := range r.story[:f.exchanges] {
 		if loss := x.aftermath.Loss; loss != nil {
 			out.Dropped = append(out.Dropped, loss.Dropped...)
 			out.Lost = append(out.Lost, loss.Lost...)
-			out.Fsyncs = append(out.Fsyncs, loss.Fsyncs...)
-			out.OnlyPOSIX = out.OnlyPOSIX || loss.OnlyPOSIX && r.posix
+			out.OnlyPOSIX = out.OnlyPOSIX || loss.OnlyPOSIX && r.variant.posix
 			out.Assumption = cmp.Or(out.Assumption, loss.Assumption)
 		}
 		if x.hasIOError() && x.hit != nil && x.hit.Kind == powerfs.Fsync {
 			out.FailedFsync = fmt.Sprintf("%s, in %s", x.reply.Call, requestName(x.request))
 		}
 	}
-	if !r.plan.armed {
-		for _, x := range r.story[:f.exchanges] {
-			if x.request.Do == adapter.Crash && *x.request.Power {
-				out.Fault, out.Conditions = powerLossBetweenSteps, "after a power loss between steps"
-				break
-			} else if x.request.Do == adapter.Crash {
-				out.Fault, out.Conditions = crashBetweenSteps, "after a crash between steps"
-			}
-		}
-		return out
+	out.Fsyncs, out.NoFsyncInTime = missingFsyncs(out.story)
+	out.Conditions, out.Fault = r.conditions(out.story)
+	if r.plan.armed {
+		out.FaultStep, out.Call, out.calls = r.plan.step, strings.Join(r.calls, nextCall), r.calls
 	}
-	out.Fault, out.FaultStep, out.Call = r.plan.fault.name, r.plan.step, strings.Join(r.calls, nextCall)
-	out.Conditions = fmt.Sprintf("after %s in step %d (%s)", r.plan.fault.text, r.plan.step, stepName(r.Steps[r.plan.step]))
-	if second := r.plan.second; second != nil {
-		out.Fault += "+" + string(second.Kind)
-		out.Conditions += map[adapter.FaultKind]string{
-			adapter.CrashAtCall: " and another in the recovery", adapter.ErrorAtCall: " and an I/O error in the recovery",
-		}[second.Kind]
-	}
-	if r.plan.long != "" {
-		out.Conditions += ", whose last message is longer than a page"
-	}
-	if r.plan.reboots {
-		out.Conditions += ", with a reboot at the restart"
-	}
-	if r.plan.fault == crashThenPowerLoss {
-		out.Conditions += ", where later crashes lose power"
+	if r.variant.padding > 0 {
+		out.Conditions += fmt.Sprintf(", with %d more bytes in each message", r.variant.padding)
 	}
 	return out
+}
+
+// conditions describes the faults of the run's story, and returns their name.
+func (r *run) conditions(story []exchange) (text, name string) {
+	p := r.plan
+	if !p.armed {
+		return conditionsBetweenSteps(story)
+	}
+	text, name = fmt.Sprintf("after %s in step %d (%s)", p.fault.text, p.step, stepName(r.Steps[p.step])), p.fault.name
+	if p.second != nil {
+		name += "+" + string(p.second.Kind)
+		text += map[adapter.FaultKind]string{
+			adapter.CrashAtCall: " and another in the recovery", adapter.ErrorAtCall: " and an I/O error in the recovery",
+		}[p.second.Kind]
+	}
+	if p.long != "" {
+		text += ", whose last message is longer than a page"
+	}
+	if p.reboots {
+		text += ", with a reboot at the restart"
+	}
+	if p.fault == crashThenPowerLoss {
+		text += ", where later crashes lose power"
+	}
+	return text, name
+}
+
+func conditionsBetweenSteps(story []exchange) (text, name string) {
+	text, name = "without a fault", noFault
+	for _, x := range story {
+		if x.request.Do == adapter.Crash && *x.request.Power {
+			return "after a power loss between steps", powerLossBetweenSteps
+		} else if x.request.Do == adapter.Crash {
+			text, name = "after a crash between steps", crashBetweenSteps
+		}
+	}
+	return text, name
+}
+
+// violates reports whether the failure counts in the row of a guarantee.
+func (f Failure) violates(g vectors.Guarantee) bool {
+	return f.Guarantee == g || g == vectors.DurableAppends && f.finding.losesAppend && f.finding.blamed == ""
 }

@@ -54,7 +54,7 @@ type plan struct {
 	fault *fault // decides which crashes lose power, even if it is not armed
 	step  int    // the step of the fault; earlier steps have only process crashes
 	armed bool
-	call  int // or afterReply
+	call  int // or afterReply; in a target, also everyCall
 	// second, if set, is a fault in the recovery that follows the first.
 	second *adapter.Fault
 	// targets identify the calls of both faults in a log with concurrent calls, whose numbers vary.
@@ -76,8 +76,9 @@ type plan struct {
 	surveys bool
 	// reboots drops the data of a failed fsync from the page cache when the replica restarts.
 	reboots bool
-	// withholds keeps the checkpointed messages out of the journal that a recovery gets.
-	withholds withholding
+	// withholds selects the journal that a recovery gets, by its index in injector.withholdings.
+	withholds int
+	repair    repair
 }
 
 // A detour is another way to go on after a fault. The usual way repeats the request, which can repair the damage.

@@ -12,11 +12,8 @@ import (
 	"purgelab/traces/vectors/adapter"
 )
 
-// afterReply is the number of the call for a crash that falls right after the reply, and theReply its name.
-const (
-	afterReply = -1
-	theReply   = "the reply"
-)
+// theReply is the name of the call for a crash that falls right after the reply.
+const theReply = "the reply"
 
 // holdLimit bounds the time for which a call is held after the reply. The write-back of mapped pages can wait for a lock
 // that the kernel has taken for that call.
@@ -34,16 +31,18 @@ type callID struct {
 // on that call, and the crash falls after the acknowledgement. The result thus does not depend on which thread is faster.
 type injection struct {
 	disk    *powerfs.Disk
+	host    *powerfs.Host // nil unless the log stores to mappings
 	threads *threads
 	request string         // see requestName
 	fault   *adapter.Fault // may be nil
 	target  callID         // unless it is zero, it replaces the number of the fault's call
 
 	// The disk's lock guards these.
-	calls  []callID
-	counts map[callID]int
-	hit    callID
-	before []*powerfs.Snapshot // the disk before each call, in a survey
+	calls   []callID
+	counts  map[callID]int
+	hit     callID
+	hitCall powerfs.Call
+	before  []*powerfs.Snapshot // the disk before each call, in a survey
 
 	begun             atomic.Int64 // the length of calls
 	answered, holding atomic.Bool
@@ -94,7 +93,7 @@ func (in *injection) spares(c powerfs.Call) bool {
 		hits = len(in.calls)-1 == in.fault.Call
 	}
 	if hits {
-		in.hit = id
+		in.hit, in.hitCall = id, c
 	}
 	return !hits
 }
@@ -111,7 +110,41 @@ func (in *injection) hold() {
 		case <-time.After(holdLimit):
 		}
 	}
+	in.passOnStores(in.hitCall)
 	in.freeze(false)
+}
+
+// copyBefore keeps the disk as a crash before the call would leave it.
+func (in *injection) copyBefore(c powerfs.Call) {
+	if !isWriteBack(c) {
+		in.passOnStores(c)
+		in.upcoming.Store(in.disk.Snapshot())
+	}
+}
+
+// passOnStores puts on the disk what the log has stored to mappings before a suspended call.
+func (in *injection) passOnStores(suspended powerfs.Call) {
+	if in.host == nil {
+		return
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = in.host.WriteBackDuring(in.disk, suspended) // the write-back before the request has reported any error
+	}()
+	select {
+	case <-done:
+	case <-time.After(holdLimit):
+	}
+}
+
+// writeBackAfterReply passes on the stores of a request that the log has answered.
+func (in *injection) writeBackAfterReply(host *powerfs.Host) error {
+	if !in.holding.Load() {
+		return host.WriteBack()
+	}
+	in.passOnStores(in.hitCall)
+	return nil
 }
 
 // freeze fixes the instant of the crash, unless that has passed.
@@ -126,13 +159,16 @@ func (in *injection) freeze(acknowledged bool) {
 func (d *directory) sendWatched(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
 	m := &d.machines[q.Replica]
 	in := &injection{
-		disk: m.disk, threads: d.threads, request: requestName(q), fault: q.Fault, target: d.target,
+		disk: m.disk, threads: d.threads, request: requestName(q), fault: q.Fault, target: d.aim.call,
 		counts: map[callID]int{}, release: make(chan struct{}),
 	}
 	defer close(in.release)
 	trap := powerfs.Trap{Ignores: in.spares, Selector: powerfs.Selector{Kind: powerfs.Any, Nth: 1}}
-	if in.crashes() && d.surveys {
-		trap.Delay = func() { in.upcoming.Store(in.disk.Snapshot()) }
+	if d.traits.maps.Load() {
+		in.host = d.host
+	}
+	if in.crashes() && d.setup.surveys {
+		trap.Before = in.copyBefore
 	}
 	if in.crashes() {
 		trap.Suspend = in.hold
@@ -148,12 +184,15 @@ func (d *directory) sendWatched(ctx context.Context, q adapter.Request) (adapter
 	q.Fault = nil
 	reply, err := d.send(ctx, q)
 	in.answered.Store(true)
+	if reply.Result == adapter.OK && !in.holding.Load() {
+		err = errors.Join(err, d.repairAt(in.request, m.disk))
+	}
 	atReply := in.crashes() && in.fault.Call == afterReply
 	if !atReply {
-		d.threads.awaitBackground(&in.holding)
+		d.threads.awaitBackground(in)
 	}
 	if atReply || in.holding.Load() {
-		err = errors.Join(err, d.host.WriteBack())
+		err = errors.Join(err, in.writeBackAfterReply(d.host))
 		in.freeze(true)
 	}
 	m.idle = m.disk.Watch(powerfs.Trap{Ignores: isWriteBack})
@@ -163,9 +202,10 @@ func (d *directory) sendWatched(ctx context.Context, q adapter.Request) (adapter
 	switch {
 	case atReply && reply.Result == adapter.OK:
 		reply.Reached, reply.Call = true, theReply
+		d.latest.hit = &powerfs.Call{}
 	case !atReply && len(hits) > 0:
 		reply.Reached, reply.Call = true, hits[0].Kind+" "+randomPart.ReplaceAllString(hits[0].Path, "$1*")
-		d.latest.hit = hits[0]
+		d.latest.hit = &hits[0]
 	default:
 		return reply, err
 	}

@@ -1,12 +1,10 @@
 package vectordriver
 
 import (
-	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
-	"sync"
 )
 
 // Kind groups the failures that have the same cause. Known failures form kinds of their own.
@@ -43,29 +41,7 @@ func signatureOf(f Failure, known bool) string {
 		}
 	}
 	slices.Sort(events)
-	return fmt.Sprintln(f.Guarantee, f.Symptom, f.finding.errorPattern(), f.Fault, f.plan.reboots, f.OnlyPOSIX, known, slices.Compact(events))
-}
-
-// examples keeps the plainest failure of each signature, with its requests and disks.
-type examples struct {
-	mu          sync.Mutex
-	bySignature map[string]Failure
-}
-
-// take looks at the failures of a case, and frees their requests and disks.
-func (e *examples) take(failures []Failure, o Options) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for i := range failures {
-		f := &failures[i]
-		if !slices.Contains(o.Waive, f.Guarantee) {
-			f.signature = signatureOf(*f, !o.isNew(*f))
-			if best, found := e.bySignature[f.signature]; !found || plainer(*f, best) < 0 {
-				e.bySignature[f.signature] = *f
-			}
-		}
-		f.story, f.transcript = nil, nil
-	}
+	return fmt.Sprintln(f.Guarantee, f.Symptom, f.finding.errorPattern(), f.Fault, f.plan.reboots, f.OnlyPOSIX, f.finding.losesAppend, known, slices.Compact(events))
 }
 
 // A group holds the explained examples that have one cause, the plainest first.
@@ -85,40 +61,57 @@ func (e explained) sameSymptom(other explained) bool {
 	return e.known == other.known && e.Guarantee == other.Guarantee && e.Symptom == other.Symptom && e.finding.errorPattern() == other.finding.errorPattern()
 }
 
-// kinds finds the cause of each example, and groups the failures by it.
-func (e *examples) kinds(failures []Failure, o Options, x *repeater) []Kind {
+// kinds groups the failures by the causes of their examples.
+func (e *examples) kinds(ctx context.Context, x *repeater, failures []Failure) []Kind {
+	occurs := map[string]bool{}
+	for _, f := range failures {
+		occurs[f.signature] = true
+	}
 	var groups []group
 	var racy []explained
-	byCase := func(a, b Failure) int {
-		return cmp.Or(cmp.Compare(a.Case, b.Case), cmp.Compare(a.signature, b.signature))
-	}
-	for _, f := range slices.SortedFunc(maps.Values(e.bySignature), byCase) {
-		x.turnTo(f)
-		example := explained{known: !o.isNew(f)}
-		example.Failure, example.cause = x.explain(f)
-		if example.cause.racy {
+	for _, signature := range slices.Sorted(maps.Keys(occurs)) {
+		if example := e.bySignature[signature].explained; example.cause.racy {
 			racy = append(racy, example)
 		} else {
 			groups = withExample(groups, example)
 		}
 	}
+	for _, g := range groups {
+		slices.SortStableFunc(g, betterExplained)
+	}
+	slices.SortStableFunc(groups, func(a, b group) int { return betterExplained(a[0], b[0]) })
+	groups = x.mergeByRepair(ctx, groups)
 	for _, example := range racy {
 		groups = withRacyExample(groups, example)
 	}
 
 	kinds := []Kind{}
 	for _, g := range groups {
-		slices.SortStableFunc(g, betterExplained)
-		if first := &g[0]; first.plan.armed && !first.known {
-			x.turnTo(first.Failure)
-			if shorter := x.shrink(first.Failure); len(shorter.plan.omits) > 0 {
-				first.Failure = x.minimize(shorter)
-			}
+		if !g[0].known {
+			g = e.withShortestFirst(ctx, x, g)
 		}
 		kinds = append(kinds, g.kind(failures))
 	}
 	slices.SortStableFunc(kinds, func(a, b Kind) int { return plainer(a.Shortest, b.Shortest) })
 	return kinds
+}
+
+// withShortestFirst puts the group's plainest failure first, if that has the same cause as the first example, and shrinks it.
+func (e *examples) withShortestFirst(ctx context.Context, x *repeater, g group) group {
+	first := g[0]
+	if plainest := e.bySignature[first.signature].plainest; plainer(plainest, first.Failure) < 0 {
+		if better := x.explained(ctx, plainest, first.known); better.sameCause(first) && x.err == nil {
+			first.Failure = better.Failure
+		}
+	}
+	if first.plan.armed {
+		x.turnTo(ctx, first.Failure)
+		if shorter := x.shrink(first.Failure); len(shorter.plan.omits) > 0 {
+			first.Failure = x.minimize(shorter)
+		}
+	}
+	g[0] = first
+	return g
 }
 
 // withExample merges an example with all groups that have its cause.
@@ -183,8 +176,8 @@ func (g group) kind(failures []Failure) Kind {
 		if !slices.Contains(k.Faults, f.Fault) {
 			k.Faults = append(k.Faults, f.Fault)
 		}
-		if first, _, _ := strings.Cut(f.Call, nextCall); first != "" && !slices.Contains(k.Calls, first) {
-			k.Calls = append(k.Calls, first)
+		if f.Call != "" && !slices.Contains(k.Calls, f.calls[0]) {
+			k.Calls = append(k.Calls, f.calls[0])
 		}
 	}
 	k.Cases = len(violationsIn)

@@ -8,36 +8,57 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"purgelab/model/excerpt"
 	"purgelab/traces/vectors"
 )
 
-// Known is a set of failures that a user expects. Each is named by its case, its step, its guarantee and
-// symptom, and its fault and call, so that a failure that differs in any of these is new.
-//
-// A failure is attributed to the first fault that leaves its disk. In a log with concurrent calls that fault varies, so
-// only its step counts.
-type Known map[string]bool
+// Known is a set of failures that a user expects. A failure that differs from each of them in any field is new.
+type Known map[knownFailure]bool
 
-// line returns the failure's entry in a list of known failures.
-func (f Failure) line() string {
-	guarantee := f.Guarantee
-	if guarantee == vectors.TornWrites { // lists that are older than this guarantee must still match
-		guarantee = f.finding.guarantee
+// A knownFailure is one line of a list of known failures.
+type knownFailure struct {
+	caseName  string
+	step      int
+	guarantee vectors.Guarantee
+	symptom   string
+	fault     string
+	faultStep int
+	call      string
+}
+
+func (f Failure) entry() knownFailure {
+	k := knownFailure{f.Case, f.Step, f.Guarantee, f.Symptom, f.Fault, f.FaultStep, f.Call}
+	if k.guarantee == vectors.TornWrites { // lists that are older than this guarantee must still match
+		k.guarantee = f.finding.guarantee
 	}
-	line := fmt.Sprintf("%s step %d: %s: %s; fault %s", f.Case, f.Step, guarantee, f.Symptom, f.Fault)
-	if f.FaultStep > 0 {
-		line += fmt.Sprint(" in step ", f.FaultStep)
+	return k
+}
+
+func (k knownFailure) String() string {
+	line := fmt.Sprintf("%s step %d: %s: %s; fault %s", k.caseName, k.step, k.guarantee, k.symptom, k.fault)
+	if k.faultStep > 0 {
+		line += fmt.Sprint(" in step ", k.faultStep)
 	}
-	if f.Call != "" {
-		line += " at " + f.Call
+	if k.call != "" {
+		line += " at " + k.call
 	}
 	return line
 }
 
-var knownLine = regexp.MustCompile(`^(.+?) step \d+: [a-z-]+: .+; fault \S+`)
+var knownLine = regexp.MustCompile(`^(.+?) step (\d{1,9}): ([a-z-]+): (.+?); fault (\S+)(?: in step (\d{1,9}))?(?: at (.+))?$`)
+
+func parseKnown(line string) (_ knownFailure, ok bool) {
+	fields := knownLine.FindStringSubmatch(line)
+	if fields == nil {
+		return knownFailure{}, false
+	}
+	step, _ := strconv.Atoi(fields[2])
+	faultStep, _ := strconv.Atoi(fields[6]) // 0 if the line has none
+	return knownFailure{fields[1], step, vectors.Guarantee(fields[3]), fields[4], fields[5], faultStep, fields[7]}, true
+}
 
 // ReadKnown reads a list that WriteKnown wrote. It skips empty lines, and comments that begin with "#".
 func ReadKnown(file string) (Known, error) {
@@ -48,13 +69,15 @@ func ReadKnown(file string) (Known, error) {
 	defer f.Close()
 	known, lines := Known{}, bufio.NewScanner(f)
 	for n := 1; lines.Scan(); n++ {
-		switch line := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\ufeff")); {
-		case line == "", strings.HasPrefix(line, "#"):
-		case knownLine.MatchString(line):
-			known[line] = true
-		default:
+		line := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\ufeff"))
+		if line == "" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		entry, ok := parseKnown(line)
+		if !ok {
 			return nil, fmt.Errorf("%s:%d: %s is not a line that --write-known writes", file, n, excerpt.Value(line))
 		}
+		known[entry] = true
 	}
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
@@ -62,44 +85,62 @@ func ReadKnown(file string) (Known, error) {
 	return known, nil
 }
 
-// WriteKnown lists every failure of the reports that is not waived.
+// WriteKnown lists every failure of the reports that is not waived. Their runs must have had Options.ListsFailures.
 func WriteKnown(w io.Writer, reports []*Report) error {
-	known := Known{}
+	var lines []string
 	for _, r := range reports {
 		for _, f := range r.failures {
-			known[f.line()] = true
+			lines = append(lines, f.entry().String()+"\n")
 		}
 	}
-	lines := append([]string{"# Known failures, for purgelab vectors run --known."}, slices.Sorted(maps.Keys(known))...)
-	_, err := io.WriteString(w, strings.Join(lines, "\n")+"\n")
+	slices.Sort(lines)
+	_, err := io.WriteString(w, "# Known failures, for purgelab vectors run --known.\n"+strings.Join(slices.Compact(lines), ""))
 	return err
 }
 
-var faultOfLine = regexp.MustCompile(`; fault (?:crash|power-loss|io-error)\S*( in step \d+)? at .*`)
-
-// withoutFault returns a line without the kind and the call of a fault within a step.
-func withoutFault(line string) string { return faultOfLine.ReplaceAllString(line, "; fault$1") }
-
-// withoutFaults applies withoutFault to each line.
-func (k Known) withoutFaults() map[string]bool {
-	lines := map[string]bool{}
-	for line := range k {
-		lines[withoutFault(line)] = true
+// withoutFault returns the entry without the kind and the call of a fault within a step.
+func (k knownFailure) withoutFault() knownFailure {
+	if k.call != "" {
+		k.fault, k.call = "", ""
 	}
-	return lines
+	return k
+}
+
+// withoutFaults applies withoutFault to each entry.
+func (k Known) withoutFaults() Known {
+	entries := Known{}
+	for entry := range k {
+		entries[entry.withoutFault()] = true
+	}
+	return entries
+}
+
+// faultVaries reports whether another run may attribute the failure to another fault of the same step. The calls of
+// threads have no fixed order, and the padding of messages changes the calls.
+func (f Failure) faultVaries() bool { return f.concurrent || f.variant.padding > 0 }
+
+func (o Options) isNew(f Failure) bool {
+	known := o.Known[f.entry()] || f.faultVaries() && o.knownSteps[f.entry().withoutFault()]
+	return !known && !slices.Contains(o.Waive, f.Guarantee)
+}
+
+// needsAttribution reports whether a list may name the failure by another fault, which leaves the same disk.
+func (o Options) needsAttribution(f Failure) bool {
+	if f.taken || f.Call == "" || f.faultVaries() || slices.Contains(o.Waive, f.Guarantee) {
+		return false
+	}
+	return o.ListsFailures || o.isNew(f) && o.knownSteps[f.entry().withoutFault()]
 }
 
 // notSeen counts the known failures of the given cases that are not among failures.
 func (k Known) notSeen(failures []Failure, cases map[string]bool) int {
-	left, concurrent := maps.Clone(k), map[string]bool{}
+	left, varying := maps.Clone(k), Known{}
 	for _, f := range failures {
-		delete(left, f.line())
-		if f.concurrent {
-			concurrent[withoutFault(f.line())] = true
+		delete(left, f.entry())
+		if f.faultVaries() {
+			varying[f.entry().withoutFault()] = true
 		}
 	}
-	maps.DeleteFunc(left, func(line string, _ bool) bool {
-		return concurrent[withoutFault(line)] || !cases[knownLine.FindStringSubmatch(line)[1]]
-	})
+	maps.DeleteFunc(left, func(entry knownFailure, _ bool) bool { return varying[entry.withoutFault()] || !cases[entry.caseName] })
 	return len(left)
 }

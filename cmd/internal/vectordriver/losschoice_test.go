@@ -48,9 +48,10 @@ func TestConcurrentRunChoosesAnUntriedLossOfItsOwnDisk(t *testing.T) {
 	for _, id := range ids[:last] {
 		search.tried[id] = true
 	}
-	c := &caseRunner{dir: &directory{threads: newThreads(nil)}, recovered: newRecovered()}
+	traits := &logTraits{}
+	c := &caseRunner{injector: &directory{traits: traits}, recovered: newRecovered()}
 	c.Case = Case{Case: &vectors.Case{Steps: make([]vectors.Step, 1)}}
-	c.dir.threads.concurrent.Store(true)
+	traits.concurrent.Store(true)
 
 	ofAnotherDisk := lossChoice{1, lossID{"other changes", 1}}
 	r := &run{caseRunner: c, plan: plan{fault: powerLoss, loss: ofAnotherDisk, search: search}}

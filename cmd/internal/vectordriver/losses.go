@@ -83,7 +83,7 @@ func (c *caseRunner) nextLoss(p plan) (lossChoice, bool) {
 // noteFrozen takes note of the disk at the run's crash. If the log has concurrent calls, a run of a search chooses its
 // loss again, from that disk. The search thus ends only when it has tried all the losses of one run's disk.
 func (r *run) noteFrozen(disk *powerfs.Snapshot) {
-	at, varies := r.siteOf(r.plan), r.plan.search != nil && r.concurrent()
+	at, varies := r.siteOf(r.plan), r.plan.search != nil && r.injector.concurrent()
 	if r.frozen[at] == nil || varies {
 		r.frozen[at] = &frozenDisk{disk: disk, acknowledged: r.acknowledged}
 	}

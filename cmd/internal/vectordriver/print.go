@@ -44,7 +44,7 @@ func (r *Report) String() string {
 func (row Row) cells() string {
 	status := string(row.Status)
 	switch {
-	case row.Status == NotTested:
+	case row.Status == NotTested, row.Status == Undecided:
 		return status + "\t\t"
 	case row.Status == Held:
 		return fmt.Sprintf("%s\t%d\t", status, row.Tested)
@@ -82,7 +82,16 @@ func (r *Report) notes() [][2]string {
 		add("not tested", "the adapter does not declare %s", strings.Join(untested, ", "))
 	}
 	if r.ShortMessagesOnly {
-		add("not tested", "messages that cross a page, because the log fails to store one of %d KiB", len(padding)>>10)
+		add("not tested", "messages that cross a page, because the log fails to store one of %d KiB", pagePadding>>10)
+	}
+	if r.Padding > 0 {
+		add("padded", "some runs add %d bytes to each message, so that segments roll", r.Padding)
+	}
+	if r.PaddingRefused > 0 {
+		add("not tested", "padded messages in %s, because an append fails or the adapter exits", text.Plural(r.PaddingRefused, "case"))
+	}
+	if r.NeverRolled && r.Padding == 0 {
+		add("not tested", "a new segment; if the log has segments, give them at most %d MiB", maxSegmentBytes>>20)
 	}
 	if r.FailedFast {
 		add("stopped", "at the first failure")
@@ -93,18 +102,35 @@ func (r *Report) notes() [][2]string {
 	if r.Blocked > 0 {
 		add("blocked", "%s not injected, because the case fails by then without one", text.Plural(r.Blocked, "fault"))
 	}
-	if known := r.knownKinds(); known > 0 || r.Fixed > 0 {
+	if known := r.knownKinds(); known > 0 && !r.Complete {
+		add("known", "%s of failure occurred", text.Plural(known, "kind"))
+	} else if known > 0 || r.Fixed > 0 {
 		add("known", "%s of failure occurred; %s of the list did not", text.Plural(known, "kind"), text.Plural(r.Fixed, "line"))
 	}
 	for _, reason := range r.Undecided {
 		add("undecided", "%s", reason)
 	}
-	if r.FileSystem == "" {
-		add("verdict", "%s", r.Verdict)
-	} else {
-		add("verdict", "%s, with the crash states of %s", r.Verdict, r.FileSystem)
-	}
+	add("verdict", "%s", r.verdictText())
 	return notes
+}
+
+// verdictText returns the verdict, and what the run has not reached.
+func (r *Report) verdictText() string {
+	parts, unit := []string{r.Verdict.String()}, "step"
+	if r.FileSystem != "" {
+		parts[0] += ", with the crash states of " + r.FileSystem
+		unit = "call"
+	}
+	if r.Smoke || r.Interrupted {
+		parts = append(parts, fmt.Sprintf("faults at %d of %s", r.CallsCovered, text.Plural(r.Calls, unit)))
+	}
+	if r.NeverRolled {
+		parts = append(parts, "no append has created a further file")
+	}
+	if r.NeverFreed {
+		parts = append(parts, "no removal has freed a file")
+	}
+	return strings.Join(parts, "; ")
 }
 
 func (r *Report) knownKinds() int {
@@ -180,6 +206,7 @@ func (k Kind) String() string {
 	} else {
 		printList(&b, "missing", nextLine, f.Fsyncs)
 	}
+	printLine(&b, "fix", f.fixText())
 	if f.OnlyPOSIX {
 		b.WriteString("  disk      POSIX allows this power loss, but ext4 does not in its default mode\n")
 	}
@@ -188,18 +215,41 @@ func (k Kind) String() string {
 	return b.String()
 }
 
+// fixText says where the fault is if no fsync is missing. A request that overwrites data can lose it beyond any recovery.
+func (f Failure) fixText() string {
+	const reason = "; the power failed before the log could fsync these changes"
+	switch {
+	case !f.NoFsyncInTime:
+		return ""
+	case f.finding.rejectsOrInvents():
+		return "in the recovery" + reason
+	}
+	return "in the recovery, or in how the request writes" + reason
+}
+
+// Summary describes a kind of failure that has just been found, in a few lines.
+func (k Kind) Summary() string {
+	f := k.Shortest
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s: %s\n", f.Guarantee, f.Symptom)
+	printLine(&b, "cause", k.Cause)
+	fmt.Fprintf(&b, "  case      %s, step %d, %s\n", f.Case, f.Step, f.Conditions)
+	fmt.Fprintf(&b, "  expected  %s\n  found     %s\n", f.Expected, f.Found)
+	return b.String()
+}
+
 // JUnit returns a test case for each guarantee, and one for each reason that leaves the run undecided. A guarantee
 // that was not tested, and a waived or known violation, is written as a skipped case.
 func (r *Report) JUnit() []junit.Case {
 	var cases []junit.Case
 	for _, row := range r.Guarantees {
-		c := junit.Case{Name: r.Suite + "/" + string(row.Guarantee), Verdict: verdict.Pass, NotTested: row.Status == NotTested}
+		c := junit.Case{Name: r.Suite + "/" + string(row.Guarantee), Verdict: verdict.Pass, NotTested: row.Status == NotTested || row.Status == Undecided}
 		if row.Shortest != nil {
 			c.Verdict, c.Known = verdict.Fail, row.New == 0
 			c.Reason = fmt.Sprintf("%s in %d of %s", row.Status, row.Broken, text.Plural(row.Tested, "case"))
 		}
 		for _, k := range r.Kinds {
-			if !k.Known && slices.ContainsFunc(k.Violations, func(v Violation) bool { return v.Shortest.Guarantee == row.Guarantee }) {
+			if !k.Known && slices.ContainsFunc(k.Violations, func(v Violation) bool { return v.Shortest.violates(row.Guarantee) }) {
 				c.Output += k.String()
 			}
 		}

@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	maxReplyBytes = 1 << 20
+	// maxReplyBytes leaves room for a view of padded messages.
+	maxReplyBytes = 64 << 20
 	// exitGrace is the time that an adapter has to exit after its input has ended.
 	exitGrace = 5 * time.Second
 )
@@ -118,9 +119,20 @@ func (p *Process) exchange(ctx context.Context, request adapter.Request) ([]byte
 		return nil, err
 	}
 	for {
-		line, err := p.replies.ReadSlice('\n')
+		line, err := p.readLine()
 		if err != nil || len(bytes.TrimSpace(line)) > 0 {
 			return bytes.TrimPrefix(line, []byte("\ufeff")), err
+		}
+	}
+}
+
+// readLine returns bufio.ErrBufferFull if the line is too long.
+func (p *Process) readLine() (line []byte, err error) {
+	for {
+		part, err := p.replies.ReadSlice('\n')
+		line = append(line, part...)
+		if err != bufio.ErrBufferFull || len(line) >= maxReplyBytes {
+			return line, err
 		}
 	}
 }
@@ -148,7 +160,7 @@ func (p *Process) start() error {
 		return errors.Join(fmt.Errorf("starting the adapter: %w", err), input.Close(), output.Close())
 	}
 	p.cmd, p.input, p.output, p.stderr = cmd, input, output, stderr
-	p.replies = bufio.NewReaderSize(&p.pipe, maxReplyBytes)
+	p.replies = bufio.NewReaderSize(&p.pipe, 1<<20)
 	p.pid.Store(int64(cmd.Process.Pid))
 	conn, err := output.SyscallConn()
 	p.pipe.connect(conn)

@@ -85,7 +85,7 @@ func TestCorrectLogsPass(t *testing.T) {
 	for _, switches := range []string{"", "syncs-in-thread", "prepares-in-thread", "short-messages"} {
 		t.Run(switches, func(t *testing.T) {
 			report := runRecordLog(t, "002", switches, waiving())
-			require.Contains(t, report.String(), "verdict    pass, with the crash states of ext4\n")
+			require.Contains(t, report.String(), "verdict    pass, with the crash states of ext4; no append has created a further file; no removal has freed a file\n")
 			require.Equal(t, vectordriver.Held, status(report, vectors.DurableAppends))
 			require.Equal(t, switches == "short-messages", report.ShortMessagesOnly)
 		})
@@ -137,7 +137,7 @@ func TestReportNamesTheChangeThatMatters(t *testing.T) {
 
 func TestKnownFailuresMatchALogWithThreads(t *testing.T) {
 	const switches = "prepares-in-thread zero-tail"
-	options := vectordriver.Options{Known: knownFailures(t, runRecordLog(t, "002", switches, waiving()))}
+	options := vectordriver.Options{Known: knownFailures(t, runRecordLog(t, "002", switches, listing))}
 	require.NotEmpty(t, options.Known)
 	report := runRecordLog(t, "002", switches, options)
 	require.Equal(t, verdict.Pass, report.Verdict, report.String())

@@ -2,7 +2,11 @@ package vectordriver
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"slices"
+
+	"github.com/cespare/xxhash/v2"
 
 	"purgelab/linearizability/powerfs"
 	"purgelab/traces/vectors"
@@ -14,9 +18,21 @@ type recovered struct {
 	seen map[recoveryKey]bool
 	// frozen holds the disk at each call that a crash has reached.
 	frozen map[site]*frozenDisk
+	// ended holds what the rest of a run has found after each recovery in a step after that of its fault.
+	ended map[ending][]finding
 }
 
-func newRecovered() recovered { return recovered{map[recoveryKey]bool{}, map[site]*frozenDisk{}} }
+func newRecovered() recovered {
+	return recovered{map[recoveryKey]bool{}, map[site]*frozenDisk{}, map[ending][]finding{}}
+}
+
+// freeDisks drops the copies of disks, which all cases together could not keep between two rounds.
+func (m recovered) freeDisks() { clear(m.frozen) }
+
+// forgetStep lets the faults of a step recover from all disks again.
+func (m recovered) forgetStep(step int) {
+	maps.DeleteFunc(m.seen, func(key recoveryKey, _ bool) bool { return key.step == step })
+}
 
 // A site is a call of a step.
 type site struct {
@@ -79,19 +95,22 @@ func (c *caseRunner) siteOf(p plan) site {
 // survey takes the disks at all calls of a plan's step from one run. Those of different runs are never equal if the log
 // writes timestamps or random numbers. The disks of a log with concurrent calls depend on the call that is held.
 func (c *caseRunner) survey(ctx context.Context, p plan) error {
-	p.call, p.surveys = afterReply, true
-	if c.dir == nil || c.concurrent() || p.fault == ioError || c.frozen[c.siteOf(p)] != nil {
+	p = p.movedAfterReply()
+	p.surveys = true
+	if c.injector.concurrent() || p.fault == ioError || c.frozen[c.siteOf(p)] != nil {
 		return nil
 	}
-	r, err := c.run(ctx, p)
-	if err != nil || !r.reachedAll() {
-		return err
-	}
-	for call, disk := range c.dir.latest.before {
+	_, err := c.run(ctx, p, nil)
+	return err
+}
+
+// noteSurvey takes note of the disk before each call of the run's step.
+func (r *run) noteSurvey(before []*powerfs.Snapshot) {
+	p := r.plan
+	for call, disk := range before {
 		p.call = call
-		c.frozen[c.siteOf(p)] = &frozenDisk{disk: disk}
+		r.frozen[r.siteOf(p)] = &frozenDisk{disk: disk}
 	}
-	return nil
 }
 
 // statesAfter returns the disks that a plan's crash can leave, by lossChoice.index. It returns nil until some run has
@@ -108,7 +127,7 @@ func (c *caseRunner) statesAfter(p plan) []crashState {
 		return frozen.afterCrash
 	}
 	if frozen.afterPowerLoss == nil {
-		all, latest := frozen.disk.PowerLosses(c.posix, c.messages), 0
+		all, latest := frozen.disk.PowerLosses(c.variant.posix, c.messages), 0
 		for _, after := range all {
 			for _, lost := range after.Loss.Lost {
 				latest = max(latest, lost.Number)
@@ -143,18 +162,51 @@ func tornAtPage(loss *powerfs.Loss) bool {
 
 // repeatsRecovery reports whether other runs cover the recovery from the disk that the run's fault has left.
 func (r *run) repeatsRecovery() bool {
-	if r.dir == nil || r.seen == nil || r.step != r.plan.step || len(r.calls) == 0 || r.plan.reboots {
+	if r.lastCrash.Disk == nil || r.seen == nil || r.step != r.plan.step || len(r.calls) == 0 || r.plan.reboots {
 		return false
 	}
-	m := r.dir.machines[subject]
-	if r.plan.long != "" && r.plan.second == nil && !tornAtPage(m.loss) {
+	if r.plan.long != "" && r.plan.second == nil && !tornAtPage(r.lastCrash.Loss) {
 		r.repeats = true
 		return true
 	}
-	key := r.recoveryKey(r.plan, m.crashed.Digest(), r.acknowledged)
+	key := r.recoveryKey(r.plan, r.lastCrash.Disk.Digest(), r.acknowledged)
 	r.repeats = r.seen[key]
 	key.second = r.plan.second != nil
 	r.repeats = r.repeats || r.seen[key]
 	r.seen[key] = true
 	return r.repeats
+}
+
+// An ending is all that decides the rest of a run from a recovery that follows the step of its fault.
+type ending struct {
+	disk, state uint64
+	step        int
+	long        string
+	powered     bool
+}
+
+// repeatsEnding reports whether another run has recovered from the same disk in this later step, and has found nothing
+// from there on that this run would have to report.
+func (r *run) repeatsEnding() bool {
+	// The state of a running peer is not on any disk.
+	if r.lastCrash.Disk == nil || r.ended == nil || !r.plan.armed || r.step <= r.plan.step || r.plan.reboots || r.peerCreated {
+		return false
+	}
+	state := xxhash.New()
+	fmt.Fprint(state, r.journal, r.peerPending, r.checkpointed, r.floor, r.unacknowledged, r.inexact)
+	key := ending{r.lastCrash.Disk.Digest(), state.Sum64(), r.step, r.plan.long, r.plan.fault.powered}
+	found, seen := r.ended[key]
+	if seen && !slices.ContainsFunc(found, func(f finding) bool { return r.matters(f, r.explained) }) {
+		r.skipped = found
+		return true
+	}
+	r.endings = append(r.endings, key)
+	return false
+}
+
+// rememberEndings records what the run has found after each of its later recoveries.
+func (r *run) rememberEndings() {
+	for _, key := range r.endings {
+		r.ended[key] = slices.DeleteFunc(slices.Concat(r.findings, r.skipped), func(f finding) bool { return f.step < key.step })
+	}
 }

@@ -6,16 +6,6 @@ import (
 )
 
 func (r *run) crash(replica int, power bool) error {
-	if r.dir != nil {
-		r.dir.next = crashChoice{posix: r.posix, messages: r.messages, reboots: r.plan.reboots}
-		if r.step == r.plan.step && len(r.calls) == 1 {
-			r.dir.next.loss = r.plan.loss
-		}
-		if replica == subject {
-			r.dir.next.fixed = r.plan.fixed[r.crashes]
-			r.crashes++
-		}
-	}
 	_, err := r.must(adapter.Request{Do: adapter.Crash, Replica: replica, Power: &power})
 	return err
 }
@@ -24,11 +14,7 @@ func (r *run) crash(replica int, power bool) error {
 func (r *run) createSubject() error {
 	fault := r.fault()
 	if fault == nil {
-		err := r.create(subject)
-		if r.dir != nil {
-			r.stepCalls[r.step] = r.dir.latest.calls
-		}
-		return err
+		return r.create(subject)
 	}
 	reply, err := r.ask(adapter.Request{Do: adapter.Create, Suite: r.Suite, Fault: fault})
 	if err != nil || reply.Result == adapter.OK && !r.needsRestart(fault, reply) {
@@ -53,7 +39,7 @@ func (r *run) restart() error {
 
 // recover starts the replica, and finds out from the table which ops it lacks.
 func (r *run) recover(t table, fault *adapter.Fault) error {
-	if fault == nil && r.repeatsRecovery() {
+	if fault == nil && (r.repeatsRecovery() || r.repeatsEnding()) {
 		return errEnded
 	}
 	request := adapter.Request{Do: adapter.Recover, Journal: r.recoveryJournal(), Lost: new(false), Fault: fault}

@@ -34,6 +34,22 @@ type Report struct {
 	FileSystem string `json:"file_system,omitempty"`
 	// ShortMessagesOnly is set if the log has failed to store each message that was longer than a page.
 	ShortMessagesOnly bool `json:"short_messages_only,omitempty"`
+	// Smoke is set if the run was to end once each class of calls had had its faults. CallsCovered counts the calls of
+	// the cases that have had one. If the adapter injects the faults, both numbers count steps.
+	Smoke        bool `json:"smoke,omitempty"`
+	Calls        int  `json:"calls"`
+	CallsCovered int  `json:"calls_covered"`
+	// Complete is set if each call has had its faults, and Interrupted if a signal has ended the run.
+	Complete    bool `json:"complete"`
+	Interrupted bool `json:"interrupted,omitempty"`
+	// Padding is the number of bytes that some runs have added to each message, so that segments roll.
+	// PaddingRefused counts the cases in which the log has not taken such messages.
+	Padding        int `json:"padding,omitempty"`
+	PaddingRefused int `json:"padding_refused,omitempty"`
+	// NeverRolled is set if no append to a log with messages has created a file on the driver's disk, and NeverFreed
+	// if no removal has unlinked one.
+	NeverRolled bool `json:"never_rolled,omitempty"`
+	NeverFreed  bool `json:"never_freed,omitempty"`
 
 	failures []Failure // of the guarantees that are not waived
 }
@@ -47,6 +63,8 @@ const (
 	Violated  Status = "violated"
 	Waived    Status = "waived"
 	NotTested Status = "not tested"
+	// Undecided means that the run has found no violation, but has ended before each class of calls had its faults.
+	Undecided Status = "undecided"
 )
 
 // Row is the result for one guarantee.
@@ -72,36 +90,32 @@ var guarantees = []vectors.Guarantee{
 	vectors.DurableAppends, vectors.ExactDeletion, vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites,
 }
 
-// newReport sums up the results of the cases. A result is nil if its case did not begin. storesElsewhere is
-// set if the log keeps messages outside its directory.
-func newReport(declared Declaration, cases []Case, results []*caseResult, storesElsewhere bool, o Options) *Report {
+// newReport sums up the results of the cases.
+func newReport(s *schedule, interrupted bool) *Report {
+	declared, cases, results, o := s.declared, s.cases, s.results, s.options
 	r := &Report{Suite: cases[0].Suite, Features: declared.Features, FileSystem: fileSystem(declared, o)}
+	r.Smoke, r.Complete, r.Interrupted, r.Padding = o.Smoke, s.finished, interrupted, s.rollingPadding
 	var failures []Failure
 	tested, injected, ran, notRun := map[vectors.Guarantee]int{}, map[*fault]int{}, map[string]bool{}, 0
 	for i, result := range results {
 		switch {
-		case result == nil:
-			notRun++
-			continue
 		case result.leftOut:
 			r.LeftOut++
+			continue
+		case !result.begun:
+			notRun++
 			continue
 		case result.undecided != "":
 			r.Undecided = append(r.Undecided, cases[i].Name+", "+result.undecided)
 		default:
-			ran[cases[i].Name] = true
+			ran[cases[i].Name] = s.finished
 		}
-		r.Cases++
-		r.Runs += result.runs
-		r.Blocked += result.blocked
-		r.Installed += result.installed
-		r.Refused += result.refused
+		r.addCase(result)
 		failures = append(failures, result.failures...)
-		for _, f := range result.failures {
-			result.tested[f.Guarantee] = true
-		}
-		for g := range result.tested {
-			tested[g]++
+		for _, g := range guarantees {
+			if result.tested[g] || slices.ContainsFunc(result.failures, func(f Failure) bool { return f.violates(g) }) {
+				tested[g]++
+			}
 		}
 		for f, runs := range result.injected {
 			injected[f] += runs
@@ -109,20 +123,35 @@ func newReport(declared Declaration, cases []Case, results []*caseResult, stores
 	}
 	slices.SortStableFunc(failures, plainer)
 	for _, g := range guarantees {
-		r.addGuarantee(g, tested[g], canHold(g, results, storesElsewhere), failures, o)
+		unbroken := NotTested
+		if !s.classesCovered {
+			unbroken = Undecided
+		} else if tested[g] > 0 && canHold(g, results, s.storesElsewhere) {
+			unbroken = Held
+		}
+		r.addGuarantee(g, tested[g], unbroken, failures, o)
 	}
 	r.ShortMessagesOnly = some(results, func(c *caseResult) bool { return c.refusesLong }) && !some(results, func(c *caseResult) bool { return c.storesLong })
-	if storesElsewhere {
+	if r.FileSystem != "" && s.classesCovered {
+		r.NeverRolled = !some(results, func(c *caseResult) bool { return c.rolled })
+		r.NeverFreed = !some(results, func(c *caseResult) bool { return c.freed })
+	}
+	if s.storesElsewhere {
 		r.Undecided = append(r.Undecided, "the log serves a message that its directory does not hold, so no fault reaches its data; open must read everything from dir")
 	}
 	for _, f := range faults {
 		r.Faults = append(r.Faults, FaultCount{f.name, injected[f], f.missing(declared)})
 	}
-	if o.FailFast && slices.ContainsFunc(r.failures, o.isNew) {
+	switch {
+	case s.failed.Load():
 		r.FailedFast = true
-	} else {
+	case interrupted:
+		r.Undecided = append(r.Undecided, "the run was interrupted")
+	case s.stopped() != nil:
+		r.Undecided = append(r.Undecided, afterTimeouts(notRun))
+	default:
 		r.Fixed = o.Known.notSeen(r.failures, ran)
-		r.addDoubts(notRun, faultsRemoval(cases, results))
+		r.addDoubts(faultsRemoval(cases, results))
 		r.addMissingEvidence(declared, results, o)
 	}
 
@@ -133,6 +162,30 @@ func newReport(declared Declaration, cases []Case, results []*caseResult, stores
 		r.Verdict = verdict.Undecided
 	}
 	return r
+}
+
+func (r *Report) addCase(result *caseResult) {
+	r.Cases++
+	r.Runs += result.runs
+	r.Blocked += len(result.blocked)
+	r.Installed += result.installed
+	r.Refused += result.refused
+	r.Calls += len(result.covered)
+	for _, covered := range result.covered {
+		if covered {
+			r.CallsCovered++
+		}
+	}
+	if result.refusesPadding {
+		r.PaddingRefused++
+	}
+}
+
+func afterTimeouts(notRun int) string {
+	if notRun == 0 {
+		return fmt.Sprintf("the run has ended after %d timeouts", maxTimeouts)
+	}
+	return fmt.Sprintf("%d of the cases did not run after %d timeouts", notRun, maxTimeouts)
 }
 
 func fileSystem(declared Declaration, o Options) string {
@@ -146,16 +199,17 @@ func fileSystem(declared Declaration, o Options) string {
 }
 
 func some(results []*caseResult, has func(*caseResult) bool) bool {
-	return slices.ContainsFunc(results, func(c *caseResult) bool { return c != nil && has(c) })
+	return slices.ContainsFunc(results, has)
 }
 
-// addGuarantee adds the row of a guarantee. The failures are sorted by plainer.
-func (r *Report) addGuarantee(g vectors.Guarantee, tested int, supported bool, failures []Failure, o Options) {
+// addGuarantee adds the row of a guarantee, which has the status unbroken unless it is violated. The failures are
+// sorted by plainer.
+func (r *Report) addGuarantee(g vectors.Guarantee, tested int, unbroken Status, failures []Failure, o Options) {
 	row := Row{Guarantee: g, Tested: tested}
 	waived := slices.Contains(o.Waive, g)
 	broken := map[string]bool{}
 	for _, f := range failures {
-		if f.Guarantee != g {
+		if !f.violates(g) {
 			continue
 		}
 		broken[f.Case] = true
@@ -165,7 +219,9 @@ func (r *Report) addGuarantee(g vectors.Guarantee, tested int, supported bool, f
 		if waived {
 			continue
 		}
-		r.failures = append(r.failures, f)
+		if f.Guarantee == g {
+			r.failures = append(r.failures, f)
+		}
 		if o.isNew(f) {
 			row.New++
 		}
@@ -175,10 +231,10 @@ func (r *Report) addGuarantee(g vectors.Guarantee, tested int, supported bool, f
 		row.Status = Waived
 	case row.Broken > 0:
 		row.Status = Violated
-	case tested > 0 && supported:
+	case unbroken == Held:
 		row.Status = Held
 	default:
-		row.Status, row.Tested = NotTested, 0
+		row.Status, row.Tested = unbroken, 0
 	}
 	r.Guarantees = append(r.Guarantees, row)
 }
@@ -187,7 +243,7 @@ func (r *Report) addGuarantee(g vectors.Guarantee, tested int, supported bool, f
 // a storage call.
 func faultsRemoval(cases []Case, results []*caseResult) bool {
 	for i, c := range cases {
-		if results[i] == nil || results[i].leftOut {
+		if !results[i].begun {
 			continue
 		}
 		for k, s := range c.Steps {
@@ -202,12 +258,9 @@ func faultsRemoval(cases []Case, results []*caseResult) bool {
 func messagesBefore(c Case, step int) int { return len(c.Steps[step-1].Outcomes[0].Messages) }
 
 // addDoubts adds the reasons for which the absence of failures would not mean a pass.
-func (r *Report) addDoubts(notRun int, removals bool) {
+func (r *Report) addDoubts(removals bool) {
 	doubt := func(format string, args ...any) { r.Undecided = append(r.Undecided, fmt.Sprintf(format, args...)) }
-	switch {
-	case notRun > 0:
-		doubt("%d of the cases did not run after %d timeouts", notRun, maxTimeouts)
-	case r.Cases == 0:
+	if r.Cases == 0 {
 		doubt("every case needs the feature %s", adapter.Recreation)
 	}
 	for i, f := range r.Faults {

@@ -9,7 +9,10 @@ import (
 
 func (r *run) create(replica int) error {
 	request := adapter.Request{Do: adapter.Create, Replica: replica, Suite: r.Suite}
-	reply, err := r.adapter.Ask(r.ctx, request)
+	reply, seen, err := r.injector.ask(r.ctx, request, aim{})
+	if replica == subject {
+		r.stepCalls[r.step] = seen.calls
+	}
 	if err == nil && reply.Result != adapter.OK {
 		err = &ProtocolError{adapter.Create, "expected the result ok, found " + resultText(reply)}
 	}
@@ -27,19 +30,14 @@ func (r *run) must(request adapter.Request) (adapter.Reply, error) {
 
 // ask sends a request. It returns errUnreached if the request had a fault and did not reach it.
 func (r *run) ask(request adapter.Request) (adapter.Reply, error) {
-	if r.dir != nil && request.Fault != nil {
-		r.dir.target = r.plan.targets[min(len(r.calls), 1)]
-	}
-	reply, err := r.adapter.Ask(r.ctx, request)
+	reply, seen, err := r.injector.ask(r.ctx, request, r.aimOf(request))
 	exit, exited := errors.AsType[*ExitError](err)
 	// The same request has succeeded without its fault, so an adapter that ends has reached the fault.
 	if reply.Reached = request.Fault != nil && (reply.Reached || exited); reply.Reached {
 		r.calls = append(r.calls, callName(request.Fault, reply))
 	}
 	r.story = append(r.story, exchange{request: request, reply: reply})
-	if r.dir != nil {
-		r.observe(request, reply)
-	}
+	r.observe(request, reply, seen)
 	switch {
 	case r.stopsLate(request, reply, exited):
 		return reply, r.endAfterLateStop()
@@ -57,10 +55,27 @@ func (r *run) ask(request adapter.Request) (adapter.Reply, error) {
 	return reply, nil
 }
 
+// aimOf says at which call a request's fault falls, and what a crash leaves.
+func (r *run) aimOf(request adapter.Request) (at aim) {
+	if request.Fault != nil {
+		at.call = r.plan.targets[min(len(r.calls), 1)]
+	}
+	if request.Do != adapter.Crash {
+		return at
+	}
+	at.crash = crashChoice{posix: r.variant.posix, messages: r.messages, reboots: r.plan.reboots}
+	if r.step == r.plan.step && len(r.calls) == 1 {
+		at.crash.loss = r.plan.loss
+	}
+	if request.Replica == subject {
+		at.crash.fixed = r.plan.fixed[r.crashes]
+	}
+	return at
+}
+
 // observe takes note of what the driver's disk has seen of a request.
-func (r *run) observe(request adapter.Request, reply adapter.Reply) {
-	seen := r.dir.latest
-	r.transcript = r.dir.transcript
+func (r *run) observe(request adapter.Request, reply adapter.Reply, seen observation) {
+	r.transcript = seen.transcript
 	x := &r.story[len(r.story)-1]
 	x.sent = len(r.transcript)
 	if seen.exited { // the peer has ended too, and is built again when it is needed
@@ -71,9 +86,13 @@ func (r *run) observe(request adapter.Request, reply adapter.Reply) {
 	}
 	x.aftermath, x.firstCall = seen.aftermath, seen.firstCall
 	if reply.Reached {
-		x.hit, x.acknowledged = new(seen.hit), seen.acknowledged
-		x.order = seen.order
+		x.hit, x.acknowledged, x.order = seen.hit, seen.acknowledged, seen.order
 	}
+	if request.Do == adapter.Crash {
+		r.crashes++
+		r.lastCrash = seen.aftermath
+	}
+	r.noteFiles(request, seen)
 	if len(seen.calls) > len(r.stepCalls[r.step]) {
 		r.stepCalls[r.step] = seen.calls
 	}
@@ -85,12 +104,13 @@ func (r *run) observe(request adapter.Request, reply adapter.Reply) {
 	}
 	r.assumesTear = r.assumesTear || seen.aftermath.Loss != nil && seen.aftermath.Loss.Assumption != ""
 	r.readCache = r.readCache || seen.cachedOnly
-	r.erred = request.Do != adapter.Crash && (r.erred || reply.Reached && request.Fault.Kind == adapter.ErrorAtCall)
+	r.erred = request.Do != adapter.Crash && (r.erred || x.hit != nil && x.hasIOError())
 	if request.Do == adapter.Recover && r.step == r.plan.step {
 		r.restartCalls = seen.calls
 	}
 	if seen.frozen != nil && len(r.calls) == 1 && r.frozen != nil {
 		r.noteFrozen(seen.frozen)
+		r.noteSurvey(seen.before)
 	}
 }
 

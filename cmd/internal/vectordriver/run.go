@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )
@@ -38,7 +39,7 @@ type run struct {
 	offTable bool
 	// checkpointed is the number of the last op that a checkpoint or an install has made durable.
 	checkpointed int
-	erred        bool // the replica has had an I/O error since it started
+	erred        bool // the driver's disk has given the replica an I/O error since it started
 	// acknowledged is set if the request with the first fault has been answered ok, and before the instant of a crash.
 	acknowledged bool
 	stepDone     bool // the replica has acknowledged all of the current step
@@ -52,12 +53,17 @@ type run struct {
 	peerApplied []adapter.Op
 	peerPending []adapter.Op
 
-	story    []exchange
-	calls    []string // the names of the calls at which faults were reached
-	findings []finding
-	stopped  bool // a finding has ended the run
-	repeats  bool // it has ended at a disk from which another run has recovered
-	detours  []detour
+	story     []exchange
+	calls     []string // the names of the calls at which faults were reached
+	findings  []finding
+	explained []finding
+	stopped   bool // a finding has ended the run
+	repeats   bool // it has ended at a disk from which another run has recovered
+	detours   []detour
+
+	// endings holds the later recoveries of the run, and skipped what another run has found after the last of them.
+	endings []ending
+	skipped []finding
 
 	recoveries          []string // the view after each recovery
 	recoveredCheckpoint bool     // a recovery has followed a checkpoint
@@ -68,15 +74,17 @@ type run struct {
 	readCache    bool       // a recovery could read data that was in the page cache only
 	assumesTear  bool       // a power loss has torn a write where ext4 does that only under an assumption
 	transcript   []sentRequest
+	lastCrash    powerfs.Aftermath // what the latest crash has left
+	removed      bool              // the replica has been sent a removal
 }
 
-func (c *caseRunner) run(ctx context.Context, p plan) (*run, error) {
+// run makes one run. explained holds the findings that it need not show again.
+func (c *caseRunner) run(ctx context.Context, p plan, explained []finding) (*run, error) {
 	c.runs++
-	r := &run{caseRunner: c, ctx: ctx, plan: p, journal: []adapter.Op{}, stepCalls: make([][]callID, len(c.Steps))}
-	if c.dir != nil {
-		c.dir.long, c.dir.surveys = p.long, p.surveys
-		c.dir.threads.searching = !p.armed && p.step == 0
-	}
+	r := &run{caseRunner: c, ctx: ctx, plan: p, explained: explained, journal: []adapter.Op{}, stepCalls: make([][]callID, len(c.Steps))}
+	setup := runSetup{padding: c.paddingOf(p), surveys: p.surveys, repair: p.repair}
+	setup.studies = !p.armed && p.step == 0 && p.fault == processCrash
+	c.injector.begin(setup)
 	var err error
 	for i := 0; i < len(c.Steps) && err == nil; i++ {
 		r.step, r.stepDone = i, false
@@ -85,10 +93,29 @@ func (c *caseRunner) run(ctx context.Context, p plan) (*run, error) {
 	if _, late := errors.AsType[*TimeoutError](err); late {
 		return r, fmt.Errorf("step %d: %w; the requests were: %s", r.step, err, storyText(r.story))
 	}
-	if r.stopped = err == errViolated; r.stopped || err == errUnreached || err == errEnded {
-		return r, nil
+	r.stopped = err == errViolated
+	if err != nil && !r.stopped && err != errUnreached && err != errEnded {
+		return r, err
 	}
-	return r, err
+	r.rememberEndings()
+	return r, nil
+}
+
+func (c *caseRunner) paddingOf(p plan) padding {
+	if p.long != "" {
+		return padding{pagePadding, p.long}
+	}
+	return padding{bytes: c.variant.padding}
+}
+
+// refusedRequest reports whether the run has ended because an append has failed, or because the adapter has exited.
+func (r *run) refusedRequest() bool {
+	if !r.stopped {
+		return false
+	}
+	last := r.story[len(r.story)-1]
+	appends := last.request.Op != nil && last.request.Op.Kind == vectors.Append
+	return last.reply.Result == "" || appends && last.reply.Result != adapter.OK && r.crashes == 0
 }
 
 // failedBy reports whether a finding ended the run in the given step, or before it.

@@ -15,10 +15,13 @@ const maxCalls = 5000
 
 // A caseResult is what the runs of one case have found.
 type caseResult struct {
-	leftOut   bool // the case needs a feature that the adapter lacks
-	runs      int
-	injected  map[*fault]int
-	blocked   int // the steps that got no faults of some kind, because every way to them fails
+	leftOut  bool // the case needs a feature that the adapter lacks
+	begun    bool
+	runs     int
+	injected map[*fault]int
+	blocked  map[blockedFault]bool
+	// covered has each call of the case, and is true for those that have had a fault.
+	covered   map[callKey]bool
 	installed int
 	refused   int // snapshots
 	tested    map[vectors.Guarantee]bool
@@ -26,15 +29,30 @@ type caseResult struct {
 	undecided string
 	// storesLong is set if the log has stored a message that is longer than a page, and refusesLong if it has failed to.
 	storesLong, refusesLong bool
+	// refusesPadding is set if the log or its adapter has failed to take the messages that make its segments roll.
+	refusesPadding bool
 	evidence
 }
 
-// A caseRunner runs one case with each of its faults.
+// A blockedFault is one that a step does not get, because every way to that step fails.
+type blockedFault struct {
+	step  int
+	fault *fault
+}
+
+func newCaseResult(c Case, declared Declaration) *caseResult {
+	return &caseResult{
+		leftOut:  c.recreates() && !declared.has(adapter.Recreation),
+		injected: map[*fault]int{}, blocked: map[blockedFault]bool{}, covered: map[callKey]bool{}, tested: map[vectors.Guarantee]bool{},
+	}
+}
+
+// A caseRunner runs one variant of a case with each of its faults.
 type caseRunner struct {
 	*caseResult
 	Case
-	adapter     Adapter
-	dir         *directory // nil if the adapter injects the faults
+	variant     variant
+	unpadded    *caseRunner // the same case with short messages, if the variant pads them
 	declared    Declaration
 	options     Options
 	after       []table   // the outcomes after each step
@@ -42,17 +60,24 @@ type caseRunner struct {
 	messages    []string  // those by which the disk recognizes a record
 	faultless   []finding // what the runs without a fault have found
 
-	posix    bool            // a power loss may leave what only POSIX allows
+	// Both belong to the adapter that has the case in the current round.
+	injector  injector
+	explainer *repeater
+
 	inexact  bool            // deletions may stop below their offset
 	controls map[string]*run // the runs without a fault
 	recovered
+
+	pending           []target
+	plannedConcurrent bool         // the log had shown its threads when the targets were listed
+	repeated          map[int]bool // the steps for which repeatStep has run
+	// defers is set while the faults in a recovery become pending targets, instead of following their first fault.
+	defers bool
 }
 
-func newCaseRunner(a Adapter, declared Declaration, o Options, c Case) *caseRunner {
-	result := &caseResult{injected: map[*fault]int{}, tested: map[vectors.Guarantee]bool{}}
-	runner := &caseRunner{caseResult: result, Case: c, adapter: a, declared: declared, options: o}
+func newCaseRunner(c Case, result *caseResult, v variant, declared Declaration, o Options) *caseRunner {
+	runner := &caseRunner{caseResult: result, Case: c, variant: v, declared: declared, options: o}
 	runner.inexact = c.Suite == vectors.DeleteRecordsSuite && slices.Contains(o.Waive, vectors.ExactDeletion)
-	runner.dir, _ = a.(*directory)
 	for _, s := range c.Steps {
 		runner.after = append(runner.after, newTable(s.Outcomes, s.Resend, declared))
 		runner.interrupted = append(runner.interrupted, newTable(s.Interrupted, s.Resend, declared))
@@ -61,70 +86,8 @@ func newCaseRunner(a Adapter, declared Declaration, o Options, c Case) *caseRunn
 	return runner
 }
 
-func runCase(ctx context.Context, a Adapter, declared Declaration, o Options, c Case) (*caseResult, error) {
-	if c.recreates() && !declared.has(adapter.Recreation) {
-		return &caseResult{leftOut: true}, nil
-	}
-	runner := newCaseRunner(a, declared, o, c)
-	wasConcurrent := runner.concurrent()
-	err := runner.runAll(ctx)
-	if err == nil && o.POSIX && runner.dir != nil {
-		runner.posix = true
-		err = runner.runAll(ctx)
-	}
-	if err == nil && !wasConcurrent && runner.concurrent() {
-		return runCase(ctx, a, declared, o, c) // the calls of its threads have had no faults
-	}
-	return runner.caseResult, err
-}
-
-// concurrent reports whether the log has made calls from background threads.
-func (c *caseRunner) concurrent() bool { return c.dir != nil && c.dir.threads.concurrent.Load() }
-
-func (c *caseRunner) runAll(ctx context.Context) error {
-	c.controls, c.recovered = map[string]*run{}, newRecovered()
-	crashes, err := c.control(ctx, plan{fault: processCrash})
-	harshest := crashes
-	if err == nil && c.declared.has(adapter.PowerLoss) {
-		harshest, err = c.control(ctx, plan{fault: powerLoss})
-		c.comparePowerLoss(crashes.recoveries, harshest.recoveries)
-	}
-	if err == nil {
-		err = c.withholdJournal(ctx, harshest)
-	}
-	for step := range c.Steps {
-		for _, f := range faults {
-			if err == nil && f.missing(c.declared) == "" && c.takes(step, f) && !c.failsFast() {
-				err = c.inject(ctx, plan{fault: f, step: step})
-			}
-		}
-	}
-	return err
-}
-
-func (c *caseRunner) failsFast() bool {
-	return c.options.FailFast && slices.ContainsFunc(c.failures, c.options.isNew)
-}
-
-// takes reports whether a step gets a fault.
-func (c *caseRunner) takes(step int, f *fault) bool {
-	s := c.Steps[step]
-	if s.Action == vectors.Init && f != journalLoss {
-		// Every case begins with the same creation, so a few of them are enough.
-		return c.dir != nil && c.Steps[1].FaultsPerRun() > 0
-	}
-	if s.Action == vectors.Install && !c.declared.has(adapter.Snapshots) {
-		return false
-	}
-	if f != journalLoss {
-		return s.FaultsPerRun() > 0 && (s.Action != vectors.Apply || c.declared.supports(s.Ops[0]))
-	}
-	return s.Action == vectors.Recover || s.Action == vectors.Install && c.Steps[step-1].Action != vectors.Recover
-}
-
-// control returns the run of a plan without its fault. Plans whose crashes lose power in the same steps share it.
-func (c *caseRunner) control(ctx context.Context, p plan) (*run, error) {
-	key := ""
+// controlKey is equal for the plans whose crashes lose power in the same steps.
+func (c *caseRunner) controlKey(p plan) (key string) {
 	for i, s := range c.Steps {
 		if s.Action == vectors.Crash {
 			key += fmt.Sprint(c.losesPower(p, i), " ")
@@ -133,90 +96,129 @@ func (c *caseRunner) control(ctx context.Context, p plan) (*run, error) {
 	if p.direct {
 		key += fmt.Sprint(p.step)
 	}
+	return key
+}
+
+// control returns the run of a plan without its fault, so that only the failures that need the fault are attributed to it.
+func (c *caseRunner) control(ctx context.Context, p plan) (*run, error) {
+	key := c.controlKey(p)
 	if r := c.controls[key]; r != nil {
 		return r, nil
 	}
-	r, err := c.run(ctx, p)
+	// A run checks nothing before the step of its plan, and the plans of earlier steps may share this one.
+	p = plan{fault: p.fault, step: p.step, direct: p.direct}
+	for p.step > 0 && c.controlKey(plan{fault: p.fault, step: p.step - 1, direct: p.direct}) == key {
+		p.step--
+	}
+	r, err := c.run(ctx, p, nil)
+	if c.unpadded != nil && len(c.controls) == 0 && r.refusedRequest() {
+		c.refusesPadding = true
+		return r, err
+	}
 	c.record(r, c.faultless)
+	r.story, r.transcript = nil, nil // each case keeps its controls until the last round
 	c.controls[key], c.faultless = r, append(c.faultless, r.findings...)
 	return r, err
 }
 
-// inject runs the plan with its fault at each call of its step. The same run without the fault comes first,
-// so that only the failures that need the fault are attributed to it.
-func (c *caseRunner) inject(ctx context.Context, p plan) error {
+// checkEvidence compares the controls with crashes and with power losses, and withholds the journal from the harsher.
+func (c *caseRunner) checkEvidence(ctx context.Context, harshest *run) error {
+	c.comparePowerLoss(c.controls[c.controlKey(plan{fault: processCrash})].recoveries, harshest.recoveries)
+	return c.withholdJournal(ctx, harshest)
+}
+
+// inject makes the runs of a target.
+func (c *caseRunner) inject(ctx context.Context, t target) error {
+	p := t.plan
 	control, err := c.control(ctx, p)
-	if err == nil && control.failedBy(p.step) {
-		p.direct = true
-		control, err = c.control(ctx, p)
+	switch {
+	case err != nil:
+		return err
+	case !p.armed && p.step == 0 && p.fault == powerLoss:
+		return c.checkEvidence(ctx, control)
+	case !p.armed:
+		return nil
+	case control.failedBy(p.step):
+		c.blocked[blockedFault{p.step, p.fault}] = true
+		return nil
+	case p.second != nil:
+		return c.injectSecond(ctx, t)
+	case p.fault == journalLoss:
+		_, err := c.runFault(ctx, p, control.findings)
+		return err
+	case p.long != "":
+		return c.tearLongMessage(ctx, p, control)
 	}
+	err = c.injectAtPlace(ctx, p, control)
+	if key, counts := c.callKeyOf(p); counts && err == nil {
+		c.covered[key] = true
+	}
+	return err
+}
+
+// tearLongMessage injects the power losses that tear an append, unless the log cannot store a long message.
+func (c *caseRunner) tearLongMessage(ctx context.Context, p plan, short *run) error {
+	if c.refusesLong {
+		return nil
+	}
+	control, err := c.run(ctx, plan{fault: p.fault, step: p.step, direct: p.direct, long: p.long}, nil)
 	if err != nil {
 		return err
 	}
-	if control.failedBy(p.step) {
-		c.blocked++
+	if control.stopped && !short.failedBy(control.step) {
+		c.refusesLong = true
 		return nil
 	}
-	if p.fault == journalLoss {
-		p.armed = true
-		_, err := c.runFault(ctx, p, control.findings)
-		return err
+	c.storesLong = true
+	calls := control.stepCalls[p.step]
+	for call, id := range calls {
+		if id.kind == powerfs.Write {
+			continue // the next fsync, or the reply, follows the same writes
+		}
+		p.call, p.targets[0] = call, id
+		if err := c.injectAtPlace(ctx, p, control); err != nil {
+			return err
+		}
 	}
-	if err := c.tearLongMessage(ctx, p, control); err != nil {
-		return err
-	}
-	return c.injectAtEachCall(ctx, p, control)
+	return c.injectAtPlace(ctx, p.movedAfterReply(), control)
 }
 
-// injectAtEachCall gives the plan's fault to each call of its step. On the driver's disk, a crash also follows the reply.
-func (c *caseRunner) injectAtEachCall(ctx context.Context, p plan, control *run) error {
-	p.armed = true
-	s, calls := c.Steps[p.step], control.stepCalls[p.step]
-	if len(calls) > 1 {
+// injectAtPlace gives the plan's fault to its call, or to the reply.
+func (c *caseRunner) injectAtPlace(ctx context.Context, p plan, control *run) error {
+	if len(control.stepCalls[p.step]) > 1 {
 		if err := c.survey(ctx, p); err != nil {
 			return err
 		}
 	}
-	err := c.eachCall(p, calls, func(call int, target callID) (bool, error) {
-		p.call, p.targets[0] = call, target
-		atWrite := c.dir != nil && calls[call].kind == powerfs.Write
-		if atWrite && p.long != "" {
-			return true, nil // the next fsync, or the reply, follows the same writes
-		}
+	atWrite := p.targets[0].kind == powerfs.Write
+	return c.tryCall(p.step, p.call, p.targets[0], func(call int, id callID) (bool, error) {
+		p.call, p.targets[0] = call, id
 		reached, err := c.injectAtCall(ctx, p, atWrite, control.findings)
-		if reached {
-			c.noteFaultIn(s)
+		if reached && call != afterReply {
+			c.noteFaultIn(c.Steps[p.step])
 		}
 		return reached, err
 	})
-	if err != nil || c.dir == nil || p.fault == ioError || s.Action == vectors.Recover {
-		return err
-	}
-	_, err = c.injectAtCall(ctx, p.movedAfterReply(), false, control.findings)
-	return err
 }
 
-// eachCall tries the calls of a request. The driver's disk has recorded them in an earlier run. An adapter with faults
-// of its own is asked for one after another, until it does not reach one.
-func (c *caseRunner) eachCall(p plan, recorded []callID, try func(call int, target callID) (reached bool, err error)) error {
+// tryCall tries one call of a request. For everyCall, it tries one after another, until the adapter does not reach one.
+func (c *caseRunner) tryCall(step, call int, id callID, try func(call int, id callID) (reached bool, err error)) error {
+	if call != everyCall {
+		if c.injector.concurrent() && id != (callID{}) {
+			if reached, err := try(call, id); err != nil || reached {
+				return err
+			}
+		}
+		_, err := try(call, callID{}) // only its number identifies a call on a file with a random name
+		return err
+	}
 	for call := range maxCalls {
-		if c.dir != nil && call == len(recorded) {
-			return nil
-		}
-		var reached bool
-		var err error
-		if c.concurrent() {
-			reached, err = try(call, recorded[call])
-		}
-		if err == nil && !reached { // only its number identifies a call on a file with a random name
-			reached, err = try(call, callID{})
-		}
-		if err != nil || !reached && c.dir == nil {
+		if reached, err := try(call, callID{}); err != nil || !reached {
 			return err
 		}
 	}
-	cause := fmt.Sprintf(`step %d: "reached" is true for each of %d calls, which is the limit`, p.step, maxCalls)
-	return &ProtocolError{adapter.Do(c.Steps[p.step].Action), cause}
+	cause := fmt.Sprintf(`step %d: "reached" is true for each of %d calls, which is the limit`, step, maxCalls)
+	return &ProtocolError{adapter.Do(c.Steps[step].Action), cause}
 }
 
 // injectAtCall runs the plan with each disk that its fault can leave, and with each way to go on from there.
@@ -235,7 +237,7 @@ func (c *caseRunner) injectAtCall(ctx context.Context, p plan, atWrite bool, exp
 		}
 		p.loss = r.plan.loss
 		p.search.tried[p.loss.id] = true
-		if states != nil && !c.concurrent() {
+		if states != nil && !c.injector.concurrent() {
 			planned := states[p.loss.index]
 			c.seen[c.recoveryKey(p, planned.digest, planned.acknowledged)] = true
 		}
@@ -251,43 +253,30 @@ func (c *caseRunner) injectAtCall(ctx context.Context, p plan, atWrite bool, exp
 				return false, err
 			}
 		}
-		if err := c.injectSecond(ctx, r, explained); err != nil {
-			return false, err
+		for _, second := range c.secondTargets(r, explained) {
+			if c.defers {
+				c.pending = append(c.pending, second)
+			} else if err := c.injectSecond(ctx, second); err != nil {
+				return false, err
+			}
 		}
 	}
 	return true, nil
 }
 
-// injectSecond repeats a run with a crash, and adds a fault at each call of the recovery from that crash.
-func (c *caseRunner) injectSecond(ctx context.Context, first *run, explained []finding) error {
-	p := first.plan
-	if s := c.Steps[p.step]; s.FaultsPerRun() < 2 || s.Action == vectors.Recover {
-		return nil
-	}
-	// The runs of crashThenPowerLoss recover from the same disks as those of processCrash.
-	if p.fault == ioError || p.fault == processCrash && c.declared.has(adapter.PowerLoss) {
-		return nil
-	}
-	kinds := []adapter.FaultKind{adapter.CrashAtCall}
-	if c.declared.has(adapter.IOErrors) {
-		kinds = append(kinds, adapter.ErrorAtCall)
-	}
-	for _, kind := range kinds {
-		err := c.eachCall(p, first.restartCalls, func(call int, target callID) (bool, error) {
-			p.second, p.targets[1] = &adapter.Fault{Kind: kind, Call: call}, target
-			r, err := c.runFault(ctx, p, explained)
-			return r.reachedAll(), err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+// injectSecond repeats a run with a crash, and adds a fault in the recovery from that crash.
+func (c *caseRunner) injectSecond(ctx context.Context, t target) error {
+	p := t.plan
+	return c.tryCall(p.step, p.second.Call, p.targets[1], func(call int, id callID) (bool, error) {
+		p.second, p.targets[1] = &adapter.Fault{Kind: p.second.Kind, Call: call}, id
+		r, err := c.runFault(ctx, p, t.explained)
+		return r.reachedAll(), err
+	})
 }
 
 // runFault makes one run with faults, and records it if it has reached them.
 func (c *caseRunner) runFault(ctx context.Context, p plan, explained []finding) (*run, error) {
-	r, err := c.run(ctx, p)
+	r, err := c.run(ctx, p, explained)
 	r.plan.search = nil // a run that repeats this plan keeps its loss
 	if err != nil || !r.reachedAll() {
 		return r, err

@@ -1,7 +1,9 @@
 package vectordriver
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,9 +15,11 @@ import (
 
 // A repeater runs variants of a failure's plan, to find out what the failure needs.
 type repeater struct {
-	*caseRunner
-	ctx   context.Context
-	cases []Case
+	source   injector
+	schedule *schedule
+
+	*caseRunner // of the current failure
+	ctx         context.Context
 	// earlier holds the runs of the current case by their plans.
 	earlier map[string]*run
 	// err is the first error of a run. No run follows it, so the remaining failures stay as they are.
@@ -23,20 +27,27 @@ type repeater struct {
 }
 
 // turnTo prepares the runs of a failure's case.
-func (x *repeater) turnTo(f Failure) {
-	if x.earlier == nil || x.Name != f.Case || x.posix != f.posix {
-		c := x.cases[slices.IndexFunc(x.cases, func(c Case) bool { return c.Name == f.Case })]
-		x.caseRunner, x.earlier = newCaseRunner(x.adapter, x.declared, x.options, c), map[string]*run{}
-		x.posix = f.posix
+func (x *repeater) turnTo(ctx context.Context, f Failure) {
+	x.ctx = ctx
+	if s := x.schedule; x.caseRunner == nil || x.Name != f.Case || x.variant != f.variant {
+		c := s.cases[slices.IndexFunc(s.cases, func(c Case) bool { return c.Name == f.Case })]
+		x.caseRunner = newCaseRunner(c, newCaseResult(c, s.declared), f.variant, s.declared, s.options)
+		x.injector, x.earlier = x.source, map[string]*run{}
 	}
-	if f.concurrent { // another process of the adapter may have shown that
-		x.dir.threads.concurrent.Store(true)
+}
+
+// fatalError returns the error that ends all runs. A timeout ends only the search for causes.
+func (x *repeater) fatalError() error {
+	if _, late := errors.AsType[*TimeoutError](x.err); late {
+		return nil
 	}
+	return x.err
 }
 
 // runOnce returns the run of a plan, or nil if the adapter cannot run it or does not reach its faults.
 func (x *repeater) runOnce(p plan) *run {
 	lacksCrashes := p.fault.atCall == adapter.CrashAtCall && !x.declared.has(adapter.CrashPoints)
+	x.err = cmp.Or(x.err, x.ctx.Err())
 	if x.err != nil || p.armed && lacksCrashes {
 		return nil
 	}
@@ -46,8 +57,8 @@ func (x *repeater) runOnce(p plan) *run {
 	r := x.earlier[key]
 	if r == nil {
 		var err error
-		if r, err = x.run(x.ctx, p); err != nil {
-			x.err = fmt.Errorf("%s: %w", x.Name, err)
+		if r, err = x.run(x.ctx, p, nil); err != nil {
+			x.err = err
 			return nil
 		}
 		if p.fixed == nil {
@@ -80,7 +91,7 @@ func (x *repeater) repeat(f Failure, p plan) (Failure, bool) {
 // minimize lets each power loss of a failure drop only the changes that the failure needs.
 func (x *repeater) minimize(f Failure) Failure {
 	fixed := map[int]powerfs.Aftermath{}
-	for n := 0; x.dir != nil && n < len(f.crashes()); n++ {
+	for n := 0; n < len(f.crashes()); n++ {
 		crash := f.crashes()[n]
 		if len(crash.lost()) == 0 {
 			continue

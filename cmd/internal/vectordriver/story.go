@@ -164,7 +164,7 @@ func resultText(reply adapter.Reply) string {
 }
 
 func messagesText(messages []string) string {
-	return "[" + excerpt.Message(strings.Join(replaced(messages, "", `""`), " ")) + "]"
+	return "[" + excerpt.Message(strings.Join(mapped(messages, func(m string) string { return cmp.Or(m, `""`) }), " ")) + "]"
 }
 
 // stepName names the kind of a step, or that of its op.

@@ -125,6 +125,6 @@ func (t table) ops(indexes []vectors.Int) []vectors.Op {
 	return ops
 }
 
-func subset(some, all []vectors.Guarantee) bool {
-	return !slices.ContainsFunc(some, func(g vectors.Guarantee) bool { return !slices.Contains(all, g) })
+func subset[T comparable](some, all []T) bool {
+	return !slices.ContainsFunc(some, func(x T) bool { return !slices.Contains(all, x) })
 }

@@ -24,19 +24,21 @@ const (
 	maxSuspectedWaits = 200
 	// maxHolds is the number of crashes at one call after which the reply counts as one that waits for that call.
 	maxHolds = 2
+	// maxSearches is the number of waits after one kind of request with one number of calls, after which those count as complete.
+	maxSearches = 32
 )
 
 // threads finds out whether a log writes from background threads, and waits for them. It reads Linux's /proc, and cannot
 // see a timer. A wait is costly, so a log that has shown no such thread gets only those that would show one.
 type threads struct {
-	process *Process // nil for an adapter in this process, whose threads are not visible
-	// concurrent is set once a call has overlapped another, or has ended after the reply to its request.
-	concurrent atomic.Bool
-	// searching is set during the runs that wait after every request, to find such a call.
+	process    *Process     // nil for an adapter in this process, whose threads are not visible
+	concurrent *atomic.Bool // see logTraits
+	// searching is set during the runs that wait after a request, to find such a call.
 	searching bool
 	// suspected is set once the log has made a call between requests, or during a read.
 	suspected      bool
 	suspectedWaits int
+	searches       map[string]int // see maxSearches
 
 	mu        sync.Mutex // guards the rest
 	holds     map[heldCall]int
@@ -50,9 +52,9 @@ type heldCall struct {
 	call    callID
 }
 
-func newThreads(log Adapter) *threads {
+func newThreads(log Adapter, concurrent *atomic.Bool) *threads {
 	process, _ := log.(*Process)
-	return &threads{process: process, holds: map[heldCall]int{}}
+	return &threads{process: process, concurrent: concurrent, holds: map[heldCall]int{}, searches: map[string]int{}}
 }
 
 // expectReply precedes a request, after which replyWritten reports whether the adapter has written its reply.
@@ -65,8 +67,8 @@ func (t *threads) expectReply() {
 func (t *threads) replyWritten() bool { return t.process != nil && t.process.pipe.written() }
 
 // awaitBackground lets the log's threads finish the work of a request that it has answered.
-func (t *threads) awaitBackground(holding *atomic.Bool) {
-	if !t.concurrent.Load() && !t.searching {
+func (t *threads) awaitBackground(in *injection) {
+	if !t.concurrent.Load() && !t.searchesAfter(in) {
 		if !t.suspected || t.suspectedWaits == maxSuspectedWaits {
 			return
 		}
@@ -74,7 +76,17 @@ func (t *threads) awaitBackground(holding *atomic.Bool) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.awaitIdle(holding)
+	t.awaitIdle(&in.holding)
+}
+
+// searchesAfter reports whether the driver waits after a request only to find calls of threads.
+func (t *threads) searchesAfter(in *injection) bool {
+	if !t.searching {
+		return false
+	}
+	kind := fmt.Sprint(in.request, in.begun.Load())
+	t.searches[kind]++
+	return t.searches[kind] <= maxSearches
 }
 
 // awaitOthers lets the log's threads do all that they can do while a call is held.

@@ -1,0 +1,59 @@
+package vectordriver
+
+import (
+	"context"
+	"slices"
+
+	"purgelab/linearizability/powerfs"
+)
+
+// One missing fsync can show in many ways. This file supplies it, and merges the failures that then disappear.
+
+// A repair is an fsync that the driver makes for the log. The zero value makes none.
+type repair struct {
+	request string // the one whose reply it precedes, or beforeOpen
+	files   string // see filePattern; a directory is not synced
+}
+
+// beforeOpen stands for the start of each recovery.
+const beforeOpen = "before open"
+
+// repairAt makes the run's repair, if it belongs to the given request.
+func (d *directory) repairAt(request string, disk *powerfs.Disk) error {
+	r := d.setup.repair
+	if r.request != request {
+		return nil
+	}
+	if err := d.host.WriteBack(); err != nil {
+		return err
+	}
+	return disk.SyncFiles(func(path string) bool { return filePattern(path) == r.files })
+}
+
+// mergeByRepair lets each group take in the others whose failures its own repair removes.
+func (x *repeater) mergeByRepair(ctx context.Context, groups []group) []group {
+	for i, g := range groups {
+		if len(g) == 0 || g[0].cause.repair == (repair{}) || len(groups) == 1 || !x.removes(ctx, g[0].cause.repair, g[0]) {
+			continue
+		}
+		remains := func(e explained) bool { return e.known != g[0].known || !x.removes(ctx, g[0].cause.repair, e) }
+		for k, other := range groups {
+			if k != i && len(other) > 0 && !slices.ContainsFunc(other, remains) {
+				groups[i], groups[k] = append(groups[i], other...), nil
+			}
+		}
+	}
+	return slices.DeleteFunc(groups, func(g group) bool { return len(g) == 0 })
+}
+
+// removes reports whether the run of a failure has only waived findings once the repair is made.
+func (x *repeater) removes(ctx context.Context, r repair, e explained) bool {
+	if len(e.Lost) == 0 {
+		return false
+	}
+	x.turnTo(ctx, e.Failure)
+	p := e.plan
+	p.repair = r
+	repaired := x.runOnce(p)
+	return repaired != nil && !slices.ContainsFunc(repaired.findings, func(f finding) bool { return f.step <= e.Step && x.matters(f, nil) })
+}

@@ -1,0 +1,287 @@
+package vectordriver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// maxTimeouts is the number of requests without a reply after which no further run begins.
+const maxTimeouts = 3
+
+// A schedule orders the runs of all cases, so that the most different faults come first.
+//
+// It works in rounds. The first runs each case without faults at calls, which yields its targets. Each later one takes
+// the first target of each class that has had none, and the last takes the rest. The targets of a round are chosen before
+// it begins, and those of one case run in order, so the result does not depend on the number of adapters.
+type schedule struct {
+	workers  []*repeater
+	declared Declaration
+	options  Options
+	cases    []Case
+	results  []*caseResult
+	found    *examples
+
+	examination
+	// classesCovered is set once every class has had its faults, and finished once no target is left.
+	classesCovered, finished bool
+
+	round    int
+	timeouts atomic.Int64
+	failed   atomic.Bool // a new failure has ended the run; see Options.FailFast
+}
+
+// A variant is a way to run all cases.
+type variant struct {
+	posix   bool // a power loss may leave what only POSIX allows
+	padding int  // the bytes that are added to each message
+}
+
+var (
+	errStopped = errors.New("a failure or timeouts have ended the runs")
+	// errOutdated ends a round whose targets were listed before the log showed its threads, and lack their calls.
+	errOutdated = errors.New("the log has turned out to be concurrent")
+)
+
+func newSchedule(injectors []injector, declared Declaration, cases []Case, o Options) *schedule {
+	s := &schedule{declared: declared, options: o, cases: cases, found: newExamples(o)}
+	for _, in := range injectors {
+		s.workers = append(s.workers, &repeater{source: in, schedule: s})
+	}
+	for _, c := range cases {
+		s.results = append(s.results, newCaseResult(c, declared))
+	}
+	return s
+}
+
+// run returns nil if it has ended early by the options, or after timeouts.
+func (s *schedule) run(ctx context.Context) error {
+	err := s.runVariants(ctx, false)
+	if err == nil && s.options.POSIX {
+		err = s.runVariants(ctx, true)
+	}
+	if err == errStopped {
+		return nil
+	}
+	s.finished = err == nil && !s.options.Smoke && s.timeouts.Load() == 0
+	return err
+}
+
+// runVariants runs the cases with short messages, and with those that make the segments roll.
+func (s *schedule) runVariants(ctx context.Context, posix bool) error {
+	s.classesCovered = false
+	runners := s.runners(variant{posix: posix}, nil)
+	if err := s.coverClasses(ctx, runners); err != nil {
+		return err
+	}
+	if s.timeouts.Load() == 0 && !posix {
+		s.examination = s.workers[0].source.examine(ctx, s.cases[0].Suite)
+	}
+	var padded []*caseRunner
+	if s.rollingPadding > 0 {
+		padded = s.runners(variant{posix, s.rollingPadding}, runners)
+	}
+	if err := s.coverClasses(ctx, padded); err != nil {
+		return err
+	}
+	s.classesCovered = s.timeouts.Load() == 0 && posix == s.options.POSIX
+	if s.options.Smoke {
+		return nil
+	}
+	if err := s.runRest(ctx, runners); err != nil {
+		return err
+	}
+	return s.runRest(ctx, padded)
+}
+
+// runners returns a runner for each case that the adapter supports.
+func (s *schedule) runners(v variant, unpadded []*caseRunner) (runners []*caseRunner) {
+	for i, c := range s.cases {
+		if s.results[i].leftOut {
+			continue
+		}
+		runner := newCaseRunner(c, s.results[i], v, s.declared, s.options)
+		if unpadded != nil {
+			runner.unpadded = unpadded[len(runners)]
+		}
+		runners = append(runners, runner)
+	}
+	return runners
+}
+
+func (s *schedule) coverClasses(ctx context.Context, runners []*caseRunner) error {
+	err := s.coverClassesOnce(ctx, runners)
+	if err == errOutdated { // that happens only once
+		err = s.coverClassesOnce(ctx, runners)
+	}
+	return err
+}
+
+func (s *schedule) coverClassesOnce(ctx context.Context, runners []*caseRunner) error {
+	concurrent := s.workers[0].source.concurrent()
+	current := func(err error) error {
+		if err == nil && s.workers[0].source.concurrent() != concurrent {
+			return errOutdated
+		}
+		return err
+	}
+	progress := s.newProgress("without faults at calls", len(runners))
+	err := s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
+		defer progress.step()
+		return current(c.planTargets(ctx))
+	})
+	covered := newCoveredClasses()
+	for level := 0; level < levels && err == nil; {
+		chosen, count := chooseTargets(runners, covered, level)
+		if count == 0 { // a round can add the targets of recoveries, so a level may take two
+			level++
+			continue
+		}
+		progress := s.newProgress(fmt.Sprintf("new kinds of call, level %d of %d", level+1, levels), count)
+		err = s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
+			c.defers = true
+			defer c.freeDisks()
+			for _, t := range chosen[c] {
+				if err := current(s.runTarget(ctx, c, t)); err != nil {
+					return err
+				}
+				progress.step()
+			}
+			return nil
+		})
+	}
+	return err
+}
+
+// chooseTargets takes the first target of each class that is not covered from the pending ones.
+func chooseTargets(runners []*caseRunner, covered coveredClasses, level int) (chosen map[*caseRunner][]target, count int) {
+	chosen = map[*caseRunner][]target{}
+	for _, c := range runners {
+		var rest []target
+		for _, t := range c.pending {
+			if covered.choose(t, level) {
+				chosen[c] = append(chosen[c], t)
+				count++
+			} else {
+				rest = append(rest, t)
+			}
+		}
+		c.pending = rest
+	}
+	return chosen, count
+}
+
+// runRest runs the targets that repeat a class.
+func (s *schedule) runRest(ctx context.Context, runners []*caseRunner) error {
+	progress := s.newProgress("the remaining calls, by case", len(runners))
+	return s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
+		defer progress.step()
+		c.defers = false
+		for len(c.pending) > 0 {
+			t := c.pending[0]
+			c.pending = c.pending[1:]
+			err := s.runTarget(ctx, c, t)
+			if err == nil && c.injector.concurrent() != c.plannedConcurrent {
+				err = c.planTargets(ctx)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		c.recovered = recovered{}
+		return nil
+	})
+}
+
+// runTarget runs one target, and reports its failures.
+//
+// A failure is attributed to the first fault that leaves its disk, and a list of known failures names that fault. If
+// the list depends on it, the step therefore gets all its faults in their own order.
+func (s *schedule) runTarget(ctx context.Context, c *caseRunner, t target) error {
+	if t.plan.armed && c.repeated[t.plan.step] {
+		return nil
+	}
+	err := c.inject(ctx, t)
+	if err == nil && slices.ContainsFunc(c.failures, s.options.needsAttribution) {
+		err = c.repeatStep(ctx, t.plan.step)
+	}
+	if err != nil {
+		return err
+	}
+	return cmp.Or(s.report(ctx, c), s.stopped())
+}
+
+// report explains the failures of a case that are new since the last call.
+func (s *schedule) report(ctx context.Context, c *caseRunner) error {
+	if s.options.FailFast && slices.ContainsFunc(c.failures, s.options.isNew) {
+		s.failed.Store(true)
+	}
+	s.found.take(ctx, c.explainer, c.failures, s.round)
+	return c.explainer.fatalError()
+}
+
+func (s *schedule) stopped() error {
+	if s.failed.Load() || s.timeouts.Load() >= maxTimeouts {
+		return errStopped
+	}
+	return nil
+}
+
+// eachCase is one round. It does the work of each case on whichever adapter is free. A timeout ends only its case.
+func (s *schedule) eachCase(ctx context.Context, runners []*caseRunner, work func(context.Context, *caseRunner) error) error {
+	s.round++
+	var next atomic.Int64
+	var outdated atomic.Bool
+	group, ctx := errgroup.WithContext(ctx)
+	for _, x := range s.workers {
+		group.Go(func() error {
+			for i := next.Add(1) - 1; int(i) < len(runners) && s.stopped() == nil && !outdated.Load(); i = next.Add(1) - 1 {
+				c := runners[i]
+				if c.undecided != "" {
+					continue
+				}
+				c.injector, c.explainer = x.source, x
+				err := work(ctx, c)
+				err = cmp.Or(s.report(ctx, c), err) // the runs before an error count too
+				switch _, late := errors.AsType[*TimeoutError](err); {
+				case late:
+					s.timeouts.Add(1)
+					c.undecided, c.pending = err.Error(), nil
+				case err == errOutdated:
+					outdated.Store(true)
+				case err != nil && err != errStopped:
+					return fmt.Errorf("%s: %w", c.Name, err)
+				}
+			}
+			return nil
+		})
+	}
+	err := cmp.Or(group.Wait(), s.stopped())
+	if err == nil && outdated.Load() {
+		return errOutdated
+	}
+	return err
+}
+
+// A progress counts the work of one round.
+type progress struct {
+	report func(Progress)
+	round  string
+	total  int
+	done   atomic.Int64
+}
+
+func (s *schedule) newProgress(round string, total int) *progress {
+	return &progress{report: s.options.Progress, round: round, total: total}
+}
+
+func (p *progress) step() {
+	if done := p.done.Add(1); p.report != nil {
+		p.report(Progress{p.round, int(done), p.total})
+	}
+}
