@@ -53,6 +53,47 @@ func TestVectorsCleanUpAfterRepeatedSignals(t *testing.T) {
 	}
 }
 
+// failsAndSticks loses every message, and replies no more after the given number of runs.
+const failsAndSticks = `
+import json, sys, time
+runs = 0
+for line in sys.stdin:
+    do = json.loads(line)["do"]
+    runs += do == "create"
+    if runs > int(sys.argv[1]):
+        open("stuck", "w")
+        time.sleep(600)
+    view = {"start": 0, "end": 0, "messages": []}
+    print(json.dumps({"result": "ok", "suites": ["purge"], "view": view, "messages": []}), flush=True)`
+
+func TestInterruptedVectorsReportWhatTheyHaveFound(t *testing.T) {
+	cases, err := filepath.Abs("../internal/vectordriver/testdata/cases")
+	require.NoError(t, err)
+	for runs, want := range map[string]struct {
+		code             int
+		verdict, inJUnit string
+	}{
+		"0": {exitUndecided, "undecided", "the run was interrupted"},
+		"1": {exitViolated, "fail", "a message is lost"},
+	} {
+		dir := t.TempDir()
+		driver := startChild(t, dir, nil, "purgelab", "vectors", "run", cases, "--junit", "junit.xml", "--write-known", "known",
+			"--", "python3", "-c", failsAndSticks, runs)
+		require.Eventually(t, func() bool {
+			_, err := os.Stat(filepath.Join(dir, "stuck"))
+			return err == nil
+		}, time.Minute, 10*time.Millisecond)
+		require.NoError(t, driver.Process.Signal(syscall.SIGTERM))
+		require.Equal(t, want.code, driver.exitCode(), driver.stderr.String())
+		require.Contains(t, driver.stdout.String(), "verdict    "+want.verdict+"; faults at 0 of")
+		require.NotContains(t, driver.stdout.String(), " held")
+		junit, err := os.ReadFile(filepath.Join(dir, "junit.xml"))
+		require.NoError(t, err)
+		require.Contains(t, string(junit), want.inJUnit)
+		require.NoFileExists(t, filepath.Join(dir, "known"))
+	}
+}
+
 func TestVectorsWithoutFUSENameTheAlternative(t *testing.T) {
 	// In a mount namespace of its own, the program finds no FUSE device.
 	withoutFUSE := []string{"unshare", "--map-root-user", "--mount", "sh", "-ec",

@@ -106,6 +106,9 @@ type Call struct {
 	*placement
 }
 
+// Number returns the value of Disk.Calls during the call.
+func (c Call) Number() int { return c.number }
+
 // Within reports whether covers accepts each path that the call concerns.
 func (c Call) Within(covers func(path string) bool) bool {
 	return covers(cmp.Or(c.lastPath, c.Path)) && (c.To == "" || covers(c.To))

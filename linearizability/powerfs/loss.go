@@ -72,7 +72,7 @@ func (s *Snapshot) describe(o outcome) *Loss {
 			l.addDropped(Dropped, c, c.String())
 		}
 	}
-	for _, m := range o.missingFsyncs(l.Lost, noCall) {
+	for _, m := range o.missingFsyncs(l.Lost, Interrupted{}) {
 		l.Fsyncs = append(l.Fsyncs, m.String())
 	}
 	l.DroppedCount = len(l.Dropped)

@@ -2,7 +2,6 @@ package powerfs
 
 import (
 	"fmt"
-	"math"
 	"slices"
 )
 
@@ -29,25 +28,29 @@ func (m MissingFsync) String() string {
 	return text
 }
 
-// MissingFsyncs returns the calls that would have saved the dropped changes. The calls from the number inProgress on
-// belong to work that the power loss has interrupted. Those need an fsync only before a later change that has survived,
-// because a power loss can precede any other.
-func (a Aftermath) MissingFsyncs(inProgress int) []MissingFsync {
-	return a.outcome.missingFsyncs(a.Loss.Lost, inProgress)
+// Interrupted is the work that a power loss has cut short, such as a request. Its zero value stands for none.
+type Interrupted struct {
+	// First is the number of its first call, and Calls holds those that have taken effect, as a Watch has seen them.
+	First int
+	Calls []Call
 }
 
-// noCall is above the number of every call.
-const noCall = math.MaxInt
+// MissingFsyncs returns the calls that would have saved the dropped changes. A change of the interrupted work needs one
+// only before a later change that has survived, because a power loss can precede any other fsync.
+func (a Aftermath) MissingFsyncs(work Interrupted) []MissingFsync {
+	return a.outcome.missingFsyncs(a.Loss.Lost, work)
+}
 
-func (o outcome) missingFsyncs(lost []Lost, inProgress int) (missing []MissingFsync) {
+func (o outcome) missingFsyncs(lost []Lost, work Interrupted) (missing []MissingFsync) {
 	unsynced := map[*Call]bool{}
 	for _, l := range lost {
-		unsynced[l.Call] = l.Fate == Dropped || l.Fate == Zeroed
+		unsynced[l.Call] = l.Fate == Dropped || l.Fate == Zeroed || l.Fate == Torn && work.First > 0
 	}
 	var paths []string
 	lastDropped := map[string]int{}
 	for i := range o {
-		if !unsynced[o[i].Call] || o[i].number >= inProgress && o.survivorAfter(i) == nil {
+		interrupted := 0 < work.First && work.First <= o[i].number
+		if !unsynced[o[i].Call] || interrupted && o.survivorAfter(i, work.Calls) == "" {
 			continue
 		}
 		for _, path := range o[i].syncPaths() {
@@ -59,26 +62,28 @@ func (o outcome) missingFsyncs(lost []Lost, inProgress int) (missing []MissingFs
 	}
 	for _, path := range paths {
 		i := lastDropped[path]
-		m := MissingFsync{Path: path, After: o[i].String(), Number: o[i].number}
-		if survivor := o.survivorAfter(i); survivor != nil {
-			m.Before = survivor.String()
-		}
-		missing = append(missing, m)
+		missing = append(missing, MissingFsync{Path: path, After: o[i].String(), Number: o[i].number, Before: o.survivorAfter(i, work.Calls)})
 	}
 	return missing
 }
 
-// survivorAfter returns the first change after change i that has survived, or nil. It skips the writes that directly
-// continue change i, because FUSE splits one write(2) into such parts.
-func (o outcome) survivorAfter(i int) *change {
+// survivorAfter describes a change after change i that has survived, or returns "". That may be one of the calls whose
+// change was durable. It skips the writes that directly continue change i, because FUSE splits one write(2) into such parts.
+func (o outcome) survivorAfter(i int, calls []Call) string {
 	next := i + 1
 	for next < len(o) && o[next].continues(&o[next-1]) {
 		next++
 	}
 	if k := slices.IndexFunc(o[next:], func(c change) bool { return c.kept() && !c.restored }); k >= 0 {
-		return &o[next+k]
+		return o[next+k].String()
 	}
-	return nil
+	for _, c := range calls {
+		unsynced := slices.ContainsFunc(o, func(other change) bool { return other.number == c.number })
+		if c.number > o[i].number && c.Kind != Fsync && !unsynced {
+			return fmt.Sprintf("the %s of %s", c.Kind, c.Path)
+		}
+	}
+	return ""
 }
 
 // continues reports whether c writes the bytes that follow those of another write.

@@ -67,18 +67,24 @@ func TestOnlyTheLastCloseFlushesARewrittenFile(t *testing.T) {
 	}
 }
 
-func TestNoFsyncIsMissingWithinAnInterruptedWrite(t *testing.T) {
+func TestInterruptedWorkNeedsAnFsyncOnlyBeforeASurvivor(t *testing.T) {
+	const first = "an fsync of a after the write of 2 bytes at offset 4 of a, and before "
 	for commands, want := range map[string][]string{
-		"printf xx >>a; printf yy >>a":  nil,
-		"printf xx >>a; printf yy 1<>b": {"an fsync of a after the write of 2 bytes at offset 4 of a, and before the write of 2 bytes at offset 0 of b"},
+		"printf yy >>a":          nil,
+		"printf yy 1<>b":         {first + "the write of 2 bytes at offset 0 of b"},
+		"printf yy 1<>b; sync b": {first + "the write of b"},
 	} {
-		_, s := afterShell(t, commands)
-		after := s.aftermath(onlyLast(s.unsynced()))
+		d, _ := afterShell(t, "")
+		w := d.Watch(Trap{})
+		shell(t, d.dir, "printf xx >>a; "+commands)
+		calls, _ := w.Close()
+		s := d.Snapshot()
+		after := s.aftermath(s.unsynced().keeping(func(c *change) bool { return c.number > calls[0].number }))
 		var found []string
-		for _, m := range after.MissingFsyncs(0) {
+		for _, m := range after.MissingFsyncs(Interrupted{calls[0].number, calls}) {
 			found = append(found, m.String())
 		}
 		require.Equal(t, want, found, commands)
-		require.Len(t, after.MissingFsyncs(noCall), 1, "earlier work needs its fsync in any case")
+		require.Len(t, after.MissingFsyncs(Interrupted{}), 1, "earlier work needs its fsync in any case")
 	}
 }

@@ -37,12 +37,37 @@ func (x *repeater) explain(f Failure) (Failure, cause) {
 	if !f.plan.armed { // it may turn out to need no crash
 		f = x.shrink(f)
 	}
-	f = x.minimize(f)
+	f = x.withoutLaterChanges(x.minimize(f))
 	c := x.causeOf(f)
 	if f.Symptom == symptoms[vectors.AtomicAppend] { // one atomic write removes them all, whichever fault cuts the batch
 		c = cause{text: c.text, keys: []string{f.Symptom}}
 	}
 	return f, c
+}
+
+// withoutLaterChanges looks at a failure whose request has made further changes before the power loss. If it also occurs
+// when the power fails before those, an fsync between the two would not prevent it, and that failure takes its place.
+func (x *repeater) withoutLaterChanges(f Failure) Failure {
+	const maxLosses = 16
+	lost, found := f.culprit()
+	if !found || !lost.inFlight || !lost.avoidable || f.plan.fault != powerLoss || f.plan.second != nil {
+		return f
+	}
+	order := lastFaulted(f.story).order
+	next := slices.IndexFunc(order.done, func(c powerfs.Call) bool {
+		return c.Number() > lost.Number && (c.Kind != powerfs.Write || c.Path != lost.Path)
+	})
+	if next < 0 {
+		return f
+	}
+	p := f.plan.movedTo(next, order)
+	for i := range maxLosses {
+		p.loss = lossChoice{index: i}
+		if earlier, fails := x.repeat(f, p); fails {
+			return x.minimize(earlier)
+		}
+	}
+	return f
 }
 
 // causeOf returns the cause of a failure whose power losses are minimal.

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"purgelab/linearizability/powerfs"
 	"purgelab/traces/vectors/adapter"
 )
 
@@ -16,6 +17,8 @@ type callOrder struct {
 	held  callID // the call of the crash
 	// begun is the number of calls that had begun by the instant of the crash, including the held one.
 	begun int
+	// done holds the calls that have taken effect by then.
+	done []powerfs.Call
 }
 
 func (o callOrder) hasBegun(call callID) bool { return slices.Contains(o.calls[:o.begun], call) }

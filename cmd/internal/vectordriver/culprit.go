@@ -2,7 +2,6 @@ package vectordriver
 
 import (
 	"fmt"
-	"math"
 	"path"
 	"slices"
 
@@ -16,6 +15,8 @@ type culprit struct {
 	powerfs.Lost
 	lostAt int // the index of the power loss in the story
 	origin
+	// avoidable is set if an fsync could have saved the change in time.
+	avoidable bool
 }
 
 // An origin is the request that has made a change.
@@ -49,16 +50,16 @@ func missingFsyncs(story []exchange) (texts []string, recovery bool) {
 		if len(x.lost()) == 0 {
 			continue
 		}
-		inProgress := math.MaxInt
+		var work powerfs.Interrupted
 		for _, lost := range x.lost() {
 			if originOf(story[:at], lost.Number).inFlight {
-				inProgress = min(inProgress, lost.Number)
+				work = powerfs.Interrupted{First: story[at-1].firstCall, Calls: story[at-1].order.done}
+				dropped = true
 			} else if lost.Fate != powerfs.FsyncFailed {
 				inFlight = false
 			}
 		}
-		dropped = dropped || inProgress < math.MaxInt
-		for _, missing := range x.aftermath.MissingFsyncs(inProgress) {
+		for _, missing := range x.aftermath.MissingFsyncs(work) {
 			text := missing.String()
 			if originOf(story[:at], missing.Number).inherited { // a fault has prevented the request's own fsync
 				text = "in the recovery or a later request, " + text
@@ -77,8 +78,8 @@ func (f Failure) culprit() (culprit, bool) {
 			if lost.Fate == powerfs.FsyncFailed { // no power loss keeps it, so the failure may not need its loss
 				continue
 			}
-			c := culprit{Lost: lost, lostAt: at, origin: originOf(f.story[:at], lost.Number)}
-			if (f.plan.long != "" || f.padding.bytes > 0 && c.inFlight) && c.Kind == powerfs.Write && c.Fate == powerfs.Dropped { // FUSE has split the long write
+			c := culprit{Lost: lost, lostAt: at, origin: originOf(f.story[:at], lost.Number), avoidable: len(f.Fsyncs) > 0}
+			if f.padding.bytes > 0 && !c.avoidable && c.Kind == powerfs.Write && c.Fate == powerfs.Dropped { // FUSE has split the long write
 				c.Fate = powerfs.Torn
 			}
 			return c, true
@@ -92,16 +93,18 @@ func (c culprit) cause(f finding) cause {
 	if c.Kind == powerfs.Write || c.Kind == powerfs.Truncate || c.Kind == powerfs.Allocate {
 		synced = c.Path
 	}
-	switch {
-	case c.Fate != powerfs.Dropped && (f.rejectsOrInvents() || c.inFlight):
-		return mishandles(c.Fate, c.Path, f)
-	case c.inherited:
-		return reliesOnUnsynced(synced)
-	}
 	// One fsync saves all the changes that a request makes in a file or a directory. A move needs one of each directory.
 	fix := c.request + " syncs " + filePattern(synced)
 	if c.Kind == powerfs.Rename && path.Dir(c.To) != synced {
 		fix += " and " + filePattern(path.Dir(c.To))
+	}
+	switch damaged := c.Fate != powerfs.Dropped; {
+	case damaged && c.inFlight && c.avoidable:
+		return cause{text: mishandles(c.Fate, c.Path, f).text, keys: []string{fix}}
+	case damaged && (f.rejectsOrInvents() || c.inFlight):
+		return mishandles(c.Fate, c.Path, f)
+	case c.inherited:
+		return reliesOnUnsynced(synced)
 	}
 	unsynced := newCause("the log depends on the %s of %s before an fsync has made it durable", c.Kind, fileText(c.Path))
 	unsynced.repair = repair{c.request, filePattern(synced)}

@@ -94,7 +94,7 @@ func TestBugsThatOnlyTheDriversDiskShows(t *testing.T) {
 		report string
 	}{
 		{[]trait{keepsTornRecord, appendsState}, "whose last message is longer than a page"},
-		{[]trait{noFileSync}, "leaves zeros in the place of a write of state.tmp"},
+		{[]trait{noFileSync}, "of state.tmp, and before the rename of state.tmp to state"},
 		{[]trait{createsStateInPlace}, "requests  create [stops at write state]; crash; recover"},
 		{[]trait{neverSyncsFormat}, "missing   an fsync of format after the write"},
 	} {

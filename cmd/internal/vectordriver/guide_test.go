@@ -9,7 +9,7 @@ import (
 	"purgelab/cmd/internal/doctest"
 )
 
-// followGuide does what docs/vectors.md says, in order, in an empty directory. Only the quick run is cut to a sample.
+// followGuide does what docs/vectors.md says, in order, in an empty directory. Only the smoke run is cut to a sample.
 func followGuide(t *testing.T, dir string) {
 	bin := t.TempDir()
 	prepare(t, "go", "build", "-buildvcs=false", "-o", bin, "purgelab/cmd/purgelab")
@@ -17,7 +17,7 @@ func followGuide(t *testing.T, dir string) {
 	for _, step := range doctest.ReadGuide(t, "../../../docs/vectors.md") {
 		if strings.HasPrefix(step.Text, "purgelab vectors run") {
 			needFUSE(t)
-			step.Text = strings.Replace(step.Text, "--quick", "--quick --case delete-records-013,delete-records-030", 1)
+			step.Text = strings.Replace(step.Text, "--smoke", "--smoke --case delete-records-013,delete-records-030", 1)
 		}
 		step.Exact = true
 		step.Follow(t, dir)

@@ -36,9 +36,11 @@ type injection struct {
 	request string         // see requestName
 	fault   *adapter.Fault // may be nil
 	target  callID         // unless it is zero, it replaces the number of the fault's call
+	surveys bool           // see runSetup
 
 	// The disk's lock guards these.
 	calls   []callID
+	full    []powerfs.Call // the same calls
 	counts  map[callID]int
 	hit     callID
 	hitCall powerfs.Call
@@ -46,6 +48,7 @@ type injection struct {
 
 	begun             atomic.Int64 // the length of calls
 	answered, holding atomic.Bool
+	crashed           atomic.Bool
 	upcoming          atomic.Pointer[powerfs.Snapshot] // the disk before the next call, in a survey
 	release           chan struct{}
 
@@ -72,7 +75,7 @@ func (in *injection) spares(c powerfs.Call) bool {
 	id := callID{kind: c.Kind, file: filePattern(c.Path)}
 	in.counts[id]++
 	id.nth = in.counts[id]
-	in.calls = append(in.calls, id)
+	in.calls, in.full = append(in.calls, id), append(in.full, c)
 	in.begun.Add(1)
 	if disk := in.upcoming.Load(); disk != nil {
 		in.before = append(in.before, disk)
@@ -110,16 +113,29 @@ func (in *injection) hold() {
 		case <-time.After(holdLimit):
 		}
 	}
-	in.passOnStores(in.hitCall)
 	in.freeze(false)
 }
 
-// copyBefore keeps the disk as a crash before the call would leave it.
-func (in *injection) copyBefore(c powerfs.Call) {
-	if !isWriteBack(c) {
-		in.passOnStores(c)
+// prepareCall lets the disk be as a crash before the call would leave it. The stores to mappings thus also have their
+// place among the calls.
+func (in *injection) prepareCall(c powerfs.Call) {
+	if isWriteBack(c) || in.crashed.Load() {
+		return
+	}
+	in.passOnStores(c)
+	if in.surveys {
 		in.upcoming.Store(in.disk.Snapshot())
 	}
+}
+
+// doneAtCrash returns the calls that have taken effect before the crash.
+func (in *injection) doneAtCrash() (done []powerfs.Call) {
+	for i, id := range in.calls[:in.begunAtCrash] {
+		if id != in.hit {
+			done = append(done, in.full[i])
+		}
+	}
+	return done
 }
 
 // passOnStores puts on the disk what the log has stored to mappings before a suspended call.
@@ -152,6 +168,7 @@ func (in *injection) freeze(acknowledged bool) {
 	in.once.Do(func() {
 		in.frozen, in.acknowledged = in.disk.Snapshot(), acknowledged
 		in.begunAtCrash = int(in.begun.Load())
+		in.crashed.Store(true)
 	})
 }
 
@@ -159,7 +176,7 @@ func (in *injection) freeze(acknowledged bool) {
 func (d *directory) sendWatched(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
 	m := &d.machines[q.Replica]
 	in := &injection{
-		disk: m.disk, threads: d.threads, request: requestName(q), fault: q.Fault, target: d.aim.call,
+		disk: m.disk, threads: d.threads, request: requestName(q), fault: q.Fault, target: d.aim.call, surveys: d.setup.surveys,
 		counts: map[callID]int{}, release: make(chan struct{}),
 	}
 	defer close(in.release)
@@ -167,8 +184,8 @@ func (d *directory) sendWatched(ctx context.Context, q adapter.Request) (adapter
 	if d.traits.maps.Load() {
 		in.host = d.host
 	}
-	if in.crashes() && d.setup.surveys {
-		trap.Before = in.copyBefore
+	if in.crashes() && (in.surveys || in.host != nil) {
+		trap.Before = in.prepareCall
 	}
 	if in.crashes() {
 		trap.Suspend = in.hold
@@ -213,7 +230,7 @@ func (d *directory) sendWatched(ctx context.Context, q adapter.Request) (adapter
 	if sent := &d.transcript[len(d.transcript)-1]; in.crashes() {
 		in.freeze(false)
 		m.crashed, d.latest.frozen = in.frozen, in.frozen
-		d.latest.order = callOrder{in.calls, in.hit, in.begunAtCrash}
+		d.latest.order = callOrder{in.calls, in.hit, in.begunAtCrash, in.doneAtCrash()}
 		d.latest.acknowledged = d.latest.acknowledged && in.acknowledged
 		sent.crashedAt = reply.Call
 	} else {

@@ -93,6 +93,9 @@ func (r *Report) notes() [][2]string {
 	if r.NeverRolled && r.Padding == 0 {
 		add("not tested", "a new segment; if the log has segments, give them at most %d MiB", maxSegmentBytes>>20)
 	}
+	if r.Smoke && !r.Interrupted && len(r.Kinds) > 0 {
+		add("smoke", "these bugs may violate further guarantees at the calls that were left out; --quick tries those")
+	}
 	if r.FailedFast {
 		add("stopped", "at the first failure")
 	}

@@ -128,7 +128,7 @@ func TestNATSFileStore(t *testing.T) {
 // library builds an adapter of a module in testdata. Like NATS's, it needs only Go's modules.
 func library(t *testing.T, module, name string) string {
 	suite.E2E(t, "nats")
-	program := filepath.Join(t.TempDir(), name)
+	program := filepath.Join(t.TempDir(), "adapter")
 	// With cgo, Pebble would compile zstd's C code.
 	prepare(t, "env", "CGO_ENABLED=0", "go", "-C", "testdata/"+module, "build", "-buildvcs=false", "-ldflags=-s -w", "-o", program, "./"+name)
 	return program
@@ -138,6 +138,7 @@ func TestTidwallWAL(t *testing.T) {
 	wal := realLog{
 		sample: []int{1, 10, 30, 51, 60, 77},
 		stride: 16,
+		cheap:  true,
 		// It never fsyncs its directory, and writes a batch to each of its segments in turn.
 		waived:  []vectors.Guarantee{vectors.DurableRemoval, vectors.AtomicAppend, vectors.DurableReads, vectors.FailedFsync},
 		blocked: 1,
@@ -167,6 +168,7 @@ func TestRaftWAL(t *testing.T) {
 	wal := realLog{
 		sample: []int{1, 10, 30},
 		stride: 32,
+		cheap:  true,
 		waived: []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync},
 		bugs: []recordedBug{{
 			row: `Every append fails with "segment is sealed"`, shownBy: 30,
@@ -201,4 +203,56 @@ func TestEtcdWAL(t *testing.T) {
 
 func TestPebble(t *testing.T) {
 	realLog{sample: []int{9}, stride: 128}.check(t, library(t, "stores", "pebble"))
+}
+
+func TestTan(t *testing.T) {
+	suite.Nightly(t)
+	const log = `tandb/node-<n>-<n>/<n>\.log`
+	tan := realLog{
+		sample: []int{10, 62},
+		stride: 64,
+		waived: []vectors.Guarantee{vectors.FailedFsync},
+		bugs: []recordedBug{{
+			row: "The whole active log file is erased", shownBy: 62,
+			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableAppends, vectors.DurableRemoval, vectors.Opens},
+			cause:    `a call on ` + log + `tmp fails in recover`,
+			report:   `power loss; recover \[\w+ \S+\.logtmp fails`,
+		}, {
+			row: "Acknowledged entries are unreadable", shownBy: 62,
+			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableAppends, vectors.DurableRemoval, vectors.DurableReads, vectors.Opens},
+			cause:    fmt.Sprintf(inheritedCause, log),
+			report:   `stops at fsync \S+\.log\]; crash; recover`,
+		}, {
+			row: `fails with "crc mismatch"`, shownBy: 62,
+			violates: []vectors.Guarantee{vectors.Opens},
+			cause:    `a power loss tears a write of ` + log,
+			report:   `\nstopped: tan: crc mismatch\n`,
+		}},
+	}
+	tan.check(t, library(t, "tan", "."))
+}
+
+func TestRaftLog(t *testing.T) {
+	suite.Nightly(t)
+	suite.E2E(t, "rust")
+	// Cargo writes a lock file, so it runs on a copy.
+	crate, target := t.TempDir(), suite.ToolPath("raft-log")
+	require.NoError(t, os.CopyFS(crate, os.DirFS("testdata/raft-log")))
+	cargo(t, crate, "cargo", "build", "--target-dir", target)
+
+	raftLog := realLog{
+		sample:    []int{1, 2, 10},
+		stride:    32,
+		cheap:     true,
+		bookmarks: true,
+		// Each entry of a batch is a record of its own, and recovery does not fsync what it has read.
+		waived: []vectors.Guarantee{vectors.AtomicAppend, vectors.DurableReads, vectors.FailedFsync},
+		bugs: []recordedBug{{
+			row: `fails with "crc32 checksum mismatch"`, shownBy: 1,
+			violates: []vectors.Guarantee{vectors.Opens},
+			cause:    `a power loss (leaves zeros in the place of|tears) a write of r-\S+\.wal`,
+			report:   `\nstopped: .*crc32 checksum mismatch`,
+		}},
+	}
+	raftLog.check(t, filepath.Join(target, "debug", "raft-log-adapter"))
 }

@@ -24,10 +24,12 @@ var python = sync.OnceValues(func() ([]byte, error) {
 	return exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output()
 })
 
-func recordLog(t *testing.T, switches string) []string {
+func recordLog(t *testing.T, switches string) []string { return pythonLog(t, "records.py", switches) }
+
+func pythonLog(t *testing.T, name, switches string) []string {
 	interpreter, err := python()
 	require.NoError(t, err)
-	script, err := filepath.Abs("testdata/logs/records.py")
+	script, err := filepath.Abs("testdata/logs/" + name)
 	require.NoError(t, err)
 	return append([]string{string(interpreter), "-S", script}, strings.Fields(switches)...)
 }
@@ -176,6 +178,44 @@ func TestFailedRepairOfATornTailIsFound(t *testing.T) {
 	report := runRecordLog(t, "064", "repair-erases", vectordriver.Options{Waive: vectordriver.Waivable, FailFast: true})
 	require.Equal(t, []string{"a call on log fails in recover"}, causes(report), report.String())
 	require.Equal(t, "power-loss+error", report.Kinds[0].Shortest.Fault)
+	require.Equal(t, []vectors.Guarantee{vectors.Messages, vectors.DurableAppends}, violated(report), report.String())
 	_, text := saved(t, report)
 	require.Contains(t, text, "needs a live fault: in line 1 of after.jsonl, the call truncate log must fail with EIO")
+}
+
+// Only a power loss separates a record from the file that counts it, and only a power loss drops what was never synced.
+func TestProcessCrashKeepsStoresToAMapping(t *testing.T) {
+	require.Equal(t, verdict.Pass, runRecordLog(t, "002", "maps", waiving()).Verdict)
+	for _, switches := range []string{"maps never-syncs", "maps counts-records"} {
+		report := runRecordLog(t, "002", switches, waiving(vectordriver.Waivable...))
+		require.Equal(t, []string{unsyncedWrite}, causes(report), report.String())
+		require.NotContains(t, report.Kinds[0].Faults, "crash", report.String())
+		require.NotContains(t, report.Kinds[0].Faults, "crash-between-steps", report.String())
+		require.Equal(t, report.String(), runRecordLog(t, "002", switches, waiving(vectordriver.Waivable...)).String())
+	}
+}
+
+func TestFailuresThatOneFsyncRemovesFormOneGroup(t *testing.T) {
+	require.Equal(t, verdict.Pass, runRecordLog(t, "002", "indexes-at-open", waiving()).Verdict)
+	var found []string
+	o := vectordriver.Options{Found: func(k vectordriver.Kind) { found = append(found, k.Cause) }}
+	report := runCommand(t, stored(t, "delete-records-002", "delete-records-030"), o, recordLog(t, "trusts-cache indexes-at-open")...)
+	require.Greater(t, len(found), 1, "the failures must differ until the repair is tried")
+	require.Len(t, report.Kinds, 1, report.String())
+	require.Contains(t, report.String(), "  missing   in the recovery or a later request, an fsync of log after")
+}
+
+// Release 0.5.0 wrote the list.
+func TestReleasedListOfKnownFailuresMatches(t *testing.T) {
+	known, err := vectordriver.ReadKnown("testdata/released/known.txt")
+	require.NoError(t, err)
+	report := runRecordLog(t, "002", "zero-tail acks-failed-op", vectordriver.Options{Known: known})
+	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+	require.Zero(t, report.Fixed)
+}
+
+func TestNoFsyncIsAskedForBeforeAChangeThatDoesNotMatter(t *testing.T) {
+	report := runRecordLog(t, "002", "zero-tail hints-before-fsync", waiving(vectordriver.Waivable...))
+	require.Equal(t, []string{zeroedWrite}, causes(report), report.String())
+	require.NotContains(t, report.String(), "missing")
 }

@@ -63,7 +63,8 @@ const (
 	Violated  Status = "violated"
 	Waived    Status = "waived"
 	NotTested Status = "not tested"
-	// Undecided means that the run has found no violation, but has ended before each class of calls had its faults.
+	// Undecided means that the run has found no violation, but has ended before each class of calls had its faults, or
+	// has found another bug and left out calls.
 	Undecided Status = "undecided"
 )
 
@@ -122,11 +123,14 @@ func newReport(s *schedule, interrupted bool) *Report {
 		}
 	}
 	slices.SortStableFunc(failures, plainer)
+	// A bug can violate further guarantees at the other calls of its class.
+	hasBug := slices.ContainsFunc(failures, func(f Failure) bool { return !slices.Contains(o.Waive, f.Guarantee) })
+	decided := s.classesCovered && (s.finished || !hasBug)
 	for _, g := range guarantees {
-		unbroken := NotTested
-		if !s.classesCovered {
-			unbroken = Undecided
-		} else if tested[g] > 0 && canHold(g, results, s.storesElsewhere) {
+		unbroken := Undecided
+		if s.classesCovered && (tested[g] == 0 || !canHold(g, results, s.storesElsewhere)) {
+			unbroken = NotTested
+		} else if decided {
 			unbroken = Held
 		}
 		r.addGuarantee(g, tested[g], unbroken, failures, o)

@@ -133,8 +133,11 @@ func run(t *testing.T, cases []vectordriver.Case, o vectordriver.Options, adapte
 	return report
 }
 
+// timeout is the time that an adapter has for each reply.
+const timeout = 5 * time.Minute
+
 func runCommand(t *testing.T, cases []vectordriver.Case, o vectordriver.Options, command ...string) *vectordriver.Report {
-	process := &vectordriver.Process{Command: command, Timeout: 5 * time.Minute}
+	process := &vectordriver.Process{Command: command, Timeout: timeout}
 	defer process.Close()
 	return run(t, cases, o, process)
 }

@@ -20,10 +20,14 @@ import (
 
 // A realLog lists all that the delete-records suite finds in an unmodified log on the driver's disk.
 type realLog struct {
-	// sample has the numbers of the cases that the end-to-end suite runs.
+	// sample has the numbers of the cases that get a smoke run in the end-to-end suite.
 	sample []int
-	// The nightly suite adds the quick run, and every stride-th long case.
+	// The nightly suite adds smoke runs of the quick cases and of every stride-th long case. If cheap is set, it also
+	// makes the whole quick run.
 	stride int
+	cheap  bool
+	// bookmarks is set if the adapter stores them.
+	bookmarks bool
 	// waived has the guarantees that the log does not give. It must violate each, or it needs no waiver.
 	waived []vectors.Guarantee
 	bugs   []recordedBug
@@ -65,31 +69,45 @@ func caseName(number int) string { return fmt.Sprintf("%s-%03d", vectors.DeleteR
 func (l realLog) check(t *testing.T, adapter ...string) {
 	l.checkTrackRecord(t)
 	all := generated(t, vectors.DeleteRecordsSuite)
-	runCases := func(t *testing.T, cases []vectordriver.Case) *vectordriver.Report {
-		report := runCommand(t, cases, vectordriver.Options{Waive: l.waived}, adapter...)
+	runCases := func(t *testing.T, cases []vectordriver.Case, smoke bool) *vectordriver.Report {
+		report := runCommand(t, cases, vectordriver.Options{Waive: l.waived, Smoke: smoke}, adapter...)
 		t.Log(report)
 		require.Empty(t, report.Undecided)
 		return report
 	}
 	t.Run("sample", func(t *testing.T) {
 		cases := numbered(all, l.sample)
-		report := runCases(t, cases)
+		report := runCases(t, cases, true)
 		require.Equal(t, len(l.sample), report.Cases)
 		require.Equal(t, l.blocked, report.Blocked, "every other step must get its faults")
-		kinds := l.checkReport(t, report, cases)
-		for _, b := range l.bugsShownBy(cases) {
-			inItsCase := func(v vectordriver.Violation) bool { return v.Shortest.Case == caseName(b.shownBy) }
-			require.True(t, slices.ContainsFunc(kinds[b.row][0].Violations, inItsCase), "the row's command must show this bug: %s", b.row)
+		l.checkReport(t, report, cases)
+	})
+	t.Run("commands", func(t *testing.T) {
+		suite.Nightly(t)
+		for _, c := range all {
+			cases := []vectordriver.Case{c}
+			if bugs := l.bugsShownBy(cases); len(bugs) > 0 {
+				kinds := l.kindsByRow(t, runCases(t, cases, false))
+				for _, b := range bugs {
+					require.Len(t, kinds[b.row], 1, "the row's command must show this bug once: %s", b.row)
+				}
+			}
 		}
 	})
-	t.Run("quick", func(t *testing.T) {
+	t.Run("smoke", func(t *testing.T) {
 		suite.Nightly(t)
-		l.checkReport(t, runCases(t, quick(all)), quick(all))
+		l.checkReport(t, runCases(t, quick(all), true), quick(all))
 	})
+	if l.cheap {
+		t.Run("quick", func(t *testing.T) {
+			suite.Nightly(t)
+			l.checkReport(t, runCases(t, quick(all), false), quick(all))
+		})
+	}
 	t.Run("long", func(t *testing.T) {
 		suite.Nightly(t)
 		long := slices.DeleteFunc(slices.Clone(all), func(c vectordriver.Case) bool { return c.Quick })
-		l.kindsByRow(t, runCases(t, every(l.stride, long)))
+		l.kindsByRow(t, runCases(t, every(l.stride, long), true))
 	})
 }
 
@@ -106,23 +124,24 @@ func (l realLog) bugsShownBy(cases []vectordriver.Case) []recordedBug {
 }
 
 // checkReport requires that a run has shown each bug of its cases once, has tested each guarantee and each fault, and
-// has needed each waiver. It returns the result of kindsByRow.
-func (l realLog) checkReport(t *testing.T, report *vectordriver.Report, cases []vectordriver.Case) map[string][]vectordriver.Kind {
+// has needed each waiver.
+func (l realLog) checkReport(t *testing.T, report *vectordriver.Report, cases []vectordriver.Case) {
 	kinds, masksTears := l.kindsByRow(t, report), false
 	for _, b := range l.bugsShownBy(cases) {
 		require.Len(t, kinds[b.row], 1, "the report must show this bug once: %s", b.row)
 		masksTears = masksTears || b.masksTears
 	}
 	for _, row := range report.Guarantees {
-		ofBookmarks := row.Guarantee == vectors.Bookmarks || row.Guarantee == vectors.BookmarkStays // no adapter stores them
+		ofBookmarks := !l.bookmarks && (row.Guarantee == vectors.Bookmarks || row.Guarantee == vectors.BookmarkStays)
 		masked := row.Guarantee == vectors.TornWrites && masksTears
-		require.Equal(t, ofBookmarks || masked, row.Status == vectordriver.NotTested, "%s is %s", row.Guarantee, row.Status)
+		untested := row.Status == vectordriver.NotTested || masked && row.Status == vectordriver.Undecided
+		require.Equal(t, ofBookmarks || masked, untested, "%s is %s", row.Guarantee, row.Status)
+		require.False(t, row.Status == vectordriver.Undecided && (report.Complete || len(l.bugs) == 0), row.Guarantee)
 		require.Equal(t, slices.Contains(l.waived, row.Guarantee), row.Status == vectordriver.Waived, "%s is %s", row.Guarantee, row.Status)
 	}
 	for _, f := range report.Faults {
 		require.Equal(t, f.Missing == "", f.Runs > 0, f.Fault)
 	}
-	return kinds
 }
 
 // kindsByRow requires that each violation is a recorded bug, and returns the kinds of failure that show each bug.

@@ -3,6 +3,7 @@
 A log in one file, with a record for each op: its length, its CRC-32 and its JSON text. Without a switch it is correct.
 """
 import json
+import mmap
 import os
 import queue
 import struct
@@ -18,6 +19,8 @@ SWITCHES = {
     "raises-bookmark": "A deletion raises the bookmark to the last deleted offset. The log survives a failed write.",
     "short-messages": "A record of more than 1000 bytes is refused.",
     "writes-hint": "Each op rewrites a file that nothing reads or syncs.",
+    "hints-before-fsync": "Each op rewrites that file between its write and its fsync.",
+    "maps": "The records are stored to a mapping of a sparse file of 64 MiB.",
     # Bugs.
     "never-syncs": "The log makes no fsync.",
     "acks-before-fsync": "A thread begins the fsync after the reply.",
@@ -30,6 +33,8 @@ SWITCHES = {
     "repair-erases": "If cutting off a torn record fails, the recovery empties the file.",
     "stale-marker": "Each op creates and removes a marker with random contents. The recovery fails if it finds one.",
     "trusts-cache": "The recovery does not make durable what it has read.",
+    "counts-records": "The end of each record is stored in a second file before the record is synced. The recovery compares both.",
+    "indexes-at-open": "The recovery durably stores the end of what it has read, and fails if the log is shorter next time.",
 }
 ON = frozenset(sys.argv[1:])
 HEADER = struct.Struct("<II")
@@ -61,6 +66,7 @@ class Log:
     def __init__(self) -> None:
         self.directory = ""
         self.fd = -1
+        self.mapping: mmap.mmap | None = None
         self.size = 0
         self.error: OSError | None = None  # stops the log
         self.start = 0
@@ -81,6 +87,15 @@ class Log:
         self.replay(data)
         if self.size < len(data):
             self.repair()
+        if "maps" in ON:
+            os.ftruncate(self.fd, 64 << 20)
+            self.mapping = mmap.mmap(self.fd, 0)
+        if "counts-records" in ON:
+            self.compare_end()
+        if "indexes-at-open" in ON:
+            self.compare_end()
+            self.write_end()
+            sync_path(directory + "/end")
         if not ON & {"never-syncs", "trusts-cache"}:
             os.pwrite(self.fd, data[: self.size], 0)  # a failed fsync may have left it in the page cache only
             os.fsync(self.fd)
@@ -106,8 +121,23 @@ class Log:
                 os.fsync(self.fd)
             raise
 
+    def write_end(self) -> None:
+        fd = os.open(self.directory + "/end", os.O_WRONLY | os.O_CREAT)
+        try:
+            os.pwrite(fd, HEADER.pack(self.size, 0), 0)
+        finally:
+            os.close(fd)
+
+    def compare_end(self) -> None:
+        if os.path.exists(self.directory + "/end"):
+            with open(self.directory + "/end", "rb") as file:
+                if HEADER.unpack(file.read().ljust(HEADER.size, b"\0"))[0] > self.size:
+                    raise OSError("the log ends too early")
+
     def close(self) -> None:
         jobs.join()
+        if self.mapping is not None:
+            self.mapping.close()
         if self.fd >= 0:
             os.close(self.fd)
         self.fd = -1
@@ -144,7 +174,17 @@ class Log:
             return
         if "short-messages" in ON and len(body) > 1000:
             raise OSError("record too long")
-        self.size += os.pwrite(self.fd, HEADER.pack(len(body), zlib.crc32(body)) + body, self.size)
+        record = HEADER.pack(len(body), zlib.crc32(body)) + body
+        if self.mapping is None:
+            self.size += os.pwrite(self.fd, record, self.size)
+        else:
+            self.mapping[self.size : self.size + len(record)] = record
+            self.size += len(record)
+        if "counts-records" in ON:
+            self.write_end()
+            sync_path(self.directory + "/end")
+        if "hints-before-fsync" in ON:
+            self.prepare()
         if "acks-before-fsync" in ON:
             after_reply.append(self.sync)
         elif "acks-during-fsync" in ON:

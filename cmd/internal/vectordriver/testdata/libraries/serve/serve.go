@@ -20,6 +20,11 @@ type Log interface {
 // A Confirmer is a Log with work to do for a deletion that has already taken effect.
 type Confirmer interface{ ConfirmDeletion() error }
 
+// A RangeReader is a Log that reads several messages in one call, and can return too few.
+type RangeReader interface {
+	ReadRange(from, to int) ([]string, error)
+}
+
 type request struct {
 	Do, Dir string
 	From    int
@@ -35,7 +40,9 @@ type object = map[string]any
 // Requests answers requests until the input ends.
 func Requests(open func(dir string) (Log, error)) {
 	var l Log
-	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
+	input := bufio.NewScanner(os.Stdin)
+	input.Buffer(nil, 64<<20) // for padded messages
+	for input.Scan() {
 		var q request
 		reply, err := object{"result": "ok"}, json.Unmarshal(input.Bytes(), &q)
 		switch {
@@ -66,10 +73,8 @@ func answer(l Log, q request, reply object) error {
 	case q.Do == "checkpoint":
 		err = l.Sync()
 	case q.Do == "view" || q.Do == "read":
-		messages := make([]string, max(end-max(q.From, start), 0))
-		for i := 0; i < len(messages) && err == nil; i++ {
-			messages[i], err = l.Read(max(q.From, start) + i)
-		}
+		var messages []string
+		messages, err = read(l, max(q.From, start), end)
 		reply["messages"], reply["view"] = messages, object{"start": start, "end": end, "messages": messages}
 	case q.Op.Kind == "append":
 		err = l.Append(end, q.Op.Messages)
@@ -87,4 +92,15 @@ func answer(l Log, q request, reply object) error {
 		}
 	}
 	return err
+}
+
+func read(l Log, from, to int) (messages []string, err error) {
+	if r, ok := l.(RangeReader); ok && from < to {
+		return r.ReadRange(from, to)
+	}
+	messages = make([]string, max(to-from, 0))
+	for i := 0; i < len(messages) && err == nil; i++ {
+		messages[i], err = l.Read(from + i)
+	}
+	return messages, err
 }

@@ -1,0 +1,73 @@
+package vectordriver_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/cmd/internal/vectordriver"
+	"purgelab/linearizability/suite"
+	"purgelab/linearizability/verdict"
+	"purgelab/traces/vectors"
+)
+
+func similarCases(t *testing.T) []vectordriver.Case {
+	suite.Integration(t)
+	needFUSE(t)
+	return stored(t, "delete-records-001", "delete-records-002", "delete-records-010", "delete-records-030")
+}
+
+func TestSmokeRunRepeatsExactlyAndShowsWhatTheWholeRunDoes(t *testing.T) {
+	cases := similarCases(t)
+	buggy := func() vectordriver.Adapter { return fileAdapter(failedRollDropsLater, trustsCache) }
+	whole := run(t, cases, vectordriver.Options{}, buggy())
+	require.True(t, whole.Complete)
+	require.Equal(t, whole.Calls, whole.CallsCovered)
+
+	smoke := run(t, cases, vectordriver.Options{Smoke: true}, buggy())
+	require.False(t, smoke.Complete)
+	require.Less(t, smoke.CallsCovered, whole.Calls)
+	require.Less(t, smoke.Runs, whole.Runs)
+	require.ElementsMatch(t, causes(whole), causes(smoke))
+	require.Equal(t, violated(whole), violated(smoke))
+	require.Equal(t, vectordriver.Held, status(whole, vectors.Replies))
+	require.Equal(t, vectordriver.Undecided, status(smoke, vectors.Replies), "the bug may show at a call that was left out")
+	require.Equal(t, vectordriver.Held, status(run(t, cases[2:], vectordriver.Options{Smoke: true}, fileAdapter()), vectors.Replies))
+	require.Equal(t, smoke.String(), run(t, cases, vectordriver.Options{Smoke: true}, buggy(), buggy(), buggy()).String())
+}
+
+// Each selection of cases gives the faults another order, and several of them leave the same disk.
+func TestListOfTheWholeRunMatchesEveryPartOfIt(t *testing.T) {
+	cases := similarCases(t)[:3]
+	buggy := fileAdapter(trustsCache, noFileSync)
+	known := knownFailures(t, run(t, cases, listing, buggy))
+	for name, part := range map[string]*vectordriver.Report{
+		"smoke":     run(t, cases, vectordriver.Options{Known: known, Smoke: true}, buggy),
+		"last case": run(t, cases[2:], vectordriver.Options{Known: known}, buggy),
+	} {
+		require.Equal(t, verdict.Pass, part.Verdict, "%s\n%s", name, part)
+		require.NotEmpty(t, violated(part), name)
+		require.Zero(t, part.Fixed, name)
+	}
+}
+
+func TestInterruptedRunReportsItsFailuresAndHoldsNothing(t *testing.T) {
+	cases, log := similarCases(t), fileAdapter(failedRollDropsLater)
+	declared, err := vectordriver.Hello(t.Context(), log)
+	require.NoError(t, err)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var found []string
+	report, err := vectordriver.Run(ctx, []vectordriver.Adapter{log}, declared, cases, vectordriver.Options{Found: func(k vectordriver.Kind) {
+		found = append(found, k.Cause)
+		interrupt()
+	}})
+	require.NoError(t, err)
+	require.Equal(t, verdict.Fail, report.Verdict)
+	require.True(t, report.Interrupted)
+	require.NotEmpty(t, found[0])
+	require.Equal(t, found[0], report.Kinds[0].Cause)
+	require.Equal(t, vectordriver.Undecided, status(report, vectors.Replies))
+	saved(t, report)
+}
