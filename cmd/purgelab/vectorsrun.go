@@ -21,6 +21,7 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
 	"purgelab/linearizability/cmdline"
+	"purgelab/model/spelling"
 	"purgelab/traces/replay"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
@@ -271,9 +272,13 @@ func (f *vectorsRun) files(paths []string) ([]string, error) {
 	if err != nil {
 		return nil, usageError("%w; 'purgelab vectors generate' writes the cases", err)
 	}
+	names := make([]string, len(files))
+	for i, file := range files {
+		names[i] = vectordriver.CaseName(file)
+	}
 	for _, name := range f.cases {
-		if !slices.ContainsFunc(files, func(file string) bool { return vectordriver.CaseName(file) == name }) {
-			return nil, usageError("--case %q: there is no such case in %s", name, strings.Join(paths, ", "))
+		if !slices.Contains(names, name) {
+			return nil, usageError("--case %q: there is no such case in %s%s", name, strings.Join(paths, ", "), spelling.Hint(name, names))
 		}
 	}
 	return slices.DeleteFunc(files, func(file string) bool {

@@ -25,13 +25,15 @@ func (d *directory) examine(ctx context.Context, suite string) examination {
 		return examination{storesElsewhere: true}
 	}
 	segment := t.segmentBytes()
+	found := examination{rolls: t.rolled}
 	// Two messages fill a segment. If a batch must fit into one, four do.
 	for _, bytes := range []int{min(segment*5/8, maxPadding), segment / 4} {
 		if bytes > 0 && t.rollsWith(bytes) {
-			return examination{rollingPadding: bytes}
+			found.rollingPadding = bytes
+			break
 		}
 	}
-	return examination{}
+	return found
 }
 
 // A trial sends requests that belong to no case. After one has failed, it sends none until the next create.

@@ -60,6 +60,8 @@ const (
 type examination struct {
 	// storesElsewhere is set if the log keeps messages outside its directory, where no fault reaches them.
 	storesElsewhere bool
+	// rolls is set if some appends have made the log begin a new file.
+	rolls bool
 	// rollingPadding is the number of bytes that each message needs in addition, so that segments roll. It is 0 if
 	// they roll anyway, or not within the limit.
 	rollingPadding int

@@ -90,7 +90,7 @@ func (r *Report) notes() [][2]string {
 	if r.PaddingRefused > 0 {
 		add("not tested", "padded messages in %s, because an append fails or the adapter exits", text.Plural(r.PaddingRefused, "case"))
 	}
-	if r.NeverRolled && r.Padding == 0 {
+	if r.NeverRolled && !r.rolls {
 		add("not tested", "a new segment; if the log has segments, give them at most %d MiB", maxSegmentBytes>>20)
 	}
 	if r.Smoke && !r.Interrupted && len(r.Kinds) > 0 {

@@ -51,6 +51,7 @@ type Report struct {
 	NeverRolled bool `json:"never_rolled,omitempty"`
 	NeverFreed  bool `json:"never_freed,omitempty"`
 
+	rolls    bool      // see examination
 	failures []Failure // of the guarantees that are not waived
 }
 
@@ -96,6 +97,7 @@ func newReport(s *schedule, interrupted bool) *Report {
 	declared, cases, results, o := s.declared, s.cases, s.results, s.options
 	r := &Report{Suite: cases[0].Suite, Features: declared.Features, FileSystem: fileSystem(declared, o)}
 	r.Smoke, r.Complete, r.Interrupted, r.Padding = o.Smoke, s.finished, interrupted, s.rollingPadding
+	r.rolls = s.rolls
 	var failures []Failure
 	tested, injected, ran, notRun := map[vectors.Guarantee]int{}, map[*fault]int{}, map[string]bool{}, 0
 	for i, result := range results {

@@ -22,10 +22,10 @@ import (
 type realLog struct {
 	// sample has the numbers of the cases that get a smoke run in the end-to-end suite.
 	sample []int
-	// The nightly suite adds smoke runs of the quick cases and of every stride-th long case. If cheap is set, it also
-	// makes the whole quick run.
+	// The nightly suite adds smoke runs of the quick cases and of every stride-th long case.
 	stride int
-	cheap  bool
+	// cheap is set if the sample and the quick cases also get the faults at every call.
+	cheap bool
 	// bookmarks is set if the adapter stores them.
 	bookmarks bool
 	// waived has the guarantees that the log does not give. It must violate each, or it needs no waiver.
@@ -77,7 +77,7 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 	}
 	t.Run("sample", func(t *testing.T) {
 		cases := numbered(all, l.sample)
-		report := runCases(t, cases, true)
+		report := runCases(t, cases, !l.cheap)
 		require.Equal(t, len(l.sample), report.Cases)
 		require.Equal(t, l.blocked, report.Blocked, "every other step must get its faults")
 		l.checkReport(t, report, cases)
@@ -134,6 +134,9 @@ func (l realLog) checkReport(t *testing.T, report *vectordriver.Report, cases []
 	for _, row := range report.Guarantees {
 		ofBookmarks := !l.bookmarks && (row.Guarantee == vectors.Bookmarks || row.Guarantee == vectors.BookmarkStays)
 		masked := row.Guarantee == vectors.TornWrites && masksTears
+		if row.Guarantee == vectors.TornWrites && report.Smoke && l.cheap {
+			continue // only some appends of a class can be torn within a page, so the whole run decides
+		}
 		untested := row.Status == vectordriver.NotTested || masked && row.Status == vectordriver.Undecided
 		require.Equal(t, ofBookmarks || masked, untested, "%s is %s", row.Guarantee, row.Status)
 		require.False(t, row.Status == vectordriver.Undecided && (report.Complete || len(l.bugs) == 0), row.Guarantee)
