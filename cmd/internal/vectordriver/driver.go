@@ -76,12 +76,6 @@ type Options struct {
 	knownSteps Known // see Known.withoutFaults
 }
 
-// Progress says how far a round of runs has got.
-type Progress struct {
-	Round       string
-	Done, Total int
-}
-
 // Declaration is an adapter's reply to Hello.
 type Declaration struct {
 	Suites   []string

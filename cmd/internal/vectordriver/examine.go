@@ -26,6 +26,9 @@ func (d *directory) examine(ctx context.Context, suite string) examination {
 	}
 	segment := t.segmentBytes()
 	found := examination{rolls: t.rolled}
+	if len(t.messages) > maxShortMessages {
+		defer d.restartAdapter(ctx)
+	}
 	// Two messages fill a segment. If a batch must fit into one, four do.
 	for _, bytes := range []int{min(segment*5/8, maxPadding), segment / 4} {
 		if bytes > 0 && t.rollsWith(bytes) {
@@ -34,6 +37,15 @@ func (d *directory) examine(ctx context.Context, suite string) examination {
 		}
 	}
 	return found
+}
+
+// restartAdapter ends an adapter that has been sent long messages. Those may have overflowed a buffer of its own, after
+// which its replies would no longer match the requests. The next request starts it again.
+func (d *directory) restartAdapter(ctx context.Context) {
+	if process, ok := d.log.(*Process); ok {
+		_ = d.closeLog(ctx, subject) // nothing reads its disk again
+		process.Close()
+	}
 }
 
 // A trial sends requests that belong to no case. After one has failed, it sends none until the next create.

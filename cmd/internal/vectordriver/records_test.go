@@ -84,7 +84,7 @@ func TestPowerLossThatEqualsAnEarlierCrashHasItsCause(t *testing.T) {
 }
 
 func TestCorrectLogsPass(t *testing.T) {
-	for _, switches := range []string{"", "syncs-in-thread", "prepares-in-thread", "short-messages"} {
+	for _, switches := range []string{"", "syncs-in-thread", "prepares-in-thread", "short-messages", "short-lines"} {
 		t.Run(switches, func(t *testing.T) {
 			report := runRecordLog(t, "002", switches, waiving())
 			require.Contains(t, report.String(), "verdict    pass, with the crash states of ext4; no append has created a further file; no removal has freed a file\n")

@@ -267,21 +267,3 @@ func (s *schedule) eachCase(ctx context.Context, runners []*caseRunner, work fun
 	}
 	return err
 }
-
-// A progress counts the work of one round.
-type progress struct {
-	report func(Progress)
-	round  string
-	total  int
-	done   atomic.Int64
-}
-
-func (s *schedule) newProgress(round string, total int) *progress {
-	return &progress{report: s.options.Progress, round: round, total: total}
-}
-
-func (p *progress) step() {
-	if done := p.done.Add(1); p.report != nil {
-		p.report(Progress{p.round, int(done), p.total})
-	}
-}

@@ -18,6 +18,7 @@ SWITCHES = {
     "prepares-in-thread": "During each op, a thread prepares a spare file.",
     "raises-bookmark": "A deletion raises the bookmark to the last deleted offset. The log survives a failed write.",
     "short-messages": "A record of more than 1000 bytes is refused.",
+    "short-lines": "The adapter takes each 64 KiB of a longer line for a request, and fails it.",
     "writes-hint": "Each op rewrites a file that nothing reads or syncs.",
     "hints-before-fsync": "Each op rewrites that file between its write and its fsync.",
     "maps": "The records are stored to a mapping of a sparse file of 64 MiB.",
@@ -251,7 +252,10 @@ if unknown := ON - SWITCHES.keys():
     sys.exit(f"unknown switch {unknown}")
 log = Log()
 threading.Thread(target=work, daemon=True).start()
-for line in sys.stdin:
+for line in iter(lambda: sys.stdin.readline(65536 if "short-lines" in ON else -1), ""):
+    if not line.endswith("\n") or not line.startswith("{"):
+        print('{"result": "error"}', flush=True)
+        continue
     try:
         reply = {"result": "ok"} | answer(json.loads(line))
     except OSError as failure:
