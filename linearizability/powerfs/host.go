@@ -15,8 +15,13 @@ import (
 // a crash reaches only the old disk. Trap.Reads does not see all reads and closes of these disks.
 // A Host is not safe for concurrent use.
 type Host struct {
-	root  *Disk // has the mount, and no files
-	boots uint64
+	root        *Disk // has the mount, and no files
+	boots       uint64
+	*writeBacks // a pointer keeps Host comparable
+}
+
+// writeBacks is what Host.WriteBack needs.
+type writeBacks struct {
 	disks []*Disk
 	// passOn makes the kernel pass on the changed pages of an open file, and waits for that. It is nil if this
 	// kernel has no call that does so.
@@ -29,7 +34,7 @@ func MountHost() (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &Host{root: &Disk{dir: dir}}
+	h := &Host{root: &Disk{dir: dir}, writeBacks: &writeBacks{}}
 	if err := h.mount(); err != nil {
 		return nil, errors.Join(err, os.Remove(dir))
 	}
