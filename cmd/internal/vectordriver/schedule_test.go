@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/cmd/internal/vectordriver"
+	"purgelab/impl/replica"
 	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/vectors"
@@ -70,4 +71,11 @@ func TestInterruptedRunReportsItsFailuresAndHoldsNothing(t *testing.T) {
 	require.Equal(t, found[0], report.Kinds[0].Cause)
 	require.Equal(t, vectordriver.Undecided, status(report, vectors.Replies))
 	saved(t, report)
+}
+
+// The controls of different steps can be the same run, and the later step may need it first.
+func TestFailureOfAControlIsNotAttributedToAFault(t *testing.T) {
+	report := run(t, stored(t, "purge-032"), vectordriver.Options{}, ownReplica(t, replica.Variants{}, "local-boundary"))
+	require.Len(t, report.Kinds, 1, report.String())
+	require.Equal(t, []string{"crash-between-steps"}, report.Kinds[0].Faults)
 }

@@ -105,12 +105,7 @@ func (c *caseRunner) control(ctx context.Context, p plan) (*run, error) {
 	if r := c.controls[key]; r != nil {
 		return r, nil
 	}
-	// A run checks nothing before the step of its plan, and the plans of earlier steps may share this one.
-	p = plan{fault: p.fault, step: p.step, direct: p.direct}
-	for p.step > 0 && c.controlKey(plan{fault: p.fault, step: p.step - 1, direct: p.direct}) == key {
-		p.step--
-	}
-	r, err := c.run(ctx, p, nil)
+	r, err := c.run(ctx, c.earliestPlan(p), nil)
 	if c.unpadded != nil && len(c.controls) == 0 && r.refusedRequest() {
 		c.refusesPadding = true
 		return r, err
@@ -119,6 +114,19 @@ func (c *caseRunner) control(ctx context.Context, p plan) (*run, error) {
 	r.story, r.transcript = nil, nil // each case keeps its controls until the last round
 	c.controls[key], c.faultless = r, append(c.faultless, r.findings...)
 	return r, err
+}
+
+// earliestPlan returns the first plan that shares its control with p. A run checks nothing before the step of its plan.
+func (c *caseRunner) earliestPlan(p plan) plan {
+	key := c.controlKey(p)
+	for step := range p.step {
+		for _, f := range []*fault{processCrash, powerLoss, crashThenPowerLoss} {
+			if earlier := (plan{fault: f, step: step, direct: p.direct}); c.controlKey(earlier) == key {
+				return earlier
+			}
+		}
+	}
+	return plan{fault: p.fault, step: p.step, direct: p.direct}
 }
 
 // checkEvidence compares the controls with crashes and with power losses, and withholds the journal from the harsher.
