@@ -53,7 +53,8 @@ func namesRead(dirs []string, root string, cfg config.File) (map[string]bool, er
 		return nil, err
 	}
 	for _, a := range cfg.Constants() {
-		if uses[a.Name] = nil; a.Operator == "<-" {
+		uses[a.Name] = nil
+		if a.Operator == "<-" {
 			uses[a.Name] = []string{a.Value}
 		}
 	}

@@ -70,7 +70,8 @@ func TestCrashesPassesAConcurrentLog(t *testing.T) {
 
 func TestCrashesFindsARace(t *testing.T) {
 	c, call := concurrent, countCall(t)
-	if c.TimeLimit = time.Nanosecond; isChild() { // the required trials must suffice
+	c.TimeLimit = time.Nanosecond // the required trials must suffice
+	if isChild() {
 		c.serve(t, call, openLocked(true))
 	}
 	if suite.Integration(t); !powerfs.Available() {
