@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/adapter"
+	"purgelab/linearizability/probe/internal/search"
 	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
@@ -55,6 +56,10 @@ func TestExhaustiveAsksEveryQuestion(t *testing.T) {
 	for i, c := range cases {
 		probes[i] = exhaustiveMock(t, c.profile, c.quirk, 3)
 		probes[i].Jobs = 1 // the first group is then that of the first script that fails
+		if c.quirk != "" { // no time limit may hide the bug from the default search
+			probes[i].Steps = 0
+			search.OnlyRequired(probes[i])
+		}
 		changeTarget(&probes[i].Options, func(mock *adapter.Target) { mock.Search = adapter.Search{Idle: mockIdle, Topics: 60} })
 	}
 	for i, c := range cases {

@@ -68,7 +68,7 @@ func (s *Space) Neighbours(n int) (examples []Example) {
 		case isOther(script) && script.step.F == Close:
 			name = Close
 		case bits.OnesCount32(script.stored) > 1:
-			name = "several messages after a removal"
+			name = "several messages in the log"
 		default:
 			continue
 		}
@@ -93,19 +93,55 @@ func (s *Space) BacklogExamples(n int) (examples []Example) {
 }
 
 // Removals returns the shortest scripts of at most n steps in which each kind of removal takes the oldest message, the
-// newest one, or both.
+// newest one, both, or neither.
 func (s *Space) Removals(n int) (scripts []*Script) {
 	covered := map[string]bool{}
 	for length := 2; length <= min(n, exampleSteps-1); length++ {
 		for _, script := range s.Novel(length) {
-			before := script.previous.stored
-			removed := before &^ script.stored
-			if removed != 0 && isPurge(script.step) && addAll(covered, fmt.Sprint(script.kind(), removed&lowest(before) != 0, bits.Len32(removed) == bits.Len32(before))) {
+			if part := script.removedPart(); part != "" && isPurge(script.step) && addAll(covered, script.kind()+part) {
 				scripts = append(scripts, script)
 			}
 		}
 	}
 	return scripts
+}
+
+// RemovalExamples returns a script of at most n steps for each kind of removal and each part of the log that it can take,
+// as in "purge subject of the newest message". It prefers the script that leaves the most messages, because the probe
+// begins a read at each of them. All are in Scripts.
+func (s *Space) RemovalExamples(n int) (examples []Example) {
+	for _, script := range s.exampleCandidates(n) {
+		e, _ := script.asExample()
+		part := script.removedPart()
+		if part == "" || !isPurge(script.step) || e.Refused {
+			continue
+		}
+		e.Name += " of " + part
+		if i := slices.IndexFunc(examples, func(other Example) bool { return other.Name == e.Name }); i < 0 {
+			examples = append(examples, e)
+		} else if bits.OnesCount32(script.stored) > bits.OnesCount32(examples[i].stored) {
+			examples[i] = e
+		}
+	}
+	return examples
+}
+
+// removedPart says which ends of the log the last step removes. It is empty if the step removes no message.
+func (s *Script) removedPart() string {
+	before := s.previous.stored
+	removed := before &^ s.stored
+	oldest, newest := removed&lowest(before) != 0, bits.Len32(removed) == bits.Len32(before)
+	switch {
+	case removed == 0:
+		return ""
+	case oldest && newest:
+		return "the oldest and the newest message"
+	case oldest:
+		return "the oldest message"
+	case newest:
+		return "the newest message"
+	}
+	return "a message between others"
 }
 
 // asExample names the last step of a script. It returns false if such a step needs no example.

@@ -46,7 +46,7 @@ func (p *Plan) Requires(c *Case) bool { return c.requirement != nil }
 //
 //   - Each theme has each of its kinds of removal with each of its patterns of faults, and every refusal is provoked once.
 //   - With at most one fault, each other kind of request also precedes a removal, and follows one.
-//   - The theme Storage has its scripts under each shape, and each kind of removal on backlogs.
+//   - The theme Storage has its scripts under each shape, and each kind of removal on backlogs and at each end of the log.
 //
 // In the other themes, a shape contributes only the requests that the default topic lacks. A broker that starts slowly
 // gets two faults only in the theme Storage.
@@ -60,6 +60,9 @@ func (p *Plan) addRequired() {
 		examples := l.space.Examples(p.Steps)
 		if (!isShape || isStorage) && !l.pattern.long && l.theme != shortscript.Transfer {
 			examples = append(examples, l.space.Neighbours(p.Steps)...)
+		}
+		if !isShape && isStorage {
+			examples = append(examples, l.space.RemovalExamples(p.Steps)...)
 		}
 		l.require(novel, examples, covered)
 		if !isShape && isStorage {

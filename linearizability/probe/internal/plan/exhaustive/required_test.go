@@ -54,6 +54,7 @@ func TestEachRemovalIsRequiredWithEachFault(t *testing.T) {
 	}
 	require.Contains(t, steps["storage: purge keep of 1027 messages with kill and restart"], "append m1..m1027")
 	require.Equal(t, "append m1 subject=a; purge; append m2 subject=a; kill all; heal", steps["faults: append after a removal with kill"])
+	require.Contains(t, steps, "storage: purge subject of the newest message with kill and restart")
 	require.Contains(t, steps["consumers: return before a removal"], "nak m1 key=consumer-1; purge")
 	require.Contains(t, steps, "faults: rollup subject with kill", "only a shape has this removal")
 	require.Equal(t, "append m1 m2 subject=a; poll key=consumer-1 max=100 strategy=next; purge keep=1; kill all; heal", steps["faults: purge keep with kill"])
