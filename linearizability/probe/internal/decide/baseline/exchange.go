@@ -6,6 +6,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"purgelab/linearizability/probe/internal/adapter"
@@ -144,15 +145,16 @@ func (t *transcript) format(v reflect.Value, inRequest bool) string {
 		}
 		return t.format(v.Elem(), inRequest)
 	case reflect.Struct:
-		for _, field := range v.Fields() {
-			parts = append(parts, t.format(field, inRequest))
+		parts = make([]string, v.NumField())
+		for i := range parts { // v.Fields would also describe each field, which takes longer than printing it
+			parts[i] = t.format(v.Field(i), inRequest)
 		}
 	case reflect.Slice:
 		for i := range v.Len() {
 			parts = append(parts, t.format(v.Index(i), inRequest))
 		}
 	default:
-		return fmt.Sprintf("%q", fmt.Sprint(v.Interface()))
+		return strconv.Quote(fmt.Sprint(v.Interface()))
 	}
 	return "(" + strings.Join(parts, ",") + ")"
 }
