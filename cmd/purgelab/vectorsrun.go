@@ -67,7 +67,7 @@ malformed file or a malformed reply.`,
 	flags.BoolVar(&f.smoke, "smoke", false, "like --quick, but stop once each kind of call has had its faults")
 	flags.BoolVar(&f.quick, "quick", false, "run only the short cases")
 	flags.StringSliceVar(&f.cases, "case", nil, "run only the cases with these `names`, such as purge-017")
-	flags.StringSliceVar(&f.waive, "waive", nil, "accept violations of these `guarantees`: "+waivableList())
+	flags.StringSliceVar(&f.waive, "waive", nil, "accept violations of these `guarantees`: "+strings.Join(waivableNames(), ", "))
 	flags.StringVar(&f.known, "known", "", "accept the failures that this `file` lists")
 	flags.StringVar(&f.writeKnown, "write-known", "", "list this run's failures in a `file`, for --known")
 	flags.StringVar(&f.out, "out", "", "save each failure's disk, requests and report below this `directory`")
@@ -82,12 +82,12 @@ malformed file or a malformed reply.`,
 	return cmd
 }
 
-func waivableList() string {
+func waivableNames() []string {
 	names := make([]string, len(vectordriver.Waivable))
 	for i, g := range vectordriver.Waivable {
 		names[i] = string(g)
 	}
-	return strings.Join(names, ", ")
+	return names
 }
 
 func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
@@ -209,7 +209,8 @@ func (f *vectorsRun) options() (o vectordriver.Options, err error) {
 	}
 	for _, name := range f.waive {
 		if !slices.Contains(vectordriver.Waivable, vectors.Guarantee(name)) {
-			return o, usageError("--waive %q: only these guarantees can be waived: %s", name, waivableList())
+			similar := spelling.Hint(name, waivableNames())
+			return o, usageError("--waive %q%s: only these guarantees can be waived: %s", name, similar, strings.Join(waivableNames(), ", "))
 		}
 		o.Waive = append(o.Waive, vectors.Guarantee(name))
 	}
