@@ -17,6 +17,7 @@ import (
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -256,11 +257,14 @@ func (l *life) rest(name string) {
 }
 
 func TestInstallCrashPoints(t *testing.T) {
-	for _, x := range []struct {
+	for i, x := range []struct {
 		Design
 		Policy
 	}{{Ordered, Policy{}}, {ResetRecord, Policy{}}, {Advance, Policy{}}, {Ordered, allReplicated}, {Advance, allReplicated}} {
 		t.Run(fmt.Sprintf("%s %s", x.Design, x.Messages), func(t *testing.T) {
+			if i > 0 {
+				suite.Integration(t)
+			}
 			t.Parallel()
 			b := newBehind(t, x.Design, x.Policy)
 			base := b.life()

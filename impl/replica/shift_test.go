@@ -28,6 +28,7 @@ import (
 // An empty base is the best reference, because op numbers then equal Raft indexes. But it has no snapshot,
 // so a replica that rejoins takes another path. Schedules with rejoins use a base of one op instead.
 func TestBehaviourDoesNotDependOnTheLengthOfTheBase(t *testing.T) {
+	suite.Integration(t)
 	seeds := uint64(240)
 	if !suite.Exhaustive() {
 		seeds = 24

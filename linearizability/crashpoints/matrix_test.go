@@ -123,6 +123,7 @@ func try(t *testing.T, o Options, description string, k Kind, label string, late
 
 // Each case must pass, and must fail once its defect is switched on.
 func TestTeeth(t *testing.T) {
+	suite.Integration(t)
 	const bookmarked = "small files: append m1; store-bookmark consumer-1 at 0; purge"
 	for _, x := range []struct {
 		defect, setup string

@@ -23,6 +23,7 @@ func requireCauses(t *testing.T, s run.Settings) *run.Result {
 
 // The stored plans show the designs' weaknesses, so a documented cause explains all that they violate.
 func TestWeaknessesHaveCauses(t *testing.T) {
+	suite.Integration(t)
 	all, err := Weaknesses()
 	require.NoError(t, err)
 	for _, w := range all {

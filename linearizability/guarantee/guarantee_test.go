@@ -329,6 +329,7 @@ func TestBadPlans(t *testing.T) {
 
 // Under each fault class, the fault that the class tests takes effect in nearly every run.
 func TestClassesAreMet(t *testing.T) {
+	suite.Integration(t)
 	n := 12
 	if !suite.Exhaustive() {
 		n = 2

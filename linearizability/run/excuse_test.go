@@ -16,6 +16,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/faults"
 	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 )
@@ -120,6 +121,7 @@ func excuses() []string {
 
 // For each excuse, a bug that produces it wrongly fails a sweep, and so does one that hides behind it.
 func TestExcusesAreCheckedAndNarrow(t *testing.T) {
+	suite.Integration(t)
 	const seeds = 20
 	cases := excuseCases()
 	require.ElementsMatch(t, excuses(), slices.Collect(maps.Keys(cases)), "each excuse needs its two planted bugs")

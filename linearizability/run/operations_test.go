@@ -8,11 +8,13 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/suite"
 )
 
 // TestRecordedOperationsAreThoseOfTheFile checks that a run and a later check of its history file
 // give the checker the same operations.
 func TestRecordedOperationsAreThoseOfTheFile(t *testing.T) {
+	suite.Integration(t)
 	for seed := range seeds.OrFewer(uint64(100), 12) {
 		r, err := Run(t.Context(), Settings{Seed: seed + 1, Vary: true})
 		require.NoError(t, err)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 )
@@ -15,6 +16,7 @@ import (
 // A run that streams its history and trace to disk writes the same output directory as a run that
 // keeps them in memory.
 func TestStreamEqualsRun(t *testing.T) {
+	suite.Integration(t)
 	list := []Settings{
 		{Seed: 1, Faults: "all", Ops: 3000, Clients: 8}, // drains several times
 		{Seed: 2, Faults: "all", Defect: "sessions-lost-at-purge"},

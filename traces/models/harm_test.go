@@ -49,6 +49,7 @@ func withMirroredText(t *testing.T, dir string, f *tlc.Failure) string {
 }
 
 func TestHarm(t *testing.T) {
+	suite.Integration(t)
 	tool := sharedTLC(t)
 	for _, c := range []struct{ config, want string }{
 		{"INVARIANT Room", "box[i].n is 2, but must be below 2, for i = 1"},

@@ -49,6 +49,7 @@ func gateModel(t *testing.T, config string) Model {
 }
 
 func TestReductions(t *testing.T) {
+	suite.Integration(t)
 	tool, trees := sharedTLC(t), &syntaxTrees{}
 	const view, symmetry = "VIEW View INVARIANT Small ", "SYMMETRY Swap INVARIANT Small "
 	for config, want := range map[string]string{

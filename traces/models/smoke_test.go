@@ -52,6 +52,7 @@ func TestSmokeTier(t *testing.T) {
 // TestRepresentativeModel checks one real model, which needs modules from every level of the search
 // path.
 func TestRepresentativeModel(t *testing.T) {
+	suite.Integration(t)
 	list, err := Load(specDir)
 	require.NoError(t, err)
 	list, err = Select(list, "smoke", []string{"defect-marker-no-dirsync"})

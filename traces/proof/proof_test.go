@@ -124,6 +124,7 @@ func TestFailures(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
+	suite.Integration(t)
 	tool, _ := tools(t)
 	for i, c := range []struct{ old, new, want string }{
 		{"n <= Limit\n", "n <= CHOOSE x \\in Nat : TRUE\n", "line 11: CHOOSE is not supported, in CHOOSE x \\in Nat : TRUE"},

@@ -23,6 +23,7 @@ func tool(t *testing.T) Tool {
 }
 
 func TestLiveRuns(t *testing.T) {
+	suite.Integration(t)
 	tlc := tool(t)
 	for _, c := range []struct {
 		module, config string

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 // sharedTool returns a tool with a pool, whichever supported jar the tests run with.
@@ -19,6 +21,7 @@ func sharedTool(t *testing.T) Tool {
 // A JVM is kept after a verdict, and ended after an error or a cancellation. Package models compares the
 // results of real models in any order.
 func TestSharedJVM(t *testing.T) {
+	suite.Integration(t)
 	shared := sharedTool(t)
 	check := func(ctx context.Context, module, config string) *Result {
 		res, err := Run(ctx, shared, Options{Dir: "testdata", Module: module, Config: config, Heap: "512m", Short: true})
@@ -44,6 +47,7 @@ func TestSharedJVM(t *testing.T) {
 }
 
 func TestOnlySharedJVMsOptimizeShortRuns(t *testing.T) {
+	suite.Integration(t)
 	shared := sharedTool(t)
 	o := Options{Dir: "testdata", Module: "Lamp.tla", Config: "pass.cfg", Heap: "512m", Short: true}
 	for _, used := range []Tool{shared, shared.Optimizing()} {

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 // listeners returns the local addresses of the TCP sockets on which a process listens, in the kernel's notation.
@@ -47,6 +49,7 @@ func children(t *testing.T) (pids []string) {
 
 // Started by itself, TLC listens for RMI calls on every interface as soon as it has a fingerprint set.
 func TestTLCOpensNoPort(t *testing.T) {
+	suite.Integration(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	require.Len(t, listeners(t, "self"), 1, "the test must notice a listening socket")

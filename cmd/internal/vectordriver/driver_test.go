@@ -14,6 +14,7 @@ import (
 
 	"purgelab/cmd/internal/vectordriver"
 	"purgelab/impl/replica"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
@@ -59,6 +60,7 @@ func status(r *vectordriver.Report, g vectors.Guarantee) vectordriver.Status {
 }
 
 func TestReportDoesNotDependOnTheNumberOfAdapters(t *testing.T) {
+	suite.Integration(t)
 	cases := only(vectors.PurgeSuite, load(t, storedCases))
 	buggy := func() vectordriver.Adapter {
 		return without(t, ownReplica(t, replica.Variants{}, "marker-no-dirsync"), adapter.IOErrors)

@@ -41,6 +41,7 @@ func corruptReply(o, other *operation.Op, r *rand.Rand) {
 // If one corrupted reply makes a correct history fail, the explanation cites that operation. With one client, the
 // first violation also blames the first reply at which the history can no longer be right.
 func TestCorruptedReplyIsBlamed(t *testing.T) {
+	suite.Integration(t)
 	requireBlame(t, worlds, func(w kept) Contract { return find(t, w.name) })
 }
 
@@ -151,6 +152,7 @@ func TestFailingRequestsCiteTheRemovalBeforeThem(t *testing.T) {
 }
 
 func TestUndonePurgeOfALongStreamHasAClass(t *testing.T) {
+	suite.Integration(t)
 	var appends, reads strings.Builder
 	for n := 1; n <= 1027; n++ {
 		if fmt.Fprintf(&appends, "append payloads=m%d position=%[1]d\n", n); n > 3 {

@@ -20,6 +20,9 @@ import (
 	"purgelab/model/operation"
 )
 
+// quickCaseBytes is the size of the largest recording that the quick suite checks.
+const quickCaseBytes = 16 << 10
+
 // Recordings of real brokers, and cases reduced from them, get the listed verdict and reason.
 func TestCases(t *testing.T) {
 	table, err := os.ReadFile("testdata/cases/cases.tsv")
@@ -28,7 +31,10 @@ func TestCases(t *testing.T) {
 		row := strings.Split(line, "\t")
 		t.Run(row[0], func(t *testing.T) {
 			t.Parallel()
-			if row[3] == "fail" && row[4] == "" { // the search for a cause runs until its limit
+			file, err := os.Stat("testdata/cases/" + row[0])
+			require.NoError(t, err)
+			hasNoCause := row[3] == "fail" && row[4] == "" // the search for one runs until its limit
+			if hasNoCause || file.Size() > quickCaseBytes {
 				suite.Integration(t)
 			}
 			c := find(t, row[1], strings.Fields(strings.ReplaceAll(row[2], ",", " "))...)

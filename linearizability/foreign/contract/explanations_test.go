@@ -148,6 +148,7 @@ func TestAcceptingAllowances(t *testing.T) {
 // Iggy refuses a valid offset between a purge's commit and its effect. A search applies the pending
 // purge to explain that, and fails only at a later, correct reply.
 func TestRefusalDuringAPurgeIsBlamed(t *testing.T) {
+	suite.Integration(t)
 	for file, want := range map[string][]int{
 		"iggy-8-clients":       {727, 833, 853, 859, 867, 849},
 		"iggy-8-clients-kill":  {1759, 1771, 1783, 1787, 1793, 1779},

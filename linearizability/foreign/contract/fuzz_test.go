@@ -11,6 +11,7 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/op"
@@ -100,6 +101,7 @@ func fuzzed(t *testing.T, w kept, r *rand.Rand) (*History, string) {
 // No history makes a checker or the explainer panic, or the checkers disagree, under any contract. The
 // operations that support an explanation fail by themselves.
 func TestCheckersAgreeOnMutatedHistories(t *testing.T) {
+	suite.Integration(t)
 	for _, w := range slices.Concat(worlds, lifecycleWorlds) {
 		t.Run(w.name+w.limits.String(), func(t *testing.T) {
 			t.Parallel()

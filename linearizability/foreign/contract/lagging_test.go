@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
@@ -134,6 +135,7 @@ func laggingHistory(r *rand.Rand) []string {
 
 // A cluster that applies deletions late never fails, and a reply that no life can have given never passes.
 func TestRepliesAroundDeletionsArePlaced(t *testing.T) {
+	suite.Integration(t)
 	t.Parallel()
 	c, count := find(t, "kafka"), 4*seeds.Count()
 	var passed, failed uint64

@@ -10,11 +10,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
 // The example works in a separate module with the go.mod lines of docs/brokers.md.
 func TestExampleInAnotherModule(t *testing.T) {
+	suite.Integration(t)
 	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
 	read := func(path string) string {

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/check"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/op"
@@ -119,6 +120,7 @@ func plantAnywhere(ops []operation.Op, r *rand.Rand) {
 
 // The title of a violation contradicts no reply, and its rows include the appends and removals that its sentence names.
 func TestExplanationAgreesWithItsHistory(t *testing.T) {
+	suite.Integration(t)
 	classes := map[broker.Class]int{}
 	for _, w := range worlds {
 		if w.name == "iggy" { // a late purge may have removed any message
@@ -152,6 +154,7 @@ func fastReport(t *testing.T, c Contract, ops []operation.Op) *Report {
 // A removal that never took effect and got no reply can explain a planted violation. If a later reply then rules that
 // removal out, the explanation must show the planted reply and the removal, and give both readings.
 func TestUnansweredRequestGetsBothReadings(t *testing.T) {
+	suite.Integration(t)
 	decided := 0
 	for _, w := range worlds {
 		for seed := range 12 * seedCount() {

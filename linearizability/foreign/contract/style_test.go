@@ -11,6 +11,7 @@ import (
 
 	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
@@ -37,6 +38,7 @@ var rareSeeds = map[string][]uint64{
 // However a history is recorded, a correct broker never fails, and a grossly broken one never passes. If the style hides
 // the fault, the reason names a field or an event that the history lacks. Each seed gives 86 histories.
 func TestVerdictDoesNotDependOnStyle(t *testing.T) {
+	suite.Integration(t)
 	for n, name := range Names() {
 		for k, fault := range grossFaults {
 			if !fault.supports(find(t, name)) {

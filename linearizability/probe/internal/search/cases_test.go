@@ -27,6 +27,7 @@ func always(on trigger, effects ...effect) (bugs []bug) {
 }
 
 func TestBuildsAreCompared(t *testing.T) {
+	suite.Integration(t)
 	for name, c := range map[string]struct {
 		own, old []bug
 		steps    int
@@ -55,6 +56,7 @@ func TestBuildsAreCompared(t *testing.T) {
 // Only the first failure of a kind is compared, and the order of the batches decides which one that is. Any
 // of the others may become the group's example.
 func TestEveryReportQuotesTheComparison(t *testing.T) {
+	suite.Integration(t)
 	for comparison, w := range map[string]*world{
 		"the baseline cannot run the script that far": {own: always(emptying, losesBookmarks), old: always(emptying, lacksBookmarks)},
 		`in \d+ of \d+ on the baseline`:               {own: always(emptying, forgets), old: []bug{{emptying, forgets, 0.2}}},

@@ -51,6 +51,7 @@ func (w *world) isNew(b bug) bool {
 }
 
 func TestSearchKeepsItsPromises(t *testing.T) {
+	suite.Integration(t)
 	met := map[verdict.Verdict]bool{}
 	for seed := range worlds() {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -67,6 +68,7 @@ func TestSearchKeepsItsPromises(t *testing.T) {
 }
 
 func TestFaultsAtCallsKeepThePromises(t *testing.T) {
+	suite.Integration(t)
 	met := map[verdict.Verdict]bool{}
 	for seed := range worlds() / 3 {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
