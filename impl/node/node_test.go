@@ -39,11 +39,19 @@ func partition(t *testing.T, o Options, replicas int) *Partition {
 	return p
 }
 
+// ask sends a request until it is answered. A disk that stalls for longer than the election timeout
+// deposes the leader, so a mutation is sent in a session, where a retry is safe.
 func ask(t *testing.T, p *Partition, req *op.Request) op.Reply {
 	t.Helper()
+	if req.Mutates() && req.Kind != op.Register && req.Session == 0 {
+		req.Session, req.Sequence = ask(t, p, &op.Request{Kind: op.Register}).Session, 1
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	reply, err := p.Do(ctx, req)
+	for errors.Is(err, ErrLeadershipLost) {
+		reply, err = p.Do(ctx, req)
+	}
 	require.NoError(t, err)
 	return reply
 }
