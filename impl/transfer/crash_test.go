@@ -350,6 +350,7 @@ func total(m map[kind]int) (n int) {
 }
 
 func TestEveryCrashPoint(t *testing.T) {
+	suite.Integration(t)
 	each(t, func(t *testing.T, l layout) {
 		for _, b := range []before{nothing, older, purging, sameEra} {
 			t.Run(string(b), func(t *testing.T) { t.Parallel(); everyCrashPoint(t, l, b) })

@@ -60,6 +60,7 @@ func TestRunBecomesSmall(t *testing.T) {
 // The minimizer's result, and the number of runs that it tries, do not depend on the number of
 // jobs.
 func TestJobsChangeNothing(t *testing.T) {
+	suite.Integration(t)
 	one, three := small(t, failingRun, Options{Jobs: 1}), small(t, failingRun, Options{Jobs: 3})
 	require.Equal(t, one.Runs, three.Runs)
 	require.Equal(t, caseOf(one.Run).Key(), caseOf(three.Run).Key())
@@ -68,6 +69,7 @@ func TestJobsChangeNothing(t *testing.T) {
 
 // An interrupted minimization resumes and gives the same result.
 func TestInterruptLosesNothing(t *testing.T) {
+	suite.Integration(t)
 	whole := small(t, failingRun, Options{Jobs: 1})
 	o := Options{Jobs: 1, State: filepath.Join(t.TempDir(), "tried")}
 	ctx, stop := context.WithCancel(context.Background())

@@ -80,7 +80,7 @@ func TestCorrectMocksPass(t *testing.T) {
 	probeMocks(t, append(cases, mockCase{likeIggy, "purges-late", passes}))
 }
 
-func TestBrokenMocksDoNotPass(t *testing.T) {
+func TestBrokenKafkaMocksDoNotPass(t *testing.T) {
 	silent := adapter.Profile{Semantics: "continue", Features: []operation.Feature{operation.FeaturePurge, operation.FeaturePollFirst}}
 	withBookmarks := likeKafka
 	withBookmarks.Features = append(slices.Clone(likeKafka.Features), operation.FeatureBookmarks)
@@ -96,6 +96,12 @@ func TestBrokenMocksDoNotPass(t *testing.T) {
 		{likeKafka, "deletes-everything", fails},
 		{likeKafka, "keeps-nothing", fails},
 		{withBookmarks, "forgets-bookmarks", fails},
+	})
+}
+
+func TestBrokenMocksOfOtherBrokersDoNotPass(t *testing.T) {
+	suite.Integration(t)
+	probeMocks(t, []mockCase{
 		{likeIggy, "never-purges", fails},
 		{likeIggy, "purges-at-the-next-append", fails},
 		{logProfile("restart"), "purges-at-the-next-append", fails},

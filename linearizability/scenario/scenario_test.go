@@ -38,6 +38,7 @@ func TestExpected(t *testing.T) {
 // With its defect, each scenario gives the reported wrong replies and violates the named
 // property.
 func TestDefect(t *testing.T) {
+	suite.Integration(t)
 	shown := map[string]bool{}
 	for _, s := range own(t) {
 		if s.Defect == "" {

@@ -49,6 +49,7 @@ func checkEdit(t *testing.T, tool tlc.Tool, dir, cache string) (lines []string) 
 }
 
 func TestEdits(t *testing.T) {
+	suite.Integration(t)
 	tool, cache := findTLC(t), t.TempDir()
 	for i, c := range []struct {
 		name, file string

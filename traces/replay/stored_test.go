@@ -39,6 +39,7 @@ func stored(t *testing.T, model string) (list []*behaviours.Behaviour) {
 // The implementation follows stored behaviours of every model, and departs from them
 // when a defect is switched on. This exercises every driver without starting TLC.
 func TestStoredBehaviours(t *testing.T) {
+	suite.Integration(t)
 	for _, c := range []struct {
 		model   string
 		defects []string

@@ -12,6 +12,7 @@ import (
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/impl/vfs/osfs"
+	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 
@@ -36,6 +37,7 @@ func stopped(t *testing.T) *driver {
 // TestDamageOneByte corrupts each byte of each file in turn. Open must either report the file and
 // the mismatch, or recover a correct state that replay completes.
 func TestDamageOneByte(t *testing.T) {
+	suite.Integration(t)
 	var files []string
 	var walk func(fs *driver, dir string)
 	walk = func(v *driver, dir string) {

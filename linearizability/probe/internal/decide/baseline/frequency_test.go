@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/decide/outcome"
+	"purgelab/linearizability/suite"
 )
 
 func TestChanceIsExact(t *testing.T) {
@@ -18,6 +19,7 @@ func TestChanceIsExact(t *testing.T) {
 }
 
 func TestFrequenciesAreCompared(t *testing.T) {
+	suite.Integration(t)
 	t.Parallel()
 	for _, c := range []struct {
 		copies    int
