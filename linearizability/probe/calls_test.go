@@ -339,7 +339,9 @@ func TestSearchOfCallsPassesACorrectBroker(t *testing.T) {
 	require.Equal(t, 2, scope.Steps)
 	require.Equal(t, scope.Calls.Seen, scope.Calls.Hit)
 	require.Len(t, scope.Calls.Trials, 3)
-	require.NotContains(t, strings.Join(scope.Calls.Exceptions(), "\n"), "not tried")
+	exceptions := strings.Join(scope.Calls.Exceptions(), "\n")
+	require.NotContains(t, exceptions, "not tried")
+	require.Contains(t, exceptions, "left out: whether a new topic is durable")
 }
 
 // BenchmarkCrashStates counts the crash states per second that a search decides on the linked NATS. Shrinking is
