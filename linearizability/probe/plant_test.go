@@ -200,11 +200,12 @@ func plantPurgedMessage(r *recording) (edits []func()) {
 // plantMissingAppend hides a message from every reader.
 func plantMissingAppend(r *recording) (edits []func()) {
 	messages, seen := r.messages(), map[record]bool{}
+	shortPolls := slices.Contains(r.events[0].Value.Allow, "short-polls")
 	for _, o := range r.where(func(o *recordedOp) bool { return o.is("poll") && o.call.Value.Strategy == "offset" }) {
 		got := o.reply.Value.Records
 		for i, m := range got {
-			// A Kafka poll that ends early may be merely short.
-			certain := o.settled != 0 || i < len(got)-1 || !r.consumes(o)
+			// A Kafka poll that ends early may be merely short. Under short-polls, a settled one only must not be empty.
+			certain := i < len(got)-1 || !r.consumes(o) || o.settled != 0 && (!shortPolls || len(got) == 1)
 			if certain && !seen[m] && r.untouched(messages[m.At], o) {
 				seen[m] = true
 				edits = append(edits, func() { r.hide(func(*recordedOp) bool { return true }, func(x record) bool { return x == m }) })
