@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -55,10 +54,23 @@ func Requested(server string) bool {
 	return slices.Contains(requested, server)
 }
 
+// checkout is the root of the module. It is found before a test can change the working directory.
+var checkout = findCheckout()
+
+// findCheckout returns the nearest directory above the working directory that has a go.mod.
+func findCheckout() string {
+	start, _ := os.Getwd()
+	for dir := start; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			return dir
+		}
+	}
+	return start
+}
+
 // ToolPath returns the absolute path of a file that the Makefile installs in the directory .tools.
 func ToolPath(path ...string) string {
-	_, source, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(source), "..", "..", ".tools", filepath.Join(path...))
+	return filepath.Join(checkout, ".tools", filepath.Join(path...))
 }
 
 // Installed returns ToolPath, and fails the test if that file is missing.
