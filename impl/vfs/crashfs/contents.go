@@ -145,6 +145,18 @@ func (c *Contents) share() Contents {
 	return *c
 }
 
+// frozen is a copy of a file that cannot be changed, so that copies of a disk can share it.
+type frozen struct{ contents Contents }
+
+// freeze returns the file as it is now.
+func (c *Contents) freeze() *frozen { return &frozen{c.share()} }
+
+// thaw returns a copy that may be changed.
+func (f *frozen) thaw() Contents {
+	c := f.contents
+	return c.share()
+}
+
 // unshare must precede each change of the extents.
 func (c *Contents) unshare() {
 	if !c.shared {

@@ -29,8 +29,8 @@ type undo struct {
 	n    int64  // bytes written; 0 for a truncation
 	prev int64  // file length before the change
 	old  []byte // bytes that a write has replaced
-	// uncut is the file before a truncation that has shortened it. Copies of the disk share it.
-	uncut *Contents
+	// uncut is the file before a truncation that has shortened it.
+	uncut *frozen
 	trunc bool
 	fate  fate
 	// dataLost is set if the bytes of a write never become stable, whatever its length does.
@@ -81,7 +81,7 @@ func (n *node) truncate(size int64, origin any) {
 	}
 	u := undo{off: size, prev: prev, trunc: true, origin: origin}
 	if size < prev {
-		u.uncut = new(n.data.share())
+		u.uncut = n.data.freeze()
 	}
 	n.data.resize(size)
 	n.undo = append(n.undo, u)

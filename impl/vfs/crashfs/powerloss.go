@@ -111,7 +111,7 @@ func (n *node) rewind() [][]byte {
 	for i := len(n.undo) - 1; i >= 0; i-- {
 		u := &n.undo[i]
 		if u.uncut != nil {
-			n.data = *u.uncut
+			n.data = u.uncut.thaw()
 			continue
 		}
 		written[i] = n.data.Range(u.off, u.off+u.n)

@@ -32,8 +32,9 @@ func (n *node) alter(off, length int64, change func(old []byte, at int64)) {
 	for i := range n.undo {
 		u := &n.undo[i]
 		if u.uncut != nil {
-			u.uncut = new(*u.uncut)
-			alterIn(u.uncut)
+			c := u.uncut.thaw()
+			alterIn(&c)
+			u.uncut = c.freeze()
 		}
 		if from, to := max(off, u.off), min(off+length, u.off+int64(len(u.old))); from < to {
 			u.old = bytes.Clone(u.old) // copies of the disk share it
