@@ -24,7 +24,7 @@ func (d *Disk) Snapshot(omit func(name string) bool) *Disk {
 // copyNodes returns a disk with copies of the given nodes. It passes each copy to adjust, which must
 // remove the entries of all other nodes.
 func (d *Disk) copyNodes(all []*node, adjust func(original, copied *node)) *Disk {
-	c := &Disk{nextID: d.nextID, boot: d.boot + 1, crashed: d.crashed}
+	c := &Disk{nextID: d.nextID, boot: d.boot + 1, crashed: d.crashed, capacity: d.capacity}
 	nodes, copies := make(map[*node]*node, len(all)), make([]node, len(all))
 	both := map[*decision]*decision{}
 	for i, n := range all {

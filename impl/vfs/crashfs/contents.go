@@ -17,6 +17,8 @@ type Contents struct {
 	extents []extent
 	// shared is set if another copy may use the same list of extents.
 	shared bool
+	// holes is sorted, and no two adjoin. Copies share the list, so it is never changed in place.
+	holes []hole
 }
 
 // An extent holds the first bytes of one unit of a file.
@@ -79,6 +81,13 @@ func (c *Contents) read(p []byte, offset int64) {
 
 // write stores p at an offset, and extends the file if p ends beyond it.
 func (c *Contents) write(p []byte, offset int64) {
+	if len(p) == 0 {
+		return
+	}
+	if offset > c.size {
+		c.extend(offset)
+	}
+	c.dropHoles(offset, offset+int64(len(p)))
 	for len(p) > 0 {
 		within := offset % extentBytes
 		part := p[:min(int64(len(p)), extentBytes-within)]
@@ -126,16 +135,24 @@ func (e *extent) capacityFor(size int) int {
 
 // resize sets the length of the file. New bytes are zeros.
 func (c *Contents) resize(size int64) {
-	if size < c.size {
-		c.unshare()
-		i, found := c.find(size)
-		if found && c.extents[i].offset < size {
-			e := &c.extents[i]
-			e.data = e.data[:min(e.end(), size)-e.offset]
-			i++
-		}
-		c.extents = slices.Delete(c.extents, i, len(c.extents))
+	switch {
+	case size > c.size:
+		c.extend(size)
+	case size < c.size:
+		c.shorten(size)
 	}
+}
+
+func (c *Contents) shorten(size int64) {
+	c.unshare()
+	i, found := c.find(size)
+	if found && c.extents[i].offset < size {
+		e := &c.extents[i]
+		e.data = e.data[:min(e.end(), size)-e.offset]
+		i++
+	}
+	c.extents = slices.Delete(c.extents, i, len(c.extents))
+	c.dropHoles(size, c.size)
 	c.size = size
 }
 
@@ -174,5 +191,5 @@ func (c *Contents) clone() Contents {
 	for i, e := range extents {
 		extents[i] = extent{offset: e.offset, data: bytes.Clone(e.data)}
 	}
-	return Contents{size: c.size, extents: extents}
+	return Contents{size: c.size, extents: extents, holes: c.holes}
 }

@@ -11,6 +11,7 @@
 //   - PowerLoss, names: a random subset of the directory operations since the last SyncDir
 //     survives, applied in their original order. A new file may vanish although its data was
 //     synced, and an unlinked one may return. A rename is atomic, even between two directories.
+//   - A full disk: see Capacity.
 //
 // After a power loss, everything that remains is stable. After either crash, every FS and File
 // obtained before it returns vfs.ErrCrashed.
@@ -64,6 +65,9 @@ type Disk struct {
 	logging bool
 	calls   []Call
 	origin  any // see SetOrigin
+
+	capacity Capacity
+	unlinked []*node // files that lost a name while they were open
 }
 
 // Call records one mutating disk call, whether it took effect or the crash hook stopped it.

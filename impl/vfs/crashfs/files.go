@@ -39,7 +39,7 @@ func (f *files) Create(label vfs.Label, path string) (vfs.File, error) {
 	if err := after(); err != nil {
 		return nil, err
 	}
-	return &file{d: f.d, boot: f.boot, n: n, path: path}, nil
+	return f.d.open(n, path), nil
 }
 
 // Open implements vfs.FS.
@@ -55,7 +55,7 @@ func (f *files) Open(path string) (vfs.File, error) {
 	if n.dir {
 		return nil, f.d.fail(c, errIsDir)
 	}
-	return &file{d: f.d, boot: f.boot, n: n, path: path}, nil
+	return f.d.open(n, path), nil
 }
 
 // Rename implements vfs.FS.
@@ -85,6 +85,7 @@ func (f *files) Rename(label vfs.Label, from, to string) error {
 	} else if old == n {
 		return after() // two names of one file: POSIX leaves both
 	}
+	f.d.noteUnlinked(b.lookup(toName))
 	f.d.move(a, fromName, b, toName, n)
 	return after()
 }
@@ -107,6 +108,7 @@ func (f *files) Remove(label vfs.Label, path string) error {
 	if n.dir && len(n.cur) > 0 {
 		return f.d.fail(c, errNotEmpty)
 	}
+	f.d.noteUnlinked(n)
 	dir.change(nameOp{from: name, origin: f.d.origin})
 	return after()
 }
@@ -125,9 +127,12 @@ func (f *files) Mkdir(label vfs.Label, path string) error {
 	if err != nil {
 		return f.d.fail(c, err)
 	}
-	if n := dir.lookup(name); n == nil {
+	switch n := dir.lookup(name); {
+	case n == nil && f.d.Free() == 0:
+		return f.d.fail(c, vfs.ErrNoSpace)
+	case n == nil:
 		dir.change(nameOp{to: name, n: f.d.node(true), origin: f.d.origin})
-	} else if !n.dir {
+	case !n.dir:
 		return f.d.fail(c, vfs.ErrExist)
 	}
 	return after()
@@ -262,11 +267,15 @@ func (f *file) WriteAt(label vfs.Label, p []byte, off int64) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	f.n.write(p, off, f.d.origin)
+	fits := f.d.fitting(f.n, off, len(p))
+	f.n.write(p[:fits], off, f.d.origin)
 	if err := after(); err != nil {
 		return 0, err
 	}
-	return len(p), nil
+	if fits < len(p) {
+		return fits, f.d.fail(c, vfs.ErrNoSpace)
+	}
+	return fits, nil
 }
 
 // Sync implements vfs.File.
@@ -307,5 +316,8 @@ func (f *file) Close() error {
 		return f.check("close")
 	}
 	f.closed = true
+	if f.n.open.boot == f.boot {
+		f.n.open.count--
+	}
 	return nil
 }

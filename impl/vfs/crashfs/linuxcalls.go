@@ -7,8 +7,9 @@ import "purgelab/impl/vfs"
 
 // CreateUnnamed creates a file without a name, as O_TMPFILE does, and returns it with its inode number.
 func (d *Disk) CreateUnnamed() (vfs.File, uint64) {
-	n := d.node(false)
-	return &file{d: d, boot: d.boot, n: n}, n.id
+	f := d.open(d.node(false), "")
+	d.noteUnlinked(f.n)
+	return f, f.n.id
 }
 
 // LinkFile gives an open file of the disk a further name, or its first.

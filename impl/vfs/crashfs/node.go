@@ -15,6 +15,7 @@ type node struct {
 	data Contents // what the cache shows
 	undo []undo   // one entry per change since the last Sync, oldest first
 	lost bool     // some changes, of bytes or of names, never become stable; see Forget
+	open handles
 
 	// Directory state.
 	cur     []entry // names in the cache, sorted
