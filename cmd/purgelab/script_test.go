@@ -17,9 +17,17 @@ import (
 var update = flag.Bool("update", false, "rewrite the expected output in testdata/script; review the diff")
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){
+	testscript.Main(keepingJVMs{m}, map[string]func(){
 		"purgelab": main,
 	})
+}
+
+// keepingJVMs runs the tests with one pool of JVMs. A command that a script starts has its own.
+type keepingJVMs struct{ *testing.M }
+
+func (m keepingJVMs) Run() int {
+	defer tlc.KeepJVMs()()
+	return m.M.Run()
 }
 
 // TestScripts runs the end-to-end scripts of each command. Each runs in its own directory, and

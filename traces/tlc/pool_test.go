@@ -46,6 +46,31 @@ func TestSharedJVM(t *testing.T) {
 	require.Empty(t, shared.pool.idle)
 }
 
+func TestKeptJVMOutlivesItsToolAndATemporaryDirectory(t *testing.T) {
+	suite.Integration(t)
+	release := KeepJVMs()
+	defer release()
+	var used []*session
+	for _, name := range []string{"first", "second"} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("TMPDIR", t.TempDir())
+			shared := sharedTool(t)
+			res, err := Run(t.Context(), shared, Options{Dir: "testdata", Module: "Lamp.tla", Config: "pass.cfg", Heap: "512m", Short: true})
+			require.NoError(t, err)
+			require.EqualValues(t, 35, res.Distinct)
+			used = append(used, shared.pool.idle...)
+		})
+	}
+	require.Len(t, used, 2)
+	require.Same(t, used[0], used[1])
+	require.DirExists(t, used[0].scratch)
+
+	release()
+	require.NotNil(t, used[0].cmd.ProcessState, "the JVM has ended")
+	require.NoDirExists(t, used[0].scratch)
+	require.False(t, sharedTool(t).pool.closed, "a later tool has its own pool")
+}
+
 func TestOnlySharedJVMsOptimizeShortRuns(t *testing.T) {
 	suite.Integration(t)
 	shared := sharedTool(t)

@@ -18,6 +18,7 @@ const sessionEnd = messageFrame + "EXIT "
 
 // A session is a JVM that runs TLC on request. launcher/Session.java describes the protocol.
 type session struct {
+	java    string
 	command []string // Java's arguments, without the temporary directory
 	cmd     *exec.Cmd
 	in      io.Writer
@@ -28,9 +29,9 @@ type session struct {
 	stderr io.Writer // of the current run
 }
 
-func startSession(java string, command []string) (_ *session, err error) {
-	s := &session{command: command, stderr: io.Discard}
-	if s.scratch, err = os.MkdirTemp("", "purgelab-jvm-"); err != nil {
+func startSession(java string, command []string, tempDir string) (_ *session, err error) {
+	s := &session{java: java, command: command, stderr: io.Discard}
+	if s.scratch, err = os.MkdirTemp(tempDir, "purgelab-jvm-"); err != nil {
 		return nil, err
 	}
 	defer func() {
