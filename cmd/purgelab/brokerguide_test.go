@@ -42,8 +42,8 @@ func TestBrokerGuide(t *testing.T) {
 		case mentions("nisshi"):
 			requireProbeFlags(t, step.Text)
 		case mentions("go install"):
-			// These flags only save time: the probe's tests build this release with them, so it is compiled once.
-			step.Text = strings.Replace(step.Text, "go install", "go install -gcflags='github.com/nats-io/nats-server/v2/server=-N -l'", 1)
+			// This flag only saves time: the probe's tests build this release with it, so it is compiled once.
+			step.Text = strings.Replace(step.Text, "go install", "go install '"+suite.NATSCompilerFlag+"'", 1)
 			step.Follow(t, dir)
 		case mentions("git worktree"):
 			require.NotEqual(t, exitViolated, sampleSearch(t, step, checkout), "the branch equals its base")

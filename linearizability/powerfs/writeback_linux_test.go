@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/suite"
 )
 
 func TestWriteBackPassesOnEachStoreToAMapping(t *testing.T) {
@@ -52,7 +54,7 @@ func TestCallThatPassesOnNothingIsNotChosen(t *testing.T) {
 
 func TestExportKeepsHoles(t *testing.T) {
 	_, s := afterShell(t, "truncate -s 1G a")
-	dir := t.TempDir()
+	dir := suite.DiskDir(t)
 	require.NoError(t, s.Export(dir))
 	info, err := os.Stat(filepath.Join(dir, "a"))
 	require.NoError(t, err)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"al.essio.dev/pkg/shellescape"
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/probe/internal/fault"
@@ -125,20 +124,6 @@ func natsProgram(t *testing.T, report string) func(serverBin string) string {
 		}
 		return runProgram(t, unpack(t, report, map[string]string{"nats-server": command}), program)
 	}
-}
-
-// natsRelease builds a release of nats-server in .tools, without optimizations to save time. It returns "" for the linked one.
-func natsRelease(t *testing.T, version string) string {
-	if version == server.VERSION {
-		return ""
-	}
-	const module = "github.com/nats-io/nats-server/v2"
-	dir := suite.ToolPath("nats")
-	install := exec.Command("go", "install", "-gcflags="+module+"/server=-N -l", "-ldflags=-s -w", module+"@v"+version)
-	install.Env = append(os.Environ(), "GOBIN="+filepath.Join(dir, version), "GOTOOLCHAIN=auto")
-	out, err := install.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return filepath.Join(dir, version, "nats-server")
 }
 
 var fixedNATSBug = regexp.MustCompile(`(?s)\A# [^\n]* on nats-server ([\d.]+).*\n# fixed in nats-server ([\d.]+)`)

@@ -3,7 +3,6 @@ package probe
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -25,10 +24,7 @@ type kafkaMock string
 
 func buildKafkaMock(t *testing.T) kafkaMock {
 	suite.Integration(t)
-	program := filepath.Join(t.TempDir(), "mock")
-	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, "../internal/kafkacase/testdata/mock").CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return kafkaMock(program)
+	return kafkaMock(suite.Program(t, "purgelab/linearizability/internal/kafkacase/testdata/mock"))
 }
 
 func (m kafkaMock) command(mode string) string {

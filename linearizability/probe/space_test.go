@@ -6,11 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 
 func TestPurgeOfNATSFreesTheDisk(t *testing.T) {
 	o := testOptions(t, "nats")
+	t.Setenv("TMPDIR", suite.DiskDir(t))
 	o.Duration, o.MaxFreeDelay = time.Nanosecond, time.Minute
 	r := mustRun(t, o)
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)

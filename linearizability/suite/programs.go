@@ -1,30 +1,92 @@
 package suite
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"sync"
 	"testing"
 )
 
-// PurgelabdVariable is the environment variable that names a current build of purgelabd. The Makefile
-// builds the server before it starts a suite, so that no test's time limit includes the compiler.
-const PurgelabdVariable = "PURGELAB_TEST_SERVER"
+// These environment variables name current builds of purgelab's programs. The Makefile builds them
+// before it starts a suite, so that no test's time limit includes the compiler.
+const (
+	PurgelabVariable  = "PURGELAB_TEST_PROGRAM"
+	PurgelabdVariable = "PURGELAB_TEST_SERVER"
+)
 
-// Purgelabd returns the path of the server. Under a plain go test it builds the server itself, always
-// at the same path, so that go links it only once.
+// Purgelab returns the path of the program purgelab. Under a plain go test it builds the program itself.
+func Purgelab(t testing.TB) string {
+	t.Helper()
+	return prebuilt(t, PurgelabVariable, "purgelab/cmd/purgelab")
+}
+
+// Purgelabd returns the path of the server. Under a plain go test it builds the server itself.
 func Purgelabd(t testing.TB) string {
 	t.Helper()
-	if program := os.Getenv(PurgelabdVariable); program != "" {
-		// This call also makes go test discard a cached result when the server changes.
-		if _, err := os.Stat(program); err != nil {
-			t.Fatalf("%s: %v", PurgelabdVariable, err)
-		}
-		return program
+	return prebuilt(t, PurgelabdVariable, "purgelab/cmd/purgelabd")
+}
+
+func prebuilt(t testing.TB, variable, pkg string) string {
+	t.Helper()
+	program := os.Getenv(variable)
+	if program == "" {
+		return Program(t, pkg)
 	}
-	program := ToolPath("test-server", "purgelabd")
-	out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", program, "purgelab/cmd/purgelabd").CombinedOutput()
-	if err != nil {
-		t.Fatalf("build purgelabd: %v\n%s", err, out)
+	// This call also makes go test discard a cached result when the program changes.
+	if _, err := os.Stat(program); err != nil {
+		t.Fatalf("%s: %v", variable, err)
+	}
+	return program
+}
+
+// Program builds the main package with the import path pkg, such as a mock, and returns the path of the
+// program. That path is always the same, so go links the program again only after a change.
+func Program(t testing.TB, pkg string) string {
+	t.Helper()
+	dir := filepath.Join(checkout, "bin", "test", filepath.FromSlash(pkg))
+	program := filepath.Join(dir, filepath.Base(dir))
+	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", program, pkg)
+	cmd.Dir = checkout
+	return buildOnce(t, program, cmd)
+}
+
+const natsModule = "github.com/nats-io/nats-server/v2"
+
+// NATSCompilerFlag is the flag of go with which tests build a release of nats-server. Optimizing its
+// largest package would take longer than it saves.
+const NATSCompilerFlag = "-gcflags=" + natsModule + "/server=-N -l -dwarf=false"
+
+// NATSRelease builds a release of nats-server, such as 2.10.7, and returns the path of the program.
+func NATSRelease(t testing.TB, version string) string {
+	t.Helper()
+	dir := ToolPath("nats", version)
+	cmd := exec.Command("go", "install", NATSCompilerFlag, "-ldflags=-s -w", natsModule+"@v"+version)
+	cmd.Env = append(os.Environ(), "GOBIN="+dir, "GOTOOLCHAIN=auto")
+	return buildOnce(t, filepath.Join(dir, "nats-server"), cmd)
+}
+
+// builds maps the path of a program to a function that builds it at its first call.
+var builds sync.Map
+
+// buildOnce runs the go command that builds a program, unless this process has done so.
+func buildOnce(t testing.TB, program string, cmd *exec.Cmd) string {
+	t.Helper()
+	build, _ := builds.LoadOrStore(program, sync.OnceValue(func() error {
+		dir := filepath.Dir(program)
+		if err := os.MkdirAll(dir, 0o777); err != nil {
+			return err
+		}
+		// Within one file system go replaces the program atomically, while another test program may be running it.
+		cmd.Env = append(cmd.Environ(), "GOTMPDIR="+dir)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("%w\n%s", err, out)
+		}
+		return nil
+	}))
+	if err := build.(func() error)(); err != nil {
+		t.Fatalf("build %s: %v", program, err)
 	}
 	return program
 }

@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"purgelab/cmd/internal/doctest"
+	"purgelab/linearizability/suite"
 )
 
 // followGuide does what docs/vectors.md says, in order, in an empty directory. Only the smoke run is cut to a sample.
 func followGuide(t *testing.T, dir string) {
-	bin := t.TempDir()
-	prepare(t, "go", "build", "-buildvcs=false", "-o", bin, "purgelab/cmd/purgelab")
+	bin := filepath.Dir(suite.Purgelab(t))
 	t.Setenv("PATH", bin+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	for _, step := range doctest.ReadGuide(t, "../../../docs/vectors.md") {
 		if strings.HasPrefix(step.Text, "purgelab vectors run") {

@@ -111,6 +111,6 @@ func TestSaramaListsTopics(t *testing.T) {
 func TestProbeOfKafkaPasses(t *testing.T) {
 	needClients(t)
 	addrs := strings.Join(servertest.Start(t, servertest.Options{Nodes: 3}).KafkaAddrs(), ",")
-	out := run(t, "", []string{filepath.Join(clientsDir, "purgelab"), "probe", "kafka", "--addr", addrs, "--duration", "5s", "--out", t.TempDir()})
+	out := run(t, "", []string{suite.Purgelab(t), "probe", "kafka", "--addr", addrs, "--duration", "5s", "--out", t.TempDir()})
 	require.Regexp(t, `verdict +pass`, out)
 }
