@@ -9,7 +9,7 @@ SHELL       := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
 .PHONY: help tools build install dist demo test test-integration test-e2e test-nightly test-long test-race test-full check apidiff prove spec spec-full spec-nightly
-.PHONY: test-browser server server-probe server-probe-quick planted redis engines engine-tools bench-engines kafka-clients
+.PHONY: servers race-packages test-browser server server-probe server-probe-quick planted redis engines engine-tools bench-engines kafka-clients
 .PHONY: brokers traces replay traces-all coverage mutations spec-mutations linearizability agree sweep policies crash-points teeth teeth-reasons minimize matrix bench benchmarks clean
 
 GO          ?= go
@@ -35,7 +35,14 @@ GUARDS      ?= each
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 # Compilers and tests are short-lived, so less garbage collection saves time.
-test test-integration test-e2e test-nightly test-race check crash-points linearizability: export GOGC ?= 400
+test test-integration test-e2e test-nightly test-race race-packages check crash-points linearizability: export GOGC ?= 400
+
+# Compiling without debug information is faster. Go caches a package under its flags, so all targets use the
+# same ones, except those that build programs to be installed.
+NO_DEBUG     := -gcflags=all=-dwarf=false -ldflags=-w
+USER_GOFLAGS := $(filter-out $(NO_DEBUG),$(or $(GOFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)))
+export GOFLAGS := $(USER_GOFLAGS) $(NO_DEBUG)
+install dist: GOFLAGS := $(USER_GOFLAGS)
 
 # make help prints these groups, and then every other target that has a description.
 EVERYDAY     := build install demo test spec prove linearizability traces sweep clean
@@ -89,15 +96,20 @@ demo: tools ## proofs, models, fault-injected runs, traces and broker recordings
 # packages run than there are cores, and the longest start first. make check runs vet.
 PACKAGES  = ./impl/record ./linearizability/probe ./cmd/purgelab ./...
 TESTFLAGS = -vet off -p $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 2))
-SUITE     = $(GO) run ./cmd/internal/testsuite
+SUITE     = $(GO) run ./cmd/internal/testsuite -except "$(EXCEPT)" -out "$(OUT)"
+
+# These targets keep temporary files in memory, unless the user has set TMPDIR. The nightly suite stays on the
+# disk, whose slower fsync widens the races that it looks for.
+test test-integration test-e2e check: export TMPDIR := $(shell .ci/tmpdir)
 
 # .ci/install puts the servers into .tools.
 export PATH := $(PATH):$(abspath .tools/postgres/bin):$(abspath .tools/seaweedfs/bin):$(abspath .tools/rabbitmq/bin)
 export GO CHROMIUM
 test-e2e test-nightly engines bench-engines: export PURGELABD_SLATEDB := $(abspath .tools/slatedb-0.17.0)
 
-# The server is built before the tests start, so that compiling it counts against no test's time limit.
+# The programs are built before the tests start, so that compiling them counts against no test's time limit.
 test test-integration test-e2e test-nightly test-race: server
+test test-integration test-e2e test-nightly test-race: export PURGELAB_TEST_PROGRAM := $(abspath $(BIN))
 test test-integration test-e2e test-nightly test-race: export PURGELAB_TEST_SERVER := $(abspath $(SERVER))
 
 test: tools ## the quick suite: go test ./...
@@ -106,8 +118,10 @@ test: tools ## the quick suite: go test ./...
 test-integration: tools ## the integration suite: the other deterministic tests; some need FUSE
 	$(SUITE) integration $(PACKAGES) $(TESTFLAGS) -timeout 1h
 
-test-e2e: tools ## the end-to-end suite: install the SERVERS, and test with them
+servers:
 	.ci/install $(SERVERS)
+
+test-e2e: tools servers ## the end-to-end suite: install the SERVERS, and test with them
 	PURGELAB_SERVERS="$(SERVERS)" $(SUITE) e2e $(PACKAGES) $(TESTFLAGS) -p 2 -timeout 1h
 
 # Unless the user names the SERVERS, the nightly suite also replays the track record's scripts of these.
@@ -128,10 +142,17 @@ test-full: test-long test-nightly ## test-long, the nightly suite on NATS, the d
 	.ci/installed-demo
 	$(BIN) teeth --out $(OUT)/teeth.md
 
+# The race detector runs the integration tests of these packages on the disk, and the quick tests of the probe.
+CONCURRENT := ./impl/node ./cmd/purgelabd/internal/{broker,peer,listen,httpapi,kafkaapi} \
+  ./linearizability/probe/internal/{search,traffic,play/...,fault/...,adapter/external}
+
 test-race: ## the concurrent packages of the probe and the server, under the race detector
-	PURGELAB_SUITE=integration $(GO) test -race $(TESTFLAGS) ./impl/node ./cmd/purgelabd/internal/{broker,peer,listen,httpapi,kafkaapi} \
-	  ./linearizability/probe/internal/{search,traffic,play/...,fault/...,adapter/external}
-	$(GO) test -race $(TESTFLAGS) -timeout 30m ./linearizability/probe
+	PURGELAB_SUITE=integration $(GO) test -race $(TESTFLAGS) $(CONCURRENT)
+	TMPDIR="$$(.ci/tmpdir)" $(GO) test -race $(TESTFLAGS) -timeout 30m ./linearizability/probe
+
+# race-packages compiles what test-race needs, and links and runs nothing.
+race-packages:
+	$(GO) list -race -test -deps -export $(CONCURRENT) ./linearizability/probe >/dev/null
 
 # These targets run a part of a suite, most of them with larger parameters.
 apidiff: export PURGELAB_SUITE := integration

@@ -1,20 +1,22 @@
 // Command testsuite runs one suite of purgelab's tests for the Makefile, and ends by listing what the
 // suite skipped, and why.
 //
-//	go run ./cmd/internal/testsuite SUITE PACKAGE... [FLAGS OF GO TEST]
+//	go run ./cmd/internal/testsuite [-except PACKAGES] [-out DIR] SUITE PACKAGE... [FLAGS OF GO TEST]
 //
 // The quick suite is a plain go test. For a later suite the command finds the tests that call its
 // functions in package suite, so that it repeats no others. It fails if a test skips itself in favour
-// of a suite that would not find it. The events of go test stay in out/test-SUITE.json.
+// of a suite that would not find it. The events of go test stay in DIR/test-SUITE.json.
 package main
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -29,8 +31,15 @@ func main() {
 }
 
 func run(args []string, out io.Writer) error {
+	own := flag.NewFlagSet("testsuite", flag.ContinueOnError)
+	except := own.String("except", "", "leave out these packages, separated by spaces")
+	dir := own.String("out", "out", "the directory for the events of go test")
+	if err := own.Parse(args); err != nil {
+		return err
+	}
+	args = own.Args()
 	if len(args) < 2 || !slices.Contains(suite.Names, suite.Name(args[0])) {
-		return fmt.Errorf("usage: testsuite SUITE PACKAGE... [FLAGS]; the suites are %v", suite.Names)
+		return fmt.Errorf("usage: testsuite [-except PACKAGES] [-out DIR] SUITE PACKAGE... [FLAGS]; the suites are %v", suite.Names)
 	}
 	if err := suite.CheckServers(strings.Fields(os.Getenv(suite.ServersVariable))...); err != nil {
 		return err
@@ -39,6 +48,10 @@ func run(args []string, out io.Writer) error {
 	var flags []string
 	if i := slices.IndexFunc(packages, func(arg string) bool { return strings.HasPrefix(arg, "-") }); i >= 0 {
 		packages, flags = packages[:i], packages[i:]
+	}
+	packages, err := listPackages(packages, strings.Fields(*except))
+	if err != nil {
+		return err
 	}
 	members, err := findMembers()
 	if err != nil {
@@ -59,15 +72,32 @@ func run(args []string, out io.Writer) error {
 		fmt.Fprintln(out, "The property tests use", seed)
 		cmd.Env = append(cmd.Env, seed)
 	}
-	return follow(cmd, newReport(name, members, out))
+	return follow(cmd, newReport(name, members, out), *dir)
 }
 
-// follow runs go test, and passes its events to the report.
-func follow(cmd *exec.Cmd, r *report) error {
-	if err := os.MkdirAll("out", 0o755); err != nil {
+// listPackages returns the import paths that match some patterns, in their order, and match none of the excepted ones.
+func listPackages(patterns, except []string) ([]string, error) {
+	packages, err := goList("{{.ImportPath}}", patterns...)
+	if err != nil || len(except) == 0 {
+		return packages, err
+	}
+	excepted, err := goList("{{.ImportPath}}", except...)
+	if err != nil {
+		return nil, err
+	}
+	packages = slices.DeleteFunc(packages, func(pkg string) bool { return slices.Contains(excepted, pkg) })
+	if len(packages) == 0 {
+		return nil, errors.New("-except leaves no package")
+	}
+	return packages, nil
+}
+
+// follow runs go test, and passes its events to the report and to a file in dir.
+func follow(cmd *exec.Cmd, r *report, dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	log, err := os.Create(fmt.Sprintf("out/test-%s.json", r.suite))
+	log, err := os.Create(filepath.Join(dir, fmt.Sprintf("test-%s.json", r.suite)))
 	if err != nil {
 		return err
 	}

@@ -53,6 +53,18 @@ func TestEachSuiteRunsItsOwnTests(t *testing.T) {
 	}
 }
 
+// CI runs a suite in two parts: some packages, and all except those.
+func TestExceptLeavesOutPackages(t *testing.T) {
+	enterModule(t, "")
+	all, err := listPackages([]string{"./linearizability/suite", "./..."}, nil)
+	require.NoError(t, err)
+	require.Equal(t, []string{suitePackage, "purgelab"}, all)
+	rest, err := listPackages([]string{"./linearizability/suite", "./..."}, []string{"./linearizability/..."})
+	require.NoError(t, err)
+	require.Equal(t, []string{"purgelab"}, rest)
+	require.ErrorContains(t, run([]string{"-except", "./...", "quick", "."}, new(strings.Builder)), "leaves no package")
+}
+
 func TestATestWithoutASuiteFails(t *testing.T) {
 	suite.Integration(t)
 	enterModule(t, `var mark func(testing.TB); func init() { mark = suite.Nightly }; func TestHidden(t *testing.T) { mark(t) }`)

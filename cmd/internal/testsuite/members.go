@@ -56,11 +56,7 @@ func findMembers() (members, error) {
 }
 
 // selection returns those of some packages that have tests of a suite, and the tests' pattern for -run.
-func (m members) selection(name suite.Name, patterns []string) (packages []string, run string, err error) {
-	all, err := goList("{{.ImportPath}}", patterns...)
-	if err != nil {
-		return nil, "", err
-	}
+func (m members) selection(name suite.Name, all []string) (packages []string, run string, err error) {
 	var tests []string
 	for _, pkg := range all {
 		for _, test := range m[name] {
@@ -70,7 +66,7 @@ func (m members) selection(name suite.Name, patterns []string) (packages []strin
 		}
 	}
 	if len(tests) == 0 {
-		return nil, "", fmt.Errorf("the %s suite has no test in %s", name, strings.Join(patterns, " "))
+		return nil, "", fmt.Errorf("the %s suite has no test in %s", name, strings.Join(all, " "))
 	}
 	return slices.Compact(packages), "^(" + strings.Join(tests, "|") + ")$", nil
 }
