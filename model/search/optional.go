@@ -45,6 +45,29 @@ type move struct {
 	taken []Taken
 }
 
+// chain is a sequence of Optional steps, and the state that results. It shares all but its last step with its prefix.
+type chain struct {
+	state  State
+	used   multiset
+	prefix *chain // nil in the empty chain
+	last   Taken
+	length int
+	// id is the sum of classID over the steps, and so ignores their order.
+	id uint64
+}
+
+// followedBy returns the steps of the chain, and then x.
+func (c *chain) followedBy(x Taken) []Taken {
+	taken := make([]Taken, c.length+1)
+	taken[c.length] = x
+	for ; c.prefix != nil; c = c.prefix {
+		taken[c.length-1] = c.last
+	}
+	return taken
+}
+
+func classID(class int32) uint64 { return Mix(1, uint64(class)) }
+
 // site describes the end of a partial linearization, where the search tries to append operations
 // whose outcome the client never learned, such as timed-out requests.
 type site struct {
@@ -81,13 +104,12 @@ func (s *supply) chains(at *site, x int32) []move {
 		if s.unlimited {
 			chain.used = at.used
 		}
-		id := s.chainID(chain.taken)
 		outcomes = s.apply(chain.state, x, outcomes[:0])
 		for i, next := range outcomes {
-			after[id] = append(after[id], next)
+			after[chain.id] = append(after[chain.id], next)
 			hash := at.view.hash(next)
-			if results.add(s.meter, hash, chain.used) && !s.canWait(chain.taken, after, at.view, hash) {
-				moves = append(moves, move{next, chain.used, append(slices.Clip(chain.taken), Taken{x, int32(i)})})
+			if results.add(s.meter, hash, chain.used) && !s.canWait(chain, after, at.view, hash) {
+				moves = append(moves, move{next, chain.used, chain.followedBy(Taken{x, int32(i)})})
 			}
 		}
 	}
@@ -162,9 +184,9 @@ func (s *supply) charged(used multiset) int {
 // closure lists, breadth first, the sequences of operations of unknown outcome that could be
 // linearized just before operation x. The parameter "candidates" lists the operations to draw from,
 // as classes of identical requests.
-func (s *supply) closure(at *site, candidates []int32, x int32) []move {
+func (s *supply) closure(at *site, candidates []int32, x int32) []*chain {
 	postponer, _ := s.Model.(Postponer)
-	chains := []move{{state: at.state, used: at.used}}
+	chains := []*chain{{state: at.state, used: at.used}}
 	seen := frontier{}
 	var outcomes []State
 	defer func(bytes int64) { s.bytes = bytes }(s.bytes)
@@ -192,8 +214,8 @@ func (s *supply) closure(at *site, candidates []int32, x int32) []move {
 					hash = Mix(used.hash(), uint64(i))
 				}
 				if seen.add(s.meter, hash, used) {
-					s.keep(sizeOf(next) + takenBytes*len(from.taken))
-					chains = append(chains, move{next, used, append(slices.Clip(from.taken), Taken{step, int32(i)})})
+					s.keep(sizeOf(next) + takenBytes*from.length)
+					chains = append(chains, &chain{next, used, from, Taken{step, int32(i)}, from.length + 1, from.id + classID(class)})
 				}
 			}
 		}
@@ -201,24 +223,13 @@ func (s *supply) closure(at *site, candidates []int32, x int32) []move {
 	return chains[1:]
 }
 
-// chainID hashes a sequence of requests whose outcome is unknown, such as timed-out ones. The hash
-// ignores their order, and does not distinguish requests that differ only in when they were sent.
-func (s *supply) chainID(chain []Taken) uint64 {
-	var id uint64
-	for _, t := range chain {
-		id += Mix(1, uint64(s.of[t.Step]))
-	}
-	return id
-}
-
 // canWait reports whether the linearizability search can discard an order as redundant. The order
-// consists of operations of unknown outcome (the parameter "chain") and then one completed operation.
+// consists of operations of unknown outcome (the chain c) and then one completed operation.
 // It is redundant if moving one of the former behind the completed operation gives the same state.
-func (s *supply) canWait(chain []Taken, after map[uint64][]State, v view, hash uint64) bool {
-	id := s.chainID(chain)
-	for i, t := range slices.Backward(chain) {
-		for _, without := range after[id-s.chainID(chain[i:i+1])] {
-			for _, next := range s.apply(without, t.Step, nil) {
+func (s *supply) canWait(c *chain, after map[uint64][]State, v view, hash uint64) bool {
+	for link := c; link.prefix != nil; link = link.prefix {
+		for _, without := range after[c.id-classID(s.of[link.last.Step])] {
+			for _, next := range s.apply(without, link.last.Step, nil) {
 				if v.hash(next) == hash {
 					return true
 				}
