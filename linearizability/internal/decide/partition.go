@@ -79,10 +79,10 @@ func Refutes(ctx context.Context, p *broker.Partition) bool {
 	return solve(ctx, p, Options{Checker: Fast, Limits: furtherLimits(&p.Problem)}).Verdict == verdict.Fail
 }
 
-// RefutesWithin is like Refutes with the given limit on steps. It also returns the steps that it has taken.
-func RefutesWithin(ctx context.Context, p *broker.Partition, steps int64) (refuted bool, taken int64) {
+// Within returns what a search of the given steps finds, and the steps that it has taken. Its pass may be vacuous.
+func Within(ctx context.Context, p *broker.Partition, steps int64) (found verdict.Verdict, taken int64) {
 	o := solve(ctx, p, Options{Checker: Fast, Limits: search.Limits{Steps: steps, Bytes: DefaultBytes}})
-	return o.Verdict == verdict.Fail, o.Steps
+	return o.Verdict, o.Steps
 }
 
 // FirstWrong returns the reply at which a search of the given steps finds that the history is not linearizable, or nil.

@@ -1,8 +1,6 @@
 package lifecycle
 
 import (
-	"slices"
-
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -46,11 +44,11 @@ func (s *placement) isOutdated(r *request, n int) bool {
 	case !s.clientsLag() || !s.numbered || n == 0 || at <= 0:
 		return false
 	case r.origin != nil && !isEmptyPoll(r.origin.Op):
-		return s.spans[r.origin.index].lo < n && (at == r.origin.next || at <= slices.Max(s.ends[:n]))
+		return s.spans[r.origin.index].lo < n && (at == r.origin.next || at <= s.ends[n-1])
 	case r.origin != nil && r.origin.Call > min(s.opened[n], s.windows[n-1].closed): // the client has moved since
 		return false
 	}
-	return at <= slices.Max(s.ends[:n])
+	return at <= s.ends[n-1]
 }
 
 // mayBePrefetched reports whether a poll may return records of life n that its consumer had asked for during the previous poll.
@@ -85,6 +83,6 @@ func (s *placement) checkConsumer(r *request, n int, l *Life) {
 // mayEndAt reports whether the acknowledged appends let life n end at the offset of a poll.
 func (s *placement) mayEndAt(r *request, n int) bool {
 	at := askedOffset(r.Op)
-	return slices.ContainsFunc(s.claims[at-1], func(c *request) bool { return s.spans[c.index].is(n) && c.Call <= r.Return }) &&
-		!slices.ContainsFunc(s.claims[at], func(c *request) bool { return s.spans[c.index].is(n) && c.Return < r.Call })
+	return s.hasPlaced(n, at-1, func(c *request) bool { return c.Call <= r.Return }) &&
+		!s.hasPlaced(n, at, func(c *request) bool { return c.Return < r.Call })
 }

@@ -16,6 +16,7 @@
 //	partition.go  indexes a partition's requests, and finds the replies that are wrong in every life
 //	placement.go  narrows down the lives of each reply by its time, payloads and offsets
 //	client.go     recognizes the polls of a client that has not found the new topic
+//	straggler.go  lets a write of unknown outcome reach a later life
 //	search.go     searches for the lives of the remaining replies
 //	result.go     builds the lives, and looks for evidence that each delay has ended
 package lifecycle

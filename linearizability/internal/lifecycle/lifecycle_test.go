@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/model/broker"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // kafkaHistory reads rows of the form f,offset,payloads,records. Each follows the one before.
@@ -91,4 +92,30 @@ func TestDeadline(t *testing.T) {
 	lives := split(t.Context(), t, h)
 	require.Nil(t, lives[1].Problem)
 	require.NotEqual(t, Tentative, lives[1].Basis)
+}
+
+// Copying each write of unknown outcome into every later life would exceed maxCopies.
+func TestALifeGetsOnlyTheStragglersThatItNeeds(t *testing.T) {
+	const lives, writes = 300, 10
+	var rows []string
+	for n := range lives {
+		rows = append(rows, fmt.Sprintf("Produce,0,a%d,", n))
+		for k := range writes {
+			rows = append(rows, fmt.Sprintf("Produce,,u%d-%d,", n, k))
+		}
+		rows = append(rows, deleteTopic, createTopic)
+	}
+	h := kafkaHistory(t, append(rows, "Produce,0,z,", "Fetch,0,,0=z;1=u0-0")...)
+	for i := range h.Ops {
+		if o := &h.Ops[i]; o.F == operation.Append && o.Answer.Position == nil {
+			o.Outcome, o.Return = operation.Unknown, never
+		}
+	}
+	found := split(t.Context(), t, h)
+	require.Len(t, found, lives+1)
+	for _, l := range found[:lives] {
+		require.Nil(t, l.Problem)
+		require.Less(t, len(l.Ops), 2*writes)
+	}
+	require.Greater(t, len(found[lives].Ops), lives*writes)
 }

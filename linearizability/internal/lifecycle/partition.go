@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"slices"
+	"sort"
 
 	"purgelab/model/broker"
 	"purgelab/model/op"
@@ -28,6 +29,28 @@ type request struct {
 	continues bool
 }
 
+// claims holds the appends that were acknowledged at one offset of any life, by call.
+type claims []claim
+
+type claim struct {
+	*request
+	// latest is the highest until of this claim and the earlier ones.
+	latest int64
+}
+
+func (c claims) with(r *request) claims {
+	if len(c) == 0 {
+		return claims{{r, r.until}}
+	}
+	return append(c, claim{r, max(r.until, c[len(c)-1].latest)})
+}
+
+// between returns a part of c that has every claim that can have reached the broker between two times.
+func (c claims) between(from, to int64) claims {
+	c = c[sort.Search(len(c), func(n int) bool { return c[n].latest >= from }):]
+	return c[:sort.Search(len(c), func(n int) bool { return c[n].Call > to })]
+}
+
 // partition holds the requests of a partition, except those that manage its topic.
 type partition struct {
 	number   op.Partition
@@ -35,14 +58,14 @@ type partition struct {
 	requests []*request // by call, like ops
 	replies  []*request // the answered ones, by return
 	appends  map[op.Payload][]*request
-	claims   map[int64][]*request // the acknowledged appends, by each of their offsets
+	claims   map[int64]claims // by offset
 	// numbered says that each offset of a life holds one record.
 	numbered  bool
 	lastPolls map[int]*request // by process
 }
 
 func (t *topic) newPartition(number op.Partition, ops []*operation.Op) *partition {
-	p := &partition{number: number, ops: ops, appends: map[op.Payload][]*request{}, claims: map[int64][]*request{}, lastPolls: map[int]*request{}}
+	p := &partition{number: number, ops: ops, appends: map[op.Payload][]*request{}, claims: map[int64]claims{}, lastPolls: map[int]*request{}}
 	p.numbered = t.Rules.Kind == broker.Log && !t.Rules.Restarts && !t.Rules.Protocol && t.Excerpt != broker.Sparse && first(t.admin, mayDelete) != nil
 	for i, o := range ops {
 		r := &request{Op: o, index: i, until: t.end(o), first: unknown, next: unknown}
@@ -76,7 +99,7 @@ func (p *partition) addOffsets(r *request) {
 		for k, payload := range r.Ask.Payloads {
 			p.appends[payload] = append(p.appends[payload], r)
 			if at := r.first + int64(k); r.first != unknown {
-				p.claims[at] = append(p.claims[at], r)
+				p.claims[at] = p.claims[at].with(r)
 			}
 		}
 	case len(records) > 0 && !slices.ContainsFunc(records, func(record operation.Record) bool { return record.At == nil }):

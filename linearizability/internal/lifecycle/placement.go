@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"sort"
 
@@ -34,9 +35,12 @@ type placement struct {
 	// later one. entered is the time from which a server has that life or a later one: a group's coordinator, or with "" all.
 	opened  []int64
 	entered map[string][]int64
-	// spare holds one call for each record that may have any offset, and ends the highest offset that a life may reach.
+	// lastPlaced is the last call of a reply that has only that life.
+	lastPlaced []int64
+	// spare holds one call for each record that may have any offset, except those of stragglers. If it is nil, any number may.
 	spare [][]int64
-	ends  []int64
+	// ends is the highest offset that a life or an earlier one may reach.
+	ends []int64
 }
 
 // with returns the placement in which the given replies have the lives that life selects.
@@ -48,11 +52,29 @@ func (s *placement) with(replies []*request, life func(*request) int) *placement
 	for before := []span(nil); !slices.Equal(before, next.spans); {
 		before = slices.Clone(next.spans)
 		next.survey()
-		for _, r := range next.replies {
-			next.narrow(r)
-		}
+		next.narrowAll()
 	}
 	return next
+}
+
+// sweep narrows the spans once, without counting spare records. A reply may at first have every earlier life, so that
+// counting them would take time for each pair of a request and a life.
+func (s *placement) sweep() {
+	s.surveyReplies()
+	s.ends = slices.Repeat([]int64{math.MaxInt64}, len(s.windows))
+	s.narrowAll()
+	s.misfit = nil // with finds the first one under all rules
+}
+
+func (s *placement) narrowAll() {
+	for _, r := range s.replies {
+		s.narrow(r)
+	}
+}
+
+// place gives a reply the one life n.
+func (s *placement) place(r *request, n int) {
+	s.spans[r.index], s.lastPlaced[n] = span{n, n}, max(s.lastPlaced[n], r.Call)
 }
 
 // guess returns the placement in which each reply, in the order of their returns, takes the likeliest life that is left.
@@ -62,7 +84,7 @@ func (s *placement) guess() *placement {
 	for _, r := range g.replies {
 		lives := g.byLikelihood(r, g.spans[r.index])
 		n := lives[max(0, slices.IndexFunc(lives, func(n int) bool { return g.fits(r, n) }))]
-		g.spans[r.index] = span{n, n}
+		g.place(r, n)
 		g.narrow(r)
 	}
 	return g.with(nil, nil)
@@ -82,29 +104,37 @@ func (s *placement) byLikelihood(r *request, of span) []int {
 // survey computes the fields that follow from the spans.
 func (s *placement) survey() {
 	s.work -= len(s.requests) / 2
-	s.opened, s.entered = slices.Repeat([]int64{never}, len(s.windows)+1), map[string][]int64{}
+	s.surveyReplies()
 	s.spare, s.ends = make([][]int64, len(s.windows)), make([]int64, len(s.windows))
-	for _, r := range s.replies {
-		s.show(r)
-	}
 	for _, r := range s.requests {
 		sp := &s.spans[r.index]
-		for !r.HasAnswer() && sp.lo < sp.hi && s.isOver(r, sp.lo) {
-			sp.lo++
+		if !r.HasAnswer() {
+			sp.lo = s.firstNotOver(r, *sp)
 		}
 		if isEmptyPoll(r.Op) && sp.hi == 0 {
 			s.ends[0] = max(s.ends[0], askedOffset(r.Op))
 		} else if r.HasAnswer() {
 			s.ends[sp.lo] = max(s.ends[sp.lo], r.next)
 		}
-		for n := sp.hi; r.F == operation.Append && r.Outcome != operation.NoEffect && (sp.has(n) || s.mayRepeat(r, n)); n-- {
+		for n := s.lastOwn(r); r.F == operation.Append && r.Outcome != operation.NoEffect && (sp.has(n) || s.mayRepeat(r, n)); n-- {
 			if r.first == unknown || s.mayRepeat(r, n) {
 				s.spare[n] = append(s.spare[n], slices.Repeat([]int64{r.Call}, len(r.Ask.Payloads))...)
 			}
 		}
 	}
 	for n := range s.ends {
-		s.ends[n] += int64(len(s.spare[n]))
+		s.ends[n] += int64(len(s.spare[n]) + s.stragglers.records[n])
+		if n > 0 {
+			s.ends[n] = max(s.ends[n], s.ends[n-1])
+		}
+	}
+}
+
+func (s *placement) surveyReplies() {
+	s.opened, s.entered = slices.Repeat([]int64{never}, len(s.windows)+1), map[string][]int64{}
+	s.lastPlaced = make([]int64, len(s.windows))
+	for _, r := range s.replies {
+		s.show(r)
 	}
 }
 
@@ -118,6 +148,9 @@ func (s *placement) show(r *request) {
 			times[n] = time
 		}
 		return times
+	}
+	if sp := s.spans[r.index]; sp.lo == sp.hi {
+		s.place(r, sp.lo)
 	}
 	switch {
 	case r.Answer.Code == op.NotFound, s.Lags && isEmptyPoll(r.Op), r.impossible != nil:
@@ -141,6 +174,12 @@ func (s *placement) isOver(r *request, n int) bool {
 	return !stale && (!s.slow && after(s.opened) && !s.mayBePrefetched(r, n) || goesBack || after(s.entered[""]) || after(s.entered[server(r.Op)]))
 }
 
+// firstNotOver returns the first life of a span that is not over for a request, or else the last. The lives before one
+// that is over are over too.
+func (s *placement) firstNotOver(r *request, of span) int {
+	return of.lo + sort.Search(of.hi-of.lo, func(n int) bool { return !s.isOver(r, of.lo+n) })
+}
+
 // mayRepeat reports whether an earlier attempt of a write may have changed a life before its own. A deletion makes the
 // leader fail the writes that wait for its followers.
 func (s *placement) mayRepeat(r *request, n int) bool {
@@ -150,6 +189,9 @@ func (s *placement) mayRepeat(r *request, n int) bool {
 // narrow removes the lives that cannot have given a reply, and places the appends that the reply then depends on.
 func (s *placement) narrow(r *request) {
 	sp := s.spans[r.index]
+	if r.impossible == nil {
+		sp.lo = s.firstNotOver(r, sp)
+	}
 	for sp.lo <= sp.hi && !s.fits(r, sp.lo) {
 		sp.lo++
 	}
@@ -167,7 +209,7 @@ func (s *placement) narrow(r *request) {
 	}
 	for _, record := range r.Answer.Records {
 		if a := s.appends[record.Payload]; len(a) == 1 && a[0].HasAnswer() && !s.mayRepeat(a[0], sp.lo) {
-			s.spans[a[0].index] = sp
+			s.place(a[0], sp.lo)
 		}
 	}
 	for r.F == operation.Append && s.followsAppend(r.first, sp.lo) && s.spareBy(r, sp.lo) == 0 {
@@ -175,7 +217,8 @@ func (s *placement) narrow(r *request) {
 		if len(before) != 1 || s.spans[before[0].index] == sp {
 			break
 		}
-		r, s.spans[before[0].index] = before[0], sp
+		r = before[0]
+		s.place(r, sp.lo)
 	}
 }
 
@@ -204,7 +247,7 @@ func (s *placement) fits(r *request, n int) bool {
 // mayReach reports whether the appends before the reply r may have filled the offsets of life n just below end.
 func (s *placement) mayReach(r *request, end int64, n int) bool {
 	spare := s.spareBy(r, n)
-	for ; spare >= 0 && s.followsAppend(end, n) && s.claimants(r, end-1, n) == nil; end-- {
+	for ; spare >= 0 && int64(spare) < end && s.followsAppend(end, n) && s.claimants(r, end-1, n) == nil; end-- {
 		spare--
 	}
 	return spare >= 0
@@ -221,9 +264,16 @@ func (s *placement) mayHold(n int, at int64, payload op.Payload) bool {
 
 // isTaken reports whether life n has another payload at an offset. A retry with the same sequence number gets the same offset.
 func (s *placement) isTaken(n int, at int64, payload op.Payload, sequence *op.Sequence) bool {
-	return slices.ContainsFunc(s.claims[at], func(c *request) bool {
+	return s.hasPlaced(n, at, func(c *request) bool {
 		retry := sequence != nil && c.Ask.Sequence != nil && *sequence == *c.Ask.Sequence
-		return c.Ask.Payloads[at-c.first] != payload && s.spans[c.index].is(n) && !retry
+		return c.Ask.Payloads[at-c.first] != payload && !retry
+	})
+}
+
+// hasPlaced reports whether a selected append was acknowledged at an offset, and has only life n.
+func (s *placement) hasPlaced(n int, at int64, selects func(*request) bool) bool {
+	return slices.ContainsFunc(s.claims[at].between(s.windows[n].from, s.lastPlaced[n]), func(c claim) bool {
+		return s.spans[c.index].is(n) && selects(c.request)
 	})
 }
 
@@ -234,9 +284,9 @@ func (s *placement) followsAppend(at int64, n int) bool {
 
 // claimants returns the appends that may have been acknowledged at an offset of life n, and were sent before the reply r.
 func (s *placement) claimants(r *request, at int64, n int) (appends []*request) {
-	for _, c := range s.claims[at] {
-		if s.spans[c.index].has(n) && c.Call <= r.Return {
-			appends = append(appends, c)
+	for _, c := range s.claims[at].between(s.windows[n].from, r.Return) {
+		if s.spans[c.index].has(n) {
+			appends = append(appends, c.request)
 		}
 	}
 	return appends
@@ -244,5 +294,8 @@ func (s *placement) claimants(r *request, at int64, n int) (appends []*request) 
 
 // spareBy counts the records that life n may have got at any offset before the reply r.
 func (s *placement) spareBy(r *request, n int) int {
-	return sort.Search(len(s.spare[n]), func(i int) bool { return s.spare[n][i] > r.Return })
+	if s.spare == nil {
+		return math.MaxInt
+	}
+	return s.stragglers.records[n] + sort.Search(len(s.spare[n]), func(i int) bool { return s.spare[n][i] > r.Return })
 }

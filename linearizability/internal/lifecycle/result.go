@@ -14,12 +14,12 @@ type member struct {
 	open, reset bool
 }
 
-// members returns the requests that may have reached each life, by call.
+// members returns the requests that may have reached each life, by call, except its stragglers.
 func (s *placement) members() [][]member {
 	lives := make([][]member, len(s.windows))
 	for i, r := range s.requests {
 		sp := s.spans[i]
-		for n := sp.hi; sp.has(n) || s.mayRepeat(r, n); n-- {
+		for n := s.lastOwn(r); sp.has(n) || s.mayRepeat(r, n); n-- {
 			switch {
 			case !r.HasAnswer() && (!r.Writes() || r.Outcome == operation.NoEffect):
 				lives[n] = append(lives[n], member{index: i})
@@ -75,13 +75,15 @@ func (l *Life) report(p *Problem) {
 // lives returns the result of the search.
 func (x *assignment) lives(ctx context.Context) ([]*Life, error) {
 	s, lives, copies := x.result, make([]*Life, len(x.windows)), -len(x.requests)
-	for n, members := range s.members() {
-		copies += len(members)
+	members, chosen := s.members(), x.livesWithChoice()
+	for n := range lives {
+		ops := x.withNeededStragglers(ctx, n, x.operations(n, members[n]))
+		copies += len(ops) - min(n, 1)
 		if copies > maxCopies {
 			return nil, ErrTooManyCopies
 		}
 		w := x.windows[n]
-		lives[n] = &Life{Partition: x.number, Ops: x.operations(n, members), Previous: w.request, MayBeDeleted: never, Basis: x.basis(n), Problem: x.problems[n]}
+		lives[n] = &Life{Partition: x.number, Ops: ops, Previous: w.request, MayBeDeleted: never, Basis: x.basis(n, chosen[n]), Problem: x.problems[n]}
 		if n > 0 {
 			lives[n-1].Next, lives[n].Exists = w.request, returnOf(w.creation)
 		}
@@ -100,7 +102,7 @@ func (x *assignment) lives(ctx context.Context) ([]*Life, error) {
 		}
 	}
 	for n := 0; n+1 < len(lives) && x.found && !x.slow; n++ {
-		x.checkDelay(ctx, n, lives[n])
+		x.checkDelay(ctx, n, lives[n], members[n])
 	}
 	x.addAdminRequests(lives)
 	return lives, nil
@@ -114,9 +116,24 @@ func (s *placement) home(r *request) int {
 	return s.byLikelihood(r, s.spans[r.index])[0]
 }
 
+// livesWithChoice reports, by life, whether its window has a reply that overlaps another one too.
+func (x *assignment) livesWithChoice() []bool {
+	lowest := slices.Repeat([]int{len(x.windows)}, len(x.windows)+1) // of such replies, by their highest life
+	for _, r := range x.replies {
+		if sp := x.reach[r.index]; sp.lo < sp.hi {
+			lowest[sp.hi] = min(lowest[sp.hi], sp.lo)
+		}
+	}
+	choice := make([]bool, len(x.windows))
+	for n := range slices.Backward(choice) {
+		lowest[n] = min(lowest[n], lowest[n+1])
+		choice[n] = lowest[n] <= n
+	}
+	return choice
+}
+
 // basis says what it means if life n of the result fails.
-func (x *assignment) basis(n int) Basis {
-	choice := slices.ContainsFunc(x.replies, func(r *request) bool { return x.reach[r.index].has(n) && !x.reach[r.index].is(n) })
+func (x *assignment) basis(n int, choice bool) Basis {
 	switch {
 	case !choice && (n == x.blamed || x.exact):
 		return Certain
@@ -150,7 +167,7 @@ func (x *assignment) addAdminRequests(lives []*Life) {
 
 // checkDelay examines the replies that life n gave after the acknowledgement of its deletion. A delay could excuse a broker
 // that never deletes the topic, or one that loses writes, so the history must rule those out.
-func (x *assignment) checkDelay(ctx context.Context, n int, l *Life) {
+func (x *assignment) checkDelay(ctx context.Context, n int, l *Life, members []member) {
 	next := &x.windows[n+1]
 	late := filter(l.Requests, func(o *operation.Op) bool { return o.HasAnswer() && o.Call > next.to })
 	l.Late = len(filter(late, func(o *operation.Op) bool { return !o.Ask.OfPoll }))
@@ -170,7 +187,7 @@ func (x *assignment) checkDelay(ctx context.Context, n int, l *Life) {
 			l.report(&Problem{Kind: LongDelay, Reply: o, Deletion: next.request})
 		}
 		restarted := x.result.opened[n+1] != never && x.result.opened[n+1] > o.Call
-		if !restarted && !checked[server(o)] && !x.showsDeletionAfter(ctx, o, n, l) {
+		if !restarted && !checked[server(o)] && !x.showsDeletionAfter(ctx, o, n, x.operations(n, members)) {
 			l.report(&Problem{Kind: EndlessDelay, Reply: o, Deletion: next.request})
 		}
 		checked[server(o)] = true
@@ -178,8 +195,8 @@ func (x *assignment) checkDelay(ctx context.Context, n int, l *Life) {
 }
 
 // showsDeletionAfter reports whether the server of a late reply of life n later gives one that this life cannot have given.
-func (x *assignment) showsDeletionAfter(ctx context.Context, late *operation.Op, n int, l *Life) bool {
-	ops := slices.Clone(l.Ops)
+func (x *assignment) showsDeletionAfter(ctx context.Context, late *operation.Op, n int, own []operation.Op) bool {
+	ops := slices.Clone(own)
 	for _, r := range x.requests {
 		switch home := x.result.home(r); {
 		case r.until < late.Call || server(r.Op) != server(late):
@@ -189,5 +206,5 @@ func (x *assignment) showsDeletionAfter(ctx context.Context, late *operation.Op,
 			ops = append(ops, *r.Op)
 		}
 	}
-	return x.refutes(ctx, ops, thoroughSteps)
+	return x.refutes(ctx, n, ops, thoroughSteps)
 }

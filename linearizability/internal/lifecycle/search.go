@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
 )
@@ -24,7 +25,8 @@ type assignment struct {
 	// slow is set if only a settled event or a promised deadline ends a delay, and exact if a slow broker has the same windows.
 	slow, exact bool
 	// reach holds, by request, the lives whose windows it overlaps.
-	reach []span
+	reach      []span
+	stragglers stragglers
 	// base is an offset from which the history has every append of the first life.
 	base     int64
 	checked  map[string]bool // whether the checker has refuted a life, by its members
@@ -93,7 +95,8 @@ func (x *assignment) begin() *placement {
 	if x.windows[0].creation != nil && x.Excerpt == broker.Whole && !slices.ContainsFunc(x.replies, used) {
 		x.base = 0
 	}
-	s.spans = x.reach
+	x.stragglers, s.spans = x.findStragglers(), slices.Clone(x.reach)
+	s.sweep()
 	return s.with(nil, nil)
 }
 
@@ -165,7 +168,7 @@ func (s *placement) fails(ctx context.Context, steps int) bool {
 	for n, members := range s.members() {
 		key := fmt.Sprint(n, steps, members)
 		if _, ok := s.checked[key]; !ok {
-			s.checked[key] = s.refutes(ctx, s.operations(n, members), steps)
+			s.checked[key] = s.refutes(ctx, n, s.operations(n, members), steps)
 		}
 		s.work -= len(members)
 		if s.checked[key] {
@@ -175,12 +178,12 @@ func (s *placement) fails(ctx context.Context, steps int) bool {
 	return false
 }
 
-// refutes reports whether the checker finds the operations of a life not to be linearizable. One that gives up does not.
-func (t *topic) refutes(ctx context.Context, ops []operation.Op, steps int) bool {
+// check runs the checker on the operations of a life.
+func (t *topic) check(ctx context.Context, ops []operation.Op, steps int) verdict.Verdict {
 	const setupWork = 20
-	refuted, taken := decide.RefutesWithin(ctx, t.problem(ops), int64(steps+stepsPerOp*len(ops)))
+	found, taken := decide.Within(ctx, t.problem(ops), int64(steps+stepsPerOp*len(ops)))
 	t.work -= setupWork + len(ops) + int(taken)
-	return refuted
+	return found
 }
 
 func (t *topic) problem(ops []operation.Op) *broker.Partition {
@@ -202,7 +205,7 @@ func (x *assignment) present(ctx context.Context) {
 				s.spans = slices.Clone(s.spans)
 				s.spans[s.misfit.index] = span{n, n}
 			}
-			ops := s.operations(n, s.members()[n])
+			ops := s.withStragglers(n, s.operations(n, s.members()[n]))
 			if wrong := decide.FirstWrong(ctx, x.problem(ops), int64(thoroughSteps+stepsPerOp*len(ops))); wrong != nil {
 				x.result, x.wrong, x.blamed = &s, wrong, n
 				return
