@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -23,7 +24,11 @@ func (t *topology) addOutage(r *check.Result, p *broker.Partition, part []operat
 	if x == nil || r.Verdict == verdict.Fail {
 		return nil
 	}
-	switch f := x.worstFinding(); {
+	f := x.worstFinding()
+	if r.Verdict == verdict.Pass && (f == nil || f.rule.verdict == verdict.Pass) {
+		f = cmp.Or(x.servesNoRecord(), f)
+	}
+	switch {
 	case f == nil:
 	case f.rule.verdict == verdict.Fail:
 		r.Property, r.Checker, r.Evidence, r.Order = AvailabilityProperty, decide.Rules, nil, nil
@@ -48,6 +53,8 @@ func (x *progress) sentence(f *finding) string {
 // remedy names what the history could record to decide a finding, or returns "".
 func (x *progress) remedy(f *finding) string {
 	switch last := lastOf(f.failures); {
+	case f.rule == unservedLog:
+		return "; poll until a message has been read"
 	case last.HasAnswer() && x.served(last):
 		return "; record a settled event, and poll after it"
 	case x.Undeclared:
@@ -102,6 +109,11 @@ func (x *progress) wordUnreadableRecord(f *finding) string {
 		len(f.failures), operation.Printable(f.payload), x.wordFailure(lastOf(f.failures)))
 }
 
+func (x *progress) wordUnservedLog(f *finding) string {
+	return fmt.Sprintf("no poll returned any of the acknowledged messages, such as %s, although clients asked: %s",
+		operation.Printable(f.payload), x.wordFailure(lastOf(f.failures)))
+}
+
 func (x *progress) wordErrorsBeforeDeletion(f *finding) string {
 	return fmt.Sprintf("%d requests like %s failed until the topic was deleted, the last one with %q",
 		len(f.failures), x.quote(f.failures[0]), x.errorOf(lastOf(f.failures)))
@@ -117,6 +129,8 @@ func (x *progress) wordFailure(o *operation.Op) string {
 	switch text := x.errorOf(o); {
 	case text != "":
 		return fmt.Sprintf("%s was refused with %q", x.quote(o), text)
+	case o.Unread():
+		return x.quote(o) + " has no recorded result"
 	case o.HasAnswer():
 		return x.quote(o) + " returned nothing"
 	}

@@ -42,7 +42,7 @@ func newProgress(t *topology, p *broker.Partition, part []operation.Op) *progres
 		}
 	}
 	x.ops = slices.DeleteFunc(x.ops, func(o *operation.Op) bool { return o.Ask.OfPoll })
-	if t.Excerpt != broker.Whole || !slices.ContainsFunc(x.ops, func(o *operation.Op) bool { return !x.served(o) || x.mayWithhold(o) }) {
+	if t.Excerpt != broker.Whole || !slices.ContainsFunc(x.ops, func(o *operation.Op) bool { return !x.served(o) || x.mayWithhold(o) || o.Unread() }) {
 		return nil
 	}
 	for _, o := range sortedByCall(x.ops) {

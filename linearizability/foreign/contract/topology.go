@@ -15,6 +15,8 @@ type topology struct {
 	*History
 	// created holds, by topic, the return of its last recreate-topic that the history records as a partition of its own.
 	created map[string]int64
+	// recreations holds, by topic, the calls of those requests.
+	recreations map[string][]int64
 	// single is set if all partitions are creations of one topic's only partition.
 	single bool
 	// all returns the operations that may have taken effect, by call.
@@ -26,7 +28,8 @@ type topology struct {
 }
 
 func newTopology(h *History, ops []operation.Op) *topology {
-	t := &topology{History: h, created: map[string]int64{}, written: map[op.Partition]bool{}, read: map[op.Partition]bool{}}
+	t := &topology{History: h, created: map[string]int64{}, recreations: map[string][]int64{},
+		written: map[op.Partition]bool{}, read: map[op.Partition]bool{}}
 	t.all = sync.OnceValue(func() []*operation.Op { return sortedByCall(operation.Effective(ops)) })
 	t.firstCalls = sync.OnceValue(func() map[int]int64 {
 		calls := map[int]int64{}
@@ -50,6 +53,7 @@ func newTopology(h *History, ops []operation.Op) *topology {
 		case life == nil && o.F == operation.RecreateTopic:
 			topic := h.topicName(o.Partition)
 			t.created[topic] = max(t.created[topic], o.Return)
+			t.recreations[topic] = append(t.recreations[topic], o.Call)
 			recreations++
 		}
 	}
@@ -68,7 +72,7 @@ func (t *topology) prepare(rules broker.Rules, part []operation.Op) *broker.Part
 	if life := t.lives[part[0].Partition]; life != nil {
 		rules.Placed = true
 		rules.MayLackAppends = life.Next != nil && t.written[life.Partition] || life.Exists == operation.Never
-		rules.MayLackReads = life.Next != nil && t.read[life.Partition]
+		rules.MayLackReads = life.Next != nil && t.read[life.Partition] && !onlyEmptyPolls(part, life.Next.Call)
 		if life.Next != nil {
 			rules.RemovedBefore = operation.Never
 		}
