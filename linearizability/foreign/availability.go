@@ -77,11 +77,12 @@ func (e ErrorReply) MayBeOutdated() bool {
 
 // loggedError is an ErrorReply as its file gives it. Its time is nil if it is not recorded.
 type loggedError struct {
-	line  int // of the operation
-	text  string
-	cause Cause
-	kafka fields.KafkaError
-	time  *stamp
+	line   int // of the operation
+	column int // of a JSON completion
+	text   string
+	cause  Cause
+	kafka  fields.KafkaError
+	time   *stamp
 	// thrown is ErrorReply.Thrown.
 	thrown bool
 }

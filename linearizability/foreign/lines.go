@@ -2,6 +2,7 @@ package foreign
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -21,7 +22,7 @@ func (r *Reader) jsonLine(e *jsonl.Event) error {
 	if e.OfNemesis {
 		return r.nemesisLine(e.Object)
 	}
-	m, err := r.addMark(e.Object, e.Process, completionType(history.Type(e.Type), &e.Values), e.Time)
+	m, err := r.addMark(e.Object, e.Process, r.completionType(history.Type(e.Type), &e.Values), e.Time)
 	if err != nil {
 		return err
 	}
@@ -48,6 +49,7 @@ func (r *Reader) jsonLine(e *jsonl.Event) error {
 		if r.failures == nil {
 			r.failures = map[int]loggedError{}
 		}
+		failure.column = m.column
 		r.failures[m.line] = failure
 	}
 	return nil
@@ -142,7 +144,9 @@ func (r *Reader) join(o *operation.Op, call, end *mark) error {
 		r.timeouts = append(r.timeouts, timeout{o.Line, end.time})
 	}
 	err := r.complete(o, end.kind, end.accepted)
-	if failure, ok := r.failures[end.line]; ok && err == nil {
+	if failure, ok := r.failures[end.line]; ok && failure.column != end.column && o.HasAnswer() {
+		return errors.New("this event shares its line with an error; write each event on a line of its own")
+	} else if ok && err == nil {
 		failure.time = new(end.time)
 		err = r.addErrorReply(o, end.kind, failure)
 	}

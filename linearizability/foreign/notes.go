@@ -35,6 +35,7 @@ const maxListed = 20
 
 type notes struct {
 	ignored []string    // at most maxListed+1
+	unused  [][2]string // each field or synonym, and a request that has no use for it
 	renamed [][2]string // each synonym, and the field that it was read as
 	commas  string      // how a table's cells with commas were read
 	joined  string      // the fields that together name a log
@@ -59,6 +60,14 @@ func (n *notes) ignore(field string) {
 	n.skipped = true
 	if len(n.ignored) <= maxListed && !slices.Contains(n.ignored, field) {
 		n.ignored = append(n.ignored, field)
+	}
+}
+
+// leaveUnused records that a request has a value in a field for which it has no use.
+func (n *notes) leaveUnused(name, f string) {
+	n.skipped = true
+	if len(n.unused) <= maxListed && !slices.Contains(n.unused, [2]string{name, f}) {
+		n.unused = append(n.unused, [2]string{strings.Clone(name), f})
 	}
 }
 
@@ -89,19 +98,37 @@ func (n *notes) readings() (out []string) {
 	return out
 }
 
+// ignoredFields names what was not read. A field that other requests use is followed by the request that does not.
+func (n *notes) ignoredFields() (listed []string) {
+	add := func(name, suffix string) {
+		if text := excerpt.Escape(excerpt.Value(name)) + suffix; !slices.Contains(listed, text) {
+			listed = append(listed, text)
+		}
+	}
+	isTopic := func(name string) bool { return fields.RoleOf(name) == fields.NamesTopic } // topics.go reads it
+	for _, name := range n.ignored {
+		if !n.isRenamed(name) && !isTopic(name) {
+			add(name, "")
+		}
+	}
+	for _, pair := range n.unused {
+		switch name, f := pair[0], pair[1]; {
+		case f == nemesis && slices.Contains(n.ignored, name) && !isTopic(name):
+		case f == nemesis, n.isRenamed(name), fields.MayMean(name) == 0, fields.Named(name) != 0:
+			add(name, " on "+f)
+		case !isTopic(name):
+			add(name, "")
+		}
+	}
+	if max(len(n.ignored), len(n.unused), len(listed)) > maxListed {
+		listed = append(listed[:min(len(listed), maxListed)], "and more")
+	}
+	return listed
+}
+
 func (n *notes) list() []Note {
 	var out []Note
-	var listed []string
-	for i, name := range n.ignored {
-		if n.isRenamed(name) || fields.RoleOf(name) == fields.NamesTopic {
-			continue // the former is unused only on some operations, and topics.go reads the latter
-		}
-		if i == maxListed {
-			name = "and more"
-		}
-		listed = append(listed, excerpt.Escape(excerpt.Value(name)))
-	}
-	if listed != nil {
+	if listed := n.ignoredFields(); listed != nil {
 		out = append(out, Note{"ignored fields", strings.Join(listed, ", ")})
 	}
 	for _, kind := range n.order {

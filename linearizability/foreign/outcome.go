@@ -11,8 +11,12 @@ import (
 
 // completionType returns the type of a completion whose code may be a Kafka error. A recorded fail stands, because its
 // author may know more than the error says.
-func completionType(recorded history.Type, v *fields.Values) history.Type {
-	switch failed, noEffect := v.Failure(); {
+func (r *Reader) completionType(recorded history.Type, v *fields.Values) history.Type {
+	failed, noEffect := v.Failure()
+	if failed {
+		r.dropAnswer(&v.Op.Answer)
+	}
+	switch {
 	case !failed || recorded != history.OK:
 		return recorded
 	case noEffect:
@@ -51,16 +55,27 @@ func (r *Reader) complete(o *operation.Op, kind history.Type, accepted bool) err
 		o.Outcome = operation.Answered
 	}
 	if !o.HasAnswer() {
-		if a.Code == op.OK && hasData(a) {
-			r.notes.count(unusedAnswers)
-		}
-		*a = operation.Answer{}
+		r.dropAnswer(a)
 	}
 	if o.F != operation.Register {
 		a.Session = 0
 	}
 	o.Normalize()
 	return nil
+}
+
+// dropAnswer clears the reply of a request that failed, and notes if it had data. An error's offset -1 is none.
+func (r *Reader) dropAnswer(a *operation.Answer) {
+	if a.Position != nil && a.Position.Offset < 0 {
+		a.Position = nil
+	}
+	if a.Found != nil && !*a.Found {
+		a.Found = nil
+	}
+	if hasData(a) {
+		r.notes.count(unusedAnswers)
+	}
+	*a = operation.Answer{}
 }
 
 func hasData(a *operation.Answer) bool {

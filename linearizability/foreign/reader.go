@@ -101,6 +101,7 @@ func Read(file string, format Format, r *bufio.Reader) ([]operation.Op, error) {
 // same clock. Equal process IDs in different files stand for different clients.
 func (r *Reader) Add(file string, format Format, in io.Reader) error {
 	r.lineBase, r.decoder.Ignore, r.decoder.Renamed, r.decoder.Opaque = r.lastLine, r.notes.ignore, r.notes.rename, true
+	r.decoder.Unused = r.notes.leaveUnused
 	r.source.files = append(r.source.files, sourceFile{file, r.lineBase})
 	r.processes.newScope(file)
 	b, buffered := in.(*bufio.Reader)

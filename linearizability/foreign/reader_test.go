@@ -137,3 +137,11 @@ func TestDocumentedFormats(t *testing.T) {
 		require.Contains(t, string(page), "`"+name+"`")
 	}
 }
+
+func TestErrorThatSharesItsLine(t *testing.T) {
+	events := call("purge", "", "") + "\r" + strings.ReplaceAll(call("Produce", appendA, `,"value":{"code":7}`), `"process":0`, `"process":1`)
+	var r Reader
+	require.NoError(t, r.Add("f", Auto, strings.NewReader(strings.ReplaceAll(events, "\n", "\r"))))
+	_, err := r.Finish()
+	require.ErrorContains(t, err, "write each event on a line of its own")
+}

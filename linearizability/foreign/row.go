@@ -3,6 +3,7 @@ package foreign
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"purgelab/linearizability/foreign/form"
@@ -29,7 +30,7 @@ func (t *table) readOperation(cells []form.Value) error {
 		switch cell := &cells[i]; {
 		case cell.Text == "":
 		case column == "":
-			t.notes.ignore(fmt.Sprintf("unnamed column %d", i+1))
+			t.notes.ignore(unnamedColumn(i))
 		case column == "outcome":
 			outcome = cell
 		case column == "records" && cell.Text == unknownCell:
@@ -50,12 +51,13 @@ func (t *table) readOperation(cells []form.Value) error {
 	if err := values.FinishRow(); err != nil {
 		return cells[0].Errorf("%w", err)
 	}
+	t.decoder.ReportUnused(&values)
 	t.noteKafkaWords(&values, values.Op.Line, values.Op.Column)
 	kind, err := t.rowOutcome(&values.Op, outcome, end)
 	if err != nil {
 		return err
 	}
-	kind = completionType(kind, &values)
+	kind = t.completionType(kind, &values)
 	item, failure := t.addOp(), failureOf(&values)
 	e := &t.ops[item]
 	*e = values.Op
@@ -87,6 +89,8 @@ func (t *table) readOperation(cells []form.Value) error {
 	}
 	return t.addMarks(e, cells, kind)
 }
+
+func unnamedColumn(index int) string { return fmt.Sprintf("unnamed column %d", index+1) }
 
 // errorRow records the error of a row, whose return cell is end.
 func (t *table) errorRow(e *operation.Op, kind history.Type, failure loggedError, end *form.Value) error {
@@ -178,14 +182,18 @@ func (t *table) set(v *fields.Values, column string, cell *form.Value) (err erro
 	case "partition":
 		err = fields.Unsigned(cell, &v.Op.Partition)
 	case "payloads":
+		v.Written |= operation.FieldPayloads
 		v.Op.Ask.Payloads, err = splitList(cell, func(part string) op.Payload { return op.Payload(part) })
 	case "records":
+		v.Written |= operation.FieldRecords
 		v.Op.Answer.Records, err = splitList(cell, parseRecord)
 	default:
 		if field := fields.Named(column); field != 0 {
 			err = t.decoder.Decode(field, cell, v)
 		} else if operation.IsGauge(column) && v.Op.F == operation.Count {
 			err = fields.Gauge(column, cell, &v.Op.Answer)
+		} else if operation.IsGauge(column) {
+			t.notes.leaveUnused(column, v.Op.F)
 		}
 	}
 	return err
@@ -213,6 +221,9 @@ func parseRecord(part string) operation.Record {
 	return operation.Record{Payload: op.Payload(part)}
 }
 
+// nemesisColumns are those that may have a cell in the row of an event of the test.
+var nemesisColumns = slices.Concat(requiredColumns, []string{"outcome", "note"})
+
 // nemesisRow reads a CSV row that records an event of the fault injector. The event's time is in
 // the "call" column.
 //
@@ -222,6 +233,11 @@ func (t *table) nemesisRow(cells []form.Value) error {
 	f, time := strings.ToLower(cells[t.f].Text), &cells[t.call]
 	if f == fenceEvent && cells[t.end].Text != "" {
 		time = &cells[t.end]
+	}
+	for i, column := range t.columns {
+		if cells[i].Text != "" && !slices.Contains(nemesisColumns, column) {
+			t.notes.leaveUnused(cmp.Or(t.written[i], unnamedColumn(i)), nemesis)
+		}
 	}
 	if f == settledEvent || f == fenceEvent || f == faultFreeEvent {
 		for _, cell := range []*form.Value{&cells[t.call], time} {

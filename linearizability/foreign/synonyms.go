@@ -52,18 +52,19 @@ func (t *table) readSynonyms(cells []form.Value, v *fields.Values, replied bool)
 		}
 		c.unrelated = c.unrelated || err == nil && v.Op.F == operation.Append && c.means.Has(operation.FieldPosition&^t.absent)
 		if c.unrelated && v.Op.F == operation.Purge {
+			t.notes.leaveUnused(c.name.Text, v.Op.F)
 			continue
 		}
 		extras = append(extras, fields.Extra{Name: &form.Value{Text: c.name.Text, Line: cell.Line, Column: cell.Column}, Value: cell})
 	}
-	missing, unsure := t.absent, operation.Fields(0)
+	missing, blank, unsure := t.absent, ^t.absent&^v.Written, operation.Fields(0)
 	if !replied {
-		missing &= operation.RequestFields
+		missing, blank = missing&operation.RequestFields, blank&operation.RequestFields
 	}
 	if v.Op.F == operation.Purge {
-		unsure = operation.FieldAt | operation.FieldKey // either would make the purge a partial one
+		blank, unsure = 0, operation.FieldAt|operation.FieldKey // either would make the purge a partial one
 	}
-	return t.decoder.ReadSynonyms(extras, v, missing, unsure, func(field operation.Fields, cell *form.Value) error {
+	return t.decoder.ReadSynonyms(extras, v, missing, blank, unsure, func(field operation.Fields, cell *form.Value) error {
 		t.read |= field
 		return t.set(v, field.String(), cell)
 	})
@@ -80,7 +81,7 @@ func (t *table) finishSynonyms(rows []operation.Op) error {
 	reads := slices.ContainsFunc(rows, func(o operation.Op) bool { return o.F != operation.Append })
 	placed := slices.ContainsFunc(rows, func(o operation.Op) bool { return o.Answer.Position != nil })
 	for _, c := range t.synonyms {
-		if c.unrelated && !placed {
+		if c.unrelated && !placed && !fields.NamesPosition(c.name.Text) {
 			return c.name.Errorf(`unknown field %q may mean "position", whose own column is empty: remove one of the two`, c.name.Text)
 		}
 		if c.counted > 2 && reads && c.means.Has(t.read&operation.FieldPosition) && t.notes.isRenamed(c.name.Text) {

@@ -2,6 +2,7 @@ package foreign
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,6 +40,15 @@ func TestSynonymsAreRead(t *testing.T) {
 		"process,call,return,f,payloads,strategy\np,1,2,append,a,\np,3,4,poll,,first": {
 			"process,call,return,f,payload,strategy\np,1,2,append,a,\np,3,4,poll,,first",
 		},
+		// A synonym fills the cells that the field's own column leaves empty.
+		"process,call,return,f,payloads,key,at,position\np,1,2,Produce,a,,,5\np,3,4,DeleteRecords,,,6,6\np,5,6,OffsetFetch,,g,,6\np,7,8,Fetch,,,6,": {
+			"process,call,return,f,payloads,group,offset,position\np,1,2,Produce,a,,5,\np,3,4,DeleteRecords,,,6,6\np,5,6,OffsetFetch,,g,6,\np,7,8,Fetch,,,6,",
+			"process,call,return,f,payloads,group,offset,position,at\np,1,2,Produce,a,,5,,\np,3,4,DeleteRecords,,,6,6,\np,5,6,OffsetFetch,,g,6,,\np,7,8,Fetch,,,6,,",
+		},
+		"process,call,return,f,payloads,position\np,1,2,append,a,5": {
+			"process,call,return,f,payloads,position,offset\np,1,2,append,a,,5",
+			"process,call,return,f,payloads,payload,position,offset\np,1,2,append,,a,5,",
+		},
 		// A synonym beside the field itself is another field.
 		"process,call,return,f,payloads,position\np,1,2,append,a,5\np,3,4,purge,,": {
 			"seq,id,process,call,return,f,payloads,position\n1,7,p,1,2,append,a,5\n2,8,p,3,4,purge,,",
@@ -62,6 +72,25 @@ func TestSynonymsAreRead(t *testing.T) {
 	require.Empty(t, r.Notes)
 }
 
+func TestNoCellIsIgnoredSilently(t *testing.T) {
+	const header = "process,call,return,f,payloads,"
+	for text, want := range map[string]string{
+		header + "offset,position\np,1,2,Produce,a,0,\np,3,4,Produce,b,7,1\n": "offset on append",
+		header + "at,max\np,1,2,append,a,0,9\n":                               "at on append, max on append",
+		header + "at,records\np,1,2,Fetch,a,0,\n":                             "payloads on poll",
+		header + "at,key\np,1,2,Fetch,,0,k\n":                                 "key on poll",
+		header + "at,group,position\np,1,2,OffsetCommit,,1,g,1\n":             "position on store-bookmark",
+		header + "records,hole_count\np,1,2,append,a,a,0\n":                   "hole_count on append, records on append",
+		header + "position,seq\np,1,2,append,a,0,1\np,3,4,purge,,,2\n":        "seq",
+		header + "partition\nnemesis,1,,settled,,1\np,2,3,append,a,1\n":       "partition on nemesis",
+		header + "offset,code\np,1,2,Produce,a,5,REQUEST_TIMED_OUT\n":         "1 ignored",
+		call("append", `,"value":{"payloads":["a"],"at":3}`, ""):              "at on append",
+	} {
+		require.True(t, slices.ContainsFunc(record(t, text).Notes, func(n Note) bool { return n.Why == want }), "%s\n%v", text, record(t, text).Notes)
+	}
+	require.Empty(t, record(t, header+"offset,position,at_time,key,code\np,1,2,Produce,a,-1,,,k,7\np,3,4,ListOffsets,,0,,-1,,0\n").Notes)
+}
+
 func TestAmbiguousSynonymsAreRefused(t *testing.T) {
 	const header = "process,call,return,f,payloads,"
 	for text, want := range map[string]string{
@@ -69,7 +98,7 @@ func TestAmbiguousSynonymsAreRefused(t *testing.T) {
 		header + "position,seq\np,1,2,purge,,,3":                                             `"seq" may mean "at" on this purge`,
 		header + "offset,seq\np,1,2,append,a,0,1":                                            `"seq" may mean "position"`,
 		header + "session,seq\np,1,2,append,a,7,1":                                           `"seq" may mean "sequence" or "position"`,
-		header + "position,offset\np,1,2,append,a,,0":                                        `"offset" may mean "position", whose own column is empty`,
+		header + "position,seq\np,1,2,append,a,,0":                                           `"seq" may mean "position", whose own column is empty`,
 		header + "sequence\np,1,2,append,a,1":                                                `sequence: name the column position`,
 		header + "id\np,1,2,append,a,17-0":                                                   `"id" may mean "position"`,
 		header + "kafka_offset\np,1,2,append,a,0":                                            `"kafka_offset" may mean "position"`,

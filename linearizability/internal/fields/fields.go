@@ -38,6 +38,7 @@ type Values struct {
 	kafkaError   KafkaError // see Failure
 	thrown       bool       // a client has thrown kafkaError as an exception
 	namesGroup   bool       // Op.Ask.Key is from a synonym such as group
+	dropsKey     bool       // the field key of a Fetch is that of a record
 }
 
 // Decoder decodes the request and reply fields of the events in one history.
@@ -45,6 +46,8 @@ type Decoder struct {
 	// Ignore receives the name of each field that is skipped. If it is nil, an unknown field
 	// is an error.
 	Ignore func(name string)
+	// Unused receives each field, or synonym of one, that has a value for which the request f has no use. It may be nil if Renamed is.
+	Unused func(name, f string)
 	// Renamed receives each synonym that is read as a known field. If it is nil, none is.
 	Renamed func(from, to string)
 	// Opaque accepts opaque positions. With Verbatim, every quoted position is opaque.

@@ -38,12 +38,16 @@ func KafkaRequest(name string) string { return kafkaRequests[squeeze(name)] }
 // Function sets the request of v to the one that f names, and returns its index in functions. A decoder that reads
 // synonyms also accepts Kafka's names. The caller must call Finish after it has decoded the other fields.
 func (d *Decoder) Function(f *form.Value, functions []string, v *Values) (int, error) {
-	i, err := OneOf("f", f, functions)
-	if err != nil {
-		if i = slices.Index(functions, KafkaRequest(f.Text)); i < 0 || d.Renamed == nil {
+	i := slices.Index(functions, f.Text)
+	if i < 0 && d.Renamed != nil {
+		i = slices.Index(functions, KafkaRequest(f.Text))
+		v.kafkaRequest = i >= 0
+	}
+	if i < 0 {
+		var err error
+		if i, err = OneOf("f", f, functions); err != nil {
 			return 0, err
 		}
-		v.kafkaRequest = true
 	}
 	v.Op.F = functions[i]
 	v.Op.Ask.NextOffset = v.kafkaRequest && (v.Op.F == operation.StoreBookmark || v.Op.F == operation.GetBookmark)
@@ -94,7 +98,7 @@ func (v *Values) readRecordKey() {
 	case v.Op.F == operation.Append && ask.Subject == "":
 		ask.Subject, ask.Key, v.RecordKey = ask.Key, "", true
 	case v.Op.F == operation.Poll && ask.At != nil && ask.Strategy != op.Next && !ask.AutoCommit:
-		ask.Key = ""
+		ask.Key, v.dropsKey = "", true
 	}
 }
 
@@ -148,11 +152,14 @@ func (v *Values) isKafkaError(text string) bool {
 	if v.kafkaRequest {
 		e = kafkaCode(text)
 	}
-	return e != "" && e != KafkaSuccess
+	return e != KafkaSuccess && (e != "" || v.kafkaRequest && isClientError(text))
 }
 
 // code decodes a reply code of the contract, or an error of Kafka.
 func (d *Decoder) code(x *form.Value, v *Values) error {
+	if x.Text == string(KafkaSuccess) && d.Renamed != nil { // most rows have it, and an error is slow to make
+		return nil
+	}
 	err := named(x, op.ParseCode, &v.Op.Answer.Code)
 	if err == nil || d.Renamed == nil {
 		return err
@@ -163,9 +170,11 @@ func (d *Decoder) code(x *form.Value, v *Values) error {
 	case e == KafkaOutOfRange:
 		v.Op.Answer.Code = op.OffsetOutOfRange
 	case e != "":
-		v.kafkaError, v.thrown = e, isException(x.Text)
-	case isException(x.Text):
-		v.kafkaError = KafkaError(d.texts.of(x.Text))
+		v.kafkaError, v.thrown = e, isClientError(x.Text)
+	case isClientError(x.Text):
+		v.kafkaError, v.thrown = KafkaError(d.texts.of(x.Text)), true
+	case v.kafkaRequest:
+		return x.Errorf("expected one of Kafka's errors, such as NONE, OFFSET_OUT_OF_RANGE, its number or a client's exception, got %s", x)
 	default:
 		return err
 	}
@@ -178,7 +187,6 @@ func (v *Values) Failure() (failed, noEffect bool) {
 	if v.kafkaError == "" {
 		return false, false
 	}
-	v.Op.Answer = operation.Answer{}
 	return true, !v.Op.Writes() || v.kafkaError.hasNoEffect(v.Op.F, v.thrown)
 }
 

@@ -35,7 +35,8 @@ var kafkaErrorNames = strings.Fields(`
 	STREAMS_TOPOLOGY_FENCED SHARE_SESSION_LIMIT_REACHED GROUP_DELETION_FAILED STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED
 	CONTROLLER_ID_NOT_REGISTERED`)
 
-// kafkaErrorAliases holds earlier names, and the Java client's exceptions whose name is not that of their error.
+// kafkaErrorAliases holds earlier names, and the exceptions of the Java client and of kafka-python whose name is not that of
+// their error. A name that ends with Exception also stands for the one that ends with Error.
 var kafkaErrorAliases = map[string]string{
 	"ClusterAuthorizationException":         "CLUSTER_AUTHORIZATION_FAILED",
 	"CommitFailedException":                 "UNKNOWN_MEMBER_ID",
@@ -64,4 +65,38 @@ var kafkaErrorAliases = map[string]string{
 	"TransactionalIdAuthorizationException": "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
 	"UnknownServerException":                "UNKNOWN_SERVER_ERROR",
 	"UnsupportedByAuthenticationException":  "DELEGATION_TOKEN_REQUEST_NOT_ALLOWED",
+
+	"GroupCoordinatorNotAvailableError": "COORDINATOR_NOT_AVAILABLE",
+	"GroupLoadInProgressError":          "COORDINATOR_LOAD_IN_PROGRESS",
+	"InvalidFetchRequestError":          "INVALID_FETCH_SIZE",
+	"InvalidMessageError":               "CORRUPT_MESSAGE",
+	"InvalidReplicationAssignmentError": "INVALID_REPLICA_ASSIGNMENT",
+	"KafkaTimeoutError":                 "REQUEST_TIMED_OUT",
+	"MessageSizeTooLargeError":          "MESSAGE_TOO_LARGE",
+	"NoError":                           "NONE",
+	"NotCoordinatorForGroupError":       "NOT_COORDINATOR",
+	"StaleLeaderEpochCodeError":         "NETWORK_EXCEPTION",
+	"UnknownError":                      "UNKNOWN_SERVER_ERROR",
 }
+
+// pythonExceptions are those of kafka-python whose name does not end with Error.
+var pythonExceptions = strings.Fields(`
+	AsyncProducerQueueFull AuthenticationMethodNotSupported Cancelled IncompatibleBrokerVersion MetadataEmptyBrokerList
+	NoBrokersAvailable StaleMetadata TooManyInFlightRequests UnrecognizedBrokerVersion`)
+
+// librdkafkaErrors holds the names of librdkafka that differ from the protocol's. Those that begin with an underscore
+// are local errors, of which the others stand for no error of the protocol.
+var librdkafkaErrors = map[string]KafkaError{
+	"INVALID_MSG":           "CORRUPT_MESSAGE",
+	"INVALID_MSG_SIZE":      "INVALID_FETCH_SIZE",
+	"MSG_SIZE_TOO_LARGE":    "MESSAGE_TOO_LARGE",
+	"STALE_CTRL_EPOCH":      "STALE_CONTROLLER_EPOCH",
+	"TOPIC_EXCEPTION":       "INVALID_TOPIC_EXCEPTION",
+	"UNKNOWN_TOPIC_OR_PART": KafkaUnknownTopic,
+	"_FENCED":               "PRODUCER_FENCED",
+	"_PARTITION_EOF":        KafkaSuccess, // the consumer has read everything
+}
+
+// librdkafkaUnknown is librdkafka's name for UNKNOWN_SERVER_ERROR. By itself it blames nobody, because a recorder
+// may also mean an unknown outcome by it.
+const librdkafkaUnknown = "UNKNOWN"

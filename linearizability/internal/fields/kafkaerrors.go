@@ -2,8 +2,6 @@ package fields
 
 import (
 	"slices"
-	"strconv"
-	"strings"
 
 	"purgelab/model/operation"
 )
@@ -20,8 +18,8 @@ const (
 	Unclear
 )
 
-// KafkaError is the name of an error of Kafka's protocol, such as NOT_LEADER_OR_FOLLOWER. For a number or a Java
-// exception that Kafka 4.4.0 does not define, it is the history's own text.
+// KafkaError is the name of an error of Kafka's protocol, such as NOT_LEADER_OR_FOLLOWER. For a number or a client's
+// error that Kafka 4.4.0 does not define, it is the history's own text.
 type KafkaError string
 
 // The errors that the checker compares with the state of the log.
@@ -109,46 +107,4 @@ func (e KafkaError) hasNoEffect(f string, thrown bool) bool {
 		return !thrown
 	}
 	return e.PromisesNoEffect()
-}
-
-// kafkaErrors is indexed by the result of squeeze.
-var kafkaErrors = func() map[string]KafkaError {
-	index := map[string]KafkaError{}
-	for _, name := range kafkaErrorNames {
-		index[squeeze(name)], index[squeeze(name)+"exception"] = KafkaError(name), KafkaError(name)
-	}
-	for alias, name := range kafkaErrorAliases {
-		index[squeeze(alias)] = KafkaError(name)
-	}
-	return index
-}()
-
-// KafkaErrorNamed returns the error that a text names, or "". The text may be what a client prints: a description may
-// follow a colon, and a Java exception may have its package, and be wrapped in others.
-func KafkaErrorNamed(text string) KafkaError {
-	for part := range strings.SplitSeq(text, ":") {
-		name := strings.TrimSpace(part[strings.LastIndexByte(part, '.')+1:])
-		if e, known := kafkaErrors[squeeze(name)]; known || !isException(name) {
-			return e
-		}
-	}
-	return ""
-}
-
-// isException reports whether a text begins with the name of a Java exception.
-func isException(text string) bool {
-	name, _, _ := strings.Cut(text, ":")
-	return strings.HasSuffix(name, "Exception") && !strings.Contains(name, " ")
-}
-
-// KafkaErrorNumbered returns the error whose code is the text, or "" if that is no valid code.
-func KafkaErrorNumbered(text string) KafkaError {
-	switch code, err := strconv.ParseInt(Integral(text), 10, 16); {
-	case err != nil || code < -1:
-		return ""
-	case int(code)+1 < len(kafkaErrorNames):
-		return KafkaError(kafkaErrorNames[code+1])
-	default:
-		return KafkaError("error code " + strconv.FormatInt(code, 10))
-	}
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/foreign/form"
+	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
@@ -34,10 +36,49 @@ func TestErrorsAreThoseOfKafka(t *testing.T) {
 	}
 }
 
+// The file lists every error of librdkafka 2.16.0, and of kafka-python 2.0.2 and 3.0.13. One without a code is the client's own.
+func TestErrorsOfOtherClients(t *testing.T) {
+	table, err := os.ReadFile("testdata/client-errors.tsv")
+	require.NoError(t, err)
+	for _, line := range strings.Split(strings.Trim(string(table), "\n"), "\n")[1:] {
+		row := strings.Split(line, "\t")
+		text, code := row[1], row[2]
+		if row[0] == "librdkafka" {
+			require.NoError(t, decodeCode(text, &Values{}), text)
+			text = "RD_KAFKA_RESP_ERR_" + text
+		}
+		var v Values
+		require.NoError(t, decodeCode(text, &v), text)
+		switch want := KafkaErrorNumbered(code); {
+		case want == KafkaSuccess:
+			require.Zero(t, v, text)
+		case want == KafkaOutOfRange:
+			require.Equal(t, op.OffsetOutOfRange, v.Op.Answer.Code, text)
+		case code == "" || isClientError(code):
+			require.True(t, v.thrown && v.kafkaError.Cause(operation.Append) != Broker, text)
+		default:
+			require.Equal(t, Values{kafkaError: want, thrown: true}, v, text)
+		}
+	}
+	require.ErrorContains(t, decodeCode("timeout", &Values{kafkaRequest: true}), "expected one of Kafka's errors")
+}
+
+func decodeCode(text string, v *Values) error {
+	d := Decoder{Renamed: func(_, _ string) {}}
+	return d.code(&form.Value{Kind: form.String, Text: text}, v)
+}
+
 func TestErrorsAsClientsPrintThem(t *testing.T) {
 	for text, want := range map[string]KafkaError{
 		"PRODUCER_FENCED: There is a newer producer.":                                                                 "PRODUCER_FENCED",
 		"java.util.concurrent.ExecutionException: org.apache.kafka.common.errors.TimeoutException: Expiring 1 record": "REQUEST_TIMED_OUT",
+		"[Error 3] UnknownTopicOrPartitionError: orders.eu":                                                           KafkaUnknownTopic,
+		"kafka.errors.KafkaTimeoutError('after 1.5 s')":                                                               "REQUEST_TIMED_OUT",
+		"RD_KAFKA_RESP_ERR_UNKNOWN":                                                                                   "UNKNOWN_SERVER_ERROR",
+		"RD_KAFKA_RESP_ERR__PARTITION_EOF":                                                                            KafkaSuccess,
+		`cimpl.KafkaException: KafkaError{code=UNKNOWN_TOPIC_OR_PART,val=3,str="Broker: Unknown topic or partition"}`: KafkaUnknownTopic,
+		"-192":                       "error code -192",
+		"UNKNOWN":                    "",
 		"0":                          KafkaSuccess,
 		"1.0":                        KafkaOutOfRange,
 		"500":                        "error code 500",

@@ -79,8 +79,16 @@ func synonymOf(name string) synonym {
 // MayMean returns the fields for which a name that is not a field's own may stand.
 func MayMean(name string) operation.Fields { return synonymOf(name).fields }
 
+// NamesPosition reports whether a name can stand only for the position in a request or in its reply.
+func NamesPosition(name string) bool {
+	s := synonymOf(name)
+	return !s.doubtful && s.fields.Has(operation.FieldPosition) && !s.fields.Has(operation.FieldSequence)
+}
+
 // Extra is a field whose name is not that of a known field.
 type Extra struct{ Name, Value *form.Value }
+
+func (x Extra) namesConsumer() bool { return MayMean(x.Name.Text) == operation.FieldKey }
 
 // uses returns the fields that a check of the operation would use, and those among them without which
 // the operation says little.
@@ -129,11 +137,15 @@ func resemblesPosition(v *form.Value) bool {
 
 // ReadSynonyms gives the extra fields of the operation in v to read, each with the one of its missing fields
 // that the name means. It refuses a name that may mean several, or something else, and ignores the rest.
-// The argument unsure holds the fields for which no synonym is certain.
-func (d *Decoder) ReadSynonyms(extras []Extra, v *Values, missing, unsure operation.Fields, read func(operation.Fields, *form.Value) error) error {
+// The argument unsure holds the fields for which no synonym is certain, and blank those that have a column, but
+// no cell in the operation's row.
+func (d *Decoder) ReadSynonyms(extras []Extra, v *Values, missing, blank, unsure operation.Fields, read func(operation.Fields, *form.Value) error) error {
 	o := &v.Op
 	if v.kafkaRequest && missing.Has(operation.RequestFields) && (o.F == operation.Poll || o.Ask.Key == "") {
 		missing |= operation.FieldKey // beside a group, the field key is that of a record
+	}
+	if o.F == operation.Poll && (o.Ask.Key != "" || slices.ContainsFunc(extras, Extra.namesConsumer)) && !v.Written.Has(operation.FieldStrategy) {
+		blank &^= operation.FieldAt // the poll continues at its consumer's position
 	}
 	var taken operation.Fields
 	for _, doubtful := range []bool{false, true} {
@@ -143,9 +155,12 @@ func (d *Decoder) ReadSynonyms(extras []Extra, v *Values, missing, unsure operat
 				continue
 			}
 			if doubtful {
-				missing &^= taken
+				missing, blank = missing&^taken, 0
 			}
-			field := x.candidates(s, o, missing)
+			field := x.candidates(s, o, missing|blank&o.Kind().Required)
+			if field == 0 && NamesPosition(x.Name.Text) && resemblesPosition(x.Value) {
+				field = x.candidates(s, o, blank&operation.FieldPosition&^taken)
+			}
 			required := field & o.Kind().Required
 			if required != 0 {
 				field = required
@@ -156,7 +171,7 @@ func (d *Decoder) ReadSynonyms(extras []Extra, v *Values, missing, unsure operat
 			}
 			switch {
 			case field == 0:
-				d.Ignore(x.Name.Text)
+				d.Unused(x.Name.Text, o.F)
 				continue
 			case field.Has(taken), bits.OnesCount64(uint64(field)) > 1, required == 0 && (unclear || field.Has(unsure)):
 				return ambiguous(x.Name, o.F, field)

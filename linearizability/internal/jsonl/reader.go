@@ -158,6 +158,7 @@ func (r *Reader) decode(v *form.Value) error {
 	if err := e.Finish(); err != nil {
 		return v.Errorf("%w", err)
 	}
+	r.decoder.ReportUnused(&e.Values)
 	return nil
 }
 
@@ -254,7 +255,7 @@ func (e *Event) decodeValue(d *fields.Decoder, v *form.Value) (err error) {
 		}
 	}
 	if err == nil && extras != nil {
-		err = d.ReadSynonyms(extras, &e.Values, e.missing(), 0, func(field operation.Fields, x *form.Value) error {
+		err = d.ReadSynonyms(extras, &e.Values, e.missing(), 0, 0, func(field operation.Fields, x *form.Value) error {
 			if field.Has(operation.FieldPayloads|operation.FieldRecords) && x.Kind != form.Seq {
 				x = &form.Value{Kind: form.Seq, Items: []form.Value{*x}, Line: x.Line, Column: x.Column}
 			}
