@@ -92,12 +92,13 @@ func (n *inode) topDirectory() *fs.Inode {
 // number returns an inode number that no other disk of the host has. The JVM tells locked files apart by it.
 func (d *Disk) number(inode uint64) uint64 { return d.boot<<32 | inode }
 
-// openOptions spares a disk of a Host the requests that only a trap with Reads needs.
+// openOptions spares a disk of a Host the requests that only a trap with Reads needs. It reports a reader's
+// close, because that ends ext4's flush of a truncated file, but not that of writeBack, which the program has not made.
 func (d *Disk) openOptions(flags uint32) uint32 {
 	switch {
 	case d.top == nil:
 		return 0
-	case flags&syscall.O_ACCMODE == syscall.O_RDONLY:
+	case flags&writeBackFlags == writeBackFlags:
 		return fuse.FOPEN_KEEP_CACHE | fuse.FOPEN_NOFLUSH
 	}
 	return fuse.FOPEN_KEEP_CACHE
