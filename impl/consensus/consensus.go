@@ -95,7 +95,9 @@ type Config struct {
 	Rand *rand.Rand
 	// HeartbeatTicks between a leader's heartbeats. ElectionTicks is the minimum
 	// election timeout, a multiple of HeartbeatTicks and at least twice as long;
-	// timeouts are drawn from [ElectionTicks, 2*ElectionTicks).
+	// timeouts are drawn from [ElectionTicks, 2*ElectionTicks). With more than 20
+	// heartbeat intervals they end at 1.2*ElectionTicks, and a member that has no
+	// leader to wait for campaigns sooner; see electionTimer.
 	HeartbeatTicks, ElectionTicks int
 	// Forgot marks a member that has lost data, and runs only because a defect is switched on.
 	Forgot bool
@@ -143,7 +145,7 @@ func New(c Config) (n *Node, err error) {
 	n = &Node{
 		id:        c.ID,
 		log:       newStorage(c.Log, state, c.Members),
-		rand:      c.Rand,
+		timer:     newElectionTimer(c),
 		heartbeat: c.HeartbeatTicks,
 		election:  c.ElectionTicks,
 		defects:   c.Defects,
@@ -178,7 +180,7 @@ func New(c Config) (n *Node, err error) {
 		Logger:                    newLogger(c.Logger),
 	})
 	n.refresh()
-	n.redraw()
+	n.timer.reset(false)
 	n.dirty = true
 	return n, nil
 }

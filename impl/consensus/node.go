@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 
 	"go.etcd.io/raft/v3"
@@ -60,7 +59,6 @@ type Node struct {
 	raw     *raft.RawNode
 	log     *storage
 
-	rand                *rand.Rand
 	heartbeat, election int // ticks
 	defects             defect.Set
 	persisted           func(*raftlog.Entry) bool // see Config.Persisted
@@ -71,10 +69,9 @@ type Node struct {
 	leader     uint64
 	term, vote uint64
 
-	ownTerm op.Number // Status.OwnTermEntry
-	beat    int       // leader only: ticks since raft was last ticked; < heartbeat
-	elapsed int       // ticks since timeout was drawn; does not advance in a leader
-	timeout int       // in [election, 2*election)
+	ownTerm op.Number     // Status.OwnTermEntry
+	beat    int           // leader only: ticks since raft was last ticked; < heartbeat
+	timer   electionTimer // does not advance in a leader
 
 	offer  Offer       // see Offered
 	offers []sentOffer // this leader's outstanding snapshot offers
@@ -115,13 +112,13 @@ func (n *Node) Tick() {
 		}
 		return
 	}
-	n.elapsed++
+	n.timer.tick(n.role == Candidate && n.out)
 	switch {
-	case n.elapsed >= n.timeout && n.mayCampaign():
-		n.redraw()
+	case n.timer.expired() && n.mayCampaign():
+		n.timer.reset(false)
 		_ = n.raw.Campaign() // never fails; raft silently skips a campaign that it cannot start
 		n.changed()
-	case n.elapsed == n.election && n.role == Follower && n.leader != raft.None:
+	case n.timer.elapsed == n.election && n.role == Follower && n.leader != raft.None:
 		_ = n.raw.ForgetLeader()
 		n.changed()
 	}
@@ -158,13 +155,15 @@ func (n *Node) Step(m *raftpb.Message) error {
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap:
 		if n.leader == from && n.term == term {
-			n.redraw()
+			n.timer.reset(true)
 		}
 	case raftpb.MsgTimeoutNow:
-		n.redraw()
+		n.timer.reset(true)
 	case raftpb.MsgVote:
 		if n.vote == from && n.term == term && votedFor != from {
-			n.redraw()
+			n.timer.reset(true)
+		} else if n.role == Candidate && n.term == term {
+			n.timer.waiting = false // the vote may be split, and then waiting does not help
 		}
 	}
 	return nil
@@ -280,6 +279,9 @@ func (n *Node) refresh() {
 	if role != Leader || term != n.term || n.role != Leader {
 		n.ownTerm, n.beat, n.offers = 0, 0, n.offers[:0]
 	}
+	if role == Candidate && term != n.term {
+		n.timer.waiting = true // for the fsyncs of the votes
+	}
 	n.role, n.leader, n.term, n.vote = role, s.Lead, term, s.GetVote()
 }
 
@@ -288,10 +290,4 @@ var roles = [...]Role{
 	raft.StateCandidate:    Candidate,
 	raft.StateLeader:       Leader,
 	raft.StatePreCandidate: PreCandidate,
-}
-
-// redraw resets the election timer with a new random timeout.
-func (n *Node) redraw() {
-	n.elapsed = 0
-	n.timeout = n.election + n.rand.IntN(n.election)
 }

@@ -118,7 +118,7 @@ func (s *script) command(t *testing.T, d *datadriven.TestData) {
 			}
 		}
 	case "timer":
-		s.printf("%d ticks\n", s.nodes[id].elapsed)
+		s.printf("%d ticks\n", s.nodes[id].timer.elapsed)
 	case "crash":
 		keep := "synced"
 		d.MaybeScanArgs(t, "keep", &keep)
@@ -202,9 +202,9 @@ func (s *script) writeLog(t *testing.T, d *datadriven.TestData, id uint64) {
 func (s *script) tickUntil(t *testing.T, d *datadriven.TestData, id uint64) {
 	n, before := s.nodes[id], s.nodes[id].Status().Role
 	for range 10 * electionTicks {
-		was := n.elapsed
+		was := n.timer.elapsed
 		n.Tick()
-		campaigned := n.elapsed == 0 && was > 0
+		campaigned := n.timer.elapsed == 0 && was > 0
 		s.pump(id)
 		if campaigned && d.HasArg("leader") {
 			s.elect(id)

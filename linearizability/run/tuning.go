@@ -49,7 +49,7 @@ func (p *parameter) values(s *Settings) []int {
 //	                  leader's floor; without faults, floors that differ are then unexpected
 //	clock-skew-ms     the largest offset of a wall clock; each boot draws a new one
 //	clock-drift       the largest error of a machine's tick rate, in percent
-//	election-ticks    the election timeout, a multiple of the heartbeat interval (30)
+//	election-ticks    the election timeout, a multiple of the heartbeat interval (30); the server has 150
 //	sessions          the size of a partition's session table (65,536)
 //	checkpoint-ops    ops between checkpoints (drawn by the seed)
 //	segment-bytes     the size at which segment files roll (drawn by the seed)
@@ -100,7 +100,7 @@ var parameters = []parameter{
 	{"power-probes", 1, 1, []int{0, 1, 1}},
 	{"clock-skew-ms", 1, 86_400_000, []int{0, 30, 2000, 3_600_000}},
 	{"clock-drift", 1, 50, []int{0, 0, 5, 30}},
-	{"election-ticks", 10, 100, []int{0, 0, 10, 15}},
+	{"election-ticks", 10, 150, []int{0, 0, 10, 15}},
 	{"sessions", 1, sessionTable, []int{0, 0, 0, 3, 5, 8}},
 	{"checkpoint-ops", 1, 1_000_000, []int{0, 0, 0, 1, 1000}},
 	{"segment-bytes", 64, 1 << 30, []int{0, 0, 0, 128, 1 << 16}},
