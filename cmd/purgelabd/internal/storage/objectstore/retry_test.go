@@ -34,7 +34,8 @@ func serveReads(t *testing.T, m *Memory, nth int64, status int, code string) (*S
 			page.Contents, _ = m.List(r.Context(), q.Get("prefix"), q.Get("start-after"), limit)
 			_ = xml.NewEncoder(w).Encode(page)
 		} else {
-			data, _, _ := m.Get(r.Context(), strings.TrimPrefix(r.URL.Path, "/bucket/"))
+			data, tag, _ := m.Get(r.Context(), strings.TrimPrefix(r.URL.Path, "/bucket/"))
+			w.Header().Set("ETag", tag)
 			w.Header().Set("Last-Modified", "Mon, 02 Jan 2006 15:04:05 GMT")
 			_, _ = w.Write(data)
 		}

@@ -37,10 +37,16 @@ type s3 struct {
 
 // NewS3 returns a Bucket on an S3 service that supports conditional writes.
 func NewS3(c S3Config) (Bucket, error) {
+	secure := c.Endpoint.Scheme == "https"
+	transport, err := minio.DefaultTransport(secure)
+	if err != nil {
+		return nil, fmt.Errorf("s3: %w", err)
+	}
 	client, err := minio.NewCore(c.Endpoint.Host, &minio.Options{
-		Creds:  credentials.NewStaticV4(c.AccessKey, c.SecretKey, c.SessionToken),
-		Secure: c.Endpoint.Scheme == "https",
-		Region: c.Region,
+		Creds:     credentials.NewStaticV4(c.AccessKey, c.SecretKey, c.SessionToken),
+		Secure:    secure,
+		Transport: checkedTransport{transport},
+		Region:    c.Region,
 		// One attempt only: the retry of a conditional write that succeeded would report a conflict.
 		MaxRetries: 1,
 	})
@@ -118,7 +124,9 @@ func (s *s3) List(ctx context.Context, prefix, after string, limit int) (entries
 	return entries, ctx.Err() // the iterator ends silently with its context
 }
 
+// Delete requires that the reply names each key. S3 also names those that did not exist.
 func (s *s3) Delete(ctx context.Context, keys []string) error {
+	deleted := map[string]bool{}
 	results, err := s.client.RemoveObjectsWithIter(ctx, s.bucket, func(yield func(minio.ObjectInfo) bool) {
 		for _, key := range keys {
 			if !yield(minio.ObjectInfo{Key: s.prefix + key}) {
@@ -129,10 +137,16 @@ func (s *s3) Delete(ctx context.Context, keys []string) error {
 	if err == nil {
 		for result := range results {
 			err = cmp.Or(err, result.Err)
+			deleted[result.ObjectName] = true
 		}
 	}
-	if err != nil {
+	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return fmt.Errorf("s3: delete: %w", err)
 	}
-	return ctx.Err()
+	for _, key := range keys {
+		if !deleted[s.prefix+key] {
+			return fmt.Errorf("s3: delete: the reply does not confirm that %s is deleted", key)
+		}
+	}
+	return nil
 }
