@@ -16,11 +16,18 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// chunkBytes is the size of the chunks in which NATS stores an uploaded archive.
+// chunkBytes is the largest size of the chunks in which NATS stores an object.
 const chunkBytes = 128 << 10
 
+// put stores an object, in chunks that the server accepts.
+func (q *Queue) put(ctx context.Context, store jetstream.ObjectStore, name string, content io.Reader) error {
+	options := &jetstream.ObjectMetaOptions{ChunkSize: uint32(min(chunkBytes, q.conn.MaxPayload()))}
+	_, err := store.Put(ctx, jetstream.ObjectMeta{Name: name, Opts: options}, content)
+	return err
+}
+
 // upload stores the run directories in dir as one tar archive.
-func upload(ctx context.Context, store jetstream.ObjectStore, name, dir string) error {
+func (q *Queue) upload(ctx context.Context, store jetstream.ObjectStore, name, dir string) error {
 	in, out := io.Pipe()
 	defer in.Close()
 	go func() {
@@ -28,8 +35,7 @@ func upload(ctx context.Context, store jetstream.ObjectStore, name, dir string) 
 		w := tar.NewWriter(chunks)
 		out.CloseWithError(errors.Join(w.AddFS(os.DirFS(dir)), w.Close(), chunks.Flush()))
 	}()
-	_, err := store.Put(ctx, jetstream.ObjectMeta{Name: name}, in)
-	return err
+	return q.put(ctx, store, name, in)
 }
 
 // download calls read with the contents of an object in the NATS object store, and then verifies the

@@ -24,7 +24,7 @@ const (
 	taskOps = 6000
 	// minBacklog is the minimum number of tasks kept in the queue while seeds remain.
 	minBacklog = 64
-	// maxLosses is how often in a row the queue may run empty without a valid result.
+	// maxLosses is how often in a row the queue may run empty, or exceed the server's limits, without a valid result.
 	maxLosses = 5
 )
 
@@ -75,7 +75,13 @@ func (q *Queue) Executor(w *run.Sweep, traces string) run.Executor {
 }
 
 func (c *coordinator) run(ctx context.Context, job []byte) error {
-	alive, err := c.announce()
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	alive, err := c.announce(func(data []byte) {
+		if r := new(result); decode(data, r, c.build) == nil && r.Sweep == c.header.Sweep && r.Error != "" {
+			abort(r.failure())
+		}
+	})
 	if err != nil {
 		return err
 	}
@@ -91,6 +97,9 @@ func (c *coordinator) run(ctx context.Context, job []byte) error {
 		if err == nil || errors.As(err, &finalError{}) {
 			return err
 		}
+		if cause := context.Cause(ctx); errors.As(cause, &finalError{}) {
+			return cause
+		}
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -100,7 +109,7 @@ func (c *coordinator) run(ctx context.Context, job []byte) error {
 		if !c.conn.IsConnected() || errors.Is(err, context.Canceled) {
 			continue // the connection's handlers have reported the error
 		}
-		if errors.Is(err, errLost) {
+		if errors.Is(err, errLost) || exceedsLimit(err) {
 			c.losses++
 		}
 		if !c.created || c.losses > maxLosses {
@@ -257,7 +266,7 @@ func (c *coordinator) receive(ctx context.Context, l *layout, data []byte) error
 		return nil // a duplicate, or a result of an earlier sweep
 	}
 	if r.Error != "" {
-		return finalError{fmt.Errorf("worker %s", r.Error)}
+		return r.failure()
 	}
 	failed, err := r.check(seeds)
 	if len(failed) > 0 {

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -56,12 +57,13 @@ func (q *Queue) create(ctx context.Context, sweep string, job []byte) (*layout, 
 	if l.store, err = q.js.CreateObjectStore(ctx, jetstream.ObjectStoreConfig{Bucket: q.stream()}); err != nil {
 		return nil, err
 	}
-	if _, err := l.store.PutBytes(ctx, sweep, job); err != nil {
-		return nil, err
+	if err := q.put(ctx, l.store, sweep, bytes.NewReader(job)); err != nil {
+		return nil, fmt.Errorf("store the job: %w", err)
 	}
 	consumer := func(name, kind string) (jetstream.Consumer, error) {
 		return stream.CreateConsumer(ctx, jetstream.ConsumerConfig{
 			Durable: name, FilterSubject: q.subject(kind), AckWait: ackWait, MaxAckPending: -1, MaxWaiting: maxIdleJobs, Metadata: metadata,
+			MaxDeliver: maxDeliveries,
 		})
 	}
 	if l.results, err = consumer(coordinatorConsumer, "results"); err != nil {
@@ -94,9 +96,16 @@ func (q *Queue) owner(ctx context.Context) (string, error) {
 }
 
 // announce starts answering pings on a NATS subject. A process that is about to coordinate another
-// sweep can then see that this work queue is already in use.
-func (q *Queue) announce() (*nats.Subscription, error) {
-	return q.conn.Subscribe(q.subject("coordinator"), func(m *nats.Msg) { _ = m.Respond(nil) })
+// sweep can then see that this work queue is already in use. Any other message on that subject is a
+// worker's error, which announce passes to failed.
+func (q *Queue) announce(failed func(data []byte)) (*nats.Subscription, error) {
+	return q.conn.Subscribe(q.subject("coordinator"), func(m *nats.Msg) {
+		if len(m.Data) > 0 {
+			failed(m.Data)
+		} else {
+			_ = m.Respond(nil)
+		}
+	})
 }
 
 // coordinated reports whether another coordinator of the queue is alive.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -70,6 +71,15 @@ type result struct {
 	Archive string `json:"archive,omitempty"`
 	Error   string `json:"error,omitempty"`
 }
+
+// failedResult returns the result that stops a sweep, because a task has failed on this machine.
+func failedResult(h header, number int, cause error) *result {
+	host, _ := os.Hostname()
+	return &result{header: h, Number: number, Error: fmt.Sprintf("on %s: %.4000s", host, cause)}
+}
+
+// failure returns the error with which the coordinator stops for a result that has an Error.
+func (r *result) failure() error { return finalError{fmt.Errorf("worker %s", r.Error)} }
 
 type message interface{ head() *header }
 

@@ -13,6 +13,10 @@
 // are counted. The coordinator can therefore answer every failure in one way: it recreates
 // the queue and publishes the unfinished tasks again. Runs are deterministic, so it does
 // not matter which of several results of a task arrives first.
+//
+// No failure is repeated for ever. A worker that cannot deliver a task's result several times sends
+// the cause to purgelab.N.coordinator, which needs no storage. A task that no worker finishes is not
+// delivered again, and the coordinator recreates the queue only a few times without progress.
 package queue
 
 import (
@@ -24,6 +28,7 @@ import (
 	"net/url"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +42,9 @@ const (
 	ackWait = 10 * time.Second
 	// retryAfter is the pause after a failed request.
 	retryAfter = 250 * time.Millisecond
+	// reportedDelivery is the delivery of a task from which a worker's failure ends the sweep, and
+	// maxDeliveries the one after which the task counts as lost.
+	reportedDelivery, maxDeliveries = 5, 10
 
 	workersConsumer     = "workers"
 	coordinatorConsumer = "coordinator"
@@ -156,6 +164,14 @@ func (q *Queue) fatal(err error) error {
 		return fmt.Errorf("the connection is closed: %w", errors.Join(q.conn.LastError(), err))
 	}
 	return nil
+}
+
+// exceedsLimit reports whether the server has refused something for lack of room.
+func exceedsLimit(err error) bool {
+	// JetStream's codes for the limits of an account, a server, its memory, its storage, a message and a stream.
+	limits := []jetstream.ErrorCode{10002, 10023, 10028, 10047, 10054, 10077}
+	refused, ok := errors.AsType[*jetstream.APIError](err)
+	return ok && slices.Contains(limits, refused.ErrorCode) || errors.Is(err, nats.ErrMaxPayload)
 }
 
 func sleep(ctx context.Context, d time.Duration) {

@@ -34,8 +34,11 @@ type fixture struct {
 	notices []string
 }
 
-func newFixture(t testing.TB) *fixture {
-	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: t.TempDir(), NoSigs: true})
+func newFixture(t testing.TB) *fixture { return newFixtureWith(t, &server.Options{}) }
+
+func newFixtureWith(t testing.TB, limits *server.Options) *fixture {
+	limits.Host, limits.Port, limits.JetStream, limits.StoreDir, limits.NoSigs = "127.0.0.1", -1, true, t.TempDir(), true
+	s, err := server.NewServer(limits)
 	require.NoError(t, err)
 	s.Start()
 	t.Cleanup(s.Shutdown)

@@ -97,10 +97,24 @@ func (w *Worker) serve(ctx context.Context) error {
 			_ = m.Nak() // if the nak is lost, the task is redelivered after ackWait
 			if ctx.Err() == nil && q.fatal(err) == nil {
 				q.notify("giving a task back: %v", err)
+				w.reportIfRepeated(m, err)
 			}
 		}
 	}
 	return err
+}
+
+// reportIfRepeated tells the coordinator why a task has failed, if it has been delivered several times.
+func (w *Worker) reportIfRepeated(m jetstream.Msg, cause error) {
+	var t task
+	about, err := m.Metadata()
+	if err != nil || about.NumDelivered < reportedDelivery || decode(m.Data(), &t, w.queue.build) != nil || t.check() != nil {
+		return
+	}
+	cause = fmt.Errorf("seeds %d..%d, attempt %d: %w", t.Seeds[0], t.Seeds[len(t.Seeds)-1], about.NumDelivered, cause)
+	if data, err := json.Marshal(failedResult(t.header, t.Number, cause)); err == nil {
+		_ = w.queue.conn.Publish(w.queue.subject("coordinator"), data) // if it is lost, the next delivery repeats it
+	}
 }
 
 // handle runs a task, publishes the result and acknowledges the task.
@@ -149,8 +163,7 @@ func (w *Worker) deliver(ctx context.Context, r *result, failure error, dir stri
 		failure = fmt.Errorf("a result of %d bytes exceeds the server's max_payload of %d", len(data), limit)
 	}
 	if failure = cmp.Or(failure, err); failure != nil {
-		host, _ := os.Hostname()
-		r = &result{header: r.header, Number: r.Number, Error: fmt.Sprintf("on %s: %.4000s", host, failure)}
+		r = failedResult(r.header, r.Number, failure)
 		if data, err = json.Marshal(r); err != nil {
 			return err
 		}
@@ -160,12 +173,12 @@ func (w *Worker) deliver(ctx context.Context, r *result, failure error, dir stri
 		if err != nil {
 			return err
 		}
-		if err := upload(ctx, store, r.Archive, dir); err != nil {
-			return err
+		if err := q.upload(ctx, store, r.Archive, dir); err != nil {
+			return fmt.Errorf("store the runs that did not pass: %w", err)
 		}
 	}
 	if _, err := q.js.Publish(ctx, q.subject("results"), data); err != nil {
-		return err
+		return fmt.Errorf("store the result: %w", err)
 	}
 	w.runs.Add(int64(len(r.Outcomes)))
 	return nil
