@@ -43,6 +43,9 @@ import (
 // DefaultTick is the time between two ticks of the replica.
 const DefaultTick = 10 * time.Millisecond
 
+// DefaultElectionTicks is the election timeout. At the default tick it is 1.5 s, which outlasts an fsync of one second.
+const DefaultElectionTicks = 150
+
 // defaultDir is the default of Options.Dir.
 const defaultDir = "data"
 
@@ -185,6 +188,7 @@ func (o *Options) prepare() (*Disk, replica.Config, error) {
 		return nil, c, err
 	}
 	c.FS, c.Dir, c.Rand = disk, cmp.Or(o.Dir, defaultDir), NewRand()
+	c.ElectionTicks = cmp.Or(c.ElectionTicks, DefaultElectionTicks)
 	c = host.OnRealFiles(c)
 	if err = replica.CheckVersions(disk, c.Dir); err == nil || errors.Is(err, vfs.ErrNotExist) {
 		err = durable.Mkdir(disk, "node", c.Dir)

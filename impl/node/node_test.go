@@ -19,13 +19,14 @@ import (
 	"purgelab/model/op"
 )
 
-// options returns test options for a replica with small files and frequent checkpoints.
+// options returns test options for a replica with small files and frequent checkpoints. Its ticks are
+// short, but its election timeout lasts as long as the default.
 func options(t testing.TB) Options {
 	return Options{
 		Root: t.TempDir() + "/p0",
 		Tick: 2 * time.Millisecond,
 		Replica: replica.Config{
-			Cluster: 7, HeartbeatTicks: 5, ElectionTicks: 150, CheckpointOps: 16, Sessions: 64,
+			Cluster: 7, HeartbeatTicks: 5, ElectionTicks: 750, CheckpointOps: 16, Sessions: 64,
 			SegmentBytes: 4 << 10, JournalBytes: 16 << 10,
 		},
 	}
@@ -39,19 +40,11 @@ func partition(t *testing.T, o Options, replicas int) *Partition {
 	return p
 }
 
-// ask sends a request until it is answered. A disk that stalls for longer than the election timeout
-// deposes the leader, so a mutation is sent in a session, where a retry is safe.
 func ask(t *testing.T, p *Partition, req *op.Request) op.Reply {
 	t.Helper()
-	if req.Mutates() && req.Kind != op.Register && req.Session == 0 {
-		req.Session, req.Sequence = ask(t, p, &op.Request{Kind: op.Register}).Session, 1
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	reply, err := p.Do(ctx, req)
-	for errors.Is(err, ErrLeadershipLost) {
-		reply, err = p.Do(ctx, req)
-	}
 	require.NoError(t, err)
 	return reply
 }

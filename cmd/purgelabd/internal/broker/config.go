@@ -63,8 +63,11 @@ type Config struct {
 	SegmentBytes, JournalBytes int
 	// ReserveBytes is the disk space that is kept free of messages; 0 selects the default.
 	ReserveBytes int64
-	// Tick is the raft tick; 0 means 10 ms. An election starts after 30 to 60 ticks.
+	// Tick is the raft tick; 0 means 10 ms.
 	Tick time.Duration
+	// ElectionTicks is the election timeout of the partitions and of the metadata plane, a multiple of
+	// host.HeartbeatTicks; 0 means node.DefaultElectionTicks.
+	ElectionTicks int
 	// BootID, if not 0, replaces the kernel's boot ID. It must change whenever unsynced
 	// writes may have been lost, and only then.
 	BootID uint64
@@ -88,6 +91,7 @@ const defaultSegmentBytes = 8 << 20
 // complete fills in the defaults of the node's configuration, and validates it.
 func (c *Config) complete() error {
 	c.ID, c.Tick, c.SegmentBytes = cmp.Or(c.ID, 1), cmp.Or(c.Tick, node.DefaultTick), cmp.Or(c.SegmentBytes, defaultSegmentBytes)
+	c.ElectionTicks = cmp.Or(c.ElectionTicks, node.DefaultElectionTicks)
 	if c.BootID == 0 {
 		c.BootID = node.BootID()
 	}

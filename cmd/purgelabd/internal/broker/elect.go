@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// electTicks is how long Elect waits. By then the leader has given the transfer up, and an election has ended.
-const electTicks = 100
+// electTimeouts is for how many election timeouts Elect waits. By then the leader has given the transfer up, and an
+// election has ended.
+const electTimeouts = 4
 
 // Elect makes one attempt to transfer a partition's leadership to this node. It does not try again, because the leader
 // accepts no writes during an attempt. After ErrUnknownTopic or ErrNotReady nothing has changed, and after any other
@@ -24,7 +25,7 @@ func (b *Broker) Elect(ctx context.Context, topic string, partition int) error {
 		return fmt.Errorf("%w: the replica is not serving, or knows no leader", ErrNotReady)
 	}
 	n.Elect()
-	timeout := time.After(electTicks * b.cfg.Tick)
+	timeout := time.After(electTimeouts * time.Duration(b.cfg.ElectionTicks) * b.cfg.Tick)
 	for {
 		state, changed := n.Watch()
 		if state.View.Leader == b.cfg.ID {

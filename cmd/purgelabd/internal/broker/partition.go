@@ -179,6 +179,7 @@ func (p *partition) open(t *target) error {
 			Design: p.topic.design, Policy: p.topic.policy, Base: host.Base(&t.Partition),
 			Engine: b.engine(), BootID: c.BootID, Damaged: p.damaged, Defects: c.Defects, Sink: p, Logger: p.log,
 			Compact: c.Compact, CheckpointOps: c.CheckpointOps, SegmentBytes: c.SegmentBytes, JournalBytes: c.JournalBytes,
+			ElectionTicks: c.ElectionTicks,
 		}, p.space),
 	}
 	if b.identity.get().Formatted[p.id] < t.Incarnation {

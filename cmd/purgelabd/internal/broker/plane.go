@@ -66,7 +66,7 @@ func (p *plane) config(cluster uint64) meta.Config {
 	c := &p.b.cfg
 	return meta.Config{
 		ID: c.ID, Members: host.Members(c.nodes()), Cluster: cluster, FS: p.b.disk, Dir: metaDir, Sessions: planeSessions,
-		HeartbeatTicks: host.HeartbeatTicks, ElectionTicks: host.ElectionTicks, JournalBytes: c.JournalBytes,
+		HeartbeatTicks: host.HeartbeatTicks, ElectionTicks: c.ElectionTicks, JournalBytes: c.JournalBytes,
 		Rand: node.NewRand(), Logger: c.Logger.Named("meta"), Defects: c.Defects,
 	}
 }

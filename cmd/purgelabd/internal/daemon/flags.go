@@ -57,8 +57,10 @@ type Flags struct {
 
 	compactOps, compactKeep, compactMiB int
 	fileKiB, reserveMiB                 int
-	tick, timeout                       time.Duration
+	timeout                             time.Duration
 	connections, memoryMiB              int
+
+	timers timerFlags
 
 	bootIDFile, trace, defect string
 	logLevel                  string
@@ -98,7 +100,7 @@ func NewFlags(fs *pflag.FlagSet) *Flags {
 	fs.IntVar(&f.compactKeep, "compact-keep", -1, "ops that compaction keeps for slow replicas, within half of --compact-mib; -1: a tenth of --compact-ops")
 	fs.IntVar(&f.reserveMiB, "reserve-mib", 0, "free disk space at which appends are refused (default: an eighth of the file system, at most 256)")
 	fs.IntVar(&f.fileKiB, "file-kib", 0, "size at which journal and segment files roll; compaction drops whole files (default: 4 and 8 MiB)")
-	fs.DurationVar(&f.tick, "tick", 10*time.Millisecond, "Raft tick; an election starts after 30 to 60 ticks without a leader")
+	f.timers.define(fs)
 	fs.DurationVar(&f.timeout, "request-timeout", 10*time.Second, "how long an HTTP request waits for its answer; a slow client gets three times as long")
 	fs.IntVar(&f.connections, "max-connections", 1024, "most client connections of each API")
 	fs.IntVar(&f.memoryMiB, "request-memory", 256, "most `MiB` that the requests in progress hold together")
@@ -128,9 +130,12 @@ func (f *Flags) complete() (c broker.Config, s listen.Security, err error) {
 		f.compactKeep = f.compactOps / 10
 	}
 	c = broker.Config{
-		Dir: f.data, AcceptStore: f.acceptStorage, ID: f.id, Peers: f.peers, PeerTLS: s.TLS, Tick: f.tick,
+		Dir: f.data, AcceptStore: f.acceptStorage, ID: f.id, Peers: f.peers, PeerTLS: s.TLS, Tick: f.timers.tick,
 		JournalBytes: f.fileKiB << 10, SegmentBytes: f.fileKiB << 10, ReserveBytes: int64(f.reserveMiB) << 20,
 		Compact: replica.Compaction{Ops: f.compactOps, Bytes: int64(f.compactMiB) << 20, Keep: f.compactKeep},
+	}
+	if c.ElectionTicks, err = f.timers.electionTicks(); err != nil {
+		return c, s, err
 	}
 	return c, s, cmp.Or(
 		parse(&c.Design, "design", f.design, replica.ParseDesign),
@@ -169,7 +174,7 @@ func (f *Flags) checkValues() error {
 		return fmt.Errorf("--reserve-mib must be between 1 and %d", 1<<30)
 	case f.fileKiB < 0 || f.fileKiB > 1<<20:
 		return fmt.Errorf("--file-kib must be between 1 and %d", 1<<20)
-	case f.tick < time.Millisecond || f.tick > time.Hour || f.timeout < time.Millisecond || f.timeout > time.Hour:
+	case f.timers.tick < time.Millisecond || f.timers.tick > time.Hour || f.timeout < time.Millisecond || f.timeout > time.Hour:
 		return errors.New("--tick and --request-timeout must be between 1ms and 1h")
 	case f.connections < 1 || f.connections > 1<<20:
 		return fmt.Errorf("--max-connections must be between 1 and %d", 1<<20)

@@ -34,6 +34,32 @@ func TestEveryListenerBeyondLoopbackIsRefused(t *testing.T) {
 	}
 }
 
+func TestElectionTimeout(t *testing.T) {
+	ticks := func(args string) (int, error) {
+		f, err := completed(t, args)
+		if err != nil {
+			return 0, err
+		}
+		return f.timers.electionTicks()
+	}
+	for args, want := range map[string]int{
+		"":                                  150,
+		"--tick 10ms":                       30,
+		"--tick 1h":                         30,
+		"--election-timeout 100ms":          10,
+		"--election-timeout 2001ms":         205,
+		"--election-timeout 3s --tick 20ms": 150,
+	} {
+		got, err := ticks(args)
+		require.NoError(t, err, args)
+		require.Equal(t, want, got, args)
+	}
+	for _, args := range []string{"--election-timeout 99ms", "--election-timeout -1s", "--election-timeout 2h", "--election-timeout 1s --tick 1s"} {
+		_, err := ticks(args)
+		require.ErrorContains(t, err, "--election-timeout must be between 10 ticks", args)
+	}
+}
+
 func TestDefaults(t *testing.T) {
 	t.Setenv(StorageVariable, "memory:")
 	f, err := completed(t, "")

@@ -54,15 +54,11 @@ func (c client) try(route string, body io.Reader, change func(*http.Request)) re
 	return got
 }
 
-// want sends a request until it is not refused with 503, and checks the response. It also repeats a request in a
-// session whose outcome is unknown, because a leader on a busy machine can lose its term.
+// want sends a request until it is not refused with 503, and checks the response.
 func (c client) want(route, body string, status int, fields string) map[string]any {
 	c.Helper()
-	mayRepeat := func(got int) bool {
-		return got == 503 || got == 504 && status != 504 && strings.Contains(body, `"session"`)
-	}
 	r := c.try(route, strings.NewReader(body), nil)
-	for end := time.Now().Add(servertest.Patience); mayRepeat(r.status) && time.Now().Before(end); {
+	for end := time.Now().Add(servertest.Patience); r.status == 503 && time.Now().Before(end); {
 		time.Sleep(20 * time.Millisecond)
 		r = c.try(route, strings.NewReader(body), nil)
 	}

@@ -1,7 +1,6 @@
 package httpapi_test
 
 import (
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -108,10 +107,8 @@ func TestRollOnReadiness(t *testing.T) {
 	c := client{t, cluster.Nodes[0].HTTP}
 	c.want("PUT /topics/t", `{"design":"advance"}`, 201, `{}`)
 	const records = 5
-	session := c.want("POST "+partition+"register", ``, 200, `{}`)["session"]
-	for i := range records {
-		body := fmt.Sprintf(`{"session":%.0f,"sequence":%d,"payloads":["%s"]}`, session, i+1, strings.Repeat("x", 1<<20))
-		c.want("POST "+partition+"append", body, 200, `{}`)
+	for range records {
+		c.want("POST "+partition+"append", `{"payloads":["`+strings.Repeat("x", 1<<20)+`"]}`, 200, `{}`)
 	}
 	for _, n := range cluster.Nodes {
 		n.Stop()

@@ -100,13 +100,10 @@ type answer struct {
 	Partitions     []struct{ State string }
 }
 
-// call repeats a request while it is refused without effect. route is a method and a path. A disk that stalls
-// for longer than the election timeout deposes the leader, so call also repeats a request whose outcome
-// is unknown, if that is safe.
+// call repeats a request while it is refused without effect. route is a method and a path.
 func (s *site) call(route, body string, args ...any) (a answer) {
 	s.t.Helper()
 	method, path, _ := strings.Cut(route, " ")
-	repeatable := strings.Contains(body, `"session"`) || strings.HasSuffix(path, "/poll") || strings.Contains(path, "/register")
 	eventually(s.t, func() error {
 		request, err := http.NewRequest(method, "http://"+s.Nodes[0].HTTP+"/v1"+path, strings.NewReader(fmt.Sprintf(body, args...)))
 		require.NoError(s.t, err)
@@ -118,7 +115,7 @@ func (s *site) call(route, body string, args ...any) (a answer) {
 		defer r.Body.Close()
 		a = answer{}
 		require.NoError(s.t, json.NewDecoder(r.Body).Decode(&a))
-		if r.StatusCode == http.StatusServiceUnavailable || r.StatusCode == http.StatusGatewayTimeout && repeatable {
+		if r.StatusCode == http.StatusServiceUnavailable {
 			return errors.New(a.Code)
 		}
 		return nil

@@ -18,7 +18,7 @@ func stateTransfer(t *testing.T, from, to storagetest.Engine) {
 	cluster := servertest.Start(t, servertest.Options{
 		Nodes: 3,
 		Args: func(id int) []string {
-			return append(backends[id-1].args(), "--compact-ops", "4", "--compact-keep", "0", "--file-kib", "1", "--tick", "25ms")
+			return append(backends[id-1].args(), "--compact-ops", "4", "--compact-keep", "0", "--file-kib", "1")
 		},
 		Configure: func(c *broker.Config) { backends[c.ID-1].configure(t, c) },
 	})

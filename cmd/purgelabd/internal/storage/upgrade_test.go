@@ -30,8 +30,7 @@ func TestUpgrade(t *testing.T) {
 			s.expectRelease(r, clients)
 
 			s.ok("PUT /topics/deleted", ``)
-			session := s.ok(on("deleted", "register"), ``).Session
-			require.Equal(t, "i2:g0:0", s.ok(on("deleted", "append"), `{"payloads":["new"],"session":%d,"sequence":1}`, session).Position)
+			require.Equal(t, "i2:g0:0", s.ok(on("deleted", "append"), `{"payloads":["new"]}`).Position)
 			require.Equal(t, "stale-incarnation", s.call(on("deleted", "poll"), `{"at":"i1:g0:0"}`).Code)
 			for _, n := range s.Nodes {
 				n.Stop()

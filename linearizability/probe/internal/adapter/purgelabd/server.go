@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -45,6 +46,10 @@ var compaction = []string{"--compact-ops", strconv.Itoa(compactOps), "--file-kib
 
 const compactOps, fileKiB = 16, 2
 
+// quickElections shortens the election timeout to 300 ms, so that a short fault replaces a leader. Unlike
+// --election-timeout, every release of purgelabd has this flag.
+var quickElections = []string{"--tick", "10ms"}
+
 func checkServer(s *adapter.Server) error {
 	if _, err := defect.Parse(s.Defect); err != nil {
 		return fmt.Errorf("%w%s", err, spelling.Hint(s.Defect, defect.Names()))
@@ -78,7 +83,7 @@ func launch(_ context.Context, c *cluster.Cluster, config *adapter.Config) (err 
 			"--defect", server.Defect,
 		}
 		if config.Faults {
-			args = append(args, compaction...)
+			args = slices.Concat(args, compaction, quickElections)
 		}
 		for _, s := range settings {
 			if value, ok := config.Settings[s.Name]; ok && s.Server {
