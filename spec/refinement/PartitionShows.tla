@@ -73,9 +73,13 @@ IncarnationIsolation ==
    message. *)
 OffsetUnique ==
     [][ core.inc # core'.inc =>
-            \A o \in Max(core.start, core'.start) .. End(core) - 1 :
+            /\ \A o \in Max(core.start, core'.start) .. End(core) - 1 :
                 LivesOn(core', Pos(core, o)) =>
-                    o < End(core)' /\ core'.msgs[o - core'.start + 1] = core.msgs[o - core.start + 1] ]_core
+                    o < End(core)' /\ core'.msgs[o - core'.start + 1] = core.msgs[o - core.start + 1]
+               \* A position that an earlier incarnation has made stale stays stale.
+            /\ \A i \in 1 .. core.inc - 1, o \in 0 .. End(core)' - 1 :
+                LET p == [i |-> i, g |-> core'.gen, o |-> o]
+                IN LivesOn(core', p) => LivesOn(last'.q.kept, p) ]_core
 
 (* Every step has the name that `last` gives, so NamedSpec is Spec. *)
 NamesSteps == [][Named]_vars
