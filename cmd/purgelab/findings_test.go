@@ -38,19 +38,17 @@ func namedIn(text, subcommand string) (names []string) {
 }
 
 // TestFindings runs the commands of the findings. It joins those of one subcommand, so that each model runs once.
-// It leaves the models of the smoke tier to that tier, unless the suite is nightly.
+// Unless the suite is nightly, it runs only the models that the full tier adds to the smoke tier.
 func TestFindings(t *testing.T) {
 	suite.Integration(t)
 	page := readFindings(t)
 	manifest, err := models.Load("../../spec")
 	require.NoError(t, err)
-	smoke, err := models.Select(manifest, "smoke", nil)
-	require.NoError(t, err)
 	for _, subcommand := range []string{"scenario", "spec check"} {
 		names := namedIn(page, subcommand)
 		if subcommand == "spec check" && !suite.Exhaustive() {
 			names = slices.DeleteFunc(names, func(name string) bool {
-				return slices.ContainsFunc(smoke, func(m models.Model) bool { return m.Name == name })
+				return slices.ContainsFunc(manifest, func(m models.Model) bool { return m.Name == name && m.Tier != "full" })
 			})
 		}
 		require.NotEmpty(t, names)

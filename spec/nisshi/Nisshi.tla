@@ -21,6 +21,10 @@ CONSTANTS
 ObjectStore == FALSE   \* the engine is the object store, not Postgres
 Consumes    == TRUE    \* a consumer takes part
 
+(* The statement that locks a watermark joins the cluster's row, and its locking clause
+   names no table, so Postgres locks that row too. The review assumes FALSE. *)
+LocksCluster == ~ObjectStore
+
 (* The connections whose transactions hold locks for several steps. *)
 Deleter     == 1   \* runs DeleteRecords
 Coordinator == 2   \* runs EndTxn
@@ -45,6 +49,9 @@ Least(S)     == CHOOSE x \in S : \A y \in S : x <= y
 Greatest(S)  == CHOOSE x \in S : \A y \in S : x >= y
 Holding(s)   == {p \in Parts : lock[p] = s}
 Requested    == {p \in Parts : request[p] > 0}
+
+(* The connections whose open transaction keeps the others from locking partition p. *)
+Blockers(p) == {s \in Servers : lock[p] = s \/ (LocksCluster /\ Holding(s) # {})}
 
 ------------------------------------------------------------------------------
 (* THE REPLACEMENTS for operators of DeleteRecords. *)
@@ -95,10 +102,10 @@ NisshiInit ==
     /\ Init /\ request = NoCutoffs /\ refused = NoCutoffs
     /\ removed = {} /\ removals = {} /\ position = None
 
-(* A producer needs the partition's row, so it waits while that is locked. *)
+(* A producer locks the watermark with the same statement. *)
 AppendBatch(p, end) ==
     LET b == [id |-> topic.id, p |-> p, base |-> End(p), end |-> end] IN
-    /\ lock[p] = None /\ end \in End(p) + 1 .. End(p) + MaxBatch
+    /\ Blockers(p) = {} /\ end \in End(p) + 1 .. End(p) + MaxBatch
     /\ row' = [row EXCEPT ![p].marks.end = end]
     /\ batches' = batches \cup {b} /\ written' = written \cup {b}
     /\ UNCHANGED <<topic, bookmark, locks, cache, doomed, seen, cut, own>>
@@ -126,7 +133,7 @@ FetchRecord(o) ==
     /\ Receive(0, o) /\ position' = o + 1
     /\ UNCHANGED <<request, removed, final>>
 
-GrantLock(s, p) == Lock(s, p) /\ UNCHANGED own
+GrantLock(s, p) == Blockers(p) \subseteq {s} /\ Lock(s, p) /\ UNCHANGED own
 
 (* EndTxn locks every partition in ascending order, and then commits. It takes
    part only in models that have locks to order. *)
@@ -330,7 +337,10 @@ NoEndlessReset == <>[](position # None)
 
 (* A DeleteRecords request and an EndTxn never wait for each other. *)
 NoLockCycle == \A p, q \in Parts :
-    wants[Deleter] = p /\ lock[p] = Coordinator /\ wants[Coordinator] = q => lock[q] # Deleter
+    wants[Deleter] = p /\ Coordinator \in Blockers(p) /\ wants[Coordinator] = q => Deleter \notin Blockers(q)
+
+(* A request makes only the producers of the partition that it has locked wait. *)
+OnlyOwnProducersWait == \A p \in Parts : Deleter \in Blockers(p) => lock[p] = Deleter
 
 BeingRemoved == removed \cup UNION {x.found : x \in {y \in removals : y.id = topic.id}}
 
@@ -418,7 +428,8 @@ NeverEndsWithLongBatch == \A b \in {x \in batches : Kept(x)} : b.end = b.base + 
 \* HARM NoDeletedFirstRecord: Earliest(p) >= cut[p]  ListOffsets(Earliest) answers {Earliest(p)} and a Fetch returns that record, although the records below {cut[p]} are deleted
 \* HARM NoLostRecord: \E b \in batches : Holds(b, p, o)  the record at offset {o} of partition {p} was acknowledged and never deleted, but it is gone
 \* HARM NoEndlessReset: position # None  the consumer must reset again
-\* HARM NoLockCycle: lock[q] # Deleter  DeleteRecords holds partition {q} and waits for {p}, while EndTxn holds {p} and waits for {q}
+\* HARM NoLockCycle: Deleter \notin Blockers(q)  DeleteRecords holds partition {q} and waits for {p}, while EndTxn holds {p} and waits for {q}
+\* HARM OnlyOwnProducersWait: lock[p] = Deleter  DeleteRecords has locked the cluster's row with another partition's watermark, so the producers of partition {p} must wait
 \* HARM NoRemovalUnderLock: lock[b.p] # Deleter  DeleteRecords holds the lock of partition {b.p} while it removes records, so producers must wait
 \* HARM DeletionSucceeds: Requested = {}  the client is still asking for it
 \* HARM NoErrorNoDeletion: Start(p) < refused[p]  the client got an error for cutoff {refused[p]}, but the low watermark of partition {p} is now {Start(p)}

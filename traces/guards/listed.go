@@ -11,7 +11,6 @@ const (
 // the reason. An entry names the module, the definition, and a prefix of the mutated condition's text.
 var listed = []struct{ module, name, text, why string }{
 	{"AgreedLog", "Stop", "r \\notin down", "stopping a replica that is already down changes nothing"},
-	{"Iggy4130Group", "Restart", "r \\in flushed", "flushed ranges over all subsets, so its complement occurs too"},
 	{"Intent", "Ask", "g > intent", "every caller requests the next generation"},
 	{"TransferResetGroup", "CommitInstall", "rep[r].up", "a replica would install the same snapshot after it restarts"},
 	{"TransferResetGroup", "CommitInstall", "pull[r] # NoOffer", "NoOffer has op 0, so it is never newer than the replica"},
