@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"errors"
-	"math"
 	"os"
 	"path/filepath"
 	"sync"
@@ -11,18 +10,14 @@ import (
 	"syscall"
 	"time"
 
+	"purgelab/impl/internal/reserve"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
 )
 
 const (
-	// The default reserve is an eighth of the file system, and at most maxReserve.
-	maxReserve = 256 << 20
-	// ballastFile holds half of the reserve, and at most maxBallast. It has no content.
+	// ballastFile holds a part of the reserve. It has no content.
 	ballastFile = "reserve"
-	maxBallast  = 8 << 20
-	// ballastStep is how much of the ballast one failed write releases.
-	ballastStep = 256 << 10
 	// measureEvery is how long a measurement of the free space stays valid.
 	measureEvery = 50 * time.Millisecond
 )
@@ -49,7 +44,7 @@ type Reserve struct {
 // delete messages when the disk fills up. A size of 0 bytes selects the default. NewReserve does
 // not touch dir, which the caller must lock before the first use.
 func NewReserve(dir string, bytes int64) *Reserve {
-	return NewReserveFile(filepath.Join(dir, ballastFile), func(total int64) int64 { return cmp.Or(bytes, min(total/8, maxReserve)) })
+	return NewReserveFile(filepath.Join(dir, ballastFile), func(total int64) int64 { return cmp.Or(bytes, reserve.DefaultBytes(total)) })
 }
 
 // NewReserveFile is like NewReserve, but takes the path of the ballast file, and a function from the
@@ -78,21 +73,7 @@ func (r *Reserve) Space() replica.Space {
 	return replica.Space{Spare: r.space.Spare - r.written.Load(), Reserve: r.space.Reserve}
 }
 
-func (r *Reserve) refresh() replica.Space {
-	free, total, err := r.measure(filepath.Dir(r.file))
-	if err != nil || total == 0 {
-		return replica.Space{Spare: math.MaxInt64 / 2}
-	}
-	s, ballast := replica.Space{Reserve: r.size(total)}, r.ballast()
-	s.Spare = free + ballast - s.Reserve
-	if want := min(s.Reserve/2, maxBallast); s.Spare >= 0 && ballast < want {
-		// A quota limits the directory without showing in the free space.
-		if err := r.growBallast(ballast, want); errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-			s.Spare = -1
-		}
-	}
-	return s
-}
+func (r *Reserve) refresh() replica.Space { return reserve.Measure(volume{r}, r.size) }
 
 func (r *Reserve) ballast() int64 {
 	info, err := os.Stat(r.file)
@@ -122,79 +103,37 @@ func (r *Reserve) growBallast(from, to int64) error {
 func (r *Reserve) Release() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.space.Spare = min(r.space.Spare, -1)
-	ballast := r.ballast()
-	return ballast > 0 && os.Truncate(r.file, max(0, ballast-ballastStep)) == nil
-}
-
-// retry runs call. While call fails for lack of disk space, retry frees some of the reserved space
-// and runs it again.
-func (r *Reserve) retry(call func() error) error {
-	for {
-		if err := call(); !errors.Is(err, vfs.ErrNoSpace) || !r.Release() {
-			return err
-		}
-	}
+	r.space.Spare = min(r.space.Spare, r.ballast()-r.space.Reserve) // a write has found nothing else free
+	return reserve.Release(volume{r})
 }
 
 // Wrap returns a wrapper of fs that handles a full disk: a call that fails for lack of space
 // releases some of the disk space that r has set aside, and is retried. fs must be on the same file
 // system as r's directory.
-func (r *Reserve) Wrap(fs vfs.FS) vfs.FS { return reservedFS{fs, r} }
+func (r *Reserve) Wrap(fs vfs.FS) vfs.FS { return reserve.Wrap(fs, volume{r}) }
 
-type reservedFS struct {
-	vfs.FS
-	reserve *Reserve
-}
+// volume is the file system of a Reserve, as package reserve sees it.
+type volume struct{ *Reserve }
 
-func (fs reservedFS) Create(label vfs.Label, path string) (vfs.File, error) {
-	return fs.open(func() (vfs.File, error) { return fs.FS.Create(label, path) })
-}
-
-func (fs reservedFS) Open(path string) (vfs.File, error) {
-	return fs.open(func() (vfs.File, error) { return fs.FS.Open(path) })
-}
-
-func (fs reservedFS) open(open func() (vfs.File, error)) (vfs.File, error) {
-	var f vfs.File
-	err := fs.reserve.retry(func() (err error) {
-		f, err = open()
-		return err
-	})
+func (v volume) Usage() (free, total int64) {
+	free, total, err := v.measure(filepath.Dir(v.file))
 	if err != nil {
-		return nil, err
+		return 0, 0
 	}
-	return reservedFile{f, fs.reserve}, nil
+	return free, total
 }
 
-func (fs reservedFS) Rename(label vfs.Label, from, to string) error {
-	return fs.reserve.retry(func() error { return fs.FS.Rename(label, from, to) })
+func (v volume) Ballast() int64 { return v.ballast() }
+
+func (v volume) ResizeBallast(from, to int64) error {
+	if to < from {
+		return os.Truncate(v.file, to)
+	}
+	err := v.growBallast(from, to)
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return vfs.ErrNoSpace
+	}
+	return err
 }
 
-func (fs reservedFS) Mkdir(label vfs.Label, path string) error {
-	return fs.reserve.retry(func() error { return fs.FS.Mkdir(label, path) })
-}
-
-func (fs reservedFS) Link(label vfs.Label, from, to string) error {
-	return fs.reserve.retry(func() error { return fs.FS.Link(label, from, to) })
-}
-
-// reservedFile is a file whose writes can use the reserved disk space. It never retries Sync,
-// because a second fsync may falsely succeed.
-type reservedFile struct {
-	vfs.File
-	reserve *Reserve
-}
-
-func (f reservedFile) WriteAt(label vfs.Label, p []byte, off int64) (n int, err error) {
-	err = f.reserve.retry(func() (err error) {
-		n, err = f.File.WriteAt(label, p, off)
-		return err
-	})
-	f.reserve.written.Add(int64(n))
-	return n, err
-}
-
-func (f reservedFile) Truncate(label vfs.Label, size int64) error {
-	return f.reserve.retry(func() error { return f.File.Truncate(label, size) })
-}
+func (v volume) Wrote(bytes int) { v.written.Add(int64(bytes)) }

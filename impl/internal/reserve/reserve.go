@@ -1,0 +1,62 @@
+// Package reserve has the rules by which a node keeps part of its disk free, so that it can still delete
+// messages when the disk is full. The server applies them to a real file system, and the simulator to its own.
+//
+// Replicas stop taking messages when only the reserve is free. That does not stop other programs, so part
+// of the reserve is allocated to a ballast. A write that finds no space shrinks the ballast and is retried.
+// The ballast grows back when there is room.
+package reserve
+
+import (
+	"errors"
+	"math"
+
+	"purgelab/impl/replica"
+	"purgelab/impl/vfs"
+)
+
+const (
+	maxDefaultBytes = 256 << 20
+	// The ballast takes half of the reserve, and at most maxBallast.
+	maxBallast = 8 << 20
+	// One failed write releases an eighth of the ballast, within these limits. Another program may take what the
+	// write leaves of that.
+	minStep, maxStep = 512, 256 << 10
+)
+
+// Volume is a file system with a ballast.
+type Volume interface {
+	// Usage returns the free and the total bytes. The ballast counts as used. A total of 0 means unknown.
+	Usage() (free, total int64)
+	// Ballast returns the size of the ballast.
+	Ballast() int64
+	// ResizeBallast changes that size. It returns vfs.ErrNoSpace, and changes nothing, if there is no room.
+	ResizeBallast(from, to int64) error
+}
+
+// DefaultBytes returns the default reserve of a file system of the given size: an eighth, and at most 256 MiB.
+func DefaultBytes(total int64) int64 { return min(total/8, maxDefaultBytes) }
+
+// Measure returns the free space of v, and grows the ballast if there is room. size maps the size of the
+// file system to that of the reserve. A file system of unknown size is never full.
+func Measure(v Volume, size func(total int64) int64) replica.Space {
+	free, total := v.Usage()
+	if total == 0 {
+		return replica.Space{Spare: math.MaxInt64 / 2}
+	}
+	s, ballast := replica.Space{Reserve: size(total)}, v.Ballast()
+	s.Spare = free + ballast - s.Reserve
+	if want := min(s.Reserve/2, maxBallast); s.Spare >= 0 && ballast < want {
+		// A quota limits the directory without showing in the free space.
+		if err := v.ResizeBallast(ballast, want); errors.Is(err, vfs.ErrNoSpace) {
+			s.Spare = ballast - s.Reserve
+		}
+	}
+	return s
+}
+
+// Release shrinks the ballast of v, and reports whether that freed anything.
+func Release(v Volume) bool {
+	ballast := v.Ballast()
+	step := min(max(ballast/8, minStep), maxStep)
+	return ballast > 0 && v.ResizeBallast(ballast, max(0, ballast-step)) == nil
+}
