@@ -19,6 +19,8 @@ type Machine struct {
 	ID     int
 	Disk   *crashfs.Disk
 	Faults *faultfs.Set // injected I/O errors; nil if the disk never fails
+	// Wrap, if not nil, wraps the file system that FS returns.
+	Wrap func(vfs.FS) vfs.FS
 	// Off is set by a power loss. The driver clears it when it boots the machine.
 	Off bool
 
@@ -33,10 +35,14 @@ func NewMachine(id int, faults *faultfs.Set) Machine {
 // FS returns the disk as replicas see it, with injected faults. The result is valid
 // until the next crash.
 func (m *Machine) FS() vfs.FS {
-	if m.Faults == nil {
-		return m.Disk.FS()
+	fs := m.Disk.FS()
+	if m.Faults != nil {
+		fs = m.Faults.Wrap(fs)
 	}
-	return m.Faults.Wrap(m.Disk.FS())
+	if m.Wrap != nil {
+		fs = m.Wrap(fs)
+	}
+	return fs
 }
 
 // Config returns the configuration for this machine's replica of partition p in incarnation i. It

@@ -138,12 +138,13 @@ func (c *Cluster) begin(cl *client) {
 	}
 	c.maybeSendStray(cl)
 	c.maybeBatch(cl, r)
-	if c.numbered(r) && cl.sessions[p] == 0 {
+	numbered := c.numbered(r) && !cl.order.Sessionless
+	if numbered && cl.sessions[p] == 0 {
 		cl.register = &Call{Client: cl.id, Process: cl.process, Request: &op.Request{Kind: op.Register, Partition: p}}
 		c.invoke(cl, cl.register)
 		return
 	}
-	if c.numbered(r) {
+	if numbered {
 		cl.sequence[p] += 1 + c.sequenceGap()
 		r.Session, r.Sequence = cl.sessions[p], cl.sequence[p]
 	}
@@ -353,6 +354,10 @@ func (c *Cluster) deliverAnswer(id int, slot int32) {
 	if refused(a.reply.Code) {
 		if cl.state != waiting {
 			return // the refusal of another copy was already handled
+		}
+		if a.reply.Code == op.StorageError && cl.order.UntilFull {
+			c.giveUp(cl)
+			return
 		}
 		pause := retryPause
 		if a.reply.Code == op.NotLeader {

@@ -269,6 +269,7 @@ func (c *Cluster) config(m *machine, at shard) replica.Config {
 func (c *Cluster) openShard(m *machine, h int, p *meta.Partition) {
 	s, at := &m.members[h], shard{p.ID, p.Incarnation}
 	c.hosts.Groups[h].Partition = p.ID
+	c.enlargeForSecondLog(m, s, at.incarnation)
 	var err error
 	if m.foreign == nil {
 		err = host.MakeDir(m.FS(), "sim.mkdir", at.dir())

@@ -30,6 +30,10 @@ type Order struct {
 	// NoAck: the request is sent once, unnumbered, and its answer is not awaited
 	// (ack=none), so the call ends at once with an unknown outcome.
 	NoAck bool
+	// UntilFull gives up when the leader answers StorageError, instead of retrying.
+	UntilFull bool
+	// Sessionless sends a mutation without a session, so a retry may execute it again.
+	Sessionless bool
 }
 
 // Renewal says how a client recreates a partition: not at all, with a single metadata command, or

@@ -65,7 +65,7 @@ func (c *Cluster) closeReplica(m *machine, h int, reopen bool) {
 
 // checkShutdown returns an error unless a replica that has shut down recovers its log up to op last after a power loss.
 func (c *Cluster) checkShutdown(m *machine, h int, last op.Number) error {
-	cfg, disk := *m.members[h].config, m.Disk.Clone()
+	cfg, disk := *m.members[h].config, m.copyDisk()
 	disk.PowerLossAs(nil)
 	cfg.Sink, cfg.Executed, cfg.Damaged = nil, nil, nil
 	cfg.BootID++

@@ -132,6 +132,11 @@ func (c *Cluster) Missing(id, p int) bool {
 	return m.gone && m.of == op.Partition(p)
 }
 
+// Sound reports whether no fault has corrupted a disk or put a foreign one in its place.
+func (c *Cluster) Sound() bool {
+	return !slices.ContainsFunc(c.machines, func(m machine) bool { return m.rotten || m.foreign != nil })
+}
+
 // Unreadable reports whether a running replica has corrupt messages that no request has
 // read yet.
 func (c *Cluster) Unreadable(id, p int) bool {

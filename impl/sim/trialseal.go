@@ -155,7 +155,7 @@ func (c *Cluster) trySeals(m *machine, h int) {
 // trySeal makes one trial seal of a replica whose view is v, and returns the report that it has checked.
 func (c *Cluster) trySeal(m *machine, h int, v *replica.View, steps ...trialStep) (report replica.Standing) {
 	s := &m.members[h]
-	d := trialDisk{Disk: m.Disk.Clone(), evidence: s.evidence, scars: m.scars, config: *s.config, home: path.Join(s.config.Dir, v.Home), open: c.hosts.Open}
+	d := trialDisk{Disk: m.copyDisk(), evidence: s.evidence, scars: m.scars, config: *s.config, home: path.Join(s.config.Dir, v.Home), open: c.hosts.Open}
 	d.ledgers = slices.Clone(d.ledgers)
 	d.config.Rand, d.config.Sink, d.config.Executed, d.config.Damaged = Split(c.o.Seed, "trial-seal"), nil, nil, nil
 	var err error

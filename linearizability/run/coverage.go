@@ -20,6 +20,8 @@ type Coverage struct {
 	Recoveries int `json:"recoveries"`
 	// Installs counts the installed snapshots that included a purge which the receiver had not applied.
 	Installs int `json:"installs"`
+	// FullDiskRemovals counts the purges and deletions that were requested while a disk with a capacity was full.
+	FullDiskRemovals int `json:"fullDiskRemovals,omitempty"`
 }
 
 func (c *Coverage) add(o Coverage) {
@@ -27,6 +29,7 @@ func (c *Coverage) add(o Coverage) {
 	c.Retries += o.Retries
 	c.Recoveries += o.Recoveries
 	c.Installs += o.Installs
+	c.FullDiskRemovals += o.FullDiskRemovals
 }
 
 // coverageCounter derives a run's Coverage from the events and replies of its replicas.

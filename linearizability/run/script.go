@@ -20,6 +20,9 @@ type script struct {
 	timeouts    []int64 // timeout of each client's current operation
 	quiet       bool
 	reads       []*op.Request // remaining final reads or probes
+	orders      []sim.Order   // remaining requests of the removal on full disks
+	outcome     sim.Outcome   // of the last call
+	appended    op.Position   // of the last acknowledged append
 	probing     bool          // the liveness probes are running; they are not recorded
 	unserved    *sim.Obstacle // a refused probe
 	ended       int           // calls that ended
@@ -36,6 +39,11 @@ type abandonedPurge struct {
 
 // Next implements sim.Script. It returns the client's next request, or false if it has none.
 func (s *script) Next(client int, at int64) (sim.Order, bool) {
+	if client == 0 && len(s.orders) > 0 {
+		o := s.orders[0]
+		s.orders = s.orders[1:]
+		return o, true
+	}
 	if s.quiet {
 		if client != 0 || len(s.reads) == 0 {
 			return sim.Order{}, false
@@ -92,6 +100,10 @@ func (s *script) Returned(at int64, c *sim.Call, o sim.Outcome, reply op.Reply) 
 		return
 	}
 	s.ended++
+	s.outcome = o
+	if o == sim.Answered && c.Request.Kind == op.Append && reply.Code == op.OK {
+		s.appended = reply.Position
+	}
 	ms := at / sim.Millisecond
 	switch o {
 	case sim.Answered:

@@ -62,7 +62,9 @@ func (p *parameter) values(s *Settings) []int {
 //	store-failures    the percentage of store calls that fail or begin an outage; as many are slow
 //	keys              consumers and groups that have bookmarks (5)
 //	prompt-removal    1: a deletion frees the journal and the last segment at once, as in purgelabd
-//	full-disks        the percentage of the time for which a disk counts as full
+//	full-disks        the percentage of the time for which another program keeps a disk full
+//	disk-kib          after the workload, the machines restart on disks with at least this much room, which a client
+//	                  fills and then frees; see fulldisk.go. Not with stores, in-place, reset-record or corrupted disks
 //	failing-steps     retryable steps that get I/O errors throughout a plan that has disk errors
 //	stalls            how often a replica's disk work hangs for longer than an election
 //	transfer-crashes  how often the receiver of a snapshot crashes before an fsync, and resumes
@@ -114,6 +116,7 @@ var parameters = []parameter{
 	{"keys", 1, 1000, []int{0, 0, 0, 1, 20}},
 	{"prompt-removal", 1, 1, []int{0, 1}},
 	{"full-disks", 1, 60, []int{0, 0, 0, 0, 10, 30}},
+	{"disk-kib", 256, 1 << 16, []int{0}},
 	{"failing-steps", 1, 20, []int{0, 3}},
 	{"stalls", 1, 100, []int{0, 0, 3}},
 	{"transfer-crashes", 1, 100, []int{0, 3}},
@@ -249,6 +252,8 @@ func (s *Settings) mayDraw(name string, earlier tuning) bool {
 		return faulty && !s.planned() && s.CompactOps > 0 && s.Replicas > 1 && s.rejoins()
 	case "stores", "store-failures":
 		return !s.inPlace()
+	case "disk-kib":
+		return s.canDiscard(earlier)
 	case "agreed-floors":
 		return !s.rejoins() && s.Replicas > 1
 	case "lossy-fsync":

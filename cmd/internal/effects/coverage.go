@@ -8,7 +8,7 @@ import (
 	"purgelab/linearizability/run"
 )
 
-// Situation is one of the four situations of run.Coverage, ready for printing.
+// Situation is one of the situations of run.Coverage, ready for printing.
 type Situation struct {
 	Name  string
 	Count int
@@ -51,12 +51,17 @@ func Situations(s *run.Settings, c run.Coverage) []Situation {
 		}
 		return strings.Join(flags, " ")
 	}
-	return []Situation{
+	situations := []Situation{
 		{"purge", c.Purges, "purges that removed messages", remedy(nil)},
 		{"retry", c.Retries, "retries of a purge after a fresh append", remedy(retry, retryTuning...)},
 		{"recovery", c.Recoveries, "recoveries in the middle of a purge", remedy(aimed)},
 		{"state transfer", c.Installs, "snapshots installed across a purge", remedy(append(transfer, aimed...))},
 	}
+	// Only a sweep's choices and the parameter disk-kib lead here, so other runs do not list it as untested.
+	if c.FullDiskRemovals > 0 || s.Explore || strings.Contains(s.Tune, "disk-kib=") {
+		situations = append(situations, Situation{"full disk", c.FullDiskRemovals, "purges and deletions on a full disk", "--design advance --tune disk-kib=256,stores=0"})
+	}
+	return situations
 }
 
 // shortJournal is a value of --compact-ops with which a replica soon needs a snapshot.

@@ -32,6 +32,11 @@ func (c *Contents) dropHoles(from, to int64) {
 	c.holes = rest
 }
 
+// Used returns the bytes that the file takes, if it is allocated in blocks of the given size.
+func (c Contents) Used(blockBytes int64) int64 {
+	return c.allocated(0, c.size, blockBytes) * blockBytes
+}
+
 // allocated counts the blocks that overlap the range [from, to), and to which something was written.
 func (c *Contents) allocated(from, to, blockBytes int64) int64 {
 	first, end := from/blockBytes, blocksBelow(min(to, c.size), blockBytes)

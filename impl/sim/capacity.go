@@ -1,0 +1,179 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+
+	"purgelab/impl/host"
+	"purgelab/impl/internal/reserve"
+	"purgelab/impl/replica"
+	"purgelab/impl/vfs"
+	"purgelab/impl/vfs/crashfs"
+	"purgelab/model/op"
+)
+
+// A disk with a capacity fills up as the replicas write, and another program may take a part of it. What the
+// replicas are told of their free space, and the writes that fail, both follow from that capacity and from the
+// server's rules for its reserve. Disks have a capacity with Options.FullDisks, and after LimitDisks.
+
+const (
+	blockBytes = 256
+	// largeDiskBytes is the size of a disk with Options.FullDisks. Its reserve holds all that a run writes.
+	largeDiskBytes = 1 << 40
+	// crowdedPeriod is how long the other program of Options.FullDisks keeps a disk full, or leaves it alone.
+	crowdedPeriod = 700 * Millisecond
+	// A disk that LimitDisks has made holds at least filesPerDisk segment or journal files.
+	filesPerDisk = 32
+)
+
+// volume is the file system on a machine's disk. The ballast and the other program have no files, but reduce the
+// capacity of the disk. It implements reserve.Volume and reserve.Owner.
+type volume struct {
+	machine                *host.Machine
+	total, ballast, others int64 // bytes
+}
+
+func (v *volume) apply() {
+	v.machine.Disk.SetCapacity(crashfs.Capacity{Bytes: v.total - v.ballast - v.others, BlockBytes: blockBytes})
+}
+
+func (v *volume) Usage() (free, total int64) {
+	v.apply() // a fault may have replaced the disk
+	return v.machine.Disk.Free(), v.total
+}
+
+func (v *volume) Ballast() int64 { return v.ballast }
+
+func (v *volume) ResizeBallast(from, to int64) error {
+	if to-from > v.machine.Disk.Free() {
+		return vfs.ErrNoSpace
+	}
+	v.ballast = to
+	v.apply()
+	return nil
+}
+
+func (v *volume) Release() bool { return reserve.Release(v) }
+
+func (v *volume) Wrote(int) {}
+
+func (v *volume) space() replica.Space { return reserve.Measure(v, reserve.DefaultBytes) }
+
+// crowd lets the other program take so much that the given number of bytes is free, counting the ballast.
+func (v *volume) crowd(free int64) {
+	v.others = max(0, v.total-v.machine.Disk.Used(blockBytes)-free)
+	v.apply()
+}
+
+// spaceOf returns the function that reports a machine's free space to its replicas, or nil if its disk has no capacity.
+func (c *Cluster) spaceOf(m *machine) func() replica.Space {
+	if c.limited {
+		return m.volume.space
+	}
+	if c.o.FullDisks == 0 {
+		return nil
+	}
+	if m.volume == nil {
+		m.volume = &volume{machine: m.Machine, total: largeDiskBytes}
+	}
+	period, draw := int64(-1), 0
+	return func() replica.Space {
+		if now := c.now / crowdedPeriod; now != period {
+			period, draw = now, Split(c.o.Seed, fmt.Sprintf("space-%d-%d", m.ID, now)).IntN(100)
+		}
+		m.volume.others = 0
+		if draw < c.o.FullDisks {
+			m.volume.crowd(reserve.DefaultBytes(largeDiskBytes) - blockBytes)
+		}
+		return m.volume.space()
+	}
+}
+
+// LimitDisks restarts every machine with the server's settings for freeing space, on a disk that has room for
+// bytes[id-1] more bytes. The journals get the server's limits if longJournals is set. It needs a quiescent cluster.
+func (c *Cluster) LimitDisks(bytes []int64, longJournals bool) {
+	ids, fileBytes := host.Members(c.o.Replicas), int64(c.o.SegmentBytes)
+	for _, id := range ids {
+		m := &c.machines[id]
+		c.down(m, false)
+		c.schedule(Millisecond, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
+		m.volume = &volume{machine: m.Machine, total: m.Disk.Used(blockBytes) + bytes[id-1]}
+		m.volume.space() // allocates the ballast
+		m.Wrap = func(fs vfs.FS) vfs.FS { return reserve.Wrap(fs, m.volume) }
+		fileBytes = min(fileBytes, bytes[id-1]/filesPerDisk)
+	}
+	c.limited, c.limitedAt, c.o.PromptRemoval = true, c.now, true
+	c.o.SegmentBytes, c.o.JournalBytes = int(fileBytes), min(c.o.JournalBytes, int(fileBytes))
+	c.o.WriteBuffer = min(c.o.WriteBuffer, int(fileBytes)/8)
+	if longJournals {
+		c.o.Compact = host.ServerCompaction
+	}
+}
+
+// enlargeForSecondLog is called before machine m opens a replica. One that rejoins its group or starts a new incarnation
+// needs room beside its old log, which no removal makes. The operator then enlarges the disks.
+func (c *Cluster) enlargeForSecondLog(m *machine, s *slot, i op.Incarnation) {
+	if !c.limited {
+		return
+	}
+	rejoins := s.damaged != nil || c.mayLoseWrites() && m.powerLostAt > c.limitedAt
+	if !rejoins && i == s.Incarnation {
+		return
+	}
+	for id := 1; id <= c.o.Replicas; id++ {
+		v := c.machines[id].volume
+		v.total, v.others = largeDiskBytes, 0
+		v.apply()
+	}
+}
+
+// TakeFreeSpace lets another program take all that is free on a machine's disk. It needs LimitDisks.
+func (c *Cluster) TakeFreeSpace(id int) {
+	v := c.machines[id].volume
+	v.crowd(v.ballast)
+}
+
+// Room returns the bytes that partition p could hold on every disk before that disk counts as full. If that is less
+// than the given number, the other program first gives back the difference. It needs LimitDisks.
+func (c *Cluster) Room(p int, least int64) int64 {
+	room := int64(largeDiskBytes)
+	for id := 1; id <= c.o.Replicas; id++ {
+		m := &c.machines[id]
+		v := m.volume
+		here := v.total - v.others - reserve.DefaultBytes(v.total) - m.Disk.Used(blockBytes) + m.bytesUnder(c.shards[p].dir())
+		returned := min(max(0, least-here), v.others)
+		v.others -= returned
+		v.apply()
+		room = min(room, here+returned)
+	}
+	return room
+}
+
+// bytesUnder returns the space that the files in a directory of the machine take.
+func (m *machine) bytesUnder(dir string) (bytes int64) {
+	m.Disk.WalkContents(func(path string, _ uint64, _ bool, data crashfs.Contents) {
+		if strings.HasPrefix(path, dir+"/") {
+			bytes += data.Used(blockBytes)
+		}
+	})
+	return bytes
+}
+
+// FullDisk returns the first machine whose disk counts as full, or nil. It needs LimitDisks.
+func (c *Cluster) FullDisk(p int) *Obstacle {
+	for id := 1; id <= c.o.Replicas; id++ {
+		m := &c.machines[id]
+		if s := m.volume.space(); s.Spare < 0 {
+			return obstacle("disk-still-full", id, p, "the disk of machine %d is still full: partition %d takes %d bytes there, and %d are free",
+				id, p, m.bytesUnder(c.shards[p].dir()), s.Spare+s.Reserve)
+		}
+	}
+	return nil
+}
+
+// copyDisk returns a copy of the machine's disk for a trial. The copy has no ballast to release, and therefore no capacity.
+func (m *machine) copyDisk() *crashfs.Disk {
+	d := m.Disk.Clone()
+	d.SetCapacity(crashfs.Capacity{})
+	return d
+}

@@ -1,0 +1,175 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+
+	"purgelab/impl/sim"
+	"purgelab/model/op"
+)
+
+// With the parameter disk-kib, a run ends with a removal on small disks:
+//
+//  1. The machines restart with the server's settings, on disks of different sizes.
+//  2. One client appends until it is refused, or has written more than the smallest disk holds. Another program may
+//     take the free space of some disks meanwhile, also while their machines are down.
+//  3. The client removes so many messages that the others fit on every disk. Machines crash at random disk calls.
+//  4. Every replica must catch up, no disk may stay full, and an append must succeed.
+//
+// Messages fit if the journal and the segments can each hold a copy. The trace ends before this phase.
+
+const (
+	// The smallest disk has the size of messagesPerDisk messages, and so holds fewer than half as many.
+	messagesPerDisk = 64
+	// slackMessages is the room, in messages, for files that are partly deleted, for checkpoints and for the last append.
+	slackMessages = 14
+)
+
+// diskPercents are the sizes of the disks in one run, as percentages of the smallest. Three machines get the first
+// three in a random order, and five all of them.
+var diskPercents = [][]int64{
+	{100, 100, 100, 100, 100},
+	{100, 400, 400, 100, 400},
+	{100, 400, 400, 400, 400},
+	{100, 110, 400, 105, 400},
+	{100, 120, 400, 115, 130},
+	{100, 125, 400, 400, 100},
+}
+
+// filling is the state of that phase.
+type filling struct {
+	*simulation
+	settings     *Settings
+	rand         *rand.Rand
+	partition    int
+	messageBytes int64
+	longJournals bool // the journals keep a copy of every message
+	// sent counts the appends so far, and stored those that were acknowledged.
+	sent, stored int
+}
+
+func (m *simulation) removeOnFullDisks(ctx context.Context, s *Settings) (stuck *sim.Obstacle, err error) {
+	c, smallest := m.cluster, int64(s.tuning()["disk-kib"])<<10
+	live := c.Live()
+	if smallest == 0 || !s.canDiscard(s.tuning()) || len(live) == 0 || !c.Sound() {
+		return nil, nil
+	}
+	f := &filling{simulation: m, settings: s, rand: sim.Split(s.Seed, "full-disk"), partition: live[0], messageBytes: smallest / messagesPerDisk}
+	f.longJournals = s.CompactOps == 0 || f.rand.IntN(3) > 0
+	var sizes []int64
+	percents := diskPercents[f.rand.IntN(len(diskPercents))]
+	for _, i := range f.rand.Perm(s.Replicas) {
+		sizes = append(sizes, smallest*percents[i%len(percents)]/100)
+	}
+	m.trace.keep = false
+	c.LimitDisks(sizes, f.longJournals)
+	for _, step := range []func(context.Context) (*sim.Obstacle, error){f.quiesce, f.fill, f.remove, f.appendAgain, m.readAll} {
+		if stuck, err = step(ctx); stuck != nil || err != nil {
+			return stuck, err
+		}
+	}
+	m.checkAtRest(s)
+	return nil, nil
+}
+
+// canDiscard reports whether every replica uses the storage that can discard messages on a full disk.
+func (s *Settings) canDiscard(t tuning) bool {
+	return s.rejoins() && !s.inPlace() && t["stores"] == 0
+}
+
+// request lets a client make one request, and waits for its outcome.
+func (f *filling) request(ctx context.Context, o sim.Order) (stuck *sim.Obstacle, err error) {
+	o.Request.Partition = op.Partition(f.partition)
+	f.script.orders = append(f.script.orders, o)
+	f.cluster.Resume()
+	return f.within(ctx, RestTicks, f.cluster.Idle)
+}
+
+func (f *filling) nextAppend() *op.Request {
+	f.sent++
+	name := fmt.Sprintf("fill%d", f.sent)
+	return &op.Request{Kind: op.Append, Payloads: []op.Payload{op.Payload(name + strings.Repeat(".", int(f.messageBytes)-len(name)))}}
+}
+
+func (f *filling) fill(ctx context.Context) (stuck *sim.Obstacle, err error) {
+	limit := messagesPerDisk/2 + f.rand.IntN(messagesPerDisk/2)
+	if !f.longJournals {
+		limit += messagesPerDisk / 2
+	}
+	crowdedAfter := 1 + f.rand.IntN(4*limit)
+	for f.sent < limit {
+		if stuck, err = f.request(ctx, sim.Order{Request: f.nextAppend(), UntilFull: true}); stuck != nil || err != nil {
+			return stuck, err
+		}
+		if f.script.outcome != sim.Answered {
+			break
+		}
+		f.stored++
+		if f.stored == crowdedAfter {
+			f.crowd()
+		}
+	}
+	if f.rand.IntN(4) == 0 {
+		f.crowd()
+	}
+	return nil, nil
+}
+
+// crowd lets another program take the free space of one disk, or of all. The machines may crash first, which frees
+// the space of what they had not made durable.
+func (f *filling) crowd() {
+	ids := []int{1 + f.rand.IntN(f.settings.Replicas)}
+	if f.rand.IntN(2) == 0 {
+		ids = f.rand.Perm(f.settings.Replicas)
+		for i := range ids {
+			ids[i]++
+		}
+	}
+	if f.rand.IntN(2) == 0 {
+		f.cluster.Crash(ids, f.settings.Messages == "persisted" && f.settings.Bookmarks == "persisted", f.downtime())
+	}
+	for _, id := range ids {
+		f.cluster.TakeFreeSpace(id)
+	}
+}
+
+func (f *filling) downtime() int64 { return (1 + f.rand.Int64N(100)) * sim.Millisecond }
+
+// remove purges the partition or deletes its oldest messages, and requires every replica to catch up.
+func (f *filling) remove(ctx context.Context) (stuck *sim.Obstacle, err error) {
+	c := f.cluster
+	room := c.Room(f.partition, slackMessages*f.messageBytes)
+	request := op.Request{Kind: op.Purge}
+	if fits := min((room/f.messageBytes-slackMessages)/2, int64(f.stored)); fits > 0 && f.rand.IntN(3) > 0 {
+		request = op.Request{Kind: op.DeleteRecords, At: f.script.appended}
+		request.At.Offset -= op.Offset(f.rand.Int64N(fits))
+	}
+	if c.FullDisk(f.partition) != nil {
+		f.trace.coverage.FullDiskRemovals++
+	}
+	for id := 1; id <= f.settings.Replicas; id++ {
+		if f.rand.IntN(2) == 0 {
+			power := f.rand.IntN(2) == 0
+			defer c.AimAt(id, sim.Aim{Nth: 1 + f.rand.IntN(40), After: f.rand.IntN(2) == 0, Power: power, Down: f.downtime()})()
+		}
+	}
+	for answered := false; !answered; answered = f.script.outcome == sim.Answered { // a session may have been evicted
+		if stuck, err = f.request(ctx, sim.Order{Request: new(request), Sessionless: true}); stuck != nil || err != nil {
+			return stuck, err
+		}
+	}
+	stuck, err = f.within(ctx, RestTicks, func() bool { return c.Obstacle() == nil && c.FullDisk(f.partition) == nil })
+	if stuck != nil && c.Obstacle() == nil {
+		stuck = c.FullDisk(f.partition)
+	}
+	return stuck, err
+}
+
+func (f *filling) appendAgain(ctx context.Context) (stuck *sim.Obstacle, err error) {
+	if stuck, err = f.request(ctx, sim.Order{Request: f.nextAppend()}); stuck != nil || err != nil {
+		return stuck, err
+	}
+	return f.quiesce(ctx)
+}
