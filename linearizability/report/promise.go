@@ -59,6 +59,10 @@ var promises = map[string]string{
 	"OnlyKeptOrStraddling": "After the sweep, only the kept batch and a batch that straddles the start hold deleted records.",
 	"RemovalFreesRecords":  "A removal that succeeds frees the requested records, except for those that the clamp keeps.",
 
+	"IntactLogIsWhole":     "A log that counts as intact holds every message that it retains.",
+	"OnlyRemovedDiscarded": "A replica discards only messages below a committed removal.",
+	"RemovalFreesDisk":     "Once a committed removal leaves messages that fit, every replica catches up and frees the others.",
+
 	"AppendAfterReplySurvives": "An append that is sent after a purge's reply survives that purge.",
 	"EveryReplicaPurges":       "Once the restarts have ended, every replica has purged.",
 	"GroupRecovers":            "Once the restarts have ended, every op commits and every replica serves.",

@@ -18,6 +18,7 @@ var designProperties = map[string]string{
 	"Purge":         "Safety Inv AlwaysForward",
 	"PurgeInPlace":  "Safety Inv AlwaysForward",
 	"DeleteRecords": "Safety Inv AlwaysForward",
+	"Space":         "TypeOK OnlyRemovedDiscarded NoHiddenFresh IntactLogIsWhole RemovalFreesDisk",
 	"MCKeepLast":    "NoResurrectedMessage NoFreshLoss",
 	"AgreedLog":     "TypeOK CommittedPrefixSafe AckDurable RefinesAgreement",
 	"Partition": `BookmarkBound NamesSteps StartMonotone LatestMonotone AutoCommitMonotone EarliestIsStart GenerationMonotone

@@ -1,0 +1,18 @@
+------------------------------- MODULE MCSpace -------------------------------
+(* Wrong rules for a full disk, each of which a configuration puts in the place
+   of one operator of Space. *)
+EXTENDS Space
+
+(* The replica learns of a removal only by applying it, so it must first store
+   the messages that the removal deletes. *)
+CutOfAppliedOps == Start(mem.applied)
+
+(* The replica keeps its old messages until a snapshot has replaced them. *)
+Never == FALSE
+
+(* The replica acts on a removal in its journal before that op is committed. *)
+CutOfAllOps == Start(last)
+
+(* The replica serves, or its log counts as intact, whatever it has discarded. *)
+Always == TRUE
+==============================================================================
