@@ -8,6 +8,7 @@ import (
 	"purgelab/impl/engine"
 	"purgelab/impl/internal/codec"
 	"purgelab/impl/observe"
+	"purgelab/impl/replica/internal/discard"
 	"purgelab/impl/replica/internal/session"
 	"purgelab/model/op"
 )
@@ -33,6 +34,7 @@ type upkeep struct {
 func (r *Replica) checkpointDue() bool {
 	u, c := &r.upkeep, &r.cfg
 	due := u.opsSinceCheckpoint >= c.CheckpointOps || c.CheckpointBytes > 0 && u.bytesSinceCheckpoint >= c.CheckpointBytes
+	due = due || r.discards.Saved() && r.discards.Record() == nil // the checkpoint is of no use to others
 	return due && r.canSyncForCheckpoint() && r.purger.CanCheckpoint()
 }
 
@@ -56,7 +58,7 @@ func (r *Replica) checkpointStep() error {
 	}
 	r.out.Synced = true
 	if done {
-		u.checkpoint, u.reclaim = nil, true
+		u.checkpoint, u.reclaim, r.discarding.unsaved = nil, true, false
 		r.checkpointed(u.checkpointOp)
 		r.emit(observe.Event{Action: action, Op: u.checkpointOp})
 	}
@@ -140,7 +142,8 @@ type extra struct {
 	Starts   []incarnationStart
 	Agreed   *op.Position
 
-	full bool
+	full      bool
+	discarded *discard.Record // package discard encodes it before the rest
 }
 
 // fullExtraMark is a prefix byte in a checkpoint. It shows that Raft membership and the history of
@@ -152,6 +155,7 @@ const fullExtraMark = 0xf7
 // history of incarnations.
 func (r *Replica) encodeExtra() []byte {
 	x := extra{Members: r.group.applied, Starts: r.lineage.starts, Agreed: r.lineage.agreed, full: r.group.changed || len(r.lineage.spans) > 0}
+	x.discarded = r.discards.Record()
 	return x.encode(r.sessions)
 }
 
@@ -164,27 +168,30 @@ func (r *Replica) restoreExtra(b []byte) error {
 	}
 	r.sessions, r.group.applied, r.group.changed = sessions, x.Members, x.full
 	r.lineage.restore(x.Starts, x.Agreed)
-	return nil
+	return r.discards.Restore(x.discarded)
 }
 
 // encode serializes the client sessions, Raft membership and history of incarnations for a
 // checkpoint. The sessions come from the given table, not from x.Sessions.
 func (x *extra) encode(sessions *session.Table) []byte {
 	if !x.full {
-		return sessions.Append(nil)
+		return discard.Prepend(x.discarded, sessions.Append(nil))
 	}
 	b := sessions.Append(codec.AppendArray([]byte{fullExtraMark}, 4))
 	b = append(b, codec.Encode(x.Members)...)
 	b = append(b, codec.Encode(x.Starts)...)
-	return append(b, codec.Encode(x.Agreed)...)
+	return discard.Prepend(x.discarded, append(b, codec.Encode(x.Agreed)...))
 }
 
 // decodeExtra parses and validates the client sessions, Raft membership and history of incarnations
 // stored in a checkpoint. If b holds only sessions, the membership is the initial one. b is empty
 // before the first checkpoint.
 func (c *Config) decodeExtra(b []byte) (*extra, *session.Table, error) {
-	x := &extra{}
-	var err error
+	discarded, b, err := discard.Split(b)
+	if err != nil {
+		return nil, nil, err
+	}
+	x := &extra{discarded: discarded}
 	if len(b) > 0 && b[0] == fullExtraMark {
 		if err = codec.Decode(b[1:], x); err == nil {
 			if err = x.Members.Check(); err != nil {

@@ -41,6 +41,9 @@ func (r *Replica) receiveRaft(m *Message) {
 	switch m.Raft.GetType() {
 	case raftpb.MsgApp:
 		r.raft.announced = max(r.raft.announced, op.Number(m.Raft.GetCommit()))
+		if !r.acceptsEntries(m.Raft) {
+			return
+		}
 	case raftpb.MsgSnap:
 		r.raft.announced = max(r.raft.announced, op.Number(m.Raft.GetSnapshot().GetMetadata().GetIndex()))
 	}
@@ -56,7 +59,7 @@ func (r *Replica) receiveRaft(m *Message) {
 
 func (r *Replica) sendRaft(ms []*raftpb.Message) {
 	for _, m := range ms {
-		if r.space.full && isResponse(m) {
+		if r.space.reportsFull() && isResponse(m) {
 			m.Vote = new(uint64(diskFullMark))
 		}
 		if !r.withholds(m) {
@@ -102,6 +105,7 @@ func (r *Replica) writeBatch() error {
 		}
 		r.traceJournal(b.Entries)
 	}
+	r.noteJournaled()
 	r.sendRaft(b.Early)
 	switch {
 	case !b.MustSync:
@@ -176,9 +180,11 @@ func (r *Replica) followRole() {
 	}
 	if leading {
 		r.purger.BecomeLeader()
+		r.space.lastAppend = r.jr.Last()
 	}
 	if r.raft.leading {
 		r.proposer.forget()
+		r.space.refused = 0
 		r.purger.StepDown()
 		r.failReads()
 		r.refuseHeld()

@@ -140,9 +140,10 @@ func (r *Replica) failReads() {
 }
 
 // canAdvance reports whether a read waits for nothing: not for an op to be applied, for the store, or
-// for a purge that is deleting the messages.
+// for a removal whose messages are gone already.
 func (r *Replica) canAdvance(rd *read) bool {
-	return rd.index <= r.applied && !rd.pending && !r.erasing() && !(rd.unlinked && r.purger.Exclusive())
+	removing := r.erasing() || rd.unlinked && r.purger.Exclusive() || r.discards.Record() != nil
+	return rd.index <= r.applied && !rd.pending && !removing
 }
 
 func (r *Replica) erasing() bool { return r.design.Erases && r.purger.Started() }

@@ -25,9 +25,12 @@ const removalTicks = 10
 type removal struct {
 	delay int // ticks until a checkpoint is due for a deletion; 0 if none is
 
-	obsolete op.Number // no op up to this one has a message that is still readable
-	marks    []endMark // above obsolete, about one per journal file
-	unmarked int       // bytes of ops applied since the last mark
+	// The journal drops the ops up to obsolete. None has a message that is still readable, unless the disk
+	// was too full for a second copy.
+	obsolete  op.Number
+	unsampled op.Number // the last op before startup; only the next ones have marks
+	marks     []endMark // above obsolete, about one per journal file
+	unmarked  int       // bytes of ops applied since the last mark
 
 	deletion op.Number // the last op that deleted messages
 	released op.Number // the last deletion that compaction has caught up with
@@ -54,6 +57,7 @@ func (r *Replica) journalFileBytes() int { return cmp.Or(r.cfg.JournalBytes, jou
 func (r *Replica) noteApplied(bytes int) {
 	m := &r.removal
 	r.upkeep.bytesSinceCheckpoint += int64(bytes)
+	r.space.incoming.toSegments = max(0, r.space.incoming.toSegments-int64(bytes))
 	if m.unmarked += bytes; !r.dropsObsolete() || m.unmarked < r.journalFileBytes() {
 		return
 	}
@@ -84,6 +88,17 @@ func (r *Replica) findObsolete() {
 	for m.obsolete = max(m.obsolete, min(f.Boundary, r.applied)); len(m.marks) > 0 && m.marks[0].end <= f.Start; {
 		m.obsolete, m.marks = max(m.obsolete, m.marks[0].op), m.marks[1:]
 	}
+}
+
+// dropJournalUpTo frees the journal's copy of the messages up to the applied op n, although the segments may still
+// need them. It reports whether that frees anything which was not to be freed already.
+func (r *Replica) dropJournalUpTo(n op.Number) bool {
+	m := &r.removal
+	frees := r.dropsObsolete() && n > m.obsolete && r.lineage.indexOf(n) >= r.jr.First()
+	if frees {
+		m.obsolete = n
+	}
+	return frees
 }
 
 // rollDue reports whether to begin a new journal file so that the current one can be removed. It

@@ -27,7 +27,9 @@
 //	purge.go              the link to the purge design
 //	schedule.go           which piece of disk work comes next
 //	checkpoint.go         checkpoints; compact.go: journal compaction
-//	removal.go, space.go  freeing the space of deleted messages; a full disk
+//	removal.go            freeing the space of deleted messages
+//	space.go, room.go     a full disk, as the leader and as each replica handles it
+//	discard.go            freeing a full disk ahead of a removal; preview.go finds that op
 //	store.go              waiting for a store that holds the messages
 //	open.go, errors.go    recovery at startup; the response to disk errors
 //	membership.go         rejoining the group after a data loss
@@ -38,8 +40,8 @@
 //	defects.go            the bugs that can be switched on
 //
 // The internal packages hold the parts with rules of their own: design (the three
-// purge designs), contract (what each request returns), session (idempotent retries)
-// and datadir (the files of a replica).
+// purge designs), contract (what each request returns), session (idempotent retries),
+// datadir (the files of a replica) and discard (the state ahead of a removal).
 package replica
 
 import (
@@ -50,6 +52,7 @@ import (
 	"purgelab/impl/journal"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/replica/internal/design"
+	"purgelab/impl/replica/internal/discard"
 	"purgelab/impl/replica/internal/session"
 	"purgelab/model/op"
 )
@@ -77,6 +80,7 @@ type Replica struct {
 	dir      datadir.Dir
 	jr       *journal.Journal
 	eng      engine.Engine
+	discards *discard.Engine // the layer of eng that discards messages
 	node     *consensus.Node
 	purger   *design.Purger
 	sessions *session.Table
@@ -88,23 +92,24 @@ type Replica struct {
 	serving   bool      // recovery is complete
 
 	// The state of each activity, declared in the file that implements it.
-	raft     raftState    // raft.go
-	proposer proposer     // request.go
-	applier  applier      // apply.go
-	reads    reads        // read.go
-	sched    scheduler    // schedule.go
-	upkeep   upkeep       // checkpoint.go
-	removal  removal      // removal.go
-	space    space        // space.go
-	store    storeState   // store.go
-	group    membership   // membership.go
-	offers   offers       // snapshot_send.go
-	fetch    *fetch       // snapshot_fetch.go; nil if no snapshot is being fetched
-	staged   *staged      // snapshot_fetch.go; nil if no partial snapshot is on disk
-	copy     *baseCopy    // base_copy.go
-	sealed   *Standing    // seal.go; what the disk held when it was sealed
-	ending   bool         // seal.go; seal when the running fsync returns
-	cause    startupCause // open.go
+	raft       raftState    // raft.go
+	proposer   proposer     // request.go
+	applier    applier      // apply.go
+	reads      reads        // read.go
+	sched      scheduler    // schedule.go
+	upkeep     upkeep       // checkpoint.go
+	removal    removal      // removal.go
+	space      space        // space.go
+	discarding discarding   // discard.go
+	store      storeState   // store.go
+	group      membership   // membership.go
+	offers     offers       // snapshot_send.go
+	fetch      *fetch       // snapshot_fetch.go; nil if no snapshot is being fetched
+	staged     *staged      // snapshot_fetch.go; nil if no partial snapshot is on disk
+	copy       *baseCopy    // base_copy.go
+	sealed     *Standing    // seal.go; what the disk held when it was sealed
+	ending     bool         // seal.go; seal when the running fsync returns
+	cause      startupCause // open.go
 }
 
 // replaceWith overwrites r with next, the same replica reopened from disk, for example after a

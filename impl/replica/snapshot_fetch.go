@@ -40,10 +40,11 @@ const (
 
 // fetch is the state of this replica's download of a snapshot that the leader has offered.
 type fetch struct {
-	from  uint64         // the member that made the offer
-	delay int            // ticks until the next request
-	tries int            // requests since the last answer
-	pull  *transfer.Pull // nil until a manifest is accepted
+	from   uint64         // the member that made the offer
+	needed bool           // Raft has offered it, because the leader lacks the next op
+	delay  int            // ticks until the next request
+	tries  int            // requests since the last answer
+	pull   *transfer.Pull // nil until a manifest is accepted
 }
 
 // staged describes the partly downloaded snapshot in the staging directory. It outlives a download
@@ -56,6 +57,11 @@ type staged struct {
 // offered begins to download the snapshot that the Raft member with ID from has offered, unless a
 // download from that member is already in progress.
 func (r *Replica) offered(from uint64) {
+	r.beginFetch(from)
+	r.fetch.needed = true
+}
+
+func (r *Replica) beginFetch(from uint64) {
 	if r.fetch != nil && r.fetch.from == from {
 		return
 	}
@@ -147,17 +153,17 @@ func (r *Replica) receiveTransfer(m *Message) error {
 		if err := t.CheckOffer(); err != nil {
 			return r.fetchFailed(err)
 		}
-		if err := r.checkRoom(t.Offer); err != nil && r.staged == nil {
-			r.warnRetry("cannot catch up", err)
-			r.abandonFetch()
-			return nil
-		} else if err != nil {
-			return r.fetchFailed(err) // discards the partial snapshot, which may make room
+		r.space.askedTerm, r.space.shortage = r.raft.term, shortage{}
+		if err := r.checkRoomForSnapshot(t.Offer); err != nil {
+			return r.snapshotDoesNotFit(t.Offer, err)
 		}
 		if err := r.beginPull(t.Offer); err != nil {
 			return r.fetchFailed(err)
 		}
 	case t.Chunk != nil && f.pull != nil:
+		if err := r.checkRoomForChunk(t.Chunk); err != nil {
+			return r.fetchFailed(err)
+		}
 		stored, err := f.pull.Take(t.Chunk)
 		if err != nil {
 			return r.fetchFailed(err)
@@ -166,6 +172,27 @@ func (r *Replica) receiveTransfer(m *Message) error {
 			f.tries = 0
 		}
 		r.requestNext(m.From)
+	}
+	return nil
+}
+
+// snapshotDoesNotFit ends a fetch whose snapshot has no room, and makes room for the next attempt if it can.
+func (r *Replica) snapshotDoesNotFit(m *transfer.Manifest, noRoom error) error {
+	if err := r.checkFresh(m); err != nil {
+		return r.fetchFailed(err)
+	}
+	if r.staged != nil {
+		return r.fetchFailed(noRoom) // discards the partial snapshot, which may make room
+	}
+	needed := r.fetch.needed
+	r.abandonFetch()
+	if r.makeRoomFor(m) {
+		noRoom = nil
+	} else {
+		r.warnRetry("cannot catch up", noRoom)
+	}
+	if needed {
+		r.space.shortage = shortage{shortageTicks, noRoom}
 	}
 	return nil
 }

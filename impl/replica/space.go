@@ -3,12 +3,11 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"purgelab/impl/transfer"
-	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
 
@@ -18,11 +17,21 @@ import (
 //   - A follower tells the leader in each response whether its disk is full.
 //   - The leader refuses an append with StorageError if its own disk lacks the room, or if it
 //     could not commit without a follower whose disk is full.
-//   - Otherwise it withholds appends from such a follower, which then lags. It does send the
-//     ops up to the last deletion, or a snapshot, because those free the follower's disk.
-//   - A follower does not fetch a snapshot that would take more than half of its reserve.
+//   - It withholds appends from such a follower, which then lags, unless no removal could commit
+//     without them. It does send the ops up to the last deletion, or a snapshot, because those
+//     free the follower's disk.
+//   - A follower takes only what fits (room.go), and frees the removed messages first (discard.go).
 //
 // To raft, a withheld message is a lost one, so none of this affects safety.
+
+const (
+	// askTicks is the least time between two requests for a snapshot that the leader has not offered.
+	askTicks = 2 * fetchTicks
+	// A disk that is full for longTicks is not being freed by the removals that the replica knows of.
+	longTicks = 300
+	// shortageTicks is how long a snapshot that did not fit counts. The leader repeats its offer sooner.
+	shortageTicks = 2 * idleTicks
+)
 
 // Space is the free space of a disk, in bytes.
 type Space struct {
@@ -36,12 +45,30 @@ type Space struct {
 // ignore it.
 const diskFullMark = 1
 
-var errDiskFull = errors.New("the disk of the leader, or of a follower that it needs, is full")
+var errDiskFull = errors.New("the disk of the leader, or of a follower that it needs, is full; " + fullDiskAdvice)
 
 // space is what a replica knows about whether its own disk and its followers' disks are full.
 type space struct {
 	full      bool       // this replica's disk was full at the last tick
+	refused   int64      // the spare bytes that the last refused append needed, until the disk has them; otherwise 0
+	fullTicks int        // for how long the disk has been full, or has lacked those bytes
 	followers []follower // those that have responded within an election timeout
+
+	// On a leader, no entry after the Raft index lastAppend has messages, except those that are not in the journal yet.
+	lastAppend     op.Number
+	appendProposed bool
+
+	// On a follower.
+	incoming  incoming
+	askDelay  int    // ticks until it may ask for a snapshot again
+	askedTerm uint64 // the term in which it last got a manifest
+	shortage  shortage
+}
+
+// shortage describes a snapshot that Raft has offered, and that did not fit.
+type shortage struct {
+	ticks int   // for which it still counts; 0 if there is none
+	err   error // nil if the replica has found something to free
 }
 
 type follower struct {
@@ -53,12 +80,79 @@ type follower struct {
 
 func (r *Replica) tickSpace() {
 	s := &r.space
-	s.full = r.cfg.Space != nil && r.cfg.Space().Spare < 0
+	spare := int64(math.MaxInt64)
+	if r.cfg.Space != nil {
+		spare = r.cfg.Space().Spare
+	}
+	s.full = spare < 0
+	s.askDelay, s.shortage.ticks = max(0, s.askDelay-1), max(0, s.shortage.ticks-1)
+	if r.applied == r.lastOp() && s.incoming.toJournal == 0 {
+		s.incoming.toSegments = 0 // it may have counted entries that Raft has rejected
+	}
+	s.fullTicks++
+	if spare >= s.refused {
+		s.fullTicks, s.refused = 0, 0
+	}
+	if s.shortage.ticks > 0 && s.shortage.err == nil {
+		r.askForSnapshot() // it may fit by now
+	}
+	if s.fullTicks >= longTicks {
+		r.findForgottenRemovals()
+	}
 	for i := range s.followers {
 		f := &s.followers[i]
 		f.silent, f.paused = f.silent+1, max(0, f.paused-1)
 	}
 	s.followers = slices.DeleteFunc(s.followers, func(f follower) bool { return f.silent > r.cfg.ElectionTicks })
+}
+
+// findForgottenRemovals frees messages whose removal preceded a restart, after which a replica does not know
+// which ops held them. It then keeps them in its journal, and as leader it does not tell a full follower.
+func (r *Replica) findForgottenRemovals() {
+	if r.space.fullTicks == longTicks {
+		r.log.Warn("the disk stays full", "replica", r.cfg.ID, "partition", r.cfg.Partition, "advice", fullDiskAdvice)
+	}
+	if r.eng.Facts().Start > 0 {
+		r.dropJournalUpTo(r.removal.unsampled)
+	}
+	if r.space.askedTerm != r.raft.term {
+		r.askForSnapshot()
+	}
+}
+
+// askForSnapshot makes a follower fetch the leader's snapshot, although Raft has not offered it.
+func (r *Replica) askForSnapshot() {
+	if leader := r.node.Status().Leader; leader != 0 && !r.raft.leading && r.space.askDelay == 0 {
+		r.space.askDelay = askTicks
+		r.beginFetch(leader)
+		r.fetch.needed = r.fetch.needed || r.space.shortage.ticks > 0
+	}
+}
+
+// reportsFull reports whether a follower tells the leader that its disk is full. It also does so if it has room, but
+// not for the appends or the snapshot that it needs next, because the leader cannot count on it.
+func (s *space) reportsFull() bool { return s.full || s.refused > 0 || s.shortage.ticks > 0 }
+
+// noRoom returns the reason why the replica cannot store the retained messages, or nil.
+func (r *Replica) noRoom() error {
+	switch s := &r.space; {
+	case r.awaitsRoom():
+		return r.sched.applyErr
+	case s.shortage.ticks > 0:
+		return s.shortage.err
+	case s.fullTicks >= longTicks:
+		return fmt.Errorf("the disk is full; %s", fullDiskAdvice)
+	}
+	return nil
+}
+
+// noteJournaled is called when the journal holds every entry that Raft has accepted.
+func (r *Replica) noteJournaled() {
+	s := &r.space
+	s.incoming.toJournal = 0
+	if s.appendProposed {
+		s.lastAppend, s.appendProposed = r.jr.Last(), false
+	}
 }
 
 func isResponse(m *raftpb.Message) bool {
@@ -89,27 +183,41 @@ func (r *Replica) noteSpace(m *raftpb.Message) (deliver bool) {
 		f = &s.followers[len(s.followers)-1]
 	}
 	f.full, f.silent = m.GetVote() == diskFullMark, 0
-	return !f.full || f.paused == 0 || m.GetType() != raftpb.MsgHeartbeatResp || r.needsFullFollower()
+	return !f.full || f.paused == 0 || m.GetType() != raftpb.MsgHeartbeatResp || r.mustSendAppends()
 }
 
 // needsFullFollower reports whether the leader depends on a follower with a full disk to commit ops.
 // That is so if such a follower exists, and the responsive replicas with free space are not a quorum.
 func (r *Replica) needsFullFollower() bool {
+	return !r.hasQuorum(func(f *follower) bool { return !f.full })
+}
+
+// mustSendAppends reports whether no op can commit unless a follower with a full disk takes more messages.
+func (r *Replica) mustSendAppends() bool {
+	return !r.hasQuorum(func(f *follower) bool {
+		match, _ := r.node.Match(f.member)
+		return !f.full || match >= r.space.lastAppend
+	})
+}
+
+// hasQuorum reports whether the leader and the responsive followers that count are a quorum. Without a full follower,
+// it always returns true.
+func (r *Replica) hasQuorum(counts func(*follower) bool) bool {
 	s := &r.space
 	if !slices.ContainsFunc(s.followers, func(f follower) bool { return f.full }) {
-		return false
+		return true
 	}
 	quorum := func(voters []uint64) bool {
 		n := 0
 		for _, id := range voters {
-			if f := s.follower(id); id == r.dir.Member.ID || f != nil && !f.full {
+			if f := s.follower(id); id == r.dir.Member.ID || f != nil && counts(f) {
 				n++
 			}
 		}
 		return len(voters) == 0 || 2*n > len(voters)
 	}
 	members := r.node.Members()
-	return !quorum(members.Voters) || !quorum(members.Outgoing)
+	return quorum(members.Voters) && quorum(members.Outgoing)
 }
 
 // lacksRoom reports whether the leader must refuse a request for lack of disk space, on its own
@@ -129,38 +237,28 @@ func (r *Replica) lacksRoom(req *op.Request) bool {
 	for _, p := range req.Payloads {
 		bytes += int64(len(p))
 	}
-	return r.cfg.Space().Spare < 2*bytes
+	r.space.refused = 0
+	if r.cfg.Space().Spare >= 2*bytes {
+		return false
+	}
+	r.space.refused = max(1, 2*bytes)
+	return true
 }
 
 // withholds reports whether the leader drops raft message m because it carries appends and the
 // receiver's disk is full.
 func (r *Replica) withholds(m *raftpb.Message) bool {
 	f := r.space.follower(m.GetTo())
-	if f == nil || !f.full || r.needsFullFollower() {
+	if f == nil || !f.full || r.mustSendAppends() {
 		return false
 	}
-	for _, e := range m.GetEntries() {
-		n := r.lineage.opOf(op.Number(e.GetIndex()))
-		if n > r.removal.released && e.GetType() == raftpb.EntryNormal && isAppend(n, e.GetData()) {
-			f.paused = r.cfg.ElectionTicks / 2
-			return true
-		}
+	entries := m.GetEntries()
+	for len(entries) > 0 && r.lineage.opOf(op.Number(entries[0].GetIndex())) <= r.removal.released {
+		entries = entries[1:]
 	}
-	return false
-}
-
-func isAppend(n op.Number, data []byte) bool {
-	c, err := decodeCommand(n, data)
-	return err == nil && c.Request.Kind == op.Append
-}
-
-// checkRoom returns vfs.ErrNoSpace if a snapshot does not fit beside the current data directory.
-func (r *Replica) checkRoom(m *transfer.Manifest) error {
-	if r.cfg.Space == nil || r.store.remote != nil || m.Bytes() == 0 {
-		return nil
+	if !r.anyRequest(entries, isAppend) {
+		return false
 	}
-	if s := r.cfg.Space(); m.Bytes() > s.Spare+s.Reserve/2 {
-		return fmt.Errorf("%w for a snapshot of %d bytes", vfs.ErrNoSpace, m.Bytes())
-	}
-	return nil
+	f.paused = r.cfg.ElectionTicks / 2
+	return true
 }

@@ -53,6 +53,11 @@ type View struct {
 	Outage error
 	// DiskFull is true if this replica's disk is full, or if it leads and needs a follower whose disk is.
 	DiskFull bool
+	// NoRoom, if not nil, says which retained messages do not fit on this replica's disk, and what an operator can do.
+	NoRoom error
+	// Discarded is true from when a full disk makes the replica free messages ahead of their removal, until it has
+	// applied that op and written a checkpoint. Records may fail meanwhile.
+	Discarded bool
 	// Removal is the progress of freeing the space of deleted messages.
 	Removal engine.Removal
 }
@@ -80,7 +85,8 @@ func (r *Replica) View() View {
 	v.Idle = !r.hasWork() && !r.sched.delayed() && len(r.store.unsent) == 0
 	v.Fencing = !r.storeStatus().Fenced
 	v.Outage, v.Removal = r.storeStatus().Outage, r.storeStatus().Removal.Add(r.removal.status)
-	v.DiskFull = r.space.full || r.raft.leading && r.needsFullFollower()
+	v.DiskFull = r.space.full || !r.raft.leading && r.space.reportsFull() || r.raft.leading && r.needsFullFollower()
+	v.NoRoom, v.Discarded = r.noRoom(), r.discards.Record() != nil || r.discards.Saved()
 	return v
 }
 

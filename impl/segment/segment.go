@@ -224,6 +224,19 @@ func (l *Log) begin(n op.Number, base op.Offset, ts op.Timestamp, payloads []op.
 	return nil
 }
 
+// Replaying reports whether Open has found batches whose ops have not been applied again.
+func (l *Log) Replaying() bool { return len(l.ahead) > 0 }
+
+// Skip continues the log at a later end offset, without storing the messages before it. ts is the timestamp of
+// the last of those. Every file then awaits removal, so a checkpoint must have deleted all their messages.
+func (l *Log) Skip(end op.Offset, ts op.Timestamp) {
+	for _, f := range l.files {
+		l.below = append(l.below, f.base)
+	}
+	l.Close()
+	l.end, l.ts = end, ts
+}
+
 // stored updates f and its index after a batch of count messages was appended.
 func (l *Log) stored(f *file, n op.Number, ts op.Timestamp, count int, b []byte) {
 	f.note(f.end, ts, l.o.IndexEvery)

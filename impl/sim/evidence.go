@@ -53,8 +53,8 @@ type evidence struct {
 	ackedTerm         uint64
 
 	// These are reasons why the log may not count; see damage.go. lostMember is the member whose files were lost.
-	lost, misled bool
-	lostMember   uint64
+	lost, misled, discarded bool
+	lostMember              uint64
 
 	sealChecked bool           // since the last boot
 	due         observe.Action // the event after which a trial seal is due, or ""
@@ -99,6 +99,8 @@ func (c *Cluster) followEvidence(e *observe.Event) {
 		c.followCommit(x.current(), e)
 	case "Materialize", "PurgeComplete":
 		x.owe(&c.lines[e.Partition].commits, e.Applied)
+	case observe.Discard:
+		x.discarded = true
 	case "Rejoin":
 		x.voter, x.acked = false, 0
 	case "Checkpoint":

@@ -22,8 +22,8 @@ import (
 
 // sealPoint is a kind of situation for a trial seal. A run tries only the first of each kind.
 type sealPoint struct {
-	after                              observe.Action
-	voter, copying, inherited, damaged bool
+	after                                         observe.Action
+	voter, copying, inherited, damaged, discarded bool
 }
 
 // trialDisk is a copy of a replica's disk, with what the simulator knows about it.
@@ -126,8 +126,9 @@ func (c *Cluster) trySeals(m *machine, h int) {
 	if after != "Checkpoint" { // a checkpoint does not show that the replica has recovered from anything
 		x.follow(&v)
 	}
+	x.discarded = x.discarded && (v.Discarded || v.Sealed || v.Copying || v.Joining)
 	damaged := x.lost || x.misled || len(m.scars) > 0
-	point := sealPoint{after: after, voter: x.voter, copying: v.Copying, inherited: len(x.ledgers) > 1, damaged: damaged}
+	point := sealPoint{after: after, voter: x.voter, copying: v.Copying, inherited: len(x.ledgers) > 1, damaged: damaged, discarded: x.discarded}
 	if !c.o.RareProbes || c.now == 0 || v.Sealed || c.sealsTried[point] {
 		return
 	}

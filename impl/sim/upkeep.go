@@ -79,7 +79,7 @@ func (c *Cluster) checkVerified(m *machine, h int, v *replica.View) error {
 // would rarely notice: they seldom poll at that moment, and poll only the leader. A
 // replica that purges in place reads nothing meanwhile.
 func (c *Cluster) checkReadable(m *machine, h int, v *replica.View) error {
-	if !v.Purging || c.o.Variants.InPlace || m.store != nil || m.mayBeCorrupt() {
+	if !v.Purging || v.Discarded || c.o.Variants.InPlace || m.store != nil || m.mayBeCorrupt() {
 		return nil
 	}
 	_, err := m.members[h].Replica.Records(v.Facts.Start, 1)

@@ -51,7 +51,7 @@ func (c *Checker) probedMember(p *reference, id int, r *sim.Recovery) error {
 			"the log ends at op %d, but the restart had recovered op %d", actual(v.Last), expected(was.Last))
 	}
 	f := &v.Facts
-	if f.Start == f.End {
+	if f.Start == f.End || v.Discarded {
 		return nil
 	}
 	records, err := r.Member.Records(f.Start, int(f.End-f.Start))
@@ -64,7 +64,7 @@ func (c *Checker) probedMember(p *reference, id int, r *sim.Recovery) error {
 // to be rebuilt from it. It must hold every acknowledged entry whose durability policy requires an fsync.
 func (c *Checker) logKept(p *reference, id int, trial *sim.Recovery, v *replica.View) {
 	live := &trial.Live
-	if live.Joining {
+	if live.Joining || live.Discarded && v.Kept == 0 { // the log may lack the removal of the discarded messages
 		return
 	}
 	if v.Kept == 0 {

@@ -67,6 +67,7 @@ func TestExploredRunsPass(t *testing.T) {
 	require.Less(t, sum.ExpectedRuns()+sum.Unanswered.Runs, sum.Runs/10)
 	c := sum.Coverage
 	require.Greater(t, min(c.Purges, c.Retries, c.Recoveries, c.Installs), sum.Runs/5, "%+v", c)
+	require.Positive(t, c.FullDiskRemovals)
 	sum.Effects.Each(func(name string, n int) {
 		require.False(t, n == 0 && slices.Contains(required, name), "never reached: %s", name)
 	})

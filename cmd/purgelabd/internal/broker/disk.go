@@ -24,7 +24,7 @@ func (b *Broker) wrapDisk(fs vfs.FS) vfs.FS {
 func (p *partition) space() replica.Space {
 	s := p.b.reserve.Space()
 	if p.topic.internal {
-		s.Spare += s.Reserve / 4
+		s.Spare, s.Reserve = s.Spare+s.Reserve/4, s.Reserve-s.Reserve/4
 	} else if p.b.overflow != nil && p.b.overflow.Full() {
 		s.Spare = min(s.Spare, -1)
 	}

@@ -43,6 +43,8 @@ type Partition struct {
 	Outage string
 	// DiskFull is true if this node's disk is full, or if it leads and needs a node whose disk is.
 	DiskFull bool
+	// NoRoom says which retained messages do not fit on this node, and what an operator can do.
+	NoRoom string
 	// Removal is the progress of freeing the space of deleted messages. Its count of failures
 	// restarts with the replica.
 	Removal engine.Removal
@@ -182,6 +184,9 @@ func (p *partition) status() Partition {
 	}
 	if n != nil {
 		s.DiskFull, s.Removal = v.DiskFull, v.Removal
+	}
+	if n != nil && v.NoRoom != nil {
+		s.NoRoom = v.NoRoom.Error()
 	}
 	if n != nil && v.Outage != nil {
 		s.Outage = v.Outage.Error()

@@ -26,6 +26,7 @@ type partition struct {
 	Error       string         `json:"error,omitzero"`
 	Outage      string         `json:"outage,omitzero"` // the current error of an external store
 	DiskFull    bool           `json:"disk_full,omitzero"`
+	NoRoom      string         `json:"no_room,omitzero"`
 	Removal     removal        `json:"removal,omitzero"`
 	Leader      int            `json:"leader"`
 	Incarnation op.Incarnation `json:"incarnation"`
@@ -49,7 +50,7 @@ func describe(t broker.Topic) topic {
 	for _, p := range t.Partitions {
 		d.Partitions = append(d.Partitions, partition{
 			Partition: p.Index, State: p.State, Error: p.Error, Outage: p.Outage, DiskFull: p.DiskFull, Removal: describeRemoval(p.Removal),
-			Leader: p.Leader, Incarnation: p.Incarnation,
+			NoRoom: p.NoRoom, Leader: p.Leader, Incarnation: p.Incarnation,
 			Generation: p.Generation, Start: p.Start, End: p.End, Committed: p.Committed, Applied: p.Applied,
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"purgelab/impl/corrupt"
 	"purgelab/impl/engine"
 	"purgelab/impl/journal"
+	"purgelab/impl/replica/internal/discard"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
@@ -102,7 +103,21 @@ func (d *Dir) checkSnapshot(name string, jr *journal.Journal) error {
 	if applied := e.Facts().Applied; applied < compacted {
 		return fmt.Errorf("the journal was compacted up to op %d, but the checkpoint covers only op %d", compacted, applied)
 	}
-	return nil
+	discarded, _, err := discard.Split(e.Extra())
+	if discarded != nil && !HoldsRemoval(jr, shift, e.Facts().Applied, discarded) {
+		return fmt.Errorf("messages were discarded on a full disk, but the log lacks op %d, which removes them", discarded.Op)
+	}
+	return err
+}
+
+// HoldsRemoval reports whether a log includes the op that removes some discarded messages. shift converts the
+// journal's indexes to op numbers, and applied is the last applied op.
+func HoldsRemoval(jr *journal.Journal, shift, applied op.Number, d *discard.Record) bool {
+	if d.Op <= max(applied, journal.Bootstrap+shift) {
+		return true
+	}
+	term, err := jr.Term(d.Op - shift)
+	return err == nil && term == d.Term
 }
 
 // openVerified opens the engine in a data directory whose log ends at op last, and

@@ -1,0 +1,53 @@
+package run
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"purgelab/impl/engine"
+	"purgelab/impl/engine/tagged"
+	"purgelab/impl/replica"
+	"purgelab/linearizability/suite"
+	"purgelab/linearizability/verdict"
+)
+
+// withoutDiscards opens engines that free messages only when their removal is applied.
+type withoutDiscards struct{ tagged.Factory }
+
+func (f withoutDiscards) Open(o engine.Options) (engine.Engine, engine.Report, error) {
+	e, report, err := f.Factory.Open(o)
+	return struct{ engine.Engine }{e}, report, err
+}
+
+func fullDiskSettings(seed uint64) Settings {
+	return Settings{Seed: seed, Design: []string{"ordered", "advance"}[seed%2], Ops: 10, Clients: 1, Tune: "disk-kib=256,election-ticks=10,checkpoint-ops=1000", NoTrace: true}
+}
+
+func TestRemovalsFreeFullDisks(t *testing.T) {
+	removals := 0
+	for seed := range uint64(20) {
+		r, err := Run(t.Context(), fullDiskSettings(seed))
+		require.NoError(t, err)
+		_, reason := r.FirstFailure()
+		require.Equal(t, verdict.Pass, r.Verdict, "seed %d: %s", seed, reason)
+		removals += r.Coverage.FullDiskRemovals
+	}
+	require.GreaterOrEqual(t, removals, 10)
+}
+
+func TestReplicaThatNeedsRoomToFreeRoomIsStuck(t *testing.T) {
+	suite.Integration(t)
+	open := changeConfig(func(c *replica.Config) { c.Engine = withoutDiscards{} })
+	for seed := range uint64(100) {
+		r, err := run(t.Context(), fullDiskSettings(seed), open)
+		require.NoError(t, err)
+		if property, reason := r.FirstFailure(); strings.Contains(reason, "has not caught up") {
+			require.Equal(t, "NoStuckReplica", property)
+			require.Regexp(t, "no space left|no room", reason)
+			return
+		}
+	}
+	t.Fatal("no replica is stuck")
+}
