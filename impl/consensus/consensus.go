@@ -95,8 +95,8 @@ type Config struct {
 	Rand *rand.Rand
 	// HeartbeatTicks between a leader's heartbeats. ElectionTicks is the minimum
 	// election timeout, a multiple of HeartbeatTicks and at least twice as long;
-	// timeouts are drawn from [ElectionTicks, 2*ElectionTicks). With more than 20
-	// heartbeat intervals they end at 1.2*ElectionTicks, and a member that has no
+	// timeouts are drawn from [ElectionTicks, 2*ElectionTicks). With more than 100
+	// ticks they end at 1.2*ElectionTicks, and a member that has no
 	// leader to wait for campaigns sooner; see electionTimer.
 	HeartbeatTicks, ElectionTicks int
 	// Forgot marks a member that has lost data, and runs only because a defect is switched on.

@@ -3,8 +3,8 @@ package consensus
 import "math/rand/v2"
 
 const (
-	// longTimeout is the number of heartbeat intervals above which an election timeout includes a grace period.
-	longTimeout = 20
+	// longTimeout is the number of ticks above which an election timeout includes a grace period.
+	longTimeout = 100
 	// drawnPart says which part of such a timeout is not the grace period: one in drawnPart.
 	drawnPart = 5
 )
@@ -27,7 +27,7 @@ type electionTimer struct {
 
 func newElectionTimer(c Config) electionTimer {
 	minimum := c.ElectionTicks
-	if minimum > longTimeout*c.HeartbeatTicks {
+	if minimum > longTimeout {
 		minimum /= drawnPart
 	}
 	return electionTimer{rand: c.Rand, minimum: minimum, grace: c.ElectionTicks - minimum}
