@@ -77,6 +77,8 @@ func TestReductions(t *testing.T) {
 		"VIEW View": "",
 
 		symmetry:                              "",
+		symmetry + "INVARIANT InBoth":         "",
+		symmetry + "INVARIANT InOnlyA":        "the constant a",
 		symmetry + "INVARIANT InPairs":        "",
 		symmetry + "INVARIANT ChoosesInteger": "",
 		symmetry + "INVARIANT NotA":           "without its SYMMETRY: the model uses the constant a",

@@ -14,6 +14,7 @@ var (
 	complaint = regexp.MustCompile(`\*\*\* ?(Errors|Abort messages|Parse Error)|Lexical error|Fatal errors`)
 	noise     = regexp.MustCompile(`(?m)^(Parsing file|Semantic processing|Exception in thread|Caused by|\s+at \w+\.|\s+\.\.\. \d+ more).*$`)
 	located   = regexp.MustCompile(`(?m)^line (\d+), col \d+ to line \d+, col \d+ of module (\w+)\s*\n\s*\n((?:.+\n?)+)`)
+	missing   = regexp.MustCompile(`Cannot find source file for module (\w+) imported in module (\w+)`)
 	warnings  = regexp.MustCompile(`\*\*\* Warnings: [^*]*`)
 )
 
@@ -39,6 +40,9 @@ func ReadErrors(log, obvious string) *InvalidError {
 		return &InvalidError{text: "syntax error: " + explain(syntax)}
 	}
 	e := &InvalidError{ByModule: map[string]string{}, text: explain(log)}
+	if match := missing.FindStringSubmatch(log); match != nil {
+		e.text = fmt.Sprintf("%s imports %s, and there is no %[2]s.tla beside it; copy that file there, also if it is of TLAPS or the CommunityModules", match[2], match[1])
+	}
 	for _, match := range located.FindAllStringSubmatch(warnings.ReplaceAllString(log, ""), -1) {
 		if module := match[2]; e.ByModule[module] == "" {
 			e.ByModule[module] = fmt.Sprintf("%s.tla:%s: %s", module, match[1], explain(match[3]))

@@ -62,6 +62,8 @@ type analysis struct {
 	values   map[*element]string   // Name = value
 	opaque   map[*element]bool     // definitions that count as symbols
 
+	groups [][]string // the sets of model values that a symmetry permutes, while Asymmetry examines it
+
 	definitions map[*element]reads
 	steps       map[*element]step
 	open        []*element // the definitions that are being read
@@ -139,6 +141,10 @@ func (a *analysis) application(e *element) reads {
 		return reads{}.add(a.readsOf(args[0]), before).add(a.readsOf(args[1]), compared)
 	case "$WF", "$SF":
 		return reads{}.add(a.readsOf(args[1]), before).add(a.readsOf(args[0]), compared)
+	case "$SetEnumerate":
+		if a.isPermutedSet(args) {
+			return nil
+		}
 	case "ENABLED":
 		return a.stepOf(args[0]).enabling()
 	case "$ConjList", `\land`:

@@ -23,6 +23,7 @@ func (o *Outline) Asymmetry(m Model) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	a.groups, a.definitions = groups, map[*element]reads{}
 	s := a.behaviour(m)
 	all := reads{}.add(s.guards, before)
 	for _, r := range s.next {
@@ -75,6 +76,20 @@ func (a *analysis) permuted(e *element) (groups [][]string, err error) {
 		return nil, errSymmetryForm
 	}
 	return [][]string{group}, nil
+}
+
+// isPermutedSet reports whether the items of a set are constants that the symmetry only exchanges with each other. The
+// Toolbox writes a set of model values in that way.
+func (a *analysis) isPermutedSet(items []*element) bool {
+	var values []string
+	for _, item := range items {
+		value, assigned := a.values[a.applied(item)]
+		if !assigned {
+			return false
+		}
+		values = append(values, value)
+	}
+	return a.groups != nil && symmetric("{"+strings.Join(values, ", ")+"}", a.groups)
 }
 
 func atoms(v tlc.Value) (list []string) {

@@ -47,6 +47,8 @@ WithHiddenVerdict == <<View, HiddenSmall>>
 
 Pick(S)        == CHOOSE x \in S : TRUE
 InPairs        == {owner} \in Pairs
+InBoth         == owner \in {a, b}
+InOnlyA        == owner \in {a}
 ChoosesInteger == (CHOOSE i \in {0, n} : i >= n) = n
 ChoosesNode    == owner = Pick(Nodes)
 ByName         == ToString(owner) = "a"
