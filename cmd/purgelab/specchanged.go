@@ -26,6 +26,7 @@ type changeCheck struct {
 	cmd      *cobra.Command
 	dir      string
 	outcomes []models.Outcome
+	causes   []string // of an undecided verdict
 	writeErr error
 }
 
@@ -44,7 +45,7 @@ func (c *specCheck) runChanged(cmd *cobra.Command, dir string) error {
 	default:
 		return err
 	}
-	run.print(map[string]any{"verdict": result, "reason": reason}, "verdict %s: %s", result, reason)
+	run.print(map[string]any{"verdict": result, "reason": reason}, "verdict %s: %s", result, cmp.Or(strings.Join(run.causes, "\n  "), reason))
 	for _, o := range run.outcomes {
 		c.junit.record(modelCase(o))
 	}
@@ -203,9 +204,9 @@ func (c *changeCheck) decide(tool tlc.Tool, plan *models.Plan) error {
 	if proofErr != nil {
 		causes = append(causes, proofErr.Error())
 	}
-	causes = c.withUndecidedModels(causes, plan, files)
-	if causes != nil {
-		return undecidedError("%s", strings.Join(causes, "; "))
+	c.causes = c.withUndecidedModels(causes, plan, files)
+	if c.causes != nil {
+		return undecidedError("%s", strings.Join(c.causes, "; "))
 	}
 	return err
 }

@@ -56,17 +56,18 @@ them, the witnesses, and the proof of a changed proved module. The samples, smal
 models, liveness models and proofs take turns, until one fails. An edit outside
 the definitions counts as a change of the whole module. A pass prints its bounds.
 
-However the models are selected, your design is undecided if one of its steps is
+An edit or extension of a built-in design is undecided if one of its steps is
 never taken, if one of its properties is unchecked or vacuous or is a state
 predicate under PROPERTY, if it has no initial state, or if TLC warns that a
 variable changes while it is UNCHANGED. A configuration can excuse a definition
 with the comment "\* OMITS Name: reason". A pass names the built-in actions that
 it never took and the built-in guarantees that it did not check. An edit is also
 undecided if it only breaks a proof, another design's refinement, or a module that
-some model needs.
+some model needs. A VIEW or SYMMETRY that could hide a violation is widened or
+dropped, and a line below the model says why.
 
-A VIEW or SYMMETRY that could hide a violation is widened or dropped, and a line
-below the model says why.
+A model that imports no built-in module is checked as it is written, and gets
+TLC's verdict. All of the above are then only notes.
 
 A counterexample is printed step by step when a model is named or fails, and ends
 with the part of the property that fails and its values. That of a sample or of a

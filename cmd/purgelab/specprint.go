@@ -149,8 +149,8 @@ func (p *specPrinter) print(o models.Outcome) {
 	for _, note := range l.Notes {
 		fmt.Fprintf(p.out, "  %s\n", note)
 	}
-	if l.Problem != "" {
-		fmt.Fprintf(p.out, "  %s\n", l.Problem)
+	for line := range strings.Lines(cmp.Or(o.Gaps, l.Problem)) {
+		fmt.Fprintf(p.out, "  %s\n", strings.TrimSuffix(line, "\n"))
 	}
 	if l.Trace != nil {
 		fmt.Fprintf(p.out, "\n  %s\n", strings.Join(l.Trace, "\n  "))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"sort"
@@ -56,6 +57,8 @@ type Outcome struct {
 	Verdict tlc.Verdict
 	// Problem says in one line what disagrees, or why there is no verdict.
 	Problem string
+	// Gaps has a line for each cause in Problem, if the review has prevented a pass.
+	Gaps string
 	// Modified reports that the model's files differ from those that its state count was
 	// recorded for.
 	Modified bool
@@ -167,7 +170,7 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	return outcome
 }
 
-// checkWith checks a model with the extension e, and with no reduction that could hide a violation.
+// checkWith checks a model with the extension e, and with the result of safeReductions.
 func checkWith(ctx context.Context, tool tlc.Tool, m Model, o Options, e extension) Outcome {
 	var asConfigured Outcome
 	if m.Expect != ExpectPass {
@@ -187,8 +190,9 @@ func checkWith(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensi
 	}
 	outcome := runModel(ctx, tool, m.Uncounted(), o, e.and(safe))
 	outcome.Model = m
-	if outcome.Result == nil || outcome.Result.Code != tlc.CodeParse {
-		outcome.Notes = strings.Join(notes, "\n")
+	// What an outside model's reductions may hide matters only to a pass.
+	if outcome.Got() == ExpectPass || !m.outside && (outcome.Result == nil || outcome.Result.Code != tlc.CodeParse) {
+		outcome.note(strings.Join(notes, "\n"))
 	}
 	return outcome
 }
@@ -234,7 +238,11 @@ func runModel(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensio
 	verdict, problem := Compare(expected, res, res.Workers > 1)
 	dirs, root := searchPath(o.Dir, m.Module)
 	addCaptions(dirs, root, res.Trace)
-	switch {
+	notes := ""
+	switch keyword := unknownKeyword(tool, cfg, res); {
+	case keyword != "":
+		res.Code = tlc.CodeConfig
+		problem = fmt.Sprintf("%s does not know %s: remove that from %s, or set TLA2TOOLS_JAR to a newer tla2tools.jar", tool.Build, keyword, filepath.Base(m.Cfg))
 	case verdict == tlc.Fail && res.Property == tlc.Assumption:
 		problem = describeAssumption(dirs, res.Reason)
 	case verdict == tlc.Pass && sample != nil:
@@ -242,13 +250,17 @@ func runModel(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensio
 			verdict = tlc.Undecided
 		}
 	case verdict == tlc.Pass && res.Verdict == tlc.Pass && res.Distinct == 0 && (cfg.Behaviour() != nil || checksProperties(cfg)):
-		verdict, problem = tlc.Undecided, describeNoInitialState(m, cfg, res)
+		if m.outside {
+			notes = describeNoInitialState(m, cfg, res)
+		} else {
+			verdict, problem = tlc.Undecided, describeNoInitialState(m, cfg, res)
+		}
 	case verdict == tlc.Undecided && res.Code == tlc.CodeParse:
 		problem = sany.ReadErrors(strings.Join(slices.Concat(res.Output, res.Errors), "\n"), "").Error()
 	case evaluationFailed(res):
 		problem = describeEvaluation(dirs, root, res)
 	}
-	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, Modified: modified, Sample: sample, Harm: harmOf(dirs, res)}
+	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, Notes: notes, Modified: modified, Sample: sample, Harm: harmOf(dirs, res)}
 }
 
 // Compare compares TLC's result for model m with what the manifest expects. It also compares the

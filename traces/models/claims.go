@@ -167,17 +167,17 @@ func (e *examination) noteProperty(r *Reach, u *sany.Unit, m Model) {
 	marks, conditional := e.conclusions[u.ID()]
 	switch {
 	case e.isClaimed(u):
-		refuseUnlisted(r, u, m)
+		e.refuseUnlisted(r, u, m)
 	case !conditional || slices.ContainsFunc(marks, func(k *mark) bool { return !k.missed() }) || e.onlyCombines(u, m):
 	case marks == nil:
-		r.refuse(u.Text, "it is vacuous", fmt.Sprintf("%s, at %s, is vacuous, because it only says TRUE: state the property, %s", u.ID(), placeOf(u.Text), orOmit(u.Name, m)))
+		e.refuse(r, u.Text, "it is vacuous", fmt.Sprintf("%s, at %s, is vacuous, because it only says TRUE", u.ID(), placeOf(u.Text)), "state the property, "+orOmit(u.Name, m))
 	default:
 		k, why := marks[0], "no state meets the conditions for "
 		if k.kind == satisfied {
 			why = "no state satisfies its premise "
 		}
-		r.refuse(k.Span, "it is vacuous", fmt.Sprintf("%s is vacuous, because %s%s: check those conditions and the bounds, %s",
-			u.ID(), why, e.edit.after.describe(k.Span), orOmit(u.Name, m)))
+		e.refuse(r, k.Span, "it is vacuous", fmt.Sprintf("%s is vacuous, because %s%s", u.ID(), why, e.edit.after.describe(k.Span)),
+			"check those conditions and the bounds, "+orOmit(u.Name, m))
 	}
 }
 
@@ -199,20 +199,19 @@ func (e *examination) initialOnly(m Model) (remarks []remark) {
 		}
 		for _, u := range e.initialParts(property, m) {
 			isGuarantee := func(guarantee *sany.Conjunct) bool { return hasPart(guarantee, u) && !guarantee.Has(sany.Initially) }
-			k := remark{model: m.Name, gap: !isSpecificationForm(property) || slices.ContainsFunc(e.guaranteesOf(m), isGuarantee)}
 			switch {
 			case u != property.Unit && (e.edit.after.behaviourOf(m)[u.ID()] || !slices.Contains(extended, u.Body.Module)):
-				continue
 			case u == property.Unit:
-				k.text = fmt.Sprintf("TLC checks %s only in the initial state, because it is a state predicate under PROPERTY: write `INVARIANT %[1]s` in %s",
-					name, filepath.Base(m.Cfg))
-			case k.gap:
-				k.text = fmt.Sprintf("TLC checks %s only in the initial state, because the PROPERTY %s has it without []: write `[]%[1]s` at %[3]s, %s",
-					u.Name, name, placeOf(property.Unit.Text), orOmit(name, m))
+				remarks = append(remarks, slip(m.outside, m.Name,
+					fmt.Sprintf("TLC checks %s only in the initial state, because it is a state predicate under PROPERTY", name),
+					fmt.Sprintf("write `INVARIANT %s` in %s", name, filepath.Base(m.Cfg))))
+			case !isSpecificationForm(property) || slices.ContainsFunc(e.guaranteesOf(m), isGuarantee):
+				remarks = append(remarks, slip(m.outside, m.Name,
+					fmt.Sprintf("TLC checks %s only in the initial state, because the PROPERTY %s has it without []", u.Name, name),
+					fmt.Sprintf("write `[]%s` at %s, %s", u.Name, placeOf(property.Unit.Text), orOmit(name, m))))
 			default:
-				k.text = fmt.Sprintf("the PROPERTY %s checks %s only in the initial state", name, u.Name)
+				remarks = append(remarks, remark{model: m.Name, text: fmt.Sprintf("the PROPERTY %s checks %s only in the initial state", name, u.Name)})
 			}
-			remarks = append(remarks, k)
 		}
 	}
 	return remarks

@@ -19,29 +19,31 @@ func definitionTexts(module string) map[string]string {
 	return texts
 }
 
-// copied returns the IDs of the definitions that new modules have kept from a renamed copy of an original one. A module
-// counts as such a copy if it has more than half of that module's definitions.
+// copiedInto returns the names of the definitions that a module has kept from an original one of which it is a copy. It
+// counts as a copy if it has more than half of that module's definitions.
+func (r *revision) copiedInto(module string) (kept []string) {
+	own := definitionTexts(module)
+	names := slices.Collect(maps.Keys(own))
+	for _, original := range r.modules {
+		if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(original, "\n"+name) }) {
+			continue
+		}
+		texts := definitionTexts(original)
+		same := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return own[name] != texts[name] })
+		if 2*len(same) > len(texts) && len(same) > 1 {
+			kept = append(kept, same...)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(kept)))
+}
+
+// copied returns the IDs of the definitions that new modules have kept from a renamed copy of an original one.
 func (e *Edit) copied() map[string]bool {
 	ids := map[string]bool{}
 	for _, module := range e.Modules {
-		if e.before.modules[module] != "" {
-			continue
-		}
-		own := definitionTexts(e.after.modules[module])
-		names := slices.Collect(maps.Keys(own))
-		for _, original := range e.before.modules {
-			if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(original, "\n"+name) }) {
-				continue
-			}
-			var same []string
-			texts := definitionTexts(original)
-			for name, text := range texts {
-				if own[name] == text {
-					same = append(same, module+"!"+name)
-				}
-			}
-			for _, id := range same {
-				ids[id] = ids[id] || 2*len(same) > len(texts) && len(same) > 1
+		if e.before.modules[module] == "" {
+			for _, name := range e.before.copiedInto(e.after.modules[module]) {
+				ids[module+"!"+name] = true
 			}
 		}
 	}

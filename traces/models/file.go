@@ -19,7 +19,7 @@ import (
 //  1. the module that the caller names;
 //  2. the .tla file of the same name beside the configuration;
 //  3. the module of a manifest entry whose configuration has the same file name;
-//  4. the manifest's module with the longest name that is a prefix of the file name.
+//  4. the module, of the manifest or beside the configuration, with the longest name that is a prefix of the file name.
 func FromFile(dir string, list []Model, file, module string) (Model, error) {
 	info, err := os.Stat(file)
 	if err != nil {
@@ -57,8 +57,14 @@ func FromFile(dir string, list []Model, file, module string) (Model, error) {
 			m.Module, longest = listed.Module, len(prefix)
 		}
 	}
+	for n := len(name) - 1; n > longest; n-- {
+		if sibling := filepath.Join(filepath.Dir(cfg), name[:n]+".tla"); isFile(sibling) {
+			m.Module = sibling
+			return m, nil
+		}
+	}
 	if m.Module == "" {
-		return m, fmt.Errorf("%s: cannot tell which module it configures: there is no %s.tla beside it, and its name does not start with that of a model's module; name one with --module", file, name)
+		return m, fmt.Errorf("%s: cannot tell which module it configures: there is no %s.tla beside it, and its name does not start with that of a module; name one with --module", file, name)
 	}
 	if sibling := filepath.Join(filepath.Dir(cfg), filepath.Base(m.Module)); isFile(sibling) {
 		m.Module = sibling

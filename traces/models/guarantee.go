@@ -29,7 +29,7 @@ func refinement(property string) bool {
 // violatesAuxiliary reports whether the outcome is an unexpected violation of an auxiliary property, or of a conjunct
 // about internals.
 func (o Outcome) violatesAuxiliary() bool {
-	if o.Model.Expect != ExpectPass || o.Verdict != tlc.Fail || o.Harm == nil {
+	if o.Model.Expect != ExpectPass || o.Verdict != tlc.Fail || o.Harm == nil || o.Model.outside {
 		return false
 	}
 	return auxiliary(o.Got()) || slices.Contains(contractProperties, o.Got()) && !o.Harm.worded

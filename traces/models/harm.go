@@ -14,7 +14,7 @@ import (
 // the checked specification, and TLC has evaluated its values.
 type Harm struct {
 	Property string `json:"property"`
-	// Statement is the first sentence of the comment above the property, if it has one.
+	// Statement is the comment above the property, if it has one: all of it for a conjunction, and otherwise its first sentence.
 	Statement string `json:"statement,omitempty"`
 	// Never says, for a liveness property, what never happens.
 	Never string `json:"never,omitempty"`

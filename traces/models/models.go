@@ -23,7 +23,8 @@
 //
 // To check an edited copy, ReadEdit compares its text with the original, Edit.Plan selects models
 // from the syntax trees, and Plan.Check runs them. Plan.Review then says whether their passes mean
-// anything. CheckAgainst makes the same review of models that the user has selected or configured.
+// anything. CheckAgainst makes the same review of models that the user has selected or configured. In both,
+// a model that imports no built-in module is checked as it is written, and its review only adds notes.
 package models
 
 import (
@@ -83,6 +84,8 @@ type Model struct {
 	// Fingerprint identifies the modules and the configuration that Distinct and Depth
 	// were recorded for. If it is empty, they are compared whatever the files hold.
 	Fingerprint string `json:"fingerprint,omitempty"`
+
+	outside bool // see outside.go; set only by a comparison with the built-in specification
 }
 
 // counted reports whether the manifest records a state count for this kind of model: an exhaustive

@@ -14,13 +14,17 @@ import (
 
 // CheckAgainst is like Check, but compares the modules of each model with the specification in the directory original.
 // Those models whose modules or configurations differ are judged together, as by Plan.Check and Plan.Review, and done gets
-// their outcomes last.
+// their outcomes last. A model that imports none of the original's modules gets TLC's verdict.
 func CheckAgainst(ctx context.Context, tool tlc.Tool, original string, list []Model, o Options, done func(Outcome)) ([]Outcome, error) {
 	tool, release := tool.Shared()
 	defer release()
 	before, err := readRevision(original)
 	if err != nil {
 		return nil, err
+	}
+	list = slices.Clone(list)
+	for i, m := range list {
+		list[i].outside = before.isOutside(o.Dir, m)
 	}
 	groups, err := groupsOf(before, o.Dir, list)
 	if err != nil {
@@ -60,7 +64,11 @@ type group struct {
 }
 
 func groupsOf(before *revision, dir string, list []Model) (groups []*group, err error) {
-	byDir := map[string]*group{}
+	type place struct {
+		dir      string
+		original *revision
+	}
+	byPlace, nothing := map[place]*group{}, newRevision(before.dir, nil)
 	for i, m := range list {
 		// If its own manifest has a state count for these files, a model is as it was recorded, perhaps by an earlier
 		// release. If a file cannot be read, the model's check says so.
@@ -68,19 +76,23 @@ func groupsOf(before *revision, dir string, list []Model) (groups []*group, err 
 			continue
 		}
 		dirs, _ := searchPath(dir, m.Module)
-		if byDir[dirs[0]] == nil {
+		p := place{dirs[0], before}
+		if m.outside { // its modules may have the names of built-in ones
+			p.original = nothing
+		}
+		if byPlace[p] == nil {
 			files, err := moduleFiles(dirs)
 			if err != nil {
 				return nil, err
 			}
-			at := slices.IndexFunc(groups, func(g *group) bool { return g.agrees(files) })
+			at := slices.IndexFunc(groups, func(g *group) bool { return g.before == p.original && g.agrees(files) })
 			if at < 0 {
-				at, groups = len(groups), append(groups, newGroup(before, dir))
+				at, groups = len(groups), append(groups, newGroup(p.original, dir))
 			}
 			groups[at].read(files)
-			byDir[dirs[0]] = groups[at]
+			byPlace[p] = groups[at]
 		}
-		if err := byDir[dirs[0]].add(i, m); err != nil {
+		if err := byPlace[p].add(i, m); err != nil {
 			return nil, err
 		}
 	}
@@ -140,38 +152,46 @@ func (g *group) judge(ctx context.Context, tool tlc.Tool, o Options, outcomes []
 		return
 	}
 	var review Review
+	parsed := slices.DeleteFunc(slices.Clone(g.edited), func(i int) bool { return outcomes[i].unparsed() })
+	g.after.models = slices.DeleteFunc(g.after.models, func(m Model) bool {
+		return !slices.ContainsFunc(parsed, func(i int) bool { return outcomes[i].Model.Name == m.Name })
+	})
 	if p, err := g.plan(ctx, tool); err != nil {
 		review.add(failure(ctx, fmt.Errorf("cannot compare the model with the built-in specification: %w", err)))
 	} else {
 		var own []Outcome
-		for _, i := range g.edited {
+		for _, i := range parsed {
 			outcomes[i] = p.qualify(outcomes[i])
 			own = append(own, outcomes[i])
 		}
 		review = p.Review(ctx, tool, o, own, nil)
 	}
-	for _, i := range g.edited {
-		outcomes[i].apply(review)
+	for _, i := range parsed {
+		outcomes[i].apply(review, g.after.importedBy(outcomes[i].Model))
 	}
 }
 
+func (o Outcome) unparsed() bool { return o.Result == nil || o.Result.Code == tlc.CodeParse }
+
 // conclusive reports whether the outcome stands whatever the edit is, as the violation of a guarantee does.
 func (o Outcome) conclusive() bool {
-	if o.Result == nil || o.Result.Code == tlc.CodeParse {
+	if o.unparsed() {
 		return true
 	}
 	if o.Model.Expect != ExpectPass {
 		return o.Verdict == tlc.Pass
 	}
-	return o.Verdict == tlc.Fail && !auxiliary(o.Got())
+	return o.Verdict == tlc.Fail && (o.Model.outside || !auxiliary(o.Got()))
 }
 
-func (o *Outcome) apply(review Review) {
+// apply adds a review to the outcome of a model that imports the given modules. A note on another module is left to the
+// models that import it.
+func (o *Outcome) apply(review Review, modules map[string]bool) {
 	if o.Model.Expect != ExpectPass || o.Verdict == tlc.Fail {
 		return
 	}
 	for _, r := range review.Reaches {
-		if r.skipped && r.gaps == "" {
+		if r.skipped && !r.refused && modules[r.module()] {
 			o.note(r.Name + ": " + r.Note)
 		}
 	}
@@ -183,15 +203,15 @@ func (o *Outcome) apply(review Review) {
 	var gaps []string
 	for _, k := range review.remarks {
 		switch {
-		case k.model != "" && k.model != o.Model.Name:
-		case k.gap && o.Verdict == tlc.Pass:
+		case k.model != "" && k.model != o.Model.Name, !k.gap && k.module != "" && !modules[k.module]:
+		case k.gap && o.Verdict == tlc.Pass && !o.Model.outside:
 			gaps = append(gaps, k.text)
 		default: // a gap may explain an error of TLC
 			o.note(k.text)
 		}
 	}
 	if gaps != nil {
-		o.Verdict, o.Problem = tlc.Undecided, strings.Join(gaps, "; ")
+		o.Verdict, o.Problem, o.Gaps = tlc.Undecided, strings.Join(gaps, "; "), strings.Join(gaps, "\n")
 	}
 }
 

@@ -30,7 +30,7 @@ func (p *Plan) qualify(o Outcome) Outcome {
 	m, r := o.Model, p.edit.after
 	root := moduleName(m.Module)
 	switch {
-	case o.Result == nil || o.Verdict == tlc.Pass:
+	case o.Result == nil || o.Verdict == tlc.Pass || m.outside:
 		return o
 	case o.Verdict == tlc.Undecided:
 		if m.Tier != "" && !slices.Contains(p.edit.Modules, root) && reUnassigned.MatchString(o.Result.Reason) {

@@ -142,6 +142,7 @@ func (e *Edit) plan(tier string) (*Plan, error) {
 	}
 	var others []Model
 	for _, m := range list {
+		m.outside = e.before.isOutside(e.after.dir, m)
 		p.uses[m.Name] = e.after.usedBy(m)
 		switch {
 		case e.configured[m.Name] || m.Tier == "":

@@ -3,8 +3,12 @@ package models
 import (
 	"context"
 	"fmt"
+	"maps"
+	"regexp"
 	"slices"
+	"strings"
 
+	"purgelab/traces/internal/config"
 	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
 )
@@ -25,8 +29,8 @@ type Reach struct {
 	// Line locates, in the definition's module, the first changed expression that no model evaluated.
 	Line int `json:"line,omitempty"`
 
-	gaps    string // the lines for Review.Gaps, if the definition keeps the edit from passing
-	skipped bool   // a pass must say that it does not cover the definition
+	refused bool // the review has a remark on the definition
+	skipped bool // a pass must say that it does not cover the definition
 }
 
 func isAction(u *sany.Unit) bool { return u.Operator && u.Level == sany.ActionLevel }
@@ -71,11 +75,13 @@ type examination struct {
 	own      map[string]bool // the IDs of the units that the user has written or changed
 	formulas map[string]*sany.Formulas
 	marks    []*mark
+	slips    []remark // what refuse has recorded
 
 	stepMarks   map[tlc.Span]*mark
 	conclusions map[string][]*mark // by the ID of a property that is vacuous unless one of them is reached
 	actionMarks map[string][]*mark // by the name of a model, for the built-in actions
 	stated      []*sany.Conjunct   // the specifications and the listed properties
+	evaluated   map[string]bool    // the cache of checkEvaluates
 	checked     map[claim]bool     // their claims, once isChecked has needed them
 }
 
@@ -96,12 +102,37 @@ func (p *Plan) examine(proved []string) *examination {
 	for _, c := range p.Changes {
 		// TLC does not evaluate the tuple in a subscript.
 		if u := p.edit.after.outline.Units[c.Name]; e.own[c.Name] && u != nil && !u.Tuple && !e.coveredByProof(u) && p.omittedBy(u) == "" {
-			for _, span := range p.edit.changedExpressions(u) {
-				e.addMark(&mark{Span: span, unit: c.Name, kind: evaluated, optional: true})
-			}
+			e.markExpressions(u, c.How == "added")
 		}
 	}
 	return e
+}
+
+// markExpressions marks the changed expressions of unit u. In a new definition it skips a lone name or literal, which
+// says nothing to a reader, and is often an argument that its operator does not need.
+func (e *examination) markExpressions(u *sany.Unit, added bool) {
+	if len(e.users(u.ID(), e.Models)) > 0 && !e.checkEvaluates(u) {
+		return
+	}
+	for _, span := range e.edit.changedExpressions(u) {
+		if !added || !reLoneTerm.MatchString(e.edit.after.expression(span)) {
+			e.addMark(&mark{Span: span, unit: u.ID(), kind: evaluated, optional: true})
+		}
+	}
+}
+
+var reLoneTerm = regexp.MustCompile(`^(?:\w+|"[^"]*"|@)$`)
+
+// checkEvaluates reports whether a model needs unit u for more than the sections that a run with marks may skip.
+func (e *examination) checkEvaluates(u *sany.Unit) bool {
+	if e.evaluated == nil {
+		e.evaluated = map[string]bool{}
+		for _, m := range e.Models {
+			cfg := e.edit.after.config(m).Without(config.Symmetry, config.Alias, config.Postcondition)
+			maps.Copy(e.evaluated, e.edit.after.uses(moduleName(m.Module), cfg, slices.Concat(cfg.Names(), m.situationNames(), []string{sany.Assumptions})...))
+		}
+	}
+	return e.evaluated[u.ID()]
 }
 
 func (e *examination) addMark(k *mark) *mark {
@@ -165,12 +196,19 @@ func (e *examination) reaches(outcomes []Outcome) (list []Reach) {
 	return list
 }
 
-// refuse records why the definition prevents a pass. note is the short form.
-func (r *Reach) refuse(at tlc.Span, note, gap string) {
-	if r.gaps == "" {
-		r.Reached, r.Line, r.Note = false, at.From.Line, note
+// refuse records a slip in the definition of r. note is the short form of the fact.
+func (e *examination) refuse(r *Reach, at tlc.Span, note, fact, advice string) {
+	if !r.refused {
+		r.Reached, r.Line, r.Note, r.refused = false, at.From.Line, note, true
 	}
-	r.gaps += gap + "\n"
+	k := slip(e.onlyOutside(r.module()), "", fact, advice)
+	k.module = r.module()
+	e.slips = append(e.slips, k)
+}
+
+func (r Reach) module() string {
+	module, _, _ := strings.Cut(r.Name, "!")
+	return module
 }
 
 // firstPassed returns the first of the models that has passed, or else the first.

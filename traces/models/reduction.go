@@ -69,13 +69,17 @@ const safeView = "PurgelabSafeView"
 // change that it makes.
 //
 // It adds the missing variables to a view instead of dropping it. A variable that is a function of the viewed ones
-// then costs no states.
+// then costs no states. An outside model keeps its reductions, and the sentences say what they may hide.
 func safeReductions(ctx context.Context, tool tlc.Tool, dir string, m Model, trees *syntaxTrees) (e extension, notes []string, err error) {
 	r, err := readReduced(dir, m)
 	if r == nil {
 		return e, nil, err
 	}
 	drop := func(keyword string, why any) {
+		if m.outside {
+			notes = append(notes, fmt.Sprintf("its %s is not known to be safe: %v", keyword, why))
+			return
+		}
 		e.dropSections = append(e.dropSections, keyword)
 		notes = append(notes, fmt.Sprintf("checked without its %s: %v", keyword, why))
 	}
@@ -100,6 +104,12 @@ func safeReductions(ctx context.Context, tool tlc.Tool, dir string, m Model, tre
 	}
 	if err != nil {
 		drop(config.View, err)
+	}
+	if m.outside {
+		for _, o := range omissions {
+			notes = append(notes, fmt.Sprintf("its VIEW may hide a violation, because it omits %s, which %s reads", o.Variable, o.Reader))
+		}
+		return e, notes, nil
 	}
 	components := []string{r.View}
 	for _, o := range omissions {

@@ -17,7 +17,8 @@ import (
 //   - a property of theirs that is not checked, is vacuous, or is checked only in the initial state (claims.go, unused.go);
 //   - TLC's warning that a variable changes while it is UNCHANGED.
 //
-// A model without an initial state is undecided even before the review. Everything else is a note.
+// A model without an initial state is undecided even before the review. Everything else is a note, and so is all that
+// concerns only an outside model (outside.go).
 type Review struct {
 	Reaches  []Reach
 	Disabled []Disabled
@@ -31,9 +32,19 @@ type Review struct {
 
 // A remark is a gap or a note.
 type remark struct {
-	model string // the name of the model that it is about, or "" for the whole edit
-	text  string
-	gap   bool
+	model  string // the name of the model that it is about, or "" for the whole edit
+	module string // the module that it is about, or ""
+	text   string
+	gap    bool
+}
+
+// slip returns the gap for something that is probably a mistake, with the advice that resolves it. In an outside model it
+// may well be intended, and the advice false, so there it is a note.
+func slip(outside bool, model, fact, advice string) remark {
+	if outside {
+		return remark{model: model, text: fact}
+	}
+	return remark{model: model, text: fact + ": " + advice, gap: true}
 }
 
 func (r *Review) add(remarks ...remark) {
@@ -64,11 +75,7 @@ func (p *Plan) Review(ctx context.Context, tool tlc.Tool, o Options, outcomes []
 		r.add(failure(ctx, err))
 	}
 	r.Reaches = e.reaches(outcomes)
-	for _, reach := range r.Reaches {
-		for text := range strings.Lines(reach.gaps) {
-			r.add(remark{text: strings.TrimSpace(text), gap: true})
-		}
-	}
+	r.add(e.slips...)
 	for _, outcome := range outcomes {
 		if outcome.Verdict == tlc.Pass && outcome.Model.Expect == ExpectPass {
 			r.add(e.skippedSteps(outcome)...)

@@ -22,10 +22,15 @@ func checkOwn(t *testing.T, tool tlc.Tool, dir, cfg string) Outcome {
 	return outcomes[0]
 }
 
-// The module Queue passes as it is. Each edit of it or of its configuration gives exactly the listed problems.
+// The module Queue passes as it is. Each edit of it or of its configuration gives exactly the listed problems if the
+// module Counter, which it imports, is built in. Otherwise the verdict is TLC's, and the notes give no advice.
 func TestOrdinaryModule(t *testing.T) {
 	suite.Integration(t)
-	tool := sharedTLC(t)
+	tool, withCounter := sharedTLC(t), t.TempDir()
+	require.NoError(t, os.CopyFS(withCounter, os.DirFS(tankDir)))
+	counter, err := os.ReadFile("testdata/queue/Counter.tla")
+	require.NoError(t, err)
+	writeFile(t, filepath.Join(withCounter, "Counter.tla"), string(counter))
 	for _, c := range []struct {
 		name        string
 		module, cfg []string // pairs of old and new text
@@ -33,8 +38,6 @@ func TestOrdinaryModule(t *testing.T) {
 		notes, hint string
 	}{
 		{name: "correct", notes: `checked FairSpec against TypeOK, InOrder, Remembered, AlwaysForward, Drains, Refines
-Queue!InOrder: no model evaluates Queue.tla:36 (FALSE)
-Queue!Larger: no model evaluates Queue.tla:10 (a)
 Queue!Produce: no model evaluates Queue.tla:16 (end' = 0)
 Queue!Retry: the step at Queue.tla:21 is taken, but never changes the state
 Queue!Termination: no model checks this property, which the PlusCal translator adds
@@ -88,7 +91,7 @@ Queue!WrongSpec: no model checks this specification`},
 					replaceIn(t, filepath.Join(dir, file), edits[i], edits[i+1])
 				}
 			}
-			o := checkOwn(t, tool, absolute(t, tankDir), filepath.Join(dir, "Queue.cfg"))
+			o := checkOwn(t, tool, withCounter, filepath.Join(dir, "Queue.cfg"))
 			if c.problems == nil {
 				require.Equal(t, tlc.Pass, o.Verdict, o.Problem)
 				require.Equal(t, c.notes, o.Notes)
@@ -103,6 +106,14 @@ Queue!WrongSpec: no model checks this specification`},
 			if o.Harm != nil {
 				require.Contains(t, o.Harm.Hint, c.hint)
 				require.Equal(t, c.hint == "", o.Harm.Hint == "", o.Harm.Hint)
+				return
+			}
+			outside := checkOwn(t, tool, absolute(t, tankDir), filepath.Join(dir, "Queue.cfg"))
+			require.Equal(t, tlc.Pass, outside.Verdict, outside.Problem)
+			require.NotContains(t, outside.Notes, "`")
+			for _, problem := range c.problems {
+				fact, _, _ := strings.Cut(problem, ": ")
+				assert.Contains(t, "\n"+outside.Notes, "\n"+fact)
 			}
 		})
 	}

@@ -77,10 +77,11 @@ func (s *sources) comment(d tlc.Definition) string {
 
 func (s *sources) isAction(d tlc.Definition) bool { return reActionHeader.MatchString(s.comment(d)) }
 
-// statement returns the first sentence of a definition's comment.
+// statement returns the first sentence of a definition's comment. If the definition is a conjunction and no action, it
+// returns the whole comment, because that sentence may be about another conjunct than the one that fails.
 func (s *sources) statement(d tlc.Definition) string {
 	comment := strings.Join(strings.Fields(reCommentMark.ReplaceAllString(s.comment(d), " ")), " ")
-	if sentence := reSentence.FindString(comment); sentence != "" {
+	if sentence := reSentence.FindString(comment); sentence != "" && (s.isAction(d) || !strings.Contains(s.expression(d.Span), `/\`)) {
 		return strings.TrimSpace(sentence)
 	}
 	return comment

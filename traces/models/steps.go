@@ -109,9 +109,8 @@ func contradicted(s *sany.Step, unchanged []sany.Unchanged) (list []sany.Unchang
 func (e *examination) skippedSteps(o Outcome) (gaps []remark) {
 	for _, w := range o.Result.Warnings {
 		if w.Changed != "" {
-			gaps = append(gaps, remark{model: o.Model.Name, gap: true, text: fmt.Sprintf(
-				"TLC skips the steps that change %s while it is UNCHANGED: take it out of %s, or remove the change",
-				w.Changed, e.edit.after.describe(e.placeOfUnchanged(w, o.Model)))})
+			gaps = append(gaps, slip(o.Model.outside, o.Model.Name, fmt.Sprintf("TLC skips the steps that change %s while it is UNCHANGED", w.Changed),
+				fmt.Sprintf("take it out of %s, or remove the change", e.edit.after.describe(e.placeOfUnchanged(w, o.Model)))))
 		}
 	}
 	return gaps
@@ -144,8 +143,8 @@ func (e *examination) noteSteps(r *Reach, untaken []untakenStep, m Model) {
 		}
 		switch {
 		case !s.stutters:
-			r.refuse(s.Span, note, fmt.Sprintf("no model takes the step %s: check its guard, its UNCHANGED and the bounds, %s", what, orOmit(s.Unit.Name, m)))
-		case r.gaps == "":
+			e.refuse(r, s.Span, note, "no model takes the step "+what, "check its guard, its UNCHANGED and the bounds, "+orOmit(s.Unit.Name, m))
+		case !r.refused:
 			r.Note, r.skipped = "the step at "+placeOf(s.Span)+" is taken, but never changes the state", true
 		}
 	}

@@ -24,14 +24,15 @@ func (o *Outcome) noteStrayModules(before *revision, dir string) {
 			o.note(fmt.Sprintf("this model does not use your module %s; check %[1]s.cfg too", s.name))
 		} else {
 			o.Verdict = tlc.Undecided
-			o.Problem = noModelUses(s.name)
+			fact, advice := noModelUses(s.name)
+			o.Problem = fact + ": " + advice
 		}
 	}
 }
 
-func noModelUses(module string) string {
-	return fmt.Sprintf("no model uses your module %s, so none takes its steps or checks its properties: "+
-		"put %[1]s.cfg beside it, or check a FILE.cfg with --module %[1]s", module)
+func noModelUses(module string) (fact, advice string) {
+	return fmt.Sprintf("no model uses your module %s, so none takes its steps or checks its properties", module),
+		fmt.Sprintf("put %s.cfg beside it, or check a FILE.cfg with --module %[1]s", module)
 }
 
 // strayModules returns those of model m, which has passed, so that its files are known to be readable.

@@ -38,7 +38,7 @@ func (r *revision) hasComment(text string) bool {
 func (e *examination) beyondTier(id string, u *sany.Unit) Reach {
 	r, m := Reach{Name: id, Note: "only models of a larger tier use it"}, e.users(id, e.Omitted)[0]
 	if u != nil && (u.Changes || slices.Contains(e.edit.after.config(m).Properties(), u.Name)) {
-		r.refuse(u.Text, r.Note, fmt.Sprintf("no model of this tier takes or checks %s: add --tier %s", id, m.Tier))
+		e.refuse(&r, u.Text, r.Note, "no model of this tier takes or checks "+id, "add --tier "+m.Tier)
 	}
 	return r
 }
@@ -57,7 +57,8 @@ func (e *examination) unused(u *sany.Unit) Reach {
 		r.Note, r.skipped = "no model checks this property, which the PlusCal translator adds", true
 	case e.edit.after.isStray(u.Body.Module, e.Models):
 		if u.Changes || u.Arity == 0 && u.Level >= sany.StateLevel {
-			r.refuse(u.Text, "no model uses its module", noModelUses(u.Body.Module))
+			fact, advice := noModelUses(u.Body.Module)
+			e.refuse(&r, u.Text, "no model uses its module", fact, advice)
 		}
 	case !visible: // only an instance has it, so no configuration can list it
 	case u.Level == sany.ActionLevel:
@@ -133,9 +134,8 @@ func (e *examination) noteMissingStep(r *Reach, u *sany.Unit) {
 	f := e.formulasOf(m)
 	missing := func(s *sany.Step) bool { return s.Assigned != nil && !e.isStep(s) }
 	if slices.ContainsFunc(allSteps(f.StepsOf(u)), missing) && e.isOutermost(u, f) && !e.isChecked(f.Of(u, sany.EveryStep)) {
-		r.refuse(u.Text, "it is no part of a next-state action", fmt.Sprintf(
-			"no model takes or checks the action %s, at %s: add it to the next-state action of %s or to a PROPERTY, %s",
-			u.ID(), placeOf(u.Text), strings.Join(e.edit.after.config(m).Behaviour(), " and "), orOmit(u.Name, m)))
+		e.refuse(r, u.Text, "it is no part of a next-state action", fmt.Sprintf("no model takes or checks the action %s, at %s", u.ID(), placeOf(u.Text)),
+			fmt.Sprintf("add it to the next-state action of %s or to a PROPERTY, %s", strings.Join(e.edit.after.config(m).Behaviour(), " and "), orOmit(u.Name, m)))
 	}
 }
 
@@ -145,16 +145,16 @@ func (e *examination) noteUnlisted(r *Reach, u *sany.Unit, m Model, when sany.Wh
 	f := e.formulasOf(m)
 	c := f.Of(u, when)
 	switch {
-	case r.gaps != "" || u.Arity > 0 || c.Has(sany.Hiding):
+	case r.refused || u.Arity > 0 || c.Has(sany.Hiding):
 	case e.isChecked(c):
 		r.Reached, r.Note = true, "the models check all of its conjuncts"
 	case when == sany.EveryStep && (!u.Changes || slices.ContainsFunc(allSteps(f.StepsOf(u)), e.isStep)): // a frame, or a set of steps
 	case e.isOutermost(u, f) || e.isClaimed(u):
-		refuseUnlisted(r, u, m)
+		e.refuseUnlisted(r, u, m)
 	}
 }
 
-func refuseUnlisted(r *Reach, u *sany.Unit, m Model) {
+func (e *examination) refuseUnlisted(r *Reach, u *sany.Unit, m Model) {
 	fix := "`PROPERTY " + u.Name + "`"
 	switch u.Level {
 	case sany.StateLevel:
@@ -162,7 +162,7 @@ func refuseUnlisted(r *Reach, u *sany.Unit, m Model) {
 	case sany.ActionLevel:
 		fix = "a PROPERTY that is defined as `[][" + u.Name + "]_vars`"
 	}
-	r.refuse(u.Text, "no configuration lists it", fmt.Sprintf("no model checks %s, at %s: add %s or %s", u.ID(), placeOf(u.Text), fix, omitting(u.Name, m)))
+	e.refuse(r, u.Text, "no configuration lists it", fmt.Sprintf("no model checks %s, at %s", u.ID(), placeOf(u.Text)), "add "+fix+" or "+omitting(u.Name, m))
 }
 
 // isSpecification reports whether unit u has an initial predicate and a next-state action, or is a fairness condition. The
@@ -192,8 +192,8 @@ func (e *examination) noteSpecification(r *Reach, u *sany.Unit, m Model) {
 		return used != u && e.own[used.ID()] && used.Level == sany.TemporalLevel && e.formulasOf(m).Of(used, sany.Initially).Has(sany.EveryStep)
 	})
 	if !ownBehaviour && !extendsAnother {
-		r.refuse(u.Text, r.Note, fmt.Sprintf("no model checks %s, at %s, so its steps are never taken: write `SPECIFICATION %s`, %s",
-			u.ID(), placeOf(u.Text), u.Name, orOmit(u.Name, m)))
+		e.refuse(r, u.Text, r.Note, fmt.Sprintf("no model checks %s, at %s, so its steps are never taken", u.ID(), placeOf(u.Text)),
+			fmt.Sprintf("write `SPECIFICATION %s`, %s", u.Name, orOmit(u.Name, m)))
 	}
 }
 
