@@ -50,6 +50,7 @@ const (
 	FieldRollup
 	FieldDedupID
 	FieldGradual
+	FieldNoReply
 )
 
 // RequestFields is the set of the request fields that precede those of a reply.
@@ -57,7 +58,7 @@ const RequestFields = FieldCode - 1
 
 // OfRequest reports whether s contains a field of a request.
 func (s Fields) OfRequest() bool {
-	return s.Has(RequestFields | FieldRollup | FieldDedupID | FieldGradual)
+	return s.Has(RequestFields | FieldRollup | FieldDedupID | FieldGradual | FieldNoReply)
 }
 
 // FieldNames holds the name of each field, in the order of the constants. These are the columns of
@@ -66,7 +67,7 @@ var FieldNames = []string{
 	"payloads", "key", "at", "at_time", "strategy", "reset", "max", "auto_commit", "which", "subject", "keep",
 	"session", "sequence", "intent", "expected", "before", "from_start", "follows", "incarnation", "may_lose",
 	"code", "position", "records", "count", "found", "timestamp", "start", "end", "accepted", "again", "agreed", "note",
-	"error_reply", "rollup", "dedup_id", "gradual",
+	"error_reply", "rollup", "dedup_id", "gradual", "no_reply",
 }
 
 // Has reports whether s contains at least one of the given fields.

@@ -95,6 +95,8 @@ type Ask struct {
 	OfPoll bool
 	// Gradual marks a purge with Keep that removes one message at a time, as a lowered limit does.
 	Gradual bool
+	// NoReply marks a write that the broker is not meant to answer, as with Kafka's acks=0.
+	NoReply bool
 	Rollup  Rollup    // for append
 	Which   op.Which  // for list-offsets and create-consumer
 	MayLose op.Losses // for new-incarnation

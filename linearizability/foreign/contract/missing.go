@@ -34,7 +34,7 @@ func (c *Contract) given() []NotJudged {
 type survey struct {
 	positions, generations, timestamps, sequences, purges, records bool
 	pollsWithoutMax, purgesWithoutCount, lookUps, pollBounds       bool
-	unchecked                                                      int
+	unchecked, noReply                                             int
 	// initialEnd is the end of the log when the recording began, if the log was not empty.
 	initialEnd *operation.Position
 }
@@ -43,6 +43,9 @@ func surveyOf(ops []operation.Op) survey {
 	var s survey
 	for i := range ops {
 		o := &ops[i]
+		if o.Ask.NoReply {
+			s.noReply++
+		}
 		if o.Outcome != operation.Answered && o.Outcome != operation.Accepted {
 			continue
 		}
@@ -84,6 +87,7 @@ func (c *Contract) missing(s survey, excerpt broker.Excerpt) []NotJudged {
 	add(s.purgesWithoutCount && !log && !c.base.Cursors, "count of a purge", "a purge has no count")
 	add(s.unchecked > 0, "some replies",
 		fmt.Sprintf("%d would pass in any state of the broker; record their results, or remove an allowance, to check them", s.unchecked))
+	add(s.noReply > 0, "loss of writes that expect no reply", fmt.Sprintf("nothing promises that they took effect (%d in this history)", s.noReply))
 	add(excerpt != broker.Whole, "omitted operations", "the file declares itself an excerpt of a longer history")
 	add(s.initialEnd != nil, "earlier messages", fmt.Sprintf("the recording begins on a log that ends at %s", s.initialEnd))
 	return out

@@ -178,7 +178,7 @@ func (x *progress) hungBefore(o *operation.Op, since int64) (text string) {
 		switch shape := x.groupOf(ofShape, earlier); {
 		case x.served(earlier):
 			servedLater[shape] = true
-		case earlier.Call < o.Call && earlier.Outcome == operation.Unknown && x.errorOf(earlier) == "" && !servedLater[shape]:
+		case earlier.Call < o.Call && earlier.Outcome == operation.Unknown && !earlier.Ask.NoReply && x.errorOf(earlier) == "" && !servedLater[shape]:
 			text = "; the first request that hung was " + x.quote(earlier)
 		}
 	}

@@ -139,6 +139,9 @@ func (x *progress) findSequenceGaps() map[*operation.Op]bool {
 // mustServe reports whether the contract has a reply to o in every state.
 func (x *progress) mustServe(o *operation.Op) bool {
 	a := &o.Ask
+	if a.NoReply {
+		return false
+	}
 	switch o.F {
 	case operation.Append:
 		return len(a.Payloads) > 0

@@ -25,6 +25,8 @@ type topology struct {
 	firstCalls func() map[int]int64
 	// written and read hold the recorded partitions in some life of which an append succeeded, or a poll returned a message.
 	written, read map[op.Partition]bool
+	// stores is set if some partition has acknowledged an append, or returned a message.
+	stores bool
 }
 
 func newTopology(h *History, ops []operation.Op) *topology {
@@ -45,6 +47,7 @@ func newTopology(h *History, ops []operation.Op) *topology {
 			continue
 		}
 		partitions[o.Partition] = true
+		t.stores = t.stores || isAcknowledgedAppend(o) || len(o.Answer.Records) > 0
 		switch life := h.lives[o.Partition]; {
 		case life != nil && len(o.Answer.Records) > 0:
 			t.read[life.Partition] = true
@@ -76,6 +79,10 @@ func (t *topology) prepare(rules broker.Rules, part []operation.Op) *broker.Part
 		if life.Next != nil {
 			rules.RemovedBefore = operation.Never
 		}
+	}
+	expectsReply := func(o operation.Op) bool { return o.F == operation.Append && !o.Ask.NoReply }
+	if t.stores && !slices.ContainsFunc(part, expectsReply) {
+		rules.MayLackAppends = true
 	}
 	return broker.New(t.Excerpt.Weaken(rules, part))
 }

@@ -107,6 +107,8 @@ func (d *Decoder) requestField(field operation.Fields, x *form.Value, o *operati
 		return Truth(x, &a.AutoCommit)
 	case operation.FieldGradual:
 		return Truth(x, &a.Gradual)
+	case operation.FieldNoReply:
+		return Truth(x, &a.NoReply)
 	case operation.FieldRollup:
 		return named(x, operation.ParseRollup, &a.Rollup)
 	case operation.FieldWhich:

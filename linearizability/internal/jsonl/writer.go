@@ -139,6 +139,7 @@ func AppendRequest(b []byte, o *operation.Op) []byte {
 	v.nonEmpty("subject", a.Subject)
 	optional(&v, "keep", a.Keep)
 	v.flag("gradual", a.Gradual)
+	v.flag("no_reply", a.NoReply)
 	if a.Rollup != operation.NoRollup {
 		v.text("rollup", a.Rollup.String())
 	}
