@@ -39,6 +39,7 @@ func TestBrokerGuide(t *testing.T) {
 			requireScriptShowsTheBug(t, step)
 		}
 		switch {
+		case mentions(recordInGuide): // see TestRecordGuide
 		case mentions("nisshi"):
 			requireProbeFlags(t, step.Text)
 		case mentions("go install"):

@@ -29,6 +29,8 @@ type checkCommand struct {
 	merge                     bool
 	html, certificate, verify string
 	junit                     junitFlag
+	// amend, if not nil, adds to a report what the caller knows besides the history.
+	amend func(*contract.Report)
 }
 
 func newCheckCmd() *cobra.Command {
@@ -172,6 +174,9 @@ func (f *checkCommand) check(cmd *cobra.Command, text io.Writer, paths []string,
 	}
 	if err == nil {
 		found = found.Resolved()
+	}
+	if err == nil && f.amend != nil {
+		f.amend(found)
 	}
 	if err == nil && f.certificate != "" {
 		err = writeCertificate(cmd, f.certificate, c, found.History, found.Partitions)

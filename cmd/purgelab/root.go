@@ -83,7 +83,7 @@ Exit codes: 0 pass, 1 a property is violated, 2 undecided, 3 bad usage.`,
 	markNotReplayed(root.PersistentFlags(), "json", "log-level")
 	completeChoices(root, "log-level", logLevel)
 	addGroup(root, "design", "Check a purge design:", newSpecCmd(), newSweepCmd(), newTraceCmd(), newDemoCmd())
-	addGroup(root, "broker", "Test your own broker:", newProbeCmd(), newVectorsCmd(), newCheckCmd(), newAdapterCmd())
+	addGroup(root, "broker", "Test your own broker:", newProbeCmd(), newVectorsCmd(), newRecordCmd(), newCheckCmd(), newAdapterCmd())
 	addGroup(root, "runs", "Work with runs:", newRunCmd(), newScenarioCmd(), newMinimizeCmd(), newReportCmd(), newWorkerCmd())
 	addGroup(root, "self-check", "Self-checks of purgelab:", newTeethCmd(), newDefectsCmd(), newPoliciesCmd(), newMatrixCmd())
 	addGroup(root, "setup", "Setup and help:", newToolsCmd(), newVersionCmd())

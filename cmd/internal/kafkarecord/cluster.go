@@ -1,0 +1,202 @@
+package kafkarecord
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// topicID is the ID that Kafka gives each creation of a topic. It is zero in a request that has the name.
+type topicID = [16]byte
+
+// cluster is what the recorder has learned from requests and replies.
+type cluster struct {
+	topics map[string]*topic
+	byID   map[topicID]*topic
+	// replicated is set if a partition may have several replicas.
+	replicated bool
+	// rebatches is set once a broker has returned a write in other batches than it was sent in.
+	rebatches bool
+	// transactional is set once a transaction may have written to a partition.
+	transactional bool
+	// transactions holds the commits that await an EndTxn, by transactional ID.
+	transactions map[string]*transaction
+	// lastLoss is the last way in which a broker has refused or ended a connection, or nil.
+	lastLoss error
+	// changedLeader is set if the leader of any partition has changed.
+	changedLeader bool
+	// brokerErred is set if a broker has given an error that only a fault can excuse.
+	brokerErred bool
+	// unknownDeletion is set if a DeleteRecords has an unknown outcome.
+	unknownDeletion bool
+}
+
+func newCluster() cluster {
+	return cluster{topics: map[string]*topic{}, byID: map[topicID]*topic{}, transactions: map[string]*transaction{}}
+}
+
+// topic stands for all topics that have had one name.
+type topic struct {
+	name       string
+	partitions map[int32]*partition
+	// used is set if the history has an operation of the topic, and addressed once a request other than a deletion names it.
+	used, addressed bool
+	// internal marks a topic that the brokers write themselves. It is not recorded.
+	internal bool
+	// id is the newest one, and retired holds those of deleted topics.
+	id      topicID
+	retired map[topicID]bool
+	// deletions counts the requests that may have deleted the topic, and deletedAt is the last call or return of one.
+	deletions int
+	deletedAt int64
+	// exists is set if a reply has shown the topic, and no request can have deleted it since.
+	exists bool
+	// changedAt is the time of the last reply that acknowledged its deletion or creation.
+	changedAt int64
+	configs
+}
+
+// partition holds what the rules need to know of a partition. Its size does not depend on the records.
+type partition struct {
+	topic *topic
+	index int32
+	// label is the JSON that names it in a line.
+	label   string
+	commits map[string]*commit // by group
+	// earlier is an offset below which all records are from before the recording.
+	earlier int64
+	// written is set once a Produce has been sent. soleWriter is its connection, until another one writes or reads.
+	written    bool
+	soleWriter *connection
+	// cuts counts the open DeleteRecords, and cutAt is the return of the last.
+	cuts  int
+	cutAt int64
+	// cutFailed is set if the last of them got no reply, or an error of the broker's own.
+	cutFailed bool
+	// unreplicated holds the appends that only the leader has acknowledged; see produce.go.
+	unreplicated []unreplicated
+	// unacknowledged holds those with acks=0. acknowledgedUntil is the highest timestamp of any other, up to which a record
+	// may equal one of theirs.
+	unacknowledged    unacknowledged
+	acknowledgedUntil int64
+	// withheld is nil unless the last Fetch of some record was empty; see fetch.go.
+	withheld *withheld
+	life
+}
+
+// life is the part of a partition that a new topic does not inherit.
+type life struct {
+	// start and end are the highest bounds of the log that replies have shown.
+	start, end int64
+	// servedBy is the broker that has last served it, and writtenBy the one that has last acknowledged a write. Either may be "".
+	servedBy, writtenBy string
+	// electedAt is the time at which the recorder has last learned of a new leader.
+	electedAt int64
+	// leader and epoch are from the metadata, if hasLeader is set.
+	leader, epoch int32
+	hasLeader     bool
+	// moved is set once the leader has changed, or two brokers have served it. A reply may then be from a replica that lags.
+	moved bool
+}
+
+// internalTopics are written by Kafka's coordinators.
+var internalTopics = []string{"__consumer_offsets", "__transaction_state", "__share_group_state"}
+
+// topicOf returns the topic that a request or a reply names, or nil if its ID is unknown.
+func (c *cluster) topicOf(name string, id topicID) *topic {
+	if name == "" {
+		return c.byID[id]
+	}
+	t := c.topics[name]
+	if t == nil {
+		t = &topic{name: name, partitions: map[int32]*partition{}, retired: map[topicID]bool{}, internal: slices.Contains(internalTopics, name)}
+		c.topics[name] = t
+	}
+	return t
+}
+
+// learnID records the ID that a reply gives a topic.
+func (c *cluster) learnID(t *topic, id topicID) {
+	if id != (topicID{}) && c.byID[id] == nil {
+		c.byID[id], t.id = t, id
+	}
+}
+
+func (c *cluster) sortedTopics() (all []*topic) {
+	for _, name := range slices.Sorted(maps.Keys(c.topics)) {
+		all = append(all, c.topics[name])
+	}
+	return all
+}
+
+func (t *topic) partition(index int32) *partition {
+	p := t.partitions[index]
+	if p == nil {
+		label := fields(nil).text("topic", t.name).number("partition", int64(index))
+		p = &partition{topic: t, index: index, label: string(label), commits: map[string]*commit{}}
+		t.partitions[index] = p
+	}
+	return p
+}
+
+func (t *topic) sortedPartitions() (all []*partition) {
+	for _, index := range slices.Sorted(maps.Keys(t.partitions)) {
+		all = append(all, t.partitions[index])
+	}
+	return all
+}
+
+// beginLife forgets what replies have shown of the previous topic.
+func (r *Recorder) beginLife(t *topic, now int64) {
+	t.changedAt = now
+	for _, p := range t.sortedPartitions() {
+		r.abandonUnreplicated(p) // the high watermark of the new topic says nothing about them
+		p.unacknowledged.next = 0
+		p.life = life{}
+	}
+}
+
+// served records that a broker has served an operation, and the bounds of the log that its reply shows, or -1.
+func (r *Recorder) served(o *operation, start, end int64) {
+	p := o.partition
+	if o.call < p.topic.changedAt {
+		return
+	}
+	if o.key == kmsg.Produce {
+		if p.writtenBy != "" && p.writtenBy != o.from.broker {
+			r.changeLeader(p)
+		}
+		p.writtenBy = o.from.broker
+	}
+	p.moved = p.moved || r.replicated && p.servedBy != "" && p.servedBy != o.from.broker
+	p.servedBy, p.start, p.end = o.from.broker, max(p.start, start), max(p.end, end)
+	p.topic.exists = p.topic.exists || p.topic.deletions == 0 && end > 0
+}
+
+// learnLeader records the leader that a reply names. The epoch is -1 if the reply has none.
+func (r *Recorder) learnLeader(p *partition, leader, epoch int32) {
+	if leader < 0 {
+		return
+	}
+	if p.hasLeader && (leader != p.leader || p.epoch >= 0 && epoch > p.epoch) {
+		r.changeLeader(p)
+	}
+	if !p.hasLeader || epoch > p.epoch {
+		p.epoch = epoch
+	}
+	p.leader, p.hasLeader = leader, true
+}
+
+func (r *Recorder) changeLeader(p *partition) {
+	if r.replicated {
+		p.moved, p.electedAt, r.changedLeader = true, r.now, true
+		r.abandonUnreplicated(p)
+	}
+}
+
+// failedWithoutFault reports whether the history must declare that no fault was active, so that the checker blames the
+// broker for its errors. The recorder cannot see every fault, so it does not declare that without such an error.
+func (c *cluster) failedWithoutFault() bool {
+	return c.brokerErred && c.lastLoss == nil && !c.changedLeader
+}

@@ -1,0 +1,126 @@
+package kafkarecord
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"purgelab/linearizability/history"
+)
+
+const (
+	// signature is the first line of a recording.
+	signature = "# Recorded by purgelab record kafka.\n"
+	// contractBytes is the length of the second line, which is overwritten when the allowances are known.
+	contractBytes = 256
+	// flushBytes is the size from which the buffer is written.
+	flushBytes = 256 << 10
+)
+
+// historyFile writes JSON lines, and only whole ones. They are not sorted by time.
+type historyFile struct {
+	file   *os.File
+	buffer []byte
+	err    error // the first
+}
+
+// checkReplaceable returns an error if something other than a recording or an empty file is at the path.
+func checkReplaceable(path string) error {
+	info, err := os.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular():
+		return fmt.Errorf("%s is not a regular file", path)
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	first, err := io.ReadAll(io.LimitReader(file, int64(len(signature))))
+	if err == nil && len(first) > 0 && string(first) != signature {
+		return fmt.Errorf("%s exists and is not a recording, so it is not replaced", path)
+	}
+	return err
+}
+
+// createHistory begins a history. Until it is closed it declares itself an excerpt, because it lacks the open requests.
+func createHistory(path string) (*historyFile, error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return nil, err
+	}
+	file, err := os.Create(path)
+	if err != nil {
+		return nil, err
+	}
+	h := &historyFile{file: file, buffer: append([]byte(signature), contractLine(history.Declaration{Excerpt: "sparse"})...)}
+	if h.flush(); h.err != nil {
+		return nil, errors.Join(h.err, file.Close())
+	}
+	return h, nil
+}
+
+func contractLine(d history.Declaration) []byte {
+	var line bytes.Buffer
+	d.Semantics, d.TimeUnit = "kafka", "us"
+	_ = d.Write(&line) // a Buffer cannot fail
+	return fmt.Appendf(nil, "%-*s\n", contractBytes-1, bytes.TrimSpace(line.Bytes()))
+}
+
+func (h *historyFile) event(process int, kind string, o *operation, value fields, time int64) {
+	b := strconv.AppendInt(append(h.buffer, `{"process":`...), int64(process), 10)
+	b = append(append(b, `,"type":"`...), kind...)
+	b = append(append(b, `","f":"`...), o.key.Name()...)
+	b = strconv.AppendInt(append(b, `","time":`...), time, 10)
+	b = append(append(b, ','), o.partition.label...)
+	if len(value) > 0 {
+		b = append(append(append(b, `,"value":{`...), value...), '}')
+	}
+	h.buffer = append(b, "}\n"...)
+	if len(h.buffer) >= flushBytes {
+		h.flush()
+	}
+}
+
+func (h *historyFile) flush() {
+	if h.err == nil && len(h.buffer) > 0 {
+		_, h.err = h.file.Write(h.buffer)
+	}
+	h.buffer = h.buffer[:0]
+}
+
+// close completes the history. Comments at its end repeat the summary for its reader.
+func (h *historyFile) close(allow []string, faultFree bool, s Summary) error {
+	if faultFree {
+		h.buffer = append(h.buffer, `{"process":"nemesis","type":"info","f":"fault-free","time":0}`+"\n"...)
+	}
+	for _, o := range s.Omissions {
+		h.comment("not checked", o.What+": "+o.Why)
+	}
+	for _, text := range s.Errors {
+		h.comment("error", text)
+	}
+	if h.flush(); h.err == nil {
+		_, h.err = h.file.WriteAt(contractLine(history.Declaration{Allow: allow}), int64(len(signature)))
+	}
+	if err := cmp.Or(h.err, h.file.Close()); err != nil {
+		return fmt.Errorf("the history is incomplete: %w", err)
+	}
+	return nil
+}
+
+// comment quotes its text, which may hold the name of a topic.
+func (h *historyFile) comment(label, text string) {
+	quoted, _ := json.Marshal(text) // a string cannot fail
+	h.buffer = fmt.Appendf(h.buffer, "# %s: %s\n", label, quoted)
+}

@@ -1,0 +1,201 @@
+package kafkarecord
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+)
+
+// The recorder's own requests pass through the proxy like any client's, so the same rules record them.
+
+const clientID = "purgelab-record"
+
+// retryPause separates the recorder's attempts.
+const retryPause = 100 * time.Millisecond
+
+// connect creates the recorder's own client, and returns an error unless a broker answers it.
+func (r *Recorder) connect(ctx context.Context) error {
+	options := []kgo.Opt{
+		kgo.SeedBrokers(r.addresses...), kgo.Dialer(r.dialOwn), kgo.ClientID(clientID), kgo.DisableClientMetrics(),
+		kgo.MaxVersions(kversion.V2_8_0()), // the last versions in which every request has the names of its topics
+		kgo.MaxDecompressBatchBytes(MaxFrame), kgo.BrokerMaxReadBytes(MaxFrame), kgo.RequestRetries(1), kgo.MetadataMinAge(retryPause),
+	}
+	if r.options.SASL != nil {
+		options = append(options, kgo.SASL(r.options.SASL))
+	}
+	var err error
+	if r.own, err = kgo.NewClient(options...); err != nil {
+		return err
+	}
+	r.decompressor = r.own.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
+	for _, address := range r.addresses {
+		err = r.greet(ctx, address)
+		if err == nil {
+			return nil
+		}
+	}
+	r.disconnect() // the connections have then noted why they ended
+	return fmt.Errorf("no broker answers without TLS: %w", cmp.Or(r.firstError(), r.lastLoss, err))
+}
+
+// greet sends the only request that a broker answers without a login, and only as the first of a connection.
+func (r *Recorder) greet(ctx context.Context, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	conn, err := r.dialOwn(ctx, "", address)
+	if err != nil {
+		return err
+	}
+	context.AfterFunc(ctx, func() { conn.Close() })
+	_, err = conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID)).AppendRequest(nil, kmsg.NewPtrApiVersionsRequest(), 0))
+	if err == nil {
+		_, err = newFrameReader(conn).next()
+	}
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("no reply within %s", dialTimeout)
+	}
+	return err
+}
+
+// survey learns the topics that exist before the recording, and reports whether the brokers answer the recorder's own
+// client. If not, the rules infer what they can from the other clients' requests.
+func (r *Recorder) survey(ctx context.Context) (answered bool) {
+	ctx, cancel := context.WithTimeout(ctx, r.options.Patience)
+	defer cancel()
+	defer func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.lastLoss = nil
+	}()
+	listed, err := r.listTopics(ctx, nil)
+	if err != nil {
+		return false
+	}
+	var names []string
+	var partitions []*partition
+	r.mu.Lock()
+	for name := range listed {
+		if t := r.topics[name]; t != nil && !t.internal {
+			names, partitions = append(names, name), append(partitions, t.sortedPartitions()...)
+		}
+	}
+	r.mu.Unlock()
+	r.describeConfigs(ctx, names)
+	const anyTime = 0
+	ends, firsts := r.listOffsetsOf(ctx, partitions, latest), r.listOffsetsOf(ctx, partitions, anyTime)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, p := range partitions {
+		p.earlier = max(ends[p].Offset, 0)
+		p.topic.noteTimestamp(firsts[p].Timestamp)
+	}
+	return true
+}
+
+// listTopics returns the metadata of the named topics, or with nil of all. It creates none.
+func (r *Recorder) listTopics(ctx context.Context, names []string) (map[string]kmsg.MetadataResponseTopic, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	for _, name := range names {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	resp, err := req.RequestWith(ctx, r.own)
+	if err != nil {
+		return nil, err
+	}
+	listed := map[string]kmsg.MetadataResponseTopic{}
+	for _, t := range resp.Topics {
+		listed[orEmpty(t.Topic)] = t
+	}
+	return listed, nil
+}
+
+// describeConfigs learns the settings of some topics, if the broker tells them.
+func (r *Recorder) describeConfigs(ctx context.Context, names []string) {
+	if len(names) == 0 {
+		return
+	}
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	for _, name := range names {
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: configNames})
+	}
+	resp, err := req.RequestWith(ctx, r.own)
+	if err != nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, resource := range resp.Resources {
+		for i := 0; i < len(resource.Configs) && r.topics[resource.ResourceName] != nil; i++ {
+			r.topics[resource.ResourceName].set(resource.Configs[i].Name, resource.Configs[i].Value)
+		}
+	}
+}
+
+// listOffsetsOf asks the leaders of some partitions for a timestamp, and returns the successful replies.
+func (r *Recorder) listOffsetsOf(ctx context.Context, partitions []*partition, timestamp int64) map[*partition]kmsg.ListOffsetsResponseTopicPartition {
+	found, asked := map[*partition]kmsg.ListOffsetsResponseTopicPartition{}, map[address]*partition{}
+	if len(partitions) == 0 {
+		return found
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	for _, p := range partitions {
+		asked[address{topic: p.topic.name, index: p.index}] = p
+		req.Topics = append(req.Topics, offsetQuery(p, timestamp))
+	}
+	for _, shard := range r.own.RequestSharded(ctx, req) {
+		resp, _ := shard.Resp.(*kmsg.ListOffsetsResponse)
+		for i := 0; resp != nil && i < len(resp.Topics); i++ {
+			for _, p := range resp.Topics[i].Partitions {
+				if p.ErrorCode == 0 {
+					found[asked[address{topic: resp.Topics[i].Topic, index: p.Partition}]] = p
+				}
+			}
+		}
+	}
+	return found
+}
+
+func offsetQuery(p *partition, timestamp int64) kmsg.ListOffsetsRequestTopic {
+	query := kmsg.NewListOffsetsRequestTopicPartition()
+	query.Partition, query.Timestamp = p.index, timestamp
+	return kmsg.ListOffsetsRequestTopic{Topic: p.topic.name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{query}}
+}
+
+func fetchQuery(p *partition, offset int64) *kmsg.FetchRequest {
+	const maxBytes = 4 << 20
+	query := kmsg.NewFetchRequestTopicPartition()
+	query.Partition, query.FetchOffset, query.PartitionMaxBytes = p.index, offset, maxBytes
+	req := kmsg.NewPtrFetchRequest()
+	req.MaxBytes, req.Topics = maxBytes, []kmsg.FetchRequestTopic{{Topic: p.topic.name, Partitions: []kmsg.FetchRequestTopicPartition{query}}}
+	return req
+}
+
+var errMissing = errors.New("the reply lacks the partition")
+
+// fetchedPartition returns the reply to a fetchQuery.
+func fetchedPartition(resp *kmsg.FetchResponse) (*kmsg.FetchResponseTopicPartition, error) {
+	for _, t := range resp.Topics {
+		if len(t.Partitions) > 0 {
+			return &t.Partitions[0], kerr.ErrorForCode(t.Partitions[0].ErrorCode)
+		}
+	}
+	return nil, cmp.Or(kerr.ErrorForCode(resp.ErrorCode), errMissing)
+}
+
+var errInterrupted = errors.New("it was interrupted")
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return errInterrupted
+	case <-time.After(d):
+		return nil
+	}
+}
