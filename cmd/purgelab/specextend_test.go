@@ -77,3 +77,11 @@ func TestSyntaxErrorOfNamedModel(t *testing.T) {
 	require.Regexp(t, `purge: not a valid module: syntax error in Purge.tla: .*line \d+`, out)
 	require.NotContains(t, out, "stack trace")
 }
+
+func TestCounterexampleShowsThatAReplicaIsFenced(t *testing.T) {
+	suite.Integration(t)
+	path := filepath.Join(t.TempDir(), "Fenced")
+	require.NoError(t, os.WriteFile(path+".tla", []byte("---- MODULE Fenced ----\nEXTENDS MCPurgeInPlace\nServes == status # \"fenced\"\n====\n"), 0o666))
+	require.NoError(t, os.WriteFile(path+".cfg", []byte("SPECIFICATION Spec CONSTANTS Numbers = {1} MaxOps = 3 CONSTRAINT Bounded INVARIANT Serves"), 0o666))
+	require.Regexp(t, `SyncFails .*\n +status serving → fenced\n`, specCheckOutput(t, exitViolated, path+".cfg"))
+}

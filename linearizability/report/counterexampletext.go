@@ -80,7 +80,8 @@ func (c *collector) changesIn(st step, known lastValues) (lines []string) {
 			change := known.update(column, row, value)
 			// Unless a purge was refused, the settled one is the generation.
 			repeats := row == settledRow && value == known[[2]string{column, "generation"}] && len(changes) > 0
-			if slices.Contains(modelRows, row) && row != "status" && !repeats {
+			// The name of an action implies every other status.
+			if slices.Contains(modelRows, row) && (row != "status" || value == "fenced") && !repeats {
 				changes = append(changes, change...)
 			}
 		}
