@@ -53,6 +53,7 @@ var promises = map[string]string{
 	"NoEndlessReset":       "A consumer does not alternate for ever between a refused fetch and its reset.",
 	"NoErrorNoDeletion":    "A deletion that was answered with an error has not moved the start offset.",
 	"NoLockCycle":          "Two transactions never wait for each other.",
+	"OnlyOwnProducersWait": "A request makes only the producers of the partition that it has locked wait.",
 	"NoLostRecord":         "Every acknowledged record from the highest acknowledged cutoff on can be fetched.",
 	"NoRemovalUnderLock":   "No transaction holds the lock that producers need while it removes records.",
 	"OffsetsAreWatermarks": "The earliest and the latest offset are the low and the high watermark.",
