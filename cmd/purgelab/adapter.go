@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/linearizability/probe"
 	"purgelab/model/spelling"
 )
 
@@ -28,6 +29,9 @@ docs/adapters.md describes the protocol.`,
   purgelab probe exec -- python3 adapter.py`,
 		ValidArgs: names,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 && args[0] != "exec" && slices.Contains(probe.Targets(), args[0]) {
+				return usageError("'purgelab probe %s' needs no adapter; for another broker, name one adapter: %s", args[0], strings.Join(names, " or "))
+			}
 			if len(args) != 1 || !slices.Contains(names, args[0]) {
 				return usageError("name one adapter: %s%s", strings.Join(names, " or "), didYouMean("", spelling.Similar(strings.Join(args, " "), names)))
 			}

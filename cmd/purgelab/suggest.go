@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -84,14 +85,15 @@ func suggestValues(cmd *cobra.Command) (lines string) {
 	return lines
 }
 
-// flagSynonyms pairs the flags that mean the same in different commands.
-var flagSynonyms = map[string]string{"nodes": "replicas", "replicas": "nodes"}
+// flagSynonyms maps a name that users try to the flag that has its meaning.
+var flagSynonyms = map[string]string{"nodes": "replicas", "replicas": "nodes", "contract": "semantics"}
 
 // suggestFlag suggests flags of cmd if err is about an unknown flag, and names if it is about the value of a choice.
 func suggestFlag(cmd *cobra.Command, err error) string {
 	if bad, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		if c, ok := bad.GetFlag().Value.(*choice); ok {
-			return didYouMean("--"+bad.GetFlag().Name+" ", spelling.Similar(bad.GetValue(), c.legal))
+			similar := didYouMean("--"+bad.GetFlag().Name+" ", spelling.Similar(bad.GetValue(), c.legal))
+			return cmp.Or(similar, didYouMean("--", flagsThatTake(cmd, bad.GetValue())))
 		}
 	}
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
@@ -112,6 +114,16 @@ func suggestFlag(cmd *cobra.Command, err error) string {
 		return didYouMean("--", []string{other})
 	}
 	return didYouMean("--", spelling.Similar(typed, names))
+}
+
+// flagsThatTake returns "NAME VALUE" for each flag of cmd that has the value among its legalValues.
+func flagsThatTake(cmd *cobra.Command, value string) (uses []string) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if slices.Contains(f.Annotations[legalValues], value) {
+			uses = append(uses, f.Name+" "+value)
+		}
+	})
+	return uses
 }
 
 // rejectUnknownCommand validates the arguments of the root command, which takes none.

@@ -114,7 +114,7 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	}
 	declared, err := vectordriver.Hello(cmd.Context(), adapters[0])
 	if err != nil {
-		return adapterError(cmd, err)
+		return helloError(cmd, err)
 	}
 	if f.posix && !slices.Contains(declared.Features, adapter.Directory) {
 		return usageError("--posix needs an adapter with the feature %s; any other decides itself what a power loss keeps", adapter.Directory)
@@ -279,7 +279,7 @@ func (f *vectorsRun) files(paths []string) ([]string, error) {
 	}
 	for _, name := range f.cases {
 		if !slices.Contains(names, name) {
-			return nil, usageError("--case %q: there is no such case in %s%s", name, strings.Join(paths, ", "), spelling.Hint(name, names))
+			return nil, usageError("--case %q: there is no such case in %s%s", name, strings.Join(paths, ", "), caseHint(name, names))
 		}
 	}
 	return slices.DeleteFunc(files, func(file string) bool {

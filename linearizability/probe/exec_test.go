@@ -123,6 +123,22 @@ func TestInvalidResponsesAreUsageErrors(t *testing.T) {
 	}
 }
 
+func TestFailedStartNamesItsLikelyCauses(t *testing.T) {
+	suite.Integration(t)
+	t.Run("the adapter exits at its first request", func(t *testing.T) {
+		r := mustRun(t, exampleAdapter(t, "databases = {}", `os.environ["PURGELAB_ADDR"]`))
+		require.Equal(t, verdict.Undecided, r.Verdict)
+		require.Contains(t, r.Reason, "KeyError: 'PURGELAB_ADDR'")
+		require.Contains(t, r.Reason, "'purgelab vectors run' has another protocol")
+		require.Contains(t, r.Reason, "neither --node-command nor --addr was given")
+	})
+	t.Run("the node exits", func(t *testing.T) {
+		o := testOptions(t, "nats")
+		o.NodeCommand = "echo cannot listen on {port}; exit 1"
+		require.Contains(t, mustRun(t, o).Reason, "see logs/node-1.log, which ends with: cannot listen on ")
+	})
+}
+
 func TestWrongFirstRepliesEndTheProbe(t *testing.T) {
 	o := exampleAdapter(t, `return {"position": end}`, `return {"position": 2 * end}`)
 	o.Duration = time.Minute

@@ -76,6 +76,9 @@ func FromFile(dir string, list []Model, file, module string) (Model, error) {
 // error names the models of the list, from the specification in dir, that use a module of that name.
 func ConfigBeside(dir string, list []Model, file string) (string, error) {
 	if _, err := os.Stat(file); err != nil {
+		if i := slices.IndexFunc(list, func(m Model) bool { return m.Module == file }); i >= 0 {
+			err = fmt.Errorf("%w; to check the module of the specification, name its model %s, or copy it with 'purgelab spec export DIR'", err, list[i].Name)
+		}
 		return "", err
 	}
 	cfg := strings.TrimSuffix(file, ".tla") + ".cfg"

@@ -1,25 +1,20 @@
 package external
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"net"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/model/excerpt"
+	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/model/operation"
 )
 
 const (
 	logFile = "adapter.log"
-	// logTail is how many bytes at the end of the log are searched for its last line.
-	logTail = 4096
 	// An adapter counts as broken if it exits on maxExits requests of one kind, over at least
 	// exitPatience, and has never responded to that kind.
 	maxExits     = 3
@@ -85,10 +80,11 @@ func kindOf(o *operation.Op) string {
 
 // exited returns the error for a request on which the adapter program exited without responding.
 func (b *broker) exited(ctx context.Context, kind string) error {
-	err := fmt.Errorf("%w; see logs/%s%s", adapter.ErrExited, logFile, b.lastLogLine())
+	details := "see logs/" + logFile + b.lastLogLine() + b.firstRequestHints(kind)
+	err := fmt.Errorf("%w; %s", adapter.ErrExited, details)
 	starting := kind == "create" && !(b.NodeCommand != "" && b.listens(ctx))
 	if !starting && kind != "delete" && b.exits.note(kind, false) {
-		return invalid(kind, fmt.Errorf(`it exits every time; respond with "fail" or "info" if the broker is not ready; see logs/%s%s`, logFile, b.lastLogLine()))
+		return invalid(kind, fmt.Errorf(`it exits every time; respond with "fail" or "info" if the broker is not ready; %s`, details))
 	}
 	if b.exits.hasResponded(kind) {
 		return adapter.Crashed(err)
@@ -103,22 +99,16 @@ func (b *broker) listens(ctx context.Context) bool {
 }
 
 // lastLogLine quotes the end of the programs' standard error, which usually names the cause.
-func (b *broker) lastLogLine() string {
-	if line := lastLine(filepath.Join(b.Logs, logFile)); line != "" {
-		return ", which ends with: " + line
-	}
-	return ""
-}
+func (b *broker) lastLogLine() string { return cluster.QuoteLastLine(filepath.Join(b.Logs, logFile)) }
 
-// lastLine returns the last line of a log, or "".
-func lastLine(log string) string {
-	f, err := os.Open(log)
-	if err != nil {
+// firstRequestHints names the mistakes that end an adapter before its first response, or returns "" for a later request.
+func (b *broker) firstRequestHints(kind string) string {
+	if kind != "create" || b.exits.hasResponded(kind) {
 		return ""
 	}
-	defer f.Close()
-	_, _ = f.Seek(-logTail, io.SeekEnd) // a shorter file is read from its start
-	tail, _ := io.ReadAll(io.LimitReader(f, logTail))
-	tail = bytes.TrimSpace(tail)
-	return excerpt.Message(string(tail[bytes.LastIndexByte(tail, '\n')+1:]))
+	hints := "; note that an adapter for 'purgelab vectors run' has another protocol"
+	if len(b.Addrs) == 0 {
+		hints += ", and that this adapter got no address, because neither --node-command nor --addr was given"
+	}
+	return hints
 }

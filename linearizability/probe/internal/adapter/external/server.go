@@ -54,7 +54,7 @@ func cleanUp(command string, values placeholders, log string) error {
 		return fmt.Errorf("--cleanup-command did not end within %s for the cluster %s", cleanupTimeout, values["cluster"])
 	}
 	if !p.Succeeded() {
-		return fmt.Errorf("--cleanup-command failed for the cluster %s: %s", values["cluster"], cmp.Or(lastLine(log), "it printed nothing"))
+		return fmt.Errorf("--cleanup-command failed for the cluster %s: %s", values["cluster"], cmp.Or(cluster.LastLine(log), "it printed nothing"))
 	}
 	return nil
 }

@@ -218,12 +218,18 @@ func (c *Cluster) Start(nodes []int) (err error) {
 
 // Exited returns an error for each node that has ended by itself. Those nodes count as
 // down afterwards.
-func (c *Cluster) Exited() (errs []error) {
+func (c *Cluster) Exited() []error { return c.exited(func(string) string { return "" }) }
+
+// FailedToStart is Exited for nodes that have served no request. It quotes the last line of their logs, which then
+// usually names the cause. After a later crash, that line is the end of a stack trace.
+func (c *Cluster) FailedToStart() []error { return c.exited(QuoteLastLine) }
+
+func (c *Cluster) exited(quote func(log string) string) (errs []error) {
 	for _, n := range c.Nodes {
 		if p := n.process.Load(); p != nil && !p.Running() && !p.trapped.Load() {
 			p.Kill() // kill any child processes that it left
 			n.process.Store(nil)
-			errs = append(errs, fmt.Errorf("%s %w (%s); see logs/%s", n.Name, ErrExited, p.cmd.ProcessState, filepath.Base(n.log)))
+			errs = append(errs, fmt.Errorf("%s %w (%s); see logs/%s%s", n.Name, ErrExited, p.cmd.ProcessState, filepath.Base(n.log), quote(n.log)))
 		}
 	}
 	return errs

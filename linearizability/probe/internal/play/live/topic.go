@@ -99,7 +99,7 @@ func (t *Topic) create(ctx context.Context, nodes *cluster.Cluster) (adapter.Pro
 			return profile, nil
 		}
 		if nodes != nil {
-			if err := cmp.Or(nodes.LackingCall(), errors.Join(nodes.Exited()...)); err != nil {
+			if err := cmp.Or(nodes.LackingCall(), errors.Join(nodes.FailedToStart()...)); err != nil {
 				return profile, err
 			}
 		}

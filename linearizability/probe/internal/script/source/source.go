@@ -13,6 +13,7 @@ import (
 	"purgelab/docs/bugs"
 	"purgelab/linearizability/internal/textfile"
 	"purgelab/linearizability/probe/internal/script"
+	"purgelab/model/excerpt"
 	"purgelab/model/spelling"
 )
 
@@ -32,6 +33,8 @@ type Script struct {
 	File string
 	// Name is the path below the directory that held the script, or else the file's name. It has no extension.
 	Name string
+	// BuiltIn is set for a script of the track record.
+	BuiltIn bool
 }
 
 // Find reads the scripts that a user names: a file, the files below a directory whose names end
@@ -102,6 +105,7 @@ func findInTrackRecord(name string, missing error) (sources []Script, err error)
 		if err != nil {
 			return nil, err
 		}
+		s.BuiltIn = true
 		sources = append(sources, s)
 	}
 	switch {
@@ -127,8 +131,12 @@ func scriptFiles(tree fs.FS) (files []string, err error) {
 
 // CheckTarget returns an error if the script is for another target.
 func (s *Script) CheckTarget(name string) error {
-	if s.Target != "" && s.Target != name {
-		return fmt.Errorf("%s is a script for the target %q; remove its line \"target\" to replay it on %s", s.File, s.Target, name)
+	if s.Target == "" || s.Target == name {
+		return nil
 	}
-	return nil
+	err := fmt.Errorf("%s is a script for the target %q; replay it with 'purgelab probe %s'", s.File, s.Target, excerpt.Name(s.Target))
+	if s.BuiltIn {
+		return err
+	}
+	return fmt.Errorf("%w, or remove its line \"target\" to replay it on %s", err, name)
 }
