@@ -20,7 +20,7 @@ import (
 	"purgelab/linearizability/suite"
 )
 
-var release = flag.String("release", "39a1cf06", "the released `commit` whose API must keep working")
+var release = flag.String("release", "f78f623b", "the released `commit` whose API must keep working")
 
 // TestReleasedAPI fails if a change breaks programs written against the release.
 func TestReleasedAPI(t *testing.T) {
