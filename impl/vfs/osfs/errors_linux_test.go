@@ -10,12 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/vfs"
+	"purgelab/linearizability/suite"
 )
 
 // This test uses real kernel errors, which package os reports as three different Go types. All must
 // be classified as I/O errors.
 func TestErrorsOfTheKernelAreClassified(t *testing.T) {
-	root := t.TempDir()
+	root := suite.DiskDir(t)
 	require.NoError(t, os.Symlink("/dev/full", filepath.Join(root, "full")))
 	require.NoError(t, os.WriteFile(filepath.Join(root, "file"), nil, 0o600))
 	fs, err := New(root)

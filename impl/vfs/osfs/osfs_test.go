@@ -8,12 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/vfs"
+	"purgelab/linearizability/suite"
 )
 
 // This test covers the handling of the root directory. Package crashfs tests the behaviour that
 // both file systems share.
 func TestRoot(t *testing.T) {
-	root := t.TempDir()
+	root := suite.DiskDir(t)
 	_, err := New(filepath.Join(root, "absent"))
 	require.ErrorIs(t, err, vfs.ErrNotExist)
 	require.NoError(t, os.WriteFile(filepath.Join(root, "file"), nil, 0o600))
