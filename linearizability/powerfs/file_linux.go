@@ -151,10 +151,11 @@ func (f *file) Write(ctx context.Context, open fs.FileHandle, data []byte, offse
 		err = f.dirtyPages(offset, offset+int64(n))
 	}
 	f.touch()
-	// The kernel sends no fsync for a synchronous write that bypasses its cache.
-	if err == nil && h.flags&syscall.O_DSYNC != 0 {
+	// The kernel sends no fsync for a synchronous write that bypasses its cache. It writes a mapped page back through
+	// any handle of the file, whose O_DSYNC does not cover that page.
+	if err == nil && h.flags&syscall.O_DSYNC != 0 && !c.WriteBack {
 		err = f.syncRange(offset-offset%page, roundUp(end), h.flags&syscall.O_SYNC != syscall.O_SYNC)
-		if id := thread(ctx); err == nil && id != 0 && !h.direct() && !slices.Contains(h.syncing, id) {
+		if id := thread(ctx); err == nil && !h.direct() && !slices.Contains(h.syncing, id) {
 			h.syncing = append(h.syncing, id)
 		}
 	}

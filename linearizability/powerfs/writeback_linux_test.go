@@ -21,7 +21,7 @@ func TestWriteBackPassesOnEachStoreToAMapping(t *testing.T) {
 	d := h.Boot(nil)
 	const program = `
 import mmap, os, sys
-fd = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT); os.ftruncate(fd, 1); m = mmap.mmap(fd, 0); os.close(fd)
+fd = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT | os.O_DSYNC); os.ftruncate(fd, 1); m = mmap.mmap(fd, 0); os.close(fd)
 for line in sys.stdin: m[0] = int(line); print(flush=True)`
 	cmd := exec.Command("python3", "-c", program, filepath.Join(d.Dir(), "f"))
 	requests, err := cmd.StdinPipe()
@@ -37,7 +37,7 @@ for line in sys.stdin: m[0] = int(line); print(flush=True)`
 		require.NoError(t, h.WriteBack())
 		s := d.Snapshot()
 		require.Equal(t, string(rune(value)), s.tree()["f"])
-		require.Len(t, s.Unsynced(), 2+value, "nothing has become durable")
+		require.Len(t, s.Unsynced(), 2+value, "nothing has become durable, despite O_DSYNC")
 	}
 	h.passOn = nil
 	require.ErrorIs(t, h.WriteBack(), errMappingsLost)
