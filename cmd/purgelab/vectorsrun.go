@@ -27,6 +27,9 @@ import (
 	"purgelab/traces/vectors/adapter"
 )
 
+// maxSegmentMiB bounds --segment-limit, because the disk is held in memory.
+const maxSegmentMiB = 16 << 10
+
 // vectorsRun holds the flags of "purgelab vectors run".
 type vectorsRun struct {
 	suite, defect     *choice
@@ -37,7 +40,7 @@ type vectorsRun struct {
 	replica           bool
 	posix, failFast   bool
 	showStderr        bool
-	jobs              int
+	jobs, segmentMiB  int
 	timeout           time.Duration
 	junit             junitFlag
 }
@@ -72,6 +75,7 @@ malformed file or a malformed reply.`,
 	flags.StringVar(&f.writeKnown, "write-known", "", "list this run's failures in a `file`, for --known")
 	flags.StringVar(&f.out, "out", "", "save each failure's disk, requests and report below this `directory`")
 	flags.BoolVar(&f.posix, "posix", false, "also try the power losses that POSIX allows and ext4 does not")
+	flags.IntVar(&f.segmentMiB, "segment-limit", vectordriver.DefaultSegmentLimit>>20, "fill a segment of up to this many `MiB`, or of 1,024 times as many messages")
 	flags.BoolVar(&f.failFast, "fail-fast", false, "stop at the first failure that is neither waived nor known")
 	flags.BoolVar(&f.showStderr, "show-stderr", false, "pass on what the adapter writes to its standard error")
 	flags.DurationVar(&f.timeout, "timeout", time.Minute, "the time that the adapter has for each reply")
@@ -118,6 +122,9 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	}
 	if f.posix && !slices.Contains(declared.Features, adapter.Directory) {
 		return usageError("--posix needs an adapter with the feature %s; any other decides itself what a power loss keeps", adapter.Directory)
+	}
+	if f.posix && slices.Contains(declared.Features, adapter.KillsOnly) {
+		return usageError("--posix adds power losses, but the adapter declares %s", adapter.KillsOnly)
 	}
 	suites, err := f.load(files, declared)
 	if err != nil {
@@ -205,8 +212,13 @@ func (f *vectorsRun) options() (o vectordriver.Options, err error) {
 	o.POSIX, o.FailFast, o.TrustsPowerLoss = f.posix, f.failFast, f.replica
 	o.Smoke, o.ListsFailures = f.smoke, f.writeKnown != ""
 	if (f.failFast || f.smoke) && f.writeKnown != "" {
-		return o, usageError("--write-known needs every failure, so it cannot be combined with --fail-fast or --smoke")
+		return o, usageError("--write-known needs every failure, so it cannot be combined with --fail-fast or --smoke; " +
+			"--quick --write-known writes a list that --smoke can use")
 	}
+	if f.segmentMiB < 1 || f.segmentMiB > maxSegmentMiB {
+		return o, usageError("--segment-limit %d: must be from 1 to %d", f.segmentMiB, maxSegmentMiB)
+	}
+	o.SegmentLimit = f.segmentMiB << 20
 	for _, name := range f.waive {
 		if !slices.Contains(vectordriver.Waivable, vectors.Guarantee(name)) {
 			similar := spelling.Hint(name, waivableNames())

@@ -52,6 +52,13 @@ func (d *Disk) Snapshot() *Snapshot {
 	return d.snapshot(nil, nil)
 }
 
+// Copy returns a snapshot that another goroutine may use.
+func (s *Snapshot) Copy() *Snapshot {
+	copied := *s
+	copied.disk = s.disk.Snapshot(nil)
+	return &copied
+}
+
 // Paths returns the path of each file, in order.
 func (d *Disk) Paths() (paths []string) {
 	d.mu.Lock()

@@ -54,6 +54,20 @@ func (r *run) lookUp(replica int, t table, v view) *vectors.Outcome {
 	if v.start < limit.checkpointed {
 		return best
 	}
+	// An outcome assumes exact deletions. A start that the log has never raised is not undone.
+	inexact := func(listed *vectors.Outcome) *vectors.Outcome {
+		o := *listed
+		o.Needs = withNeed(o.Needs, vectors.ExactDeletion)
+		if v.start < limit.acknowledged {
+			o.Needs = withNeed(o.Needs, vectors.DurableRemoval)
+		} else if !r.recreated && replica == subject {
+			o.Needs = slices.DeleteFunc(slices.Clone(o.Needs), func(g vectors.Guarantee) bool { return g == vectors.DurableRemoval })
+		}
+		return &o
+	}
+	if best != nil && slices.Contains(best.Needs, vectors.DurableRemoval) && v.start >= limit.acknowledged && !r.recreated {
+		best = inexact(best)
+	}
 	unwaived := func(o *vectors.Outcome) int {
 		return len(slices.DeleteFunc(slices.Clone(o.Needs), func(g vectors.Guarantee) bool {
 			return g == vectors.ExactDeletion || slices.Contains(waived, g)
@@ -64,15 +78,19 @@ func (r *run) lookUp(replica int, t table, v view) *vectors.Outcome {
 		if listed == nil {
 			continue
 		}
-		o := *listed
-		if o.Needs = withNeed(o.Needs, vectors.ExactDeletion); v.start < limit.acknowledged {
-			o.Needs = withNeed(o.Needs, vectors.DurableRemoval)
-		}
-		if best == nil || unwaived(&o) < unwaived(best) {
-			best = &o
+		if o := inexact(listed); best == nil || unwaived(o) < unwaived(best) {
+			best = o
 		}
 	}
 	return best
+}
+
+// expected describes the outcomes that need no waiver, and the lower start that inexact deletions allow.
+func (r *run) expected(t table, v view) string {
+	if r.inexact && r.floor.acknowledged < int(t.outcomes[0].Start) {
+		return fmt.Sprintf("%s, or the same from a start as low as %d", t.expected(v), r.floor.acknowledged)
+	}
+	return t.expected(v)
 }
 
 // wasAppended reports whether some incarnation has had the view's messages at its offsets.

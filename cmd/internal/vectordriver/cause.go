@@ -18,11 +18,19 @@ type cause struct {
 	racy bool
 	// repair, unless it is zero, is an fsync that the log lacks.
 	repair repair
+	// needsError is set if the log mishandles an I/O error. An fsync of the driver can hide that, but does not fix it.
+	needsError bool
 }
 
 func newCause(format string, args ...any) cause {
 	text := fmt.Sprintf(format, args...)
 	return cause{text: text, keys: []string{text}}
+}
+
+func newErrorCause(format string, args ...any) cause {
+	c := newCause(format, args...)
+	c.needsError = true
+	return c
 }
 
 // explain returns a failure with minimal power losses, and its cause. A failure that depends on timing gets no cause,
@@ -37,12 +45,23 @@ func (x *repeater) explain(f Failure) (Failure, cause) {
 	if !f.plan.armed { // it may turn out to need no crash
 		f = x.shrink(f)
 	}
-	f = x.withoutLaterChanges(x.minimize(f))
+	f = x.withoutLaterChanges(x.minimize(x.withoutPowerLosses(f)))
 	c := x.causeOf(f)
 	if f.Symptom == symptoms[vectors.AtomicAppend] { // one atomic write removes them all, whichever fault cuts the batch
 		c = cause{text: c.text, keys: []string{f.Symptom}}
 	}
 	return f, c
+}
+
+// withoutPowerLosses returns the failure with kills in the place of its power losses, if those suffice.
+func (x *repeater) withoutPowerLosses(f Failure) Failure {
+	p := f.plan
+	if p.fault == processCrash || p.fault.atCall != adapter.CrashAtCall || f.finding.blamed != "" {
+		return f
+	}
+	p.fault, p.loss, p.killsRecovery = processCrash, lossChoice{}, false
+	killed, _ := x.repeat(f, p)
+	return killed
 }
 
 // withoutLaterChanges looks at a failure whose request has made further changes before the power loss. If it also occurs
@@ -78,7 +97,7 @@ func (x *repeater) causeOf(f Failure) cause {
 	if at := slices.IndexFunc(f.story, exchange.hasIOError); at >= 0 {
 		return x.causeOfError(f, at)
 	}
-	if lost, found := f.culprit(); found {
+	if lost, found := f.culprit(); found && !f.hasSecondFaultAfter(lost) {
 		if crashed, fails := x.crashBefore(f, lost); fails {
 			return x.causeOf(x.minimize(crashed))
 		}
@@ -87,7 +106,16 @@ func (x *repeater) causeOf(f Failure) cause {
 	if slices.ContainsFunc(f.story, exchange.reachedFault) {
 		return x.causeOfCrash(f)
 	}
+	if f.needsLongMessage() {
+		return newCause("a message is longer than a page")
+	}
 	return symptomCause(f.finding, f.Fault)
+}
+
+// hasSecondFaultAfter reports whether the recovery from a loss has had a fault. Unless the failure occurs without that
+// fault too, the loss has only set the scene for it.
+func (f Failure) hasSecondFaultAfter(lost culprit) bool {
+	return f.plan.second != nil && slices.ContainsFunc(f.story[lost.lostAt:], exchange.reachedFault)
 }
 
 // withoutSecondFault returns the failure that the loss of the same change causes in the same step, if the recovery has no
@@ -163,7 +191,7 @@ func (x *repeater) causeOfError(f Failure, at int) cause {
 	lost, found := f.culprit()
 	switch {
 	case failed.reply.Result == adapter.OK:
-		return newCause("%s succeeds although %s has failed", request, call)
+		return newErrorCause("%s succeeds although %s has failed", request, call)
 	case f.finding.blamed == vectors.FailedFsync:
 		return reliesOnUnsynced(failed.hit.Path)
 	case found && lost.lostAt > at:
@@ -174,7 +202,7 @@ func (x *repeater) causeOfError(f Failure, at int) cause {
 			keys: mishandles(powerfs.Zeroed, failed.hit.Path, f.finding).keys,
 		}
 	}
-	return newCause("%s fails in %s", call, request)
+	return newErrorCause("%s fails in %s", call, request)
 }
 
 func (c cause) alsoKnownAs(key string) cause {

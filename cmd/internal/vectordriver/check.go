@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
@@ -17,6 +18,10 @@ type finding struct {
 	symptom         string // the same words for every finding of a kind
 	expected, found string
 	exchanges       int // the length of the run's story so far
+	// title, unless it is empty, replaces the symptom everywhere but in a list of known failures. secondary is set if
+	// it begins with the harm to another guarantee.
+	title     string
+	secondary bool
 	// blamed is FailedFsync or TornWrites if the finding needs the disk of that guarantee, and otherwise empty.
 	blamed vectors.Guarantee
 	// losesAppend is set if the finding also violates DurableAppends, although it counts under another guarantee.
@@ -117,12 +122,12 @@ func (r *run) check(replica int, t table) (*vectors.Outcome, error) {
 		r.tested[vectors.DurableReads] = true
 		if completed := r.withUnacknowledged(t, v); completed != nil && !hasAppends(outcome) {
 			r.noteNeeds(completed, t, v)
-			return nil, r.stop(vectors.DurableReads, symptoms[vectors.DurableReads], t.expected(v), v.String())
+			return nil, r.stop(vectors.DurableReads, symptoms[vectors.DurableReads], r.expected(t, v), v.String())
 		}
 	}
 	if outcome == nil {
 		g, symptom := t.diagnose(v)
-		err := r.stop(g, symptom, t.expected(v), v.String())
+		err := r.stop(g, symptom, r.expected(t, v), v.String())
 		if replica == subject {
 			r.noteLostAppend(t.lacking(v))
 		}
@@ -159,19 +164,40 @@ func (t table) lacking(v view) []string {
 	return lost
 }
 
+// noteNeeds records the guarantees that an outcome gives up.
 func (r *run) noteNeeds(o *vectors.Outcome, t table, v view) {
+	if len(o.Needs) == 1 {
+		r.note(o.Needs[0], symptoms[o.Needs[0]], r.expected(t, v), v.String())
+		return
+	}
+	noted := len(r.findings)
 	for _, g := range o.Needs {
-		r.note(g, symptomOf(o.Needs), t.expected(v), v.String())
+		r.note(g, fmt.Sprintf("the state is allowed only without each of %v", o.Needs), r.expected(t, v), v.String())
+	}
+	for i := noted; i < len(r.findings); i++ {
+		f := &r.findings[i]
+		f.title = harm(v, o.Needs)
+		f.secondary = slices.Contains(o.Needs, vectors.DurableAppends) && f.guarantee != vectors.DurableAppends
 	}
 }
 
-// symptomOf describes an outcome by its needs. A view with several is far from every correct state, and may
-// have another cause than the one that the outcome assumes, so the description claims none.
-func symptomOf(needs []vectors.Guarantee) string {
-	if len(needs) == 1 {
-		return symptoms[needs[0]]
+// harm says what a view with several needs has lost. Such a view is far from every correct state, and may have another
+// cause than the one that its outcome assumes, so the text names only what it shows.
+func harm(v view, needs []vectors.Guarantee) string {
+	var harms []string
+	if slices.Contains(needs, vectors.DurableAppends) {
+		harms = append(harms, symptoms[vectors.DurableAppends])
 	}
-	return fmt.Sprintf("the state is allowed only without each of %v", needs)
+	for _, g := range needs {
+		switch {
+		case g == vectors.DurableAppends:
+		case g == vectors.DurableRemoval && len(v.messages) == 0:
+			harms = append(harms, "the offsets are those before a completed removal")
+		default:
+			harms = append(harms, symptoms[g])
+		}
+	}
+	return strings.Join(harms, ", and ")
 }
 
 // The symptoms of some views that no waiver allows.
@@ -212,21 +238,17 @@ func (r *run) view(replica int) (view, error) {
 	case v.Bookmark == nil && bookmarks:
 		missing = "view.bookmark"
 	case bookmarks:
-		return view{*v.Start, *v.End, v.Messages, *v.Bookmark}, nil
+		return r.withoutFilling(view{*v.Start, *v.End, v.Messages, *v.Bookmark})
 	default:
-		return view{*v.Start, *v.End, v.Messages, noBookmark}, nil
+		return r.withoutFilling(view{*v.Start, *v.End, v.Messages, noBookmark})
 	}
 	return view{}, &ProtocolError{adapter.GetView, fmt.Sprintf("the field %q is missing or null", missing)}
 }
 
 // readsFrom reports whether the run reads from an offset after the current step. A run without a fault reads from every
-// offset after each step. The other runs do that at their end, and otherwise read only at both ends of the log. Padded
-// messages make reads expensive, so only the end of a run without a fault reads more than the last one.
+// offset after each step. The other runs do that at their end, and otherwise read only at both ends of the log.
 func (r *run) readsFrom(offset int, v view) bool {
 	faultless, atEnd := r.plan.step == 0, r.step == len(r.Steps)-1
-	if r.variant.padding > 0 {
-		return faultless && atEnd || offset == v.end-1
-	}
 	return faultless || atEnd || offset == v.start-1 || offset == v.end-1
 }
 

@@ -30,7 +30,18 @@ const (
 type classes [levels]string
 
 // classesOfCase returns the classes of the control with power losses, which each case needs.
-func (c *caseRunner) classesOfCase() classes { return classes{byContext: c.Name} }
+func (c *caseRunner) classesOfCase() (all classes) {
+	all[c.variant.levels()-1] = c.Name
+	return all
+}
+
+// levels returns the number of levels that a smoke run covers. A run on a filling is costly, and has a fixed context.
+func (v variant) levels() int {
+	if v.filling != nil {
+		return byContext
+	}
+	return levels
+}
 
 // classesAt returns the classes of a fault at one of the calls of its step.
 func (c *caseRunner) classesAt(p plan, call int, calls []callID) (all classes) {

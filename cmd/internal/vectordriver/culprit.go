@@ -79,7 +79,7 @@ func (f Failure) culprit() (culprit, bool) {
 				continue
 			}
 			c := culprit{Lost: lost, lostAt: at, origin: originOf(f.story[:at], lost.Number), avoidable: len(f.Fsyncs) > 0}
-			if f.padding.bytes > 0 && !c.avoidable && c.Kind == powerfs.Write && c.Fate == powerfs.Dropped { // FUSE has split the long write
+			if f.plan.long != "" && !c.avoidable && c.Kind == powerfs.Write && c.Fate == powerfs.Dropped { // FUSE has split the long write
 				c.Fate = powerfs.Torn
 			}
 			return c, true

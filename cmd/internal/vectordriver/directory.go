@@ -107,7 +107,8 @@ func (d *directory) withholdings() []withholding { return []withholding{withhold
 
 // places adds the reply to the calls, and a long message to an append.
 func (d *directory) places(s vectors.Step, f *fault, calls []callID) (places []place) {
-	if f == powerLoss && s.Action == vectors.Apply && s.Ops[0].Kind == vectors.Append {
+	tears := f == powerLoss || f == processCrash && !d.declared.has(adapter.PowerLoss)
+	if tears && s.Action == vectors.Apply && s.Ops[0].Kind == vectors.Append {
 		places = append(places, place{call: everyCall, long: true})
 	}
 	for call := range calls {
@@ -131,7 +132,10 @@ func (d *directory) close(ctx context.Context) error {
 
 func (d *directory) begin(setup runSetup) {
 	d.setup = setup
-	d.threads.searching = setup.studies
+	d.threads.searching, d.threads.filled = setup.studies, setup.filling != nil
+	if process, ok := d.log.(*Process); ok && setup.filling != nil {
+		process.fillingBytes = setup.filling.jsonBytes()
+	}
 	if d.host.WasMapped() {
 		d.traits.maps.Store(true)
 	}
@@ -179,23 +183,46 @@ func (d *directory) perform(ctx context.Context, q adapter.Request) (adapter.Rep
 	return reply, err
 }
 
-// create opens the log on an empty disk.
+// create opens the log on an empty disk, and gives it the run's filling.
 func (d *directory) create(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
-	for replica := q.Replica; replica <= peer; replica++ { // a run begins with the subject
-		if err := d.closeLog(ctx, replica); err != nil {
-			return adapter.Reply{}, err
-		}
+	d.suite = q.Suite
+	if d.setup.filling != nil {
+		return d.createFilled(ctx, d.setup.filling)
 	}
-	m := &d.machines[q.Replica]
-	d.suite, m.crashed, m.loss, m.incarnation = q.Suite, nil, nil, 1
-	if q.Replica == subject {
-		d.transcript = make([]sentRequest, 0, len(d.transcript))
+	if err := d.discard(ctx, q.Replica); err != nil {
+		return adapter.Reply{}, err
 	}
 	reply, err := d.boot(ctx, adapter.Request{Replica: q.Replica, Journal: []adapter.Op{}, Lost: new(false), Fault: q.Fault})
 	if err == nil && reply.Result != adapter.OK && !reply.Reached {
 		err = &ProtocolError{adapter.Open, "expected the result ok in an empty directory, found " + resultText(reply)}
 	}
 	return reply, err
+}
+
+// discard closes a replica, whose next disk is empty. A run begins with the subject, so that also closes the peer.
+func (d *directory) discard(ctx context.Context, replica int) error {
+	for closed := replica; closed <= peer; closed++ {
+		if err := d.closeLog(ctx, closed); err != nil {
+			return err
+		}
+	}
+	m := &d.machines[replica]
+	m.crashed, m.loss, m.incarnation = nil, nil, 1
+	if replica == subject {
+		d.transcript = nil
+	}
+	return nil
+}
+
+// openSubject begins anew on a disk, which is empty if from is nil.
+func (d *directory) openSubject(ctx context.Context, from *sharedDisk) (adapter.Reply, error) {
+	if err := d.discard(ctx, subject); err != nil {
+		return adapter.Reply{}, err
+	}
+	if from != nil {
+		d.machines[subject].crashed = from.copy()
+	}
+	return d.boot(ctx, adapter.Request{Journal: []adapter.Op{}, Lost: new(false)})
 }
 
 // boot opens the log on a new disk, which holds what the last crash has left.

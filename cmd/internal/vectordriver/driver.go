@@ -8,7 +8,7 @@
 // Read the files in this order: faults.go defines the faults, target.go lists where they fall in a case, schedule.go
 // orders those of all cases, search.go makes their runs, run.go follows one run, check.go compares replies and views,
 // cause.go explains a failure, and report.go sums up the results. injector.go hides who injects the faults: the adapter
-// itself, or directory.go and injection.go.
+// itself, or directory.go and injection.go. filling.go lets a few cases begin just before a segment rolls.
 package vectordriver
 
 import (
@@ -65,6 +65,8 @@ type Options struct {
 	POSIX bool
 	// FailFast ends the run at the first failure that is neither waived nor known.
 	FailFast bool
+	// SegmentLimit is the size in bytes of the largest segment that the driver fills. Zero means DefaultSegmentLimit.
+	SegmentLimit int
 	// TrustsPowerLoss is set for purgelab's own replica, whose disk is known to lose what was not fsynced.
 	TrustsPowerLoss bool
 
@@ -121,8 +123,12 @@ func Hello(ctx context.Context, a Adapter) (Declaration, error) {
 		}
 	}
 	declared := Declaration{reply.Suites, reply.Features}
+	if declared.has(adapter.KillsOnly) && declared.has(adapter.PowerLoss) {
+		return fail("the features %s and %s contradict each other", adapter.KillsOnly, adapter.PowerLoss)
+	}
 	for _, f := range diskFeatures {
-		if declared.has(adapter.Directory) && !declared.has(f) {
+		excluded := f == adapter.PowerLoss && declared.has(adapter.KillsOnly)
+		if declared.has(adapter.Directory) && !declared.has(f) && !excluded {
 			declared.Features = append(slices.Clip(declared.Features), f)
 		}
 	}

@@ -23,6 +23,8 @@ type evidence struct {
 	tearMasked bool
 	// rolled is set if an append to a log with messages has created a file, and freed if a removal has unlinked one.
 	rolled, freed bool
+	// rolledFilling is set if an op or a checkpoint has created a file in a run on a filling.
+	rolledFilling bool
 
 	afterCrash map[site][]string // the recoveries of each run with a process crash
 }
@@ -52,8 +54,11 @@ func canHold(g vectors.Guarantee, results []*caseResult, storesElsewhere bool) b
 func (r *run) noteFiles(q adapter.Request, seen observation) {
 	removes := q.Op != nil && q.Op.Kind.Removes()
 	r.removed = r.removed || removes
-	if q.Op != nil && q.Op.Kind == vectors.Append && len(r.shown.messages) > 0 {
+	if q.Op != nil && q.Op.Kind == vectors.Append && (len(r.shown.messages) > 0 || r.variant.filling != nil) {
 		r.rolled = r.rolled || seen.createdFile
+	}
+	if r.variant.filling != nil && (q.Op != nil || q.Do == adapter.Checkpoint) {
+		r.rolledFilling = r.rolledFilling || seen.createdFile
 	}
 	if removes || r.removed && q.Do == adapter.Checkpoint {
 		r.freed = r.freed || seen.freedFile

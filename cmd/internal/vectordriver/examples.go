@@ -14,6 +14,8 @@ type examples struct {
 	mu          sync.Mutex // guards the rest
 	bySignature map[string]example
 	announced   group
+	// printed holds those of announced that Options.Found has got.
+	printed group
 }
 
 // An example stands for the failures of one signature. Both its failures keep their requests and disks.
@@ -79,6 +81,7 @@ func (e *examples) add(result explained, f Failure, round int) {
 	repeats := slices.ContainsFunc(e.announced, result.sameCause) || result.cause.racy && slices.ContainsFunc(e.announced, result.sameSymptom)
 	e.announced = append(e.announced, result)
 	if !repeats && !result.known && e.options.Found != nil {
+		e.printed = append(e.printed, result)
 		e.options.Found(Kind{Cause: result.cause.text, Shortest: result.Failure})
 	}
 }

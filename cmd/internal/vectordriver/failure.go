@@ -43,7 +43,6 @@ type Failure struct {
 	finding finding
 	plan    plan
 	variant variant
-	padding padding
 
 	calls []string // the names of the calls at which its faults have fallen
 
@@ -62,25 +61,42 @@ func (f Failure) rank() int {
 	case f.Fault == noFault:
 		return 0
 	case f.OnlyPOSIX, f.Assumption != "":
-		return 5
-	case !f.plan.armed:
+		return 7
+	case f.Fault == crashBetweenSteps:
 		return 1
-	case f.plan.second != nil:
-		return 4
-	case f.plan.fault == ioError:
+	case f.Fault == powerLossBetweenSteps:
 		return 3
+	case f.plan.second != nil:
+		return 6
+	case f.plan.fault == processCrash:
+		return 2
+	case f.plan.fault == ioError:
+		return 5
 	}
-	return 2
+	return 4
 }
 
 // plainer orders the failures that need fewer faults first, and then the shorter ones.
 func plainer(a, b Failure) int {
 	return cmp.Or(
-		cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.variant.padding, b.variant.padding), cmp.Compare(a.Step, b.Step), cmp.Compare(a.Case, b.Case),
+		cmp.Compare(a.rank(), b.rank()), compareBools(a.variant.filling != nil, b.variant.filling != nil),
+		cmp.Compare(a.Step, b.Step), cmp.Compare(a.Case, b.Case),
+		compareBools(a.finding.secondary, b.finding.secondary),
 		cmp.Compare(slices.Index(guarantees, a.Guarantee), slices.Index(guarantees, b.Guarantee)),
 		cmp.Compare(slices.Index(faults, a.plan.fault), slices.Index(faults, b.plan.fault)),
 		cmp.Compare(a.plan.long, b.plan.long), cmp.Compare(a.plan.call, b.plan.call), cmp.Compare(a.plan.loss.index, b.plan.loss.index),
 	)
+}
+
+// compareBools orders false first.
+func compareBools(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return 1
+	}
+	return -1
 }
 
 // The Fault of a failure that needs none within a step.
@@ -96,9 +112,9 @@ const nextCall = ", then "
 // failure describes a finding of the run for the report.
 func (r *run) failure(f finding) Failure {
 	out := Failure{
-		Case: r.Name, Step: f.step, Guarantee: f.reportedAs(), Symptom: f.symptom, Expected: f.expected, Found: f.found,
+		Case: r.Name, Step: f.step, Guarantee: f.reportedAs(), Symptom: cmp.Or(f.title, f.symptom), Expected: f.expected, Found: f.found,
 		Requests: storyText(r.story[:f.exchanges]),
-		finding:  f, plan: r.plan, variant: r.variant, padding: r.paddingOf(r.plan), concurrent: r.injector.concurrent(),
+		finding:  f, plan: r.plan, variant: r.variant, concurrent: r.injector.concurrent(),
 		story: r.story[:f.exchanges], transcript: r.transcript[:r.story[f.exchanges-1].sent],
 	}
 	for _, x := range r.story[:f.exchanges] {
@@ -117,9 +133,7 @@ func (r *run) failure(f finding) Failure {
 	if r.plan.armed {
 		out.FaultStep, out.Call, out.calls = r.plan.step, strings.Join(r.calls, nextCall), r.calls
 	}
-	if r.variant.padding > 0 {
-		out.Conditions += fmt.Sprintf(", with %d more bytes in each message", r.variant.padding)
-	}
+	out.Conditions += r.variant.conditions()
 	return out
 }
 
@@ -127,14 +141,24 @@ func (r *run) failure(f finding) Failure {
 func (r *run) conditions(story []exchange) (text, name string) {
 	p := r.plan
 	if !p.armed {
-		return conditionsBetweenSteps(story)
+		text, name = conditionsBetweenSteps(story)
+		if p.long != "" {
+			text += fmt.Sprintf(", where the last message of step %d is longer than a page", p.step)
+		}
+		return text, name
 	}
 	text, name = fmt.Sprintf("after %s in step %d (%s)", p.fault.text, p.step, stepName(r.Steps[p.step])), p.fault.name
 	if p.second != nil {
 		name += "+" + string(p.second.Kind)
-		text += map[adapter.FaultKind]string{
-			adapter.CrashAtCall: " and another in the recovery", adapter.ErrorAtCall: " and an I/O error in the recovery",
-		}[p.second.Kind]
+	}
+	switch {
+	case p.second == nil:
+	case p.second.Kind == adapter.ErrorAtCall:
+		text += " and an I/O error in the recovery"
+	case p.killsRecovery:
+		text += " and a crash in the recovery"
+	default:
+		text += " and another in the recovery"
 	}
 	if p.long != "" {
 		text += ", whose last message is longer than a page"
@@ -159,6 +183,9 @@ func conditionsBetweenSteps(story []exchange) (text, name string) {
 	}
 	return text, name
 }
+
+// needsLongMessage reports whether the same run passes with short messages. Only a run without a fault at a call tells that.
+func (f Failure) needsLongMessage() bool { return f.plan.long != "" && !f.plan.armed }
 
 // violates reports whether the failure counts in the row of a guarantee.
 func (f Failure) violates(g vectors.Guarantee) bool {

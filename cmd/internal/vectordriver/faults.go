@@ -57,6 +57,8 @@ type plan struct {
 	call  int // or afterReply; in a target, also everyCall
 	// second, if set, is a fault in the recovery that follows the first.
 	second *adapter.Fault
+	// killsRecovery makes a second crash a kill, even if the first is a power loss.
+	killsRecovery bool
 	// targets identify the calls of both faults in a log with concurrent calls, whose numbers vary.
 	targets [2]callID
 	// direct replaces the crashes and snapshots before the step with the ops that they commit.

@@ -21,13 +21,14 @@ type injector interface {
 	// concurrent reports whether the log has made calls from background threads.
 	concurrent() bool
 	// examine finds out what no case shows. A request that fails only ends it.
-	examine(ctx context.Context, suite string) examination
+	examine(ctx context.Context, suite string, segmentLimit int) examination
 	close(context.Context) error
 }
 
 // A runSetup holds what applies to all requests of a run.
 type runSetup struct {
 	padding padding
+	filling *filling // may be nil
 	// surveys is set if a request with a crash copies the disk before each of its calls.
 	surveys bool
 	// studies is set if each request waits for the log's threads, and reports the files that it has created or freed.
@@ -60,11 +61,9 @@ const (
 type examination struct {
 	// storesElsewhere is set if the log keeps messages outside its directory, where no fault reaches them.
 	storesElsewhere bool
-	// rolls is set if some appends have made the log begin a new file.
-	rolls bool
-	// rollingPadding is the number of bytes that each message needs in addition, so that segments roll. It is 0 if
-	// they roll anyway, or not within the limit.
-	rollingPadding int
+	// filling is nil if short messages fill a segment, or if the driver has filled none. unfilled then says why not.
+	filling  *filling
+	unfilled string
 }
 
 // newInjectors returns an injector for each adapter. The caller must close them.
@@ -110,7 +109,7 @@ func (ownFaults) withholdings() []withholding {
 	return []withholding{withholdNothing, withholdAppends, withholdPrefix}
 }
 
-func (ownFaults) begin(runSetup)                              {}
-func (ownFaults) concurrent() bool                            { return false }
-func (ownFaults) examine(context.Context, string) examination { return examination{} }
-func (ownFaults) close(context.Context) error                 { return nil }
+func (ownFaults) begin(runSetup)                                   {}
+func (ownFaults) concurrent() bool                                 { return false }
+func (ownFaults) examine(context.Context, string, int) examination { return examination{} }
+func (ownFaults) close(context.Context) error                      { return nil }

@@ -10,12 +10,14 @@ import (
 // Kind groups the failures that have the same cause. Known failures form kinds of their own.
 type Kind struct {
 	// Cause is empty if the failures need no particular call. They then have the same symptom.
-	Cause    string   `json:"cause,omitempty"`
-	Shortest Failure  `json:"shortest"`
-	Cases    int      `json:"cases"`
-	Faults   []string `json:"faults"`
-	Calls    []string `json:"calls,omitempty"` // those at which the first fault causes it
-	Known    bool     `json:"known"`
+	Cause string `json:"cause,omitempty"`
+	// OtherCauses holds what the driver has found for other failures of the kind, which the same fix removes.
+	OtherCauses []string `json:"other_causes,omitempty"`
+	Shortest    Failure  `json:"shortest"`
+	Cases       int      `json:"cases"`
+	Faults      []string `json:"faults"`
+	Calls       []string `json:"calls,omitempty"` // those at which the first fault causes it
+	Known       bool     `json:"known"`
 	// Violations has one element for each guarantee and symptom. The first is that of Shortest.
 	Violations []Violation `json:"violations"`
 	// Saved is the directory to which Save has written Shortest.
@@ -41,7 +43,8 @@ func signatureOf(f Failure, known bool) string {
 		}
 	}
 	slices.Sort(events)
-	return fmt.Sprintln(f.Guarantee, f.Symptom, f.finding.errorPattern(), f.Fault, f.plan.reboots, f.OnlyPOSIX, f.finding.losesAppend, known, slices.Compact(events))
+	return fmt.Sprintln(f.Guarantee, f.Symptom, f.finding.errorPattern(), f.Fault, f.plan.reboots, f.OnlyPOSIX, f.finding.losesAppend,
+		f.needsLongMessage(), known, slices.Compact(events))
 }
 
 // A group holds the explained examples that have one cause, the plainest first.
@@ -61,6 +64,11 @@ func (e explained) sameSymptom(other explained) bool {
 	return e.known == other.known && e.Guarantee == other.Guarantee && e.Symptom == other.Symptom && e.finding.errorPattern() == other.finding.errorPattern()
 }
 
+// readsLike reports whether the report of other has the symptom and the cause of e.
+func (e explained) readsLike(other explained) bool {
+	return !other.known && e.Symptom == other.Symptom && (e.cause.text == "" || e.cause.text == other.cause.text)
+}
+
 // kinds groups the failures by the causes of their examples.
 func (e *examples) kinds(ctx context.Context, x *repeater, failures []Failure) []Kind {
 	occurs := map[string]bool{}
@@ -74,6 +82,13 @@ func (e *examples) kinds(ctx context.Context, x *repeater, failures []Failure) [
 			racy = append(racy, example)
 		} else {
 			groups = withExample(groups, example)
+		}
+	}
+	// A printed example may have given way to an earlier one of its signature, or to the same failure without a tear.
+	for _, example := range e.printed {
+		if !slices.ContainsFunc(slices.Concat(slices.Concat(groups...), racy), example.readsLike) {
+			groups = withExample(groups, example)
+			failures = append(slices.Clip(failures), example.Failure)
 		}
 	}
 	for _, g := range groups {
@@ -100,7 +115,7 @@ func (e *examples) kinds(ctx context.Context, x *repeater, failures []Failure) [
 func (e *examples) withShortestFirst(ctx context.Context, x *repeater, g group) group {
 	first := g[0]
 	if plainest := e.bySignature[first.signature].plainest; plainer(plainest, first.Failure) < 0 {
-		if better := x.explained(ctx, plainest, first.known); better.sameCause(first) && x.err == nil {
+		if better := x.explained(ctx, plainest, first.known); better.sameCause(first) && plainer(better.Failure, first.Failure) < 0 && x.err == nil {
 			first.Failure = better.Failure
 		}
 	}
@@ -154,6 +169,9 @@ func (g group) kind(failures []Failure) Kind {
 	k := Kind{Cause: g[0].cause.text, Shortest: g[0].Failure, Known: g[0].known, Faults: []string{g[0].Fault}}
 	violationOf := map[string]int{} // by signature
 	for _, e := range g {
+		if text := e.cause.text; text != "" && text != k.Cause && !slices.Contains(k.OtherCauses, text) {
+			k.OtherCauses = append(k.OtherCauses, text)
+		}
 		i := slices.IndexFunc(k.Violations, func(v Violation) bool {
 			return v.Shortest.Guarantee == e.Guarantee && v.Shortest.Symptom == e.Symptom
 		})

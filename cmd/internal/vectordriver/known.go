@@ -30,7 +30,7 @@ type knownFailure struct {
 }
 
 func (f Failure) entry() knownFailure {
-	k := knownFailure{f.Case, f.Step, f.Guarantee, f.Symptom, f.Fault, f.FaultStep, f.Call}
+	k := knownFailure{f.Case, f.Step, f.Guarantee, f.finding.symptom, f.Fault, f.FaultStep, f.Call}
 	if k.guarantee == vectors.TornWrites { // lists that are older than this guarantee must still match
 		k.guarantee = f.finding.guarantee
 	}
@@ -116,8 +116,8 @@ func (k Known) withoutFaults() Known {
 }
 
 // faultVaries reports whether another run may attribute the failure to another fault of the same step. The calls of
-// threads have no fixed order, and the padding of messages changes the calls.
-func (f Failure) faultVaries() bool { return f.concurrent || f.variant.padding > 0 }
+// threads have no fixed order, and a filling changes the calls.
+func (f Failure) faultVaries() bool { return f.concurrent || f.variant.filling != nil }
 
 func (o Options) isNew(f Failure) bool {
 	known := o.Known[f.entry()] || f.faultVaries() && o.knownSteps[f.entry().withoutFault()]

@@ -69,7 +69,7 @@ func (c *caseRunner) nextLoss(p plan) (lossChoice, bool) {
 	for n := range states {
 		i := (p.loss.index + n) % len(states)
 		switch state := states[i]; {
-		case p.search.tried[state.id], p.long != "" && !state.tornAtPage, p.search.atWrite && state.tornEarlier:
+		case p.search.tried[state.id], p.long != "" && p.fault.power && !state.tornAtPage, p.search.atWrite && state.tornEarlier:
 		case c.seen[c.recoveryKey(p, state.digest, state.acknowledged)]:
 			p.search.tried[state.id] = true
 			c.injected[p.fault]++

@@ -60,16 +60,10 @@ func (r *Report) notes() [][2]string {
 	add := func(label, format string, args ...any) {
 		notes = append(notes, [2]string{label, fmt.Sprintf(format, args...)})
 	}
-	var injected, untested []string
+	var injected []string
 	for _, f := range r.Faults {
 		if f.Runs > 0 {
 			injected = append(injected, fmt.Sprintf("%s %d", f.Fault, f.Runs))
-		}
-	}
-	for _, f := range adapter.Features() {
-		testsMore := f != adapter.Replays && f != adapter.Directory && f != adapter.SurvivesErrors
-		if testsMore && !(Declaration{Features: r.Features}).has(f) {
-			untested = append(untested, string(f))
 		}
 	}
 	if len(injected) > 0 {
@@ -78,20 +72,11 @@ func (r *Report) notes() [][2]string {
 	if r.Installed+r.Refused > 0 {
 		add("snapshots", "%d installed, %d refused", r.Installed, r.Refused)
 	}
-	if len(untested) > 0 {
-		add("not tested", "the adapter does not declare %s", strings.Join(untested, ", "))
+	if f := r.Filling; f != nil {
+		add("filled", "some runs begin after %s (%s), so that a segment rolls", text.Plural(f.Messages, "message"), sizeText(f.Bytes))
 	}
-	if r.ShortMessagesOnly {
-		add("not tested", "messages that cross a page, because the log fails to store one of %d KiB", pagePadding>>10)
-	}
-	if r.Padding > 0 {
-		add("padded", "some runs add %d bytes to each message, so that segments roll", r.Padding)
-	}
-	if r.PaddingRefused > 0 {
-		add("not tested", "padded messages in %s, because an append fails or the adapter exits", text.Plural(r.PaddingRefused, "case"))
-	}
-	if r.NeverRolled && !r.rolls {
-		add("not tested", "a new segment; if the log has segments, give them at most %d MiB", maxSegmentBytes>>20)
+	for _, gap := range r.NotTested {
+		add("not tested", "%s", gap.Text)
 	}
 	if r.Smoke && !r.Interrupted && len(r.Kinds) > 0 {
 		add("smoke", "these bugs may violate further guarantees at the calls that were left out; --quick tries those")
@@ -120,18 +105,21 @@ func (r *Report) notes() [][2]string {
 // verdictText returns the verdict, and what the run has not reached.
 func (r *Report) verdictText() string {
 	parts, unit := []string{r.Verdict.String()}, "step"
-	if r.FileSystem != "" {
+	if slices.Contains(r.Features, adapter.KillsOnly) {
+		parts[0] += ", with kills and failed calls, but no power loss"
+	} else if r.FileSystem != "" {
 		parts[0] += ", with the crash states of " + r.FileSystem
+	}
+	if r.FileSystem != "" {
 		unit = "call"
 	}
 	if r.Smoke || r.Interrupted {
 		parts = append(parts, fmt.Sprintf("faults at %d of %s", r.CallsCovered, text.Plural(r.Calls, unit)))
 	}
-	if r.NeverRolled {
-		parts = append(parts, "no append has created a further file")
-	}
-	if r.NeverFreed {
-		parts = append(parts, "no removal has freed a file")
+	for _, gap := range r.NotTested {
+		if gap.summary != "" {
+			parts = append(parts, gap.summary)
+		}
 	}
 	return strings.Join(parts, "; ")
 }
@@ -193,6 +181,9 @@ func (k Kind) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s (%s)\n", f.Guarantee, f.Symptom, text.Plural(k.Violations[0].Cases, "case"))
 	printLine(&b, "cause", k.Cause)
+	for _, cause := range k.OtherCauses {
+		printLine(&b, "or", cause)
+	}
 	label := "also"
 	for _, v := range k.Violations[1:] {
 		printLine(&b, label, v.String())
@@ -241,8 +232,8 @@ func (k Kind) Summary() string {
 	return b.String()
 }
 
-// JUnit returns a test case for each guarantee, and one for each reason that leaves the run undecided. A guarantee
-// that was not tested, and a waived or known violation, is written as a skipped case.
+// JUnit returns a test case for each guarantee, and one for each reason that leaves the run undecided. Whatever
+// was not tested, and a waived or known violation, is written as a skipped case.
 func (r *Report) JUnit() []junit.Case {
 	var cases []junit.Case
 	for _, row := range r.Guarantees {
@@ -257,6 +248,9 @@ func (r *Report) JUnit() []junit.Case {
 			}
 		}
 		cases = append(cases, c)
+	}
+	for _, gap := range r.NotTested {
+		cases = append(cases, junit.Case{Name: r.Suite + "/" + gap.Name, NotTested: true, Output: gap.Text})
 	}
 	for _, reason := range r.Undecided {
 		cases = append(cases, junit.Case{Name: r.Suite, Verdict: verdict.Undecided, Reason: reason})

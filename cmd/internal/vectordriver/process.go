@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// maxReplyBytes leaves room for a view of padded messages.
+	// maxReplyBytes limits a reply, apart from the messages of a filling.
 	maxReplyBytes = 64 << 20
 	// exitGrace is the time that an adapter has to exit after its input has ended.
 	exitGrace = 5 * time.Second
@@ -61,6 +61,8 @@ type Process struct {
 	output  *os.File
 	replies *bufio.Reader
 	stderr  *lastWrites
+	// fillingBytes is the room that a reply has for the messages of a filling.
+	fillingBytes int
 
 	// The goroutines of the driver's disk read these.
 	pid  atomic.Int64 // 0 unless the process runs
@@ -88,7 +90,7 @@ func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Rep
 		p.end(0)
 		return adapter.Reply{}, &TimeoutError{request.Do, p.Timeout}
 	case errors.Is(err, bufio.ErrBufferFull):
-		return adapter.Reply{}, &ProtocolError{request.Do, fmt.Sprintf("the line exceeds the limit of %d MiB", maxReplyBytes>>20)}
+		return adapter.Reply{}, &ProtocolError{request.Do, fmt.Sprintf("the line exceeds the limit of %d MiB", (maxReplyBytes+p.fillingBytes)>>20)}
 	case err != nil:
 		return adapter.Reply{}, p.end(exitGrace)
 	}
@@ -131,7 +133,7 @@ func (p *Process) readLine() (line []byte, err error) {
 	for {
 		part, err := p.replies.ReadSlice('\n')
 		line = append(line, part...)
-		if err != bufio.ErrBufferFull || len(line) >= maxReplyBytes {
+		if err != bufio.ErrBufferFull || len(line) >= maxReplyBytes+p.fillingBytes {
 			return line, err
 		}
 	}

@@ -87,7 +87,8 @@ func TestCorrectLogsPass(t *testing.T) {
 	for _, switches := range []string{"", "syncs-in-thread", "prepares-in-thread", "short-messages", "short-lines"} {
 		t.Run(switches, func(t *testing.T) {
 			report := runRecordLog(t, "002", switches, waiving())
-			require.Contains(t, report.String(), "verdict    pass, with the crash states of ext4; no append has created a further file; no removal has freed a file\n")
+			require.Regexp(t, "verdict    pass, with the crash states of ext4; (.*; )?no append has created a further file; no removal has freed a file\n", report.String())
+			require.Equal(t, switches == "short-messages", strings.Contains(report.String(), "; no message has crossed a page;"))
 			require.Equal(t, vectordriver.Held, status(report, vectors.DurableAppends))
 			require.Equal(t, switches == "short-messages", report.ShortMessagesOnly)
 		})
@@ -97,6 +98,20 @@ func TestCorrectLogsPass(t *testing.T) {
 		require.Equal(t, verdict.Pass, report.Verdict, report.String())
 		require.Equal(t, vectordriver.Waived, status(report, vectors.BookmarkStays))
 	})
+}
+
+// TestCorrectLogsPass has the log that refuses such a message.
+func TestLongMessageBindsUnlessItIsRefused(t *testing.T) {
+	for switches, want := range map[string]vectors.Guarantee{
+		"exits-in-long-append": vectors.Opens, "exits-at-long-record": vectors.Opens, "drops-long-record": vectors.DurableAppends,
+	} {
+		t.Run(switches, func(t *testing.T) {
+			report := runRecordLog(t, "002", switches, waiving(vectordriver.Waivable...))
+			require.Equal(t, want, report.Kinds[0].Shortest.Guarantee, report.String())
+			require.Equal(t, []string{"a message is longer than a page"}, causes(report), report.String())
+			require.False(t, report.ShortMessagesOnly)
+		})
+	}
 }
 
 func TestDurabilityIsHeldOnlyAfterFaultsInItsCalls(t *testing.T) {
@@ -186,7 +201,7 @@ func TestFailedRepairOfATornTailIsFound(t *testing.T) {
 // Only a power loss separates a record from the file that counts it, and only a power loss drops what was never synced.
 func TestProcessCrashKeepsStoresToAMapping(t *testing.T) {
 	require.Equal(t, verdict.Pass, runRecordLog(t, "002", "maps", waiving()).Verdict)
-	for _, switches := range []string{"maps never-syncs", "maps counts-records"} {
+	for _, switches := range []string{"maps never-syncs", "maps counts-records", "maps maps-with-dsync"} {
 		report := runRecordLog(t, "002", switches, waiving(vectordriver.Waivable...))
 		require.Equal(t, []string{unsyncedWrite}, causes(report), report.String())
 		require.NotContains(t, report.Kinds[0].Faults, "crash", report.String())

@@ -165,7 +165,7 @@ func (r *run) repeatsRecovery() bool {
 	if r.lastCrash.Disk == nil || r.seen == nil || r.step != r.plan.step || len(r.calls) == 0 || r.plan.reboots {
 		return false
 	}
-	if r.plan.long != "" && r.plan.second == nil && !tornAtPage(r.lastCrash.Loss) {
+	if r.plan.long != "" && r.plan.fault.power && r.plan.second == nil && !tornAtPage(r.lastCrash.Loss) {
 		r.repeats = true
 		return true
 	}

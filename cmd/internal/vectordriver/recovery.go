@@ -13,7 +13,11 @@ func (r *run) crash(replica int, power bool) error {
 // createSubject creates the replica under test. Only the driver's disk can inject a fault into that.
 func (r *run) createSubject() error {
 	fault := r.fault()
-	if fault == nil {
+	switch {
+	case r.variant.filling != nil: // the log has taken the filling before, so a failure is no error of the adapter
+		_, err := r.must(adapter.Request{Do: adapter.Create, Suite: r.Suite})
+		return err
+	case fault == nil:
 		return r.create(subject)
 	}
 	reply, err := r.ask(adapter.Request{Do: adapter.Create, Suite: r.Suite, Fault: fault})
@@ -48,9 +52,10 @@ func (r *run) recover(t table, fault *adapter.Fault) error {
 	case err != nil:
 		return err
 	case r.needsRestart(fault, reply), reply.Reached && reply.Result != adapter.OK:
-		if err := r.crash(subject, r.plan.fault.power); err != nil {
+		if err := r.crash(subject, r.plan.fault.power && !r.plan.killsRecovery); err != nil {
 			return err
 		}
+		r.recoveryUndone = r.lastCrash.Loss != nil && len(r.lastCrash.Loss.Lost) > 0
 		return r.recover(t, nil)
 	case reply.Result != adapter.OK:
 		return r.failed(request, reply)

@@ -36,7 +36,9 @@ func (x *repeater) mergeByRepair(ctx context.Context, groups []group) []group {
 		if len(g) == 0 || g[0].cause.repair == (repair{}) || len(groups) == 1 || !x.removes(ctx, g[0].cause.repair, g[0]) {
 			continue
 		}
-		remains := func(e explained) bool { return e.known != g[0].known || !x.removes(ctx, g[0].cause.repair, e) }
+		remains := func(e explained) bool {
+			return e.known != g[0].known || e.cause.needsError || !x.removes(ctx, g[0].cause.repair, e)
+		}
 		for k, other := range groups {
 			if k != i && len(other) > 0 && !slices.ContainsFunc(other, remains) {
 				groups[i], groups[k] = append(groups[i], other...), nil

@@ -32,7 +32,7 @@ type Report struct {
 	FailedFast bool `json:"failed_fast,omitempty"`
 	// FileSystem is "ext4" or "POSIX", whose states the power losses have left. It is empty if the adapter injects them.
 	FileSystem string `json:"file_system,omitempty"`
-	// ShortMessagesOnly is set if the log has failed to store each message that was longer than a page.
+	// ShortMessagesOnly is set if the log has refused each message that was longer than a page.
 	ShortMessagesOnly bool `json:"short_messages_only,omitempty"`
 	// Smoke is set if the run was to end once each class of calls had had its faults. CallsCovered counts the calls of
 	// the cases that have had one. If the adapter injects the faults, both numbers count steps.
@@ -42,16 +42,15 @@ type Report struct {
 	// Complete is set if each call has had its faults, and Interrupted if a signal has ended the run.
 	Complete    bool `json:"complete"`
 	Interrupted bool `json:"interrupted,omitempty"`
-	// Padding is the number of bytes that some runs have added to each message, so that segments roll.
-	// PaddingRefused counts the cases in which the log has not taken such messages.
-	Padding        int `json:"padding,omitempty"`
-	PaddingRefused int `json:"padding_refused,omitempty"`
+	// Filling describes the messages after which some runs have begun, so that a segment rolls.
+	Filling *FillingSize `json:"filling,omitempty"`
+	// NotTested lists what the run has not reached.
+	NotTested []Gap `json:"not_tested,omitempty"`
 	// NeverRolled is set if no append to a log with messages has created a file on the driver's disk, and NeverFreed
 	// if no removal has unlinked one.
 	NeverRolled bool `json:"never_rolled,omitempty"`
 	NeverFreed  bool `json:"never_freed,omitempty"`
 
-	rolls    bool      // see examination
 	failures []Failure // of the guarantees that are not waived
 }
 
@@ -96,8 +95,7 @@ var guarantees = []vectors.Guarantee{
 func newReport(s *schedule, interrupted bool) *Report {
 	declared, cases, results, o := s.declared, s.cases, s.results, s.options
 	r := &Report{Suite: cases[0].Suite, Features: declared.Features, FileSystem: fileSystem(declared, o)}
-	r.Smoke, r.Complete, r.Interrupted, r.Padding = o.Smoke, s.finished, interrupted, s.rollingPadding
-	r.rolls = s.rolls
+	r.Smoke, r.Complete, r.Interrupted = o.Smoke, s.finished, interrupted
 	var failures []Failure
 	tested, injected, ran, notRun := map[vectors.Guarantee]int{}, map[*fault]int{}, map[string]bool{}, 0
 	for i, result := range results {
@@ -142,6 +140,7 @@ func newReport(s *schedule, interrupted bool) *Report {
 		r.NeverRolled = !some(results, func(c *caseResult) bool { return c.rolled })
 		r.NeverFreed = !some(results, func(c *caseResult) bool { return c.freed })
 	}
+	r.addGaps(s)
 	if s.storesElsewhere {
 		r.Undecided = append(r.Undecided, "the log serves a message that its directory does not hold, so no fault reaches its data; open must read everything from dir")
 	}
@@ -181,9 +180,6 @@ func (r *Report) addCase(result *caseResult) {
 		if covered {
 			r.CallsCovered++
 		}
-	}
-	if result.refusesPadding {
-		r.PaddingRefused++
 	}
 }
 

@@ -30,13 +30,16 @@ func (r *run) must(request adapter.Request) (adapter.Reply, error) {
 
 // ask sends a request. It returns errUnreached if the request had a fault and did not reach it.
 func (r *run) ask(request adapter.Request) (adapter.Reply, error) {
-	reply, seen, err := r.injector.ask(r.ctx, request, r.aimOf(request))
+	reply, seen, err := r.injector.ask(r.ctx, r.shifted(request), r.aimOf(request))
+	reply = r.unshifted(request, reply)
 	exit, exited := errors.AsType[*ExitError](err)
 	// The same request has succeeded without its fault, so an adapter that ends has reached the fault.
 	if reply.Reached = request.Fault != nil && (reply.Reached || exited); reply.Reached {
 		r.calls = append(r.calls, callName(request.Fault, reply))
 	}
-	r.story = append(r.story, exchange{request: request, reply: reply})
+	told := reply
+	told.View = nil // it may have a filling
+	r.story = append(r.story, exchange{request: request, reply: told})
 	r.observe(request, reply, seen)
 	switch {
 	case r.stopsLate(request, reply, exited):
@@ -98,12 +101,12 @@ func (r *run) observe(request adapter.Request, reply adapter.Reply, seen observa
 	}
 	if seen.acknowledged && len(r.calls) == 1 && request.Do != adapter.Recover && request.Do != adapter.Create {
 		r.acknowledged = true
-		if request.Fault.Kind == adapter.ErrorAtCall {
+		if request.Fault.Kind == adapter.ErrorAtCall && r.declared.has(adapter.PowerLoss) {
 			r.offer(losePowerAtOnce)
 		}
 	}
 	r.assumesTear = r.assumesTear || seen.aftermath.Loss != nil && seen.aftermath.Loss.Assumption != ""
-	r.readCache = r.readCache || seen.cachedOnly
+	r.readCache = r.readCache || seen.cachedOnly && r.declared.has(adapter.PowerLoss)
 	r.erred = request.Do != adapter.Crash && (r.erred || x.hit != nil && x.hasIOError())
 	if request.Do == adapter.Recover && r.step == r.plan.step {
 		r.restartCalls = seen.calls

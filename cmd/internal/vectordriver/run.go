@@ -48,6 +48,8 @@ type run struct {
 	shown          view  // the latest view that was checked
 	unacknowledged *view // the messages of a failed append that the replica serves
 	floor          floor
+	recreated      bool // a re-creation is committed
+	shift          shift
 
 	peerCreated bool
 	peerApplied []adapter.Op
@@ -69,20 +71,21 @@ type run struct {
 	recoveredCheckpoint bool     // a recovery has followed a checkpoint
 
 	// Only the driver's disk tells these.
-	stepCalls    [][]callID // the most calls of a request in each step
-	restartCalls []callID   // the calls of the recovery from the fault
-	readCache    bool       // a recovery could read data that was in the page cache only
-	assumesTear  bool       // a power loss has torn a write where ext4 does that only under an assumption
-	transcript   []sentRequest
-	lastCrash    powerfs.Aftermath // what the latest crash has left
-	removed      bool              // the replica has been sent a removal
+	stepCalls      [][]callID // the most calls of a request in each step
+	restartCalls   []callID   // the calls of the recovery from the fault
+	readCache      bool       // a recovery could read data that was in the page cache only
+	recoveryUndone bool       // a power loss in a recovery has dropped some of its changes
+	assumesTear    bool       // a power loss has torn a write where ext4 does that only under an assumption
+	transcript     []sentRequest
+	lastCrash      powerfs.Aftermath // what the latest crash has left
+	removed        bool              // the replica has been sent a removal
 }
 
 // run makes one run. explained holds the findings that it need not show again.
 func (c *caseRunner) run(ctx context.Context, p plan, explained []finding) (*run, error) {
 	c.runs++
 	r := &run{caseRunner: c, ctx: ctx, plan: p, explained: explained, journal: []adapter.Op{}, stepCalls: make([][]callID, len(c.Steps))}
-	setup := runSetup{padding: c.paddingOf(p), surveys: p.surveys, repair: p.repair}
+	setup := runSetup{padding: padding(p.long), filling: c.variant.filling, surveys: p.surveys, repair: p.repair}
 	setup.studies = !p.armed && p.step == 0 && p.fault == processCrash
 	c.injector.begin(setup)
 	var err error
@@ -101,21 +104,13 @@ func (c *caseRunner) run(ctx context.Context, p plan, explained []finding) (*run
 	return r, nil
 }
 
-func (c *caseRunner) paddingOf(p plan) padding {
-	if p.long != "" {
-		return padding{pagePadding, p.long}
-	}
-	return padding{bytes: c.variant.padding}
-}
-
-// refusedRequest reports whether the run has ended because an append has failed, or because the adapter has exited.
-func (r *run) refusedRequest() bool {
-	if !r.stopped {
-		return false
-	}
-	last := r.story[len(r.story)-1]
-	appends := last.request.Op != nil && last.request.Op.Kind == vectors.Append
-	return last.reply.Result == "" || appends && last.reply.Result != adapter.OK && r.crashes == 0
+// refusedLongMessage reports whether the run has ended because the log has answered the first append of the long message
+// with a result other than ok. An exit is no answer, and after ok every finding counts.
+func (r *run) refusedLongMessage() bool {
+	first := slices.IndexFunc(r.story, func(x exchange) bool {
+		return x.request.Op != nil && slices.Contains(x.request.Op.Messages, r.plan.long)
+	})
+	return r.stopped && first >= 0 && first == len(r.story)-1 && knownResult(r.story[first].reply.Result)
 }
 
 // failedBy reports whether a finding ended the run in the given step, or before it.
@@ -164,6 +159,10 @@ func (r *run) take(s vectors.Step) error {
 		return nil // the same run without the fault has checked this step
 	}
 	r.stepDone = true
+	if r.plan.armed && r.step < len(r.Steps)-1 && r.variant.hasCostlyViews() { // the next recovery gets a view
+		r.shown = viewOf(r.after[r.step].outcomes[0])
+		return nil
+	}
 	_, err = r.check(subject, r.after[r.step])
 	if s.Action == vectors.Install {
 		r.floor = floor{r.shown.start, r.shown.start}
@@ -220,7 +219,7 @@ func (r *run) commit(ops []vectors.Op) []adapter.Op {
 			r.journal = append(r.journal, numbered(o, len(r.journal)+1))
 		}
 		if o.Kind == vectors.Recreate {
-			r.floor = floor{}
+			r.floor, r.recreated = floor{}, true
 		}
 	}
 	committed := r.journal[first:len(r.journal):len(r.journal)]

@@ -53,7 +53,7 @@ func (k *Kind) Save(dir string) error {
 				return err
 			}
 		}
-		if err := json.NewEncoder(requests).Encode(k.Shortest.padding.lengthen(s.Request)); err != nil {
+		if err := json.NewEncoder(requests).Encode(padding(k.Shortest.plan.long).lengthen(s.Request)); err != nil {
 			return err
 		}
 	}
@@ -134,9 +134,13 @@ func instructions(f Failure, split int) []string {
 		add("The requests use replica 1. Send it its requests in before.jsonl first, in an empty directory named peer.")
 	}
 	if f.plan.long != "" {
-		add("In the files and the requests, the message %s has %d more characters.", excerpt.Message(f.plan.long), f.padding.bytes)
-	} else if f.padding.bytes > 0 {
-		add("In the files and the requests, each message has %d more characters.", f.padding.bytes)
+		add("In the files and the requests, the message %s has %d more characters.", excerpt.Message(f.plan.long), pagePadding)
+	}
+	if filled := f.variant.filling; filled != nil {
+		add("The files and the requests have the log's own offsets, which are %d higher until a purge.", filled.end())
+		if filled.disk != nil && split > 0 {
+			add("The requests in before.jsonl begin on a log that already has most of the filling.")
+		}
 	}
 	return lines
 }

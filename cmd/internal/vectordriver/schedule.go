@@ -36,10 +36,10 @@ type schedule struct {
 	failed   atomic.Bool // a new failure has ended the run; see Options.FailFast
 }
 
-// A variant is a way to run all cases.
+// A variant is a way to run cases.
 type variant struct {
-	posix   bool // a power loss may leave what only POSIX allows
-	padding int  // the bytes that are added to each message
+	posix   bool     // a power loss may leave what only POSIX allows
+	filling *filling // may be nil
 }
 
 var (
@@ -72,57 +72,67 @@ func (s *schedule) run(ctx context.Context) error {
 	return err
 }
 
-// runVariants runs the cases with short messages, and with those that make the segments roll.
+// runVariants runs all cases on an empty log, and a few on a filling.
 func (s *schedule) runVariants(ctx context.Context, posix bool) error {
 	s.classesCovered = false
-	runners := s.runners(variant{posix: posix}, nil)
-	if err := s.coverClasses(ctx, runners); err != nil {
+	runners := s.runners(variant{posix: posix})
+	covered, err := s.coverClasses(ctx, runners)
+	if err != nil {
 		return err
 	}
 	if s.timeouts.Load() == 0 && !posix {
-		s.examination = s.workers[0].source.examine(ctx, s.cases[0].Suite)
+		s.newProgress("filling a segment", 1).step()
+		s.examination = s.workers[0].source.examine(ctx, s.cases[0].Suite, cmp.Or(s.options.SegmentLimit, DefaultSegmentLimit))
 	}
-	var padded []*caseRunner
-	if s.rollingPadding > 0 {
-		padded = s.runners(variant{posix, s.rollingPadding}, runners)
+	filled := s.filledRunners(runners, covered)
+	for _, group := range filled {
+		if _, err := s.coverClasses(ctx, group); err != nil {
+			return err
+		}
 	}
-	if err := s.coverClasses(ctx, padded); err != nil {
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 	s.classesCovered = s.timeouts.Load() == 0 && posix == s.options.POSIX
 	if s.options.Smoke {
 		return nil
 	}
-	if err := s.runRest(ctx, runners); err != nil {
-		return err
+	for _, group := range slices.Insert(filled, 0, runners) {
+		if err := s.runRest(ctx, group); err != nil {
+			return err
+		}
 	}
-	return s.runRest(ctx, padded)
+	return nil
 }
 
 // runners returns a runner for each case that the adapter supports.
-func (s *schedule) runners(v variant, unpadded []*caseRunner) (runners []*caseRunner) {
+func (s *schedule) runners(v variant) (runners []*caseRunner) {
 	for i, c := range s.cases {
-		if s.results[i].leftOut {
-			continue
+		if !s.results[i].leftOut {
+			runners = append(runners, newCaseRunner(c, s.results[i], v, s.declared, s.options))
 		}
-		runner := newCaseRunner(c, s.results[i], v, s.declared, s.options)
-		if unpadded != nil {
-			runner.unpadded = unpadded[len(runners)]
-		}
-		runners = append(runners, runner)
 	}
 	return runners
 }
 
-func (s *schedule) coverClasses(ctx context.Context, runners []*caseRunner) error {
-	err := s.coverClassesOnce(ctx, runners)
+// coverClasses gives each class of the runners its faults, and returns those classes. The runners have one variant.
+func (s *schedule) coverClasses(ctx context.Context, runners []*caseRunner) (coveredClasses, error) {
+	covered, err := s.coverClassesOnce(ctx, runners)
 	if err == errOutdated { // that happens only once
-		err = s.coverClassesOnce(ctx, runners)
+		return s.coverClassesOnce(ctx, runners)
 	}
-	return err
+	return covered, err
 }
 
-func (s *schedule) coverClassesOnce(ctx context.Context, runners []*caseRunner) error {
+func (s *schedule) coverClassesOnce(ctx context.Context, runners []*caseRunner) (coveredClasses, error) {
+	covered := newCoveredClasses()
+	if len(runners) == 0 {
+		return covered, nil
+	}
+	levels, where := runners[0].variant.levels(), ""
+	if runners[0].variant.filling != nil {
+		where = "on a filled segment, "
+	}
 	concurrent := s.workers[0].source.concurrent()
 	current := func(err error) error {
 		if err == nil && s.workers[0].source.concurrent() != concurrent {
@@ -130,19 +140,18 @@ func (s *schedule) coverClassesOnce(ctx context.Context, runners []*caseRunner) 
 		}
 		return err
 	}
-	progress := s.newProgress("without faults at calls", len(runners))
+	progress := s.newProgress(where+"without faults at calls", len(runners))
 	err := s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
 		defer progress.step()
 		return current(c.planTargets(ctx))
 	})
-	covered := newCoveredClasses()
 	for level := 0; level < levels && err == nil; {
 		chosen, count := chooseTargets(runners, covered, level)
 		if count == 0 { // a round can add the targets of recoveries, so a level may take two
 			level++
 			continue
 		}
-		progress := s.newProgress(fmt.Sprintf("new kinds of call, level %d of %d", level+1, levels), count)
+		progress := s.newProgress(fmt.Sprintf("%snew kinds of call, level %d of %d", where, level+1, levels), count)
 		err = s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
 			c.defers = true
 			defer c.freeDisks()
@@ -155,7 +164,7 @@ func (s *schedule) coverClassesOnce(ctx context.Context, runners []*caseRunner) 
 			return nil
 		})
 	}
-	return err
+	return covered, err
 }
 
 // chooseTargets takes the first target of each class that is not covered from the pending ones.

@@ -27,10 +27,8 @@ type caseResult struct {
 	tested    map[vectors.Guarantee]bool
 	failures  []Failure
 	undecided string
-	// storesLong is set if the log has stored a message that is longer than a page, and refusesLong if it has failed to.
+	// storesLong is set if the log has been sent a message that is longer than a page, and has not refused it.
 	storesLong, refusesLong bool
-	// refusesPadding is set if the log or its adapter has failed to take the messages that make its segments roll.
-	refusesPadding bool
 	evidence
 }
 
@@ -52,13 +50,16 @@ type caseRunner struct {
 	*caseResult
 	Case
 	variant     variant
-	unpadded    *caseRunner // the same case with short messages, if the variant pads them
 	declared    Declaration
 	options     Options
 	after       []table   // the outcomes after each step
 	interrupted []table   // the outcomes of a crash within each step
 	messages    []string  // those by which the disk recognizes a record
 	faultless   []finding // what the runs without a fault have found
+
+	// On a filling, unfilled is the same case without one, and unfilledClasses holds what all such cases have covered.
+	unfilled        *caseRunner
+	unfilledClasses map[string]bool
 
 	// Both belong to the adapter that has the case in the current round.
 	injector  injector
@@ -76,6 +77,9 @@ type caseRunner struct {
 }
 
 func newCaseRunner(c Case, result *caseResult, v variant, declared Declaration, o Options) *caseRunner {
+	if v.filling != nil {
+		declared = declared.withoutPeers()
+	}
 	runner := &caseRunner{caseResult: result, Case: c, variant: v, declared: declared, options: o}
 	runner.inexact = c.Suite == vectors.DeleteRecordsSuite && slices.Contains(o.Waive, vectors.ExactDeletion)
 	for _, s := range c.Steps {
@@ -106,12 +110,8 @@ func (c *caseRunner) control(ctx context.Context, p plan) (*run, error) {
 		return r, nil
 	}
 	r, err := c.run(ctx, c.earliestPlan(p), nil)
-	if c.unpadded != nil && len(c.controls) == 0 && r.refusedRequest() {
-		c.refusesPadding = true
-		return r, err
-	}
 	c.record(r, c.faultless)
-	r.story, r.transcript = nil, nil // each case keeps its controls until the last round
+	r.story, r.transcript, r.lastCrash = nil, nil, powerfs.Aftermath{} // each case keeps its controls until the last round
 	c.controls[key], c.faultless = r, append(c.faultless, r.findings...)
 	return r, err
 }
@@ -164,7 +164,7 @@ func (c *caseRunner) inject(ctx context.Context, t target) error {
 	return err
 }
 
-// tearLongMessage injects the power losses that tear an append, unless the log cannot store a long message.
+// tearLongMessage injects the power losses or the kills that tear an append, unless the log refuses a long message.
 func (c *caseRunner) tearLongMessage(ctx context.Context, p plan, short *run) error {
 	if c.refusesLong {
 		return nil
@@ -173,14 +173,18 @@ func (c *caseRunner) tearLongMessage(ctx context.Context, p plan, short *run) er
 	if err != nil {
 		return err
 	}
-	if control.stopped && !short.failedBy(control.step) {
+	if control.refusedLongMessage() {
 		c.refusesLong = true
 		return nil
 	}
 	c.storesLong = true
+	c.record(control, short.findings)
+	if control.failedBy(p.step) {
+		return nil
+	}
 	calls := control.stepCalls[p.step]
 	for call, id := range calls {
-		if id.kind == powerfs.Write {
+		if id.kind == powerfs.Write && p.fault.power {
 			continue // the next fsync, or the reply, follows the same writes
 		}
 		p.call, p.targets[0] = call, id
@@ -278,6 +282,11 @@ func (c *caseRunner) injectSecond(ctx context.Context, t target) error {
 	return c.tryCall(p.step, p.second.Call, p.targets[1], func(call int, id callID) (bool, error) {
 		p.second, p.targets[1] = &adapter.Fault{Kind: p.second.Kind, Call: call}, id
 		r, err := c.runFault(ctx, p, t.explained)
+		if err == nil && r.recoveryUndone && p.second.Kind == adapter.CrashAtCall { // a kill leaves a half-done repair
+			killed := p
+			killed.killsRecovery = true
+			_, err = c.runFault(ctx, killed, slices.Concat(t.explained, r.findings))
+		}
 		return r.reachedAll(), err
 	})
 }

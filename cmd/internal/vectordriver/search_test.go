@@ -49,7 +49,7 @@ func TestRecoveryFromAFaultGetsASecondFault(t *testing.T) {
 		}
 		return faults == 2
 	}))
-	require.Equal(t, "power-loss+crash", f.Fault)
+	require.Equal(t, "crash+crash", f.Fault, "kills suffice")
 }
 
 func TestJournalsAreLost(t *testing.T) {

@@ -1,74 +1,86 @@
 package vectordriver_test
 
 import (
-	"strings"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/cmd/internal/junit"
 	"purgelab/cmd/internal/vectordriver"
 	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/vectors"
-	"purgelab/traces/vectors/adapter"
 )
 
-// runSegmentLog runs testdata/logs/segments.py.
-func runSegmentLog(t *testing.T, arguments string) *vectordriver.Report {
+// runSegmentLog makes a smoke run of testdata/logs/segments.py on the case of delete-records with the given number.
+func runSegmentLog(t *testing.T, number, arguments string) *vectordriver.Report {
 	suite.Integration(t)
 	needFUSE(t)
-	return runCommand(t, stored(t, "delete-records-001"), waiving(vectors.FailedFsync), pythonLog(t, "segments.py", arguments)...)
+	o := vectordriver.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true, SegmentLimit: 4 << 20}
+	return runCommand(t, stored(t, "delete-records-"+number), o, pythonLog(t, "segments.py", arguments)...)
 }
 
-func TestLargeSegmentsRoll(t *testing.T) {
-	report := runSegmentLog(t, "16384")
-	require.Equal(t, verdict.Pass, report.Verdict, report.String())
-	require.InDelta(t, 16384*5/8, report.Padding, 16384/4)
-	require.False(t, report.NeverRolled)
-	require.True(t, report.NeverFreed)
+const unsyncedSegment = "the log depends on the write of <n>.seg before an fsync has made it durable"
 
-	report = runSegmentLog(t, "16384 unsynced-roll")
-	require.Equal(t, []string{"the log depends on the write of <n>.seg before an fsync has made it durable"}, causes(report))
+func TestEachKindOfSegmentRolls(t *testing.T) {
+	for _, design := range []string{"1000 counts", "65536 limits-messages", "2048 rolls-at-open", "2048 rolls-at-deletion"} {
+		t.Run(design, func(t *testing.T) {
+			report := runSegmentLog(t, "002", design)
+			require.Equal(t, verdict.Pass, report.Verdict, report.String())
+			require.NotNil(t, report.Filling, report.String())
+			require.False(t, report.NeverRolled)
+			require.Equal(t, []string{unsyncedSegment}, causes(runSegmentLog(t, "002", design+" unsynced-roll")))
+		})
+	}
+}
+
+func TestSegmentOfTheLimitsSizeRolls(t *testing.T) {
+	report := runSegmentLog(t, "002", "4194304 unsynced-roll")
+	require.Equal(t, []string{unsyncedSegment}, causes(report), report.String())
+	require.InDelta(t, 4<<20, report.Filling.Bytes, 1<<12)
 	_, text := saved(t, report)
-	require.Contains(t, text, "each message has")
+	require.Contains(t, text, "have the log's own offsets")
+}
+
+func TestFilledSegmentIsRemoved(t *testing.T) {
+	report := runSegmentLog(t, "010", "65536 frees")
+	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+	require.False(t, report.NeverFreed)
+
+	// The message that this log loses is in the old segment only if that had room for the case's first append.
+	report = runSegmentLog(t, "010", "1000 counts frees frees-too-much")
+	require.Contains(t, violated(report), vectors.Messages, report.String())
+}
+
+func TestFailuresOfTheFillingCount(t *testing.T) {
+	require.Equal(t, []vectors.Guarantee{vectors.Opens}, violated(runSegmentLog(t, "002", "65536 exits-at-roll")))
+	report := runSegmentLog(t, "002", "65536 cuts-long-records")
+	require.Equal(t, []vectors.Guarantee{vectors.Messages}, violated(report), report.String())
+	require.Contains(t, report.String(), "of the filling")
 }
 
 func TestPassSaysThatNoSegmentHasRolled(t *testing.T) {
-	report := runSegmentLog(t, "67108864 unsynced-roll")
-	require.Zero(t, report.Padding, "such a log gets no further runs")
-	require.Contains(t, report.String(), "pass, with the crash states of ext4; no append has created a further file;")
-	require.Contains(t, report.String(), "give them at most 2 MiB")
+	report := runSegmentLog(t, "002", "67108864 unsynced-roll")
+	require.Nil(t, report.Filling)
+	require.Regexp(t, `verdict +pass, .*; no append has created a further file; no removal has freed a file`, report.String())
+	for _, name := range []string{"features", "segment-roll", "segment-removal"} {
+		require.True(t, slices.ContainsFunc(report.JUnit(), func(c junit.Case) bool { return c.Name == "delete-records/"+name && c.NotTested }), name)
+	}
+	require.Contains(t, report.String(), "--segment-limit raises")
 }
 
-func TestSmallSegmentsNeedNoPadding(t *testing.T) {
-	report := runSegmentLog(t, "30 splits-batch")
-	require.Zero(t, report.Padding)
+func TestSmallSegmentsNeedNoFilling(t *testing.T) {
+	report := runSegmentLog(t, "001", "30 splits-batch")
+	require.Nil(t, report.Filling)
 	require.False(t, report.NeverRolled)
 	require.Equal(t, []vectors.Guarantee{vectors.AtomicAppend}, violated(report))
 	require.Len(t, report.Kinds, 1, report.String())
 }
 
 func TestTornWriteIsAFaultOfTheRecovery(t *testing.T) {
-	report := runSegmentLog(t, "67108864 strict-tail")
+	report := runSegmentLog(t, "001", "67108864 strict-tail")
 	require.Len(t, report.Kinds, 1, report.String())
 	require.Empty(t, report.Kinds[0].Shortest.Fsyncs)
 	require.Contains(t, report.String(), "  fix       in the recovery; the power failed before the log could fsync")
-}
-
-// The limit of an adapter's buffer says nothing about its log.
-func TestRefusedPaddingIsNoViolation(t *testing.T) {
-	suite.Integration(t)
-	needFUSE(t)
-	log := &vectordriver.Process{Command: pythonLog(t, "segments.py", "16384"), Timeout: timeout}
-	defer log.Close()
-	report := run(t, stored(t, "delete-records-001"), waiving(vectors.FailedFsync), vectordriver.Func(func(q adapter.Request) adapter.Reply {
-		if q.Op != nil && len(q.Op.Messages) > 0 && strings.HasPrefix(q.Op.Messages[0], "m3xx") && len(q.Op.Messages[0]) > 8000 {
-			return adapter.Reply{Result: adapter.Error}
-		}
-		reply, err := log.Ask(t.Context(), q)
-		require.NoError(t, err)
-		return reply
-	}))
-	require.Equal(t, verdict.Pass, report.Verdict, report.String())
-	require.Contains(t, report.String(), "not tested padded messages in 1 case")
 }

@@ -61,7 +61,7 @@ func (x *repeater) runOnce(p plan) *run {
 			x.err = err
 			return nil
 		}
-		if p.fixed == nil {
+		if p.fixed == nil && !x.variant.hasCostlyViews() { // such a run may hold a segment of its own
 			x.earlier[key] = r
 		}
 	}

@@ -2,6 +2,7 @@ package vectordriver_test
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"os"
@@ -125,9 +126,13 @@ func sample(n int, cases []vectordriver.Case) []vectordriver.Case {
 	return every(n, cases)
 }
 
+// testSegmentLimit keeps the search for a roll short in the logs that have none.
+const testSegmentLimit = 128 << 10
+
 func run(t *testing.T, cases []vectordriver.Case, o vectordriver.Options, adapters ...vectordriver.Adapter) *vectordriver.Report {
 	declared, err := vectordriver.Hello(t.Context(), adapters[0])
 	require.NoError(t, err)
+	o.SegmentLimit = cmp.Or(o.SegmentLimit, testSegmentLimit)
 	report, err := vectordriver.Run(t.Context(), adapters, declared, cases, o)
 	require.NoError(t, err)
 	return report

@@ -28,12 +28,12 @@ func (c *caseRunner) planTargets(ctx context.Context) error {
 	c.controls, c.recovered, c.pending = map[string]*run{}, newRecovered(), nil
 	c.begun, c.plannedConcurrent, c.repeated = true, c.injector.concurrent(), map[int]bool{}
 	crashes, err := c.control(ctx, plan{fault: processCrash})
-	if err != nil || c.refusesPadding {
+	if err != nil {
 		return err
 	}
 	c.pending = []target{{plan: plan{fault: powerLoss}, classes: c.classesOfCase()}}
 	for step := range c.Steps {
-		if c.unpadded != nil && c.unpadded.makesSameCalls(step, crashes.stepCalls[step]) {
+		if c.unfilled != nil && (step == 0 || c.unfilled.makesSameCalls(step, crashes.stepCalls[step])) {
 			continue
 		}
 		targets, err := c.targetsOf(ctx, step)
@@ -43,12 +43,6 @@ func (c *caseRunner) planTargets(ctx context.Context) error {
 		c.pending = append(c.pending, targets...)
 	}
 	return nil
-}
-
-// makesSameCalls reports whether a step has made the given calls, apart from repeats and the numbers of its files.
-func (c *caseRunner) makesSameCalls(step int, calls []callID) bool {
-	own := c.controls[c.controlKey(plan{fault: processCrash})]
-	return own != nil && !own.failedBy(step) && callSet(own.stepCalls[step]) == callSet(calls)
 }
 
 // targetsOf lists the targets of a step, in the order that decides which fault a failure is attributed to.
@@ -101,10 +95,11 @@ func (c *caseRunner) targetsAt(p plan, places []place, calls []callID) (targets 
 			messages := c.Steps[p.step].Ops[0].Messages
 			p.long = messages[len(messages)-1]
 		}
-		if at.long && c.variant.padding > 0 {
+		t := target{plan: p, classes: c.classesAt(p, at.call, calls)}
+		if c.repeatsUnfilled(t) {
 			continue
 		}
-		targets = append(targets, target{plan: p, classes: c.classesAt(p, at.call, calls)})
+		targets = append(targets, t)
 		if key, counts := c.callKeyOf(p); counts && !c.covered[key] {
 			c.covered[key] = false
 		}
@@ -141,7 +136,9 @@ func (c *caseRunner) secondTargets(first *run, explained []finding) (targets []t
 		}
 		for _, at := range c.injector.places(vectors.Step{Action: vectors.Recover}, f, first.restartCalls) {
 			p.second, p.targets[1] = &adapter.Fault{Kind: f.atCall, Call: at.call}, callAt(first.restartCalls, at.call)
-			targets = append(targets, target{p, c.classesInRecovery(first, p.second), explained})
+			if t := (target{p, c.classesInRecovery(first, p.second), explained}); !c.repeatsUnfilled(t) {
+				targets = append(targets, t)
+			}
 		}
 	}
 	return targets

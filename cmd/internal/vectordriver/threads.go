@@ -35,6 +35,8 @@ type threads struct {
 	concurrent *atomic.Bool // see logTraits
 	// searching is set during the runs that wait after a request, to find such a call.
 	searching bool
+	// filled is set during the runs on a filling, in which a thread may roll the segment.
+	filled bool
 	// suspected is set once the log has made a call between requests, or during a read.
 	suspected      bool
 	suspectedWaits int
@@ -79,12 +81,26 @@ func (t *threads) awaitBackground(in *injection) {
 	t.awaitIdle(&in.holding)
 }
 
+// awaitAll lets the log's threads finish their work, whether or not it has shown any.
+func (t *threads) awaitAll() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.awaitIdle(new(atomic.Bool))
+}
+
+// awaitKnownThreads is awaitAll for a log that has made calls from background threads.
+func (t *threads) awaitKnownThreads() {
+	if t.concurrent.Load() {
+		t.awaitAll()
+	}
+}
+
 // searchesAfter reports whether the driver waits after a request only to find calls of threads.
 func (t *threads) searchesAfter(in *injection) bool {
 	if !t.searching {
 		return false
 	}
-	kind := fmt.Sprint(in.request, in.begun.Load())
+	kind := fmt.Sprint(in.request, in.begun.Load(), t.filled)
 	t.searches[kind]++
 	return t.searches[kind] <= maxSearches
 }

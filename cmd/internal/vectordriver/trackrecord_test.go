@@ -70,7 +70,7 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 	l.checkTrackRecord(t)
 	all := generated(t, vectors.DeleteRecordsSuite)
 	runCases := func(t *testing.T, cases []vectordriver.Case, smoke bool) *vectordriver.Report {
-		report := runCommand(t, cases, vectordriver.Options{Waive: l.waived, Smoke: smoke}, adapter...)
+		report := runCommand(t, cases, vectordriver.Options{Waive: l.waived, Smoke: smoke, SegmentLimit: vectordriver.DefaultSegmentLimit}, adapter...)
 		t.Log(report)
 		require.Empty(t, report.Undecided)
 		return report

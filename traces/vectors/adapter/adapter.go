@@ -127,12 +127,14 @@ const (
 	Directory Feature = "directory"
 	// SurvivesErrors means that such a log lives on after the result Error. Otherwise that counts as Stopped.
 	SurvivesErrors Feature = "survives-errors"
+	// KillsOnly means that such a log survives a kill, but not a power loss, which the driver then never injects.
+	KillsOnly Feature = "kills-only"
 )
 
 // Features returns every feature.
 func Features() []Feature {
 	return []Feature{
 		Bookmarks, Snapshots, Recreation, Replays, DurableAppends, CrashPoints, PowerLoss, IOErrors, JournalLoss,
-		Directory, SurvivesErrors,
+		Directory, SurvivesErrors, KillsOnly,
 	}
 }

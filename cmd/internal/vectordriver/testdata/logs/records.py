@@ -30,6 +30,10 @@ SWITCHES = {
     "acks-failed-fsync": "An op whose fsync fails is acknowledged.",
     "memory-only": "The ops stay in memory across `close`. The directory holds only a lock file, which each op syncs.",
     "zero-tail": "Eight zero bytes are a valid record, because the CRC-32 of no bytes is 0.",
+    "exits-in-long-append": "The adapter exits when it stores a record of more than 1000 bytes.",
+    "exits-at-long-record": "The recovery exits when it reads such a record.",
+    "drops-long-record": "The recovery cuts the log off at such a record.",
+    "maps-with-dsync": "With `maps`, the log opens its file with O_DSYNC in place of an fsync, which does not cover a mapping.",
     "short-header": "The recovery fails if the file ends within a header.",
     "repair-erases": "If cutting off a torn record fails, the recovery empties the file.",
     "stale-marker": "Each op creates and removes a marker with random contents. The recovery fails if it finds one.",
@@ -83,7 +87,7 @@ class Log:
             os.makedirs(directory + "/run", exist_ok=True)
             if os.listdir(directory + "/run"):
                 raise OSError("stale marker")
-        self.fd = os.open(directory + "/log", os.O_RDWR | os.O_CREAT)
+        self.fd = os.open(directory + "/log", os.O_RDWR | os.O_CREAT | (os.O_DSYNC if "maps-with-dsync" in ON else 0))
         data = os.read(self.fd, 1 << 16)
         self.replay(data)
         if self.size < len(data):
@@ -107,6 +111,10 @@ class Log:
             length, checksum = HEADER.unpack_from(data, self.size)
             body = data[self.size + HEADER.size :][:length]
             if zlib.crc32(body) != checksum or (length == 0 and "zero-tail" not in ON):
+                return
+            if length > 1000 and "exits-at-long-record" in ON:
+                sys.exit("buffer overflow")
+            if length > 1000 and "drops-long-record" in ON:
                 return
             self.perform(json.loads(body) if body else {"kind": "append", "messages": [""]})
             self.size += HEADER.size + length
@@ -175,6 +183,8 @@ class Log:
             return
         if "short-messages" in ON and len(body) > 1000:
             raise OSError("record too long")
+        if "exits-in-long-append" in ON and len(body) > 1000:
+            sys.exit("buffer overflow")
         record = HEADER.pack(len(body), zlib.crc32(body)) + body
         if self.mapping is None:
             self.size += os.pwrite(self.fd, record, self.size)
@@ -198,7 +208,7 @@ class Log:
             jobs.join()
             if self.error:
                 raise self.error
-        elif "never-syncs" not in ON:
+        elif not ON & {"never-syncs", "maps-with-dsync"}:
             self.sync()
 
     def sync(self) -> None:

@@ -1,4 +1,4 @@
-"""Usage: purgelab vectors run DIR --waive failed-fsync -- python3 segments.py SEGMENT_BYTES [SWITCH]
+"""Usage: purgelab vectors run DIR --waive failed-fsync -- python3 segments.py SEGMENT_SIZE [SWITCH]...
 
 A log of checksummed lines, which begins a new file when the last one is full. Without a switch it is correct.
 """
@@ -9,14 +9,31 @@ import zlib
 from typing import Any
 
 SWITCHES = {
+    # Correct designs.
+    "counts": "SEGMENT_SIZE counts messages instead of bytes.",
+    "rolls-at-open": "Each start begins a new segment.",
+    "rolls-at-deletion": "Each deletion begins a new segment.",
+    "frees": "A deletion unlinks the segments that hold only deleted messages.",
+    "limits-messages": "A message of more than 8000 bytes is refused.",
+    "never-deletes": "A deletion removes nothing, and answers with the start 0.",
+    "lazy": "Only a checkpoint syncs a record, so appends are not durable.",
+    "kills-only": "Nothing is synced, and the adapter declares that. A long record takes several writes.",
+    # Bugs.
+    "repairs-in-place": "The recovery renames a torn segment, and writes its intact records to a new one.",
+    "ignores-checkpoint-error": "With `lazy`, a checkpoint succeeds although its fsync has failed.",
+    "forgets-old-segments": "With `lazy`, a roll does not sync the old segment.",
+    "empties-at-open": "The recovery discards every record.",
+    "frees-too-much": "With `frees`, a deletion also unlinks the segment that holds its offset.",
+    "exits-at-roll": "The adapter exits once it has created a segment for an append.",
+    "cuts-long-records": "The recovery cuts the log off at a record of more than 8000 bytes.",
     "unsynced-roll": "The first record of each segment but the first is not synced.",
     "strict-tail": "The recovery cuts off a short or an all-zero tail, and refuses any other damaged one.",
     "splits-batch": "Each message of a batch is a record of its own.",
 }
-SEGMENT_BYTES = int(sys.argv[1])
+SEGMENT_SIZE = int(sys.argv[1])
 ON = frozenset(sys.argv[2:])
 Object = dict[str, Any]
-Record = int | list[str]  # a new start, or a batch
+Record = list[Any]  # the start, the offset of a batch, and its messages
 
 
 class Log:
@@ -24,36 +41,57 @@ class Log:
         self.directory = ""
         self.fd = -1
         self.segment = 0
+        self.base = 0  # the first offset of that segment
         self.start = 0
-        self.messages: list[str] = []
+        self.end = 0
+        self.messages: dict[int, str] = {}
+        self.ends: dict[int, int] = {}  # by segment
 
     def open(self, directory: str) -> None:
         self.directory = directory
-        for segment in range(max(len(os.listdir(directory)), 1)):
+        for segment in sorted(int(name.removesuffix(".seg")) for name in os.listdir(directory) if name.endswith(".seg")) or [0]:
             self.switch_to(segment)
             self.replay()
+        if "rolls-at-open" in ON:
+            self.switch_to(self.segment + 1)
         if "strict-tail" in ON and os.fstat(self.fd).st_size == 0:
-            self.store([])  # a header, so that the first append begins within a page
+            self.store(self.start, [])  # a header, so that the first append begins within a page
         self.sync_directory()
 
     def replay(self) -> None:
         data, intact = os.pread(self.fd, os.fstat(self.fd).st_size, 0), 0
-        for line in data.split(b"\n")[:-1]:
-            if line[:8] != b"%08x" % zlib.crc32(line[8:]):
+        for line in [] if "empties-at-open" in ON else data.split(b"\n")[:-1]:
+            if line[:8] != b"%08x" % zlib.crc32(line[8:]) or len(line) > 8000 and "cuts-long-records" in ON:
                 break
             self.perform(json.loads(line[8:]))
             intact += len(line) + 1
         tail = data[intact:]
         if "strict-tail" in ON and b"\0" in tail and any(tail):
             raise OSError("damaged record")
-        if tail:
+        if tail and "repairs-in-place" in ON:
+            os.rename(f"{self.directory}/{self.segment}.seg", self.directory + "/repair")
+            self.switch_to(self.segment)
+            os.write(self.fd, data[:intact])
+        elif tail:
             os.ftruncate(self.fd, intact)
-        os.fsync(self.fd)
+        self.sync()
+
+    def sync(self) -> None:
+        if "kills-only" not in ON:
+            os.fsync(self.fd)
+
+    def checkpoint(self) -> None:
+        try:
+            self.sync()
+        except OSError:
+            if "ignores-checkpoint-error" not in ON:
+                raise
 
     def switch_to(self, segment: int) -> None:
         self.close()
         self.fd = os.open(f"{self.directory}/{segment}.seg", os.O_RDWR | os.O_CREAT | os.O_APPEND)
         self.segment = segment
+        self.ends[segment] = self.base = self.end
 
     def close(self) -> None:
         fd, self.fd = self.fd, -1
@@ -67,36 +105,54 @@ class Log:
         finally:
             os.close(fd)
 
-    def store(self, record: Record) -> None:
-        rolls = os.fstat(self.fd).st_size >= SEGMENT_BYTES
+    def store(self, start: int, batch: list[str]) -> None:
+        record = [start, self.end, batch]
+        size = self.end - self.base if "counts" in ON else os.fstat(self.fd).st_size
+        rolls = size >= SEGMENT_SIZE or start > self.start and "rolls-at-deletion" in ON
         if rolls:
-            os.fsync(self.fd)
+            if "forgets-old-segments" not in ON:
+                self.sync()
             self.switch_to(self.segment + 1)
             self.sync_directory()
+            if "exits-at-roll" in ON:
+                sys.exit("no room in the table of segments")
         text = json.dumps(record).encode()
         line = b"%08x%s\n" % (zlib.crc32(text), text)
-        if os.write(self.fd, line) < len(line):
-            raise OSError("short write")
-        if not (rolls and "unsynced-roll" in ON):
-            os.fsync(self.fd)
+        while line:
+            line = line[os.write(self.fd, line[:4096] if "kills-only" in ON else line) :]
+        if not (rolls and "unsynced-roll" in ON) and "lazy" not in ON:
+            self.sync()
         self.perform(record)
 
     def perform(self, record: Record) -> None:
-        if isinstance(record, int):
-            self.start = record
-        else:
-            self.messages += record
+        self.start, offset, batch = record
+        self.messages.update(enumerate(batch, offset))
+        self.ends[self.segment] = self.end = offset + len(batch)
+
+    def free(self) -> None:
+        for segment, end in list(self.ends.items())[:-1]:
+            if end > self.start and "frees-too-much" not in ON:
+                return
+            os.unlink(f"{self.directory}/{segment}.seg")
+            del self.ends[segment]
+
+    def read(self, offset: int) -> list[str]:
+        return [self.messages[at] for at in range(max(offset, self.start), self.end) if at in self.messages]
 
     def apply(self, op: Object) -> Object:
         if op["kind"] == "append":
+            if "limits-messages" in ON and max(map(len, op["messages"])) > 8000:
+                raise OSError("message too long")
             for batch in [[m] for m in op["messages"]] if "splits-batch" in ON else [op["messages"]]:
-                self.store(batch)
+                self.store(self.start, batch)
         elif op["kind"] == "deleteRecords":
-            offset = len(self.messages) if op["offset"] == -1 else op["offset"]
-            if not 0 <= offset <= len(self.messages):
+            offset = self.end if op["offset"] == -1 else op["offset"]
+            if not 0 <= offset <= self.end:
                 return {"result": "invalid"}
-            if offset > self.start:
-                self.store(offset)
+            if offset > self.start and "never-deletes" not in ON:
+                self.store(offset, [])
+                if "frees" in ON:
+                    self.free()
             return {"start": self.start}
         return {}
 
@@ -104,18 +160,21 @@ class Log:
 def answer(request: Object) -> Object:
     global log
     if request["do"] == "hello":
-        return {"suites": ["delete-records"], "features": ["directory", "durable-appends"]}
+        features = ["directory", *ON & {"kills-only"}] + ([] if "lazy" in ON else ["durable-appends"])
+        return {"suites": ["delete-records"], "features": features}
     if request["do"] == "open":
         log = Log()
         log.open(request["dir"])
     elif request["do"] == "close":
         log.close()
+    elif request["do"] == "checkpoint" and "lazy" in ON:
+        log.checkpoint()
     elif request["do"] == "apply":
         return log.apply(request["op"])
     elif request["do"] == "view":
-        return {"view": {"start": log.start, "end": len(log.messages), "messages": log.messages[log.start :]}}
+        return {"view": {"start": log.start, "end": log.end, "messages": log.read(0)}}
     elif request["do"] == "read":
-        return {"messages": log.messages[max(request["from"], log.start) :]}
+        return {"messages": log.read(request["from"])}
     return {}
 
 

@@ -1,0 +1,135 @@
+package vectordriver
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+// This file chooses the few cases that also run on a filling, and their faults.
+
+// costlyViewBytes is the size of a filling's remaining messages from which a run with a fault takes fewer views.
+const costlyViewBytes = 1 << 20
+
+// withoutPeers returns the declaration for the runs on a filling, which only one replica and one incarnation have.
+func (d Declaration) withoutPeers() Declaration {
+	d.Features = slices.DeleteFunc(slices.Clone(d.Features), func(f adapter.Feature) bool {
+		return f == adapter.Snapshots || f == adapter.Recreation || f == adapter.JournalLoss
+	})
+	return d
+}
+
+// A situation is a kind of step that may meet a roll, or remove a segment.
+type situation struct {
+	step, previous string // see stepName; previous is set only for a checkpoint
+	faults         vectors.Int
+	before, after  bool // the case has messages
+}
+
+// situations returns those of the steps with faults that precede the first restart, at which a log may begin a new file.
+func (c *caseRunner) situations() map[situation]int {
+	steps := map[situation]int{}
+	for i, s := range c.Steps {
+		if s.Action == vectors.Crash || s.Action == vectors.Install {
+			break
+		}
+		if i == 0 || s.FaultsPerRun() == 0 {
+			continue
+		}
+		at := situation{step: stepName(s), faults: s.FaultsPerRun(), before: c.hasMessages(i - 1), after: c.hasMessages(i)}
+		switch {
+		case s.Action == vectors.Checkpoint && i > 1:
+			at.previous = c.nameOfStep(i - 1)
+		case s.Action != vectors.Apply, len(s.Outcomes[0].Messages) == messagesBefore(c.Case, i):
+			continue
+		}
+		if _, seen := steps[at]; !seen {
+			steps[at] = i
+		}
+	}
+	return steps
+}
+
+// fewestCases returns, for each wanted situation, the case that reaches it with the fewest messages and steps. If no case
+// has one, it returns the first that can run on a filling.
+func fewestCases(runners []*caseRunner, wanted func(situation) bool) []*caseRunner {
+	type choice struct {
+		runner *caseRunner
+		step   int
+	}
+	shorter := func(a, b choice) bool {
+		return cmp.Or(
+			cmp.Compare(a.step, b.step), cmp.Compare(a.runner.Steps[a.step].Outcomes[0].End, b.runner.Steps[b.step].Outcomes[0].End),
+			cmp.Compare(len(a.runner.Steps), len(b.runner.Steps)),
+		) < 0
+	}
+	runners = slices.DeleteFunc(slices.Clone(runners), func(c *caseRunner) bool { return c.recreates() })
+	best := map[situation]choice{}
+	for _, c := range runners {
+		for at, step := range c.situations() {
+			if other, found := best[at]; wanted(at) && (!found || shorter(choice{c, step}, other)) {
+				best[at] = choice{c, step}
+			}
+		}
+	}
+	if len(best) == 0 {
+		return runners[:min(len(runners), 1)]
+	}
+	chosen := map[*caseRunner]bool{}
+	for _, choice := range best {
+		chosen[choice.runner] = true
+	}
+	return slices.DeleteFunc(runners, func(c *caseRunner) bool { return !chosen[c] })
+}
+
+// filledRunners returns the runners for each of two fillings. On the fullest, the first append rolls. The other has room
+// for that append, so that the old segment has a message that the log may not have synced yet.
+func (s *schedule) filledRunners(unfilled []*caseRunner, covered coveredClasses) [][]*caseRunner {
+	if s.filling == nil {
+		return nil
+	}
+	on := func(f *filling, wanted func(situation) bool) (runners []*caseRunner) {
+		for _, c := range fewestCases(unfilled, wanted) {
+			runner := newCaseRunner(c.Case, c.caseResult, variant{c.variant.posix, f}, s.declared, s.options)
+			runner.unfilled, runner.unfilledClasses = c, covered[byNeighbours]
+			runner.faultless = slices.Clone(c.faultless)
+			runners = append(runners, runner)
+		}
+		return runners
+	}
+	return [][]*caseRunner{
+		on(s.filling, func(situation) bool { return true }),
+		on(s.filling.without(1), func(at situation) bool { return at.step == string(vectors.Append) && at.before && at.faults == 1 }),
+	}
+}
+
+// repeatsUnfilled reports whether the runs without a filling have had the target's kind of call.
+func (c *caseRunner) repeatsUnfilled(t target) bool {
+	return c.unfilled != nil && (t.plan.long != "" || c.unfilledClasses[t.classes[byNeighbours]])
+}
+
+// makesSameCalls reports whether a step has made the given calls, apart from the numbers of its files.
+func (c *caseRunner) makesSameCalls(step int, calls []callID) bool {
+	own := c.controls[c.controlKey(plan{fault: processCrash})]
+	return own != nil && !own.failedBy(step) && len(own.stepCalls[step]) == len(calls) && callSet(own.stepCalls[step]) == callSet(calls)
+}
+
+// hasCostlyViews reports whether the log keeps so much of the filling that a view costs about as much as a recovery.
+func (v variant) hasCostlyViews() bool {
+	if v.filling == nil || v.filling.minStart > 0 {
+		return false
+	}
+	_, bytes := v.filling.measure(v.filling.appends)
+	return bytes > costlyViewBytes
+}
+
+func (v variant) conditions() string {
+	if v.filling == nil {
+		return ""
+	}
+	messages, bytes := v.filling.measure(v.filling.appends)
+	return fmt.Sprintf(", on a segment filled with %d messages (%s), after which the offsets count from 0", messages, sizeText(bytes))
+}

@@ -1,0 +1,74 @@
+package vectordriver
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"purgelab/traces/vectors/adapter"
+)
+
+// Gap is something that a run has not reached.
+type Gap struct {
+	// Name is that of its skipped case in JUnit.
+	Name string `json:"name"`
+	// Text says what it is, and why the run has not reached it.
+	Text string `json:"text"`
+	// summary is its part of the verdict. The adapter's author knows what it does not declare, so that has none.
+	summary string
+}
+
+// FillingSize counts what has filled a segment.
+type FillingSize struct {
+	Messages int `json:"messages"`
+	Bytes    int `json:"bytes"`
+}
+
+// addGaps sets NotTested and Filling.
+func (r *Report) addGaps(s *schedule) {
+	add := func(name, summary, format string, args ...any) {
+		r.NotTested = append(r.NotTested, Gap{name, fmt.Sprintf(format, args...), summary})
+	}
+	if features := s.declared.untested(); len(features) > 0 {
+		add("features", "", "the adapter does not declare %s", strings.Join(features, ", "))
+	}
+	if s.declared.has(adapter.KillsOnly) {
+		add("power-loss", "", "power losses, because the adapter declares %s", adapter.KillsOnly)
+	}
+	if r.ShortMessagesOnly {
+		add("long-messages", "no message has crossed a page", "messages that cross a page, because the log refuses one of %d KiB", pagePadding>>10)
+	}
+	if r.FileSystem == "" || !s.classesCovered {
+		return
+	}
+
+	unfilled := s.unfilled
+	if s.filling != nil && some(s.results, func(c *caseResult) bool { return c.rolledFilling }) {
+		messages, bytes := s.filling.measure(s.filling.appends)
+		r.Filling, r.NeverRolled = &FillingSize{messages, bytes}, false
+	} else if s.filling != nil {
+		unfilled = "no chosen case has begun a new file after the driver had filled the last"
+	}
+	if r.NeverRolled {
+		add("segment-roll", "no append has created a further file", "a new segment: %s", cmp.Or(unfilled, "no chosen case has enough messages"))
+	} else if unfilled != "" {
+		add("segment-roll", "no segment was filled", "a full segment: %s", unfilled)
+	}
+	if r.NeverFreed {
+		add("segment-removal", "no removal has freed a file", "the removal of a segment: no removal has unlinked a file, and no checkpoint after one")
+	}
+}
+
+// untested returns the features that the adapter lacks, and that would test more.
+func (d Declaration) untested() (names []string) {
+	for _, f := range adapter.Features() {
+		switch {
+		case d.has(f):
+		case f == adapter.Replays, f == adapter.Directory, f == adapter.SurvivesErrors, f == adapter.KillsOnly:
+		case f == adapter.PowerLoss && d.has(adapter.KillsOnly):
+		default:
+			names = append(names, string(f))
+		}
+	}
+	return names
+}
