@@ -12,9 +12,7 @@ import (
 // ext4 starts to write a truncated file back when it releases an open file, which happens at the last close of its
 // descriptors. FUSE reports every close, and does not say which is the last. It reports the release too, but does not
 // wait for the answer, so a later call could overtake it. The disk therefore waits for the release after such a close.
-
-// releaseLimit bounds that wait. It passes in full only after the close of a duplicated or an inherited descriptor.
-const releaseLimit = 250 * time.Millisecond
+// That wait takes all of releaseLimit only after the close of a duplicated or an inherited descriptor.
 
 // openFiles holds the handles of a Disk that the kernel has not released. The disk's lock guards it.
 type openFiles struct {
@@ -32,6 +30,10 @@ type awaitedClose struct {
 
 func (f *file) newHandle(flags uint32) *handle {
 	h := &handle{flags: flags}
+	if f.disk.handles == nil {
+		f.disk.handles = map[*attributes]int{}
+	}
+	f.disk.handles[f.attributes]++
 	if flags&syscall.O_ACCMODE == syscall.O_RDWR {
 		if f.disk.mappable == nil {
 			f.disk.mappable = map[*handle]*file{}
@@ -68,6 +70,10 @@ func (f *file) Release(_ context.Context, open fs.FileHandle) syscall.Errno {
 	}
 	f.disk.endClose(h)
 	delete(f.disk.mappable, h)
+	f.disk.handles[f.attributes]--
+	if f.disk.handles[f.attributes] <= 0 {
+		delete(f.disk.handles, f.attributes)
+	}
 	return fs.OK
 }
 

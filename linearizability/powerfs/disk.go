@@ -13,6 +13,8 @@
 // recording of a program gives all its crash states. outcome.go has the model of a power loss, ext4.go the rules by
 // which ext4 excludes some outcomes, and journal.go the calls that commit its journal.
 //
+// A Disk can have a capacity; see space.go.
+//
 // A Host serves many disks under one mount, each of which starts from a Snapshot.
 //
 // A Watch records a Disk's calls, and can fail or suspend one. After a failed fsync of a file, its pages count as
@@ -39,6 +41,9 @@ import (
 // label identifies the caller in each call to the simulated disk (package vfs). All operations that
 // the broker makes through the FUSE mount use this one label.
 const label vfs.Label = "fuse"
+
+// releaseLimit bounds a wait for the release of a closed file, which FUSE reports only later.
+const releaseLimit = 250 * time.Millisecond
 
 // ErrUnavailable marks the error of a machine that cannot mount the disk.
 var ErrUnavailable = errors.New("a disk that can lose power needs FUSE on Linux")
@@ -67,6 +72,7 @@ type Disk struct {
 	calls   int
 	origin  *Call
 	journal journal
+	space
 	// attributes holds what crashfs does not keep, by inode number.
 	attributes map[uint64]*attributes
 }

@@ -141,8 +141,18 @@ func (f *file) Write(ctx context.Context, open fs.FileHandle, data []byte, offse
 	if short {
 		data = data[:(len(data)+1)/2]
 	}
-	size, _ := f.content.Size() // the write reports the same error
 	end := offset + int64(len(data))
+	if !c.WriteBack {
+		end = f.disk.fitting(f.attributes, offset, end)
+	}
+	if fits := end - offset; fits < int64(len(data)) {
+		f.disk.refuse()
+		if fits == 0 || h.direct() {
+			return 0, syscall.ENOSPC
+		}
+		data = data[:fits]
+	}
+	size, _ := f.content.Size() // the write reports the same error
 	f.pages = f.pages.with(offset, end)
 	f.wrote(f.disk.origin, offset, end, size)
 	f.disk.origin.direct = h.direct() && aligned(offset, len(data)) && !c.WriteBack
@@ -182,7 +192,6 @@ func (f *file) dirtyPages(from, to int64) error {
 
 func (f *file) Allocate(_ context.Context, open fs.FileHandle, offset, length uint64, mode uint32) syscall.Errno {
 	defer f.lock()()
-	const zeroing = unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_ZERO_RANGE
 	if mode&^(unix.FALLOC_FL_KEEP_SIZE|zeroing) != 0 {
 		return f.disk.lacks(fmt.Sprintf("fallocate with the mode %#x", mode))
 	}
@@ -190,6 +199,24 @@ func (f *file) Allocate(_ context.Context, open fs.FileHandle, offset, length ui
 		return status
 	}
 	from, to := int64(offset), int64(offset+length)
+	if mode&unix.FALLOC_FL_PUNCH_HOLE != 0 {
+		return f.allocate(open.(*handle), from, to, mode)
+	}
+	fits := f.disk.fitting(f.attributes, from, to)
+	if fits == to {
+		return f.allocate(open.(*handle), from, to, mode)
+	}
+	f.disk.refuse()
+	if fits > from && mode&zeroing == 0 { // ext4 keeps what it has allocated
+		f.allocate(open.(*handle), from, fits, mode)
+	}
+	return syscall.ENOSPC
+}
+
+// zeroing has the modes of fallocate that replace data with zeros.
+const zeroing = unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_ZERO_RANGE
+
+func (f *file) allocate(h *handle, from, to int64, mode uint32) syscall.Errno {
 	allocated, filled := f.pages.count(), f.filled.count()
 	size, err := f.content.Size()
 	if err == nil && mode&zeroing != 0 && from < size {
@@ -214,7 +241,7 @@ func (f *file) Allocate(_ context.Context, open fs.FileHandle, offset, length ui
 	if f.pages.count() != allocated || f.filled.count() != filled {
 		f.resized = f.disk.calls
 	}
-	if f.resized == f.disk.calls && open.(*handle).flags&syscall.O_DSYNC != 0 && mode&zeroing == 0 {
+	if f.resized == f.disk.calls && h.flags&syscall.O_DSYNC != 0 && mode&zeroing == 0 {
 		f.disk.commitAll()
 	}
 	f.allocatedEnds = append(slices.Clip(f.allocatedEnds), to)

@@ -175,10 +175,15 @@ func (n *inode) fsync(sync func(vfs.Label) error, failed func()) error {
 	return sync(label)
 }
 
-// Statfs reports ample space, because brokers refuse writes on a full disk.
+// Statfs reports ample space unless the disk has a capacity, because brokers refuse writes on a full disk.
 func (n *inode) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
-	const blocks = 1 << 26
-	*out = fuse.StatfsOut{Blocks: blocks, Bfree: blocks, Bavail: blocks, Bsize: 4096, Frsize: 4096, NameLen: 255}
+	defer n.lock()()
+	total, free := uint64(1<<26), uint64(1<<26)
+	if d := n.disk; d.capacity > 0 {
+		d.awaitUnlinked()
+		total, free = uint64(d.capacity/page), uint64(d.freePages())
+	}
+	*out = fuse.StatfsOut{Blocks: total, Bfree: free, Bavail: free, Bsize: page, Frsize: page, NameLen: 255}
 	return fs.OK
 }
 
@@ -305,6 +310,10 @@ func (n *directory) Mkdir(ctx context.Context, name string, mode uint32, out *fu
 	defer n.lock()()
 	if _, status := n.disk.intercept(Call{Kind: Mkdir, Path: n.join(name)}); status != fs.OK {
 		return nil, status
+	}
+	if !n.disk.hasRoom(1) {
+		n.disk.refuse()
+		return nil, syscall.ENOSPC
 	}
 	if err := n.disk.files.Mkdir(label, n.join(name)); err != nil {
 		return nil, errno(err)
