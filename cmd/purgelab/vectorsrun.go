@@ -39,6 +39,7 @@ type vectorsRun struct {
 	smoke, quick      bool
 	replica           bool
 	posix, failFast   bool
+	fullDisk          bool
 	showStderr        bool
 	jobs, segmentMiB  int
 	timeout           time.Duration
@@ -75,6 +76,7 @@ malformed file or a malformed reply.`,
 	flags.StringVar(&f.writeKnown, "write-known", "", "list this run's failures in a `file`, for --known")
 	flags.StringVar(&f.out, "out", "", "save each failure's disk, requests and report below this `directory`")
 	flags.BoolVar(&f.posix, "posix", false, "also try the power losses that POSIX allows and ext4 does not")
+	flags.BoolVar(&f.fullDisk, "full-disk", false, "also restart, append and remove on a full disk")
 	flags.IntVar(&f.segmentMiB, "segment-limit", vectordriver.DefaultSegmentLimit>>20, "fill a segment of up to this many `MiB`, or of 1,024 times as many messages")
 	flags.BoolVar(&f.failFast, "fail-fast", false, "stop at the first failure that is neither waived nor known")
 	flags.BoolVar(&f.showStderr, "show-stderr", false, "pass on what the adapter writes to its standard error")
@@ -125,6 +127,9 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	}
 	if f.posix && slices.Contains(declared.Features, adapter.KillsOnly) {
 		return usageError("--posix adds power losses, but the adapter declares %s", adapter.KillsOnly)
+	}
+	if f.fullDisk && !slices.Contains(declared.Features, adapter.Directory) && !slices.Contains(declared.Features, adapter.FullDisk) {
+		return usageError("--full-disk needs an adapter with the feature %s or %s", adapter.Directory, adapter.FullDisk)
 	}
 	suites, err := f.load(files, declared)
 	if err != nil {
@@ -210,7 +215,7 @@ func (f *vectorsRun) save(report *vectordriver.Report) error {
 
 func (f *vectorsRun) options() (o vectordriver.Options, err error) {
 	o.POSIX, o.FailFast, o.TrustsPowerLoss = f.posix, f.failFast, f.replica
-	o.Smoke, o.ListsFailures = f.smoke, f.writeKnown != ""
+	o.Smoke, o.ListsFailures, o.FullDisk = f.smoke, f.writeKnown != "", f.fullDisk
 	if (f.failFast || f.smoke) && f.writeKnown != "" {
 		return o, usageError("--write-known needs every failure, so it cannot be combined with --fail-fast or --smoke; " +
 			"--quick --write-known writes a list that --smoke can use")

@@ -19,6 +19,14 @@ import (
 	"purgelab/traces/vectors/adapter"
 )
 
+// A server takes no messages once only its reserve is free. It keeps half of the reserve from other programs in a
+// ballast, which it gives up when a write finds no room. These sizes are far below the server's defaults.
+const (
+	blockBytes   = 4096
+	reserveBytes = 16 * blockBytes
+	ballastBytes = reserveBytes / 2
+)
+
 // NewVectorAdapter returns a function that answers the requests of "purgelab vectors run" with two
 // followers on disks in memory. The design is ordered for the purge suite, and advance for DeleteRecords.
 //
@@ -61,6 +69,7 @@ func (a *vectorAdapter) perform(q adapter.Request, reply *adapter.Reply) error {
 		reply.Suites = []string{vectors.PurgeSuite, vectors.DeleteRecordsSuite}
 		reply.Features = []adapter.Feature{
 			adapter.Bookmarks, adapter.Snapshots, adapter.Replays, adapter.CrashPoints, adapter.PowerLoss, adapter.IOErrors,
+			adapter.FullDisk,
 		}
 		return nil
 	case adapter.Create:
@@ -71,7 +80,19 @@ func (a *vectorAdapter) perform(q adapter.Request, reply *adapter.Reply) error {
 		d.variants = a.variants
 		a.replicas[q.Replica] = vectorRun{driver: d}
 		return a.replicas[q.Replica].restart()
+	case adapter.Limit:
+		// The ballast counts as used, and the replica's writes may take it.
+		r.Disk.SetCapacity(crashfs.Capacity{})
+		if *q.Bytes > 0 {
+			r.Disk.SetCapacity(crashfs.Capacity{Bytes: *q.Bytes, BlockBytes: blockBytes})
+		}
+		reply.Used = new(r.Disk.Used(blockBytes) + ballastBytes)
+		return nil
 	case adapter.Apply:
+		if q.Op.Kind == vectors.Append && r.Disk.Free() < reserveBytes { // the leader refuses it
+			reply.Result = adapter.Refused
+			return nil
+		}
 		return r.applyOp(*q.Op, reply)
 	case adapter.Checkpoint:
 		if err := r.checkpoint(); err != nil {
@@ -97,7 +118,10 @@ func (a *vectorAdapter) perform(q adapter.Request, reply *adapter.Reply) error {
 		return r.awaitRetry(int(r.Replica.View().Committed) - 1)
 	case adapter.Replay:
 		r.extendLog(q.Journal)
-		return r.catchUp()
+		if err := r.catchUp(); err != nil {
+			return err
+		}
+		return r.awaitRetry(len(r.log))
 	case adapter.GetView:
 		v, err := r.clientView()
 		reply.View = &adapter.View{Start: new(int(v.Start)), End: new(int(v.End)), Messages: v.Messages, Bookmark: new(int(v.Bookmark))}

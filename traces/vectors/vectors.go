@@ -91,6 +91,8 @@ const (
 	DurableReads  Guarantee = "durable-reads"
 	FailedFsync   Guarantee = "failed-fsync"
 	TornWrites    Guarantee = "torn-writes"
+	OpensWhenFull Guarantee = "opens-when-full"
+	FreesWhenFull Guarantee = "frees-when-full"
 )
 
 // Action is the kind of a step.

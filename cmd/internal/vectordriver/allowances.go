@@ -1,6 +1,7 @@
 package vectordriver
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -54,32 +55,39 @@ func (r *run) lookUp(replica int, t table, v view) *vectors.Outcome {
 	if v.start < limit.checkpointed {
 		return best
 	}
-	// An outcome assumes exact deletions. A start that the log has never raised is not undone.
+	// An outcome assumes exact deletions, but a start that the log has never raised is not undone.
+	neverRaised := v.start >= limit.acknowledged && !r.recreated && replica == subject
 	inexact := func(listed *vectors.Outcome) *vectors.Outcome {
 		o := *listed
 		o.Needs = withNeed(o.Needs, vectors.ExactDeletion)
 		if v.start < limit.acknowledged {
 			o.Needs = withNeed(o.Needs, vectors.DurableRemoval)
-		} else if !r.recreated && replica == subject {
+		} else if neverRaised {
 			o.Needs = slices.DeleteFunc(slices.Clone(o.Needs), func(g vectors.Guarantee) bool { return g == vectors.DurableRemoval })
 		}
 		return &o
-	}
-	if best != nil && slices.Contains(best.Needs, vectors.DurableRemoval) && v.start >= limit.acknowledged && !r.recreated {
-		best = inexact(best)
 	}
 	unwaived := func(o *vectors.Outcome) int {
 		return len(slices.DeleteFunc(slices.Clone(o.Needs), func(g vectors.Guarantee) bool {
 			return g == vectors.ExactDeletion || slices.Contains(waived, g)
 		}))
 	}
+	// Among equals, an outcome in which the deletions have happened has the right ops to redo.
+	undone := func(listed *vectors.Outcome) bool {
+		return neverRaised && slices.Contains(listed.Needs, vectors.DurableRemoval)
+	}
+	bestUndone := best != nil && undone(best)
+	if bestUndone {
+		best = inexact(best)
+	}
 	for start := v.start + 1; start <= v.end; start++ {
 		listed := t.lookUp(view{start, v.end, v.messages[start-v.start:], v.bookmark}, waived)
 		if listed == nil {
 			continue
 		}
-		if o := inexact(listed); best == nil || unwaived(o) < unwaived(best) {
-			best = o
+		o := inexact(listed)
+		if best == nil || cmp.Or(cmp.Compare(unwaived(o), unwaived(best)), compareBools(undone(listed), bestUndone)) < 0 {
+			best, bestUndone = o, undone(listed)
 		}
 	}
 	return best

@@ -19,6 +19,7 @@ var Suites = []string{vectors.PurgeSuite, vectors.DeleteRecordsSuite}
 type Case struct {
 	Name string
 	*vectors.Case
+	full *fullCase // set for a case on a full disk, whose steps are empty
 }
 
 // Files returns the files that the paths name. A directory stands for the cases in it.
@@ -83,7 +84,7 @@ func Load(files []string, wanted func(*vectors.Case) bool) ([]Case, error) {
 			return nil, fmt.Errorf("%s and %s are both the case %s", other, file, name)
 		}
 		named[name] = file
-		cases = append(cases, Case{name, c})
+		cases = append(cases, Case{Name: name, Case: c})
 	}
 	slices.SortFunc(cases, func(a, b Case) int { return cmp.Compare(a.Name, b.Name) })
 	return cases, nil

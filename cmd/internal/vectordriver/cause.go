@@ -53,15 +53,25 @@ func (x *repeater) explain(f Failure) (Failure, cause) {
 	return f, c
 }
 
-// withoutPowerLosses returns the failure with kills in the place of its power losses, if those suffice.
+// withoutPowerLosses returns the failure with kills in the place of its power losses, or of that in its recovery, if
+// those suffice.
 func (x *repeater) withoutPowerLosses(f Failure) Failure {
 	p := f.plan
-	if p.fault == processCrash || p.fault.atCall != adapter.CrashAtCall || f.finding.blamed != "" {
+	if p.fault == processCrash || p.fault.atCall != adapter.CrashAtCall {
 		return f
 	}
-	p.fault, p.loss, p.killsRecovery = processCrash, lossChoice{}, false
-	killed, _ := x.repeat(f, p)
-	return killed
+	if f.finding.blamed == "" { // or else it needs what a power loss leaves
+		powered := p
+		powered.fault, powered.loss, powered.killsRecovery = processCrash, lossChoice{}, false
+		if killed, fails := x.repeat(f, powered); fails {
+			return killed
+		}
+	}
+	if p.fault.power && p.second != nil && p.second.Kind == adapter.CrashAtCall {
+		p.killsRecovery = true
+		f, _ = x.repeat(f, p)
+	}
+	return f
 }
 
 // withoutLaterChanges looks at a failure whose request has made further changes before the power loss. If it also occurs
@@ -91,6 +101,9 @@ func (x *repeater) withoutLaterChanges(f Failure) Failure {
 
 // causeOf returns the cause of a failure whose power losses are minimal.
 func (x *repeater) causeOf(f Failure) cause {
+	if f.plan.fault == fullDisk {
+		return causeOnAFullDisk(f)
+	}
 	if simpler, found := x.withoutSecondFault(f); found {
 		return x.causeOf(simpler)
 	}
@@ -202,7 +215,11 @@ func (x *repeater) causeOfError(f Failure, at int) cause {
 			keys: mishandles(powerfs.Zeroed, failed.hit.Path, f.finding).keys,
 		}
 	}
-	return newErrorCause("%s fails in %s", call, request)
+	c := newErrorCause("%s fails in %s", call, request)
+	if failed.request.Do == adapter.Create { // both requests open the log
+		return c.alsoKnownAs(fmt.Sprintf("%s fails in %s", call, adapter.Recover))
+	}
+	return c
 }
 
 func (c cause) alsoKnownAs(key string) cause {

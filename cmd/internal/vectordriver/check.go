@@ -36,7 +36,7 @@ func (f finding) sameAs(g finding) bool {
 
 // errorPattern returns the log's own error without its numbers, paths and quoted values, or "" for a wrong view.
 func (f finding) errorPattern() string {
-	if f.guarantee != vectors.Opens {
+	if f.guarantee != vectors.Opens && !needsFullDisk(f.guarantee) {
 		return ""
 	}
 	return variableWord.ReplaceAllLiteralString(f.found, "*")
@@ -224,6 +224,11 @@ func (r *run) view(replica int) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
+	return r.viewIn(reply)
+}
+
+// viewIn returns the view of a successful reply.
+func (r *run) viewIn(reply adapter.Reply) (view, error) {
 	v, bookmarks := reply.View, r.declared.has(adapter.Bookmarks)
 	missing := ""
 	switch {

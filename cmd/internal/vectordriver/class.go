@@ -70,7 +70,7 @@ func (c *caseRunner) classesInRecovery(first *run, second *adapter.Fault) classe
 	return classes{
 		byCall:       fmt.Sprint(what, callText(calls, second.Call), c.hasMessages(step-1)),
 		byNeighbours: neighbours,
-		byContext:    fmt.Sprint(neighbours, stepName(c.Steps[step]), first.plan.fault.name, c.hasMessages(step-1), c.hasMessages(step)),
+		byContext:    fmt.Sprint(neighbours, stepName(c.Steps[step]), first.plan.fault.name, c.hasMessages(step-1), c.hasMessages(step), first.assumesTear),
 	}
 }
 

@@ -51,6 +51,7 @@ type machine struct {
 	crashed     *powerfs.Snapshot
 	loss        *powerfs.Loss // of that crash
 	incarnation int
+	capacity    int64 // of each of its disks, or 0
 }
 
 // A crashChoice selects one of the disks that a crash can leave.
@@ -86,6 +87,8 @@ type observation struct {
 	exited bool
 	// createdFile and freedFile tell whether the request has left a new path, or removed one. They need runSetup.studies.
 	createdFile, freedFile bool
+	// noRoom names the calls that a full disk has refused.
+	noRoom string
 	// transcript ends with the request.
 	transcript []sentRequest
 }
@@ -153,6 +156,9 @@ func (d *directory) ask(ctx context.Context, q adapter.Request, at aim) (adapter
 		after := d.machines[q.Replica].disk.Paths()
 		d.latest.createdFile, d.latest.freedFile = !subset(after, before), !subset(before, after)
 	}
+	if m := d.machines[q.Replica]; m.capacity > 0 && q.Do != adapter.Limit {
+		d.latest.noRoom = callNames(m.disk.TakeRefused())
+	}
 	d.latest.transcript = d.transcript
 	return reply, d.latest, err
 }
@@ -168,6 +174,12 @@ func (d *directory) perform(ctx context.Context, q adapter.Request) (adapter.Rep
 		return d.boot(ctx, q)
 	case adapter.GetView, adapter.Read:
 		return d.send(ctx, q)
+	case adapter.Limit:
+		d.threads.awaitAll()
+		err := d.host.WriteBack()
+		m.capacity = *q.Bytes
+		m.disk.SetCapacity(m.capacity)
+		return adapter.Reply{Result: adapter.OK, Used: new(m.disk.Used())}, err
 	}
 	reply, err := d.sendWatched(ctx, q)
 	if reply.Result != adapter.Refused {
@@ -207,7 +219,7 @@ func (d *directory) discard(ctx context.Context, replica int) error {
 		}
 	}
 	m := &d.machines[replica]
-	m.crashed, m.loss, m.incarnation = nil, nil, 1
+	m.crashed, m.loss, m.incarnation, m.capacity = nil, nil, 1, 0
 	if replica == subject {
 		d.transcript = nil
 	}
@@ -232,7 +244,8 @@ func (d *directory) boot(ctx context.Context, q adapter.Request) (adapter.Reply,
 		d.host.Remove(m.disk)
 	}
 	from, sent := powerfs.Aftermath{Disk: m.crashed, Loss: m.loss}, len(d.transcript)
-	*m = machine{disk: d.host.Boot(m.crashed), open: true, incarnation: m.incarnation}
+	*m = machine{disk: d.host.Boot(m.crashed), open: true, incarnation: m.incarnation, capacity: m.capacity}
+	m.disk.SetCapacity(m.capacity)
 	if err := d.repairAt(beforeOpen, m.disk); err != nil {
 		return adapter.Reply{}, err
 	}
@@ -282,6 +295,7 @@ func (d *directory) closeLog(ctx context.Context, replica int) error {
 		return nil
 	}
 	d.machines[replica].open = false
+	d.machines[replica].disk.SetCapacity(0) // the log must not wait for room
 	_, err := d.send(ctx, adapter.Request{Do: adapter.Close, Replica: replica})
 	if d.latest.exited {
 		return nil

@@ -8,7 +8,8 @@
 // Read the files in this order: faults.go defines the faults, target.go lists where they fall in a case, schedule.go
 // orders those of all cases, search.go makes their runs, run.go follows one run, check.go compares replies and views,
 // cause.go explains a failure, and report.go sums up the results. injector.go hides who injects the faults: the adapter
-// itself, or directory.go and injection.go. filling.go lets a few cases begin just before a segment rolls.
+// itself, or directory.go and injection.go. filling.go lets a few cases begin just before a segment
+// rolls, and fulldisk.go adds the cases on a full disk.
 package vectordriver
 
 import (
@@ -50,7 +51,7 @@ func (e *ProtocolError) Error() string {
 // Waivable lists the guarantees that a user may waive.
 var Waivable = []vectors.Guarantee{
 	vectors.DurableRemoval, vectors.AtomicRemoval, vectors.AtomicAppend, vectors.SameInstant, vectors.BookmarkStays,
-	vectors.ExactDeletion, vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites,
+	vectors.ExactDeletion, vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites, vectors.OpensWhenFull, vectors.FreesWhenFull,
 }
 
 // Options are the user's choices for a run of a suite.
@@ -65,6 +66,8 @@ type Options struct {
 	POSIX bool
 	// FailFast ends the run at the first failure that is neither waived nor known.
 	FailFast bool
+	// FullDisk adds the cases on a full disk. It needs the feature FullDisk or Directory.
+	FullDisk bool
 	// SegmentLimit is the size in bytes of the largest segment that the driver fills. Zero means DefaultSegmentLimit.
 	SegmentLimit int
 	// TrustsPowerLoss is set for purgelab's own replica, whose disk is known to lose what was not fsynced.
@@ -148,6 +151,9 @@ func Run(ctx context.Context, adapters []Adapter, declared Declaration, cases []
 
 func runWith(ctx context.Context, injectors []injector, declared Declaration, cases []Case, o Options) (*Report, error) {
 	o.knownSteps = o.Known.withoutFaults()
+	if o.FullDisk {
+		cases = slices.Concat(cases, casesOnAFullDisk(cases[0].Suite, declared))
+	}
 	s := newSchedule(injectors, declared, cases, o)
 	err := s.run(ctx)
 	interrupted := ctx.Err() != nil

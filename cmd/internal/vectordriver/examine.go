@@ -15,15 +15,15 @@ func (d *directory) examine(ctx context.Context, suite string, segmentLimit int)
 	if d.storesElsewhere(ctx) {
 		return examination{storesElsewhere: true}
 	}
+	found := examination{maps: d.traits.maps.Load()}
 	f, err := d.findFilling(ctx, segmentLimit)
-	switch {
-	case err == errSmallSegments:
-		return examination{}
-	case err != nil:
+	if err == nil {
+		found.filling = f
+	} else if err != errSmallSegments {
 		d.restartAdapter(ctx)
-		return examination{unfilled: err.Error()}
+		found.unfilled = err.Error()
 	}
-	return examination{filling: f}
+	return found
 }
 
 // restartAdapter ends an adapter that has failed to take a long message. That may have overflowed a buffer of its own,

@@ -37,7 +37,7 @@ func RunAsConcurrent(t *testing.T, log Adapter, c Case) *Report {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, dir.close(context.Background())) }()
 	dir.threads.concurrent.Store(true)
-	report, err := runWith(t.Context(), []injector{dir}, declared, []Case{c}, Options{})
+	report, err := runWith(t.Context(), []injector{dir}, declared, []Case{c}, Options{SegmentLimit: 1 << 10})
 	require.NoError(t, err)
 	return report
 }

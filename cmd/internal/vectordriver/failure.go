@@ -70,7 +70,7 @@ func (f Failure) rank() int {
 		return 6
 	case f.plan.fault == processCrash:
 		return 2
-	case f.plan.fault == ioError:
+	case f.plan.fault == ioError, f.plan.fault == fullDisk:
 		return 5
 	}
 	return 4
@@ -140,6 +140,9 @@ func (r *run) failure(f finding) Failure {
 // conditions describes the faults of the run's story, and returns their name.
 func (r *run) conditions(story []exchange) (text, name string) {
 	p := r.plan
+	if p.fault == fullDisk {
+		return fmt.Sprintf("on a disk that fills after step 1, with %d bytes free", p.free), p.fault.name
+	}
 	if !p.armed {
 		text, name = conditionsBetweenSteps(story)
 		if p.long != "" {

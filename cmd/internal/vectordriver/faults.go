@@ -81,6 +81,12 @@ type plan struct {
 	// withholds selects the journal that a recovery gets, by its index in injector.withholdings.
 	withholds int
 	repair    repair
+
+	// These belong to a fullCase: the length of its messages, the bytes that stay free when its disk fills, and whether
+	// its removal frees space on a disk with room.
+	messageBytes int
+	free         int64
+	mustFree     bool
 }
 
 // A detour is another way to go on after a fault. The usual way repeats the request, which can repair the damage.

@@ -28,6 +28,8 @@ const (
 	fineBytes, fineMessages = 4096, 8
 	// maxFineAppends bounds a pass after the bulk.
 	maxFineAppends = 16 * refinement
+	// maxFirstAppends bounds the first of those passes, which must not fill another segment.
+	maxFirstAppends = 32
 )
 
 // A fillLimit ends the search for a roll. fsyncs and written bound the work of a log that syncs each message, or that
@@ -207,7 +209,7 @@ func (t *filler) refine(size int) error {
 		for !t.try(size) {
 			if t.failed() {
 				return t.failure()
-			} else if len(t.appends) == before+maxFineAppends {
+			} else if made := len(t.appends) - before; made == maxFineAppends || first && made == maxFirstAppends {
 				return errors.New("the log has begun a new file, but not again after the same appends; it may roll by time")
 			}
 		}

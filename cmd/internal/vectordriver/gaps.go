@@ -3,8 +3,10 @@ package vectordriver
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
+	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )
 
@@ -38,6 +40,13 @@ func (r *Report) addGaps(s *schedule) {
 	if r.ShortMessagesOnly {
 		add("long-messages", "no message has crossed a page", "messages that cross a page, because the log refuses one of %d KiB", pagePadding>>10)
 	}
+	untested := func(row Row) bool { return row.Guarantee == vectors.FreesWhenFull && row.Status == NotTested }
+	if slices.ContainsFunc(r.Guarantees, untested) {
+		add("full-disk-removal", "no removal has freed a full disk", "a removal on the full disk: none frees space on a disk with room either, or the log does not open")
+	}
+	if s.options.FullDisk && s.maps {
+		add("full-disk-mappings", "the full disk has refused no store to a mapping", "stores to a mapping on the full disk: it takes them all, where ext4 can send SIGBUS")
+	}
 	if r.FileSystem == "" || !s.classesCovered {
 		return
 	}
@@ -64,7 +73,7 @@ func (d Declaration) untested() (names []string) {
 	for _, f := range adapter.Features() {
 		switch {
 		case d.has(f):
-		case f == adapter.Replays, f == adapter.Directory, f == adapter.SurvivesErrors, f == adapter.KillsOnly:
+		case f == adapter.Replays, f == adapter.Directory, f == adapter.SurvivesErrors, f == adapter.KillsOnly, f == adapter.FullDisk:
 		case f == adapter.PowerLoss && d.has(adapter.KillsOnly):
 		default:
 			names = append(names, string(f))

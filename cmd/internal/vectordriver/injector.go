@@ -61,6 +61,8 @@ const (
 type examination struct {
 	// storesElsewhere is set if the log keeps messages outside its directory, where no fault reaches them.
 	storesElsewhere bool
+	// maps is set if the log has stored to a mapping.
+	maps bool
 	// filling is nil if short messages fill a segment, or if the driver has filled none. unfilled then says why not.
 	filling  *filling
 	unfilled string

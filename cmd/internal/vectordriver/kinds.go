@@ -38,6 +38,9 @@ func signatureOf(f Failure, known bool) string {
 		if x.reply.Reached {
 			events = append(events, fmt.Sprintf("%s %s %s %t", requestName(x.request), x.callPattern(), x.reply.Result, x.acknowledged))
 		}
+		if x.noRoom != "" {
+			events = append(events, requestName(x.request)+" "+x.noRoom)
+		}
 		for _, lost := range x.lost() {
 			events = append(events, fmt.Sprintf("%s %s %s", lost.Fate, lost.Kind, filePattern(lost.Path)))
 		}

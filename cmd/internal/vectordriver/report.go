@@ -89,6 +89,7 @@ var guarantees = []vectors.Guarantee{
 	vectors.Opens, vectors.Messages, vectors.Bookmarks, vectors.Replies,
 	vectors.DurableRemoval, vectors.AtomicRemoval, vectors.AtomicAppend, vectors.SameInstant, vectors.BookmarkStays,
 	vectors.DurableAppends, vectors.ExactDeletion, vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites,
+	vectors.OpensWhenFull, vectors.FreesWhenFull,
 }
 
 // newReport sums up the results of the cases.
@@ -127,6 +128,9 @@ func newReport(s *schedule, interrupted bool) *Report {
 	hasBug := slices.ContainsFunc(failures, func(f Failure) bool { return !slices.Contains(o.Waive, f.Guarantee) })
 	decided := s.classesCovered && (s.finished || !hasBug)
 	for _, g := range guarantees {
+		if !o.FullDisk && needsFullDisk(g) {
+			continue
+		}
 		unbroken := Undecided
 		if s.classesCovered && (tested[g] == 0 || !canHold(g, results, s.storesElsewhere)) {
 			unbroken = NotTested
@@ -158,6 +162,10 @@ func newReport(s *schedule, interrupted bool) *Report {
 		r.Fixed = o.Known.notSeen(r.failures, ran)
 		r.addDoubts(faultsRemoval(cases, results))
 		r.addMissingEvidence(declared, results, o)
+	}
+
+	if o.FullDisk {
+		r.Faults = append(r.Faults, FaultCount{Fault: fullDisk.name, Runs: injected[fullDisk]})
 	}
 
 	r.Verdict = verdict.Pass

@@ -33,6 +33,9 @@ func (r *run) ask(request adapter.Request) (adapter.Reply, error) {
 	reply, seen, err := r.injector.ask(r.ctx, r.shifted(request), r.aimOf(request))
 	reply = r.unshifted(request, reply)
 	exit, exited := errors.AsType[*ExitError](err)
+	if _, late := errors.AsType[*TimeoutError](err); r.diskIsFull && (exited || late) { // a log may exit, or wait for room
+		reply, err, exited = adapter.Reply{Result: adapter.Stopped, Why: err.Error()}, nil, false
+	}
 	// The same request has succeeded without its fault, so an adapter that ends has reached the fault.
 	if reply.Reached = request.Fault != nil && (reply.Reached || exited); reply.Reached {
 		r.calls = append(r.calls, callName(request.Fault, reply))
@@ -87,7 +90,7 @@ func (r *run) observe(request adapter.Request, reply adapter.Reply, seen observa
 	if request.Replica != subject {
 		return
 	}
-	x.aftermath, x.firstCall = seen.aftermath, seen.firstCall
+	x.aftermath, x.firstCall, x.noRoom = seen.aftermath, seen.firstCall, seen.noRoom
 	if reply.Reached {
 		x.hit, x.acknowledged, x.order = seen.hit, seen.acknowledged, seen.order
 	}

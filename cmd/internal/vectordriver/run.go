@@ -44,6 +44,8 @@ type run struct {
 	acknowledged bool
 	stepDone     bool // the replica has acknowledged all of the current step
 	crashes      int  // of the replica so far
+	// diskIsFull is set while the disk has a capacity, and freedSpace once a removal of a fullCase has freed some of it.
+	diskIsFull, freedSpace bool
 
 	shown          view  // the latest view that was checked
 	unacknowledged *view // the messages of a failed append that the replica serves
@@ -88,11 +90,7 @@ func (c *caseRunner) run(ctx context.Context, p plan, explained []finding) (*run
 	setup := runSetup{padding: padding(p.long), filling: c.variant.filling, surveys: p.surveys, repair: p.repair}
 	setup.studies = !p.armed && p.step == 0 && p.fault == processCrash
 	c.injector.begin(setup)
-	var err error
-	for i := 0; i < len(c.Steps) && err == nil; i++ {
-		r.step, r.stepDone = i, false
-		err = r.take(c.Steps[i])
-	}
+	err := r.takeSteps()
 	if _, late := errors.AsType[*TimeoutError](err); late {
 		return r, fmt.Errorf("step %d: %w; the requests were: %s", r.step, err, storyText(r.story))
 	}
@@ -104,12 +102,21 @@ func (c *caseRunner) run(ctx context.Context, p plan, explained []finding) (*run
 	return r, nil
 }
 
-// refusedLongMessage reports whether the run has ended because the log has answered the first append of the long message
-// with a result other than ok. An exit is no answer, and after ok every finding counts.
-func (r *run) refusedLongMessage() bool {
-	first := slices.IndexFunc(r.story, func(x exchange) bool {
-		return x.request.Op != nil && slices.Contains(x.request.Op.Messages, r.plan.long)
-	})
+func (r *run) takeSteps() (err error) {
+	if r.full != nil {
+		return r.takeFullCase()
+	}
+	for i := 0; i < len(r.Steps) && err == nil; i++ {
+		r.step, r.stepDone = i, false
+		err = r.take(r.Steps[i])
+	}
+	return err
+}
+
+// refusedFirst reports whether the run has ended because the log has answered the first of the selected ops with a result
+// other than ok. Only that refuses a long message: an exit is no answer, and after ok every finding counts.
+func (r *run) refusedFirst(selected func(adapter.Op) bool) bool {
+	first := slices.IndexFunc(r.story, func(x exchange) bool { return x.request.Op != nil && selected(*x.request.Op) })
 	return r.stopped && first >= 0 && first == len(r.story)-1 && knownResult(r.story[first].reply.Result)
 }
 

@@ -123,6 +123,9 @@ func instructions(f Failure, split int) []string {
 			add("This failure also needs a live fault: in line %d of after.jsonl, the call %s must fail with EIO.", i+1, excerpt.Message(s.failedCall))
 		}
 	}
+	if f.plan.fault == fullDisk {
+		add("This failure also needs a full file system, during the requests that the line \"requests\" shows.")
+	}
 	lost, dropped := f.culprit()
 	switch {
 	case slices.ContainsFunc(f.transcript[:split], func(s sentRequest) bool { return s.failedCall != "" }):

@@ -90,6 +90,11 @@ func (s *schedule) runVariants(ctx context.Context, posix bool) error {
 			return err
 		}
 	}
+	if !posix {
+		if err := s.fillDisks(ctx); err != nil {
+			return err
+		}
+	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -108,7 +113,7 @@ func (s *schedule) runVariants(ctx context.Context, posix bool) error {
 // runners returns a runner for each case that the adapter supports.
 func (s *schedule) runners(v variant) (runners []*caseRunner) {
 	for i, c := range s.cases {
-		if !s.results[i].leftOut {
+		if !s.results[i].leftOut && c.full == nil {
 			runners = append(runners, newCaseRunner(c, s.results[i], v, s.declared, s.options))
 		}
 	}

@@ -173,7 +173,7 @@ func (c *caseRunner) tearLongMessage(ctx context.Context, p plan, short *run) er
 	if err != nil {
 		return err
 	}
-	if control.refusedLongMessage() {
+	if control.refusedFirst(func(o adapter.Op) bool { return slices.Contains(o.Messages, p.long) }) {
 		c.refusesLong = true
 		return nil
 	}

@@ -18,10 +18,13 @@ type exchange struct {
 	request adapter.Request
 	reply   adapter.Reply
 	missed  []adapter.Op // set instead, for ops that are committed without the replica
+	// keepsCapacity is set for a Limit that only asks for the bytes in use.
+	keepsCapacity bool
 
 	// Only the driver's disk tells these. See observation.
 	aftermath    powerfs.Aftermath
 	firstCall    int
+	noRoom       string
 	hit          *powerfs.Call
 	order        callOrder
 	acknowledged bool
@@ -66,6 +69,9 @@ func storyText(story []exchange) string {
 	for i, x := range story {
 		do := x.request.Do
 		looks := do == adapter.GetView || do == adapter.Read
+		if x.keepsCapacity {
+			continue
+		}
 		if x.request.Replica == peer && do != adapter.Install && do != adapter.Recover || looks && i < len(story)-1 {
 			continue
 		}
@@ -75,7 +81,25 @@ func storyText(story []exchange) string {
 			incarnation = max(incarnation, op.Incarnation)
 		}
 	}
-	return strings.Join(parts, "; ")
+	return strings.Join(withCounts(parts), "; ")
+}
+
+// withCounts replaces each long series of equal parts with one.
+func withCounts(parts []string) (counted []string) {
+	const longSeries = 8
+	for len(parts) > 0 {
+		n := 1
+		for n < len(parts) && parts[n] == parts[0] {
+			n++
+		}
+		if n < longSeries {
+			counted = append(counted, parts[:n]...)
+		} else {
+			counted = append(counted, fmt.Sprintf("%s, %d times", parts[0], n))
+		}
+		parts = parts[n:]
+	}
+	return counted
 }
 
 func (x exchange) purges() bool {
@@ -100,6 +124,10 @@ func (x exchange) text(current int, purged bool) string {
 		what = "power loss"
 	case q.Do == adapter.Recover && *q.Lost:
 		what = "recover without a journal"
+	case q.Do == adapter.Limit && *q.Bytes > 0:
+		what = "the disk fills"
+	case q.Do == adapter.Limit:
+		what = "the disk has room again"
 	case q.Do == adapter.Read:
 		what = fmt.Sprint("read from ", *q.From)
 	}

@@ -20,6 +20,9 @@ type Request struct {
 	From    *int   `json:"from,omitempty"`    // Read
 	Fault   *Fault `json:"fault,omitempty"`   // optional in Apply, Checkpoint, Install and Recover
 
+	// Bytes, in Limit, is the capacity of the disk. Zero means none.
+	Bytes *int64 `json:"bytes,omitempty"`
+
 	Dir string `json:"dir,omitempty"` // Open
 	// Incarnation, in Open, is the highest that the replica has been told of. It stands for the cluster's
 	// metadata, which no crash loses.
@@ -41,6 +44,7 @@ const (
 	Replay     Do = "replay"
 	GetView    Do = "view"
 	Read       Do = "read"
+	Limit      Do = "limit" // needs the feature FullDisk
 
 	// With the feature Directory, these two replace Create, Crash and Recover.
 	Open  Do = "open"
@@ -86,6 +90,7 @@ type Reply struct {
 	Start    *int      `json:"start,omitempty"`    // Apply of a DeleteRecords: the low watermark
 	View     *View     `json:"view,omitempty"`     // GetView
 	Messages []string  `json:"messages,omitzero"`  // Read
+	Used     *int64    `json:"used,omitempty"`     // Limit: the bytes that the replica takes on its disk
 }
 
 // Result is the outcome of a request.
@@ -122,6 +127,7 @@ const (
 	PowerLoss      Feature = "power-loss"
 	IOErrors       Feature = "io-errors"
 	JournalLoss    Feature = "journal-loss"
+	FullDisk       Feature = "full-disk"
 
 	// Directory means that the log lives in a directory of the driver, which injects the faults there.
 	Directory Feature = "directory"
@@ -134,7 +140,7 @@ const (
 // Features returns every feature.
 func Features() []Feature {
 	return []Feature{
-		Bookmarks, Snapshots, Recreation, Replays, DurableAppends, CrashPoints, PowerLoss, IOErrors, JournalLoss,
+		Bookmarks, Snapshots, Recreation, Replays, DurableAppends, CrashPoints, PowerLoss, IOErrors, JournalLoss, FullDisk,
 		Directory, SurvivesErrors, KillsOnly,
 	}
 }

@@ -2,6 +2,7 @@
 
 A log of checksummed lines, which begins a new file when the last one is full. Without a switch it is correct.
 """
+import errno
 import json
 import os
 import sys
@@ -15,6 +16,9 @@ SWITCHES = {
     "rolls-at-deletion": "Each deletion begins a new segment.",
     "frees": "A deletion unlinks the segments that hold only deleted messages.",
     "limits-messages": "A message of more than 8000 bytes is refused.",
+    "has-ballast": "A deletion on a full disk first empties a ballast.",
+    "writes-at-open": "The recovery writes a new file.",
+    "refuses-pages": "A message of more than 1000 bytes is refused.",
     "never-deletes": "A deletion removes nothing, and answers with the start 0.",
     "lazy": "Only a checkpoint syncs a record, so appends are not durable.",
     "kills-only": "Nothing is synced, and the adapter declares that. A long record takes several writes.",
@@ -22,6 +26,9 @@ SWITCHES = {
     "repairs-in-place": "The recovery renames a torn segment, and writes its intact records to a new one.",
     "ignores-checkpoint-error": "With `lazy`, a checkpoint succeeds although its fsync has failed.",
     "forgets-old-segments": "With `lazy`, a roll does not sync the old segment.",
+    "acks-when-full": "An append that finds no room is acknowledged.",
+    "keeps-partial-record": "The log goes on after a failed write, and does not cut off the part that it has written.",
+    "erases-when-full": "The recovery writes a file, and unlinks the first segment if that fails.",
     "empties-at-open": "The recovery discards every record.",
     "frees-too-much": "With `frees`, a deletion also unlinks the segment that holds its offset.",
     "exits-at-roll": "The adapter exits once it has created a segment for an append.",
@@ -52,11 +59,25 @@ class Log:
         for segment in sorted(int(name.removesuffix(".seg")) for name in os.listdir(directory) if name.endswith(".seg")) or [0]:
             self.switch_to(segment)
             self.replay()
+        if ON & {"writes-at-open", "erases-when-full"}:
+            self.write_note()
+        if "has-ballast" in ON and self.end == 0:
+            with open(directory + "/ballast", "wb") as ballast:
+                ballast.write(bytes(8192))
         if "rolls-at-open" in ON:
             self.switch_to(self.segment + 1)
         if "strict-tail" in ON and os.fstat(self.fd).st_size == 0:
             self.store(self.start, [])  # a header, so that the first append begins within a page
         self.sync_directory()
+
+    def write_note(self) -> None:
+        try:
+            with open(self.directory + "/note", "ab") as note:
+                note.write(bytes(8192))
+        except OSError as error:
+            if error.errno == errno.ENOSPC and "erases-when-full" in ON:
+                os.unlink(f"{self.directory}/{min(self.ends)}.seg")
+            raise
 
     def replay(self) -> None:
         data, intact = os.pread(self.fd, os.fstat(self.fd).st_size, 0), 0
@@ -118,8 +139,12 @@ class Log:
                 sys.exit("no room in the table of segments")
         text = json.dumps(record).encode()
         line = b"%08x%s\n" % (zlib.crc32(text), text)
-        while line:
-            line = line[os.write(self.fd, line[:4096] if "kills-only" in ON else line) :]
+        try:
+            while line:
+                line = line[os.write(self.fd, line[:4096] if "kills-only" in ON else line) :]
+        except OSError as error:
+            if error.errno != errno.ENOSPC or "acks-when-full" not in ON:
+                raise
         if not (rolls and "unsynced-roll" in ON) and "lazy" not in ON:
             self.sync()
         self.perform(record)
@@ -141,7 +166,8 @@ class Log:
 
     def apply(self, op: Object) -> Object:
         if op["kind"] == "append":
-            if "limits-messages" in ON and max(map(len, op["messages"])) > 8000:
+            longest = max(map(len, op["messages"]))
+            if longest > 8000 and "limits-messages" in ON or longest > 1000 and "refuses-pages" in ON:
                 raise OSError("message too long")
             for batch in [[m] for m in op["messages"]] if "splits-batch" in ON else [op["messages"]]:
                 self.store(self.start, batch)
@@ -150,6 +176,8 @@ class Log:
             if not 0 <= offset <= self.end:
                 return {"result": "invalid"}
             if offset > self.start and "never-deletes" not in ON:
+                if "has-ballast" in ON and os.statvfs(self.directory).f_bavail < 2:
+                    os.truncate(self.directory + "/ballast", 0)
                 self.store(offset, [])
                 if "frees" in ON:
                     self.free()
@@ -160,7 +188,9 @@ class Log:
 def answer(request: Object) -> Object:
     global log
     if request["do"] == "hello":
-        features = ["directory", *ON & {"kills-only"}] + ([] if "lazy" in ON else ["durable-appends"])
+        features = ["directory", *ON & {"kills-only"}]
+        features += ["survives-errors"] if "keeps-partial-record" in ON else []
+        features += [] if "lazy" in ON else ["durable-appends"]
         return {"suites": ["delete-records"], "features": features}
     if request["do"] == "open":
         log = Log()

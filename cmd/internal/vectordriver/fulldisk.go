@@ -1,0 +1,145 @@
+package vectordriver
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"purgelab/linearizability/powerfs"
+	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/adapter"
+)
+
+// This file lists the cases on a full disk, and fullrun.go runs them. TLC does not generate them: its messages are too
+// short to need a block or to free one, and its outcomes assume that the op after a failed one succeeds.
+
+// fullDisk is the fault of these cases. It lasts until the log frees space, or the case gives it back.
+var fullDisk = &fault{name: "full-disk", text: "a full disk", powered: true}
+
+// needsFullDisk reports whether only these cases test a guarantee.
+func needsFullDisk(g vectors.Guarantee) bool {
+	return g == vectors.OpensWhenFull || g == vectors.FreesWhenFull
+}
+
+// A fullStep is a step on the full disk.
+type fullStep int
+
+const (
+	appendUntilRefused fullStep = iota
+	restartWhenFull
+	removeHalf
+	removeAll
+	moveBookmark
+	appendWithRoom // gives the space back first
+)
+
+// A fullCase stores some messages and a checkpoint, fills the disk, and takes its steps. It then gives the space back,
+// restarts the log, and appends.
+type fullCase struct {
+	steps []fullStep
+	// atOnce leaves those messages out, so that a log on a filling needs its next segment.
+	atOnce bool
+}
+
+// The position of a case in this list is part of its name, which lists of known failures contain.
+var fullCases = []fullCase{
+	{steps: []fullStep{restartWhenFull}},
+	{steps: []fullStep{removeAll}},
+	{steps: []fullStep{removeHalf}},
+	{steps: []fullStep{appendUntilRefused, restartWhenFull}},
+	{steps: []fullStep{appendUntilRefused, removeAll}},
+	{steps: []fullStep{restartWhenFull, removeAll}},
+	{steps: []fullStep{appendUntilRefused, appendWithRoom}},
+	{steps: []fullStep{appendUntilRefused, appendWithRoom}, atOnce: true},
+	{steps: []fullStep{moveBookmark, restartWhenFull}},
+}
+
+// casesOnAFullDisk returns those that the suite and the adapter support.
+func casesOnAFullDisk(suite string, declared Declaration) (cases []Case) {
+	for i, full := range fullCases {
+		switch {
+		case slices.Contains(full.steps, removeHalf) && suite != vectors.DeleteRecordsSuite:
+		case slices.Contains(full.steps, moveBookmark) && !declared.has(adapter.Bookmarks):
+		default:
+			steps := make([]vectors.Step, len(full.steps)+3) // with the creation, the messages and the end
+			cases = append(cases, Case{fmt.Sprintf("%s-full-%d", suite, i+1), &vectors.Case{Suite: suite, Steps: steps}, &fullCases[i]})
+		}
+	}
+	return cases
+}
+
+// fillDisks runs each of these cases, on the filling if the log has one.
+func (s *schedule) fillDisks(ctx context.Context) error {
+	var runners []*caseRunner
+	for i, c := range s.cases {
+		if c.full != nil {
+			runners = append(runners, newCaseRunner(c, s.results[i], variant{filling: s.filling}, s.declared, s.options))
+		}
+	}
+	progress := s.newProgress("on a full disk", len(runners))
+	return s.eachCase(ctx, runners, func(ctx context.Context, c *caseRunner) error {
+		defer progress.step()
+		return c.fillDisk(ctx)
+	})
+}
+
+// fillDisk runs a case with room, without any, and with one page, which lets a request fail at a later call.
+func (c *caseRunner) fillDisk(ctx context.Context) (err error) {
+	c.begun = true
+	var control *run
+	for _, bytes := range fullMessageBytes {
+		control, err = c.run(ctx, plan{fault: processCrash, messageBytes: bytes}, nil)
+		if err != nil || !control.refusedFirst(func(adapter.Op) bool { return true }) {
+			break
+		}
+	}
+	c.record(control, nil)
+	if err != nil || control.stopped {
+		return err
+	}
+	for _, free := range []int64{0, powerfs.PageSize} {
+		r, err := c.run(ctx, plan{fault: fullDisk, messageBytes: control.plan.messageBytes, free: free, mustFree: control.freedSpace}, nil)
+		if err != nil {
+			return err
+		}
+		c.injected[fullDisk]++
+		c.record(r, control.findings)
+	}
+	return nil
+}
+
+// causeOnAFullDisk names the calls that have found no room. Only those of the last request with one keep a log from opening
+// or from removing, but any of them may have led to another failure.
+func causeOnAFullDisk(f Failure) cause {
+	ofLastRequest := needsFullDisk(f.Guarantee)
+	var calls []string
+	for _, x := range f.story {
+		if x.noRoom == "" {
+			continue
+		}
+		call := x.noRoom + " in " + requestName(x.request)
+		if ofLastRequest {
+			calls = nil
+		}
+		if !slices.Contains(calls, call) {
+			calls = append(calls, call)
+		}
+	}
+	bySymptom := symptomCause(f.finding, f.Fault)
+	if len(calls) == 0 {
+		return bySymptom
+	}
+	text := "the disk has no room for " + strings.Join(calls, ", and for ")
+	return cause{text: text, keys: []string{text + "; " + string(f.Guarantee), bySymptom.keys[0]}}
+}
+
+// callNames lists some calls without their order and their repeats.
+func callNames(calls []powerfs.Call) string {
+	names := make([]string, len(calls))
+	for i, c := range calls {
+		names[i] = c.Kind + " " + filePattern(c.Path)
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), " and ")
+}
