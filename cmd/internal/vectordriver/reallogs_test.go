@@ -14,14 +14,15 @@ import (
 
 func TestKafkaLog(t *testing.T) {
 	suite.E2E(t, "kafka")
-	jars := suite.ToolPath("kafka-log")
-	require.NoError(t, os.RemoveAll(jars))
-	prepare(t, "mvn", "--batch-mode", "--quiet", "--strict-checksums", "-f", "testdata/kafka/pom.xml",
-		"dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+jars)
-
 	kafka := realLog{
-		sample: []int{36, 114, 120, 491},
-		stride: 128,
+		sample:   []int{36, 114, 120, 491},
+		stride:   128,
+		whenFull: []vectors.Guarantee{vectors.OpensWhenFull, vectors.FreesWhenFull},
+		fullBugs: []recordedBug{{
+			row: "A restart empties a partition", shownBy: 36,
+			violates: []vectors.Guarantee{vectors.Messages},
+			cause:    `the disk has no room for write vectors-<n>/<n>\.snapshot in recover`,
+		}},
 		waived: []vectors.Guarantee{
 			// UnifiedLog.maybeIncrementLogStartOffset leaves the new start to a periodic checkpoint, and its
 			// comment accepts the loss. See kafka-deletion-undone.
@@ -57,8 +58,19 @@ func TestKafkaLog(t *testing.T) {
 			report:   `(?s)install \[stops at .*NoSuchElementException`,
 		}},
 	}
-	kafka.check(t, "java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
-		"-cp", filepath.Join(jars, "*"), "testdata/kafka/KafkaAdapter.java")
+	kafka.check(t, javaAdapter(t, "kafka", "KafkaAdapter.java")...)
+}
+
+// javaAdapter fetches the jars of an adapter in testdata, and returns its command.
+func javaAdapter(t *testing.T, dir, source string) []string {
+	jars := suite.ToolPath(dir + "-log")
+	require.NoError(t, os.RemoveAll(jars))
+	prepare(t, "mvn", "--batch-mode", "--quiet", "--strict-checksums", "-f", filepath.Join("testdata", dir, "pom.xml"),
+		"dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+jars)
+	return []string{
+		"java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
+		"-cp", filepath.Join(jars, "*"), filepath.Join("testdata", dir, source),
+	}
 }
 
 func TestNATSFileStore(t *testing.T) {
@@ -67,9 +79,16 @@ func TestNATSFileStore(t *testing.T) {
 	prepare(t, "sh", "testdata/nats/build.sh", dir)
 
 	nats := realLog{
-		sample:  []int{5, 8, 9, 78, 108, 128},
-		stride:  64,
-		blocked: 1,
+		sample:   []int{5, 8, 9, 78, 108, 128},
+		stride:   64,
+		blocked:  1,
+		whenFull: []vectors.Guarantee{vectors.FreesWhenFull},
+		fullBugs: []recordedBug{{
+			// The tombstone fits, and the directory for the new block does not.
+			row:      "nats-killed-purge",
+			violates: []vectors.Guarantee{vectors.Messages},
+			cause:    `the disk has no room for mkdir __new_msgs__ in deleteRecords`,
+		}},
 		waived: []vectors.Guarantee{
 			// fileStore.compactLocked unlinks whole blocks, oldest first, and then writes a tombstone for each
 			// further message. Nothing records the purge as a whole.
@@ -136,9 +155,10 @@ func library(t *testing.T, module, name string) string {
 
 func TestTidwallWAL(t *testing.T) {
 	wal := realLog{
-		sample: []int{1, 10, 30, 51, 60, 77},
-		stride: 16,
-		cheap:  true,
+		sample:   []int{1, 10, 30, 51, 60, 77},
+		stride:   16,
+		whenFull: []vectors.Guarantee{vectors.FreesWhenFull},
+		cheap:    true,
 		// It never fsyncs its directory, and writes a batch to each of its segments in turn.
 		waived:  []vectors.Guarantee{vectors.DurableRemoval, vectors.AtomicAppend, vectors.DurableReads, vectors.FailedFsync},
 		blocked: 1,
@@ -166,10 +186,11 @@ func TestTidwallWAL(t *testing.T) {
 
 func TestRaftWAL(t *testing.T) {
 	wal := realLog{
-		sample: []int{1, 10, 30},
-		stride: 32,
-		cheap:  true,
-		waived: []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync},
+		sample:   []int{1, 10, 30},
+		whenFull: []vectors.Guarantee{vectors.FreesWhenFull},
+		stride:   32,
+		cheap:    true,
+		waived:   []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync},
 		bugs: []recordedBug{{
 			row: `Every append fails with "segment is sealed"`, shownBy: 30,
 			violates: []vectors.Guarantee{vectors.Opens},
@@ -193,8 +214,9 @@ func TestRaftWAL(t *testing.T) {
 
 func TestEtcdWAL(t *testing.T) {
 	wal := realLog{
-		sample: []int{2, 10},
-		stride: 32,
+		sample:   []int{2, 10},
+		whenFull: []vectors.Guarantee{vectors.OpensWhenFull, vectors.FreesWhenFull},
+		stride:   32,
 		// Each entry of a batch is a record of its own, and recovery does not fsync what it has read.
 		waived: []vectors.Guarantee{vectors.AtomicAppend, vectors.DurableReads, vectors.FailedFsync},
 	}
@@ -209,9 +231,10 @@ func TestTan(t *testing.T) {
 	suite.Nightly(t)
 	const log = `tandb/node-<n>-<n>/<n>\.log`
 	tan := realLog{
-		sample: []int{10, 62},
-		stride: 64,
-		waived: []vectors.Guarantee{vectors.FailedFsync},
+		sample:   []int{10, 62},
+		whenFull: []vectors.Guarantee{vectors.OpensWhenFull},
+		stride:   64,
+		waived:   []vectors.Guarantee{vectors.FailedFsync},
 		bugs: []recordedBug{{
 			row: "The whole active log file is erased", shownBy: 62,
 			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableAppends, vectors.DurableRemoval, vectors.Opens},
@@ -255,4 +278,61 @@ func TestRaftLog(t *testing.T) {
 		}},
 	}
 	raftLog.check(t, filepath.Join(target, "debug", "raft-log-adapter"))
+}
+
+func TestPrometheusWAL(t *testing.T) {
+	suite.Nightly(t)
+	wal := realLog{
+		sample:   []int{9, 62},
+		stride:   32,
+		cheap:    true,
+		untested: []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites},
+		whenFull: []vectors.Guarantee{vectors.OpensWhenFull, vectors.FreesWhenFull},
+		bugs: []recordedBug{{
+			row: "A repair loses the whole segment", shownBy: 62,
+			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableAppends, vectors.DurableRemoval, vectors.SameInstant},
+			cause:    `recover is interrupted after rename wal/<n>`,
+			report:   `\]; crash; recover \[`,
+		}},
+		fullBugs: []recordedBug{{
+			row: "A repair loses the whole segment", shownBy: caseWithFullDisk,
+			violates: []vectors.Guarantee{vectors.Messages},
+			cause:    `the disk has no room for write wal/<n> in append, and for write wal/<n> in recover`,
+		}},
+	}
+	wal.check(t, library(t, "prometheus", "."))
+}
+
+func TestRatisLog(t *testing.T) {
+	suite.Nightly(t)
+	const segment = `current/log_inprogress_<n>`
+	ratis := realLog{
+		sample: []int{1, 2, 9},
+		stride: 128,
+		// Each entry of a batch is a record of its own, and recovery does not fsync what it has read.
+		waived:   []vectors.Guarantee{vectors.AtomicAppend, vectors.DurableReads, vectors.FailedFsync},
+		whenFull: []vectors.Guarantee{vectors.OpensWhenFull},
+		bugs: []recordedBug{{
+			row: "The term and the vote are lost", shownBy: 1,
+			violates: []vectors.Guarantee{vectors.Opens},
+			cause:    `a call on current/raft-meta\.tmp fails in (create|recover)`,
+			report:   `Failed to load \S+raft-meta`,
+		}, {
+			row: "The start fails with `ChecksumException`", shownBy: 1, masksTears: true,
+			violates: []vectors.Guarantee{vectors.Opens},
+			cause:    `a power loss tears a write of ` + segment,
+			report:   `\nstopped: .*(ChecksumException|IOException)`,
+		}, {
+			row: "The log has a gap", shownBy: 1,
+			violates: []vectors.Guarantee{vectors.Opens},
+			cause:    fmt.Sprintf(inheritedCause, segment),
+			report:   `\]; crash; recover`,
+		}},
+		fullBugs: []recordedBug{{
+			row: "The term and the vote are lost", shownBy: 1,
+			violates: []vectors.Guarantee{vectors.Opens},
+			cause:    `the disk has no room for .*write current/raft-meta\.tmp in recover`,
+		}},
+	}
+	ratis.check(t, javaAdapter(t, "ratis", "RatisAdapter.java")...)
 }

@@ -33,6 +33,11 @@ type realLog struct {
 	bugs   []recordedBug
 	// blocked is the number of faults that the sample's steps do not get, because a bug ends their case before them.
 	blocked int
+	// untested has the guarantees that the adapter's features leave out, apart from those of bookmarks.
+	untested []vectors.Guarantee
+	// whenFull has those of the full disk's own guarantees that the log does not give, and fullBugs its other failures there.
+	whenFull []vectors.Guarantee
+	fullBugs []recordedBug
 }
 
 // A recordedBug is a row of docs/bugs/README.md.
@@ -104,11 +109,34 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 			l.checkReport(t, runCases(t, quick(all), false), quick(all))
 		})
 	}
+	t.Run("full-disk", func(t *testing.T) {
+		suite.Nightly(t)
+		l.checkFullDisk(t, numbered(all, []int{caseWithFullDisk}), adapter)
+	})
 	t.Run("long", func(t *testing.T) {
 		suite.Nightly(t)
 		long := slices.DeleteFunc(slices.Clone(all), func(c vectordriver.Case) bool { return c.Quick })
 		l.kindsByRow(t, runCases(t, every(l.stride, long), true))
 	})
+}
+
+// caseWithFullDisk is the case that the commands with --full-disk name, because it has few faults of its own.
+const caseWithFullDisk = 13
+
+// checkFullDisk requires that the log needs each of its waivers on a full disk, and has only the recorded bugs there.
+func (l realLog) checkFullDisk(t *testing.T, cases []vectordriver.Case, adapter []string) {
+	o := vectordriver.Options{Waive: slices.Concat(l.waived, l.whenFull), Smoke: true, FullDisk: true, SegmentLimit: vectordriver.DefaultSegmentLimit}
+	report := runCommand(t, cases, o, adapter...)
+	t.Log(report)
+	require.Empty(t, report.Undecided)
+	for _, g := range l.whenFull {
+		require.Equal(t, vectordriver.Waived, status(report, g), g)
+	}
+	l.bugs = slices.Concat(l.fullBugs, l.bugs)
+	kinds := l.kindsByRow(t, report)
+	for _, b := range l.fullBugs {
+		require.NotEmpty(t, kinds[b.row], "the report must show this bug: %s", b.row)
+	}
 }
 
 // numbered returns the cases with the given numbers.
@@ -133,12 +161,13 @@ func (l realLog) checkReport(t *testing.T, report *vectordriver.Report, cases []
 	}
 	for _, row := range report.Guarantees {
 		ofBookmarks := !l.bookmarks && (row.Guarantee == vectors.Bookmarks || row.Guarantee == vectors.BookmarkStays)
+		leftOut := ofBookmarks || slices.Contains(l.untested, row.Guarantee)
 		masked := row.Guarantee == vectors.TornWrites && masksTears
 		if row.Guarantee == vectors.TornWrites && report.Smoke && l.cheap {
 			continue // only some appends of a class can be torn within a page, so the whole run decides
 		}
 		untested := row.Status == vectordriver.NotTested || masked && row.Status == vectordriver.Undecided
-		require.Equal(t, ofBookmarks || masked, untested, "%s is %s", row.Guarantee, row.Status)
+		require.Equal(t, leftOut || masked, untested, "%s is %s", row.Guarantee, row.Status)
 		require.False(t, row.Status == vectordriver.Undecided && (report.Complete || len(l.bugs) == 0), row.Guarantee)
 		require.Equal(t, slices.Contains(l.waived, row.Guarantee), row.Status == vectordriver.Waived, "%s is %s", row.Guarantee, row.Status)
 	}
@@ -168,8 +197,8 @@ func (l realLog) kindsByRow(t *testing.T, report *vectordriver.Report) map[strin
 func (l realLog) checkTrackRecord(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/bugs/README.md")
 	require.NoError(t, err)
-	for _, b := range l.bugs {
-		row := regexp.MustCompile(regexp.QuoteMeta(b.row) + `(\.txt\)|.*--case ` + caseName(b.shownBy) + ` -- )`)
+	for _, b := range slices.Concat(l.bugs, l.fullBugs) {
+		row := regexp.MustCompile(regexp.QuoteMeta(b.row) + `(\.txt\)|.*--case ` + caseName(b.shownBy) + `( --full-disk)? -- )`)
 		require.True(t, row.Match(text), "no row of the track record matches %s", row)
 	}
 }
