@@ -99,7 +99,6 @@ func TestReplicaNeedsItsReserveOnAFullDisk(t *testing.T) {
 func TestReportSaysThatAMappingNeverFindsTheDiskFull(t *testing.T) {
 	suite.Integration(t)
 	needFUSE(t)
-	// This log reads only the first 64 KiB of its file, so the cases fail even with room.
 	report := runCommand(t, stored(t, "delete-records-013"), onAFullDisk(), recordLog(t, "maps")...)
 	require.Contains(t, report.String(), "; the full disk has refused no store to a mapping")
 }

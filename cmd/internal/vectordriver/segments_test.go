@@ -53,6 +53,19 @@ func TestFilledSegmentIsRemoved(t *testing.T) {
 	require.Contains(t, violated(report), vectors.Messages, report.String())
 }
 
+func TestPurgeRemovesTheFilling(t *testing.T) {
+	suite.Integration(t)
+	needFUSE(t)
+	o := onAFullDisk(vectors.FailedFsync, vectors.FreesWhenFull)
+	report := runCommand(t, stored(t, "purge-017"), o, pythonLog(t, "segments.py", "2048 purges")...)
+	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+	require.NotNil(t, report.Filling)
+
+	o.FullDisk, o.FailFast = false, true
+	report = runCommand(t, stored(t, "purge-017"), o, pythonLog(t, "segments.py", "2048 purges purges-last-segment")...)
+	require.Contains(t, report.String(), "  expected  nothing of the filling\n")
+}
+
 func TestFailuresOfTheFillingCount(t *testing.T) {
 	require.Equal(t, []vectors.Guarantee{vectors.Opens}, violated(runSegmentLog(t, "002", "65536 exits-at-roll")))
 	report := runSegmentLog(t, "002", "65536 cuts-long-records")

@@ -19,6 +19,7 @@ SWITCHES = {
     "has-ballast": "A deletion on a full disk first empties a ballast.",
     "writes-at-open": "The recovery writes a new file.",
     "refuses-pages": "A message of more than 1000 bytes is refused.",
+    "purges": "The adapter runs the suite purge, with a bookmark.",
     "never-deletes": "A deletion removes nothing, and answers with the start 0.",
     "lazy": "Only a checkpoint syncs a record, so appends are not durable.",
     "kills-only": "Nothing is synced, and the adapter declares that. A long record takes several writes.",
@@ -29,6 +30,7 @@ SWITCHES = {
     "acks-when-full": "An append that finds no room is acknowledged.",
     "keeps-partial-record": "The log goes on after a failed write, and does not cut off the part that it has written.",
     "erases-when-full": "The recovery writes a file, and unlinks the first segment if that fails.",
+    "purges-last-segment": "A purge removes only the messages of the last segment.",
     "empties-at-open": "The recovery discards every record.",
     "frees-too-much": "With `frees`, a deletion also unlinks the segment that holds its offset.",
     "exits-at-roll": "The adapter exits once it has created a segment for an append.",
@@ -40,7 +42,7 @@ SWITCHES = {
 SEGMENT_SIZE = int(sys.argv[1])
 ON = frozenset(sys.argv[2:])
 Object = dict[str, Any]
-Record = list[Any]  # the start, the offset of a batch, and its messages
+Record = list[Any]  # the start, the offset of a batch, its messages, and any new generation and bookmark
 
 
 class Log:
@@ -51,6 +53,8 @@ class Log:
         self.base = 0  # the first offset of that segment
         self.start = 0
         self.end = 0
+        self.generation = 0
+        self.bookmark = -1
         self.messages: dict[int, str] = {}
         self.ends: dict[int, int] = {}  # by segment
 
@@ -126,8 +130,8 @@ class Log:
         finally:
             os.close(fd)
 
-    def store(self, start: int, batch: list[str]) -> None:
-        record = [start, self.end, batch]
+    def store(self, start: int, batch: list[str], *purge_state: int) -> None:
+        record = [start, self.end, batch, *purge_state]
         size = self.end - self.base if "counts" in ON else os.fstat(self.fd).st_size
         rolls = size >= SEGMENT_SIZE or start > self.start and "rolls-at-deletion" in ON
         if rolls:
@@ -150,7 +154,11 @@ class Log:
         self.perform(record)
 
     def perform(self, record: Record) -> None:
-        self.start, offset, batch = record
+        self.start, offset, batch, *purge_state = record
+        if purge_state:
+            if purge_state[0] > self.generation:
+                offset = self.base if "purges-last-segment" in ON else 0
+            self.generation, self.bookmark = purge_state
         self.messages.update(enumerate(batch, offset))
         self.ends[self.segment] = self.end = offset + len(batch)
 
@@ -171,6 +179,12 @@ class Log:
                 raise OSError("message too long")
             for batch in [[m] for m in op["messages"]] if "splits-batch" in ON else [op["messages"]]:
                 self.store(self.start, batch)
+        elif op["kind"] == "purge" and op["generation"] > self.generation:
+            self.store(0, [], op["generation"], -1)
+        elif op["kind"] == "storeBookmark" and op["generation"] == self.generation:
+            self.store(0, [], self.generation, op["offset"])
+        elif op["kind"] == "deleteBookmark":
+            self.store(0, [], self.generation, -1)
         elif op["kind"] == "deleteRecords":
             offset = self.end if op["offset"] == -1 else op["offset"]
             if not 0 <= offset <= self.end:
@@ -191,6 +205,8 @@ def answer(request: Object) -> Object:
         features = ["directory", *ON & {"kills-only"}]
         features += ["survives-errors"] if "keeps-partial-record" in ON else []
         features += [] if "lazy" in ON else ["durable-appends"]
+        if "purges" in ON:
+            return {"suites": ["purge"], "features": [*features, "bookmarks"]}
         return {"suites": ["delete-records"], "features": features}
     if request["do"] == "open":
         log = Log()
@@ -202,7 +218,7 @@ def answer(request: Object) -> Object:
     elif request["do"] == "apply":
         return log.apply(request["op"])
     elif request["do"] == "view":
-        return {"view": {"start": log.start, "end": log.end, "messages": log.read(0)}}
+        return {"view": {"start": log.start, "end": log.end, "messages": log.read(0), "bookmark": log.bookmark}}
     elif request["do"] == "read":
         return {"messages": log.read(request["from"])}
     return {}
