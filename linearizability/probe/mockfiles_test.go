@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -96,13 +97,17 @@ func serveFiles(addr, dir, quirks string) {
 		defer mu.Unlock()
 		if layout == "" {
 			r.Topic = ""
-		} else {
-			defer func() {
-				if recover() != nil {
-					topics[r.Topic].stopped, readOnly = true, layout == coupledTopics
-				}
-			}()
 		}
+		defer func() {
+			switch failure := recover(); {
+			case failure == nil:
+			case layout == "": // before the lock is released, or another request could see a change that is not durable
+				fmt.Fprintln(os.Stderr, "panic:", failure)
+				os.Exit(2)
+			default:
+				topics[r.Topic].stopped, readOnly = true, layout == coupledTopics
+			}
+		}()
 		s := open(r.Topic)
 		served = !s.stopped && !(readOnly && r.F == operation.Append) && out.Encode(s.serve(r)) == nil
 		if work := s.deferred; work != nil {
