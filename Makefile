@@ -254,7 +254,7 @@ server-probe: build server ## probe three purgelabd nodes under faults (needs FU
 	  --force --out $(OUT)/server-probe/defect || code=$$?; [ $$code = 1 ]
 
 kafka-clients: ## install Apache Kafka and seven clients; compare purgelabd with Kafka, and run the clients against it
-	$(MAKE) test-e2e SERVERS=kafka-clients PACKAGES="./cmd/purgelabd/internal/kafkaapi ./linearizability/internal/kafkacase"
+	$(MAKE) test-e2e SERVERS=kafka-clients PACKAGES="./cmd/purgelabd/internal/kafkaapi ./linearizability/internal/kafkacase ./cmd/internal/kafkarecord"
 
 STORAGE := ./cmd/purgelabd/internal/storage
 COMMA   := ,

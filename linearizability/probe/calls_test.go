@@ -127,7 +127,7 @@ func TestStateThatTheDiskLacksIsUndecided(t *testing.T) {
 func TestCallThatTheDiskLacksIsUndecided(t *testing.T) {
 	t.Parallel()
 	r := replayOnFiles(t, needsPipe, "append m1\npurge\npower all\n")
-	require.Equal(t, verdict.Undecided, r.Verdict)
+	require.Equal(t, verdict.Undecided, r.Verdict, r.Reason)
 	require.Contains(t, r.Reason, "node-1 called mknod")
 }
 
@@ -208,7 +208,7 @@ func TestTrialsShareOnlyABrokerThatIsolatesItsTopics(t *testing.T) {
 		r := explore(t, x)
 		require.Equal(t, r.Probes, r.Passed, "%v %v %s", titles(r.Groups), r.Undecided, r.Reason)
 		require.Equal(t, verdict.Undecided, r.Verdict, "the purge of an empty log shows nothing")
-		require.Contains(t, r.Reason, "no reply shows that a purge took effect")
+		require.Contains(t, r.Reason, "the removal of a message, which needs 2 steps")
 		require.Equal(t, r.Scopes[0].Calls.Seen, r.Scopes[0].Calls.Hit)
 		require.Equal(t, shares, servers.Load() < int64(r.Probes), layout)
 	}

@@ -1,6 +1,7 @@
 package crashstate
 
 import (
+	"fmt"
 	"slices"
 
 	"purgelab/linearizability/probe/internal/fault"
@@ -52,6 +53,9 @@ func (p *Plan) Missing() (missing []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.listDue()
+	if p.scripts.Steps < exhaustive.ExampleSteps && !p.onlyRaces() {
+		missing = append(missing, fmt.Sprintf("the removal of a message, which needs %d steps", exhaustive.ExampleSteps))
+	}
 	for _, t := range p.trials {
 		if !t.required {
 			continue
