@@ -231,10 +231,11 @@ func TestTan(t *testing.T) {
 	suite.Nightly(t)
 	const log = `tandb/node-<n>-<n>/<n>\.log`
 	tan := realLog{
-		sample:   []int{10, 62},
-		whenFull: []vectors.Guarantee{vectors.OpensWhenFull},
-		stride:   64,
-		waived:   []vectors.Guarantee{vectors.FailedFsync},
+		sample:        []int{10, 62},
+		largeSegments: true,
+		whenFull:      []vectors.Guarantee{vectors.OpensWhenFull},
+		stride:        64,
+		waived:        []vectors.Guarantee{vectors.FailedFsync},
 		bugs: []recordedBug{{
 			row: "The whole active log file is erased", shownBy: 62,
 			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableAppends, vectors.DurableRemoval, vectors.Opens},
@@ -246,7 +247,7 @@ func TestTan(t *testing.T) {
 			cause:    fmt.Sprintf(inheritedCause, log),
 			report:   `stops at fsync \S+\.log\]; crash; recover`,
 		}, {
-			row: `fails with "crc mismatch"`, shownBy: 62,
+			row: `fails with "crc mismatch"`, shownBy: 62, masksTears: true,
 			violates: []vectors.Guarantee{vectors.Opens},
 			cause:    `a power loss tears a write of ` + log,
 			report:   `\nstopped: tan: crc mismatch\n`,

@@ -26,6 +26,8 @@ type realLog struct {
 	stride int
 	// cheap is set if the sample and the quick cases also get the faults at every call.
 	cheap bool
+	// largeSegments is set if a filling takes minutes, so that only the sample and the full disk get one.
+	largeSegments bool
 	// bookmarks is set if the adapter stores them.
 	bookmarks bool
 	// waived has the guarantees that the log does not give. It must violate each, or it needs no waiver.
@@ -75,7 +77,11 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 	l.checkTrackRecord(t)
 	all := generated(t, vectors.DeleteRecordsSuite)
 	runCases := func(t *testing.T, cases []vectordriver.Case, smoke bool) *vectordriver.Report {
-		report := runCommand(t, cases, vectordriver.Options{Waive: l.waived, Smoke: smoke, SegmentLimit: vectordriver.DefaultSegmentLimit}, adapter...)
+		o := vectordriver.Options{Waive: l.waived, Smoke: smoke}
+		if !l.largeSegments || strings.HasSuffix(t.Name(), "/sample") {
+			o.SegmentLimit = vectordriver.DefaultSegmentLimit
+		}
+		report := runCommand(t, cases, o, adapter...)
 		t.Log(report)
 		require.Empty(t, report.Undecided)
 		return report
