@@ -37,7 +37,8 @@ func TestOutsideModelGetsTheVerdictOfTLC(t *testing.T) {
 	assert.Equal(t, exitUsage, code, out)
 	assert.Contains(t, out, "Community imports SequencesExt, and there is no SequencesExt.tla beside it")
 
-	if code, out = check(filepath.Join(dir, "Shown.cfg")); code != exitPass { // a newer TLC knows ALIAS
+	code, out = check(filepath.Join(dir, "Shown.cfg"))
+	if code != exitPass { // a newer TLC knows ALIAS
 		assert.Equal(t, exitUsage, code, out)
 		assert.Contains(t, out, "does not know ALIAS: remove that from Shown.cfg, or set TLA2TOOLS_JAR")
 	}

@@ -129,14 +129,16 @@ func crashAtEveryCall(t *testing.T, scenario func(arm func(c *cluster, id int) (
 			scenario(func(c *cluster, id int) func(int) {
 				calls := 0
 				c.disks[id-1].Arm(func(vfs.Label, string) crashfs.Action {
-					if calls++; calls == at {
+					calls++
+					if calls == at {
 						return crashfs.CrashAfter
 					}
 					return crashfs.Continue
 				})
 				return func(ticks int) {
 					for range ticks {
-						if c.passTicks(1); c.disks[id-1].Crashed() {
+						c.passTicks(1)
+						if c.disks[id-1].Crashed() {
 							crashed = true
 							c.crash(id, power)
 							c.bootSmall(id)

@@ -21,7 +21,8 @@ func (t Tool) Shared() (shared Tool, release func()) {
 	if t.pool != nil || t.Build != mavenBuild.name || t.launcher == "" {
 		return t, func() {}
 	}
-	if t.pool = processPool.Load(); t.pool != nil {
+	t.pool = processPool.Load()
+	if t.pool != nil {
 		return t, func() {}
 	}
 	t.pool = newPool()

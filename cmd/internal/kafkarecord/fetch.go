@@ -130,7 +130,8 @@ func (c *connection) completeFetch(req *kmsg.FetchRequest, resp *kmsg.FetchRespo
 
 // sessionOf returns all partitions that a request reads, and those that it names.
 func (c *connection) sessionOf(req *kmsg.FetchRequest) (session fetchSession, named []address) {
-	if session = c.sessions[req.SessionID]; session == nil || req.SessionEpoch <= 0 {
+	session = c.sessions[req.SessionID]
+	if session == nil || req.SessionEpoch <= 0 {
 		session = fetchSession{}
 	}
 	for _, t := range req.Topics {

@@ -64,7 +64,8 @@ func createHistory(path string) (*historyFile, error) {
 		return nil, err
 	}
 	h := &historyFile{file: file, buffer: append([]byte(signature), contractLine(history.Declaration{Excerpt: "sparse"})...)}
-	if h.flush(); h.err != nil {
+	h.flush()
+	if h.err != nil {
 		return nil, errors.Join(h.err, file.Close())
 	}
 	return h, nil
@@ -110,7 +111,8 @@ func (h *historyFile) close(allow []string, faultFree bool, s Summary) error {
 	for _, text := range s.Errors {
 		h.comment("error", text)
 	}
-	if h.flush(); h.err == nil {
+	h.flush()
+	if h.err == nil {
 		_, h.err = h.file.WriteAt(contractLine(history.Declaration{Allow: allow}), int64(len(signature)))
 	}
 	if err := cmp.Or(h.err, h.file.Close()); err != nil {

@@ -68,7 +68,8 @@ func frameOf(req kmsg.Request) []byte { return new(kmsg.RequestFormatter).Append
 func replyTo(request []byte, resp kmsg.Response) []byte {
 	h, _, _ := decodeRequest(request)
 	body := binary.BigEndian.AppendUint32(nil, uint32(h.correlation))
-	if resp.SetVersion(h.version); resp.IsFlexible() && h.key != kmsg.ApiVersions {
+	resp.SetVersion(h.version)
+	if resp.IsFlexible() && h.key != kmsg.ApiVersions {
 		body = append(body, 0)
 	}
 	return framed(resp.AppendTo(body))

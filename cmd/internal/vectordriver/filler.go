@@ -220,7 +220,8 @@ func (t *filler) refine(size int) error {
 			return nil
 		}
 		t.filling = t.without(size)
-		if size /= refinement; size < refinement {
+		size /= refinement
+		if size < refinement {
 			size = 1
 		}
 	}
