@@ -19,8 +19,8 @@ type Machine struct {
 	ID     int
 	Disk   *crashfs.Disk
 	Faults *faultfs.Set // injected I/O errors; nil if the disk never fails
-	// Wrap, if not nil, wraps the file system that FS returns.
-	Wrap func(vfs.FS) vfs.FS
+	// Volume, if not nil, wraps the file system that FS returns.
+	Volume interface{ Wrap(vfs.FS) vfs.FS }
 	// Off is set by a power loss. The driver clears it when it boots the machine.
 	Off bool
 
@@ -39,8 +39,8 @@ func (m *Machine) FS() vfs.FS {
 	if m.Faults != nil {
 		fs = m.Faults.Wrap(fs)
 	}
-	if m.Wrap != nil {
-		fs = m.Wrap(fs)
+	if m.Volume != nil {
+		fs = m.Volume.Wrap(fs)
 	}
 	return fs
 }

@@ -57,6 +57,8 @@ func (v *volume) Release() bool { return reserve.Release(v) }
 
 func (v *volume) Wrote(int) {}
 
+func (v *volume) Wrap(fs vfs.FS) vfs.FS { return reserve.Wrap(fs, v) }
+
 func (v *volume) space() replica.Space { return reserve.Measure(v, reserve.DefaultBytes) }
 
 // crowd lets the other program take so much that the given number of bytes is free, counting the ballast.
@@ -99,7 +101,7 @@ func (c *Cluster) LimitDisks(bytes []int64, longJournals bool) {
 		c.schedule(Millisecond, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
 		m.volume = &volume{machine: m.Machine, total: m.Disk.Used(blockBytes) + bytes[id-1]}
 		m.volume.space() // allocates the ballast
-		m.Wrap = func(fs vfs.FS) vfs.FS { return reserve.Wrap(fs, m.volume) }
+		m.Volume = m.volume
 		fileBytes = min(fileBytes, bytes[id-1]/filesPerDisk)
 	}
 	c.limited, c.limitedAt, c.o.PromptRemoval = true, c.now, true
