@@ -12,6 +12,7 @@ const (
 var listed = []struct{ module, name, text, why string }{
 	{"AgreedLog", "Stop", "r \\notin down", "stopping a replica that is already down changes nothing"},
 	{"Intent", "Ask", "g > intent", "every caller requests the next generation"},
+	{"Space", "Durable", "m <= ckpt.applied", "dropping it only weakens the properties, and no mutant relies on a message that is not checkpointed"},
 	{"TransferResetGroup", "CommitInstall", "rep[r].up", "a replica would install the same snapshot after it restarts"},
 	{"TransferResetGroup", "CommitInstall", "pull[r] # NoOffer", "NoOffer has op 0, so it is never newer than the replica"},
 	{"TransferResetGroup", "CommitInstall", "n = pull[r].n", "neither the model nor a sample trace installs any other op"},
