@@ -7,7 +7,6 @@ import (
 	"purgelab/impl/host"
 	"purgelab/impl/internal/reserve"
 	"purgelab/impl/replica"
-	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )
@@ -26,68 +25,33 @@ const (
 	filesPerDisk = 32
 )
 
-// volume is the file system on a machine's disk. The ballast and the other program have no files, but reduce the
-// capacity of the disk. It implements reserve.Volume and reserve.Owner.
-type volume struct {
-	machine                *host.Machine
-	total, ballast, others int64 // bytes
-}
-
-func (v *volume) apply() {
-	v.machine.Disk.SetCapacity(crashfs.Capacity{Bytes: v.total - v.ballast - v.others, BlockBytes: blockBytes})
-}
-
-func (v *volume) Usage() (free, total int64) {
-	v.apply() // a fault may have replaced the disk
-	return v.machine.Disk.Free(), v.total
-}
-
-func (v *volume) Ballast() int64 { return v.ballast }
-
-func (v *volume) ResizeBallast(from, to int64) error {
-	if to-from > v.machine.Disk.Free() {
-		return vfs.ErrNoSpace
-	}
-	v.ballast = to
-	v.apply()
-	return nil
-}
-
-func (v *volume) Release() bool { return reserve.Release(v) }
-
-func (v *volume) Wrote(int) {}
-
-func (v *volume) Wrap(fs vfs.FS) vfs.FS { return reserve.Wrap(fs, v) }
-
-func (v *volume) space() replica.Space { return reserve.Measure(v, reserve.DefaultBytes) }
-
 // crowd lets the other program take so much that the given number of bytes is free, counting the ballast.
-func (v *volume) crowd(free int64) {
-	v.others = max(0, v.total-v.machine.Disk.Used(blockBytes)-free)
-	v.apply()
+func (m *machine) crowd(free int64) {
+	m.volume.Others = max(0, m.volume.Total-m.Disk.Used(blockBytes)-free)
+	m.volume.Apply()
 }
 
 // spaceOf returns the function that reports a machine's free space to its replicas, or nil if its disk has no capacity.
 func (c *Cluster) spaceOf(m *machine) func() replica.Space {
 	if c.limited {
-		return m.volume.space
+		return m.volume.Space
 	}
 	if c.o.FullDisks == 0 {
 		return nil
 	}
 	if m.volume == nil {
-		m.volume = &volume{machine: m.Machine, total: largeDiskBytes}
+		m.volume = &host.Volume{Machine: m.Machine, BlockBytes: blockBytes, Total: largeDiskBytes}
 	}
 	period, draw := int64(-1), 0
 	return func() replica.Space {
 		if now := c.now / crowdedPeriod; now != period {
 			period, draw = now, Split(c.o.Seed, fmt.Sprintf("space-%d-%d", m.ID, now)).IntN(100)
 		}
-		m.volume.others = 0
+		m.volume.Others = 0
 		if draw < c.o.FullDisks {
-			m.volume.crowd(reserve.DefaultBytes(largeDiskBytes) - blockBytes)
+			m.crowd(reserve.DefaultBytes(largeDiskBytes) - blockBytes)
 		}
-		return m.volume.space()
+		return m.volume.Space()
 	}
 }
 
@@ -99,8 +63,8 @@ func (c *Cluster) LimitDisks(bytes []int64, longJournals bool) {
 		m := &c.machines[id]
 		c.down(m, false)
 		c.schedule(Millisecond, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
-		m.volume = &volume{machine: m.Machine, total: m.Disk.Used(blockBytes) + bytes[id-1]}
-		m.volume.space() // allocates the ballast
+		m.volume = &host.Volume{Machine: m.Machine, BlockBytes: blockBytes, Total: m.Disk.Used(blockBytes) + bytes[id-1]}
+		m.volume.Space() // allocates the ballast
 		m.Volume = m.volume
 		fileBytes = min(fileBytes, bytes[id-1]/filesPerDisk)
 	}
@@ -124,15 +88,15 @@ func (c *Cluster) enlargeForSecondLog(m *machine, s *slot, i op.Incarnation) {
 	}
 	for id := 1; id <= c.o.Replicas; id++ {
 		v := c.machines[id].volume
-		v.total, v.others = largeDiskBytes, 0
-		v.apply()
+		v.Total, v.Others = largeDiskBytes, 0
+		v.Apply()
 	}
 }
 
 // TakeFreeSpace lets another program take all that is free on a machine's disk. It needs LimitDisks.
 func (c *Cluster) TakeFreeSpace(id int) {
-	v := c.machines[id].volume
-	v.crowd(v.ballast)
+	m := &c.machines[id]
+	m.crowd(m.volume.Ballast())
 }
 
 // Room returns the bytes that partition p could hold on every disk before that disk counts as full. If that is less
@@ -142,10 +106,10 @@ func (c *Cluster) Room(p int, least int64) int64 {
 	for id := 1; id <= c.o.Replicas; id++ {
 		m := &c.machines[id]
 		v := m.volume
-		here := v.total - v.others - reserve.DefaultBytes(v.total) - m.Disk.Used(blockBytes) + m.bytesUnder(c.shards[p].dir())
-		returned := min(max(0, least-here), v.others)
-		v.others -= returned
-		v.apply()
+		here := v.Total - v.Others - reserve.DefaultBytes(v.Total) - m.Disk.Used(blockBytes) + m.bytesUnder(c.shards[p].dir())
+		returned := min(max(0, least-here), v.Others)
+		v.Others -= returned
+		v.Apply()
 		room = min(room, here+returned)
 	}
 	return room
@@ -165,7 +129,7 @@ func (m *machine) bytesUnder(dir string) (bytes int64) {
 func (c *Cluster) FullDisk(p int) *Obstacle {
 	for id := 1; id <= c.o.Replicas; id++ {
 		m := &c.machines[id]
-		if s := m.volume.space(); s.Spare < 0 {
+		if s := m.volume.Space(); s.Spare < 0 {
 			return obstacle("disk-still-full", id, p, "the disk of machine %d is still full: partition %d takes %d bytes there, and %d are free",
 				id, p, m.bytesUnder(c.shards[p].dir()), s.Spare+s.Reserve)
 		}

@@ -45,6 +45,7 @@ type driver struct {
 	defects  defect.Set
 	policy   replica.Policy
 	variants replica.Variants
+	volume   *host.Volume // nil if the disk never fills
 
 	// The leader that the driver plays.
 	log        []proposal // op n of the specification is log[n-1], and op n+1 of the replica
@@ -111,6 +112,9 @@ func (d *driver) config(disk *crashfs.Disk) replica.Config {
 		Rand: rand.New(rand.NewPCG(1, uint64(d.Boots))), Sink: d, Defects: d.defects,
 	})
 	cfg.FS = d.Faults.Wrap(disk.FS())
+	if d.volume != nil {
+		cfg.FS, cfg.Space = d.volume.Wrap(cfg.FS), d.volume.Space
+	}
 	cfg.Transfer = replica.TransferOptions{ChunkBytes: 1, Window: 1} // a chunk for each batch
 	if d.design == replica.Advance {
 		cfg.SegmentBytes = 1 // a file for each batch

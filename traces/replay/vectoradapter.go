@@ -19,13 +19,8 @@ import (
 	"purgelab/traces/vectors/adapter"
 )
 
-// A server takes no messages once only its reserve is free. It keeps half of the reserve from other programs in a
-// ballast, which it gives up when a write finds no room. These sizes are far below the server's defaults.
-const (
-	blockBytes   = 4096
-	reserveBytes = 16 * blockBytes
-	ballastBytes = reserveBytes / 2
-)
+// From the first request for a limit, a replica's file system has volumeBytes. The server's reserve is then 128 KiB.
+const volumeBytes, blockBytes = 1 << 20, 4096
 
 // NewVectorAdapter returns a function that answers the requests of "purgelab vectors run" with two
 // followers on disks in memory. The design is ordered for the purge suite, and advance for DeleteRecords.
@@ -41,6 +36,8 @@ type vectorAdapter struct {
 	variants replica.Variants
 	defects  defect.Set
 	replicas [2]vectorRun
+	// wholeBallast is the size of a ballast of which nothing has been released.
+	wholeBallast int64
 }
 
 func (a *vectorAdapter) answer(q adapter.Request) adapter.Reply {
@@ -77,19 +74,14 @@ func (a *vectorAdapter) perform(q adapter.Request, reply *adapter.Reply) error {
 		if err != nil {
 			return err
 		}
-		d.variants = a.variants
+		d.variants, d.volume = a.variants, &host.Volume{Machine: d.Machine, BlockBytes: blockBytes}
 		a.replicas[q.Replica] = vectorRun{driver: d}
 		return a.replicas[q.Replica].restart()
 	case adapter.Limit:
-		// The ballast counts as used, and the replica's writes may take it.
-		r.Disk.SetCapacity(crashfs.Capacity{})
-		if *q.Bytes > 0 {
-			r.Disk.SetCapacity(crashfs.Capacity{Bytes: *q.Bytes, BlockBytes: blockBytes})
-		}
-		reply.Used = new(r.Disk.Used(blockBytes) + ballastBytes)
+		reply.Used = new(a.limit(r.volume, *q.Bytes))
 		return nil
 	case adapter.Apply:
-		if q.Op.Kind == vectors.Append && r.Disk.Free() < reserveBytes { // the leader refuses it
+		if q.Op.Kind == vectors.Append && r.volume.Space().Spare < 0 { // the leader refuses it
 			reply.Result = adapter.Refused
 			return nil
 		}
@@ -130,6 +122,18 @@ func (a *vectorAdapter) perform(q adapter.Request, reply *adapter.Reply) error {
 		return r.readFrom(op.Offset(*q.From), reply)
 	}
 	return fmt.Errorf("unknown request %q", q.Do)
+}
+
+// limit lets another program take all of the file system but the given bytes, or nothing if that is 0. It returns the bytes
+// in use. Those include the whole ballast, because the release of a ballast must not pass for freed space.
+func (a *vectorAdapter) limit(v *host.Volume, bytes int64) (used int64) {
+	v.Total, v.Others = volumeBytes, 0
+	if bytes > 0 {
+		v.Others = max(0, volumeBytes-bytes)
+	}
+	v.Space() // allocates the ballast if there is room
+	a.wholeBallast = max(a.wholeBallast, v.Ballast())
+	return v.Machine.Disk.Used(blockBytes) + a.wholeBallast
 }
 
 // arm prepares a fault, and returns the function that ends it. A crash starts from a copy of the disk that

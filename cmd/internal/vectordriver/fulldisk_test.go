@@ -82,7 +82,7 @@ func TestReplicaNeedsItsReserveOnAFullDisk(t *testing.T) {
 		require.Equal(t, vectordriver.Held, status(report, vectors.FreesWhenFull))
 
 		// Another program has taken the ballast.
-		const ballastBytes = 32 << 10
+		const ballastBytes = 64 << 10
 		log := ownReplica(t, replica.Variants{}, "")
 		report = run(t, stored(t, name), o, vectordriver.Func(func(q adapter.Request) adapter.Reply {
 			reply := log(q)
