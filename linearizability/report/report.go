@@ -45,9 +45,9 @@ type Page struct {
 	// Runs appear with the failed ones first. The first one is expanded, above the tables.
 	Runs   []Run
 	Footer string
-	// Comparison, if not nil, comes before everything else.
+	// Comparison, if not nil, follows the first run.
 	Comparison *Comparison
-	// Sections follow the comparison.
+	// Sections precede the first run.
 	Sections []Section
 	// Script, if not nil, follows the first run.
 	Script *Script

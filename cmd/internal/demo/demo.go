@@ -82,9 +82,10 @@ type demo struct {
 	page    report.Page
 	verdict verdict.Verdict
 	samples []sample
-	// counterexamples are the sections of the models that TLC found violated.
-	counterexamples []report.Run
-	tally           tally
+	// realBugs are the sections of the recordings with a violation, and counterexamples those of the models that
+	// TLC found violated. The report shows them in this order, after any failure.
+	realBugs, counterexamples []report.Run
+	tally                     tally
 	// How often each topic occurred in models that passed, in runs that were decided,
 	// and in traces that were accepted.
 	inModels, inRuns, inTraces counts
@@ -142,28 +143,8 @@ func (d *demo) finish() (*Result, error) {
 		d.page.Lead += " Z3 is missing: " + d.MissingZ3
 	}
 	d.page.Comparison = d.tally.comparison()
-	d.page.Runs = withExampleFirst(append(d.counterexamples, d.page.Runs...))
+	d.page.Runs = slices.Concat(d.realBugs, d.counterexamples, d.page.Runs)
 	return r, rundir.WritePage(r.Report, d.page)
-}
-
-// exampleModel names the TLC model whose counterexample opens the demo's report. Its bug is that a
-// retried purge deletes a newer message.
-const exampleModel = "defect-duplicate-purge-wipes"
-
-// withExampleFirst moves the section that explains one bug step by step to the front. (The report
-// still shows real failures above it.) That section is a TLC counterexample or, if TLC did not run,
-// a simulated run with an expected violation.
-func withExampleFirst(sections []report.Run) []report.Run {
-	i := slices.IndexFunc(sections, func(r report.Run) bool { return r.Name == exampleModel })
-	if i < 0 {
-		i = slices.IndexFunc(sections, func(r report.Run) bool { return r.Verdict == report.Listed })
-	}
-	if i < 0 {
-		return sections
-	}
-	example := sections[i]
-	example.Name = "One bug, step by step: " + example.Name
-	return slices.Insert(slices.Delete(sections, i, i+1), 0, example)
 }
 
 // withSpec completes a command that the report suggests with the user's --spec flag, if any.

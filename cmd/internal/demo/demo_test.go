@@ -190,7 +190,7 @@ func TestRunsAndSamplesShowEveryTopic(t *testing.T) {
 	require.Equal(t, allTopics.String(), inSamples.String())
 }
 
-func TestPageLeadsWithTheComparisonAndOneBug(t *testing.T) {
+func TestPageLeadsWithTheRealBugAndTheComparison(t *testing.T) {
 	_, page := finished(t, func(d *demo) {
 		add := func(design string, replicas int, v verdict.Verdict) {
 			results := []verdict.Result{{Property: "Linearizable", Verdict: v}}
@@ -202,13 +202,12 @@ func TestPageLeadsWithTheComparisonAndOneBug(t *testing.T) {
 		add("reset-record", 3, verdict.Fail)
 		add("reset-record", 3, verdict.Pass)
 		add("reset-record", 1, verdict.Pass)
-		for _, name := range []string{"another", exampleModel} {
-			result := &tlc.Result{Verdict: tlc.Fail, Property: "NoFreshLoss"}
-			d.addModel(models.Outcome{Model: models.Model{Name: name}, Result: result, Verdict: tlc.Pass})
-		}
+		result := &tlc.Result{Verdict: tlc.Fail, Property: "NoFreshLoss"}
+		d.addModel(models.Outcome{Model: models.Model{Name: "planted"}, Result: result, Verdict: tlc.Pass})
+		require.NoError(t, d.checkRecordings(t.Context()))
 	})
-	require.Regexp(t, `(?s)does not apply.*held in 1 run<.*undecided in 1 of 2 runs.*broken in 1 of 2 runs.*`+
-		`<h2>One bug, step by step: `+exampleModel+`.*<h2>Verdicts`, page)
+	require.Regexp(t, `(?s)<h2>A real bug: [^<]*NATS 2\.9\.17.*lost append.*`+
+		`does not apply.*held in 1 run<.*undecided in 1 of 2 runs.*broken in 1 of 2 runs.*<h2>Verdicts.*<h2>More results.*planted`, page)
 }
 
 func TestInterruptedDemoIsUndecided(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"purgelab/linearizability/check"
 	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
@@ -25,14 +24,14 @@ var recordingFiles embed.FS
 // checking it must find.
 type recording struct {
 	file, semantics, name string
-	// violation is what the check must find. It is empty for a healthy broker.
+	// violation is what the check must find, and bug describes its cause. Both are empty for a healthy broker.
 	violation judge.Class
+	bug       string
 }
 
 var recordings = []recording{
-	{"kafka-4.4.0.jsonl.zst", "kafka", "Kafka 4.4.0, 3 nodes", ""},
-	// After a restart this release replays a purge of one subject as a purge of all.
-	{"nats-2.9.17.jsonl.zst", "nats", "NATS 2.9.17, bug 4196", judge.LostAppend},
+	{"kafka-4.4.0.jsonl.zst", "kafka", "Kafka 4.4.0, 3 nodes", "", ""},
+	{"nats-2.9.17.jsonl.zst", "nats", "NATS 2.9.17, bug 4196", judge.LostAppend, "a restart replays the purge of one subject as a purge of all"},
 }
 
 // checkRecordings copies the recorded histories of real brokers into the output directory and checks
@@ -40,10 +39,11 @@ var recordings = []recording{
 func (d *demo) checkRecordings(ctx context.Context) error {
 	for _, r := range recordings {
 		begun, file := time.Now(), filepath.Join(d.Out, r.file)
-		found, err := r.check(ctx, file)
+		checked, err := r.check(ctx, file)
 		if err != nil {
 			return err
 		}
+		found := checked.Partitions[0]
 		v, detail := found.Verdict, found.Reason
 		switch {
 		case v == verdict.Undecided:
@@ -58,30 +58,39 @@ func (d *demo) checkRecordings(ctx context.Context) error {
 		if found.Verdict != verdict.Pass {
 			c.Replay = cmdline.New("check").Args(file).Flag("semantics", r.semantics).String()
 		}
+		if found.Verdict == verdict.Fail {
+			d.realBugs = append(d.realBugs, r.section(checked, c.Replay, v == verdict.Pass))
+		}
 		d.add(c, v)
 	}
 	return nil
 }
 
-func (r recording) check(ctx context.Context, file string) (check.Result, error) {
+// section explains the violation in a recording. known is set if it is the one that the demo expects.
+func (r recording) section(checked *contract.Report, replay string, known bool) report.Run {
+	s := report.Checked(checked.History, checked.Partitions, report.Order)
+	s.Name, s.Verdict, s.Replay = r.name, report.Fail, replay
+	if known {
+		s.Name, s.Verdict = "A real bug: "+r.bug+" ("+r.name+")", report.Listed
+	}
+	return s
+}
+
+func (r recording) check(ctx context.Context, file string) (*contract.Report, error) {
 	data, err := recordingFiles.ReadFile("recordings/" + r.file)
 	if err != nil {
-		return check.Result{}, err
+		return nil, err
 	}
 	if err := os.WriteFile(file, data, 0o644); err != nil {
-		return check.Result{}, err
+		return nil, err
 	}
 	c, err := contract.Find(r.semantics)
 	if err != nil {
-		return check.Result{}, err
+		return nil, err
 	}
 	h, err := contract.Load(foreign.Auto, file)
 	if err != nil {
-		return check.Result{}, err
+		return nil, err
 	}
-	rep, err := c.Judge(ctx, h, contract.Options{})
-	if err != nil {
-		return check.Result{}, err
-	}
-	return rep.Partitions[0], nil
+	return c.Judge(ctx, h, contract.Options{})
 }
