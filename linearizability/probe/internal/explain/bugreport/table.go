@@ -74,15 +74,16 @@ func (f *failure) stepTable(steps []adapter.ReportStep) report.Section {
 		if len(s.Requests) == 0 {
 			add(s.Text, "", "", "")
 		}
-		for _, q := range s.Requests {
+		for _, row := range rowsOf(s.Requests, f.decisive, counterparts) {
+			q, last := row[0], row[len(row)-1]
 			expected, old := "", "not sent"
 			if q.Op == f.decisive {
 				expected = f.describeExpected()
 			}
 			if o := counterparts[q.Line]; o != nil {
-				old = probe{Open(f.Old, f.Output)}.describeReply(o)
+				old = probe{Open(f.Old, f.Output)}.describeReplies(o, counterparts[last.Line])
 			}
-			add(f.explain(q.Op)+describeTime(q), f.describeReply(q.Op), expected, old)
+			add(f.explain(q.Op)+describeTime(q)+describeMessages(row, f.PayloadBytes()), f.describeReplies(q.Op, last.Op), expected, old)
 		}
 	}
 	return table
