@@ -72,7 +72,7 @@ func newProbeCmd() *cobra.Command {
 	fs.DurationVar(&f.Timeout, "timeout", f.Timeout, "how long a client waits for an answer")
 	fs.Uint64Var(&f.Seed, "seed", f.Seed, "selects the requests and faults, but not their timing")
 	fs.BoolVar(&f.exhaustive, "exhaustive", false, "run short scripts: those that a pass needs, and others for up to 2m")
-	fs.IntVar(&f.steps, "steps", 0, "with --exhaustive: most requests of a script")
+	fs.IntVar(&f.steps, "steps", 0, "with --exhaustive: most requests of a script, unless a pass requires it")
 	fs.StringVar(&f.shard, "shard", "", "with --exhaustive: run only part `K/N` of the scripts")
 	fs.DurationVar(&f.callWindow, "call-window", 0, "how long calls are recorded after a reply (default: 400ms)")
 	fs.StringArrayVar(&f.known, "known", nil, "`scripts`, as for --replay, whose failures do not fail the run")

@@ -118,7 +118,7 @@ func plantedBugs() []plantedBug {
 		},
 		{
 			withFeatures(stream, operation.FeatureRecreateTopic), "replica-misses-recreations", 2, 3, kill,
-			"append m1; kill follower; read; recreate-topic; elect",
+			"kill follower; read; append m1; recreate-topic; elect",
 		},
 		// Faults
 		{stream, "forgets-purges", 2, 1, kill, "append m1; purge; kill all"},

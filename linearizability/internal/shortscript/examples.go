@@ -47,11 +47,11 @@ func (s *Space) exampleCandidates(n int) []*Script {
 	return scripts
 }
 
-// Neighbours returns two scripts of at most n steps for each kind of request that is no removal. The request directly
+// Neighbours returns two scripts for each kind of request that is no removal. The request directly
 // precedes a removal of messages in one, and ends the other after such a removal. One more script ends with a Close, and one
 // leaves several messages in the log. All are in Scripts.
-func (s *Space) Neighbours(n int) (examples []Example) {
-	candidates := s.exampleCandidates(n)
+func (s *Space) Neighbours() (examples []Example) {
+	candidates := s.exampleCandidates(exampleSteps)
 	isQueue := !slices.ContainsFunc(candidates, func(s *Script) bool { return s.stored != 0 }) // its scripts do not track what is stored
 	removes := func(s *Script) bool {
 		return s.Len() > 1 && isPurge(s.step) && (s.previous.stored&^s.stored != 0 || isQueue && s.Steps()[0].F == operation.Append)
@@ -79,13 +79,13 @@ func (s *Space) Neighbours(n int) (examples []Example) {
 	return examples
 }
 
-// BacklogExamples returns a script of Backlogs for each size and each kind of removal, unless it has more than n steps.
-func (s *Space) BacklogExamples(n int) (examples []Example) {
+// BacklogExamples returns a script of Backlogs for each size and each kind of removal.
+func (s *Space) BacklogExamples() (examples []Example) {
 	named := map[string]bool{}
 	for _, script := range s.Backlogs() {
 		e, _ := script.asExample()
 		name := fmt.Sprintf("%s of %d messages", e.Name, len(script.previous.step.Ask.Payloads))
-		if script.Len() <= n && addAll(named, name) {
+		if addAll(named, name) {
 			examples = append(examples, Example{Script: script, Name: name})
 		}
 	}
@@ -106,11 +106,11 @@ func (s *Space) Removals(n int) (scripts []*Script) {
 	return scripts
 }
 
-// RemovalExamples returns a script of at most n steps for each kind of removal and each part of the log that it can take,
+// RemovalExamples returns a script for each kind of removal and each part of the log that it can take,
 // as in "purge subject of the newest message". It prefers the script that leaves the most messages, because the probe
 // begins a read at each of them. All are in Scripts.
-func (s *Space) RemovalExamples(n int) (examples []Example) {
-	for _, script := range s.exampleCandidates(n) {
+func (s *Space) RemovalExamples() (examples []Example) {
+	for _, script := range s.exampleCandidates(exampleSteps) {
 		e, _ := script.asExample()
 		part := script.removedPart()
 		if part == "" || !isPurge(script.step) || e.Refused {

@@ -92,8 +92,8 @@ type Sharer interface {
 
 // Config adjusts a test. Its zero value is valid.
 type Config struct {
-	// Steps bounds the requests of a script. Each further step makes about seven times as many scripts.
-	// 0 selects 4, or 3 with the flag -short and in TestCrashes.
+	// Steps bounds the requests of a script, unless a pass requires that script. Each further step makes about seven times
+	// as many scripts. 0 selects 4, or 3 with the flag -short and in TestCrashes.
 	Steps int
 	// RestartsOffsets is set if Purge deletes the bookmarks too, and the next message gets the offset at
 	// which the log began. Otherwise both the offsets and the bookmarks continue.

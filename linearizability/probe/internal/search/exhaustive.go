@@ -44,7 +44,7 @@ type Scope = exhaustive.Scope
 // fault at one call of its last purge. See package crashstate.
 type Exhaustive struct {
 	config.Options
-	// Steps bounds the requests of a script. 0 means that only the time limit ends the probe.
+	// Steps bounds the requests of a script, unless a pass requires that script. 0 means that only the time limit ends the probe.
 	Steps int
 	// TimeLimit is the time, from the first batch, after which no script begins. 0 means no limit if Steps is set, and
 	// otherwise DefaultTimeLimit for the scripts that a pass does not require.

@@ -50,9 +50,6 @@ func (e *exploring) makePlan(ctx context.Context, s *play.Survey) error {
 	if e.basis.Retention = profile.Contract().AllowsRetention(); e.basis.Retention {
 		e.out.Warn("the allowance retention lets any message vanish, so a pass shows that purged messages are gone, but not that a purge removed them")
 	}
-	if e.Steps == 1 && e.calls == nil {
-		e.requireRemoval(o)
-	}
 	if root.MaxFreeDelay > 0 {
 		measured := root.OneAppend()
 		measured.Steps = append(measured.Steps, script.Step{Verb: script.CheckSpace, Delay: root.MaxFreeDelay})
@@ -62,18 +59,6 @@ func (e *exploring) makePlan(ctx context.Context, s *play.Survey) error {
 		return nil
 	}
 	return e.inspectBaseline(ctx, profile)
-}
-
-// requireRemoval adds a script whose purge has a message to remove, which no script of one request has.
-func (e *exploring) requireRemoval(o exhaustive.Options) {
-	o.Steps, o.Shard = exhaustive.ExampleSteps, exhaustive.Shard{}
-	longer := exhaustive.New(o)
-	for _, p := range longer.Purgings(o.Steps) {
-		if p.Example {
-			e.scripts.require("a purge that removes a message", longer.Case(p, append(p.Before, p.Purge)).Script)
-			return
-		}
-	}
 }
 
 // inspectBaseline learns the baseline's version, and lists the features that the build under test has lost.

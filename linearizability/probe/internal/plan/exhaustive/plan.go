@@ -21,7 +21,7 @@ const MaxSteps = 12
 type Options struct {
 	Target string
 	Nodes  int
-	// Steps bounds the length of the scripts. 0 selects MaxSteps.
+	// Steps bounds the length of the scripts that are not required. 0 selects MaxSteps.
 	Steps int
 	// Faults holds faults that are steps of a script. Elects is set if the broker can move a topic's leader.
 	Faults []*fault.Fault

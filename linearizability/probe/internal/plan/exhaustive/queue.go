@@ -75,7 +75,8 @@ func (q *queue) open() bool { return !q.listed || q.taken < len(q.scripts) }
 func (q *queue) take() *Case {
 	if !q.listed {
 		q.listed = true
-		q.scripts = slices.DeleteFunc(q.list(), func(s placed) bool { return s.requests.Len() > q.lane.plan.Steps })
+		tooLong := func(s placed) bool { return s.requirement == nil && s.requests.Len() > q.lane.plan.Steps }
+		q.scripts = slices.DeleteFunc(q.list(), tooLong)
 		for _, s := range q.scripts {
 			q.undecided[s.requests.Len()]++
 		}

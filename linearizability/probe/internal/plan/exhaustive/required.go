@@ -42,7 +42,7 @@ func (p *Plan) RequiredLeft() bool {
 func (p *Plan) Requires(c *Case) bool { return c.requirement != nil }
 
 // addRequired moves the required scripts to the front of their lanes. A time limit can end a search anywhere, so a pass is
-// worth only as much as these scripts:
+// worth only as much as these scripts, and Options.Steps does not bound them:
 //
 //   - Each theme has each of its kinds of removal with each of its patterns of faults, and every refusal is provoked once.
 //   - With at most one fault, each other kind of request also precedes a removal, and follows one.
@@ -57,16 +57,16 @@ func (p *Plan) addRequired() {
 		if l.pattern.long && (isShape || p.SlowStart) || isShape && !isStorage && !l.addsRequests() {
 			continue
 		}
-		examples := l.space.Examples(p.Steps)
+		examples := l.space.Examples(MaxSteps)
 		if (!isShape || isStorage) && !l.pattern.long && l.theme != shortscript.Transfer {
-			examples = append(examples, l.space.Neighbours(p.Steps)...)
+			examples = append(examples, l.space.Neighbours()...)
 		}
 		if !isShape && isStorage {
-			examples = append(examples, l.space.RemovalExamples(p.Steps)...)
+			examples = append(examples, l.space.RemovalExamples()...)
 		}
 		l.require(novel, examples, covered)
 		if !isShape && isStorage {
-			l.require(extra, l.space.BacklogExamples(p.Steps), covered)
+			l.require(extra, l.space.BacklogExamples(), covered)
 		}
 	}
 }

@@ -20,7 +20,6 @@ func playRequired(t *testing.T, p *Plan) (batches [][]*Case, steps map[string]st
 		for _, c := range batch {
 			if r := c.requirement; r != nil {
 				require.Contains(t, p.Missing(), r.description, "handing a script out does not decide it")
-				require.LessOrEqual(t, c.Length, p.Steps)
 				unread := c.Keep(func(i int) bool { return c.Steps[i].Verb != operation.Poll || c.Steps[i].Ask.Key != "" })
 				steps[r.description] = strings.Join(unread.Lines(), "; ")
 			}
@@ -76,6 +75,23 @@ func TestEveryRefusalIsRequired(t *testing.T) {
 	} {
 		topic := Topic{Profile: adapter.Profile{Semantics: c.semantics, Features: c.features}}
 		require.Subset(t, New(Options{Nodes: 1, Topics: 1, Default: topic, Lifecycle: topic}).Missing(), c.wanted, c.semantics)
+	}
+}
+
+func TestStepsDoNotChangeTheRequiredScripts(t *testing.T) {
+	_, whole := playRequired(t, New(streamOptions(0)))
+	for steps := 1; steps <= 3; steps++ {
+		p := New(streamOptions(steps))
+		batches, required := playRequired(t, p)
+		require.Equal(t, whole, required, "%d steps", steps)
+		cases, counted := slices.Concat(batches...), 0
+		for _, c := range cases {
+			require.True(t, p.Requires(c) || c.Length <= steps, c.Lines())
+		}
+		for _, s := range p.Scopes() {
+			counted += s.Scripts
+		}
+		require.Len(t, cases, counted)
 	}
 }
 

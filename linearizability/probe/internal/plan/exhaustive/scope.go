@@ -47,6 +47,9 @@ func (p *Plan) scope(lanes []*lane) Scope {
 	s := Scope{Theme: string(lanes[0].theme), Remaining: describeRemaining(lanes)}
 	for _, l := range lanes {
 		s.Scripts += l.extras
+		for _, decided := range l.decided {
+			s.Scripts += decided
+		}
 	}
 	for n, complete := 1, true; n <= p.Steps; n++ {
 		if open := func(l *lane) bool { return !l.hasDecidedNovel(n) }; s.NovelSteps == n-1 && !slices.ContainsFunc(lanes, open) && n <= shortscript.NovelSteps(lanes[0].theme) {
@@ -54,11 +57,12 @@ func (p *Plan) scope(lanes []*lane) Scope {
 		}
 		decided, total := 0, 0
 		for _, l := range lanes {
-			if decided += l.decided[n]; complete {
+			decided += l.decided[n]
+			if complete {
 				total += l.count(n)
 			}
 		}
-		if s.Scripts += decided; complete && decided == total {
+		if complete && decided == total {
 			s.Steps = n
 		} else if complete {
 			s.NextShare, complete = float64(decided)/float64(total), false

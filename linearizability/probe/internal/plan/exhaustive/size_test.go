@@ -17,7 +17,11 @@ func TestBatchesGrowAsFarAsTheBrokerIsQuick(t *testing.T) {
 		p.BeginSmall()
 		for batch := p.Next(); batch != nil; batch = p.Next() {
 			require.True(t, played > 0 || len(batch) <= firstTopics)
-			p.Played(batch, time.Duration(len(batch))*each)
+			took := time.Duration(0)
+			for _, c := range batch {
+				took += time.Duration(c.queue.lane.topic.Weight(c)) * each
+			}
+			p.Played(batch, took)
 			played += len(batch)
 		}
 		require.Equal(t, grows, p.size == p.Topics, p.size)
