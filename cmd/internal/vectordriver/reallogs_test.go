@@ -269,6 +269,8 @@ func TestRaftLog(t *testing.T) {
 		stride:    32,
 		cheap:     true,
 		bookmarks: true,
+		// Recovery does not reopen a chunk that it has truncated, so it must write a new one.
+		whenFull: []vectors.Guarantee{vectors.OpensWhenFull},
 		// Each entry of a batch is a record of its own, and recovery does not fsync what it has read.
 		waived: []vectors.Guarantee{vectors.AtomicAppend, vectors.DurableReads, vectors.FailedFsync},
 		bugs: []recordedBug{{
