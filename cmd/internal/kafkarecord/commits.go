@@ -55,6 +55,15 @@ func completeChange(o *part[*commit], code int16, now int64) {
 	}
 }
 
+// joinGroup notes a new member. One that joins again under its ID may keep its positions, and so is not new.
+func (c *connection) joinGroup(req *kmsg.JoinGroupRequest) (func(*kmsg.JoinGroupResponse) error, error) {
+	if req.MemberID == "" {
+		c.joinedAt = c.lock()
+		c.mu.Unlock()
+	}
+	return nil, nil
+}
+
 func (c *connection) offsetCommit(req *kmsg.OffsetCommitRequest) (func(*kmsg.OffsetCommitResponse) error, error) {
 	commits := newRequest[*commit](c, kmsg.OffsetCommit, c.lock())
 	defer c.mu.Unlock()
@@ -72,7 +81,7 @@ func (c *connection) offsetCommit(req *kmsg.OffsetCommitRequest) (func(*kmsg.Off
 			t := &resp.Topics[i]
 			for _, p := range t.Partitions {
 				o := commits.take(address{req.Group, t.Topic, t.TopicID, p.Partition})
-				// A broker may keep refusing a member that was assigned a deleted topic, until it joins again.
+				// A broker may keep refusing a member that was assigned a deleted topic, until it joins as a new one.
 				missing := p.ErrorCode == kerr.UnknownTopicOrPartition.Code || p.ErrorCode == kerr.UnknownTopicID.Code
 				if o != nil && missing && req.Generation >= 0 && c.joinedAt < o.partition.topic.deletedAt {
 					c.omit(outdatedCommits)

@@ -41,6 +41,7 @@ func init() {
 		kmsg.DeleteTopics:            ruleOf((*connection).deleteTopics),
 		kmsg.AlterConfigs:            ruleOf((*connection).alterConfigs),
 		kmsg.IncrementalAlterConfigs: ruleOf((*connection).incrementalAlterConfigs),
+		kmsg.JoinGroup:               ruleOf((*connection).joinGroup),
 		kmsg.OffsetCommit:            ruleOf((*connection).offsetCommit),
 		kmsg.OffsetFetch:             ruleOf((*connection).offsetFetch),
 		kmsg.OffsetDelete:            ruleOf((*connection).offsetDelete),
@@ -99,7 +100,7 @@ type connection struct {
 	tokens   atomic.Int32
 	sessions map[int32]fetchSession
 	lanes    map[*partition][]lane
-	// joinedAt is the time of the last JoinGroup.
+	// joinedAt is the time at which the client last joined a group as a new member.
 	joinedAt int64
 }
 
@@ -203,10 +204,6 @@ func (c *connection) begin(frame []byte) error {
 	}
 	h, req, err := decodeRequest(frame)
 	x := exchange{header: h, sent: true, decoded: req != nil}
-	if h.key == kmsg.JoinGroup {
-		c.joinedAt = c.lock()
-		c.mu.Unlock()
-	}
 	if req != nil {
 		x.complete, err = rules[h.key](c, req)
 	}

@@ -39,7 +39,7 @@ func stubBroker(t *testing.T, answer func(frame []byte) []byte) (address string)
 			switch h, _, _ := decodeRequest(frame); h.key {
 			case kmsg.ApiVersions:
 				reply = replyTo(frame, &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{
-					{ApiKey: kmsg.Metadata.Int16(), MaxVersion: 9}, {ApiKey: kmsg.Fetch.Int16(), MaxVersion: 99}, {ApiKey: kmsg.JoinGroup.Int16(), MaxVersion: 99},
+					{ApiKey: kmsg.Metadata.Int16(), MaxVersion: 9}, {ApiKey: kmsg.Fetch.Int16(), MaxVersion: 99}, {ApiKey: kmsg.Heartbeat.Int16(), MaxVersion: 99},
 				}})
 			case kmsg.Metadata:
 				reply = replyTo(frame, &kmsg.MetadataResponse{})

@@ -317,14 +317,16 @@ func TestDeletionsOfCommits(t *testing.T) {
 }
 
 func TestOnlyAMemberOfTheDeletedTopicMayKeepBeingRefused(t *testing.T) {
-	for joinsAgain, want := range map[bool]verdict.Verdict{false: verdict.Pass, true: verdict.Undecided} {
+	for join, want := range map[*kmsg.JoinGroupRequest]verdict.Verdict{
+		nil: verdict.Pass, {MemberID: "old"}: verdict.Pass, {MemberID: ""}: verdict.Undecided,
+	} {
 		s := newScript(t, 1)
 		s.a.delete()
 		s.a.create()
 		s.a.write(-1, 0, "a")
-		if joinsAgain {
+		if join != nil {
 			s.a.awaited = make(chan exchange, 1)
-			require.NoError(t, s.a.begin(frameOf(kmsg.NewPtrJoinGroupRequest())))
+			require.NoError(t, s.a.begin(frameOf(join)))
 		}
 		req := commitRequest("t", 0, 1)
 		req.Generation = 1
