@@ -48,6 +48,9 @@ def attempt(call, *args):
 
 def consume():
     consumer.subscribe([topic])
+    if client == "kafka-python":
+        # Without metadata it assigns itself nothing, and joins again. 3.0.13 ignores the new assignment if a poll times out meanwhile.
+        consumer.partitions_for_topic(topic)
     while not done.is_set():
         if attempt(poll):
             reading.set()
