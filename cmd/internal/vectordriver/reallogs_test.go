@@ -224,7 +224,14 @@ func TestEtcdWAL(t *testing.T) {
 }
 
 func TestPebble(t *testing.T) {
-	realLog{sample: []int{9}, stride: 128}.check(t, library(t, "stores", "pebble"))
+	pebble := realLog{
+		sample: []int{9},
+		stride: 128,
+		// A start writes a new manifest, and only a flush and a compaction free space. A failed flush is retried without end.
+		whenFull:      []vectors.Guarantee{vectors.OpensWhenFull, vectors.FreesWhenFull},
+		hangsWhenFull: true,
+	}
+	pebble.check(t, library(t, "stores", "pebble"))
 }
 
 func TestTan(t *testing.T) {

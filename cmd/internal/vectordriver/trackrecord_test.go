@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -40,6 +41,8 @@ type realLog struct {
 	// whenFull has those of the full disk's own guarantees that the log does not give, and fullBugs its other failures there.
 	whenFull []vectors.Guarantee
 	fullBugs []recordedBug
+	// hangsWhenFull is set if some requests on the full disk last until their timeout, which is then shorter.
+	hangsWhenFull bool
 }
 
 // A recordedBug is a row of docs/bugs/README.md.
@@ -132,7 +135,12 @@ const caseWithFullDisk = 13
 // checkFullDisk requires that the log needs each of its waivers on a full disk, and has only the recorded bugs there.
 func (l realLog) checkFullDisk(t *testing.T, cases []vectordriver.Case, adapter []string) {
 	o := vectordriver.Options{Waive: slices.Concat(l.waived, l.whenFull), Smoke: true, FullDisk: true, SegmentLimit: vectordriver.DefaultSegmentLimit}
-	report := runCommand(t, cases, o, adapter...)
+	process := &vectordriver.Process{Command: adapter, Timeout: timeout}
+	if l.hangsWhenFull {
+		process.Timeout = 20 * time.Second
+	}
+	defer process.Close()
+	report := run(t, cases, o, process)
 	t.Log(report)
 	require.Empty(t, report.Undecided)
 	for _, g := range l.whenFull {
