@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -36,7 +37,11 @@ func (e *ExitError) Error() string {
 	if e.Stderr == "" {
 		return "the adapter ended with " + e.Status
 	}
-	return fmt.Sprintf("the adapter ended with %s: %s", e.Status, excerpt.Message(e.Stderr))
+	cause := e.Stderr
+	if !fatalMessage.MatchString(cause) { // the earlier lines are a traceback, or the log's diagnostics
+		cause = cause[strings.LastIndexByte(cause, '\n')+1:]
+	}
+	return fmt.Sprintf("the adapter ended with %s: %s", e.Status, excerpt.Message(cause))
 }
 
 // TimeoutError means that the adapter did not reply in time, and was killed.
