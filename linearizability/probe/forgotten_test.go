@@ -124,7 +124,9 @@ func TestWhatHappensOnceIsReported(t *testing.T) {
 			x.ShrinkTimeout = time.Second
 			var happened atomic.Bool
 			changeMock(x, func(topic *clusteredTopic, connection int, o *operation.Op) (operation.Answer, error) {
-				if o.F != c.f || o.F == operation.Poll && len(topic.journal) == 0 || happened.Swap(true) {
+				// No script has a read by offset as its step after a removal.
+				ownRead := o.Ask.Key == "" && len(topic.journal) > 0 && topic.journal[len(topic.journal)-1].Removes()
+				if o.F != c.f || o.F == operation.Poll && !ownRead || happened.Swap(true) {
 					return topic.serve(connection, o)
 				}
 				return at(1), c.answer
