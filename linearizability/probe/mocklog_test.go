@@ -21,6 +21,8 @@ type mockLog struct {
 	deferred bool
 	// tentative is a start that a deletion of unknown outcome shows until the next write.
 	tentative int64
+	// unconfirmed holds the cutoffs whose latest deletion has failed.
+	unconfirmed map[int64]bool
 }
 
 type logState struct {
@@ -118,15 +120,26 @@ func (l *mockLog) purge() {
 	}
 }
 
-func (l *mockLog) deleteRecords(below int64) (operation.Answer, error) {
-	if below == -1 {
+// failsDeletion selects every other deletion, but never the same cutoff twice in a row. A probe is rightly
+// undecided if one request fails three times and never succeeds again.
+func (l *mockLog) failsDeletion(cutoff int64) bool {
+	if l.unconfirmed == nil {
+		l.unconfirmed = map[int64]bool{}
+	}
+	l.unconfirmed[cutoff] = !l.unconfirmed[cutoff] && l.every(2)
+	return l.unconfirmed[cutoff]
+}
+
+func (l *mockLog) deleteRecords(cutoff int64) (operation.Answer, error) {
+	below := cutoff
+	if cutoff == -1 {
 		below = l.end
 	}
 	l.tentative = 0
 	switch {
 	case below > l.end:
 		return operation.Answer{Code: op.OffsetOutOfRange}, nil
-	case l.is("loses-unconfirmed-deletions") && l.every(3):
+	case l.is("loses-unconfirmed-deletions") && l.failsDeletion(cutoff):
 		l.tentative = below
 		return operation.Answer{}, errors.New("the leader changed")
 	case l.is("never-purges"):
