@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,6 +21,7 @@ import (
 	"purgelab/linearizability/probe/internal/play/live"
 	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/operation"
 )
 
 var (
@@ -48,6 +50,9 @@ func TestBrokers(t *testing.T) {
 			}
 			suite.E2E(t, name)
 			o := startBroker(t, brokerOptions(t, name))
+			if o.Target == "nats" { // the wait for the consumers reads the counter that nats-pending-after-keep leaves wrong
+				o.Without = append(slices.Clone(o.Without), string(operation.FeaturePurgeKeep))
+			}
 			out := o.Out
 			for i := range *runs {
 				o.Seed, o.Clients = uint64(i+1), []int{8, 1, 16, 2, 4}[i%5]
