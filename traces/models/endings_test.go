@@ -3,6 +3,7 @@ package models
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -29,12 +30,35 @@ Read each line that changes: it must be true, and must blame no value that is ri
 // reTimed matches what depends on the moment at which TLC looks for a cycle.
 var reTimed = regexp.MustCompile(`step \d+`)
 
+func failingModels(t *testing.T) []Model {
+	all, err := Load(specDir)
+	require.NoError(t, err)
+	return slices.DeleteFunc(all, func(m Model) bool { return m.Expect == ExpectPass })
+}
+
+// readEndings returns the lines of endingsFile by the name of the model.
+func readEndings(t *testing.T) map[string]string {
+	endings := map[string]string{}
+	for line := range strings.Lines(strings.TrimPrefix(readFile(t, endingsFile), endingsHeader)) {
+		name, ending, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		endings[name] = ending
+	}
+	return endings
+}
+
+// This test needs no TLC, so a new model without an ending fails before the nightly suite.
+func TestEveryFailingModelHasAnEnding(t *testing.T) {
+	var names []string
+	for _, m := range failingModels(t) {
+		names = append(names, m.Name)
+	}
+	require.ElementsMatch(t, names, slices.Collect(maps.Keys(readEndings(t))), endingsHeader)
+}
+
 // Each model that must fail ends as endingsFile says, whichever way its last comparison is written. The nightly suite
 // checks all of them, and the integration suite those of the demo.
 func TestEndings(t *testing.T) {
-	all, err := Load(specDir)
-	require.NoError(t, err)
-	all = slices.DeleteFunc(all, func(m Model) bool { return m.Expect == ExpectPass })
+	all := failingModels(t)
 	tier, names := "demo", strings.FieldsFunc(*endingsOf, func(c rune) bool { return c == ',' })
 	if suite.Exhaustive() {
 		tier = "nightly"
@@ -44,11 +68,7 @@ func TestEndings(t *testing.T) {
 	list, err := Select(all, tier, names)
 	require.NoError(t, err)
 
-	endings := map[string]string{}
-	for line := range strings.Lines(strings.TrimPrefix(readFile(t, endingsFile), endingsHeader)) {
-		name, ending, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		endings[name] = ending
-	}
+	endings := readEndings(t)
 	Check(t.Context(), findTLC(t), list, Options{Dir: specDir}, func(o Outcome) {
 		if !assert.Equal(t, tlc.Pass, o.Verdict, "%s: %s", o.Model.Name, o.Problem) {
 			return
