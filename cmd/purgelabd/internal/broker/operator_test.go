@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
 
@@ -28,12 +29,16 @@ func (c *cluster) awaitSeal() {
 // waits until the partition has stopped for recovery, and returns the removed logs.
 func (c *cluster) loseLogs(d *database) objects {
 	c.create(1, TopicConfig{Name: "a"})
+	view := func(id int) replica.View { return c.node(id).catalog.Load().partition("a", 0).running().State().View }
+	c.awaitEnd(1, "a", 0)
+	firstHome := view(1).Home
 	c.put("a", 0, numbered(40)...)
 	for _, id := range c.ids() {
 		c.awaitEnd(id, "a", 40)
-		// Without a checkpoint, the replica would restore its log from the journal.
-		c.eventually("a checkpoint has replaced the first journal file", func() bool {
-			return c.node(id).catalog.Load().partition("a", 0).running().State().View.JournalFile > 1
+		// A replica would restore its log from a whole journal. A slow follower installs a snapshot, and begins a new journal.
+		c.eventually("a checkpoint or a snapshot has replaced the first journal file", func() bool {
+			v := view(id)
+			return v.JournalFile > 1 || v.Home != firstHome
 		})
 	}
 	c.stop(c.ids()...)
