@@ -11,6 +11,7 @@ type edge struct {
 	from, to, move, situation string
 	simple                    bool // the move is one op or a checkpoint
 	recreates                 bool // the move deletes and re-creates the partition, or retries that
+	removes                   bool // the move ends with a purge, a deletion or a re-creation that has an effect
 }
 
 // A pair is two consecutive situations.

@@ -38,6 +38,7 @@ func (g *graph) plans(quick int) []plan {
 	covered := basic.situations()
 	p.cover(slices.DeleteFunc(g.situations(), func(s string) bool { return slices.Contains(covered, s) }), quick)
 	assignFaults(p.plans)
+	assignCheckpointFaults(p.plans)
 	return p.plans
 }
 
@@ -95,6 +96,23 @@ func assignFaults(plans []plan) {
 				p.faults[k] = 1
 			}
 			assigned[x], previous = true, e.situation
+		}
+	}
+}
+
+// assignCheckpointFaults gives faults to the first checkpoint after each kind of removal, in a quick plan that does not
+// crash before it. Many logs unlink their segments only there.
+func assignCheckpointFaults(plans []plan) {
+	assigned := map[string]bool{} // by move
+	for _, p := range plans {
+		if !p.quick || p.ending != 1 {
+			continue
+		}
+		subject := p.path[p.subject]
+		next := slices.IndexFunc(p.path[p.subject:], func(e edge) bool { return e.move == string(Checkpoint) })
+		if subject.removes && !assigned[subject.move] && next > 0 {
+			assigned[subject.move] = true
+			p.faults[p.subject+next] = 1
 		}
 	}
 }

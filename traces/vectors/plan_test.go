@@ -3,6 +3,7 @@ package vectors
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,7 +21,7 @@ func drawGraph(t *rapid.T) *graph {
 				to = rapid.IntRange(0, classes-1).Draw(t, "to")
 			}
 			situation := fmt.Sprint(move, rapid.IntRange(0, 2).Draw(t, "fact"))
-			g.add(edge{fmt.Sprint(from), fmt.Sprint(to), move, situation, move == "a", move == "recreate"})
+			g.add(edge{fmt.Sprint(from), fmt.Sprint(to), move, situation, move == "a", move == "recreate", move == "b"})
 		}
 	}
 	return g
@@ -51,6 +52,21 @@ func TestPlansCoverPairsAndEndings(t *testing.T) {
 		require.Equal(t, g.pairs(), pairs)
 		require.Len(t, ended, len(g.situations())*len(g.endings))
 	})
+}
+
+func TestQuickPlansHaveFaultsInACheckpointAfterEachRemoval(t *testing.T) {
+	g := &graph{openings: [][]string{{"append"}}, endings: [][]string{{"crash", "checkpoint"}, {"append", "checkpoint"}}}
+	for _, move := range []string{"append", "checkpoint", "crash", "delete all", "delete some"} {
+		g.add(edge{move: move, situation: move, simple: move != "crash", removes: strings.HasPrefix(move, "delete")})
+	}
+	var subjects []string
+	for _, p := range g.plans(2) {
+		if p.quick && p.ending == 1 && p.faults[p.subject+2] > 0 {
+			subjects = append(subjects, p.path[p.subject].move)
+		}
+	}
+	// The first of these plans is also the first in which a checkpoint follows an append.
+	require.Equal(t, []string{"append", "delete all", "delete some"}, subjects)
 }
 
 func TestMeasureRejectsMissingPair(t *testing.T) {

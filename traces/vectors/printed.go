@@ -15,7 +15,7 @@ func edgeOf(v tlc.Value) edge {
 	return edge{
 		from: text(field(v, "from")), to: text(field(v, "to")), move: text(field(v, "move")),
 		situation: text(field(v, "situation")), simple: field(v, "simple").Text == "TRUE",
-		recreates: field(v, "recreates").Text == "TRUE",
+		recreates: field(v, "recreates").Text == "TRUE", removes: field(v, "removes").Text == "TRUE",
 	}
 }
 

@@ -27,7 +27,7 @@ import (
 
 // wantDigest identifies the text of both suites. After changing them on purpose, take the new value from the
 // failure, copy the cases of testdata/cases and testdata/more again, and update the figures in docs/vectors.md.
-const wantDigest = "c30b14e49ec4d802"
+const wantDigest = "81695206832dc2e0"
 
 // cacheDir keeps the generated files, so that the end-to-end tests need not run TLC again.
 func cacheDir() string { return suite.ToolPath("vectors-2") }
