@@ -160,7 +160,10 @@ func (x *repeater) withoutSecondFault(f Failure) (Failure, bool) {
 // that change. If the failure remains, no fsync would have prevented it.
 func (x *repeater) crashBefore(f Failure, lost culprit) (Failure, bool) {
 	p := f.plan
-	if !lost.inFlight || lost.Fate != powerfs.Dropped || p.fault != powerLoss {
+	if !lost.interrupted || p.fault != powerLoss {
+		return f, false
+	}
+	if lost.inFlight && lost.Fate != powerfs.Dropped { // the cause of that failure names the damage, and no fsync
 		return f, false
 	}
 	p.fault, p.loss = crashThenPowerLoss, lossChoice{}
@@ -169,9 +172,14 @@ func (x *repeater) crashBefore(f Failure, lost culprit) (Failure, bool) {
 		if call.kind != lost.Kind || call.file != filePattern(lost.Path) {
 			continue
 		}
-		if r := x.runOnce(p.movedTo(i, order)); r != nil && lastFaulted(r.story).hit.Path == lost.Path {
-			return x.repeat(f, r.plan)
+		r := x.runOnce(p.movedTo(i, order))
+		if r == nil || lastFaulted(r.story).hit.Path != lost.Path {
+			continue
 		}
+		if !lost.inFlight && !lastFaulted(r.story).acknowledged { // the reply waits for the change, but not for its fsync
+			return f, false
+		}
+		return x.repeat(f, r.plan)
 	}
 	return f, false
 }

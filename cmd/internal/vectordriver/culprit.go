@@ -25,8 +25,8 @@ type origin struct {
 	// inherited is set if a fault has fallen in a call of that request, and the log has gone on with its change. A thread
 	// may have made that call after the reply.
 	inherited bool
-	// inFlight is set if the power loss has interrupted that request before its reply.
-	inFlight bool
+	// interrupted is set if the power loss has fallen in a call of that request, and inFlight if also before its reply.
+	interrupted, inFlight bool
 }
 
 // originOf returns the origin of the change with the given number. The story ends before the power loss that drops it.
@@ -36,7 +36,8 @@ func originOf(story []exchange, number int) origin {
 		if 0 < x.firstCall && x.firstCall <= number {
 			unfinished := x.reachedFault() && x.request.Fault.Call != afterReply
 			last := i == len(story)-1
-			o = origin{request: requestName(x.request), inherited: unfinished && !last, inFlight: unfinished && !x.acknowledged && last}
+			o = origin{request: requestName(x.request), inherited: unfinished && !last, interrupted: unfinished && last}
+			o.inFlight = o.interrupted && !x.acknowledged
 		}
 	}
 	return o

@@ -83,6 +83,14 @@ func TestPowerLossThatEqualsAnEarlierCrashHasItsCause(t *testing.T) {
 	require.Equal(t, []string{"append is interrupted after create run/marker"}, causes(report), report.String())
 }
 
+// A kill before the thread's write fails in the same way, so no fsync would help.
+func TestInterruptedThreadLacksNoFsync(t *testing.T) {
+	report := runRecordLog(t, "002", "counts-in-thread", waiving(vectordriver.Waivable...))
+	require.Equal(t, verdict.Fail, report.Verdict)
+	require.NotContains(t, report.String(), "before an fsync has made it durable")
+	require.NotContains(t, report.String(), "  missing   an fsync")
+}
+
 func TestCorrectLogsPass(t *testing.T) {
 	for _, switches := range []string{"", "syncs-in-thread", "prepares-in-thread", "short-messages", "short-lines"} {
 		t.Run(switches, func(t *testing.T) {

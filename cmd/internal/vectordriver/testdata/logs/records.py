@@ -39,6 +39,7 @@ SWITCHES = {
     "stale-marker": "Each op creates and removes a marker with random contents. The recovery fails if it finds one.",
     "trusts-cache": "The recovery does not make durable what it has read.",
     "counts-records": "The end of each record is stored in a second file before the record is synced. The recovery compares both.",
+    "counts-in-thread": "After the reply, a thread durably stores that end. The recovery fails if it is behind the log.",
     "indexes-at-open": "The recovery durably stores the end of what it has read, and fails if the log is shorter next time.",
 }
 ON = frozenset(sys.argv[1:])
@@ -97,10 +98,11 @@ class Log:
             self.mapping = mmap.mmap(self.fd, 0)
         if "counts-records" in ON:
             self.compare_end()
+        if "counts-in-thread" in ON and self.size > self.stored_end():
+            raise OSError("the log ends too late")
         if "indexes-at-open" in ON:
             self.compare_end()
-            self.write_end()
-            sync_path(directory + "/end")
+            self.store_end()
         if not ON & {"never-syncs", "trusts-cache"}:
             os.pwrite(self.fd, data[: self.size], 0)  # a failed fsync may have left it in the page cache only
             os.fsync(self.fd)
@@ -137,11 +139,19 @@ class Log:
         finally:
             os.close(fd)
 
+    def store_end(self) -> None:
+        self.write_end()
+        sync_path(self.directory + "/end")
+
+    def stored_end(self) -> int:
+        if not os.path.exists(self.directory + "/end"):
+            return 0
+        with open(self.directory + "/end", "rb") as file:
+            return HEADER.unpack(file.read().ljust(HEADER.size, b"\0"))[0]
+
     def compare_end(self) -> None:
-        if os.path.exists(self.directory + "/end"):
-            with open(self.directory + "/end", "rb") as file:
-                if HEADER.unpack(file.read().ljust(HEADER.size, b"\0"))[0] > self.size:
-                    raise OSError("the log ends too early")
+        if self.stored_end() > self.size:
+            raise OSError("the log ends too early")
 
     def close(self) -> None:
         jobs.join()
@@ -192,8 +202,9 @@ class Log:
             self.mapping[self.size : self.size + len(record)] = record
             self.size += len(record)
         if "counts-records" in ON:
-            self.write_end()
-            sync_path(self.directory + "/end")
+            self.store_end()
+        if "counts-in-thread" in ON:
+            after_reply.append(self.store_end)
         if "hints-before-fsync" in ON:
             self.prepare()
         if "acks-before-fsync" in ON:
