@@ -23,6 +23,8 @@ type evidence struct {
 	tearMasked bool
 	// rolled is set if an append to a log with messages has created a file, and freed if a removal has unlinked one.
 	rolled, freed bool
+	// freedWithFaults is set if a step that gets faults has unlinked one.
+	freedWithFaults bool
 	// rolledFilling is set if an op or a checkpoint has created a file in a run on a filling.
 	rolledFilling bool
 
@@ -60,8 +62,9 @@ func (r *run) noteFiles(q adapter.Request, seen observation) {
 	if r.variant.filling != nil && (q.Op != nil || q.Do == adapter.Checkpoint) {
 		r.rolledFilling = r.rolledFilling || seen.createdFile
 	}
-	if removes || r.removed && q.Do == adapter.Checkpoint {
-		r.freed = r.freed || seen.freedFile
+	if seen.freedFile && (removes || r.removed && q.Do == adapter.Checkpoint) {
+		r.freed = true
+		r.freedWithFaults = r.freedWithFaults || r.Steps[r.step].FaultsPerRun() > 0
 	}
 }
 

@@ -29,13 +29,18 @@ type situation struct {
 	before, after  bool // the case has messages
 }
 
-// situations returns those of the steps with faults that precede the first restart, at which a log may begin a new file.
+// stepsBeforeRestart returns the steps before the first crash or install, at which a log may begin a new file.
+func (c Case) stepsBeforeRestart() []vectors.Step {
+	if i := slices.IndexFunc(c.Steps, func(s vectors.Step) bool { return s.Action == vectors.Crash || s.Action == vectors.Install }); i >= 0 {
+		return c.Steps[:i]
+	}
+	return c.Steps
+}
+
+// situations returns those of the steps with faults that precede the first restart.
 func (c *caseRunner) situations() map[situation]int {
 	steps := map[situation]int{}
-	for i, s := range c.Steps {
-		if s.Action == vectors.Crash || s.Action == vectors.Install {
-			break
-		}
+	for i, s := range c.stepsBeforeRestart() {
 		if i == 0 || s.FaultsPerRun() == 0 {
 			continue
 		}
@@ -54,7 +59,7 @@ func (c *caseRunner) situations() map[situation]int {
 }
 
 // fewestCases returns, for each wanted situation, the case that reaches it with the fewest messages and steps. If no case
-// has one, it returns the first that can run on a filling.
+// has one, it returns the first.
 func fewestCases(runners []*caseRunner, wanted func(situation) bool) []*caseRunner {
 	type choice struct {
 		runner *caseRunner
@@ -66,7 +71,6 @@ func fewestCases(runners []*caseRunner, wanted func(situation) bool) []*caseRunn
 			cmp.Compare(len(a.runner.Steps), len(b.runner.Steps)),
 		) < 0
 	}
-	runners = slices.DeleteFunc(slices.Clone(runners), func(c *caseRunner) bool { return c.recreates() })
 	best := map[situation]choice{}
 	for _, c := range runners {
 		for at, step := range c.situations() {
@@ -76,13 +80,37 @@ func fewestCases(runners []*caseRunner, wanted func(situation) bool) []*caseRunn
 		}
 	}
 	if len(best) == 0 {
-		return runners[:min(len(runners), 1)]
+		return slices.Clone(runners[:min(len(runners), 1)])
 	}
 	chosen := map[*caseRunner]bool{}
 	for _, choice := range best {
 		chosen[choice.runner] = true
 	}
-	return slices.DeleteFunc(runners, func(c *caseRunner) bool { return !chosen[c] })
+	return slices.DeleteFunc(slices.Clone(runners), func(c *caseRunner) bool { return !chosen[c] })
+}
+
+// deepestRemoval returns the case in which a checkpoint follows the removal of the most messages, or nil. A log may unlink a
+// segment only there, and may keep the one that precedes its start. A checkpoint with faults takes precedence.
+func deepestRemoval(runners []*caseRunner) (deepest *caseRunner) {
+	var mostRemoved int
+	var hasFaults bool
+	for _, c := range runners {
+		var appended, removedAtLastCheckpoint int
+		for _, s := range c.stepsBeforeRestart() {
+			if s.Action == vectors.Apply {
+				appended += len(s.Ops[0].Messages)
+			}
+			removed := appended - len(s.Outcomes[0].Messages)
+			if s.Action != vectors.Checkpoint || removed == removedAtLastCheckpoint {
+				continue
+			}
+			removedAtLastCheckpoint = removed
+			if cmp.Or(compareBools(s.FaultsPerRun() > 0, hasFaults), cmp.Compare(removed, mostRemoved)) > 0 {
+				deepest, mostRemoved, hasFaults = c, removed, s.FaultsPerRun() > 0
+			}
+		}
+	}
+	return deepest
 }
 
 // filledRunners returns the runners for each of two fillings. On the fullest, the first append rolls. The other has room
@@ -91,8 +119,8 @@ func (s *schedule) filledRunners(unfilled []*caseRunner, covered coveredClasses)
 	if s.filling == nil {
 		return nil
 	}
-	on := func(f *filling, wanted func(situation) bool) (runners []*caseRunner) {
-		for _, c := range fewestCases(unfilled, wanted) {
+	on := func(f *filling, chosen []*caseRunner) (runners []*caseRunner) {
+		for _, c := range chosen {
 			runner := newCaseRunner(c.Case, c.caseResult, variant{c.variant.posix, f}, s.declared, s.options)
 			runner.unfilled, runner.unfilledClasses = c, covered[byNeighbours]
 			runner.faultless = slices.Clone(c.faultless)
@@ -100,10 +128,13 @@ func (s *schedule) filledRunners(unfilled []*caseRunner, covered coveredClasses)
 		}
 		return runners
 	}
-	return [][]*caseRunner{
-		on(s.filling, func(situation) bool { return true }),
-		on(s.filling.without(1), func(at situation) bool { return at.step == string(vectors.Append) && at.before && at.faults == 1 }),
+	unfilled = slices.DeleteFunc(slices.Clone(unfilled), func(c *caseRunner) bool { return c.recreates() })
+	onFullest := fewestCases(unfilled, func(situation) bool { return true })
+	if c := deepestRemoval(unfilled); c != nil && !slices.Contains(onFullest, c) {
+		onFullest = append(onFullest, c)
 	}
+	withRoom := fewestCases(unfilled, func(at situation) bool { return at.step == string(vectors.Append) && at.before && at.faults == 1 })
+	return [][]*caseRunner{on(s.filling, onFullest), on(s.filling.without(1), withRoom)}
 }
 
 // repeatsUnfilled reports whether the runs without a filling have had the target's kind of call.

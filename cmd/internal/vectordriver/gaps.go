@@ -65,6 +65,9 @@ func (r *Report) addGaps(s *schedule) {
 	}
 	if r.NeverFreed {
 		add("segment-removal", "no removal has freed a file", "the removal of a segment: no removal has unlinked a file, and no checkpoint after one")
+	} else if !some(s.results, func(c *caseResult) bool { return c.freedWithFaults }) {
+		add("segment-removal", "no fault has fallen in the removal of a file",
+			"faults in the removal of a segment: the chosen cases have none in the steps that unlink a file")
 	}
 }
 

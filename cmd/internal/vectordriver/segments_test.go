@@ -53,6 +53,30 @@ func TestFilledSegmentIsRemoved(t *testing.T) {
 	require.Contains(t, violated(report), vectors.Messages, report.String())
 }
 
+func TestSegmentThatACheckpointRemovesGetsFaults(t *testing.T) {
+	suite.Integration(t)
+	needFUSE(t)
+	// Case 062 has the same situations in fewer steps, but removes nothing before its checkpoints.
+	cases := stored(t, "delete-records-010", "delete-records-062", "delete-records-108")
+	o := vectordriver.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true}
+	smoke := func(switches string) *vectordriver.Report {
+		return runCommand(t, cases, o, pythonLog(t, "segments.py", "2048 frees-at-checkpoint "+switches)...)
+	}
+	report := smoke("")
+	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+	require.NotContains(t, report.String(), "removal of a segment")
+	require.Equal(t, []string{"checkpoint is interrupted after rename <n>.seg"}, causes(smoke("leaves-trash")))
+
+	// The suites of earlier releases have no faults in that checkpoint.
+	cases = cases[2:]
+	for i, s := range cases[0].Steps {
+		if s.Action == vectors.Checkpoint {
+			cases[0].Steps[i].Faults = 0
+		}
+	}
+	require.Regexp(t, `verdict +pass, .*; no fault has fallen in the removal of a file`, smoke("leaves-trash").String())
+}
+
 func TestPurgeRemovesTheFilling(t *testing.T) {
 	suite.Integration(t)
 	needFUSE(t)

@@ -15,6 +15,7 @@ SWITCHES = {
     "rolls-at-open": "Each start begins a new segment.",
     "rolls-at-deletion": "Each deletion begins a new segment.",
     "frees": "A deletion unlinks the segments that hold only deleted messages.",
+    "frees-at-checkpoint": "A checkpoint unlinks the segments that end at least four messages before the start.",
     "limits-messages": "A message of more than 8000 bytes is refused.",
     "has-ballast": "A deletion on a full disk first empties a ballast.",
     "writes-at-open": "The recovery writes a new file.",
@@ -33,6 +34,7 @@ SWITCHES = {
     "purges-last-segment": "A purge removes only the messages of the last segment.",
     "empties-at-open": "The recovery discards every record.",
     "frees-too-much": "With `frees`, a deletion also unlinks the segment that holds its offset.",
+    "leaves-trash": "With `frees-at-checkpoint`, a segment is renamed before its unlink. The recovery refuses that name.",
     "exits-at-roll": "The adapter exits once it has created a segment for an append.",
     "cuts-long-records": "The recovery cuts the log off at a record of more than 8000 bytes.",
     "unsynced-roll": "The first record of each segment but the first is not synced.",
@@ -60,6 +62,8 @@ class Log:
 
     def open(self, directory: str) -> None:
         self.directory = directory
+        if "leaves-trash" in ON and os.path.exists(directory + "/trash"):
+            raise OSError("unknown file")
         for segment in sorted(int(name.removesuffix(".seg")) for name in os.listdir(directory) if name.endswith(".seg")) or [0]:
             self.switch_to(segment)
             self.replay()
@@ -162,11 +166,15 @@ class Log:
         self.messages.update(enumerate(batch, offset))
         self.ends[self.segment] = self.end = offset + len(batch)
 
-    def free(self) -> None:
+    def free(self, below: int) -> None:
         for segment, end in list(self.ends.items())[:-1]:
-            if end > self.start and "frees-too-much" not in ON:
+            if end > below and "frees-too-much" not in ON:
                 return
-            os.unlink(f"{self.directory}/{segment}.seg")
+            path = f"{self.directory}/{segment}.seg"
+            if "leaves-trash" in ON:
+                os.rename(path, self.directory + "/trash")
+                path = self.directory + "/trash"
+            os.unlink(path)
             del self.ends[segment]
 
     def read(self, offset: int) -> list[str]:
@@ -194,7 +202,7 @@ class Log:
                     os.truncate(self.directory + "/ballast", 0)
                 self.store(offset, [])
                 if "frees" in ON:
-                    self.free()
+                    self.free(self.start)
             return {"start": self.start}
         return {}
 
@@ -215,6 +223,9 @@ def answer(request: Object) -> Object:
         log.close()
     elif request["do"] == "checkpoint" and "lazy" in ON:
         log.checkpoint()
+    elif request["do"] == "checkpoint" and "frees-at-checkpoint" in ON:
+        log.free(log.start - 4)
+        log.sync_directory()
     elif request["do"] == "apply":
         return log.apply(request["op"])
     elif request["do"] == "view":
