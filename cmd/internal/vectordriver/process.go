@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"time"
 
+	jsonv1 "github.com/go-json-experiment/json/v1"
+
 	"purgelab/linearizability/powerfs"
 	"purgelab/model/excerpt"
 	"purgelab/traces/vectors/adapter"
@@ -103,7 +105,8 @@ func (p *Process) Ask(ctx context.Context, request adapter.Request) (adapter.Rep
 		p.stderr.forget() // the adapter has survived the errors so far
 	}
 	var reply adapter.Reply
-	if err := json.Unmarshal(line, &reply); err != nil {
+	// jsonv1 has the rules of encoding/json, and decodes the view of a filling five times as fast.
+	if err := jsonv1.Unmarshal(line, &reply); err != nil {
 		cause := fmt.Sprintf("%v, in the line %s; other output belongs on standard error", err, excerpt.Name(string(bytes.TrimSpace(line))))
 		return adapter.Reply{}, &ProtocolError{request.Do, cause}
 	}
