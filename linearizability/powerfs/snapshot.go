@@ -59,6 +59,13 @@ func (s *Snapshot) Copy() *Snapshot {
 	return &copied
 }
 
+// Deduplicate makes the disk and its later snapshots share the memory of the bytes that s has too. It counts as a change of s.
+func (d *Disk) Deduplicate(s *Snapshot) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.disk.Deduplicate(s.disk)
+}
+
 // Paths returns the path of each file, in order.
 func (d *Disk) Paths() (paths []string) {
 	d.mu.Lock()

@@ -180,9 +180,13 @@ func (t *filler) complete(bulk *filling, size int) (*filling, error) {
 			if saves && t.failed() {
 				continue
 			}
-			if err = t.refine(max(size/2, 1)); err == nil {
-				return t.filling, nil
+			if err = t.refine(max(size/2, 1)); err != nil {
+				continue
 			}
+			if !saves {
+				t.sample = &sharedDisk{snapshot: t.dir.machines[subject].disk.Snapshot()}
+			}
+			return t.filling, nil
 		}
 	}
 	return nil, err

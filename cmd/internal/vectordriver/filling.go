@@ -28,6 +28,8 @@ type filling struct {
 	checkpoints bool
 	// disk, if not nil, is the result of the bulk, which a run then need not repeat.
 	disk *sharedDisk
+	// sample is set if disk is not. It is one result of the filling, whose memory the disks of all runs share.
+	sample *sharedDisk
 	// minStart is the start that the log has checkpointed.
 	minStart int
 }
@@ -220,5 +222,8 @@ func (d *directory) createFilled(ctx context.Context, f *filling) (adapter.Reply
 		}
 	}
 	w.sync()
+	if f.sample != nil && !w.failed() {
+		d.machines[subject].disk.Deduplicate(f.sample.copy())
+	}
 	return w.reply, w.err
 }

@@ -21,6 +21,16 @@ func (d *Disk) Snapshot(omit func(name string) bool) *Disk {
 	})
 }
 
+// Deduplicate saves memory: wherever a file has the same bytes as the one with its path on the other disk, both then
+// share them until either changes. Like Snapshot, it counts as a change of both disks.
+func (d *Disk) Deduplicate(other *Disk) {
+	d.WalkContents(func(path string, _ uint64, dir bool, _ Contents) {
+		if twin := other.find(path); !dir && twin != nil {
+			d.find(path).data.shareEqual(twin.data.share())
+		}
+	})
+}
+
 // copyNodes returns a disk with copies of the given nodes. It passes each copy to adjust, which must
 // remove the entries of all other nodes.
 func (d *Disk) copyNodes(all []*node, adjust func(original, copied *node)) *Disk {

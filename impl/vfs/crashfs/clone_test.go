@@ -36,6 +36,21 @@ func TestCopyAfterRotOfATruncatedFileIsIndependent(t *testing.T) {
 	})
 }
 
+func TestDeduplicateSharesOnlyEqualExtents(t *testing.T) {
+	extentsOf := func(d *Disk) []extent { return d.find("a").data.extents }
+	var disks [2]*Disk
+	for i := range disks {
+		disks[i] = New()
+		f, err := disks[i].FS().Create("t", "a")
+		require.NoError(t, err)
+		_, err = f.WriteAt("t", append(bytes.Repeat([]byte("x"), extentBytes), byte('1'+i)), 0)
+		require.NoError(t, err)
+	}
+	disks[0].Deduplicate(disks[1])
+	require.Same(t, &extentsOf(disks[1])[0].data[0], &extentsOf(disks[0])[0].data[0])
+	require.Equal(t, "1", string(extentsOf(disks[0])[1].data))
+}
+
 // TestCopiesOfADiskAreIndependent drives several copies of a disk at random. Each has a twin that has had the same
 // calls, but shares memory with no other disk, because it is rebuilt from those calls whenever it is copied.
 func TestCopiesOfADiskAreIndependent(t *testing.T) {
@@ -52,6 +67,8 @@ func TestCopiesOfADiskAreIndependent(t *testing.T) {
 				disks[i], calls[i] = disks[other].Clone(), slices.Clone(calls[other])
 			case 1:
 				disks[i], calls[i] = disks[other].Snapshot(nil), slices.Clone(calls[other])
+			case 2:
+				disks[i].Deduplicate(disks[other])
 			default:
 				call := randomCall(t, r)
 				call(disks[i])

@@ -162,6 +162,17 @@ func (c *Contents) share() Contents {
 	return *c
 }
 
+// shareEqual replaces each extent that other has too with the memory of that one.
+func (c *Contents) shareEqual(other Contents) {
+	c.unshare()
+	for i := range c.extents {
+		e := &c.extents[i]
+		if k, found := other.find(e.offset); found && bytes.Equal(e.data, other.extents[k].data) {
+			e.data, e.shared = other.extents[k].data, true
+		}
+	}
+}
+
 // frozen is a copy of a file that cannot be changed, so that copies of a disk can share it.
 type frozen struct{ contents Contents }
 
