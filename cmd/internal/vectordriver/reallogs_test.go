@@ -79,10 +79,12 @@ func TestNATSFileStore(t *testing.T) {
 	prepare(t, "sh", "testdata/nats/build.sh", dir)
 
 	nats := realLog{
-		sample:   []int{5, 8, 9, 78, 108, 128},
-		stride:   64,
-		blocked:  1,
-		whenFull: []vectors.Guarantee{vectors.FreesWhenFull},
+		sample:        []int{5, 8, 9, 78, 108, 128},
+		production:    []string{"-segment", "8388608"},
+		productionMiB: 8,
+		stride:        64,
+		blocked:       1,
+		whenFull:      []vectors.Guarantee{vectors.FreesWhenFull},
 		fullBugs: []recordedBug{{
 			// The tombstone fits, and the directory for the new block does not.
 			row:      "nats-killed-purge",
@@ -155,10 +157,12 @@ func library(t *testing.T, module, name string) string {
 
 func TestTidwallWAL(t *testing.T) {
 	wal := realLog{
-		sample:   []int{1, 10, 30, 51, 60, 77},
-		stride:   16,
-		whenFull: []vectors.Guarantee{vectors.FreesWhenFull},
-		cheap:    true,
+		sample:        []int{1, 10, 30, 51, 60, 77},
+		production:    []string{"-segment", "20971520"},
+		productionMiB: 20,
+		stride:        16,
+		whenFull:      []vectors.Guarantee{vectors.FreesWhenFull},
+		cheap:         true,
 		// It never fsyncs its directory, and writes a batch to each of its segments in turn.
 		waived:  []vectors.Guarantee{vectors.DurableRemoval, vectors.AtomicAppend, vectors.DurableReads, vectors.FailedFsync},
 		blocked: 1,
@@ -180,17 +184,25 @@ func TestTidwallWAL(t *testing.T) {
 			calls:    `^(write|fsync) \d+$`,
 			report:   `\n.*("" ""|\\x00)`,
 		}},
+		productionBugs: []recordedBug{{
+			row: `fails with "log corrupt"`, shownBy: 1,
+			violates: []vectors.Guarantee{vectors.Opens},
+			cause:    `append is interrupted after write <n>`,
+			report:   `\nstopped: log corrupt\n`,
+		}},
 	}
 	wal.check(t, library(t, "libraries", "tidwall"))
 }
 
 func TestRaftWAL(t *testing.T) {
 	wal := realLog{
-		sample:   []int{1, 10, 30},
-		whenFull: []vectors.Guarantee{vectors.FreesWhenFull},
-		stride:   32,
-		cheap:    true,
-		waived:   []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync},
+		sample:        []int{1, 10, 30},
+		production:    []string{"-segment", "67108864"},
+		productionMiB: 64,
+		whenFull:      []vectors.Guarantee{vectors.FreesWhenFull},
+		stride:        32,
+		cheap:         true,
+		waived:        []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync},
 		bugs: []recordedBug{{
 			row: `Every append fails with "segment is sealed"`, shownBy: 30,
 			violates: []vectors.Guarantee{vectors.Opens},
@@ -214,9 +226,11 @@ func TestRaftWAL(t *testing.T) {
 
 func TestEtcdWAL(t *testing.T) {
 	wal := realLog{
-		sample:   []int{2, 10},
-		whenFull: []vectors.Guarantee{vectors.OpensWhenFull, vectors.FreesWhenFull},
-		stride:   32,
+		sample:        []int{2, 10},
+		production:    []string{"-segment", "64000000"},
+		productionMiB: 61,
+		whenFull:      []vectors.Guarantee{vectors.OpensWhenFull, vectors.FreesWhenFull},
+		stride:        32,
 		// Each entry of a batch is a record of its own, and recovery does not fsync what it has read.
 		waived: []vectors.Guarantee{vectors.AtomicAppend, vectors.DurableReads, vectors.FailedFsync},
 	}
@@ -293,11 +307,13 @@ func TestRaftLog(t *testing.T) {
 func TestPrometheusWAL(t *testing.T) {
 	suite.Nightly(t)
 	wal := realLog{
-		sample:   []int{9, 62},
-		stride:   32,
-		cheap:    true,
-		untested: []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites},
-		whenFull: []vectors.Guarantee{vectors.OpensWhenFull, vectors.FreesWhenFull},
+		sample:        []int{9, 62},
+		production:    []string{"-segment", "134217728"},
+		productionMiB: 128,
+		stride:        32,
+		cheap:         true,
+		untested:      []vectors.Guarantee{vectors.DurableReads, vectors.FailedFsync, vectors.TornWrites},
+		whenFull:      []vectors.Guarantee{vectors.OpensWhenFull, vectors.FreesWhenFull},
 		bugs: []recordedBug{{
 			row: "A repair loses the whole segment", shownBy: 62,
 			violates: []vectors.Guarantee{vectors.Messages, vectors.DurableAppends, vectors.DurableRemoval, vectors.SameInstant},
@@ -318,7 +334,12 @@ func TestRatisLog(t *testing.T) {
 	const segment = `current/log_inprogress_<n>`
 	ratis := realLog{
 		sample: []int{1, 2, 9},
-		stride: 128,
+		production: []string{
+			"raft.server.log.segment.size.max=32MB", "raft.server.log.preallocated.size=4MB",
+			"raft.server.log.appender.buffer.byte-limit=4MB", "raft.server.log.write.buffer.size=8MB",
+		},
+		productionMiB: 32,
+		stride:        128,
 		// Each entry of a batch is a record of its own, and recovery does not fsync what it has read.
 		waived:   []vectors.Guarantee{vectors.AtomicAppend, vectors.DurableReads, vectors.FailedFsync},
 		whenFull: []vectors.Guarantee{vectors.OpensWhenFull},

@@ -29,6 +29,11 @@ type realLog struct {
 	cheap bool
 	// largeSegments is set if a filling takes minutes, so that only the sample and the full disk get one.
 	largeSegments bool
+	// production holds the arguments that give the log its own default size of a segment, which is productionMiB.
+	production    []string
+	productionMiB int
+	// productionBugs has the forms that its bugs take only with those segments.
+	productionBugs []recordedBug
 	// bookmarks is set if the adapter stores them.
 	bookmarks bool
 	// waived has the guarantees that the log does not give. It must violate each, or it needs no waiver.
@@ -118,6 +123,12 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 			l.checkReport(t, runCases(t, quick(all), false), quick(all))
 		})
 	}
+	if l.production != nil {
+		t.Run("production", func(t *testing.T) {
+			suite.Nightly(t)
+			l.checkProduction(t, quick(all), slices.Concat(adapter, l.production))
+		})
+	}
 	t.Run("full-disk", func(t *testing.T) {
 		suite.Nightly(t)
 		l.checkFullDisk(t, numbered(all, []int{caseWithFullDisk}), adapter)
@@ -127,6 +138,18 @@ func (l realLog) check(t *testing.T, adapter ...string) {
 		long := slices.DeleteFunc(slices.Clone(all), func(c vectordriver.Case) bool { return c.Quick })
 		l.kindsByRow(t, runCases(t, every(l.stride, long), true))
 	})
+}
+
+// checkProduction requires that a smoke run rolls and removes a segment of the default size, and finds only recorded bugs.
+func (l realLog) checkProduction(t *testing.T, cases []vectordriver.Case, adapter []string) {
+	report := runCommand(t, cases, vectordriver.Options{Waive: l.waived, Smoke: true, SegmentLimit: vectordriver.DefaultSegmentLimit}, adapter...)
+	t.Log(report)
+	require.Empty(t, report.Undecided)
+	require.NotNil(t, report.Filling)
+	require.InEpsilon(t, l.productionMiB<<20, report.Filling.Bytes, 0.05)
+	require.False(t, report.NeverFreed)
+	l.bugs = slices.Concat(l.bugs, l.productionBugs)
+	l.kindsByRow(t, report)
 }
 
 // caseWithFullDisk is the case that the commands with --full-disk name, because it has few faults of its own.
@@ -211,7 +234,7 @@ func (l realLog) kindsByRow(t *testing.T, report *vectordriver.Report) map[strin
 func (l realLog) checkTrackRecord(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/bugs/README.md")
 	require.NoError(t, err)
-	for _, b := range slices.Concat(l.bugs, l.fullBugs) {
+	for _, b := range slices.Concat(l.bugs, l.fullBugs, l.productionBugs) {
 		row := regexp.MustCompile(regexp.QuoteMeta(b.row) + `(\.txt\)|.*--case ` + caseName(b.shownBy) + `( --full-disk)? -- )`)
 		require.True(t, row.Match(text), "no row of the track record matches %s", row)
 	}

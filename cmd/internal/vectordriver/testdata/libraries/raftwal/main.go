@@ -3,6 +3,7 @@ package main
 
 import (
 	"errors"
+	"flag"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -17,8 +18,10 @@ var floor = []byte("floor")
 type log struct{ *wal.WAL }
 
 func main() {
+	segmentBytes := flag.Int("segment", 256, "the bytes of a segment")
+	flag.Parse()
 	serve.Requests(func(dir string) (serve.Log, error) {
-		w, err := wal.Open(dir, wal.WithSegmentSize(256), wal.WithLogger(hclog.NewNullLogger()))
+		w, err := wal.Open(dir, wal.WithSegmentSize(*segmentBytes), wal.WithLogger(hclog.NewNullLogger()))
 		if err != nil {
 			return nil, err
 		}

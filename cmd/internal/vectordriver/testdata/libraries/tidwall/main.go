@@ -3,6 +3,7 @@ package main
 
 import (
 	"errors"
+	"flag"
 
 	"github.com/tidwall/wal"
 
@@ -12,8 +13,10 @@ import (
 type log struct{ *wal.Log }
 
 func main() {
+	segmentBytes := flag.Int("segment", 20, "the bytes of a segment")
+	flag.Parse()
 	serve.Requests(func(dir string) (serve.Log, error) {
-		w, err := wal.Open(dir, &wal.Options{SegmentSize: 20, AllowEmpty: true})
+		w, err := wal.Open(dir, &wal.Options{SegmentSize: *segmentBytes, AllowEmpty: true})
 		if err != nil {
 			return nil, err
 		}

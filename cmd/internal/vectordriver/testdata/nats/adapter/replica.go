@@ -2,15 +2,16 @@ package main
 
 import (
 	"errors"
+	"flag"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-const (
-	subject    = "vectors"
-	blockBytes = 128 // three messages, so that a deletion can end inside a block or beyond it
-)
+const subject = "vectors"
+
+// The default holds three messages, so that a deletion can end inside a block or beyond it.
+var blockBytes = flag.Uint64("segment", 128, "the bytes of a block")
 
 var errOutOfRange = errors.New("offset out of range")
 
@@ -21,7 +22,7 @@ type replica struct {
 
 func (r *replica) open(dir string) (err error) {
 	r.store, err = server.OpenFileStore(
-		server.FileStoreConfig{StoreDir: dir, BlockSize: blockBytes, SyncAlways: true, SyncInterval: time.Hour},
+		server.FileStoreConfig{StoreDir: dir, BlockSize: *blockBytes, SyncAlways: true, SyncInterval: time.Hour},
 		server.StreamConfig{Name: "vectors", Subjects: []string{subject}, Storage: server.FileStorage})
 	return err
 }

@@ -4,6 +4,7 @@ package main
 
 import (
 	"errors"
+	"flag"
 	"io"
 	"os"
 	"path/filepath"
@@ -30,7 +31,8 @@ type log struct {
 }
 
 func main() {
-	wal.SegmentSizeBytes = 256
+	flag.Int64Var(&wal.SegmentSizeBytes, "segment", 256, "the bytes of a segment")
+	flag.Parse()
 	serve.Requests(func(dir string) (serve.Log, error) {
 		l := &log{dir: filepath.Join(dir, "wal")}
 		if err := l.open(); err != nil {
