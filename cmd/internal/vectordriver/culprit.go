@@ -53,10 +53,12 @@ func missingFsyncs(story []exchange) (texts []string, recovery bool) {
 		}
 		var work powerfs.Interrupted
 		for _, lost := range x.lost() {
-			if originOf(story[:at], lost.Number).inFlight {
+			switch o := originOf(story[:at], lost.Number); {
+			case o.inFlight:
 				work = powerfs.Interrupted{First: story[at-1].firstCall, Calls: story[at-1].order.done}
 				dropped = true
-			} else if lost.Fate != powerfs.FsyncFailed {
+			case o.inherited && lost.Fate == powerfs.FsyncFailed: // its own request has tried to fsync it
+			default:
 				inFlight = false
 			}
 		}

@@ -30,22 +30,37 @@ func (d *directory) repairAt(request string, disk *powerfs.Disk) error {
 	return disk.SyncFiles(func(path string) bool { return filePattern(path) == r.files })
 }
 
-// mergeByRepair lets each group take in the others whose failures its own repair removes.
+// mergeByRepair lets each group take in the others whose failures one of its own repairs removes.
 func (x *repeater) mergeByRepair(ctx context.Context, groups []group) []group {
-	for i, g := range groups {
-		if len(g) == 0 || g[0].cause.repair == (repair{}) || len(groups) == 1 || !x.removes(ctx, g[0].cause.repair, g[0]) {
-			continue
-		}
-		remains := func(e explained) bool {
-			return e.known != g[0].known || e.cause.needsError || !x.removes(ctx, g[0].cause.repair, e)
-		}
-		for k, other := range groups {
-			if k != i && len(other) > 0 && !slices.ContainsFunc(other, remains) {
-				groups[i], groups[k] = append(groups[i], other...), nil
+	for i := range groups {
+		for _, own := range groups[i].firstWithEachRepair() {
+			if len(groups) == 1 || !x.removes(ctx, own.cause.repair, own) {
+				continue
+			}
+			remains := func(e explained) bool {
+				return e.known != own.known || e.cause.needsError || !x.removes(ctx, own.cause.repair, e)
+			}
+			for k, other := range groups {
+				if k != i && len(other) > 0 && !slices.ContainsFunc(other, remains) {
+					groups[i], groups[k] = append(groups[i], other...), nil
+				}
 			}
 		}
 	}
 	return slices.DeleteFunc(groups, func(g group) bool { return len(g) == 0 })
+}
+
+// firstWithEachRepair looks only at the examples with the group's main cause. One missing fsync has a repair for each kind
+// of request that lacks it.
+func (g group) firstWithEachRepair() (first []explained) {
+	seen := map[repair]bool{{}: true}
+	for _, e := range g {
+		if e.cause.text == g[0].cause.text && !seen[e.cause.repair] {
+			seen[e.cause.repair] = true
+			first = append(first, e)
+		}
+	}
+	return first
 }
 
 // removes reports whether the run of a failure has only waived findings once the repair is made.

@@ -35,6 +35,22 @@ func TestEachKindOfSegmentRolls(t *testing.T) {
 	}
 }
 
+// Appends and deletions both lack the fsync, and a failed fsync of the next record loses the first too.
+func TestUnsyncedRollIsOneKindOfFailure(t *testing.T) {
+	suite.Integration(t)
+	needFUSE(t)
+	var printed []vectordriver.Kind
+	o := vectordriver.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true}
+	o.Found = func(k vectordriver.Kind) { printed = append(printed, k) }
+	cases := stored(t, "delete-records-010", "delete-records-062")
+	report := runCommand(t, cases, o, pythonLog(t, "segments.py", "40 unsynced-roll")...)
+	require.Equal(t, []string{unsyncedSegment}, causes(report), report.String())
+	require.Greater(t, len(printed), 1)
+	for _, k := range printed {
+		require.False(t, k.Shortest.NoFsyncInTime, k.Shortest.Requests)
+	}
+}
+
 func TestSegmentOfTheLimitsSizeRolls(t *testing.T) {
 	report := runSegmentLog(t, "002", "4194304 unsynced-roll")
 	require.Equal(t, []string{unsyncedSegment}, causes(report), report.String())
