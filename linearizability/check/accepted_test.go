@@ -60,7 +60,7 @@ func TestAcceptedPurges(t *testing.T) {
 			text.WriteString(strings.ReplaceAll(part, "T2", strconv.Itoa(time+1)))
 			time += 2
 		}
-		v, _, err := Check(context.Background(), parse(t, text.String()), Options{})
+		v, _, err := History(context.Background(), parse(t, text.String()), Options{})
 		require.NoError(t, err, name)
 		require.Equal(t, c.want, v.Verdict, "%s: %s\n%s", name, v, text.String())
 	}

@@ -8,33 +8,35 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/judge"
+	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
+	"purgelab/model/broker"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // slicesOfSeeds is the number of subtests that share the seeds of TestAgree. Each can run
 // separately: -run TestAgree/slices/3.
 const slicesOfSeeds = 8
 
-// verdicts holds the results for one history of the brute-force search (naive), porcupine
-// (whole), the fast search (fast), judge.Judge (judge) and judge.Explain (reason).
-type verdicts struct{ naive, whole, fast, judge, reason verdict.Verdict }
+// verdicts holds the results for one history of the brute-force search (naive), porcupine (whole)
+// and the fast search (fast). The last one, proved, counts only a pass whose order the reference
+// model accepts, and a failure whose violation has a class.
+type verdicts struct{ naive, whole, fast, proved verdict.Verdict }
 
 func (v verdicts) String() string {
-	return fmt.Sprintf("naive %s, whole %s, fast %s, judge %s, reason alone %s", v.naive, v.whole, v.fast, v.judge, v.reason)
+	return fmt.Sprintf("naive %s, whole %s, fast %s, proved %s", v.naive, v.whole, v.fast, v.proved)
 }
 
 // agree reports whether the fast search decided and all decided verdicts are equal.
 func (v verdicts) agree() bool {
 	var said []verdict.Verdict
-	for _, x := range []verdict.Verdict{v.naive, v.whole, v.fast, v.judge, v.reason} {
+	for _, x := range []verdict.Verdict{v.naive, v.whole, v.fast, v.proved} {
 		if x != verdict.Undecided && !slices.Contains(said, x) {
 			said = append(said, x)
 		}
@@ -44,27 +46,24 @@ func (v verdicts) agree() bool {
 
 // TestAgree compares the checkers on small histories with many unknown outcomes. The
 // histories are correct, contain an injected bug, or have distorted replies. No two checkers
-// may contradict each other, and judge.Judge must decide most correct histories and many
-// incorrect ones.
+// may contradict each other, and the verdict must be proved for most correct histories and
+// many incorrect ones.
 func TestAgree(t *testing.T) {
 	var mu sync.Mutex
-	count, classes := map[verdicts]int{}, map[judge.Class]int{}
+	count, classes := map[verdicts]int{}, map[broker.Class]int{}
 	t.Run("slices", func(t *testing.T) {
 		for slice := range uint64(slicesOfSeeds) {
 			t.Run(fmt.Sprint(slice), func(t *testing.T) {
 				t.Parallel()
 				for seed := slice + 1; seed <= 4*seeds.OrFewer(seeds.Count(), 8); seed += slicesOfSeeds {
 					for kind, list := range smallHistories(t, seed) {
-						v, class := everyVerdict(list.semantics, list.ops)
+						v, class := everyVerdict(t, list.semantics, list.ops)
 						mu.Lock()
 						count[v]++
 						classes[class]++
 						mu.Unlock()
 						if !v.agree() {
-							for i := range list.ops {
-								o := &list.ops[i]
-								fmt.Println(o.Line, o.Client, o.Call, o.Return, model.Describe(o.Request, o.Reply))
-							}
+							printOperations(list.ops)
 						}
 						require.True(t, v.agree(), "seed %d, distorted %d times: %s", seed, kind, v)
 					}
@@ -72,10 +71,10 @@ func TestAgree(t *testing.T) {
 			})
 		}
 	})
-	decided := map[[2]verdict.Verdict]int{} // keyed by the verdicts of the searches and of judge.Judge
+	decided := map[[2]verdict.Verdict]int{} // keyed by the verdict of the searches and the proved one
 	total := 0
 	for v, n := range count {
-		decided[[2]verdict.Verdict{max(v.naive, v.whole, v.fast), v.judge}] += n
+		decided[[2]verdict.Verdict{max(v.naive, v.whole, v.fast), v.proved}] += n
 		total += n
 		t.Log(n, v)
 	}
@@ -88,7 +87,7 @@ func TestAgree(t *testing.T) {
 // smallHistory is a generated history and the contract parameters to check it against.
 type smallHistory struct {
 	semantics model.Semantics
-	ops       []model.Operation
+	ops       []operation.Op
 }
 
 // smallHistories returns three versions of a seed's history: as recorded, with one reply randomly
@@ -102,41 +101,41 @@ func smallHistories(t *testing.T, seed uint64) (out [3]smallHistory) {
 		for range kind {
 			events = distort(r, events)
 		}
-		ops, err := history.Pair("generated", events)
+		ops, err := history.Operations("generated", events)
 		require.NoError(t, err)
-		out[kind] = smallHistory{s.semantics, Operations(ops, 0)}
+		out[kind] = smallHistory{s.semantics, ops}
 	}
 	return out
 }
 
 // everyVerdict runs every checker on a history.
-func everyVerdict(sem model.Semantics, ops []model.Operation) (v verdicts, class judge.Class) {
-	switch got := judge.Judge(sem, ops); {
-	case got.Order != nil:
-		v.judge = verdict.Pass
-	case got.Reason != nil:
-		v.judge, class = verdict.Fail, got.Reason.Class
+func everyVerdict(t *testing.T, sem model.Semantics, ops []operation.Op) (v verdicts, class broker.Class) {
+	r := checkOnePartition(t.Context(), t, ops, Options{Semantics: sem, Checker: "fast"})
+	if r.Order != nil && model.Verify(sem, ops, r.Order) == nil {
+		v.proved = verdict.Pass
 	}
-	if judge.Explain(sem, ops) != nil {
-		v.reason = verdict.Fail
+	if i := slices.IndexFunc(r.Violations, func(x Violation) bool { return x.Class != "" }); i >= 0 {
+		v.proved, class = verdict.Fail, r.Violations[i].Class
 	}
-	v.naive = naive(sem, ops)
-	v.whole, _ = uncut(context.Background(), sem, ops, model.Limits{Steps: DefaultMaxSteps, Bytes: DefaultMaxBytes})
-	v.fast = checkOperations(context.Background(), ops, Options{Semantics: sem, Checker: "fast"}).Verdict
+	v.naive, v.whole, v.fast = naive(sem, ops), porcupineAlone(t.Context(), sem, ops), r.Verdict
 	return v, class
 }
 
-// uncut runs porcupine on a whole history, without the fast search. If the verdict is
-// undecided, it also returns the limit that was reached.
-func uncut(ctx context.Context, sem model.Semantics, ops []model.Operation, limits model.Limits) (verdict.Verdict, string) {
-	p := model.Prepare(sem, ops, limits)
-	switch found := porcupine.CheckOperations(p.Model(ctx), p.Operations); {
-	case found:
-		return verdict.Pass, ""
-	case p.Interrupted() != "":
-		return verdict.Undecided, p.Interrupted()
+// porcupineAlone returns porcupine's own verdict. History would explain a failure with the fast
+// search, and be undecided if the two disagree.
+func porcupineAlone(ctx context.Context, sem model.Semantics, ops []operation.Op) verdict.Verdict {
+	p := model.PartitionOf(sem, ops)
+	if len(p.Violations) > 0 {
+		return verdict.Fail
 	}
-	return verdict.Fail, ""
+	return decide.Run(ctx, &p.Problem, decide.Options{Checker: decide.Porcupine}).Verdict
+}
+
+// printOperations lists the history of a failed comparison.
+func printOperations(ops []operation.Op) {
+	for i := range ops {
+		fmt.Println(Show(&ops[i]))
+	}
 }
 
 // smallShape draws the parameters of a small history.
@@ -158,9 +157,4 @@ func smallShape(r *rand.Rand) shape {
 		s.begins, s.loses = 1, op.Losses(r.IntN(8))
 	}
 	return s
-}
-
-// checkOperations checks the operations of one partition.
-func checkOperations(ctx context.Context, ops []model.Operation, o Options) Result {
-	return checkPartition(ctx, 0, model.Convert(ops), o)
 }

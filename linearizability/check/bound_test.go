@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -17,11 +18,12 @@ import (
 // TestManyOutcomesEnd checks a history with twenty operations of unknown outcome around restarts
 // after data loss. They have too many combinations to enumerate, but the check must still finish.
 func TestManyOutcomesEnd(t *testing.T) {
-	ops, err := history.ReadFile("testdata/many-outcomes.jsonl")
+	text, err := os.ReadFile("testdata/many-outcomes.jsonl")
 	require.NoError(t, err)
+	ops := parse(t, string(text))
 	found := make(chan verdict.Verdict, 1)
 	go func() {
-		total, _, err := Check(context.Background(), ops, Options{Timeout: 20 * time.Second})
+		total, _, err := History(context.Background(), ops, Options{Timeout: 20 * time.Second})
 		if err != nil {
 			total.Verdict = verdict.Undecided
 		}
@@ -67,13 +69,13 @@ func TestEndsInsideAStep(t *testing.T) {
 	}
 	rec.Invoke(0, 3, &op.Request{Kind: op.ListOffsets, Which: op.LatestOffset})
 	rec.Answer(0, 4, &op.Reply{Found: true, Position: op.Position{Incarnation: 1, Offset: 56}})
-	ops, err := rec.Ops()
+	ops, err := rec.Operations()
 	require.NoError(t, err)
-	v := checkOperations(context.Background(), Operations(ops, 0), Options{Checker: "porcupine"})
+	v := checkOnePartition(context.Background(), t, ops, Options{Checker: "porcupine"})
 	require.Equal(t, verdict.Fail, v.Verdict, v.Reason)
 	require.Greater(t, v.Steps, int64(5_000))
 	const looks = 20
-	v = checkOperations(&looked{context.Background(), looks}, Operations(ops, 0), Options{Checker: "porcupine"})
+	v = checkOnePartition(&looked{context.Background(), looks}, t, ops, Options{Checker: "porcupine"})
 	require.Equal(t, verdict.Undecided, v.Verdict)
 	require.Contains(t, v.Reason, errLooked.Error())
 	require.Less(t, v.Steps, int64(2_500))
@@ -83,11 +85,11 @@ func TestEndsInsideAStep(t *testing.T) {
 // same search passes with the default limit.
 func TestMemoryIsBounded(t *testing.T) {
 	rec, _ := generate(1, shape{clients: 4, ops: 3000, unknown: 0.02, keys: 2})
-	ops, err := rec.Ops()
+	ops, err := rec.Operations()
 	require.NoError(t, err)
-	r := checkOperations(context.Background(), Operations(ops, 0), Options{Checker: "porcupine", MaxBytes: 1 << 20})
+	r := checkOnePartition(context.Background(), t, ops, Options{Checker: "porcupine", MaxBytes: 1 << 20})
 	require.Equal(t, verdict.Undecided, r.Verdict)
 	require.Contains(t, r.Reason, "no verdict within 1 MiB")
-	r = checkOperations(context.Background(), Operations(ops, 0), Options{Checker: "porcupine"})
+	r = checkOnePartition(context.Background(), t, ops, Options{Checker: "porcupine"})
 	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
 }

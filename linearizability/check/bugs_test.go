@@ -104,9 +104,9 @@ func TestBugsFail(t *testing.T) {
 					continue
 				}
 				fired++
-				ops, err := rec.Ops()
+				ops, err := rec.Operations()
 				require.NoError(t, err)
-				v, all, err := Check(context.Background(), ops, Options{})
+				v, all, err := History(context.Background(), ops, Options{})
 				require.NoError(t, err)
 				count[v.Verdict]++
 				if v.Verdict == verdict.Fail {

@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"purgelab/linearizability/internal/decide"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
+	"purgelab/model/broker"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -70,9 +70,9 @@ type Result struct {
 	// Class is the class of the violation, Promise is the guarantee that it breaks, and
 	// Quoted has one line per cited operation. Class and Quoted are empty for an
 	// unclassified violation.
-	Class   judge.Class `json:"class,omitempty"`
-	Promise string      `json:"promise,omitempty"`
-	Quoted  []string    `json:"quoted,omitempty"`
+	Class   broker.Class `json:"class,omitempty"`
+	Promise string       `json:"promise,omitempty"`
+	Quoted  []string     `json:"quoted,omitempty"`
 	// Order is the linearization that proves a pass. It is set only for a log.
 	Order []model.Placed `json:"-"`
 	// Violations lists one violation of each kind. The fields above describe the first.

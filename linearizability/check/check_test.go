@@ -1,6 +1,7 @@
 package check
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -13,11 +14,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/history"
+	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 func TestGeneratedHistoriesPass(t *testing.T) {
@@ -33,9 +35,9 @@ func TestGeneratedHistoriesPass(t *testing.T) {
 	} {
 		for seed := uint64(1); seed <= seeds.OrFewer(seeds.Count(), 2); seed++ {
 			rec, _ := generate(seed, s)
-			ops, err := rec.Ops()
+			ops, err := rec.Operations()
 			require.NoError(t, err)
-			v, _, err := Check(context.Background(), ops, Options{Semantics: s.semantics})
+			v, _, err := History(context.Background(), ops, Options{Semantics: s.semantics})
 			require.NoError(t, err)
 			require.Equal(t, verdict.Pass, v.Verdict, fmt.Sprintf("seed %d of %+v: %s", seed, s, v))
 		}
@@ -43,32 +45,32 @@ func TestGeneratedHistoriesPass(t *testing.T) {
 }
 
 // broken returns a long history with a violation at its end.
-func broken(t *testing.T) []history.Op {
+func broken(t *testing.T) []operation.Op {
 	rec, _, fired := generateWith(3, shape{clients: 4, ops: 300, unknown: 0.05, keys: 2, bug: lostAppend})
 	require.True(t, fired)
-	ops, err := rec.Ops()
+	ops, err := rec.Operations()
 	require.NoError(t, err)
 	return ops
 }
 
 // TestLimitsAreUndecided checks that a search that reaches a limit is undecided.
 func TestLimitsAreUndecided(t *testing.T) {
-	list := Operations(broken(t), 0)
-	v := checkOperations(context.Background(), list, Options{Checker: "porcupine"})
+	list := broken(t)
+	v := checkOnePartition(context.Background(), t, list, Options{Checker: "porcupine"})
 	require.Equal(t, verdict.Fail, v.Verdict)
 
-	v = checkOperations(context.Background(), list, Options{Checker: "porcupine", MaxSteps: 50})
+	v = checkOnePartition(context.Background(), t, list, Options{Checker: "porcupine", MaxSteps: 50})
 	require.Equal(t, verdict.Undecided, v.Verdict)
 	require.Equal(t, "checker porcupine: no verdict after 50 steps of the model; try --checker fast", v.Reason)
 	require.Less(t, v.Steps, int64(1000))
 
-	v = checkOperations(context.Background(), list, Options{Checker: "porcupine", Timeout: time.Nanosecond})
+	v = checkOnePartition(context.Background(), t, list, Options{Checker: "porcupine", Timeout: time.Nanosecond})
 	require.Equal(t, verdict.Undecided, v.Verdict)
 	require.Equal(t, "checker porcupine met the time limit; raise --timeout, or try --checker fast", v.Reason)
 
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	v = checkOperations(ctx, list, Options{Checker: "porcupine"})
+	v = checkOnePartition(ctx, t, list, Options{Checker: "porcupine"})
 	require.Equal(t, verdict.Undecided, v.Verdict)
 }
 
@@ -76,10 +78,10 @@ func TestLimitsAreUndecided(t *testing.T) {
 // contain them are compared.
 func TestSameHistorySameResult(t *testing.T) {
 	ops := broken(t)
-	first, all, err := Check(context.Background(), ops, Options{})
+	first, all, err := History(context.Background(), ops, Options{})
 	require.NoError(t, err)
 	for range 5 {
-		again, same, err := Check(context.Background(), ops, Options{})
+		again, same, err := History(context.Background(), ops, Options{})
 		require.NoError(t, err)
 		require.Equal(t, first, again)
 		require.Equal(t, all, same)
@@ -94,7 +96,7 @@ func TestPageOfAFailure(t *testing.T) {
 	ops := broken(t)
 	var pages []op.Partition
 	var got page
-	_, all, err := Check(context.Background(), ops, Options{HTML: func(p op.Partition) (io.WriteCloser, error) {
+	_, all, err := History(context.Background(), ops, Options{HTML: func(p op.Partition) (io.WriteCloser, error) {
 		pages = append(pages, p)
 		return &got, nil
 	}})
@@ -113,16 +115,22 @@ func TestPageOfAFailure(t *testing.T) {
 	require.Subset(t, shown, lines, "the page is of the operations that are wrong together")
 	require.Subset(t, lines, shown)
 
-	_, _, err = Check(context.Background(), ops, Options{HTML: func(op.Partition) (io.WriteCloser, error) { return nil, errors.New("no space") }})
+	_, _, err = History(context.Background(), ops, Options{HTML: func(op.Partition) (io.WriteCloser, error) { return nil, errors.New("no space") }})
 	require.EqualError(t, err, "check: page of partition 0: no space")
 }
 
-func parse(t *testing.T, text string) []history.Op {
-	events, err := history.Parse("test", strings.NewReader(text))
-	require.NoError(t, err)
-	ops, err := history.Pair("test", events)
+func parse(t *testing.T, text string) []operation.Op {
+	ops, err := foreign.Read("test", foreign.Purgelab, bufio.NewReader(strings.NewReader(text)))
 	require.NoError(t, err)
 	return ops
+}
+
+// checkOnePartition returns the result of a history that has one partition.
+func checkOnePartition(ctx context.Context, t *testing.T, ops []operation.Op, o Options) Result {
+	_, all, err := History(ctx, ops, o)
+	require.NoError(t, err)
+	require.Len(t, all, 1)
+	return all[0]
 }
 
 // TestPartitionsAreApart checks that partitions get independent verdicts. Its two partitions use the
@@ -136,7 +144,7 @@ func TestPartitionsAreApart(t *testing.T) {
 {"process":1,"type":"invoke","f":"append","value":{"payloads":["c"]},"time":5,"partition":1}
 {"process":1,"type":"ok","f":"append","value":{"position":"i1:g0:0"},"time":6,"partition":1}
 `)
-	v, all, err := Check(context.Background(), ops, Options{})
+	v, all, err := History(context.Background(), ops, Options{})
 	require.NoError(t, err)
 	require.Equal(t, verdict.Fail, v.Verdict)
 	require.Len(t, all, 2)
@@ -146,12 +154,12 @@ func TestPartitionsAreApart(t *testing.T) {
 	require.Equal(t, "partition 1: position reused: position 0 holds both a and c", v.Reason)
 	require.Equal(t, []string{"line 2, process 0, 1 to 3: append a → i1:g0:0", "line 6, process 1, 5 to 6: append c → i1:g0:0"}, all[1].Quoted)
 
-	v, all, err = Check(context.Background(), nil, Options{})
+	v, all, err = History(context.Background(), nil, Options{})
 	require.NoError(t, err)
 	require.Equal(t, verdict.Undecided, v.Verdict, "a history of nothing proves nothing")
 	require.Empty(t, all)
 
-	v, _, err = Check(context.Background(), parse(t, `
+	v, _, err = History(context.Background(), parse(t, `
 {"process":0,"type":"invoke","f":"append","value":{"payloads":["a"]},"time":1,"partition":0}
 {"process":0,"type":"fail","f":"append","time":2,"partition":0}
 `), Options{})
@@ -207,7 +215,7 @@ func TestForeignHistories(t *testing.T) {
 		{"old bookmark after an unknown purge", fmt.Sprintf(resetting, "info", 2, `"e"`), model.Restart, verdict.Fail},
 		{"purge that never was", fmt.Sprintf(resetting, "fail", 0, `"c","d","e"`), model.Restart, verdict.Fail},
 	} {
-		v, _, err := Check(context.Background(), parse(t, c.text), Options{Semantics: model.Semantics{Numbering: c.numbering}})
+		v, _, err := History(context.Background(), parse(t, c.text), Options{Semantics: model.Semantics{Numbering: c.numbering}})
 		require.NoError(t, err)
 		require.Equal(t, c.want, v.Verdict, "%s: %s", c.name, v.Reason)
 	}
@@ -224,13 +232,13 @@ func TestGone(t *testing.T) {
 {"process":0,"type":"ok","f":"poll","value":{"code":"gone","position":"i1:g0:0","count":2},"time":%d}
 {"process":1,"type":"ok","f":"purge","value":{"position":"i1:g1:0"},"time":9}
 `
-	v, _, err := Check(context.Background(), parse(t, fmt.Sprintf(text, 4, 5)), Options{})
+	v, _, err := History(context.Background(), parse(t, fmt.Sprintf(text, 4, 5)), Options{})
 	require.NoError(t, err)
 	require.Equal(t, verdict.Pass, v.Verdict, v.Reason)
 
 	lines := strings.Split(strings.TrimSpace(fmt.Sprintf(text, 5, 4)), "\n")
 	lines[3], lines[4] = lines[4], lines[3]
-	v, _, err = Check(context.Background(), parse(t, strings.Join(lines, "\n")), Options{})
+	v, _, err = History(context.Background(), parse(t, strings.Join(lines, "\n")), Options{})
 	require.NoError(t, err)
 	require.Equal(t, verdict.Fail, v.Verdict)
 	require.Contains(t, v.Reason, "no purge or delete-records can have removed the range")
@@ -250,10 +258,10 @@ func BenchmarkCheck(b *testing.B) {
 			for i := range b.N {
 				b.StopTimer()
 				rec, _ := generate(uint64(i%50), s)
-				ops, err := rec.Ops()
+				ops, err := rec.Operations()
 				require.NoError(b, err)
 				b.StartTimer()
-				_, all, err := Check(context.Background(), ops, Options{})
+				_, all, err := History(context.Background(), ops, Options{})
 				require.NoError(b, err)
 				steps += all[0].Steps
 			}

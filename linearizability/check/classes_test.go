@@ -3,18 +3,18 @@ package check_test
 import (
 	"testing"
 
-	"purgelab/model"
 	"purgelab/model/broker"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // TestClasses checks, for each class of violation, one history that has it and similar histories
 // that pass.
 func TestClasses(t *testing.T) {
 	a := appended(1, 2, pos(0, 0), "a")
-	ab := []model.Operation{a, appended(3, 4, pos(0, 1), "b")}
-	type history = []model.Operation
-	with := func(first history, more ...model.Operation) history {
+	ab := []operation.Op{a, appended(3, 4, pos(0, 1), "b")}
+	type history = []operation.Op
+	with := func(first history, more ...operation.Op) history {
 		return append(append(history(nil), first...), more...)
 	}
 	explained(t, broker.LostAppend, []int64{3, 5},
@@ -101,10 +101,10 @@ func TestRetriesHideNothing(t *testing.T) {
 	repeat := numbered(1, appended(3, 4, pos(0, 0), "a"))
 	b := appended(5, 6, pos(0, 1), "b")
 	explained(t, broker.LostAppend, []int64{5, 7},
-		[]model.Operation{a, repeat, b, first(7, 8, pos(0, 0), "a")},
-		[]model.Operation{a, repeat, b, first(7, 8, pos(0, 0), "a", "b")},
+		[]operation.Op{a, repeat, b, first(7, 8, pos(0, 0), "a")},
+		[]operation.Op{a, repeat, b, first(7, 8, pos(0, 0), "a", "b")},
 		// The retry gets the reply of the first attempt, whose message a purge has removed.
-		[]model.Operation{a, purged(5, 6, 1), first(7, 8, pos(1, 0)), numbered(1, appended(9, 10, pos(0, 0), "a"))},
+		[]operation.Op{a, purged(5, 6, 1), first(7, 8, pos(1, 0)), numbered(1, appended(9, 10, pos(0, 0), "a"))},
 	)
 }
 
@@ -114,55 +114,55 @@ func TestLossesAroundIncarnations(t *testing.T) {
 	begin := begun(5, 6, 2, pos(0, 0), 1)
 	empty := in(2, first(9, 10, pos(0, 0), "a"))
 	explained(t, broker.LostAppend, []int64{3, 5},
-		[]model.Operation{a, b, in(1, first(5, 6, pos(0, 0), "a")), begun(7, 8, 2, pos(0, 0), 1)},
-		[]model.Operation{a, b, begin, empty}, // the new incarnation lost the suffix
-		[]model.Operation{a, in(1, appended(3, 0, op.Position{}, "b")), begin, empty},
+		[]operation.Op{a, b, in(1, first(5, 6, pos(0, 0), "a")), begun(7, 8, 2, pos(0, 0), 1)},
+		[]operation.Op{a, b, begin, empty}, // the new incarnation lost the suffix
+		[]operation.Op{a, in(1, appended(3, 0, op.Position{}, "b")), begin, empty},
 	)
 	explained(t, broker.LostAppend, []int64{7, 9},
-		[]model.Operation{a, b, begin, in(2, appended(7, 8, pos(0, 1), "c")), empty},
-		[]model.Operation{a, b, begin, in(2, appended(7, 8, pos(0, 1), "c")), in(2, first(9, 10, pos(0, 0), "a", "c"))},
+		[]operation.Op{a, b, begin, in(2, appended(7, 8, pos(0, 1), "c")), empty},
+		[]operation.Op{a, b, begin, in(2, appended(7, 8, pos(0, 1), "c")), in(2, first(9, 10, pos(0, 0), "a", "c"))},
 	)
 	explained(t, broker.LostAppend, []int64{7, 9},
-		[]model.Operation{a, b, begin, in(2, appended(7, 8, pos(0, 1), "c")), in(2, appended(9, 10, pos(0, 1), "d"))},
-		[]model.Operation{a, b, begin, in(2, appended(7, 8, pos(0, 1), "c"))}, // c reuses the offset of b
+		[]operation.Op{a, b, begin, in(2, appended(7, 8, pos(0, 1), "c")), in(2, appended(9, 10, pos(0, 1), "d"))},
+		[]operation.Op{a, b, begin, in(2, appended(7, 8, pos(0, 1), "c"))}, // c reuses the offset of b
 	)
 	// A purge requested in one incarnation may take effect in the next.
 	stored2 := stored(9, 10, op.Position{Incarnation: 2})
 	none := in(2, exchange(11, 12, op.Request{Kind: op.GetBookmark}, op.Reply{}))
 	explained(t, broker.BookmarkRewound, []int64{9, 11},
-		[]model.Operation{a, begin, stored2, none},
-		[]model.Operation{a, in(1, exchange(3, 0, op.Request{Kind: op.Purge, Intent: 1}, op.Reply{})), begin, stored2, none},
-		[]model.Operation{a, in(1, purged(3, 4, 1)), begin, stored2, none},                              // the lost purge is executed again
-		[]model.Operation{a, in(1, stored(3, 4, pos(0, 0))), begin, none},                               // the bookmark is lost
-		[]model.Operation{a, in(1, stored(3, 4, pos(0, 0))), begin, in(2, bookmarked(7, 8, pos(0, 0)))}, // the bookmark survives
+		[]operation.Op{a, begin, stored2, none},
+		[]operation.Op{a, in(1, exchange(3, 0, op.Request{Kind: op.Purge, Intent: 1}, op.Reply{})), begin, stored2, none},
+		[]operation.Op{a, in(1, purged(3, 4, 1)), begin, stored2, none},                              // the lost purge is executed again
+		[]operation.Op{a, in(1, stored(3, 4, pos(0, 0))), begin, none},                               // the bookmark is lost
+		[]operation.Op{a, in(1, stored(3, 4, pos(0, 0))), begin, in(2, bookmarked(7, 8, pos(0, 0)))}, // the bookmark survives
 	)
 	// Sessions are lost, too.
 	open := exchange(1, 2, op.Request{Kind: op.Register}, op.Reply{Session: 7})
 	expired := numbered(1, exchange(7, 8, op.Request{Kind: op.Append, Payloads: []op.Payload{"c"}}, op.Reply{Code: op.SessionExpired}))
-	expired.Request.Incarnation = 2
+	expired.Ask.Incarnation = 2
 	again := open
-	again.Request = &op.Request{Kind: op.Register, Incarnation: 2}
-	explained(t, broker.RetriedTwice, []int64{1, 7}, []model.Operation{begun(0, 1, 2, pos(0, 0), 0), again, expired}, []model.Operation{open, begun(5, 6, 2, pos(0, 0), 0), expired})
+	again.Ask.Incarnation = 2
+	explained(t, broker.RetriedTwice, []int64{1, 7}, []operation.Op{begun(0, 1, 2, pos(0, 0), 0), again, expired}, []operation.Op{open, begun(5, 6, 2, pos(0, 0), 0), expired})
 }
 
 // It is a violation if the start offset or the generation moves without a request.
 func TestUnrequestedChanges(t *testing.T) {
 	abc := appended(1, 2, pos(0, 0), "a", "b", "c")
 	explained(t, broker.LostAppend, []int64{1, 3, 5},
-		[]model.Operation{abc, trimmed(3, 4, pos(0, 1)), earliest(5, 6, pos(0, 2))},
-		[]model.Operation{abc, trimmed(3, 4, pos(0, 1)), earliest(5, 6, pos(0, 1))},
-		[]model.Operation{abc, trimmed(3, 4, pos(0, 1)), exchange(4, 0, op.Request{Kind: op.DeleteRecords, At: pos(0, 2)}, op.Reply{}), earliest(5, 6, pos(0, 2))},
-		[]model.Operation{abc, trimmed(3, 4, pos(0, 1)), exchange(4, 0, op.Request{Kind: op.DeleteRecords, At: pos(0, -1)}, op.Reply{}), earliest(5, 6, pos(0, 3))},
+		[]operation.Op{abc, trimmed(3, 4, pos(0, 1)), earliest(5, 6, pos(0, 2))},
+		[]operation.Op{abc, trimmed(3, 4, pos(0, 1)), earliest(5, 6, pos(0, 1))},
+		[]operation.Op{abc, trimmed(3, 4, pos(0, 1)), exchange(4, 0, op.Request{Kind: op.DeleteRecords, At: pos(0, 2)}, op.Reply{}), earliest(5, 6, pos(0, 2))},
+		[]operation.Op{abc, trimmed(3, 4, pos(0, 1)), exchange(4, 0, op.Request{Kind: op.DeleteRecords, At: pos(0, -1)}, op.Reply{}), earliest(5, 6, pos(0, 3))},
 	)
 	explained(t, broker.LostAppend, []int64{1, 3, 4},
-		[]model.Operation{abc, trimmed(3, 7, pos(0, 2)), earliest(4, 6, pos(0, 1))},
-		[]model.Operation{abc, trimmed(3, 7, pos(0, 2)), earliest(4, 6, pos(0, 0))},
-		[]model.Operation{abc, trimmed(3, 7, pos(0, 2)), earliest(4, 6, pos(0, 2))},
+		[]operation.Op{abc, trimmed(3, 7, pos(0, 2)), earliest(4, 6, pos(0, 1))},
+		[]operation.Op{abc, trimmed(3, 7, pos(0, 2)), earliest(4, 6, pos(0, 0))},
+		[]operation.Op{abc, trimmed(3, 7, pos(0, 2)), earliest(4, 6, pos(0, 2))},
 	)
 	explained(t, broker.UnrequestedPurge, []int64{3, 5},
-		[]model.Operation{abc, purged(3, 4, 1), earliest(5, 6, pos(2, 0))},
-		[]model.Operation{abc, purged(3, 4, 1), earliest(5, 6, pos(1, 0))},
-		[]model.Operation{abc, purged(3, 4, 1), exchange(4, 0, op.Request{Kind: op.Purge}, op.Reply{}), earliest(5, 6, pos(2, 0))},
+		[]operation.Op{abc, purged(3, 4, 1), earliest(5, 6, pos(2, 0))},
+		[]operation.Op{abc, purged(3, 4, 1), earliest(5, 6, pos(1, 0))},
+		[]operation.Op{abc, purged(3, 4, 1), exchange(4, 0, op.Request{Kind: op.Purge}, op.Reply{}), earliest(5, 6, pos(2, 0))},
 	)
 }
 
@@ -171,33 +171,33 @@ func TestUnrequestedChanges(t *testing.T) {
 func TestImpliedBookmarks(t *testing.T) {
 	a, set := appended(1, 2, pos(0, 0), "a"), stored(3, 4, pos(0, 0))
 	explained(t, broker.OldBookmark, []int64{3, 5, 7},
-		[]model.Operation{a, set, purged(5, 6, 1), deleted(7, 8, op.OK)},
-		[]model.Operation{a, set, purged(5, 6, 1), deleted(7, 8, op.NotFound)},
-		[]model.Operation{a, set, purged(5, 8, 1), deleted(6, 7, op.OK)},
-		[]model.Operation{a, stored(3, 6, pos(0, 0)), purged(5, 7, 1), deleted(8, 9, op.NotFound)},
+		[]operation.Op{a, set, purged(5, 6, 1), deleted(7, 8, op.OK)},
+		[]operation.Op{a, set, purged(5, 6, 1), deleted(7, 8, op.NotFound)},
+		[]operation.Op{a, set, purged(5, 8, 1), deleted(6, 7, op.OK)},
+		[]operation.Op{a, stored(3, 6, pos(0, 0)), purged(5, 7, 1), deleted(8, 9, op.NotFound)},
 		// The higher purge came first, so the lower one removed nothing.
-		[]model.Operation{a, purged(3, 4, 2), appended(5, 6, pos(2, 0), "b"), stored(7, 8, pos(2, 0)), purged(9, 10, 1), deleted(11, 12, op.OK)},
-		[]model.Operation{a, purged(3, 4, 1), appended(5, 6, pos(1, 0), "b"), stored(7, 8, pos(1, 0)), purged(9, 10, 1), deleted(11, 12, op.OK)},
+		[]operation.Op{a, purged(3, 4, 2), appended(5, 6, pos(2, 0), "b"), stored(7, 8, pos(2, 0)), purged(9, 10, 1), deleted(11, 12, op.OK)},
+		[]operation.Op{a, purged(3, 4, 1), appended(5, 6, pos(1, 0), "b"), stored(7, 8, pos(1, 0)), purged(9, 10, 1), deleted(11, 12, op.OK)},
 	)
 	explained(t, broker.BookmarkRewound, []int64{5, 7},
-		[]model.Operation{a, set, deleted(5, 6, op.OK), deleted(7, 8, op.OK)},
-		[]model.Operation{a, set, stored(4, 0, pos(0, 0)), deleted(5, 6, op.OK), deleted(7, 8, op.OK)},
+		[]operation.Op{a, set, deleted(5, 6, op.OK), deleted(7, 8, op.OK)},
+		[]operation.Op{a, set, stored(4, 0, pos(0, 0)), deleted(5, 6, op.OK), deleted(7, 8, op.OK)},
 	)
 	abc := appended(1, 2, pos(0, 0), "a", "b", "c")
 	late := exchange(9, 10, op.Request{Kind: op.Poll, Reset: op.Latest, Max: 1}, op.Reply{Position: pos(0, 3)})
 	explained(t, broker.FreshSkipped, []int64{1, 3, 9},
-		[]model.Operation{abc, set, late},
-		[]model.Operation{abc, set, trimmed(5, 6, pos(0, 2)), late}, // the bookmark is below the start
+		[]operation.Op{abc, set, late},
+		[]operation.Op{abc, set, trimmed(5, 6, pos(0, 2)), late}, // the bookmark is below the start
 	)
 	explained(t, broker.FreshSkipped, []int64{1, 3},
-		[]model.Operation{a, deleted(3, 4, op.OK)},
-		[]model.Operation{a, stored(2, 0, pos(0, 0)), deleted(3, 4, op.OK)},
+		[]operation.Op{a, deleted(3, 4, op.OK)},
+		[]operation.Op{a, stored(2, 0, pos(0, 0)), deleted(3, 4, op.OK)},
 	)
 	refused := exchange(9, 10, op.Request{Kind: op.Poll, Reset: op.Fail, Max: 1}, op.Reply{Code: op.OffsetOutOfRange, Position: pos(0, -1), Start: 2, End: 2})
 	ab := appended(1, 2, pos(0, 0), "a", "b")
 	explained(t, broker.WrongRefusal, []int64{1, 7, 9},
-		[]model.Operation{ab, set, deleted(5, 6, op.OK), trimmed(7, 8, pos(0, 2)), refused},
-		[]model.Operation{ab, set, trimmed(7, 8, pos(0, 2)), refused},
+		[]operation.Op{ab, set, deleted(5, 6, op.OK), trimmed(7, 8, pos(0, 2)), refused},
+		[]operation.Op{ab, set, trimmed(7, 8, pos(0, 2)), refused},
 	)
 }
 
@@ -205,21 +205,21 @@ func TestImpliedBookmarks(t *testing.T) {
 func TestSimilarViolations(t *testing.T) {
 	a := appended(1, 2, pos(0, 0), "a", "b")
 	twice := first(3, 4, pos(0, 0), "a", "b", "a")
-	right := []model.Operation{a, first(3, 4, pos(0, 0), "a", "b")}
-	explained(t, broker.Duplicate, []int64{1, 3}, []model.Operation{a, twice}, right)
-	explained(t, broker.RetriedTwice, []int64{1, 3}, []model.Operation{again(a), twice}, right)
-	explained(t, broker.RetriedTwice, []int64{1, 3}, []model.Operation{numbered(1, appended(1, 2, pos(0, 0), "a", "b")), twice}, right)
+	right := []operation.Op{a, first(3, 4, pos(0, 0), "a", "b")}
+	explained(t, broker.Duplicate, []int64{1, 3}, []operation.Op{a, twice}, right)
+	explained(t, broker.RetriedTwice, []int64{1, 3}, []operation.Op{again(a), twice}, right)
+	explained(t, broker.RetriedTwice, []int64{1, 3}, []operation.Op{numbered(1, appended(1, 2, pos(0, 0), "a", "b")), twice}, right)
 
 	set, gone := stored(3, 4, pos(0, 0)), deleted(5, 6, op.NotFound)
-	right = []model.Operation{a, set, deleted(5, 6, op.OK)}
-	explained(t, broker.BookmarkRewound, []int64{3, 5}, []model.Operation{a, set, gone}, right)
-	explained(t, broker.BookmarkRewound, []int64{3, 5}, []model.Operation{a, set, again(gone)}, right)
+	right = []operation.Op{a, set, deleted(5, 6, op.OK)}
+	explained(t, broker.BookmarkRewound, []int64{3, 5}, []operation.Op{a, set, gone}, right)
+	explained(t, broker.BookmarkRewound, []int64{3, 5}, []operation.Op{a, set, again(gone)}, right)
 
 	lost, beyond := stored(2, 0, pos(0, 3)), next(3, 4, pos(0, 4))
-	right = []model.Operation{a, newest(5, 6, pos(0, 2))}
-	explained(t, broker.WrongAcceptance, []int64{1, 3}, []model.Operation{a, lost, beyond, newest(5, 6, pos(0, 2))}, right)
+	right = []operation.Op{a, newest(5, 6, pos(0, 2))}
+	explained(t, broker.WrongAcceptance, []int64{1, 3}, []operation.Op{a, lost, beyond, newest(5, 6, pos(0, 2))}, right)
 	explained(t, broker.Gap, []int64{1, 3},
-		[]model.Operation{a, newest(3, 4, pos(0, 4)), first(5, 6, pos(0, 0), "a", "b")}, right)
+		[]operation.Op{a, newest(3, 4, pos(0, 4)), first(5, 6, pos(0, 0), "a", "b")}, right)
 }
 
 // It is a violation if a reply shows a message or an offset that no append produced.
@@ -227,23 +227,23 @@ func TestMessagesNeedAppends(t *testing.T) {
 	a := appended(1, 2, pos(0, 0), "a")
 	x := unknown(2, op.Request{Kind: op.Append, Payloads: []op.Payload{"x"}})
 	explained(t, broker.Invented, []int64{1, 3},
-		[]model.Operation{a, first(3, 4, pos(0, 0), "a", "x")},
-		[]model.Operation{a, x, first(3, 4, pos(0, 0), "a", "x")},
+		[]operation.Op{a, first(3, 4, pos(0, 0), "a", "x")},
+		[]operation.Op{a, x, first(3, 4, pos(0, 0), "a", "x")},
 	)
 	explained(t, broker.Invented, []int64{1, 3},
-		[]model.Operation{a, x, first(3, 4, pos(0, 0), "a", "y")},
-		[]model.Operation{a, x, unknown(2, op.Request{Kind: op.Append, Payloads: []op.Payload{"y"}}), first(3, 4, pos(0, 0), "a", "y")},
+		[]operation.Op{a, x, first(3, 4, pos(0, 0), "a", "y")},
+		[]operation.Op{a, x, unknown(2, op.Request{Kind: op.Append, Payloads: []op.Payload{"y"}}), first(3, 4, pos(0, 0), "a", "y")},
 	)
 	beyond := stored(3, 4, pos(0, 1))
 	explained(t, broker.WrongAcceptance, []int64{1, 3},
-		[]model.Operation{a, beyond},
-		[]model.Operation{a, x, beyond},
-		[]model.Operation{a, appended(2, 6, pos(0, 1), "b"), beyond},
-		[]model.Operation{in(1, a), begun(2, 3, 2, pos(0, 0), 1), in(2, appended(4, 5, pos(0, 1), "b")), stored(6, 7, op.Position{Incarnation: 2, Offset: 1})},
+		[]operation.Op{a, beyond},
+		[]operation.Op{a, x, beyond},
+		[]operation.Op{a, appended(2, 6, pos(0, 1), "b"), beyond},
+		[]operation.Op{in(1, a), begun(2, 3, 2, pos(0, 0), 1), in(2, appended(4, 5, pos(0, 1), "b")), stored(6, 7, op.Position{Incarnation: 2, Offset: 1})},
 	)
 	explained(t, broker.Gap, []int64{1, 3},
-		[]model.Operation{a, x, newest(3, 4, pos(0, 3))},
-		[]model.Operation{a, x, newest(3, 4, pos(0, 2))},
+		[]operation.Op{a, x, newest(3, 4, pos(0, 3))},
+		[]operation.Op{a, x, newest(3, 4, pos(0, 2))},
 	)
 }
 
@@ -252,9 +252,9 @@ func TestMessagesNeedAppends(t *testing.T) {
 func TestOneIncarnation(t *testing.T) {
 	a := in(1, appended(1, 2, pos(0, 0), "a"))
 	explained(t, broker.StaleRead, []int64{1, 5},
-		[]model.Operation{a, in(2, first(5, 6, pos(0, 0), "a"))},
-		[]model.Operation{a, begun(3, 4, 2, pos(0, 0), 1), in(2, first(5, 6, pos(0, 0), "a"))},
-		[]model.Operation{a, in(1, first(5, 6, pos(0, 0), "a"))},
+		[]operation.Op{a, in(2, first(5, 6, pos(0, 0), "a"))},
+		[]operation.Op{a, begun(3, 4, 2, pos(0, 0), 1), in(2, first(5, 6, pos(0, 0), "a"))},
+		[]operation.Op{a, in(1, first(5, 6, pos(0, 0), "a"))},
 	)
 }
 
@@ -262,9 +262,9 @@ func TestOneIncarnation(t *testing.T) {
 func TestRefusedNumbers(t *testing.T) {
 	refused := numbered(2, exchange(5, 6, op.Request{Kind: op.Append, Payloads: []op.Payload{"b"}}, op.Reply{Code: op.StaleSequence}))
 	explained(t, broker.WrongRefusal, []int64{1, 5},
-		[]model.Operation{numbered(1, appended(1, 2, pos(0, 0), "a")), refused},
-		[]model.Operation{numbered(3, appended(1, 2, pos(0, 0), "a")), refused},
-		[]model.Operation{numbered(3, unknown(1, op.Request{Kind: op.Append, Payloads: []op.Payload{"a"}})), refused},
+		[]operation.Op{numbered(1, appended(1, 2, pos(0, 0), "a")), refused},
+		[]operation.Op{numbered(3, appended(1, 2, pos(0, 0), "a")), refused},
+		[]operation.Op{numbered(3, unknown(1, op.Request{Kind: op.Append, Payloads: []op.Payload{"a"}})), refused},
 	)
 }
 
@@ -275,10 +275,10 @@ func TestPurgeDeletesUnconfirmedBookmarks(t *testing.T) {
 	late := unknown(3, op.Request{Kind: op.StoreBookmark, At: pos(0, 0)})
 	bare := unknown(3, op.Request{Kind: op.StoreBookmark, At: pos(0, 0), Bare: true})
 	explained(t, broker.OldBookmark, []int64{5, 9},
-		[]model.Operation{a, late, purged(5, 8, 1), bookmarked(6, 7, pos(0, 0)), found},
-		[]model.Operation{a, late, purged(5, 8, 1), bookmarked(6, 7, pos(0, 0)), deleted(9, 10, op.NotFound)},
-		[]model.Operation{a, late, purged(5, 11, 1), bookmarked(6, 7, pos(0, 0)), found},
-		[]model.Operation{a, bare, purged(5, 6, 1), appended(7, 8, pos(1, 0), "b"), found},
+		[]operation.Op{a, late, purged(5, 8, 1), bookmarked(6, 7, pos(0, 0)), found},
+		[]operation.Op{a, late, purged(5, 8, 1), bookmarked(6, 7, pos(0, 0)), deleted(9, 10, op.NotFound)},
+		[]operation.Op{a, late, purged(5, 11, 1), bookmarked(6, 7, pos(0, 0)), found},
+		[]operation.Op{a, bare, purged(5, 6, 1), appended(7, 8, pos(1, 0), "b"), found},
 	)
 }
 
@@ -286,13 +286,13 @@ func TestPurgeDeletesUnconfirmedBookmarks(t *testing.T) {
 // that were stored before its call.
 func TestUnansweredDeletions(t *testing.T) {
 	abc, d := appended(1, 2, pos(0, 0), "a", "b", "c"), appended(4, 5, pos(0, 3), "d")
-	cut := func(call int64) model.Operation {
+	cut := func(call int64) operation.Op {
 		return unknown(call, op.Request{Kind: op.DeleteRecords, At: pos(0, -1)})
 	}
 	explained(t, broker.LostAppend, []int64{1, 7},
-		[]model.Operation{abc, d, cut(6), earliest(7, 8, pos(0, 3))},
-		[]model.Operation{abc, d, cut(6), earliest(7, 8, pos(0, 4))},
-		[]model.Operation{abc, cut(3), d, earliest(7, 8, pos(0, 3))},
+		[]operation.Op{abc, d, cut(6), earliest(7, 8, pos(0, 3))},
+		[]operation.Op{abc, d, cut(6), earliest(7, 8, pos(0, 4))},
+		[]operation.Op{abc, cut(3), d, earliest(7, 8, pos(0, 3))},
 	)
 }
 
@@ -303,39 +303,39 @@ func TestPollsThatBeginAtTheEnd(t *testing.T) {
 	late := exchange(20, 21, op.Request{Kind: op.Poll, Reset: op.Latest, Max: 1}, op.Reply{Position: pos(0, 4)})
 	last := unknown(5, op.Request{Kind: op.StoreBookmark, At: pos(0, 3)})
 	explained(t, broker.FreshSkipped, []int64{1, 3, 6, 20},
-		[]model.Operation{abcd, set, trimmed(6, 7, pos(0, 2)), late},
-		[]model.Operation{abcd, set, trimmed(6, 7, pos(0, 3)), late}, // the bookmark is below the start
-		[]model.Operation{abcd, set, trimmed(6, 7, pos(0, 4)), late}, // the same, with start = end
-		[]model.Operation{abcd, set, last, trimmed(6, 7, pos(0, 2)), late},
-		[]model.Operation{abcd, set, unknown(5, op.Request{Kind: op.DeleteRecords, At: pos(0, -1)}), trimmed(6, 7, pos(0, 2)), late},
+		[]operation.Op{abcd, set, trimmed(6, 7, pos(0, 2)), late},
+		[]operation.Op{abcd, set, trimmed(6, 7, pos(0, 3)), late}, // the bookmark is below the start
+		[]operation.Op{abcd, set, trimmed(6, 7, pos(0, 4)), late}, // the same, with start = end
+		[]operation.Op{abcd, set, last, trimmed(6, 7, pos(0, 2)), late},
+		[]operation.Op{abcd, set, unknown(5, op.Request{Kind: op.DeleteRecords, At: pos(0, -1)}), trimmed(6, 7, pos(0, 2)), late},
 	)
 	// An auto-commit poll cannot lower the bookmark, unless the bookmark was deleted first.
 	low := exchange(8, 9, op.Request{Kind: op.Poll, Strategy: op.First, AutoCommit: true, Max: 1}, op.Reply{Count: 1, Position: pos(0, 0), Records: records([]op.Payload{"a"})})
 	set, cut := stored(3, 4, pos(0, 2)), trimmed(10, 11, pos(0, 3))
 	explained(t, broker.FreshSkipped, []int64{1, 3, 10, 20},
-		[]model.Operation{abcd, set, low, cut, late},
-		[]model.Operation{abcd, set, unknown(5, op.Request{Kind: op.DeleteBookmark}), low, cut, late},
-		[]model.Operation{abcd, set, unknown(5, op.Request{Kind: op.StoreBookmark, At: pos(0, 0)}), low, cut, late},
+		[]operation.Op{abcd, set, low, cut, late},
+		[]operation.Op{abcd, set, unknown(5, op.Request{Kind: op.DeleteBookmark}), low, cut, late},
+		[]operation.Op{abcd, set, unknown(5, op.Request{Kind: op.StoreBookmark, At: pos(0, 0)}), low, cut, late},
 	)
 	explained(t, broker.FreshSkipped, []int64{1, 3, 10, 20},
-		[]model.Operation{abcd, stored(1, 2, pos(0, 3)), stored(3, 4, pos(0, 2)), low, cut, late},
-		[]model.Operation{abcd, stored(2, 4, pos(0, 3)), stored(3, 5, pos(0, 2)), low, cut, late},
+		[]operation.Op{abcd, stored(1, 2, pos(0, 3)), stored(3, 4, pos(0, 2)), low, cut, late},
+		[]operation.Op{abcd, stored(2, 4, pos(0, 3)), stored(3, 5, pos(0, 2)), low, cut, late},
 	)
 	// After two concurrent polls, the bookmark is at least the higher of their last offsets.
 	one := exchange(4, 5, op.Request{Kind: op.Poll, AutoCommit: true, Max: 1}, op.Reply{Count: 1, Position: pos(0, 0), Records: records([]op.Payload{"a"})})
 	two := exchange(3, 6, op.Request{Kind: op.Poll, Strategy: op.First, AutoCommit: true, Max: 3}, op.Reply{Count: 3, Position: pos(0, 0), Records: records([]op.Payload{"a", "b", "c"})})
 	explained(t, broker.FreshSkipped, []int64{1, 3, 10, 20},
-		[]model.Operation{abcd, two, one, cut, late},
-		[]model.Operation{abcd, two, one, unknown(7, op.Request{Kind: op.StoreBookmark, At: pos(0, 0)}), cut, late},
-		[]model.Operation{abcd, two, one, last, cut, late},
-		[]model.Operation{abcd, exchange(1, 2, op.Request{Kind: op.StoreBookmark, At: pos(0, 3), Bare: true}, op.Reply{}), two, cut, late},
-		[]model.Operation{abcd, two, one, cut, exchange(20, 21, *late.Request, op.Reply{Position: pos(0, 3), Count: 1, Records: records([]op.Payload{"d"})})},
+		[]operation.Op{abcd, two, one, cut, late},
+		[]operation.Op{abcd, two, one, unknown(7, op.Request{Kind: op.StoreBookmark, At: pos(0, 0)}), cut, late},
+		[]operation.Op{abcd, two, one, last, cut, late},
+		[]operation.Op{abcd, exchange(1, 2, op.Request{Kind: op.StoreBookmark, At: pos(0, 3), Bare: true}, op.Reply{}), two, cut, late},
+		[]operation.Op{abcd, two, one, cut, exchange(20, 21, late.ReplicaRequest(), op.Reply{Position: pos(0, 3), Count: 1, Records: records([]op.Payload{"d"})})},
 	)
 	// The bookmark was stored in an older generation.
 	ab, cut := appended(12, 13, pos(1, 0), "e", "f"), trimmed(14, 15, pos(1, 1))
-	late = exchange(20, 21, *late.Request, op.Reply{Position: pos(1, 2)})
+	late = exchange(20, 21, late.ReplicaRequest(), op.Reply{Position: pos(1, 2)})
 	explained(t, broker.OldBookmark, []int64{3, 5, 12, 20},
-		[]model.Operation{abcd, stored(3, 4, pos(0, 1)), purged(5, 6, 1), ab, cut, late},
-		[]model.Operation{abcd, stored(3, 4, pos(0, 1)), purged(5, 6, 1), ab, cut, stored(16, 17, pos(1, 1)), late},
+		[]operation.Op{abcd, stored(3, 4, pos(0, 1)), purged(5, 6, 1), ab, cut, late},
+		[]operation.Op{abcd, stored(3, 4, pos(0, 1)), purged(5, 6, 1), ab, cut, stored(16, 17, pos(1, 1)), late},
 	)
 }

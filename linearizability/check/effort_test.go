@@ -16,9 +16,9 @@ import (
 func TestEffortWithManyClients(t *testing.T) {
 	r, err := run.Run(t.Context(), run.Settings{Seed: 6, Faults: "all", Clients: 64, Ops: 2000, CompactOps: 1000, NoTrace: true})
 	require.NoError(t, err)
-	ops, err := history.Pair("run", r.History)
+	ops, err := history.Operations("run", r.History)
 	require.NoError(t, err)
-	total, partitions, err := check.Check(t.Context(), ops, check.Options{Checker: "fast"})
+	total, partitions, err := check.History(t.Context(), ops, check.Options{Checker: "fast"})
 	require.NoError(t, err)
 	require.Equal(t, verdict.Pass, total.Verdict)
 	require.Less(t, partitions[0].Steps, int64(200_000))

@@ -228,7 +228,7 @@ func TestNewIncarnations(t *testing.T) {
 		"an older log that never began": {ab + "begin i3:g0 0 2 i1:g0:2 synced\nbegin i4:g0 0 2 i2:g0:2 synced", verdict.Undecided},
 	} {
 		text := script(t, c.text)
-		v, _, err := Check(context.Background(), parse(t, text), Options{})
+		v, _, err := History(context.Background(), parse(t, text), Options{})
 		require.NoError(t, err, name)
 		require.Equal(t, c.want, v.Verdict, "%s: %s\n%s", name, v, c.text)
 		if v.Verdict == verdict.Fail {
@@ -241,7 +241,7 @@ func TestNewIncarnations(t *testing.T) {
 // It must not then serve as evidence of a violation.
 func TestExcerptWithoutADiscardedIncarnation(t *testing.T) {
 	text := script(t, "in 2\nappend c@i2:g0:1\nbegin i3:g0 0 2 i1:g0:2 synced")
-	ops := model.Convert(Operations(parse(t, text), 0))
+	ops := parse(t, text)
 	rules := model.PartitionOf(model.Semantics{}, ops).Rules
 	require.Contains(t, broker.New(broker.Contiguous.Weaken(rules, ops)).Unsupported, "that a forced one discards")
 }

@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -22,15 +21,16 @@ import (
 // naive is a brute-force checker that serves as the test oracle. It treats an operation of
 // unknown outcome as one that returns at the end of time with any reply, and it tries every
 // choice of the model. It takes exponential time, and is undecided after half a second.
-func naive(sem model.Semantics, ops []model.Operation) verdict.Verdict {
+func naive(sem model.Semantics, recorded []operation.Op) verdict.Verdict {
+	ops := modelSteps(recorded)
 	var stamps []op.Timestamp
 	for _, o := range ops {
-		stamps = append(stamps, o.Request.Timestamp) // may be the only evidence of a message's timestamp
-		if o.Reply == nil {
+		stamps = append(stamps, o.request.Timestamp) // may be the only evidence of a message's timestamp
+		if o.reply == nil {
 			continue
 		}
-		stamps = append(stamps, o.Reply.Timestamp)
-		for _, r := range o.Reply.Records {
+		stamps = append(stamps, o.reply.Timestamp)
+		for _, r := range o.reply.Records {
 			stamps = append(stamps, r.Timestamp)
 		}
 	}
@@ -39,8 +39,8 @@ func naive(sem model.Semantics, ops []model.Operation) verdict.Verdict {
 	var all []porcupine.Operation
 	for i := range ops {
 		o := &ops[i]
-		p := porcupine.Operation{ClientId: o.Client, Input: i, Call: o.Call, Return: o.Return}
-		if o.Reply == nil {
+		p := porcupine.Operation{ClientId: o.Process, Input: i, Call: o.Call, Return: o.Return}
+		if o.reply == nil {
 			p.Return = operation.Never
 		}
 		all = append(all, p)
@@ -144,24 +144,22 @@ func agreeWithNaive(t *testing.T, begins bool) {
 			for range kind {
 				events = distort(r, events)
 			}
-			ops, err := history.Pair("generated", events)
+			ops, err := history.Operations("generated", events)
 			require.NoError(t, err)
-			want := naive(s.semantics, Operations(ops, 0))
-			got, _, err := Check(context.Background(), ops, Options{Semantics: s.semantics})
+			want := naive(s.semantics, ops)
+			got, _, err := History(context.Background(), ops, Options{Semantics: s.semantics})
 			require.NoError(t, err)
 			if want == verdict.Undecided {
 				continue
 			}
 			count[want]++
 			for _, o := range ops {
-				if o.Request.Kind == op.NewIncarnation {
+				if o.F == operation.NewIncarnation {
 					begun[want]++
 				}
 			}
 			if want != got.Verdict {
-				for _, o := range ops {
-					fmt.Println(o.Line, o.Process, o.Call, o.Return, o.Outcome, model.Describe(o.Request, o.Reply))
-				}
+				printOperations(ops)
 			}
 			require.Equal(t, want, got.Verdict, "seed %d, distorted %d times: %s", seed, kind, got.Reason)
 		}

@@ -9,7 +9,6 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/verdict"
 )
 
@@ -27,11 +26,7 @@ func TestScenarios(t *testing.T) {
 		for _, end := range a.Files[1:] {
 			t.Run(strings.TrimSuffix(filepath.Base(file), ".txtar")+"/"+end.Name, func(t *testing.T) {
 				text := string(a.Files[0].Data) + string(end.Data)
-				events, err := history.Parse(file, strings.NewReader(text))
-				require.NoError(t, err)
-				ops, err := history.Pair(file, events)
-				require.NoError(t, err)
-				v, all, err := Check(context.Background(), ops, Options{})
+				v, all, err := History(context.Background(), parse(t, text), Options{})
 				require.NoError(t, err)
 				if end.Name == "expected" {
 					require.Equal(t, verdict.Pass, v.Verdict, v.Reason)

@@ -37,9 +37,9 @@ func TestUnknownBookmarkOfASessionIsReadMuchLater(t *testing.T) {
 		}
 		do(0, op.Request{Kind: op.GetBookmark, Key: key}, true)
 
-		ops, err := rec.Ops()
+		ops, err := rec.Operations()
 		require.NoError(t, err)
-		v, _, err := Check(t.Context(), ops, Options{Semantics: sem})
+		v, _, err := History(t.Context(), ops, Options{Semantics: sem})
 		require.NoError(t, err)
 		require.Equal(t, verdict.Pass, v.Verdict, "%d requests in between: %s", distance, v.Reason)
 	}

@@ -2,19 +2,20 @@ package check
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
-// TestOrdersOfNewIncarnations checks that judge.Judge finds a linearization for most correct
+// TestOrdersOfNewIncarnations checks that the fast search finds a linearization for most correct
 // histories in which the partition restarts after data loss.
 func TestOrdersOfNewIncarnations(t *testing.T) {
 	begun, ordered, lost := 0, 0, 0
@@ -23,23 +24,19 @@ func TestOrdersOfNewIncarnations(t *testing.T) {
 		s := shape{clients: 2 + r.IntN(4), ops: 20 + r.IntN(60), unknown: 0.2 * r.Float64(), keys: 1 + r.Uint32N(3), begins: 1 + r.IntN(3), loses: op.Losses(r.IntN(8))}
 		s.forced = s.loses&op.LosesSynced != 0
 		rec, _ := generate(seed, s)
-		ops, err := history.Pair("generated", rec.Events())
+		ops, err := history.Operations("generated", rec.Events())
 		require.NoError(t, err)
-		list := Operations(ops, 0)
-		found := judge.Judge(model.Semantics{}, list)
-		require.Nil(t, found.Reason, "seed %d", seed)
-		begins := false
-		for i := range list {
-			begins = begins || list[i].Request.Kind == op.NewIncarnation
-		}
-		if !begins {
+		found := checkOnePartition(t.Context(), t, ops, Options{Checker: "fast"})
+		require.Empty(t, found.Violations, "seed %d", seed)
+		if !slices.ContainsFunc(ops, func(o operation.Op) bool { return o.F == operation.NewIncarnation }) {
 			continue
 		}
 		begun++
 		if found.Order == nil {
-			t.Logf("seed %d: %v", seed, found.GaveUp)
+			t.Logf("seed %d: %v", seed, found.Reason)
 			continue
 		}
+		require.NoError(t, model.Verify(model.Semantics{}, ops, found.Order), "seed %d", seed)
 		ordered++
 		for _, x := range found.Order {
 			if x.As == model.Cut {
@@ -54,7 +51,7 @@ func TestOrdersOfNewIncarnations(t *testing.T) {
 }
 
 // TestForcedIncarnationsPass checks correct histories whose incarnations continue from any older
-// log, or from none. Check also replays the order that it finds on the reference model.
+// log, or from none. History also replays the order that it finds on the reference model.
 func TestForcedIncarnationsPass(t *testing.T) {
 	for seed := uint64(1); seed <= seeds.OrFewer(seeds.Count(), 40); seed++ {
 		r := rand.New(rand.NewPCG(seed, 23))
@@ -67,9 +64,9 @@ func TestForcedIncarnationsPass(t *testing.T) {
 			s.semantics.Numbering = model.Continue
 		}
 		rec, _ := generate(seed, s)
-		ops, err := rec.Ops()
+		ops, err := rec.Operations()
 		require.NoError(t, err)
-		v, _, err := Check(t.Context(), ops, Options{Semantics: s.semantics})
+		v, _, err := History(t.Context(), ops, Options{Semantics: s.semantics})
 		require.NoError(t, err)
 		require.Equal(t, verdict.Pass, v.Verdict, "seed %d: %s", seed, v.Reason)
 	}
@@ -79,9 +76,9 @@ func TestForcedIncarnationsPass(t *testing.T) {
 // repeated and removes the records that a poll asks for, so the poll's reply "gone" is valid.
 func TestGoneByRepeatedPurge(t *testing.T) {
 	rec, _ := generate(113, shape{clients: 4, ops: 300, unknown: 0.05, keys: 2, begins: 3, loses: op.LosesMessages | op.LosesBookmarks})
-	ops, err := rec.Ops()
+	ops, err := rec.Operations()
 	require.NoError(t, err)
-	total, _, err := Check(t.Context(), ops, Options{})
+	total, _, err := History(t.Context(), ops, Options{})
 	require.NoError(t, err)
 	require.Equal(t, verdict.Pass, total.Verdict, total.Reason)
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"purgelab/linearizability/internal/decide"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
@@ -14,7 +13,7 @@ import (
 // kind of violation, Class is set and those operations alone are not linearizable. Otherwise the
 // Violation cites the first reply that no linearization explains.
 type Violation struct {
-	Class   judge.Class     `json:"class,omitempty"`
+	Class   broker.Class    `json:"class,omitempty"`
 	Promise string          `json:"promise"`
 	Reason  string          `json:"reason"`
 	Shown   []verdict.Shown `json:"shown"` // the decisive operation is last
@@ -39,7 +38,7 @@ func (r *Result) Add(v Violation) {
 }
 
 func describe(p *broker.Partition, v *decide.Violation) Violation {
-	out := Violation{Class: judge.Class(v.Class), Promise: p.PromiseOf(&v.Violation), Reason: fmt.Sprintf("%s: %s", v.Class, v.Note), Support: v.Support, Excerpt: v.Excerpt}
+	out := Violation{Class: v.Class, Promise: p.PromiseOf(&v.Violation), Reason: fmt.Sprintf("%s: %s", v.Class, v.Note), Support: v.Support, Excerpt: v.Excerpt}
 	for _, i := range v.Ops {
 		s := Show(&p.Ops[i])
 		if out.Shown = append(out.Shown, s); v.Class == "" {

@@ -6,6 +6,7 @@ import (
 
 	"purgelab/model"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // worlds is the nondeterministic model that the brute-force checker (naive) searches. To cover
@@ -13,8 +14,27 @@ import (
 // tries every continuation.
 type worlds struct {
 	sem    model.Semantics
-	ops    []model.Operation
+	ops    []modelStep
 	stamps []op.Timestamp
+}
+
+// modelStep is an operation with the arguments and the result of model.Semantics.Step. The search
+// needs them too often to convert them each time.
+type modelStep struct {
+	*operation.Op
+	request *op.Request
+	reply   *op.Reply // nil if the outcome is unknown
+}
+
+func modelSteps(ops []operation.Op) (steps []modelStep) {
+	for _, o := range operation.Effective(ops) {
+		s := modelStep{Op: o, request: new(o.ReplicaRequest())}
+		if o.Outcome == operation.Answered {
+			s.reply = new(o.ReplicaReply(nil))
+		}
+		steps = append(steps, s)
+	}
+	return steps
 }
 
 // world is one possible state of the partition. past holds the states from which the partition may
@@ -48,14 +68,14 @@ func (a world) done() uint64 { return a.past[len(a.past)-1].done }
 func (w *worlds) outcomes(s *model.State, i int) []*model.State {
 	o := &w.ops[i]
 	choices := []model.Choice{{}}
-	if o.Request.Kind == op.Append {
+	if o.request.Kind == op.Append {
 		for _, ts := range w.stamps {
 			choices = append(choices, model.Choice{Timestamp: ts})
 		}
 	}
 	var out []*model.State
 	for _, c := range choices {
-		if next, _ := w.sem.Step(s, o.Request, c); next != s {
+		if next, _ := w.sem.Step(s, o.request, c); next != s {
 			out = append(out, next)
 		}
 	}
@@ -67,7 +87,7 @@ func (w *worlds) outcomes(s *model.State, i int) []*model.State {
 // unknown outcome can always be lost.
 func (w *worlds) after(a world, i int, s *model.State) world {
 	past, done := a.past, a.done()|1<<i
-	if may := w.mayLose(s.Incarnation()); s != a.state && !loses(may, w.ops[i].Request.Kind) && !(w.ops[i].Reply == nil && keyed(w.ops[i].Request)) {
+	if may := w.mayLose(s.Incarnation()); s != a.state && !loses(may, w.ops[i].request.Kind) && !(w.ops[i].reply == nil && keyed(w.ops[i].request)) {
 		past = nil
 	}
 	if s == a.state {
@@ -85,8 +105,8 @@ func keyed(r *op.Request) bool {
 // mayLose returns what the successor of incarnation i may lose.
 func (w *worlds) mayLose(i op.Incarnation) op.Losses {
 	for _, o := range w.ops {
-		if o.Request.Kind == op.NewIncarnation && o.Reply.Position.Incarnation > i {
-			return o.Request.MayLose
+		if o.request.Kind == op.NewIncarnation && o.reply.Position.Incarnation > i {
+			return o.request.MayLose
 		}
 	}
 	return 0
@@ -101,7 +121,7 @@ func (w *worlds) intended(a world) []world {
 	}
 	for k := 0; k < len(out); k++ {
 		for i := range w.ops {
-			if w.ops[i].Request.Kind != op.Purge || w.sem.Numbering == model.Continue || a.done()&(1<<i) != 0 || !w.before(i, a.state.Incarnation()) {
+			if w.ops[i].request.Kind != op.Purge || w.sem.Numbering == model.Continue || a.done()&(1<<i) != 0 || !w.before(i, a.state.Incarnation()) {
 				continue
 			}
 			for _, s := range w.outcomes(out[k].state, i) {
@@ -116,7 +136,7 @@ func (w *worlds) intended(a world) []world {
 // (its lifetime between two data losses).
 func (w *worlds) before(i int, in op.Incarnation) bool {
 	for _, o := range w.ops {
-		if o.Request.Kind == op.NewIncarnation && o.Reply.Position.Incarnation == in {
+		if o.request.Kind == op.NewIncarnation && o.reply.Position.Incarnation == in {
 			return w.ops[i].Call < o.Return
 		}
 	}
@@ -125,18 +145,18 @@ func (w *worlds) before(i int, in op.Incarnation) bool {
 
 func (w *worlds) step(a world, i int) []world {
 	o := &w.ops[i]
-	if o.Request.Kind == op.NewIncarnation {
+	if o.request.Kind == op.NewIncarnation {
 		return w.begin(a, o)
 	}
-	if o.Reply == nil {
+	if o.reply == nil {
 		out := []world{a}
 		for _, s := range w.outcomes(a.state, i) {
 			out = append(out, w.after(a, i, s))
 		}
 		return out
 	}
-	next, want := w.sem.Step(a.state, o.Request, model.ChoiceOf(o.Request, o.Reply))
-	if model.Differs(o.Request, &want, o.Reply) != "" {
+	next, want := w.sem.Step(a.state, o.request, model.ChoiceOf(o.request, o.reply))
+	if model.Differs(o.request, &want, o.reply) != "" {
 		return nil
 	}
 	return []world{w.after(a, i, next)}
@@ -147,16 +167,16 @@ const maxTail = 4
 
 // begin returns the worlds that o, a restart after data loss, can lead to. It tries every state in
 // a.past, followed by every sequence of up to maxTail operations that another replica's log may hold.
-func (w *worlds) begin(a world, o *model.Operation) []world {
+func (w *worlds) begin(a world, o *modelStep) []world {
 	var out []world
-	in := o.Reply.Agreed.Incarnation
-	revisited := slices.ContainsFunc(w.ops, func(x model.Operation) bool {
-		return x.Request.Kind == op.NewIncarnation && x.Call > o.Call && x.Reply.Agreed.Incarnation < o.Reply.Position.Incarnation
+	in := o.reply.Agreed.Incarnation
+	revisited := slices.ContainsFunc(w.ops, func(x modelStep) bool {
+		return x.request.Kind == op.NewIncarnation && x.Call > o.Call && x.reply.Agreed.Incarnation < o.reply.Position.Incarnation
 	})
 	var fill func(m moment, tail []moment, depth int)
 	fill = func(m moment, tail []moment, depth int) {
-		next, want := w.sem.Step(m.state, o.Request, model.ChoiceOf(o.Request, o.Reply))
-		if model.Differs(o.Request, &want, o.Reply) == "" && w.agrees(m.state, o) {
+		next, want := w.sem.Step(m.state, o.request, model.ChoiceOf(o.request, o.reply))
+		if model.Differs(o.request, &want, o.reply) == "" && w.agrees(m.state, o) {
 			b := world{state: next, past: []moment{{next, m.done}}}
 			if revisited {
 				b.older = slices.Concat(a.older, a.past, tail)
@@ -168,7 +188,7 @@ func (w *worlds) begin(a world, o *model.Operation) []world {
 		}
 		for i := range w.ops {
 			x := &w.ops[i]
-			if m.done&(1<<i) != 0 || x.Call > o.Return || x.Request.Incarnation > in || x.Reply != nil && x.Request.Kind != op.Purge || x.Request.Kind == op.NewIncarnation {
+			if m.done&(1<<i) != 0 || x.Call > o.Return || x.request.Incarnation > in || x.reply != nil && x.request.Kind != op.Purge || x.request.Kind == op.NewIncarnation {
 				continue
 			}
 			for _, s := range w.outcomes(m.state, i) {
@@ -178,7 +198,7 @@ func (w *worlds) begin(a world, o *model.Operation) []world {
 		}
 	}
 	from := a.past
-	if o.Request.MayLose&op.LosesSynced != 0 {
+	if o.request.MayLose&op.LosesSynced != 0 {
 		if from = slices.Concat(a.older, from); in >= a.state.Incarnation() {
 			fill(moment{model.Create(in), 0}, nil, maxTail)
 		}
@@ -192,28 +212,28 @@ func (w *worlds) begin(a world, o *model.Operation) []world {
 }
 
 // agrees reports whether state s contains the messages that clients saw in the part of the log that
-// survived o, a restart after data loss. That part ends at o.Reply.Agreed.
-func (w *worlds) agrees(s *model.State, o *model.Operation) bool {
-	a := o.Reply.Agreed
+// survived o, a restart after data loss. That part ends at o.reply.Agreed.
+func (w *worlds) agrees(s *model.State, o *modelStep) bool {
+	a := o.reply.Agreed
 	if a.Generation != s.Generation() {
 		return true
 	}
 	for i := range w.ops {
 		x := &w.ops[i]
-		if x.Reply == nil || x.Reply.Code != op.OK || x.Reply.Position.Incarnation != a.Incarnation || x.Reply.Position.Generation != a.Generation {
+		if x.reply == nil || x.reply.Code != op.OK || x.reply.Position.Incarnation != a.Incarnation || x.reply.Position.Generation != a.Generation {
 			continue
 		}
 		var held []op.Payload
-		switch x.Request.Kind {
+		switch x.request.Kind {
 		case op.Append:
-			held = x.Request.Payloads
+			held = x.request.Payloads
 		case op.Poll:
-			for _, r := range x.Reply.Records {
+			for _, r := range x.reply.Records {
 				held = append(held, r.Payload)
 			}
 		}
 		for k, p := range held {
-			at := x.Reply.Position.Offset + op.Offset(k)
+			at := x.reply.Position.Offset + op.Offset(k)
 			if m, ok := s.Message(at); ok && at < a.Offset && m.Payload != p {
 				return false
 			}

@@ -21,7 +21,6 @@ var (
 	commentedRows   = Note{"commented-out rows", "%d skipped"}
 	unendedRows     = Note{"last rows without a newline", "%d taken as complete; a cut-off last cell cannot be detected"}
 	nemesisRows     = Note{"nemesis rows", "%d skipped"}
-	registrations   = Note{"register operations", "%d skipped"}
 	unusedAnswers   = Note{"answers of info and fail operations", "%d ignored"}
 	unorderedCalls  = Note{"order within a process", "a call at the time of its process's previous return overlaps that operation (%d of them)"}
 	transactions    = Note{"transactions", "transactions are not checked, only their sends and polls (%d in this history)"}

@@ -32,7 +32,6 @@ import (
 type Recording struct {
 	Format Format
 	Ops    []operation.Op
-	Native []history.Op // in place of Ops; see Reader.Native
 	Notes  []Note
 	// Readings says how synonyms of field names and other undefined forms were understood.
 	Readings []string
@@ -47,15 +46,6 @@ type Recording struct {
 // a file into events; Finish orders the events of all files and pairs them. The
 // zero value is ready to use. After an error it must not be used again.
 type Reader struct {
-	// Protocol keeps the register and new-incarnation operations of a replica. Without it a
-	// register is skipped, and a new-incarnation is an error.
-	Protocol bool
-	// Native, if not nil, is offered the operations of a JSON-lines history that
-	// package history can represent. If it returns true they become the result.
-	//
-	// Deprecated: Set Protocol, and use Recording.Ops.
-	Native func([]history.Op) bool
-
 	format     Format
 	source     Source
 	lineBase   int // offset added to the line numbers of the current file
@@ -170,9 +160,6 @@ func (r *Reader) Finish() (*Recording, error) {
 	}
 	if err == nil {
 		err = r.applyNemesis(out.Ops)
-	}
-	if err == nil && !r.Protocol {
-		err = r.withoutProtocol(out)
 	}
 	if err != nil {
 		return nil, err

@@ -1,7 +1,6 @@
 package foreign
 
 import (
-	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -12,16 +11,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/jsonl"
-	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
-func record(t testing.TB, text string) *Recording { return recordWith(t, &Reader{}, text) }
-
-func recordWith(t testing.TB, r *Reader, text string) *Recording {
+func record(t testing.TB, text string) *Recording {
 	t.Helper()
+	var r Reader
 	require.NoError(t, r.Add("f", Auto, strings.NewReader(text)))
 	out, err := r.Finish()
 	require.NoError(t, err)
@@ -90,38 +86,28 @@ func TestEqualTimes(t *testing.T) {
 	}
 }
 
-// TestReadersAgree checks that the general reader, given a history with its lines reversed and an
-// extra field, returns the operations that the fast reader gets from the original.
-func TestReadersAgree(t *testing.T) {
+// A replica's history gives the same operations with its lines reversed and an extra field, and after
+// it was written again.
+func TestReplicaHistoryInAnyForm(t *testing.T) {
 	text, err := os.ReadFile("../check/testdata/many-outcomes.jsonl")
 	require.NoError(t, err)
-	want, ok := history.ReadCanonical(bytes.NewReader(text))
-	require.True(t, ok)
+	want := record(t, string(text)).Ops
+	require.True(t, slices.ContainsFunc(want, func(o operation.Op) bool { return o.F == operation.NewIncarnation }))
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	slices.Reverse(lines)
-	messy := byteOrderMark + strings.ReplaceAll(strings.Join(lines, "\r\n"), `{"process":`, `{"host": [1], "process": `)
-	got := recordWith(t, &Reader{Native: func([]history.Op) bool { return true }}, messy)
+	got := record(t, byteOrderMark+strings.ReplaceAll(strings.Join(lines, "\r\n"), `{"process":`, `{"host": [1], "process": `))
 	require.Equal(t, []Note{{"ignored fields", "host"}}, got.Notes)
-	require.Len(t, got.Native, len(want))
-	paired, err := history.Pair("f", history.Unpair(want))
-	require.NoError(t, err)
-	for i, o := range got.Native {
+	require.Len(t, got.Ops, len(want))
+
+	var written strings.Builder
+	require.NoError(t, Write(&written, want))
+	again := record(t, written.String()).Ops
+	require.Len(t, again, len(want))
+	for i, o := range got.Ops {
 		o.Line = len(lines) + 1 - o.Line
 		require.Equal(t, want[i], o)
-		o.Call, o.Return = paired[i].Call, paired[i].Return
-		require.Equal(t, o, paired[i])
-	}
-
-	common := slices.DeleteFunc(want, func(o history.Op) bool { return o.Request.Kind == op.NewIncarnation })
-	converted, err := FromNative("f", common)
-	require.NoError(t, err)
-	direct := record(t, regexp.MustCompile(`.*new-incarnation.*`).ReplaceAllString(string(text), "")).Ops
-	require.Len(t, converted, len(direct))
-	for i, o := range direct {
-		if !o.HasAnswer() {
-			o.Answer = operation.Answer{}
-		}
-		require.Equal(t, o, converted[i])
+		o.Call, o.Return, o.Line = again[i].Call, again[i].Return, again[i].Line
+		require.Equal(t, o, again[i])
 	}
 }
 

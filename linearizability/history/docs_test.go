@@ -1,9 +1,8 @@
-package history
+package history_test
 
 import (
 	"os"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,9 +15,7 @@ func TestDocumentedExamples(t *testing.T) {
 	blocks := regexp.MustCompile("(?s)```json\n(.*?)```").FindAllStringSubmatch(string(text), -1)
 	require.NotEmpty(t, blocks)
 	for _, b := range blocks {
-		events, err := Parse("docs/history.md", strings.NewReader(b[1]))
-		require.NoError(t, err)
-		_, err = Pair("docs/history.md", events)
+		_, err := read("docs/history.md", b[1])
 		require.NoError(t, err)
 	}
 }

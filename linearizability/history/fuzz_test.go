@@ -1,11 +1,12 @@
-package history
+package history_test
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/linearizability/foreign"
 )
 
 // FuzzRead checks that every parse error has a location in the input, and that the encoding
@@ -20,21 +21,18 @@ func FuzzRead(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		events, err := Parse("f", bytes.NewReader(text))
+		ops, err := read("f", string(text))
 		if err != nil {
-			var p *ParseError
+			var p *foreign.Error
 			require.ErrorAs(t, err, &p)
 			lines := strings.Split(string(text), "\n")
 			require.LessOrEqual(t, p.Line, len(lines))
 			require.LessOrEqual(t, p.Column, len(lines[p.Line-1])+1)
 			return
 		}
-		var b bytes.Buffer
-		require.NoError(t, Write(&b, events))
-		again, err := Parse("f", bytes.NewReader(b.Bytes()))
+		once := written(t, ops)
+		again, err := read("f", once)
 		require.NoError(t, err)
-		var twice bytes.Buffer
-		require.NoError(t, Write(&twice, again))
-		require.Equal(t, b.String(), twice.String())
+		require.Equal(t, once, written(t, again))
 	})
 }

@@ -1,6 +1,7 @@
-package history
+package history_test
 
 import (
+	"bufio"
 	"bytes"
 	"compress/gzip"
 	"io"
@@ -11,6 +12,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/foreign"
+	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/textfile"
 )
 
@@ -36,7 +39,7 @@ func TestOpen(t *testing.T) {
 		for name, content := range map[string][]byte{"plain": []byte(text), "gzip": zipped(t, text), "zstd": zstandard(t, text)} {
 			path := filepath.Join(t.TempDir(), "history")
 			require.NoError(t, os.WriteFile(path, content, 0o644))
-			r, err := Open(path)
+			r, err := history.Open(path)
 			require.NoError(t, err, name)
 			got, err := io.ReadAll(r)
 			require.NoError(t, err, name)
@@ -52,10 +55,10 @@ func TestOpenTorn(t *testing.T) {
 	for name, content := range map[string][]byte{"gzip": zipped(t, text), "zstd": zstandard(t, text)} {
 		path := filepath.Join(t.TempDir(), "history")
 		require.NoError(t, os.WriteFile(path, content[:len(content)-9], 0o644))
-		r, err := Open(path)
+		r, err := history.Open(path)
 		require.NoError(t, err)
-		_, err = Parse(path, r)
-		var p *ParseError
+		_, err = foreign.Read(path, foreign.Purgelab, bufio.NewReader(r))
+		var p *foreign.Error
 		require.ErrorAs(t, err, &p, name)
 		_ = r.Close() // gzip repeats the error
 	}
@@ -64,7 +67,7 @@ func TestOpenTorn(t *testing.T) {
 func readThroughOpen(t *testing.T, content string) (string, error) {
 	path := filepath.Join(t.TempDir(), "history")
 	require.NoError(t, os.WriteFile(path, []byte(content), 0o644))
-	r, err := Open(path)
+	r, err := history.Open(path)
 	require.NoError(t, err)
 	defer r.Close()
 	text, err := io.ReadAll(r)
@@ -94,7 +97,7 @@ func TestOpenEncodings(t *testing.T) {
 }
 
 func TestOpenLimitsExpansion(t *testing.T) {
-	text := string(make([]byte, 2*ratioFrom))
+	text := string(make([]byte, 2*history.RatioFrom))
 	for _, content := range [][]byte{zipped(t, text), zstandard(t, text)} {
 		_, err := readThroughOpen(t, string(content))
 		require.ErrorContains(t, err, "limit of 250 times its size")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
@@ -87,6 +88,8 @@ func (e *Event) outcome() operation.Outcome {
 	case e.Type == Info:
 		return operation.Unknown
 	case e.Reply == nil || !Judged(e.Reply.Code):
+		return operation.NoEffect
+	case e.Type == Fail && e.Reply.Code == op.OK: // only an error of the contract makes a fail an answer
 		return operation.NoEffect
 	case e.Accepted:
 		return operation.Accepted

@@ -1,7 +1,6 @@
-package history
+package history_test
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 
@@ -20,7 +19,8 @@ func TestPartial(t *testing.T) {
 		{"append", `{"payloads":["a"]}`, ``, true},
 		{"poll", `{"strategy":"first","max":1}`, `{"position":0}`, false},
 		{"poll", `{"strategy":"first","max":1}`, `{"records":[{"p":"a"}]}`, true},
-		{"poll", `{"strategy":"first","max":1}`, `{"code":"offset-out-of-range","position":-1,"end":2}`, false},
+		{"poll", `{"strategy":"first","max":1}`, `{"code":"offset-out-of-range","position":-1,"start":0,"end":2}`, false},
+		{"poll", `{"strategy":"first","max":1}`, `{"code":"offset-out-of-range","position":-1,"end":2}`, true},
 		{"poll", `{"strategy":"first","max":1}`, `{"code":"offset-out-of-range","position":"i1:g0:-1"}`, false},
 		{"poll", `{"strategy":"first","max":1}`, `{"code":"offset-out-of-range"}`, true},
 		{"poll", `{"strategy":"first","max":1}`, `{"code":"gone","count":1}`, true},
@@ -43,14 +43,10 @@ func TestPartial(t *testing.T) {
 			`{"process":0,"type":"ok","f":"` + x.f + `",` + value(x.answer) + `"time":2,"partition":0}` + "\n"
 		for _, text := range []string{plain, strings.ReplaceAll(plain, ":", ": ")} {
 			text = strings.ReplaceAll(text, "i1: g0: -1", "i1:g0:-1")
-			ops, err := ReadOps("f", strings.NewReader(text))
+			ops, err := read("f", text)
 			require.NoError(t, err, text)
-			require.Equal(t, x.partial, ops[0].Partial, text)
-			events, err := Parse("f", strings.NewReader(text))
-			require.NoError(t, err)
-			var b bytes.Buffer
-			require.NoError(t, Write(&b, events))
-			again, err := ReadOps("f", &b)
+			require.Equal(t, x.partial, ops[0].Partial(), text)
+			again, err := read("f", written(t, ops))
 			require.NoError(t, err)
 			require.Equal(t, ops, again, text)
 		}

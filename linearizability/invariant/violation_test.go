@@ -81,7 +81,6 @@ func TestViolationIsExpectedOnlyAfterItsCause(t *testing.T) {
 				return c.explain(&finding{Violation: Violation{Check: check, Partition: part, Generation: g, At: at}})
 			}
 			require.Equal(t, x.want, causeOf("position-reused", 0, 1, 20))
-			require.Equal(t, x.want, c.CauseOf("position-reused", 0, 20))
 			require.Empty(t, causeOf("position-reused", 0, 1, 9), "before the purge")
 			require.Empty(t, causeOf("position-reused", 1, 1, 20), "in another partition")
 			require.Empty(t, causeOf("position-reused", 0, 0, 20), "in an earlier generation")

@@ -1,3 +1,5 @@
+// Package judge reads and writes certificates. A certificate lists an order of operations that
+// proves a history linearizable.
 package judge
 
 import (

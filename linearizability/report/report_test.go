@@ -122,7 +122,7 @@ func checkedSample(t *testing.T) Page {
 	require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o644))
 	c, err := contract.Find("restart")
 	require.NoError(t, err)
-	h, err := c.Read(file, foreign.Auto)
+	h, err := contract.Load(foreign.Auto, file)
 	require.NoError(t, err)
 	found, err := c.Judge(t.Context(), h, contract.Options{})
 	require.NoError(t, err)

@@ -32,14 +32,14 @@ func TestAdvanceReachesItsCases(t *testing.T) {
 	for seed := uint64(1); seed <= 4; seed++ {
 		r := mustRun(t, Settings{Seed: seed, Design: "advance", Faults: "network", Ops: 600})
 		require.Equal(t, verdict.Pass, r.Verdict, r.Settings.Replay())
-		ops, err := history.Pair("history.jsonl", r.History)
+		ops, err := history.Operations("history.jsonl", r.History)
 		require.NoError(t, err)
 		for i := range ops {
 			o := &ops[i]
 			if o.Outcome != operation.Answered {
 				continue
 			}
-			q, a := o.Request, o.Reply
+			q, a := o.ReplicaRequest(), o.ReplicaReply(nil)
 			require.Zero(t, a.Position.Generation, "there is one generation")
 			switch {
 			case q.Kind == op.Purge && a.Code == op.OK:

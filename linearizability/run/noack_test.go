@@ -17,26 +17,24 @@ func TestUnacknowledgedRequests(t *testing.T) {
 	var sent, seen int
 	for seed := uint64(1); seed <= seeds.OrFewer(uint64(12), 3); seed++ {
 		r := mustRun(t, Settings{Seed: seed, Faults: "none", Ops: 400})
-		ops, err := history.Pair("history", r.History)
+		ops, err := history.Operations("history", r.History)
 		require.NoError(t, err)
 		stored := map[op.Payload]bool{}
 		for i := range ops {
-			if o := &ops[i]; o.Reply != nil {
-				for _, rec := range o.Reply.Records {
-					stored[rec.Payload] = true
-				}
+			for _, rec := range ops[i].Answer.Records {
+				stored[rec.Payload] = true
 			}
 		}
 		unknown := 0
 		for i := range ops {
 			o := &ops[i]
-			if o.Outcome != operation.Unknown || o.Request.Session != 0 || o.Request.Kind == op.Purge {
+			if o.Outcome != operation.Unknown || o.Ask.Session != 0 || o.F == operation.Purge {
 				continue
 			}
 			unknown++
-			if o.Request.Kind == op.Append {
+			if o.F == operation.Append {
 				sent++
-				if stored[o.Request.Payloads[0]] {
+				if stored[o.Ask.Payloads[0]] {
 					seen++
 				}
 			}

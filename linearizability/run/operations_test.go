@@ -23,7 +23,7 @@ func TestRecordedOperationsAreThoseOfTheFile(t *testing.T) {
 
 		var file bytes.Buffer
 		require.NoError(t, r.WriteHistory(&file))
-		reader := foreign.Reader{Protocol: true}
+		var reader foreign.Reader
 		require.NoError(t, reader.Add(HistoryFile, foreign.Purgelab, &file))
 		read, err := reader.Finish()
 		require.NoError(t, err)

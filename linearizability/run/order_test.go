@@ -9,7 +9,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/seeds"
-	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // The checker finds a linearization for runs in which a majority of the replicas lost their state.
@@ -21,15 +21,15 @@ func TestRunsWithNewIncarnationsHaveOrders(t *testing.T) {
 		s.Faults, s.Partitions, s.Messages, s.Bookmarks, s.NoTrace = "all", 2, "replicated", "replicated", true
 		r, err := Run(context.Background(), s)
 		require.NoError(t, err)
-		ops, err := history.Pair("history.jsonl", r.History)
+		ops, err := history.Operations("history.jsonl", r.History)
 		require.NoError(t, err)
-		_, all, err := check.Check(context.Background(), ops, r.CheckOptions())
+		_, all, err := check.History(context.Background(), ops, r.CheckOptions())
 		require.NoError(t, err)
 		for _, x := range all {
 			require.NotNil(t, x.Order, "%s: partition %d: %s", r.Settings.Replay(), x.Partition, x.Reason)
 		}
 		for i := range ops {
-			if ops[i].Request.Kind == op.NewIncarnation && ops[i].Reply != nil {
+			if ops[i].F == operation.NewIncarnation && ops[i].HasAnswer() {
 				begun++
 			}
 		}

@@ -11,7 +11,6 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
@@ -94,15 +93,15 @@ func TestHistoryTellsAcceptedFromApplied(t *testing.T) {
 	count := func(s Settings) (accepted, applied, siblings int) {
 		r := mustRun(t, s)
 		require.Equal(t, verdict.Pass, r.Verdict)
-		ops, err := history.Pair("history", r.History)
+		ops, err := history.Operations("history", r.History)
 		require.NoError(t, err)
 		at := map[int64]bool{}
 		for i := range ops {
 			o := &ops[i]
-			if o.Request.Kind != op.Purge {
+			if o.F != operation.Purge {
 				continue
 			}
-			require.True(t, o.Outcome == operation.NoEffect || o.Request.Intent > 0, "line %d: its intent is known in the end", o.Line)
+			require.True(t, o.Outcome == operation.NoEffect || o.Ask.Intent > 0, "line %d: its intent is known in the end", o.Line)
 			switch o.Outcome {
 			case operation.Accepted:
 				accepted++

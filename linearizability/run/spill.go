@@ -109,7 +109,7 @@ func (sp *spill) operations() ([]operation.Op, error) {
 	in, out := io.Pipe()
 	defer in.Close()
 	go func() { out.CloseWithError(sp.writeHistory(out)) }()
-	reader := foreign.Reader{Protocol: true}
+	var reader foreign.Reader
 	if err := reader.Add(HistoryFile, foreign.Purgelab, in); err != nil {
 		return nil, err
 	}

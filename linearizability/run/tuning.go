@@ -152,18 +152,6 @@ func TuningNames() []string {
 	return names
 }
 
-// KeepToSpecification stops --vary from enabling write buffers, clean shutdowns or database storage.
-//
-// Deprecated: Trace validation does not need this restriction. The TLA+ specification models all
-// three features, so TLC accepts the traces of runs that use them.
-func (s *Settings) KeepToSpecification() {
-	for _, name := range []string{"write-buffer", "clean-shutdown", "stores"} {
-		if !strings.Contains(s.Tune, name+"=") {
-			s.Tune = strings.TrimSuffix(name+"=0,"+s.Tune, ",")
-		}
-	}
-}
-
 // storeReplicas returns the replicas that keep their messages in a database instead of segment files.
 func (s *Settings) storeReplicas() (replicas []int) {
 	every := s.tuning()["stores"]

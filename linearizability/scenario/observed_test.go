@@ -14,9 +14,9 @@ import (
 )
 
 func judged(t *testing.T, r *Result, events []history.Event) verdict.Result {
-	ops, err := history.Pair(r.Scenario.File, events)
+	ops, err := history.Operations(r.Scenario.File, events)
 	require.NoError(t, err)
-	v, _, err := check.Check(context.Background(), ops, r.options())
+	v, _, err := check.History(context.Background(), ops, r.options())
 	require.NoError(t, err)
 	require.NotEqual(t, verdict.Undecided, v.Verdict, v.Reason)
 	return v

@@ -8,7 +8,6 @@ import (
 
 	"purgelab/linearizability/batch"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
@@ -17,69 +16,69 @@ import (
 // A classification lists the classes of violation that the history checker may report for
 // a defect, and explains why they fit.
 type classification struct {
-	classes []judge.Class
+	classes []broker.Class
 	why     string
 }
 
 // Short names for classes of violation that the history checker reports. Package judge exports
 // constants for the other classes; these four are converted from package broker.
 const (
-	accepted    = judge.Class(broker.WrongAcceptance)
-	refused     = judge.Class(broker.WrongRefusal)
-	invented    = judge.Class(broker.Invented)
-	unrequested = judge.Class(broker.UnrequestedPurge)
+	accepted    = broker.WrongAcceptance
+	refused     = broker.WrongRefusal
+	invented    = broker.Invented
+	unrequested = broker.UnrequestedPurge
 )
 
 // reasons maps each defect to the classes of violation, such as a lost append, that the history
 // checker may report when that defect is enabled. Any other class is a misclassification. Only
 // defects that the history checker must catch are listed.
 var reasons = map[string]classification{
-	"apply-past-purge":                  {[]judge.Class{judge.LostAppend, judge.PositionReused, judge.StartBack, judge.RetriedTwice, judge.LatestRegressed}, "ops after the purge are skipped, so acknowledged appends and deletions are missing"},
-	"bookmark-generation-ignored":       {[]judge.Class{judge.OldBookmark, judge.FreshSkipped}, "a bookmark of the old generation is used in the new one, possibly beyond its end"},
-	"bookmark-unbounded":                {[]judge.Class{judge.FreshSkipped, accepted, judge.LatestRegressed}, "a bookmark beyond the end skips the messages appended there later"},
-	"boundary-kept-across-incarnations": {[]judge.Class{judge.LostAppend, judge.PositionReused, judge.StartBack, judge.LatestRegressed}, "the old incarnation's boundary hides appends and deletions of the new one, and their offsets are reused"},
-	"checksum-ignored":                  {[]judge.Class{judge.PositionReused}, "a read returns a message that was never written at that offset"},
-	"duplicate-purge-wipes":             {[]judge.Class{judge.LostAppend, judge.PositionReused, judge.StaleRead}, "the repeated purge removes messages appended after the first, and the end offset falls"},
-	"incarnation-ignored":               {[]judge.Class{judge.StaleRead, judge.Gap, judge.PositionReused, judge.RetriedTwice, invented, refused}, "a request for the deleted partition takes effect in its successor"},
-	"intent-repeated":                   {[]judge.Class{unrequested}, "a purge request that was sent twice starts two generations"},
-	"local-boundary":                    {[]judge.Class{judge.LostAppend, judge.PositionReused, judge.LatestRegressed}, "one replica discards more or fewer messages than the others"},
-	"bookmarks-survive-recreation":      {[]judge.Class{judge.FreshSkipped, accepted, judge.StaleRead}, "a recreated partition inherits the bookmarks of the deleted one"},
-	"offset-at-proposal":                {[]judge.Class{judge.PositionReused, judge.LostAppend}, "two appends get the same offset, or an append gets an offset other than the end"},
-	"repeat-executed":                   {[]judge.Class{judge.RetriedTwice, judge.FreshSkipped, judge.BookmarkRewound, judge.Duplicate, judge.PositionReused}, "a retry is executed again: an append gets a second position, a poll advances the bookmark past unread messages, a delete removes a newer bookmark"},
-	"replay-below-boundary":             {[]judge.Class{judge.PurgedReturned, judge.PositionReused, judge.RetriedTwice, judge.FreshSkipped, judge.LostAppend, judge.OldBookmark, judge.Gap}, "ops from before the purge are replayed, so messages, bookmarks and deletions return, and the first new append lands above offset 0"},
-	"sessions-lost-at-purge":            {[]judge.Class{judge.RetriedTwice}, "the purge drops the client's session, so its retry is not recognized"},
-	"stale-auto-commit":                 {[]judge.Class{judge.FreshSkipped, judge.OldBookmark, judge.BookmarkRewound, accepted}, "a bookmark computed before the purge is stored after it"},
-	"stale-read":                        {[]judge.Class{judge.StaleRead, judge.PurgedReturned, judge.LostAppend, judge.StartBack}, "a deposed leader answers from outdated state"},
-	"delete-moves-bookmarks":            {[]judge.Class{judge.FreshSkipped}, "a bookmark moves although no client moved it"},
-	"deletion-not-replayed":             {[]judge.Class{judge.BookmarkRewound, refused}, "a deleted bookmark returns"},
-	"earliest-from-records":             {[]judge.Class{judge.StartBack}, "the start offset is derived from the stored records instead of the requested cutoff"},
-	"end-from-records":                  {[]judge.Class{judge.LatestRegressed, judge.LostAppend}, "the end offset falls when records are deleted"},
-	"poll-below-start-accepted":         {[]judge.Class{accepted}, "a read below the start is answered instead of refused"},
-	"start-not-replayed":                {[]judge.Class{judge.StartBack, judge.FreshSkipped, judge.PurgedReturned}, "the start offset is lower after a restart, so polls resume at the wrong position"},
-	"start-not-stored":                  {[]judge.Class{judge.StartBack, judge.PurgedReturned}, "the start offset falls back"},
-	"whole-batch-deleted":               {[]judge.Class{judge.LostAppend, judge.StartBack, judge.FreshSkipped}, "more records are deleted than requested, and polls resume after them"},
-	"advanced-on-failure":               {[]judge.Class{judge.PurgedReturned, judge.Gap, judge.LostAppend, unrequested}, "a new generation starts with data left over from the old one"},
-	"bookmark-no-dirsync":               {[]judge.Class{judge.OldBookmark}, "an unlinked bookmark file returns after a power loss"},
-	"complete-before-cleanup":           {[]judge.Class{judge.OldBookmark, judge.PositionReused}, "an old bookmark survives permanently, or the reset is repeated"},
-	"damaged-record-absent":             {[]judge.Class{judge.StaleRead, judge.LostAppend, judge.PositionReused}, "the generation falls back to 0"},
-	"dirsync-failure-ignored":           {[]judge.Class{judge.OldBookmark, judge.BookmarkRewound}, "an unlinked bookmark returns, in a later generation or after it was reported as absent"},
-	"floor-kept-across-incarnations":    {[]judge.Class{judge.LostAppend, judge.PositionReused}, "the old incarnation's floor hides appends of the new one"},
-	"floor-kept-across-sequences":       {[]judge.Class{judge.StaleRead, judge.LostAppend}, "the floor of the lost op sequence hides new ops, including purges"},
-	"floor-not-kept":                    {[]judge.Class{judge.PurgedReturned, judge.LostAppend, judge.PositionReused}, "ops from before the purge, including deletions, are replayed onto newer data"},
-	"retry-resets-again":                {[]judge.Class{judge.LostAppend, judge.PositionReused}, "the second reset removes messages appended after the first, and their offsets are reused"},
-	"unlink-failure-ignored":            {[]judge.Class{judge.OldBookmark, judge.BookmarkRewound, judge.FreshSkipped}, "a bookmark that could not be unlinked is used in a later generation"},
+	"apply-past-purge":                  {[]broker.Class{broker.LostAppend, broker.PositionReused, broker.StartBack, broker.RetriedTwice, broker.LatestRegressed}, "ops after the purge are skipped, so acknowledged appends and deletions are missing"},
+	"bookmark-generation-ignored":       {[]broker.Class{broker.OldBookmark, broker.FreshSkipped}, "a bookmark of the old generation is used in the new one, possibly beyond its end"},
+	"bookmark-unbounded":                {[]broker.Class{broker.FreshSkipped, accepted, broker.LatestRegressed}, "a bookmark beyond the end skips the messages appended there later"},
+	"boundary-kept-across-incarnations": {[]broker.Class{broker.LostAppend, broker.PositionReused, broker.StartBack, broker.LatestRegressed}, "the old incarnation's boundary hides appends and deletions of the new one, and their offsets are reused"},
+	"checksum-ignored":                  {[]broker.Class{broker.PositionReused}, "a read returns a message that was never written at that offset"},
+	"duplicate-purge-wipes":             {[]broker.Class{broker.LostAppend, broker.PositionReused, broker.StaleRead}, "the repeated purge removes messages appended after the first, and the end offset falls"},
+	"incarnation-ignored":               {[]broker.Class{broker.StaleRead, broker.Gap, broker.PositionReused, broker.RetriedTwice, invented, refused}, "a request for the deleted partition takes effect in its successor"},
+	"intent-repeated":                   {[]broker.Class{unrequested}, "a purge request that was sent twice starts two generations"},
+	"local-boundary":                    {[]broker.Class{broker.LostAppend, broker.PositionReused, broker.LatestRegressed}, "one replica discards more or fewer messages than the others"},
+	"bookmarks-survive-recreation":      {[]broker.Class{broker.FreshSkipped, accepted, broker.StaleRead}, "a recreated partition inherits the bookmarks of the deleted one"},
+	"offset-at-proposal":                {[]broker.Class{broker.PositionReused, broker.LostAppend}, "two appends get the same offset, or an append gets an offset other than the end"},
+	"repeat-executed":                   {[]broker.Class{broker.RetriedTwice, broker.FreshSkipped, broker.BookmarkRewound, broker.Duplicate, broker.PositionReused}, "a retry is executed again: an append gets a second position, a poll advances the bookmark past unread messages, a delete removes a newer bookmark"},
+	"replay-below-boundary":             {[]broker.Class{broker.PurgedReturned, broker.PositionReused, broker.RetriedTwice, broker.FreshSkipped, broker.LostAppend, broker.OldBookmark, broker.Gap}, "ops from before the purge are replayed, so messages, bookmarks and deletions return, and the first new append lands above offset 0"},
+	"sessions-lost-at-purge":            {[]broker.Class{broker.RetriedTwice}, "the purge drops the client's session, so its retry is not recognized"},
+	"stale-auto-commit":                 {[]broker.Class{broker.FreshSkipped, broker.OldBookmark, broker.BookmarkRewound, accepted}, "a bookmark computed before the purge is stored after it"},
+	"stale-read":                        {[]broker.Class{broker.StaleRead, broker.PurgedReturned, broker.LostAppend, broker.StartBack}, "a deposed leader answers from outdated state"},
+	"delete-moves-bookmarks":            {[]broker.Class{broker.FreshSkipped}, "a bookmark moves although no client moved it"},
+	"deletion-not-replayed":             {[]broker.Class{broker.BookmarkRewound, refused}, "a deleted bookmark returns"},
+	"earliest-from-records":             {[]broker.Class{broker.StartBack}, "the start offset is derived from the stored records instead of the requested cutoff"},
+	"end-from-records":                  {[]broker.Class{broker.LatestRegressed, broker.LostAppend}, "the end offset falls when records are deleted"},
+	"poll-below-start-accepted":         {[]broker.Class{accepted}, "a read below the start is answered instead of refused"},
+	"start-not-replayed":                {[]broker.Class{broker.StartBack, broker.FreshSkipped, broker.PurgedReturned}, "the start offset is lower after a restart, so polls resume at the wrong position"},
+	"start-not-stored":                  {[]broker.Class{broker.StartBack, broker.PurgedReturned}, "the start offset falls back"},
+	"whole-batch-deleted":               {[]broker.Class{broker.LostAppend, broker.StartBack, broker.FreshSkipped}, "more records are deleted than requested, and polls resume after them"},
+	"advanced-on-failure":               {[]broker.Class{broker.PurgedReturned, broker.Gap, broker.LostAppend, unrequested}, "a new generation starts with data left over from the old one"},
+	"bookmark-no-dirsync":               {[]broker.Class{broker.OldBookmark}, "an unlinked bookmark file returns after a power loss"},
+	"complete-before-cleanup":           {[]broker.Class{broker.OldBookmark, broker.PositionReused}, "an old bookmark survives permanently, or the reset is repeated"},
+	"damaged-record-absent":             {[]broker.Class{broker.StaleRead, broker.LostAppend, broker.PositionReused}, "the generation falls back to 0"},
+	"dirsync-failure-ignored":           {[]broker.Class{broker.OldBookmark, broker.BookmarkRewound}, "an unlinked bookmark returns, in a later generation or after it was reported as absent"},
+	"floor-kept-across-incarnations":    {[]broker.Class{broker.LostAppend, broker.PositionReused}, "the old incarnation's floor hides appends of the new one"},
+	"floor-kept-across-sequences":       {[]broker.Class{broker.StaleRead, broker.LostAppend}, "the floor of the lost op sequence hides new ops, including purges"},
+	"floor-not-kept":                    {[]broker.Class{broker.PurgedReturned, broker.LostAppend, broker.PositionReused}, "ops from before the purge, including deletions, are replayed onto newer data"},
+	"retry-resets-again":                {[]broker.Class{broker.LostAppend, broker.PositionReused}, "the second reset removes messages appended after the first, and their offsets are reused"},
+	"unlink-failure-ignored":            {[]broker.Class{broker.OldBookmark, broker.BookmarkRewound, broker.FreshSkipped}, "a bookmark that could not be unlinked is used in a later generation"},
 }
 
 // Reasons records how the history checker classified the violations of one defect.
 type Reasons struct {
-	Defect  string              `json:"defect"`
-	Runs    int                 `json:"runs"`
-	Red     int                 `json:"red"` // histories that fail only with the defect
-	Classes map[judge.Class]int `json:"classes"`
+	Defect  string               `json:"defect"`
+	Runs    int                  `json:"runs"`
+	Red     int                  `json:"red"` // histories that fail only with the defect
+	Classes map[broker.Class]int `json:"classes"`
 	// Unnamed holds the replay commands of failing histories that got no class.
-	Unnamed []string      `json:"unnamed,omitempty"`
-	Right   []judge.Class `json:"right"`
-	Why     string        `json:"why"`
+	Unnamed []string       `json:"unnamed,omitempty"`
+	Right   []broker.Class `json:"right"`
+	Why     string         `json:"why"`
 	// Wrong holds a reason whose class is not in Right, and its replay command.
 	Wrong string `json:"wrong,omitempty"`
 }
@@ -104,7 +103,7 @@ func ReasonsOf(ctx context.Context, list []Tooth, runs, failures, jobs int, prog
 
 func (t *Tooth) reasons(ctx context.Context, runs, failures int) (Reasons, error) {
 	x := reasons[t.Name]
-	out := Reasons{Defect: t.Name, Classes: map[judge.Class]int{}, Right: x.classes, Why: x.why}
+	out := Reasons{Defect: t.Name, Classes: map[broker.Class]int{}, Right: x.classes, Why: x.why}
 	for seed := uint64(1); seed <= uint64(runs) && out.Red < failures && ctx.Err() == nil; seed++ {
 		r, err := run.Run(ctx, t.settings(seed))
 		if err != nil {

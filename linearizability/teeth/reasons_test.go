@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
 )
 
 // The class that the checker assigns to a defect matches the guarantee that it breaks.
@@ -48,7 +48,7 @@ func TestReasonsTable(t *testing.T) {
 func TestReasonOfAnotherClass(t *testing.T) {
 	i := slices.IndexFunc(Table, func(x Tooth) bool { return x.Name == "poll-below-start-accepted" })
 	x := reasons[Table[i].Name]
-	r := Reasons{Classes: map[judge.Class]int{}, Right: x.classes}
+	r := Reasons{Classes: map[broker.Class]int{}, Right: x.classes}
 	require.Equal(t, verdict.Undecided, r.Verdict())
 	failed := check.Result{Result: verdict.Result{Verdict: verdict.Fail}}
 	r.note(&failed, "")
@@ -56,7 +56,7 @@ func TestReasonOfAnotherClass(t *testing.T) {
 	failed.Class = accepted
 	r.note(&failed, "")
 	require.Equal(t, verdict.Pass, r.Verdict())
-	failed.Class = judge.LostAppend
+	failed.Class = broker.LostAppend
 	r.note(&failed, "purgelab run")
 	require.Equal(t, verdict.Fail, r.Verdict())
 	require.Contains(t, r.Wrong, "purgelab run")

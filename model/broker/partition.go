@@ -101,7 +101,7 @@ func New(rules Rules, ops []operation.Op) *Partition {
 	if rules.WholeBatches {
 		ops = withoutBatchHeads(ops)
 	}
-	p := &Partition{Rules: rules.withDeprecated(), Ops: ops, keys: map[string]search.Key{}, names: []string{""}, classes: map[string]int32{}}
+	p := &Partition{Rules: rules, Ops: ops, keys: map[string]search.Key{}, names: []string{""}, classes: map[string]int32{}}
 	if p.Model = p; rules.Opaque {
 		p.Ops, p.ids = ranked(ops)
 	}

@@ -91,11 +91,6 @@ type Rules struct {
 	LimitsDelivery bool // a message returned more than DeliveryLimit times may be dropped
 	DeliveryLimit  int
 
-	// Deprecated: Use AwaitsReplication.
-	EmptyAboveEnd bool
-	// Deprecated: Use UnboundedPolls.
-	EmptyBeyondEnd bool
-
 	excerpt Excerpt
 }
 

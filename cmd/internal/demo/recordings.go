@@ -12,9 +12,9 @@ import (
 	"purgelab/linearizability/cmdline"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
 )
 
 //go:embed recordings
@@ -25,13 +25,13 @@ var recordingFiles embed.FS
 type recording struct {
 	file, semantics, name string
 	// violation is what the check must find, and bug describes its cause. Both are empty for a healthy broker.
-	violation judge.Class
+	violation broker.Class
 	bug       string
 }
 
 var recordings = []recording{
 	{"kafka-4.4.0.jsonl.zst", "kafka", "Kafka 4.4.0, 3 nodes", "", ""},
-	{"nats-2.9.17.jsonl.zst", "nats", "NATS 2.9.17, bug 4196", judge.LostAppend, "a restart replays the purge of one subject as a purge of all"},
+	{"nats-2.9.17.jsonl.zst", "nats", "NATS 2.9.17, bug 4196", broker.LostAppend, "a restart replays the purge of one subject as a purge of all"},
 }
 
 // checkRecordings copies the recorded histories of real brokers into the output directory and checks

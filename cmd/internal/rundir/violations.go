@@ -10,10 +10,10 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/linearizability/guarantee"
 	"purgelab/linearizability/invariant"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
 	"purgelab/model/op"
 )
 
@@ -70,7 +70,7 @@ func placeInHistory(v *report.Violation, shown []verdict.Shown) {
 	if m := historyReason.FindStringSubmatch(v.Reason); m != nil {
 		v.Partition, _ = strconv.Atoi(m[1])
 		class, note, _ := strings.Cut(m[2], ": ")
-		if promise := (&judge.Reason{Class: judge.Class(class)}).Promise(); promise != "" {
+		if promise := (&broker.Violation{Class: broker.Class(class)}).Promise(); promise != "" {
 			v.Class, v.Promise, v.Reason = class, promise, "partition "+m[1]+": "+note
 		}
 	}

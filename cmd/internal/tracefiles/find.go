@@ -122,7 +122,7 @@ func isHistory(file string) bool {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return false
 	}
-	r, err := (&foreign.Reader{Protocol: true}).ReadFiles([]string{file}, foreign.Auto)
+	r, err := new(foreign.Reader).ReadFiles([]string{file}, foreign.Auto)
 	return err == nil && len(r.Ops) > 0
 }
 

@@ -36,7 +36,7 @@ func (c *Contract) Acceptors(ctx context.Context, h *History) []string {
 // then been lost, delayed or delivered twice.
 func (c *Contract) AcceptingAllowances(ctx context.Context, h *History, report *Report) []string {
 	affectsMessages := func(r check.Result) bool {
-		return slices.ContainsFunc(r.Violations, func(v check.Violation) bool { return !broker.Class(v.Class).OfCounter() })
+		return slices.ContainsFunc(r.Violations, func(v check.Violation) bool { return !v.Class.OfCounter() })
 	}
 	if report.Total.Verdict != verdict.Fail || !slices.ContainsFunc(report.Partitions, affectsMessages) {
 		return nil

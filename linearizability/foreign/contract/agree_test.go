@@ -229,9 +229,7 @@ func TestLogModelAgreesWithReplicaModel(t *testing.T) {
 			h := &History{Foreign: append(ops, empty)}
 			got, err := c.Judge(t.Context(), h, Options{})
 			require.NoError(t, err)
-			claims, _, err := c.Claims(h)
-			require.NoError(t, err)
-			want, _, err := check.Check(t.Context(), claims.Ops, check.Options{Semantics: c.Semantics()})
+			want, _, err := check.History(t.Context(), h.Foreign, check.Options{Semantics: c.Semantics()})
 			require.NoError(t, err)
 			if got.Total.Verdict == verdict.Undecided && strings.Contains(got.Total.Reason, "no append was acknowledged") {
 				continue

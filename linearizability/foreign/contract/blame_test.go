@@ -146,7 +146,7 @@ func TestOneReadProvesNoRemoval(t *testing.T) {
 
 func TestFailingRequestsCiteTheRemovalBeforeThem(t *testing.T) {
 	c := find(t, "iggy")
-	h, err := c.Read("testdata/cases/iggy/stores-fail-after-purge.csv", foreign.Auto)
+	h, err := Load(foreign.Auto, "testdata/cases/iggy/stores-fail-after-purge.csv")
 	require.NoError(t, err)
 	require.Equal(t, []int{4, 5, 10, 11, 12, 13, 14}, citedLines(violationsOf(reportOf(t, c, h))[0]))
 }

@@ -12,7 +12,6 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
@@ -38,7 +37,7 @@ func TestCases(t *testing.T) {
 				suite.Integration(t)
 			}
 			c := find(t, row[1], strings.Fields(strings.ReplaceAll(row[2], ",", " "))...)
-			h, err := c.Read("testdata/cases/"+row[0], foreign.Auto)
+			h, err := Load(foreign.Auto, "testdata/cases/"+row[0])
 			require.NoError(t, err)
 			rep, err := c.Judge(t.Context(), h, Options{})
 			require.NoError(t, err)
@@ -62,18 +61,16 @@ func TestCases(t *testing.T) {
 }
 
 func verified(t *testing.T, c *Contract, h *History, order []model.Placed) verdict.Result {
-	claims, _, err := c.Claims(h)
-	require.NoError(t, err)
 	var certificate bytes.Buffer
-	require.NoError(t, judge.WriteCertificate(&certificate, 0, check.Operations(claims.Ops, 0), order))
-	r, _, err := c.Verify(t.Context(), h, claims, &certificate)
+	require.NoError(t, c.WriteCertificate(&certificate, h, []check.Result{{Order: order}}))
+	r, _, err := c.VerifyCertificate(t.Context(), h, &certificate)
 	require.NoError(t, err)
 	return r
 }
 
 func TestWrongCertificates(t *testing.T) {
 	c := find(t, "kafka")
-	h, err := c.Read("testdata/cases/kafka/k-create-time.csv", foreign.Auto)
+	h, err := Load(foreign.Auto, "testdata/cases/kafka/k-create-time.csv")
 	require.NoError(t, err)
 	a, b := model.Placed{Index: 0}, model.Placed{Index: 1}
 	for reason, order := range map[string][]model.Placed{"line ": {a, b}, "not in the order": {b}, "twice": {b, a, a}} {
@@ -87,14 +84,12 @@ func TestWrongCertificates(t *testing.T) {
 // omits the error replies that do not state the log's start and end.
 func TestReleasedCertificate(t *testing.T) {
 	c := find(t, "continue")
-	h, err := c.Read("testdata/released/kafka.jsonl.zst", foreign.Auto)
+	h, err := Load(foreign.Auto, "testdata/released/kafka.jsonl.zst")
 	require.NoError(t, err)
 	certificate, err := os.ReadFile("testdata/released/kafka.order")
 	require.NoError(t, err)
 	verify := func() verdict.Verdict {
-		claims, _, err := c.Claims(h)
-		require.NoError(t, err)
-		r, _, err := c.Verify(t.Context(), h, claims, bytes.NewReader(certificate))
+		r, _, err := c.VerifyCertificate(t.Context(), h, bytes.NewReader(certificate))
 		require.NoError(t, err)
 		return r.Verdict
 	}

@@ -9,7 +9,6 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/internal/lifecycle"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
@@ -69,7 +68,7 @@ func impossiblePoll(p *lifecycle.Problem) check.Violation {
 // noteSurvivingCommits says of each commit that has outlived its topic what Kafka promises.
 func (c *Contract) noteSurvivingCommits(r *check.Result, life *lifecycle.Life) {
 	for n, v := range r.Violations {
-		if c.id == operation.Kafka && life != nil && life.Previous != nil && broker.Class(v.Class) == broker.OldBookmark {
+		if c.id == operation.Kafka && life != nil && life.Previous != nil && v.Class == broker.OldBookmark {
 			r.Violations[n].Reason += "; Kafka only tries to remove a deleted topic's offsets, and a coordinator that is still loading " +
 				`logs "Could not delete offsets for deleted topics"`
 		}
@@ -88,7 +87,7 @@ func (h *History) servedWhileAbsent(p *lifecycle.Problem) check.Violation {
 
 // newViolation returns a violation that no search has found. The caller adds the operations.
 func newViolation(class broker.Class, note string) check.Violation {
-	return check.Violation{Class: judge.Class(class), Promise: (&broker.Violation{Class: class}).Promise(), Reason: fmt.Sprintf("%s: %s", class, note)}
+	return check.Violation{Class: class, Promise: (&broker.Violation{Class: class}).Promise(), Reason: fmt.Sprintf("%s: %s", class, note)}
 }
 
 func (h *History) wordProblem(p *lifecycle.Problem) string {

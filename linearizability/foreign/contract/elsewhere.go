@@ -16,7 +16,7 @@ import (
 func (h *History) citeForeignAppends(r *check.Result, part, all []operation.Op) {
 	for n := range r.Violations {
 		v := &r.Violations[n]
-		if broker.Class(v.Class) != broker.Invented {
+		if v.Class != broker.Invented {
 			continue
 		}
 		if origin, payload := foreignAppend(v, part, all); origin != nil {

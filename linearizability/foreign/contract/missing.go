@@ -106,7 +106,7 @@ var disproofs = map[string][]broker.Class{
 func withoutViolated(unchecked []NotJudged, results []check.Result) []NotJudged {
 	for _, r := range results {
 		for _, v := range r.Violations {
-			unchecked = slices.DeleteFunc(unchecked, func(n NotJudged) bool { return slices.Contains(disproofs[n.Promise], broker.Class(v.Class)) })
+			unchecked = slices.DeleteFunc(unchecked, func(n NotJudged) bool { return slices.Contains(disproofs[n.Promise], v.Class) })
 		}
 	}
 	return unchecked

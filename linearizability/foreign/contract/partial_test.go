@@ -24,7 +24,7 @@ func judged(t *testing.T, semantics, text string, allow ...string) *Report {
 	require.NoError(t, err)
 	c, err = c.Weaken(allow)
 	require.NoError(t, err)
-	h, err := c.Read(name, foreign.Auto)
+	h, err := Load(foreign.Auto, name)
 	require.NoError(t, err, text)
 	rep, err := c.Judge(context.Background(), h, Options{})
 	require.NoError(t, err)

@@ -177,7 +177,7 @@ func (p *planted) requireExplains(t *testing.T, v check.Violation, where string)
 	if v.Class == "" {
 		return false
 	}
-	require.Contains(t, p.classes, broker.Class(v.Class), where)
+	require.Contains(t, p.classes, v.Class, where)
 	reason, _, _ := strings.Cut(v.Reason, "; this also rests on")
 	require.True(t, strings.Contains(reason+"$", p.says), "want %q in %s", p.says, where)
 	if p.remover != 0 {

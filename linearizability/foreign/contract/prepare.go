@@ -29,7 +29,7 @@ func (c *Contract) withProtocol(r broker.Rules, h *History, ops []operation.Op) 
 	if !c.strict {
 		return r
 	}
-	native, tagged, refusesNumbers := h.Format == foreign.Purgelab || h.Ours != nil, false, false
+	native, tagged, refusesNumbers := h.Format == foreign.Purgelab, false, false
 	for i := range ops {
 		o := &ops[i]
 		r.Protocol = r.Protocol || o.F == operation.Register || o.F == operation.NewIncarnation || o.Ask.Incarnation != 0

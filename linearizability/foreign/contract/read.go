@@ -15,13 +15,10 @@ import (
 
 // History is a history that was read from one file or merged from several.
 type History struct {
-	Path   string // the paths of merged files are joined by " + "
-	Format foreign.Format
-	// Foreign holds the operations. Only the deprecated Read and ReadMerged may store them in
-	// Ours instead.
-	Foreign []operation.Op
-	Ours    []history.Op
-	Notes   []NotJudged // what the reader ignored or skipped
+	Path    string // the paths of merged files are joined by " + "
+	Format  foreign.Format
+	Foreign []operation.Op // the operations
+	Notes   []NotJudged    // what the reader ignored or skipped
 	// Readings says how the reader understood synonyms of field names and other undefined forms.
 	Readings []string
 	// Declared is the contract that the file names for itself, or nil.
@@ -44,7 +41,7 @@ type History struct {
 // input. The files share a format and a clock. Equal process ids in different files are
 // different clients.
 func Load(format foreign.Format, paths ...string) (*History, error) {
-	r, err := (&foreign.Reader{Protocol: true}).ReadFiles(paths, format)
+	r, err := new(foreign.Reader).ReadFiles(paths, format)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +50,7 @@ func Load(format foreign.Format, paths ...string) (*History, error) {
 
 // LoadStream reads an uncompressed history of any format. The name appears in errors.
 func LoadStream(name string, in io.Reader) (*History, error) {
-	reader := foreign.Reader{Protocol: true}
+	var reader foreign.Reader
 	if err := reader.Add(name, foreign.Auto, in); err != nil {
 		return nil, err
 	}
@@ -77,7 +74,7 @@ func newHistory(path string, r *foreign.Recording) *History {
 }
 
 // Len returns the number of operations.
-func (h *History) Len() int { return len(h.Ours) + len(h.Foreign) }
+func (h *History) Len() int { return len(h.Foreign) }
 
 // Locate converts an operation's Line, which counts through all merged files, to the name of its
 // file and the line number in that file.
@@ -111,15 +108,5 @@ func (h *History) TimeUnit() string {
 	return h.Declared.TimeUnit
 }
 
-// Operations returns the history's operations in the broker-independent form. If a deprecated
-// reader stored them in the form of purgelab's own replicas (h.Ours), it converts them.
-func (h *History) Operations() []operation.Op {
-	if h.Ours == nil {
-		return h.Foreign
-	}
-	ops := make([]operation.Op, len(h.Ours))
-	for i := range ops {
-		ops[i] = h.Ours[i].Operation()
-	}
-	return ops
-}
+// Operations returns the history's operations.
+func (h *History) Operations() []operation.Op { return h.Foreign }

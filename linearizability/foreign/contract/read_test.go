@@ -19,7 +19,7 @@ func readInputs(names ...string) (*History, error) {
 	for _, name := range names {
 		paths = append(paths, filepath.Join("testdata", "input", name))
 	}
-	return (&Contract{Name: "continue"}).ReadMerged(paths, foreign.Auto)
+	return Load(foreign.Auto, paths...)
 }
 
 // readPiped reads text from standard input.
@@ -31,7 +31,7 @@ func readPiped(t *testing.T, text string) *History {
 	defer f.Close()
 	defer func(old *os.File) { os.Stdin = old }(os.Stdin)
 	os.Stdin = f
-	h, err := (&Contract{Name: "continue"}).Read("-", foreign.Auto)
+	h, err := Load(foreign.Auto, "-")
 	require.NoError(t, err)
 	return h
 }
@@ -119,7 +119,8 @@ func TestReadMerged(t *testing.T) {
 	require.Equal(t, "1 of "+file, h.ProcessName(second.Process))
 }
 
-func TestReadChoosesOurs(t *testing.T) {
+// Only a complete operation that a replica could have served is checked under the replicas' protocol.
+func TestReadRecognizesReplicaOperations(t *testing.T) {
 	for _, x := range []struct {
 		f, request, answer string
 		ours               bool
@@ -137,9 +138,8 @@ func TestReadChoosesOurs(t *testing.T) {
 		text := fmt.Sprintf(`{"process":0,"type":"invoke","f":%[1]q,"value":{%[2]s},"time":1}
 {"process":0,"type":"ok","f":%[1]q,"value":{%[3]s},"time":2}`, x.f, x.request, x.answer)
 		for _, indent := range []string{"", " "} { // an indented line is not canonical
-			h := readPiped(t, indent+text)
-			require.Equal(t, x.ours, h.Ours != nil, text)
-			require.Equal(t, x.ours, h.Foreign == nil, text)
+			o := readPiped(t, indent+text).Foreign[0]
+			require.Equal(t, x.ours, o.IsNative() && !o.Partial(), text)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func TestSamples(t *testing.T) {
 		require.NoError(t, err)
 		c, err = c.Weaken(strings.Fields(row[3]))
 		require.NoError(t, err)
-		h, err := c.Read("../testdata/"+name, foreign.Auto)
+		h, err := Load(foreign.Auto, "../testdata/"+name)
 		require.NoError(t, err)
 		rep, err := c.Judge(context.Background(), h, Options{})
 		require.NoError(t, err)
@@ -101,7 +101,7 @@ func TestDocumentedTable(t *testing.T) {
 	require.NoError(t, os.WriteFile(name, block[1], 0o644))
 	c, err := Find("nats")
 	require.NoError(t, err)
-	h, err := c.Read(name, foreign.Auto)
+	h, err := Load(foreign.Auto, name)
 	require.NoError(t, err)
 	rep, err := c.Judge(context.Background(), h, Options{})
 	require.NoError(t, err)
@@ -123,7 +123,7 @@ func FuzzJudge(f *testing.F) {
 		name := filepath.Join(t.TempDir(), "history")
 		require.NoError(t, os.WriteFile(name, text, 0o644))
 		c := Contracts[int(n)%len(Contracts)]
-		h, err := c.Read(name, foreign.Auto)
+		h, err := Load(foreign.Auto, name)
 		if err != nil {
 			return
 		}

@@ -50,7 +50,7 @@ func returns(o *operation.Op, m op.Payload) bool {
 func (e *explained) contradiction() *operation.Op {
 	later := e.ops[e.wrong.Line:]
 	for i := range later {
-		switch o := &later[i]; broker.Class(e.Class) {
+		switch o := &later[i]; e.Class {
 		case broker.LostAppend:
 			if len(e.named) > 0 && returns(o, e.named[0]) {
 				return o
@@ -88,7 +88,7 @@ func (e *explained) missingRow() string {
 			return "the append of " + string(m)
 		}
 		removes := func(o operation.Op) bool { return o.Removes() && o.HasAnswer() && o.Answer.Code == op.OK }
-		denies := m == e.named[0] && broker.Class(e.Class) == broker.LostAppend && at < e.wrong.Line
+		denies := m == e.named[0] && e.Class == broker.LostAppend && at < e.wrong.Line
 		if denies && slices.ContainsFunc(e.ops[at:e.wrong.Line-1], removes) && !e.shows((*operation.Op).Removes) {
 			return "the removal that spared " + string(m)
 		}
@@ -132,7 +132,7 @@ func TestExplanationAgreesWithItsHistory(t *testing.T) {
 			plantAnywhere(ops, r)
 			for _, v := range violationsOf(fastReport(t, find(t, w.name), ops)) {
 				e := newExplained(v, ops)
-				classes[broker.Class(v.Class)]++
+				classes[v.Class]++
 				where := fmt.Sprintf("%s, seed %d: %v %s%s", w.name, seed, citedLines(v), v.Reason, listing(ops))
 				assert.True(t, e.contradiction() == nil, where)
 				assert.Empty(t, e.missingRow(), where)

@@ -5,8 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/history"
 	"purgelab/model"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -325,11 +323,11 @@ func (w *logWorld) pick(r *rand.Rand, n int) operation.Op {
 func (w *logWorld) sees(*operation.Op) {}
 
 func (w *logWorld) does(o *operation.Op, _ *rand.Rand) {
-	request := foreign.ToNative([]operation.Op{*o})[0].Request
+	request := new(o.ReplicaRequest())
 	var reply op.Reply
 	w.state, reply = w.sem.Step(w.state, request, model.Choice{})
 	o.Answer.Code = reply.Code
-	if history.HasPosition(request.Kind, &reply) {
+	if request.Kind.HasPosition(reply.Code, reply.Found) {
 		o.Answer.Position = operation.At(int64(reply.Position.Offset))
 	}
 	if o.F == operation.GetBookmark {

@@ -14,7 +14,6 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/internal/ddmin"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/op"
@@ -108,7 +107,7 @@ type wrong struct {
 	partition op.Partition
 	until     int64 // the instant at which the history ends
 	// The violation that must remain. It has no class if only its last reply is known.
-	class  judge.Class
+	class  broker.Class
 	reason string
 	quoted []string
 	shown  []verdict.Shown
@@ -134,10 +133,10 @@ func History(ctx context.Context, r *Recorded, o HistoryOptions) (*HistoryResult
 	if first < 0 {
 		return nil, notWrong(all)
 	}
-	if all[first].Class == judge.Class(broker.KeepsFailing) {
+	if all[first].Class == broker.KeepsFailing {
 		return nil, ErrNeedsWholeHistory
 	}
-	if all[first].Class == judge.Class(broker.DeletedTopic) {
+	if all[first].Class == broker.DeletedTopic {
 		return nil, errAbsentTopic
 	}
 	w := &wrong{

@@ -11,21 +11,25 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
+	"purgelab/model/broker"
 )
-
-func events(t testing.TB, lines ...string) []history.Event {
-	e, err := history.Parse("theirs.jsonl", strings.NewReader(strings.Join(lines, "\n")))
-	require.NoError(t, err)
-	return e
-}
 
 func recorded(t testing.TB, s run.Settings) []history.Event {
 	r, err := run.Run(context.Background(), s)
 	require.NoError(t, err)
 	return r.History
+}
+
+// loaded reads lines as a history to shrink under the contract restart.
+func loaded(t testing.TB, lines ...string) *Recorded {
+	c, err := contract.Find("restart")
+	require.NoError(t, err)
+	h, err := contract.LoadStream("theirs.jsonl", strings.NewReader(strings.Join(lines, "\n")))
+	require.NoError(t, err)
+	r, _ := Of(&c, h)
+	return r
 }
 
 // of wraps events as a history to shrink under the named contract.
@@ -62,19 +66,18 @@ var theirs = []string{
 }
 
 func TestReasonStays(t *testing.T) {
-	whole := events(t, theirs...)
-	h := of(t, "restart", whole)
+	h := loaded(t, theirs...)
 	r := smaller(t, h, HistoryOptions{})
 	require.Equal(t, 6, r.Before)
-	require.EqualValues(t, judge.PurgedReturned, r.Result.Class)
+	require.EqualValues(t, broker.PurgedReturned, r.Result.Class)
 	require.LessOrEqual(t, len(r.Ops), 3)
 	for _, i := range r.Ops {
 		require.EqualValues(t, 1, h.Calls[i].Partition)
 	}
 
-	whole = recorded(t, run.Settings{Seed: 3, Design: "advance", Faults: "network", Defect: "end-from-records"})
+	whole := recorded(t, run.Settings{Seed: 3, Design: "advance", Faults: "network", Defect: "end-from-records"})
 	r = smaller(t, of(t, "continue", whole), HistoryOptions{})
-	require.EqualValues(t, judge.LatestRegressed, r.Result.Class)
+	require.EqualValues(t, broker.LatestRegressed, r.Result.Class)
 	require.LessOrEqual(t, len(r.Ops), 4)
 }
 
@@ -93,7 +96,7 @@ var refused = []string{
 // For a history that a program supplies, the checker cannot name the operations that prove the
 // violation. The search then removes operations for as long as the explanation stays the same.
 func TestSearchKeepsTheExplanation(t *testing.T) {
-	h := of(t, "restart", events(t, refused...))
+	h := loaded(t, refused...)
 	h.judgeExcerpt = nil
 	r := smaller(t, h, HistoryOptions{Jobs: 1})
 	require.Equal(t, []int{0, 2}, r.Ops)
@@ -103,7 +106,7 @@ func TestSearchKeepsTheExplanation(t *testing.T) {
 
 // If checking a candidate fails with an error, the shrinking stops and is not marked as finished.
 func TestJudgeThatFails(t *testing.T) {
-	h := of(t, "restart", events(t, refused...))
+	h := loaded(t, refused...)
 	h.judgeExcerpt = nil
 	judge, bad := h.Judge, errors.New("cannot be read")
 	h.Judge = func(ctx context.Context, ops []int, until int64) ([]check.Result, error) {
@@ -118,11 +121,11 @@ func TestJudgeThatFails(t *testing.T) {
 
 func TestHistoryThatIsRightStaysAsItIs(t *testing.T) {
 	var e *NotWrongError
-	_, err := History(context.Background(), of(t, "restart", events(t, theirs[:8]...)), HistoryOptions{})
+	_, err := History(context.Background(), loaded(t, theirs[:8]...), HistoryOptions{})
 	require.ErrorAs(t, err, &e)
 	require.Equal(t, verdict.Pass, e.Result.Verdict)
 	stopped, stop := context.WithCancel(context.Background())
 	stop()
-	_, err = History(stopped, of(t, "restart", events(t, theirs...)), HistoryOptions{})
+	_, err = History(stopped, loaded(t, theirs...), HistoryOptions{})
 	require.ErrorIs(t, err, context.Canceled)
 }

@@ -93,7 +93,7 @@ func asGiven(c *contract.Contract, h *contract.History) (*Recorded, func(io.Writ
 	}
 	judge := func(ctx context.Context, left []int, until int64, kind broker.Excerpt) ([]check.Result, error) {
 		part := *h
-		part.Ours, part.Foreign, part.Excerpt = nil, cut(ops, left, until), kind
+		part.Foreign, part.Excerpt = cut(ops, left, until), kind
 		if len(left) < len(ops) || until != operation.Never {
 			part.Availability = foreign.Availability{}
 		}

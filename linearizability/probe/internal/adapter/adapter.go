@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
@@ -311,7 +310,7 @@ type Violation struct {
 
 // Checked returns the violation in the form of the checker's own.
 func (v *Violation) Checked() check.Violation {
-	return check.Violation{Class: judge.Class(v.Class), Promise: v.Promise, Reason: v.Reason, Shown: []verdict.Shown{}}
+	return check.Violation{Class: v.Class, Promise: v.Promise, Reason: v.Reason, Shown: []verdict.Shown{}}
 }
 
 func (v *Violation) Error() string { return v.Reason }

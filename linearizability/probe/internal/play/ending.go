@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/judge"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/play/runner"
@@ -49,7 +48,7 @@ func (r *Recording) Refusal() *check.Violation {
 
 func nodeFailed(reason string) *check.Violation {
 	v := broker.Violation{Class: broker.NodeFailed}
-	return &check.Violation{Class: judge.Class(v.Class), Promise: v.Promise(), Reason: string(v.Class) + ": " + reason, Shown: []verdict.Shown{}}
+	return &check.Violation{Class: v.Class, Promise: v.Promise(), Reason: string(v.Class) + ": " + reason, Shown: []verdict.Shown{}}
 }
 
 // LostNode reports whether a node exited or hung, even if a fault excuses that.
@@ -79,7 +78,7 @@ func (r *Recording) Unanswered() *check.Violation {
 			break
 		}
 		return &check.Violation{
-			Class: judge.Class(NoReply), Promise: "the broker answers " + o.F + " where the baseline does",
+			Class: broker.Class(NoReply), Promise: "the broker answers " + o.F + " where the baseline does",
 			Reason: fmt.Sprintf("%s: %s", NoReply, r.Ending), Shown: []verdict.Shown{},
 		}
 	}

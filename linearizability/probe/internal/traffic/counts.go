@@ -10,7 +10,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/internal/decide"
-	"purgelab/linearizability/judge"
+	"purgelab/model/broker"
 	"purgelab/model/operation"
 )
 
@@ -22,7 +22,7 @@ type counted struct {
 	countedState
 	line int // of the first count
 	// wrong holds the classes of their violations.
-	wrong []judge.Class
+	wrong []broker.Class
 }
 
 // countedState holds counts with what decides whether they are right.
@@ -51,7 +51,7 @@ func (c *client) awaitCounts(ctx context.Context, counts []operation.Op, stuck *
 		Sleep(ctx, 2*c.countDelay)
 		return send()
 	}
-	var wrong []judge.Class
+	var wrong []broker.Class
 	begin, w, kept, holdsUp := time.Now(), c.newWait(ctx), false, false
 	err := w.until(ctx, func() (_ bool, err error) {
 		delay, before := time.Since(begin), wrong
@@ -71,7 +71,7 @@ func (c *client) awaitCounts(ctx context.Context, counts []operation.Op, stuck *
 			}
 		}
 		holdsUp = w.quietFor() > c.stuckAfter()
-		if holdsUp && !kept && !c.violated && !slices.ContainsFunc(wrong, func(class judge.Class) bool { return !stuck.has(class) }) {
+		if holdsUp && !kept && !c.violated && !slices.ContainsFunc(wrong, func(class broker.Class) bool { return !stuck.has(class) }) {
 			c.violated = true
 			return true, nil
 		}
@@ -91,7 +91,7 @@ func (c *client) awaitCounts(ctx context.Context, counts []operation.Op, stuck *
 
 // checkCounts returns the classes of the violations in the counts with which the history ends. The same replies in the
 // same state have the same verdict, unless time alone or a write of unknown outcome can change the right ones.
-func (c *client) checkCounts(ctx context.Context, counts []operation.Op) (wrong []judge.Class) {
+func (c *client) checkCounts(ctx context.Context, counts []operation.Op) (wrong []broker.Class) {
 	state := countedState{writes: c.recorder.writeCount(), stored: len(c.stored), bounds: c.generator.bounds()}
 	for _, o := range counts {
 		state.replies = append(state.replies, operation.Op{Partition: o.Partition, Ask: o.Ask, Answer: o.Answer})

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"purgelab/linearizability/judge"
+	"purgelab/model/broker"
 )
 
 // stuckShare is the share of Options.SettleTimeout for which a script keeps its batch waiting for a stuck counter.
@@ -23,7 +23,7 @@ func (t *Traffic) stuckAfter() time.Duration {
 // It is safe for concurrent use. A nil pointer learns nothing.
 type StuckCounters struct{ classes sync.Map }
 
-func (s *StuckCounters) has(class judge.Class) bool {
+func (s *StuckCounters) has(class broker.Class) bool {
 	if s == nil {
 		return false
 	}
@@ -31,13 +31,13 @@ func (s *StuckCounters) has(class judge.Class) bool {
 	return stuck == true
 }
 
-func (s *StuckCounters) outlasted(class judge.Class) {
+func (s *StuckCounters) outlasted(class broker.Class) {
 	if s != nil {
 		s.classes.LoadOrStore(class, true)
 	}
 }
 
-func (s *StuckCounters) endedLate(class judge.Class) {
+func (s *StuckCounters) endedLate(class broker.Class) {
 	if s != nil {
 		s.classes.Store(class, false)
 	}
@@ -46,7 +46,7 @@ func (s *StuckCounters) endedLate(class judge.Class) {
 // awaitLag waits until the broker reports that its consumers have caught up. That report is a counter too, so once it
 // has been stuck, the wait ends when the other scripts have been quiet for the given time.
 func (s *StuckCounters) awaitLag(ctx context.Context, w *wait, patience time.Duration, caughtUp func() (bool, error)) error {
-	const lag judge.Class = "reported lag"
+	const lag broker.Class = "reported lag"
 	holdsUp := false
 	err := w.until(ctx, func() (bool, error) {
 		ok, err := caughtUp()

@@ -19,9 +19,9 @@ func Harms(violations []check.Violation) (worst []check.Violation) {
 		return v.Shown[len(v.Shown)-1].Line
 	}
 	for _, v := range slices.SortedStableFunc(slices.Values(violations), func(a, b check.Violation) int {
-		return cmp.Or(cmp.Compare(ClassOf(a).Rank(), ClassOf(b).Rank()), cmp.Compare(line(a), line(b)))
+		return cmp.Or(cmp.Compare(a.Class.Rank(), b.Class.Rank()), cmp.Compare(line(a), line(b)))
 	}) {
-		if !Shows(Classes(worst), ClassOf(v)) {
+		if !Shows(Classes(worst), v.Class) {
 			worst = append(worst, v)
 		}
 	}
@@ -34,13 +34,10 @@ func FollowsFrom(c, worse broker.Class) bool {
 	return c.OfCounter() && (worse.Harm() == broker.LostAppend || worse.Harm() == broker.PurgedReturned) || c.OfGauge() && worse == broker.WrongCounter
 }
 
-// ClassOf returns the class of a violation.
-func ClassOf(v check.Violation) broker.Class { return broker.Class(v.Class) }
-
 // Classes returns the distinct classes of violations, the worst first.
 func Classes(violations []check.Violation) (classes []broker.Class) {
 	for _, v := range violations {
-		classes = append(classes, ClassOf(v))
+		classes = append(classes, v.Class)
 	}
 	return Ranked(classes)
 }
@@ -67,5 +64,5 @@ func Names(classes []broker.Class) (first string, others []string) {
 // Worst returns the violation that gives a failure its title.
 func Worst(violations []check.Violation) check.Violation {
 	harms, class := Harms(violations), Classes(violations)[0]
-	return harms[slices.IndexFunc(harms, func(v check.Violation) bool { return ClassOf(v) == class })]
+	return harms[slices.IndexFunc(harms, func(v check.Violation) bool { return v.Class == class })]
 }

@@ -115,7 +115,7 @@ func (f *Facts) Violations(facts []int) (violations []check.Violation, judged bo
 	judged = slices.ContainsFunc(facts, func(i int) bool { return !all[i].isUnjudged() })
 	for _, i := range facts {
 		v := all[i].violation
-		if all[i].isUnjudged() != judged && !slices.Contains(triage.Classes(violations), triage.ClassOf(v)) {
+		if all[i].isUnjudged() != judged && !slices.Contains(triage.Classes(violations), v.Class) {
 			violations = append(violations, v)
 		}
 	}

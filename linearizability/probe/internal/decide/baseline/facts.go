@@ -63,7 +63,7 @@ func decisive(ops []operation.Op, v check.Violation) *operation.Op {
 }
 
 func (t *transcript) factOf(v check.Violation) wrongFact {
-	w, o := wrongFact{fact: fact{harm: triage.ClassOf(v).Harm()}, violation: v}, decisive(t.ops(), v)
+	w, o := wrongFact{fact: fact{harm: v.Class.Harm()}, violation: v}, decisive(t.ops(), v)
 	switch gauge := wrongGauge.FindStringSubmatch(v.Reason); {
 	case w.harm == broker.NodeFailed:
 		if t.Script == nil || t.Script.Others == nil { // otherwise any topic's request may be the cause

@@ -46,7 +46,7 @@ func (k *shrinking) endWithRead(ctx context.Context, s *script.Script) *script.S
 // failingLine returns the history's line of the reply that shows a class of violation, or 0.
 func failingLine(p *play.Recording, class broker.Class) int {
 	for _, v := range triage.Harms(p.Result.Violations) {
-		if n := len(v.Shown); n > 0 && triage.ClassOf(v).Includes(class) {
+		if n := len(v.Shown); n > 0 && v.Class.Includes(class) {
 			return v.Shown[n-1].Line
 		}
 	}

@@ -91,7 +91,7 @@ func (s Suspect) WithPrecedent(p *Precedent) *Suspect {
 func Suspects(r *play.Recording) (all []*Suspect) {
 	harms := triage.Harms(r.Result.Violations)
 	for _, v := range harms {
-		if triage.FollowsFrom(triage.ClassOf(v), triage.ClassOf(harms[0])) {
+		if triage.FollowsFrom(v.Class, harms[0].Class) {
 			continue // a replay without the cause shows whether it has another
 		}
 		s, steps := &Suspect{Violation: v, Run: r}, &script.Script{Target: r.Target, Nodes: r.Nodes}

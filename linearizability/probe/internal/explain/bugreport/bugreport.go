@@ -113,7 +113,7 @@ func (p probe) describe(v check.Violation, r *result.Reproduction) *failure {
 	} else if p.Script != nil {
 		titled = p.Script.Until(p.Played, v)
 	}
-	f.title = group.Title(triage.ClassOf(v), p.ReadOf(v), titled, r, !p.InSearch)
+	f.title = group.Title(v.Class, p.ReadOf(v), titled, r, !p.InSearch)
 
 	cited := p.evidence(v)
 	if len(cited) > 0 {
@@ -123,9 +123,9 @@ func (p probe) describe(v check.Violation, r *result.Reproduction) *failure {
 		f.steps = p.reportSteps(cited)
 	}
 	f.steps.Attempts = max(titled.Attempts, 1)
-	f.steps.Exits = triage.ClassOf(v) == broker.NodeFailed && (p.exit() != nil || errors.Is(p.Incomplete, cluster.ErrExited))
+	f.steps.Exits = v.Class == broker.NodeFailed && (p.exit() != nil || errors.Is(p.Incomplete, cluster.ErrExited))
 	f.sections = f.tables(cited)
-	f.sections = append(f.sections, p.logs(triage.ClassOf(v) == broker.NodeFailed)...)
+	f.sections = append(f.sections, p.logs(v.Class == broker.NodeFailed)...)
 	f.sections = append(f.sections, report.Section{Paragraphs: f.remarks()})
 	return f
 }
@@ -139,7 +139,7 @@ func (p probe) operations() []operation.Op {
 
 // evidence returns the requests that show a violation, the decisive one last.
 func (p probe) evidence(v check.Violation) (cited []*operation.Op) {
-	if triage.ClassOf(v) == broker.NodeFailed {
+	if v.Class == broker.NodeFailed {
 		if o := p.fatalRequest(); o != nil {
 			return []*operation.Op{o}
 		}

@@ -8,7 +8,6 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/report"
 	"purgelab/model/broker"
 	"purgelab/model/excerpt"
@@ -45,7 +44,7 @@ func (f *failure) markdown() []byte {
 func (f *failure) program() string {
 	programming, ok := f.Topic.Broker.(adapter.Programming)
 	v := f.violations[0]
-	inReply := len(v.Shown) > 0 && triage.ClassOf(v) != broker.WrongBoundaryTime && f.steps.HasRequest(func(o *operation.Op) bool { return o == f.decisive })
+	inReply := len(v.Shown) > 0 && v.Class != broker.WrongBoundaryTime && f.steps.HasRequest(func(o *operation.Op) bool { return o == f.decisive })
 	if !ok || len(f.steps.Steps) == 0 || f.Script.Others != nil || !inReply && !f.steps.Exits {
 		return ""
 	}

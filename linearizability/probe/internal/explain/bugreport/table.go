@@ -10,7 +10,6 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/decide/baseline"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/probe/internal/triage"
 	"purgelab/linearizability/report"
 	"purgelab/model/broker"
 	"purgelab/model/op"
@@ -91,7 +90,7 @@ func (f *failure) stepTable(steps []adapter.ReportStep) report.Section {
 
 func (f *failure) describeExpected() string {
 	v := f.violations[0]
-	switch triage.ClassOf(v) {
+	switch v.Class {
 	case broker.NodeFailed:
 		return "a reply, and a node that keeps running"
 	case broker.KeepsFailing:

@@ -8,7 +8,6 @@ import (
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/triage"
-	"purgelab/model/broker"
 )
 
 // A bystander is a second topic that gets messages before a script, and is read after it. It shows whether the
@@ -44,7 +43,7 @@ func (t *Target) checkBystander(ctx context.Context, of *Recording) error {
 		return onBystander(o.Err)
 	}
 	v := triage.Harms(o.Violations)[0]
-	return &adapter.Violation{Class: broker.Class(v.Class), Promise: v.Promise, Reason: v.Reason + " (in the history of a second topic, which got no purge)"}
+	return &adapter.Violation{Class: v.Class, Promise: v.Promise, Reason: v.Reason + " (in the history of a second topic, which got no purge)"}
 }
 
 func onBystander(err error) error {

@@ -2,24 +2,22 @@ package check
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"testing"
 
-	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/verdict"
-	"purgelab/model"
 	"purgelab/model/op"
+	"purgelab/model/operation"
 )
 
 // alone checks the history of partition 0 and returns its result.
 func alone(t *testing.T, rec *history.Recorder, o Options) Result {
-	ops, err := rec.Ops()
+	ops, err := rec.Operations()
 	require.NoError(t, err)
-	return checkOperations(context.Background(), Operations(ops, 0), o)
+	return checkOnePartition(context.Background(), t, ops, o)
 }
 
 // Of two concurrent stores of a consumer offset, either may apply last. A store of unknown outcome
@@ -56,23 +54,16 @@ func TestConcurrentStores(t *testing.T) {
 
 func at(o op.Offset) op.Position { return op.Position{Incarnation: 1, Offset: o} }
 
-// TestPrepare checks that a program that runs porcupine itself, through model.Prepare, gets the
-// verdict and the history line of the wrong reply.
-func TestPrepare(t *testing.T) {
-	ctx := context.Background()
-	p := model.Prepare(model.Semantics{}, Operations(broken(t), 0), model.Limits{})
-	require.True(t, p.Cut(ctx))
-	result, info := porcupine.CheckOperationsVerbose(p.Model(ctx), p.Operations, 0)
-	require.Equal(t, porcupine.Illegal, result)
-	require.Empty(t, p.Interrupted())
-	stuck, ok := p.Explain(slices.MaxFunc(info.PartialLinearizations()[0], func(a, b []int) int { return len(a) - len(b) }))
-	require.True(t, ok)
-	require.Regexp(t, fmt.Sprintf("^line %d, .*, but no request removed it", p.Operations[stuck.At].Metadata), stuck.Reason)
+// Porcupine fails a long history at the reply that shows a lost append, and the fast search passes a
+// longer correct one in few steps.
+func TestLongHistories(t *testing.T) {
+	ops := broken(t)
+	r := checkOnePartition(t.Context(), t, ops, Options{Checker: "porcupine"})
+	require.Equal(t, verdict.Fail, r.Verdict)
+	require.Contains(t, r.Reason, ", but no request removed it")
+	require.True(t, slices.ContainsFunc(ops, func(o operation.Op) bool { return o.Line == r.Line && o.HasAnswer() }))
 
 	rec, _ := generate(1, shape{clients: 4, ops: 1500, unknown: 0.02, keys: 2})
-	ops, err := rec.Ops()
-	require.NoError(t, err)
-	p = model.Prepare(model.Semantics{}, Operations(ops, 0), model.Limits{Steps: 200_000})
-	require.False(t, p.Cut(ctx))
-	require.True(t, porcupine.CheckOperations(p.Model(ctx), p.Operations))
+	r = alone(t, rec, Options{Checker: "fast", MaxSteps: 200_000})
+	require.Equal(t, verdict.Pass, r.Verdict, r.Reason)
 }
