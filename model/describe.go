@@ -7,15 +7,6 @@ import (
 	"purgelab/model/op"
 )
 
-// Describe formats a request and its reply on one line. A nil reply prints as "unknown".
-func Describe(r *op.Request, a *op.Reply) string {
-	s := DescribeRequest(r)
-	if a == nil {
-		return s + " → unknown"
-	}
-	return s + " → " + DescribeReply(r, a)
-}
-
 // DescribeRequest formats a request.
 func DescribeRequest(r *op.Request) string {
 	var b strings.Builder

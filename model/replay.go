@@ -93,9 +93,6 @@ func newProof(sem Semantics, ops []*operation.Op) *Proof {
 	return p
 }
 
-// Places returns how many elements of the proposed linearization have been verified so far.
-func (p *Proof) Places() int { return p.entries }
-
 // Place replays the next entry. Any error is an *OrderError, after which the Proof must not
 // be used.
 func (p *Proof) Place(x Placed) error {

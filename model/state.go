@@ -59,7 +59,7 @@ type State struct {
 	bookmarks        []bookmark   // sorted by key; 0 <= offset < end
 	sessions         []session    // sorted by id; if bounded, by latest execution
 	lastSession      op.Session   // the highest session ever opened
-	// inPlace makes Step modify the state instead of copying it. NewProof sets it if the
+	// inPlace makes Step modify the state instead of copying it. newProof sets it if the
 	// history has no new incarnation, because the replay then never needs an earlier state.
 	inPlace bool
 }

@@ -115,15 +115,6 @@ func (a *Adapter) Model() porcupine.Model {
 	}
 }
 
-// States unpacks a state that porcupine holds into the states that the underlying Model may be in.
-func (a *Adapter) States(state any) []State {
-	var out []State
-	for _, m := range state.(*stateSet).moves {
-		out = append(out, m.state)
-	}
-	return out
-}
-
 // step is the transition function for porcupine. Given the set of states that the partition may be
 // in, it returns the set of possible states after one more operation. It returns nil if the
 // operation is impossible in all of them.
