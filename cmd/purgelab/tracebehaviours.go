@@ -14,14 +14,13 @@ import (
 type behavioursFlags struct {
 	tracefiles.Selection
 	model, out     string
-	vectors        string
 	counterexample bool
 }
 
 func newTraceBehavioursCmd() *cobra.Command {
 	var o behavioursFlags
 	cmd := &cobra.Command{
-		Use:     "behaviours (--vectors SUITE | --model NAME (--count N | --cover | --counterexample)) --out DIR",
+		Use:     "behaviours --model NAME (--count N | --cover | --counterexample) --out DIR",
 		Aliases: []string{"behaviors"},
 		Short:   "Write behaviours of the specification for purgelab's replica",
 		Long: `--model generates behaviours of a sim-* model (see 'purgelab spec list'). --count
@@ -35,20 +34,14 @@ one replica; its other models are sized for --cover, and have only two or three 
 (defect-stale-read) or because of a limit of its design (limit-reset-record-offset).
 It converts TLC's counterexample into a scenario, tlc-<defect>.txt, runs the scenario
 with and without the defect of the same name, and validates the resulting traces. It
-searches only the paths that replicas can follow, and is undecided if scenarios lack a step.
-
---vectors writes version 1 of a suite of test vectors, for drivers that read only that.
-'purgelab vectors generate' writes the current version.`,
+searches only the paths that replicas can follow, and is undecided if scenarios lack a step.`,
 		Example: "  purgelab trace behaviours --model sim-ordered-long --count 100 --seed 7 --out out/behaviours\n" +
 			"  purgelab trace behaviours --model sim-ordered --cover --out out/behaviours\n" +
 			"  purgelab trace behaviours --model defect-marker-no-dirsync --counterexample --out out/behaviours",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if cmd.Flags().Changed("vectors") {
-				return writeVectors(cmd, o.vectors, o.out)
-			}
 			if o.model == "" || o.out == "" {
-				return usageError("--model and --out are required, or --vectors and --out")
+				return usageError("--model and --out are required")
 			}
 			kinds := 0
 			for _, x := range []bool{o.Count > 0, o.Cover, o.counterexample} {
@@ -66,7 +59,6 @@ searches only the paths that replicas can follow, and is undecided if scenarios 
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.vectors, "vectors", "", "write version 1 of this `suite` of test vectors: purge or delete-records")
 	f.StringVar(&o.model, "model", "", "`name` of the model")
 	f.IntVar(&o.Count, "count", 0, "number of random behaviours")
 	f.IntVar(&o.Steps, "steps", 30, "maximum number of actions in a random behaviour; if not set, a sampled model uses its own")

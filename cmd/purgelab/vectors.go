@@ -11,7 +11,6 @@ import (
 	"purgelab/cmd/internal/tracefiles"
 	"purgelab/cmd/internal/vectordriver"
 	"purgelab/traces/vectors"
-	"purgelab/traces/vectors/adapter"
 )
 
 // defaultVectors is the directory that "vectors generate" writes and "vectors run" reads.
@@ -41,7 +40,7 @@ In the manual, docs/vectors.md is the guide.`,
 				if suite.value != "" && suite.value != name {
 					continue
 				}
-				if err := generateVectors(cmd, adapter.Version, name, out); err != nil {
+				if err := generateVectors(cmd, name, out); err != nil {
 					return err
 				}
 			}
@@ -55,8 +54,8 @@ In the manual, docs/vectors.md is the guide.`,
 	return cmd
 }
 
-// generateVectors writes one version of a suite, and prints what it covers.
-func generateVectors(cmd *cobra.Command, version int, suite, out string) error {
+// generateVectors writes a suite, and prints what it covers.
+func generateVectors(cmd *cobra.Command, suite, out string) error {
 	spec, err := specDir(cmd)
 	if err != nil {
 		return err
@@ -69,8 +68,8 @@ func generateVectors(cmd *cobra.Command, version int, suite, out string) error {
 		return err
 	}
 	b := newBar(cmd.ErrOrStderr(), -1, suite)
-	gen := vectors.Generator{Tool: tool, Spec: spec, Version: version, Progress: b.of}
-	if b.b == nil && version > 1 && !jsonWanted(cmd) {
+	gen := vectors.Generator{Tool: tool, Spec: spec, Progress: b.of}
+	if b.b == nil && !jsonWanted(cmd) {
 		gen.Progress = printQuarters(cmd.ErrOrStderr(), suite)
 	}
 	w, err := tracefiles.WriteVectors(cmd.Context(), gen, suite, out)
@@ -93,12 +92,8 @@ func generateVectors(cmd *cobra.Command, version int, suite, out string) error {
 	fmt.Fprintf(&text, "\n%s  %s, %s, at most %d in a case\n", w.Files, plural(w.Cases, "case"), plural(w.Steps, "step"), w.Longest)
 	fmt.Fprintf(&text, "covered: all %s, all %s of consecutive ones, and %s after each situation\n",
 		plural(len(w.Situations), "situation"), plural(w.Pairs, "pair"), plural(w.Endings, "ending"))
-	if version > 1 {
-		text.WriteString("not covered: concurrent requests, several consumers or partitions\n")
-		fmt.Fprintf(&text, "the files take %.1f MB, and the quick run has %s\n", float64(w.Bytes)/1e6, plural(w.Quick, "case"))
-	} else {
-		text.WriteString("not covered: concurrent requests, I/O errors, several consumers or partitions, deleted topics\n")
-	}
+	text.WriteString("not covered: concurrent requests, several consumers or partitions\n")
+	fmt.Fprintf(&text, "the files take %.1f MB, and the quick run has %s\n", float64(w.Bytes)/1e6, plural(w.Quick, "case"))
 	_, err = fmt.Fprint(cmd.OutOrStdout(), text.String())
 	return err
 }

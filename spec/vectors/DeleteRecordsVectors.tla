@@ -27,6 +27,8 @@ AllMoves ==
     CommonMoves \cup LaterMoves(Cut(Now.end + 3), IF Now.start > 0 THEN ", records deleted before" ELSE "") \cup
     {Move("delete with cutoff -1", Emptiness, Apply(Cut(-1))),
      Move("delete beyond the end", "", Apply(Cut(Now.end + 1))),
+     Move("delete below -1", Emptiness, Apply(Cut(-2))),
+     Move("delete out of range in a long log", "", ApplyEach(ManyBatches \o <<Cut(Now.end + 13), Cut(-2)>>)),
      Move("delete and keep many, inside a batch", "", ApplyEach(Append(ManyBatches, Cut(Now.end + 1)))),
      Move("delete and keep many, between batches", "", ApplyEach(Append(ManyBatches, Cut(Now.end + 5)))),
      Move("crash", IF Now.start = 0 THEN ", nothing deleted" ELSE Remains \o Passing(Now.start) \o Volatility,
@@ -45,9 +47,6 @@ AllMoves ==
         {Move("retry", Emptiness, Apply(Cut(Now.start))),
          Move("retry an older request", Emptiness, Apply(Cut(Now.start - 1))),
          Move("store a removed offset", "", Apply(Store(Now.generation, Now.start - 1)))})
-    \cup When(Version > 1,
-        {Move("delete below -1", Emptiness, Apply(Cut(-2))),
-         Move("delete out of range in a long log", "", ApplyEach(ManyBatches \o <<Cut(Now.end + 13), Cut(-2)>>))})
     \cup When(Now.generation > 0, {Move("retry the re-creation", Emptiness, Apply(Recreate(Now.generation)))})
 
 (* A log without messages does not show its incarnation. If a crash could bring

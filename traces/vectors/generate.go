@@ -26,25 +26,26 @@ type Situation struct {
 	Count int    `json:"count"`
 }
 
-// Generate returns version 1 of the named suite; see Generator.
-func Generate(ctx context.Context, tool tlc.Tool, spec, name string) (*Suite, error) {
-	return Generator{Tool: tool, Spec: spec, Version: 1}.Generate(ctx, name)
-}
+// currentVersion is the version of the cases that are generated and written.
+const currentVersion = 2
+
+// quickEndings is the number of endings that follow each situation in the quick run.
+const quickEndings = 2
 
 // Generator generates suites from a specification.
 type Generator struct {
 	Tool    tlc.Tool
 	Spec    string // the directory of the specification
-	Version int    // 1 or 2
+	Version int    // must be 2, or zero
 	// Progress, if set, is called with the number of moves that TLC has followed, and their total.
 	Progress func(done, total int)
 }
 
-// Generate returns the named suite, which depends only on the specification and the version. It fails
+// Generate returns the named suite, which depends only on the specification. It fails
 // unless the cases cover every situation and every pair.
 func (gen Generator) Generate(ctx context.Context, name string) (*Suite, error) {
-	if gen.Version != 1 && gen.Version != 2 {
-		return nil, fmt.Errorf("vectors: version %d: must be 1 or 2", gen.Version)
+	if gen.Version != 0 && gen.Version != currentVersion {
+		return nil, fmt.Errorf("vectors: version %d: only version %d is generated", gen.Version, currentVersion)
 	}
 	var g graph
 	err := gen.runTLC(ctx, name, nil, func(line tlc.Value) {
@@ -57,7 +58,6 @@ func (gen Generator) Generate(ctx context.Context, name string) (*Suite, error) 
 	if err != nil {
 		return nil, err
 	}
-	quickEndings := gen.Version
 	if len(g.out) == 0 || len(g.openings) == 0 || len(g.endings) < quickEndings || len(g.endings[0]) == 0 {
 		return nil, errors.New("vectors: the specification lacks moves, openings or endings")
 	}
@@ -77,9 +77,7 @@ func (gen Generator) Generate(ctx context.Context, name string) (*Suite, error) 
 		}
 		i, step := number(line, "plan")-1, stepOf(printed)
 		journals[i] = append(journals[i], step.Ops...)
-		if gen.Version > 1 {
-			addOutcomes(&step, printed, journals[i])
-		}
+		addOutcomes(&step, printed, journals[i])
 		suite.Cases[i].Steps = append(suite.Cases[i].Steps, step)
 		if int(number(line, "move")) > len(met[i]) {
 			met[i] = append(met[i], step.Situation)
@@ -94,7 +92,7 @@ func (gen Generator) Generate(ctx context.Context, name string) (*Suite, error) 
 	}
 	for i, p := range plans {
 		c := &suite.Cases[i]
-		c.Suite, c.Description, c.Version, c.Quick = name, p.description, gen.Version, gen.Version > 1 && p.quick
+		c.Suite, c.Description, c.Version, c.Quick = name, p.description, currentVersion, p.quick
 		if !slices.EqualFunc(p.path, met[i], func(e edge, s string) bool { return e.situation == s }) {
 			return nil, fmt.Errorf("vectors: case %d left its plan, so Class omits a fact on which a situation depends: %q", i+1, met[i])
 		}

@@ -57,14 +57,14 @@ type state struct {
 	Interrupted []Outcome `json:"interrupted,omitzero"`
 }
 
-// Write writes the case as an ITF trace, with one state per line.
+// Write writes the case as an ITF trace, with one state per line. It refuses a case of version 1.
 func (c *Case) Write(w io.Writer) error {
-	head := traceMeta{Format: "ITF", Source: modules[c.Suite] + ".tla", Description: c.Description, Suite: c.Suite, Version: "1"}
-	vars := `"allowed"`
-	if c.Version > 1 {
-		head.Version, head.Quick = strconv.Itoa(c.Version), strconv.FormatBool(c.Quick)
-		vars = `"reply","faults","resend","retry","outcomes","interrupted"`
+	if c.Version != currentVersion {
+		return fmt.Errorf("vectors: version %d: only version %d is written", max(c.Version, 1), currentVersion)
 	}
+	head := traceMeta{Format: "ITF", Source: modules[c.Suite] + ".tla", Description: c.Description, Suite: c.Suite}
+	head.Version, head.Quick = strconv.Itoa(c.Version), strconv.FormatBool(c.Quick)
+	vars := `"reply","faults","resend","retry","outcomes","interrupted"`
 	hasWriteFaults := slices.ContainsFunc(c.Steps, func(s Step) bool { return s.WriteFaults > 0 })
 	if hasWriteFaults {
 		vars += `,"writeFaults"`
@@ -78,12 +78,8 @@ func (c *Case) Write(w io.Writer) error {
 		s := state{Action: step.Action}
 		s.Meta.Index, s.Meta.Situation = i, step.Situation
 		s.Picks.Ops.Tag, s.Picks.Ops.Value = "Some", orEmpty(step.Ops)
-		if c.Version > 1 {
-			s.Reply, s.Faults, s.Resend, s.Retry = &step.Reply, &step.Faults, orEmpty(step.Resend), orEmpty(step.Retry)
-			s.Outcomes, s.Interrupted = orEmpty(step.Outcomes), orEmpty(step.Interrupted)
-		} else {
-			s.Allowed = orEmpty(step.Allowed)
-		}
+		s.Reply, s.Faults, s.Resend, s.Retry = &step.Reply, &step.Faults, orEmpty(step.Resend), orEmpty(step.Retry)
+		s.Outcomes, s.Interrupted = orEmpty(step.Outcomes), orEmpty(step.Interrupted)
 		if hasWriteFaults {
 			s.WriteFaults = &step.WriteFaults
 		}

@@ -3,6 +3,7 @@ package vectors
 import (
 	"bytes"
 	"compress/gzip"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,13 +18,11 @@ func sample(t *testing.T) string {
 	return string(data)
 }
 
-func TestWriteReproducesParsedFile(t *testing.T) {
+func TestVersion1IsReadButNotWritten(t *testing.T) {
 	c, err := Parse([]byte("\ufeff" + sample(t)))
 	require.NoError(t, err)
 	require.Equal(t, []View{{Messages: []string{}, Bookmark: -1}}, c.Steps[0].Allowed)
-	var written strings.Builder
-	require.NoError(t, c.Write(&written))
-	require.Equal(t, sample(t), written.String())
+	require.ErrorContains(t, c.Write(io.Discard), "only version 2 is written")
 }
 
 func TestParseRejectsMalformedCases(t *testing.T) {

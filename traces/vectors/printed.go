@@ -22,14 +22,14 @@ func edgeOf(v tlc.Value) edge {
 func stepOf(v tlc.Value) Step {
 	return Step{
 		Action: Action(text(field(v, "action"))), Situation: text(field(v, "situation")),
-		Ops: each(field(v, "ops"), opOf), Allowed: each(field(v, "allowed"), viewOf),
+		Ops: each(field(v, "ops"), opOf),
 	}
 }
 
-// addOutcomes adds the fields of version 2 to a step. The journal includes the step's ops.
+// addOutcomes adds the reply, the faults and the outcomes to a step. The journal includes the step's ops.
 func addOutcomes(s *Step, v tlc.Value, journal []Op) {
 	reply := field(v, "reply")
-	s.Allowed, s.Resend = nil, []Op{}
+	s.Resend = []Op{}
 	s.Reply, s.Faults = Reply{text(field(reply, "result")), number(reply, "start")}, number(v, "faults")
 	if s.writes() {
 		s.Faults, s.WriteFaults = 0, s.Faults
@@ -87,13 +87,6 @@ func opOf(v tlc.Value) Op {
 	return Op{
 		Number: number(v, "number"), Kind: Kind(text(field(v, "kind"))), Messages: each(field(v, "messages"), payload),
 		Generation: number(v, "generation"), Offset: number(v, "offset"), Incarnation: number(v, "incarnation"),
-	}
-}
-
-func viewOf(v tlc.Value) View {
-	return View{
-		Applied: number(v, "applied"), Generation: number(v, "generation"), Start: number(v, "start"), End: number(v, "end"),
-		Messages: each(field(v, "messages"), payload), Bookmark: number(v, "bookmark"),
 	}
 }
 

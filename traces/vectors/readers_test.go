@@ -1,7 +1,9 @@
 package vectors_test
 
 import (
+	"bytes"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -11,15 +13,25 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/suite"
+	"purgelab/traces/tlc"
 	"purgelab/traces/vectors"
 )
 
 // generatedDir returns a directory with both suites.
 func generatedDir(t *testing.T) string {
-	if cachedDigest(t) != wantDigest {
-		generate(t)
+	tool, err := tlc.Find(t.Context(), suite.ToolPath(), os.Stderr)
+	require.NoError(t, err)
+	dir := t.TempDir()
+	for _, name := range []string{vectors.PurgeSuite, vectors.DeleteRecordsSuite} {
+		s, err := vectors.Generator{Tool: tool, Spec: "../../spec"}.Generate(t.Context(), name)
+		require.NoError(t, err)
+		for i, c := range s.Cases {
+			var text bytes.Buffer
+			require.NoError(t, c.Write(&text))
+			require.NoError(t, os.WriteFile(filepath.Join(dir, vectors.FileName(name, i)), text.Bytes(), 0o666))
+		}
 	}
-	return cacheDir()
+	return dir
 }
 
 // output runs a program that must succeed, and returns its standard output.
@@ -44,8 +56,8 @@ func TestPythonReadsSameValues(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(generatedDir(t), pattern+vectors.Extension))
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
-
 	files = append(files, "testdata/delete-records-2.itf.json.gz")
+	files = append(files, releasedFiles(t)...)
 
 	var want strings.Builder
 	for _, file := range files {

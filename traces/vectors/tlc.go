@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -26,14 +27,8 @@ func (gen Generator) runTLC(ctx context.Context, suite string, plans []plan, use
 	if !ok {
 		return fmt.Errorf("vectors: suite %q: must be %s or %s", suite, PurgeSuite, DeleteRecordsSuite)
 	}
-	spec, overrides := gen.Spec, "\nCONSTANTS Plans <- Chosen Emit <- PrintRecord\n"
-	home := filepath.Join(spec, "vectors")
-	cfg, err := os.ReadFile(filepath.Join(home, module+".cfg"))
-	if err == nil && gen.Version > 1 {
-		// A copy of an earlier specification lacks this module, and the operators that are replaced here.
-		_, err = os.Stat(filepath.Join(home, "Outcomes.tla"))
-		overrides += "CONSTANTS Version <- Two Faults <- ChosenFaults\n"
-	}
+	spec, home := gen.Spec, filepath.Join(gen.Spec, "vectors")
+	cfg, err := plannedConfig(home, module)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s: %w", spec, ErrNoModule)
 	} else if err != nil {
@@ -46,7 +41,7 @@ func (gen Generator) runTLC(ctx context.Context, suite string, plans []plan, use
 	defer os.RemoveAll(dir)
 	err = errors.Join(
 		os.WriteFile(filepath.Join(dir, "Planned.tla"), plannedModule(module, plans), 0o666),
-		os.WriteFile(filepath.Join(dir, "Planned.cfg"), append(cfg, overrides...), 0o666))
+		os.WriteFile(filepath.Join(dir, "Planned.cfg"), cfg, 0o666))
 	if err != nil {
 		return fmt.Errorf("vectors: %w", err)
 	}
@@ -71,6 +66,23 @@ func (gen Generator) runTLC(ctx context.Context, suite string, plans []plan, use
 	return nil
 }
 
+// plannedConfig returns the configuration of a suite's module in the directory home, with the
+// operators that the generator replaces.
+func plannedConfig(home, module string) ([]byte, error) {
+	cfg, cfgErr := os.ReadFile(filepath.Join(home, module+".cfg"))
+	shared, sharedErr := os.ReadFile(filepath.Join(home, "Vectors.tla"))
+	_, outcomesErr := os.Stat(filepath.Join(home, "Outcomes.tla")) // the earliest specifications lack it
+	mode := "Generating <- Yes"
+	if definesVersion.Match(shared) {
+		mode = "Version <- Two"
+	}
+	cfg = fmt.Appendf(cfg, "\nCONSTANTS Plans <- Chosen Emit <- PrintRecord Faults <- ChosenFaults %s\n", mode)
+	return cfg, cmp.Or(cfgErr, sharedErr, outcomesErr)
+}
+
+// definesVersion recognizes a specification that 0.7.0 or an earlier release exported.
+var definesVersion = regexp.MustCompile(`(?m)^Version\s*==`)
+
 // plannedModule returns a module that extends the given one, and defines the plans as Chosen.
 func plannedModule(module string, plans []plan) []byte {
 	var rows, faults []string
@@ -86,6 +98,7 @@ func plannedModule(module string, plans []plan) []byte {
 	const layout = `---- MODULE Planned ----
 EXTENDS %s
 PrintRecord(record) == PrintT(ToString(record))
+Yes == TRUE
 Two == 2
 Chosen == <<%s>>
 FaultTable == <<%s>>

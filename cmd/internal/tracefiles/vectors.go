@@ -3,7 +3,6 @@ package tracefiles
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 
@@ -27,23 +26,20 @@ type WrittenVectors struct {
 	Bytes      int64               `json:"bytes"`
 }
 
-// WriteVectors writes the named suite into dir, one file per case. It compresses the files of version 2.
+// WriteVectors writes the named suite into dir, one compressed file per case.
 func WriteVectors(ctx context.Context, gen vectors.Generator, name, dir string) (WrittenVectors, error) {
 	suite, err := gen.Generate(ctx, name)
 	if err != nil {
 		return WrittenVectors{}, err
 	}
-	suffix, write := "", (*vectors.Case).Write
-	if gen.Version > 1 {
-		suffix, write = ".gz", (*vectors.Case).WriteCompressed
-	}
+	const suffix = ".gz"
 	out := WrittenVectors{
 		Files: filepath.Join(dir, name+"-*"+vectors.Extension+suffix), Cases: len(suite.Cases),
 		Situations: suite.Situations, Pairs: suite.Pairs, Endings: suite.Endings,
 	}
 	for i, c := range suite.Cases {
 		file := filepath.Join(dir, vectors.FileName(name, i)+suffix)
-		if err := atomicfile.Write(file, func(w io.Writer) error { return write(&c, w) }); err != nil {
+		if err := atomicfile.Write(file, c.WriteCompressed); err != nil {
 			return out, err
 		}
 		info, err := os.Stat(file)

@@ -22,7 +22,6 @@ import (
 	"purgelab/traces/replay"
 	"purgelab/traces/tlc"
 	"purgelab/traces/vectors"
-	"purgelab/traces/vectors/adapter"
 )
 
 // wantDigest identifies the text of both suites. After changing them on purpose, take the new value from the
@@ -67,7 +66,7 @@ func generate(t *testing.T, deleteRecords string) {
 		if name == vectors.DeleteRecordsSuite && deleteRecords != "" {
 			err = os.CopyFS(cacheDir(), os.DirFS(deleteRecords))
 		} else {
-			gen := vectors.Generator{Tool: tool, Spec: "../../../spec", Version: adapter.Version}
+			gen := vectors.Generator{Tool: tool, Spec: "../../../spec"}
 			_, err = tracefiles.WriteVectors(t.Context(), gen, name, cacheDir())
 		}
 		require.NoError(t, err)
