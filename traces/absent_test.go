@@ -2,6 +2,7 @@ package traces
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -81,7 +82,7 @@ func TestAbsenceDiffersFromOffsetZero(t *testing.T) {
 // A Writer reports absence as its header's version does, also when it continues a trace.
 func TestWriterKeepsToItsVersion(t *testing.T) {
 	absent := observe.Event{Replica: 1, Action: Answer, Kind: "get-bookmark", Key: "billing", Offset: -1}
-	for version, want := range map[int]op.Offset{0: 0, Version: 0, ExactVersion: -1} {
+	for version, want := range map[int]op.Offset{0: -1, Version: 0, ExactVersion: -1} {
 		var file bytes.Buffer
 		w := NewWriter(&file, Header{Version: version, Design: "ordered", Replicas: 1, Partitions: 1})
 		for i := range 2 {
@@ -89,7 +90,7 @@ func TestWriterKeepsToItsVersion(t *testing.T) {
 			require.NoError(t, w.Close())
 			tr, err := Read(strings.NewReader(file.String()), "x")
 			require.NoError(t, err)
-			require.Equal(t, max(version, Version), tr.Header.Version)
+			require.Equal(t, cmp.Or(version, ExactVersion), tr.Header.Version)
 			require.Equal(t, want, tr.Lines[i].Offset)
 			require.Equal(t, want == 0, tr.Ambiguous())
 			w = ContinueWriter(&file, tr)

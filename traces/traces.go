@@ -14,7 +14,7 @@ const (
 	Version = 1
 )
 
-// ExactVersion is the version that new traces should have. It differs from Version in one point: a
+// ExactVersion is the version of new traces. It differs from Version in one point: a
 // read that finds no bookmark, or no record at a timestamp, has offset -1 instead of 0.
 const ExactVersion = 2
 

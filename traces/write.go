@@ -2,6 +2,7 @@ package traces
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -31,13 +32,10 @@ type committed struct {
 	op        op.Number
 }
 
-// NewWriter writes the header h and returns a Writer for the events. Unless h.Version is
-// ExactVersion it writes version 1, and converts the replies that found nothing to that form.
+// NewWriter writes the header h and returns a Writer for the events. A zero h.Version selects
+// ExactVersion. In a trace of version 1, the Writer converts the replies that found nothing to that form.
 func NewWriter(w io.Writer, h Header) *Writer {
-	h.Format = Format
-	if h.Version != ExactVersion {
-		h.Version = Version
-	}
+	h.Format, h.Version = Format, cmp.Or(h.Version, ExactVersion)
 	out := bufio.NewWriterSize(w, 64<<10)
 	enc := json.NewEncoder(out)
 	enc.SetEscapeHTML(false)

@@ -142,8 +142,7 @@ func (r *Result) writeTrace(w io.Writer, replay string) error {
 		return err
 	}
 	if err := traces.NewWriter(w, traces.Header{
-		Version: traces.ExactVersion,
-		Design:  r.Settings.Design, Replicas: r.Settings.Replicas, Partitions: r.Partitions, Variant: r.Settings.Variant,
+		Design: r.Settings.Design, Replicas: r.Settings.Replicas, Partitions: r.Partitions, Variant: r.Settings.Variant,
 		Messages: r.Settings.Messages, Bookmarks: r.Settings.Bookmarks, Silent: r.silent(),
 		Buffered: r.Settings.tuning()["write-buffer"] > 0, Stores: r.Settings.storeReplicas(), Events: events, Replay: replay, Settings: settings,
 	}).Close(); err != nil {
@@ -164,7 +163,7 @@ func (r *Result) traceLines() (lines *bufio.Reader, events int, err error) {
 		return fromStart(r.spill.trace), r.spill.traceLen, nil
 	}
 	var b bytes.Buffer
-	t := traces.NewWriter(&b, traces.Header{Version: traces.ExactVersion})
+	t := traces.NewWriter(&b, traces.Header{})
 	for i := range r.Trace {
 		t.Observe(r.Trace[i])
 	}

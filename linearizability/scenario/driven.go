@@ -261,8 +261,7 @@ func (d *driven) restartOpNumbers() error {
 func (r *Result) DrivenTrace() (*traces.Trace, error) {
 	var out bytes.Buffer
 	w := traces.NewWriter(&out, traces.Header{
-		Version: traces.ExactVersion,
-		Design:  r.Design.String(), Variant: r.Scenario.Variants.String(), Replicas: r.seen, Partitions: r.sequences(), Messages: r.Policy.Messages.String(), Bookmarks: r.Policy.Bookmarks.String(),
+		Design: r.Design.String(), Variant: r.Scenario.Variants.String(), Replicas: r.seen, Partitions: r.sequences(), Messages: r.Policy.Messages.String(), Bookmarks: r.Policy.Bookmarks.String(),
 	})
 	for _, e := range r.Trace {
 		w.Observe(e)

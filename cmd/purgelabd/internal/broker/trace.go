@@ -99,8 +99,7 @@ func (t *tracer) resume(previous *traces.Trace) {
 
 func (t *tracer) writeHeader(of *topic) {
 	h := traces.Header{
-		Version: traces.ExactVersion,
-		Design:  of.design.String(), Replicas: t.cfg.nodes(), Partitions: max(1, len(of.partitions)),
+		Design: of.design.String(), Replicas: t.cfg.nodes(), Partitions: max(1, len(of.partitions)),
 		Messages: of.policy.Messages.String(), Bookmarks: of.policy.Bookmarks.String(),
 		Buffered: true, // package node buffers writes in the process
 	}
