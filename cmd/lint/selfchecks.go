@@ -10,18 +10,13 @@ import (
 // selfChecks are the packages that test purgelab itself. Product code must not import them.
 var selfChecks = []string{"linearizability/teeth", "linearizability/crashpoints", "traces/guards", "cmd/internal/coverage"}
 
-// selfCheckUsers lists the only non-test files of product code that may import the packages which
-// exist to test purgelab itself (selfChecks).
+// selfCheckUsers lists the commands of the self-checks, the only non-test files that may import them.
 var selfCheckUsers = []string{
-	// The self-check commands.
 	"cmd/purgelab/teeth.go", "cmd/purgelab/teethreasons.go", "cmd/purgelab/minimizedefects.go", "cmd/purgelab/tracecoverage.go",
-	// The released function minimize.Defect takes a teeth.Tooth.
-	"linearizability/minimize/table.go",
 }
 
 // checkSelfCheckImports keeps product code independent of the packages that exist to test purgelab
-// itself (selfChecks). It reports each file of p that imports one. Package minimize depends on one,
-// so importing minimize is reported too, except in cmd/purgelab.
+// itself (selfChecks). It reports each file of p that imports one.
 func checkSelfCheckImports(m *module, p *listed) ([]finding, error) {
 	from := m.rel(p.ImportPath)
 	if matchesAny(selfChecks, from) {
@@ -39,7 +34,7 @@ func checkSelfCheckImports(m *module, p *listed) ([]finding, error) {
 		}
 		for _, spec := range f.Imports {
 			to := m.rel(strings.Trim(spec.Path.Value, "\"`"))
-			if matchesAny(selfChecks, to) || to == "linearizability/minimize" && from != "cmd/purgelab" {
+			if matchesAny(selfChecks, to) {
 				out = append(out, finding{name, m.fset.Position(spec.Pos()).Line, "self-check", fmt.Sprintf("product code must not depend on a self-check, but imports %s", to)})
 			}
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,8 +11,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/linearizability/minimize"
+	"purgelab/linearizability/run"
 	"purgelab/linearizability/teeth"
 )
+
+// knownBug lets the minimizer search for a failing run with the settings of the self-check.
+func knownBug(t teeth.Tooth) minimize.KnownBug {
+	firstRun := func(ctx context.Context) (*run.Result, string, error) { return t.Shown(ctx, teeth.DefaultRuns) }
+	return minimize.KnownBug{Name: t.Name, Design: t.Design, FirstRun: firstRun}
+}
 
 // table implements "minimize --defects". It minimizes one failing run for each named defect (a
 // known bug that can be switched on), or for every defect that random runs detect. It updates the
@@ -47,7 +55,7 @@ func (f *minimizeFlags) table(cmd *cobra.Command, names []string) error {
 	manyRuns()
 	var rows []minimize.Row
 	for _, t := range list {
-		row := minimize.Defect(cmd.Context(), t, f.jobs, dir, made)
+		row := minimize.Defect(cmd.Context(), knownBug(t), f.jobs, dir, made)
 		if row.Interrupted {
 			b.done()
 			return undecidedError("interrupted at %s: %d of %s minimized; repeat the command to resume", t.Name, len(rows), plural(len(list), "defect"))

@@ -8,8 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/impl/defect"
 	"purgelab/linearizability/batch"
-	"purgelab/linearizability/teeth"
+	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 )
 
@@ -38,15 +39,22 @@ func (r *Row) Small() bool {
 	return r.Trouble == "" && r.Ops <= GoalOps && r.Faults <= GoalFaults
 }
 
+// KnownBug is a defect of the replica, and the way to a run that shows it.
+type KnownBug struct {
+	Name, Design string
+	// FirstRun returns the first simulated run that shows the defect, and the property that it violates.
+	FirstRun func(context.Context) (r *run.Result, property string, err error)
+}
+
 // Defect finds the first simulated run that exposes the known bug t, minimizes that run, and returns the
 // result as a table row. It saves the minimized inputs in a subdirectory of dir that is named after the
 // bug. It saves its progress in the given Rows, so that an interrupted call can resume.
-func Defect(ctx context.Context, t teeth.Tooth, jobs int, dir string, made *Rows) Row {
+func Defect(ctx context.Context, t KnownBug, jobs int, dir string, made *Rows) Row {
 	if row, ok := made.finished.Get(t.Name); ok {
 		return row
 	}
 	row := Row{Defect: t.Name, Design: t.Design}
-	r, property, err := t.Shown(ctx, teeth.DefaultRuns)
+	r, property, err := t.FirstRun(ctx)
 	switch {
 	case ctx.Err() != nil:
 		row.Interrupted = true
@@ -55,7 +63,7 @@ func Defect(ctx context.Context, t teeth.Tooth, jobs int, dir string, made *Rows
 		row.Trouble = err.Error()
 		return row
 	case r == nil:
-		row.Trouble = fmt.Sprintf("none of %d runs shows the defect", teeth.DefaultRuns)
+		row.Trouble = "no run shows the defect"
 		return row
 	}
 	row.Property = property
@@ -148,9 +156,9 @@ func Read(text string) []Row {
 			continue
 		}
 		for _, cells := range table.Rows {
-			if known, err := teeth.Select(teeth.Table, cells[:1]); err == nil {
+			if known, ok := defect.Lookup(cells[0]); ok {
 				r := rowOf(cells)
-				r.Defect, r.Replay = known[0].Name, replays[r.Defect]
+				r.Defect, r.Replay = known.Name, replays[r.Defect]
 				out = append(out, r)
 			}
 		}
@@ -158,15 +166,15 @@ func Read(text string) []Row {
 	return out
 }
 
-// Merge combines an older and a newer list of minimization results, in the order of the list of all
-// defects (teeth.Table). If both have a row for a defect, the newer row wins.
+// Merge combines an older and a newer list of minimization results, in the order in which
+// 'purgelab defects' lists the defects. If both have a row for a defect, the newer row wins.
 func Merge(old, now []Row) []Row {
 	var out []Row
-	for _, t := range teeth.Table {
-		for _, list := range [][]Row{now, old} {
-			if i := slices.IndexFunc(list, func(r Row) bool { return r.Defect == t.Name }); i >= 0 {
-				out = append(out, list[i])
-				break
+	all := slices.Concat(now, old)
+	for _, group := range defect.Catalog() {
+		for _, d := range group.Defects {
+			if i := slices.IndexFunc(all, func(r Row) bool { return r.Defect == d.Name }); i >= 0 {
+				out = append(out, all[i])
 			}
 		}
 	}

@@ -8,14 +8,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/linearizability/run"
 	"purgelab/linearizability/teeth"
 	"purgelab/linearizability/verdict"
 )
 
-func tooth(t testing.TB, name string) teeth.Tooth {
+func tooth(t testing.TB, name string) KnownBug {
 	list, err := teeth.Select(teeth.Table, []string{name})
 	require.NoError(t, err)
-	return list[0]
+	firstRun := func(ctx context.Context) (*run.Result, string, error) { return list[0].Shown(ctx, teeth.DefaultRuns) }
+	return KnownBug{Name: name, Design: list[0].Design, FirstRun: firstRun}
 }
 
 func rowsIn(t testing.TB, dir string) *Rows {
@@ -74,7 +76,7 @@ func TestTableKeepsWhatWasNotAsked(t *testing.T) {
 	text := Markdown(Merge(nil, old))
 	require.Equal(t, []Row{old[1], old[0]}, Read(text))
 	now := Row{Defect: "stale-read", Design: "ordered", Property: "NoHiddenFresh", FromOps: 300, Ops: 3, FromFaults: 22, Faults: 1, Runs: 7, Scenario: true, Replay: "purgelab run --seed 9 --defect stale-read"}
-	require.Equal(t, []Row{old[1], now, old[0]}, Merge(Read(text), []Row{now}))
+	require.Equal(t, []Row{now, old[1], old[0]}, Merge(Read(text), []Row{now}))
 	require.Contains(t, Markdown(Merge(Read(text), []Row{now})), "2 of 3 defects shrink to at most 10 operations and 2 faults; 1 can be saved as a scenario.")
 }
 
