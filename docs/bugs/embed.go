@@ -7,8 +7,3 @@ import "embed"
 //
 //go:embed *
 var Files embed.FS
-
-// Aliases has a line for each earlier name of a script: that name, a space, and the script's present name.
-//
-//go:embed aliases
-var Aliases string

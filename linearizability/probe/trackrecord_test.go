@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/docs/bugs"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/powerfs"
@@ -188,17 +187,4 @@ func located(t *testing.T, variable string) string {
 	value := os.Getenv(variable)
 	require.NotEmpty(t, value, "a requested server is missing: set %s, as brokerOf reads it", variable)
 	return value
-}
-
-func TestEarlierNamesOfTheTrackRecordStillWork(t *testing.T) {
-	aliases := 0
-	for line := range strings.Lines(bugs.Aliases) {
-		if words := strings.Fields(line); words[0] != "#" {
-			found, _, err := source.Find(words[0])
-			require.NoError(t, err)
-			require.Equal(t, words[1], found[0].File)
-			aliases++
-		}
-	}
-	require.Equal(t, 74, aliases)
 }

@@ -29,8 +29,6 @@ type broker struct {
 	// advance is set if the topic uses the advance design, in which a purge takes its sequence
 	// number from a partition session.
 	advance bool
-	// elects is set if the server can transfer the leadership.
-	elects bool
 	// incarnation is the latest incarnation that the clients know.
 	incarnation     atomic.Uint32
 	purges, appends atomic.Int64 // sent so far
@@ -123,11 +121,6 @@ func (b *broker) Create(ctx context.Context) (adapter.Profile, error) {
 		return adapter.Profile{}, errors.New("the topic has no incarnation yet")
 	}
 	b.incarnation.Store(t.Partitions[b.probed()].Incarnation)
-	if len(b.Addrs) > 1 {
-		if b.elects, err = b.knowsElect(ctx); err != nil {
-			return adapter.Profile{}, err
-		}
-	}
 	p := adapter.Profile{
 		Version:   fmt.Sprintf("purgelabd %s (%s, messages %s, bookmarks %s)", s.Version, t.Design, t.Messages, t.Bookmarks),
 		Semantics: "restart",

@@ -86,11 +86,6 @@ func findInTrackRecord(name string, missing error) (sources []Script, err error)
 	if err != nil {
 		return nil, err
 	}
-	for line := range strings.Lines(bugs.Aliases) {
-		if alias, script, _ := strings.Cut(strings.TrimSpace(line), " "); alias == name {
-			name = script
-		}
-	}
 	var names []string
 	for _, file := range files {
 		own := strings.TrimSuffix(file, Extension)
