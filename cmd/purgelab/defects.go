@@ -36,9 +36,6 @@ func defectsJSON(w io.Writer) error {
 	for _, g := range defect.Catalog() {
 		for _, d := range g.Defects {
 			line := map[string]string{"name": d.Name, "group": g.Title, "description": d.Description}
-			if former := defect.FormerName(d.Name); former != "" {
-				line["formerName"] = former
-			}
 			if err := writeJSON(w, line); err != nil {
 				return err
 			}
@@ -55,9 +52,6 @@ func printDefects(w io.Writer) error {
 		}
 		fmt.Fprintf(tw, "%s:\n", g.Title)
 		for _, d := range g.Defects {
-			if former := defect.FormerName(d.Name); former != "" {
-				d.Description += " Also accepted as " + former + "."
-			}
 			fmt.Fprintf(tw, "  %s\t%s\n", d.Name, d.Description)
 		}
 	}

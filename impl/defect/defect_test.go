@@ -39,7 +39,7 @@ func TestReleasedNames(t *testing.T) {
 	}
 	for _, r := range renamed {
 		require.NotContains(t, Names(), r.former)
-		require.Equal(t, r.former, FormerName(r.current))
+		require.Equal(t, r.current, CurrentName(r.former))
 	}
 }
 

@@ -30,13 +30,3 @@ func CurrentName(name string) string {
 	}
 	return name
 }
-
-// FormerName returns the name that a defect had before it was renamed, or "".
-func FormerName(name string) string {
-	for _, r := range renamed {
-		if r.current == name {
-			return r.former
-		}
-	}
-	return ""
-}
