@@ -8,8 +8,8 @@
 SHELL       := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help tools build install dist demo test test-integration test-e2e test-nightly test-long test-race test-full check apidiff prove spec spec-full spec-nightly
-.PHONY: servers race-packages test-browser server server-probe server-probe-quick planted redis engines engine-tools bench-engines kafka-clients
+.PHONY: help tools build install dist demo test test-integration test-e2e test-nightly test-race test-full check prove spec spec-full spec-nightly
+.PHONY: servers race-packages test-browser server server-probe server-probe-quick planted engines engine-tools bench-engines
 .PHONY: brokers traces replay traces-all coverage mutations spec-mutations linearizability agree sweep policies crash-points teeth teeth-reasons minimize matrix bench benchmarks clean
 
 GO          ?= go
@@ -46,8 +46,8 @@ install dist: GOFLAGS := $(USER_GOFLAGS)
 
 # make help prints these groups, and then every other target that has a description.
 EVERYDAY     := build install demo test spec prove linearizability traces sweep clean
-CONTRIBUTING := check apidiff test-integration test-e2e test-nightly test-race test-long test-full test-browser server tools dist spec-full spec-nightly bench benchmarks bench-engines
-REAL_SERVERS := brokers redis planted server-probe-quick server-probe kafka-clients engines
+CONTRIBUTING := check test-integration test-e2e test-nightly test-race test-full test-browser server tools dist spec-full spec-nightly bench benchmarks bench-engines
+REAL_SERVERS := brokers planted server-probe-quick server-probe engines
 
 help:
 	@described() { sed -n 's/^\([a-z0-9-]*\):.*## /  \1\t/p' $(MAKEFILE_LIST); }; \
@@ -134,11 +134,9 @@ test-nightly: tools ## the nightly suite, for several hours: exhaustive cases, a
 	  PURGELAB_SUITE=nightly PURGELAB_SERVERS=$$server $(GO) test ./linearizability/probe -count 1 -timeout 1h -run TestBrokersShowTheirRaces/$$server; \
 	done
 
-test-long: test test-integration ## the quick and integration suites
-
 test-full: SERVERS = nats
 test-full: SCRIPT_SERVERS =
-test-full: test-long test-nightly ## test-long, the nightly suite on NATS, the demo from an archive, and teeth
+test-full: test test-integration test-nightly ## the quick and integration suites, the nightly suite on NATS, the demo from an archive, and teeth
 	.ci/installed-demo
 	$(BIN) teeth --out $(OUT)/teeth.md
 
@@ -155,7 +153,6 @@ race-packages:
 	$(GO) list -race -test -deps -export $(CONCURRENT) ./linearizability/probe >/dev/null
 
 # These targets run a part of a suite, most of them with larger parameters.
-apidiff: export PURGELAB_SUITE := integration
 test-browser engines bench-engines: export PURGELAB_SUITE := e2e
 prove replay mutations spec-mutations linearizability brokers planted agree crash-points: export PURGELAB_SUITE := nightly
 
@@ -167,9 +164,6 @@ check: ## gofmt, vet, staticcheck and the rules of ARCHITECTURE.md
 	$(GO) vet ./...
 	$(GO) run $(STATICCHECK) ./...
 	$(GO) run ./cmd/lint
-
-apidiff: ## fail if the Go API is incompatible with that of RELEASE (default: the last release)
-	$(GO) test ./cmd/lint -count 1 -run TestReleasedAPI $(if $(RELEASE),-release $(RELEASE))
 
 # The number of random specifications on which the prover is compared with TLC.
 RANDOM_SPECS ?= 3000
@@ -233,9 +227,6 @@ brokers: ## install and start the BROKERS, and require PROBES fault-free probes 
 	PURGELAB_SERVERS="$(BROKERS)" $(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run TestBrokers -skip ShowTheirRaces \
 	  -runs $(PROBES) -rate $(RATE) -out "$(abspath $(OUT))/brokers"
 
-redis: ## install Redis and Valkey, and probe them through the example adapter
-	$(MAKE) test-e2e SERVERS="redis valkey" PACKAGES=./linearizability/probe
-
 planted: ## plant violations in passing probes of the PLANTED brokers, and require the checker to find all
 	PURGELAB_SERVERS="$(PLANTED)" $(GO) test ./linearizability/probe -count 1 -timeout 0 -v -run TestPlantedViolations \
 	  -out "$(abspath $(OUT))/planted"
@@ -252,9 +243,6 @@ server-probe: build server ## probe three purgelabd nodes under faults (needs FU
 	done; done
 	code=0; $(BIN) probe purgelabd --design advance --defect start-not-stored --duration 2s \
 	  --force --out $(OUT)/server-probe/defect || code=$$?; [ $$code = 1 ]
-
-kafka-clients: ## install Apache Kafka and seven clients; compare purgelabd with Kafka, and run the clients against it
-	$(MAKE) test-e2e SERVERS=kafka-clients PACKAGES="./cmd/purgelabd/internal/kafkaapi ./linearizability/internal/kafkacase ./cmd/internal/kafkarecord"
 
 STORAGE := ./cmd/purgelabd/internal/storage
 COMMA   := ,

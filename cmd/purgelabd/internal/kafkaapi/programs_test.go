@@ -15,7 +15,7 @@ import (
 	"purgelab/linearizability/suite"
 )
 
-// These tests run other people's programs. `make kafka-clients` installs them.
+// These tests run other people's programs. `make test-e2e SERVERS=kafka-clients` installs them.
 var clientsDir = suite.ToolPath("kafka-clients")
 
 var codecNames = []string{"none", "gzip", "snappy", "lz4", "zstd"}

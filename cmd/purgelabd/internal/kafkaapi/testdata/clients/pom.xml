@@ -1,4 +1,4 @@
-<!-- Apache Kafka's broker and tools, for the tests of make kafka-clients. -->
+<!-- Apache Kafka's broker and tools, for the tests of make test-e2e SERVERS=kafka-clients. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <groupId>purgelab</groupId>
