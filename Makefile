@@ -71,7 +71,7 @@ install: build server ## install purgelab and purgelabd in PREFIX/bin (default ~
 	@case ":$$PATH:" in *":$(PREFIX)/bin:"*) ;; *) echo "Add $(PREFIX)/bin to PATH to run purgelab by name." ;; esac
 
 # The manual links to the sources, so an archive has them too: the files that Git tracks, or else these.
-SOURCES := README.md ARCHITECTURE.md LICENSE Makefile go.mod go.sum .ci docs spec model impl linearizability traces cmd
+SOURCES := README.md ARCHITECTURE.md LICENSE Makefile go.mod go.sum .ci docs spec model impl linearizability traces cmd internal
 
 dist: ## archives of the programs, the manual and the sources for PLATFORMS, with SHA256SUMS, in out/dist
 	rm -rf "$(OUT)/dist"
@@ -92,9 +92,9 @@ tools: build ## find Java and TLC, and fetch TLC if it is missing
 demo: tools ## proofs, models, fault-injected runs, traces and broker recordings, in under a minute
 	$(BIN) demo --out $(OUT)/demo
 
-# Package linearizability/suite assigns each test to a suite. Many tests wait for servers, so two more
+# Package internal/suite assigns each test to a suite. Many tests wait for servers, so two more
 # packages run than there are cores, and the longest start first. make check runs vet.
-PACKAGES  = ./impl/record ./linearizability/probe ./cmd/purgelab ./...
+PACKAGES  = ./impl/storage/record ./linearizability/probe ./cmd/purgelab ./...
 TESTFLAGS = -vet off -p $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 2))
 SUITE     = $(GO) run ./cmd/internal/testsuite -except "$(EXCEPT)" -out "$(OUT)"
 
@@ -141,7 +141,7 @@ test-full: test test-integration test-nightly ## the quick and integration suite
 	$(BIN) teeth --out $(OUT)/teeth.md
 
 # The race detector runs the integration tests of these packages on the disk, and the quick tests of the probe.
-CONCURRENT := ./impl/node ./cmd/purgelabd/internal/{broker,peer,listen,httpapi,kafkaapi} \
+CONCURRENT := ./impl/node ./cmd/purgelabd/internal/{server,peer,listen,httpapi,kafkaapi} \
   ./linearizability/probe/internal/{search,traffic,play/...,fault/...,adapter/external}
 
 test-race: ## the concurrent packages of the probe and the server, under the race detector
@@ -170,7 +170,7 @@ RANDOM_SPECS ?= 3000
 
 prove: tools ## prove the self-contained modules with Z3, and test the prover against TLC and planted bugs
 	$(BIN) spec prove
-	$(GO) test -timeout 30m ./traces/proof -random $(RANDOM_SPECS)
+	$(GO) test -timeout 30m ./traces/tlc/proof -random $(RANDOM_SPECS)
 	$(GO) test -timeout 30m ./traces/internal/...
 
 spec: tools ## model-check the specification, smoke tier
@@ -210,9 +210,9 @@ mutations: tools ## corrupt valid traces and count the rejections: out/mutations
 	  -mutations-page $(abspath $(OUT))/mutations.md -defects-page $(abspath $(OUT))/trace-defects.md
 
 spec-mutations: tools ## mutate guards, effects and proved actions of the specification and require a check to notice (GUARDS=all: every guard)
-	$(GO) test ./traces/guards -timeout 12h -run TestGuards -guards $(GUARDS) -guards-kept ../../$(OUT)/spec-mutations -guards-page testdata/mutations.md -v
-	$(GO) test ./traces/guards -timeout 2h -run TestEffects -effects . -guards-kept ../../$(OUT)/spec-mutations -v
-	$(GO) test ./traces/proof -timeout 2h -run TestMutants -mutants -v
+	$(GO) test ./linearizability/selfcheck/guards -timeout 12h -run TestGuards -guards $(GUARDS) -guards-kept ../../../$(OUT)/spec-mutations -guards-page testdata/mutations.md -v
+	$(GO) test ./linearizability/selfcheck/guards -timeout 2h -run TestEffects -effects . -guards-kept ../../../$(OUT)/spec-mutations -v
+	$(GO) test ./traces/tlc/proof -timeout 2h -run TestMutants -mutants -v
 
 # These tests check the histories of simulated runs, and compare the checkers on generated histories.
 SEEDED := ./linearizability/run ./linearizability/check ./linearizability/foreign/contract
@@ -263,7 +263,7 @@ bench-engines: engine-tools ## measure deletion and appends on the storage ENGIN
 agree: ## compare both checkers with exhaustive searches on small random histories, and with each other on runs with defects
 	$(GO) test ./linearizability/check -run TestAgree$$ -v -timeout 0 -seeds 8400
 	$(GO) test ./linearizability/foreign/contract -run 'Agree|FIFO|Allowance' -timeout 0 -seeds 400
-	$(GO) test ./linearizability/teeth -run TestCheckersAgreeOnDefects -v -timeout 0 -seeds 400
+	$(GO) test ./linearizability/selfcheck/teeth -run TestCheckersAgreeOnDefects -v -timeout 0 -seeds 400
 
 sweep: build ## fault-injected runs over the seeds SWEEP: of three replicas, and with varied settings and variants
 	$(BIN) sweep --seeds $(SWEEP) --replicas 3 --faults all --clients 4 --ops 300 --out $(OUT)/sweep
@@ -273,11 +273,11 @@ policies: build ## sweep every durability policy and cluster size over the seeds
 	$(BIN) policies --seeds $(POLICIES) --out $(OUT)/policies
 
 crash-points: ## fail the disk calls of short scripts in every way: about two CPU-hours, most of them in the last search
-	$(GO) test ./linearizability/crashpoints -run TestMatrix/guided -crash-points -failfast -v -timeout 0
-	$(GO) test ./linearizability/crashpoints -run 'TestTransfers$$' -crash-points -failfast -v -timeout 0
+	$(GO) test ./linearizability/selfcheck/crashpoints -run TestMatrix/guided -crash-points -failfast -v -timeout 0
+	$(GO) test ./linearizability/selfcheck/crashpoints -run 'TestTransfers$$' -crash-points -failfast -v -timeout 0
 	$(GO) test ./impl/transfer -run EveryCrashPoint -crashes 1 -every 41 -v
 	$(GO) test ./impl/replica -run InstallCrashPoints -every 1 -v -timeout 60m
-	$(GO) test ./linearizability/crashpoints -run TestMatrix/exhaustive -crash-points -failfast -v -timeout 0
+	$(GO) test ./linearizability/selfcheck/crashpoints -run TestMatrix/exhaustive -crash-points -failfast -v -timeout 0
 
 teeth-reasons: build ## show how the history checker classifies each defect: out/teeth-reasons.md
 	$(BIN) teeth --reasons $(OUT)/teeth-reasons.md
@@ -297,7 +297,7 @@ benchmarks: ## measure the checker beside porcupine, and update docs/benchmarks.
 
 bench: benchmarks ## all benchmarks: checker, simulator, storage and the replica on real files
 	$(GO) test -run '^$$' -bench AgainstBare -cpu 1 -benchtime 3x ./linearizability/run
-	$(GO) test -run '^$$' -bench ErrorBranches -benchtime 1x -timeout 0 ./linearizability/crashpoints
+	$(GO) test -run '^$$' -bench ErrorBranches -benchtime 1x -timeout 0 ./linearizability/selfcheck/crashpoints
 	$(GO) test -run '^$$' -bench Coordinator -benchtime 2x ./cmd/internal/queue
 	$(GO) test -run '^$$' -bench Workers -benchtime 2x ./cmd/purgelab
 	$(GO) test -run '^$$' -bench ServerAppend -benchtime 20x ./linearizability/probe

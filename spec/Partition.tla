@@ -99,7 +99,7 @@ Register(s) ==
 
 (* ACTION AppendMessages
    A client appends a batch at the end offset.
-   Go: impl/replica/internal/contract.Mutate *)
+   Go: impl/replica/internal/rules.Mutate *)
 AppendMessages(s, q) ==
     /\ q.f = "append"
     /\ Mutate("AppendMessages", s, q)
@@ -107,7 +107,7 @@ AppendMessages(s, q) ==
 (* ACTION Poll
    A client reads records. With asynchronous auto-commit, the commit stays in
    flight.
-   Go: impl/replica/internal/contract.PlanPoll *)
+   Go: impl/replica/internal/rules.PlanPoll *)
 Poll(q) ==
     /\ q.f = "poll" /\ q.auto # "yes"
     /\ LET d == Do(core, q)
@@ -121,7 +121,7 @@ Poll(q) ==
 (* ACTION PollAutoCommit
    A client reads records, and the same step raises its bookmark to the last of
    them.
-   Go: impl/replica/internal/contract.autoCommit *)
+   Go: impl/replica/internal/rules.autoCommit *)
 PollAutoCommit(s, q) ==
     /\ q.f = "poll" /\ q.auto = "yes"
     /\ Mutate("PollAutoCommit", s, q)
@@ -143,21 +143,21 @@ PollAutoCommitGone(s, q) ==
 
 (* ACTION StoreBookmark
    A client sets a bookmark, which may move back.
-   Go: impl/replica/internal/contract.Mutate *)
+   Go: impl/replica/internal/rules.Mutate *)
 StoreBookmark(s, q) ==
     /\ q.f = "store"
     /\ Mutate("StoreBookmark", s, q)
 
 (* ACTION DeleteBookmark
    A client deletes a bookmark.
-   Go: impl/replica/internal/contract.Mutate *)
+   Go: impl/replica/internal/rules.Mutate *)
 DeleteBookmark(s, q) ==
     /\ q.f = "delete"
     /\ Mutate("DeleteBookmark", s, q)
 
 (* ACTION GetBookmark
    A client reads a bookmark.
-   Go: impl/replica/internal/contract.LookUp *)
+   Go: impl/replica/internal/rules.LookUp *)
 GetBookmark(q) ==
     /\ q.f = "get"
     /\ Look("GetBookmark", q)
@@ -165,14 +165,14 @@ GetBookmark(q) ==
 (* ACTION ListOffsets
    A client asks for the earliest offset, the latest, or the first at a
    timestamp.
-   Go: impl/replica/internal/contract.LookUp *)
+   Go: impl/replica/internal/rules.LookUp *)
 ListOffsets(q) ==
     /\ q.f = "list"
     /\ Look("ListOffsets", q)
 
 (* ACTION DeleteRecords
    A client moves the start offset up to a cutoff. Bookmarks stay.
-   Go: impl/replica/internal/contract.deleteRecords *)
+   Go: impl/replica/internal/rules.deleteRecords *)
 DeleteRecords(s, q) ==
     /\ q.f = "delete-records"
     /\ Mutate("DeleteRecords", s, q)
@@ -213,7 +213,7 @@ Refuse(code) ==
 
 (* ACTION Misdirect
    A request names an older incarnation. It has no effect.
-   Go: impl/replica/internal/contract.Refusal *)
+   Go: impl/replica/internal/rules.Refusal *)
 Misdirect ==
     /\ core.inc > 1
     /\ Saw("Misdirect", NoSession, [f |-> "any"], Fails(core, "StaleIncarnation").r)

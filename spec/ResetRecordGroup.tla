@@ -199,7 +199,7 @@ FloorOf(f) == f.held
    Replica r learns of the intent and purges, with the end of its journal as the
    floor. This is the design's flaw: nothing makes two replicas choose the same
    floor.
-   Go: impl/engine/flat.Purge *)
+   Go: impl/storage/engine/flat.Purge *)
 PurgeLocally(r, g) ==
     /\ rep[r].up
     /\ g <= intent

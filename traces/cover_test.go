@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
-	"purgelab/traces/models"
+	"purgelab/traces/tlc/models"
 )
 
 // Every action of the specification either appears in traces or is listed in untraced, and untraced

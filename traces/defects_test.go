@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 	"purgelab/traces/tlc"

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
 )
 

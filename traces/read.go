@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"purgelab/impl/observe"
-	"purgelab/linearizability/strictjson"
+	"purgelab/internal/strictjson"
 )
 
 // maxInt is the largest integer that TLC supports.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/suite"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
 )

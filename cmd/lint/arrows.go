@@ -27,17 +27,17 @@ var arrows = []arrow{
 		From: []string{"impl/..."}, Never: []string{"model/..."}, Except: []string{"model/op"}, Tests: true,
 		Why: "the model shares no code with the implementation",
 	}, {
-		From: []string{"impl/..."}, Never: []string{"linearizability/...", "traces/...", "cmd/..."}, Except: []string{"linearizability/workload", "linearizability/faults", "linearizability/history"},
+		From: []string{"impl/..."}, Never: []string{"linearizability/...", "traces/...", "cmd/..."}, Except: []string{"linearizability/workload", "linearizability/run/faults", "linearizability/history"},
 		Why: "the implementation does not depend on its checkers",
 	}, {
-		From:  []string{"impl/replica/...", "impl/meta", "impl/consensus", "impl/engine/...", "impl/transfer", "impl/journal", "impl/segment", "impl/bookmark", "impl/record", "impl/framed", "impl/purge", "impl/vfs/...", "impl/observe", "impl/defect", "impl/raftlog"},
-		Never: []string{"linearizability/...", "impl/host", "impl/sim/...", "impl/node/..."}, Except: []string{"linearizability/suite"}, Tests: true,
+		From:  []string{"impl/replica/...", "impl/meta", "impl/consensus", "impl/storage/engine/...", "impl/transfer", "impl/storage/journal", "impl/storage/segment", "impl/storage/bookmark", "impl/storage/record", "impl/storage/framed", "impl/storage/purge", "impl/vfs/...", "impl/observe", "impl/defect", "impl/internal/raftlog"},
+		Never: []string{"linearizability/...", "impl/host", "impl/sim/...", "impl/node/..."}, Except: []string{"internal/suite"}, Tests: true,
 		Why: "a replica does not know whether it runs in the simulator or on a machine",
 	}, {
 		From: []string{"model/..."}, Only: []string{"model/...", "github.com/anishathalye/porcupine", "github.com/cespare/xxhash/v2"}, Never: []string{"linearizability/..."},
 		Why: "the models know operations, and not how histories are recorded or read",
 	}, {
-		From: []string{"model/operation"}, Only: []string{"model/op", "model/excerpt"},
+		From: []string{"model/operation"}, Only: []string{"model/op", "internal/excerpt"},
 		Why: "operations are vocabulary, which the reference model and the searched one share",
 	}, {
 		From: []string{"model/search"}, Only: []string{"github.com/anishathalye/porcupine"},
@@ -46,22 +46,22 @@ var arrows = []arrow{
 		From: []string{"model/op"}, Only: []string{},
 		Why: "the vocabulary is a leaf",
 	}, {
-		From: []string{"impl/consensus"}, Never: []string{"impl/vfs/...", "impl/journal", "impl/record", "impl/framed", "impl/segment", "impl/bookmark", "impl/engine/...", "impl/purge", "impl/replica/..."},
+		From: []string{"impl/consensus"}, Never: []string{"impl/vfs/...", "impl/storage/journal", "impl/storage/record", "impl/storage/framed", "impl/storage/segment", "impl/storage/bookmark", "impl/storage/engine/...", "impl/storage/purge", "impl/replica/..."},
 		Why: "consensus does no I/O",
 	}, {
-		From: []string{"impl/engine/...", "impl/transfer", "impl/replica/internal/..."}, Never: []string{"impl/consensus", "impl/replica"},
+		From: []string{"impl/storage/engine/...", "impl/transfer", "impl/replica/internal/..."}, Never: []string{"impl/consensus", "impl/replica"},
 		Why: "storage does not depend on consensus",
 	}, {
 		From: []string{"impl/sim/..."}, Never: []string{"impl/node/...", "impl/vfs/osfs"},
 		Why: "the simulator runs in memory alone",
 	}, {
-		From: []string{"linearizability/check", "linearizability/judge", "linearizability/foreign/...", "linearizability/history", "linearizability/verdict"}, Never: []string{"impl/..."}, Except: []string{"impl/observe", "impl/defect"},
+		From: []string{"linearizability/check", "linearizability/internal/certificate", "linearizability/foreign/...", "linearizability/history", "linearizability/verdict"}, Never: []string{"impl/..."}, Except: []string{"impl/observe", "impl/defect"},
 		Why: "the history checkers also serve other systems",
 	}, {
-		From: []string{"linearizability/run", "linearizability/faults", "linearizability/invariant", "linearizability/workload", "linearizability/crashpoints"}, Never: []string{"linearizability/guarantee"}, Tests: true,
+		From: []string{"linearizability/run", "linearizability/run/faults", "linearizability/run/invariant", "linearizability/workload", "linearizability/selfcheck/crashpoints"}, Never: []string{"linearizability/run/guarantee"}, Tests: true,
 		Why: "a verdict does not depend on whether the violation is expected",
 	}, {
-		From: []string{"traces", "traces/behaviours", "traces/guards", "traces/models", "traces/proof", "traces/tlc"}, Never: []string{"model", "impl/replica", "impl/sim/...", "cmd/..."},
+		From: []string{"traces", "traces/behaviours", "linearizability/selfcheck/guards", "traces/tlc/models", "traces/tlc/proof", "traces/tlc"}, Never: []string{"model", "impl/replica", "impl/sim/...", "cmd/..."},
 		Why: "a trace is judged by the specification alone",
 	}, {
 		From: []string{"linearizability/probe/internal/decide/...", "linearizability/probe/internal/explain/..."}, Never: []string{"linearizability/probe/internal/play/live"},
@@ -82,7 +82,7 @@ var arrows = []arrow{
 		From: []string{"traces/replay"}, Never: []string{"model", "impl/sim/...", "cmd/..."},
 		Why: "replay observes a replica only through its API and its disk",
 	}, {
-		From: []string{"linearizability/probe/...", "linearizability/report"}, Never: []string{"linearizability/run", "linearizability/scenario", "impl/sim/..."},
+		From: []string{"linearizability/probe/...", "linearizability/report"}, Never: []string{"linearizability/run", "linearizability/run/scenario", "impl/sim/..."},
 		Why: "checking a real broker does not need the simulator",
 	},
 }

@@ -86,7 +86,7 @@ func load(root string) (*module, error) {
 	return m, nil
 }
 
-// rel returns a package's path within the module, such as impl/journal. Packages of other modules
+// rel returns a package's path within the module, such as impl/storage/journal. Packages of other modules
 // keep their full path.
 func (m *module) rel(importPath string) string {
 	if importPath == m.path {

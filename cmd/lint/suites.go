@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-const suitePackage = "linearizability/suite"
+const suitePackage = "internal/suite"
 
 // checkSeed reports a package whose property tests would draw other cases in each run.
 func checkSeed(m *module, p *listed) []finding {

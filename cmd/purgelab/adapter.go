@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/internal/spelling"
 	"purgelab/linearizability/probe"
-	"purgelab/model/spelling"
 )
 
 //go:embed adapters/*.py

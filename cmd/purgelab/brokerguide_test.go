@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/internal/doctest"
-	"purgelab/linearizability/powerfs"
-	"purgelab/linearizability/suite"
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/doctest"
+	"purgelab/internal/suite"
 )
 
 // smallBroker has the files that the guide tells its reader to copy.

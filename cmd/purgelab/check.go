@@ -13,13 +13,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/cmd/internal/junit"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
+	"purgelab/linearizability/verdict/junit"
 )
 
 type checkCommand struct {

@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/linearizability/scenario"
+	"purgelab/linearizability/run/scenario"
 	"purgelab/traces"
 	"purgelab/traces/behaviours"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // roundTrip is the result of replaying a TLC counterexample on the implementation and validating

@@ -11,7 +11,7 @@ import (
 
 	"purgelab/cmd/internal/demo"
 	"purgelab/linearizability/report"
-	"purgelab/traces/models"
+	"purgelab/traces/tlc/models"
 )
 
 func newDemoCmd() *cobra.Command {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/internal/doctest"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/doctest"
+	"purgelab/internal/suite"
 )
 
 // Documents show commands with their real output in fenced blocks:

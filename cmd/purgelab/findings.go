@@ -7,8 +7,8 @@ import (
 	"regexp"
 	"strings"
 
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // A findingKind says what the counterexample of a model in docs/findings.md refutes.

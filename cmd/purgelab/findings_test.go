@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
-	"purgelab/traces/models"
+	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // inlineCommand matches a command that the findings give in their text, with the models or scenarios that it names.

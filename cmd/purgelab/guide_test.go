@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/internal/doctest"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/doctest"
+	"purgelab/internal/suite"
 )
 
 // The tests of the guides do what a reader does: they start in an empty directory outside the checkout,

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/cmd/internal/junit"
 	"purgelab/linearizability/verdict"
+	"purgelab/linearizability/verdict/junit"
 )
 
 // junitFlag implements --junit. A command records its verdicts as JUnit test cases, which are written

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"sort"
 
-	"purgelab/linearizability/guarantee"
-	"purgelab/linearizability/invariant"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/guarantee"
+	"purgelab/linearizability/run/invariant"
 )
 
 // expectedLabel is printed with a violation that a documented cause explains.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 )
 
 // The memory and disk space, in bytes, that a simulated run with three replicas needs per million

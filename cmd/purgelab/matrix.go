@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/linearizability/cmdline"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/guarantee"
+	"purgelab/internal/cmdline"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/guarantee"
 	"purgelab/linearizability/verdict"
 )
 

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"purgelab/linearizability/guarantee"
+	"purgelab/linearizability/run/guarantee"
 )
 
 // matrixOutput is where "purgelab matrix --out" writes. The zero value writes nothing.

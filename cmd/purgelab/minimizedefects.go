@@ -12,7 +12,7 @@ import (
 
 	"purgelab/linearizability/minimize"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/teeth"
+	"purgelab/linearizability/selfcheck/teeth"
 )
 
 // knownBug lets the minimizer search for a failing run with the settings of the self-check.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/faults"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/minimize"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/suite"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/verdict"
 )
 

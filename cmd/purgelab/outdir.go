@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"purgelab/cmd/internal/atomicfile"
+	"purgelab/internal/atomicfile"
 )
 
 // makeDir creates the directory that a flag names. Failure is a usage error.

@@ -9,8 +9,8 @@ import (
 	"github.com/schollz/progressbar/v3"
 	"golang.org/x/term"
 
-	"purgelab/cmd/internal/text"
-	"purgelab/linearizability/batch"
+	"purgelab/internal/tabular"
+	"purgelab/internal/text"
 )
 
 // writeJSON prints one result as one line.
@@ -35,7 +35,7 @@ func (t *table) add(cells ...any) {
 }
 
 func (t *table) write(w io.Writer) error {
-	_, err := io.WriteString(w, (&batch.Table{Header: t.header, Rows: t.rows}).Text())
+	_, err := io.WriteString(w, (&tabular.Table{Header: t.header, Rows: t.rows}).Text())
 	return err
 }
 

@@ -13,8 +13,8 @@ import (
 	"purgelab/cmd/internal/effects"
 	"purgelab/cmd/internal/sweeps"
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/verdict"
 )
 

@@ -18,11 +18,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"purgelab/cmd/internal/junit"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/probe"
 	"purgelab/linearizability/verdict"
+	"purgelab/linearizability/verdict/junit"
 	"purgelab/model/broker"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/cmd/internal/junit"
 	"purgelab/linearizability/probe"
 	"purgelab/linearizability/verdict"
+	"purgelab/linearizability/verdict/junit"
 )
 
 // takeArguments divides the arguments into the target, further scripts and the adapter program. The

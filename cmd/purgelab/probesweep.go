@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/cmd/internal/junit"
 	"purgelab/linearizability/probe"
 	"purgelab/linearizability/verdict"
+	"purgelab/linearizability/verdict/junit"
 )
 
 // shownSeeds is the most seeds that are printed for a group of equal violations. shownUndecided is

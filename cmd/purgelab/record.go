@@ -17,12 +17,12 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"purgelab/cmd/internal/junit"
-	"purgelab/cmd/internal/kafkarecord"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/kafkarecord"
 	"purgelab/linearizability/probe"
 	"purgelab/linearizability/verdict"
+	"purgelab/linearizability/verdict/junit"
 )
 
 type recordCommand struct {

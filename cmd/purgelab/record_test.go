@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"purgelab/cmd/internal/doctest"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/doctest"
+	"purgelab/internal/suite"
 )
 
 // Package kafkarecord tests what is recorded. These tests cover the command line, the signals and the output.

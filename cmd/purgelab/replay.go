@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"purgelab/linearizability/cmdline"
+	"purgelab/internal/cmdline"
 )
 
 // A printed command repeats every flag that was set, unless the flag's declaration has one of these

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/cmd/internal/atomicfile"
 	"purgelab/cmd/internal/rundir"
+	"purgelab/internal/atomicfile"
 	"purgelab/linearizability/probe"
 	"purgelab/linearizability/report"
 )

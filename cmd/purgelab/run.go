@@ -15,9 +15,9 @@ import (
 
 	"purgelab/cmd/internal/effects"
 	"purgelab/cmd/internal/rundir"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/invariant"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/impl/replica"
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 )
 
 // runFlags are the flags that describe a run, shared by every command that

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/impl/replica"
-	"purgelab/linearizability/scenario"
+	"purgelab/linearizability/run/scenario"
 	"purgelab/linearizability/verdict"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/internal/doctest"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/doctest"
+	"purgelab/internal/suite"
 )
 
 // serverGuidePrelude defines the scripts of Kafka's distribution, and ends each output of curl with a newline.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/spec"
-	"purgelab/traces/models"
+	"purgelab/traces/tlc/models"
 )
 
 // newSpecCmd is "purgelab spec": the models of the specification.

@@ -12,12 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/cmd/internal/junit"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
-	"purgelab/traces/models"
-	"purgelab/traces/proof"
+	"purgelab/linearizability/verdict/junit"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
+	"purgelab/traces/tlc/proof"
 )
 
 // changeCheck is one run of "purgelab spec check --changed".

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/spec"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // specCheck holds the flags of "purgelab spec check".

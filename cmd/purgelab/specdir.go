@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/spec"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // addSpecFlag gives cmd the flag --spec, which specDir reads.

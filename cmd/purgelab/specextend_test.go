@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/spec"
-	"purgelab/traces/models"
+	"purgelab/traces/tlc/models"
 )
 
 // specCheckOutput runs "purgelab spec check", requires an exit code, and returns all that it printed.

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/linearizability/report"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // specPrinter prints one row per model as soon as that model and those before it are

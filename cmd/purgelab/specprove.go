@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/traces/proof"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/proof"
 )
 
 // proofTimeout is the default time limit of one step of a proof.

@@ -7,11 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/cmd/internal/junit"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
-	"purgelab/traces/models"
+	"purgelab/linearizability/verdict/junit"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // modelCase returns the JUnit test case of a model check, with TLC's counterexample if any.

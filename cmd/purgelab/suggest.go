@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"purgelab/internal/spelling"
 	"purgelab/linearizability/probe"
-	"purgelab/model/spelling"
 )
 
 // didYouMean returns a line to append to an error message, or "" if there are no names to suggest.

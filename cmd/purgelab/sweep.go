@@ -15,15 +15,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/effects"
-	"purgelab/cmd/internal/junit"
 	"purgelab/cmd/internal/queue"
 	"purgelab/cmd/internal/rundir"
 	"purgelab/cmd/internal/sweeps"
-	"purgelab/cmd/internal/text"
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
+	"purgelab/internal/text"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/verdict"
+	"purgelab/linearizability/verdict/junit"
 )
 
 var defaultSeeds = fmt.Sprintf("1..%d", run.DefaultSeeds)

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/linearizability/scenario"
-	"purgelab/linearizability/teeth"
+	"purgelab/linearizability/run/scenario"
+	"purgelab/linearizability/selfcheck/teeth"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/tlc"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/linearizability/teeth"
+	"purgelab/linearizability/selfcheck/teeth"
 	"purgelab/linearizability/verdict"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/traces/models"
-	"purgelab/traces/proof"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
+	"purgelab/traces/tlc/proof"
 )
 
 // newToolsCmd is "purgelab tools". make runs it before the long targets, so that a

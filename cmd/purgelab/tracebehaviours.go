@@ -7,7 +7,7 @@ import (
 
 	"purgelab/cmd/internal/tracefiles"
 	"purgelab/traces/behaviours"
-	"purgelab/traces/models"
+	"purgelab/traces/tlc/models"
 )
 
 // behavioursFlags are the flags of "purgelab trace behaviours".

@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/cmd/internal/coverage"
 	"purgelab/cmd/internal/tracefiles"
+	"purgelab/linearizability/selfcheck/coverage"
 	"purgelab/traces"
-	"purgelab/traces/models"
+	"purgelab/traces/tlc/models"
 )
 
 func newTraceCoverageCmd() *cobra.Command {

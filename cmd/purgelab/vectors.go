@@ -8,9 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/cmd/internal/tracefiles"
-	"purgelab/cmd/internal/vectordriver"
 	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/driver"
 )
 
 // defaultVectors is the directory that "vectors generate" writes and "vectors run" reads.
@@ -24,7 +23,7 @@ func newVectorsCmd() *cobra.Command {
 }
 
 func newVectorsGenerateCmd() *cobra.Command {
-	suite := newChoice("", vectordriver.Suites...)
+	suite := newChoice("", driver.Suites...)
 	var out string
 	cmd := &cobra.Command{
 		Use:   "generate",
@@ -36,7 +35,7 @@ In the manual, docs/vectors.md is the guide.`,
 		Example: "  purgelab vectors generate --suite purge --out vectors",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			for _, name := range vectordriver.Suites {
+			for _, name := range driver.Suites {
 				if suite.value != "" && suite.value != name {
 					continue
 				}
@@ -72,7 +71,7 @@ func generateVectors(cmd *cobra.Command, suite, out string) error {
 	if b.b == nil && !jsonWanted(cmd) {
 		gen.Progress = printQuarters(cmd.ErrOrStderr(), suite)
 	}
-	w, err := tracefiles.WriteVectors(cmd.Context(), gen, suite, out)
+	w, err := gen.WriteSuite(cmd.Context(), suite, out)
 	b.done()
 	switch {
 	case errors.Is(err, vectors.ErrNoModule):

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/cmd/internal/vectordriver"
-	"purgelab/model/excerpt"
-	"purgelab/model/spelling"
+	"purgelab/internal/excerpt"
+	"purgelab/internal/spelling"
+	"purgelab/traces/vectors/driver"
 )
 
 // This file explains the mistakes that end "purgelab vectors run" before its first case.
@@ -29,7 +29,7 @@ func caseHint(typed string, names []string) string {
 
 // helloError is adapterError for the adapter's first request.
 func helloError(cmd *cobra.Command, err error) error {
-	exit, ok := errors.AsType[*vectordriver.ExitError](err)
+	exit, ok := errors.AsType[*driver.ExitError](err)
 	if !ok || interrupted(cmd.Context(), err) {
 		return adapterError(cmd, err)
 	}

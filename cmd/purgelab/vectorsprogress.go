@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"purgelab/cmd/internal/vectordriver"
+	"purgelab/traces/vectors/driver"
 )
 
 // vectorsProgressInterval is the time between two lines of progress, where no bar can be drawn.
@@ -28,7 +28,7 @@ func newVectorsProgress(w io.Writer, suite string) *vectorsProgress {
 	return &vectorsProgress{w: w, suite: suite, began: time.Now(), printed: time.Now(), bar: &bar{}}
 }
 
-func (p *vectorsProgress) update(now vectordriver.Progress) {
+func (p *vectorsProgress) update(now driver.Progress) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if now.Round != p.round || now.Done == 1 {
@@ -42,7 +42,7 @@ func (p *vectorsProgress) update(now vectordriver.Progress) {
 	}
 }
 
-func (p *vectorsProgress) found(k vectordriver.Kind) {
+func (p *vectorsProgress) found(k driver.Kind) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.bar.clear()

@@ -16,15 +16,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"purgelab/cmd/internal/atomicfile"
-	"purgelab/cmd/internal/vectordriver"
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/cmdline"
-	"purgelab/model/spelling"
+	"purgelab/internal/atomicfile"
+	"purgelab/internal/cmdline"
+	"purgelab/internal/spelling"
 	"purgelab/traces/replay"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
+	"purgelab/traces/vectors/driver"
 )
 
 // maxSegmentMiB bounds --segment-limit, because the disk is held in memory.
@@ -47,7 +47,7 @@ type vectorsRun struct {
 }
 
 func newVectorsRunCmd() *cobra.Command {
-	f := vectorsRun{suite: newChoice("", vectordriver.Suites...)}
+	f := vectorsRun{suite: newChoice("", driver.Suites...)}
 	cmd := &cobra.Command{
 		Use:   "run [DIR | FILE]... -- ADAPTER [ARGUMENT]...",
 		Short: "Run test vectors on a log, and print the guarantees that it keeps",
@@ -77,7 +77,7 @@ malformed file or a malformed reply.`,
 	flags.StringVar(&f.out, "out", "", "save each failure's disk, requests and report below this `directory`")
 	flags.BoolVar(&f.posix, "posix", false, "also try the power losses that POSIX allows and ext4 does not")
 	flags.BoolVar(&f.fullDisk, "full-disk", false, "also restart, append and remove on a full disk")
-	flags.IntVar(&f.segmentMiB, "segment-limit", vectordriver.DefaultSegmentLimit>>20, "fill a segment of up to this many `MiB`, or of 1,024 times as many messages")
+	flags.IntVar(&f.segmentMiB, "segment-limit", driver.DefaultSegmentLimit>>20, "fill a segment of up to this many `MiB`, or of 1,024 times as many messages")
 	flags.BoolVar(&f.failFast, "fail-fast", false, "stop at the first failure that is neither waived nor known")
 	flags.BoolVar(&f.showStderr, "show-stderr", false, "pass on what the adapter writes to its standard error")
 	flags.DurationVar(&f.timeout, "timeout", time.Minute, "the time that the adapter has for each reply")
@@ -89,8 +89,8 @@ malformed file or a malformed reply.`,
 }
 
 func waivableNames() []string {
-	names := make([]string, len(vectordriver.Waivable))
-	for i, g := range vectordriver.Waivable {
+	names := make([]string, len(driver.Waivable))
+	for i, g := range driver.Waivable {
 		names[i] = string(g)
 	}
 	return names
@@ -118,7 +118,7 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	declared, err := vectordriver.Hello(cmd.Context(), adapters[0])
+	declared, err := driver.Hello(cmd.Context(), adapters[0])
 	if err != nil {
 		return helloError(cmd, err)
 	}
@@ -139,11 +139,11 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 
-	var reports []*vectordriver.Report
+	var reports []*driver.Report
 	for _, cases := range suites {
 		progress := newVectorsProgress(cmd.ErrOrStderr(), cases[0].Suite)
 		options.Progress, options.Found = progress.update, progress.found
-		report, err := vectordriver.Run(cmd.Context(), adapters, declared, cases, options)
+		report, err := driver.Run(cmd.Context(), adapters, declared, cases, options)
 		progress.done()
 		if err != nil {
 			return adapterError(cmd, err)
@@ -153,7 +153,7 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 			return err
 		}
 		reports = append(reports, report)
-		for _, c := range report.JUnit() {
+		for _, c := range vectorsJUnit(report) {
 			f.junit.record(c)
 		}
 		if report.FailedFast || report.Interrupted {
@@ -165,27 +165,27 @@ func (f *vectorsRun) run(cmd *cobra.Command, args []string) error {
 	}
 	code := exitPass
 	for _, r := range reports {
-		code = worse(code, r.Verdict.ExitCode())
+		code = worse(code, vectorsVerdicts[r.Verdict].ExitCode())
 	}
 	return exitWith(code)
 }
 
 // listFailures writes the list of known failures, unless the run has ended early.
-func (f *vectorsRun) listFailures(cmd *cobra.Command, reports []*vectordriver.Report) error {
+func (f *vectorsRun) listFailures(cmd *cobra.Command, reports []*driver.Report) error {
 	if f.writeKnown == "" {
 		return nil
 	}
-	if slices.ContainsFunc(reports, func(r *vectordriver.Report) bool { return !r.Complete || r.Interrupted }) {
+	if slices.ContainsFunc(reports, func(r *driver.Report) bool { return !r.Complete || r.Interrupted }) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "purgelab: --write-known: %s is not written, because the run has ended early\n", f.writeKnown)
 		return nil
 	}
-	if err := atomicfile.Write(f.writeKnown, func(w io.Writer) error { return vectordriver.WriteKnown(w, reports) }); err != nil {
+	if err := atomicfile.Write(f.writeKnown, func(w io.Writer) error { return driver.WriteKnown(w, reports) }); err != nil {
 		return usageError("--write-known: %w", err)
 	}
 	return nil
 }
 
-func (f *vectorsRun) prepareOut(declared vectordriver.Declaration) error {
+func (f *vectorsRun) prepareOut(declared driver.Declaration) error {
 	if f.out == "" {
 		return nil
 	}
@@ -196,7 +196,7 @@ func (f *vectorsRun) prepareOut(declared vectordriver.Declaration) error {
 }
 
 // save writes each new kind of failure to a new directory below --out. It replaces nothing.
-func (f *vectorsRun) save(report *vectordriver.Report) error {
+func (f *vectorsRun) save(report *driver.Report) error {
 	for i := range report.Kinds {
 		k := &report.Kinds[i]
 		if f.out == "" || k.Known {
@@ -213,7 +213,7 @@ func (f *vectorsRun) save(report *vectordriver.Report) error {
 	return nil
 }
 
-func (f *vectorsRun) options() (o vectordriver.Options, err error) {
+func (f *vectorsRun) options() (o driver.Options, err error) {
 	o.POSIX, o.FailFast, o.TrustsPowerLoss = f.posix, f.failFast, f.replica
 	o.Smoke, o.ListsFailures, o.FullDisk = f.smoke, f.writeKnown != "", f.fullDisk
 	if (f.failFast || f.smoke) && f.writeKnown != "" {
@@ -225,7 +225,7 @@ func (f *vectorsRun) options() (o vectordriver.Options, err error) {
 	}
 	o.SegmentLimit = f.segmentMiB << 20
 	for _, name := range f.waive {
-		if !slices.Contains(vectordriver.Waivable, vectors.Guarantee(name)) {
+		if !slices.Contains(driver.Waivable, vectors.Guarantee(name)) {
 			similar := spelling.Hint(name, waivableNames())
 			return o, usageError("--waive %q%s: only these guarantees can be waived: %s", name, similar, strings.Join(waivableNames(), ", "))
 		}
@@ -233,19 +233,19 @@ func (f *vectorsRun) options() (o vectordriver.Options, err error) {
 	}
 	if f.writeKnown != "" {
 		// Reading the file first keeps a mistyped name from replacing something else.
-		if _, err := vectordriver.ReadKnown(f.writeKnown); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if _, err := driver.ReadKnown(f.writeKnown); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return o, usageError("--write-known: the file exists and is not replaced: %w", err)
 		}
 	}
 	if f.known != "" {
-		if o.Known, err = vectordriver.ReadKnown(f.known); err != nil {
+		if o.Known, err = driver.ReadKnown(f.known); err != nil {
 			return o, usageError("--known: %w", err)
 		}
 	}
 	return o, nil
 }
 
-func (f *vectorsRun) adapters(command []string, stderr io.Writer) ([]vectordriver.Adapter, error) {
+func (f *vectorsRun) adapters(command []string, stderr io.Writer) ([]driver.Adapter, error) {
 	defects, err := defect.Parse(f.defect.value)
 	switch {
 	case err != nil:
@@ -262,20 +262,20 @@ func (f *vectorsRun) adapters(command []string, stderr io.Writer) ([]vectordrive
 	if !f.showStderr {
 		stderr = nil
 	}
-	adapters := make([]vectordriver.Adapter, f.jobs)
+	adapters := make([]driver.Adapter, f.jobs)
 	for i := range adapters {
 		if f.replica {
-			adapters[i] = vectordriver.Func(replay.NewVectorAdapter(replica.Variants{}, defects))
+			adapters[i] = driver.Func(replay.NewVectorAdapter(replica.Variants{}, defects))
 		} else {
-			adapters[i] = &vectordriver.Process{Command: command, Timeout: f.timeout, Stderr: stderr}
+			adapters[i] = &driver.Process{Command: command, Timeout: f.timeout, Stderr: stderr}
 		}
 	}
 	return adapters, nil
 }
 
-func closeAdapters(adapters []vectordriver.Adapter) {
+func closeAdapters(adapters []driver.Adapter) {
 	for _, a := range adapters {
-		if p, ok := a.(*vectordriver.Process); ok {
+		if p, ok := a.(*driver.Process); ok {
 			p.Close()
 		}
 	}
@@ -286,13 +286,13 @@ func (f *vectorsRun) files(paths []string) ([]string, error) {
 	if len(paths) == 0 {
 		paths = []string{defaultVectors}
 	}
-	files, err := vectordriver.Files(paths)
+	files, err := driver.Files(paths)
 	if err != nil {
 		return nil, usageError("%w; 'purgelab vectors generate' writes the cases", err)
 	}
 	names := make([]string, len(files))
 	for i, file := range files {
-		names[i] = vectordriver.CaseName(file)
+		names[i] = driver.CaseName(file)
 	}
 	for _, name := range f.cases {
 		if !slices.Contains(names, name) {
@@ -300,12 +300,12 @@ func (f *vectorsRun) files(paths []string) ([]string, error) {
 		}
 	}
 	return slices.DeleteFunc(files, func(file string) bool {
-		return len(f.cases) > 0 && !slices.Contains(f.cases, vectordriver.CaseName(file))
+		return len(f.cases) > 0 && !slices.Contains(f.cases, driver.CaseName(file))
 	}), nil
 }
 
 // load returns the cases to run, by suite.
-func (f *vectorsRun) load(files []string, declared vectordriver.Declaration) ([][]vectordriver.Case, error) {
+func (f *vectorsRun) load(files []string, declared driver.Declaration) ([][]driver.Case, error) {
 	names := declared.Suites
 	if f.suite.value != "" {
 		if !slices.Contains(names, f.suite.value) {
@@ -314,7 +314,7 @@ func (f *vectorsRun) load(files []string, declared vectordriver.Declaration) ([]
 		names = []string{f.suite.value}
 	}
 	hasSuite := false
-	all, err := vectordriver.Load(files, func(c *vectors.Case) bool {
+	all, err := driver.Load(files, func(c *vectors.Case) bool {
 		hasSuite = hasSuite || slices.Contains(names, c.Suite)
 		return slices.Contains(names, c.Suite) && (c.Quick || !f.quick && !f.smoke)
 	})
@@ -328,9 +328,9 @@ func (f *vectorsRun) load(files []string, declared vectordriver.Declaration) ([]
 	if len(all) == 0 {
 		return nil, usageError("--quick and --smoke run only the short cases, and no chosen case of the suite %s is one", strings.Join(names, " or "))
 	}
-	var suites [][]vectordriver.Case
-	for _, name := range vectordriver.Suites {
-		cases := slices.DeleteFunc(slices.Clone(all), func(c vectordriver.Case) bool { return c.Suite != name })
+	var suites [][]driver.Case
+	for _, name := range driver.Suites {
+		cases := slices.DeleteFunc(slices.Clone(all), func(c driver.Case) bool { return c.Suite != name })
 		if len(cases) > 0 {
 			suites = append(suites, cases)
 		}
@@ -343,13 +343,13 @@ func adapterError(cmd *cobra.Command, err error) error {
 	if interrupted(cmd.Context(), err) {
 		return undecidedError("interrupted")
 	}
-	if _, late := errors.AsType[*vectordriver.TimeoutError](err); late {
+	if _, late := errors.AsType[*driver.TimeoutError](err); late {
 		return undecidedError("%w; does the adapter flush its output? --timeout sets the limit", err)
 	}
 	return usageError("%w", err)
 }
 
-func printVectorsReport(cmd *cobra.Command, r *vectordriver.Report, first bool) error {
+func printVectorsReport(cmd *cobra.Command, r *driver.Report, first bool) error {
 	if jsonWanted(cmd) {
 		return writeJSON(cmd.OutOrStdout(), r)
 	}

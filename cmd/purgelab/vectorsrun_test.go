@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/powerfs"
-	"purgelab/linearizability/suite"
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/suite"
 )
 
 // stuckAdapter writes its process ID and its directory to the file "opened", and then replies no more.
@@ -23,7 +23,7 @@ echo "$$ $dir" >opened.tmp; mv opened.tmp opened
 exec sleep 600`
 
 func runStuckAdapter(t *testing.T) []string {
-	file, err := filepath.Abs("../internal/vectordriver/testdata/cases/purge-009.itf.json.gz")
+	file, err := filepath.Abs("../../traces/vectors/driver/testdata/cases/purge-009.itf.json.gz")
 	require.NoError(t, err)
 	return []string{"purgelab", "vectors", "run", file, "--", "sh", "-c", stuckAdapter}
 }
@@ -67,7 +67,7 @@ for line in sys.stdin:
     print(json.dumps({"result": "ok", "suites": ["purge"], "view": view, "messages": []}), flush=True)`
 
 func TestInterruptedVectorsReportWhatTheyHaveFound(t *testing.T) {
-	cases, err := filepath.Abs("../internal/vectordriver/testdata/cases")
+	cases, err := filepath.Abs("../../traces/vectors/driver/testdata/cases")
 	require.NoError(t, err)
 	for runs, want := range map[string]struct {
 		code             int

@@ -22,8 +22,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/suite"
 )
 
 const queuePatience = 3 * time.Minute

@@ -12,13 +12,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/cmd/purgelabd/internal/storage/sqlstore"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
-	"purgelab/impl/engine/store"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/suite"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 
@@ -181,7 +181,7 @@ func TestDatabaseQuota(t *testing.T) {
 	room.Store(quotaBatches)
 	testFullDatabase(t, 0, quotaBatches, servertest.Options{
 		Args:      withArgs("--storage", "turso:"+t.TempDir()+"/log.db"),
-		Configure: func(c *broker.Config) { c.Store = quota{c.Store, &room} },
+		Configure: func(c *server.Config) { c.Store = quota{c.Store, &room} },
 	}, func() {})
 }
 

@@ -21,11 +21,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/servertest"
-	"purgelab/impl/engine/store"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/suite"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 
@@ -66,7 +66,7 @@ func appendMegabytes(t testing.TB, nodes []*servertest.Node, topic string, megab
 }
 
 func createTopic(t testing.TB, n *servertest.Node, name string, design replica.Design, partitions int) {
-	_, err := n.Broker.CreateTopic(t.Context(), broker.TopicConfig{Name: name, Design: &design, Partitions: partitions})
+	_, err := n.Broker.CreateTopic(t.Context(), server.TopicConfig{Name: name, Design: &design, Partitions: partitions})
 	require.NoError(t, err)
 }
 
@@ -151,7 +151,7 @@ func TestReserveRefusesOnlyAppends(t *testing.T) {
 	require.True(t, statusOf(n).Disk.Full)
 	require.Equal(t, op.StorageError, ask(t, c.Nodes, "t", appendOf(1, 1)).Code)
 	require.Len(t, ask(t, c.Nodes, "t", op.Request{Kind: op.Poll, Strategy: op.First, Max: 10}).Records, 3)
-	_, err := n.Broker.CreateTopic(t.Context(), broker.TopicConfig{Name: "groups", Internal: true})
+	_, err := n.Broker.CreateTopic(t.Context(), server.TopicConfig{Name: "groups", Internal: true})
 	require.NoError(t, err)
 	require.Equal(t, op.OK, ask(t, c.Nodes, "groups", appendOf(1, 1)).Code)
 	require.Equal(t, op.OK, ask(t, c.Nodes, "t", op.Request{Kind: op.Purge}).Code)
@@ -257,7 +257,7 @@ func TestStatusShowsFailingRemoval(t *testing.T) {
 	var broken atomic.Bool
 	broken.Store(true)
 	nodes := servertest.Start(t, servertest.Options{
-		Args: withArgs("--storage", "memory:"), Configure: func(c *broker.Config) { c.Store = undroppable{c.Store, &broken} },
+		Args: withArgs("--storage", "memory:"), Configure: func(c *server.Config) { c.Store = undroppable{c.Store, &broken} },
 	}).Nodes
 	n := nodes[0]
 	shows := func(megabytes int64) {

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/cmd/purgelabd/internal/servertest"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 var baseline = flag.String("baseline", "", "another purgelabd `program`, which BenchmarkTopicPurge measures in the same run")

@@ -17,7 +17,7 @@ import (
 
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 

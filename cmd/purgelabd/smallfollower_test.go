@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 
@@ -25,7 +25,7 @@ func TestDeletionFreesAFollowerThatLags(t *testing.T) {
 		return []string{"--data", filepath.Join(disk, "data")}
 	}})
 	createTopic(t, c.Nodes[0], "t", replica.Advance, 1)
-	local := func() broker.Partition {
+	local := func() server.Partition {
 		topic, _ := c.Nodes[2].Broker.Topic("t")
 		return topic.Partitions[0]
 	}
@@ -49,7 +49,7 @@ func TestDeletionFreesAFollowerThatLags(t *testing.T) {
 	keep(10)
 	await(t, "the retained messages", func() bool {
 		p := local()
-		return p.Start == 50_000 && p.End == 60_000 && p.State == broker.Serving && !p.DiskFull && p.NoRoom == ""
+		return p.Start == 50_000 && p.End == 60_000 && p.State == server.Serving && !p.DiskFull && p.NoRoom == ""
 	})
 	require.Zero(t, c.Nodes[2].Broker.Status().Restarts)
 }

@@ -19,11 +19,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
@@ -47,11 +47,11 @@ func startTraced(t *testing.T, nodes int, design replica.Design) *tracedCluster 
 			c.files = append(c.files, filepath.Join(dir, fmt.Sprintf("%v-%d-of-%d.ndjson", design, id, nodes)))
 			return []string{"--trace", c.files[id-1]}
 		},
-		Configure: func(c *broker.Config) {
+		Configure: func(c *server.Config) {
 			c.Compact, c.JournalBytes, c.SegmentBytes = replica.Compaction{Ops: 16}, 1<<10, 1<<10
 		},
 	})
-	_, err := c.Nodes[0].Broker.CreateTopic(ctx, broker.TopicConfig{Name: "traced", Partitions: 2, Design: &design})
+	_, err := c.Nodes[0].Broker.CreateTopic(ctx, server.TopicConfig{Name: "traced", Partitions: 2, Design: &design})
 	require.NoError(t, err)
 	return c
 }

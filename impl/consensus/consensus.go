@@ -60,7 +60,7 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/model/op"
 )
 

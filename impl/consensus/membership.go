@@ -12,7 +12,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/model/op"
 )
 

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/model/op"
 )
 

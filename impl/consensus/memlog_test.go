@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/model/op"
 )
 

@@ -9,8 +9,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"purgelab/impl/raftlog"
-	"purgelab/linearizability/suite"
+	"purgelab/impl/internal/raftlog"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 

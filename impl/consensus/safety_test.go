@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 var (

@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/model/op"
 )
 

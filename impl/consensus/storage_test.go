@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
 )
 
 // The storage adapter behaves like raft's MemoryStorage after any sequence of appends, overwrites

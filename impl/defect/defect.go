@@ -6,10 +6,10 @@
 // that enforces the rule, and the correct path calls it through a one-line hook
 // whose name begins with "defect". A hook costs one comparison when the defect is off.
 //
-// To add a defect, add its switch here and a row to linearizability/teeth/table.go, and a command to
+// To add a defect, add its switch here and a row to linearizability/selfcheck/teeth/table.go, and a command to
 // cmd/purgelab/uncaught.go. Then update the two stored tables, from the repository root:
 //
-//	purgelab teeth NAME --out linearizability/teeth/testdata/matrix.md
+//	purgelab teeth NAME --out linearizability/selfcheck/teeth/testdata/matrix.md
 //	purgelab minimize --defects linearizability/minimize/testdata/defects.md NAME
 package defect
 

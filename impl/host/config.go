@@ -22,8 +22,8 @@ import (
 	"math/rand/v2"
 
 	"purgelab/impl/meta"
-	"purgelab/impl/record"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/record"
 	"purgelab/model/op"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/impl/engine/store"
-	"purgelab/impl/engine/store/memstore"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/impl/storage/engine/store/memstore"
 	"purgelab/model/op"
 )
 

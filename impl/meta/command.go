@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
 	"purgelab/impl/internal/codec"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
 	"purgelab/model/op"
 )
 

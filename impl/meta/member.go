@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/corrupt"
 	"purgelab/impl/internal/codec"
-	"purgelab/impl/journal"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/journal"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 )
 

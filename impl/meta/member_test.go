@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/corrupt"
 	"purgelab/impl/defect"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"

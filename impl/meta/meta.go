@@ -39,8 +39,8 @@ import (
 
 	"purgelab/impl/consensus"
 	"purgelab/impl/defect"
-	"purgelab/impl/journal"
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
+	"purgelab/impl/storage/journal"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

@@ -3,8 +3,8 @@ package node
 import (
 	"sync"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
 )
 
 // Limits of the messages that wait in a node's inbox. Further messages are dropped, as a network

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"purgelab/impl/engine"
+	"purgelab/impl/storage/engine"
 )
 
 // storeTimeout limits one call of the storage engine to the database that holds the messages, such

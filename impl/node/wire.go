@@ -9,9 +9,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"purgelab/impl/framed"
 	"purgelab/impl/internal/codec"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/framed"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )

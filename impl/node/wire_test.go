@@ -8,8 +8,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"purgelab/impl/framed"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/framed"
 	"purgelab/impl/transfer"
 )
 

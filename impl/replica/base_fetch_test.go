@@ -7,11 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store/memstore"
-	"purgelab/impl/journal"
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store/memstore"
+	"purgelab/impl/storage/journal"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/journal"
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/storage/journal"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )

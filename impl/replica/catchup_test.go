@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/replica/internal/datadir"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 

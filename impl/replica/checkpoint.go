@@ -4,12 +4,12 @@ import (
 	"fmt"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
 	"purgelab/impl/internal/codec"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/discard"
 	"purgelab/impl/replica/internal/session"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
 

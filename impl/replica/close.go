@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/journal"
 	"purgelab/impl/observe"
+	"purgelab/impl/storage/journal"
 )
 
 // Close shuts the replica down cleanly and closes its files: it is Stop followed by Release.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	messages "purgelab/impl/segment"
+	"purgelab/impl/storage/segment"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"
 )
@@ -76,7 +76,7 @@ func TestCloseLetsAllFilesGo(t *testing.T) {
 	m, err := r.offers.sender.Offer(2, r.eng, r.termOf)
 	require.NoError(t, err)
 	before := len(h.open)
-	require.Nil(t, r.offers.sender.Request(2, &transfer.Request{Offer: m.ID(), At: messages.FirstByte, Chunks: 1}))
+	require.Nil(t, r.offers.sender.Request(2, &transfer.Request{Offer: m.ID(), At: segment.FirstByte, Chunks: 1}))
 	_, chunk, err := r.offers.sender.Next()
 	require.NoError(t, err)
 	require.NotNil(t, chunk.Chunk)

@@ -10,12 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
+	"purgelab/impl/storage/engine"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 

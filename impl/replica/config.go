@@ -6,10 +6,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
-	"purgelab/impl/record"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/engine"
-	"purgelab/impl/replica/internal/contract"
+	"purgelab/impl/replica/internal/rules"
 	"purgelab/impl/replica/internal/session"
+	"purgelab/impl/storage/engine"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )
@@ -44,7 +44,7 @@ func (r *Replica) defectDecideEarly(c *command) {
 	case op.Append:
 		c.Hint = r.eng.Facts().End
 	case op.Poll:
-		if from, count, refusal, err := contract.PlanPoll(r.eng, &c.Request); err == nil && refusal == nil && count > 0 {
+		if from, count, refusal, err := rules.PlanPoll(r.eng, &c.Request); err == nil && refusal == nil && count > 0 {
 			c.Hint = from + op.Offset(count)
 		}
 	}
@@ -67,7 +67,7 @@ func (r *Replica) defectAlterMutation(n op.Number, c *command, reply *op.Reply, 
 	}
 	req, replayed := &c.Request, c.Origin != r.proposer.origin
 	store := func(o op.Offset) engine.Effect {
-		return engine.Effect{Kind: engine.Store, Key: req.Key, Position: contract.Position(r.eng.Facts(), o)}
+		return engine.Effect{Kind: engine.Store, Key: req.Key, Position: rules.Position(r.eng.Facts(), o)}
 	}
 	switch {
 	case d == defect.OffsetAtProposal && req.Kind == op.Append:

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"purgelab/impl/journal"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/storage/journal"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"

@@ -7,12 +7,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/tagged"
-	"purgelab/impl/framed"
-	"purgelab/impl/record"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/tagged"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

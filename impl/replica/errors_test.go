@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
 )

@@ -3,11 +3,11 @@ package replica
 import (
 	"cmp"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/journal"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/observe"
-	"purgelab/impl/raftlog"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/journal"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )

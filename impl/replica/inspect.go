@@ -1,11 +1,11 @@
 package replica
 
 import (
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
-	"purgelab/impl/journal"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/replica/internal/design"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/journal"
 	"purgelab/model/op"
 )
 

@@ -3,12 +3,12 @@ package replica
 import (
 	"fmt"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/journal"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/observe"
-	"purgelab/impl/raftlog"
-	"purgelab/impl/replica/internal/contract"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/replica/internal/rules"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/journal"
 	"purgelab/model/op"
 )
 
@@ -227,7 +227,7 @@ func (e *inheritedEngine) Apply(n op.Number, eff engine.Effect) error {
 	return e.Engine.Apply(n, eff)
 }
 
-var _ contract.Inherited = (*inheritedEngine)(nil)
+var _ rules.Inherited = (*inheritedEngine)(nil)
 
 // StillValid reports whether position p, which may be from an earlier incarnation, still names the
 // same message.

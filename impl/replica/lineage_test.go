@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/journal"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/storage/journal"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
 )

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/purge"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/storage/purge"
 	"purgelab/model/op"
 )
 

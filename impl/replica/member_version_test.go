@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/internal/codec"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/record"
 )
 
 // Releases up to 0.4.0 wrote the member record in version 1, and also called an unfinished copy intact in it. In a group

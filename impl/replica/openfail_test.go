@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"

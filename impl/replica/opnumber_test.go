@@ -7,10 +7,10 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store/memstore"
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store/memstore"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
 )

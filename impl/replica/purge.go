@@ -3,10 +3,10 @@ package replica
 import (
 	"fmt"
 
-	"purgelab/impl/engine"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/observe"
-	"purgelab/impl/raftlog"
 	"purgelab/impl/replica/internal/design"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
 

@@ -4,8 +4,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/consensus"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/observe"
-	"purgelab/impl/raftlog"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/model/op"
 )

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"slices"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/replica/internal/contract"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/replica/internal/rules"
+	"purgelab/impl/storage/engine"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
@@ -219,11 +219,11 @@ func (r *Replica) planRead(rd *read) (done bool, err error) {
 	f := r.eng.Facts()
 	rd.planned = r.applied
 	if rd.stale {
-		r.answer(rd.token, contract.Refusal(f, op.StaleIncarnation), 0)
+		r.answer(rd.token, rules.Refusal(f, op.StaleIncarnation), 0)
 		return true, nil
 	}
 	if rd.req.Kind != op.Poll {
-		reply, err := contract.LookUp(r.eng, rd.req)
+		reply, err := rules.LookUp(r.eng, rd.req)
 		if err != nil {
 			return false, err
 		}
@@ -231,7 +231,7 @@ func (r *Replica) planRead(rd *read) (done bool, err error) {
 		r.served(rd, reply)
 		return true, nil
 	}
-	from, count, refusal, err := contract.PlanPoll(r.eng, rd.req)
+	from, count, refusal, err := rules.PlanPoll(r.eng, rd.req)
 	if err != nil {
 		return false, err
 	}
@@ -239,7 +239,7 @@ func (r *Replica) planRead(rd *read) (done bool, err error) {
 		r.served(rd, *refusal)
 		return true, nil
 	}
-	rd.phase, rd.generation, rd.reply = reading, f.Generation, op.Reply{Position: contract.Position(f, from), Count: count}
+	rd.phase, rd.generation, rd.reply = reading, f.Generation, op.Reply{Position: rules.Position(f, from), Count: count}
 	if count == 0 {
 		r.served(rd, rd.reply)
 	}

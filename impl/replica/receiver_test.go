@@ -10,11 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store/memstore"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store/memstore"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/journal"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/journal"
 	"purgelab/model/op"
 )
 

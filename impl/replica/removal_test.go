@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/segment"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/faultfs"

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine/store/memstore"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine/store/memstore"
 )
 
 // renounceAndSeal restarts replica 3 with a message database that does not match its journal, so

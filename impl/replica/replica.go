@@ -48,12 +48,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/engine"
-	"purgelab/impl/journal"
 	"purgelab/impl/replica/internal/datadir"
 	"purgelab/impl/replica/internal/design"
 	"purgelab/impl/replica/internal/discard"
 	"purgelab/impl/replica/internal/session"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/journal"
 	"purgelab/model/op"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/defect"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/model/op"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"purgelab/impl/engine"
+	"purgelab/impl/storage/engine"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"

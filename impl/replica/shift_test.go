@@ -12,12 +12,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store/memstore"
-	"purgelab/impl/journal"
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/replica/internal/datadir"
-	"purgelab/linearizability/suite"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store/memstore"
+	"purgelab/impl/storage/journal"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 

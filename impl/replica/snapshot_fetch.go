@@ -6,11 +6,11 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
-	"purgelab/impl/record"
 	"purgelab/impl/replica/internal/datadir"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/record"
+	"purgelab/impl/storage/segment"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )

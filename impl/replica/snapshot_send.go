@@ -6,9 +6,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/storage/engine"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )

@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/journal"
-	"purgelab/impl/raftlog"
-	"purgelab/impl/record"
+	"purgelab/impl/internal/raftlog"
+	"purgelab/impl/storage/journal"
+	"purgelab/impl/storage/record"
 
 	"purgelab/impl/internal/codec"
 )

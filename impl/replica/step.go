@@ -4,8 +4,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/engine"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/storage/engine"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )

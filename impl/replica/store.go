@@ -3,8 +3,8 @@ package replica
 import (
 	"slices"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
 

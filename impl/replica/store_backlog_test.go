@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine/store/memstore"
+	"purgelab/impl/storage/engine/store/memstore"
 	"purgelab/model/op"
 )
 

@@ -5,11 +5,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store"
-	"purgelab/impl/engine/store/memstore"
-	"purgelab/impl/engine/tagged"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/impl/storage/engine/store/memstore"
+	"purgelab/impl/storage/engine/tagged"
 	"purgelab/model/op"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store"
-	"purgelab/impl/engine/store/memstore"
-	"purgelab/impl/engine/tagged"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/impl/storage/engine/store/memstore"
+	"purgelab/impl/storage/engine/tagged"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"

@@ -7,8 +7,8 @@ import (
 	"path"
 	"strings"
 
-	"purgelab/impl/framed"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 )
 

@@ -2,8 +2,8 @@ package replica
 
 import (
 	"purgelab/impl/consensus"
-	"purgelab/impl/engine"
 	"purgelab/impl/replica/internal/datadir"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"
 )

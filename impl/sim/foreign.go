@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/record"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"

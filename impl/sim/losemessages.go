@@ -6,9 +6,9 @@ import (
 	"path"
 	"slices"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine/store"
 	"purgelab/impl/host"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 

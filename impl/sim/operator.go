@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/meta"
 	"purgelab/impl/observe"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/model/op"
 )
 

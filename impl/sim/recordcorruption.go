@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"purgelab/impl/host"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

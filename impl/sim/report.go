@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/corrupt"
 	"purgelab/impl/meta"
 	"purgelab/impl/observe"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/model/op"
 )
 

@@ -4,11 +4,11 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/host"
 	"purgelab/impl/meta"
-	"purgelab/impl/record"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/record"
 )
 
 // Other corruption waits until a new incarnation has started (see settling), because it could hit

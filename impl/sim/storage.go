@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/meta"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"

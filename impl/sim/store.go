@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store"
-	"purgelab/impl/engine/store/memstore"
-	"purgelab/impl/engine/tagged"
 	"purgelab/impl/host"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/impl/storage/engine/store/memstore"
+	"purgelab/impl/storage/engine/tagged"
 	"purgelab/model/op"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/engine"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

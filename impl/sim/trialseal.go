@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/host"
 	"purgelab/impl/observe"
-	"purgelab/impl/record"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/impl/engine/store"
-	"purgelab/impl/engine/tagged"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/impl/storage/engine/tagged"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

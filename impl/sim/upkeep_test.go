@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
 )
 
 func TestDroppingTheLogOfAStagedSnapshotFailsTheRun(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // These tests inject every kind of fault at every disk call of an install, and again at calls of

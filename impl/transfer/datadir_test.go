@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"purgelab/impl/record"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/engine"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
 

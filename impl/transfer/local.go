@@ -1,6 +1,6 @@
 package transfer
 
-import "purgelab/impl/engine"
+import "purgelab/impl/storage/engine"
 
 // Move fetches the snapshot's next chunk, of about max bytes, from the local disk instead of the
 // network. It is used when a new incarnation inherits a snapshot that this machine already has.

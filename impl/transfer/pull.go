@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"math"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
-	"purgelab/impl/record"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/record"
+	"purgelab/impl/storage/segment"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/durable"
 )

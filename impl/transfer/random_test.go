@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/record"
-	"purgelab/linearizability/suite"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/record"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 

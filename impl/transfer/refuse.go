@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/defect"
-	"purgelab/impl/engine"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/segment"
 	"purgelab/model/op"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/engine"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/segment"
 	"purgelab/model/op"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/segment"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

@@ -72,10 +72,10 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
-	"purgelab/impl/framed"
 	"purgelab/impl/internal/codec"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/framed"
 )
 
 // Manifest describes an offered snapshot. It holds all of the state except the messages.

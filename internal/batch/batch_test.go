@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	_ "purgelab/linearizability/seeds" // accepts -seeds
+	_ "purgelab/internal/seeds" // accepts -seeds
 )
 
 func TestRunUsesExactlyItsWorkers(t *testing.T) {
@@ -120,14 +120,4 @@ func TestStoreRefusesOtherFiles(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte(mine), 0o644))
 	_, err := Open[int](file, "you")
 	require.NoError(t, err, "a file without results can change its owner")
-}
-
-func TestTable(t *testing.T) {
-	table := Table{Header: []string{"name", "runs"}}
-	table.Add(`a | b \`, 7)
-	table.Add("", "-")
-	require.Equal(t, "name     runs\na | b \\     7\n            -\n", table.Text())
-	require.Equal(t, "| name | runs |\n|---|---|\n| a \\| b \\ | 7 |\n|  | - |\n", table.Markdown())
-	page := "# Title\n" + table.Markdown() + "| too short |\n\n| x |\r\n| ---: |\r\n| 1 |\r\n"
-	require.Equal(t, []Table{table, {[]string{"x"}, [][]string{{"1"}}}}, ParseTables(page))
 }

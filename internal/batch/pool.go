@@ -1,8 +1,5 @@
-// Package batch runs the long computations of the self-checks and the minimizer. It has a worker
-// pool (Run), a file of results from which an interrupted computation resumes (Store), and a table
-// of results for terminals and Markdown pages (Table).
-//
-// It is not an internal package only because packages under traces/ and cmd/ also use it.
+// Package batch runs long computations. It has a worker pool (Run), and a file of results from which an
+// interrupted computation resumes (Store).
 package batch
 
 import (

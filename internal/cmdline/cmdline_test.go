@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	_ "purgelab/linearizability/seeds" // accepts -seeds
+	_ "purgelab/internal/seeds" // accepts -seeds
 )
 
 // split returns the arguments that a shell passes to purgelab.

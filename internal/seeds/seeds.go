@@ -9,7 +9,7 @@ package seeds
 import (
 	"flag"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 var count = flag.Int("seeds", 16, "number of seeds of each random test")

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 
-	"purgelab/linearizability/internal/textfile"
+	"purgelab/internal/textfile"
 )
 
 // maxLineMiB limits one line, including its line ending.

@@ -11,7 +11,7 @@ import (
 	"reflect"
 	"strings"
 
-	"purgelab/linearizability/internal/textfile"
+	"purgelab/internal/textfile"
 )
 
 // Error says why a JSON text cannot be read.

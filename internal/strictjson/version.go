@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"slices"
 
-	"purgelab/linearizability/internal/textfile"
+	"purgelab/internal/textfile"
 )
 
 // versionField matches the format version, which is the first field of an object if it is given.

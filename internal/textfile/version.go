@@ -3,7 +3,7 @@ package textfile
 import (
 	"fmt"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 )
 
 // VersionField names the format version in histories, plans, workloads, scenarios,

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/seeds"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/internal/decide"
-	"purgelab/linearizability/seeds"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
@@ -128,7 +128,7 @@ func porcupineAlone(ctx context.Context, sem model.Semantics, ops []operation.Op
 	if len(p.Violations) > 0 {
 		return verdict.Fail
 	}
-	return decide.Run(ctx, &p.Problem, decide.Options{Checker: decide.Porcupine}).Verdict
+	return linearize.Run(ctx, &p.Problem, linearize.Options{Checker: linearize.Porcupine}).Verdict
 }
 
 // printOperations lists the history of a failed comparison.

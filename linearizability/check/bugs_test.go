@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/seeds"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/seeds"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"

@@ -16,7 +16,7 @@ import (
 	"io"
 	"time"
 
-	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
@@ -31,12 +31,12 @@ const Property = "Linearizable"
 // Porcupine checker. The step limit of purgelab's own, faster checker is higher and grows with the
 // history.
 const (
-	DefaultMaxSteps = decide.DefaultSteps
-	DefaultMaxBytes = decide.DefaultBytes
+	DefaultMaxSteps = linearize.DefaultSteps
+	DefaultMaxBytes = linearize.DefaultBytes
 )
 
 // Checkers lists the values of Options.Checker. The first is the default.
-var Checkers = []string{decide.Auto, decide.Porcupine, decide.Fast}
+var Checkers = []string{linearize.Auto, linearize.Porcupine, linearize.Fast}
 
 // GCPercent is the garbage collection target for programs that check millions of operations.
 // Most of their heap is the long-lived history, so a low value saves much memory at little
@@ -101,7 +101,7 @@ func History(ctx context.Context, ops []operation.Op, o Options) (verdict.Result
 // writePages writes the timeline of each partition that has a violation, if o asks for that.
 func (o *Options) writePages(all []Result) (err error) {
 	for i := range all {
-		err = errors.Join(err, decide.WritePage(o.HTML, all[i].Partition, &all[i].Result))
+		err = errors.Join(err, linearize.WritePage(o.HTML, all[i].Partition, &all[i].Result))
 	}
 	return err
 }
@@ -130,7 +130,7 @@ func Total(partitions []Result) verdict.Result {
 func DecidedBy(partitions []Result) string {
 	total, checker := Total(partitions).Verdict, ""
 	for _, r := range partitions {
-		if r.Verdict == total && total != verdict.Undecided && (checker == "" || total == verdict.Pass && checker == decide.Both) {
+		if r.Verdict == total && total != verdict.Undecided && (checker == "" || total == verdict.Pass && checker == linearize.Both) {
 			checker = r.Checker
 		}
 	}

@@ -3,7 +3,7 @@ package check
 import (
 	"context"
 
-	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
@@ -23,11 +23,11 @@ const ReplayLimit = 250_000
 // The second result is the linearization, or nil if there is none. Use the package foreign/contract
 // to build p from a history file.
 func Partition(ctx context.Context, p *broker.Partition, allowances []broker.Allowance, o Options) (Result, *search.Order) {
-	ctx, cancel := decide.WithTimeout(ctx, o.Timeout)
+	ctx, cancel := linearize.WithTimeout(ctx, o.Timeout)
 	defer cancel()
-	d := decide.Partition(ctx, p, allowances, o.decide())
+	d := linearize.Partition(ctx, p, allowances, o.decide())
 	if d.Verdict == verdict.Pass {
-		if d.Reason = decide.Vacuous(ctx, p, &d); d.Reason != "" {
+		if d.Reason = linearize.Vacuous(ctx, p, &d); d.Reason != "" {
 			d.Verdict, d.Checker = verdict.Undecided, ""
 		}
 	}
@@ -41,10 +41,10 @@ func Partition(ctx context.Context, p *broker.Partition, allowances []broker.All
 
 // checkPartition checks the history of one partition that purgelab's own replicas served.
 func checkPartition(ctx context.Context, partition op.Partition, ops []operation.Op, o Options) Result {
-	ctx, cancel := decide.WithTimeout(ctx, o.Timeout)
+	ctx, cancel := linearize.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	p := model.PartitionOf(o.Semantics, ops)
-	d := decide.Partition(ctx, p, nil, o.decide())
+	d := linearize.Partition(ctx, p, nil, o.decide())
 	r := newResult(p, &d, nil)
 	r.Partition = partition
 	if p.IsReference() && r.Order != nil {
@@ -53,11 +53,11 @@ func checkPartition(ctx context.Context, partition op.Partition, ops []operation
 	return r
 }
 
-func (o *Options) decide() decide.Options {
-	return decide.Options{Checker: o.Checker, Limits: search.Limits{Steps: o.MaxSteps, Bytes: o.MaxBytes}}
+func (o *Options) decide() linearize.Options {
+	return linearize.Options{Checker: o.Checker, Limits: search.Limits{Steps: o.MaxSteps, Bytes: o.MaxBytes}}
 }
 
-func newResult(p *broker.Partition, d *decide.Decision, allowances []broker.Allowance) Result {
+func newResult(p *broker.Partition, d *linearize.Decision, allowances []broker.Allowance) Result {
 	r := Result{Result: d.Summary(Property), Steps: d.Steps, Checker: d.Checker}
 	r.Operations, r.Unknown, r.Replies = p.Counts()
 	for _, v := range d.Violations {
@@ -74,6 +74,6 @@ func newResult(p *broker.Partition, d *decide.Decision, allowances []broker.Allo
 // the result becomes undecided.
 func (r *Result) replay(sem model.Semantics, ops []operation.Op) {
 	if err := model.Verify(sem, ops, r.Order); err != nil {
-		r.Result, r.Order, r.Evidence = decide.Internal(err).Summary(Property), nil, nil
+		r.Result, r.Order, r.Evidence = linearize.Internal(err).Summary(Property), nil, nil
 	}
 }

@@ -3,7 +3,7 @@ package check
 import (
 	"fmt"
 
-	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
@@ -37,7 +37,7 @@ func (r *Result) Add(v Violation) {
 	}
 }
 
-func describe(p *broker.Partition, v *decide.Violation) Violation {
+func describe(p *broker.Partition, v *linearize.Violation) Violation {
 	out := Violation{Class: v.Class, Promise: p.PromiseOf(&v.Violation), Reason: fmt.Sprintf("%s: %s", v.Class, v.Note), Support: v.Support, Excerpt: v.Excerpt}
 	for _, i := range v.Ops {
 		s := Show(&p.Ops[i])

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/internal/form"
 )
 
 // maxColumns limits the columns of a CSV history. It is the limit of common spreadsheets.

@@ -3,7 +3,7 @@ package foreign
 import (
 	"fmt"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 )
 
 // Error says why a history cannot be read, and where.

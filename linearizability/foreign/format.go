@@ -8,8 +8,8 @@ import (
 	"regexp"
 	"slices"
 
-	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/form"
 	"purgelab/linearizability/internal/jsonl"
 	"purgelab/model/operation"
 )

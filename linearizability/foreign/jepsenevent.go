@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/form"
 	"purgelab/linearizability/internal/jsonl"
 	"purgelab/model/op"
 	"purgelab/model/operation"

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/form"
 )
 
 // names maps the process or partition names in history files to integer IDs. A name such as "7"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/internal/fields"
-	"purgelab/model/excerpt"
 )
 
 // Note tells the user that a part of a history file was skipped or ignored, and why.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/history"
-	"purgelab/model/excerpt"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

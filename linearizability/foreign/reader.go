@@ -21,9 +21,9 @@ import (
 	"io"
 	"slices"
 
-	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/form"
 	"purgelab/linearizability/internal/jsonl"
 	"purgelab/model/operation"
 )

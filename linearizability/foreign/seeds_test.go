@@ -1,3 +1,3 @@
 package foreign
 
-import _ "purgelab/linearizability/seeds" // accepts -seeds
+import _ "purgelab/internal/seeds" // accepts -seeds

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strconv"
 
-	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/form"
 	"purgelab/model/operation"
 )
 

@@ -3,7 +3,7 @@ package foreign
 import (
 	"strings"
 
-	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/internal/form"
 )
 
 // mayGroupThousands reports whether the digits on both sides of a point or comma could be one whole number.

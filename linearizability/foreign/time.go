@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/internal/form"
 )
 
 // Times are stored as fixed-point numbers, because a float64 is too imprecise for a count of

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"purgelab/linearizability/foreign/form"
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/internal/fields"
-	"purgelab/model/excerpt"
+	"purgelab/linearizability/internal/form"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

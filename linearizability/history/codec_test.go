@@ -9,9 +9,9 @@ import (
 	fuzz "github.com/google/gofuzz"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/seeds"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/seeds"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

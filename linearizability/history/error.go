@@ -3,7 +3,7 @@ package history
 import (
 	"fmt"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 )
 
 // ParseError gives the location and the cause of an error in a history.

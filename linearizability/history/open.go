@@ -13,7 +13,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"purgelab/linearizability/internal/textfile"
+	"purgelab/internal/textfile"
 )
 
 // Stdin is the path that stands for standard input.

@@ -12,9 +12,9 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/textfile"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/internal/textfile"
 )
 
 func zipped(t *testing.T, text string) []byte {

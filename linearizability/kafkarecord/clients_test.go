@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // Every recording of a correct broker must pass. The end-to-end suite samples the clients on one broker, and the nightly

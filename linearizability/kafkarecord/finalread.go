@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 )
 
 // repeatedFailures is the number of failures in a row from which the checker takes a request to keep failing.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/internal/excerpt"
 	"purgelab/model/broker"
-	"purgelab/model/excerpt"
 )
 
 // Omission is something that a recording does not check.

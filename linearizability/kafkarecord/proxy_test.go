@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // stubBroker answers ApiVersions and Metadata, and gives each other frame to a function. That returns the reply's frame, or nil.

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // node is a server that runs until its test ends.

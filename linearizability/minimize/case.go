@@ -9,8 +9,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/workload"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/workload"
 	"purgelab/model/op"
 )

@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/scenario"
-	"purgelab/linearizability/suite"
-	"purgelab/linearizability/teeth"
+	"purgelab/linearizability/run/scenario"
+	"purgelab/linearizability/selfcheck/teeth"
 )
 
 // failingRun is the settings of a run that fails, because its defect makes a purge lose the client

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/scenario"
+	"purgelab/linearizability/run/scenario"
 )
 
 // A scenario has no network or clock of its own: each step completes before the next,

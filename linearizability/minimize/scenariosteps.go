@@ -7,8 +7,8 @@ import (
 
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 	"purgelab/model/op"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/impl/vfs/faultfs"
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/workload"
 	"purgelab/model/op"
 )

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 )
 
 // Each simplification stops applying after finitely many repeats, so minimization terminates.

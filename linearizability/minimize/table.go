@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"purgelab/impl/defect"
-	"purgelab/linearizability/batch"
+	"purgelab/internal/tabular"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 )
@@ -141,7 +141,7 @@ func rowOf(cells []string) Row {
 }
 
 // String returns the row as a line of Markdown.
-func (r *Row) String() string { return batch.MarkdownRow(r.cells()) }
+func (r *Row) String() string { return tabular.MarkdownRow(r.cells()) }
 
 // Read parses a Markdown report of the minimizer's results, as written by this package, and returns
 // one Row per known bug. It skips rows whose bug is not in the list of defects.
@@ -151,7 +151,7 @@ func Read(text string) []Row {
 		replays[m[1]] = m[2]
 	}
 	var out []Row
-	for _, table := range batch.ParseTables(text) {
+	for _, table := range tabular.ParseTables(text) {
 		if len(table.Header) != len(header) {
 			continue
 		}
@@ -184,7 +184,7 @@ func Merge(old, now []Row) []Row {
 // Markdown renders the table of minimized runs, the number of runs that reached the target size (see
 // Row.Small), and the replay commands.
 func Markdown(rows []Row) string {
-	table := batch.Table{Header: header}
+	table := tabular.Table{Header: header}
 	small, scenarios := 0, 0
 	for i := range rows {
 		if rows[i].Small() {

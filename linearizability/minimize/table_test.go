@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/teeth"
+	"purgelab/linearizability/selfcheck/teeth"
 	"purgelab/linearizability/verdict"
 )
 

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"purgelab/linearizability/batch"
+	"purgelab/internal/batch"
 )
 
 // Rows saves the progress of minimizing a failing run for every known bug, so that the job can resume. It

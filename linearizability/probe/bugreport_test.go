@@ -12,9 +12,9 @@ import (
 	"al.essio.dev/pkg/shellescape"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script/source"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/powerfs"
-	"purgelab/linearizability/suite"
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/verdict"
 )
 

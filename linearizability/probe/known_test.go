@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )

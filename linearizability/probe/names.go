@@ -3,7 +3,7 @@ package probe
 import (
 	"slices"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	_ "purgelab/linearizability/probe/internal/config/builtin" // the targets

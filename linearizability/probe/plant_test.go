@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 

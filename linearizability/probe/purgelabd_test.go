@@ -17,7 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/verdict"
 )
 

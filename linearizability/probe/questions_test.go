@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/search"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/operation"

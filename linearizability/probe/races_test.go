@@ -11,10 +11,10 @@ import (
 	"al.essio.dev/pkg/shellescape"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )

@@ -23,7 +23,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/verdict"
 )
 

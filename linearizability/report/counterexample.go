@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/model/excerpt"
-	"purgelab/traces/models"
+	"purgelab/internal/excerpt"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // maxRows limits how many replicas and variables of a counterexample the page shows.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/traces/models"
+	"purgelab/traces/tlc/models"
 )
 
 // Detail is one labelled line of an explanation.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"purgelab/impl/observe"
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 	"purgelab/model/op"
 )
 

@@ -18,8 +18,8 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/model/op"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // markup is hostile HTML: it runs a script or makes a request if a page fails to escape it.

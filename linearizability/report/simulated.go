@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/foreign/form"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/fields"
+	"purgelab/linearizability/internal/form"
 	"purgelab/linearizability/internal/jsonl"
 	"purgelab/linearizability/internal/padding"
 	"purgelab/model"

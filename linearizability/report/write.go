@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 )
 
 // MaxBytes is the largest size of a page.

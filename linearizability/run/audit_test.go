@@ -7,13 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs"
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/history"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/workload"
 	"purgelab/model/op"
 )

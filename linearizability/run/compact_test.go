@@ -9,8 +9,8 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/impl/transfer"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/seeds"
+	"purgelab/internal/seeds"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/verdict"
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/seeds"
+	"purgelab/internal/seeds"
+	"purgelab/linearizability/run/faults"
 )
 
 // Varied runs keep every property while the leadership is transferred among their other faults.

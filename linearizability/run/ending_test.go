@@ -6,10 +6,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
+	"purgelab/impl/storage/engine"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 )

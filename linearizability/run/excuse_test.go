@@ -13,10 +13,10 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/invariant"
-	"purgelab/linearizability/suite"
+	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 )

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"purgelab/impl/sim"
-	"purgelab/linearizability/batch"
+	"purgelab/internal/batch"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/verdict"
 )
 

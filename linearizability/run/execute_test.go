@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 )
 
 func TestSweepCountsEachSeedOnce(t *testing.T) {

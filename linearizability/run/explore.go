@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"purgelab/impl/replica"
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 )
 
 // This file makes the choices of the default sweep. Each seed chooses every setting that no flag fixes:

@@ -9,8 +9,8 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/impl/transfer"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
+	"purgelab/linearizability/run/faults"
 )
 
 func TestExploreDrawsEveryDesignWhateverTheDefect(t *testing.T) {

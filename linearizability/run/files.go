@@ -17,12 +17,12 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/impl/vfs/faultfs"
+	"purgelab/internal/strictjson"
+	"purgelab/internal/textfile"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/internal/textfile"
-	"purgelab/linearizability/invariant"
-	"purgelab/linearizability/strictjson"
+	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 )

@@ -6,10 +6,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/tagged"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/suite"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/tagged"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/verdict"
 )
 

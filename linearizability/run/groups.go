@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/internal/textfile"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/internal/textfile"
 	"purgelab/linearizability/verdict"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/seeds"
+	"purgelab/internal/seeds"
+	"purgelab/linearizability/run/faults"
 )
 
 // Partition and metadata disks are lost, corrupted or swapped, among crashes. A replica

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/seeds"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/seeds"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/seeds"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/seeds"
-	"purgelab/linearizability/suite"
 )
 
 // TestRecordedOperationsAreThoseOfTheFile checks that a run and a later check of its history file

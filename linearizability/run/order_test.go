@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/seeds"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/seeds"
 	"purgelab/model/operation"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 )
 
 // Kept decodes the simulator settings that were saved in a fault plan file. The plan of a failed run

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs/gatherfs"
-	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/model/op"
 )
 

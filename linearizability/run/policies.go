@@ -10,7 +10,7 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/impl/transfer"
-	"purgelab/linearizability/strictjson"
+	"purgelab/internal/strictjson"
 	"purgelab/linearizability/verdict"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"purgelab/impl/sim"
 	"purgelab/impl/transfer"
-	"purgelab/linearizability/seeds"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/seeds"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/verdict"
 )
 

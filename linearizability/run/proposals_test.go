@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/seeds"
+	"purgelab/internal/seeds"
+	"purgelab/linearizability/run/faults"
 )
 
 // TestDroppedProposals: a purge whose proposal is dropped is proposed again by the same

@@ -8,8 +8,8 @@ import (
 
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
+	"purgelab/internal/seeds"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )

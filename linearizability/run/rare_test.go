@@ -9,7 +9,7 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 )
 
 func planOf(f faults.Fault) *faults.Plan { return &faults.Plan{Faults: []faults.Fault{f}} }

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/seeds"
+	"purgelab/internal/seeds"
+	"purgelab/linearizability/run/faults"
 )
 
 // A machine that restarts with an empty disk rejoins despite other faults, and nothing

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strconv"
 
+	"purgelab/internal/cmdline"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/cmdline"
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/verdict"
 )
 

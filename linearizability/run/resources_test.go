@@ -8,7 +8,7 @@ import (
 
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 )
 
 // These bugs exhaust a disk, a core or the file handles, or cost a rejoin. No reply shows them.

@@ -16,8 +16,8 @@ import (
 
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/seeds"
+	"purgelab/internal/seeds"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 )

@@ -4,7 +4,7 @@ import (
 	"purgelab/impl/sim"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/succession"
-	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/workload"
 	"purgelab/model/op"
 )

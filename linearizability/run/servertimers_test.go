@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/node"
-	"purgelab/linearizability/seeds"
+	"purgelab/internal/seeds"
 )
 
 // The server's election timeout is long enough to have a grace period, which the simulator's default lacks.

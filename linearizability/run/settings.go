@@ -32,7 +32,7 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/workload"
 )
 

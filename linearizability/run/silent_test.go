@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 	"purgelab/traces"
 )
 

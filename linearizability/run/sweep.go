@@ -14,9 +14,9 @@ import (
 
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/invariant"
-	"purgelab/linearizability/strictjson"
+	"purgelab/internal/strictjson"
+	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
 )
 

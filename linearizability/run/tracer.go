@@ -2,7 +2,7 @@ package run
 
 import (
 	"purgelab/impl/observe"
-	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/model/op"
 )
 

@@ -10,7 +10,7 @@ import (
 	"purgelab/impl/host"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/workload"
 )
 

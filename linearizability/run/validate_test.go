@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
-	"purgelab/linearizability/seeds"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/seeds"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces/tlc"
 )

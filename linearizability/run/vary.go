@@ -7,7 +7,7 @@ import (
 
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 )
 
 // variedFaults are the fault classes from which a seed chooses under --vary. A class that is listed

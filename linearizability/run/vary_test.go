@@ -12,9 +12,9 @@ import (
 
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/seeds"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/seeds"
+	"purgelab/internal/suite"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/verdict"
 )
 

@@ -11,7 +11,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/padding"
-	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/operation"

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
 )
 

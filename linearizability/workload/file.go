@@ -8,8 +8,8 @@ import (
 	"io"
 	"slices"
 
+	"purgelab/internal/strictjson"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/strictjson"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

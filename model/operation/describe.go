@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 	"purgelab/model/op"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unique"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 	"purgelab/model/op"
 )
 

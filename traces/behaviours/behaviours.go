@@ -27,7 +27,7 @@ import (
 	"reflect"
 
 	"purgelab/impl/observe"
-	"purgelab/linearizability/strictjson"
+	"purgelab/internal/strictjson"
 )
 
 // Format identifies a file of behaviours, the step sequences that TLC generates for replay on the Go

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"purgelab/traces/internal/config"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // An adapter is a set of changes to a TLC model and its configuration. They restrict the model to

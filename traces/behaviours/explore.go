@@ -11,8 +11,8 @@ import (
 
 	"purgelab/impl/observe"
 	"purgelab/model/op"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // printing is the template of a TLA+ module that makes TLC print each step it takes, for replay on

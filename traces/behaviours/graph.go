@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // Graph is the state graph of a bounded model. State 0 is the initial state. States that the replicas cannot tell

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
-	"purgelab/traces/models"
+	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // appendsAfterPurge reports whether a replica purges a message, and holds another in a later state.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/defect"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 	"purgelab/traces/behaviours"

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/impl/framed"
-	"purgelab/impl/purge"
-	"purgelab/impl/record"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/purge"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 )

@@ -13,10 +13,10 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/observe"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/traces/behaviours"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // drawn returns count random behaviours of the named TLA+ model of a replica group.

@@ -7,8 +7,8 @@ import (
 
 	"purgelab/impl/host"
 	"purgelab/impl/observe"
-	"purgelab/impl/record"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 	"purgelab/traces/behaviours"
 )

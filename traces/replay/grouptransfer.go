@@ -4,9 +4,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"purgelab/impl/host"
-	"purgelab/impl/journal"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/journal"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs/faultfs"
 )

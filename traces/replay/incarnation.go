@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"purgelab/impl/host"
-	"purgelab/impl/journal"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/journal"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 	"purgelab/traces/behaviours"

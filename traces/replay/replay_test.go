@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/traces/behaviours"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 const specDir = "../../spec"

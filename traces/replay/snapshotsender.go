@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/flat"
-	"purgelab/impl/engine/tagged"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/flat"
+	"purgelab/impl/storage/engine/tagged"
 	"purgelab/impl/transfer"
 	"purgelab/model/op"
 )

@@ -7,9 +7,9 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"purgelab/impl/journal"
-	"purgelab/impl/record"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/journal"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"

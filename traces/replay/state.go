@@ -3,9 +3,9 @@ package replay
 import (
 	"maps"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 	"purgelab/traces/behaviours"
 )

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"purgelab/impl/framed"
-	"purgelab/impl/purge"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/purge"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/engine"
 	"purgelab/impl/host"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"

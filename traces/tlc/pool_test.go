@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // sharedTool returns a tool with a pool, whichever supported jar the tests run with.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // listeners returns the local addresses of the TCP sockets on which a process listens, in the kernel's notation.

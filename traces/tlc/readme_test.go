@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // The commands of spec/README.md work. The launcher takes the place of TLC's main class, and only keeps it from opening a port.

@@ -3,10 +3,10 @@ package demo
 import (
 	"fmt"
 
-	"purgelab/cmd/internal/text"
-	"purgelab/linearizability/guarantee"
+	"purgelab/internal/text"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/guarantee"
 	"purgelab/linearizability/verdict"
 )
 

@@ -15,12 +15,12 @@ import (
 	"time"
 
 	"purgelab/cmd/internal/rundir"
-	"purgelab/linearizability/cmdline"
+	"purgelab/internal/cmdline"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
-	"purgelab/traces/models"
-	"purgelab/traces/proof"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
+	"purgelab/traces/tlc/proof"
 )
 
 // DefaultRuns is the number of simulated runs that fits the demo's budget of one

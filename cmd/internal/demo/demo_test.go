@@ -12,9 +12,9 @@ import (
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
-	"purgelab/traces/models"
-	"purgelab/traces/proof"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
+	"purgelab/traces/tlc/proof"
 )
 
 var allTopics = counts{1, 1, 1, 1}

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 
-	"purgelab/cmd/internal/text"
-	"purgelab/linearizability/cmdline"
+	"purgelab/internal/cmdline"
+	"purgelab/internal/text"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // checkModels runs TLC on the demo's bounded models, and has it count how often each action of the

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/cmd/internal/text"
-	"purgelab/linearizability/cmdline"
+	"purgelab/internal/cmdline"
+	"purgelab/internal/text"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
-	"purgelab/traces/proof"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/proof"
 )
 
 // prove proves the theorems of the specification, and adds one check to the report for each TLA+

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"purgelab/linearizability/cmdline"
+	"purgelab/internal/cmdline"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/report"

@@ -16,11 +16,11 @@ import (
 	"purgelab/cmd/internal/effects"
 	"purgelab/cmd/internal/rundir"
 	"purgelab/cmd/internal/sweeps"
-	"purgelab/cmd/internal/text"
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
+	"purgelab/internal/text"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 )

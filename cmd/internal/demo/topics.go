@@ -3,8 +3,8 @@ package demo
 import (
 	"strings"
 
-	"purgelab/cmd/internal/text"
 	"purgelab/impl/observe"
+	"purgelab/internal/text"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"

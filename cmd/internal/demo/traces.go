@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"purgelab/cmd/internal/rundir"
-	"purgelab/cmd/internal/text"
-	"purgelab/linearizability/cmdline"
+	"purgelab/internal/cmdline"
+	"purgelab/internal/text"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"

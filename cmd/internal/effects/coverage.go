@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 )
 
 // Situation is one of the situations of run.Coverage, ready for printing.

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 )
 
 // Summary returns the few counts that show how hard some runs were. It omits those that are zero.

@@ -6,9 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/sim"
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 )
 
 func TestSummary(t *testing.T) {

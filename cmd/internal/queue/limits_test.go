@@ -7,8 +7,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"purgelab/impl/transfer"
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/verdict"
 	"purgelab/linearizability/workload"
 )

@@ -17,9 +17,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/faults"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/suite"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/verdict"
 )
 

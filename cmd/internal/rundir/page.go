@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/cmd/internal/atomicfile"
 	"purgelab/cmd/internal/effects"
-	"purgelab/cmd/internal/text"
+	"purgelab/internal/atomicfile"
+	"purgelab/internal/text"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"

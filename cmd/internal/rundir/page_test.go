@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/invariant"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
 )
 

@@ -13,8 +13,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 )
 
 // ReportFile is the name of the HTML report in the directory of a run or of the demo.

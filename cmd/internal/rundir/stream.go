@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 
 	"purgelab/impl/observe"
+	"purgelab/internal/strictjson"
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/strictjson"
 	"purgelab/traces"
 )
 

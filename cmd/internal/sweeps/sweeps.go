@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/internal/strictjson"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/strictjson"
 	"purgelab/linearizability/verdict"
 )
 

@@ -20,7 +20,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 func main() {

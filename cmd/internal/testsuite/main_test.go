@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 const sampleTests = `
@@ -23,9 +23,9 @@ func TestSized(t *testing.T)    { if suite.Exhaustive() { t.Error("a large case"
 // enterModule changes to a module that has package suite and some tests.
 func enterModule(t *testing.T, tests string) {
 	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(filepath.Join(dir, "linearizability/suite"), os.DirFS("../../../linearizability/suite")))
+	require.NoError(t, os.CopyFS(filepath.Join(dir, "internal/suite"), os.DirFS("../../../internal/suite")))
 	t.Chdir(dir)
-	require.NoError(t, os.Remove("linearizability/suite/seed.go")) // it needs another module
+	require.NoError(t, os.Remove("internal/suite/seed.go")) // it needs another module
 	require.NoError(t, os.WriteFile("go.mod", []byte("module purgelab\n\ngo 1.26\n"), 0o644))
 	require.NoError(t, os.WriteFile("a_test.go", []byte(`package a; import ("testing"; "`+suitePackage+`");`+tests), 0o644))
 }
@@ -56,10 +56,10 @@ func TestEachSuiteRunsItsOwnTests(t *testing.T) {
 // CI runs a suite in two parts: some packages, and all except those.
 func TestExceptLeavesOutPackages(t *testing.T) {
 	enterModule(t, "")
-	all, err := listPackages([]string{"./linearizability/suite", "./..."}, nil)
+	all, err := listPackages([]string{"./internal/suite", "./..."}, nil)
 	require.NoError(t, err)
 	require.Equal(t, []string{suitePackage, "purgelab"}, all)
-	rest, err := listPackages([]string{"./linearizability/suite", "./..."}, []string{"./linearizability/..."})
+	rest, err := listPackages([]string{"./internal/suite", "./..."}, []string{"./linearizability/..."})
 	require.NoError(t, err)
 	require.Equal(t, []string{"purgelab"}, rest)
 	require.ErrorContains(t, run([]string{"-except", "./...", "quick", "."}, new(strings.Builder)), "leaves no package")

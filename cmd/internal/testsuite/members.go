@@ -13,10 +13,10 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
-const suitePackage = "purgelab/linearizability/suite"
+const suitePackage = "purgelab/internal/suite"
 
 // symbol is a top-level declaration. All methods of one name in a package share a symbol, which can
 // only add tests to a suite.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // event is one line of go test -json.

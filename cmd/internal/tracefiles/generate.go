@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"purgelab/cmd/internal/atomicfile"
+	"purgelab/internal/atomicfile"
 	"purgelab/linearizability/run"
 )
 

@@ -10,12 +10,12 @@ import (
 	"io"
 	"path/filepath"
 
-	"purgelab/cmd/internal/atomicfile"
 	"purgelab/impl/defect"
+	"purgelab/internal/atomicfile"
 	"purgelab/traces/behaviours"
-	"purgelab/traces/models"
 	"purgelab/traces/replay"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // Selection says which behaviours of a TLA+ model to write to files: random ones, or a set that takes

@@ -16,7 +16,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"purgelab/impl/framed"
+	"purgelab/impl/storage/framed"
 )
 
 const versionTag = "\xd9\x50"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/framed"
+	"purgelab/impl/storage/framed"
 )
 
 // Decode accepts arrays that are longer than the CBOR library's default limit of 131,072 elements.

@@ -39,10 +39,10 @@ import (
 	"hash/crc32"
 	"slices"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/defect"
-	"purgelab/impl/framed"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

@@ -1,6 +1,6 @@
 package bookmark
 
-import "purgelab/impl/corrupt"
+import "purgelab/impl/storage/corrupt"
 
 // Proved returns the byte ranges of the bookmark log that were fsynced by the last checkpoint, as
 // given by o.Number and o.Length. Damage there cannot be a torn write, so a test that corrupts them

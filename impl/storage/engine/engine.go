@@ -30,12 +30,12 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/bookmark"
 	"purgelab/impl/defect"
 	"purgelab/impl/observe"
-	"purgelab/impl/purge"
-	"purgelab/impl/record"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/bookmark"
+	"purgelab/impl/storage/purge"
+	"purgelab/impl/storage/record"
+	"purgelab/impl/storage/segment"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

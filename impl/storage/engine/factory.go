@@ -3,7 +3,7 @@ package engine
 import (
 	"fmt"
 
-	"purgelab/impl/corrupt"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/model/op"
 )
 

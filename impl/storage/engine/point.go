@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/segment"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

@@ -24,7 +24,7 @@ import (
 	"hash/crc32"
 	"io"
 
-	"purgelab/impl/corrupt"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs"
 )
 

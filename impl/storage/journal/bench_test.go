@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )

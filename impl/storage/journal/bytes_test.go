@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/vfs/crashfs"
 )
 

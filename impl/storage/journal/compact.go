@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"sort"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/raftlog"
-	"purgelab/impl/record"
+	"purgelab/impl/internal/raftlog"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/durable"
 	"purgelab/model/op"

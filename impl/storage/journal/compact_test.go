@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/raftlog"
-	"purgelab/impl/record"
+	"purgelab/impl/internal/raftlog"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"

@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 

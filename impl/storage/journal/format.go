@@ -3,10 +3,10 @@ package journal
 import (
 	"encoding/binary"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
-	"purgelab/impl/raftlog"
-	"purgelab/impl/record"
+	"purgelab/impl/internal/raftlog"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/record"
 	"purgelab/model/op"
 )
 

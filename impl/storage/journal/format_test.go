@@ -6,10 +6,10 @@ import (
 	fuzz "github.com/google/gofuzz"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
-	"purgelab/impl/raftlog"
-	"purgelab/impl/record"
+	"purgelab/impl/internal/raftlog"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/record"
 	"purgelab/model/op"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/durable"
 )

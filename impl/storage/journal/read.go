@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

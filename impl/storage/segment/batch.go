@@ -3,7 +3,7 @@ package segment
 import (
 	"encoding/binary"
 
-	"purgelab/impl/corrupt"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/model/op"
 )
 

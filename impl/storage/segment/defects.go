@@ -2,7 +2,7 @@ package segment
 
 import (
 	"purgelab/impl/defect"
-	"purgelab/impl/framed"
+	"purgelab/impl/storage/framed"
 	"purgelab/model/op"
 )
 

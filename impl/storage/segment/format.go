@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/record"
 	"purgelab/model/op"
 )
 

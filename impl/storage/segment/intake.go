@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

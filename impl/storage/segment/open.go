@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
 	"purgelab/model/op"
 )
 

@@ -7,8 +7,8 @@ import (
 	"hash/crc32"
 	"io"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

@@ -1,8 +1,8 @@
 package segment
 
 import (
-	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
 )
 
 // Proved lists the byte ranges of the segment files in which Open or Check must detect corruption,

@@ -6,7 +6,7 @@ import (
 	"io"
 	"sort"
 
-	"purgelab/impl/corrupt"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/model/op"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"

@@ -60,9 +60,9 @@ import (
 	"slices"
 	"sort"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/defect"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"purgelab/impl/framed"
+	"purgelab/impl/storage/framed"
 	"purgelab/model/op"
 )
 

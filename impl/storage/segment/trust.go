@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"purgelab/impl/corrupt"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/model/op"
 )
 

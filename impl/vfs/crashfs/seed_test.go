@@ -1,3 +1,3 @@
 package crashfs
 
-import _ "purgelab/linearizability/suite" // seeds the property tests
+import _ "purgelab/internal/suite" // seeds the property tests

@@ -1,3 +1,3 @@
 package faultfs
 
-import _ "purgelab/linearizability/suite" // seeds the property tests
+import _ "purgelab/internal/suite" // seeds the property tests

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/vfs"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // This test uses real kernel errors, which package os reports as three different Go types. All must

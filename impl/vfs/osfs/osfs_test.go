@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/vfs"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // This test covers the handling of the root directory. Package crashfs tests the behaviour that

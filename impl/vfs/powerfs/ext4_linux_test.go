@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 var ext4Seeds = flag.Uint64("ext4-seeds", 0, "the number of seeds of TestDiskAgreesWithExt4, in place of the suite's")

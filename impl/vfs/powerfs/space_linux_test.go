@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // callsOnAFullDisk prepares some files, calls fill, and returns the result of each further call.

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 func shell(t *testing.T, dir, commands string) {

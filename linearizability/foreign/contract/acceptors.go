@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
@@ -75,7 +75,7 @@ func (c *Contract) WithNextOffsetCommits(ctx context.Context, h *History, report
 	}
 	topology := newTopology(h, h.Operations())
 	return verdict.Fail, slices.ContainsFunc(operation.ByPartition(h.Operations()), func(part []operation.Op) bool {
-		return slices.ContainsFunc(part, ambiguous) && decide.Refutes(ctx, topology.prepare(rules, part))
+		return slices.ContainsFunc(part, ambiguous) && linearize.Refutes(ctx, topology.prepare(rules, part))
 	})
 }
 
@@ -111,7 +111,7 @@ func (c *Contract) passes(ctx context.Context, h *History, stricter []check.Resu
 			for _, i := range v.Support {
 				cited = append(cited, parts[n][i])
 			}
-			if cited != nil && decide.Refutes(ctx, broker.New(v.Excerpt.Weaken(rules, cited))) {
+			if cited != nil && linearize.Refutes(ctx, broker.New(v.Excerpt.Weaken(rules, cited))) {
 				return false
 			}
 		}
@@ -127,6 +127,6 @@ func (c *Contract) passes(ctx context.Context, h *History, stricter []check.Resu
 		}
 		ctx, cancel := context.WithTimeout(ctx, acceptorTimeout)
 		defer cancel()
-		return !decide.Accepts(ctx, p, c.allowances()...)
+		return !linearize.Accepts(ctx, p, c.allowances()...)
 	})
 }

@@ -10,11 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/seeds"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/internal/decide"
-	"purgelab/linearizability/seeds"
-	"purgelab/linearizability/suite"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
@@ -197,7 +197,7 @@ func TestCheckersAgree(t *testing.T) {
 				want := exhaustive(&p.Problem)
 				count[want]++
 				for _, checker := range []string{"fast", "porcupine"} {
-					got := decide.Partition(t.Context(), p, c.allowances(), decide.Options{Checker: checker})
+					got := linearize.Partition(t.Context(), p, c.allowances(), linearize.Options{Checker: checker})
 					require.Equal(t, passIf(want), got.Verdict, "%s, seed %d, %v: %s%s", checker, seed, c.allowed, got.Reason, listing(ops))
 					require.Equal(t, want, got.Violations == nil)
 				}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/internal/decide"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/op"
@@ -151,7 +151,7 @@ func TestAllowanceWaivesOnlyItsGuarantee(t *testing.T) {
 			check := func(c Contract, ops []operation.Op) verdict.Verdict {
 				rules, err := c.rules(&History{})
 				require.NoError(t, err)
-				return decide.Partition(t.Context(), broker.New(rules, ops), nil, decide.Options{Checker: decide.Fast}).Verdict
+				return linearize.Partition(t.Context(), broker.New(rules, ops), nil, linearize.Options{Checker: linearize.Fast}).Verdict
 			}
 			excused, stillFails := 0, map[Option]int{}
 			for seed := range 40 * seedCount() {

@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 	"purgelab/model/operation"

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/internal/decide"
-	"purgelab/linearizability/judge"
+	"purgelab/linearizability/internal/certificate"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
@@ -40,7 +40,7 @@ func (c *Contract) WriteCertificate(w io.Writer, h *History, passed []check.Resu
 	}
 	parts := partitionFinder(operation.ByPartition(h.Operations()))
 	for _, r := range passed {
-		if err := judge.Write(w, r.Partition, parts(r.Partition), r.Order); err != nil {
+		if err := certificate.Write(w, r.Partition, parts(r.Partition), r.Order); err != nil {
 			return err
 		}
 	}
@@ -50,16 +50,16 @@ func (c *Contract) WriteCertificate(w io.Writer, h *History, passed []check.Resu
 // VerifyCertificate checks a history against a certificate (a saved linearization), and returns the
 // number of entries in the certificate. An invalid certificate leaves the history undecided,
 // because another order may be valid.
-func (c *Contract) VerifyCertificate(ctx context.Context, h *History, certificate io.Reader) (verdict.Result, int, error) {
+func (c *Contract) VerifyCertificate(ctx context.Context, h *History, from io.Reader) (verdict.Result, int, error) {
 	r := verdict.Result{Property: check.Property}
 	resolved, err := c.Resolve(ctx, h)
 	if err != nil {
 		return r, 0, err
 	}
 	if resolved.lives == nil {
-		return c.replay(ctx, resolved, certificate)
+		return c.replay(ctx, resolved, from)
 	}
-	text, err := io.ReadAll(certificate)
+	text, err := io.ReadAll(from)
 	if err != nil {
 		return r, 0, err
 	}
@@ -74,14 +74,14 @@ func (c *Contract) VerifyCertificate(ctx context.Context, h *History, certificat
 }
 
 // replay checks each partition of a resolved history in the order that a certificate gives.
-func (c *Contract) replay(ctx context.Context, h *History, certificate io.Reader) (verdict.Result, int, error) {
+func (c *Contract) replay(ctx context.Context, h *History, from io.Reader) (verdict.Result, int, error) {
 	r := verdict.Result{Property: check.Property}
 	rules, ops, err := c.prepare(h)
 	if err != nil {
 		return r, 0, err
 	}
 	parts := operation.ByPartition(ops)
-	orders, err := judge.Read(certificate, partitionFinder(parts))
+	orders, err := certificate.Read(from, partitionFinder(parts))
 	if err != nil {
 		return r, 0, err
 	}
@@ -95,7 +95,7 @@ func (c *Contract) replay(ctx context.Context, h *History, certificate io.Reader
 		} else if weak, excerpt := h.Excerpt.Weaken(rules, part); weak.IsReference() {
 			err = model.Verify(c.Semantics(), excerpt, orders[n])
 		} else {
-			err = decide.Replay(ctx, topology.prepare(rules, part), orders[n], c.allowances())
+			err = linearize.Replay(ctx, topology.prepare(rules, part), orders[n], c.allowances())
 		}
 		if err != nil {
 			r.Reason = fmt.Sprintf("the certificate proves nothing: partition %d: %v", n, err)

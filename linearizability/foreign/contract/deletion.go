@@ -7,8 +7,8 @@ import (
 	"strconv"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/internal/lifecycle"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
@@ -36,10 +36,10 @@ func (h *History) addLifecycle(r *check.Result) {
 	switch p := life.Problem; {
 	case p == nil:
 	case p.Kind == lifecycle.Impossible:
-		r.Checker, r.Evidence, r.Order = decide.Rules, nil, nil
+		r.Checker, r.Evidence, r.Order = linearize.Rules, nil, nil
 		r.Add(impossiblePoll(p))
 	case p.Kind == lifecycle.ServedWhileAbsent:
-		r.Checker, r.Evidence, r.Order = decide.Rules, nil, nil
+		r.Checker, r.Evidence, r.Order = linearize.Rules, nil, nil
 		r.Add(h.servedWhileAbsent(p))
 	case r.Verdict == verdict.Pass, r.Verdict == verdict.Undecided && (p.Kind == lifecycle.LongDelay || p.Kind == lifecycle.StuckConsumer):
 		leaveUndecided(r, check.Property, h.wordProblem(p))

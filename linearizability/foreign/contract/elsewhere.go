@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/check"
 	"purgelab/model/broker"
-	"purgelab/model/excerpt"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/internal/decide"
-	"purgelab/linearizability/suite"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/op"
@@ -136,7 +136,7 @@ func TestCheckersAgreeOnMutatedHistories(t *testing.T) {
 func requireConfirmed(t *testing.T, c *Contract, h *History, report *Report, where string) {
 	rules, ops, err := c.prepare(h)
 	require.NoError(t, err)
-	if p := broker.New(rules, ops); len(p.Steps) < 20 && report.Partitions[0].Checker == decide.Both {
+	if p := broker.New(rules, ops); len(p.Steps) < 20 && report.Partitions[0].Checker == linearize.Both {
 		require.Equal(t, passIf(exhaustive(&p.Problem)), report.Partitions[0].Verdict, where)
 	}
 	for _, v := range violationsOf(report) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/op"
@@ -83,7 +83,7 @@ func Check(ctx context.Context, history io.Reader, semantics string, allowances 
 // apply to an operation, and another error if an HTML timeline could not be written.
 // The report has one result for each partition of h, and its indexes refer to the operations of h.
 func (c *Contract) Judge(ctx context.Context, h *History, o Options) (*Report, error) {
-	limited, cancel := decide.WithTimeout(ctx, o.Timeout)
+	limited, cancel := linearize.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	resolved, err := c.Resolve(limited, h)
 	if err != nil {
@@ -128,7 +128,7 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 	for i := range rep.Partitions {
 		r := &rep.Partitions[i]
 		h.label(r)
-		err = errors.Join(err, decide.WritePage(o.HTML, r.Partition, &r.Result))
+		err = errors.Join(err, linearize.WritePage(o.HTML, r.Partition, &r.Result))
 	}
 	if rep.Total = check.Total(rep.Partitions); rep.Total.Verdict == verdict.Pass {
 		rep.Evidence = check.TotalEvidence(rep.Partitions)

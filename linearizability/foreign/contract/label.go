@@ -3,8 +3,8 @@ package contract
 import (
 	"strconv"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/check"
-	"purgelab/model/excerpt"
 )
 
 // label rewrites the operations that a result cites, so that they show the line numbers, process

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/seeds"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/seeds"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/verdict"
 )
 

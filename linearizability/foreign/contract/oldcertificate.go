@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/judge"
+	"purgelab/linearizability/internal/certificate"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"
@@ -19,9 +19,9 @@ import (
 
 // mayBeOldCertificate reports whether a certificate lists, in a possible order, the acknowledged appends that overlap no
 // deletion. It also returns the number of entries.
-func mayBeOldCertificate(ops []operation.Op, certificate []byte) (entries int, ok bool) {
+func mayBeOldCertificate(ops []operation.Op, text []byte) (entries int, ok bool) {
 	effective := operation.Effective(ops)
-	orders, err := judge.Read(bytes.NewReader(certificate), func(op.Partition) []operation.Op { return ops })
+	orders, err := certificate.Read(bytes.NewReader(text), func(op.Partition) []operation.Op { return ops })
 	if err != nil || !slices.ContainsFunc(effective, (*operation.Op).DeletesTopic) {
 		return 0, false
 	}

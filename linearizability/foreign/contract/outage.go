@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"slices"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
-	"purgelab/model/excerpt"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -31,7 +31,7 @@ func (t *topology) addOutage(r *check.Result, p *broker.Partition, part []operat
 	switch {
 	case f == nil:
 	case f.rule.verdict == verdict.Fail:
-		r.Property, r.Checker, r.Evidence, r.Order = AvailabilityProperty, decide.Rules, nil, nil
+		r.Property, r.Checker, r.Evidence, r.Order = AvailabilityProperty, linearize.Rules, nil, nil
 		r.Add(x.violation(f))
 	case f.rule.verdict == verdict.Pass:
 		return []NotJudged{{"availability", x.sentence(f)}}

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/seeds"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/seeds"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/internal/lifecycle"
 	"purgelab/model/broker"
-	"purgelab/model/excerpt"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/internal/decide"
-	"purgelab/linearizability/seeds"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/seeds"
+	"purgelab/internal/suite"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/operation"
 )
@@ -74,7 +74,7 @@ func refuted(t *testing.T, c Contract, h *History) bool {
 	rules, ops, err := c.prepare(h)
 	require.NoError(t, err)
 	topology := newTopology(h, ops)
-	return slices.ContainsFunc(operation.ByPartition(ops), func(part []operation.Op) bool { return decide.Refutes(t.Context(), topology.prepare(rules, part)) })
+	return slices.ContainsFunc(operation.ByPartition(ops), func(part []operation.Op) bool { return linearize.Refutes(t.Context(), topology.prepare(rules, part)) })
 }
 
 // requireRightVerdicts checks one history in several styles. With explains, a failure also gets its explanation.

@@ -1,6 +1,6 @@
-// Package judge reads and writes certificates. A certificate lists an order of operations that
+// Package certificate reads and writes certificates. A certificate lists an order of operations that
 // proves a history linearizable.
-package judge
+package certificate
 
 import (
 	"bufio"
@@ -8,7 +8,7 @@ import (
 	"io"
 	"strings"
 
-	"purgelab/linearizability/internal/textfile"
+	"purgelab/internal/textfile"
 	"purgelab/model"
 	"purgelab/model/op"
 	"purgelab/model/operation"

@@ -11,7 +11,7 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/linearizability/batch"
+	"purgelab/internal/batch"
 )
 
 // Candidate is an input that the search tries to shrink. It must be a pointer to an immutable value,

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"purgelab/linearizability/foreign/form"
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
+	"purgelab/linearizability/internal/form"
 	"purgelab/model/op"
 )
 

@@ -5,7 +5,7 @@ package fields
 import (
 	"slices"
 
-	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/internal/form"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

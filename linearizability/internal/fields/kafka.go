@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/internal/form"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/internal/form"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/internal/form"
 )
 
 // Pool allocates values from blocks. A history has millions of small values that live as

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/internal/form"
 	"purgelab/model/operation"
 )
 

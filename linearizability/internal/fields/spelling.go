@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/internal/form"
 )
 
 // CanonicalName maps "Auto-Commit" and "auto commit" to "auto_commit".

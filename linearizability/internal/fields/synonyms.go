@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/foreign/form"
+	"purgelab/linearizability/internal/form"
 	"purgelab/model/operation"
 )
 

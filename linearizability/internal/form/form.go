@@ -12,7 +12,7 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 )
 
 // Kind is the type of an EDN or JSON value.

@@ -9,9 +9,9 @@ import (
 	"io"
 	"slices"
 
-	"purgelab/linearizability/foreign/form"
+	"purgelab/internal/textfile"
 	"purgelab/linearizability/internal/fields"
-	"purgelab/linearizability/internal/textfile"
+	"purgelab/linearizability/internal/form"
 	"purgelab/model/operation"
 )
 

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	_ "purgelab/linearizability/seeds"
-	"purgelab/linearizability/suite"
+	_ "purgelab/internal/seeds"
+	"purgelab/internal/suite"
 )
 
 var rewrite = flag.Bool("rewrite", false, "record the answers of Apache Kafka")

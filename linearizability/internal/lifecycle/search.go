@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sort"
 
-	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
@@ -181,7 +181,7 @@ func (s *placement) fails(ctx context.Context, steps int) bool {
 // check runs the checker on the operations of a life.
 func (t *topic) check(ctx context.Context, ops []operation.Op, steps int) verdict.Verdict {
 	const setupWork = 20
-	found, taken := decide.Within(ctx, t.problem(ops), int64(steps+stepsPerOp*len(ops)))
+	found, taken := linearize.Within(ctx, t.problem(ops), int64(steps+stepsPerOp*len(ops)))
 	t.work -= setupWork + len(ops) + int(taken)
 	return found
 }
@@ -206,7 +206,7 @@ func (x *assignment) present(ctx context.Context) {
 				s.spans[s.misfit.index] = span{n, n}
 			}
 			ops := s.withStragglers(n, s.operations(n, s.members()[n]))
-			if wrong := decide.FirstWrong(ctx, x.problem(ops), int64(thoroughSteps+stepsPerOp*len(ops))); wrong != nil {
+			if wrong := linearize.FirstWrong(ctx, x.problem(ops), int64(thoroughSteps+stepsPerOp*len(ops))); wrong != nil {
 				x.result, x.wrong, x.blamed = &s, wrong, n
 				return
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/model/operation"
 )
 

@@ -16,9 +16,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/internal/search"
-	"purgelab/linearizability/suite"
 )
 
 // briefWindow speeds up the traces of a log that makes all its calls before it replies.

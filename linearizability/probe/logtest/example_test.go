@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/logtest"
-	"purgelab/linearizability/suite"
 )
 
 // TestExample tests a log that keeps its state in one file. Run it with

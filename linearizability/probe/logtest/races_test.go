@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/internal/search"
-	"purgelab/linearizability/suite"
 )
 
 // lockedLog guards a savedLog. If racy is set, a deletion releases the lock to read its file, and then goes

@@ -32,8 +32,8 @@ import (
 	"strings"
 
 	"purgelab/impl/sim"
-	"purgelab/linearizability/internal/textfile"
-	"purgelab/linearizability/strictjson"
+	"purgelab/internal/strictjson"
+	"purgelab/internal/textfile"
 )
 
 // Fault is one entry of a Plan, the fault schedule of a simulation: what goes wrong, when, for how

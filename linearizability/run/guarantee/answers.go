@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 )
 
 // Question is a design question, with an answer whose claims are checked against the guarantee matrix.

@@ -5,10 +5,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/invariant"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/suite"
+	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/invariant"
 )
 
 func requireCauses(t *testing.T, s run.Settings) *run.Result {

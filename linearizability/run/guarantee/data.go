@@ -12,7 +12,7 @@ const Document = "docs/guarantees.md"
 
 // Data is the path of the file with the precomputed guarantee matrix that the program embeds,
 // relative to the root of a checkout.
-const Data = "linearizability/guarantee/guarantees.json"
+const Data = "linearizability/run/guarantee/guarantees.json"
 
 //go:embed guarantees.json
 var data []byte

@@ -18,7 +18,7 @@ package guarantee
 import (
 	"strings"
 
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 )
 
 // Subject is one configuration that the guarantee matrix covers: a purge design with its settings.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/suite"
+	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/verdict"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/invariant"
 )
 
 // A level describes one TLC model to check: a TLA+ module, a base .cfg file, and overrides of its

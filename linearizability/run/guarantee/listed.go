@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 )
 
 // Known returns the guarantee matrix that is embedded in the program.

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"purgelab/linearizability/batch"
-	"purgelab/linearizability/faults"
+	"purgelab/internal/batch"
+	"purgelab/linearizability/run/faults"
 )
 
 // Options configure Make, which computes the guarantee matrix.

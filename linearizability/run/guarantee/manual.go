@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/batch"
+	"purgelab/internal/tabular"
 )
 
 // These two lines enclose the generated summary in docs/guarantees.md. The rest of that page is
@@ -35,7 +35,7 @@ func (m *Matrix) UpdateManual(text string) (string, error) {
 // replica.
 func (m *Matrix) expectedViolations() string {
 	p := &page{m: m}
-	table := batch.Table{Header: []string{"Configuration", "Expected violations"}}
+	table := tabular.Table{Header: []string{"Configuration", "Expected violations"}}
 	for _, s := range m.subjects() {
 		if s == (Subject{s.Design, "", "tagged", persisted, persisted, s.Replicas}) {
 			table.Add(s.Name(), propertyList(m.violatedBy(s)))

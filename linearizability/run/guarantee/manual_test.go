@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/replica"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/invariant"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/suite"
+	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/invariant"
 )
 
 var update = flag.Bool("update", false, "rewrite the summary in the manual, and the violation messages in the embedded matrix")

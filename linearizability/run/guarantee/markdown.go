@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/batch"
-	"purgelab/linearizability/cmdline"
-	"purgelab/linearizability/faults"
+	"purgelab/internal/cmdline"
+	"purgelab/internal/tabular"
+	"purgelab/linearizability/run/faults"
 )
 
 // Markdown renders the guarantee matrix as a page. The page has the conclusions about purge designs, the
@@ -93,7 +93,7 @@ func (p *page) subject(s Subject) {
 	p.line("\n## %s\n", s.Name())
 	p.line("Messages %s, bookmarks %s, positions %s.\n", s.Messages, s.Bookmarks, s.Positions)
 	classes := p.m.classes()
-	table := batch.Table{Header: []string{"property"}}
+	table := tabular.Table{Header: []string{"property"}}
 	for _, c := range classes {
 		table.Header = append(table.Header, string(c))
 	}

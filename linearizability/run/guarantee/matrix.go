@@ -3,7 +3,7 @@ package guarantee
 import (
 	"slices"
 
-	"purgelab/linearizability/faults"
+	"purgelab/linearizability/run/faults"
 )
 
 // Matrix holds all results of the guarantee matrix. A given build of the program always computes

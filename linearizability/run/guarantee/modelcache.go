@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"purgelab/linearizability/batch"
-	"purgelab/traces/models"
+	"purgelab/internal/batch"
+	"purgelab/traces/tlc/models"
 )
 
 // TLC results are cached under a hash of all inputs: the TLC build, the configuration, the

@@ -17,7 +17,7 @@ import (
 // that returns how often it was started.
 func counting(t *testing.T, recorded string) (tlc.Tool, func() int) {
 	dir := t.TempDir()
-	text, err := filepath.Abs("../../traces/tlc/testdata/recorded/" + recorded)
+	text, err := filepath.Abs("../../../traces/tlc/testdata/recorded/" + recorded)
 	require.NoError(t, err)
 	java, started := filepath.Join(dir, "java"), filepath.Join(dir, "started")
 	script := fmt.Sprintf("#!/bin/sh\necho >> %s\ncat %s\n", started, text)

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/batch"
-	"purgelab/linearizability/faults"
+	"purgelab/internal/tabular"
+	"purgelab/linearizability/run/faults"
 )
 
 // This file renders the tables by policy. Subjects that differ only in their durability
@@ -81,7 +81,7 @@ row counts them.
 
 func (p *page) policiesOf(of Subject, columns []policy) {
 	p.line("\n### %s, by policy\n", of.Name())
-	table := batch.Table{Header: []string{"property"}}
+	table := tabular.Table{Header: []string{"property"}}
 	for _, x := range columns {
 		table.Header = append(table.Header, fmt.Sprintf("[%s](#%s)", x, anchor(of.under(x).Name())))
 	}

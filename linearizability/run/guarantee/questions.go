@@ -1,6 +1,6 @@
 package guarantee
 
-import "purgelab/linearizability/faults"
+import "purgelab/linearizability/run/faults"
 
 // These are the purge designs, each with its settings, whose test results support the conclusions
 // in docs/findings.md.

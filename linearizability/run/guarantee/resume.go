@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"purgelab/linearizability/batch"
-	"purgelab/linearizability/faults"
+	"purgelab/internal/batch"
+	"purgelab/linearizability/run/faults"
 )
 
 // stateFile holds the finished simulation results, so that the same build can resume an interrupted

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/linearizability/batch"
+	"purgelab/internal/batch"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/invariant"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
 )
 

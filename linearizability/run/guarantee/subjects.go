@@ -6,9 +6,9 @@ import (
 
 	"purgelab/impl/replica"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/invariant"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/invariant"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"purgelab/linearizability/batch"
-	"purgelab/linearizability/faults"
+	"purgelab/internal/batch"
+	"purgelab/linearizability/run/faults"
 	"purgelab/traces/tlc"
 )
 

@@ -12,16 +12,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
+	"purgelab/linearizability/run/faults"
 	"purgelab/traces/tlc"
 )
 
-const specDir = "../../spec"
+const specDir = "../../../spec"
 
 func tool(t *testing.T) tlc.Tool {
 	t.Helper()
-	found, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
+	found, err := tlc.Find(context.Background(), "../../../.tools", os.Stderr)
 	require.NoError(t, err)
 	return found
 }

@@ -11,14 +11,14 @@ import (
 	"path/filepath"
 	"slices"
 
-	"purgelab/linearizability/cmdline"
-	"purgelab/linearizability/faults"
+	"purgelab/internal/cmdline"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 )
 
 // Folder is the directory of the stored fault plans that reproduce the designs' known weaknesses,
 // relative to the root of a checkout.
-const Folder = "linearizability/guarantee/weaknesses"
+const Folder = "linearizability/run/guarantee/weaknesses"
 
 //go:embed weaknesses/*.json
 var plans embed.FS

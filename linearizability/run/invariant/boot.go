@@ -4,10 +4,10 @@ import (
 	"sort"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
 

@@ -1,7 +1,7 @@
 package invariant
 
 import (
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/segment"
 	"purgelab/model/op"
 )
 

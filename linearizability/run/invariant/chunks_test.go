@@ -7,7 +7,7 @@ import (
 
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/segment"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )

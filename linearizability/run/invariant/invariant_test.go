@@ -5,10 +5,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/meta"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
 

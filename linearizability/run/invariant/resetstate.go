@@ -3,8 +3,8 @@ package invariant
 import (
 	"slices"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
 	"purgelab/model"
 	"purgelab/model/op"
 )

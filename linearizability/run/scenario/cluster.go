@@ -10,7 +10,7 @@ import (
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/succession"
-	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/model/op"
 )
 

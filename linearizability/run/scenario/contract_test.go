@@ -8,10 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/traces/behaviours"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // tour is a TLA+ module that makes spec/Contract.tla take the listed steps and then violate the
@@ -29,7 +29,7 @@ Unfinished == n < %d
 
 // toured returns the contract's behaviour for these steps, as TLC finds it.
 func toured(t *testing.T, numbering string, steps ...string) *behaviours.Behaviour {
-	tool, err := tlc.Find(t.Context(), "../../.tools", os.Stderr)
+	tool, err := tlc.Find(t.Context(), "../../../.tools", os.Stderr)
 	require.NoError(t, err)
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(specDir)))

@@ -9,8 +9,8 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/cmdline"
-	"purgelab/linearizability/guarantee"
+	"purgelab/internal/cmdline"
+	"purgelab/linearizability/run/guarantee"
 	"purgelab/traces/behaviours"
 	"purgelab/traces/replay"
 )

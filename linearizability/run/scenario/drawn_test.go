@@ -7,18 +7,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/traces"
 	"purgelab/traces/behaviours"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // Replicas that follow a random behaviour of the specification violate no invariant, and the
 // specification accepts their trace.
 func TestDrawnAreCalm(t *testing.T) {
 	suite.Nightly(t)
-	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
+	tool, err := tlc.Find(context.Background(), "../../../.tools", os.Stderr)
 	require.NoError(t, err)
 	all, err := models.Load(specDir)
 	require.NoError(t, err)

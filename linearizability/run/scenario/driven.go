@@ -10,7 +10,7 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/op"
 	"purgelab/traces"

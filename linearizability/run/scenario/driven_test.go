@@ -12,19 +12,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 	"purgelab/traces/behaviours"
-	"purgelab/traces/models"
 	"purgelab/traces/replay"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata/roundtrips.md")
 
 const (
-	specDir = "../../spec"
+	specDir = "../../../spec"
 	golden  = "testdata/roundtrips.md"
 )
 
@@ -70,7 +70,7 @@ var shortRoundTrips = []string{"defect-marker-no-dirsync", "defect-local-boundar
 // defect. testdata/roundtrips.md lists the outcomes.
 func TestRoundTrips(t *testing.T) {
 	suite.Integration(t)
-	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
+	tool, err := tlc.Find(context.Background(), "../../../.tools", os.Stderr)
 	require.NoError(t, err)
 	all, err := models.Load(specDir)
 	require.NoError(t, err)
@@ -84,7 +84,7 @@ func TestRoundTrips(t *testing.T) {
 		}
 		s := files[m.Name]
 		require.NoError(t, behaviours.Drivable(m))
-		require.NotNil(t, s, "%s: purgelab trace behaviours --model %s --counterexample --out linearizability/scenario/files", m.Name, m.Name)
+		require.NotNil(t, s, "%s: purgelab trace behaviours --model %s --counterexample --out linearizability/run/scenario/files", m.Name, m.Name)
 		require.Contains(t, s.Origin, m.Expect)
 		if name := inImplementation(m.Defect); name != "" {
 			require.Equal(t, name, s.Defect, "the implementation has the defect, and the scenario does not show it")
@@ -145,13 +145,13 @@ func TestRoundTrips(t *testing.T) {
 		require.Subset(t, slices.Collect(strings.Lines(string(want))), rows)
 		return
 	}
-	require.Equal(t, string(want), table, "go test ./linearizability/scenario -run TestRoundTrips -update")
+	require.Equal(t, string(want), table, "go test ./linearizability/run/scenario -run TestRoundTrips -update")
 }
 
 // TLC finds the stored counterexample again, or another one that reproduces the violation.
 func TestFoundAgain(t *testing.T) {
 	suite.Integration(t)
-	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
+	tool, err := tlc.Find(context.Background(), "../../../.tools", os.Stderr)
 	require.NoError(t, err)
 	all, err := models.Load(specDir)
 	require.NoError(t, err)
@@ -177,7 +177,7 @@ func TestFoundAgain(t *testing.T) {
 			text, err := os.ReadFile("files/" + c.Name + ".txt")
 			require.NoError(t, err)
 			require.Equal(t, string(text), c.Text, "an edit of the specification can make TLC choose another path: "+
-				"purgelab trace behaviours --model %s --counterexample --out linearizability/scenario/files", name)
+				"purgelab trace behaviours --model %s --counterexample --out linearizability/run/scenario/files", name)
 		})
 	}
 

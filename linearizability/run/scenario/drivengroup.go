@@ -14,7 +14,7 @@ import (
 	"purgelab/impl/replica"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/succession"
-	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/model/op"
 	"purgelab/traces/behaviours"
 	"purgelab/traces/replay"

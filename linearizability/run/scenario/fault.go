@@ -6,10 +6,10 @@ import (
 	"path"
 	"strings"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/host"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs"
 )
 

@@ -7,8 +7,8 @@ import (
 	"os"
 	"strings"
 
-	"purgelab/linearizability/internal/textfile"
-	"purgelab/model/spelling"
+	"purgelab/internal/spelling"
+	"purgelab/internal/textfile"
 )
 
 // maxFileMiB limits the size of a scenario file.

@@ -16,7 +16,7 @@ import (
 func TestLabelsMatchTheImplementation(t *testing.T) {
 	literal := regexp.MustCompile(`"([a-z]+\.[a-z.-]+)"|label ?\+ ?"([a-z.-]+)"`)
 	comment := regexp.MustCompile(`//.*`)
-	impl := os.DirFS("../../impl")
+	impl := os.DirFS("../../../impl")
 	inSource := map[string]bool{"": true}
 	err := fs.WalkDir(impl, ".", func(name string, _ fs.DirEntry, err error) error {
 		if slices.Contains([]string{"host", "internal/panicsite", "meta", "node", "sim", "vfs/gatherfs"}, name) {

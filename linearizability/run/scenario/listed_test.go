@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/guarantee"
+	"purgelab/linearizability/run/guarantee"
 )
 
 // The guarantee matrix lists every violation that a scenario declares as inherent.

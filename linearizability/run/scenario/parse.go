@@ -9,10 +9,10 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs/faultfs"
+	"purgelab/internal/spelling"
+	"purgelab/internal/textfile"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/internal/textfile"
-	"purgelab/linearizability/invariant"
-	"purgelab/model/spelling"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/traces/behaviours"
 )
 

@@ -11,7 +11,7 @@ import (
 	"purgelab/impl/observe"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"

@@ -37,7 +37,7 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/traces/behaviours"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/history"
-	"purgelab/linearizability/suite"
 )
 
 func own(t *testing.T) []*Scenario {
@@ -162,12 +162,12 @@ func TestMistakes(t *testing.T) {
 
 // TestDocumented: docs/simulation.md explains every step, and the example of docs/verify.md plays.
 func TestDocumented(t *testing.T) {
-	doc, err := os.ReadFile("../../docs/simulation.md")
+	doc, err := os.ReadFile("../../../docs/simulation.md")
 	require.NoError(t, err)
 	for _, name := range verbNames() {
 		require.Regexp(t, "(?m)^\\| (`[^|]*`, )*`"+name+"[ `]", string(doc))
 	}
-	guide, err := os.ReadFile("../../docs/verify.md")
+	guide, err := os.ReadFile("../../../docs/verify.md")
 	require.NoError(t, err)
 	_, example, _ := strings.Cut(string(guide), "```scenario\n")
 	example, _, _ = strings.Cut(example, "```")

@@ -12,11 +12,11 @@ import (
 	"path/filepath"
 	"slices"
 
-	"purgelab/linearizability/faults"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
 	"purgelab/traces"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // fixedRuns are the settings and seeds of the simulated runs on which coverage of the specification is

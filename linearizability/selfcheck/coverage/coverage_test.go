@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/observe"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/traces"
-	"purgelab/traces/models"
+	"purgelab/traces/tlc/models"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata/rows.txt; review the diff")
@@ -43,7 +43,7 @@ func TestCoverageGate(t *testing.T) {
 	}
 	want, err := os.ReadFile("testdata/rows.txt")
 	require.NoError(t, err)
-	require.Equal(t, string(want), got, "go test ./cmd/internal/coverage -update rewrites it")
+	require.Equal(t, string(want), got, "go test ./linearizability/selfcheck/coverage -update rewrites it")
 }
 
 // A situation is a combination of trace events, such as a change of leader during a purge. For each

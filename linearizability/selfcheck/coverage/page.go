@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"purgelab/traces"
-	"purgelab/traces/models"
+	"purgelab/traces/tlc/models"
 )
 
 // Page renders the coverage page in Markdown. For each design, it shows how often the traces contain

@@ -34,11 +34,11 @@ func BenchmarkErrorBranches(b *testing.B) {
 func reportErrorBranches(b *testing.B) {
 	simulated, tested := coverage{}, coverage{}
 	simulated.add(b, ".", "-run", "TestMatrix/guided", "-crash-points", "-jobs", fmt.Sprint(*jobs))
-	simulated.add(b, "../run", "-run", "TestVariedRunsPass", "-seeds", "400")
+	simulated.add(b, "../../run", "-run", "TestVariedRunsPass", "-seeds", "400")
 	tested.add(b, "purgelab/impl/...")
 	var total, missed, untested float64
 	for _, name := range slices.Sorted(maps.Keys(simulated)) {
-		source, err := os.ReadFile(path.Join("../..", name))
+		source, err := os.ReadFile(path.Join("../../..", name))
 		require.NoError(b, err)
 		for _, at := range errorBranches(b, source) {
 			switch total++; {

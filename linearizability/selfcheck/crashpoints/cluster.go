@@ -6,14 +6,14 @@ import (
 	"slices"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/engine/store/memstore"
 	"purgelab/impl/host"
 	"purgelab/impl/meta"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine/store/memstore"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/succession"
-	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/model/op"
 )
 

@@ -38,7 +38,7 @@ import (
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs/crashfs"
-	"purgelab/linearizability/batch"
+	"purgelab/internal/tabular"
 )
 
 // Options configure crash-point testing.
@@ -147,7 +147,7 @@ func (r *Report) count(points []*Point) {
 // Print writes the numbers of cases, and then the failing cases, those with the fewest faults first.
 func (r *Report) Print(w io.Writer) {
 	fmt.Fprintf(w, "%d setups, with %d kinds of call\n", r.Setups, len(r.Calls))
-	table := batch.Table{Header: []string{"fault", "as the first", "second", "third"}}
+	table := tabular.Table{Header: []string{"fault", "as the first", "second", "third"}}
 	for k := range allKinds {
 		if n, tried := r.Last[k]; tried {
 			table.Add(k, n[0], n[1], n[2])

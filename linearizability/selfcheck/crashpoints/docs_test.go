@@ -41,7 +41,7 @@ func steps(t *testing.T, o Options) (out []string) {
 
 // TestDocumentedSteps checks that docs/purge.md lists the disk calls of each design in order.
 func TestDocumentedSteps(t *testing.T) {
-	raw, err := os.ReadFile("../../docs/purge.md")
+	raw, err := os.ReadFile("../../../docs/purge.md")
 	require.NoError(t, err)
 	for _, o := range designs {
 		name := cmp.Or(o.Variants.String(), o.Design.String())
@@ -59,7 +59,7 @@ func TestDocumentedSteps(t *testing.T) {
 
 // TestDocumentedVariants checks that docs/purge.md explains each variant of the purge designs.
 func TestDocumentedVariants(t *testing.T) {
-	raw, err := os.ReadFile("../../docs/purge.md")
+	raw, err := os.ReadFile("../../../docs/purge.md")
 	require.NoError(t, err)
 	for _, name := range replica.VariantNames {
 		require.Contains(t, string(raw), "\n| `"+name+"` |")

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/framed"
 	"purgelab/impl/host"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs/crashfs"
 )
 

@@ -7,7 +7,7 @@ import (
 	"path"
 	"strings"
 
-	"purgelab/impl/engine/store/memstore"
+	"purgelab/impl/storage/engine/store/memstore"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
 	"purgelab/linearizability/internal/shortscript"
 	"purgelab/model/op"
 	"purgelab/model/operation"

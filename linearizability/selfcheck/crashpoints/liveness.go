@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/impl/framed"
 	"purgelab/impl/host"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/framed"
 	"purgelab/model/op"
 )
 

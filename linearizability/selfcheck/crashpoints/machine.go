@@ -8,15 +8,15 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store/memstore"
-	"purgelab/impl/engine/store/overflow"
-	"purgelab/impl/engine/tagged"
 	"purgelab/impl/host"
 	"purgelab/impl/meta"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store/memstore"
+	"purgelab/impl/storage/engine/store/overflow"
+	"purgelab/impl/storage/engine/tagged"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

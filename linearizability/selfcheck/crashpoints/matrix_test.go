@@ -13,8 +13,8 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/internal/shortscript"
-	"purgelab/linearizability/suite"
 	"purgelab/model/op"
 )
 

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"purgelab/impl/engine/store/overflow"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine/store/overflow"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/invariant"
+	"purgelab/linearizability/run/invariant"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/op"

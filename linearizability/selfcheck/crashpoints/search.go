@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"purgelab/impl/vfs/crashfs"
-	"purgelab/linearizability/batch"
+	"purgelab/internal/batch"
 )
 
 // batchSize is the number of cases that run in parallel before their results are processed in order. It is

@@ -3,10 +3,10 @@ package crashpoints
 import (
 	"fmt"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/host"
 	"purgelab/impl/meta"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )

@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/engine"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/suite"
+	"purgelab/impl/storage/engine"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"purgelab/linearizability/batch"
-	"purgelab/traces/models"
+	"purgelab/internal/batch"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // Asker does mutation testing of the TLA+ specification: it changes one condition at a time, runs
@@ -45,7 +45,7 @@ func NewAsker(root, kept string, tool tlc.Tool) (*Asker, error) {
 	if a.texts, a.paths, err = modulesOf(root); err != nil {
 		return nil, fmt.Errorf("guards: %w", err)
 	}
-	if page, err := os.ReadFile(filepath.Join(root, "traces", "guards", "testdata", "mutations.md")); err == nil {
+	if page, err := os.ReadFile(filepath.Join(root, "linearizability", "selfcheck", "guards", "testdata", "mutations.md")); err == nil {
 		a.hints = parseHints(string(page))
 	}
 	checks, err := a.allChecks(list)

@@ -8,16 +8,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
-	"purgelab/traces/models"
+	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // Each of these wrong rules does harm only beyond the bounds of its module's main model. The smoke tier
 // has another model whose bounds reach that harm.
 func TestBoundsReachTheRules(t *testing.T) {
 	suite.Integration(t)
-	root, err := filepath.Abs("../..")
+	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
 	tool, err := tlc.Find(t.Context(), filepath.Join(root, ".tools"), os.Stderr)
 	require.NoError(t, err)

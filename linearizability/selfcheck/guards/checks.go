@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // Kind classifies the checks that may detect a mutation of the specification. A check either runs

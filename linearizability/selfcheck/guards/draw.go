@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/traces/models"
+	"purgelab/traces/tlc/models"
 )
 
 // designModules lists the modules whose effects are mutated. Package proof mutates the proved ones.

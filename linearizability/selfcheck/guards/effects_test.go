@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/batch"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
+	"purgelab/internal/tabular"
 )
 
 var effects = flag.String("effects", "^1 ", "mutate the sampled effects whose number and name match this regular expression")
@@ -33,7 +33,7 @@ func survivors(t *testing.T) map[string][]string {
 	page, err := os.ReadFile(survivorsPage)
 	require.NoError(t, err)
 	rows := map[string][]string{}
-	for _, row := range batch.ParseTables(string(page))[0].Rows {
+	for _, row := range tabular.ParseTables(string(page))[0].Rows {
 		rows[strings.Trim(row[0], "`")] = row
 	}
 	return rows
@@ -68,8 +68,8 @@ func TestEffects(t *testing.T) {
 }
 
 func effectsReport(found []finding, total int, explained map[string][]string) string {
-	summary := batch.Table{Header: []string{"sample", "mutations", "violate a property", "undecided", "missed", "harmless"}}
-	details := batch.Table{Header: []string{"", "subject", "mutation", "model", "result"}}
+	summary := tabular.Table{Header: []string{"sample", "mutations", "violate a property", "undecided", "missed", "harmless"}}
+	details := tabular.Table{Header: []string{"", "subject", "mutation", "model", "result"}}
 	for i, sample := range [][]finding{found[:firstSample], found[firstSample:]} {
 		counts := map[string]int{}
 		for _, f := range sample {
@@ -97,7 +97,7 @@ lists as harmless runs on a single model.
 
 func TestSurvivorsAreSampled(t *testing.T) {
 	suite.Integration(t)
-	texts, _, err := modulesOf("../..")
+	texts, _, err := modulesOf("../../..")
 	require.NoError(t, err)
 	sample := drawEffects(texts, effectsSeed)[:firstSample+secondSample]
 	for name, row := range survivors(t) {

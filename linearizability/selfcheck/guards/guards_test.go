@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -27,7 +27,7 @@ var (
 )
 
 func newAsker(t *testing.T, kept string) *Asker {
-	root, err := filepath.Abs("../..")
+	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
 	tool, err := tlc.Find(context.Background(), filepath.Join(root, ".tools"), os.Stderr)
 	require.NoError(t, err)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/batch"
+	"purgelab/internal/tabular"
 )
 
 // Page renders the mutation-testing report testdata/mutations.md: a summary for each TLA+ module,
@@ -30,8 +30,8 @@ without it. GUARDS=all mutates every guard, and GUARDS=Ordered,Advance every gua
 cached until a check's inputs change. One detected mutation says little about the other guards of a module.
 
 `, maxSeconds, chunkSize)
-	summary := batch.Table{Header: []string{"module", "guards", "mutated", "detected by cross-checks", "by models", "cannot be evaluated", "not detected"}}
-	details := batch.Table{Header: detailsHeader}
+	summary := tabular.Table{Header: []string{"module", "guards", "mutated", "detected by cross-checks", "by models", "cannot be evaluated", "not detected"}}
+	details := tabular.Table{Header: detailsHeader}
 	var total counts
 	for _, m := range slices.Sorted(maps.Keys(guards)) {
 		var n counts
@@ -47,7 +47,7 @@ cached until a check's inputs change. One detected mutation says little about th
 		n.addRow(&summary, m)
 	}
 	total.addRow(&summary, "all")
-	known := batch.Table{Header: []string{"module", "definition", "guard begins", "why"}}
+	known := tabular.Table{Header: []string{"module", "definition", "guard begins", "why"}}
 	for _, l := range listed {
 		known.Add(l.module, l.name, "`"+l.text+"`", l.why)
 	}
@@ -75,7 +75,7 @@ func (n *counts) add(x *Answer) {
 	}
 }
 
-func (n *counts) addRow(t *batch.Table, name string) {
+func (n *counts) addRow(t *tabular.Table, name string) {
 	t.Add(name, n.guards, n.mutated, n.byTie, n.byModel, n.unevaluable, n.undetected)
 }
 
@@ -92,13 +92,13 @@ func (g *Guard) cells() []string {
 // first.
 func parseHints(page string) map[string]string {
 	hints := map[string]string{}
-	for _, t := range batch.ParseTables(page) {
+	for _, t := range tabular.ParseTables(page) {
 		if !slices.Equal(t.Header, detailsHeader) {
 			continue
 		}
 		for _, row := range t.Rows {
 			if name, _, ok := strings.Cut(row[4], ": "); ok {
-				hints[batch.MarkdownRow(row[:4])] = name
+				hints[tabular.MarkdownRow(row[:4])] = name
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"purgelab/traces/models"
+	"purgelab/traces/tlc/models"
 )
 
 // ties returns the tests that tie the TLA+ specification to traces and Go code, for use in mutation
@@ -46,7 +46,7 @@ func ties(root string, list []models.Model) ([]check, error) {
 	for _, r := range []struct{ defect, module string }{
 		{"settled-at-proposal", "SIMLiveness"}, {"stale-pull-kept", "SIMTransferLiveness"}, {"suspects-unheard", "SIMRecovery"},
 	} {
-		out = append(out, testCheck("round trip of "+r.defect, "linearizability/scenario", pattern("TestFoundAgain", "defect-"+r.defect), r.module+".tla", "defects/"+r.defect+".cfg"))
+		out = append(out, testCheck("round trip of "+r.defect, "linearizability/run/scenario", pattern("TestFoundAgain", "defect-"+r.defect), r.module+".tla", "defects/"+r.defect+".cfg"))
 	}
 	return append(out, testCheck("model ≡ specification", "model", pattern("TestModelIsSpec", follows), "MCPartition.tla",
 		"MCPartition.cfg", "MCPartitionContinue.cfg", "MCPartitionSessionsFew.cfg", "MCPartitionSuccession.cfg")), nil

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // Someone who changes a rule on purpose expects the number of states to change. A mutated effect

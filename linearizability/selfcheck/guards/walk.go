@@ -8,7 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"purgelab/linearizability/batch"
+	"purgelab/internal/batch"
+	"purgelab/internal/tabular"
 )
 
 // chunkSize is how many mutations of one TLA+ module are tested as a batch. The tests that compare
@@ -113,7 +114,7 @@ func (a *Asker) tryUntilDetected(list []Guard, ask tryFunc) error {
 func (a *Asker) lastDetector(g *Guard) *check {
 	name, ok := a.results.Get(detectorKey(g))
 	if !ok {
-		name = a.hints[batch.MarkdownRow(g.cells())]
+		name = a.hints[tabular.MarkdownRow(g.cells())]
 	}
 	i := slices.IndexFunc(a.checks, func(c check) bool { return c.name == name && c.canDetect(g) })
 	if i < 0 {

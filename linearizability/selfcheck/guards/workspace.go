@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // A workspace is a scratch directory for mutation testing, which alters the TLA+ specification to
@@ -23,7 +23,7 @@ type workspace struct {
 }
 
 // packages lists the Go packages whose tests run against a mutated copy of the specification.
-var packages = []string{"model", filepath.Join("traces", "replay"), filepath.Join("linearizability", "scenario")}
+var packages = []string{"model", filepath.Join("traces", "replay"), filepath.Join("linearizability", "run", "scenario")}
 
 func (w *workspace) in(parts ...string) string {
 	return filepath.Join(append([]string{w.dir}, parts...)...)
@@ -37,7 +37,7 @@ func newWorkspace(root, dir string, tool tlc.Tool, tests *programs) (*workspace,
 			return nil, err
 		}
 	}
-	for _, d := range []string{filepath.Join("traces", "testdata"), filepath.Join("traces", "replay", "testdata"), filepath.Join("linearizability", "scenario", "files"), models.ToolFolder("")} {
+	for _, d := range []string{filepath.Join("traces", "testdata"), filepath.Join("traces", "replay", "testdata"), filepath.Join("linearizability", "run", "scenario", "files"), models.ToolFolder("")} {
 		if err := os.Symlink(filepath.Join(root, d), w.in(d)); err != nil {
 			return nil, err
 		}

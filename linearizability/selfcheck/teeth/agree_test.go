@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/seeds"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 )
 

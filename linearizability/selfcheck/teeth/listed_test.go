@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/faults"
-	"purgelab/linearizability/guarantee"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/faults"
+	"purgelab/linearizability/run/guarantee"
 	"purgelab/linearizability/verdict"
 )
 

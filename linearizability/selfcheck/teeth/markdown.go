@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"purgelab/impl/defect"
-	"purgelab/linearizability/batch"
+	"purgelab/internal/tabular"
 )
 
 // notRun is shown in the Markdown table of defects and checking methods where a method has not been
@@ -21,7 +21,7 @@ const notRun = "not run"
 // defects. The previous rows of the other defects, and the previous results with no defect enabled,
 // are then kept too.
 func (m *Matrix) Markdown(old string, some bool) string {
-	table := batch.Table{Header: m.Header()}
+	table := tabular.Table{Header: m.Header()}
 	rows := parseRows(old, table.Header)
 	merged := map[string][]string{}
 	if some {
@@ -69,7 +69,7 @@ func (m *Matrix) Markdown(old string, some bool) string {
 // with their cells in the order of header. A column that the page lacks reads as "not run".
 func parseRows(page string, header []string) map[string][]string {
 	rows := map[string][]string{}
-	for _, t := range batch.ParseTables(page) {
+	for _, t := range tabular.ParseTables(page) {
 		if len(t.Header) < 3 || t.Header[0] != header[0] {
 			continue
 		}

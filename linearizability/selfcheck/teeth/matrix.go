@@ -4,12 +4,12 @@ import (
 	"context"
 	"slices"
 
-	"purgelab/linearizability/batch"
+	"purgelab/internal/batch"
 	"purgelab/linearizability/run"
-	"purgelab/linearizability/scenario"
+	"purgelab/linearizability/run/scenario"
 	"purgelab/linearizability/verdict"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // DefaultRuns is the default limit on the simulated runs that are tried in order to catch one defect.

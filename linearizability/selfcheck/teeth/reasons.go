@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/batch"
+	"purgelab/internal/batch"
+	"purgelab/internal/tabular"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/verdict"
@@ -160,7 +161,7 @@ func (out *Reasons) Verdict() verdict.Verdict {
 // ReasonTable renders a Markdown table of the classes of violation, such as a lost append, that the
 // history checker reported for each defect.
 func ReasonTable(list []Reasons) string {
-	table := batch.Table{Header: []string{"defect", "reported classes, with the number of failing histories", "why these classes fit"}}
+	table := tabular.Table{Header: []string{"defect", "reported classes, with the number of failing histories", "why these classes fit"}}
 	failed, none := 0, 0
 	for i := range list {
 		x := &list[i]

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/seeds"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/seeds"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
 )

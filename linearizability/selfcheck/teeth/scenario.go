@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"purgelab/linearizability/cmdline"
-	"purgelab/linearizability/scenario"
+	"purgelab/internal/cmdline"
+	"purgelab/linearizability/run/scenario"
 )
 
 // WithScenarios returns a copy of table, which lists the defects and the checking methods that must

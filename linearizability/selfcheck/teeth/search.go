@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/guarantee"
 	"purgelab/linearizability/run"
+	"purgelab/linearizability/run/guarantee"
 	"purgelab/linearizability/verdict"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"purgelab/linearizability/batch"
-	"purgelab/linearizability/cmdline"
-	"purgelab/traces/models"
+	"purgelab/internal/batch"
+	"purgelab/internal/cmdline"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // specLimit is the time that TLC may take to check one model.

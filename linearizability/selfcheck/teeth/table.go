@@ -1,6 +1,6 @@
 package teeth
 
-import "purgelab/linearizability/faults"
+import "purgelab/linearizability/run/faults"
 
 // Each of these lists names the checking methods that must catch a defect. A method is left out if it
 // cannot reliably detect the defect:

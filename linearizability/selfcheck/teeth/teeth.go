@@ -46,9 +46,9 @@ import (
 	"strings"
 
 	"purgelab/impl/defect"
-	"purgelab/linearizability/faults"
+	"purgelab/internal/spelling"
 	"purgelab/linearizability/run"
-	"purgelab/model/spelling"
+	"purgelab/linearizability/run/faults"
 )
 
 // Layer is one method of finding bugs, such as model checking or trace validation.

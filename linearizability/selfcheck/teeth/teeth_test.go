@@ -10,11 +10,11 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/scenario"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
+	"purgelab/linearizability/run/scenario"
 	"purgelab/linearizability/verdict"
-	"purgelab/traces/models"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/models"
 )
 
 // sample returns the whole table, or outside the nightly suite only the named defects.
@@ -53,7 +53,7 @@ func TestHistory(t *testing.T) {
 // Every defect of the implementation has a row with valid names. Each row that TLC must
 // catch has a model that violates the row's property.
 func TestTable(t *testing.T) {
-	list, err := models.Load("../../spec")
+	list, err := models.Load("../../../spec")
 	require.NoError(t, err)
 	seen := map[string]bool{}
 	for _, x := range Table {
@@ -115,11 +115,11 @@ func TestNotCaught(t *testing.T) {
 
 // Without TLC, or after an interrupt, a defect is neither caught nor missed.
 func TestUndecided(t *testing.T) {
-	list, err := models.Load("../../spec")
+	list, err := models.Load("../../../spec")
 	require.NoError(t, err)
 	one, err := Select(Table, []string{"marker-no-dirsync"})
 	require.NoError(t, err)
-	o := Options{Teeth: one, Layers: []Layer{Spec, Trace}, Models: list, Spec: "../../spec", Tool: func(context.Context) (tlc.Tool, error) {
+	o := Options{Teeth: one, Layers: []Layer{Spec, Trace}, Models: list, Spec: "../../../spec", Tool: func(context.Context) (tlc.Tool, error) {
 		return tlc.Tool{}, errors.New("no Java")
 	}}
 	done := 0

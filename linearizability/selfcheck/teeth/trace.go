@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"purgelab/linearizability/batch"
+	"purgelab/internal/batch"
 	"purgelab/linearizability/run"
 	"purgelab/traces"
 	"purgelab/traces/tlc"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/verdict"
 	"purgelab/traces"
 	"purgelab/traces/tlc"
@@ -86,8 +86,8 @@ func TestBootDefectIsCaughtDespiteCorruption(t *testing.T) {
 	suite.Integration(t)
 	one, err := Select(Table, []string{"boundary-not-rebased"})
 	require.NoError(t, err)
-	m := Make(context.Background(), Options{Teeth: one, Layers: []Layer{Trace}, Spec: "../../spec", Tool: func(ctx context.Context) (tlc.Tool, error) {
-		return tlc.Find(ctx, "../../.tools", os.Stderr)
+	m := Make(context.Background(), Options{Teeth: one, Layers: []Layer{Trace}, Spec: "../../../spec", Tool: func(ctx context.Context) (tlc.Tool, error) {
+		return tlc.Find(ctx, "../../../.tools", os.Stderr)
 	}})
 	require.Equal(t, verdict.Pass, m.Verdict(), "%+v", m)
 }

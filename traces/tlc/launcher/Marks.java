@@ -22,7 +22,7 @@ import tlc2.util.Context;
 import tlc2.value.impl.LazyValue;
 import tlc2.value.impl.RecordValue;
 
-/** Reports which marks a run of TLC reaches. traces/models/PurgelabMarks.tla describes them. */
+/** Reports which marks a run of TLC reaches. traces/tlc/models/PurgelabMarks.tla describes them. */
 public final class Marks {
     private static final String REACHED = "purgelab_mark_";
     private static final String STUTTERED = "purgelab_stuttered_";

@@ -4,7 +4,7 @@ import tlc2.value.impl.IntValue;
 import tlc2.value.impl.RecordValue;
 import tlc2.value.impl.Value;
 
-/** Implements the operators of traces/models/PurgelabMarks.tla. TLC finds this class by that module's name, so it has no package. */
+/** Implements the operators of traces/tlc/models/PurgelabMarks.tla. TLC finds this class by that module's name, so it has no package. */
 public final class PurgelabMarks {
     public static Value PurgelabEvaluated(Value mark) {
         Marks.evaluated(((IntValue) mark).val);

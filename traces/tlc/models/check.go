@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"purgelab/traces/internal/config"
-	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // Options say how models are checked.

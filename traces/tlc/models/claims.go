@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"purgelab/traces/internal/config"
-	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // Properties are compared by their conjuncts, because the same claim has many spellings: the invariants A and B check

@@ -38,7 +38,7 @@ func TestConfigurationsQuoteTheirBounds(t *testing.T) {
 		if *update {
 			require.NoError(t, os.WriteFile(path, []byte(want), 0o666))
 		}
-		require.Equal(t, want, readFile(t, path), "run 'go test ./traces/models -run %s -update'", t.Name())
+		require.Equal(t, want, readFile(t, path), "run 'go test ./traces/tlc/models -run %s -update'", t.Name())
 	}
 }
 

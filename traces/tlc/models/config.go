@@ -2,8 +2,8 @@ package models
 
 import (
 	"purgelab/traces/internal/config"
-	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // readConfig returns the configuration of model m of the specification in dir.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // A user's bounds or next-state action may leave out built-in actions, and their configuration built-in guarantees. Either

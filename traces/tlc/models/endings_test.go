@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -23,7 +23,7 @@ const endingsFile = "testdata/endings.txt"
 const endingsHeader = `The last line of the counterexample of each model that must fail. The lines were reviewed (model-labelled).
 Read each line that changes: it must be true, and must blame no value that is right. To rewrite those of some models:
 
-    go test ./traces/models -run TestEndings -update -models NAME,NAME
+    go test ./traces/tlc/models -run TestEndings -update -models NAME,NAME
 
 `
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 	"purgelab/traces/tlc"
 )
 

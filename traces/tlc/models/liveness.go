@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // changesGuardOf reports whether the edit adds or alters a guard of model m's steps.

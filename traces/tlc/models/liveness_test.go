@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // Liveness models run early if a guard may have become stricter, but not if one is gone or an effect has changed.

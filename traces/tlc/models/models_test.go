@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
 )
 
@@ -22,7 +22,7 @@ func lamps(t *testing.T, manifest string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for _, f := range []string{"Lamp.tla", "Toggle.tla", "Blink.tla", "pass.cfg", "invariant.cfg", "refinement.cfg", "simulatepass.cfg", "config.cfg"} {
-		b, err := os.ReadFile("../tlc/testdata/" + f)
+		b, err := os.ReadFile("../testdata/" + f)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(dir, f), b, 0o666))
 	}
@@ -32,7 +32,7 @@ func lamps(t *testing.T, manifest string) string {
 
 func findTLC(t *testing.T) tlc.Tool {
 	t.Helper()
-	tool, err := tlc.Find(context.Background(), "../../.tools", os.Stderr)
+	tool, err := tlc.Find(context.Background(), "../../../.tools", os.Stderr)
 	require.NoError(t, err)
 	return tool
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/model/spelling"
+	"purgelab/internal/spelling"
 )
 
 const maxSuggestions = 5

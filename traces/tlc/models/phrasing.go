@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 	"purgelab/traces/tlc"
 )
 

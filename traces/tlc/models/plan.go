@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // Edit is the difference between a copy of the specification and its original.

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"purgelab/traces/internal/config"
-	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // A model passes whatever a definition says if it never evaluates it, and a disabled action violates no

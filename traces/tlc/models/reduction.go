@@ -10,8 +10,8 @@ import (
 	"sync"
 
 	"purgelab/traces/internal/config"
-	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // A VIEW or a SYMMETRY makes TLC skip states, and TLC does not check that this is safe. This file does, and

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"purgelab/traces/internal/config"
-	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // A revision is one copy of the specification, read for comparison with another.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // Each kind of check finds wrong rules that the others miss: a sample those that need a long log, an exhaustive model

@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
-	"purgelab/traces/internal/sany"
+	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // TLC keeps static state. In a shared JVM, each model must give the result that it gives in a new one, whichever

@@ -12,12 +12,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/spec"
 	"purgelab/traces/tlc"
 )
 
-const specDir = "../../spec"
+const specDir = "../../../spec"
 
 // TestSmokeTier checks the models of the smoke tier and compares the results with the manifest. To
 // rule out vacuous passes, it also requires every action of the design modules to be taken in some

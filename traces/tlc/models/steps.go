@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // A step that is never taken violates nothing. This file finds the user's steps that no model takes.

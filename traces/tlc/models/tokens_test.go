@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
-	"purgelab/traces/internal/sany"
+	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // editToken replaces, removes or repeats a random token of a random module. It also describes the edit.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // A step or a property that no model uses is probably missing from Next or from a configuration. This file tells those

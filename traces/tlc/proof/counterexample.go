@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/traces/internal/smt"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/smt"
 )
 
 // Counterexample refutes one proof obligation. Its state satisfies the inductive invariant Inv, or

@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
-	"purgelab/traces/internal/sany"
-	"purgelab/traces/internal/smt"
+	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
+	"purgelab/traces/tlc/internal/smt"
 )
 
 var proveMutants = flag.Bool("mutants", false, "prove every mutant of the specification's actions")

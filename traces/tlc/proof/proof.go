@@ -32,9 +32,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"purgelab/traces/internal/sany"
-	"purgelab/traces/internal/smt"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
+	"purgelab/traces/tlc/internal/smt"
 )
 
 // Files returns the names of the modules of the specification that have theorems.

@@ -12,17 +12,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
 )
 
 const (
-	specDir = "../../spec"
+	specDir = "../../../spec"
 	counter = "testdata/Counter.tla"
 )
 
 var (
-	findTLC = sync.OnceValues(func() (tlc.Tool, error) { return tlc.Find(context.Background(), "../../.tools", os.Stderr) })
+	findTLC = sync.OnceValues(func() (tlc.Tool, error) { return tlc.Find(context.Background(), "../../../.tools", os.Stderr) })
 	findZ3  = sync.OnceValues(func() (Z3, error) {
 		cache, err := tlc.CacheDir()
 		if err != nil {

@@ -13,10 +13,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
-	"purgelab/traces/internal/sany"
-	"purgelab/traces/internal/smt"
+	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
+	"purgelab/traces/tlc/internal/smt"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"purgelab/traces/internal/smt"
+	"purgelab/traces/tlc/internal/smt"
 )
 
 // attempt is one set of settings with which Z3 is run on a proof obligation. The settings affect

@@ -1,10 +1,10 @@
-package vectordriver
+package driver
 
 import (
 	"fmt"
 	"slices"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )

@@ -1,10 +1,10 @@
-package vectordriver
+package driver
 
 import (
 	"iter"
 	"slices"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors/adapter"
 )
 
@@ -73,7 +73,7 @@ func lastFaulted(story []exchange) exchange {
 			return x
 		}
 	}
-	panic("vectordriver: no request has reached a fault")
+	panic("driver: no request has reached a fault")
 }
 
 // movedTo returns the plan with its last fault at another of the calls.

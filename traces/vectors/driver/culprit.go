@@ -1,11 +1,11 @@
-package vectordriver
+package driver
 
 import (
 	"fmt"
 	"path"
 	"slices"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )

@@ -1,4 +1,4 @@
-package vectordriver
+package driver
 
 import (
 	"context"
@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )

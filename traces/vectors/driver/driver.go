@@ -1,4 +1,4 @@
-// Package vectordriver runs test vectors on a log through its adapter, and reports which guarantees the
+// Package driver runs test vectors on a log through its adapter, and reports which guarantees the
 // log keeps.
 //
 // The driver holds no model. It injects a fault, looks up what the adapter shows in the outcomes that TLC
@@ -10,7 +10,7 @@
 // cause.go explains a failure, and report.go sums up the results. injector.go hides who injects the faults: the adapter
 // itself, or directory.go and injection.go. filling.go lets a few cases begin just before a segment
 // rolls, and fulldisk.go adds the cases on a full disk.
-package vectordriver
+package driver
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )

@@ -1,4 +1,4 @@
-package vectordriver_test
+package driver_test
 
 import (
 	"bytes"
@@ -12,12 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/internal/vectordriver"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/suite"
-	"purgelab/linearizability/verdict"
+	"purgelab/internal/suite"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
+	"purgelab/traces/vectors/driver"
 )
 
 // storedCases has a few generated cases, so that the quick tests need no TLC.
@@ -27,7 +26,7 @@ const storedCases = "testdata/cases"
 const moreCases = "testdata/more"
 
 // altered returns the replica's adapter, with a function that changes its replies.
-func altered(t *testing.T, alter func(adapter.Request, *adapter.Reply)) vectordriver.Func {
+func altered(t *testing.T, alter func(adapter.Request, *adapter.Reply)) driver.Func {
 	answer := ownReplica(t, replica.Variants{}, "")
 	return func(q adapter.Request) adapter.Reply {
 		reply := answer(q)
@@ -37,7 +36,7 @@ func altered(t *testing.T, alter func(adapter.Request, *adapter.Reply)) vectordr
 }
 
 // without returns an adapter that does not declare some features, and fails the test if it is asked for them.
-func without(t *testing.T, a vectordriver.Func, features ...adapter.Feature) vectordriver.Func {
+func without(t *testing.T, a driver.Func, features ...adapter.Feature) driver.Func {
 	lacks := func(f adapter.Feature) bool { return slices.Contains(features, f) }
 	return func(q adapter.Request) adapter.Reply {
 		require.False(t, lacks(adapter.Snapshots) && (q.Do == adapter.Install || q.Replica != 0))
@@ -51,32 +50,32 @@ func without(t *testing.T, a vectordriver.Func, features ...adapter.Feature) vec
 	}
 }
 
-func withoutFaults(t *testing.T, a vectordriver.Func) vectordriver.Func {
+func withoutFaults(t *testing.T, a driver.Func) driver.Func {
 	return without(t, a, adapter.CrashPoints, adapter.IOErrors)
 }
 
-func status(r *vectordriver.Report, g vectors.Guarantee) vectordriver.Status {
-	return r.Guarantees[slices.IndexFunc(r.Guarantees, func(row vectordriver.Row) bool { return row.Guarantee == g })].Status
+func status(r *driver.Report, g vectors.Guarantee) driver.Status {
+	return r.Guarantees[slices.IndexFunc(r.Guarantees, func(row driver.Row) bool { return row.Guarantee == g })].Status
 }
 
 func TestReportDoesNotDependOnTheNumberOfAdapters(t *testing.T) {
 	suite.Integration(t)
 	cases := only(vectors.PurgeSuite, load(t, storedCases))
-	buggy := func() vectordriver.Adapter {
+	buggy := func() driver.Adapter {
 		return without(t, ownReplica(t, replica.Variants{}, "marker-no-dirsync"), adapter.IOErrors)
 	}
-	one := run(t, cases, vectordriver.Options{}, buggy())
-	require.Equal(t, verdict.Fail, one.Verdict)
-	require.Equal(t, one.String(), run(t, cases, vectordriver.Options{}, buggy(), buggy(), buggy()).String())
+	one := run(t, cases, driver.Options{}, buggy())
+	require.Equal(t, driver.VerdictFail, one.Verdict)
+	require.Equal(t, one.String(), run(t, cases, driver.Options{}, buggy(), buggy(), buggy()).String())
 }
 
 func TestUndeclaredFeaturesAreNotTested(t *testing.T) {
 	a := without(t, withoutFaults(t, ownReplica(t, replica.Variants{}, "")), adapter.Bookmarks, adapter.Snapshots, adapter.PowerLoss)
-	report := run(t, only(vectors.PurgeSuite, load(t, storedCases)), vectordriver.Options{}, a)
-	require.Equal(t, verdict.Pass, report.Verdict, report.String())
-	require.Equal(t, vectordriver.Held, status(report, vectors.Messages))
+	report := run(t, only(vectors.PurgeSuite, load(t, storedCases)), driver.Options{}, a)
+	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
+	require.Equal(t, driver.Held, status(report, vectors.Messages))
 	for _, g := range []vectors.Guarantee{vectors.Bookmarks, vectors.Replies, vectors.SameInstant, vectors.DurableAppends} {
-		require.Equal(t, vectordriver.NotTested, status(report, g), g)
+		require.Equal(t, driver.NotTested, status(report, g), g)
 	}
 	require.Equal(t, 1, report.LeftOut)
 	require.Contains(t, report.String(), "does not declare bookmarks, snapshots, recreate,")
@@ -84,12 +83,12 @@ func TestUndeclaredFeaturesAreNotTested(t *testing.T) {
 
 func TestEmptyDeclarationsDoNotPass(t *testing.T) {
 	cases := only(vectors.PurgeSuite, load(t, storedCases))
-	report := run(t, cases, vectordriver.Options{}, altered(t, func(_ adapter.Request, r *adapter.Reply) { r.Reached = false }))
-	require.Equal(t, verdict.Undecided, report.Verdict)
+	report := run(t, cases, driver.Options{}, altered(t, func(_ adapter.Request, r *adapter.Reply) { r.Reached = false }))
+	require.Equal(t, driver.VerdictUndecided, report.Verdict)
 	require.Contains(t, report.String(), "no run has reached the fault crash")
 
 	answer := withoutFaults(t, ownReplica(t, replica.Variants{}, ""))
-	report = run(t, cases, vectordriver.Options{}, vectordriver.Func(func(q adapter.Request) adapter.Reply {
+	report = run(t, cases, driver.Options{}, driver.Func(func(q adapter.Request) adapter.Reply {
 		if q.Do == adapter.Install {
 			return adapter.Reply{Result: adapter.Refused}
 		}
@@ -133,8 +132,8 @@ func TestWrongRepliesAreViolations(t *testing.T) {
 			}
 		},
 	} {
-		report := run(t, cases, vectordriver.Options{Waive: vectordriver.Waivable}, withoutFaults(t, altered(t, alter)))
-		require.Equal(t, verdict.Fail, report.Verdict, symptom)
+		report := run(t, cases, driver.Options{Waive: driver.Waivable}, withoutFaults(t, altered(t, alter)))
+		require.Equal(t, driver.VerdictFail, report.Verdict, symptom)
 		require.Len(t, report.Kinds, 1, report.String())
 		require.Equal(t, symptom, report.Kinds[0].Shortest.Symptom)
 	}
@@ -153,39 +152,39 @@ func TestMissingFieldsAreErrors(t *testing.T) {
 		`needs the field "start"`: func(r *adapter.Reply) { r.Start = nil },
 	} {
 		a := withoutFaults(t, altered(t, func(_ adapter.Request, r *adapter.Reply) { alter(r) }))
-		declared, err := vectordriver.Hello(t.Context(), a)
+		declared, err := driver.Hello(t.Context(), a)
 		require.NoError(t, err)
-		_, err = vectordriver.Run(t.Context(), []vectordriver.Adapter{a}, declared, cases, vectordriver.Options{})
+		_, err = driver.Run(t.Context(), []driver.Adapter{a}, declared, cases, driver.Options{})
 		require.ErrorContains(t, err, want)
 	}
 }
 
 // A replica whose every snapshot install fails must still get the faults of the steps that follow one.
 func TestEarlyFailureDoesNotHideLaterFaults(t *testing.T) {
-	cases := slices.DeleteFunc(load(t, storedCases), func(c vectordriver.Case) bool {
+	cases := slices.DeleteFunc(load(t, storedCases), func(c driver.Case) bool {
 		return c.Suite != vectors.PurgeSuite || c.Steps[1].Action != vectors.Install
 	})
 	require.NotEmpty(t, cases)
-	report := run(t, cases, vectordriver.Options{}, altered(t, func(q adapter.Request, r *adapter.Reply) {
+	report := run(t, cases, driver.Options{}, altered(t, func(q adapter.Request, r *adapter.Reply) {
 		if q.Do == adapter.Install {
 			r.Result = adapter.Error
 		}
 	}))
-	require.Equal(t, vectordriver.Violated, status(report, vectors.Opens))
+	require.Equal(t, driver.Violated, status(report, vectors.Opens))
 	require.Positive(t, report.Blocked)
 	require.Positive(t, report.Faults[0].Runs)
 }
 
 // listing is the options of a run whose failures are written to a list.
-var listing = vectordriver.Options{ListsFailures: true}
+var listing = driver.Options{ListsFailures: true}
 
 // knownFailures writes the failures of a report as an editor on Windows would, and reads them again.
-func knownFailures(t *testing.T, report *vectordriver.Report) vectordriver.Known {
+func knownFailures(t *testing.T, report *driver.Report) driver.Known {
 	var list bytes.Buffer
-	require.NoError(t, vectordriver.WriteKnown(&list, []*vectordriver.Report{report}))
+	require.NoError(t, driver.WriteKnown(&list, []*driver.Report{report}))
 	file := filepath.Join(t.TempDir(), "known.txt")
 	require.NoError(t, os.WriteFile(file, []byte("\ufeff"+strings.ReplaceAll(list.String(), "\n", "\r\n")), 0o666))
-	known, err := vectordriver.ReadKnown(file)
+	known, err := driver.ReadKnown(file)
 	require.NoError(t, err)
 	return known
 }
@@ -194,37 +193,37 @@ func TestKnownFailuresHideNoNewOne(t *testing.T) {
 	cases := only(vectors.PurgeSuite, load(t, storedCases))
 	old := without(t, withoutFaults(t, ownReplica(t, replica.Variants{}, "duplicate-purge-wipes")), adapter.PowerLoss)
 	first := run(t, cases, listing, old)
-	require.Equal(t, verdict.Fail, first.Verdict)
+	require.Equal(t, driver.VerdictFail, first.Verdict)
 
 	known := knownFailures(t, first)
-	options := vectordriver.Options{Known: known}
+	options := driver.Options{Known: known}
 
 	again := run(t, cases, options, old)
-	require.Equal(t, verdict.Pass, again.Verdict)
+	require.Equal(t, driver.VerdictPass, again.Verdict)
 	require.Contains(t, again.String(), "violated (known)")
 
 	fixed := run(t, cases, options, without(t, withoutFaults(t, ownReplica(t, replica.Variants{}, "")), adapter.PowerLoss))
-	require.Equal(t, verdict.Pass, fixed.Verdict)
+	require.Equal(t, driver.VerdictPass, fixed.Verdict)
 	require.Equal(t, len(known), fixed.Fixed)
 
 	other := run(t, cases, options, withoutFaults(t, ownReplica(t, replica.Variants{}, "marker-no-dirsync")))
-	require.Equal(t, verdict.Fail, other.Verdict)
+	require.Equal(t, driver.VerdictFail, other.Verdict)
 }
 
 // hangsInRecovery is an adapter whose every recovery times out.
-type hangsInRecovery struct{ vectordriver.Func }
+type hangsInRecovery struct{ driver.Func }
 
 func (h hangsInRecovery) Ask(ctx context.Context, q adapter.Request) (adapter.Reply, error) {
 	if q.Do == adapter.Recover {
-		return adapter.Reply{}, &vectordriver.TimeoutError{Request: q.Do, After: time.Second}
+		return adapter.Reply{}, &driver.TimeoutError{Request: q.Do, After: time.Second}
 	}
 	return h.Func.Ask(ctx, q)
 }
 
 func TestTimeoutsLeaveTheRunUndecided(t *testing.T) {
 	a := hangsInRecovery{ownReplica(t, replica.Variants{}, "")}
-	report := run(t, only(vectors.PurgeSuite, load(t, storedCases)), vectordriver.Options{}, a)
-	require.Equal(t, verdict.Undecided, report.Verdict)
+	report := run(t, only(vectors.PurgeSuite, load(t, storedCases)), driver.Options{}, a)
+	require.Equal(t, driver.VerdictUndecided, report.Verdict)
 	require.Contains(t, report.Undecided[0], `purge-009, step 5: no reply to "recover" within 1s; the requests were: append`)
 	require.Contains(t, report.Undecided, "1 of the cases did not run after 3 timeouts", "the fifth needs a re-creation")
 }
@@ -239,15 +238,15 @@ func TestKnownFailuresDoNotExcuseMissingFaults(t *testing.T) {
 		}
 	})
 	known := knownFailures(t, run(t, cases, listing, a))
-	report := run(t, cases, vectordriver.Options{Known: known}, a)
+	report := run(t, cases, driver.Options{Known: known}, a)
 	require.Positive(t, report.Blocked)
-	require.Equal(t, verdict.Undecided, report.Verdict, report.String())
+	require.Equal(t, driver.VerdictUndecided, report.Verdict, report.String())
 }
 
 func TestExitNamesTheCauseBeforeAStackDump(t *testing.T) {
 	const script = `exec 3>&1 >&2; echo starting; echo 'panic: disk on fire'; yes 'goroutine 7 [select]:' | head -n 2000; exit 2`
-	process := &vectordriver.Process{Command: []string{"sh", "-c", script}, Timeout: time.Minute}
-	_, err := vectordriver.Hello(t.Context(), process)
+	process := &driver.Process{Command: []string{"sh", "-c", script}, Timeout: time.Minute}
+	_, err := driver.Hello(t.Context(), process)
 	require.ErrorContains(t, err, ": panic: disk on fire")
 	require.NotContains(t, err.Error(), "goroutine")
 }
@@ -260,8 +259,8 @@ func TestFailureThatDoesNotRecurGetsNoCause(t *testing.T) {
 		}
 		interrupted = interrupted || r.Reached && q.Fault.Call > 0
 	})
-	report := run(t, stored(t, "delete-records-010"), vectordriver.Options{FailFast: true}, failsOnce)
-	require.Equal(t, verdict.Fail, report.Verdict)
+	report := run(t, stored(t, "delete-records-010"), driver.Options{FailFast: true}, failsOnce)
+	require.Equal(t, driver.VerdictFail, report.Verdict)
 	require.Equal(t, []string{""}, causes(report), report.String())
 	require.Contains(t, report.String(), "a second run did not fail in this way")
 }

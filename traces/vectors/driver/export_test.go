@@ -1,4 +1,4 @@
-package vectordriver
+package driver
 
 import (
 	"context"

@@ -1,9 +1,9 @@
-package vectordriver
+package driver
 
 import (
 	"slices"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors/adapter"
 )
 

@@ -1,4 +1,4 @@
-package vectordriver_test
+package driver_test
 
 import (
 	"bytes"
@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strconv"
 
-	"purgelab/cmd/internal/vectordriver"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
+	"purgelab/traces/vectors/driver"
 )
 
 // A trait is a bug of a fileLog, or a choice of its design.
@@ -279,12 +279,12 @@ func (l *fileLog) answer(q adapter.Request, other *fileLog, reply *adapter.Reply
 	return err
 }
 
-func fileAdapter(traits ...trait) vectordriver.Func {
+func fileAdapter(traits ...trait) driver.Func {
 	logs := [2]fileLog{{traits: traits}, {traits: traits}}
 	return func(q adapter.Request) adapter.Reply {
 		l, reply := &logs[q.Replica], adapter.Reply{Result: adapter.OK}
 		if q.Do == adapter.Hello {
-			reply.Suites = vectordriver.Suites
+			reply.Suites = driver.Suites
 			reply.Features = []adapter.Feature{
 				adapter.Directory, adapter.SurvivesErrors, adapter.Bookmarks, adapter.Snapshots, adapter.Recreation, adapter.DurableAppends,
 			}

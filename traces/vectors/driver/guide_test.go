@@ -1,4 +1,4 @@
-package vectordriver_test
+package driver_test
 
 import (
 	"os"
@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"purgelab/cmd/internal/doctest"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/doctest"
+	"purgelab/internal/suite"
 )
 
 // followGuide does what docs/vectors.md says, in order, in an empty directory. Only the smoke run is cut to a sample,

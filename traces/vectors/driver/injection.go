@@ -1,4 +1,4 @@
-package vectordriver
+package driver
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors/adapter"
 )
 

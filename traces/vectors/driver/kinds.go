@@ -1,10 +1,12 @@
-package vectordriver
+package driver
 
 import (
 	"context"
 	"fmt"
 	"maps"
 	"slices"
+
+	"purgelab/traces/vectors"
 )
 
 // Kind groups the failures that have the same cause. Known failures form kinds of their own.
@@ -203,4 +205,9 @@ func (g group) kind(failures []Failure) Kind {
 	}
 	k.Cases = len(violationsIn)
 	return k
+}
+
+// Violates reports whether a failure of this kind counts in the row of a guarantee.
+func (k Kind) Violates(g vectors.Guarantee) bool {
+	return slices.ContainsFunc(k.Violations, func(v Violation) bool { return v.Shortest.violates(g) })
 }

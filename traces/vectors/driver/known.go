@@ -1,4 +1,4 @@
-package vectordriver
+package driver
 
 import (
 	"bufio"
@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 	"purgelab/traces/vectors"
 )
 

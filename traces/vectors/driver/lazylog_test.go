@@ -1,4 +1,4 @@
-package vectordriver_test
+package driver_test
 
 import (
 	"slices"
@@ -6,10 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/internal/vectordriver"
-	"purgelab/linearizability/verdict"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
+	"purgelab/traces/vectors/driver"
 )
 
 // lazyLog promises as little as the waivers allow. It changes one message in each call, syncs only in a
@@ -64,14 +63,14 @@ func (l *lazyLog) losePower() {
 	l.now, l.synced = kept, kept
 }
 
-func lazyAdapter() vectordriver.Func {
+func lazyAdapter() driver.Func {
 	var logs [2]lazyLog
 	return func(q adapter.Request) adapter.Reply {
 		l, reply := &logs[q.Replica], adapter.Reply{Result: adapter.OK}
 		l.fault, l.calls = q.Fault, 0
 		switch q.Do {
 		case adapter.Hello:
-			reply.Suites = vectordriver.Suites
+			reply.Suites = driver.Suites
 			reply.Features = []adapter.Feature{
 				adapter.Bookmarks, adapter.Snapshots, adapter.Recreation, adapter.CrashPoints, adapter.PowerLoss, adapter.JournalLoss,
 			}
@@ -111,15 +110,15 @@ func lazyAdapter() vectordriver.Func {
 }
 
 // checkLazyLog requires that the log passes with its waivers, and needs each of them.
-func checkLazyLog(t *testing.T, cases []vectordriver.Case) {
+func checkLazyLog(t *testing.T, cases []driver.Case) {
 	waived := []vectors.Guarantee{vectors.DurableRemoval, vectors.AtomicRemoval, vectors.AtomicAppend, vectors.SameInstant}
-	report := run(t, cases, vectordriver.Options{Waive: waived}, lazyAdapter())
-	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+	report := run(t, cases, driver.Options{Waive: waived}, lazyAdapter())
+	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
 	for _, g := range waived {
-		require.Equal(t, vectordriver.Waived, status(report, g), g)
+		require.Equal(t, driver.Waived, status(report, g), g)
 	}
 
-	report = run(t, quick(cases), vectordriver.Options{}, lazyAdapter())
-	require.Equal(t, verdict.Fail, report.Verdict)
-	require.Equal(t, vectordriver.Held, status(report, vectors.Messages), "a case goes on after an outcome with needs")
+	report = run(t, quick(cases), driver.Options{}, lazyAdapter())
+	require.Equal(t, driver.VerdictFail, report.Verdict)
+	require.Equal(t, driver.Held, status(report, vectors.Messages), "a case goes on after an outcome with needs")
 }

@@ -1,4 +1,4 @@
-package vectordriver
+package driver
 
 import (
 	"os"
@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/powerfs"
-	"purgelab/linearizability/suite"
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/suite"
 	"purgelab/traces/vectors"
 )
 

@@ -1,11 +1,11 @@
-package vectordriver
+package driver
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 )
 
 // This file goes through the disks that a crash at one call can leave. In a log with concurrent calls, the unsynced

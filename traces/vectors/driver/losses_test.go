@@ -1,4 +1,4 @@
-package vectordriver_test
+package driver_test
 
 import (
 	"fmt"
@@ -9,17 +9,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/internal/vectordriver"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
+	"purgelab/traces/vectors/driver"
 )
 
 // recoveredLengths runs a log that writes some unsynced files before each op, as a thread might. It returns the lengths
 // that the log's own file has had at a recovery.
 func recoveredLengths(t *testing.T, hints func() []string) (lengths []int64) {
 	log, dir := fileAdapter(appendsState), ""
-	report := vectordriver.RunAsConcurrent(t, vectordriver.Func(func(q adapter.Request) adapter.Reply {
+	report := driver.RunAsConcurrent(t, driver.Func(func(q adapter.Request) adapter.Reply {
 		switch q.Do {
 		case adapter.Open:
 			dir = q.Dir
@@ -33,7 +33,7 @@ func recoveredLengths(t *testing.T, hints func() []string) (lengths []int64) {
 		}
 		return log(q)
 	}), stored(t, "delete-records-002")[0])
-	require.Equal(t, vectordriver.Held, status(report, vectors.TornWrites), report.String())
+	require.Equal(t, driver.Held, status(report, vectors.TornWrites), report.String())
 	return lengths
 }
 

@@ -1,4 +1,4 @@
-package vectordriver
+package driver
 
 import (
 	"hash/crc32"
@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors/adapter"
 )
 

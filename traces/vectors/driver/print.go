@@ -1,4 +1,4 @@
-package vectordriver
+package driver
 
 import (
 	"fmt"
@@ -6,10 +6,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"purgelab/cmd/internal/junit"
-	"purgelab/cmd/internal/text"
-	"purgelab/linearizability/verdict"
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
+	"purgelab/internal/text"
 	"purgelab/traces/vectors/adapter"
 )
 
@@ -104,7 +102,7 @@ func (r *Report) notes() [][2]string {
 
 // verdictText returns the verdict, and what the run has not reached.
 func (r *Report) verdictText() string {
-	parts, unit := []string{r.Verdict.String()}, "step"
+	parts, unit := []string{string(r.Verdict)}, "step"
 	if slices.Contains(r.Features, adapter.KillsOnly) {
 		parts[0] += ", with kills and failed calls, but no power loss"
 	} else if r.FileSystem != "" {
@@ -230,30 +228,4 @@ func (k Kind) Summary() string {
 	fmt.Fprintf(&b, "  case      %s, step %d, %s\n", f.Case, f.Step, f.Conditions)
 	fmt.Fprintf(&b, "  expected  %s\n  found     %s\n", f.Expected, f.Found)
 	return b.String()
-}
-
-// JUnit returns a test case for each guarantee, and one for each reason that leaves the run undecided. Whatever
-// was not tested, and a waived or known violation, is written as a skipped case.
-func (r *Report) JUnit() []junit.Case {
-	var cases []junit.Case
-	for _, row := range r.Guarantees {
-		c := junit.Case{Name: r.Suite + "/" + string(row.Guarantee), Verdict: verdict.Pass, NotTested: row.Status == NotTested || row.Status == Undecided}
-		if row.Shortest != nil {
-			c.Verdict, c.Known = verdict.Fail, row.New == 0
-			c.Reason = fmt.Sprintf("%s in %d of %s", row.Status, row.Broken, text.Plural(row.Tested, "case"))
-		}
-		for _, k := range r.Kinds {
-			if !k.Known && slices.ContainsFunc(k.Violations, func(v Violation) bool { return v.Shortest.violates(row.Guarantee) }) {
-				c.Output += k.String()
-			}
-		}
-		cases = append(cases, c)
-	}
-	for _, gap := range r.NotTested {
-		cases = append(cases, junit.Case{Name: r.Suite + "/" + gap.Name, NotTested: true, Output: gap.Text})
-	}
-	for _, reason := range r.Undecided {
-		cases = append(cases, junit.Case{Name: r.Suite, Verdict: verdict.Undecided, Reason: reason})
-	}
-	return cases
 }

@@ -1,4 +1,4 @@
-package vectordriver
+package driver
 
 import (
 	"bufio"
@@ -17,8 +17,8 @@ import (
 
 	jsonv1 "github.com/go-json-experiment/json/v1"
 
-	"purgelab/linearizability/powerfs"
-	"purgelab/model/excerpt"
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/excerpt"
 	"purgelab/traces/vectors/adapter"
 )
 

@@ -1,11 +1,11 @@
-package vectordriver_test
+package driver_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/internal/vectordriver"
+	"purgelab/traces/vectors/driver"
 )
 
 func TestExitErrorQuotesTheCause(t *testing.T) {
@@ -13,6 +13,6 @@ func TestExitErrorQuotesTheCause(t *testing.T) {
 		"found 2 WALs\nno space left on device":        "no space left on device",
 		"thread 'main' panicked at main.rs:3:\nno log": `thread 'main' panicked at main.rs:3:\nno log`,
 	} {
-		require.EqualError(t, &vectordriver.ExitError{Status: "exit status 1", Stderr: stderr}, "the adapter ended with exit status 1: "+want)
+		require.EqualError(t, &driver.ExitError{Status: "exit status 1", Stderr: stderr}, "the adapter ended with exit status 1: "+want)
 	}
 }

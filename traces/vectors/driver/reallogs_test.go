@@ -1,4 +1,4 @@
-package vectordriver_test
+package driver_test
 
 import (
 	"fmt"
@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/traces/vectors"
 )
 

@@ -1,4 +1,4 @@
-package vectordriver
+package driver
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors"
 )
 

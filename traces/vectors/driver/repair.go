@@ -1,10 +1,10 @@
-package vectordriver
+package driver
 
 import (
 	"context"
 	"slices"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 )
 
 // One missing fsync can show in many ways. This file supplies it, and merges the failures that then disappear.

@@ -1,10 +1,9 @@
-package vectordriver
+package driver
 
 import (
 	"fmt"
 	"slices"
 
-	"purgelab/linearizability/verdict"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )
@@ -12,7 +11,7 @@ import (
 // Report is the result of running one suite on one adapter.
 type Report struct {
 	Suite      string            `json:"suite"`
-	Verdict    verdict.Verdict   `json:"verdict"`
+	Verdict    Verdict           `json:"verdict"`
 	Features   []adapter.Feature `json:"features"`
 	Cases      int               `json:"cases"`    // those that ran
 	LeftOut    int               `json:"left_out"` // the cases that need the feature recreate
@@ -53,6 +52,16 @@ type Report struct {
 
 	failures []Failure // of the guarantees that are not waived
 }
+
+// Verdict is the result of a whole run.
+type Verdict string
+
+// The verdicts.
+const (
+	VerdictPass      Verdict = "pass"
+	VerdictFail      Verdict = "fail"
+	VerdictUndecided Verdict = "undecided"
+)
 
 // Status is the result for one guarantee.
 type Status string
@@ -168,11 +177,11 @@ func newReport(s *schedule, interrupted bool) *Report {
 		r.Faults = append(r.Faults, FaultCount{Fault: fullDisk.name, Runs: injected[fullDisk]})
 	}
 
-	r.Verdict = verdict.Pass
+	r.Verdict = VerdictPass
 	if slices.ContainsFunc(r.Guarantees, func(row Row) bool { return row.New > 0 }) {
-		r.Verdict = verdict.Fail
+		r.Verdict = VerdictFail
 	} else if len(r.Undecided) > 0 {
-		r.Verdict = verdict.Undecided
+		r.Verdict = VerdictUndecided
 	}
 	return r
 }

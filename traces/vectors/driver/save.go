@@ -1,4 +1,4 @@
-package vectordriver
+package driver
 
 import (
 	"bytes"
@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/powerfs"
-	"purgelab/model/excerpt"
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/excerpt"
 	"purgelab/traces/vectors/adapter"
 )
 

@@ -1,11 +1,11 @@
-package vectordriver
+package driver
 
 import (
 	"context"
 	"fmt"
 	"slices"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )

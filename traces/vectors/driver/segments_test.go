@@ -1,4 +1,4 @@
-package vectordriver_test
+package driver_test
 
 import (
 	"slices"
@@ -6,18 +6,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/internal/junit"
-	"purgelab/cmd/internal/vectordriver"
-	"purgelab/linearizability/suite"
-	"purgelab/linearizability/verdict"
+	"purgelab/internal/suite"
 	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/driver"
 )
 
 // runSegmentLog makes a smoke run of testdata/logs/segments.py on the case of delete-records with the given number.
-func runSegmentLog(t *testing.T, number, arguments string) *vectordriver.Report {
+func runSegmentLog(t *testing.T, number, arguments string) *driver.Report {
 	suite.Integration(t)
 	needFUSE(t)
-	o := vectordriver.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true, SegmentLimit: 4 << 20}
+	o := driver.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true, SegmentLimit: 4 << 20}
 	return runCommand(t, stored(t, "delete-records-"+number), o, pythonLog(t, "segments.py", arguments)...)
 }
 
@@ -27,7 +25,7 @@ func TestEachKindOfSegmentRolls(t *testing.T) {
 	for _, design := range []string{"1000 counts", "65536 limits-messages", "2048 rolls-at-open", "2048 rolls-at-deletion"} {
 		t.Run(design, func(t *testing.T) {
 			report := runSegmentLog(t, "002", design)
-			require.Equal(t, verdict.Pass, report.Verdict, report.String())
+			require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
 			require.NotNil(t, report.Filling, report.String())
 			require.False(t, report.NeverRolled)
 			require.Equal(t, []string{unsyncedSegment}, causes(runSegmentLog(t, "002", design+" unsynced-roll")))
@@ -39,9 +37,9 @@ func TestEachKindOfSegmentRolls(t *testing.T) {
 func TestUnsyncedRollIsOneKindOfFailure(t *testing.T) {
 	suite.Integration(t)
 	needFUSE(t)
-	var printed []vectordriver.Kind
-	o := vectordriver.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true}
-	o.Found = func(k vectordriver.Kind) { printed = append(printed, k) }
+	var printed []driver.Kind
+	o := driver.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true}
+	o.Found = func(k driver.Kind) { printed = append(printed, k) }
 	cases := stored(t, "delete-records-010", "delete-records-062")
 	report := runCommand(t, cases, o, pythonLog(t, "segments.py", "40 unsynced-roll")...)
 	require.Equal(t, []string{unsyncedSegment}, causes(report), report.String())
@@ -61,7 +59,7 @@ func TestSegmentOfTheLimitsSizeRolls(t *testing.T) {
 
 func TestFilledSegmentIsRemoved(t *testing.T) {
 	report := runSegmentLog(t, "010", "65536 frees")
-	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
 	require.False(t, report.NeverFreed)
 
 	// The message that this log loses is in the old segment only if that had room for the case's first append.
@@ -74,12 +72,12 @@ func TestSegmentThatACheckpointRemovesGetsFaults(t *testing.T) {
 	needFUSE(t)
 	// Case 062 has the same situations in fewer steps, but removes nothing before its checkpoints.
 	cases := stored(t, "delete-records-010", "delete-records-062", "delete-records-108")
-	o := vectordriver.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true}
-	smoke := func(switches string) *vectordriver.Report {
+	o := driver.Options{Waive: []vectors.Guarantee{vectors.FailedFsync}, Smoke: true}
+	smoke := func(switches string) *driver.Report {
 		return runCommand(t, cases, o, pythonLog(t, "segments.py", "2048 frees-at-checkpoint "+switches)...)
 	}
 	report := smoke("")
-	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
 	require.NotContains(t, report.String(), "removal of a segment")
 	require.Equal(t, []string{"checkpoint is interrupted after rename <n>.seg"}, causes(smoke("leaves-trash")))
 
@@ -98,7 +96,7 @@ func TestPurgeRemovesTheFilling(t *testing.T) {
 	needFUSE(t)
 	o := onAFullDisk(vectors.FailedFsync, vectors.FreesWhenFull)
 	report := runCommand(t, stored(t, "purge-017"), o, pythonLog(t, "segments.py", "2048 purges")...)
-	require.Equal(t, verdict.Pass, report.Verdict, report.String())
+	require.Equal(t, driver.VerdictPass, report.Verdict, report.String())
 	require.NotNil(t, report.Filling)
 
 	o.FullDisk, o.FailFast = false, true
@@ -118,7 +116,7 @@ func TestPassSaysThatNoSegmentHasRolled(t *testing.T) {
 	require.Nil(t, report.Filling)
 	require.Regexp(t, `verdict +pass, .*; no append has created a further file; no removal has freed a file`, report.String())
 	for _, name := range []string{"features", "segment-roll", "segment-removal"} {
-		require.True(t, slices.ContainsFunc(report.JUnit(), func(c junit.Case) bool { return c.Name == "delete-records/"+name && c.NotTested }), name)
+		require.True(t, slices.ContainsFunc(report.NotTested, func(g driver.Gap) bool { return g.Name == name }), name)
 	}
 	require.Contains(t, report.String(), "--segment-limit raises")
 }

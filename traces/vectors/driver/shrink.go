@@ -1,4 +1,4 @@
-package vectordriver
+package driver
 
 import (
 	"cmp"
@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )

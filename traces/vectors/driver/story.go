@@ -1,4 +1,4 @@
-package vectordriver
+package driver
 
 import (
 	"cmp"
@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/cmd/internal/text"
-	"purgelab/linearizability/powerfs"
-	"purgelab/model/excerpt"
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/excerpt"
+	"purgelab/internal/text"
 	"purgelab/traces/vectors"
 	"purgelab/traces/vectors/adapter"
 )

@@ -1,4 +1,4 @@
-package vectordriver_test
+package driver_test
 
 import (
 	"bytes"
@@ -13,15 +13,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/internal/tracefiles"
-	"purgelab/cmd/internal/vectordriver"
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
-	"purgelab/linearizability/suite"
-	"purgelab/linearizability/verdict"
+	"purgelab/internal/suite"
 	"purgelab/traces/replay"
 	"purgelab/traces/tlc"
 	"purgelab/traces/vectors"
+	"purgelab/traces/vectors/driver"
 )
 
 // wantDigest identifies the text of both suites. After changing them on purpose, take the new value from the
@@ -31,21 +29,21 @@ const wantDigest = "81695206832dc2e0"
 // cacheDir keeps the generated files, so that the end-to-end tests need not run TLC again.
 func cacheDir() string { return suite.ToolPath("vectors-2") }
 
-func load(t *testing.T, paths ...string) []vectordriver.Case {
-	files, err := vectordriver.Files(paths)
+func load(t *testing.T, paths ...string) []driver.Case {
+	files, err := driver.Files(paths)
 	require.NoError(t, err)
-	cases, err := vectordriver.Load(files, func(*vectors.Case) bool { return true })
+	cases, err := driver.Load(files, func(*vectors.Case) bool { return true })
 	require.NoError(t, err)
 	return cases
 }
 
-func textOf(t *testing.T, c vectordriver.Case) string {
+func textOf(t *testing.T, c driver.Case) string {
 	var text bytes.Buffer
 	require.NoError(t, c.Write(&text))
 	return text.String()
 }
 
-func digest(t *testing.T, cases []vectordriver.Case) string {
+func digest(t *testing.T, cases []driver.Case) string {
 	hash := sha256.New()
 	for _, c := range cases {
 		require.NoError(t, c.Write(hash))
@@ -54,7 +52,7 @@ func digest(t *testing.T, cases []vectordriver.Case) string {
 }
 
 // bothSuites holds the cases of the cache once a test has read them.
-var bothSuites []vectordriver.Case
+var bothSuites []driver.Case
 
 // generate writes both suites into the cache. If deleteRecords is not empty, it is a directory that already has that suite.
 func generate(t *testing.T, deleteRecords string) {
@@ -62,12 +60,12 @@ func generate(t *testing.T, deleteRecords string) {
 	require.NoError(t, err)
 	require.NoError(t, os.RemoveAll(cacheDir()))
 	require.NoError(t, os.MkdirAll(cacheDir(), 0o777))
-	for _, name := range vectordriver.Suites {
+	for _, name := range driver.Suites {
 		if name == vectors.DeleteRecordsSuite && deleteRecords != "" {
 			err = os.CopyFS(cacheDir(), os.DirFS(deleteRecords))
 		} else {
 			gen := vectors.Generator{Tool: tool, Spec: "../../../spec"}
-			_, err = tracefiles.WriteVectors(t.Context(), gen, name, cacheDir())
+			_, err = gen.WriteSuite(t.Context(), name, cacheDir())
 		}
 		require.NoError(t, err)
 		require.Less(t, cachedBytes(t, name), int64(3<<20), "a suite must stay small enough to commit")
@@ -88,10 +86,10 @@ func cachedBytes(t *testing.T, suite string) (total int64) {
 }
 
 // generated returns all cases of a suite.
-func generated(t *testing.T, name string) []vectordriver.Case {
+func generated(t *testing.T, name string) []driver.Case {
 	if bothSuites == nil {
-		if files, err := vectordriver.Files([]string{cacheDir()}); err == nil {
-			bothSuites, _ = vectordriver.Load(files, func(*vectors.Case) bool { return true })
+		if files, err := driver.Files([]string{cacheDir()}); err == nil {
+			bothSuites, _ = driver.Load(files, func(*vectors.Case) bool { return true })
 		}
 		if digest(t, bothSuites) != wantDigest {
 			generate(t, "")
@@ -100,17 +98,17 @@ func generated(t *testing.T, name string) []vectordriver.Case {
 	return only(name, bothSuites)
 }
 
-func only(name string, cases []vectordriver.Case) []vectordriver.Case {
-	return slices.DeleteFunc(slices.Clone(cases), func(c vectordriver.Case) bool { return c.Suite != name })
+func only(name string, cases []driver.Case) []driver.Case {
+	return slices.DeleteFunc(slices.Clone(cases), func(c driver.Case) bool { return c.Suite != name })
 }
 
-func quick(cases []vectordriver.Case) []vectordriver.Case {
-	return slices.DeleteFunc(slices.Clone(cases), func(c vectordriver.Case) bool { return !c.Quick })
+func quick(cases []driver.Case) []driver.Case {
+	return slices.DeleteFunc(slices.Clone(cases), func(c driver.Case) bool { return !c.Quick })
 }
 
 // every returns every nth case.
-func every(n int, cases []vectordriver.Case) []vectordriver.Case {
-	var some []vectordriver.Case
+func every(n int, cases []driver.Case) []driver.Case {
+	var some []driver.Case
 	for i := n / 2; i < len(cases); i += n {
 		some = append(some, cases[i])
 	}
@@ -118,7 +116,7 @@ func every(n int, cases []vectordriver.Case) []vectordriver.Case {
 }
 
 // sample returns every nth case, or all of them in the nightly suite.
-func sample(n int, cases []vectordriver.Case) []vectordriver.Case {
+func sample(n int, cases []driver.Case) []driver.Case {
 	if suite.Exhaustive() {
 		return cases
 	}
@@ -128,11 +126,11 @@ func sample(n int, cases []vectordriver.Case) []vectordriver.Case {
 // testSegmentLimit keeps the search for a roll short in the logs that have none.
 const testSegmentLimit = 128 << 10
 
-func run(t *testing.T, cases []vectordriver.Case, o vectordriver.Options, adapters ...vectordriver.Adapter) *vectordriver.Report {
-	declared, err := vectordriver.Hello(t.Context(), adapters[0])
+func run(t *testing.T, cases []driver.Case, o driver.Options, adapters ...driver.Adapter) *driver.Report {
+	declared, err := driver.Hello(t.Context(), adapters[0])
 	require.NoError(t, err)
 	o.SegmentLimit = cmp.Or(o.SegmentLimit, testSegmentLimit)
-	report, err := vectordriver.Run(t.Context(), adapters, declared, cases, o)
+	report, err := driver.Run(t.Context(), adapters, declared, cases, o)
 	require.NoError(t, err)
 	return report
 }
@@ -140,13 +138,13 @@ func run(t *testing.T, cases []vectordriver.Case, o vectordriver.Options, adapte
 // timeout is the time that an adapter has for each reply.
 const timeout = 5 * time.Minute
 
-func runCommand(t *testing.T, cases []vectordriver.Case, o vectordriver.Options, command ...string) *vectordriver.Report {
-	process := &vectordriver.Process{Command: command, Timeout: timeout}
+func runCommand(t *testing.T, cases []driver.Case, o driver.Options, command ...string) *driver.Report {
+	process := &driver.Process{Command: command, Timeout: timeout}
 	defer process.Close()
 	return run(t, cases, o, process)
 }
 
-func ownReplica(t *testing.T, variants replica.Variants, bug string) vectordriver.Func {
+func ownReplica(t *testing.T, variants replica.Variants, bug string) driver.Func {
 	defects, err := defect.Parse(bug)
 	require.NoError(t, err)
 	return replay.NewVectorAdapter(variants, defects)
@@ -175,19 +173,19 @@ func TestGeneratedSuites(t *testing.T) {
 		}
 	})
 	t.Run("waivers cover a lazy log", func(t *testing.T) {
-		for _, name := range vectordriver.Suites {
+		for _, name := range driver.Suites {
 			checkLazyLog(t, sample(5, generated(t, name)))
 		}
 	})
 	t.Run("the replica passes", func(t *testing.T) {
-		for _, name := range vectordriver.Suites {
+		for _, name := range driver.Suites {
 			cases, variants := sample(59, generated(t, name)), []replica.Variants{{}}
 			if name == vectors.PurgeSuite && suite.Exhaustive() {
 				variants = append(variants, replica.Variants{InPlace: true})
 			}
 			for _, v := range variants {
-				report := run(t, cases, vectordriver.Options{}, ownReplica(t, v, ""), ownReplica(t, v, ""))
-				require.Equal(t, verdict.Pass, report.Verdict, "%+v\n%s", v, report)
+				report := run(t, cases, driver.Options{}, ownReplica(t, v, ""), ownReplica(t, v, ""))
+				require.Equal(t, driver.VerdictPass, report.Verdict, "%+v\n%s", v, report)
 			}
 		}
 	})
@@ -202,8 +200,8 @@ func TestGeneratedSuites(t *testing.T) {
 	} {
 		t.Run(bug, func(t *testing.T) {
 			a := withoutFaults(t, ownReplica(t, replica.Variants{}, bug))
-			require.True(t, slices.ContainsFunc(quick(generated(t, name)), func(c vectordriver.Case) bool {
-				return run(t, []vectordriver.Case{c}, vectordriver.Options{}, a).Verdict == verdict.Fail
+			require.True(t, slices.ContainsFunc(quick(generated(t, name)), func(c driver.Case) bool {
+				return run(t, []driver.Case{c}, driver.Options{}, a).Verdict == driver.VerdictFail
 			}), "the quick run passes")
 		})
 	}

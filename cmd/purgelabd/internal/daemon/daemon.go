@@ -17,13 +17,13 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/go-hclog"
 
-	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/httpapi"
 	"purgelab/cmd/purgelabd/internal/kafkaapi"
 	"purgelab/cmd/purgelabd/internal/listen"
 	"purgelab/cmd/purgelabd/internal/metrics"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/storage"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 )
 
 // drainTimeout is how long Close waits for the requests in progress.
@@ -38,7 +38,7 @@ func (e usageError) Unwrap() []error { return []error{e.error, ErrUsage} }
 
 // Daemon is a running node.
 type Daemon struct {
-	Broker *broker.Broker
+	Broker *server.Broker
 	// HTTP and Kafka are the advertised addresses. Kafka is empty if that API is off.
 	HTTP, Kafka string
 
@@ -74,7 +74,7 @@ func Start(ctx context.Context, f *Flags, out io.Writer) (*Daemon, error) {
 	return d, nil
 }
 
-func (d *Daemon) start(ctx context.Context, config broker.Config) (err error) {
+func (d *Daemon) start(ctx context.Context, config server.Config) (err error) {
 	f := &d.flags
 	httpListener, err := d.listen("--http", f.http, &f.advertiseHTTP)
 	if err != nil {
@@ -123,7 +123,7 @@ func (d *Daemon) start(ctx context.Context, config broker.Config) (err error) {
 }
 
 // openBroker opens the broker with its database and its trace file, if the flags name them.
-func (d *Daemon) openBroker(ctx context.Context, config broker.Config) (err error) {
+func (d *Daemon) openBroker(ctx context.Context, config server.Config) (err error) {
 	if url := d.flags.storage; url != "" {
 		db := &storage.Deferred{URL: url}
 		config.Store, config.StoreKind, d.closers = db, storage.Kind(url), append(d.closers, db.Close)
@@ -136,7 +136,7 @@ func (d *Daemon) openBroker(ctx context.Context, config broker.Config) (err erro
 		}
 	}
 	if path := d.flags.trace; path != "" {
-		file, failed := broker.OpenTraceFile(path)
+		file, failed := server.OpenTraceFile(path)
 		if failed != nil {
 			return fmt.Errorf("--trace: %w", failed)
 		}
@@ -150,7 +150,7 @@ func (d *Daemon) openBroker(ctx context.Context, config broker.Config) (err erro
 	if d.flags.Configure != nil {
 		d.flags.Configure(&config)
 	}
-	if d.Broker, err = broker.Open(config); err != nil {
+	if d.Broker, err = server.Open(config); err != nil {
 		return err
 	}
 	d.closers = append(d.closers, d.Broker.Close)

@@ -13,12 +13,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/pflag"
 
-	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/listen"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/impl/defect"
 	"purgelab/impl/host"
 	"purgelab/impl/replica"
-	"purgelab/model/spelling"
+	"purgelab/internal/spelling"
 )
 
 // StorageVariable is the environment variable that replaces --storage. Unlike a flag, it
@@ -38,7 +38,7 @@ const off = "off"
 // Flags are the settings of a node, as its command line gives them.
 type Flags struct {
 	// Configure, if not nil, edits the broker's configuration last. Tests inject faults with it.
-	Configure func(*broker.Config)
+	Configure func(*server.Config)
 
 	data, storage, acceptStorage string
 
@@ -115,7 +115,7 @@ func NewFlags(fs *pflag.FlagSet) *Flags {
 
 // complete validates the flags and fills in the defaults that depend on other flags. It
 // opens no socket and writes no file.
-func (f *Flags) complete() (c broker.Config, s listen.Security, err error) {
+func (f *Flags) complete() (c server.Config, s listen.Security, err error) {
 	f.storage = cmp.Or(f.storage, os.Getenv(StorageVariable))
 	if err := cmp.Or(f.checkValues(), f.completeCluster()); err != nil {
 		return c, s, err
@@ -129,7 +129,7 @@ func (f *Flags) complete() (c broker.Config, s listen.Security, err error) {
 	if f.compactKeep < 0 {
 		f.compactKeep = f.compactOps / 10
 	}
-	c = broker.Config{
+	c = server.Config{
 		Dir: f.data, AcceptStore: f.acceptStorage, ID: f.id, Peers: f.peers, PeerTLS: s.TLS, Tick: f.timers.tick,
 		JournalBytes: f.fileKiB << 10, SegmentBytes: f.fileKiB << 10, ReserveBytes: int64(f.reserveMiB) << 20,
 		Compact: replica.Compaction{Ops: f.compactOps, Bytes: int64(f.compactMiB) << 20, Keep: f.compactKeep},

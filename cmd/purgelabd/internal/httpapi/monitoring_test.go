@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/servertest"
 )
 
@@ -118,7 +118,7 @@ func TestRollOnReadiness(t *testing.T) {
 		topic, ok := n.Broker.Topic("t")
 		require.True(t, ok)
 		p := topic.Partitions[0]
-		require.Equal(t, broker.Serving, p.State)
+		require.Equal(t, server.Serving, p.State)
 		require.EqualValues(t, records, p.End)
 		require.EqualValues(t, 1, p.Incarnation)
 	}
@@ -133,7 +133,7 @@ func head(t *testing.T, addr, path string) (status int) {
 
 func TestCreatingATopicKeepsTheNodeReady(t *testing.T) {
 	n := servertest.Start(t, servertest.Options{}).Nodes[0]
-	_, err := n.Broker.CreateTopic(t.Context(), broker.TopicConfig{Name: "t", Partitions: 8})
+	_, err := n.Broker.CreateTopic(t.Context(), server.TopicConfig{Name: "t", Partitions: 8})
 	require.NoError(t, err)
 	for _, path := range []string{"/readyz", "/livez", "/metrics", "/v1/status"} {
 		require.Equal(t, 200, head(t, n.HTTP, path), path)

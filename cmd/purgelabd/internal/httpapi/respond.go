@@ -13,8 +13,8 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/listen"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/model/op"
 )
 
@@ -118,17 +118,17 @@ func classify(err error) failure {
 		return badRequest("%v", err).withStatus(http.StatusRequestEntityTooLarge)
 	case errors.Is(err, listen.ErrOverloaded):
 		return refuse(op.Transient, "%v; try again", err)
-	case errors.Is(err, broker.ErrNotReady):
+	case errors.Is(err, server.ErrNotReady):
 		return refuse(op.NotReady, "%v; try again", err)
-	case errors.Is(err, broker.ErrInvalid):
+	case errors.Is(err, server.ErrInvalid):
 		return badRequest("%v", err)
-	case errors.Is(err, broker.ErrUnknownTopic):
+	case errors.Is(err, server.ErrUnknownTopic):
 		return refuse(op.UnknownPartition, "the topic does not exist")
-	case errors.Is(err, broker.ErrUnknownLeftover):
+	case errors.Is(err, server.ErrUnknownLeftover):
 		return refuse(op.NotFound, "this node has no such leftover; /v1/leftovers lists them")
-	case errors.Is(err, broker.ErrTopicExists):
+	case errors.Is(err, server.ErrTopicExists):
 		return conflict("topic-exists")
-	case errors.Is(err, broker.ErrNotSealed):
+	case errors.Is(err, server.ErrNotSealed):
 		return conflict("not-sealed")
 	}
 	return failure{outcome{

@@ -19,9 +19,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/listen"
 	"purgelab/cmd/purgelabd/internal/metrics"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
@@ -36,7 +36,7 @@ const (
 
 // Config describes a Server. All fields are required.
 type Config struct {
-	Broker  *broker.Broker
+	Broker  *server.Broker
 	Budget  *listen.Budget
 	Metrics *metrics.Registry
 	// Timeout bounds the wait for a request's headers, and for the broker's answer. A client

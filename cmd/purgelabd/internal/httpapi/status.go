@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
 )
 
 type node struct {

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"net/http"
 
-	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/kafkaapi"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
@@ -42,7 +42,7 @@ type topicResponse struct {
 	topic
 }
 
-func describe(t broker.Topic) topic {
+func describe(t server.Topic) topic {
 	d := topic{
 		Name: t.Name, Design: t.Design.String(), CompactOnly: t.CompactOnly,
 		Messages: t.Policy.Messages.String(), Bookmarks: t.Policy.Bookmarks.String(),
@@ -57,7 +57,7 @@ func describe(t broker.Topic) topic {
 	return d
 }
 
-func describeAll(topics []broker.Topic) (all []topic) {
+func describeAll(topics []server.Topic) (all []topic) {
 	for _, t := range topics {
 		all = append(all, describe(t))
 	}
@@ -90,7 +90,7 @@ func (s *Server) getTopic(c *call) (response, error) {
 	}
 	t, ok := s.config.Broker.Topic(c.PathValue("topic"))
 	if !ok {
-		return nil, broker.ErrUnknownTopic
+		return nil, server.ErrUnknownTopic
 	}
 	return topicResponse{success, describe(t)}, nil
 }
@@ -112,10 +112,10 @@ func (s *Server) createTopic(c *call) (response, error) {
 	return r, err
 }
 
-func parseTopic(name string, body []byte, policy replica.Policy) (broker.TopicConfig, error) {
-	config := broker.TopicConfig{Name: name, Policy: &policy}
+func parseTopic(name string, body []byte, policy replica.Policy) (server.TopicConfig, error) {
+	config := server.TopicConfig{Name: name, Policy: &policy}
 	_, err := decode(body, fields{
-		"partitions":   integer(&config.Partitions, 1, broker.MaxPartitions),
+		"partitions":   integer(&config.Partitions, 1, server.MaxPartitions),
 		"design":       optional(&config.Design, replica.ParseDesign),
 		"messages":     text(&policy.Messages, replica.ParseDurability),
 		"bookmarks":    text(&policy.Bookmarks, replica.ParseDurability),

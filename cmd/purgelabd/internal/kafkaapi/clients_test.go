@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"purgelab/cmd/purgelabd/internal/servertest"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // spawn starts a program and calls line for each line of its output. The returned functions stop

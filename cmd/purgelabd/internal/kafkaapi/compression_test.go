@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"purgelab/cmd/purgelabd/internal/listen"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/group"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
@@ -255,8 +255,8 @@ func (c *coordinator) refuseWaiting(refusal *kerr.Error) {
 func (s *Server) createOffsetsTopic(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	config := broker.TopicConfig{Name: OffsetsTopic, Internal: true, Design: new(replica.Advance), Policy: &replica.Policy{Messages: replica.Persisted}}
-	if _, err := s.broker.CreateTopic(ctx, config); err != nil && !errors.Is(err, broker.ErrTopicExists) {
+	config := server.TopicConfig{Name: OffsetsTopic, Internal: true, Design: new(replica.Advance), Policy: &replica.Policy{Messages: replica.Persisted}}
+	if _, err := s.broker.CreateTopic(ctx, config); err != nil && !errors.Is(err, server.ErrTopicExists) {
 		s.log.Warn("failed to create the offsets topic; consumer groups are unavailable", "error", err)
 		return refuse(kerr.CoordinatorNotAvailable, "cannot create %s: %v", OffsetsTopic, err)
 	}

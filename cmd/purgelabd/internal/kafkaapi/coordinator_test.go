@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/kafkaapi"
 	"purgelab/cmd/purgelabd/internal/listen"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/impl/replica"
 	"purgelab/impl/vfs"
@@ -133,7 +133,7 @@ func (f watchedFile) WriteAt(label vfs.Label, p []byte, at int64) (int, error) {
 func TestStalledAppendSparesSessions(t *testing.T) {
 	const session, ordinary = 6 * time.Second, 400 * time.Millisecond
 	var elapsed, delay atomic.Int64 // time passes only in the append of a commit to the group "slow"
-	node := servertest.Start(t, servertest.Options{Configure: func(c *broker.Config) {
+	node := servertest.Start(t, servertest.Options{Configure: func(c *server.Config) {
 		c.WrapDisk = func(fs vfs.FS) vfs.FS {
 			return watchedDisk{fs, func(p []byte) {
 				if bytes.Contains(p, []byte("slow")) {
@@ -174,7 +174,7 @@ func TestCommitsOfVersion1AreRead(t *testing.T) {
 	w := dial(t, n.Kafka)
 	w.create("t", 1)
 	topic, _ := n.Broker.Topic("t")
-	_, err := n.Broker.CreateTopic(t.Context(), broker.TopicConfig{Name: kafkaapi.OffsetsTopic, Design: new(replica.Advance)})
+	_, err := n.Broker.CreateTopic(t.Context(), server.TopicConfig{Name: kafkaapi.OffsetsTopic, Design: new(replica.Advance)})
 	require.NoError(t, err)
 	w.awaitTopic(kafkaapi.OffsetsTopic, 1)
 	record := kbin.AppendUint32(kbin.AppendString(kbin.AppendInt64([]byte{1}, -1), "g"), topic.ID)

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/impl/vfs"
 )
@@ -53,7 +53,7 @@ func (f unsyncableFile) Sync(label vfs.Label) error {
 // A DeleteRecords request answers each partition separately, so one whose disk fails does not fail the others.
 func TestStorageErrorInDeleteRecordsSparesTheOtherPartition(t *testing.T) {
 	var broken atomic.Bool
-	n := servertest.Start(t, servertest.Options{Configure: func(c *broker.Config) {
+	n := servertest.Start(t, servertest.Options{Configure: func(c *server.Config) {
 		c.WrapDisk = func(disk vfs.FS) vfs.FS { return unsyncableJournal{disk, &broken} }
 	}}).Nodes[0]
 	w := dial(t, n.Kafka)

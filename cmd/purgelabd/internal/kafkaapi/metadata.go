@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/listen"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/impl/replica"
 )
 
@@ -48,7 +48,7 @@ func (r *request) metadata(req *kmsg.MetadataRequest, resp *kmsg.MetadataRespons
 			err = kerr.LeaderNotAvailable
 		}
 		if err != nil {
-			t = broker.Topic{Name: *asked.Topic}
+			t = server.Topic{Name: *asked.Topic}
 		}
 		topic := describeTopic(t, resp.Brokers)
 		topic.ErrorCode = codeOf(err)
@@ -58,20 +58,20 @@ func (r *request) metadata(req *kmsg.MetadataRequest, resp *kmsg.MetadataRespons
 
 // createOnFirstUse auto-creates a topic, with one partition, when a Metadata request names one that
 // does not exist.
-func (r *request) createOnFirstUse(ctx context.Context, name string) (broker.Topic, error) {
-	config := broker.TopicConfig{Name: name, Design: new(replica.Advance)}
+func (r *request) createOnFirstUse(ctx context.Context, name string) (server.Topic, error) {
+	config := server.TopicConfig{Name: name, Design: new(replica.Advance)}
 	if err := config.Validate(); err != nil {
-		return broker.Topic{}, topicError(err)
+		return server.Topic{}, topicError(err)
 	}
 	if name == OffsetsTopic {
-		return broker.Topic{}, kerr.UnknownTopicOrPartition
+		return server.Topic{}, kerr.UnknownTopicOrPartition
 	}
 	if r.broker.Room() == 0 { // clients ask again and again, and each attempt would be journaled
 		r.log.Warn("cannot create a topic on first use", "topic", name, "error", errPartitionLimit)
-		return broker.Topic{}, kerr.UnknownTopicOrPartition
+		return server.Topic{}, kerr.UnknownTopicOrPartition
 	}
-	if _, err := r.broker.CreateTopic(ctx, config); err != nil && !errors.Is(err, broker.ErrTopicExists) {
-		return broker.Topic{}, errUndecided
+	if _, err := r.broker.CreateTopic(ctx, config); err != nil && !errors.Is(err, server.ErrTopicExists) {
+		return server.Topic{}, errUndecided
 	}
 	r.awaitLeaders(ctx, name)
 	return r.topic(name)
@@ -97,7 +97,7 @@ func (r *request) describeCluster(req *kmsg.DescribeClusterRequest, resp *kmsg.D
 	resp.ErrorCode, resp.ErrorMessage = codeOf(err), messageOf(err)
 }
 
-func clusterID(status broker.Status) *string {
+func clusterID(status server.Status) *string {
 	if status.Cluster == 0 {
 		return nil
 	}
@@ -105,7 +105,7 @@ func clusterID(status broker.Status) *string {
 }
 
 // reachable lists this node and the nodes connected to it.
-func reachable(status broker.Status) (brokers []kmsg.MetadataResponseBroker) {
+func reachable(status server.Status) (brokers []kmsg.MetadataResponseBroker) {
 	for _, n := range status.Nodes {
 		if host, port, err := listen.Split(n.KafkaAddr); err == nil && (n.Connected || n.ID == status.ID) {
 			brokers = append(brokers, kmsg.MetadataResponseBroker{NodeID: int32(n.ID), Host: host, Port: int32(port)})
@@ -114,7 +114,7 @@ func reachable(status broker.Status) (brokers []kmsg.MetadataResponseBroker) {
 	return brokers
 }
 
-func describeTopic(t broker.Topic, brokers []kmsg.MetadataResponseBroker) kmsg.MetadataResponseTopic {
+func describeTopic(t server.Topic, brokers []kmsg.MetadataResponseBroker) kmsg.MetadataResponseTopic {
 	topic := kmsg.NewMetadataResponseTopic()
 	topic.Topic, topic.IsInternal = &t.Name, t.Name == OffsetsTopic
 	for _, p := range t.Partitions {

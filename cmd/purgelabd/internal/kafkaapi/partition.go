@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
 )
@@ -40,7 +40,7 @@ type target struct {
 	compactOnly bool
 }
 
-func targetOf(t broker.Topic, index int32) target {
+func targetOf(t server.Topic, index int32) target {
 	return target{partition{t.Name, index}, t.Partitions[index].Incarnation, t.CompactOnly}
 }
 
@@ -50,11 +50,11 @@ var errUndecided = refuse(kerr.NotLeaderForPartition, "this node cannot reach a 
 
 // topic looks up the named topic. It fails if the topic is unknown, or if Kafka clients may not use
 // it.
-func (r *request) topic(name string) (broker.Topic, error) { return r.topicOf(partition{name, 0}) }
+func (r *request) topic(name string) (server.Topic, error) { return r.topicOf(partition{name, 0}) }
 
 // topicOf returns the topic of a partition, if Kafka clients may use it. Before it reports an
 // unknown topic, the node refreshes its metadata, because another node may have just created it.
-func (r *request) topicOf(p partition) (broker.Topic, error) {
+func (r *request) topicOf(p partition) (server.Topic, error) {
 	t, _ := r.broker.Topic(p.topic)
 	if p.index >= int32(len(t.Partitions)) {
 		if r.sync() != nil {
@@ -91,7 +91,7 @@ func (c *conn) catchUp() error {
 }
 
 // submit starts a request on the local replica.
-func (s *Server) submit(to target, req *op.Request) *broker.Call {
+func (s *Server) submit(to target, req *op.Request) *server.Call {
 	req.Incarnation = to.incarnation
 	return s.broker.Submit(to.topic, int(to.index), req)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/listen"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/model/op"
 )
 
@@ -41,7 +41,7 @@ type producedBatch struct {
 	header [batchHeaderBytes]byte // set even if the batch was skipped
 	raw    []byte
 	append *op.Request
-	call   *broker.Call
+	call   *server.Call
 	reply  op.Reply
 	err    error
 }
@@ -137,7 +137,7 @@ func (c *conn) resume(ctx context.Context, b *producedBatch) {
 	}
 	if b.err == nil {
 		delete(c.afterFailure, b.partition)
-	} else if len(c.afterFailure) < broker.MaxPartitions && len(b.topic) <= broker.MaxNameBytes {
+	} else if len(c.afterFailure) < server.MaxPartitions && len(b.topic) <= server.MaxNameBytes {
 		c.afterFailure[b.partition] = next
 	}
 }

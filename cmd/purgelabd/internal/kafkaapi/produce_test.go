@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/impl/replica"
 )
@@ -97,7 +97,7 @@ func TestHTTPSharesTheLog(t *testing.T) {
 
 func TestOtherDesignsAreNotServed(t *testing.T) {
 	n := servertest.Start(t, servertest.Options{}).Nodes[0]
-	_, err := n.Broker.CreateTopic(t.Context(), broker.TopicConfig{Name: "t", Design: new(replica.Ordered)})
+	_, err := n.Broker.CreateTopic(t.Context(), server.TopicConfig{Name: "t", Design: new(replica.Ordered)})
 	require.NoError(t, err)
 	w := dial(t, n.Kafka)
 	require.Empty(t, w.do(&kmsg.MetadataRequest{}).(*kmsg.MetadataResponse).Topics)

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/cmd/purgelabd/internal/servertest"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // These tests run other people's programs. `make test-e2e SERVERS=kafka-clients` installs them.

@@ -26,14 +26,14 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/listen"
 	"purgelab/cmd/purgelabd/internal/metrics"
+	"purgelab/cmd/purgelabd/internal/server"
 )
 
 // Config is what a Server needs. Broker and Budget are required.
 type Config struct {
-	Broker  *broker.Broker
+	Broker  *server.Broker
 	Budget  *listen.Budget
 	Metrics *metrics.Registry
 	Logger  hclog.Logger
@@ -46,7 +46,7 @@ type Config struct {
 
 // Server answers Kafka clients on behalf of one node.
 type Server struct {
-	broker          *broker.Broker
+	broker          *server.Broker
 	budget          *listen.Budget
 	metrics         *metrics.Registry
 	log             hclog.Logger

@@ -12,14 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/impl/replica"
 )
 
 var (
 	errInternalTopic  = refuse(kerr.InvalidTopicException, "the topic %s is internal", OffsetsTopic)
 	errRepeatedName   = refuse(kerr.InvalidRequest, "the request names the topic twice")
-	errPartitionLimit = refuse(kerr.InvalidPartitions, "the cluster would have more than %d partitions", broker.MaxPartitions)
+	errPartitionLimit = refuse(kerr.InvalidPartitions, "the cluster would have more than %d partitions", server.MaxPartitions)
 )
 
 func (r *request) createTopics(req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) {
@@ -63,7 +63,7 @@ func (r *request) validateTopic(name string, partitions int) error {
 		return err
 	}
 	if _, exists := r.broker.Topic(name); exists {
-		return broker.ErrTopicExists
+		return server.ErrTopicExists
 	}
 	if partitions > r.broker.Room() {
 		return errPartitionLimit
@@ -94,7 +94,7 @@ func (s *Server) awaitLeaders(ctx context.Context, topics ...string) {
 	defer cancel()
 	for len(topics) > 0 && ctx.Err() == nil {
 		t, _ := s.broker.Topic(topics[0])
-		if slices.ContainsFunc(t.Partitions, func(p broker.Partition) bool { return p.Leader == 0 || p.State != broker.Serving }) {
+		if slices.ContainsFunc(t.Partitions, func(p server.Partition) bool { return p.Leader == 0 || p.State != server.Serving }) {
 			time.Sleep(5 * time.Millisecond)
 		} else {
 			topics = topics[1:]
@@ -105,8 +105,8 @@ func (s *Server) awaitLeaders(ctx context.Context, topics ...string) {
 // topicConfig converts one topic of a CreateTopics request to the broker's configuration. It refuses
 // every setting that the server would not honour. It accepts a replication factor below the number
 // of nodes, although every node will still hold every partition.
-func topicConfig(t kmsg.CreateTopicsRequestTopic, nodes int) (broker.TopicConfig, error) {
-	c := broker.TopicConfig{Name: t.Topic, Partitions: max(int(t.NumPartitions), 1), Design: new(replica.Advance)}
+func topicConfig(t kmsg.CreateTopicsRequestTopic, nodes int) (server.TopicConfig, error) {
+	c := server.TopicConfig{Name: t.Topic, Partitions: max(int(t.NumPartitions), 1), Design: new(replica.Advance)}
 	switch {
 	case t.Topic == OffsetsTopic:
 		return c, errInternalTopic
@@ -169,13 +169,13 @@ func topicError(err error) error {
 	}
 	code := kerr.RequestTimedOut
 	switch {
-	case errors.Is(err, broker.ErrTopicExists):
+	case errors.Is(err, server.ErrTopicExists):
 		code = kerr.TopicAlreadyExists
-	case errors.Is(err, broker.ErrUnknownTopic):
+	case errors.Is(err, server.ErrUnknownTopic):
 		code = kerr.UnknownTopicOrPartition
-	case errors.Is(err, broker.ErrInvalidName):
+	case errors.Is(err, server.ErrInvalidName):
 		code = kerr.InvalidTopicException
-	case errors.Is(err, broker.ErrInvalid):
+	case errors.Is(err, server.ErrInvalid):
 		code = kerr.InvalidPartitions
 	}
 	return refuse(code, "%v", err)

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/kafkaapi"
 	"purgelab/cmd/purgelabd/internal/listen"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/servertest"
 )
 
@@ -83,10 +83,10 @@ func TestGroupReadsAllOfTheSuccessor(t *testing.T) {
 
 func TestDelayedProduceMissesTheSuccessor(t *testing.T) {
 	node := servertest.Start(t, servertest.Options{}).Nodes[0]
-	addr, server := serveOn(t, node, kafkaapi.Config{Budget: listen.NewBudget(64 << 20)})
+	addr, api := serveOn(t, node, kafkaapi.Config{Budget: listen.NewBudget(64 << 20)})
 	admin, producer := dial(t, node.Kafka), dial(t, addr)
 	admin.create("t", 1)
-	release := server.HoldBatches()
+	release := api.HoldBatches()
 	req := produceRequest("t", batchOfSizes(1))
 	producer.send(req)
 	eventually(t, "the look-up", func() bool {
@@ -160,7 +160,7 @@ func TestPartitionLimit(t *testing.T) {
 		return codes
 	}
 	for _, validateOnly := range []bool{true, false} {
-		require.Equal(t, []string{"ok", "INVALID_PARTITIONS", "ok"}, create(validateOnly, broker.MaxPartitions-1, 2, 1))
+		require.Equal(t, []string{"ok", "INVALID_PARTITIONS", "ok"}, create(validateOnly, server.MaxPartitions-1, 2, 1))
 	}
 	require.Equal(t, "UNKNOWN_TOPIC_OR_PARTITION", errorName(w.metadata("more", true).ErrorCode))
 	require.Contains(t, n.Log(), "cannot create a topic on first use")

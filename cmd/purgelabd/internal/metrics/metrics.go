@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/server"
 )
 
 const namespace = "purgelabd"
@@ -24,7 +24,7 @@ const maxScrapes = 4
 
 // Config names the sources of the metrics. All fields are required.
 type Config struct {
-	Status func() broker.Status
+	Status func() server.Status
 	// RequestMemory returns the bytes that the requests in progress hold.
 	RequestMemory func() int64
 	Version       string

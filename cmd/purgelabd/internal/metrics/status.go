@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/server"
 )
 
 // metric is a Prometheus metric whose value is read from a status of type T.
@@ -16,13 +16,13 @@ type metric[T any] struct {
 	value func(T) float64
 }
 
-func node(kind prometheus.ValueType, name, help string, value func(broker.Status) float64) metric[broker.Status] {
-	return metric[broker.Status]{prometheus.NewDesc(namespace+"_"+name, help, nil, nil), kind, value}
+func node(kind prometheus.ValueType, name, help string, value func(server.Status) float64) metric[server.Status] {
+	return metric[server.Status]{prometheus.NewDesc(namespace+"_"+name, help, nil, nil), kind, value}
 }
 
 // replica is the status of a partition's local replica, with the ID of this node.
 type replica struct {
-	broker.Partition
+	server.Partition
 	node int
 }
 
@@ -32,28 +32,28 @@ func partition(kind prometheus.ValueType, name, help string, value func(replica)
 
 const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
 
-var nodeMetrics = []metric[broker.Status]{
+var nodeMetrics = []metric[server.Status]{
 	node(gauge, "ready", "1 if the node is part of a majority, knows all topics and holds their data, as for /readyz.",
-		func(s broker.Status) float64 { return oneIf(s.Ready && s.CheckReplicas() == nil) }),
+		func(s server.Status) float64 { return oneIf(s.Ready && s.CheckReplicas() == nil) }),
 	node(gauge, "is_controller", "1 if the node leads the metadata plane.",
-		func(s broker.Status) float64 { return oneIf(s.Controller == s.ID) }),
-	node(gauge, "connected_nodes", "Nodes that this node reaches, itself included.", func(s broker.Status) (n float64) {
+		func(s server.Status) float64 { return oneIf(s.Controller == s.ID) }),
+	node(gauge, "connected_nodes", "Nodes that this node reaches, itself included.", func(s server.Status) (n float64) {
 		for _, other := range s.Nodes {
 			n += oneIf(other.Connected)
 		}
 		return n
 	}),
 	node(counter, "replica_restarts_total", "Replicas that were restarted after a failure.",
-		func(s broker.Status) float64 { return float64(s.Restarts) }),
+		func(s server.Status) float64 { return float64(s.Restarts) }),
 	node(counter, "transfers_total", "State transfers that were installed.",
-		func(s broker.Status) float64 { return float64(s.SnapshotsInstalled) }),
+		func(s server.Status) float64 { return float64(s.SnapshotsInstalled) }),
 	node(counter, "transfer_failures_total", "Refused messages of state transfers, and abandoned transfers.",
-		func(s broker.Status) float64 { return float64(s.TransferFailures) }),
+		func(s server.Status) float64 { return float64(s.TransferFailures) }),
 	node(gauge, "removal_pending_bytes", "An estimate of what is deleted and not removed yet, deleted topics included.",
-		func(s broker.Status) float64 { return float64(s.Removal.Bytes) }),
+		func(s server.Status) float64 { return float64(s.Removal.Bytes) }),
 	node(gauge, "removal_failing", "1 if the last attempt of some removal failed, deleted topics included.",
-		func(s broker.Status) float64 { return oneIf(s.Removal.Err != nil) }),
-	node(gauge, "disk_spare_bytes", "Free space beyond the reserve; negative if the disk counts as full.", func(s broker.Status) float64 {
+		func(s server.Status) float64 { return oneIf(s.Removal.Err != nil) }),
+	node(gauge, "disk_spare_bytes", "Free space beyond the reserve; negative if the disk counts as full.", func(s server.Status) float64 {
 		if s.Space.Reserve == 0 {
 			return math.NaN()
 		}
@@ -87,7 +87,7 @@ var partitionState = prometheus.NewDesc(namespace+"_partition_state", "1 for the
 
 // statusCollector is a Prometheus collector that reads all its metrics from one snapshot of the
 // broker's status.
-type statusCollector func() broker.Status
+type statusCollector func() server.Status
 
 func (statusCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, m := range nodeMetrics {
@@ -109,7 +109,7 @@ func (read statusCollector) Collect(out chan<- prometheus.Metric) {
 			for _, m := range partitionMetrics {
 				out <- prometheus.MustNewConstMetric(m.desc, m.kind, m.value(replica{p, status.ID}), t.Name, strconv.Itoa(p.Index))
 			}
-			for _, state := range broker.ReplicaStates {
+			for _, state := range server.ReplicaStates {
 				out <- prometheus.MustNewConstMetric(partitionState, gauge, oneIf(p.State == state), t.Name, strconv.Itoa(p.Index), state)
 			}
 		}

@@ -11,21 +11,21 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/purgelabd/internal/broker"
-	"purgelab/impl/engine"
+	"purgelab/cmd/purgelabd/internal/server"
+	"purgelab/impl/storage/engine"
 )
 
 func TestStatusIsExported(t *testing.T) {
-	status := broker.Status{
-		ID: 2, Ready: true, Controller: 1, Nodes: []broker.Node{{Connected: true}, {Connected: true}, {}},
+	status := server.Status{
+		ID: 2, Ready: true, Controller: 1, Nodes: []server.Node{{Connected: true}, {Connected: true}, {}},
 		SnapshotsInstalled: 3, Restarts: 4, TransferFailures: 5, Removal: engine.Removal{Bytes: 6, Err: errors.New("failed")},
-		Topics: []broker.Topic{{Name: "t", Partitions: []broker.Partition{
-			{Index: 7, State: broker.Joining, Leader: 1, Outage: "down", Start: 8, End: 9, Applied: 10, Committed: 11, Removal: engine.Removal{Bytes: 12, Failures: 13}},
+		Topics: []server.Topic{{Name: "t", Partitions: []server.Partition{
+			{Index: 7, State: server.Joining, Leader: 1, Outage: "down", Start: 8, End: 9, Applied: 10, Committed: 11, Removal: engine.Removal{Bytes: 12, Failures: 13}},
 		}}},
 	}
 	status.Space.Spare, status.Space.Reserve = -14, 1
 	w := httptest.NewRecorder()
-	New(Config{Status: func() broker.Status { return status }, RequestMemory: func() int64 { return 15 }, Version: "v"}).
+	New(Config{Status: func() server.Status { return status }, RequestMemory: func() int64 { return 15 }, Version: "v"}).
 		ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 
 	page, err := os.ReadFile("../../../../docs/operations.md")
@@ -37,8 +37,8 @@ func TestStatusIsExported(t *testing.T) {
 			require.Regexp(t, "(?m)^# HELP purgelabd_"+sample[:strings.IndexAny(sample, "{ ")]+` \w.*\.$`, w.Body.String())
 		}
 	}
-	for _, state := range broker.ReplicaStates {
-		sample := fmt.Sprintf(`partition_state{partition="7",state=%q,topic="t"} %v`, state, oneIf(state == broker.Joining))
+	for _, state := range server.ReplicaStates {
+		sample := fmt.Sprintf(`partition_state{partition="7",state=%q,topic="t"} %v`, state, oneIf(state == server.Joining))
 		require.Contains(t, got, sample)
 		require.Contains(t, string(page), "| `"+state+"` |")
 		got = slices.DeleteFunc(got, func(s string) bool { return s == sample })

@@ -9,7 +9,7 @@ import (
 	"io"
 	"slices"
 
-	"purgelab/impl/framed"
+	"purgelab/impl/storage/framed"
 )
 
 const (

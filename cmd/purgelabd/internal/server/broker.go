@@ -1,4 +1,4 @@
-// Package broker is the core of purgelabd: one node of a cluster, with its replica of the
+// Package server is the core of purgelabd: one node of a cluster, with its replica of the
 // metadata plane (impl/meta) and its replica of every partition (impl/node). These are the
 // state machines that the simulator runs. This package does for them what impl/sim does there.
 //
@@ -30,7 +30,7 @@
 //	partitions/<n>/*.kept/    an incarnation that an operator ended by force
 //
 // The plane numbers the partitions of all topics, so a topic's name never becomes a path.
-package broker
+package server
 
 import (
 	"context"
@@ -44,9 +44,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"purgelab/cmd/purgelabd/internal/peer"
-	"purgelab/impl/engine/store/overflow"
 	"purgelab/impl/node"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine/store/overflow"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/durable"
 	"purgelab/model/op"

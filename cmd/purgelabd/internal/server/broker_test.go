@@ -1,4 +1,4 @@
-package broker
+package server
 
 import (
 	"context"
@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/framed"
-	"purgelab/impl/record"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/record"
 	"purgelab/model/op"
 )
 

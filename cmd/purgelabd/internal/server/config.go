@@ -1,4 +1,4 @@
-package broker
+package server
 
 import (
 	"cmp"
@@ -13,9 +13,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/engine/store"
 	"purgelab/impl/node"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/impl/vfs"
 )
 

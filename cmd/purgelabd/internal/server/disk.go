@@ -1,10 +1,10 @@
-package broker
+package server
 
 import (
 	"sync"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
 	"purgelab/impl/vfs"
 )
 

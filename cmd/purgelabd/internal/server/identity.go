@@ -1,4 +1,4 @@
-package broker
+package server
 
 import (
 	"encoding/json"
@@ -9,8 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"purgelab/impl/framed"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

@@ -1,4 +1,4 @@
-package broker
+package server
 
 import (
 	"cmp"
@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"purgelab/impl/engine/store"
 	"purgelab/impl/host"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 

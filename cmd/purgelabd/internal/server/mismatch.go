@@ -1,4 +1,4 @@
-package broker
+package server
 
 import (
 	"cmp"
@@ -12,7 +12,7 @@ import (
 	"path"
 	"slices"
 
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 

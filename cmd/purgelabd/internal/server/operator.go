@@ -1,4 +1,4 @@
-package broker
+package server
 
 import (
 	"cmp"
@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/host"
 	"purgelab/impl/meta"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/model/op"
 )
 

@@ -1,4 +1,4 @@
-package broker
+package server
 
 import (
 	"errors"
@@ -11,15 +11,15 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
-	"purgelab/impl/framed"
 	"purgelab/impl/host"
 	"purgelab/impl/meta"
 	"purgelab/impl/node"
 	"purgelab/impl/observe"
-	"purgelab/impl/record"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/record"
 	"purgelab/model/op"
 )
 

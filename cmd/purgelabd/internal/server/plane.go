@@ -1,4 +1,4 @@
-package broker
+package server
 
 import (
 	"context"
@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"purgelab/impl/consensus"
-	"purgelab/impl/corrupt"
 	"purgelab/impl/host"
 	"purgelab/impl/meta"
 	"purgelab/impl/node"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/model/op"
 )
 

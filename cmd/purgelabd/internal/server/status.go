@@ -1,12 +1,12 @@
-package broker
+package server
 
 import (
 	"maps"
 	"slices"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/host"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
 

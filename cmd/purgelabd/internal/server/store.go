@@ -1,4 +1,4 @@
-package broker
+package server
 
 import (
 	"cmp"
@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store"
-	"purgelab/impl/engine/store/overflow"
-	"purgelab/impl/engine/tagged"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/impl/storage/engine/store/overflow"
+	"purgelab/impl/storage/engine/tagged"
 	"purgelab/model/op"
 )
 

@@ -1,4 +1,4 @@
-package broker
+package server
 
 import (
 	"context"
@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/cmd/purgelabd/internal/storage/objectstore"
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store"
 )
 
 func TestStoreHoldsTheMessages(t *testing.T) {

@@ -1,4 +1,4 @@
-package broker
+package server
 
 import (
 	"errors"
@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"purgelab/impl/engine/store"
 	"purgelab/impl/observe"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 	"purgelab/traces"
 )

@@ -18,8 +18,8 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/daemon"
+	"purgelab/cmd/purgelabd/internal/server"
 )
 
 // Patience is the time limit of every wait in a server test. It is long because tests share their
@@ -33,7 +33,7 @@ type Options struct {
 	// Args returns further flags for the node with an ID, from 1. It may be nil.
 	Args func(id int) []string
 	// Configure edits the broker's configuration at each start of a node. It may be nil.
-	Configure func(*broker.Config)
+	Configure func(*server.Config)
 }
 
 // Cluster is a set of nodes. Nodes[0] has the ID 1.
@@ -47,10 +47,10 @@ type Node struct {
 	// Args are the flags of the next Start.
 	Args []string
 	// Broker is nil while the node is stopped.
-	Broker *broker.Broker
+	Broker *server.Broker
 
 	t         testing.TB
-	configure func(*broker.Config)
+	configure func(*server.Config)
 	daemon    *daemon.Daemon
 	log       lockedBuffer
 }

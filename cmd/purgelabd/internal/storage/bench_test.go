@@ -13,11 +13,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/purgelabd/internal/broker"
 	"purgelab/cmd/purgelabd/internal/daemon"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 
@@ -27,7 +27,7 @@ const benchRecords, benchBytes = 100, 16
 // bench is one node with an advance topic, which the benchmarks call without a network.
 type bench struct {
 	b       *testing.B
-	broker  *broker.Broker
+	broker  *server.Broker
 	append  op.Request
 	removed atomic.Int64 // the offset up to which removal is complete
 }
@@ -38,9 +38,9 @@ func newBench(b *testing.B, db storagetest.Database) *bench {
 		Args: func(int) []string {
 			return []string{"--storage", db.URL(), "--design", "advance"}
 		},
-		Configure: func(c *broker.Config) { c.Store = watchedStore{c.Store, &x.removed} },
+		Configure: func(c *server.Config) { c.Store = watchedStore{c.Store, &x.removed} },
 	}).Nodes[0].Broker
-	_, err := x.broker.CreateTopic(b.Context(), broker.TopicConfig{Name: topic})
+	_, err := x.broker.CreateTopic(b.Context(), server.TopicConfig{Name: topic})
 	require.NoError(b, err)
 	x.append = op.Request{Kind: op.Append, Payloads: slices.Repeat([]op.Payload{op.Payload(strings.Repeat("x", benchBytes))}, benchRecords)}
 	x.time(x.append)
@@ -55,7 +55,7 @@ func (x *bench) time(req op.Request) (time.Duration, op.Reply) {
 
 // appendAll submits n appends and then waits for them.
 func (x *bench) appendAll(n int) {
-	calls := make([]*broker.Call, n)
+	calls := make([]*server.Call, n)
 	for i := range calls {
 		req := x.append
 		calls[i] = x.broker.Submit(topic, 0, &req)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"purgelab/cmd/purgelabd/internal/storage/slatestore"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 )
 
 // Deferred is a message database that is not opened until the node has checked that it may use it.

@@ -16,9 +16,9 @@ import (
 
 	"purgelab/cmd/purgelabd/internal/storage"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine/store"
-	"purgelab/impl/engine/store/storetest"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/impl/storage/engine/store/storetest"
 	"purgelab/model/op"
 )
 

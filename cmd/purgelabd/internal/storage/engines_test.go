@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // row is one test that runs on every storage engine, and one row of the table of results.

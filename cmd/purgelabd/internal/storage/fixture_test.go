@@ -16,12 +16,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/cmd/purgelabd/internal/storage/layout"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
-	"purgelab/impl/engine/store"
-	"purgelab/impl/framed"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/impl/storage/framed"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )
@@ -63,7 +63,7 @@ func (b *backend) inMemory() bool { return b.engine.Name == "memory" }
 // configure sets up a node so that the test can inject storage faults. With segment files, it also
 // gives each batch its own file and takes a checkpoint after every op. Appends are buffered until a
 // checkpoint, so the test would otherwise not find them in the files.
-func (b *backend) configure(t testing.TB, c *broker.Config) {
+func (b *backend) configure(t testing.TB, c *server.Config) {
 	if b.db == nil {
 		c.SegmentBytes, c.CheckpointOps = 128, 1
 		c.WrapDisk = func(disk vfs.FS) vfs.FS { return faultyDisk{disk, b} }
@@ -193,7 +193,7 @@ func newFixture(t *testing.T, checks require.TestingT, e storagetest.Engine, arg
 func (f *fixture) newNode(args ...string) *servertest.Node {
 	node := servertest.New(f.tb, servertest.Options{
 		Args:      func(int) []string { return append(f.args(), args...) },
-		Configure: func(c *broker.Config) { f.configure(f.tb, c) },
+		Configure: func(c *server.Config) { f.configure(f.tb, c) },
 	}).Nodes[0]
 	f.tb.Cleanup(func() { require.NotContains(f.tb, node.Log(), storagetest.Password) })
 	return node

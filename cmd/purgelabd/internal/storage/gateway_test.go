@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // behindGateway is a database whose URL leads through an HTTP gateway.

@@ -13,7 +13,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/storage"
 	"purgelab/cmd/purgelabd/internal/storage/sqlstore"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
-	"purgelab/impl/corrupt"
+	"purgelab/impl/storage/corrupt"
 )
 
 func TestOpenNamesTheMistakeButNotThePassword(t *testing.T) {

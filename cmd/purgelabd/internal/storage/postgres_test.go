@@ -14,7 +14,7 @@ import (
 
 	"purgelab/cmd/purgelabd/internal/storage"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 

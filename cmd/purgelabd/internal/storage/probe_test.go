@@ -17,8 +17,8 @@ import (
 
 	"purgelab/cmd/purgelabd/internal/storage"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/probe"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 

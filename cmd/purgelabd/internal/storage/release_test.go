@@ -21,7 +21,7 @@ import (
 
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // The archives in releaseDir hold what the purgelabd of that release stored:

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
 
-	"purgelab/cmd/purgelabd/internal/broker"
-	"purgelab/impl/framed"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/impl/replica"
+	"purgelab/impl/storage/framed"
 	"purgelab/model/op"
 )
 
@@ -257,7 +257,7 @@ func newerSchema(f *fixture) {
 func purge(f *fixture) {
 	const name = "ordered"
 	b, ctx := f.node.Broker, f.tb.Context()
-	_, err := b.CreateTopic(ctx, broker.TopicConfig{Name: name, Design: new(replica.Ordered)})
+	_, err := b.CreateTopic(ctx, server.TopicConfig{Name: name, Design: new(replica.Ordered)})
 	require.NoError(f.t, err)
 	awaitStored := func(payload string, want bool) {
 		eventually(f.t, func() error {
@@ -282,7 +282,7 @@ func purge(f *fixture) {
 }
 
 // do runs a request on partition 0, and repeats it while it is refused without effect.
-func do(t testing.TB, b *broker.Broker, topic string, req op.Request) (reply op.Reply) {
+func do(t testing.TB, b *server.Broker, topic string, req op.Request) (reply op.Reply) {
 	eventually(t, func() error {
 		answer, err := b.Do(t.Context(), topic, 0, &req)
 		require.NoError(t, err)

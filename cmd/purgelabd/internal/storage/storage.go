@@ -18,7 +18,7 @@ import (
 	"purgelab/cmd/purgelabd/internal/storage/slatedb"
 	"purgelab/cmd/purgelabd/internal/storage/slatestore"
 	"purgelab/cmd/purgelabd/internal/storage/sqlstore"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 )
 
 // Usage lists the forms of a --storage URL.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"purgelab/cmd/purgelabd/internal/storage/objectstore"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 

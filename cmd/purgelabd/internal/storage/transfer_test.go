@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/cmd/purgelabd/internal/broker"
+	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/servertest"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
 )
@@ -20,7 +20,7 @@ func stateTransfer(t *testing.T, from, to storagetest.Engine) {
 		Args: func(id int) []string {
 			return append(backends[id-1].args(), "--compact-ops", "4", "--compact-keep", "0", "--file-kib", "1")
 		},
-		Configure: func(c *broker.Config) { backends[c.ID-1].configure(t, c) },
+		Configure: func(c *server.Config) { backends[c.ID-1].configure(t, c) },
 	})
 	nodes := cluster.Nodes
 	backends[2].dir = nodes[2].Dir

@@ -1,10 +1,10 @@
 package datadir
 
 import (
-	"purgelab/impl/corrupt"
-	"purgelab/impl/journal"
-	"purgelab/impl/raftlog"
-	"purgelab/impl/record"
+	"purgelab/impl/internal/raftlog"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/journal"
+	"purgelab/impl/storage/record"
 	"purgelab/model/op"
 )
 

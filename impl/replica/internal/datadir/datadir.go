@@ -31,13 +31,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/defect"
-	"purgelab/impl/engine"
-	"purgelab/impl/framed"
 	"purgelab/impl/internal/codec"
-	"purgelab/impl/journal"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/journal"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 )
 

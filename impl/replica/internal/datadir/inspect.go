@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
-	"purgelab/impl/journal"
 	"purgelab/impl/replica/internal/discard"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/journal"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 
 	"purgelab/impl/internal/codec"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/record"
 )
 
 // Member is the contents of the file "member". A member is an identity in the raft group. A replica

@@ -1,7 +1,7 @@
 package datadir
 
 import (
-	"purgelab/impl/record"
+	"purgelab/impl/storage/record"
 	"purgelab/model/op"
 )
 

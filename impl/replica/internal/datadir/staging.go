@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"purgelab/impl/journal"
-	"purgelab/impl/raftlog"
+	"purgelab/impl/internal/raftlog"
+	"purgelab/impl/storage/journal"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/record"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/transfer"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"

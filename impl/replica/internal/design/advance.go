@@ -1,9 +1,9 @@
 package design
 
 import (
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/tagged"
 	"purgelab/impl/observe"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/tagged"
 	"purgelab/model/op"
 )
 
@@ -14,7 +14,7 @@ func Advance() Design {
 	return Design{
 		Traits:  Traits{LogsPurges: true, Rejoins: true},
 		Storage: tagged.Factory{},
-		rules:   advance{},
+		steps:   advance{},
 	}
 }
 

@@ -2,7 +2,7 @@ package design
 
 import (
 	"purgelab/impl/defect"
-	"purgelab/impl/engine"
+	"purgelab/impl/storage/engine"
 )
 
 // This file holds the defects of this package; see package defect.

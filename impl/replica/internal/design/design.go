@@ -9,8 +9,8 @@
 //	advance.go      A purge deletes all records, like any other deletion. Offsets
 //	                continue.
 //
-// A Design is stateless: it selects a storage engine, a few traits and the rules of
-// a purge. A Purger (purger.go) runs those rules for one replica. It tracks the
+// A Design is stateless: it selects a storage engine, a few traits and the steps of
+// a purge. A Purger (purger.go) runs those steps for one replica. It tracks the
 // purge intents that the metadata plane has committed, the clients that wait for
 // them and the purge in progress, and it acts on the replica only through Host.
 //
@@ -19,8 +19,8 @@
 package design
 
 import (
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
 
@@ -29,7 +29,7 @@ type Design struct {
 	Traits
 	// Storage is the engine of a replica that configures none.
 	Storage engine.Factory
-	rules   rules
+	steps   steps
 }
 
 // Traits are the flags in which the purge designs differ for the rest of the replica, such as
@@ -52,9 +52,9 @@ type Traits struct {
 	Erases bool
 }
 
-// rules are the methods in which the purge designs differ. Each is documented at the Purger method
+// steps are the methods in which the purge designs differ. Each is documented at the Purger method
 // that calls it.
-type rules interface {
+type steps interface {
 	admit(p *Purger, req *op.Request) Admission
 	reconcile(p *Purger, h Host)
 	route(p *Purger, n op.Number, req *op.Request) Route

@@ -1,6 +1,6 @@
 package design
 
-import "purgelab/impl/engine/flat"
+import "purgelab/impl/storage/engine/flat"
 
 // InPlace returns the variant of the ordered design that keeps one directory and deletes its files;
 // spec/Ordered.tla specifies it with InPlace = TRUE, and spec/PurgeInPlace.tla proves it. The old
@@ -8,7 +8,7 @@ import "purgelab/impl/engine/flat"
 // purge when it is opened.
 func InPlace() Design {
 	d := Ordered()
-	d.Erases, d.Storage, d.rules = true, flatStorage{flat.Options{InPlace: true}}, inPlace{}
+	d.Erases, d.Storage, d.steps = true, flatStorage{flat.Options{InPlace: true}}, inPlace{}
 	return d
 }
 

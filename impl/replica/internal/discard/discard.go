@@ -19,7 +19,7 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/impl/engine"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
 

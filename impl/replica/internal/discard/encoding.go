@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/internal/codec"
+	"purgelab/impl/storage/engine"
 )
 
 // A Record precedes the replica's other data in a checkpoint:

@@ -16,8 +16,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )

@@ -5,10 +5,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
-	"purgelab/impl/record"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/record"
+	"purgelab/impl/storage/segment"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/model/op"
 )

@@ -3,8 +3,8 @@ package enginetest
 import (
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/segment"
 	"purgelab/model/op"
 )
 

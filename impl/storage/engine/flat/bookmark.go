@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strconv"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
-	"purgelab/impl/framed"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

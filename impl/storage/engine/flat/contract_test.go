@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/enginetest"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/enginetest"
 )
 
 func TestContract(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/segment"
 )
 
 // export is a snapshot of the last checkpoint, opened for sending to another replica. It becomes

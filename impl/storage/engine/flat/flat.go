@@ -33,9 +33,9 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/purge"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/purge"
+	"purgelab/impl/storage/segment"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

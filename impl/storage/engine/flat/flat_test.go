@@ -6,10 +6,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"
 	"purgelab/model/op"

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
-	"purgelab/impl/purge"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/purge"
+	"purgelab/impl/storage/segment"
 	"purgelab/impl/vfs/durable"
 	"purgelab/model/op"
 )

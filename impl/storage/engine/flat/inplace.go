@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
-	"purgelab/impl/purge"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/purge"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

@@ -3,10 +3,10 @@ package flat
 import (
 	"fmt"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
-	"purgelab/impl/purge"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/purge"
 	"purgelab/impl/vfs/durable"
 	"purgelab/model/op"
 )

@@ -1,10 +1,10 @@
 package flat
 
 import (
-	"purgelab/impl/corrupt"
-	"purgelab/impl/purge"
-	"purgelab/impl/record"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/purge"
+	"purgelab/impl/storage/record"
+	"purgelab/impl/storage/segment"
 )
 
 // Proved lists the byte ranges whose corruption Open or Check must detect: the checkpoint, the

@@ -3,9 +3,9 @@ package flat
 import (
 	"fmt"
 
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/segment"
 	"purgelab/impl/vfs/durable"
 	"purgelab/model/op"
 )

@@ -3,7 +3,7 @@ package store
 import (
 	"fmt"
 
-	"purgelab/impl/record"
+	"purgelab/impl/storage/record"
 	"purgelab/model/op"
 )
 

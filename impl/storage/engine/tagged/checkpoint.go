@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"purgelab/impl/bookmark"
-	"purgelab/impl/corrupt"
-	"purgelab/impl/purge"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/bookmark"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/purge"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/model/op"
 )

@@ -6,8 +6,8 @@ import (
 	fuzz "github.com/google/gofuzz"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/bookmark"
-	"purgelab/impl/corrupt"
+	"purgelab/impl/storage/bookmark"
+	"purgelab/impl/storage/corrupt"
 )
 
 func TestCheckpointRoundTrip(t *testing.T) {

@@ -3,8 +3,8 @@ package tagged
 import (
 	"testing"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/enginetest"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/enginetest"
 )
 
 func open(o engine.Options) (engine.Engine, engine.Report, error) {

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/impl/bookmark"
 	"purgelab/impl/defect"
-	"purgelab/impl/engine"
 	"purgelab/impl/observe"
-	"purgelab/impl/purge"
+	"purgelab/impl/storage/bookmark"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/purge"
 	"purgelab/model/op"
 )
 

@@ -3,7 +3,7 @@ package tagged
 import (
 	"fmt"
 
-	"purgelab/impl/engine"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
 

@@ -34,10 +34,10 @@ package tagged
 import (
 	"fmt"
 
-	"purgelab/impl/bookmark"
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
-	"purgelab/impl/purge"
+	"purgelab/impl/storage/bookmark"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/purge"
 	"purgelab/model/op"
 )
 

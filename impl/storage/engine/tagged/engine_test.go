@@ -9,7 +9,7 @@ import (
 
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/impl/bookmark"
-	"purgelab/impl/engine"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/bookmark"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/segment"
 	"purgelab/model/op"
 )
 

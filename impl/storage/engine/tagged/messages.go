@@ -1,8 +1,8 @@
 package tagged
 
 import (
-	"purgelab/impl/engine/internal/storelog"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/engine/internal/storelog"
+	"purgelab/impl/storage/segment"
 	"purgelab/model/op"
 )
 

@@ -3,10 +3,10 @@ package tagged
 import (
 	"fmt"
 
-	"purgelab/impl/bookmark"
-	"purgelab/impl/engine"
-	"purgelab/impl/purge"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/bookmark"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/purge"
+	"purgelab/impl/storage/segment"
 	"purgelab/impl/vfs/durable"
 	"purgelab/model/op"
 )

@@ -1,13 +1,13 @@
 package tagged
 
 import (
-	"purgelab/impl/bookmark"
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
 	"purgelab/impl/internal/codec"
-	"purgelab/impl/purge"
-	"purgelab/impl/record"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/bookmark"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/purge"
+	"purgelab/impl/storage/record"
+	"purgelab/impl/storage/segment"
 	"purgelab/model/op"
 )
 

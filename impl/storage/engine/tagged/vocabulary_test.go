@@ -1,6 +1,6 @@
 package tagged
 
-import "purgelab/impl/engine"
+import "purgelab/impl/storage/engine"
 
 // Aliases for the names of package engine that the tests use most.
 type (

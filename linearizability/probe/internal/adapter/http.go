@@ -11,7 +11,7 @@ import (
 	"net"
 	"net/http"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 )
 
 // maxBody bounds the size of an HTTP response, in bytes.

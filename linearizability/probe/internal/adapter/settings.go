@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/model/spelling"
+	"purgelab/internal/spelling"
 )
 
 // Setting is a configuration option of the broker or of its topic. The user gives it a value with

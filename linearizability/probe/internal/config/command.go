@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/linearizability/cmdline"
+	"purgelab/internal/cmdline"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"

@@ -9,13 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/spelling"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/adapter/external"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/script/source"
-	"purgelab/model/spelling"
 )
 
 // targets lists the kinds of broker.

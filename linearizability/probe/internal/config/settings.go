@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/internal/spelling"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/model/spelling"
 )
 
 // designSetting is the key in Options.Settings that selects purgelabd's purge design.

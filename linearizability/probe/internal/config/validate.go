@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/adapter/external"
 	"purgelab/linearizability/probe/internal/fault"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/model/operation"
 )
 

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/traffic"
 )

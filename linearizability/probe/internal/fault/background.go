@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/traffic"
 )

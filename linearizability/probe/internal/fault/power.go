@@ -6,7 +6,7 @@ import (
 	"slices"
 	"syscall"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/op"

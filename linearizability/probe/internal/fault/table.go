@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 )
 
 // Table lists every fault, in the order of the command's help. Options, scripts, shrinking and bug reports read

@@ -13,11 +13,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/model/excerpt"
 )
 
 // PanicLog is the file in the directory of logs that holds the stack of each internal error.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"purgelab/linearizability/cmdline"
+	"purgelab/internal/cmdline"
 	"purgelab/linearizability/probe/internal/fault"
 )
 

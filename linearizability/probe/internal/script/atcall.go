@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/probe/internal/fault"
 )
 

@@ -11,13 +11,13 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/internal/excerpt"
+	"purgelab/internal/spelling"
 	"purgelab/linearizability/internal/fields"
 	"purgelab/linearizability/internal/jsonl"
 	"purgelab/linearizability/probe/internal/fault"
-	"purgelab/model/excerpt"
 	"purgelab/model/op"
 	"purgelab/model/operation"
-	"purgelab/model/spelling"
 )
 
 var (

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 )
 
 // A step that cuts the power may name the state that the disk is left in:

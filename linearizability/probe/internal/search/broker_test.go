@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/check"
-	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"

@@ -11,11 +11,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/decide/baseline"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/probe/internal/explain/group"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/report"
-	"purgelab/model/excerpt"
 )
 
 // Tally counts the results in a line.

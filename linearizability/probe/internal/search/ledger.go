@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/decide"
 	"purgelab/linearizability/probe/internal/decide/baseline"
@@ -14,7 +15,6 @@ import (
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/triage"
-	"purgelab/model/excerpt"
 )
 
 // undecidedScript is one of the different scripts that a search lists as undecided.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/linearizability/internal/textfile"
+	"purgelab/internal/textfile"
 	"purgelab/linearizability/probe/internal/explain/bugreport"
 	"purgelab/linearizability/probe/internal/explain/group"
 	"purgelab/linearizability/probe/internal/result"

@@ -15,9 +15,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/seeds"
+	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/linearizability/seeds"
-	"purgelab/linearizability/suite"
 	"purgelab/linearizability/verdict"
 )
 

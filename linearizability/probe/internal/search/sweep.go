@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"purgelab/linearizability/batch"
+	"purgelab/internal/batch"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/decide/outcome"
 	"purgelab/linearizability/probe/internal/play"

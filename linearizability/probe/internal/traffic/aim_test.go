@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	_ "purgelab/internal/seeds"
 	"purgelab/linearizability/probe/internal/adapter"
-	_ "purgelab/linearizability/seeds"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

@@ -9,7 +9,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/model/broker"
 	"purgelab/model/operation"
 )
@@ -123,7 +123,7 @@ func (t *Traffic) violationsSoFar(ctx context.Context) (violations []check.Viola
 	if err != nil || !slices.ContainsFunc(h.Foreign, func(o operation.Op) bool { return o.F == operation.Append }) {
 		return nil // the final check reports it
 	}
-	report, err := t.options.Contract.Judge(ctx, h, contract.Options{Timeout: previewTimeout, Checker: decide.Fast})
+	report, err := t.options.Contract.Judge(ctx, h, contract.Options{Timeout: previewTimeout, Checker: linearize.Fast})
 	if err != nil {
 		return nil
 	}

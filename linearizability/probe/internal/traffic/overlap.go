@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/internal/decide"
 	"purgelab/linearizability/internal/jsonl"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/model/operation"
 )
 
@@ -69,7 +69,7 @@ func (t *Traffic) firstViolation(ctx context.Context, history []byte, unreached 
 		return first
 	}
 	// After an interrupt, an unchecked assignment would leave a history that accuses the broker.
-	report, err := t.options.Contract.Judge(context.WithoutCancel(ctx), h, contract.Options{Checker: decide.Fast})
+	report, err := t.options.Contract.Judge(context.WithoutCancel(ctx), h, contract.Options{Checker: linearize.Fast})
 	if err != nil {
 		return first
 	}

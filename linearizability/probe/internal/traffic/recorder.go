@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/history"
 	"purgelab/linearizability/internal/jsonl"
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/model/excerpt"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/model/broker"
-	"purgelab/model/excerpt"
 	"purgelab/model/operation"
 )
 

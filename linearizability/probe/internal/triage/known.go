@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"strings"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/script/source"
 	"purgelab/model/broker"
-	"purgelab/model/excerpt"
 )
 
 // The comments of a script file that say when its failure is known.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // action is one alternative (disjunct) of a TLA+ module's next-state relation. The proof has a

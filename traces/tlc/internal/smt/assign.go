@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // This file runs Init or an action from left to right, as TLC does. The first conjunct x' = e, x' \in S,

@@ -3,7 +3,7 @@ package smt
 import (
 	"slices"
 
-	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // declare creates the symbols of the constants and variables, and translates the assumptions.

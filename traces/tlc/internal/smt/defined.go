@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 const (

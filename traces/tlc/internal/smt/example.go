@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"purgelab/traces/internal/sany"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // Bounds limit the values in the search for a counterexample, so that the search ends and its result

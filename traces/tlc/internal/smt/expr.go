@@ -3,7 +3,7 @@ package smt
 import (
 	"maps"
 
-	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // maxSteps limits the number of expressions that one translation evaluates. Definitions are expanded

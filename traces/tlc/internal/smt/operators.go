@@ -3,7 +3,7 @@ package smt
 import (
 	"slices"
 
-	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // This file translates the operators that subset.go lists. Each function handles one group of operators,

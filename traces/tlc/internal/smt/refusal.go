@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // ErrUnsupported marks a module that is outside the supported part of TLA+.

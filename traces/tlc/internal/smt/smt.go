@@ -43,7 +43,7 @@ import (
 	"strings"
 	"sync"
 
-	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // An inductive proof has one step for each TLA+ action, named after it. These constants name the

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/traces/internal/sany"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // supported lists the built-in operators that a module may use, by SANY's names. docs/spec.md gives

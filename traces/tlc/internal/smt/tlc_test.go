@@ -14,9 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
-	"purgelab/traces/internal/sany"
+	"purgelab/internal/suite"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/sany"
 )
 
 // FindZ3 locates the z3 program. It is set by the external test package, which, unlike this one, may
@@ -36,10 +36,10 @@ type instance struct {
 
 var instances = []instance{
 	{"testdata/Operators.tla", map[string]string{"Keys": "{1, 2}"}, "steps <= 1", false, 1},
-	{"../../../spec/Purge.tla", map[string]string{"Gens": "{0, 1}"}, "Len(log) <= 2", false, 2},
-	{"../../../spec/PurgeInPlace.tla", map[string]string{"Numbers": "{1}"}, "Len(log) <= 2", false, 1},
-	{"../../../spec/DeleteRecords.tla", map[string]string{"Ids": "{0, 1}", "Parts": "{0}", "Servers": "{1}", "Offsets": "{0, 2}"}, "TRUE", false, 2},
-	{"../../../spec/DeleteRecords.tla", map[string]string{"Ids": "{0}", "Parts": "{0, 1}", "Servers": "{1, 2}", "Offsets": "{0}"}, "TRUE", true, 2},
+	{"../../../../spec/Purge.tla", map[string]string{"Gens": "{0, 1}"}, "Len(log) <= 2", false, 2},
+	{"../../../../spec/PurgeInPlace.tla", map[string]string{"Numbers": "{1}"}, "Len(log) <= 2", false, 1},
+	{"../../../../spec/DeleteRecords.tla", map[string]string{"Ids": "{0, 1}", "Parts": "{0}", "Servers": "{1}", "Offsets": "{0, 2}"}, "TRUE", false, 2},
+	{"../../../../spec/DeleteRecords.tla", map[string]string{"Ids": "{0}", "Parts": "{0, 1}", "Servers": "{1, 2}", "Offsets": "{0}"}, "TRUE", true, 2},
 }
 
 // The translation allows exactly the initial states and the transitions that TLC generates. Z3
@@ -89,7 +89,7 @@ type comparison struct {
 }
 
 func findTLC(t *testing.T) tlc.Tool {
-	tool, err := tlc.Find(t.Context(), "../../../.tools", os.Stderr)
+	tool, err := tlc.Find(t.Context(), "../../../../.tools", os.Stderr)
 	require.NoError(t, err)
 	return tool
 }

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/traces/internal/smt"
-	"purgelab/traces/proof"
 	"purgelab/traces/tlc"
+	"purgelab/traces/tlc/internal/smt"
+	"purgelab/traces/tlc/proof"
 )
 
 var findZ3 = sync.OnceValues(func() (proof.Z3, error) {

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine/store"
-	"purgelab/impl/framed"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/impl/storage/framed"
 	"purgelab/model/op"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"purgelab/cmd/purgelabd/internal/storage/layout"
-	"purgelab/impl/corrupt"
+	"purgelab/impl/storage/corrupt"
 	"purgelab/model/op"
 )
 

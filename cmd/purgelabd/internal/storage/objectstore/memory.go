@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 )
 
 // Memory is a Bucket in memory. The zero value is an empty bucket.

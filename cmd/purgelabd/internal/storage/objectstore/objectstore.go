@@ -22,8 +22,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"purgelab/cmd/purgelabd/internal/storage/layout"
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 

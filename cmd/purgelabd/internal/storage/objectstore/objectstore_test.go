@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 )
 
 // serveReads returns a store that reads m over HTTP, and its count of requests. Every nth request is

@@ -18,7 +18,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"purgelab/cmd/purgelabd/internal/storage/layout"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 )
 
 // S3Config locates a prefix of a bucket. The credentials are static, so the

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 )
 
 func TestOnlyS3SaysThatAnObjectIsMissing(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"purgelab/cmd/purgelabd/internal/storage/layout"
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"purgelab/cmd/purgelabd/internal/storage/slatedb"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 )
 
 // Reader reads the state of each log in a SlateDB database without fencing the database's writer.

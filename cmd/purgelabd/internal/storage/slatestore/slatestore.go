@@ -25,8 +25,8 @@ import (
 
 	"purgelab/cmd/purgelabd/internal/storage/layout"
 	"purgelab/cmd/purgelabd/internal/storage/slatedb"
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 

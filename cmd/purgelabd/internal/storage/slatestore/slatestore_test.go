@@ -17,9 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"purgelab/cmd/purgelabd/internal/storage/slatedb"
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine/store"
-	"purgelab/linearizability/suite"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/internal/suite"
 	"purgelab/model/op"
 )
 

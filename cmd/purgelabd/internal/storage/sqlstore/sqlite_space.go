@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"purgelab/cmd/purgelabd/internal/storage/layout"
-	"purgelab/impl/engine/store"
 	"purgelab/impl/node"
+	"purgelab/impl/storage/engine/store"
 )
 
 const (

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"purgelab/cmd/purgelabd/internal/storage/layout"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"purgelab/cmd/purgelabd/internal/storage/layout"
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine/store"
 )
 
 // executor runs one statement of a transaction and returns the number of rows changed.

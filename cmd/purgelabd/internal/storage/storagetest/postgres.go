@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // startPostgres creates a cluster in a temporary directory and starts it.

@@ -16,7 +16,7 @@ import (
 
 	"purgelab/cmd/purgelabd/internal/storage"
 	"purgelab/cmd/purgelabd/internal/storage/sqlstore"
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 // The login of the test servers.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"math"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store"
 )
 
 const (

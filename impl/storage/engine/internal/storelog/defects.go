@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"purgelab/impl/defect"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/segment"
 	"purgelab/model/op"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store"
-	"purgelab/impl/engine/store/memstore"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/impl/storage/engine/store/memstore"
 )
 
 // A writer that loses the race for a log tries again, but not beyond its deadline.

@@ -25,12 +25,12 @@ import (
 	"errors"
 	"fmt"
 
-	"purgelab/impl/corrupt"
 	"purgelab/impl/defect"
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store"
-	"purgelab/impl/framed"
-	"purgelab/impl/segment"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/segment"
 	"purgelab/model/op"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"purgelab/impl/engine"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 

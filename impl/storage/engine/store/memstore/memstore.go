@@ -11,7 +11,7 @@ import (
 	"sort"
 	"strings"
 
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine/store"
-	"purgelab/impl/engine/store/storetest"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/impl/storage/engine/store/storetest"
 )
 
 func TestConformance(t *testing.T) {

@@ -26,8 +26,8 @@ import (
 	"slices"
 	"strings"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/durable"
 	"purgelab/model/op"

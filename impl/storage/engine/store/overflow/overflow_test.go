@@ -7,12 +7,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/corrupt"
-	"purgelab/impl/engine/store"
-	"purgelab/impl/engine/store/memstore"
-	"purgelab/impl/engine/store/storetest"
-	"purgelab/impl/framed"
-	"purgelab/impl/record"
+	"purgelab/impl/storage/corrupt"
+	"purgelab/impl/storage/engine/store"
+	"purgelab/impl/storage/engine/store/memstore"
+	"purgelab/impl/storage/engine/store/storetest"
+	"purgelab/impl/storage/framed"
+	"purgelab/impl/storage/record"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
 	"purgelab/impl/vfs/faultfs"

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine/store"
+	"purgelab/impl/storage/engine/store"
 	"purgelab/model/op"
 )
 

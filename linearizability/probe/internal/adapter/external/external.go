@@ -19,11 +19,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
 	"purgelab/linearizability/internal/jsonl"
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/model/excerpt"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )

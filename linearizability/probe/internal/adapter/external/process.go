@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/cluster"
-	"purgelab/model/excerpt"
 )
 
 // maxLine limits the length of one response line from the adapter program, in bytes.

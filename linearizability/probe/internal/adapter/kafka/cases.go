@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/internal/excerpt"
+	"purgelab/internal/spelling"
 	"purgelab/linearizability/internal/kafkacase"
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/model/excerpt"
-	"purgelab/model/spelling"
 )
 
 // demand begins the name of a case that fails unless the server supports a feature.

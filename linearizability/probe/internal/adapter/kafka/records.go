@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/internal/kafkacase"
 	"purgelab/linearizability/probe/internal/adapter"
-	"purgelab/model/excerpt"
 )
 
 // A history records only a record's value, so the adapter itself checks its key and header. Both hold the

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 	"purgelab/traces/tlc"
 )
 

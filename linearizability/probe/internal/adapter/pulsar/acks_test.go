@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	_ "purgelab/linearizability/seeds"
+	_ "purgelab/internal/seeds"
 	"purgelab/model/operation"
 )
 

@@ -16,9 +16,9 @@ import (
 
 	"purgelab/impl/defect"
 	"purgelab/impl/replica"
+	"purgelab/internal/spelling"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault/cluster"
-	"purgelab/model/spelling"
 )
 
 // Target probes purgelabd, on one node or on a cluster.

@@ -10,7 +10,7 @@ import (
 
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
-	"purgelab/linearizability/internal/decide"
+	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/script"
 	"purgelab/linearizability/probe/internal/triage"
@@ -150,7 +150,7 @@ func analyse(t *transcript) *analysis {
 		}
 		violations = rest.Violations
 		for i := range violations { // that remark is true only of the corrected history
-			violations[i].Reason = strings.TrimSuffix(violations[i].Reason, decide.SettledNote)
+			violations[i].Reason = strings.TrimSuffix(violations[i].Reason, linearize.SettledNote)
 		}
 	}
 	return a

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/internal/decide/outcome"
-	"purgelab/linearizability/suite"
 )
 
 func TestChanceIsExact(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/result"

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/explain/group"
@@ -24,7 +25,6 @@ import (
 	"purgelab/linearizability/report"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
-	"purgelab/model/excerpt"
 	"purgelab/model/operation"
 )
 

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/model/excerpt"
 )
 
 var failureTexts = map[powerfs.Failure]string{

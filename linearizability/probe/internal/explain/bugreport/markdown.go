@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"strings"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/report"
 	"purgelab/model/broker"
-	"purgelab/model/excerpt"
 	"purgelab/model/operation"
 )
 

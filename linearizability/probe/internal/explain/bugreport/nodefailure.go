@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/report"
-	"purgelab/model/excerpt"
 	"purgelab/model/operation"
 )
 

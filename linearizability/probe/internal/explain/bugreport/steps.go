@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 )
 
 // ErrExited marks the error for a node that no fault has stopped.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/linearizability/suite"
+	"purgelab/internal/suite"
 )
 
 func TestDialerFindsTheNodeOfAConnection(t *testing.T) {

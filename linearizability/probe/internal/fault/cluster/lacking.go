@@ -3,7 +3,7 @@ package cluster
 import (
 	"fmt"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 )
 
 // LackingCall returns an error if a node has made a call that its simulated disk does not have, or that the proxy

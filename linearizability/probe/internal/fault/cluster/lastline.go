@@ -5,7 +5,7 @@ import (
 	"io"
 	"os"
 
-	"purgelab/model/excerpt"
+	"purgelab/internal/excerpt"
 )
 
 // logTail is how many bytes at the end of a log are searched for its last line.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 )
 
 // Process is a child in a process group of its own. Signals reach its children too, and a

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 )
 
 // Store is the proxy through which a node reaches an external store; see package storeproxy.

@@ -11,7 +11,7 @@ import (
 	"net/http/httputil"
 	"path"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 )
 
 // idleConnections bounds the connections to the store that the proxy keeps for later requests.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 )
 
 // session relays one connection to Postgres. A call is a Query or a Bind, at which a statement takes its snapshot. A

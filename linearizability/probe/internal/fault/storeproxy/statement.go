@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 )
 
 // maxTransaction bounds the length of powerfs.Call.Transaction.

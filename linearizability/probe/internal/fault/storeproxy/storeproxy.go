@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"purgelab/linearizability/powerfs"
+	"purgelab/impl/vfs/powerfs"
 )
 
 // tlsHandshake is the first byte of a TLS connection.

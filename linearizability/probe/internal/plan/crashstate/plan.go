@@ -24,8 +24,8 @@ import (
 	"sync"
 	"time"
 
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/internal/shortscript"
-	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/probe/internal/script"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/internal/shortscript"
-	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"

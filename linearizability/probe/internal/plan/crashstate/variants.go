@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/internal/shortscript"
-	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/script"

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/foreign/contract"
@@ -15,7 +16,6 @@ import (
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/excerpt"
 )
 
 // Decide checks the history and sets the verdict.

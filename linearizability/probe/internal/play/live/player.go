@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"purgelab/linearizability/batch"
+	"purgelab/internal/batch"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/play"

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/config"
 	"purgelab/linearizability/probe/internal/fault"
@@ -15,7 +16,6 @@ import (
 	"purgelab/linearizability/probe/internal/play"
 	"purgelab/linearizability/probe/internal/play/runner"
 	"purgelab/linearizability/probe/internal/result"
-	"purgelab/model/excerpt"
 )
 
 // target describes the probe's broker to the runner. nodes is nil unless the probe has started it. A broker that

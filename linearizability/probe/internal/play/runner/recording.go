@@ -6,9 +6,9 @@ import (
 	"context"
 	"errors"
 
+	"purgelab/impl/vfs/powerfs"
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/foreign/contract"
-	"purgelab/linearizability/powerfs"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/fault/cluster"
 	"purgelab/linearizability/probe/internal/result"

@@ -6,11 +6,11 @@ import (
 	"io"
 	"strings"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/linearizability/probe/internal/fault"
 	"purgelab/linearizability/probe/internal/traffic"
 	"purgelab/model/broker"
-	"purgelab/model/excerpt"
 )
 
 // TopicNotServed is the class of a broker that has recovered, but keeps refusing a topic with acknowledged messages. Only

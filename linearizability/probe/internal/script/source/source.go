@@ -11,10 +11,10 @@ import (
 	"strings"
 
 	"purgelab/docs/bugs"
-	"purgelab/linearizability/internal/textfile"
+	"purgelab/internal/excerpt"
+	"purgelab/internal/spelling"
+	"purgelab/internal/textfile"
 	"purgelab/linearizability/probe/internal/script"
-	"purgelab/model/excerpt"
-	"purgelab/model/spelling"
 )
 
 // TrackRecord names all scripts that are part of this program, where a directory of scripts is expected.

@@ -1,4 +1,4 @@
-package decide
+package linearize
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	_ "purgelab/linearizability/seeds" // make linearizability passes its flag to every package
+	_ "purgelab/internal/seeds" // make linearizability passes its flag to every package
 	"purgelab/linearizability/verdict"
 	"purgelab/model/search"
 )

@@ -1,11 +1,11 @@
-package contract
+package rules
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/impl/engine"
+	"purgelab/impl/storage/engine"
 	"purgelab/model/op"
 )
 

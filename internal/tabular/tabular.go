@@ -1,4 +1,5 @@
-package batch
+// Package tabular renders tables for terminals and Markdown pages, and reads the latter.
+package tabular
 
 import (
 	"fmt"

@@ -1,8 +1,8 @@
-// Package decide runs the checkers of package search on a problem and compares their
+// Package linearize runs the checkers of package search on a problem and compares their
 // answers. Every history goes through it, whatever its contract.
 //
 // A dozen timed-out publishes on different subjects of a NATS stream, or 16 clients of Pulsar, can reach the default limits.
-package decide
+package linearize
 
 import (
 	"cmp"

@@ -1,0 +1,43 @@
+package main
+
+import (
+	"fmt"
+
+	"purgelab/internal/text"
+	"purgelab/linearizability/verdict"
+	"purgelab/linearizability/verdict/junit"
+	"purgelab/traces/vectors/driver"
+)
+
+// vectorsVerdicts converts the driver's verdicts.
+var vectorsVerdicts = map[driver.Verdict]verdict.Verdict{
+	driver.VerdictPass:      verdict.Pass,
+	driver.VerdictFail:      verdict.Fail,
+	driver.VerdictUndecided: verdict.Undecided,
+}
+
+// vectorsJUnit returns a test case for each guarantee, and one for each reason that leaves the run undecided. Whatever
+// was not tested, and a waived or known violation, is written as a skipped case.
+func vectorsJUnit(r *driver.Report) []junit.Case {
+	var cases []junit.Case
+	for _, row := range r.Guarantees {
+		c := junit.Case{Name: r.Suite + "/" + string(row.Guarantee), Verdict: verdict.Pass, NotTested: row.Status == driver.NotTested || row.Status == driver.Undecided}
+		if row.Shortest != nil {
+			c.Verdict, c.Known = verdict.Fail, row.New == 0
+			c.Reason = fmt.Sprintf("%s in %d of %s", row.Status, row.Broken, text.Plural(row.Tested, "case"))
+		}
+		for _, k := range r.Kinds {
+			if !k.Known && k.Violates(row.Guarantee) {
+				c.Output += k.String()
+			}
+		}
+		cases = append(cases, c)
+	}
+	for _, gap := range r.NotTested {
+		cases = append(cases, junit.Case{Name: r.Suite + "/" + gap.Name, NotTested: true, Output: gap.Text})
+	}
+	for _, reason := range r.Undecided {
+		cases = append(cases, junit.Case{Name: r.Suite, Verdict: verdict.Undecided, Reason: reason})
+	}
+	return cases
+}
