@@ -24,18 +24,27 @@ type arrow struct {
 
 var arrows = []arrow{
 	{
+		From: []string{"linearizability/..."}, Never: []string{"cmd/..."}, Tests: true,
+		Why: "no library depends on a command",
+	}, {
+		From: []string{"traces/..."}, Never: []string{"cmd/...", "linearizability/..."},
+		Why: "the specification's checks do not depend on those of histories",
+	}, {
+		From: []string{"impl/..."}, Never: []string{"cmd/...", "linearizability/...", "traces/..."}, Tests: true,
+		Why: "the implementation does not depend on its checkers",
+	}, {
 		From: []string{"impl/..."}, Never: []string{"model/..."}, Except: []string{"model/op"}, Tests: true,
 		Why: "the model shares no code with the implementation",
 	}, {
-		From: []string{"impl/..."}, Never: []string{"linearizability/...", "traces/...", "cmd/..."}, Except: []string{"linearizability/workload", "linearizability/run/faults", "linearizability/history"},
-		Why: "the implementation does not depend on its checkers",
-	}, {
-		From:  []string{"impl/replica/...", "impl/meta", "impl/consensus", "impl/storage/engine/...", "impl/transfer", "impl/storage/journal", "impl/storage/segment", "impl/storage/bookmark", "impl/storage/record", "impl/storage/framed", "impl/storage/purge", "impl/vfs/...", "impl/observe", "impl/defect", "impl/internal/raftlog"},
-		Never: []string{"linearizability/...", "impl/host", "impl/sim/...", "impl/node/..."}, Except: []string{"internal/suite"}, Tests: true,
-		Why: "a replica does not know whether it runs in the simulator or on a machine",
-	}, {
-		From: []string{"model/..."}, Only: []string{"model/...", "github.com/anishathalye/porcupine", "github.com/cespare/xxhash/v2"}, Never: []string{"linearizability/..."},
+		From: []string{"model/..."}, Only: []string{"model/...", "internal/excerpt", "github.com/anishathalye/porcupine", "github.com/cespare/xxhash/v2"},
 		Why: "the models know operations, and not how histories are recorded or read",
+	}, {
+		From: []string{"internal/..."}, Never: []string{"cmd/...", "linearizability/...", "traces/...", "impl/...", "model/...", "spec"}, Tests: true,
+		Why: "plumbing knows nothing about logs or purges",
+	}, {
+		From:  []string{"impl/replica/...", "impl/meta", "impl/consensus", "impl/storage/...", "impl/transfer", "impl/vfs/...", "impl/observe", "impl/defect", "impl/internal/raftlog"},
+		Never: []string{"impl/host", "impl/sim/...", "impl/node/..."}, Tests: true,
+		Why: "a replica does not know whether it runs in the simulator or on a machine",
 	}, {
 		From: []string{"model/operation"}, Only: []string{"model/op", "internal/excerpt"},
 		Why: "operations are vocabulary, which the reference model and the searched one share",
@@ -46,13 +55,13 @@ var arrows = []arrow{
 		From: []string{"model/op"}, Only: []string{},
 		Why: "the vocabulary is a leaf",
 	}, {
-		From: []string{"impl/consensus"}, Never: []string{"impl/vfs/...", "impl/storage/journal", "impl/storage/record", "impl/storage/framed", "impl/storage/segment", "impl/storage/bookmark", "impl/storage/engine/...", "impl/storage/purge", "impl/replica/..."},
+		From: []string{"impl/consensus"}, Never: []string{"impl/vfs/...", "impl/storage/...", "impl/replica/..."},
 		Why: "consensus does no I/O",
 	}, {
-		From: []string{"impl/storage/engine/...", "impl/transfer", "impl/replica/internal/..."}, Never: []string{"impl/consensus", "impl/replica"},
+		From: []string{"impl/storage/...", "impl/transfer", "impl/replica/internal/..."}, Never: []string{"impl/consensus", "impl/replica"},
 		Why: "storage does not depend on consensus",
 	}, {
-		From: []string{"impl/sim/..."}, Never: []string{"impl/node/...", "impl/vfs/osfs"},
+		From: []string{"impl/sim/..."}, Never: []string{"impl/node/...", "impl/vfs/osfs", "impl/vfs/powerfs"},
 		Why: "the simulator runs in memory alone",
 	}, {
 		From: []string{"linearizability/check", "linearizability/internal/certificate", "linearizability/foreign/...", "linearizability/history", "linearizability/verdict"}, Never: []string{"impl/..."}, Except: []string{"impl/observe", "impl/defect"},
@@ -61,7 +70,7 @@ var arrows = []arrow{
 		From: []string{"linearizability/run", "linearizability/run/faults", "linearizability/run/invariant", "linearizability/workload", "linearizability/selfcheck/crashpoints"}, Never: []string{"linearizability/run/guarantee"}, Tests: true,
 		Why: "a verdict does not depend on whether the violation is expected",
 	}, {
-		From: []string{"traces", "traces/behaviours", "linearizability/selfcheck/guards", "traces/tlc/models", "traces/tlc/proof", "traces/tlc"}, Never: []string{"model", "impl/replica", "impl/sim/...", "cmd/..."},
+		From: []string{"traces", "traces/behaviours", "linearizability/selfcheck/guards", "traces/tlc/...", "traces/vectors/..."}, Never: []string{"model", "impl/replica", "impl/sim/..."},
 		Why: "a trace is judged by the specification alone",
 	}, {
 		From: []string{"linearizability/probe/internal/decide/...", "linearizability/probe/internal/explain/..."}, Never: []string{"linearizability/probe/internal/play/live"},
@@ -79,7 +88,7 @@ var arrows = []arrow{
 		From: []string{"cmd/purgelabd/..."}, Never: []string{"model", "linearizability/check", "linearizability/foreign/...", "impl/sim/..."},
 		Why: "the server shares no logic with the checkers that test it",
 	}, {
-		From: []string{"traces/replay"}, Never: []string{"model", "impl/sim/...", "cmd/..."},
+		From: []string{"traces/replay"}, Never: []string{"model", "impl/sim/..."},
 		Why: "replay observes a replica only through its API and its disk",
 	}, {
 		From: []string{"linearizability/probe/...", "linearizability/report"}, Never: []string{"linearizability/run", "linearizability/run/scenario", "impl/sim/..."},

@@ -13,7 +13,7 @@ import (
 // that are exempt.
 var (
 	deterministic = []string{"impl/...", "model/...", "linearizability/workload", "linearizability/run/faults", "linearizability/run/invariant", "linearizability/internal/certificate", "linearizability/probe/internal/decide/outcome", "traces/replay", "cmd/purgelabd/internal/group"}
-	shell         = []string{"impl/vfs/osfs", "impl/node/..."}
+	shell         = []string{"impl/vfs/osfs", "impl/vfs/powerfs", "impl/node/..."}
 )
 
 // bannedImports are the packages that deterministic code must not import, because they expose the

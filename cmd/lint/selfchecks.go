@@ -8,7 +8,7 @@ import (
 )
 
 // selfChecks are the packages that test purgelab itself. Product code must not import them.
-var selfChecks = []string{"linearizability/selfcheck/teeth", "linearizability/selfcheck/crashpoints", "linearizability/selfcheck/guards", "linearizability/selfcheck/coverage"}
+var selfChecks = []string{"linearizability/selfcheck/..."}
 
 // selfCheckUsers lists the commands of the self-checks, the only non-test files that may import them.
 var selfCheckUsers = []string{

@@ -18,7 +18,7 @@ var topLevel = map[string]bool{
 	"README.md": true, "ARCHITECTURE.md": true, "LICENSE": true, "Makefile": true,
 	"go.mod": true, "go.sum": true, ".gitignore": true, ".gitattributes": true,
 	".ci": true, ".vscode": true, "docs": true, "spec": true, "model": true, "impl": true,
-	"linearizability": true, "traces": true, "cmd": true,
+	"linearizability": true, "traces": true, "cmd": true, "internal": true,
 }
 
 // specEmbed is the path of the only Go file allowed under spec/. That file embeds the TLA+

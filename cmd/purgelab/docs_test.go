@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -137,17 +138,25 @@ func workspace(t *testing.T, root string) string {
 	return dir
 }
 
-func TestArchitectureNamesOnlyPackagesThatExist(t *testing.T) {
+func TestCodeMapIsTheTree(t *testing.T) {
 	doc, err := os.ReadFile("../../ARCHITECTURE.md")
 	require.NoError(t, err)
 	_, codeMap, _ := strings.Cut(string(doc), "\n## Code map\n")
 	codeMap, _, _ = strings.Cut(codeMap, "\n## ")
-	rows := regexp.MustCompile("(?m)^\\| `(.*?)` \\|").FindAllStringSubmatch(codeMap, -1)
-	require.NotEmpty(t, rows)
-	for _, row := range rows {
-		sources, err := filepath.Glob(filepath.Join("../..", row[1], "*.go"))
+	tree := os.DirFS("../..")
+	var mapped []string
+	for _, row := range regexp.MustCompile("(?m)^\\| `(.*?)` \\|").FindAllStringSubmatch(codeMap, -1) {
+		require.DirExists(t, filepath.Join("../..", row[1]))
+		mapped = append(mapped, row[1])
+	}
+	for _, top := range []string{"model", "impl", "traces", "linearizability", "cmd"} {
+		entries, err := fs.ReadDir(tree, top)
 		require.NoError(t, err)
-		require.NotEmpty(t, sources, "ARCHITECTURE.md: %s is no package", row[1])
+		for _, e := range entries {
+			if e.IsDir() && !slices.Contains([]string{"internal", "testdata", "tla"}, e.Name()) {
+				require.Contains(t, mapped, top+"/"+e.Name())
+			}
+		}
 	}
 }
 

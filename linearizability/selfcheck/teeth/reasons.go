@@ -21,44 +21,35 @@ type classification struct {
 	why     string
 }
 
-// Short names for classes of violation that the history checker reports. Package judge exports
-// constants for the other classes; these four are converted from package broker.
-const (
-	accepted    = broker.WrongAcceptance
-	refused     = broker.WrongRefusal
-	invented    = broker.Invented
-	unrequested = broker.UnrequestedPurge
-)
-
 // reasons maps each defect to the classes of violation, such as a lost append, that the history
 // checker may report when that defect is enabled. Any other class is a misclassification. Only
 // defects that the history checker must catch are listed.
 var reasons = map[string]classification{
 	"apply-past-purge":                  {[]broker.Class{broker.LostAppend, broker.PositionReused, broker.StartBack, broker.RetriedTwice, broker.LatestRegressed}, "ops after the purge are skipped, so acknowledged appends and deletions are missing"},
 	"bookmark-generation-ignored":       {[]broker.Class{broker.OldBookmark, broker.FreshSkipped}, "a bookmark of the old generation is used in the new one, possibly beyond its end"},
-	"bookmark-unbounded":                {[]broker.Class{broker.FreshSkipped, accepted, broker.LatestRegressed}, "a bookmark beyond the end skips the messages appended there later"},
+	"bookmark-unbounded":                {[]broker.Class{broker.FreshSkipped, broker.WrongAcceptance, broker.LatestRegressed}, "a bookmark beyond the end skips the messages appended there later"},
 	"boundary-kept-across-incarnations": {[]broker.Class{broker.LostAppend, broker.PositionReused, broker.StartBack, broker.LatestRegressed}, "the old incarnation's boundary hides appends and deletions of the new one, and their offsets are reused"},
 	"checksum-ignored":                  {[]broker.Class{broker.PositionReused}, "a read returns a message that was never written at that offset"},
 	"duplicate-purge-wipes":             {[]broker.Class{broker.LostAppend, broker.PositionReused, broker.StaleRead}, "the repeated purge removes messages appended after the first, and the end offset falls"},
-	"incarnation-ignored":               {[]broker.Class{broker.StaleRead, broker.Gap, broker.PositionReused, broker.RetriedTwice, invented, refused}, "a request for the deleted partition takes effect in its successor"},
-	"intent-repeated":                   {[]broker.Class{unrequested}, "a purge request that was sent twice starts two generations"},
+	"incarnation-ignored":               {[]broker.Class{broker.StaleRead, broker.Gap, broker.PositionReused, broker.RetriedTwice, broker.Invented, broker.WrongRefusal}, "a request for the deleted partition takes effect in its successor"},
+	"intent-repeated":                   {[]broker.Class{broker.UnrequestedPurge}, "a purge request that was sent twice starts two generations"},
 	"local-boundary":                    {[]broker.Class{broker.LostAppend, broker.PositionReused, broker.LatestRegressed}, "one replica discards more or fewer messages than the others"},
-	"bookmarks-survive-recreation":      {[]broker.Class{broker.FreshSkipped, accepted, broker.StaleRead}, "a recreated partition inherits the bookmarks of the deleted one"},
+	"bookmarks-survive-recreation":      {[]broker.Class{broker.FreshSkipped, broker.WrongAcceptance, broker.StaleRead}, "a recreated partition inherits the bookmarks of the deleted one"},
 	"offset-at-proposal":                {[]broker.Class{broker.PositionReused, broker.LostAppend}, "two appends get the same offset, or an append gets an offset other than the end"},
 	"repeat-executed":                   {[]broker.Class{broker.RetriedTwice, broker.FreshSkipped, broker.BookmarkRewound, broker.Duplicate, broker.PositionReused}, "a retry is executed again: an append gets a second position, a poll advances the bookmark past unread messages, a delete removes a newer bookmark"},
 	"replay-below-boundary":             {[]broker.Class{broker.PurgedReturned, broker.PositionReused, broker.RetriedTwice, broker.FreshSkipped, broker.LostAppend, broker.OldBookmark, broker.Gap}, "ops from before the purge are replayed, so messages, bookmarks and deletions return, and the first new append lands above offset 0"},
 	"sessions-lost-at-purge":            {[]broker.Class{broker.RetriedTwice}, "the purge drops the client's session, so its retry is not recognized"},
-	"stale-auto-commit":                 {[]broker.Class{broker.FreshSkipped, broker.OldBookmark, broker.BookmarkRewound, accepted}, "a bookmark computed before the purge is stored after it"},
+	"stale-auto-commit":                 {[]broker.Class{broker.FreshSkipped, broker.OldBookmark, broker.BookmarkRewound, broker.WrongAcceptance}, "a bookmark computed before the purge is stored after it"},
 	"stale-read":                        {[]broker.Class{broker.StaleRead, broker.PurgedReturned, broker.LostAppend, broker.StartBack}, "a deposed leader answers from outdated state"},
 	"delete-moves-bookmarks":            {[]broker.Class{broker.FreshSkipped}, "a bookmark moves although no client moved it"},
-	"deletion-not-replayed":             {[]broker.Class{broker.BookmarkRewound, refused}, "a deleted bookmark returns"},
+	"deletion-not-replayed":             {[]broker.Class{broker.BookmarkRewound, broker.WrongRefusal}, "a deleted bookmark returns"},
 	"earliest-from-records":             {[]broker.Class{broker.StartBack}, "the start offset is derived from the stored records instead of the requested cutoff"},
 	"end-from-records":                  {[]broker.Class{broker.LatestRegressed, broker.LostAppend}, "the end offset falls when records are deleted"},
-	"poll-below-start-accepted":         {[]broker.Class{accepted}, "a read below the start is answered instead of refused"},
+	"poll-below-start-accepted":         {[]broker.Class{broker.WrongAcceptance}, "a read below the start is answered instead of refused"},
 	"start-not-replayed":                {[]broker.Class{broker.StartBack, broker.FreshSkipped, broker.PurgedReturned}, "the start offset is lower after a restart, so polls resume at the wrong position"},
 	"start-not-stored":                  {[]broker.Class{broker.StartBack, broker.PurgedReturned}, "the start offset falls back"},
 	"whole-batch-deleted":               {[]broker.Class{broker.LostAppend, broker.StartBack, broker.FreshSkipped}, "more records are deleted than requested, and polls resume after them"},
-	"advanced-on-failure":               {[]broker.Class{broker.PurgedReturned, broker.Gap, broker.LostAppend, unrequested}, "a new generation starts with data left over from the old one"},
+	"advanced-on-failure":               {[]broker.Class{broker.PurgedReturned, broker.Gap, broker.LostAppend, broker.UnrequestedPurge}, "a new generation starts with data left over from the old one"},
 	"bookmark-no-dirsync":               {[]broker.Class{broker.OldBookmark}, "an unlinked bookmark file returns after a power loss"},
 	"complete-before-cleanup":           {[]broker.Class{broker.OldBookmark, broker.PositionReused}, "an old bookmark survives permanently, or the reset is repeated"},
 	"damaged-record-absent":             {[]broker.Class{broker.StaleRead, broker.LostAppend, broker.PositionReused}, "the generation falls back to 0"},
