@@ -7,7 +7,7 @@
 //		logtest.Test(t, func(t *testing.T) logtest.Log { return openLog(t.TempDir()) })
 //	}
 //
-// The file example_test.go has a complete log. Each script gets a new log and its own subtest. Test
+// testdata/example has a complete log. Each script gets a new log and its own subtest. Test
 // calls one method at a time, unless Config.Concurrent is set.
 //
 // TestCrashes takes a function that opens the log in a directory, and adds kills, power losses and I/O errors:

@@ -1,4 +1,5 @@
-package logtest_test
+// Copy this file into your module, and run go test. docs/brokers.md has the lines for go.mod.
+package example
 
 import (
 	"encoding/json"
@@ -6,30 +7,20 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
-	"purgelab/internal/suite"
 	"purgelab/linearizability/probe/logtest"
 )
 
-// TestExample tests a log that keeps its state in one file. Run it with
-//
-//	go test -v -run Example purgelab/linearizability/probe/logtest
-//
+// TestExample tests a log that keeps its state in one file.
 // To see a failure, remove the call of save from DeleteBefore.
 func TestExample(t *testing.T) {
 	logtest.Test(t, func(t *testing.T) logtest.Log { return openLog(t, t.TempDir()) })
 }
 
 // TestExampleCrashes adds kills, power losses and I/O errors. To see a failure, remove an fsync from replaceFile.
-// It takes about half a minute, and runs with PURGELAB_SUITE=integration.
+// It needs FUSE.
 func TestExampleCrashes(t *testing.T) {
-	suite.Integration(t)
-	c := logtest.Config{SkipWithoutFUSE: true}
-	if !suite.Exhaustive() {
-		c.TimeLimit = time.Second
-	}
-	c.TestCrashes(t, openLog)
+	logtest.TestCrashes(t, openLog)
 }
 
 func openLog(t *testing.T, dir string) logtest.Log {
