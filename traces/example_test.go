@@ -37,8 +37,12 @@ func Example() {
 	if err := os.CopyFS(specDir, spec.Files); err != nil {
 		log.Fatal(err)
 	}
+	cache, err := tlc.CacheDir()
+	if err != nil {
+		log.Fatal(err)
+	}
 	ctx := context.Background()
-	tool, err := tlc.Find(ctx, "../.tools", os.Stderr) // downloads TLC into that directory, if necessary
+	tool, err := tlc.Find(ctx, cache, os.Stderr) // downloads TLC into that directory, if necessary
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -80,8 +80,6 @@ func newOutsideModule(t *testing.T) outsideModule {
 	m := outsideModule{t, t.TempDir()}
 	m.write("go.mod", "module example.com/broker\n"+version+strings.Replace(lines[1], "../purgelab", `"`+root+`"`, 1))
 	m.write("go.sum", readCheckout(t, "go.sum"))
-	require.NoError(t, os.MkdirAll(filepath.Join(root, ".tools"), 0o755))
-	require.NoError(t, os.Symlink(filepath.Join(root, ".tools"), filepath.Join(m.dir, ".tools")))
 	return m
 }
 

@@ -59,7 +59,7 @@ func TestExceptLeavesOutPackages(t *testing.T) {
 	all, err := listPackages([]string{"./internal/suite", "./..."}, nil)
 	require.NoError(t, err)
 	require.Equal(t, []string{suitePackage, "purgelab"}, all)
-	rest, err := listPackages([]string{"./internal/suite", "./..."}, []string{"./linearizability/..."})
+	rest, err := listPackages([]string{"./internal/suite", "./..."}, []string{"./internal/..."})
 	require.NoError(t, err)
 	require.Equal(t, []string{"purgelab"}, rest)
 	require.ErrorContains(t, run([]string{"-except", "./...", "quick", "."}, new(strings.Builder)), "leaves no package")

@@ -21,7 +21,7 @@ import (
 var update = flag.Bool("update", false, "rewrite the summary in the manual, and the violation messages in the embedded matrix")
 
 // inCheckout returns the path of a file, given relative to the root of the checkout.
-func inCheckout(name string) string { return filepath.Join("..", "..", filepath.FromSlash(name)) }
+func inCheckout(name string) string { return filepath.Join("../../..", filepath.FromSlash(name)) }
 
 func readPage(t *testing.T, name string) string {
 	t.Helper()

@@ -19,7 +19,7 @@ func TestLabelsMatchTheImplementation(t *testing.T) {
 	impl := os.DirFS("../../../impl")
 	inSource := map[string]bool{"": true}
 	err := fs.WalkDir(impl, ".", func(name string, _ fs.DirEntry, err error) error {
-		if slices.Contains([]string{"host", "internal/panicsite", "meta", "node", "sim", "vfs/gatherfs"}, name) {
+		if slices.Contains([]string{"host", "internal/panicsite", "meta", "node", "sim", "vfs/gatherfs", "vfs/powerfs"}, name) {
 			return fs.SkipDir
 		}
 		if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {

@@ -53,7 +53,7 @@ func TestReasonOfAnotherClass(t *testing.T) {
 	failed := check.Result{Result: verdict.Result{Verdict: verdict.Fail}}
 	r.note(&failed, "")
 	require.Equal(t, verdict.Undecided, r.Verdict(), "nobody knows what it is")
-	failed.Class = accepted
+	failed.Class = broker.WrongAcceptance
 	r.note(&failed, "")
 	require.Equal(t, verdict.Pass, r.Verdict())
 	failed.Class = broker.LostAppend
