@@ -16,6 +16,10 @@ import (
 
 // admin is the state of a simulated administrator, who sends random commands to the metadata plane.
 type admin struct {
+	*env
+	*fleet
+	links *Links
+
 	rand     *rand.Rand
 	tokens   uint64
 	term     uint64           // of the last leader that it saw
@@ -32,54 +36,52 @@ var spareNames = []string{"a", "b"}
 
 // scheduleCommand schedules the next random metadata command of a simulated admin client, at once
 // or after a pause. The commands act on extra test topics, which have metadata but no replicas.
-func (c *Cluster) scheduleCommand() {
-	a := &c.admin
-	if len(a.sent) == c.o.PlaneCommands || c.patient {
+func (a *admin) scheduleCommand() {
+	if len(a.sent) == a.o.PlaneCommands || a.patient {
 		return
 	}
-	c.After(a.rand.Int64N(maxCommandPause)*min(1, a.rand.Int64N(4)), func() {
-		if s := c.Plane(); s != nil && !c.patient {
-			r := c.drawCommand(s)
+	a.After(a.rand.Int64N(maxCommandPause)*min(1, a.rand.Int64N(4)), func() {
+		if s := a.Plane(); s != nil && !a.patient {
+			r := a.drawCommand(s)
 			a.sent = append(a.sent, r)
-			c.sendAsAdmin(r)
+			a.send(r)
 		}
-		c.scheduleCommand()
+		a.scheduleCommand()
 	})
 }
 
-// sendAsAdmin sends a command of the simulated administrator to the metadata plane's leader. A
+// send sends a command of the simulated administrator to the metadata plane's leader. A
 // linearizable read (meta.Barrier) goes to every machine, to test that a deposed leader does not
 // answer it.
-func (c *Cluster) sendAsAdmin(r *meta.Request) {
-	leader := c.MetaLeader()
-	for id := 1; id <= c.o.Replicas; id++ {
+func (a *admin) send(r *meta.Request) {
+	leader := a.MetaLeader()
+	for id := 1; id <= a.o.Replicas; id++ {
 		if id != leader && r.Kind != meta.Barrier {
 			continue
 		}
-		if d, _ := c.net.route(0, id, false, &c.Effects); d != lostInTransit {
-			c.deliverAsAdmin(id, d, r)
+		if d, _ := a.links.route(0, id, false); d != lostInTransit {
+			a.deliver(id, d, r)
 		}
 	}
 }
 
-func (c *Cluster) deliverAsAdmin(id int, delay int64, r *meta.Request) {
-	c.admin.tokens++
-	c.asking++
-	c.schedule(delay, event{kind: evMetaRequest, who: uint16(id), slot: c.asks.put(metaRequest{noClient | c.admin.tokens, r})})
+func (a *admin) deliver(id int, delay int64, r *meta.Request) {
+	a.tokens++
+	a.links.deliverCommandAfter(delay, id, metaRequest{noClient | a.tokens, r})
 }
 
 // greetLeader runs after each step of a metadata replica. If the replica has just become leader,
 // greetLeader sends it commands at once, to test a leader that has not yet applied its predecessor's
 // entries.
-func (c *Cluster) greetLeader(m *machine) {
-	a, v := &c.admin, m.meta.plane.View()
-	if v.Role != consensus.Leader || v.Term <= a.term || c.patient {
+func (a *admin) greetLeader(m *machine) {
+	v := m.meta.plane.View()
+	if v.Role != consensus.Leader || v.Term <= a.term || a.patient {
 		return
 	}
 	a.term = v.Term
-	c.deliverAsAdmin(m.ID, 0, &meta.Request{Kind: meta.Barrier})
+	a.deliver(m.ID, 0, &meta.Request{Kind: meta.Barrier})
 	for _, name := range spareNames {
-		c.deliverAsAdmin(m.ID, 0, a.numbered(meta.Request{Kind: meta.CreateTopic, Name: name, Spec: &meta.TopicSpec{Partitions: 1}}))
+		a.deliver(m.ID, 0, a.numbered(meta.Request{Kind: meta.CreateTopic, Name: name, Spec: &meta.TopicSpec{Partitions: 1}}))
 	}
 }
 
@@ -87,23 +89,22 @@ func (c *Cluster) greetLeader(m *machine) {
 // when machine id has applied a deletion. If that machine is the leader and Options.Stalls is set,
 // isolateLeader cuts its outgoing links for a while, before the followers learn that the deletion
 // is committed. This happens once per run.
-func (c *Cluster) isolateLeader(id int) {
-	a := &c.admin
-	if a.isolated || c.o.Stalls == 0 || c.patient || id != c.MetaLeader() {
+func (a *admin) isolateLeader(id int) {
+	if a.isolated || a.o.Stalls == 0 || a.patient || id != a.MetaLeader() {
 		return
 	}
 	a.isolated = true
-	for to := 1; to <= c.o.Replicas; to++ {
-		c.Cut(id, to)
-		c.After(maxStall, func() { c.Mend(id, to) })
+	for to := 1; to <= a.o.Replicas; to++ {
+		a.links.Cut(id, to)
+		a.After(maxStall, func() { a.links.Mend(id, to) })
 	}
 }
 
-// adminAnswered handles the metadata plane's reply to an administrative command. If the command
+// answered handles the metadata plane's reply to an administrative command. If the command
 // registered a session, the simulated administrator keeps that session for later commands.
-func (c *Cluster) adminAnswered(reply *meta.Reply) {
+func (a *admin) answered(reply *meta.Reply) {
 	if reply.Session != 0 {
-		c.admin.sessions = append(c.admin.sessions, command{session: reply.Session})
+		a.sessions = append(a.sessions, command{session: reply.Session})
 	}
 }
 
@@ -124,8 +125,7 @@ func (a *admin) numbered(r meta.Request) *meta.Request {
 }
 
 // drawCommand returns a random metadata command that is valid in state s, or sometimes slightly wrong.
-func (c *Cluster) drawCommand(s *meta.State) *meta.Request {
-	a := &c.admin
+func (a *admin) drawCommand(s *meta.State) *meta.Request {
 	p, found := a.target(s)
 	r := meta.Request{Topic: p.Topic, Partition: p.ID, Incarnation: p.Incarnation}
 	if a.rand.IntN(8) == 0 {
@@ -169,7 +169,7 @@ func (c *Cluster) drawCommand(s *meta.State) *meta.Request {
 		r.Kind = meta.SealPartition
 		return &r
 	default:
-		r.Kind, r.Standing = meta.ReportStanding, a.drawStanding(&p, c.o.Replicas)
+		r.Kind, r.Standing = meta.ReportStanding, a.drawStanding(&p, a.o.Replicas)
 		return &r
 	}
 	return a.numbered(r)

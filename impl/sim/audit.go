@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"errors"
-
 	"purgelab/impl/meta"
 	"purgelab/impl/replica"
 	"purgelab/model/op"
@@ -60,11 +58,8 @@ func (c *Cluster) initAudit() {
 		return
 	}
 	c.outcomes = map[command][]meta.Result{}
-	c.creations = []creation{{topic, 0}}
-	c.producers.rand, c.strays.rand = Split(c.o.Seed, "producers"), Split(c.o.Seed, "strays")
-	c.admin.rand, c.operator.rand = Split(c.o.Seed, "admin"), Split(c.o.Seed, "operator")
-	c.scheduleCommand()
-	c.scheduleRepair()
+	c.admin.scheduleCommand()
+	c.operator.scheduleRepair()
 }
 
 // executedBy returns a callback that passes each op that a replica executes, with its reply, to the
@@ -91,64 +86,17 @@ func (c *Cluster) planeExecuted(id int, n op.Number, r *meta.Request, reply meta
 		return
 	}
 	if r.Kind == meta.CreateTopic && r.Name == topicName {
-		c.topicCreated(reply.Results, s)
+		c.shards.topicCreated(reply.Results, s)
 	}
 	key := command{r.Session, r.Sequence}
 	if _, again := c.outcomes[key]; again || r.Session == 0 {
 		return
 	}
-	c.outcomes[key] = c.byIndex(reply.Results)
+	c.outcomes[key] = c.shards.byIndex(reply.Results)
 	if r.Kind == meta.DeleteTopic {
-		c.isolateLeader(id)
+		c.admin.isolateLeader(id)
 	}
-	if h, ok := c.shardWithID(r.Partition, reply.Results[0].Serial); ok && r.Kind == meta.ForceIncarnation && reply.Results[0].Code == op.OK {
+	if h, ok := c.shards.shardWithID(r.Partition, reply.Results[0].Serial); ok && r.Kind == meta.ForceIncarnation && reply.Results[0].Code == op.OK {
 		c.o.Audit.Forced(op.Partition(h))
 	}
-}
-
-// auditTick checks invariants after each clock tick of machine m's replica of partition h. It shows
-// the replica to the run's invariant checker. It also checks the replica's background work, such as
-// cleanup or a purge in progress, and fails the run on a violation.
-func (c *Cluster) auditTick(m *machine, h int, dropped bool) {
-	s := &m.members[h]
-	if s.Replica == nil {
-		return
-	}
-	c.o.Audit.Ticked(c.now/Millisecond, m.ID, op.Partition(h), s.Replica, s.intents, dropped || s.syncing == s.Replica)
-	v := s.Replica.View()
-	c.followJournal(m, h, &v)
-	for _, x := range [...]struct {
-		check check
-		err   error
-	}{
-		{stagedSnapshotRemoved, c.checkStaging(m, h, &v)}, {corruptionNotFound, c.checkVerified(m, h, &v)},
-		{sealNotDurable, c.probeSeal(m, h, &v)}, {unreadableDuringPurge, c.checkReadable(m, h, &v)},
-	} {
-		if x.err != nil {
-			c.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: x.err, check: x.check})
-		}
-	}
-}
-
-// auditStartup informs the auditor if a replica has concluded at startup that it lost data, although
-// no fault has damaged its disk. suspect is the replica's reason, or nil.
-func (c *Cluster) auditStartup(m *machine, p op.Partition, suspect error) {
-	if c.o.Audit != nil && suspect != nil && !m.mayBeCorrupt() {
-		c.o.Audit.LostData(c.now/Millisecond, m.ID, p, suspect)
-	}
-}
-
-// suspicion returns the reason why a replica concluded at startup that it may have lost
-// acknowledged writes, or nil if there is none. Set mayForget if the durability policy permits such
-// a loss in a crash: an unclean shutdown then does not count as a reason.
-func suspicion(m Member, mayForget bool) error {
-	reporter, ok := m.(interface{ Report() replica.Report })
-	if !ok {
-		return nil
-	}
-	err := reporter.Report().Suspect
-	if _, unclean := errors.AsType[*replica.UncleanError](err); unclean && mayForget {
-		return nil
-	}
-	return err
 }

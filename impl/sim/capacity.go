@@ -32,11 +32,11 @@ func (m *machine) crowd(free int64) {
 }
 
 // spaceOf returns the function that reports a machine's free space to its replicas, or nil if its disk has no capacity.
-func (c *Cluster) spaceOf(m *machine) func() replica.Space {
-	if c.limited {
+func (f *fleet) spaceOf(m *machine) func() replica.Space {
+	if f.limited {
 		return m.volume.Space
 	}
-	if c.o.FullDisks == 0 {
+	if f.o.FullDisks == 0 {
 		return nil
 	}
 	if m.volume == nil {
@@ -44,11 +44,11 @@ func (c *Cluster) spaceOf(m *machine) func() replica.Space {
 	}
 	period, draw := int64(-1), 0
 	return func() replica.Space {
-		if now := c.now / crowdedPeriod; now != period {
-			period, draw = now, Split(c.o.Seed, fmt.Sprintf("space-%d-%d", m.ID, now)).IntN(100)
+		if now := f.now / crowdedPeriod; now != period {
+			period, draw = now, Split(f.o.Seed, fmt.Sprintf("space-%d-%d", m.ID, now)).IntN(100)
 		}
 		m.volume.Others = 0
-		if draw < c.o.FullDisks {
+		if draw < f.o.FullDisks {
 			m.crowd(reserve.DefaultBytes(largeDiskBytes) - blockBytes)
 		}
 		return m.volume.Space()
@@ -57,56 +57,56 @@ func (c *Cluster) spaceOf(m *machine) func() replica.Space {
 
 // LimitDisks restarts every machine with the server's settings for freeing space, on a disk that has room for
 // bytes[id-1] more bytes. The journals get the server's limits if longJournals is set. It needs a quiescent cluster.
-func (c *Cluster) LimitDisks(bytes []int64, longJournals bool) {
-	ids, fileBytes := host.Members(c.o.Replicas), int64(c.o.SegmentBytes)
+func (f *Faults) LimitDisks(bytes []int64, longJournals bool) {
+	ids, fileBytes := host.Members(f.o.Replicas), int64(f.o.SegmentBytes)
 	for _, id := range ids {
-		m := &c.machines[id]
-		c.down(m, false)
-		c.schedule(Millisecond, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
+		m := &f.machines[id]
+		f.power.down(m, false)
+		f.schedule(Millisecond, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
 		m.volume = &host.Volume{Machine: m.Machine, BlockBytes: blockBytes, Total: m.Disk.Used(blockBytes) + bytes[id-1]}
 		m.volume.Space() // allocates the ballast
 		m.Volume = m.volume
 		fileBytes = min(fileBytes, bytes[id-1]/filesPerDisk)
 	}
-	c.limited, c.limitedAt, c.o.PromptRemoval = true, c.now, true
-	c.o.SegmentBytes, c.o.JournalBytes = int(fileBytes), min(c.o.JournalBytes, int(fileBytes))
-	c.o.WriteBuffer = min(c.o.WriteBuffer, int(fileBytes)/8)
+	f.limited, f.limitedAt, f.o.PromptRemoval = true, f.now, true
+	f.o.SegmentBytes, f.o.JournalBytes = int(fileBytes), min(f.o.JournalBytes, int(fileBytes))
+	f.o.WriteBuffer = min(f.o.WriteBuffer, int(fileBytes)/8)
 	if longJournals {
-		c.o.Compact = host.ServerCompaction
+		f.o.Compact = host.ServerCompaction
 	}
 }
 
 // enlargeForSecondLog is called before machine m opens a replica. One that rejoins its group or starts a new incarnation
 // needs room beside its old log, which no removal makes. The operator then enlarges the disks.
-func (c *Cluster) enlargeForSecondLog(m *machine, s *slot, i op.Incarnation) {
-	if !c.limited {
+func (f *Faults) enlargeForSecondLog(m *machine, s *slot, i op.Incarnation) {
+	if !f.limited {
 		return
 	}
-	rejoins := s.damaged != nil || c.mayLoseWrites() && m.powerLostAt > c.limitedAt
+	rejoins := s.damaged != nil || f.o.mayLoseWrites() && m.powerLostAt > f.limitedAt
 	if !rejoins && i == s.Incarnation {
 		return
 	}
-	for id := 1; id <= c.o.Replicas; id++ {
-		v := c.machines[id].volume
+	for id := 1; id <= f.o.Replicas; id++ {
+		v := f.machines[id].volume
 		v.Total, v.Others = largeDiskBytes, 0
 		v.Apply()
 	}
 }
 
 // TakeFreeSpace lets another program take all that is free on a machine's disk. It needs LimitDisks.
-func (c *Cluster) TakeFreeSpace(id int) {
-	m := &c.machines[id]
+func (f *Faults) TakeFreeSpace(id int) {
+	m := &f.machines[id]
 	m.crowd(m.volume.Ballast())
 }
 
 // Room returns the bytes that partition p could hold on every disk before that disk counts as full. If that is less
 // than the given number, the other program first gives back the difference. It needs LimitDisks.
-func (c *Cluster) Room(p int, least int64) int64 {
+func (f *Faults) Room(p int, least int64) int64 {
 	room := int64(largeDiskBytes)
-	for id := 1; id <= c.o.Replicas; id++ {
-		m := &c.machines[id]
+	for id := 1; id <= f.o.Replicas; id++ {
+		m := &f.machines[id]
 		v := m.volume
-		here := v.Total - v.Others - reserve.DefaultBytes(v.Total) - m.Disk.Used(blockBytes) + m.bytesUnder(c.shards[p].dir())
+		here := v.Total - v.Others - reserve.DefaultBytes(v.Total) - m.Disk.Used(blockBytes) + m.bytesUnder(f.shards.list[p].dir())
 		returned := min(max(0, least-here), v.Others)
 		v.Others -= returned
 		v.Apply()
@@ -126,12 +126,12 @@ func (m *machine) bytesUnder(dir string) (bytes int64) {
 }
 
 // FullDisk returns the first machine whose disk counts as full, or nil. It needs LimitDisks.
-func (c *Cluster) FullDisk(p int) *Obstacle {
-	for id := 1; id <= c.o.Replicas; id++ {
-		m := &c.machines[id]
+func (f *Faults) FullDisk(p int) *Obstacle {
+	for id := 1; id <= f.o.Replicas; id++ {
+		m := &f.machines[id]
 		if s := m.volume.Space(); s.Spare < 0 {
 			return obstacle("disk-still-full", id, p, "the disk of machine %d is still full: partition %d takes %d bytes there, and %d are free",
-				id, p, m.bytesUnder(c.shards[p].dir()), s.Spare+s.Reserve)
+				id, p, m.bytesUnder(f.shards.list[p].dir()), s.Spare+s.Reserve)
 		}
 	}
 	return nil

@@ -17,6 +17,22 @@ const (
 	electionPause = 20 * Millisecond // when no leader is known
 )
 
+// Clients runs the operations that a Script chooses. It reaches the machines only through the network.
+type Clients struct {
+	*env
+	script Script
+	links  *Links
+	shards *shardTable
+	// staleLeader returns a machine that a client's stale metadata names as the leader, or 0.
+	staleLeader func() int
+
+	list      []client
+	processes int // next process identity
+	renewals  int // recreations started so far
+	producers producers
+	strays    strays
+}
+
 // A client runs one operation at a time. It registers a session before its first mutation of a
 // partition, and retries under the same sequence number until it gets a reply or gives up. After a
 // call with an unknown outcome, it takes a new process number in the history and registers new
@@ -78,23 +94,26 @@ type answerPacket struct {
 	leader int
 }
 
-func (c *Cluster) initClients() {
-	c.clients = make([]client, c.o.Clients)
-	for i := range c.clients {
-		cl := &c.clients[i]
+// start lets each client ask for its first operation.
+func (c *Clients) start() {
+	c.processes = c.o.Clients
+	c.producers.rand, c.strays.rand = Split(c.o.Seed, "producers"), Split(c.o.Seed, "strays")
+	c.list = make([]client, c.o.Clients)
+	for i := range c.list {
+		cl := &c.list[i]
 		cl.id, cl.process = i, i
 		cl.rand = Split(c.o.Seed, "client-"+string(rune('A'+i)))
-		cl.leader = make([]int, len(c.shards))
-		cl.sessions = make([]op.Session, len(c.shards))
-		cl.incarnations = make([]op.Incarnation, len(c.shards))
-		cl.sequence = make([]op.Sequence, len(c.shards))
-		cl.producers = make([]producer, len(c.shards))
+		cl.leader = make([]int, len(c.shards.list))
+		cl.sessions = make([]op.Session, len(c.shards.list))
+		cl.incarnations = make([]op.Incarnation, len(c.shards.list))
+		cl.sequence = make([]op.Sequence, len(c.shards.list))
+		cl.producers = make([]producer, len(c.shards.list))
 		c.next(cl)
 	}
 }
 
 // next asks the workload script for the client's next operation.
-func (c *Cluster) next(cl *client) {
+func (c *Clients) next(cl *client) {
 	o, ok := c.script.Next(cl.id, c.now)
 	cl.epoch++
 	cl.call, cl.register, cl.asked, cl.siblings = nil, nil, nil, nil
@@ -108,8 +127,8 @@ func (c *Cluster) next(cl *client) {
 }
 
 // wake starts a client's call, or resends the call after a pause.
-func (c *Cluster) wake(id int, epoch uint32) {
-	cl := &c.clients[id]
+func (c *Clients) wake(id int, epoch uint32) {
+	cl := &c.list[id]
 	if cl.epoch != epoch {
 		return
 	}
@@ -121,10 +140,10 @@ func (c *Cluster) wake(id int, epoch uint32) {
 	}
 }
 
-func (c *Cluster) begin(cl *client) {
+func (c *Clients) begin(cl *client) {
 	r := cl.order.Request
 	p := r.Partition
-	if c.superseded(int(p)) {
+	if c.shards.superseded(int(p)) {
 		c.next(cl)
 		return
 	}
@@ -138,7 +157,7 @@ func (c *Cluster) begin(cl *client) {
 	}
 	c.maybeSendStray(cl)
 	c.maybeBatch(cl, r)
-	numbered := c.numbered(r) && !cl.order.Sessionless
+	numbered := c.o.numbered(r) && !cl.order.Sessionless
 	if numbered && cl.sessions[p] == 0 {
 		cl.register = &Call{Client: cl.id, Process: cl.process, Request: &op.Request{Kind: op.Register, Partition: p}}
 		c.invoke(cl, cl.register)
@@ -149,7 +168,7 @@ func (c *Cluster) begin(cl *client) {
 		r.Session, r.Sequence = cl.sessions[p], cl.sequence[p]
 	}
 	cl.call = &Call{Client: cl.id, Process: cl.process, Request: r}
-	if c.byIntent(r) && cl.order.Topic {
+	if c.o.byIntent(r) && cl.order.Topic {
 		r.Expected = nil
 		c.invokeSiblings(cl)
 	}
@@ -159,19 +178,19 @@ func (c *Cluster) begin(cl *client) {
 // numbered reports whether a request carries a session and a sequence number. A purge that goes
 // through the metadata plane does not, because its generation makes it idempotent. Neither does the
 // batch of a Kafka producer, which has its own sequence numbers.
-func (c *Cluster) numbered(r *op.Request) bool {
-	return r.Mutates() && r.Kind != op.Register && !c.byIntent(r) && !ofProducer(r)
+func (o *Options) numbered(r *op.Request) bool {
+	return r.Mutates() && r.Kind != op.Register && !o.byIntent(r) && !ofProducer(r)
 }
 
 // byIntent reports whether r is a purge that the metadata plane must commit before it is sent to
 // the partition.
-func (c *Cluster) byIntent(r *op.Request) bool {
-	return r.Kind == op.Purge && c.o.Design.Intents()
+func (o *Options) byIntent(r *op.Request) bool {
+	return r.Kind == op.Purge && o.Design.Intents()
 }
 
-func (c *Cluster) invoke(cl *client, call *Call) {
+func (c *Clients) invoke(cl *client, call *Call) {
 	c.setIncarnation(cl, call.Request)
-	call.Asked = c.trace.committed[call.Request.Partition]
+	call.Asked = c.shards.committed[call.Request.Partition]
 	cl.began, cl.sent, cl.copies, cl.refusal = c.now, 0, 0, op.OK
 	cl.epoch++
 	c.newToken(cl)
@@ -180,9 +199,12 @@ func (c *Cluster) invoke(cl *client, call *Call) {
 }
 
 // newToken chooses a new token, which matches replies to the current call.
-func (c *Cluster) newToken(cl *client) {
+func (c *Clients) newToken(cl *client) {
 	cl.token = (cl.token/uint64(c.o.Clients)+1)*uint64(c.o.Clients) + uint64(cl.id)
 }
+
+// clientOf returns the client that owns a token.
+func (o *Options) clientOf(token uint64) int { return int(token % uint64(o.Clients)) }
 
 func (cl *client) current() *Call {
 	if cl.register != nil {
@@ -193,7 +215,7 @@ func (cl *client) current() *Call {
 
 // attempt sends the client's current request once. A purge that the metadata plane has yet to
 // commit goes to the metadata plane instead.
-func (c *Cluster) attempt(cl *client) {
+func (c *Clients) attempt(cl *client) {
 	call := cl.current()
 	r := call.Request
 	if c.expired(cl) || c.abandonsBatch(cl, r) {
@@ -206,7 +228,7 @@ func (c *Cluster) attempt(cl *client) {
 			c.Effects.PurgesAgain++
 		}
 	}
-	if cl.order.Renew != NoRenewal || c.byIntent(r) && r.Intent == 0 {
+	if cl.order.Renew != NoRenewal || c.o.byIntent(r) && r.Intent == 0 {
 		c.sendCommand(cl)
 		return
 	}
@@ -228,24 +250,20 @@ func (c *Cluster) attempt(cl *client) {
 	cl.state = waiting
 	cl.sent++
 	cl.copies++
-	first, second := c.net.route(0, to, r.Kind != op.Register && !c.mayRepeat(r), &c.Effects)
-	if first != lostInTransit {
-		c.schedule(first, event{kind: evRequest, who: uint16(to), slot: c.requests.put(requestPacket{cl.token, r})})
-	}
-	if s, ok := c.script.(Repeats); ok && r.Incarnation != 0 && (another || second != lostInTransit) {
+	duplicated := c.links.sendRequest(to, requestPacket{cl.token, r}, r.Kind != op.Register && !c.o.mayRepeat(r))
+	if s, ok := c.script.(Repeats); ok && r.Incarnation != 0 && (another || duplicated) {
 		s.Again(call)
 	}
-	if second != lostInTransit {
+	if duplicated {
 		cl.copies++
 		if r.Kind == op.Purge {
 			c.Effects.PurgesAgain++
 		}
-		c.schedule(second, event{kind: evRequest, who: uint16(to), slot: c.requests.put(requestPacket{cl.token, r})})
 	}
 	c.startTimer(cl)
 }
 
-func (c *Cluster) startTimer(cl *client) {
+func (c *Clients) startTimer(cl *client) {
 	cl.wait++
 	d := answerWait + cl.rand.Int64N(answerWaitMax-answerWait)
 	if p := cl.order.Patience; p > 0 && !c.patient {
@@ -254,14 +272,14 @@ func (c *Cluster) startTimer(cl *client) {
 	c.schedule(d, event{kind: evTimeout, who: uint16(cl.id), epoch: cl.wait})
 }
 
-func (c *Cluster) expired(cl *client) bool {
+func (c *Clients) expired(cl *client) bool {
 	return cl.order.Patience > 0 && !c.patient && c.now >= cl.began+cl.order.Patience
 }
 
 // timeout handles a client's request that got no reply in time: the client tries another replica,
 // or gives up.
-func (c *Cluster) timeout(id int, wait uint32) {
-	cl := &c.clients[id]
+func (c *Clients) timeout(id int, wait uint32) {
+	cl := &c.list[id]
 	if cl.wait != wait || cl.state != waiting && cl.state != asking {
 		return
 	}
@@ -274,7 +292,7 @@ func (c *Cluster) timeout(id int, wait uint32) {
 }
 
 // otherReplica chooses the next replica to ask: the hinted one, or a random other.
-func (c *Cluster) otherReplica(cl *client, p op.Partition, hint int) {
+func (c *Clients) otherReplica(cl *client, p op.Partition, hint int) {
 	last := cl.leader[p]
 	switch {
 	case hint != 0 && hint != last:
@@ -288,37 +306,26 @@ func (c *Cluster) otherReplica(cl *client, p op.Partition, hint int) {
 	}
 }
 
-// deliverRequest gives a request to a replica; a dead machine does not answer.
-func (c *Cluster) deliverRequest(to int, slot int32) {
-	q := c.requests.take(slot)
-	if !c.machines[to].up {
-		c.Effects.ToDead++
-		return
-	}
-	c.serve(&c.machines[to], q)
-}
-
-// answer sends a replica's reply to its client.
-func (c *Cluster) answer(from, p int, m Member, a *replica.Answer) {
+// answer sends a reply to its client. It comes from machine from, which runs shard p in incarnation i.
+func (c *Clients) answer(from, p int, i op.Incarnation, m Member, a *replica.Answer) {
 	if c.o.Audit != nil {
 		c.o.Audit.Replied(c.now/Millisecond, from, op.Partition(p), a)
 	}
 	if a.Token&noClient != 0 {
 		return
 	}
-	id := int(a.Token % uint64(c.o.Clients))
-	cl := &c.clients[id]
-	if a.Op > 0 && a.Reply.Code == op.OK && c.mayLoseWrites() {
+	cl := &c.list[c.o.clientOf(a.Token)]
+	if a.Op > 0 && a.Reply.Code == op.OK && c.o.mayLoseWrites() {
 		ack := acknowledgement{op: a.Op}
 		if cl.token == a.Token {
 			ack.called = cl.began
 		}
-		c.lines[p].acked = append(c.lines[p].acked, ack)
+		c.shards.lines[p].acked = append(c.shards.lines[p].acked, ack)
 	}
 	if c.o.Watch != nil && cl.token == a.Token {
 		call := cl.current()
 		// A replica of another shard or incarnation only rejects the request.
-		if call != nil && int(call.Request.Partition) == p && (call.Request.Incarnation == 0 || call.Request.Incarnation == c.machines[from].members[p].Incarnation) {
+		if call != nil && int(call.Request.Partition) == p && (call.Request.Incarnation == 0 || call.Request.Incarnation == i) {
 			c.o.Watch.Answered(c.now/Millisecond, from, call.Request, &a.Reply, m.View().Facts.Applied, call.Asked)
 		}
 	}
@@ -326,15 +333,12 @@ func (c *Cluster) answer(from, p int, m Member, a *replica.Answer) {
 		c.Effects.Lost++
 		return
 	}
-	first, _ := c.net.route(from, 0, false, &c.Effects)
-	if first != lostInTransit {
-		c.schedule(first, event{kind: evAnswer, who: uint16(id), slot: c.answers.put(answerPacket{a.Token, a.Reply, a.Leader})})
-	}
+	c.links.sendAnswer(from, answerPacket{a.Token, a.Reply, a.Leader})
 }
 
 // losesPurgeReply decides whether Options.LostPurgeReplies drops a reply. The other clients keep
 // appending while this one waits, so its retry finds new messages.
-func (c *Cluster) losesPurgeReply(cl *client, a *replica.Answer) bool {
+func (c *Clients) losesPurgeReply(cl *client, a *replica.Answer) bool {
 	if c.o.LostPurgeReplies == 0 || cl.token != a.Token || cl.call == nil {
 		return false
 	}
@@ -342,9 +346,8 @@ func (c *Cluster) losesPurgeReply(cl *client, a *replica.Answer) bool {
 }
 
 // deliverAnswer gives a replica's reply to a client, which then ends its call or retries it.
-func (c *Cluster) deliverAnswer(id int, slot int32) {
-	a := c.answers.take(slot)
-	cl := &c.clients[id]
+func (c *Clients) deliverAnswer(id int, a answerPacket) {
+	cl := &c.list[id]
 	call := cl.current()
 	if call == nil || a.token != cl.token {
 		return // the reply to an earlier call
@@ -372,7 +375,7 @@ func (c *Cluster) deliverAnswer(id int, slot int32) {
 		c.schedule(pause+cl.rand.Int64N(pause), event{kind: evWake, who: uint16(id), epoch: cl.epoch})
 		return
 	}
-	if c.movedAway(r, &a.reply) {
+	if c.shards.movedAway(r, &a.reply) {
 		c.abandon(cl, call, &a.reply)
 		return
 	}
@@ -404,25 +407,9 @@ func (c *Cluster) deliverAnswer(id int, slot int32) {
 	c.finish(cl, call, Answered, a.reply)
 }
 
-// GiveUp makes clients abandon all their open calls to partition p. That includes calls to the deleted
-// partitions of the same name, because the replicas of p would have to refuse them.
-func (c *Cluster) GiveUp(p int) {
-	needsP := func(h op.Partition) bool { return int(h) <= p && c.shards[h].partition == c.shards[p].partition }
-	for i := range c.clients {
-		cl := &c.clients[i]
-		switch cl.state {
-		case asking, waiting, pausing:
-			// A recreation waits for the metadata plane, not for the partition.
-			if call := cl.current(); call != nil && needsP(call.Request.Partition) && cl.order.Renew == NoRenewal {
-				c.giveUp(cl)
-			}
-		}
-	}
-}
-
 // giveUp abandons a client's current call. The call is recorded as having no effect if it is a read
 // or if every attempt was refused, and otherwise as having an unknown outcome.
-func (c *Cluster) giveUp(cl *client) {
+func (c *Clients) giveUp(cl *client) {
 	call := cl.current()
 	r := call.Request
 	if r.Kind == op.Purge && r.Intent != 0 {
@@ -435,7 +422,7 @@ func (c *Cluster) giveUp(cl *client) {
 	c.finish(cl, call, Unknown, op.Reply{})
 }
 
-func (c *Cluster) finish(cl *client, call *Call, o Outcome, reply op.Reply) {
+func (c *Clients) finish(cl *client, call *Call, o Outcome, reply op.Reply) {
 	for _, s := range cl.siblings {
 		c.script.Returned(c.now, s, o, op.Reply{})
 	}
@@ -453,6 +440,3 @@ func (c *Cluster) finish(cl *client, call *Call, o Outcome, reply op.Reply) {
 	c.script.Returned(c.now, call, o, reply)
 	c.next(cl)
 }
-
-// BePatient makes all clients wait indefinitely for their replies from now on.
-func (c *Cluster) BePatient() { c.patient = true }

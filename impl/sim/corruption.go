@@ -25,8 +25,8 @@ import (
 // proved returns the byte ranges in which corruption may be injected on machine m's replica of
 // partition h. They are the ranges that the replica's files record as fsynced. The replica must
 // detect damage there, because it cannot mistake it for a torn write.
-func (c *Cluster) proved(m *machine, h int) []corrupt.Span {
-	cfg, d := c.config(m, c.runningShard(m, h)), m.Disk.Clone()
+func (f *Faults) proved(m *machine, h int) []corrupt.Span {
+	cfg, d := f.config(m, f.runningShard(m, h)), m.Disk.Clone()
 	d.PowerLossAs(nil)
 	cfg.FS = d.FS()
 	spans, err := replica.Proved(&cfg)
@@ -74,33 +74,33 @@ func drawSite(spans []corrupt.Span, r *rand.Rand) (site, bool) {
 
 // Rot flips a bit in the data of machine id's replica of partition h, in a byte that is known to be
 // durable. It returns the location, or "" if the fault is not allowed now.
-func (c *Cluster) Rot(id, h int, r *rand.Rand) string {
-	m := &c.machines[id]
-	if !c.mayCorrupt(m, h) {
+func (f *Faults) Rot(id, h int, r *rand.Rand) string {
+	m := &f.machines[id]
+	if !f.mayCorrupt(m, h) {
 		return ""
 	}
-	return c.rotSite(m, h, c.proved(m, h), r)
+	return f.rotSite(m, h, f.proved(m, h), r)
 }
 
 // rotSite flips a bit in one of the spans, which belong to partition h. It returns the location, or
 // "" if there is none.
-func (c *Cluster) rotSite(m *machine, h int, spans []corrupt.Span, r *rand.Rand) string {
+func (f *Faults) rotSite(m *machine, h int, spans []corrupt.Span, r *rand.Rand) string {
 	x, ok := drawSite(spans, r)
 	if !ok || m.Disk.Rot(x.file, x.at, 1<<r.IntN(8)) != nil {
 		return ""
 	}
-	m.rotten, m.rottenAt, m.of = true, c.now, op.Partition(h)
+	m.rotten, m.rottenAt, m.of = true, f.now, op.Partition(h)
 	m.scar(x.file)
-	c.Effects.Rotten++
+	f.Effects.Rotten++
 	switch x.of {
 	case corrupt.Journal:
-		c.Effects.RottenJournal++
+		f.Effects.RottenJournal++
 	case corrupt.Messages:
-		c.Effects.RottenMessages++
+		f.Effects.RottenMessages++
 	case corrupt.Bookmarks:
-		c.Effects.RottenBookmarks++
+		f.Effects.RottenBookmarks++
 	case corrupt.Record:
-		c.Effects.RottenRecords++
+		f.Effects.RottenRecords++
 	}
 	return fmt.Sprintf("%s byte %d", x.file, x.at)
 }
@@ -108,12 +108,12 @@ func (c *Cluster) rotSite(m *machine, h int, spans []corrupt.Span, r *rand.Rand)
 // Misplace simulates a misdirected write on machine id's replica of partition h: it copies one
 // range of durable bytes over another, and zeroes the original. It returns a description, or "" if
 // the fault is not allowed.
-func (c *Cluster) Misplace(id, h int, r *rand.Rand) string {
-	m := &c.machines[id]
-	if !c.mayCorrupt(m, h) {
+func (f *Faults) Misplace(id, h int, r *rand.Rand) string {
+	m := &f.machines[id]
+	if !f.mayCorrupt(m, h) {
 		return ""
 	}
-	spans := c.proved(m, h)
+	spans := f.proved(m, h)
 	from, ok := drawSite(spans, r)
 	if !ok {
 		return ""
@@ -123,21 +123,21 @@ func (c *Cluster) Misplace(id, h int, r *rand.Rand) string {
 	if from.file == to.file && from.at < to.at+n && to.at < from.at+n {
 		return ""
 	}
-	f, err := m.Disk.Clone().FS().Open(from.file)
+	source, err := m.Disk.Clone().FS().Open(from.file)
 	if err != nil {
 		return ""
 	}
 	p := make([]byte, n)
-	if _, err := f.ReadAt(p, from.at); err != nil {
+	if _, err := source.ReadAt(p, from.at); err != nil {
 		return ""
 	}
 	if m.Disk.Put(to.file, to.at, p) != nil || m.Disk.Put(from.file, from.at, make([]byte, n)) != nil {
 		return ""
 	}
-	m.rotten, m.rottenAt, m.of = true, c.now, op.Partition(h)
+	m.rotten, m.rottenAt, m.of = true, f.now, op.Partition(h)
 	m.scar(from.file)
 	m.scar(to.file)
-	c.Effects.Misdirected++
+	f.Effects.Misdirected++
 	return fmt.Sprintf("the write to %s byte %d landed at %s byte %d", from.file, from.at, to.file, to.at)
 }
 
@@ -145,18 +145,18 @@ func (c *Cluster) Misplace(id, h int, r *rand.Rand) string {
 // replica's files record as fsynced. The next read of that byte returns a flipped bit and calls the
 // hit callback. FlipRead returns a function that cancels the fault, and the byte's location. The
 // location is empty if nothing was injected, as when too many machines are already corrupt.
-func (c *Cluster) FlipRead(id, h int, r *rand.Rand, hit func()) (mend func(), what string) {
-	m := &c.machines[id]
-	if !c.mayCorrupt(m, h) {
+func (f *Faults) FlipRead(id, h int, r *rand.Rand, hit func()) (mend func(), what string) {
+	m := &f.machines[id]
+	if !f.mayCorrupt(m, h) {
 		return nil, ""
 	}
-	x, ok := drawSite(c.proved(m, h), r)
+	x, ok := drawSite(f.proved(m, h), r)
 	if !ok {
 		return nil, ""
 	}
 	rule := faultfs.New(faultfs.BitFlip)
 	rule.Op, rule.Path, rule.Arg, rule.Bit = "read", x.file, int(x.at), r.IntN(8)
-	if mend = c.Deceive(id, h, rule, hit); mend == nil {
+	if mend = f.Deceive(id, h, rule, hit); mend == nil {
 		return nil, ""
 	}
 	return mend, fmt.Sprintf("%s byte %d", x.file, x.at)
@@ -165,15 +165,15 @@ func (c *Cluster) FlipRead(id, h int, r *rand.Rand, hit func()) (mend func(), wh
 // Deceive makes the disk of machine id's replica of partition h corrupt reads or writes without
 // returning an error, as rule specifies. It calls hit, if not nil, for each corrupted call. The
 // returned function ends the fault; it is nil if the fault is not allowed.
-func (c *Cluster) Deceive(id, h int, rule faultfs.Rule, hit func()) (mend func()) {
-	m := &c.machines[id]
-	if !c.mayCorrupt(m, h) {
+func (f *Faults) Deceive(id, h int, rule faultfs.Rule, hit func()) (mend func()) {
+	m := &f.machines[id]
+	if !f.mayCorrupt(m, h) {
 		return nil
 	}
 	m.of = op.Partition(h)
 	m.doubts++
-	drop := c.BreakDisk(id, rule, func() {
-		m.rotten, m.rottenAt = true, c.now
+	drop := f.BreakDisk(id, rule, func() {
+		m.rotten, m.rottenAt = true, f.now
 		if hit != nil {
 			hit()
 		}

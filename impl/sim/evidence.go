@@ -92,13 +92,13 @@ func (e *evidence) losePower() {
 }
 
 // followEvidence updates the ledgers with an event of a replica, and asks for trial seals.
-func (c *Cluster) followEvidence(e *observe.Event) {
-	x := &c.machines[e.Replica].members[e.Partition].evidence
+func (k *inspector) followEvidence(e *observe.Event) {
+	x := &k.machines[e.Replica].members[e.Partition].evidence
 	switch e.Action {
 	case "Commit":
-		c.followCommit(x.current(), e)
+		k.followCommit(x.current(), e)
 	case "Materialize", "PurgeComplete":
-		x.owe(&c.lines[e.Partition].commits, e.Applied)
+		x.owe(&k.shards.lines[e.Partition].commits, e.Applied)
 	case observe.Discard:
 		x.discarded = true
 	case "Rejoin":
@@ -114,8 +114,8 @@ func (c *Cluster) followEvidence(e *observe.Event) {
 
 // followCommit takes the event of a replica that is about to apply an op to the log of l. If no replica has done so
 // before, the op is now owed by each voter that has acknowledged it.
-func (c *Cluster) followCommit(l *ledger, e *observe.Event) {
-	log := &c.lines[e.Partition].commits
+func (k *inspector) followCommit(l *ledger, e *observe.Event) {
+	log := &k.shards.lines[e.Partition].commits
 	if l.incarnation > log.incarnation {
 		*log = commits{incarnation: l.incarnation}
 	}
@@ -123,19 +123,19 @@ func (c *Cluster) followCommit(l *ledger, e *observe.Event) {
 		return
 	}
 	log.last, log.term = e.Op, e.Term
-	if c.requiresSync(e.Asks) {
+	if k.o.requiresSync(e.Asks) {
 		log.persisted = append(log.persisted, e.Op)
 	}
-	for id := 1; id <= c.o.Replicas; id++ {
-		c.machines[id].members[e.Partition].evidence.oweAcknowledged(log)
+	for id := 1; id <= k.o.Replicas; id++ {
+		k.machines[id].members[e.Partition].evidence.oweAcknowledged(log)
 	}
 }
 
 // followAcknowledgement takes a Raft message, or nil, that the replica in slot s of partition h sends.
-func (c *Cluster) followAcknowledgement(s *slot, h int, m *raftpb.Message) {
+func (k *inspector) followAcknowledgement(s *slot, h int, m *raftpb.Message) {
 	if index, ok := host.Acknowledges(m); ok && s.evidence.voter {
 		s.evidence.acked, s.evidence.ackedTerm = index+s.Shift, m.GetTerm()
-		s.evidence.oweAcknowledged(&c.lines[h].commits)
+		s.evidence.oweAcknowledged(&k.shards.lines[h].commits)
 	}
 }
 
@@ -160,8 +160,8 @@ func (e *evidence) owe(log *commits, n op.Number) {
 }
 
 // requiresSync reports whether the policy promises that a request of the given kind survives a power loss.
-func (c *Cluster) requiresSync(kind op.Kind) bool {
-	messages, bookmarks := c.o.Policy.Messages == replica.Persisted, c.o.Policy.Bookmarks == replica.Persisted
+func (o *Options) requiresSync(kind op.Kind) bool {
+	messages, bookmarks := o.Policy.Messages == replica.Persisted, o.Policy.Bookmarks == replica.Persisted
 	switch kind {
 	case op.Register, op.Append, op.DeleteRecords:
 		return messages
@@ -174,16 +174,16 @@ func (c *Cluster) requiresSync(kind op.Kind) bool {
 }
 
 // checkRenounced fails the run if a replica that was told of damage at its boot still runs as the damaged member.
-func (c *Cluster) checkRenounced(m *machine, h int, damage error) {
+func (k *inspector) checkRenounced(m *machine, h int, damage error) {
 	s := &m.members[h]
 	if v := s.Replica.View(); !v.Sealed && !v.Copying && v.Member == s.evidence.member {
 		err := fmt.Errorf("it still runs as member %x, although it was told that this member's data is damaged (%v)", v.Member, damage)
-		c.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: damagedMemberRuns, action: "Boot"})
+		k.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: damagedMemberRuns, action: "Boot"})
 	}
 }
 
 // checkSeal checks the report of a sealed replica, once after each boot.
-func (c *Cluster) checkSeal(m *machine, h int) {
+func (k *inspector) checkSeal(m *machine, h int) {
 	s := &m.members[h]
 	r, ok := s.Replica.(interface{ Standing() replica.Standing })
 	if !ok || s.evidence.sealChecked {
@@ -195,7 +195,7 @@ func (c *Cluster) checkSeal(m *machine, h int) {
 	}
 	s.evidence.sealChecked = true
 	if failed, err := s.evidence.check(m.ID, report, m.Disk, m.scars, false); err != nil {
-		c.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: failed})
+		k.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: failed})
 	}
 }
 

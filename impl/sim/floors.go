@@ -41,10 +41,21 @@ type gate struct {
 // maxGateWait limits the time for which entries are withheld, because a purge may be waiting for their commit.
 const maxGateWait = 500 * Millisecond
 
-func (c *Cluster) initFloors() {
-	if c.o.AgreedFloors && !c.o.Design.Agrees() && c.o.Replicas > 1 {
-		c.floors = make([]floors, len(c.shards))
+// floorKeeper withholds intents and entries so that floors agree.
+type floorKeeper struct {
+	*env
+	*fleet
+	links *Links
+
+	byShard []floors
+}
+
+// newFloorKeeper returns nil if the run needs none.
+func newFloorKeeper(machines *fleet, links *Links) *floorKeeper {
+	if o := &machines.o; !o.AgreedFloors || o.Design.Agrees() || o.Replicas == 1 {
+		return nil
 	}
+	return &floorKeeper{machines.env, machines, links, make([]floors, len(machines.shards.list))}
 }
 
 func (f *floors) record(x floor) {
@@ -61,9 +72,9 @@ func (f *floors) next(g op.Generation) (floor, bool) {
 	return floor{}, false
 }
 
-// followFloors learns the floors from a replica's events.
-func (c *Cluster) followFloors(e *observe.Event) {
-	f := &c.floors[e.Partition]
+// follow learns the floors from a replica's events.
+func (k *floorKeeper) follow(e *observe.Event) {
+	f := &k.byShard[e.Partition]
 	switch e.Action {
 	case "ResetFrontier":
 		if _, known := f.next(e.Generation - 1); !known {
@@ -73,24 +84,24 @@ func (c *Cluster) followFloors(e *observe.Event) {
 		f.begun = floor{}
 	case "ResetRecord":
 		f.record(floor{e.Generation, e.Op})
-		if g := &c.machines[e.Replica].members[e.Partition].gate; g.last != nil {
+		if g := &k.machines[e.Replica].members[e.Partition].gate; g.last != nil {
 			// The follower rejects this message if it lacks earlier entries, and the leader then resends them.
-			c.schedule(1, event{kind: evMessage, slot: c.messages.put(packet{*g.last, int(e.Partition)})})
+			k.links.deliverAfter(1, packet{*g.last, int(e.Partition)})
 			g.last = nil
 		}
 	}
 }
 
 // lastAgreeable returns the latest generation whose purge machine m's replica may learn of now.
-func (c *Cluster) lastAgreeable(m *machine, h int) op.Generation {
-	s, leader := &m.members[h], c.Leader(h)
-	if leader == m.ID || c.machines[leader].delayedIntents > 0 {
+func (k *floorKeeper) lastAgreeable(m *machine, h int) op.Generation {
+	s, leader := &m.members[h], k.Leader(h)
+	if leader == m.ID || k.machines[leader].delayedIntents > 0 {
 		return anyGeneration
 	}
-	f, v := &c.floors[h], s.Replica.View()
+	f, v := &k.byShard[h], s.Replica.View()
 	reachable := ^op.Number(0)
 	if leader != 0 {
-		lead := c.Member(leader, h).View()
+		lead := k.Member(leader, h).View()
 		f.record(floor{lead.Facts.Generation, lead.Facts.Boundary}) // a crash may have hidden the event
 		reachable = lead.Last
 	}
@@ -102,8 +113,8 @@ func (c *Cluster) lastAgreeable(m *machine, h int) op.Generation {
 
 // admitEntries removes from a message the log entries above its receiver's next floor. It returns false if
 // the message had only such entries.
-func (c *Cluster) admitEntries(h int, m *replica.Message) bool {
-	s, f, entries := &c.machines[m.To].members[h], &c.floors[h], m.Raft.GetEntries()
+func (k *floorKeeper) admitEntries(h int, m *replica.Message) bool {
+	s, f, entries := &k.machines[m.To].members[h], &k.byShard[h], m.Raft.GetEntries()
 	if len(entries) == 0 || s.Replica == nil {
 		return true
 	}
@@ -118,12 +129,12 @@ func (c *Cluster) admitEntries(h int, m *replica.Message) bool {
 	}
 	g := &s.gate
 	if g.floor != next {
-		g.floor, g.since = next, c.now
+		g.floor, g.since = next, k.now
 	}
-	if v := s.Replica.View(); c.o.EqualFloors && v.Purging && !v.Idle {
-		g.since = c.now // a long purge is not a blocked one
+	if v := s.Replica.View(); k.o.EqualFloors && v.Purging && !v.Idle {
+		g.since = k.now // a long purge is not a blocked one
 	}
-	if c.now-g.since > maxGateWait {
+	if k.now-g.since > maxGateWait {
 		return true
 	}
 	g.last = new(*m)

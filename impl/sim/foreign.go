@@ -32,54 +32,54 @@ var Whoses = []Whose{OfCluster, OfPartition, OfReplica}
 // ForeignDisk powers a machine off and swaps its data disk for one of another cluster, partition or
 // replica. It returns a function that puts the original disk back. It does nothing and returns nil
 // if the machine is down, runs no replica, or already has a fault that silently damages its data.
-func (c *Cluster) ForeignDisk(id int, whose Whose, down int64) (mend func()) {
-	m := &c.machines[id]
+func (f *Faults) ForeignDisk(id int, whose Whose, down int64) (mend func()) {
+	m := &f.machines[id]
 	if !m.up || m.foreign != nil || m.doubts > 0 {
 		return nil
 	}
 	var used []int
 	for h := range m.members {
-		if s := &m.members[h]; s.Replica != nil && m.current[c.shards[h].partition] == h {
+		if s := &m.members[h]; s.Replica != nil && m.current[f.shards.list[h].partition] == h {
 			used = append(used, h)
 		}
 	}
 	if len(used) == 0 {
 		return nil
 	}
-	c.down(m, true)
+	f.power.down(m, true)
 	for h := range m.members {
 		if x := &m.members[h].evidence; x.hasScar(m.Disk, m.scars) { // the files will come back under other inodes
 			x.loseData()
 		}
 	}
 	m.foreign = m.Disk.Clone()
-	c.emptyDisk(m, ofPartitions)
+	f.emptyDisk(m, ofPartitions)
 	for _, h := range used {
-		dir := c.runningShard(m, h).dir()
-		d, err := c.usedBy(m, h, whose, dir)
+		dir := f.runningShard(m, h).dir()
+		d, err := f.usedBy(m, h, whose, dir)
 		if err != nil {
 			err = fmt.Errorf("as the only member of a new group, on a disk without faults: %w", err)
-			c.report(Refusal{Replica: id, Partition: op.Partition(h), Err: err, check: loneReplicaFails})
+			f.report(Refusal{Replica: id, Partition: op.Partition(h), Err: err, check: loneReplicaFails})
 			break
 		}
 		if err := copyTree(d.FS(), m.Disk.FS(), dir); err != nil {
 			panic(fmt.Sprintf("sim: foreign disk: %v", err)) // no fault is armed on this disk
 		}
 	}
-	c.syncRoot(m)
-	c.Effects.Foreign++
-	c.schedule(down, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
-	return func() { c.ownDisk(m, down) }
+	f.syncRoot(m)
+	f.Effects.Foreign++
+	f.schedule(down, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
+	return func() { f.ownDisk(m, down) }
 }
 
 // ownDisk undoes a fault that attached the wrong disk to machine m. It powers the machine off, if
 // it is running, and puts the original disk back.
-func (c *Cluster) ownDisk(m *machine, down int64) {
+func (f *Faults) ownDisk(m *machine, down int64) {
 	if m.up {
-		c.down(m, true)
-		c.schedule(down, event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
+		f.power.down(m, true)
+		f.schedule(down, event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
 	}
-	c.emptyDisk(m, ofPartitions)
+	f.emptyDisk(m, ofPartitions)
 	own := m.foreign.FS()
 	names, err := own.List(".")
 	for _, name := range names {
@@ -90,21 +90,21 @@ func (c *Cluster) ownDisk(m *machine, down int64) {
 	if err != nil {
 		panic(fmt.Sprintf("sim: own disk: %v", err)) // both disks are in memory
 	}
-	c.syncRoot(m)
+	f.syncRoot(m)
 	m.foreign = nil
 }
 
 // usedBy builds the disk for a fault that attaches the wrong disk to machine m. The disk holds the
 // files of a replica that differs from m's in its cluster, partition or replica ID; the Whose
 // argument selects which. To write those files, usedBy runs that replica alone until it is leader.
-func (c *Cluster) usedBy(m *machine, h int, whose Whose, dir string) (*crashfs.Disk, error) {
-	cfg := c.config(m, c.runningShard(m, h))
-	cfg.Variants, cfg.BootID, cfg.HeartbeatTicks, cfg.ElectionTicks, cfg.Rand = replica.Variants{}, 1, 1, 2, Split(c.o.Seed, "foreign")
+func (f *Faults) usedBy(m *machine, h int, whose Whose, dir string) (*crashfs.Disk, error) {
+	cfg := f.config(m, f.runningShard(m, h))
+	cfg.Variants, cfg.BootID, cfg.HeartbeatTicks, cfg.ElectionTicks, cfg.Rand = replica.Variants{}, 1, 1, 2, Split(f.o.Seed, "foreign")
 	switch whose {
 	case OfCluster:
 		cfg.Cluster++
 	case OfPartition:
-		cfg.Partition += op.Partition(c.o.Partitions)
+		cfg.Partition += op.Partition(f.o.Partitions)
 	case OfReplica:
 		cfg.ID++ // for the last machine, an ID outside the cluster
 	}
@@ -124,7 +124,7 @@ func (c *Cluster) usedBy(m *machine, h int, whose Whose, dir string) (*crashfs.D
 	if err := leadAlone(r); err != nil {
 		return nil, err
 	}
-	if c.o.RareProbes && cfg.Rand.IntN(2) == 0 { // the journal alone must show whose disk it is
+	if f.o.RareProbes && cfg.Rand.IntN(2) == 0 { // the journal alone must show whose disk it is
 		err = cfg.FS.Remove("sim.foreign.remove", dir+"/member")
 	}
 	return d, errors.Join(err, r.Stop())

@@ -22,9 +22,9 @@ func (c *Cluster) syncBeside(m *machine, h int, fsync func() error) {
 
 // buffered wraps fs so that appends to segment files and bookmark logs are buffered in process
 // memory, as they are in the real server. It returns fs itself if Options.WriteBuffer is 0.
-func (c *Cluster) buffered(fs vfs.FS) vfs.FS {
-	if c.o.WriteBuffer == 0 {
+func (o *Options) buffered(fs vfs.FS) vfs.FS {
+	if o.WriteBuffer == 0 {
 		return fs
 	}
-	return host.Buffered(fs, c.o.WriteBuffer)
+	return host.Buffered(fs, o.WriteBuffer)
 }

@@ -116,3 +116,5 @@ func (s *slab[T]) take(i int32) T {
 	s.free = append(s.free, i)
 	return v
 }
+
+func (s *slab[T]) len() int { return len(s.list) - len(s.free) }

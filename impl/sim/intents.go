@@ -15,8 +15,8 @@ const anyGeneration op.Generation = math.MaxInt32
 
 // DelayIntents keeps a machine's replicas from learning of purges until mend is called. Clients' requests that
 // name an intent are lost on their way to it. DelayIntents calls hit whenever it withholds something.
-func (c *Cluster) DelayIntents(id int, hit func()) (mend func()) {
-	m := &c.machines[id]
+func (f *Faults) DelayIntents(id int, hit func()) (mend func()) {
+	m := &f.machines[id]
 	m.delayedIntents++
 	m.intentDelayed = hit
 	return func() { m.delayedIntents-- }
@@ -30,7 +30,7 @@ func (c *Cluster) admitIntents(m *machine, h int, p *meta.Partition) *meta.Parti
 	case m.delayedIntents > 0:
 		upTo = s.Replica.View().Facts.Settled
 	case c.floors != nil:
-		upTo = c.lastAgreeable(m, h)
+		upTo = c.floors.lastAgreeable(m, h)
 	}
 	i := slices.IndexFunc(p.Intents, func(in meta.Intent) bool { return in.Generation > upTo })
 	s.withheld = i >= 0

@@ -13,26 +13,27 @@ import (
 const maxLateEntries = 64
 
 // keepLostEntries saves a message that was not delivered, if it carries log entries.
-func (c *Cluster) keepLostEntries(p packet) {
-	if !c.o.LateEntries || p.m.Raft.GetType() != raftpb.MsgApp || len(p.m.Raft.GetEntries()) == 0 {
+func (n *Links) keepLostEntries(p packet) {
+	if !n.o.LateEntries || p.m.Raft.GetType() != raftpb.MsgApp || len(p.m.Raft.GetEntries()) == 0 {
 		return
 	}
-	s := &c.machines[p.m.To].members[p.shard]
-	if len(s.lostEntries) == maxLateEntries {
-		s.lostEntries = s.lostEntries[1:]
+	to := replicaID{p.m.To, p.shard}
+	kept := n.lostEntries[to]
+	if len(kept) == maxLateEntries {
+		kept = kept[1:]
 	}
-	s.lostEntries = append(s.lostEntries, p)
+	n.lostEntries[to] = append(kept, p)
 }
 
 // releaseLostEntries delivers the saved messages in their order, soon after a transfer begins.
-func (c *Cluster) releaseLostEntries(e *observe.Event) {
+func (n *Links) releaseLostEntries(e *observe.Event) {
 	if e.Action != "StageManifest" {
 		return
 	}
-	s := &c.machines[e.Replica].members[e.Partition]
-	delay := c.transfers.rand.Int64N(4 * c.o.Disk.MaxSync)
-	for _, p := range s.lostEntries {
-		c.schedule(delay, event{kind: evMessage, slot: c.messages.put(p)})
+	to := replicaID{e.Replica, int(e.Partition)}
+	delay := n.transfers.rand.Int64N(4 * n.o.Disk.MaxSync)
+	for _, p := range n.lostEntries[to] {
+		n.deliverAfter(delay, p)
 	}
-	s.lostEntries = nil
+	delete(n.lostEntries, to)
 }

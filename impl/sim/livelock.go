@@ -30,15 +30,15 @@ func (c *Cluster) checkLivelock(id, p int) {
 
 // countReplies fails the run if a replica has sent more replies than it got requests. Each reply raises the budget
 // of steps, so such a replica could otherwise go on for ever.
-func (c *Cluster) countReplies(m *machine, h int, requested bool, replies int) {
+func (k *inspector) countReplies(m *machine, h int, requested bool, replies int) {
 	s := &m.members[h]
 	if requested {
 		s.unanswered++
 	}
 	s.unanswered -= replies
-	if s.unanswered < 0 && len(c.Refusals) == 0 {
+	if s.unanswered < 0 && len(k.Refusals) == 0 {
 		err := errors.New("it has sent more replies than it has received requests")
-		c.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: repliesRepeated})
+		k.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: repliesRepeated})
 	}
 }
 
@@ -46,7 +46,7 @@ func (c *Cluster) countReplies(m *machine, h int, requested bool, replies int) {
 const maxRegistrations = 100
 
 // checkRegistration fails the run if a partition keeps answering a client's registrations without a session.
-func (c *Cluster) checkRegistration(cl *client, p op.Partition, reply *op.Reply) {
+func (c *Clients) checkRegistration(cl *client, p op.Partition, reply *op.Reply) {
 	if reply.Session != 0 {
 		cl.sessionless = 0
 		return
@@ -74,14 +74,14 @@ type retries struct {
 }
 
 // checkRetries fails the run if a machine repeats a failing write without a pause.
-func (c *Cluster) checkRetries(m *machine, e *faultfs.Error) {
+func (f *Faults) checkRetries(m *machine, e *faultfs.Error) {
 	r := &m.retries
-	if window := c.now / retryWindow; r.label != e.Label || r.path != e.Path || r.window != window {
+	if window := f.now / retryWindow; r.label != e.Label || r.path != e.Path || r.window != window {
 		*r = retries{label: e.Label, path: e.Path, window: window}
 	}
 	r.count++
 	if r.count == maxRetries {
 		err := fmt.Errorf("it has repeated a failing disk call %d times within %d ms", maxRetries, retryWindow/Millisecond)
-		c.report(Refusal{Replica: m.ID, Err: err, check: retriesWithoutPause})
+		f.report(Refusal{Replica: m.ID, Err: err, check: retriesWithoutPause})
 	}
 }

@@ -24,6 +24,6 @@ func TestRunEndsIfTimeStandsStill(t *testing.T) {
 	var again func()
 	again = func() { c.After(0, again) }
 	again()
-	require.ErrorIs(t, c.RunUntil(t.Context(), Second, c.Idle), ErrTimeLimit)
+	require.ErrorIs(t, c.RunUntil(t.Context(), Second, c.Clients.Idle), ErrTimeLimit)
 	require.Equal(t, livelock.name, c.Obstacle().Check)
 }

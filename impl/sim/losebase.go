@@ -20,27 +20,27 @@ type baseLoss struct {
 //
 // The fault fires at most once. It waits until all machines know of the new incarnation, and the
 // others could continue without an operator. The returned function cancels it.
-func (c *Cluster) LoseBase(down int64, hit func()) (stop func()) {
+func (f *Faults) LoseBase(down int64, hit func()) (stop func()) {
 	l := &baseLoss{down, hit}
-	c.baseLoss = l
+	f.baseLoss = l
 	return func() {
-		if c.baseLoss == l {
-			c.baseLoss = nil
+		if f.baseLoss == l {
+			f.baseLoss = nil
 		}
 	}
 }
 
 // loseBase wipes the disk of the machine whose log a recovering partition is about to copy, if that
 // fault is pending (see LoseBase) and can strike now. It is called after each boot.
-func (c *Cluster) loseBase() {
-	if c.baseLoss == nil || c.baseHolder() == nil {
+func (f *Faults) loseBase() {
+	if f.baseLoss == nil || f.baseHolder() == nil {
 		return
 	}
-	c.After(0, func() {
-		if l := c.baseLoss; l != nil {
-			if m := c.baseHolder(); m != nil {
-				c.baseLoss = nil
-				c.loseDisk(m, l.down)
+	f.After(0, func() {
+		if l := f.baseLoss; l != nil {
+			if m := f.baseHolder(); m != nil {
+				f.baseLoss = nil
+				f.loseDisk(m, l.down)
 				l.hit()
 			}
 		}
@@ -50,18 +50,18 @@ func (c *Cluster) loseBase() {
 // baseHolder returns a machine whose disk the LoseBase fault can wipe now, or nil. That machine
 // must hold the only copy of the log from which a partition is recovering after data loss. The
 // other machines must be able to continue without it.
-func (c *Cluster) baseHolder() *machine {
-	plane := c.Plane()
-	if plane == nil || c.o.Replicas == 1 {
+func (f *Faults) baseHolder() *machine {
+	plane := f.Plane()
+	if plane == nil || f.o.Replicas == 1 {
 		return nil
 	}
-	for _, h := range c.Live() {
-		p := c.planned(plane, c.shards[h].partition)
+	for _, h := range f.Live() {
+		p := f.shards.planned(plane, f.shards.list[h].partition)
 		if p.Incarnation == p.First || p.Sealed || p.Source.Machine == 0 {
 			continue
 		}
-		m := &c.machines[p.Source.Machine]
-		if m.up && !m.left && c.mayLoseDisk(m) && c.onlyHolder(m, h, p) && c.othersIntact(m, plane) {
+		m := &f.machines[p.Source.Machine]
+		if m.up && !m.left && f.mayLoseDisk(m) && f.onlyHolder(m, h, p) && f.othersIntact(m, plane) {
 			return m
 		}
 	}
@@ -71,9 +71,9 @@ func (c *Cluster) baseHolder() *machine {
 // onlyHolder reports whether only machine m has the log from which a partition continues after data
 // loss: all machines run the new incarnation, and all others are still copying that log. h is the
 // simulator's index of the partition, and p is its metadata.
-func (c *Cluster) onlyHolder(m *machine, h int, p *meta.Partition) bool {
-	for id := 1; id <= c.o.Replicas; id++ {
-		s := &c.machines[id].members[h]
+func (f *Faults) onlyHolder(m *machine, h int, p *meta.Partition) bool {
+	for id := 1; id <= f.o.Replicas; id++ {
+		s := &f.machines[id].members[h]
 		if s.Replica == nil || s.Incarnation != p.Incarnation || id != m.ID && !s.Replica.View().Copying {
 			return false
 		}
@@ -83,22 +83,22 @@ func (c *Cluster) onlyHolder(m *machine, h int, p *meta.Partition) bool {
 
 // othersIntact reports whether every machine except m has an intact log of every
 // partition.
-func (c *Cluster) othersIntact(m *machine, plane *meta.State) bool {
-	for id := 1; id <= c.o.Replicas; id++ {
-		x := &c.machines[id]
+func (f *Faults) othersIntact(m *machine, plane *meta.State) bool {
+	for id := 1; id <= f.o.Replicas; id++ {
+		x := &f.machines[id]
 		if id == m.ID {
 			continue
 		}
 		if !x.up || !x.meta.trusted() {
 			return false
 		}
-		for _, h := range c.Live() {
-			s, p := &x.members[h], c.planned(plane, c.shards[h].partition)
+		for _, h := range f.Live() {
+			s, p := &x.members[h], f.shards.planned(plane, f.shards.list[h].partition)
 			if s.Replica == nil || s.Incarnation != p.Incarnation {
 				return false
 			}
 			v := s.Replica.View()
-			if v.Joining || v.Sealed || v.Copying && !c.hasOldLog(x, h, p) {
+			if v.Joining || v.Sealed || v.Copying && !f.hasOldLog(x, h, p) {
 				return false
 			}
 		}
@@ -109,8 +109,8 @@ func (c *Cluster) othersIntact(m *machine, plane *meta.State) bool {
 // hasOldLog reports whether machine m still has its own intact log from an earlier incarnation of
 // the partition. It is called during recovery from data loss, while m is copying another machine's
 // log to replace its own.
-func (c *Cluster) hasOldLog(m *machine, h int, p *meta.Partition) bool {
-	cfg := c.config(m, c.runningShard(m, h))
+func (f *Faults) hasOldLog(m *machine, h int, p *meta.Partition) bool {
+	cfg := f.config(m, f.runningShard(m, h))
 	cfg.FS, cfg.Base = m.Disk.Clone().FS(), host.Base(p)
 	s, err := replica.LastWord(cfg)
 	return err == nil && s.Evidence.Intact && !s.Copied
@@ -118,25 +118,25 @@ func (c *Cluster) hasOldLog(m *machine, h int, p *meta.Partition) bool {
 
 // mayLoseDisk reports whether a fault may wipe machine m's disk. The machines with corrupt or lost
 // data must remain a minority.
-func (c *Cluster) mayLoseDisk(m *machine) bool {
+func (f *Faults) mayLoseDisk(m *machine) bool {
 	others := 0
-	for i := range c.machines {
-		if c.machines[i].mayBeCorrupt() && i != m.ID {
+	for i := range f.machines {
+		if f.machines[i].mayBeCorrupt() && i != m.ID {
 			others++
 		}
 	}
-	return m.foreign == nil && !m.mayBeCorrupt() && others < max(1, (c.o.Replicas-1)/2)
+	return m.foreign == nil && !m.mayBeCorrupt() && others < max(1, (f.o.Replicas-1)/2)
 }
 
 // loseDisk powers a machine off and empties its data disk.
-func (c *Cluster) loseDisk(m *machine, down int64) {
-	c.down(m, true)
-	c.emptyDisk(m, ofPartitions)
-	c.syncRoot(m)
+func (f *Faults) loseDisk(m *machine, down int64) {
+	f.power.down(m, true)
+	f.emptyDisk(m, ofPartitions)
+	f.syncRoot(m)
 	m.rotten, m.of = true, op.Partition(0)
 	for h := range m.members {
 		m.members[h].evidence.loseData()
 	}
-	c.Effects.Replaced++
-	c.schedule(down, event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
+	f.Effects.Replaced++
+	f.schedule(down, event{kind: evRestart, who: uint16(m.ID), epoch: m.epoch})
 }

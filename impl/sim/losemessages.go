@@ -16,19 +16,19 @@ import (
 // operator would: one segment file, or all that its store holds of the partition. It crashes the
 // machine's process first, for down microseconds. The limits of corruption apply, and LoseMessages
 // reports whether it was allowed.
-func (c *Cluster) LoseMessages(id, h int, r *rand.Rand, down int64) bool {
-	m := &c.machines[id]
-	if !m.up || !c.mayCorrupt(m, h) {
+func (f *Faults) LoseMessages(id, h int, r *rand.Rand, down int64) bool {
+	m := &f.machines[id]
+	if !m.up || !f.mayCorrupt(m, h) {
 		return false
 	}
-	segments := slices.DeleteFunc(c.proved(m, h), func(s corrupt.Span) bool { return s.Of != corrupt.Messages })
+	segments := slices.DeleteFunc(f.proved(m, h), func(s corrupt.Span) bool { return s.Of != corrupt.Messages })
 	if m.store == nil && len(segments) == 0 {
 		return false
 	}
-	c.Crash([]int{id}, false, down)
+	f.power.Crash([]int{id}, false, down)
 	var err error
 	if m.store != nil {
-		lost := c.runningShard(m, h)
+		lost := f.runningShard(m, h)
 		keep := func(p op.Partition, i op.Incarnation) bool { return shard{p, i} != lost }
 		err = store.Sweep(context.Background(), &m.store.Store, host.ClusterID, id, keep)
 	} else {
@@ -40,9 +40,9 @@ func (c *Cluster) LoseMessages(id, h int, r *rand.Rand, down int64) bool {
 	if err != nil {
 		return false // the replica has removed that file itself
 	}
-	m.rotten, m.rottenAt, m.of = true, c.now, op.Partition(h)
+	m.rotten, m.rottenAt, m.of = true, f.now, op.Partition(h)
 	m.members[h].evidence.loseData()
-	c.Effects.Rotten++
-	c.Effects.RottenMessages++
+	f.Effects.Rotten++
+	f.Effects.RottenMessages++
 	return true
 }

@@ -3,11 +3,8 @@ package sim
 import (
 	"math/rand/v2"
 
-	"go.etcd.io/raft/v3/raftpb"
-
-	"purgelab/impl/host"
+	"purgelab/impl/meta"
 	"purgelab/impl/replica"
-	"purgelab/model/op"
 )
 
 // Network holds the properties of every link. Probabilities are per message.
@@ -35,58 +32,76 @@ func (n *Network) defaults() {
 	}
 }
 
-// network decides whether each message is delivered, and when. Its endpoints are the replicas
-// 1..n, and 0 for all clients.
-type network struct {
-	Network
+// Links is the network. It decides whether each message is delivered, and when, and keeps it meanwhile. Its
+// endpoints are the machines 1..n, and 0 for all clients. It knows nothing of their state.
+type Links struct {
+	*env
+
+	network Network
 	ends    int
 	cut     []int    // per ordered link: the number of active faults that cut it
 	dropped []uint64 // per ordered link: messages dropped while it was cut
 	rand    []*rand.Rand
+
+	transfers   transferFaults
+	lostEntries map[replicaID][]packet // see lateentries.go
+
+	// What is in flight; an event holds its index.
+	messages     slab[packet]
+	requests     slab[requestPacket]
+	answers      slab[answerPacket]
+	metaMessages slab[meta.Message]
+	asks         slab[metaRequest]
+	grants       slab[metaReply]
 }
 
-func (n *network) init(o Network, replicas int, seed uint64) {
-	n.Network, n.ends = o, replicas+1
+// replicaID names a machine's replica of a shard.
+type replicaID struct{ machine, shard int }
+
+func newLinks(env *env) *Links {
+	n := &Links{env: env, network: env.o.Network, ends: env.o.Replicas + 1, lostEntries: map[replicaID][]packet{}}
 	n.cut = make([]int, n.ends*n.ends)
 	n.dropped = make([]uint64, n.ends*n.ends)
 	n.rand = make([]*rand.Rand, n.ends*n.ends)
 	for i := range n.rand {
-		n.rand[i] = Split(seed, "link-"+string(rune('0'+i/n.ends))+"-"+string(rune('0'+i%n.ends)))
+		n.rand[i] = Split(env.o.Seed, "link-"+string(rune('0'+i/n.ends))+"-"+string(rune('0'+i%n.ends)))
 	}
+	n.transfers.rand = Split(env.o.Seed, "spoil")
+	return n
 }
 
 // lostInTransit is the delay of a message that never arrives.
 const lostInTransit = -1
 
 // route returns the delays of a message and of its duplicate. Either may be lostInTransit.
-func (n *network) route(from, to int, mayDuplicate bool, fx *Effects) (first, second int64) {
+func (n *Links) route(from, to int, mayDuplicate bool) (first, second int64) {
 	l := from*n.ends + to
 	r := n.rand[l]
 	second = lostInTransit
 	switch {
 	case n.cut[l] > 0:
 		n.dropped[l]++
-		fx.Partitioned++
+		n.Effects.Partitioned++
 		first = lostInTransit
-	case n.Loss > 0 && r.Float64() < n.Loss:
-		fx.Lost++
+	case n.network.Loss > 0 && r.Float64() < n.network.Loss:
+		n.Effects.Lost++
 		first = lostInTransit
 	default:
-		first = n.delay(r, fx)
+		first = n.delay(r)
 	}
-	if mayDuplicate && n.Duplicate > 0 && n.cut[l] == 0 && r.Float64() < n.Duplicate {
-		fx.Duplicated++
-		second = n.delay(r, fx)
+	if mayDuplicate && n.network.Duplicate > 0 && n.cut[l] == 0 && r.Float64() < n.network.Duplicate {
+		n.Effects.Duplicated++
+		second = n.delay(r)
 	}
 	return first, second
 }
 
-func (n *network) delay(r *rand.Rand, fx *Effects) int64 {
-	if n.Slow > 0 && r.Float64() < n.Slow {
-		fx.Slowed++
-		return n.MaxDelay + r.Int64N(n.SlowDelay)
+func (n *Links) delay(r *rand.Rand) int64 {
+	if n.network.Slow > 0 && r.Float64() < n.network.Slow {
+		n.Effects.Slowed++
+		return n.network.MaxDelay + r.Int64N(n.network.SlowDelay)
 	}
-	return n.MinDelay + r.Int64N(n.MaxDelay-n.MinDelay+1)
+	return n.network.MinDelay + r.Int64N(n.network.MaxDelay-n.network.MinDelay+1)
 }
 
 // A packet is a message in flight between replicas.
@@ -95,65 +110,102 @@ type packet struct {
 	shard int
 }
 
-// send schedules the delivery of a message. Messages are immutable, so duplicates share
-// memory.
-func (c *Cluster) send(h int, m replica.Message) {
-	if c.o.Watch != nil {
-		if index, ok := host.Acknowledges(m.Raft); ok {
-			c.o.Watch.Acknowledged(m.From, op.Partition(h), index+c.machines[m.From].members[h].Shift)
-		} else if m.Raft.GetType() == raftpb.MsgVoteResp && !m.Raft.GetReject() {
-			c.o.Watch.Voted(m.From, m.Partition, m.Raft.GetTerm())
-		}
+// sendMessage sends a message between replicas. Messages are immutable, so duplicates share memory.
+func (n *Links) sendMessage(p packet) {
+	if p.m.Transfer != nil {
+		p = n.injectTransferFaults(p)
 	}
-	p := packet{m, h}
-	if m.Transfer != nil {
-		if m.Transfer.Chunk != nil && c.o.Watch != nil {
-			c.o.Watch.Served(c.now/Millisecond, m.From, op.Partition(h), m.Transfer.Chunk.Data)
-		}
-		p = c.injectTransferFaults(p)
-	}
-	first, second := c.net.route(m.From, m.To, true, &c.Effects)
+	first, second := n.route(p.m.From, p.m.To, true)
 	if first != lostInTransit {
-		c.schedule(first, event{kind: evMessage, slot: c.messages.put(p)})
+		n.deliverAfter(first, p)
 	} else {
-		c.keepLostEntries(p)
+		n.keepLostEntries(p)
 	}
 	if second != lostInTransit {
-		c.schedule(second, event{kind: evMessage, slot: c.messages.put(p)})
+		n.deliverAfter(second, p)
 	}
 }
 
-func (c *Cluster) deliver(slot int32) {
-	p := c.messages.take(slot)
-	if !c.machines[p.m.To].up {
-		c.Effects.ToDead++
-		return
-	}
-	c.inMessage = p.m
-	if h := c.machines[p.m.To].current[p.m.Partition]; h != noShard && !c.superseded(p.shard) && (c.floors == nil || c.admitEntries(h, &c.inMessage)) {
-		c.step(p.m.To, h, replica.Input{Message: &c.inMessage})
+// deliverAfter delivers p after d microseconds, whatever the state of its link.
+func (n *Links) deliverAfter(d int64, p packet) {
+	n.schedule(d, event{kind: evMessage, slot: n.messages.put(p)})
+}
+
+// sendMeta sends a message between replicas of the metadata plane.
+func (n *Links) sendMeta(m meta.Message) {
+	first, second := n.route(m.From, m.To, true)
+	for _, d := range [2]int64{first, second} {
+		if d != lostInTransit {
+			n.schedule(d, event{kind: evMetaMessage, slot: n.metaMessages.put(m)})
+		}
 	}
 }
 
-// SetNetwork changes the properties of all links from now on.
-func (c *Cluster) SetNetwork(n Network) {
-	n.defaults()
-	c.net.Network = n
+// sendRequest sends a client's request to a machine, and reports whether the network has duplicated it.
+func (n *Links) sendRequest(to int, q requestPacket, mayDuplicate bool) (duplicated bool) {
+	first, second := n.route(0, to, mayDuplicate)
+	for _, d := range [2]int64{first, second} {
+		if d != lostInTransit {
+			n.schedule(d, event{kind: evRequest, who: uint16(to), slot: n.requests.put(q)})
+		}
+	}
+	return second != lostInTransit
 }
 
-// Network returns the current properties of the links.
-func (c *Cluster) Network() Network { return c.net.Network }
+// sendAnswer sends a machine's reply to the client that owns its token.
+func (n *Links) sendAnswer(from int, a answerPacket) {
+	if d, _ := n.route(from, 0, false); d != lostInTransit {
+		n.schedule(d, event{kind: evAnswer, who: uint16(n.o.clientOf(a.token)), slot: n.answers.put(a)})
+	}
+}
+
+// sendCommand sends a command to a machine's metadata replica, and returns the number of copies that will arrive.
+func (n *Links) sendCommand(to int, q metaRequest, mayDuplicate bool) (copies int) {
+	first, second := n.route(0, to, mayDuplicate)
+	for _, d := range [2]int64{first, second} {
+		if d != lostInTransit {
+			n.deliverCommandAfter(d, to, q)
+			copies++
+		}
+	}
+	return copies
+}
+
+// deliverCommandAfter delivers a command after d microseconds, whatever the state of its link.
+func (n *Links) deliverCommandAfter(d int64, to int, q metaRequest) {
+	n.schedule(d, event{kind: evMetaRequest, who: uint16(to), slot: n.asks.put(q)})
+}
+
+// sendMetaReply sends a reply of a machine's metadata replica to the client that owns its token.
+func (n *Links) sendMetaReply(from int, r metaReply) {
+	if d, _ := n.route(from, 0, false); d != lostInTransit {
+		n.schedule(d, event{kind: evMetaReply, who: uint16(n.o.clientOf(r.token)), slot: n.grants.put(r)})
+	}
+}
+
+// Set changes the properties of all links from now on.
+func (n *Links) Set(properties Network) {
+	properties.defaults()
+	n.network = properties
+}
 
 // Cut blocks messages from one endpoint to another; 0 stands for the clients. A link stays
 // blocked until every Cut is undone.
-func (c *Cluster) Cut(from, to int) { c.net.cut[from*c.net.ends+to]++ }
+func (n *Links) Cut(from, to int) { n.cut[from*n.ends+to]++ }
 
 // Mend undoes one Cut.
-func (c *Cluster) Mend(from, to int) {
-	if l := from*c.net.ends + to; c.net.cut[l] > 0 {
-		c.net.cut[l]--
+func (n *Links) Mend(from, to int) {
+	if l := from*n.ends + to; n.cut[l] > 0 {
+		n.cut[l]--
 	}
 }
 
 // Dropped returns the number of messages that were dropped on a link because it was cut.
-func (c *Cluster) Dropped(from, to int) uint64 { return c.net.dropped[from*c.net.ends+to] }
+func (n *Links) Dropped(from, to int) uint64 { return n.dropped[from*n.ends+to] }
+
+// heal ends all faults of the network.
+func (n *Links) heal() {
+	clear(n.cut)
+	n.network.Loss, n.network.Duplicate, n.network.Slow = 0, 0, 0
+	n.transfers.Spoil, n.transfers.late, n.o.LateEntries = Spoil{}, nil, false
+}

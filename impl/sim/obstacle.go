@@ -40,8 +40,8 @@ func planeObstacle(check string, id int, format string, args ...any) *Obstacle {
 
 // replicaObstacle returns an obstacle that includes the progress of a running replica, and the error that
 // keeps it from making more, or else what it waits for.
-func (c *Cluster) replicaObstacle(check string, id, p int, format string, args ...any) *Obstacle {
-	o, m := obstacle(check, id, p, format, args...), c.Member(id, p)
+func (f *fleet) replicaObstacle(check string, id, p int, format string, args ...any) *Obstacle {
+	o, m := obstacle(check, id, p, format, args...), f.Member(id, p)
 	v := m.View()
 	o.Op, o.Generation, o.Err = v.Facts.Applied, v.Facts.Generation, v.Outage
 	if r, ok := m.(interface{ Retrying() error }); ok && o.Err == nil {
@@ -56,12 +56,12 @@ func (c *Cluster) replicaObstacle(check string, id, p int, format string, args .
 }
 
 // describeGroup returns a clause for each replica of a partition that says what it waits for.
-func (c *Cluster) describeGroup(p int) (clauses string) {
-	for id := 1; id <= c.o.Replicas; id++ {
-		if m := c.Member(id, p); m != nil {
+func (f *fleet) describeGroup(p int) (clauses string) {
+	for id := 1; id <= f.o.Replicas; id++ {
+		if m := f.Member(id, p); m != nil {
 			clauses += fmt.Sprintf("; replica %d %s", id, describeWait(m))
 		} else {
-			clauses += fmt.Sprintf("; replica %d is down%s", id, describeError(c.machines[id].stoppedBy))
+			clauses += fmt.Sprintf("; replica %d is down%s", id, describeError(f.machines[id].stoppedBy))
 		}
 	}
 	return clauses
@@ -89,7 +89,7 @@ func describeError(last error) string {
 // Waiting describes the request of a client that waits for its reply, and the state of the leader that
 // owes it. It returns nil if no client waits.
 func (c *Cluster) Waiting() *Obstacle {
-	cl := c.longestWaiting()
+	cl := c.Clients.longestWaiting()
 	if cl == nil {
 		return nil
 	}
@@ -113,26 +113,9 @@ func (c *Cluster) Waiting() *Obstacle {
 	return o
 }
 
-// LongestWait returns the age of the oldest call that has no reply, in microseconds.
-func (c *Cluster) LongestWait() int64 {
-	if cl := c.longestWaiting(); cl != nil {
-		return c.now - cl.began
-	}
-	return 0
-}
-
-func (c *Cluster) longestWaiting() (cl *client) {
-	for i := range c.clients {
-		if x := &c.clients[i]; x.state != finished && x.current() != nil && (cl == nil || x.began < cl.began) {
-			cl = x
-		}
-	}
-	return cl
-}
-
 // describeLeader lists the parts of a leader's state that can make it delay or refuse a request.
-func (c *Cluster) describeLeader(id, p int) string {
-	v := c.Member(id, p).View()
+func (f *fleet) describeLeader(id, p int) string {
+	v := f.Member(id, p).View()
 	parts := []string{fmt.Sprintf("has applied op %d of %d in generation %d", v.Facts.Applied, v.Last, v.Facts.Generation)}
 	for _, x := range []struct {
 		holds bool
@@ -150,14 +133,4 @@ type lastFault struct {
 	at   int64
 	what string
 	err  error // names the call, and what the replica was doing
-}
-
-// LastFault describes the last injected crash or error that hit a disk call of a machine, or returns "". If a
-// replica cannot recover, the bug is often in the code that made this call.
-func (c *Cluster) LastFault(id int) string {
-	f := &c.machines[id].lastFault
-	if f.err == nil {
-		return ""
-	}
-	return fmt.Sprintf("%s at %d ms (%v)", f.what, f.at/Millisecond, f.err)
 }

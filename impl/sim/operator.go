@@ -20,6 +20,12 @@ import (
 // operator is the state of a simulated operator, who stops (seals) partitions, forces new
 // incarnations and rebuilds replicas.
 type operator struct {
+	*env
+	*fleet
+	admin   *admin
+	faults  *Faults                 // knows which repairs are safe
+	replace func(m *machine, h int) // restarts a replica as a new member
+
 	rand    *rand.Rand
 	repairs int // so far
 	seals   int // of Options.RecoverySeals so far
@@ -38,56 +44,55 @@ const (
 
 var errRebuild = fmt.Errorf("%w: an operator asked to rebuild the replica", corrupt.ErrCorrupt)
 
-func (c *Cluster) scheduleRepair() {
-	o := &c.operator
-	if o.repairs == c.o.Repairs || c.patient {
+func (o *operator) scheduleRepair() {
+	if o.repairs == o.o.Repairs || o.patient {
 		return
 	}
-	c.After(o.rand.Int64N(maxRepairPause), func() {
-		if live := c.Live(); len(live) > 0 && !c.patient && c.repair(live[o.rand.IntN(len(live))]) {
+	o.After(o.rand.Int64N(maxRepairPause), func() {
+		if live := o.Live(); len(live) > 0 && !o.patient && o.repair(live[o.rand.IntN(len(live))]) {
 			o.repairs++
 		}
-		c.scheduleRepair()
+		o.scheduleRepair()
 	})
 }
 
 // repair has the simulated operator start a random recovery action on partition h: rebuild one
 // replica, or restart the partition as a new incarnation. It reports whether it started one. It
 // does nothing if the partition might then need a second such action to become available.
-func (c *Cluster) repair(h int) bool {
-	rand := c.operator.rand
-	m := &c.machines[1+rand.IntN(c.o.Replicas)]
-	if c.settling(h) || c.o.Replicas == 1 && m.mayBeCorrupt() {
+func (o *operator) repair(h int) bool {
+	rand := o.rand
+	m := &o.machines[1+rand.IntN(o.o.Replicas)]
+	if o.faults.settling(h) || o.o.Replicas == 1 && m.mayBeCorrupt() {
 		return false
 	}
-	n, l := rand.IntN(3), &c.lines[h]
+	n, l := rand.IntN(3), &o.shards.lines[h]
 	if n == 0 {
-		return c.rebuild(m, h)
+		return o.rebuild(m, h)
 	}
-	l.sealed = c.shards[h].incarnation
+	l.sealed = o.shards.list[h].incarnation
 	if n == 1 && l.Ended < l.sealed { // the history must know of the possible loss when the incarnation ends
 		l.forced = l.sealed
-		c.sendAsAdmin(&meta.Request{Kind: meta.Register})
-		c.force(h, forceAttempts)
+		o.admin.send(&meta.Request{Kind: meta.Register})
+		o.force(h, forceAttempts)
 	}
-	c.sendAsAdmin(&meta.Request{Kind: meta.SealPartition, Partition: c.planeID(h), Incarnation: l.sealed})
+	o.admin.send(&meta.Request{Kind: meta.SealPartition, Partition: o.shards.planeID(h), Incarnation: l.sealed})
 	return true
 }
 
 // sealAfterRecovery may end an incarnation soon after one of its replicas has replaced its log. The reports for the
 // next incarnation then include a log that is new, incomplete or set aside.
-func (c *Cluster) sealAfterRecovery(e *observe.Event) {
-	o, h := &c.operator, int(e.Partition)
+func (o *operator) sealAfterRecovery(e *observe.Event) {
+	h := int(e.Partition)
 	recovers := e.Action == "Rejoin" || e.Action == "Joined" || e.Action == "CommitInstall"
-	if !recovers || c.o.Repairs == 0 || c.o.Replicas == 1 || o.seals == c.o.RecoverySeals || o.rand.IntN(2) == 0 {
+	if !recovers || o.o.Repairs == 0 || o.o.Replicas == 1 || o.seals == o.o.RecoverySeals || o.rand.IntN(2) == 0 {
 		return
 	}
 	o.seals++
-	c.After(o.rand.Int64N(maxSealDelay), func() {
-		l, i := &c.lines[h], c.shards[h].incarnation
-		if !c.patient && l.sealed < i && max(l.First, l.Begun) == i && slices.Contains(c.Live(), h) {
+	o.After(o.rand.Int64N(maxSealDelay), func() {
+		l, i := &o.shards.lines[h], o.shards.list[h].incarnation
+		if !o.patient && l.sealed < i && max(l.First, l.Begun) == i && slices.Contains(o.Live(), h) {
 			l.sealed = i
-			c.sendAsAdmin(&meta.Request{Kind: meta.SealPartition, Partition: c.planeID(h), Incarnation: i})
+			o.admin.send(&meta.Request{Kind: meta.SealPartition, Partition: o.shards.planeID(h), Incarnation: i})
 		}
 	})
 }
@@ -95,36 +100,32 @@ func (c *Cluster) sealAfterRecovery(e *observe.Event) {
 // force simulates an operator who forces the unavailable partition h to restart as a new incarnation.
 // Normally the metadata plane waits for enough replicas to report what logs they hold. force polls, up to
 // the given number of attempts, for just one report, and then orders the restart.
-func (c *Cluster) force(h, attempts int) {
-	c.After(forcePause, func() {
-		s, ending := c.Plane(), c.lines[h].forced
-		if c.patient || attempts == 0 || c.shards[h].incarnation != ending {
+func (o *operator) force(h, attempts int) {
+	o.After(forcePause, func() {
+		s, ending := o.Plane(), o.shards.lines[h].forced
+		if o.patient || attempts == 0 || o.shards.list[h].incarnation != ending {
 			return
 		}
 		if s != nil {
-			if p := c.planned(s, c.shards[h].partition); p.Sealed && len(p.Standings) > 0 {
-				c.sendAsAdmin(c.admin.numbered(meta.Request{Kind: meta.ForceIncarnation, Partition: c.planeID(h), Incarnation: ending}))
+			if p := o.shards.planned(s, o.shards.list[h].partition); p.Sealed && len(p.Standings) > 0 {
+				o.admin.send(o.admin.numbered(meta.Request{Kind: meta.ForceIncarnation, Partition: o.shards.planeID(h), Incarnation: ending}))
 				return
 			}
 		}
-		c.force(h, attempts-1)
+		o.force(h, attempts-1)
 	})
 }
 
 // rebuild discards machine m's replica of partition h, so that it is restored from the other
 // replicas, and reports whether it did. It refuses if the machines with lost or corrupt data would
 // no longer be a minority.
-func (c *Cluster) rebuild(m *machine, h int) bool {
+func (o *operator) rebuild(m *machine, h int) bool {
 	s := &m.members[h]
-	if c.o.Replicas == 1 || s.Replica == nil || !c.healthy() || !c.mayCorrupt(m, h) {
+	if o.o.Replicas == 1 || s.Replica == nil || !o.faults.healthy() || !o.faults.mayCorrupt(m, h) {
 		return false
 	}
-	c.o.Audit.Rebuilt()
+	o.o.Audit.Rebuilt()
 	m.rotten, m.of = true, op.Partition(h)
-	s.Stop()
-	c.trace.of[m.ID][h].Observe(observe.Event{Action: "ProcessCrash"})
-	s.damaged = errRebuild
-	m.current[c.shards[h].partition] = noShard
-	c.followPlane(m)
+	o.replace(m, h)
 	return true
 }

@@ -34,28 +34,28 @@ func (p *journalProgress) follow(e *observe.Event) {
 }
 
 // followJournal notes the journal files that the checkpoint has left behind by more than Options.Compact allows.
-func (c *Cluster) followJournal(m *machine, h int, v *replica.View) {
-	p, limit := &m.members[h].journal, c.o.Compact
+func (k *inspector) followJournal(m *machine, h int, v *replica.View) {
+	p, limit := &m.members[h].journal, k.o.Compact
 	if limit.Ops == 0 || v.Home == "" || p.checkpoint <= p.last+op.Number(limit.Ops+limit.Keep) {
 		return
 	}
-	if files := c.journalFiles(m, h, v); len(files) > 0 {
+	if files := k.journalFiles(m, h, v); len(files) > 0 {
 		p.needed = p.newest
 		p.newest, p.last = files[len(files)-1], v.Last
 	}
 }
 
-func (c *Cluster) journalFiles(m *machine, h int, v *replica.View) []string {
-	return m.List(path.Join(c.runningShard(m, h).dir(), v.Home, "journal"), "0")
+func (k *inspector) journalFiles(m *machine, h int, v *replica.View) []string {
+	return m.List(path.Join(k.runningShard(m, h).dir(), v.Home, "journal"), "0")
 }
 
 // overdue describes a checkpoint or a compaction that an idle replica has left out, or returns "".
-func (c *Cluster) overdue(m *machine, h int, v *replica.View) string {
+func (k *inspector) overdue(m *machine, h int, v *replica.View) string {
 	p := &m.members[h].journal
-	if v.Facts.Applied >= p.checkpoint+op.Number(c.o.CheckpointOps) {
+	if v.Facts.Applied >= p.checkpoint+op.Number(k.o.CheckpointOps) {
 		return fmt.Sprintf("has applied op %d, but has written no checkpoint since op %d", v.Facts.Applied, p.checkpoint)
 	}
-	if files := c.journalFiles(m, h, v); len(files) > 0 && files[0] < p.needed {
+	if files := k.journalFiles(m, h, v); len(files) > 0 && files[0] < p.needed {
 		return fmt.Sprintf("has not compacted its journal: it keeps %s, although its checkpoint covers op %d", files[0], p.checkpoint)
 	}
 	return ""

@@ -22,13 +22,13 @@ func exportPanic(err error) error {
 // Guard calls f, which drives or inspects the cluster. If a replica panics outside its steps, for example while a
 // checker reads its messages, Guard adds that to Refusals and returns. The cluster must then not run again.
 // A panic of the simulator itself is passed on, unless it follows a refusal.
-func (c *Cluster) Guard(f func()) {
+func (env *env) Guard(f func()) {
 	defer func() {
 		if v := recover(); v != nil {
-			if !panicsite.InReplica() && len(c.Refusals) == 0 {
+			if !panicsite.InReplica() && len(env.Refusals) == 0 {
 				panic(v)
 			}
-			c.report(Refusal{Err: &PanicError{v, panicsite.Describe()}})
+			env.report(Refusal{Err: &PanicError{v, panicsite.Describe()}})
 		}
 	}()
 	f()

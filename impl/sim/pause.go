@@ -55,6 +55,11 @@ const (
 
 // pauses is the cluster's state of paused processes.
 type pauses struct {
+	*env
+	*fleet
+	links   *Links
+	deliver func(slot int32) // gives a message in flight to its replica
+
 	rand  *rand.Rand
 	count int // machines that are frozen or draining
 }
@@ -69,44 +74,41 @@ const (
 
 // Pause stops the process of a running machine for d microseconds, after it has next sent the message that
 // the trigger selects. It calls hit when the pause begins. A crash ends the pause, and so does Heal.
-func (c *Cluster) Pause(id int, after Trigger, d int64, hit func()) {
-	m := &c.machines[id]
+func (f *Faults) Pause(id int, after Trigger, d int64, hit func()) {
+	m := &f.machines[id]
 	if !m.up || m.pause != nil && m.pause.phase != armed {
 		return
 	}
-	if c.pauses.rand == nil {
-		c.pauses.rand = Split(c.o.Seed, "pauses")
-	}
 	m.pause = &pause{trigger: after, lasts: d, hit: hit}
 	if after == "" {
-		c.beginPause(m)
+		f.pauses.begin(m)
 	}
 }
 
 func (m *machine) paused() bool { return m.pause != nil && m.pause.phase == frozen }
 
-// triggerPause begins an armed pause if a machine's replica has just sent its trigger.
-func (c *Cluster) triggerPause(m *machine, sent *replica.Message) {
+// trigger begins an armed pause if a machine's replica has just sent its trigger.
+func (ps *pauses) trigger(m *machine, sent *replica.Message) {
 	if p := m.pause; p != nil && p.phase == armed && p.trigger.matches(sent) {
-		c.beginPause(m)
+		ps.begin(m)
 	}
 }
 
-func (c *Cluster) beginPause(m *machine) {
+func (ps *pauses) begin(m *machine) {
 	p := m.pause
-	p.phase, p.until = frozen, c.now+p.lasts
-	c.pauses.count++
+	p.phase, p.until = frozen, ps.now+p.lasts
+	ps.count++
 	p.hit()
-	c.After(p.lasts, func() {
+	ps.After(p.lasts, func() {
 		if m.pause == p {
-			c.resume(m)
+			ps.resume(m)
 		}
 	})
 }
 
 // resume lets a paused process continue. It reads its clients' requests at once, and works between the
 // first messages of its peers, so it acts on old messages before it sees those of a new leader.
-func (c *Cluster) resume(m *machine) {
+func (ps *pauses) resume(m *machine) {
 	p := m.pause
 	p.phase = draining
 	held := p.held
@@ -115,54 +117,54 @@ func (c *Cluster) resume(m *machine) {
 		if e.kind == evMessage {
 			p.held = append(p.held, e)
 		} else {
-			c.schedule(0, e)
+			ps.schedule(0, e)
 		}
 	}
-	c.drain(m, p, slowMessages)
+	ps.drain(m, p, slowMessages)
 }
 
 // drain gives a resumed process the next n messages of its backlog one by one, and then the rest.
-func (c *Cluster) drain(m *machine, p *pause, n int) {
-	c.After(c.pauses.rand.Int64N(c.o.Disk.MaxSync), func() {
+func (ps *pauses) drain(m *machine, p *pause, n int) {
+	ps.After(ps.rand.Int64N(ps.o.Disk.MaxSync), func() {
 		switch {
 		case m.pause != p:
 		case n == 0 || len(p.held) == 0:
-			c.endPause(m)
+			ps.end(m)
 		default:
 			next := p.held[0]
 			p.held = p.held[1:]
-			c.deliver(next.slot)
-			c.drain(m, p, n-1)
+			ps.deliver(next.slot)
+			ps.drain(m, p, n-1)
 		}
 	})
 }
 
-// endPause cancels a machine's pause, and delivers the events that it still holds back.
-func (c *Cluster) endPause(m *machine) {
+// end cancels a machine's pause, and delivers the events that it still holds back.
+func (ps *pauses) end(m *machine) {
 	p := m.pause
 	m.pause = nil
 	if p == nil || p.phase == armed {
 		return
 	}
-	c.pauses.count--
+	ps.count--
 	for _, e := range p.held {
-		c.schedule(0, e)
+		ps.schedule(0, e)
 	}
 }
 
-// holdIfPaused keeps an event for later, and returns true, if its process cannot take it yet.
-func (c *Cluster) holdIfPaused(e *event) bool {
+// hold keeps an event for later, and returns true, if its process cannot take it yet.
+func (ps *pauses) hold(e *event) bool {
 	id := int(e.who)
 	switch e.kind {
 	case evTick, evWork, evMetaWork, evRequest, evMetaRequest, evCall:
 	case evMessage:
-		id = c.messages.list[e.slot].m.To
+		id = ps.links.messages.list[e.slot].m.To
 	case evMetaMessage:
-		id = c.metaMessages.list[e.slot].To
+		id = ps.links.metaMessages.list[e.slot].To
 	default:
 		return false
 	}
-	p := c.machines[id].pause
+	p := ps.machines[id].pause
 	if p == nil || p.phase == armed || p.phase == draining && e.kind != evMessage {
 		return false
 	}
@@ -170,16 +172,11 @@ func (c *Cluster) holdIfPaused(e *event) bool {
 	return true
 }
 
-// afterOn is like After for a function that gives an input to a machine's process. A pause delays it.
-func (c *Cluster) afterOn(m *machine, d int64, f func()) {
-	c.schedule(d, event{kind: evCall, who: uint16(m.ID), slot: c.calls.put(f)})
-}
-
 // staleLeader returns a machine that is about to resume from a pause and that a client's stale metadata
 // still names as the leader, or 0.
-func (c *Cluster) staleLeader() int {
-	for id := 1; c.pauses.count > 0 && id <= c.o.Replicas; id++ {
-		if m := &c.machines[id]; m.paused() && m.pause.until-c.now < staleWindow && c.pauses.rand.IntN(2) == 0 {
+func (ps *pauses) staleLeader() int {
+	for id := 1; ps.count > 0 && id <= ps.o.Replicas; id++ {
+		if m := &ps.machines[id]; m.paused() && m.pause.until-ps.now < staleWindow && ps.rand.IntN(2) == 0 {
 			return id
 		}
 	}

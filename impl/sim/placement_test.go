@@ -62,7 +62,7 @@ func rest(t *testing.T, c *Cluster) {
 	err := c.RunUntil(context.Background(), 20*Second, func() bool {
 		ok, s := c.AtRest()
 		why = s
-		return ok && c.Idle()
+		return ok && c.Clients.Idle()
 	})
 	require.NoError(t, err, why)
 }
@@ -79,13 +79,13 @@ func TestBookmarksOfANamesake(t *testing.T) {
 		}}
 		c, err := New(Options{Seed: 3, Clients: 1, Recreations: 1}, s)
 		require.NoError(t, err)
-		require.NoError(t, c.RunUntil(context.Background(), 20*Second, c.Idle))
+		require.NoError(t, c.RunUntil(context.Background(), 20*Second, c.Clients.Idle))
 		require.Equal(t, []string{"0 to 1 i2"}, s.moves)
 		require.Equal(t, op.Position{Incarnation: 2}, s.replies[2].Position)
 		require.Equal(t, op.StaleIncarnation, s.replies[3].Code, "a position of the namesake")
 		require.EqualValues(t, 9, s.replies[3].End)
 
-		sessions := c.clients[0].sessions
+		sessions := c.Clients.list[0].sessions
 		require.Equal(t, sessions[0].Op(), sessions[1].Op(), "the same op registered both sessions")
 		require.NotEqual(t, sessions[0], sessions[1])
 
@@ -98,7 +98,7 @@ func TestBookmarksOfANamesake(t *testing.T) {
 		}
 		rest(t, c)
 		s.list = []Order{{Request: next}}
-		c.Resume()
+		c.Clients.Resume()
 		rest(t, c)
 		got := s.replies[len(s.replies)-1]
 		require.Equal(t, op.Position{Incarnation: 2}, got.Position)
@@ -146,14 +146,14 @@ func TestTombstonesOutliveEveryCrash(t *testing.T) {
 		var crash func()
 		crash = func() {
 			id := 1 + r.IntN(3)
-			c.AimAt(id, Aim{Label: "sim.", Nth: 1 + r.IntN(8), After: r.IntN(2) == 0, Power: true, Down: 20 * Millisecond, Again: &Aim{Nth: 1 + r.IntN(10), Power: true, Down: Millisecond}})
+			c.Faults.AimAt(id, Aim{Label: "sim.", Nth: 1 + r.IntN(8), After: r.IntN(2) == 0, Power: true, Down: 20 * Millisecond, Again: &Aim{Nth: 1 + r.IntN(10), Power: true, Down: Millisecond}})
 			c.Crash([]int{1 + r.IntN(3)}, true, 30*Millisecond)
 			if c.Now() < 3*Second {
 				c.After(100*Millisecond+r.Int64N(200*Millisecond), crash)
 			}
 		}
 		c.After(300*Millisecond, crash)
-		require.NoError(t, c.RunUntil(context.Background(), 60*Second, func() bool { return c.Idle() && c.Now() > 3*Second }), "seed %d", seed)
+		require.NoError(t, c.RunUntil(context.Background(), 60*Second, func() bool { return c.Clients.Idle() && c.Now() > 3*Second }), "seed %d", seed)
 		c.Heal()
 		rest(t, c)
 		require.Empty(t, c.Refusals)
@@ -171,12 +171,12 @@ func TestTombstonesOutliveEveryCrash(t *testing.T) {
 // partition even if the file names one of the partition's earlier incarnations. Otherwise a machine
 // with outdated metadata would reopen the deleted partition.
 func TestTombstonesOfEveryIncarnation(t *testing.T) {
-	c := &Cluster{shards: []shard{{0, 4}, {1, 1}, {0, 2}}, lines: []lineage{{Lineage: host.Lineage{First: 3}}, {}, {Lineage: host.Lineage{First: 1}}}}
+	table := &shardTable{list: []shard{{0, 4}, {1, 1}, {0, 2}}, lines: []lineage{{Lineage: host.Lineage{First: 3}}, {}, {Lineage: host.Lineage{First: 1}}}}
 	for dir, want := range map[string][3]op.Incarnation{
 		"p0": {0, 0, 1}, "p0-i2": {0, 0, 2}, "p0-i3": {3, 0, 0}, "p0-i4": {4, 0, 0}, "p1": {0, 1, 0}, "p0-i5": {},
 	} {
-		for h := range c.shards {
-			at, ok := c.incarnationOf(h, dir)
+		for h := range table.list {
+			at, ok := table.incarnationOf(h, dir)
 			require.Equal(t, want[h] != 0, ok, "%s, shard %d", dir, h)
 			require.Equal(t, want[h], at.incarnation, "%s, shard %d", dir, h)
 		}

@@ -44,13 +44,13 @@ func ofProducer(r *op.Request) bool { return r.Batch != nil && r.Batch.Producer 
 
 // mayRepeat reports whether resending the Kafka batch r could append it twice. That can happen if a
 // replica may evict the producer's deduplication state, and would then accept r as a first batch.
-func (c *Cluster) mayRepeat(r *op.Request) bool {
-	return ofProducer(r) && (r.Batch.Sequence == 0 || r.Batch.Resume) && c.o.Sessions < neverEvicts
+func (o *Options) mayRepeat(r *op.Request) bool {
+	return ofProducer(r) && (r.Batch.Sequence == 0 || r.Batch.Resume) && o.Sessions < neverEvicts
 }
 
 // maybeBatch randomly turns the append r into a Kafka record batch, usually one of an idempotent
 // producer.
-func (c *Cluster) maybeBatch(cl *client, r *op.Request) {
+func (c *Clients) maybeBatch(cl *client, r *op.Request) {
 	rand := c.producers.rand
 	if c.o.Producers == 0 || c.patient || r.Kind != op.Append || r.Batch != nil || rand.IntN(100) >= c.o.Producers {
 		return
@@ -75,8 +75,8 @@ func (c *Cluster) maybeBatch(cl *client, r *op.Request) {
 
 // abandonsBatch reports whether a client must give up the Kafka batch r instead of resending it,
 // because two copies could both be appended.
-func (c *Cluster) abandonsBatch(cl *client, r *op.Request) bool {
-	if cl.copies == 0 || !c.mayRepeat(r) {
+func (c *Clients) abandonsBatch(cl *client, r *op.Request) bool {
+	if cl.copies == 0 || !c.o.mayRepeat(r) {
 		return false
 	}
 	c.producers.abandoned++

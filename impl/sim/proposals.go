@@ -5,12 +5,12 @@ type dropper interface{ DropProposals(dropped func()) }
 
 // DropProposals makes the running replicas of a machine drop their proposals until mend is
 // called or they restart. It calls hit for each dropped proposal.
-func (c *Cluster) DropProposals(id int, hit func()) (mend func()) {
+func (f *Faults) DropProposals(id int, hit func()) (mend func()) {
 	var list []dropper
-	for h := range c.machines[id].members {
-		if m, ok := c.machines[id].members[h].Replica.(dropper); ok {
+	for h := range f.machines[id].members {
+		if m, ok := f.machines[id].members[h].Replica.(dropper); ok {
 			m.DropProposals(func() {
-				c.Effects.Dropped++
+				f.Effects.Dropped++
 				hit()
 			})
 			list = append(list, m)

@@ -1,8 +1,6 @@
 package sim
 
-import (
-	"purgelab/impl/host"
-)
+import "purgelab/impl/host"
 
 // AtRest reports whether the cluster has converged. All machines must be up, except those that were
 // crashed permanently. All replicas must serve the same committed state, with every committed purge
@@ -33,7 +31,7 @@ func (c *Cluster) Obstacle() *Obstacle {
 			continue
 		}
 		for id := 1; id <= c.o.Replicas; id++ {
-			if m := &c.machines[id]; !m.left && m.current[c.shards[p].partition] != p {
+			if m := &c.machines[id]; !m.left && m.current[c.shards.list[p].partition] != p {
 				return obstacle("partition-not-placed", id, p, "machine %d does not run partition %d", id, p)
 			}
 		}
@@ -42,7 +40,7 @@ func (c *Cluster) Obstacle() *Obstacle {
 			return obstacle("no-leader", 0, p, "partition %d has no leader%s", p, c.describeGroup(p))
 		}
 		lead := c.machines[leader].members[p].Replica.View()
-		intended := c.planned(plane, c.shards[p].partition).Highest()
+		intended := c.shards.planned(plane, c.shards.list[p].partition).Highest()
 		for id := 1; id <= c.o.Replicas; id++ {
 			if c.Missing(id, p) || c.machines[id].left {
 				continue
@@ -50,9 +48,9 @@ func (c *Cluster) Obstacle() *Obstacle {
 			v := c.machines[id].members[p].Replica.View()
 			f := v.Facts
 			switch {
-			case v.Sealed || v.Copying || v.Incarnation != 0 && v.Incarnation != c.planned(plane, c.shards[p].partition).Incarnation:
+			case v.Sealed || v.Copying || v.Incarnation != 0 && v.Incarnation != c.shards.planned(plane, c.shards.list[p].partition).Incarnation:
 				return c.replicaObstacle("incarnation-not-reached", id, p,
-					"replica %d of partition %d has not reached incarnation %d", id, p, c.planned(plane, c.shards[p].partition).Incarnation)
+					"replica %d of partition %d has not reached incarnation %d", id, p, c.shards.planned(plane, c.shards.list[p].partition).Incarnation)
 			case v.Joining:
 				return c.replicaObstacle("not-rejoined", id, p,
 					"replica %d of partition %d has not rejoined its group", id, p)
@@ -70,7 +68,7 @@ func (c *Cluster) Obstacle() *Obstacle {
 					"replica %d of partition %d has completed purge intents only up to generation %d of %d", id, p, f.Settled, intended)
 			}
 			if s := c.machines[id].store; s != nil {
-				if why := host.StoreAtRest(&s.Store, c.shards[p].partition, &v); why != "" {
+				if why := host.StoreAtRest(&s.Store, c.shards.list[p].partition, &v); why != "" {
 					return c.replicaObstacle("store-not-caught-up", id, p,
 						"the store of replica %d of partition %d has not caught up: %s", id, p, why)
 				}
@@ -78,45 +76,4 @@ func (c *Cluster) Obstacle() *Obstacle {
 		}
 	}
 	return nil
-}
-
-// LeaveDown crashes a minority of machines permanently. It does nothing and returns false
-// if a replica has already stopped on corruption.
-func (c *Cluster) LeaveDown(ids []int) bool {
-	for id := 1; id <= c.o.Replicas; id++ {
-		if c.machines[id].gone {
-			return false
-		}
-	}
-	for _, id := range ids {
-		m := &c.machines[id]
-		m.left = true
-		c.down(m, false)
-	}
-	return true
-}
-
-// Member returns a replica for inspection, or nil if it is down.
-func (c *Cluster) Member(id, p int) Member { return c.machines[id].members[p].Replica }
-
-// Committed returns the highest op of partition p that any replica knew to be committed.
-func (c *Cluster) Committed(p int) uint64 { return uint64(c.trace.committed[p]) }
-
-// Resume makes clients that had finished ask the script for more operations.
-func (c *Cluster) Resume() {
-	for i := range c.clients {
-		if c.clients[i].state == finished {
-			c.next(&c.clients[i])
-		}
-	}
-}
-
-// Idle reports whether every client has finished.
-func (c *Cluster) Idle() bool {
-	for i := range c.clients {
-		if c.clients[i].state != finished {
-			return false
-		}
-	}
-	return true
 }

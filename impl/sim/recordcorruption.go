@@ -16,13 +16,13 @@ import (
 // or cutting off its second half. The file's name matches pattern. Like all corruption, this is
 // allowed only on a minority of the machines (or the only one), and in one partition on each.
 // Damage returns the file's path, or "" if the fault is not allowed.
-func (c *Cluster) Damage(id, p int, pattern string, r *rand.Rand) string {
-	m := &c.machines[id]
-	if !c.mayCorrupt(m, p) {
+func (f *Faults) Damage(id, p int, pattern string, r *rand.Rand) string {
+	m := &f.machines[id]
+	if !f.mayCorrupt(m, p) {
 		return ""
 	}
 	// Read from a clone, because the machine's own handles are invalid after a crash.
-	fs, at := m.Disk.Clone().FS(), c.runningShard(m, p)
+	fs, at := m.Disk.Clone().FS(), f.runningShard(m, p)
 	who := host.Identity(id, at.partition, at.incarnation)
 	files := slices.DeleteFunc(filesUnder(fs, at.dir()), func(file string) bool {
 		matches, _ := path.Match(pattern, path.Base(file))
@@ -47,7 +47,7 @@ func (c *Cluster) Damage(id, p int, pattern string, r *rand.Rand) string {
 	}
 	m.rotten, m.of = true, op.Partition(p)
 	m.scar(file)
-	c.Effects.Rotten++
+	f.Effects.Rotten++
 	return file
 }
 

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"purgelab/impl/meta"
 	"purgelab/model/op"
 )
@@ -11,7 +13,7 @@ import (
 // renew makes a client start to delete and recreate a partition, unless the run has reached the
 // limit Options.Recreations. Only one client at a time may recreate a whole topic: a deletion goes
 // by the topic's name, so a second client could delete the first one's new topic.
-func (c *Cluster) renew(cl *client) {
+func (c *Clients) renew(cl *client) {
 	if c.renewals == c.o.Recreations || c.o.Topics && c.renewing() {
 		c.next(cl)
 		return
@@ -37,7 +39,7 @@ func (cl *client) renewal() meta.Kind {
 
 // renewed handles the reply to a client's command to delete or recreate a partition. The command
 // fails if another client has deleted or recreated the partition first.
-func (c *Cluster) renewed(cl *client, r meta.Result) {
+func (c *Clients) renewed(cl *client, r meta.Result) {
 	if r.Code == op.OK && cl.order.Renew == DeleteAndMake && !cl.deleted {
 		cl.deleted = true
 		cl.sent, cl.copies = 0, 0
@@ -47,37 +49,11 @@ func (c *Cluster) renewed(cl *client, r meta.Result) {
 	cl.deleted = false
 	if r.Code == op.OK {
 		c.Effects.Recreated++
-		c.shards[r.Serial] = shard{r.Partition, r.Incarnation}
-		c.lines[r.Serial].First = r.Incarnation
-		c.moved(cl.call.Request.Partition, r.Incarnation)
+		c.shards.list[r.Serial] = shard{r.Partition, r.Incarnation}
+		c.shards.lines[r.Serial].First = r.Incarnation
+		c.shards.moved(cl.call.Request.Partition, r.Incarnation)
 	}
 	c.next(cl)
-}
-
-// moved tells the workload that a partition was deleted and recreated. The simulator tracks the new
-// partition under a new index, which moved looks up by the given incarnation. It passes the old and
-// the new index to the workload, or does nothing if it finds no new one.
-func (c *Cluster) moved(from op.Partition, incarnation op.Incarnation) {
-	s, ok := c.script.(Mover)
-	if !ok || incarnation == 0 {
-		return
-	}
-	for h, at := range c.shards {
-		if first := c.lines[h].First; first > 0 && at.partition == c.shards[from].partition && first <= incarnation && incarnation <= at.incarnation && op.Partition(h) != from {
-			s.Moved(from, op.Partition(h), incarnation)
-		}
-	}
-}
-
-// movedAway reports whether request r was refused because its target is gone: the partition was
-// deleted, or runs a different incarnation. A refusal that only concerns an offset from an earlier
-// incarnation does not count.
-func (c *Cluster) movedAway(r *op.Request, reply *op.Reply) bool {
-	means := r.Incarnation
-	if means == 0 {
-		means = c.shards[r.Partition].incarnation
-	}
-	return reply.Code == op.UnknownPartition || reply.Code == op.StaleIncarnation && reply.Position.Incarnation != means
 }
 
 // abandon ends a call that was refused because its partition was deleted or runs another
@@ -85,14 +61,14 @@ func (c *Cluster) movedAway(r *op.Request, reply *op.Reply) bool {
 //   - unknown, if another copy of the request, or a committed purge, may still take effect;
 //   - the refusal itself, if the incarnation changed;
 //   - no effect, if the partition was deleted.
-func (c *Cluster) abandon(cl *client, call *Call, reply *op.Reply) {
+func (c *Clients) abandon(cl *client, call *Call, reply *op.Reply) {
 	c.Effects.Stale++
 	o, answer := NoEffect, op.Reply{}
 	if i := reply.Position.Incarnation; reply.Code == op.StaleIncarnation {
 		if c.learnIncarnation(cl, call.Request.Partition, i) {
 			o, answer = Answered, *reply
 		} else {
-			c.moved(call.Request.Partition, i)
+			c.shards.moved(call.Request.Partition, i)
 		}
 	}
 	if r := call.Request; r.Mutates() && r.Kind != op.Register && (cl.copies > 0 || r.Intent != 0) {
@@ -101,18 +77,62 @@ func (c *Cluster) abandon(cl *client, call *Call, reply *op.Reply) {
 	c.finish(cl, call, o, answer)
 }
 
-// known returns, for each partition of the topic, the index of its newest entry in c.shards. A
-// partition gets a new entry whenever it is recreated.
-func (c *Cluster) known() []int {
-	latest := make([]int, c.o.Partitions)
-	for h, s := range c.shards {
-		if s.incarnation > 0 {
-			latest[s.partition] = h
-		}
-	}
-	return latest
+// renewing reports whether a client is recreating the topic.
+func (c *Clients) renewing() bool {
+	return slices.ContainsFunc(c.list, func(cl client) bool { return cl.order.Renew != NoRenewal && cl.call != nil })
 }
 
-// Latest returns the simulator's latest number for partition p of the topic. The simulator gives a
-// partition a new number whenever it is recreated.
-func (c *Cluster) Latest(p int) int { return c.known()[p] }
+// topicCommand returns the client's next metadata command for deleting and recreating the topic.
+func (c *Clients) topicCommand(cl *client) *meta.Request {
+	r := &meta.Request{Kind: meta.DeleteTopic, Name: topicName, Session: cl.metaSession, Sequence: cl.metaSequence}
+	if cl.deleted {
+		// The topic is internal, so the other topics' partitions cannot make it exceed the limit.
+		r.Kind, r.Spec = meta.CreateTopic, &meta.TopicSpec{Partitions: c.o.Partitions, Internal: true}
+	}
+	return r
+}
+
+// topicRenewed handles the reply to a command that deletes or recreates the topic. NotFound and
+// Mismatch mean that an earlier copy of the command took effect before its session expired.
+func (c *Clients) topicRenewed(cl *client, code op.Code) {
+	if !cl.deleted || code == op.PolicyViolation {
+		cl.deleted, cl.sent, cl.copies = true, 0, 0
+		c.attempt(cl)
+		return
+	}
+	cl.deleted = false
+	for h := range (len(c.shards.creations) - 1) * c.o.Partitions {
+		c.shards.moved(op.Partition(h), c.shards.lines[c.shards.known()[c.shards.list[h].partition]].First)
+	}
+	c.next(cl)
+}
+
+// cachedIncarnation returns the incarnation of partition p that the client last saw.
+func (c *Clients) cachedIncarnation(cl *client, p op.Partition) op.Incarnation {
+	if i := cl.incarnations[p]; i != 0 {
+		return i
+	}
+	if first := c.shards.lines[p].First; first != 0 {
+		return first
+	}
+	return c.shards.list[p].incarnation
+}
+
+// setIncarnation stamps request r with the incarnation that the client last saw, if the run's
+// partitions can restart as new incarnations.
+func (c *Clients) setIncarnation(cl *client, r *op.Request) {
+	if c.o.mayIncarnate() && !c.o.volatile() {
+		r.Incarnation = c.cachedIncarnation(cl, r.Partition)
+	}
+}
+
+// learnIncarnation updates a client that a reply has told of incarnation i: the client switches to
+// i and drops its session with partition p. It returns false and changes nothing if i is not an
+// incarnation of p, for example because p was deleted and i belongs to its replacement.
+func (c *Clients) learnIncarnation(cl *client, p op.Partition, i op.Incarnation) bool {
+	if l := &c.shards.lines[p]; l.First == 0 || i < l.First || i > c.shards.list[p].incarnation {
+		return false
+	}
+	cl.incarnations[p], cl.sessions[p], cl.sequence[p] = max(cl.incarnations[p], i), 0, 0
+	return true
+}

@@ -10,32 +10,12 @@ import (
 // disk, with the metadata replica and the markers of deleted partitions, is kept. The fault is
 // allowed only while all replicas are healthy, and on a minority of machines per run, so that no
 // committed op is lost. It reports whether it was allowed.
-func (c *Cluster) ReplaceDisk(id int, down int64) bool {
-	m := &c.machines[id]
-	if !m.up || c.o.Replicas == 1 || !c.mayCorrupt(m, int(m.of)) || !c.healthy() {
+func (f *Faults) ReplaceDisk(id int, down int64) bool {
+	m := &f.machines[id]
+	if !m.up || f.o.Replicas == 1 || !f.mayCorrupt(m, int(m.of)) || !f.healthy() {
 		return false
 	}
-	c.loseDisk(m, down)
-	return true
-}
-
-// healthy reports whether every replica is running as a voter.
-func (c *Cluster) healthy() bool {
-	for i := 1; i <= c.o.Replicas; i++ {
-		x := &c.machines[i]
-		if !x.up || !x.meta.trusted() {
-			return false
-		}
-		for h := range x.members {
-			if s := &x.members[h]; !s.exists || x.current[c.shards[h].partition] != h {
-				continue
-			} else if s.Replica == nil {
-				return false
-			} else if v := s.Replica.View(); v.Joining || v.Sealed || v.Copying {
-				return false
-			}
-		}
-	}
+	f.loseDisk(m, down)
 	return true
 }
 
@@ -45,7 +25,7 @@ func ofPartitions(name string) bool { return strings.HasSuffix(name, "/") && nam
 
 // emptyDisk deletes files and directories from the root of a stopped machine's disk. The choose
 // function selects them by name. Call syncRoot afterwards to make the deletions durable.
-func (c *Cluster) emptyDisk(m *machine, choose func(name string) bool) {
+func (f *Faults) emptyDisk(m *machine, choose func(name string) bool) {
 	fs := m.Disk.FS()
 	names, err := fs.List(".")
 	for _, name := range names {
@@ -62,7 +42,7 @@ func (c *Cluster) emptyDisk(m *machine, choose func(name string) bool) {
 	}
 }
 
-func (c *Cluster) syncRoot(m *machine) {
+func (f *Faults) syncRoot(m *machine) {
 	if err := m.Disk.FS().SyncDir("sim.replace.dirsync", "."); err != nil {
 		panic(err)
 	}

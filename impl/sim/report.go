@@ -82,22 +82,22 @@ func (r Refusal) String() string {
 }
 
 // report ends the run with a refusal at the current time.
-func (c *Cluster) report(r Refusal) {
-	r.At = c.now / Millisecond
-	c.Refusals = append(c.Refusals, r)
-	if reporter, ok := c.o.Watch.(Reporter); ok && len(c.Refusals) == 1 {
+func (env *env) report(r Refusal) {
+	r.At = env.now / Millisecond
+	env.Refusals = append(env.Refusals, r)
+	if reporter, ok := env.o.Watch.(Reporter); ok && len(env.Refusals) == 1 {
 		r.sendTo(reporter)
 	}
 }
 
 // reportAndContinue is like report, but lets a run that has a Reporter go on, so that its history shows the harm.
-func (c *Cluster) reportAndContinue(r Refusal) {
-	reporter, ok := c.o.Watch.(Reporter)
+func (env *env) reportAndContinue(r Refusal) {
+	reporter, ok := env.o.Watch.(Reporter)
 	if !ok {
-		c.report(r)
+		env.report(r)
 		return
 	}
-	r.At = c.now / Millisecond
+	r.At = env.now / Millisecond
 	r.sendTo(reporter)
 }
 

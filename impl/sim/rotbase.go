@@ -29,23 +29,23 @@ const maxRotSteps = 12
 // RotBase flips a bit on a machine that is copying the base of a new incarnation, either in its
 // unfinished copy or in its log of the previous incarnation. It then calls hit with the machine's
 // ID. The fault fires at most once, and the returned function cancels it.
-func (c *Cluster) RotBase(r *rand.Rand, hit func(id int)) (stop func()) {
+func (f *Faults) RotBase(r *rand.Rand, hit func(id int)) (stop func()) {
 	x := &baseRot{rand: r, source: r.IntN(3) == 0, hit: hit}
 	if !x.source { // the source copies from its own disk, and finishes before it could be hit later
 		x.steps = r.IntN(maxRotSteps)
 	}
-	c.baseRot = x
+	f.baseRot = x
 	return func() {
-		if c.baseRot == x {
-			c.baseRot = nil
+		if f.baseRot == x {
+			f.baseRot = nil
 		}
 	}
 }
 
 // rotBase lets a pending RotBase strike if it can. It is called after each boot and each step of a
 // replica that copies its base.
-func (c *Cluster) rotBase(m *machine, h int) {
-	x := c.baseRot
+func (f *Faults) rotBase(m *machine, h int) {
+	x := f.baseRot
 	if x == nil {
 		return
 	}
@@ -53,15 +53,15 @@ func (c *Cluster) rotBase(m *machine, h int) {
 		x.steps--
 		return
 	}
-	c.After(0, func() {
-		if c.baseRot != x {
+	f.After(0, func() {
+		if f.baseRot != x {
 			return
 		}
 		if x.source {
-			m = c.baseHolder()
+			m = f.baseHolder()
 		}
-		if p := c.dispensableCopy(m, h); p != nil && c.rotSite(m, h, c.baseSpans(m, p, x.rand), x.rand) != "" {
-			c.baseRot = nil
+		if p := f.dispensableCopy(m, h); p != nil && f.rotSite(m, h, f.baseSpans(m, p, x.rand), x.rand) != "" {
+			f.baseRot = nil
 			x.hit(m.ID)
 		}
 	})
@@ -69,16 +69,16 @@ func (c *Cluster) rotBase(m *machine, h int) {
 
 // dispensableCopy returns the metadata of partition h if machine m, which may be nil, is copying its
 // base, and the other machines could continue without m's disk. Otherwise it returns nil.
-func (c *Cluster) dispensableCopy(m *machine, h int) *meta.Partition {
-	plane := c.Plane()
-	if m == nil || plane == nil || c.o.Replicas == 1 || !m.up || m.left || !slices.Contains(c.Live(), h) {
+func (f *Faults) dispensableCopy(m *machine, h int) *meta.Partition {
+	plane := f.Plane()
+	if m == nil || plane == nil || f.o.Replicas == 1 || !m.up || m.left || !slices.Contains(f.Live(), h) {
 		return nil
 	}
-	s, p := &m.members[h], c.planned(plane, c.shards[h].partition)
+	s, p := &m.members[h], f.shards.planned(plane, f.shards.list[h].partition)
 	if s.Replica == nil || !s.Replica.View().Copying || s.Incarnation != p.Incarnation || p.Sealed {
 		return nil
 	}
-	if m.ID == p.Source.Machine && !c.onlyHolder(m, h, p) || !c.mayLoseDisk(m) || !c.othersIntact(m, plane) {
+	if m.ID == p.Source.Machine && !f.onlyHolder(m, h, p) || !f.mayLoseDisk(m) || !f.othersIntact(m, plane) {
 		return nil
 	}
 	return p
@@ -87,13 +87,13 @@ func (c *Cluster) dispensableCopy(m *machine, h int) *meta.Partition {
 // baseSpans returns the bytes that RotBase may corrupt, of one of two directories. Any byte of the
 // unfinished copy qualifies, because the replica has promised nothing about it. Of the earlier log,
 // only the bytes qualify whose corruption cannot pass for a torn write.
-func (c *Cluster) baseSpans(m *machine, p *meta.Partition, r *rand.Rand) (spans []corrupt.Span) {
+func (f *Faults) baseSpans(m *machine, p *meta.Partition, r *rand.Rand) (spans []corrupt.Span) {
 	disk := m.Disk.Clone()
 	at, earlier := shard{p.ID, p.Incarnation}, r.IntN(2) == 0
 	if earlier {
 		at.incarnation = p.Source.From
 		disk.PowerLossAs(nil)
-		cfg := c.config(m, at)
+		cfg := f.config(m, at)
 		cfg.FS = disk.FS()
 		spans, _ = replica.Proved(&cfg) // there are none if that log is corrupt or removed
 	}

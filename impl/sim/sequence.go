@@ -25,7 +25,7 @@ type Sequences interface {
 
 // volatile reports whether the run's design and durability policy lose the Raft log when all
 // machines lose power, so that op numbers restart.
-func (c *Cluster) volatile() bool { return host.Volatile(c.o.Design, c.o.Policy) }
+func (o *Options) volatile() bool { return host.Volatile(o.Design, o.Policy) }
 
 // powerOff cuts the power of a machine whose process has already crashed. It returns false, and does
 // nothing, if the process is running or the power is already off.
@@ -40,7 +40,7 @@ func (c *Cluster) powerOff(m *machine) bool {
 // checkAllOff erases every partition's Raft log if all machines are without power. Log indexes then
 // start over. It does nothing if the simulated design keeps that log across a power loss.
 func (c *Cluster) checkAllOff() {
-	if !c.volatile() {
+	if !c.o.volatile() {
 		return
 	}
 	for id := 1; id <= c.o.Replicas; id++ {
@@ -48,26 +48,26 @@ func (c *Cluster) checkAllOff() {
 			return
 		}
 	}
-	for _, h := range c.known() {
+	for _, h := range c.shards.known() {
 		c.beginSequence(h)
 	}
 }
 
 func (c *Cluster) beginSequence(h int) {
-	to := c.o.creatable() + c.sequences
-	if to >= len(c.shards) {
+	to := c.o.creatable() + c.shards.sequences
+	if to >= len(c.shards.list) {
 		panic(fmt.Sprintf("sim: more cluster-wide power losses than Options.Losses allows (%d)", c.o.Losses))
 	}
-	c.sequences++
+	c.shards.sequences++
 	c.Effects.Sequences++
-	c.shards[to] = c.shards[h]
-	c.after[h] = to
+	c.shards.list[to] = c.shards.list[h]
+	c.shards.after[h] = to
 	g := op.Generation(0)
 	for id := 1; id <= c.o.Replicas; id++ {
 		m := &c.machines[id]
 		c.trace.of[id][h].Observe(observe.Event{Action: "BeginSequence"})
 		m.members[h].exists = false
-		at := c.shards[h]
+		at := c.shards.list[h]
 		n, err := m.PurgedTo(at.partition, at.incarnation)
 		if err == nil { // otherwise the replica will refuse to boot
 			g = max(g, n)
@@ -79,20 +79,7 @@ func (c *Cluster) beginSequence(h int) {
 		}
 	}
 	if s, ok := c.script.(Mover); ok {
-		s.Moved(op.Partition(h), op.Partition(to), c.shards[h].incarnation)
+		s.Moved(op.Partition(h), op.Partition(to), c.shards.list[h].incarnation)
 	}
-	c.GiveUp(h)
-}
-
-// superseded reports whether h is an outdated index of a partition. The simulator tracks a
-// partition under a new index each time that a power loss erases its Raft log.
-func (c *Cluster) superseded(h int) bool { return c.after[h] != 0 }
-
-// latestOf maps h, a possibly outdated index of a partition, to the current one. The simulator
-// tracks a partition under a new index each time that a power loss erases its Raft log.
-func (c *Cluster) latestOf(h int) int {
-	for c.after[h] != 0 {
-		h = c.after[h]
-	}
-	return h
+	c.Clients.GiveUp(h)
 }

@@ -12,7 +12,7 @@ import (
 // already done so. A design that restarts its op numbers after a power loss never shuts down cleanly: it
 // would keep its log, and sequence.go expects every such power loss to erase it.
 func (c *Cluster) shutDown(m *machine) {
-	if !c.o.CleanShutdowns || c.volatile() || c.powerRand.IntN(3) > 0 {
+	if !c.o.CleanShutdowns || c.o.volatile() || c.powerRand.IntN(3) > 0 {
 		return
 	}
 	for h := range m.members {
@@ -32,44 +32,44 @@ func (c *Cluster) shutDown(m *machine) {
 // Options.RareProbes, each must have closed all its files, and the leaders must trust their disks after a power loss.
 // The cluster must not run again.
 func (c *Cluster) Close() {
-	for h := range c.shards {
+	for h := range c.shards.list {
 		leader := c.Leader(h)
 		for id := 1; id <= c.o.Replicas; id++ {
-			c.closeReplica(&c.machines[id], h, id == leader)
+			c.inspector.closeReplica(&c.machines[id], h, id == leader)
 		}
 	}
 }
 
-func (c *Cluster) closeReplica(m *machine, h int, reopen bool) {
+func (k *inspector) closeReplica(m *machine, h int, reopen bool) {
 	s := &m.members[h]
 	r, ok := s.Replica.(interface{ Close() error })
 	if !ok || s.syncing == s.Replica {
 		return
 	}
 	fail := func(failed check, err error) {
-		c.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: exportPanic(err), check: failed, action: "Shutdown"})
+		k.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: exportPanic(err), check: failed, action: "Shutdown"})
 	}
 	last := s.Replica.View().Last
 	switch err := safely(r.Close); {
 	case err != nil:
 		fail(check{}, err)
-	case !c.o.RareProbes:
+	case !k.o.RareProbes:
 	case len(s.files.open) > 0 && !m.mayBeCorrupt(): // a recovery that meets corruption may abandon a file
 		fail(fileNotClosed, fmt.Errorf("it has never closed %s (open files: %d)", s.files.open[0].path, len(s.files.open)))
-	case reopen && c.mayProbe(m):
-		if err := c.checkShutdown(m, h, last); err != nil {
+	case reopen && k.mayProbe(m):
+		if err := k.checkShutdown(m, h, last); err != nil {
 			fail(shutdownNotDurable, err)
 		}
 	}
 }
 
 // checkShutdown returns an error unless a replica that has shut down recovers its log up to op last after a power loss.
-func (c *Cluster) checkShutdown(m *machine, h int, last op.Number) error {
+func (k *inspector) checkShutdown(m *machine, h int, last op.Number) error {
 	cfg, disk := *m.members[h].config, m.copyDisk()
 	disk.PowerLossAs(nil)
 	cfg.Sink, cfg.Executed, cfg.Damaged = nil, nil, nil
 	cfg.BootID++
-	r, err := c.recoverFrom(disk, cfg, false)
+	r, err := k.recoverFrom(disk, cfg, false)
 	if err != nil {
 		return fmt.Errorf("it would not recover from its orderly shutdown: %w", err)
 	}

@@ -25,10 +25,10 @@ func runWithCrashes(t testing.TB, seed uint64, hasty bool, s *appender) *Cluster
 	for i := int64(1); i < 12; i++ {
 		c.After(i*60*Millisecond, func() { c.Crash([]int{1}, i%2 == 0, 20*Millisecond) })
 		c.After(i*60*Millisecond+30*Millisecond, func() {
-			c.AimAt(1, Aim{Label: "toy", Nth: 3, After: i%3 == 0, Power: true, Down: 5 * Millisecond, Again: &Aim{Nth: 1, Down: Millisecond}})
+			c.Faults.AimAt(1, Aim{Label: "toy", Nth: 3, After: i%3 == 0, Power: true, Down: 5 * Millisecond, Again: &Aim{Nth: 1, Down: Millisecond}})
 		})
 	}
-	require.NoError(t, c.RunUntil(context.Background(), 100*Second, c.Idle))
+	require.NoError(t, c.RunUntil(context.Background(), 100*Second, c.Clients.Idle))
 	c.Heal()
 	c.BePatient()
 	require.NoError(t, c.RunUntil(context.Background(), 10*Second, func() bool { ok, _ := c.AtRest(); return ok }))
@@ -91,20 +91,20 @@ func TestSameSeedSameRun(t *testing.T) {
 func TestGivingUpChangesIdentity(t *testing.T) {
 	s := &appender{left: 2}
 	c := toyCluster(t, 1, false, s)
-	c.Cut(0, 1)
-	require.NoError(t, c.RunUntil(context.Background(), Second, c.Idle))
+	c.Links.Cut(0, 1)
+	require.NoError(t, c.RunUntil(context.Background(), Second, c.Clients.Idle))
 	// Nobody registered, so nothing is unknown.
 	require.Zero(t, s.unknown)
-	c.Mend(0, 1)
+	c.Links.Mend(0, 1)
 	s.left = 3
-	c.SetNetwork(Network{})
-	c.Resume()
-	require.NoError(t, c.RunUntil(context.Background(), Second, c.Idle))
+	c.Links.Set(Network{})
+	c.Clients.Resume()
+	require.NoError(t, c.RunUntil(context.Background(), Second, c.Clients.Idle))
 	require.Len(t, s.acked, 3)
-	c.Cut(1, 0)
+	c.Links.Cut(1, 0)
 	s.left = 3
-	c.Resume()
-	require.NoError(t, c.RunUntil(context.Background(), 10*Second, c.Idle))
+	c.Clients.Resume()
+	require.NoError(t, c.RunUntil(context.Background(), 10*Second, c.Clients.Idle))
 	require.Equal(t, 3, s.unknown)
 	require.Equal(t, 3, c.Effects.GaveUp)
 }

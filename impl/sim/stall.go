@@ -13,6 +13,8 @@ import (
 
 // stalls schedules injected pauses in a replica's disk work.
 type stalls struct {
+	*env
+
 	rand  *rand.Rand
 	after observe.Event // stalls follow events with this Action and Asks
 	count int
@@ -27,26 +29,23 @@ var stallPoints = []observe.Event{
 
 const minStall, maxStall = 300 * Millisecond, 900 * Millisecond
 
-func (c *Cluster) initStalls() {
-	if s := &c.stalls; c.o.Stalls > 0 {
-		s.rand = Split(c.o.Seed, "stalls")
-		s.after = stallPoints[s.rand.IntN(len(stallPoints))]
-	}
+func newStalls(env *env) *stalls {
+	s := &stalls{env: env, rand: Split(env.o.Seed, "stalls")}
+	s.after = stallPoints[s.rand.IntN(len(stallPoints))]
+	return s
 }
 
 // noteStallPoint decides whether a replica's disk work should hang after trace event e. The hang outlasts
 // an election, so the leader can change between two actions that are normally microseconds apart. Each
 // run picks one event type that may trigger a hang. If that type is a commit, only the leader hangs.
-func (c *Cluster) noteStallPoint(e *observe.Event) {
-	s := &c.stalls
-	if e.Action == s.after.Action && e.Asks == s.after.Asks && (e.Action != "Commit" || e.Replica == c.trace.leader[e.Partition]) {
-		s.due = s.count < c.o.Stalls && !c.patient && s.rand.IntN(3) == 0
+func (s *stalls) noteStallPoint(e *observe.Event, leader int) {
+	if e.Action == s.after.Action && e.Asks == s.after.Asks && (e.Action != "Commit" || e.Replica == leader) {
+		s.due = s.count < s.o.Stalls && !s.patient && s.rand.IntN(3) == 0
 	}
 }
 
 // stall returns the injected delay, if any, for a replica's next piece of disk work.
-func (c *Cluster) stall() int64 {
-	s := &c.stalls
+func (s *stalls) stall() int64 {
 	if !s.due {
 		return 0
 	}

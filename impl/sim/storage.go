@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"purgelab/impl/meta"
 	"purgelab/impl/storage/corrupt"
 	"purgelab/impl/vfs"
 	"purgelab/impl/vfs/crashfs"
@@ -33,18 +32,18 @@ type armedRule struct {
 	hit  func()
 }
 
-func (c *Cluster) initStorage(m *machine) {
-	if c.o.DiskFaults {
+func (f *Faults) initStorage(m *machine) {
+	if f.o.DiskFaults {
 		m.Faults = faultfs.NewSet()
-		m.Faults.LossySyncs = c.o.LossySyncs
-		m.Faults.Hit = func(e *faultfs.Error) { c.brokeCall(m, e) }
+		m.Faults.LossySyncs = f.o.LossySyncs
+		m.Faults.Hit = func(e *faultfs.Error) { f.brokeCall(m, e) }
 	}
 }
 
 // BreakDisk applies a fault rule to a machine's disk until mend or MendDisk is called. It
 // calls hit, if not nil, for each affected call. Options.DiskFaults must be set.
-func (c *Cluster) BreakDisk(id int, r faultfs.Rule, hit func()) (mend func()) {
-	m := &c.machines[id]
+func (f *Faults) BreakDisk(id int, r faultfs.Rule, hit func()) (mend func()) {
+	m := &f.machines[id]
 	m.Faults.Add(r)
 	m.armed = append(m.armed, armedRule{r, hit})
 	return func() {
@@ -59,34 +58,34 @@ func (c *Cluster) BreakDisk(id int, r faultfs.Rule, hit func()) (mend func()) {
 }
 
 // brokeCall counts a disk call that a fault rule affected.
-func (c *Cluster) brokeCall(m *machine, e *faultfs.Error) {
-	n := &c.Effects.DiskFaults
+func (f *Faults) brokeCall(m *machine, e *faultfs.Error) {
+	n := &f.Effects.DiskFaults
 	switch a := e.Rule.Action; {
 	case a == faultfs.Misdirect:
-		n = &c.Effects.Misdirected
+		n = &f.Effects.Misdirected
 	case a == faultfs.DropWrite:
-		n = &c.Effects.LostWrites
+		n = &f.Effects.LostWrites
 	case a == faultfs.StaleRead:
-		n = &c.Effects.StaleReads
+		n = &f.Effects.StaleReads
 	case a == faultfs.BitFlip && e.Op == "read":
-		n = &c.Effects.FlippedReads
+		n = &f.Effects.FlippedReads
 	case a == faultfs.BitFlip:
-		n = &c.Effects.FlippedWrites
+		n = &f.Effects.FlippedWrites
 	}
 	*n++
 	switch {
-	case n == &c.Effects.DiskFaults:
+	case n == &f.Effects.DiskFaults:
 	case e.Op == "read":
 		m.misread(e.Path)
 	default:
 		m.scar(e.Path)
 	}
-	m.lastFault = lastFault{c.now, "a disk fault", e}
-	if c.o.RareProbes && n == &c.Effects.DiskFaults && e.Label != "" {
-		c.checkRetries(m, e)
+	m.lastFault = lastFault{f.now, "a disk fault", e}
+	if f.o.RareProbes && n == &f.Effects.DiskFaults && e.Label != "" {
+		f.checkRetries(m, e)
 	}
-	if c.resets != nil {
-		c.resets.FaultHit(m.ID, e.Label)
+	if f.resets != nil {
+		f.resets.FaultHit(m.ID, e.Label)
 	}
 	for h := range m.members {
 		m.members[h].probeNext = true
@@ -99,10 +98,10 @@ func (c *Cluster) brokeCall(m *machine, e *faultfs.Error) {
 }
 
 // MendDisk removes all fault rules of a machine.
-func (c *Cluster) MendDisk(id int) {
-	if s := c.machines[id].Faults; s != nil {
+func (f *Faults) MendDisk(id int) {
+	if s := f.machines[id].Faults; s != nil {
 		s.Clear()
-		c.machines[id].armed = nil
+		f.machines[id].armed = nil
 	}
 }
 
@@ -125,43 +124,6 @@ func (c *Cluster) restartForDisk(m *machine, err error) bool {
 	return true
 }
 
-// Missing reports whether machine id's replica of partition p is out of service, because it shut
-// down on detecting injected corruption.
-func (c *Cluster) Missing(id, p int) bool {
-	m := &c.machines[id]
-	return m.gone && m.of == op.Partition(p)
-}
-
-// Sound reports whether no fault has corrupted a disk or put a foreign one in its place.
-func (c *Cluster) Sound() bool {
-	return !slices.ContainsFunc(c.machines, func(m machine) bool { return m.rotten || m.foreign != nil })
-}
-
-// Unreadable reports whether a running replica has corrupt messages that no request has
-// read yet.
-func (c *Cluster) Unreadable(id, p int) bool {
-	m := &c.machines[id]
-	x := m.members[p].Replica
-	if x == nil || !m.rotten || m.of != op.Partition(p) {
-		return false
-	}
-	f := x.View().Facts
-	_, err := x.Records(f.Start, int(f.End-f.Start))
-	return errors.Is(err, corrupt.ErrCorrupt)
-}
-
-// Lost reports whether so many replicas of partition p have stopped on injected corruption that no
-// quorum remains.
-func (c *Cluster) Lost(p int) bool {
-	missing := 0
-	for id := 1; id <= c.o.Replicas; id++ {
-		if c.Missing(id, p) {
-			missing++
-		}
-	}
-	return 2*missing >= c.o.Replicas
-}
-
 // explains reports whether injected corruption accounts for a replica's error. A fault that is armed but has
 // not corrupted anything accounts for none.
 func (m *machine) explains(p op.Partition, err error) bool {
@@ -170,18 +132,3 @@ func (m *machine) explains(p op.Partition, err error) bool {
 
 // mayBeCorrupt reports whether reads from the disk may differ from what was written.
 func (m *machine) mayBeCorrupt() bool { return m.rotten || m.doubts > 0 }
-
-// mayCorrupt reports whether a fault may corrupt machine m's replica of partition p. Corruption is
-// limited to a minority of the machines (or the only one), and to one partition on each.
-func (c *Cluster) mayCorrupt(m *machine, p int) bool {
-	others := 0
-	for i := range c.machines {
-		if c.machines[i].mayBeCorrupt() && i != m.ID {
-			others++
-		}
-	}
-	if op.Partition(p) != meta.OwnPartition && c.settling(p) {
-		return false
-	}
-	return m.foreign == nil && (!m.mayBeCorrupt() || m.of == op.Partition(p)) && others < max(1, (c.o.Replicas-1)/2)
-}

@@ -45,15 +45,15 @@ type machineStore struct {
 }
 
 // storeOf returns the database that holds a machine's messages, or nil if the machine has none.
-func (c *Cluster) storeOf(m *machine) *machineStore {
-	if every := c.o.Stores.Every; m.store == nil && every > 0 && (m.ID-1)%every == 0 {
-		m.store = &machineStore{rand: Split(c.o.Seed, fmt.Sprintf("store-%d", m.ID))}
+func (f *fleet) storeOf(m *machine) *machineStore {
+	if every := f.o.Stores.Every; m.store == nil && every > 0 && (m.ID-1)%every == 0 {
+		m.store = &machineStore{rand: Split(f.o.Seed, fmt.Sprintf("store-%d", m.ID))}
 	}
 	return m.store
 }
 
-func (c *Cluster) engineOf(m *machine) engine.Factory {
-	if s := c.storeOf(m); s != nil {
+func (f *fleet) engineOf(m *machine) engine.Factory {
+	if s := f.storeOf(m); s != nil {
 		return tagged.Factory{Store: &s.Store, Kind: "memstore"}
 	}
 	return nil
@@ -61,8 +61,8 @@ func (c *Cluster) engineOf(m *machine) engine.Factory {
 
 // SlowStore delays half of the calls to a machine's store until mend is called, so that later calls
 // overtake them. It calls hit for each delayed call, and does nothing if the machine has no store.
-func (c *Cluster) SlowStore(id int, hit func()) (mend func()) {
-	s := c.storeOf(&c.machines[id])
+func (f *Faults) SlowStore(id int, hit func()) (mend func()) {
+	s := f.storeOf(&f.machines[id])
 	if s == nil {
 		return func() {}
 	}
@@ -86,13 +86,13 @@ func (c *Cluster) runCall(m *machine, h int, call *engine.Call) {
 		crashed := m.members[h].Replica != member
 		s.Inject = func(method, log string) memstore.Fault {
 			if method == "Drop" && !crashed {
-				c.checkDrop(m, h, log)
+				c.inspector.checkDrop(m, h, log)
 			}
 			if crashed { // only the first request of the call had left the machine
 				s.Inject = func(string, string) memstore.Fault { return memstore.Refused }
-				return c.delayed(s)
+				return c.Faults.delayed(s)
 			}
-			return c.drawStoreFault(s)
+			return c.Faults.drawStoreFault(s)
 		}
 		call.Run(context.Background())
 		s.Inject = nil
@@ -104,17 +104,17 @@ func (c *Cluster) runCall(m *machine, h int, call *engine.Call) {
 	})
 }
 
-func (c *Cluster) drawStoreFault(s *machineStore) memstore.Fault {
-	percent := c.o.Stores.Failures
-	if percent == 0 || c.now >= s.outageUntil && s.rand.IntN(100) >= percent {
+func (f *Faults) drawStoreFault(s *machineStore) memstore.Fault {
+	percent := f.o.Stores.Failures
+	if percent == 0 || f.now >= s.outageUntil && s.rand.IntN(100) >= percent {
 		return memstore.None
 	}
-	if c.now >= s.outageUntil && s.rand.IntN(outageOneIn) == 0 {
-		s.outageUntil = c.now + s.rand.Int64N(maxOutage)
+	if f.now >= s.outageUntil && s.rand.IntN(outageOneIn) == 0 {
+		s.outageUntil = f.now + s.rand.Int64N(maxOutage)
 	}
 	fault := memstore.Refused + memstore.Fault(s.rand.IntN(4))
 	if fault == memstore.Delayed {
-		return c.delayed(s)
+		return f.delayed(s)
 	}
 	return fault
 }
@@ -122,8 +122,8 @@ func (c *Cluster) drawStoreFault(s *machineStore) memstore.Fault {
 // delayed injects a delay into a request to a machine's simulated external message store. It
 // returns the fault that makes the store hold the request back, and schedules the request to take
 // effect after a random time.
-func (c *Cluster) delayed(s *machineStore) memstore.Fault {
-	c.After(s.rand.Int64N(maxStoreDelay), func() { s.Deliver() })
+func (f *Faults) delayed(s *machineStore) memstore.Fault {
+	f.After(s.rand.Int64N(maxStoreDelay), func() { s.Deliver() })
 	return memstore.Delayed
 }
 

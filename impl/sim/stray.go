@@ -31,7 +31,7 @@ const remembered = 12
 // sequenceGap returns how many sequence numbers a client skips before its next request, to test how
 // replicas handle gaps. It is usually 0. It is sometimes 1 in runs whose clients send irregular
 // requests on purpose (Options.Strays).
-func (c *Cluster) sequenceGap() op.Sequence {
+func (c *Clients) sequenceGap() op.Sequence {
 	if c.o.Strays == 0 {
 		return 0
 	}
@@ -39,14 +39,14 @@ func (c *Cluster) sequenceGap() op.Sequence {
 }
 
 // rememberForStrays saves an acknowledged mutation, so that the client can resend it much later.
-func (c *Cluster) rememberForStrays(cl *client, r *op.Request) {
+func (c *Clients) rememberForStrays(cl *client, r *op.Request) {
 	if c.o.Strays > 0 && (r.Session != 0 || ofProducer(r)) {
 		cl.acknowledged = append(cl.acknowledged[max(0, len(cl.acknowledged)+1-remembered):], r)
 	}
 }
 
 // maybeSendStray sometimes sends a stale or malformed request before a client's next operation.
-func (c *Cluster) maybeSendStray(cl *client) {
+func (c *Clients) maybeSendStray(cl *client) {
 	rand := c.strays.rand
 	if c.o.Strays == 0 || c.patient || len(cl.acknowledged) == 0 || rand.IntN(100) >= c.o.Strays {
 		return
@@ -60,37 +60,35 @@ func (c *Cluster) maybeSendStray(cl *client) {
 	case n < 6 && ofProducer(&r):
 		c.misnumber(&r)
 	}
-	if !c.mayRepeat(&r) {
+	if !c.o.mayRepeat(&r) {
 		c.sendStray(max(1, cl.leader[r.Partition]), &r)
 	}
 }
 
 // RegisterUnused sends n registrations to machine id's replica of partition p, one every half millisecond. No client
 // awaits the replies, so they add ops to the log and nothing to the history.
-func (c *Cluster) RegisterUnused(id, p, n int) {
+func (c *Clients) RegisterUnused(id, p, n int) {
 	for i := range int64(n) {
 		c.After(i*Millisecond/2, func() { c.sendStray(id, &op.Request{Kind: op.Register, Partition: op.Partition(p)}) })
 	}
 }
 
-func (c *Cluster) sendStray(to int, r *op.Request) {
+func (c *Clients) sendStray(to int, r *op.Request) {
 	c.strays.sent++
-	if d, _ := c.net.route(0, to, false, &c.Effects); d != lostInTransit {
-		c.schedule(d, event{kind: evRequest, who: uint16(to), slot: c.requests.put(requestPacket{noClient | c.strays.sent, r})})
-	}
+	c.links.sendRequest(to, requestPacket{noClient | c.strays.sent, r}, false)
 }
 
-func (c *Cluster) strayPayload() op.Payload {
+func (c *Clients) strayPayload() op.Payload {
 	return op.Payload(fmt.Sprintf("stray-%d", c.strays.sent))
 }
 
-func (c *Cluster) boundedPoll(p op.Partition, i op.Incarnation) op.Request {
+func (c *Clients) boundedPoll(p op.Partition, i op.Incarnation) op.Request {
 	rand := c.strays.rand
 	return op.Request{Kind: op.Poll, Partition: p, Incarnation: i, Strategy: op.First, Max: 1 + rand.Uint32N(20), MaxBytes: 1 + rand.Uint32N(120)}
 }
 
 // malformed returns a random malformed request for the same partition and incarnation as like.
-func (c *Cluster) malformed(like *op.Request) op.Request {
+func (c *Clients) malformed(like *op.Request) op.Request {
 	one := []op.Payload{c.strayPayload()}
 	list := []op.Request{
 		{Kind: op.Append},
@@ -116,7 +114,7 @@ func (c *Cluster) malformed(like *op.Request) op.Request {
 // misnumber builds an invalid produce request, to test that replicas reject it. It takes r, a Kafka
 // batch that was already appended, and changes its producer ID, epoch, sequence number or length so
 // that it can never be the producer's next batch.
-func (c *Cluster) misnumber(r *op.Request) {
+func (c *Clients) misnumber(r *op.Request) {
 	b, next := *r.Batch, max(1, sequenceAfter(r))
 	r.Batch, r.Payloads = &b, slices.Repeat([]op.Payload{c.strayPayload()}, len(r.Payloads))
 	switch c.strays.rand.IntN(6) {

@@ -7,7 +7,7 @@ func (c *Cluster) amidTopic(m *machine) bool {
 		done, open := false, false
 		for _, r := range purge {
 			h := m.current[r.Partition]
-			if r.Generation == 0 || h == noShard || c.shards[h].incarnation != r.Incarnation || m.members[h].Replica == nil {
+			if r.Generation == 0 || h == noShard || c.shards.list[h].incarnation != r.Incarnation || m.members[h].Replica == nil {
 				continue
 			}
 			if m.members[h].Replica.View().Facts.Settled >= r.Generation {
@@ -26,17 +26,17 @@ func (c *Cluster) amidTopic(m *machine) bool {
 // CrashAmidTopic crashes a machine in the middle of a purge of a whole topic, when it has purged
 // some partitions but not all. It calls the hit callback at the crash. The argument down is the
 // downtime, and within is the time after which the fault expires unused.
-func (c *Cluster) CrashAmidTopic(id int, power bool, down, within int64, hit func()) {
-	m := &c.machines[id]
+func (f *Faults) CrashAmidTopic(id int, power bool, down, within int64, hit func()) {
+	m := &f.machines[id]
 	if !m.up {
 		return
 	}
 	epoch := m.epoch
 	m.amid = func() {
 		hit()
-		c.Crash([]int{id}, power, down)
+		f.power.Crash([]int{id}, power, down)
 	}
-	c.After(within, func() {
+	f.After(within, func() {
 		if m.epoch == epoch {
 			m.amid = nil
 		}

@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"purgelab/impl/observe"
 	"purgelab/impl/transfer"
 )
 
@@ -23,9 +22,8 @@ type Spoil struct {
 
 type transferFaults struct {
 	Spoil
-	rand    *rand.Rand
-	crashes int          // receiver crashes armed so far
-	late    []latePacket // at most one per kind of message and pair of replicas
+	rand *rand.Rand
+	late []latePacket // at most one per kind of message and pair of replicas
 }
 
 // A latePacket is a duplicate of a snapshot transfer message that the simulator saves and delivers
@@ -40,15 +38,15 @@ type latePacket struct {
 
 // SpoilTransfers sets the probabilities that snapshot transfer messages are corrupted, or
 // duplicated and delivered late. Duplicates that were made before the call are still delivered.
-func (c *Cluster) SpoilTransfers(s Spoil) { c.transfers.Spoil = s }
+func (n *Links) SpoilTransfers(s Spoil) { n.transfers.Spoil = s }
 
 // injectTransferFaults returns the packet to send in place of p, which it does not modify.
-func (c *Cluster) injectTransferFaults(p packet) packet {
-	s := &c.transfers
+func (n *Links) injectTransferFaults(p packet) packet {
+	s := &n.transfers
 	if s.Spoil == (Spoil{}) && len(s.late) == 0 {
 		return p
 	}
-	c.deliverStaleFirst(p)
+	n.deliverStaleFirst(p)
 	if s.Late > 0 && s.rand.Float64() < s.Late {
 		s.keep(p)
 	}
@@ -62,12 +60,12 @@ func (c *Cluster) injectTransferFaults(p packet) packet {
 			x.Seal()
 		}
 		t.Chunk = &x
-		c.Effects.Moves.FlippedChunks++
+		n.Effects.Moves.FlippedChunks++
 	case t.Offer != nil && s.Manifest > 0 && s.rand.Float64() < s.Manifest:
 		if t.Offer = flipped(t.Offer, s.rand); t.Offer == nil {
 			return p
 		}
-		c.Effects.Moves.FlippedManifests++
+		n.Effects.Moves.FlippedManifests++
 	default:
 		return p
 	}
@@ -130,8 +128,8 @@ func (s *transferFaults) keep(p packet) {
 
 // deliverStaleFirst injects a stale message just before p, a snapshot offer or chunk. The stale
 // message is a saved duplicate of the same type from a different snapshot, if there is one.
-func (c *Cluster) deliverStaleFirst(p packet) {
-	s := &c.transfers
+func (n *Links) deliverStaleFirst(p packet) {
+	s := &n.transfers
 	l, ok := lateOf(p)
 	if !ok || p.m.Transfer.Request != nil {
 		return
@@ -139,7 +137,7 @@ func (c *Cluster) deliverStaleFirst(p packet) {
 	for i := range s.late {
 		if x := s.late[i]; x.like(&l) && x.offer != l.offer {
 			s.late = slices.Delete(s.late, i, i+1)
-			c.deliverLate(x.packet, 0)
+			n.deliverLate(x.packet, 0)
 			return
 		}
 	}
@@ -147,33 +145,18 @@ func (c *Cluster) deliverStaleFirst(p packet) {
 
 // deliverLateAfterBoot injects stale snapshot transfer messages into a replica that has just booted. They
 // are duplicates, saved earlier, of chunk requests and of messages that announce a snapshot.
-func (c *Cluster) deliverLateAfterBoot(id, h int) {
-	for i := range c.transfers.late {
-		if x := &c.transfers.late[i]; x.m.To == id && x.shard == h && x.m.Transfer.Chunk == nil {
-			c.deliverLate(x.packet, c.transfers.rand.Int64N(c.o.Disk.Work)) // right after the boot
-			c.deliverLate(x.packet, c.transfers.rand.Int64N(c.net.SlowDelay))
+func (n *Links) deliverLateAfterBoot(id, h int) {
+	for i := range n.transfers.late {
+		if x := &n.transfers.late[i]; x.m.To == id && x.shard == h && x.m.Transfer.Chunk == nil {
+			n.deliverLate(x.packet, n.transfers.rand.Int64N(n.o.Disk.Work)) // right after the boot
+			n.deliverLate(x.packet, n.transfers.rand.Int64N(n.network.SlowDelay))
 		}
 	}
 }
 
 // deliverLate injects a stale snapshot transfer message: it delivers p, a duplicate of an earlier
 // message, after d microseconds.
-func (c *Cluster) deliverLate(p packet, d int64) {
-	c.Effects.Moves.Late++
-	c.schedule(d+1, event{kind: evMessage, slot: c.messages.put(p)})
-}
-
-// followTransfer tests that interrupted snapshot transfers resume safely. It is called for each
-// trace event. It crashes some receivers just before they fsync a downloaded file, and restarts
-// them in time to resume. After each install it requests a power-loss test on a copy of the disk.
-// That test fails if the receiver reused the downloaded file without ever fsyncing it.
-func (c *Cluster) followTransfer(e *observe.Event) {
-	s, m := &c.transfers, &c.machines[e.Replica]
-	switch {
-	case e.Action == "CommitInstall":
-		c.prober.due = true
-	case e.Action == "StageManifest" && e.Count > 0 && s.crashes < c.o.TransferCrashes && m.aim == nil && !c.patient && s.rand.IntN(2) == 0:
-		s.crashes++
-		c.arm(m, &Aim{Label: "transfer.chunk.sync", Nth: 1 + s.rand.IntN(2), Down: Millisecond})
-	}
+func (n *Links) deliverLate(p packet, d int64) {
+	n.Effects.Moves.Late++
+	n.deliverAfter(d+1, p)
 }

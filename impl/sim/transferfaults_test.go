@@ -15,7 +15,7 @@ import (
 // clusterWithTransferFaults returns a cluster that corrupts and delays transfer messages.
 func clusterWithTransferFaults(t *testing.T, s Spoil) *Cluster {
 	c := toyCluster(t, 1, false, &appender{})
-	c.SpoilTransfers(s)
+	c.Links.SpoilTransfers(s)
 	return c
 }
 
@@ -24,7 +24,7 @@ func (c *Cluster) onTheirWay() (out []*transfer.Message) {
 	slices.SortFunc(list, func(a, b event) int { return int(a.at-b.at) + int(a.seq) - int(b.seq) })
 	for _, e := range list {
 		if e.kind == evMessage {
-			out = append(out, c.messages.list[e.slot].m.Transfer)
+			out = append(out, c.Links.messages.list[e.slot].m.Transfer)
 		}
 	}
 	return out
@@ -47,7 +47,7 @@ func TestTransferFaultsFlipBits(t *testing.T) {
 	sealed := 0
 	for range 100 {
 		was := chunk(7)
-		got := c.injectTransferFaults(moved(was)).m.Transfer.Chunk
+		got := c.Links.injectTransferFaults(moved(was)).m.Transfer.Chunk
 		require.Equal(t, chunk(7), was)
 		differ := 0
 		for i := range got.Data {
@@ -67,7 +67,7 @@ func TestTransferFaultsFlipBits(t *testing.T) {
 	for range 100 {
 		m := &transfer.Manifest{Term: 2, Point: engine.Point{Incarnation: 1, Applied: 9, Settled: 1, Start: 3, End: 8, Pieces: []segment.Piece{{Base: 3, End: 8, Size: 99, Sum: 5}}}}
 		require.NoError(t, m.Check())
-		got := c.injectTransferFaults(moved(&transfer.Message{Offer: m, ID: m.ID()})).m.Transfer
+		got := c.Links.injectTransferFaults(moved(&transfer.Message{Offer: m, ID: m.ID()})).m.Transfer
 		require.Error(t, got.CheckOffer())
 		if got.Offer.Check() != nil {
 			contradict++
@@ -82,19 +82,19 @@ func TestTransferFaultsFlipBits(t *testing.T) {
 // duplicate arrives.
 func TestTransferFaultsDeliverLateDuplicates(t *testing.T) {
 	c := clusterWithTransferFaults(t, Spoil{Late: 1})
-	c.injectTransferFaults(moved(chunk(7)))
-	c.injectTransferFaults(moved(chunk(7)))
+	c.Links.injectTransferFaults(moved(chunk(7)))
+	c.Links.injectTransferFaults(moved(chunk(7)))
 	require.Empty(t, c.onTheirWay())
-	c.injectTransferFaults(moved(chunk(8)))
+	c.Links.injectTransferFaults(moved(chunk(8)))
 	require.Equal(t, []*transfer.Message{chunk(7)}, c.onTheirWay())
 	q := &transfer.Message{Request: &transfer.Request{}}
-	c.injectTransferFaults(moved(q))
+	c.Links.injectTransferFaults(moved(q))
 	require.Len(t, c.onTheirWay(), 1)
-	c.deliverLateAfterBoot(1, 0)
+	c.Links.deliverLateAfterBoot(1, 0)
 	require.Equal(t, []*transfer.Message{q, q}, slices.DeleteFunc(c.onTheirWay(), func(m *transfer.Message) bool { return m.Chunk != nil }))
 	require.Equal(t, 3, c.Effects.Moves.Late)
 	c.Heal()
-	c.deliverLateAfterBoot(1, 0)
-	c.injectTransferFaults(moved(chunk(9)))
+	c.Links.deliverLateAfterBoot(1, 0)
+	c.Links.injectTransferFaults(moved(chunk(9)))
 	require.Equal(t, 3, c.Effects.Moves.Late)
 }

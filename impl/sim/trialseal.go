@@ -119,7 +119,7 @@ func describeTrial(steps []trialStep) string {
 }
 
 // trySeals makes the trial seals that are due for machine m's replica of partition h.
-func (c *Cluster) trySeals(m *machine, h int) {
+func (k *inspector) trySeals(m *machine, h int) {
 	x, v := &m.members[h].evidence, m.members[h].Replica.View()
 	after := x.due
 	x.due = ""
@@ -129,36 +129,36 @@ func (c *Cluster) trySeals(m *machine, h int) {
 	x.discarded = x.discarded && (v.Discarded || v.Sealed || v.Copying || v.Joining)
 	damaged := x.lost || x.misled || len(m.scars) > 0
 	point := sealPoint{after: after, voter: x.voter, copying: v.Copying, inherited: len(x.ledgers) > 1, damaged: damaged, discarded: x.discarded}
-	if !c.o.RareProbes || c.now == 0 || v.Sealed || c.sealsTried[point] {
+	if !k.o.RareProbes || k.now == 0 || v.Sealed || k.sealsTried[point] {
 		return
 	}
-	c.sealsTried[point] = true
-	log := c.trySeal(m, h, &v).Evidence
+	k.sealsTried[point] = true
+	log := k.trySeal(m, h, &v).Evidence
 	if after == "CommitInstall" || after == "Joined" { // the log has moved to another directory
-		if found := c.trySeal(m, h, &v, corruptMember).Evidence; log.Above(found) {
+		if found := k.trySeal(m, h, &v, corruptMember).Evidence; log.Above(found) {
 			err := fmt.Errorf("it does not offer its readable log, which ends at index %d of term %d, to the next incarnation", log.Last, log.Term)
-			c.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: logNotReported.after(describeTrial([]trialStep{corruptMember}))})
+			k.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: logNotReported.after(describeTrial([]trialStep{corruptMember}))})
 		}
 	}
 	var trials [][]trialStep
 	switch {
-	case c.o.Replicas == 1 || m.store != nil: // a restart would use the real store
+	case k.o.Replicas == 1 || m.store != nil: // a restart would use the real store
 	case damaged && !x.voter:
 		trials = secondFailures
 	case after == "Checkpoint" && x.voter && !damaged:
 		trials = firstFailures
 	}
 	for _, steps := range trials {
-		c.trySeal(m, h, &v, steps...)
+		k.trySeal(m, h, &v, steps...)
 	}
 }
 
 // trySeal makes one trial seal of a replica whose view is v, and returns the report that it has checked.
-func (c *Cluster) trySeal(m *machine, h int, v *replica.View, steps ...trialStep) (report replica.Standing) {
+func (k *inspector) trySeal(m *machine, h int, v *replica.View, steps ...trialStep) (report replica.Standing) {
 	s := &m.members[h]
-	d := trialDisk{Disk: m.copyDisk(), evidence: s.evidence, scars: m.scars, config: *s.config, home: path.Join(s.config.Dir, v.Home), open: c.hosts.Open}
+	d := trialDisk{Disk: m.copyDisk(), evidence: s.evidence, scars: m.scars, config: *s.config, home: path.Join(s.config.Dir, v.Home), open: k.hosts.Open}
 	d.ledgers = slices.Clone(d.ledgers)
-	d.config.Rand, d.config.Sink, d.config.Executed, d.config.Damaged = Split(c.o.Seed, "trial-seal"), nil, nil, nil
+	d.config.Rand, d.config.Sink, d.config.Executed, d.config.Damaged = Split(k.o.Seed, "trial-seal"), nil, nil, nil
 	var err error
 	for _, step := range steps {
 		err = errors.Join(err, step.do(&d))
@@ -172,7 +172,7 @@ func (c *Cluster) trySeal(m *machine, h int, v *replica.View, steps ...trialStep
 		failed, err = d.check(m.ID, report, d.Disk, d.scars, true)
 	}
 	if err != nil && !m.explains(op.Partition(h), err) {
-		c.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: failed.after(describeTrial(steps))})
+		k.reportAndContinue(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: failed.after(describeTrial(steps))})
 	}
 	return report
 }

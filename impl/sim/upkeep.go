@@ -26,7 +26,7 @@ func (c *Cluster) Unfinished() string {
 		}
 	}
 	for _, h := range c.Live() {
-		for _, x := range c.planned(c.Plane(), c.shards[h].partition).Standings {
+		for _, x := range c.shards.planned(c.Plane(), c.shards.list[h].partition).Standings {
 			if x.Suspect && !c.Lost(h) && !c.Missing(x.Machine, h) {
 				return fmt.Sprintf("the metadata plane has not learned that replica %d of partition %d has rejoined", x.Machine, h)
 			}
@@ -34,7 +34,7 @@ func (c *Cluster) Unfinished() string {
 		for id := 1; id <= c.o.Replicas; id++ {
 			if m := &c.machines[id]; m.members[h].Replica != nil && !c.Lost(h) {
 				v := m.members[h].Replica.View()
-				if why := cmp.Or(m.Unfinished(c.runningShard(m, h).dir(), &v, c.o.PromptRemoval), c.overdue(m, h, &v)); why != "" {
+				if why := cmp.Or(m.Unfinished(c.runningShard(m, h).dir(), &v, c.o.PromptRemoval), c.inspector.overdue(m, h, &v)); why != "" {
 					return fmt.Sprintf("replica %d of partition %d %s", id, h, why)
 				}
 			}
@@ -44,31 +44,31 @@ func (c *Cluster) Unfinished() string {
 }
 
 // checkStaging returns an error if cleanup has removed a snapshot that the replica is receiving.
-func (c *Cluster) checkStaging(m *machine, h int, v *replica.View) error {
-	if v.Staging != "" && !slices.Contains(m.List(path.Join(c.runningShard(m, h).dir(), v.Staging), "offer"), "offer") {
+func (k *inspector) checkStaging(m *machine, h int, v *replica.View) error {
+	if v.Staging != "" && !slices.Contains(m.List(path.Join(k.runningShard(m, h).dir(), v.Staging), "offer"), "offer") {
 		return errors.New("the snapshot that it is receiving was removed from " + v.Staging)
 	}
 	return nil
 }
 
 // checkDrop fails the run if a running replica drops a log from its store that holds the snapshot it is receiving.
-func (c *Cluster) checkDrop(m *machine, h int, log string) {
+func (k *inspector) checkDrop(m *machine, h int, log string) {
 	staging := m.members[h].Replica.View().Staging
 	name, ok := store.ParseName(log)
-	if ok && staging != "" && tagged.OwnsLog(m.Disk.FS(), path.Join(c.runningShard(m, h).dir(), staging), name) {
+	if ok && staging != "" && tagged.OwnsLog(m.Disk.FS(), path.Join(k.runningShard(m, h).dir(), staging), name) {
 		err := fmt.Errorf("its cleanup dropped the store's log %s, which holds the snapshot that it is receiving in %s", log, staging)
-		c.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: stagedLogDropped})
+		k.report(Refusal{Replica: m.ID, Partition: op.Partition(h), Err: err, check: stagedLogDropped})
 	}
 }
 
 // checkVerified checks that a replica's startup scan detects corruption. It returns an error if messages
 // were corrupted before the replica booted, and the replica has become idle without noticing.
-func (c *Cluster) checkVerified(m *machine, h int, v *replica.View) error {
+func (k *inspector) checkVerified(m *machine, h int, v *replica.View) error {
 	s := &m.members[h]
 	if s.verified || !v.Idle || v.Fencing {
 		return nil
 	}
-	if s.verified = true; c.Unreadable(m.ID, h) && m.rottenAt < s.bootedAt {
+	if s.verified = true; k.Unreadable(m.ID, h) && m.rottenAt < s.bootedAt {
 		return errors.New("it is idle, but has not found the corrupt messages that it started with")
 	}
 	return nil
@@ -78,8 +78,8 @@ func (c *Cluster) checkVerified(m *machine, h int, v *replica.View) error {
 // for a reason other than an injected fault. The simulator checks this directly because clients
 // would rarely notice: they seldom poll at that moment, and poll only the leader. A
 // replica that purges in place reads nothing meanwhile.
-func (c *Cluster) checkReadable(m *machine, h int, v *replica.View) error {
-	if !v.Purging || v.Discarded || c.o.Variants.InPlace || m.store != nil || m.mayBeCorrupt() {
+func (k *inspector) checkReadable(m *machine, h int, v *replica.View) error {
+	if !v.Purging || v.Discarded || k.o.Variants.InPlace || m.store != nil || m.mayBeCorrupt() {
 		return nil
 	}
 	_, err := m.members[h].Replica.Records(v.Facts.Start, 1)

@@ -27,11 +27,11 @@ func TestDroppingTheLogOfAStagedSnapshotFailsTheRun(t *testing.T) {
 	}
 	require.NoError(t, c.RunUntil(t.Context(), 20*Second, func() bool { return len(s.replies) > 3 }))
 	c.Crash([]int{behind}, false, 5*Second)
-	c.SetNetwork(Network{MinDelay: 20 * Millisecond, MaxDelay: 21 * Millisecond}) // the download outlasts a call to the store
+	c.Links.Set(Network{MinDelay: 20 * Millisecond, MaxDelay: 21 * Millisecond}) // the download outlasts a call to the store
 	require.NoError(t, c.RunUntil(t.Context(), 20*Second, func() bool { return len(logs()) == 2 }))
 	current, staged := logs()[0], logs()[1]
 
-	c.checkDrop(m, 0, current)
+	c.inspector.checkDrop(m, 0, current)
 	require.Empty(t, c.Refusals)
 
 	var calls engine.Calls

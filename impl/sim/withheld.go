@@ -31,7 +31,7 @@ type entryID struct {
 const fullMemory = 4 * Tick
 
 // followSpace records the messages that a replica has received and sent in one step. in may be nil.
-func (c *Cluster) followSpace(s *slot, in *replica.Message, out []replica.Message) {
+func (k *inspector) followSpace(s *slot, in *replica.Message, out []replica.Message) {
 	f := &s.full
 	if f.until == nil {
 		f.until, f.sent = map[follower]int64{}, map[entryID]int{}
@@ -40,11 +40,11 @@ func (c *Cluster) followSpace(s *slot, in *replica.Message, out []replica.Messag
 		from := follower{in.Incarnation, in.Raft.GetFrom(), s.Replica.View().Term}
 		delete(f.until, from)
 		if in.Raft.GetVote() != 0 { // this field marks a full disk
-			f.until[from] = c.now + fullMemory
+			f.until[from] = k.now + fullMemory
 		}
 	}
 	for _, m := range out {
-		if c.now >= f.until[follower{m.Incarnation, m.Raft.GetTo(), m.Raft.GetTerm()}] {
+		if k.now >= f.until[follower{m.Incarnation, m.Raft.GetTo(), m.Raft.GetTerm()}] {
 			continue
 		}
 		v := s.Replica.View()
@@ -57,8 +57,8 @@ func (c *Cluster) followSpace(s *slot, in *replica.Message, out []replica.Messag
 }
 
 // checkWithheld fails the run if a commit shows that the leader has sent an append to a full disk which it did not need.
-func (c *Cluster) checkWithheld(e *observe.Event) {
-	s := &c.machines[e.Replica].members[e.Partition]
+func (k *inspector) checkWithheld(e *observe.Event) {
+	s := &k.machines[e.Replica].members[e.Partition]
 	if e.Action == "ChangeMembers" {
 		clear(s.full.until) // the messages of this step were sent to another group
 	}
@@ -67,6 +67,6 @@ func (c *Cluster) checkWithheld(e *observe.Event) {
 	}
 	if to, ok := s.full.sent[entryID{s.Incarnation, e.Op, e.Term}]; ok {
 		err := fmt.Errorf("it sent the append of op %d to replica %d, which had reported a full disk and was not needed for a majority", e.Op, to)
-		c.report(Refusal{Replica: e.Replica, Partition: e.Partition, Err: err, check: appendToFullDisk, action: e.Action})
+		k.report(Refusal{Replica: e.Replica, Partition: e.Partition, Err: err, check: appendToFullDisk, action: e.Action})
 	}
 }

@@ -24,10 +24,10 @@ func (m *simulation) deposeWhileIdle(ctx context.Context, s *Settings) (stuck *s
 		return nil, nil
 	}
 	for peer := 1; peer <= s.Replicas; peer++ {
-		c.Cut(deposed, peer)
-		c.Cut(peer, deposed)
+		c.Links.Cut(deposed, peer)
+		c.Links.Cut(peer, deposed)
 	}
-	c.RegisterUnused(deposed, p, 2*ops)
+	c.Clients.RegisterUnused(deposed, p, 2*ops)
 	replaced := func() bool {
 		id := c.Leader(p)
 		if id == 0 || id == deposed {
@@ -40,7 +40,7 @@ func (m *simulation) deposeWhileIdle(ctx context.Context, s *Settings) (stuck *s
 		return nil, err
 	}
 	if replaced() {
-		c.RegisterUnused(c.Leader(p), p, ops)
+		c.Clients.RegisterUnused(c.Leader(p), p, ops)
 		if _, err := m.within(ctx, compactionTicks, func() bool { return false }); err != nil {
 			return nil, err
 		}

@@ -64,7 +64,7 @@ func (m *simulation) removeOnFullDisks(ctx context.Context, s *Settings) (stuck 
 		sizes = append(sizes, smallest*percents[i%len(percents)]/100)
 	}
 	m.trace.keep = false
-	c.LimitDisks(sizes, f.longJournals)
+	c.Faults.LimitDisks(sizes, f.longJournals)
 	for _, step := range []func(context.Context) (*sim.Obstacle, error){f.quiesce, f.fill, f.remove, f.appendAgain, m.readAll} {
 		if stuck, err = step(ctx); stuck != nil || err != nil {
 			return stuck, err
@@ -83,8 +83,8 @@ func (s *Settings) canDiscard(t tuning) bool {
 func (f *filling) request(ctx context.Context, o sim.Order) (stuck *sim.Obstacle, err error) {
 	o.Request.Partition = op.Partition(f.partition)
 	f.script.orders = append(f.script.orders, o)
-	f.cluster.Resume()
-	return f.within(ctx, RestTicks, f.cluster.Idle)
+	f.cluster.Clients.Resume()
+	return f.within(ctx, RestTicks, f.cluster.Clients.Idle)
 }
 
 func (f *filling) nextAppend() *op.Request {
@@ -131,7 +131,7 @@ func (f *filling) crowd() {
 		f.cluster.Crash(ids, f.settings.Messages == "persisted" && f.settings.Bookmarks == "persisted", f.downtime())
 	}
 	for _, id := range ids {
-		f.cluster.TakeFreeSpace(id)
+		f.cluster.Faults.TakeFreeSpace(id)
 	}
 }
 
@@ -140,19 +140,19 @@ func (f *filling) downtime() int64 { return (1 + f.rand.Int64N(100)) * sim.Milli
 // remove purges the partition or deletes its oldest messages, and requires every replica to catch up.
 func (f *filling) remove(ctx context.Context) (stuck *sim.Obstacle, err error) {
 	c := f.cluster
-	room := c.Room(f.partition, slackMessages*f.messageBytes)
+	room := c.Faults.Room(f.partition, slackMessages*f.messageBytes)
 	request := op.Request{Kind: op.Purge}
 	if fits := min((room/f.messageBytes-slackMessages)/2, int64(f.stored)); fits > 0 && f.rand.IntN(3) > 0 {
 		request = op.Request{Kind: op.DeleteRecords, At: f.script.appended}
 		request.At.Offset -= op.Offset(f.rand.Int64N(fits))
 	}
-	if c.FullDisk(f.partition) != nil {
+	if c.Faults.FullDisk(f.partition) != nil {
 		f.trace.coverage.FullDiskRemovals++
 	}
 	for id := 1; id <= f.settings.Replicas; id++ {
 		if f.rand.IntN(2) == 0 {
 			power := f.rand.IntN(2) == 0
-			defer c.AimAt(id, sim.Aim{Nth: 1 + f.rand.IntN(40), After: f.rand.IntN(2) == 0, Power: power, Down: f.downtime()})()
+			defer c.Faults.AimAt(id, sim.Aim{Nth: 1 + f.rand.IntN(40), After: f.rand.IntN(2) == 0, Power: power, Down: f.downtime()})()
 		}
 	}
 	for answered := false; !answered; answered = f.script.outcome == sim.Answered { // a session may have been evicted
@@ -160,9 +160,9 @@ func (f *filling) remove(ctx context.Context) (stuck *sim.Obstacle, err error) {
 			return stuck, err
 		}
 	}
-	stuck, err = f.within(ctx, RestTicks, func() bool { return c.Obstacle() == nil && c.FullDisk(f.partition) == nil })
+	stuck, err = f.within(ctx, RestTicks, func() bool { return c.Obstacle() == nil && c.Faults.FullDisk(f.partition) == nil })
 	if stuck != nil && c.Obstacle() == nil {
-		stuck = c.FullDisk(f.partition)
+		stuck = c.Faults.FullDisk(f.partition)
 	}
 	return stuck, err
 }

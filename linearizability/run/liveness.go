@@ -33,7 +33,7 @@ func ticksSince(begun int64, c *sim.Cluster) int64 {
 // quiesce runs the cluster until it is quiescent. If that takes more than RestTicks, it returns the
 // reason.
 func (m *simulation) quiesce(ctx context.Context) (stuck *sim.Obstacle, err error) {
-	return m.within(ctx, RestTicks, func() bool { return m.cluster.Idle() && m.cluster.Obstacle() == nil })
+	return m.within(ctx, RestTicks, func() bool { return m.cluster.Clients.Idle() && m.cluster.Obstacle() == nil })
 }
 
 // finishAlone keeps the cluster running after the clients have stopped. It waits until the replicas
@@ -94,11 +94,11 @@ func (m *simulation) serve(ctx context.Context, s *Settings) (stuck *sim.Obstacl
 		for i := range left {
 			left[i]++
 		}
-		c.LeaveDown(left)
+		c.Faults.LeaveDown(left)
 	}
 	m.script.probe(c)
-	c.Resume()
-	stuck, err = m.within(ctx, ServeTicks, func() bool { return m.script.unserved == nil && c.Idle() && c.Obstacle() == nil })
+	c.Clients.Resume()
+	stuck, err = m.within(ctx, ServeTicks, func() bool { return m.script.unserved == nil && c.Clients.Idle() && c.Obstacle() == nil })
 	if stuck == nil && err == nil {
 		c.Close()
 	}

@@ -25,8 +25,8 @@ type repair struct {
 // Inject schedules the faults of plan p on cluster c. notify, if not nil, is called whenever a fault
 // begins or ends.
 func Inject(c *sim.Cluster, p *Plan, notify func()) *Injection {
-	in := &Injection{c: c, plan: p, effect: map[Kind]int{}, notify: notify, base: c.DiskSpeed()}
-	c.SetNetwork(p.Network)
+	in := &Injection{c: c, plan: p, effect: map[Kind]int{}, notify: notify, base: c.Faults.DiskSpeed()}
+	c.Links.Set(p.Network)
 	for i := range p.Faults {
 		f := &p.Faults[i]
 		c.After(f.At*sim.Millisecond, func() { in.begin(f) })
@@ -115,10 +115,10 @@ func (in *Injection) isolate(f *Fault, ids []int) {
 func (in *Injection) slowDisks(f *Fault, _ []int) {
 	slow := in.base
 	slow.Slow = 0.3
-	in.c.SetDiskSpeed(slow)
+	in.c.Faults.SetDiskSpeed(slow)
 	before := in.c.Effects.SlowSyncs
 	in.scheduleRepair(f, func() {
-		in.c.SetDiskSpeed(in.base)
+		in.c.Faults.SetDiskSpeed(in.base)
 		if in.c.Effects.SlowSyncs > before {
 			in.countEffect(SlowDisk)
 		}
@@ -133,14 +133,14 @@ func (in *Injection) crash(f *Fault, ids []int) {
 }
 
 func (in *Injection) crashAmidTopic(f *Fault, ids []int) {
-	in.c.CrashAmidTopic(ids[0], f.Power, f.For*sim.Millisecond, f.Within*sim.Millisecond, func() {
+	in.c.Faults.CrashAmidTopic(ids[0], f.Power, f.For*sim.Millisecond, f.Within*sim.Millisecond, func() {
 		in.countEffect(CrashAmid)
 		in.changed()
 	})
 }
 
 func (in *Injection) dropProposals(f *Fault, ids []int) {
-	in.scheduleRepair(f, in.c.DropProposals(ids[0], in.once(DropProposals)))
+	in.scheduleRepair(f, in.c.Faults.DropProposals(ids[0], in.once(DropProposals)))
 }
 
 // elect transfers the leadership to a replica. That counts as an effect if the replica has taken over partition 0 when
@@ -175,7 +175,7 @@ func (in *Injection) crashAtCall(f *Fault, ids []int) {
 	if f.Again > 0 {
 		a.Again = &sim.Aim{Nth: f.Again, After: f.After, Power: f.Power, Down: down, Hit: func() { in.countEffect(CrashAt) }}
 	}
-	drop := in.c.AimAt(ids[0], a)
+	drop := in.c.Faults.AimAt(ids[0], a)
 	if f.Within == 0 {
 		return
 	}
@@ -185,7 +185,7 @@ func (in *Injection) crashAtCall(f *Fault, ids []int) {
 		}
 		drop()
 		a.Label, a.Nth = "", 1
-		in.c.AimAt(ids[0], a)
+		in.c.Faults.AimAt(ids[0], a)
 	})
 }
 
@@ -211,17 +211,17 @@ func (in *Injection) linksAcross(ids []int, oneWay string) [][2]int {
 func (in *Injection) cut(f *Fault, links [][2]int) {
 	count := func() (n uint64) {
 		for _, l := range links {
-			n += in.c.Dropped(l[0], l[1])
+			n += in.c.Links.Dropped(l[0], l[1])
 		}
 		return n
 	}
 	before := count()
 	for _, l := range links {
-		in.c.Cut(l[0], l[1])
+		in.c.Links.Cut(l[0], l[1])
 	}
 	in.scheduleRepair(f, func() {
 		for _, l := range links {
-			in.c.Mend(l[0], l[1])
+			in.c.Links.Mend(l[0], l[1])
 		}
 		if count() > before {
 			in.countEffect(f.Kind)
@@ -231,9 +231,9 @@ func (in *Injection) cut(f *Fault, links [][2]int) {
 
 func (in *Injection) storm(f *Fault, _ []int) {
 	before := in.c.Effects
-	in.c.SetNetwork(*f.Network)
+	in.c.Links.Set(*f.Network)
 	in.scheduleRepair(f, func() {
-		in.c.SetNetwork(in.plan.Network)
+		in.c.Links.Set(in.plan.Network)
 		e := in.c.Effects
 		if e.Lost > before.Lost || e.Duplicated > before.Duplicated || e.Slowed > before.Slowed {
 			in.countEffect(Storm)

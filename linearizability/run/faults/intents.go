@@ -3,7 +3,7 @@ package faults
 import "math/rand/v2"
 
 func (in *Injection) delayIntents(f *Fault, ids []int) {
-	in.scheduleRepair(f, in.c.DelayIntents(ids[0], in.once(DelayIntents)))
+	in.scheduleRepair(f, in.c.Faults.DelayIntents(ids[0], in.once(DelayIntents)))
 }
 
 // drawLateLeader lets a replica catch up from a leader that has not learned of the latest purge.

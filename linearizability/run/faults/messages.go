@@ -7,7 +7,7 @@ import (
 )
 
 func (in *Injection) loseMessages(f *Fault, ids []int) {
-	if in.c.LoseMessages(ids[0], in.c.Latest(0), rand.New(rand.NewPCG(f.Draw, 0)), f.For*sim.Millisecond) {
+	if in.c.Faults.LoseMessages(ids[0], in.c.Latest(0), rand.New(rand.NewPCG(f.Draw, 0)), f.For*sim.Millisecond) {
 		in.countEffect(LoseMessages)
 	}
 }
@@ -17,7 +17,7 @@ func drawLostMessages(n int, at int64, r *rand.Rand) []Fault {
 }
 
 func (in *Injection) slowStore(f *Fault, ids []int) {
-	in.scheduleRepair(f, in.c.SlowStore(ids[0], in.once(SlowStore)))
+	in.scheduleRepair(f, in.c.Faults.SlowStore(ids[0], in.once(SlowStore)))
 }
 
 func (t Target) installsIntoStores() bool { return t.Compacts && t.Stores }

@@ -16,7 +16,7 @@ func (f *Fault) checkTrigger() error {
 }
 
 func (in *Injection) pause(f *Fault, ids []int) {
-	in.c.Pause(ids[0], f.Trigger, f.For*sim.Millisecond, in.once(Pause))
+	in.c.Faults.Pause(ids[0], f.Trigger, f.For*sim.Millisecond, in.once(Pause))
 }
 
 // drawPause pauses a process, mostly a leader that awaits answers, and mostly until another has been elected.

@@ -60,7 +60,7 @@ func (p *Plan) LoseBases(class Class, span int64, r *rand.Rand) {
 // loseBase injects a second data loss while a partition recovers from a first. In that recovery, all
 // replicas copy the log of one machine. The fault wipes that machine's disk before any copy is complete.
 func (in *Injection) loseBase(f *Fault, _ []int) {
-	stop := in.c.LoseBase(lostBaseDown, in.once(LoseBase))
+	stop := in.c.Faults.LoseBase(lostBaseDown, in.once(LoseBase))
 	in.scheduleRepair(f, stop)
 }
 
@@ -87,21 +87,21 @@ func (in *Injection) loseState(f *Fault, ids []int) {
 	id, down := ids[0], f.For*sim.Millisecond
 	switch f.Kind {
 	case ReplaceDisk:
-		if in.c.ReplaceDisk(id, down) {
+		if in.c.Faults.ReplaceDisk(id, down) {
 			in.countEffect(f.Kind)
 		}
 	case ReplacePlane:
-		if in.c.ReplacePlaneDisk(id, down) {
+		if in.c.Faults.ReplacePlaneDisk(id, down) {
 			in.countEffect(f.Kind)
 		}
 	case ForeignDisk:
-		if undo := in.c.ForeignDisk(id, f.Whose, down/4); undo != nil {
+		if undo := in.c.Faults.ForeignDisk(id, f.Whose, down/4); undo != nil {
 			in.countEffect(f.Kind)
 			in.scheduleRepair(f, undo)
 			return
 		}
 	case RotPlane:
-		if in.c.RotPlane(id, rand.New(rand.NewPCG(f.Draw, 0))) != "" {
+		if in.c.Faults.RotPlane(id, rand.New(rand.NewPCG(f.Draw, 0))) != "" {
 			in.countEffect(f.Kind)
 			if !f.Live {
 				in.c.Crash([]int{id}, false, down)

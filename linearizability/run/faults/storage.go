@@ -38,7 +38,7 @@ func (in *Injection) breakDisks(f *Fault, ids []int) {
 	once := in.once(DiskFault)
 	var undo []func()
 	for _, id := range ids {
-		undo = append(undo, in.c.BreakDisk(id, rule, once))
+		undo = append(undo, in.c.Faults.BreakDisk(id, rule, once))
 	}
 	in.scheduleRepair(f, func() {
 		for _, m := range undo {
@@ -69,7 +69,7 @@ func (in *Injection) once(k Kind) func() {
 
 // lie injects a silent disk fault.
 func (in *Injection) lie(f *Fault, ids []int) {
-	if undo := in.c.Deceive(ids[0], 0, mustParse(f.Rule), in.once(Lie)); undo != nil {
+	if undo := in.c.Faults.Deceive(ids[0], 0, mustParse(f.Rule), in.once(Lie)); undo != nil {
 		in.scheduleRepair(f, undo)
 	}
 }
@@ -82,15 +82,15 @@ func (in *Injection) corrupt(f *Fault, ids []int) {
 	switch {
 	case f.Kind == FlipRead:
 		var undo func()
-		if undo, what = in.c.FlipRead(id, 0, r, in.once(FlipRead)); what != "" {
+		if undo, what = in.c.Faults.FlipRead(id, 0, r, in.once(FlipRead)); what != "" {
 			in.scheduleRepair(f, undo)
 		}
 	case f.Kind == Misdirect:
-		what = in.c.Misplace(id, 0, r)
+		what = in.c.Faults.Misplace(id, 0, r)
 	case f.Record != "":
-		what = in.c.Damage(id, in.c.Latest(0), f.Record, r)
+		what = in.c.Faults.Damage(id, in.c.Latest(0), f.Record, r)
 	default:
-		what = in.c.Rot(id, 0, r)
+		what = in.c.Faults.Rot(id, 0, r)
 	}
 	if what == "" {
 		return

@@ -12,7 +12,7 @@ import (
 func (t Target) startsIncarnations() bool { return t.Unsynced && !t.Unordered }
 
 func (in *Injection) rotBase(f *Fault, _ []int) {
-	in.scheduleRepair(f, in.c.RotBase(rand.New(rand.NewPCG(f.Draw, 0)), func(id int) {
+	in.scheduleRepair(f, in.c.Faults.RotBase(rand.New(rand.NewPCG(f.Draw, 0)), func(id int) {
 		in.countEffect(RotBase)
 		if !f.Live {
 			in.c.Crash([]int{id}, false, lostBaseDown)

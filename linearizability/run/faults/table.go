@@ -101,7 +101,7 @@ const (
 //
 // A new fault needs only a constant and a row, as intents.go shows. Plan files, counters and pages read the row, and
 // its generator joins the profile Rare, and so the default sweep. If the cluster cannot produce the effect yet, add a
-// method to sim.Cluster with a random generator of its own, so that existing seeds keep their runs.
+// method to sim.Faults with a random generator of its own, so that existing seeds keep their runs.
 var table = []kind{
 	{name: Partition, label: "network partition", inject: (*Injection).partition},
 	{name: Isolate, label: "clients cut off", inject: (*Injection).isolate},

@@ -23,9 +23,9 @@ func (p *Plan) SpoilTransfers(class Class, span int64, r *rand.Rand) {
 // run's fault statistics include the fault only if some message was affected.
 func (in *Injection) corruptTransfers(f *Fault, _ []int) {
 	before := in.c.Effects.Moves
-	in.c.SpoilTransfers(*f.Transfers)
+	in.c.Links.SpoilTransfers(*f.Transfers)
 	in.scheduleRepair(f, func() {
-		in.c.SpoilTransfers(sim.Spoil{})
+		in.c.Links.SpoilTransfers(sim.Spoil{})
 		if m := &in.c.Effects.Moves; m.FlippedChunks > before.FlippedChunks || m.FlippedManifests > before.FlippedManifests || m.Late > before.Late {
 			in.countEffect(SpoilTransfer)
 		}

@@ -53,7 +53,7 @@ const maxViolations = 4
 // fields of the violation, so the two cannot disagree. Wrap two values that must agree in expected and actual.
 //
 // An invariant is a call of report, and any violation fails the run. A check that needs the simulator's view of a
-// disk is a row in impl/sim/report.go instead, and arrives here through Cluster.report. A new property needs a row in
+// disk is a row in impl/sim/report.go instead, and arrives here through Checker.Report. A new property needs a row in
 // linearizability/internal/property and in docs/guarantees.md, and then a run of "make matrix".
 //
 // If a known weakness of a design may fail the check, list the check under its Cause, and pass the generation, and

@@ -1,0 +1,151 @@
+package sim
+
+import (
+	"math/rand/v2"
+
+	"purgelab/impl/meta"
+	"purgelab/impl/observe"
+	"purgelab/model/op"
+)
+
+// Faults injects faults into the machines and their disks, within the limits that keep a run recoverable. Those of the
+// network are in Links.
+type Faults struct {
+	*env
+	*fleet
+	power  powerSwitch
+	pauses *pauses
+	resets ResetWatch // or nil
+
+	baseLoss        *baseLoss // see LoseBase; nil if it is not armed
+	baseRot         *baseRot  // see RotBase; nil if it is not armed
+	transferCrashes int       // of Options.TransferCrashes so far
+}
+
+// powerSwitch takes machines down. It is all that a fault needs of the Cluster.
+type powerSwitch interface {
+	Crash(ids []int, power bool, down int64) int
+	down(m *machine, power bool)
+}
+
+// AimAt arms a crash at a disk call of a running machine, replacing any earlier one. The returned
+// function disarms the crash.
+func (f *Faults) AimAt(id int, a Aim) (drop func()) {
+	m := &f.machines[id]
+	if m.up {
+		m.arm(&a)
+	}
+	return func() {
+		if m.aim == &a {
+			m.aim = nil
+			m.Disk.Arm(nil)
+		}
+	}
+}
+
+// LeaveDown crashes a minority of machines permanently. It does nothing and returns false
+// if a replica has already stopped on corruption.
+func (f *Faults) LeaveDown(ids []int) bool {
+	for id := 1; id <= f.o.Replicas; id++ {
+		if f.machines[id].gone {
+			return false
+		}
+	}
+	for _, id := range ids {
+		m := &f.machines[id]
+		m.left = true
+		f.power.down(m, false)
+	}
+	return true
+}
+
+// SetDiskSpeed changes the speed of all disks from now on.
+func (f *Faults) SetDiskSpeed(d DiskSpeed) {
+	d.defaults()
+	f.o.Disk = d
+}
+
+// DiskSpeed returns the current speed of the disks.
+func (f *Faults) DiskSpeed() DiskSpeed { return f.o.Disk }
+
+// mayCorrupt reports whether a fault may corrupt machine m's replica of partition p. Corruption is
+// limited to a minority of the machines (or the only one), and to one partition on each.
+func (f *Faults) mayCorrupt(m *machine, p int) bool {
+	others := 0
+	for i := range f.machines {
+		if f.machines[i].mayBeCorrupt() && i != m.ID {
+			others++
+		}
+	}
+	if op.Partition(p) != meta.OwnPartition && f.settling(p) {
+		return false
+	}
+	return m.foreign == nil && (!m.mayBeCorrupt() || m.of == op.Partition(p)) && others < max(1, (f.o.Replicas-1)/2)
+}
+
+// settling reports whether partition h is recovering from possible data loss. That is so while it
+// changes to a new incarnation, or while a replica that may have lost writes has yet to rejoin.
+// Only one machine may then have a usable log, so faults must not damage another disk.
+func (f *Faults) settling(h int) bool {
+	if !f.o.mayIncarnate() {
+		return false
+	}
+	if l := &f.shards.lines[h]; l.sealed > 0 && l.sealed >= l.Begun {
+		return true
+	}
+	for id := 1; id <= f.o.Replicas; id++ {
+		if s := &f.machines[id].members[h]; s.Replica != nil {
+			if v := s.Replica.View(); v.Joining || v.Sealed || v.Copying {
+				return true
+			}
+		} else if s.unsettled && f.o.Replicas == 1 {
+			return true // the replica is down, and its disk is the only copy
+		}
+	}
+	return false
+}
+
+// healthy reports whether every replica is running as a voter.
+func (f *Faults) healthy() bool {
+	for i := 1; i <= f.o.Replicas; i++ {
+		x := &f.machines[i]
+		if !x.up || !x.meta.trusted() {
+			return false
+		}
+		for h := range x.members {
+			if s := &x.members[h]; !s.exists || x.current[f.shards.list[h].partition] != h {
+				continue
+			} else if s.Replica == nil {
+				return false
+			} else if v := s.Replica.View(); v.Joining || v.Sealed || v.Copying {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// followTransfer tests that interrupted snapshot transfers resume safely. It is called for each trace event. It
+// crashes some receivers just before they fsync a downloaded file, and restarts them in time to resume.
+func (f *Faults) followTransfer(e *observe.Event, r *rand.Rand) {
+	m := &f.machines[e.Replica]
+	if e.Action == "StageManifest" && e.Count > 0 && f.transferCrashes < f.o.TransferCrashes && m.aim == nil && !f.patient && r.IntN(2) == 0 {
+		f.transferCrashes++
+		m.arm(&Aim{Label: "transfer.chunk.sync", Nth: 1 + r.IntN(2), Down: Millisecond})
+	}
+}
+
+// heal ends all faults of the machines, and restarts those that are down.
+func (f *Faults) heal() {
+	f.o.Disk.Slow, f.o.Stores.Failures, f.o.FullDisks = 0, 0, 0
+	for id := 1; id <= f.o.Replicas; id++ {
+		m := &f.machines[id]
+		m.aim, m.recovery = nil, nil
+		m.Disk.Arm(nil)
+		f.MendDisk(id)
+		f.pauses.end(m)
+		if !m.up {
+			f.schedule(0, event{kind: evRestart, who: uint16(id), epoch: m.epoch})
+		}
+	}
+}
