@@ -1,8 +1,6 @@
 package broker
 
 import (
-	"slices"
-
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -13,7 +11,7 @@ import (
 // lastStep returns the operation of the latest step, in the order that x is being explained in,
 // whose states before and after satisfy selects. It also returns the state after that step. If there
 // is no such step, it returns noOp and nil.
-func lastStep[S search.State](p *Partition, x *execution, selects func(before, after S) bool) (found int32, state S) {
+func lastStep[S search.State](p *History, x *execution, selects func(before, after S) bool) (found int32, state S) {
 	found = noOp
 	if x.violation == nil || x.violation.order == nil {
 		return found, state
@@ -26,81 +24,8 @@ func lastStep[S search.State](p *Partition, x *execution, selects func(before, a
 	return found, state
 }
 
-// rejectIfRemoved rejects a poll that returned message m, if a step of the order removed m. It
-// reports whether one did.
-func (x *logStep) rejectIfRemoved(m *message) bool {
-	var offset int64
-	readable := func(s *logState) bool {
-		i := slices.IndexFunc(s.entries, func(e entry) bool { return e.message == m && e.offset >= s.start.lo })
-		if i >= 0 {
-			offset = s.entries[i].offset
-		}
-		return i >= 0
-	}
-	if x.violation == nil || m.shared || m.recurs || readable(&x.logState) {
-		return false
-	}
-	remover, s := lastStep(x.model.Partition, &x.execution, func(before, after *logState) bool {
-		return (before.start.lo != after.start.lo || before.purgeBy != after.purgeBy) && !readable(after) && readable(before)
-	})
-	switch {
-	case remover == noOp || x.model.Ops[remover].F == operation.NewIncarnation:
-		return false
-	case remover == s.purgeBy:
-		x.reject(PurgedReturned, by(m.append, remover), "%s was read after a purge had removed it", m)
-	default:
-		x.reject(PurgedReturned, by(m.append, remover), "%s was read at offset %d after the start had moved to %d", m, offset, s.start.lo)
-	}
-	return true
-}
-
-// belowStart rejects a poll that returned message m from an offset below the log's start.
-func (x *logStep) belowStart(m *message, offset int64) bool {
-	return !x.rejectIfRemoved(m) &&
-		x.reject(PurgedReturned, by(m.append, x.startBy), "%s was read at offset %d after the start had moved to %d", m, offset, x.start.lo)
-}
-
-// restartThatErased returns the purge that restarted the offsets while the log held something, and
-// the generation that it began. It falls back to the latest purge.
-func (x *logStep) restartThatErased(holds func(*logState) bool) (purge int32, generation int64) {
-	i, s := lastStep(x.model.Partition, &x.execution, func(before, after *logState) bool {
-		return before.purgeBy != after.purgeBy && holds(before) && !holds(after)
-	})
-	if i == noOp || x.model.Ops[i].F != operation.Purge {
-		return x.purgeBy, x.generation.lo
-	}
-	return i, s.generation.lo
-}
-
-// purgeOf returns the purge that erased message m, and the generation that it began.
-func (x *logStep) purgeOf(m *message) (purge int32, generation int64) {
-	return x.restartThatErased(func(s *logState) bool {
-		return slices.ContainsFunc(s.entries, func(e entry) bool { return e.message == m })
-	})
-}
-
-// purgeOfBookmark returns the purge that erased the bookmark of the step's consumer.
-func (x *logStep) purgeOfBookmark() int32 {
-	key := x.key
-	purge, _ := x.restartThatErased(func(s *logState) bool { return s.bookmarks[key].hi != absent })
-	return purge
-}
-
-// purgeThatCleared returns the purge that moved the step's consumer past a position. It falls back to
-// the consumer's latest purge.
-func (x *streamStep) purgeThatCleared(at int64) int32 {
-	key := x.key
-	i, _ := lastStep(x.model.Partition, &x.execution, func(before, after *streamState) bool {
-		return before.cursors[key].next <= at && at < after.cursors[key].next
-	})
-	if i == noOp || x.model.Ops[i].F != operation.Purge {
-		return x.cursor.clearedBy
-	}
-	return i
-}
-
 // purgeEnding returns the acknowledged purge with the lowest generation above g, or noOp.
-func (p *Partition) purgeEnding(g int64) int32 {
+func (p *History) purgeEnding(g int64) int32 {
 	found := int32(noOp)
 	for i := range int32(len(p.Ops)) {
 		o := &p.Ops[i]
@@ -112,9 +37,49 @@ func (p *Partition) purgeEnding(g int64) int32 {
 }
 
 // dependsOnOrder reports whether an append or a purge may take effect on either side of x.
-func (p *Partition) dependsOnOrder(x *execution) bool {
+func (p *History) dependsOnOrder(x *execution) bool {
 	return p.any(func(o *operation.Op) bool {
 		writes := (o.F == operation.Append || o.Removes()) && o.Outcome != operation.NoEffect
 		return writes && o != x.Op && o.Call <= x.Return && o.Return >= x.Call
 	})
+}
+
+// interruptedPurge returns an unanswered purge that was meant to remove a message which the operation read
+// finds missing, or noOp. The message was stored before that purge, and has not been seen since.
+func (p *History) interruptedPurge(lost *message, read int32) int32 {
+	for i := range int32(len(p.Ops)) {
+		o := &p.Ops[i]
+		if o.F != operation.Purge && !o.DeletesMessage() || o.Outcome != operation.Unknown || o.Call > p.Ops[read].Return || o.Call < max(lost.stored, lost.needed) {
+			continue
+		}
+		if o.DeletesMessage() {
+			if offsetOf(o.Ask.At) == lost.at {
+				return i
+			}
+			continue
+		}
+		newer := uint32(0)
+		for _, other := range p.placed {
+			if other.at > lost.at && other.stored < o.Call && Matches(o.Ask.Subject, other.subject) {
+				newer++
+			}
+		}
+		below := offsetOf(o.Ask.At)
+		if Matches(o.Ask.Subject, lost.subject) && (below <= 0 || lost.at < below) && (o.Ask.Keep == nil || newer >= *o.Ask.Keep) {
+			return i
+		}
+	}
+	return noOp
+}
+
+// purgeBetween returns the index of the latest purge that was called after the call of operation
+// first and before the return of operation last. It returns noOp if there is none.
+func (p *History) purgeBetween(first, last int32) int32 {
+	found := int32(noOp)
+	for i := range int32(len(p.Ops)) {
+		if o := &p.Ops[i]; o.Removes() && p.Ops[first].Call < o.Call && o.Call < p.Ops[last].Return && (found == noOp || o.Call > p.Ops[found].Call) {
+			found = i
+		}
+	}
+	return found
 }

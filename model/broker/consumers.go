@@ -9,7 +9,7 @@ import (
 
 // checkConsumers applies the rules for clients that keep their own read position, as in Jepsen's
 // kafka workload. These rules do not depend on the linearization, so they need no search.
-func (p *Partition) checkConsumers() {
+func (p *History) checkConsumers() {
 	removals := p.Retention || p.Limits.isSet() || p.any((*operation.Op).Removes)
 	lastSend, lastPoll := int32(noOp), map[int]int32{}
 	for i := range int32(len(p.Ops)) {
@@ -44,7 +44,7 @@ func (p *Partition) checkConsumers() {
 }
 
 // checkContinuation checks that poll i continues where the client's previous poll left off.
-func (p *Partition) checkContinuation(i, previous int32, removals bool) {
+func (p *History) checkContinuation(i, previous int32, removals bool) {
 	o := &p.Ops[i]
 	first, before := p.recordOffset(o, 0), offsetOf(o.Before)
 	if first == unknown || o.Before == nil && !o.FromStart {
@@ -62,7 +62,7 @@ func (p *Partition) checkContinuation(i, previous int32, removals bool) {
 }
 
 // highestRead returns the message with the highest position that a poll returned, or nil.
-func (p *Partition) highestRead() *message {
+func (p *History) highestRead() *message {
 	for _, m := range slices.Backward(p.placed) {
 		if len(m.readers) > 0 {
 			return m
@@ -71,13 +71,13 @@ func (p *Partition) highestRead() *message {
 	return nil
 }
 
-func (p *Partition) unread(m *message) bool {
+func (p *History) unread(m *message) bool {
 	return m.append != noOp && granted(&p.Ops[m.append]) && len(m.readers) == 0 && !m.shared
 }
 
 // Unread counts the acknowledged messages that no poll returned. One is lost if a poll
 // returned a later message, and unseen otherwise.
-func (p *Partition) Unread() (lost, unseen int) {
+func (p *History) Unread() (lost, unseen int) {
 	highest := p.highestRead()
 	for _, m := range p.all {
 		switch {
@@ -91,7 +91,7 @@ func (p *Partition) Unread() (lost, unseen int) {
 	return lost, unseen
 }
 
-func (p *Partition) reportLost(lost int) {
+func (p *History) reportLost(lost int) {
 	m, highest := p.placed[slices.IndexFunc(p.placed, p.unread)], p.highestRead()
 	p.report(LostWrite, highest.readers[0], by(m.append), "no poll returned message %s at offset %s, although one returned offset %s (%d lost in total)",
 		m, p.position(m.at), p.position(highest.at), lost)

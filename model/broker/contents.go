@@ -50,16 +50,10 @@ func Execute(rules Rules, ops []operation.Op) (c Contents, ok bool) {
 			c.Changed, last = c.Changed || ofLast && before.Hash(search.All) != after.Hash(search.All), after
 		})
 	}
-	var entries []entry
-	switch s := unfenced(last).(type) {
-	case *logState:
-		entries, c.End = s.entries[seek(s.entries, s.start.lo):], s.end
-	case *streamState:
-		entries, c.End = s.live, s.end
-	}
+	entries, end := p.machine.Contents(unfenced(last))
 	for _, e := range entries {
 		c.Stored = append(c.Stored, StoredMessage{e.offset, e.payload})
 	}
-	c.Hash = last.Hash(search.All)
+	c.End, c.Hash = end, last.Hash(search.All)
 	return c, true
 }

@@ -11,16 +11,6 @@ import (
 // A model describes a violation by the state that one reply contradicts. This file compares that description with the
 // other replies of the history, so that none of them contradicts its class, and completes the operations that it cites.
 
-func (v *Violation) decisive() int32 { return v.Ops[len(v.Ops)-1] }
-
-// cite adds operations to those that v shows, and keeps the decisive one last. It ignores noOp.
-func (v *Violation) cite(more ...int32) {
-	last := v.decisive()
-	ops := slices.DeleteFunc(slices.Concat(v.Ops, more), func(i int32) bool { return i == last || i == noOp })
-	slices.Sort(ops)
-	v.Ops = append(slices.Compact(ops), last)
-}
-
 // named returns the appended message with a payload, or nil if there is none or there are several.
 func (p *Partition) named(payload op.Payload) *message {
 	n := slices.IndexFunc(p.all, func(m *message) bool { return m.payload == payload })

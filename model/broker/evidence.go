@@ -52,14 +52,14 @@ func (p *Partition) EvidenceAndEntries(order *search.Order, allowances []Allowan
 	effects, excuses := effectWatch{Partition: p}, newExcuseWatch(p, order, allowances)
 	list := func(int32, search.State) {}
 	if visit != nil {
-		list = p.entryLister(visit)
+		list = p.log().entryLister(visit)
 	}
 	p.Walk(order, func(step int32, before, after search.State) {
 		list(step, after)
 		if x := p.execution(step); x.phase != fence {
 			before, after = unfenced(before), unfenced(after)
 			effects.step(x, before, after)
-			if p.Limits.isSet() && !x.Removes() && lostMessages(before, after) {
+			if p.Limits.isSet() && !x.Removes() && p.machine.Expired(before, after) {
 				e.Expiries++
 			}
 			excuses.step(step, before, after)
@@ -69,19 +69,6 @@ func (p *Partition) EvidenceAndEntries(order *search.Order, allowances []Allowan
 	slices.Sort(effects.seen)
 	e.Seen, e.Excused = slices.Compact(effects.seen), excuses.finish()
 	return e
-}
-
-// lostMessages reports whether a step of a log or a stream removed messages.
-func lostMessages(before, after search.State) bool {
-	if s, ok := before.(*logState); ok {
-		next := after.(*logState)
-		return next.start.lo > s.start.lo && next.start.lo <= s.expirable || len(next.entries) < len(s.entries)
-	}
-	return before.(*streamState).purges != after.(*streamState).purges
-}
-
-func acknowledgedRemoval(o *operation.Op) bool {
-	return o.Removes() && (granted(o) || o.Outcome == operation.Accepted)
 }
 
 // effectWatch finds the purges whose effect some later reply shows. For each purge in a
@@ -102,7 +89,7 @@ func (w *effectWatch) step(x execution, before, after search.State) {
 	}
 	// A stale read of a stream fits whatever has been removed.
 	if w.without != nil && !(w.Kind == Stream && w.stale(x.Op)) {
-		switch w.scratch = w.model.apply(w.without, x, w.scratch[:0]); {
+		switch w.scratch = w.machine.apply(w.without, x, w.scratch[:0]); {
 		case len(w.scratch) > 0:
 			w.without = w.scratch[0]
 		case answered(x.Op):
@@ -115,4 +102,63 @@ func (w *effectWatch) step(x execution, before, after search.State) {
 	if w.without = nil; acknowledgedRemoval(x.Op) {
 		w.purge, w.without = x.index, before
 	}
+}
+
+// LateErasures counts the acknowledged appends that a delayed purge erases in the given linearization. A
+// delayed purge is one that the broker acknowledges first and applies later. If an append was sent before
+// the acknowledgement of any purge that could have erased it, it is not counted.
+func (p *Partition) LateErasures(order *search.Order) (count int) {
+	// latest[n] is the latest time at which step n of the order can take effect.
+	latest := make([]int64, len(order.Taken)+1)
+	latest[len(order.Taken)] = search.Forever
+	for n, t := range slices.Backward(order.Taken) {
+		latest[n] = min(latest[n+1], p.Steps[t.Step].Return)
+	}
+	var purges, appends []*operation.Op
+	for i := range p.Ops {
+		if o := &p.Ops[i]; o.F == operation.Purge && o.Outcome != operation.NoEffect && !refused(o) {
+			purges = append(purges, o)
+		}
+	}
+	for n, t := range order.Taken {
+		o := &p.Ops[p.Steps[t.Step].Op]
+		if o.F == operation.Append && granted(o) {
+			appends = append(appends, o)
+		}
+		if o.F != operation.Purge || refused(o) || latest[n+1] == search.Forever {
+			continue
+		}
+		var returned int64
+		for _, purge := range purges {
+			if purge.Call <= latest[n] {
+				returned = max(returned, purge.Return)
+			}
+		}
+		for _, a := range appends {
+			if a.Call > returned {
+				count++
+			}
+		}
+		appends = nil
+	}
+	return count
+}
+
+// Counts returns how many operations take part in the search, how many of those may not have taken
+// effect, and how many have a reply.
+func (p *Partition) Counts() (checked, unknown, replies int) {
+	for n := range p.Steps {
+		i := p.Steps[n].Op
+		if n > 0 && i == p.Steps[n-1].Op || p.parts[n].isInstant() || p.Ops[i].Ask.OfPoll {
+			continue
+		}
+		checked++
+		switch o := &p.Ops[i]; {
+		case answered(o) && !o.Unread():
+			replies++
+		case o.Outcome != operation.Accepted && p.deadline(i) == search.Forever:
+			unknown++
+		}
+	}
+	return checked, unknown, replies
 }

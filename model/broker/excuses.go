@@ -3,7 +3,6 @@ package broker
 import (
 	"slices"
 
-	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -29,9 +28,8 @@ type excuseWatch struct {
 	reads, open []floatingRead
 	// unapplied holds the purges that may apply after their acknowledgement and have not taken effect
 	// yet, sorted by call time.
-	unapplied []int32
-	cutSeen   int64             // the cutoff of the latest deletion of unknown outcome that a reply showed
-	counted   map[*message]bool // dropped messages of a queue
+	unapplied   []int32
+	stateExcuse Excuser
 }
 
 // floatingRead is a read whose linearization point may be any instant between its call and return. It
@@ -45,7 +43,7 @@ type floatingRead struct {
 func newExcuseWatch(p *Partition, order *search.Order, allowances []Allowance) *excuseWatch {
 	w := &excuseWatch{
 		Partition: p, order: order, allowances: allowances, strict: p.With(false, allowances...),
-		excused: map[Allowance][]int32{}, counted: map[*message]bool{},
+		excused: map[Allowance][]int32{}, stateExcuse: p.machine.NewExcuser(unfenced(order.Initial)),
 	}
 	for n := range int32(len(p.Steps)) {
 		if x := p.execution(n); x.phase == primary && acknowledgedRemoval(x.Op) && p.late(x.Op) {
@@ -78,18 +76,12 @@ func newExcuseWatch(p *Partition, order *search.Order, allowances []Allowance) *
 func (w *excuseWatch) floating(i int32) (execution, bool) {
 	o := &w.Ops[i]
 	x := execution{Op: o, index: i, part: part{key: w.keys[o.Ask.Key]}}
-	switch {
-	case !answered(o) || isBlind(o) || w.repeat[i] || refused(o) && o.F != operation.Poll:
+	if !answered(o) || isBlind(o) || w.repeat[i] || refused(o) && o.F != operation.Poll {
 		return x, false
-	case w.Kind == Log:
-		return x, isRead(o) && (o.F == operation.Poll || o.Answer.Position != nil || o.Answer.Found != nil)
-	case o.F != operation.Poll || refused(o):
-		return x, false
-	case w.Kind == Stream && o.Ask.Strategy != op.Next:
-		return x, !consumes(o)
 	}
-	x.phase = secondary
-	return x, isShort(o)
+	var floats bool
+	x.phase, floats = w.machine.Floating(o)
+	return x, floats
 }
 
 // fits reports whether the sequential model of the broker allows operation x, with its recorded
@@ -101,7 +93,7 @@ func (w *excuseWatch) fits(rules Rules, s search.State, x execution) bool {
 	if x.F == operation.Poll && x.phase == secondary && w.Kind != Log && (!w.exhausts(x.Op) || w.lagging(x.Op) || w.Prefetch) {
 		return true
 	}
-	return len(w.model.apply(s, x, nil)) > 0
+	return len(w.machine.apply(s, x, nil)) > 0
 }
 
 // excuse takes an operation x whose reply violates the broker's full guarantees in state s. It
@@ -146,7 +138,7 @@ func (w *excuseWatch) step(step int32, before, after search.State) {
 	if floats && read.phase == secondary && x.phase == primary && int(x.nth) == len(w.of[x.index])-1 {
 		w.open = append(w.open, floatingRead{execution: read})
 	}
-	if a := w.stateExcuse(x, before, after); slices.Contains(w.allowances, a) {
+	if a := w.stateExcuse(x, before, after, w.latest[w.taken]); slices.Contains(w.allowances, a) {
 		w.add(a, x.index)
 	}
 }
@@ -164,82 +156,15 @@ func (w *excuseWatch) latePurges(x execution, before search.State) {
 	}
 	for n := 0; n < len(w.unapplied) && w.Ops[w.unapplied[n]].Call <= until; n++ {
 		purge := execution{Op: &w.Ops[w.unapplied[n]], index: w.unapplied[n]}
-		switch applied := w.model.apply(before, purge, nil); {
-		case purge.index == x.index || len(applied) == 0 || sameContents(applied[0].(*logState), before.(*logState)):
+		switch applied := w.machine.apply(before, purge, nil); {
+		case purge.index == x.index || len(applied) == 0 || SameContents(applied[0], before):
 			w.unapplied = slices.Delete(w.unapplied, n, n+1)
 			n--
-		case answered(x.Op) && purge.Return < x.Call && len(w.model.apply(applied[0], x, nil)) == 0:
+		case answered(x.Op) && purge.Return < x.Call && len(w.machine.apply(applied[0], x, nil)) == 0:
 			w.add(AcceptedPurges, x.index)
 			return
 		}
 	}
-}
-
-// sameContents reports whether two log states have the same start and end offsets and, if replies
-// show generations, the same generation.
-func sameContents(a, b *logState) bool {
-	return a.end == b.end && a.start == b.start && (a.generation == b.generation || !a.model.tagged)
-}
-
-// stateExcuse compares the model states before and after operation x, and returns the allowed
-// exception to the guarantees that explains the change, or "". For example, it returns Retention if
-// messages vanished without a request. Such exceptions cannot be detected from x's reply alone.
-func (w *excuseWatch) stateExcuse(x execution, before, after search.State) Allowance {
-	switch s := before.(type) {
-	case *logState:
-		if s.unsure > s.start.lo && w.undoes(x, s) {
-			return UndoneCuts
-		}
-		if start := after.(*logState).start.lo; !x.Removes() && start > s.start.lo && start > unfenced(w.order.Initial).(*logState).end {
-			return Retention
-		}
-	case *streamState:
-		if after.(*streamState).purges != s.purges && !x.Removes() {
-			return Retention
-		}
-	case *queueState:
-		return w.queueExcuse(x, s)
-	}
-	return ""
-}
-
-// undoes reports whether operation x shows that deleted records have come back. That is so if an
-// earlier reply showed them as deleted, and x's reply is possible only if they still exist.
-func (w *excuseWatch) undoes(x execution, s *logState) bool {
-	other := *s
-	if other.unsure = 0; len(w.model.apply(&other, x, nil)) == 0 {
-		w.cutSeen = s.unsure
-		return false
-	}
-	other.start.raise(exactly(s.unsure))
-	return w.cutSeen == s.unsure && len(w.model.apply(&other, x, nil)) == 0
-}
-
-func (w *excuseWatch) queueExcuse(x execution, s *queueState) Allowance {
-	if x.F != operation.Poll {
-		return ""
-	}
-	passes := x.Call // the poll skipped any remaining message enqueued before this time
-	if x.phase == primary {
-		switch got := w.of[x.index][x.nth]; {
-		case got.append == noOp:
-			return Backlog
-		case w.latest[w.taken] < x.Call:
-			return Prefetch
-		default:
-			passes = w.Ops[got.append].Call
-		}
-	}
-	for _, it := range slices.Concat(s.returned.flying, s.ready.flying) {
-		if it.done != search.Forever || it.op == noOp || w.Ops[it.op].Return >= passes || w.counted[it.message] || it.holder == anyBlindKey {
-			continue
-		}
-		if w.counted[it.message] = true; w.LimitsDelivery && it.deliveries > w.DeliveryLimit {
-			return DeliveryLimit
-		}
-		return Retention
-	}
-	return ""
 }
 
 // advance checks the pending reads against s, the next model state in the linearization. A read that

@@ -45,7 +45,7 @@ func unfenced(s search.State) search.State {
 // addFences enforces the deadlines (fences) after which requests of unknown outcome can no longer
 // take effect. It adds a pseudo-operation at each deadline, which the linearizability search must
 // order along with the real operations.
-func (p *Partition) addFences() {
+func (p *History) addFences() {
 	added := map[int64]bool{}
 	for _, s := range slices.Clip(p.Steps) {
 		if s.Is(search.Optional) && s.Return != search.Forever && !added[s.Return] {
@@ -55,7 +55,7 @@ func (p *Partition) addFences() {
 	}
 }
 
-func (p *Partition) applyFenced(s *fencedState, step int32, out []search.State) []search.State {
+func (p *History) applyFenced(s *fencedState, step int32, out []search.State) []search.State {
 	switch x := &p.Steps[step]; {
 	case p.parts[step].phase == fence:
 		return append(out, &fencedState{s.State, max(s.passed, x.Return+1)})
@@ -63,7 +63,7 @@ func (p *Partition) applyFenced(s *fencedState, step int32, out []search.State) 
 		return out
 	}
 	first := len(out)
-	out = p.model.apply(s.State, p.execution(step), out)
+	out = p.machine.apply(s.State, p.execution(step), out)
 	for n := first; n < len(out); n++ {
 		if out[n] == s.State {
 			out[n] = s

@@ -11,7 +11,7 @@ import (
 
 // logModel is a log with offsets, a start, an end and one bookmark for each consumer.
 type logModel struct {
-	*Partition
+	*History
 	// monotone says that offsets never fall, so that they can serve as a clock.
 	monotone bool
 	// tagged says that replies name generations, within which offsets serve as a clock.
@@ -37,11 +37,12 @@ type logModel struct {
 	empty     *logState
 
 	// The remaining fields serve Rules.Protocol.
-	born     op.Incarnation // the incarnation in which the history begins
-	bornBy   int32          // the operation that shows that incarnation
-	sessions sessionUse
-	purges   purgeFacts
-	times    timeFacts
+	born        op.Incarnation // the incarnation in which the history begins
+	bornBy      int32          // the operation that shows that incarnation
+	successions []succession
+	sessions    sessionUse
+	purges      purgeFacts
+	times       timeFacts
 }
 
 // logState is the state of the log model between two operations.
@@ -99,19 +100,10 @@ func (s *logState) Hash(key search.Key) uint64 {
 	return s.mixRollbacks(h, key)
 }
 
-// selected takes a slice that is indexed by consumer, and returns the one-element subslice for
-// consumer key. The special key search.All selects the whole slice.
-func selected[T any](byKey []T, key search.Key) []T {
-	if key == search.All {
-		return byKey
-	}
-	return byKey[key : key+1]
-}
-
 func (s *logState) String() string { return fmt.Sprintf("start %s, end %d", s.start, s.end) }
 
-func newLog(p *Partition) *logModel {
-	m := &logModel{Partition: p, tracksPeak: map[search.Key]bool{}, lowerings: map[string]activity{}}
+func newLog(p *History) *logModel {
+	m := &logModel{History: p, tracksPeak: map[search.Key]bool{}, lowerings: map[string]activity{}}
 	m.monotone = !p.reusesOffsets()
 	m.tagged = p.any(func(o *operation.Op) bool {
 		return isTagged(o.Answer.Position) || len(o.Answer.Records) > 0 && isTagged(o.Answer.Records[0].At)
@@ -182,8 +174,6 @@ func (m *logModel) Initial() []search.State { return m.initial }
 func (m *logModel) deletes(o *operation.Op) bool {
 	return o.F == operation.DeleteRecords || o.F == operation.Purge && !m.Restarts
 }
-
-func deletesAll(o *operation.Op) bool { return o.Ask.At == nil || o.Ask.At.Offset == -1 }
 
 // ranged reports whether o is a failed poll that still reveals which offsets it read. Such a poll
 // fails with the error op.Gone, because its records were removed between the read and the reply, but

@@ -10,8 +10,6 @@ import (
 	"purgelab/model/search"
 )
 
-func isTagged(at *operation.Position) bool { return at != nil && at.Incarnation != 0 }
-
 // neededEnd infers from the request and reply of operation i what the log's end offset can have been
 // when it took effect. For example, an append at offset 5 requires the end offset to be exactly 5.
 func (m *logModel) neededEnd(i int32) span {
@@ -119,18 +117,6 @@ func (m *logModel) canWait(s search.State, optional, required int32) bool {
 		return o.Ask.Strategy != op.Next && m.UnboundedPolls
 	}
 	return need.lo > 0 && (o.Ask.Strategy == op.Next || !o.Ask.AutoCommit)
-}
-
-// highWater is an upper bound on the log's end offset as a function of time.
-type highWater []timedEnd
-
-type timedEnd struct{ time, end int64 }
-
-func (h highWater) at(time int64) int64 {
-	if n := sort.Search(len(h), func(n int) bool { return h[n].time > time }); n > 0 {
-		return h[n-1].end
-	}
-	return 0
 }
 
 // findWritten fills m.written with upper bounds on the leader's log end offset over time. It adds one

@@ -8,13 +8,8 @@ import (
 	"purgelab/model/search"
 )
 
-// These constants name the elements of a search.Clock, which summarizes a model state as counters
-// that never decrease, such as the log's end and start offsets. The linearizability search compares
-// the counters with each operation's bounds to skip impossible orders. One more index, timeClock, is
-// declared separately.
+// The elements of a search.Clock that only a log has.
 const (
-	endClock   = 0
-	startClock = 1
 	// intentClock is the highest settled intent. It replaces timeClock in a complete history
 	// with generations, where positions already keep a purge from coming too early.
 	intentClock  = timeClock

@@ -11,25 +11,6 @@ import (
 // start do not change. To check a read, the model hides every removable message that the read does
 // not return. It then removes from the state only those that the read is known to have skipped.
 
-func (p *Partition) compacts() bool { return p.Limits.PerSubject > 0 }
-
-// hasGaps reports whether adjacent messages may have offsets that are not consecutive.
-func (p *Partition) hasGaps() bool { return p.Holes || p.compacts() }
-
-// superseded lists, newest first, the entries that exceed the limit on messages per subject.
-func (p *Partition) superseded(entries []entry) (out []entry) {
-	if !p.compacts() {
-		return nil
-	}
-	newer := map[string]int{}
-	for _, e := range slices.Backward(entries) {
-		if newer[e.subject]++; newer[e.subject] > p.Limits.PerSubject && e.subject != "" {
-			out = append(out, e)
-		}
-	}
-	return out
-}
-
 // readCompacted checks a poll or a list-offsets request against a log that may be compacted. It
 // hides the messages that compaction may have removed, except those in the reply, and then calls
 // read to do the check.

@@ -81,6 +81,7 @@ func (m *logModel) findIncarnations() {
 		o := &m.Ops[i]
 		if o.F == operation.NewIncarnation && granted(o) {
 			m.successions = append(m.successions, succession{Op: o, index: i})
+			m.newIncarnations = append(m.newIncarnations, o)
 		}
 		if shown := m.shownIncarnation(o); shown != 0 && (m.bornBy == noOp || o.Return < m.Ops[m.bornBy].Return) {
 			m.born, m.bornBy = shown, i
@@ -270,17 +271,6 @@ func mayLose(l op.Losses, f string) bool {
 
 func (s *succession) overlaps(o *operation.Op) bool { return s.Call < o.Return && o.Call < s.Return }
 
-// unanswered returns a copy of operation i with an unknown outcome and no reply. The copy models a
-// duplicate of the request: the broker may execute it, but the client sees no second reply.
-func (p *Partition) unanswered(i int32) *operation.Op {
-	if p.copies[i] == nil {
-		o := p.Ops[i]
-		o.Outcome, o.Answer, o.Return = operation.Unknown, operation.Answer{}, operation.Never
-		p.copies[i] = &o
-	}
-	return p.copies[i]
-}
-
 // addRetries lets the linearizability search execute a retried request a second time, if a new
 // incarnation of the partition lost the first execution. It adds one optional step for each such
 // incarnation, and reports whether it added any.
@@ -307,4 +297,15 @@ func (m *logModel) addRetries(original *search.Step) (added bool) {
 		added = true
 	}
 	return added
+}
+
+// unanswered returns a copy of operation i with an unknown outcome and no reply. The copy models a
+// duplicate of the request: the broker may execute it, but the client sees no second reply.
+func (m *logModel) unanswered(i int32) *operation.Op {
+	if m.copies[i] == nil {
+		o := m.Ops[i]
+		o.Outcome, o.Answer, o.Return = operation.Unknown, operation.Answer{}, operation.Never
+		m.copies[i] = &o
+	}
+	return m.copies[i]
 }

@@ -55,25 +55,6 @@ func (m *logModel) hasIntent(o *operation.Op) bool {
 	return m.Protocol && m.Restarts && o.F == operation.Purge && o.Ask.Intent != 0
 }
 
-// generationOf is the generation that a purge begins, or 0 if the history does not say.
-func generationOf(o *operation.Op) int64 {
-	if at := o.Answer.Position; isTagged(at) && !refused(o) {
-		return int64(at.Generation)
-	}
-	return int64(o.Ask.Intent)
-}
-
-// late reports whether o is a purge or a deletion that may take effect after its reply.
-func (p *Partition) late(o *operation.Op) bool {
-	if refused(o) || o.Outcome == operation.NoEffect {
-		return false
-	}
-	if o.F == operation.DeleteRecords {
-		return p.LateDeletions && p.AcceptedPurges && o.Answer.Position == nil
-	}
-	return o.F == operation.Purge && p.Restarts && (p.AcceptedPurges || o.Outcome == operation.Accepted)
-}
-
 // delay extends the time interval in which s, a purge or a deletion, may be linearized. It does so
 // only if the broker may acknowledge the request before applying it. If no deadline applies, the
 // request may even take effect after the history ends, so s is marked Optional.
@@ -276,44 +257,4 @@ func (x *logStep) refusedIntent() bool {
 		x.settled, x.settledBy = g, x.index
 	}
 	return true
-}
-
-// LateErasures counts the acknowledged appends that a delayed purge erases in the given linearization. A
-// delayed purge is one that the broker acknowledges first and applies later. If an append was sent before
-// the acknowledgement of any purge that could have erased it, it is not counted.
-func (p *Partition) LateErasures(order *search.Order) (count int) {
-	// latest[n] is the latest time at which step n of the order can take effect.
-	latest := make([]int64, len(order.Taken)+1)
-	latest[len(order.Taken)] = search.Forever
-	for n, t := range slices.Backward(order.Taken) {
-		latest[n] = min(latest[n+1], p.Steps[t.Step].Return)
-	}
-	var purges, appends []*operation.Op
-	for i := range p.Ops {
-		if o := &p.Ops[i]; o.F == operation.Purge && o.Outcome != operation.NoEffect && !refused(o) {
-			purges = append(purges, o)
-		}
-	}
-	for n, t := range order.Taken {
-		o := &p.Ops[p.Steps[t.Step].Op]
-		if o.F == operation.Append && granted(o) {
-			appends = append(appends, o)
-		}
-		if o.F != operation.Purge || refused(o) || latest[n+1] == search.Forever {
-			continue
-		}
-		var returned int64
-		for _, purge := range purges {
-			if purge.Call <= latest[n] {
-				returned = max(returned, purge.Return)
-			}
-		}
-		for _, a := range appends {
-			if a.Call > returned {
-				count++
-			}
-		}
-		appends = nil
-	}
-	return count
 }

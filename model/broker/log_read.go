@@ -260,3 +260,8 @@ func (x *logStep) lastBeginsIn(from span) bool {
 	}
 	return true
 }
+
+// count checks the number of messages between a log's start and its end.
+func (x *logStep) count() bool {
+	return x.countIn(span{max(x.end-x.start.hi, 0), x.end - x.start.lo}, "the log holds", by(x.purgeBy, x.startBy, x.endBy))
+}

@@ -1,8 +1,6 @@
 package broker
 
 import (
-	"slices"
-
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -17,12 +15,6 @@ func (x *logStep) misdirected() bool {
 		return false
 	}
 	return x.F != operation.Purge || !x.model.Restarts || x.Answer.Code == op.StaleIncarnation
-}
-
-// malformed reports whether the contract refuses a request in every state, such as an empty append.
-func (p *Partition) malformed(o *operation.Op) bool {
-	return o.F == operation.Append && len(o.Ask.Payloads) == 0 || o.F == operation.Poll && limit(o) == 0 ||
-		p.takesNumber(o) && (o.Ask.Session == 0) != (sequence(o) == 0)
 }
 
 // admit validates a request, executes it on the model if it is valid, and reports whether the
@@ -40,9 +32,6 @@ func (x *logStep) admit() bool {
 	}
 	return x.execute()
 }
-
-// hasBounds reports whether o's reply is an error that may carry the log's start and end offsets.
-func hasBounds(o *operation.Op) bool { return answered(o) && o.Answer.Code.HasBounds() }
 
 // boundsHold checks the start and end offsets that an error reply reports.
 func (x *logStep) boundsHold() bool {
@@ -150,10 +139,8 @@ func (m *logModel) wellFormed(o *operation.Op) bool {
 	return true
 }
 
-// mayBeRepeated reports whether purge o may be executed twice. That can happen if the partition lost
-// the first execution when it restarted as a new incarnation.
-func (p *Partition) mayBeRepeated(o *operation.Op) bool {
-	return p.rollsBack && o.F == operation.Purge && slices.ContainsFunc(p.successions, func(s succession) bool {
-		return o.Call < s.Return && o.Ask.Intent > s.Answer.Position.Generation
-	})
+// malformed reports whether the contract refuses a request in every state, such as an empty append.
+func (m *logModel) malformed(o *operation.Op) bool {
+	return o.F == operation.Append && len(o.Ask.Payloads) == 0 || o.F == operation.Poll && limit(o) == 0 ||
+		m.takesNumber(o) && (o.Ask.Session == 0) != (sequence(o) == 0)
 }

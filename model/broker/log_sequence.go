@@ -15,7 +15,7 @@ type Break struct {
 // FindBreak returns a record that is out of sequence whatever a log holds, or nil. It prefers one after the first. Every
 // record of the poll must have its offset. The appends are those of its payloads, and show which can share a batch.
 func (r *Rules) FindBreak(poll *operation.Op, appends []*operation.Op) *Break {
-	gaps, records := (&Partition{Rules: *r}).hasGaps(), poll.Answer.Records
+	gaps, records := r.hasGaps(), poll.Answer.Records
 	breaks := func(want, got int64) bool { return got < want || got > want && !gaps }
 	for k := 1; k < len(records); k++ {
 		if want, got := records[k-1].At.Offset+1, records[k].At.Offset; breaks(want, got) {

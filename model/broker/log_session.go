@@ -26,11 +26,6 @@ type sessionUse struct {
 	early []session
 }
 
-type requestNumber struct {
-	session  op.Session
-	sequence op.Sequence
-}
-
 // session is the log model's state of one client session, which deduplicates retried requests.
 type session struct {
 	id   op.Session
@@ -44,26 +39,6 @@ type session struct {
 	// reply is a hash of that reply.
 	reply uint64
 }
-
-// numbered reports whether the broker deduplicates request o by its client session and sequence number.
-func (p *Partition) numbered(o *operation.Op) bool {
-	return p.Protocol && p.takesNumber(o) && o.Ask.Session != 0 && sequence(o) != 0
-}
-
-// takesNumber reports whether o is a type of request that the partition deduplicates, provided that
-// the client sends a session ID and a sequence number with it.
-func (p *Partition) takesNumber(o *operation.Op) bool {
-	return !isRead(o) && o.F != operation.Register && o.F != operation.NewIncarnation && (o.F != operation.Purge || !p.Restarts)
-}
-
-func sequence(o *operation.Op) op.Sequence {
-	if o.Ask.Sequence == nil {
-		return 0
-	}
-	return *o.Ask.Sequence
-}
-
-func numberOf(o *operation.Op) requestNumber { return requestNumber{o.Ask.Session, sequence(o)} }
 
 // sequenced reports whether the model must check the sequence number of request o. It does so only
 // for the client sessions in which deduplication can affect a reply.

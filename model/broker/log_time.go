@@ -9,27 +9,6 @@ import (
 	"purgelab/model/operation"
 )
 
-// stamp returns the timestamp from a reply as an int64. Third-party brokers send 0 or -1 for "no
-// timestamp", so stamp maps those values and nil to the constant unknown. The exception is a history
-// in which no reply omits a field (Rules.Complete): there, every value counts and nil means 0.
-func (p *Partition) stamp(t *op.Timestamp) int64 {
-	switch {
-	case t != nil && (*t > 0 || p.Complete):
-		return int64(*t)
-	case p.Complete:
-		return 0
-	}
-	return unknown
-}
-
-// askedTime returns the timestamp that a lookup by time asks for, or unknown.
-func (p *Partition) askedTime(o *operation.Op) int64 {
-	if o.Ask.Timestamp == nil {
-		return p.stamp(nil)
-	}
-	return int64(*o.Ask.Timestamp)
-}
-
 // timeFacts indexes the offsets and timestamps that appear in a history. The linearizability checker
 // uses it to guess the timestamp of an append that got no reply. It does so only if no reply in the
 // history omits a field (Rules.Complete).

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sort"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -72,7 +71,7 @@ type messages struct {
 
 // allocate makes room for the messages that the operations append and read, and returns how many
 // they append.
-func (p *Partition) allocate() (appended int) {
+func (p *History) allocate() (appended int) {
 	read := 0
 	for i := range p.Ops {
 		if o := &p.Ops[i]; o.F == operation.Append {
@@ -87,12 +86,12 @@ func (p *Partition) allocate() (appended int) {
 }
 
 // newList returns a list for the n messages of one append or poll.
-func (p *Partition) newList(n int) (list []*message) {
+func (p *History) newList(n int) (list []*message) {
 	list, p.spareLists = p.spareLists[:n:n], p.spareLists[n:]
 	return list
 }
 
-func (p *Partition) newMessage(payload op.Payload, appendedBy int32) *message {
+func (p *History) newMessage(payload op.Payload, appendedBy int32) *message {
 	if len(p.spare) == 0 {
 		p.spare = make([]message, 1)
 	}
@@ -107,7 +106,7 @@ func (p *Partition) newMessage(payload op.Payload, appendedBy int32) *message {
 
 // indexMessages builds the index of a partition's messages, and reports the violations that need
 // no search.
-func (p *Partition) indexMessages() {
+func (p *History) indexMessages() {
 	byPayload, failed := make(map[op.Payload]*message, p.allocate()), map[op.Payload]int32{}
 	for i := range int32(len(p.Ops)) {
 		switch o := &p.Ops[i]; {
@@ -148,7 +147,7 @@ func (p *Partition) indexMessages() {
 	p.indexPositions()
 }
 
-func (p *Partition) indexAppend(i int32, byPayload map[op.Payload]*message) {
+func (p *History) indexAppend(i int32, byPayload map[op.Payload]*message) {
 	o := &p.Ops[i]
 	p.of[i] = p.newList(len(o.Ask.Payloads))
 	for k, payload := range o.Ask.Payloads {
@@ -179,7 +178,7 @@ func (p *Partition) indexAppend(i int32, byPayload map[op.Payload]*message) {
 }
 
 // recordOffset returns the offset that a poll reports for a record.
-func (p *Partition) recordOffset(o *operation.Op, k int) int64 {
+func (p *History) recordOffset(o *operation.Op, k int) int64 {
 	if at := o.Answer.Records[k].At; at != nil {
 		return offsetOf(at)
 	}
@@ -190,7 +189,7 @@ func (p *Partition) recordOffset(o *operation.Op, k int) int64 {
 	return offsetOf(first) + int64(k)
 }
 
-func (p *Partition) sight(payload op.Payload, timestamp int64) {
+func (p *History) sight(payload op.Payload, timestamp int64) {
 	if timestamp != unknown && !slices.Contains(p.sightings[payload], timestamp) {
 		p.sightings[payload] = append(p.sightings[payload], timestamp)
 	}
@@ -198,7 +197,7 @@ func (p *Partition) sight(payload op.Payload, timestamp int64) {
 
 // mayBeCopy reports whether a poll may have read a duplicate of message m. If m's append was retried
 // or got no reply, the partition may store m again after it restarts as a new incarnation.
-func (p *Partition) mayBeCopy(poll *operation.Op, m *message) bool {
+func (p *History) mayBeCopy(poll *operation.Op, m *message) bool {
 	if !p.rollsBack || m.append == noOp {
 		return false
 	}
@@ -206,7 +205,7 @@ func (p *Partition) mayBeCopy(poll *operation.Op, m *message) bool {
 	return (!answered(o) || o.Again) && !(isTagged(at) && at.Incarnation == o.Ask.Incarnation)
 }
 
-func (p *Partition) indexPoll(i int32) {
+func (p *History) indexPoll(i int32) {
 	o := &p.Ops[i]
 	if len(p.of[i]) > limit(o) {
 		p.report(Oversized, i, by(), "the poll asked for %d records and got %d", limit(o), len(p.of[i]))
@@ -254,13 +253,13 @@ func (p *Partition) indexPoll(i int32) {
 }
 
 // showsStored reports whether the messages that poll i returned cannot have been removed before its call.
-func (p *Partition) showsStored(i int32) bool {
+func (p *History) showsStored(i int32) bool {
 	o := &p.Ops[i]
 	return !p.stale(o) && !p.lagging(o) && !p.expiresApart(o) && !p.repeat[i] && !p.rollsBack
 }
 
 // reportMoved reports a message that a poll shows at a second position.
-func (p *Partition) reportMoved(poll int32, m *message, at int64) {
+func (p *History) reportMoved(poll int32, m *message, at int64) {
 	first, second := p.Ops[m.placedBy].Answer.Position, p.Ops[poll].Answer.Position
 	if isTagged(first) && isTagged(second) && first.Generation < second.Generation {
 		purge := p.purgeEnding(int64(first.Generation))
@@ -287,7 +286,7 @@ func (p *Partition) reportMoved(poll int32, m *message, at int64) {
 	p.report(class, poll, by(m.append, m.readers[n]), "%s is at %s and at %s", m, p.position(m.at), p.position(at))
 }
 
-func (p *Partition) indexPositions() {
+func (p *History) indexPositions() {
 	p.placed = make([]*message, 0, len(p.all))
 	for _, m := range p.all {
 		if m.append == noOp && len(m.readers) > 0 && p.creation != noOp {
@@ -323,7 +322,7 @@ func (p *Partition) indexPositions() {
 
 // sortPlaced sorts p.placed by position, and equal positions by id. It sorts copies of those keys,
 // because following a pointer for each comparison is several times slower.
-func (p *Partition) sortPlaced() {
+func (p *History) sortPlaced() {
 	type key struct {
 		at int64
 		id uint64
@@ -345,7 +344,7 @@ func (p *Partition) sortPlaced() {
 
 // checkAppendOrder reports a violation if offsets contradict real-time order: message B was sent
 // after message A was acknowledged, but B has the lower offset.
-func (p *Partition) checkAppendOrder() {
+func (p *History) checkAppendOrder() {
 	var latest *message // of those at lower positions, the one whose append was called last
 	for _, m := range p.placed {
 		switch {
@@ -361,19 +360,19 @@ func (p *Partition) checkAppendOrder() {
 
 // placedAt searches p.placed, the sorted list of messages with known offsets, for the given offset.
 // Like slices.BinarySearch, it returns an index and whether a message was found.
-func (p *Partition) placedAt(at int64) (int, bool) {
+func (p *History) placedAt(at int64) (int, bool) {
 	return slices.BinarySearchFunc(p.placed, at, func(m *message, at int64) int { return cmp.Compare(m.at, at) })
 }
 
 // sameRequest reports whether two messages are those of a request and its retry.
-func (p *Partition) sameRequest(a, b *message) bool {
+func (p *History) sameRequest(a, b *message) bool {
 	return a.append != noOp && b.append != noOp && a.append != b.append &&
 		p.numbered(&p.Ops[a.append]) && numberOf(&p.Ops[a.append]) == numberOf(&p.Ops[b.append])
 }
 
 // has reports whether the history contains an operation of type f, such as a purge, that may have
 // taken effect.
-func (p *Partition) has(f string) bool {
+func (p *History) has(f string) bool {
 	for i := range p.Ops {
 		if p.Ops[i].F == f && p.Ops[i].Outcome != operation.NoEffect {
 			return true
@@ -385,7 +384,7 @@ func (p *Partition) has(f string) bool {
 // deadline returns the latest time at which operation i can be linearized. That is the time of its
 // reply or, for an append without a reply, of the first read of one of its messages. If nothing
 // proves that the operation took effect, the result is search.Forever.
-func (p *Partition) deadline(i int32) int64 {
+func (p *History) deadline(i int32) int64 {
 	o := &p.Ops[i]
 	if answered(o) {
 		return o.Return
@@ -403,14 +402,14 @@ func (p *Partition) deadline(i int32) int64 {
 }
 
 // latest is the last instant at which an operation can take effect, if it ever does.
-func (p *Partition) latest(i int32) int64 { return min(p.deadline(i), p.Ops[i].Under().Fence) }
+func (p *History) latest(i int32) int64 { return min(p.deadline(i), p.Ops[i].Under().Fence) }
 
 // storedBy returns an upper bound on the time at which the broker stored message m. It does not
 // imply that m was stored.
-func (p *Partition) storedBy(m *message) int64 { return min(m.stored, p.Ops[m.append].Under().Fence) }
+func (p *History) storedBy(m *message) int64 { return min(m.stored, p.Ops[m.append].Under().Fence) }
 
 // base is the offset of the first message of an append, or unknown.
-func (p *Partition) base(i int32) int64 {
+func (p *History) base(i int32) int64 {
 	for k, m := range p.of[i] {
 		if m.at != unknown {
 			return m.at - int64(k)
@@ -425,7 +424,7 @@ func (p *Partition) base(i int32) int64 {
 // An append that got no reply and was never read only uses up offsets, so such appends of equal size
 // are interchangeable. They are not needed if the broker may skip offsets anyway. With Rules.Opaque
 // they are always needed, because a purge may count their messages as removed.
-func (p *Partition) appendStep(i int32, classSuffix func(*operation.Op) string) (s search.Step, needed bool) {
+func (p *History) appendStep(i int32, classSuffix func(*operation.Op) string) (s search.Step, needed bool) {
 	s = p.step(i)
 	if !s.Is(search.Optional) {
 		return s, !refused(&p.Ops[i])
@@ -440,35 +439,4 @@ func (p *Partition) appendStep(i int32, classSuffix func(*operation.Op) string) 
 		}
 	}
 	return s, !p.Holes || p.Opaque
-}
-
-// entry is a message as a model's state stores it, with its offset and timestamp.
-type entry struct {
-	offset int64
-	stamp  int64 // its timestamp in a log, or unknown
-	*message
-}
-
-func (e entry) hash() uint64 { return mix(e.identity(), e.offset, e.stamp) }
-
-// seek returns the index of the first entry at or above an offset.
-func seek(entries []entry, offset int64) int {
-	return sort.Search(len(entries), func(i int) bool { return entries[i].offset >= offset })
-}
-
-// extend appends to an immutable list. Lists share their memory until they differ.
-func extend[T comparable](list []T, element T) []T {
-	var unused T
-	if n := len(list); n < cap(list) && list[:n+1][n] != unused && list[:n+1][n] != element {
-		list = slices.Clip(list)
-	}
-	return append(list, element)
-}
-
-// mix folds values into the hash h.
-func mix(h uint64, values ...int64) uint64 {
-	for _, v := range values {
-		h = search.Mix(h, uint64(v))
-	}
-	return h
 }

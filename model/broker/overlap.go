@@ -11,7 +11,7 @@ type activity highWater
 
 // activityOf returns the periods of time in which at least one selected operation may take effect.
 // An operation is selected if the callback returns true for it.
-func (p *Partition) activityOf(selects func(*operation.Op) bool) (a activity) {
+func (p *History) activityOf(selects func(*operation.Op) bool) (a activity) {
 	var until int64
 	for _, i := range p.effectiveByCall(func(o *operation.Op) bool { return !refused(o) && selects(o) }) {
 		if o := &p.Ops[i]; p.late(o) || p.mayBeRepeated(o) {

@@ -11,7 +11,7 @@ import (
 // queueModel is a queue whose consumers ack each message or return (nack) it. Returned messages are
 // delivered before new ones.
 type queueModel struct {
-	*Partition
+	*History
 	// releases lists the settles and returns of each message.
 	releases map[*message][]int32
 	// blindKeys are the consumers that have a poll whose records are not in the history.
@@ -55,9 +55,9 @@ func (s *queueState) String() string {
 	return fmt.Sprintf("%d ready, %d returned, %d in flight", s.ready.enqueued(), s.returned.enqueued(), len(s.ready.flying)+len(s.returned.flying))
 }
 
-func newQueue(p *Partition) *queueModel {
+func newQueue(p *History) *queueModel {
 	m := &queueModel{
-		Partition:    p,
+		History:      p,
 		releases:     map[*message][]int32{},
 		blindKeys:    map[string]bool{},
 		subscribed:   map[string]int64{},
@@ -281,5 +281,14 @@ func (m *queueModel) addPoll(s search.Step) {
 	if m.exhausts(o) && !m.Prefetch { // an empty buffer says nothing about the queue
 		s.Flags = search.Observes
 		m.push(s, part{phase: secondary})
+	}
+}
+
+// addCount adds a queue's count to the search. The search takes a delivery as early as it can, so it cannot
+// place a count during one. With Prefetch, that may be at any time.
+func (m *queueModel) addCount(s search.Step) {
+	if o := &m.Ops[s.Op]; checksCount(o) && !m.Prefetch && !m.deliveries.overlaps(o) {
+		s.Flags = search.Observes
+		m.push(s, part{})
 	}
 }

@@ -315,3 +315,17 @@ func (x *queueStep) explainPurge(enqueued []item) {
 			*x.Answer.Count, len(removed))
 	}
 }
+
+// count checks the number of messages that are ready for delivery.
+func (x *queueStep) count() bool {
+	least := int64(x.ready.enqueued() + x.returned.enqueued())
+	valid := span{least, least + int64(len(x.ready.flying)+len(x.returned.flying))}
+	if x.model.Backlog { // a message from before the recording may be with a consumer
+		ready := slices.Concat(x.ready.front, x.ready.back)
+		valid.lo -= int64(len(slices.DeleteFunc(ready, func(it item) bool { return it.append != noOp })))
+	}
+	if x.backlog {
+		valid.hi = infinite
+	}
+	return x.countIn(valid, "the number of ready messages is", by(x.purgeBy))
+}

@@ -157,8 +157,62 @@ func (p *Partition) leastRemoved(i int32) (n int) {
 	return n - keep(purge)
 }
 
-// purgeSelects reports whether message m matches the subject and the cutoff of a purge.
-func purgeSelects(purge *operation.Op, m *message) bool {
-	below := offsetOf(purge.Ask.At)
-	return Matches(purge.Ask.Subject, m.subject) && (below <= 0 || m.at != unknown && m.at < below)
+// PromiseOf returns the guarantee that v breaks, as the partition's rules give it.
+func (p *Partition) PromiseOf(v *Violation) string {
+	cites := func(f string) bool {
+		return slices.ContainsFunc(v.Ops, func(i int32) bool { return p.Ops[i].F == f })
+	}
+	switch c := v.Class; {
+	case c == OldBookmark && cites(operation.DeleteTopic):
+		return "the deletion of a topic deletes its bookmarks"
+	case c == OldBookmark && (cites(operation.RecreateTopic) || !p.Restarts):
+		return "a topic that is deleted and created again has no bookmarks"
+	case c == RetriedTwice && slices.ContainsFunc(v.Ops, func(i int32) bool { return hasDedupID(&p.Ops[i]) }):
+		return "a retry stores nothing and gets the first position, unless its message was removed and a fault has occurred"
+	case c == LostAppend && p.Kind == Queue:
+		return "an acknowledged message stays ready until it is delivered or removed"
+	case c == LostAppend && p.Retention:
+		return "an acknowledged message stays readable until a request removes it, or retention removes it with all older ones"
+	case c == LostAppend && p.Limits.isSet():
+		return "an acknowledged message stays readable until a request or a limit of the topic removes it"
+	case c == PurgedReturned && p.Cursors:
+		return "a subscription never gets a message that was cleared from its backlog, and a removed message is never read again"
+	case c == PurgedReturned && p.Kind == Queue:
+		return "a message that was ready during a purge is never delivered"
+	case c == PurgedReturned && (p.Retention || p.Limits.isSet()):
+		return "a message that a request or retention removed is never read again"
+	case c == Gap && p.Holes:
+		return "positions rise, and an append wrote each message"
+	case c == StartBack && p.Restarts:
+		return "the start of the log falls only through a purge"
+	case c == LatestRegressed && p.Restarts:
+		return "the end of the log falls only through a purge"
+	case c == WrongTimestamp && p.ProducerTime:
+		return "a message keeps its timestamp"
+	case c == Redelivered && p.AlwaysAdvances:
+		return "a consumer gets each message once"
+	case c == Redelivered && p.Kind == Queue:
+		return "a message is delivered again only after it was returned"
+	case c == Redelivered && p.Limits.AckDeadline != nil:
+		return "a message is delivered again only after it was returned, or left unacknowledged for its ack wait"
+	case c == IgnoredDeletion && p.Kind == Stream:
+		return "the stream starts at its oldest message that was not removed"
+	case c == UnrequestedPurge && !p.Restarts:
+		return "the generation never changes"
+	}
+	return v.Promise()
+}
+
+// WasBeingPurged reports whether v is the loss of a stream's message that an unanswered request was to remove.
+func (p *Partition) WasBeingPurged(v *Violation) bool {
+	read, found := v.Ops[len(v.Ops)-1], false
+	for _, i := range v.Ops {
+		for _, m := range p.of[i] {
+			if m.append == i && p.interruptedPurge(m, read) == noOp {
+				return false
+			}
+			found = found || m.append == i
+		}
+	}
+	return found && p.Kind == Stream && v.Class == LostAppend
 }

@@ -19,11 +19,9 @@ type requestID struct {
 	f, dedupID string
 }
 
-func hasDedupID(o *operation.Op) bool { return o.Ask.DedupID != "" && o.F == operation.Append }
-
 // mergeRetries merges the attempts of each request into one operation, which takes effect between the first call
 // and the first acknowledgement.
-func (p *Partition) mergeRetries() {
+func (p *History) mergeRetries() {
 	first, cloned := map[requestID]int32{}, false
 	// edit returns an operation that may be changed. The caller's own must stay as they are.
 	edit := func(i int32) *operation.Op {
@@ -78,7 +76,7 @@ func dropReply(o *operation.Op) {
 }
 
 // checkStoredOnce reports two messages with one DedupID, unless the broker may have forgotten the first.
-func (p *Partition) checkStoredOnce() {
+func (p *History) checkStoredOnce() {
 	latest := map[string]*message{}
 	for _, m := range p.placed {
 		if m.append == noOp || !hasDedupID(&p.Ops[m.append]) {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -15,7 +14,7 @@ import (
 // remove only the messages of some subjects, and in which each consumer's read position is tracked
 // separately from its acknowledgements.
 type streamModel struct {
-	*Partition
+	*History
 	initial []search.State
 	// firstBlindPurge is the first call of a purge of unknown outcome.
 	firstBlindPurge int64
@@ -127,8 +126,8 @@ func (s *streamState) String() string {
 	return fmt.Sprintf("%d messages: %s", len(s.live), operation.DescribeList(len(s.live), func(k int) string { return s.live[k].message.String() }))
 }
 
-func newStream(p *Partition) *streamModel {
-	m := &streamModel{Partition: p, nakked: map[delivery][]int32{}, firstBlindPurge: search.Forever}
+func newStream(p *History) *streamModel {
+	m := &streamModel{History: p, nakked: map[delivery][]int32{}, firstBlindPurge: search.Forever}
 	for i := range p.Ops {
 		// Pulsar's client delays naks, so a Pulsar nak guarantees nothing.
 		if o := &p.Ops[i]; o.F == operation.Return && granted(o) && !p.Cursors {
@@ -358,26 +357,3 @@ func (m *streamModel) addPurge(s search.Step) {
 		m.pushPurge(s, part{phase: secondary})
 	}
 }
-
-// Matches reports whether a NATS filter selects a subject. The token * stands for one
-// token, and > for all that follow.
-func Matches(filter, subject string) bool {
-	for !selectsAll(filter) {
-		want, filterRest, filterGoesOn := strings.Cut(filter, ".")
-		got, subjectRest, subjectGoesOn := strings.Cut(subject, ".")
-		if want != "*" && want != got || filterGoesOn != subjectGoesOn {
-			return false
-		}
-		filter, subject = filterRest, subjectRest
-	}
-	return true
-}
-
-// matcher returns a function that tests subjects against one NATS filter, as Matches does. Most
-// filters have no wildcard.
-func matcher(filter string) func(subject string) bool {
-	literal := filter != "" && !strings.ContainsAny(filter, "*>")
-	return func(subject string) bool { return subject == filter || !literal && Matches(filter, subject) }
-}
-
-func selectsAll(filter string) bool { return filter == "" || filter == ">" }

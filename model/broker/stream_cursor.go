@@ -101,17 +101,6 @@ func (x *streamStep) bindingNak(m *message) int32 {
 	return noOp
 }
 
-// delivery returns the index of the latest poll, apart from the current operation, that delivered
-// message m to the same consumer. It returns noOp if there is none.
-func (x *execution) delivery(p *Partition, m *message) int32 {
-	for _, i := range slices.Backward(m.readers) {
-		if poll := &p.Ops[i]; i != x.index && poll.Ask.Key == x.Ask.Key && poll.Call < x.Return {
-			return i
-		}
-	}
-	return noOp
-}
-
 // deliver checks one record of a poll's reply against the stream model. If the consumer can receive
 // that message next, deliver advances the consumer's cursor and returns true.
 func (x *streamStep) deliver() bool {
@@ -164,7 +153,7 @@ func (x *streamStep) redelivered(m *message, at int64) bool {
 	if purge != noOp && (m.append == noOp || x.model.Ops[m.append].Call < x.model.Ops[purge].Return) {
 		return x.reject(PurgedReturned, by(m.append, purge), "%s got %s after its backlog had been cleared", key, m)
 	}
-	return x.reject(Redelivered, by(m.append, x.delivery(x.model.Partition, m), x.latestAck(m), x.cursor.by), "%s got %s, which it had already acknowledged or passed", key, m)
+	return x.reject(Redelivered, by(m.append, x.delivery(x.model.History, m), x.latestAck(m), x.cursor.by), "%s got %s, which it had already acknowledged or passed", key, m)
 }
 
 // latestAck returns the index of the consumer's latest confirmed ack of message m before the current poll,
@@ -250,4 +239,17 @@ func (x *streamStep) skipAll() {
 	if x.model.Redelivery {
 		x.cursor.cleared = max(x.cursor.cleared, end)
 	}
+}
+
+// purgeThatCleared returns the purge that moved the step's consumer past a position. It falls back to
+// the consumer's latest purge.
+func (x *streamStep) purgeThatCleared(at int64) int32 {
+	key := x.key
+	i, _ := lastStep(x.model.History, &x.execution, func(before, after *streamState) bool {
+		return before.cursors[key].next <= at && at < after.cursors[key].next
+	})
+	if i == noOp || x.model.Ops[i].F != operation.Purge {
+		return x.cursor.clearedBy
+	}
+	return i
 }

@@ -36,12 +36,6 @@ func (x *streamStep) gauges() bool {
 		x.oldestTime(stored) && x.newestTime(stored)
 }
 
-// gaugeIn checks that a gauge, if the reply has it, is within a range.
-func (x *execution) gaugeIn(g operation.Gauge, valid span, class Class, causes cite) bool {
-	n, ok := x.Answer.Gauges[g]
-	return !ok || valid.lo <= n && n <= valid.hi || x.reject(class, causes, "%s is %d, but must be %s", g.Name(), n, valid)
-}
-
 func (x *streamStep) oldestTime(stored []entry) bool {
 	shown, ok := x.Answer.Gauges[operation.OldestTime]
 	switch {

@@ -32,7 +32,7 @@ func (x *streamStep) excess(superseded []entry) int64 {
 	for _, e := range slices.Backward(x.live) {
 		if len(superseded) > 0 && superseded[0] == e {
 			superseded = superseded[1:]
-		} else if newer = newer.plus(volumeOf(e.message)); x.model.Limits.exceededBy(newer) {
+		} else if newer = newer.plus(volumeOf(e.message)); newer.exceeds(&x.model.Limits) {
 			return e.offset + 1
 		}
 	}
@@ -65,13 +65,6 @@ func (x *streamStep) mayExpire(e entry) bool { return e.offset < x.removable() }
 
 // removable returns the position below which a limit or a gradual purge may have removed messages.
 func (s *streamState) removable() int64 { return max(s.expirable, s.aged, s.trimming.below) }
-
-// expiresApart reports whether poll o may miss messages that have reached their maximum age although
-// the leader still stores them. A consumer may read from another replica, and each replica expires
-// messages by its own timer.
-func (p *Partition) expiresApart(o *operation.Op) bool {
-	return p.Limits.Aged != nil && p.LaggingConsumers && consumes(o)
-}
 
 // readWithout returns an earlier read of the log which shows that message m, at a position, had been removed.
 // It returns noOp if there is none. Only violation reports use the result.

@@ -79,48 +79,6 @@ func (m *streamModel) checkSurvivors() {
 	}
 }
 
-// interruptedPurge returns an unanswered purge that was meant to remove a message which the operation read
-// finds missing, or noOp. The message was stored before that purge, and has not been seen since.
-func (p *Partition) interruptedPurge(lost *message, read int32) int32 {
-	for i := range int32(len(p.Ops)) {
-		o := &p.Ops[i]
-		if o.F != operation.Purge && !o.DeletesMessage() || o.Outcome != operation.Unknown || o.Call > p.Ops[read].Return || o.Call < max(lost.stored, lost.needed) {
-			continue
-		}
-		if o.DeletesMessage() {
-			if offsetOf(o.Ask.At) == lost.at {
-				return i
-			}
-			continue
-		}
-		newer := uint32(0)
-		for _, other := range p.placed {
-			if other.at > lost.at && other.stored < o.Call && Matches(o.Ask.Subject, other.subject) {
-				newer++
-			}
-		}
-		below := offsetOf(o.Ask.At)
-		if Matches(o.Ask.Subject, lost.subject) && (below <= 0 || lost.at < below) && (o.Ask.Keep == nil || newer >= *o.Ask.Keep) {
-			return i
-		}
-	}
-	return noOp
-}
-
-// WasBeingPurged reports whether v is the loss of a stream's message that an unanswered request was to remove.
-func (p *Partition) WasBeingPurged(v *Violation) bool {
-	read, found := v.Ops[len(v.Ops)-1], false
-	for _, i := range v.Ops {
-		for _, m := range p.of[i] {
-			if m.append == i && p.interruptedPurge(m, read) == noOp {
-				return false
-			}
-			found = found || m.append == i
-		}
-	}
-	return found && p.Kind == Stream && v.Class == LostAppend
-}
-
 // mayHaveRemoved reports whether a limit or one of the given purges may have removed a message before
 // the operation get returned.
 func (m *streamModel) mayHaveRemoved(lost *message, get int32, purges []int32) bool {
@@ -131,16 +89,4 @@ func (m *streamModel) mayHaveRemoved(lost *message, get int32, purges []int32) b
 		removed := o.Answer.Count == nil || *o.Answer.Count > 0
 		return between && removed && Matches(o.Ask.Subject, lost.subject) && (below <= 0 || lost.at < below)
 	})
-}
-
-// purgeBetween returns the index of the latest purge that was called after the call of operation
-// first and before the return of operation last. It returns noOp if there is none.
-func (p *Partition) purgeBetween(first, last int32) int32 {
-	found := int32(noOp)
-	for i := range int32(len(p.Ops)) {
-		if o := &p.Ops[i]; o.Removes() && p.Ops[first].Call < o.Call && o.Call < p.Ops[last].Return && (found == noOp || o.Call > p.Ops[found].Call) {
-			found = i
-		}
-	}
-	return found
 }

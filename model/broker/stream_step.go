@@ -216,7 +216,7 @@ func (x *streamStep) noneIn(from, to int64, filter string) bool {
 			continue
 		}
 		if consumer && slices.Contains(x.cursor.returned, e.offset) {
-			return x.reject(IgnoredNak, by(e.append, x.delivery(x.model.Partition, e.message), x.bindingNak(e.message), x.latestPurge()), "%s did not get %s again after its nak", operation.Printable(x.Ask.Key), e.message)
+			return x.reject(IgnoredNak, by(e.append, x.delivery(x.model.History, e.message), x.bindingNak(e.message), x.latestPurge()), "%s did not get %s again after its nak", operation.Printable(x.Ask.Key), e.message)
 		}
 		if consumer {
 			return x.reject(FreshSkipped, by(e.append, x.cursor.by, x.latestPurge()),
@@ -378,13 +378,6 @@ func (x *streamStep) get() bool {
 		return x.reject(PurgedReturned, by(records[0].append, x.removedBy(records[0], records[0].at)), "%s was read after it had been removed", records[0])
 	}
 	return true
-}
-
-func keep(o *operation.Op) int {
-	if o.Ask.Keep == nil {
-		return 0
-	}
-	return int(*o.Ask.Keep)
 }
 
 // sampledEnd returns the position up to which a purge removes messages. The broker reads the

@@ -7,7 +7,7 @@ import "purgelab/model/operation"
 
 // mayBeRemovedBy reports whether a limit or a request may have removed message m by the given time. The append and the
 // position of m must be known.
-func (p *Partition) mayBeRemovedBy(m *message, time int64) bool {
+func (p *History) mayBeRemovedBy(m *message, time int64) bool {
 	return p.Retention || p.Limits.isSet() || p.rollsBack || p.any(func(o *operation.Op) bool {
 		switch at := offsetOf(o.Ask.At); {
 		case !o.Removes() || o.Call > time:
@@ -28,7 +28,7 @@ func (p *Partition) mayBeRemovedBy(m *message, time int64) bool {
 }
 
 // mayFollow returns an upper bound on the number of messages after m that a purge selects by their subject.
-func (p *Partition) mayFollow(m *message, purge *operation.Op) (n int) {
+func (p *History) mayFollow(m *message, purge *operation.Op) (n int) {
 	for _, other := range p.all {
 		if (other.at == unknown || other.at > m.at) &&
 			(other.append == noOp || p.Ops[other.append].Call <= purge.Return && Matches(purge.Ask.Subject, other.subject)) {
@@ -40,7 +40,7 @@ func (p *Partition) mayFollow(m *message, purge *operation.Op) (n int) {
 
 // readerAfter returns the first poll that shows message m to be stored after a time below m.needed. It prefers a read of
 // the stream to a consumer's, because the violation can then be reproduced without consumers.
-func (p *Partition) readerAfter(m *message, time int64) int32 {
+func (p *History) readerAfter(m *message, time int64) int32 {
 	first := int32(noOp)
 	precedes := func(a, b *operation.Op) bool {
 		if consumes(a) != consumes(b) {
@@ -54,4 +54,10 @@ func (p *Partition) readerAfter(m *message, time int64) int32 {
 		}
 	}
 	return first
+}
+
+// purgeSelects reports whether message m matches the subject and the cutoff of a purge.
+func purgeSelects(purge *operation.Op, m *message) bool {
+	below := offsetOf(purge.Ask.At)
+	return Matches(purge.Ask.Subject, m.subject) && (below <= 0 || m.at != unknown && m.at < below)
 }

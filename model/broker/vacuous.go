@@ -218,13 +218,3 @@ func (p *Partition) readsAcross(polls []int32, times int, selects func(removal *
 		})
 	})
 }
-
-// any reports whether selects returns true for any operation of the partition.
-func (p *Partition) any(selects func(*operation.Op) bool) bool {
-	for i := range p.Ops {
-		if selects(&p.Ops[i]) {
-			return true
-		}
-	}
-	return false
-}

@@ -1,12 +1,9 @@
 package broker
 
 import (
-	"fmt"
 	"slices"
 
 	"purgelab/model/op"
-	"purgelab/model/operation"
-	"purgelab/model/search"
 )
 
 // Violation is a broken promise and the operations that show it.
@@ -15,8 +12,7 @@ type Violation struct {
 	Note  string
 	Ops   []int32 // indexes in the partition; the decisive operation is last
 
-	names []op.Payload  // the messages that Note mentions
-	order *search.Order // while the violation is described, the order that led to the state
+	names []op.Payload // the messages that Note mentions
 }
 
 // NamesMessages reports whether the note of v mentions a message.
@@ -88,51 +84,13 @@ const (
 	ReplicaStuck     Class = "replica stuck"
 )
 
-// noOp is the operation index that means "no operation".
-const noOp = -1
+// decisive returns the operation whose reply is wrong.
+func (v *Violation) decisive() int32 { return v.Ops[len(v.Ops)-1] }
 
-// cite lists the operations that help to show a violation, besides the one whose reply is rejected.
-type cite [4]int32
-
-func by(ops ...int32) cite {
-	c := cite{noOp, noOp, noOp, noOp}
-	copy(c[:], ops)
-	return c
-}
-
-func newViolation(class Class, decisive int32, others cite, format string, args ...any) Violation {
-	ops := slices.DeleteFunc(others[:], func(i int32) bool { return i == noOp || i == decisive })
+// cite adds operations to those that v shows, and keeps the decisive one last. It ignores negative indexes.
+func (v *Violation) cite(more ...int32) {
+	last := v.decisive()
+	ops := slices.DeleteFunc(slices.Concat(v.Ops, more), func(i int32) bool { return i == last || i < 0 })
 	slices.Sort(ops)
-	v := Violation{Class: class, Note: fmt.Sprintf(format, args...), Ops: append(slices.Compact(ops), decisive)}
-	for _, arg := range args {
-		if m, ok := arg.(*message); ok {
-			v.names = append(v.names, m.payload)
-		}
-	}
-	return v
-}
-
-// execution describes one attempt by the linearizability checker to apply an operation, or one phase
-// of it, to the model of a broker. It holds the operation, the outcome being tried, and a place to
-// record why the model rejects it.
-type execution struct {
-	*operation.Op
-	index int32
-	part
-	// variant selects one of the step's possible outcomes.
-	variant int
-	// violation receives the first reason for a rejection. It is nil during a search.
-	violation *Violation
-}
-
-// isCopy reports whether x executes a duplicate of a request, whose reply no client saw. The
-// duplicate is a retry by the client or, for a purge, by the metadata plane.
-func (x *execution) isCopy() bool { return x.role == retry || x.role == intent }
-
-// reject returns false. If an explanation is wanted, it first records why the model rejects the step.
-func (x *execution) reject(class Class, others cite, format string, args ...any) bool {
-	if x.violation != nil && x.violation.Class == "" {
-		*x.violation = newViolation(class, x.index, others, format, args...)
-	}
-	return false
+	v.Ops = append(slices.Compact(ops), last)
 }

@@ -157,11 +157,6 @@ func (p *Partition) withheldUnder(excused []int32) *message {
 	return p.withheld(p.effectiveByCall(returnsNothing), func(m *message) bool { return m.stored > lastRead })
 }
 
-// isEmptyPoll reports whether a poll succeeded and is recorded to have returned no message.
-func isEmptyPoll(o *operation.Op) bool {
-	return o.F == operation.Poll && granted(o) && o.Answer.Records != nil && len(o.Answer.Records) == 0
-}
-
 // returnsNothing reports whether a poll was empty or refused.
 func returnsNothing(o *operation.Op) bool {
 	return isEmptyPoll(o) || o.F == operation.Poll && refused(o)
