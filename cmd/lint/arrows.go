@@ -49,6 +49,9 @@ var arrows = []arrow{
 		From: []string{"model/operation"}, Only: []string{"model/op", "internal/excerpt"},
 		Why: "operations are vocabulary, which the reference model and the searched one share",
 	}, {
+		From: []string{"model/broker/internal/log", "model/broker/internal/stream", "model/broker/internal/queue"}, Never: []string{"model/broker/internal/log", "model/broker/internal/stream", "model/broker/internal/queue"},
+		Why: "the models of the brokers share only package machine",
+	}, {
 		From: []string{"model/search"}, Only: []string{"github.com/anishathalye/porcupine"},
 		Why: "the checkers know no contract",
 	}, {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 )
 
 // Evidence counts what a passing history exercised, such as the messages read and the purges whose
@@ -24,7 +25,7 @@ type Evidence struct {
 	Excused map[string]int `json:"excused_replies,omitempty"`
 }
 
-func newEvidence(e broker.Evidence, allowances []broker.Allowance) *Evidence {
+func newEvidence(e problem.Evidence, allowances []broker.Allowance) *Evidence {
 	out := &Evidence{Messages: e.Messages, Purges: e.Purges, PurgesSeen: len(e.Seen), Expiries: e.Expiries, Excused: map[string]int{}}
 	for _, a := range allowances {
 		out.Excused[string(a)] = 0

@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 )
 
 // script converts a short notation into a history. Requests target the incarnation of the
@@ -243,5 +244,5 @@ func TestExcerptWithoutADiscardedIncarnation(t *testing.T) {
 	text := script(t, "in 2\nappend c@i2:g0:1\nbegin i3:g0 0 2 i1:g0:2 synced")
 	ops := parse(t, text)
 	rules := model.PartitionOf(model.Semantics{}, ops).Rules
-	require.Contains(t, broker.New(broker.Contiguous.Weaken(rules, ops)).Unsupported, "that a forced one discards")
+	require.Contains(t, problem.New(broker.Contiguous.Weaken(rules, ops)).Unsupported, "that a forced one discards")
 }

@@ -7,6 +7,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
@@ -22,7 +23,7 @@ const ReplayLimit = 250_000
 //
 // The second result is the linearization, or nil if there is none. Use the package foreign/contract
 // to build p from a history file.
-func Partition(ctx context.Context, p *broker.Partition, allowances []broker.Allowance, o Options) (Result, *search.Order) {
+func Partition(ctx context.Context, p *problem.Partition, allowances []broker.Allowance, o Options) (Result, *search.Order) {
 	ctx, cancel := linearize.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	d := linearize.Partition(ctx, p, allowances, o.decide())
@@ -57,7 +58,7 @@ func (o *Options) decide() linearize.Options {
 	return linearize.Options{Checker: o.Checker, Limits: search.Limits{Steps: o.MaxSteps, Bytes: o.MaxBytes}}
 }
 
-func newResult(p *broker.Partition, d *linearize.Decision, allowances []broker.Allowance) Result {
+func newResult(p *problem.Partition, d *linearize.Decision, allowances []broker.Allowance) Result {
 	r := Result{Result: d.Summary(Property), Steps: d.Steps, Checker: d.Checker}
 	r.Operations, r.Unknown, r.Replies = p.Counts()
 	for _, v := range d.Violations {

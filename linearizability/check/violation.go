@@ -6,6 +6,7 @@ import (
 	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/operation"
 )
 
@@ -37,7 +38,7 @@ func (r *Result) Add(v Violation) {
 	}
 }
 
-func describe(p *broker.Partition, v *linearize.Violation) Violation {
+func describe(p *problem.Partition, v *linearize.Violation) Violation {
 	out := Violation{Class: v.Class, Promise: p.PromiseOf(&v.Violation), Reason: fmt.Sprintf("%s: %s", v.Class, v.Note), Support: v.Support, Excerpt: v.Excerpt}
 	for _, i := range v.Ops {
 		s := Show(&p.Ops[i])

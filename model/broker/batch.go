@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -17,13 +19,13 @@ type origin struct {
 	nth int64
 }
 
-// withoutBatchHeads removes from each poll the records that precede its offset in one batch. It does not change ops.
-func withoutBatchHeads(ops []operation.Op) []operation.Op {
+// WithoutBatchHeads removes from each poll the records that precede its offset in one batch. It does not change ops.
+func WithoutBatchHeads(ops []operation.Op) []operation.Op {
 	var origins map[op.Payload]origin
 	var out []operation.Op
 	for i := range ops {
 		o := &ops[i]
-		if o.F != operation.Poll || o.Ask.Strategy != op.AtOffset || !granted(o) || len(o.Answer.Records) == 0 {
+		if o.F != operation.Poll || o.Ask.Strategy != op.AtOffset || !request.Granted(o) || len(o.Answer.Records) == 0 {
 			continue
 		}
 		first := cmp.Or(o.Answer.Records[0].At, o.Answer.Position)
@@ -49,9 +51,9 @@ func withoutBatchHeads(ops []operation.Op) []operation.Op {
 func originsOf(ops []operation.Op) map[op.Payload]origin {
 	origins := map[op.Payload]origin{}
 	for i := range ops {
-		if o := &ops[i]; o.F == operation.Append && o.Outcome != operation.NoEffect && (granted(o) || !answered(o)) {
+		if o := &ops[i]; o.F == operation.Append && o.Outcome != operation.NoEffect && (request.Granted(o) || !request.Answered(o)) {
 			for k, payload := range o.Ask.Payloads {
-				if earlier, ok := origins[payload]; !ok || !granted(earlier.Op) {
+				if earlier, ok := origins[payload]; !ok || !request.Granted(earlier.Op) {
 					origins[payload] = origin{o, int64(k)}
 				}
 			}
@@ -67,17 +69,17 @@ func batchHead(poll *operation.Op, origins map[op.Payload]origin) int {
 	n, covered := 0, false
 	for ; n < len(records); n++ {
 		source := origins[records[n].Payload]
-		at, acknowledged := offsetIn(poll, n), int64(unknown)
+		at, acknowledged := offsetIn(poll, n), int64(offsets.Unknown)
 		if source.Op != nil && source.Answer.Position != nil {
 			acknowledged = source.Answer.Position.Offset + source.nth
 		}
-		if at == unknown {
+		if at == offsets.Unknown {
 			at = acknowledged
 		}
 		if at >= from {
 			break
 		}
-		if at == unknown || acknowledged != unknown && acknowledged != at {
+		if at == offsets.Unknown || acknowledged != offsets.Unknown && acknowledged != at {
 			return 0
 		}
 		covered = source.Op != nil && at-source.nth+int64(len(source.Ask.Payloads)) > from
@@ -106,17 +108,17 @@ func offsetIn(poll *operation.Op, k int) int64 {
 	if first := cmp.Or(poll.Answer.Records[0].At, poll.Answer.Position); first != nil {
 		return first.Offset + int64(k)
 	}
-	return unknown
+	return offsets.Unknown
 }
 
 // dropHead removes the first n records of a poll. They may have counted towards its max.
 func dropHead(poll *operation.Op, n int) {
 	a := &poll.Answer
 	rest := append([]operation.Record{}, a.Records[n:]...)
-	if len(rest) > 0 && rest[0].At == nil && offsetIn(poll, n) != unknown {
+	if len(rest) > 0 && rest[0].At == nil && offsetIn(poll, n) != offsets.Unknown {
 		rest[0].At = operation.At(offsetIn(poll, n))
 	}
-	if limit := limit(poll); poll.Ask.Max != nil && len(rest) < limit && len(a.Records) >= limit {
+	if limit := request.Limit(poll); poll.Ask.Max != nil && len(rest) < limit && len(a.Records) >= limit {
 		poll.Ask.Max = new(uint32(max(len(rest), 1)))
 	}
 	a.Position, a.Records = nil, rest

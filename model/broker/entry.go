@@ -13,7 +13,7 @@ type Entry struct {
 type EntryKind uint8
 
 const (
-	itself EntryKind = iota
-	again
-	cut
+	Itself EntryKind = iota
+	Again
+	Cut
 )

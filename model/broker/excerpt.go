@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -29,7 +30,7 @@ func (e Excerpt) Weaken(rules Rules, ops []operation.Op) (Rules, []operation.Op)
 	if e == Whole {
 		return rules, ops
 	}
-	rules.BeginsEmpty, rules.Complete, rules.excerpt = false, false, e
+	rules.BeginsEmpty, rules.Complete, rules.Excerpt = false, false, e
 	if e == Contiguous {
 		rules.Backlog = rules.Kind == Queue
 		return rules, ops
@@ -77,7 +78,7 @@ func dropRecords(o *operation.Op, kind Kind, appended map[op.Payload]bool) {
 	case len(kept) == 0:
 		a.Records, a.Position = nil, nil
 	case o.Ask.Max != nil && dropped > 0:
-		o.Ask.Max = new(*o.Ask.Max - uint32(min(dropped, limit(o))))
+		o.Ask.Max = new(*o.Ask.Max - uint32(min(dropped, request.Limit(o))))
 		fallthrough
 	default:
 		a.Records = kept

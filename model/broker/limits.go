@@ -4,7 +4,7 @@ package broker
 // sets no limit.
 //
 // A JetStream-style stream enforces its size limits before it acknowledges an append
-// (stream_limits.go). Expiry by age, and all retention in a Kafka-style log, runs in the background
+// (limits.go in package stream). Expiry by age, and all retention in a Kafka-style log, runs in the background
 // and may be arbitrarily late. For those, the checker computes from the history the earliest time at
 // which each message may be removed. After that time, a reply may show that the message is gone.
 type Limits struct {
@@ -18,23 +18,24 @@ type Limits struct {
 	// limit.
 	Aged func(called int64) int64
 	// AckDeadline maps a delivery of a stream to the last instant of its ack wait. It removes
-	// nothing; see stream_ackwait.go.
+	// nothing; see ackwait.go in package stream.
 	AckDeadline func(delivered int64) int64
 	// Unacked is a consumer's window: with that many unacknowledged messages, it gets no new one. It removes
-	// nothing either; see stream_unacked.go.
+	// nothing either; see unacked.go in package stream.
 	Unacked int64
 }
 
-// bySize reports whether an append can cause the removal of other messages.
-func (l *Limits) bySize() bool { return l.Messages > 0 || l.Bytes > 0 || l.PerSubject > 0 }
+// BySize reports whether an append can cause the removal of other messages.
+func (l *Limits) BySize() bool { return l.Messages > 0 || l.Bytes > 0 || l.PerSubject > 0 }
 
-func (l *Limits) isSet() bool { return l.bySize() || l.Aged != nil }
+// IsSet reports whether any limit can remove messages.
+func (l *Limits) IsSet() bool { return l.BySize() || l.Aged != nil }
 
 // RemovesByItself reports whether the broker may remove messages without a request.
-func (r *Rules) RemovesByItself() bool { return r.Retention || r.Limits.isSet() }
+func (r *Rules) RemovesByItself() bool { return r.Retention || r.Limits.IsSet() }
 
-// compacts reports whether a subject keeps only its newest messages.
-func (r *Rules) compacts() bool { return r.Limits.PerSubject > 0 }
+// Compacts reports whether a subject keeps only its newest messages.
+func (r *Rules) Compacts() bool { return r.Limits.PerSubject > 0 }
 
-// hasGaps reports whether adjacent messages may have offsets that are not consecutive.
-func (r *Rules) hasGaps() bool { return r.Holes || r.compacts() }
+// HasGaps reports whether adjacent messages may have offsets that are not consecutive.
+func (r *Rules) HasGaps() bool { return r.Holes || r.Compacts() }

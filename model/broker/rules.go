@@ -1,19 +1,17 @@
-// Package broker holds the sequential models that the checkers search, for purgelab's
-// replicas and for other brokers. Each model turns the recorded operations of one partition
-// into the steps of a search.Problem:
+// Package broker states what a checker expects of a broker: its Rules, the allowances that relax
+// them, and the classes of violations. docs/contract.md and docs/checking.md give the contracts.
 //
-//	log*.go     offsets and bookmarks: restart, continue, Kafka and Iggy
-//	stream*.go  subjects and delivery cursors: NATS JetStream, Pulsar and Redis
-//	queue*.go   deliveries and acknowledgements: RabbitMQ
+// The packages below it check the operations of one partition against those rules:
 //
-// The log model also covers sessions, purge intents and incarnations. The package further
-// defines allowances, which relax a contract; fences, which bound when an operation of
-// unknown outcome may take effect; the evidence for a pass; and the classes of violations.
+//	problem           chooses the model, and weighs the evidence for a pass or a violation
+//	internal/log      offsets and bookmarks: restart, continue, Kafka and Iggy
+//	internal/stream   subjects and delivery cursors: NATS JetStream, Pulsar and Redis
+//	internal/queue    deliveries and acknowledgements: RabbitMQ
+//	internal/machine  the interface of those three models, and the index of a history that they share
 //
 // A reply may omit any field; a model checks the fields that are present. The code that
 // rejects a step also describes the violation, so an explanation always matches its rule.
-// docs/contract.md and docs/checking.md state the contracts. Package model is the reference
-// model, which replays the orders found for replicas.
+// Package model is the reference model, which replays the orders found for replicas.
 package broker
 
 // Kind selects the model of a broker: a log, a stream or a queue.
@@ -91,7 +89,7 @@ type Rules struct {
 	LimitsDelivery bool // a message returned more than DeliveryLimit times may be dropped
 	DeliveryLimit  int
 
-	excerpt Excerpt
+	Excerpt Excerpt
 }
 
 // IsReference reports whether r describes exactly the behaviour of purgelab's own replica, with no
@@ -103,4 +101,4 @@ func (r *Rules) IsReference() bool {
 }
 
 // RemovesUnasked reports whether a message may disappear although no removal was in progress or sent after its append.
-func (r *Rules) RemovesUnasked() bool { return r.Retention || r.Limits.isSet() || r.AcceptedPurges }
+func (r *Rules) RemovesUnasked() bool { return r.Retention || r.Limits.IsSet() || r.AcceptedPurges }

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -15,15 +16,15 @@ type Break struct {
 // FindBreak returns a record that is out of sequence whatever a log holds, or nil. It prefers one after the first. Every
 // record of the poll must have its offset. The appends are those of its payloads, and show which can share a batch.
 func (r *Rules) FindBreak(poll *operation.Op, appends []*operation.Op) *Break {
-	gaps, records := r.hasGaps(), poll.Answer.Records
+	gaps, records := r.HasGaps(), poll.Answer.Records
 	breaks := func(want, got int64) bool { return got < want || got > want && !gaps }
 	for k := 1; k < len(records); k++ {
 		if want, got := records[k-1].At.Offset+1, records[k].At.Offset; breaks(want, got) {
 			return &Break{Want: want, Got: got}
 		}
 	}
-	asked, first := offsetOf(poll.Ask.At), records[0].At.Offset
-	if poll.Ask.Strategy != op.AtOffset || asked == unknown || !breaks(asked, first) {
+	asked, first := offsets.Of(poll.Ask.At), records[0].At.Offset
+	if poll.Ask.Strategy != op.AtOffset || asked == offsets.Unknown || !breaks(asked, first) {
 		return nil
 	}
 	var unplaced []operation.Op

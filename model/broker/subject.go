@@ -5,7 +5,7 @@ import "strings"
 // Matches reports whether a NATS filter selects a subject. The token * stands for one
 // token, and > for all that follow.
 func Matches(filter, subject string) bool {
-	for !selectsAll(filter) {
+	for !SelectsAll(filter) {
 		want, filterRest, filterGoesOn := strings.Cut(filter, ".")
 		got, subjectRest, subjectGoesOn := strings.Cut(subject, ".")
 		if want != "*" && want != got || filterGoesOn != subjectGoesOn {
@@ -16,11 +16,12 @@ func Matches(filter, subject string) bool {
 	return true
 }
 
-// matcher returns a function that tests subjects against one NATS filter, as Matches does. Most
+// Matcher returns a function that tests subjects against one NATS filter, as Matches does. Most
 // filters have no wildcard.
-func matcher(filter string) func(subject string) bool {
+func Matcher(filter string) func(subject string) bool {
 	literal := filter != "" && !strings.ContainsAny(filter, "*>")
 	return func(subject string) bool { return subject == filter || !literal && Matches(filter, subject) }
 }
 
-func selectsAll(filter string) bool { return filter == "" || filter == ">" }
+// SelectsAll reports whether a filter matches every subject.
+func SelectsAll(filter string) bool { return filter == "" || filter == ">" }

@@ -12,14 +12,14 @@ type Violation struct {
 	Note  string
 	Ops   []int32 // indexes in the partition; the decisive operation is last
 
-	names []op.Payload // the messages that Note mentions
+	Names []op.Payload // the messages that Note mentions
 }
 
 // NamesMessages reports whether the note of v mentions a message.
-func (v *Violation) NamesMessages() bool { return len(v.names) > 0 }
+func (v *Violation) NamesMessages() bool { return len(v.Names) > 0 }
 
 // SameMessages reports whether the notes of v and w mention the same messages.
-func (v *Violation) SameMessages(w *Violation) bool { return slices.Equal(v.names, w.names) }
+func (v *Violation) SameMessages(w *Violation) bool { return slices.Equal(v.Names, w.Names) }
 
 // SameFinding reports whether v and w have one class and mention the same messages. Their notes can
 // still differ in the numbers that they take from a state.
@@ -84,12 +84,12 @@ const (
 	ReplicaStuck     Class = "replica stuck"
 )
 
-// decisive returns the operation whose reply is wrong.
-func (v *Violation) decisive() int32 { return v.Ops[len(v.Ops)-1] }
+// Decisive returns the operation whose reply is wrong.
+func (v *Violation) Decisive() int32 { return v.Ops[len(v.Ops)-1] }
 
-// cite adds operations to those that v shows, and keeps the decisive one last. It ignores negative indexes.
-func (v *Violation) cite(more ...int32) {
-	last := v.decisive()
+// Cite adds operations to those that v shows, and keeps the decisive one last. It ignores negative indexes.
+func (v *Violation) Cite(more ...int32) {
+	last := v.Decisive()
 	ops := slices.DeleteFunc(slices.Concat(v.Ops, more), func(i int32) bool { return i == last || i < 0 })
 	slices.Sort(ops)
 	v.Ops = append(slices.Compact(ops), last)

@@ -10,7 +10,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/operation"
 )
 
@@ -111,7 +111,7 @@ func (c *Contract) passes(ctx context.Context, h *History, stricter []check.Resu
 			for _, i := range v.Support {
 				cited = append(cited, parts[n][i])
 			}
-			if cited != nil && linearize.Refutes(ctx, broker.New(v.Excerpt.Weaken(rules, cited))) {
+			if cited != nil && linearize.Refutes(ctx, problem.New(v.Excerpt.Weaken(rules, cited))) {
 				return false
 			}
 		}

@@ -17,7 +17,7 @@ import (
 	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
-	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
@@ -190,7 +190,7 @@ func TestCheckersAgree(t *testing.T) {
 				c := w.with(withSomeAllowances(t, w.name, r))
 				rules, err := c.rules(&History{})
 				require.NoError(t, err)
-				p := broker.New(rules, ops)
+				p := problem.New(rules, ops)
 				if len(p.Violations) > 0 {
 					continue
 				}

@@ -10,7 +10,7 @@ import (
 	"purgelab/internal/suite"
 	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -151,7 +151,7 @@ func TestAllowanceWaivesOnlyItsGuarantee(t *testing.T) {
 			check := func(c Contract, ops []operation.Op) verdict.Verdict {
 				rules, err := c.rules(&History{})
 				require.NoError(t, err)
-				return linearize.Partition(t.Context(), broker.New(rules, ops), nil, linearize.Options{Checker: linearize.Fast}).Verdict
+				return linearize.Partition(t.Context(), problem.New(rules, ops), nil, linearize.Options{Checker: linearize.Fast}).Verdict
 			}
 			excused, stillFails := 0, map[Option]int{}
 			for seed := range 40 * seedCount() {

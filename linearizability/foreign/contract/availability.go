@@ -5,7 +5,7 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -218,7 +218,7 @@ func (x *progress) recordUnreadable(s *streak) *finding {
 	}
 	awaited := x.AwaitedBy(lastOf(failures))
 	// A message without a position may precede the offset, so it counts only if no poll ever returned it.
-	n := slices.IndexFunc(awaited, func(m broker.Awaited) bool { return m.HasPosition || m.LastRead == 0 })
+	n := slices.IndexFunc(awaited, func(m problem.Awaited) bool { return m.HasPosition || m.LastRead == 0 })
 	if n < 0 {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -136,7 +136,7 @@ func TestCheckersAgreeOnMutatedHistories(t *testing.T) {
 func requireConfirmed(t *testing.T, c *Contract, h *History, report *Report, where string) {
 	rules, ops, err := c.prepare(h)
 	require.NoError(t, err)
-	if p := broker.New(rules, ops); len(p.Steps) < 20 && report.Partitions[0].Checker == linearize.Both {
+	if p := problem.New(rules, ops); len(p.Steps) < 20 && report.Partitions[0].Checker == linearize.Both {
 		require.Equal(t, passIf(exhaustive(&p.Problem)), report.Partitions[0].Verdict, where)
 	}
 	for _, v := range violationsOf(report) {
@@ -149,7 +149,7 @@ func requireConfirmed(t *testing.T, c *Contract, h *History, report *Report, whe
 		for _, i := range v.Support {
 			cited = append(cited, ops[i])
 		}
-		p := broker.New(v.Excerpt.Weaken(rules, cited))
+		p := problem.New(v.Excerpt.Weaken(rules, cited))
 		require.True(t, len(p.Violations) > 0 || !exhaustive(&p.Problem), "%s\n%s", v.Reason, where)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"purgelab/linearizability/check"
 	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
-	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
@@ -137,7 +137,7 @@ func (c *Contract) judgeResolved(ctx context.Context, h *History, o Options) (*R
 	return rep, err
 }
 
-func (f *Findings) add(p *broker.Partition, order *search.Order) {
+func (f *Findings) add(p *problem.Partition, order *search.Order) {
 	if p.ReadsEverything {
 		lost, unseen := p.Unread()
 		f.Lost, f.Unseen = f.Lost+lost, f.Unseen+unseen

@@ -11,6 +11,7 @@ import (
 	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -19,7 +20,7 @@ import (
 
 // addOutage makes the result of a partition fail, or its pass undecided. A violation of linearizability takes precedence. It
 // returns a note on the unserved requests that the result does not mention.
-func (t *topology) addOutage(r *check.Result, p *broker.Partition, part []operation.Op) []NotJudged {
+func (t *topology) addOutage(r *check.Result, p *problem.Partition, part []operation.Op) []NotJudged {
 	x := newProgress(t, p, part)
 	if x == nil || r.Verdict == verdict.Fail {
 		return nil

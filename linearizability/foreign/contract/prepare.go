@@ -9,6 +9,7 @@ import (
 	"purgelab/linearizability/history"
 	"purgelab/model"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -38,7 +39,7 @@ func (c *Contract) withProtocol(r broker.Rules, h *History, ops []operation.Op) 
 		tagged = tagged || o.Answer.Position != nil && o.Answer.Position.Incarnation != 0
 		refusesNumbers = refusesNumbers || o.Answer.Code == op.StaleSequence || o.Answer.Code == op.SessionExpired
 	}
-	if native && (r.Protocol || tagged || refusesNumbers) && broker.IsComplete(ops) && !timesIncomplete(ops) {
+	if native && (r.Protocol || tagged || refusesNumbers) && problem.IsComplete(ops) && !timesIncomplete(ops) {
 		r.Protocol, r.BeginsEmpty, r.Complete = true, true, true
 	}
 	return r

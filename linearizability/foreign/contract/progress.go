@@ -8,6 +8,7 @@ import (
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/internal/lifecycle"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -15,7 +16,7 @@ import (
 // progress holds the requests of one partition for the rules in availability.go.
 type progress struct {
 	*topology
-	*broker.Partition
+	*problem.Partition
 	foreign.Availability
 	number op.Partition
 	// life is nil unless the partition is a result of package lifecycle.
@@ -31,7 +32,7 @@ type progress struct {
 
 // newProgress returns nil if the broker served every request, or if the history is an excerpt. The operations of part are
 // those from which p was made.
-func newProgress(t *topology, p *broker.Partition, part []operation.Op) *progress {
+func newProgress(t *topology, p *problem.Partition, part []operation.Op) *progress {
 	x := &progress{topology: t, Partition: p, Availability: t.Availability, number: part[0].Partition, life: t.lives[part[0].Partition]}
 	x.lastServed, x.managed = map[string]int64{}, map[string]bool{}
 	if x.life != nil {

@@ -8,6 +8,7 @@ import (
 
 	"purgelab/linearizability/foreign"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -86,7 +87,7 @@ func (c *Contract) acceptsPosition(at *operation.Position) error {
 		return fmt.Errorf("position %q: expected a number under %s; only the contract %s has opaque positions", operation.Printable(at.String()), c.Name, foreign.OpaqueContract)
 	case at != nil && at.Entry() && c.base.Kind == broker.Log:
 		return fmt.Errorf("position: expected a number or i<incarnation>:g<generation>:<offset>, got the entry %s of a ledger", at)
-	case !broker.InRange(at):
+	case !problem.InRange(at):
 		return fmt.Errorf("position %s is out of range: offsets must be below 2^62, ledgers below 2^36 and entries below 2^26", at)
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -70,7 +71,7 @@ func sortedByCall(ops []*operation.Op) []*operation.Op {
 }
 
 // prepare returns the operations of a partition as a problem for the checkers.
-func (t *topology) prepare(rules broker.Rules, part []operation.Op) *broker.Partition {
+func (t *topology) prepare(rules broker.Rules, part []operation.Op) *problem.Partition {
 	rules.RemovedBefore = t.created[t.topicName(part[0].Partition)]
 	if life := t.lives[part[0].Partition]; life != nil {
 		rules.Placed = true
@@ -84,5 +85,5 @@ func (t *topology) prepare(rules broker.Rules, part []operation.Op) *broker.Part
 	if t.stores && !slices.ContainsFunc(part, expectsReply) {
 		rules.MayLackAppends = true
 	}
-	return broker.New(t.Excerpt.Weaken(rules, part))
+	return problem.New(t.Excerpt.Weaken(rules, part))
 }

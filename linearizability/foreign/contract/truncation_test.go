@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -24,16 +24,16 @@ func (w truncatingWorld) pick(r *rand.Rand, n int) (o operation.Op) {
 	return o
 }
 
-func pulsarProblem(t *testing.T, ops []operation.Op) *broker.Partition {
+func pulsarProblem(t *testing.T, ops []operation.Op) *problem.Partition {
 	c := find(t, "pulsar")
 	rules, err := c.rules(&History{})
 	require.NoError(t, err)
-	return broker.New(rules, ops)
+	return problem.New(rules, ops)
 }
 
 // unordered returns the search problem of p without the ordering constraints on the steps of
 // purges, and reports whether it had any.
-func unordered(p *broker.Partition) (free *search.Problem, changed bool) {
+func unordered(p *problem.Partition) (free *search.Problem, changed bool) {
 	free = &search.Problem{Model: p.Model, Steps: slices.Clone(p.Steps)}
 	for i := range free.Steps {
 		if s := &free.Steps[i]; p.Ops[s.Op].F == operation.Purge && s.After > 0 {

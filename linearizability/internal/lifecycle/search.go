@@ -10,6 +10,7 @@ import (
 	"purgelab/linearizability/internal/linearize"
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/operation"
 )
 
@@ -186,10 +187,10 @@ func (t *topic) check(ctx context.Context, ops []operation.Op, steps int) verdic
 	return found
 }
 
-func (t *topic) problem(ops []operation.Op) *broker.Partition {
+func (t *topic) problem(ops []operation.Op) *problem.Partition {
 	rules := t.Rules
 	rules.Placed = true
-	return broker.New(t.Excerpt.Weaken(rules, ops))
+	return problem.New(t.Excerpt.Weaken(rules, ops))
 }
 
 // present selects the likeliest end of the refutation in which one life fails by itself, so that the checker can explain it.

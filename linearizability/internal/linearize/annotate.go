@@ -7,6 +7,7 @@ import (
 
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -122,7 +123,7 @@ func (v *verifier) noteInWhole(f *broker.Violation, change edit) (note string, o
 	rules, ops := v.Rules, until(v.Ops, v.Ops[decisive(f)].Return)
 	rules.Complete = false
 	change(&rules, func(i int32) *operation.Op { return &ops[i] })
-	if whole, found := deadEndOf(context.Background(), broker.New(rules, ops)); found && decisive(&whole) == decisive(f) && whole.SameFinding(f) {
+	if whole, found := deadEndOf(context.Background(), problem.New(rules, ops)); found && decisive(&whole) == decisive(f) && whole.SameFinding(f) {
 		return whole.Note, true
 	}
 	return f.Note, f.NamesMessages()

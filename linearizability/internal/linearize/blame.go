@@ -8,6 +8,7 @@ import (
 
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
@@ -18,7 +19,7 @@ import (
 
 // beforeRules returns the earliest violation that precedes those found without a search. It cannot follow from
 // them, even if it concerns the same message. A rule reports only one violation of its class, so a prefix may have another.
-func beforeRules(ctx context.Context, p *broker.Partition) (earliest Violation, found bool) {
+func beforeRules(ctx context.Context, p *problem.Partition) (earliest Violation, found bool) {
 	rules := p.Rules
 	rules.Complete, rules.ReadsEverything = false, false
 	for round := 0; round < maxRounds && len(p.Violations) > 0; round++ {
@@ -31,7 +32,7 @@ func beforeRules(ctx context.Context, p *broker.Partition) (earliest Violation, 
 				earliest, found = v, true
 			}
 		}
-		if p = broker.New(rules, until(p.Ops, blamed.Call-1)); len(p.Violations) > 0 {
+		if p = problem.New(rules, until(p.Ops, blamed.Call-1)); len(p.Violations) > 0 {
 			continue
 		}
 		if deadEnd, ok := deadEndOf(ctx, p); ok {
@@ -46,11 +47,11 @@ func beforeRules(ctx context.Context, p *broker.Partition) (earliest Violation, 
 // earliestDeadEnd returns the point at which the history before a dead end fails, or else that dead end. A search may
 // refute the log's own reads before it looks at a consumer. The next round erases those reads, and under the allowance
 // retention they are the only evidence against an earlier reply to that consumer.
-func earliestDeadEnd(ctx context.Context, p *broker.Partition, deadEnd broker.Violation) broker.Violation {
+func earliestDeadEnd(ctx context.Context, p *problem.Partition, deadEnd broker.Violation) broker.Violation {
 	rules := p.Rules
 	rules.Complete, rules.ReadsEverything = false, false
 	for round := 0; round < maxRounds && p.Retention && len(p.Violations) == 0; round++ {
-		earlier, ok := deadEndOf(ctx, broker.New(rules, until(p.Ops, p.Ops[decisive(&deadEnd)].Call-1)))
+		earlier, ok := deadEndOf(ctx, problem.New(rules, until(p.Ops, p.Ops[decisive(&deadEnd)].Call-1)))
 		if !ok {
 			break
 		}
@@ -90,7 +91,7 @@ func passesWithout(ctx context.Context, rules broker.Rules, ops []operation.Op, 
 			o.Answer = operation.Answer{}
 		}
 	}
-	rest := broker.New(rules, ops)
+	rest := problem.New(rules, ops)
 	return solve(ctx, rest, Options{Checker: Fast, Limits: search.Limits{Steps: excerptSteps + 4*int64(len(rest.Steps))}}).Verdict == verdict.Pass
 }
 
@@ -100,7 +101,7 @@ const maxSuspects, suspectOps = 24, 5000
 // citeOtherSuspects adds to v each recent reply that could be the only wrong one in the history. An excerpt can fail
 // without it: to omit a poll also says that it consumed nothing, and to omit a purge that it removed nothing. Without retention,
 // only a reply to a concurrent request is suspected, because any other fails at once.
-func citeOtherSuspects(ctx context.Context, p *broker.Partition, v *broker.Violation) {
+func citeOtherSuspects(ctx context.Context, p *problem.Partition, v *broker.Violation) {
 	var suspects []int32
 	blamed, busyUntil := &p.Ops[decisive(v)], int64(0)
 	for i := int32(0); int(i) < len(p.Ops) && p.Ops[i].Call < blamed.Return && !p.Protocol; i++ {
@@ -137,7 +138,7 @@ func classOfMiss(o *operation.Op) broker.Class {
 // contradictedRead corrects a violation which claims that a removed message came back, if only reads suggest that
 // it was ever gone. Where retention is allowed, a search explains a read that misses a message by removing that
 // message, and then fails at the next reply that shows it.
-func contradictedRead(ctx context.Context, p *broker.Partition, v *broker.Violation) {
+func contradictedRead(ctx context.Context, p *problem.Partition, v *broker.Violation) {
 	if v.Class.Harm() != broker.PurgedReturned {
 		return
 	}

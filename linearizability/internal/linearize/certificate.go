@@ -8,6 +8,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 )
 
 // Replay verifies a certificate, which is a saved linearization: it checks that a log's history is
@@ -17,7 +18,7 @@ import (
 // In two cases Replay also runs a full check that ignores the order. One is an order that omits
 // answered operations, as the certificates of earlier releases do. The other is a history that
 // might pass trivially, for example because the user waived guarantees.
-func Replay(ctx context.Context, p *broker.Partition, order []model.Placed, allowances []broker.Allowance) error {
+func Replay(ctx context.Context, p *problem.Partition, order []model.Placed, allowances []broker.Allowance) error {
 	switch {
 	case len(p.Violations) > 0:
 		return errors.New(p.Violations[0].Note)
@@ -32,7 +33,7 @@ func Replay(ctx context.Context, p *broker.Partition, order []model.Placed, allo
 	if err != nil {
 		return err
 	}
-	if err := linearize(ctx, ordered); err != nil || !omits && len(allowances) == 0 && !p.AcceptedPurges && p.Blank() == "" && p.Unplaced(broker.Evidence{}) == "" {
+	if err := linearize(ctx, ordered); err != nil || !omits && len(allowances) == 0 && !p.AcceptedPurges && p.Blank() == "" && p.Unplaced(problem.Evidence{}) == "" {
 		return err
 	}
 	d := Partition(ctx, p, allowances, Options{Checker: Fast})
@@ -50,18 +51,18 @@ func Replay(ctx context.Context, p *broker.Partition, order []model.Placed, allo
 
 // linearize returns an error unless purgelab's own checker (Fast) finds a linearization of p's
 // history.
-func linearize(ctx context.Context, p *broker.Partition) error {
-	problem := &p.Problem
-	found := Run(ctx, problem, Options{Checker: Fast})
+func linearize(ctx context.Context, p *problem.Partition) error {
+	steps := &p.Problem
+	found := Run(ctx, steps, Options{Checker: Fast})
 	switch found.Verdict {
 	case verdict.Pass:
 		return nil
 	case verdict.Undecided:
 		return errors.New(found.Reason)
 	}
-	d, err := Locate(ctx, problem, found, ExplainLimits(problem))
+	d, err := Locate(ctx, steps, found, ExplainLimits(steps))
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("line %d: %s", p.Ops[problem.Steps[d.Step].Op].Line, p.Explain(d).Note)
+	return fmt.Errorf("line %d: %s", p.Ops[p.Steps[d.Step].Op].Line, p.Explain(d).Note)
 }

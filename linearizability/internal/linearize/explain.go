@@ -7,6 +7,7 @@ import (
 
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
@@ -25,7 +26,7 @@ func furtherLimits(p *search.Problem) search.Limits {
 // violations returns one violation of each class, such as lost append or stale read, the earliest first.
 // After finding one, it erases the wrong reply and similar replies from the history, and searches again.
 // Erasing only removes constraints, so each violation found is also one of the full history.
-func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Violation, error) {
+func violations(ctx context.Context, p *problem.Partition, found Outcome) ([]Violation, error) {
 	whole, ops := p, p.Ops
 	var list []Violation
 	for _, rule := range p.Violations {
@@ -69,7 +70,7 @@ func violations(ctx context.Context, p *broker.Partition, found Outcome) ([]Viol
 		}
 		rules := p.Rules
 		rules.Complete = false
-		p = broker.New(rules, rest)
+		p = problem.New(rules, rest)
 	}
 	for i := range list {
 		whole.Reclassify(&list[i].Violation)
@@ -101,7 +102,7 @@ func retriesLost(retry, loss *broker.Violation) bool {
 // withFirstRemoval explains a purged message that was found without a search. Such a violation cites
 // a purge that had to remove the message if it was still stored. Only a search shows whether an
 // earlier request had removed it.
-func withFirstRemoval(ctx context.Context, p *broker.Partition, rule broker.Violation) (Violation, bool) {
+func withFirstRemoval(ctx context.Context, p *problem.Partition, rule broker.Violation) (Violation, bool) {
 	if rule.Class != broker.PurgedReturned || p.Kind != broker.Stream {
 		return Violation{}, false
 	}
@@ -118,7 +119,7 @@ func withFirstRemoval(ctx context.Context, p *broker.Partition, rule broker.Viol
 }
 
 // deadEndOf searches p within small limits, and describes the point at which that search fails.
-func deadEndOf(ctx context.Context, p *broker.Partition) (broker.Violation, bool) {
+func deadEndOf(ctx context.Context, p *problem.Partition) (broker.Violation, bool) {
 	if p.Unsupported != "" {
 		return broker.Violation{}, false
 	}
@@ -139,7 +140,7 @@ const SettledNote = "; a lagging broker could answer like this, but the history 
 
 // failsOnlyWhenSettled reports whether a failing history is linearizable if the allowances for a
 // delay never end.
-func failsOnlyWhenSettled(ctx context.Context, p *broker.Partition) bool {
+func failsOnlyWhenSettled(ctx context.Context, p *problem.Partition) bool {
 	r := &p.Rules
 	delays := r.ShortPolls || r.StaleReads || r.LaggingConsumers || r.AcceptedPurges || r.UndoneCuts
 	settles := func(o operation.Op) bool { return o.Settled() || o.Under().NextSettled != operation.Never }
@@ -153,11 +154,11 @@ func failsOnlyWhenSettled(ctx context.Context, p *broker.Partition) bool {
 			ops[i].Conditions = &c
 		}
 	}
-	unsettled := broker.New(p.Rules, ops)
+	unsettled := problem.New(p.Rules, ops)
 	return solve(ctx, unsettled, Options{Checker: Fast, Limits: ExplainLimits(&unsettled.Problem)}).Verdict == verdict.Pass
 }
 
-func verify(p *broker.Partition, found broker.Violation, horizon int64) (Violation, bool) {
+func verify(p *problem.Partition, found broker.Violation, horizon int64) (Violation, bool) {
 	v := newVerifier(p, found)
 	if verified, ok := v.asCited(true); ok {
 		return verified, true
@@ -167,7 +168,7 @@ func verify(p *broker.Partition, found broker.Violation, horizon int64) (Violati
 
 // firstViolation explains the earliest reply that cannot be linearized, starting from the point at
 // which a search got stuck.
-func firstViolation(ctx context.Context, p *broker.Partition, deadEnd broker.Violation, limits search.Limits) Violation {
+func firstViolation(ctx context.Context, p *problem.Partition, deadEnd broker.Violation, limits search.Limits) Violation {
 	if v, ok := refusedStore(ctx, p, decisive(&deadEnd), limits); ok {
 		return v
 	}
@@ -201,7 +202,7 @@ func firstViolation(ctx context.Context, p *broker.Partition, deadEnd broker.Vio
 // shortestFailingPrefix returns the shortest prefix of a history that is not linearizable, and the
 // index of the operation whose reply ends it. It considers only prefixes that include the reply to
 // p.Ops[from]. The boolean result is false if the search reached a limit.
-func shortestFailingPrefix(ctx context.Context, p *broker.Partition, from int32, budget search.Limits) (prefix *broker.Partition, last int32, certain bool) {
+func shortestFailingPrefix(ctx context.Context, p *problem.Partition, from int32, budget search.Limits) (prefix *problem.Partition, last int32, certain bool) {
 	var replies []int32
 	for i := range int32(len(p.Ops)) {
 		if o := &p.Ops[i]; o.Outcome == operation.Answered && o.Return >= p.Ops[from].Return {
@@ -214,7 +215,7 @@ func shortestFailingPrefix(ctx context.Context, p *broker.Partition, from int32,
 	// Prefixes with an index below passing are linearizable; those at or above failing are not.
 	for passing, failing, stride := 0, len(replies), 0; passing < failing; stride = 2*stride + 1 {
 		n := min(passing+stride, (passing+failing)/2)
-		q := broker.New(p.Rules, until(p.Ops, p.Ops[replies[n]].Return))
+		q := problem.New(p.Rules, until(p.Ops, p.Ops[replies[n]].Return))
 		found := solve(ctx, q, Options{Checker: Fast, Limits: budget})
 		if budget.Steps -= found.Steps; found.Verdict == verdict.Undecided || budget.Steps <= 0 {
 			return p, replies[passing], false
@@ -283,7 +284,7 @@ func isKnown(ops []operation.Op, list []Violation, v *broker.Violation) bool {
 // violations. It erases the reply of the given incorrect operation, and the replies to similar
 // requests. It returns false if that operation changes state that all consumers share, because the
 // state would then be unknown.
-func withoutRepliesLike(p *broker.Partition, wrong *operation.Op) ([]operation.Op, bool) {
+func withoutRepliesLike(p *problem.Partition, wrong *operation.Op) ([]operation.Op, bool) {
 	keyed := p.Kind != broker.Queue && wrong.Ask.Key != "" && wrong.Ask.Key != operation.NewConsumer && wrong.F != operation.Count && !isRefusedStore(wrong)
 	counted := wrong.F == operation.Purge && wrong.Answer.Count != nil
 	empty := wrong.F == operation.Poll && len(wrong.Answer.Records) == 0

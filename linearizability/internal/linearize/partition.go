@@ -8,6 +8,7 @@ import (
 	"purgelab/linearizability/verdict"
 	"purgelab/model"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -19,14 +20,14 @@ type Decision struct {
 	// Violations explain a failure.
 	Violations []Violation
 	// Evidence summarizes the observations that support a pass.
-	Evidence broker.Evidence
+	Evidence problem.Evidence
 	// Placed is the linearization of a log that passed.
 	Placed []model.Placed
 }
 
 // Partition decides whether the history of a partition is linearizable. The allowances are the guarantees
 // that the user has waived. For each, a passing result counts the replies that break that guarantee.
-func Partition(ctx context.Context, p *broker.Partition, allowances []broker.Allowance, o Options) Decision {
+func Partition(ctx context.Context, p *problem.Partition, allowances []broker.Allowance, o Options) Decision {
 	d := Decision{Outcome: solve(ctx, p, o)}
 	switch d.Verdict {
 	case verdict.Fail:
@@ -53,7 +54,7 @@ func Partition(ctx context.Context, p *broker.Partition, allowances []broker.All
 // solve decides whether the history in p is linearizable. It skips the search if a violation was
 // already found while p was built, or if the history uses something that the checkers do not
 // support.
-func solve(ctx context.Context, p *broker.Partition, o Options) Outcome {
+func solve(ctx context.Context, p *problem.Partition, o Options) Outcome {
 	switch {
 	case len(p.Violations) > 0:
 		return Outcome{Verdict: verdict.Fail, Checker: Rules}
@@ -65,7 +66,7 @@ func solve(ctx context.Context, p *broker.Partition, o Options) Outcome {
 
 // Accepts reports whether purgelab's own checker (Fast) finds the history linearizable. A pass that
 // proves nothing, for example because no poll recorded its result, does not count.
-func Accepts(ctx context.Context, p *broker.Partition, allowances ...broker.Allowance) bool {
+func Accepts(ctx context.Context, p *problem.Partition, allowances ...broker.Allowance) bool {
 	d := Decision{Outcome: solve(ctx, p, Options{Checker: Fast})}
 	if d.Verdict != verdict.Pass {
 		return false
@@ -75,18 +76,18 @@ func Accepts(ctx context.Context, p *broker.Partition, allowances ...broker.Allo
 }
 
 // Refutes reports whether a short search finds that the history is not linearizable.
-func Refutes(ctx context.Context, p *broker.Partition) bool {
+func Refutes(ctx context.Context, p *problem.Partition) bool {
 	return solve(ctx, p, Options{Checker: Fast, Limits: furtherLimits(&p.Problem)}).Verdict == verdict.Fail
 }
 
 // Within returns what a search of the given steps finds, and the steps that it has taken. Its pass may be vacuous.
-func Within(ctx context.Context, p *broker.Partition, steps int64) (found verdict.Verdict, taken int64) {
+func Within(ctx context.Context, p *problem.Partition, steps int64) (found verdict.Verdict, taken int64) {
 	o := solve(ctx, p, Options{Checker: Fast, Limits: search.Limits{Steps: steps, Bytes: DefaultBytes}})
 	return o.Verdict, o.Steps
 }
 
 // FirstWrong returns the reply at which a search of the given steps finds that the history is not linearizable, or nil.
-func FirstWrong(ctx context.Context, p *broker.Partition, steps int64) *operation.Op {
+func FirstWrong(ctx context.Context, p *problem.Partition, steps int64) *operation.Op {
 	limits := search.Limits{Steps: steps, Bytes: DefaultBytes}
 	o := solve(ctx, p, Options{Checker: Fast, Limits: limits})
 	if o.Verdict != verdict.Fail {
@@ -106,7 +107,7 @@ func FirstWrong(ctx context.Context, p *broker.Partition, steps int64) *operatio
 // For example, if the user allows stale reads, a broker whose polls are all empty passes trivially.
 // A pass that relies on a waived guarantee in this way counts only if the history also passes with
 // the guarantee enforced.
-func Vacuous(ctx context.Context, p *broker.Partition, d *Decision) string {
+func Vacuous(ctx context.Context, p *problem.Partition, d *Decision) string {
 	if reason := cmp.Or(p.Blank(), p.Unplaced(d.Evidence)); reason != "" {
 		return reason
 	}
@@ -118,14 +119,14 @@ func Vacuous(ctx context.Context, p *broker.Partition, d *Decision) string {
 	for _, h := range hollow {
 		rules = rules.With(false, h.Allowance)
 	}
-	strict := broker.New(rules, p.Ops)
+	strict := problem.New(rules, p.Ops)
 	found := solve(ctx, strict, Options{Checker: Fast, Limits: ExplainLimits(&strict.Problem)})
 	if found.Verdict != verdict.Pass {
 		return hollow[0].Reason
 	}
 	var used []broker.Allowance
 	for a := range d.Evidence.Excused {
-		if !slices.ContainsFunc(hollow, func(h broker.Hollow) bool { return h.Allowance == a }) {
+		if !slices.ContainsFunc(hollow, func(h problem.Hollow) bool { return h.Allowance == a }) {
 			used = append(used, a)
 		}
 	}

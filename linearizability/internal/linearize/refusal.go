@@ -7,6 +7,7 @@ import (
 
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
@@ -25,7 +26,7 @@ func isRefusedStore(o *operation.Op) bool {
 
 // latestRefusals lists the last refused stores that returned before the reply to p.Ops[last], and that
 // a purge may explain.
-func latestRefusals(p *broker.Partition, last int32) (refusals []int32) {
+func latestRefusals(p *problem.Partition, last int32) (refusals []int32) {
 	for i := int32(len(p.Ops)) - 1; i >= 0 && len(refusals) < maxRefusals && p.Restarts && !p.Protocol; i-- {
 		if o := &p.Ops[i]; isRefusedStore(o) && o.Return < p.Ops[last].Return && p.LatestOverlap(i) >= 0 {
 			refusals = append(refusals, i)
@@ -36,15 +37,15 @@ func latestRefusals(p *broker.Partition, last int32) (refusals []int32) {
 
 // refusedStore reports whether the history up to the reply to p.Ops[last] has an order only without some
 // refused stores. If so, it returns the violation, which is unexplained if a search met its limit.
-func refusedStore(ctx context.Context, p *broker.Partition, last int32, limits search.Limits) (Violation, bool) {
-	var rest *broker.Partition
+func refusedStore(ctx context.Context, p *problem.Partition, last int32, limits search.Limits) (Violation, bool) {
+	var rest *problem.Partition
 	var order *search.Order
 	without := func(refusals []int32) verdict.Verdict {
 		ops := until(p.Ops, p.Ops[last].Return)
 		for _, i := range refusals {
 			ops[i].Outcome, ops[i].Answer = operation.NoEffect, operation.Answer{}
 		}
-		q := broker.New(p.Rules, ops)
+		q := problem.New(p.Rules, ops)
 		found := solve(ctx, q, Options{Checker: Fast, Limits: limits})
 		if found.Verdict == verdict.Pass {
 			rest, order = q, found.Order

@@ -12,6 +12,7 @@ import (
 
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -73,7 +74,7 @@ func TestDeletionsRollupsAndCounts(t *testing.T) {
 		}
 		slices.SortStableFunc(ops, func(a, b operation.Op) int { return cmp.Compare(a.Call, b.Call) })
 		decide := func() Decision {
-			return Partition(t.Context(), broker.New(broker.Rules{Kind: broker.Stream}, ops), nil, Options{})
+			return Partition(t.Context(), problem.New(broker.Rules{Kind: broker.Stream}, ops), nil, Options{})
 		}
 		d := decide()
 		require.Equal(t, verdict.Pass, d.Verdict, "seed %d: %s %v", seed, d.Reason, d.Violations)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/operation"
 )
 
@@ -19,7 +20,7 @@ import (
 const maxUnanswered, unansweredOps = 6, 100_000
 
 // bothReadings extends v if the outcome of an unanswered request decides which of two replies is wrong.
-func bothReadings(ctx context.Context, p *broker.Partition, v *broker.Violation) {
+func bothReadings(ctx context.Context, p *problem.Partition, v *broker.Violation) {
 	last := slices.MaxFunc(v.Ops, func(a, b int32) int { return cmp.Compare(replyTime(&p.Ops[a]), replyTime(&p.Ops[b])) })
 	suspects := unansweredBefore(p, v)
 	suspects = suspects[:min(len(suspects), maxUnanswered, unansweredOps/len(p.Ops))]
@@ -35,7 +36,7 @@ func bothReadings(ctx context.Context, p *broker.Partition, v *broker.Violation)
 	for _, request := range suspects {
 		ops := prefix(last)
 		omit(&ops[request])
-		omitted := broker.New(rules, ops)
+		omitted := problem.New(rules, ops)
 		if p.Ops[request].F == operation.Append && len(omitted.Violations) > 0 {
 			continue // a read has returned the request's message, which leaves no doubt about its outcome
 		}
@@ -50,7 +51,7 @@ func bothReadings(ctx context.Context, p *broker.Partition, v *broker.Violation)
 		with := broker.Violation{Note: fmt.Sprintf("the reply to %q is wrong", p.Ops[last].DescribeRequest())}
 		if v.Class != "" && decisive(v) == last && !strings.HasPrefix(v.Note, ifNot) {
 			with = *v
-		} else if found, ok := deadEndOf(ctx, broker.New(rules, prefix(last))); ok && decisive(&found) == last {
+		} else if found, ok := deadEndOf(ctx, problem.New(rules, prefix(last))); ok && decisive(&found) == last {
 			with = found
 		}
 		v.Note = fmt.Sprintf("%sunanswered %q had not taken effect, the reply to %q is wrong: %s; if it had, %s",
@@ -75,7 +76,7 @@ const ifNot = "if the "
 
 // unansweredBefore lists the writes of unknown outcome that may have taken effect before the wrong reply of v. Those
 // that v cites come first, then the removals, and then the others. Within each group the latest comes first.
-func unansweredBefore(p *broker.Partition, v *broker.Violation) (requests []int32) {
+func unansweredBefore(p *problem.Partition, v *broker.Violation) (requests []int32) {
 	for i := int32(len(p.Ops)) - 1; i >= 0; i-- {
 		if o := &p.Ops[i]; o.Outcome == operation.Unknown && o.Writes() && o.Call < p.Ops[decisive(v)].Return && i != decisive(v) {
 			requests = append(requests, i)
@@ -90,7 +91,7 @@ func unansweredBefore(p *broker.Partition, v *broker.Violation) (requests []int3
 
 // onlyEarlierViolation returns the violation of p if it precedes the reply to p.Ops[last], and if that reply is right
 // once the violation is set aside.
-func onlyEarlierViolation(ctx context.Context, p *broker.Partition, last int32) (broker.Violation, bool) {
+func onlyEarlierViolation(ctx context.Context, p *problem.Partition, last int32) (broker.Violation, bool) {
 	found, ok := deadEndOf(ctx, p)
 	if !ok || p.Ops[decisive(&found)].Return >= p.Ops[last].Return {
 		return found, false

@@ -6,6 +6,7 @@ import (
 
 	"purgelab/linearizability/verdict"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -43,13 +44,13 @@ const (
 // linearizable by themselves. Its work is bounded by a count of steps, not by time, so that a
 // history always gets the same report.
 type verifier struct {
-	*broker.Partition
+	*problem.Partition
 	found broker.Violation
 	kinds []broker.Excerpt // the more suitable one first
 	steps int64
 }
 
-func newVerifier(p *broker.Partition, found broker.Violation) *verifier {
+func newVerifier(p *problem.Partition, found broker.Violation) *verifier {
 	v := &verifier{Partition: p, found: found, kinds: []broker.Excerpt{broker.Sparse, broker.Contiguous}}
 	switch found.Class {
 	case broker.Gap, broker.WrongCount, broker.Invented, broker.LostWrite, broker.Oversized:
@@ -174,7 +175,7 @@ func (v *verifier) check(cited []int32, kind broker.Excerpt, change edit) (verdi
 			return nil
 		})
 	}
-	p := broker.New(kind.Weaken(rules, ops))
+	p := problem.New(kind.Weaken(rules, ops))
 	found, limits := p.Violations, search.Limits{Steps: excerptSteps + 4*int64(len(p.Steps))}
 	v.steps += int64(len(ops))
 	if v.found.Class == broker.LostAppend { // see retriesLost

@@ -2,7 +2,7 @@
 // idea is that of bounded black-box crash testing (Mohan et al., OSDI 2018).
 //
 // The requests are the rows of operation.Kinds that a broker has the features for. The package has
-// no model of its own: it executes each candidate on the contract's model (broker.Execute). The
+// no model of its own: it executes each candidate on the contract's model (problem.Execute). The
 // model's state gives the arguments that differ, such as the start, a gap, the end and an offset
 // beyond it. Of the values of one argument that are alike in that way and lead to the same state, a
 // script uses only the first. These rules also keep the space small:

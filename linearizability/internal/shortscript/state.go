@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -12,7 +13,7 @@ import (
 // state is the model's state after a script, with what the script's client remembers.
 type state struct {
 	*Space
-	broker.Contents
+	problem.Contents
 	// ops are the operations that the model has executed since the topic was created.
 	ops []operation.Op
 	// messages are those that the topic has stored since its offsets last began anew.
@@ -34,7 +35,7 @@ type state struct {
 }
 
 type message struct {
-	broker.StoredMessage
+	problem.StoredMessage
 	subject string
 }
 
@@ -46,7 +47,7 @@ func (s *Space) stateAfter(script *Script) *state {
 		}
 		at.remember(prefix)
 	}
-	at.Contents, _ = broker.Execute(s.rules, at.ops) // the model has accepted each of these
+	at.Contents, _ = problem.Execute(s.rules, at.ops) // the model has accepted each of these
 	return at
 }
 
@@ -65,7 +66,7 @@ func (at *state) remember(script *Script) {
 	case operation.Append:
 		for k, payload := range step.Ask.Payloads {
 			offset := script.reply.Position.OfReplica().Offset
-			at.messages = append(at.messages, message{broker.StoredMessage{Offset: int64(offset) + int64(k), Payload: payload}, step.Ask.Subject})
+			at.messages = append(at.messages, message{problem.StoredMessage{Offset: int64(offset) + int64(k), Payload: payload}, step.Ask.Subject})
 		}
 		at.appended += len(step.Ask.Payloads)
 	case operation.Purge:
@@ -121,12 +122,12 @@ func (at *state) operation(step Step, reply operation.Answer) operation.Op {
 
 // execute finds a reply to a step that the model accepts, and returns it with the resulting state.
 // The reply is nil, and the state unchanged, if the model accepts no success.
-func (at *state) execute(step Step) (*operation.Answer, broker.Contents) {
+func (at *state) execute(step Step) (*operation.Answer, problem.Contents) {
 	if step.F == operation.RecreateTopic {
-		return nil, broker.Contents{Changed: true}
+		return nil, problem.Contents{Changed: true}
 	}
 	for _, reply := range at.replies(step) {
-		if after, ok := broker.Execute(at.rules, append(at.ops, at.operation(step, reply))); ok {
+		if after, ok := problem.Execute(at.rules, append(at.ops, at.operation(step, reply))); ok {
 			return &reply, after
 		}
 	}
@@ -162,7 +163,7 @@ func (at *state) deliveries(pull Step) operation.Answer {
 				return false
 			}
 			longer := operation.Answer{Records: append(slices.Clip(reply.Records), at.record(m))}
-			_, ok := broker.Execute(at.rules, append(at.ops, at.operation(shorter, longer)))
+			_, ok := problem.Execute(at.rules, append(at.ops, at.operation(shorter, longer)))
 			return ok
 		})
 		if n < 0 {
@@ -223,7 +224,7 @@ func (at *state) place(offset int64) Place {
 		return Removed
 	case offset == at.start():
 		return Start
-	case slices.ContainsFunc(at.Stored, func(m broker.StoredMessage) bool { return m.Offset == offset }):
+	case slices.ContainsFunc(at.Stored, func(m problem.StoredMessage) bool { return m.Offset == offset }):
 		return Inside
 	}
 	return Gap

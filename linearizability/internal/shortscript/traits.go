@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -106,7 +106,7 @@ func setOf(names ...op.Payload) (set uint32) {
 	return set
 }
 
-func storedSet(c broker.Contents) (set uint32) {
+func storedSet(c problem.Contents) (set uint32) {
 	for _, m := range c.Stored {
 		set |= setOf(m.Payload)
 	}

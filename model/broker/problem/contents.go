@@ -1,8 +1,10 @@
-package broker
+package problem
 
 import (
 	"context"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
@@ -30,7 +32,7 @@ type StoredMessage struct {
 // Execute runs operations one after another on the model of a new partition. It overwrites their
 // times. It returns false if the model rejects one of their replies. If the rules permit several
 // final states, the result describes one of them.
-func Execute(rules Rules, ops []operation.Op) (c Contents, ok bool) {
+func Execute(rules broker.Rules, ops []operation.Op) (c Contents, ok bool) {
 	for i := range ops {
 		ops[i].Call, ops[i].Return = int64(2*i+1), int64(2*i+2)
 	}
@@ -46,13 +48,13 @@ func Execute(rules Rules, ops []operation.Op) (c Contents, ok bool) {
 			return c, false
 		}
 		p.Walk(found.Order, func(step int32, before, after search.State) {
-			ofLast := int(p.Steps[step].Op) == len(ops)-1 && !p.parts[step].isInstant()
+			ofLast := int(p.Steps[step].Op) == len(ops)-1 && !p.Parts[step].IsInstant()
 			c.Changed, last = c.Changed || ofLast && before.Hash(search.All) != after.Hash(search.All), after
 		})
 	}
-	entries, end := p.machine.Contents(unfenced(last))
+	entries, end := p.Machine.Contents(machine.Unfenced(last))
 	for _, e := range entries {
-		c.Stored = append(c.Stored, StoredMessage{e.offset, e.payload})
+		c.Stored = append(c.Stored, StoredMessage{e.Offset, e.Payload})
 	}
 	c.End, c.Hash = end, last.Hash(search.All)
 	return c, true

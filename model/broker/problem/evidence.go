@@ -1,8 +1,11 @@
-package broker
+package problem
 
 import (
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -19,7 +22,7 @@ type Evidence struct {
 	// Expiries counts the steps at which the limits of the topic removed messages.
 	Expiries int
 	// Excused lists, for each allowance, the operations whose replies need it.
-	Excused map[Allowance][]int32
+	Excused map[broker.Allowance][]int32
 }
 
 // Evidence collects coverage statistics for a history that passed the linearizability check. The
@@ -28,21 +31,21 @@ type Evidence struct {
 //
 // Otherwise Evidence also finds the replies that depend on weakened guarantees: on one of the given
 // allowances, such as stale reads, or on a purge that took effect after its acknowledgement.
-func (p *Partition) Evidence(order *search.Order, allowances []Allowance) Evidence {
+func (p *Partition) Evidence(order *search.Order, allowances []broker.Allowance) Evidence {
 	return p.EvidenceAndEntries(order, allowances, nil)
 }
 
 // EvidenceAndEntries does the work of Evidence and, if visit is not nil, of Entries. It executes the
 // linearization only once.
-func (p *Partition) EvidenceAndEntries(order *search.Order, allowances []Allowance, visit func(Entry)) Evidence {
+func (p *Partition) EvidenceAndEntries(order *search.Order, allowances []broker.Allowance, visit func(broker.Entry)) Evidence {
 	var e Evidence
-	for _, m := range p.all {
-		if len(m.readers) > 0 {
+	for _, m := range p.Messages {
+		if len(m.Readers) > 0 {
 			e.Messages++
 		}
 	}
 	for i := range p.Ops {
-		if acknowledgedRemoval(&p.Ops[i]) && !p.repeat[i] {
+		if request.AcknowledgedRemoval(&p.Ops[i]) && !p.Repeat[i] {
 			e.Purges++
 		}
 	}
@@ -52,19 +55,19 @@ func (p *Partition) EvidenceAndEntries(order *search.Order, allowances []Allowan
 	effects, excuses := effectWatch{Partition: p}, newExcuseWatch(p, order, allowances)
 	list := func(int32, search.State) {}
 	if visit != nil {
-		list = p.log().entryLister(visit)
+		list = p.log().EntryLister(visit)
 	}
 	p.Walk(order, func(step int32, before, after search.State) {
 		list(step, after)
-		if x := p.execution(step); x.phase != fence {
-			before, after = unfenced(before), unfenced(after)
+		if x := p.ExecutionOf(step); x.Phase != machine.Fence {
+			before, after = machine.Unfenced(before), machine.Unfenced(after)
 			effects.step(x, before, after)
-			if p.Limits.isSet() && !x.Removes() && p.machine.Expired(before, after) {
+			if p.Limits.IsSet() && !x.Removes() && p.Machine.Expired(before, after) {
 				e.Expiries++
 			}
 			excuses.step(step, before, after)
 		}
-		excuses.next(step, unfenced(after))
+		excuses.next(step, machine.Unfenced(after))
 	})
 	slices.Sort(effects.seen)
 	e.Seen, e.Excused = slices.Compact(effects.seen), excuses.finish()
@@ -83,24 +86,24 @@ type effectWatch struct {
 	scratch []search.State
 }
 
-func (w *effectWatch) step(x execution, before, after search.State) {
-	if w.without != nil && x.index == w.purge {
+func (w *effectWatch) step(x machine.Execution, before, after search.State) {
+	if w.without != nil && x.Index == w.purge {
 		return // the purge's own reply is not evidence of its effect
 	}
 	// A stale read of a stream fits whatever has been removed.
-	if w.without != nil && !(w.Kind == Stream && w.stale(x.Op)) {
-		switch w.scratch = w.machine.apply(w.without, x, w.scratch[:0]); {
+	if w.without != nil && !(w.Kind == broker.Stream && w.Stale(x.Op)) {
+		switch w.scratch = w.Machine.Apply(w.without, x, w.scratch[:0]); {
 		case len(w.scratch) > 0:
 			w.without = w.scratch[0]
-		case answered(x.Op):
+		case request.Answered(x.Op):
 			w.without, w.seen = nil, append(w.seen, w.purge)
 		}
 	}
-	if !x.Removes() || x.F == operation.Append && x.phase != rollup || before == after || before.Hash(search.All) == after.Hash(search.All) {
+	if !x.Removes() || x.F == operation.Append && x.Phase != machine.Rollup || before == after || before.Hash(search.All) == after.Hash(search.All) {
 		return
 	}
-	if w.without = nil; acknowledgedRemoval(x.Op) {
-		w.purge, w.without = x.index, before
+	if w.without = nil; request.AcknowledgedRemoval(x.Op) {
+		w.purge, w.without = x.Index, before
 	}
 }
 
@@ -116,16 +119,16 @@ func (p *Partition) LateErasures(order *search.Order) (count int) {
 	}
 	var purges, appends []*operation.Op
 	for i := range p.Ops {
-		if o := &p.Ops[i]; o.F == operation.Purge && o.Outcome != operation.NoEffect && !refused(o) {
+		if o := &p.Ops[i]; o.F == operation.Purge && o.Outcome != operation.NoEffect && !request.Refused(o) {
 			purges = append(purges, o)
 		}
 	}
 	for n, t := range order.Taken {
 		o := &p.Ops[p.Steps[t.Step].Op]
-		if o.F == operation.Append && granted(o) {
+		if o.F == operation.Append && request.Granted(o) {
 			appends = append(appends, o)
 		}
-		if o.F != operation.Purge || refused(o) || latest[n+1] == search.Forever {
+		if o.F != operation.Purge || request.Refused(o) || latest[n+1] == search.Forever {
 			continue
 		}
 		var returned int64
@@ -149,14 +152,14 @@ func (p *Partition) LateErasures(order *search.Order) (count int) {
 func (p *Partition) Counts() (checked, unknown, replies int) {
 	for n := range p.Steps {
 		i := p.Steps[n].Op
-		if n > 0 && i == p.Steps[n-1].Op || p.parts[n].isInstant() || p.Ops[i].Ask.OfPoll {
+		if n > 0 && i == p.Steps[n-1].Op || p.Parts[n].IsInstant() || p.Ops[i].Ask.OfPoll {
 			continue
 		}
 		checked++
 		switch o := &p.Ops[i]; {
-		case answered(o) && !o.Unread():
+		case request.Answered(o) && !o.Unread():
 			replies++
-		case o.Outcome != operation.Accepted && p.deadline(i) == search.Forever:
+		case o.Outcome != operation.Accepted && p.Deadline(i) == search.Forever:
 			unknown++
 		}
 	}

@@ -1,11 +1,15 @@
-package broker
+package problem
 
-import "purgelab/model/search"
+import (
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/log"
+	"purgelab/model/search"
+)
 
 // Entries walks a linearization in order, and calls visit for each executed operation and each
 // rollback of the log. It works only for log brokers (Rules.Kind is Log), not for streams or queues.
-func (p *Partition) Entries(order *search.Order, visit func(Entry)) {
-	list := p.log().entryLister(visit)
+func (p *Partition) Entries(order *search.Order, visit func(broker.Entry)) {
+	list := p.log().EntryLister(visit)
 	p.Walk(order, func(step int32, _, after search.State) { list(step, after) })
 }
 
@@ -15,7 +19,7 @@ func (p *Partition) Entries(order *search.Order, visit func(Entry)) {
 //
 // The result omits is true if the order leaves out an operation that has a reply. Chain works only
 // for log brokers (Rules.Kind is Log).
-func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err error) {
+func (p *Partition) Chain(order []broker.Entry) (ordered *Partition, omits bool, err error) {
 	h, omits, err := p.log().Chain(order)
 	if err != nil {
 		return nil, false, err
@@ -23,4 +27,4 @@ func (p *Partition) Chain(order []Entry) (ordered *Partition, omits bool, err er
 	return &Partition{History: h}, omits, nil
 }
 
-func (p *Partition) log() *logModel { return p.machine.(*logModel) }
+func (p *Partition) log() *log.Model { return p.Machine.(*log.Model) }

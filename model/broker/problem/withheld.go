@@ -1,9 +1,13 @@
-package broker
+package problem
 
 import (
 	"cmp"
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -12,25 +16,25 @@ import (
 // positions that would contradict it. This file finds the messages that a broker could have lost behind such polls.
 
 // retained returns the acknowledged messages that no request may have removed.
-func (p *Partition) retained() []*message {
+func (p *Partition) retained() []*machine.Message {
 	if p.retainedMessages != nil {
 		return p.retainedMessages
 	}
-	removals := p.effectiveByCall(func(o *operation.Op) bool { return o.Removes() && !refused(o) })
-	p.retainedMessages = []*message{}
-	delivered := map[*message]bool{} // a client acks or naks only what it has got, even if the history lacks that reply
-	for _, i := range p.effectiveByCall(func(o *operation.Op) bool { return o.F == operation.Settle || o.F == operation.Return }) {
-		for _, m := range p.of[i] {
-			delivered[m] = len(m.readers) == 0
+	removals := p.EffectiveByCall(func(o *operation.Op) bool { return o.Removes() && !request.Refused(o) })
+	p.retainedMessages = []*machine.Message{}
+	delivered := map[*machine.Message]bool{} // a client acks or naks only what it has got, even if the history lacks that reply
+	for _, i := range p.EffectiveByCall(func(o *operation.Op) bool { return o.F == operation.Settle || o.F == operation.Return }) {
+		for _, m := range p.MessagesOf[i] {
+			delivered[m] = len(m.Readers) == 0
 		}
 	}
-	for _, m := range p.all {
-		if m.append == noOp || !granted(&p.Ops[m.append]) || m.shared || m.recurs || p.rollsBack || m.stored < p.RemovedBefore || delivered[m] {
+	for _, m := range p.Messages {
+		if m.AppendedBy == machine.NoOp || !request.Granted(&p.Ops[m.AppendedBy]) || m.Shared || m.Recurs || p.RollsBack || m.Stored < p.RemovedBefore || delivered[m] {
 			continue
 		}
 		removed := false
 		for n := len(removals) - 1; n >= 0 && !removed; n-- {
-			removed = removals[n] != m.append && p.mayRemove(&p.Ops[removals[n]], m)
+			removed = removals[n] != m.AppendedBy && p.mayRemove(&p.Ops[removals[n]], m)
 		}
 		if !removed {
 			p.retainedMessages = append(p.retainedMessages, m)
@@ -41,29 +45,29 @@ func (p *Partition) retained() []*message {
 
 // mayRemove reports whether a removal can have selected m. A late purge could explain the loss of any message
 // that was sent after its acknowledgement, so it does not count for those.
-func (p *Partition) mayRemove(removal *operation.Op, m *message) bool {
+func (p *Partition) mayRemove(removal *operation.Op, m *machine.Message) bool {
 	over := min(removal.Return, removal.Under().Fence)
-	switch at := offsetOf(removal.Ask.At); {
-	case over < p.Ops[m.append].Call, removal.F == operation.Purge && !Matches(removal.Ask.Subject, m.subject):
+	switch at := offsets.Of(removal.Ask.At); {
+	case over < p.Ops[m.AppendedBy].Call, removal.F == operation.Purge && !broker.Matches(removal.Ask.Subject, m.Subject):
 		return false
-	case deletesAll(removal) || m.at == unknown || at == 0 && p.Kind == Stream:
+	case request.DeletesAll(removal) || m.At == offsets.Unknown || at == 0 && p.Kind == broker.Stream:
 		return true
 	case removal.DeletesMessage():
-		return m.at == at
+		return m.At == at
 	default:
-		return m.at < at
+		return m.At < at
 	}
 }
 
 // asksFor reports whether a poll that was sent after the acknowledgement of m may have selected it.
-func (p *Partition) asksFor(poll *operation.Op, m *message) bool {
+func (p *Partition) asksFor(poll *operation.Op, m *machine.Message) bool {
 	switch {
-	case poll.Call <= m.stored, p.Kind == Stream && !Matches(poll.Ask.Subject, m.subject):
+	case poll.Call <= m.Stored, p.Kind == broker.Stream && !broker.Matches(poll.Ask.Subject, m.Subject):
 		return false
 	case poll.Ask.Strategy == op.AtOffset:
-		return m.at == unknown || m.at >= offsetOf(poll.Ask.At)
+		return m.At == offsets.Unknown || m.At >= offsets.Of(poll.Ask.At)
 	case poll.Ask.Strategy == op.AtTimestamp:
-		return m.timestamp == unknown || m.timestamp >= p.stamp(poll.Ask.Timestamp)
+		return m.Timestamp == offsets.Unknown || m.Timestamp >= p.Stamp(poll.Ask.Timestamp)
 	}
 	return true
 }
@@ -86,11 +90,11 @@ func (p *Partition) AwaitedBy(poll *operation.Op) (awaited []Awaited) {
 		}
 		poll = &p.Ops[i]
 	}
-	asked := slices.DeleteFunc(slices.Clone(p.retained()), func(m *message) bool { return !p.asksFor(poll, m) })
-	slices.SortStableFunc(asked, func(a, b *message) int { return cmp.Compare(a.at, b.at) })
+	asked := slices.DeleteFunc(slices.Clone(p.retained()), func(m *machine.Message) bool { return !p.asksFor(poll, m) })
+	slices.SortStableFunc(asked, func(a, b *machine.Message) int { return cmp.Compare(a.At, b.At) })
 	for _, m := range asked {
-		a := Awaited{Payload: m.payload, HasPosition: m.at != unknown, Stored: m.stored}
-		for _, i := range m.readers {
+		a := Awaited{Payload: m.Payload, HasPosition: m.At != offsets.Unknown, Stored: m.Stored}
+		for _, i := range m.Readers {
 			a.LastRead = max(a.LastRead, p.Ops[i].Return)
 		}
 		awaited = append(awaited, a)
@@ -98,15 +102,15 @@ func (p *Partition) AwaitedBy(poll *operation.Op) (awaited []Awaited) {
 	return awaited
 }
 
-func anyMessage(*message) bool { return true }
+func anyMessage(*machine.Message) bool { return true }
 
 // unreturned returns a selected message of retained that no poll returned, although one of the given polls asks for it.
-func (p *Partition) unreturned(polls []int32, selects func(*message) bool) *message {
+func (p *Partition) unreturned(polls []int32, selects func(*machine.Message) bool) *machine.Message {
 	if len(polls) == 0 {
 		return nil
 	}
 	for _, m := range p.retained() {
-		if len(m.readers) == 0 && selects(m) && slices.ContainsFunc(polls, func(i int32) bool { return p.asksFor(&p.Ops[i], m) }) {
+		if len(m.Readers) == 0 && selects(m) && slices.ContainsFunc(polls, func(i int32) bool { return p.asksFor(&p.Ops[i], m) }) {
 			return m
 		}
 	}
@@ -115,7 +119,7 @@ func (p *Partition) unreturned(polls []int32, selects func(*message) bool) *mess
 
 // withheld returns a selected message that the given empty polls may show to be lost, or nil. Either no poll returned it, or a read
 // by position missed it, and no later poll returned anything that the read had missed.
-func (p *Partition) withheld(polls []int32, selects func(*message) bool) *message {
+func (p *Partition) withheld(polls []int32, selects func(*machine.Message) bool) *machine.Message {
 	if m := p.unreturned(polls, selects); m != nil {
 		return m
 	}
@@ -129,12 +133,12 @@ func (p *Partition) withheld(polls []int32, selects func(*message) bool) *messag
 	return nil
 }
 
-func (p *Partition) missedForGood(poll *operation.Op) (first *message) {
+func (p *Partition) missedForGood(poll *operation.Op) (first *machine.Message) {
 	for _, m := range slices.Backward(p.retained()) {
 		if !p.asksFor(poll, m) {
 			continue
 		}
-		if first = m; slices.ContainsFunc(m.readers, func(i int32) bool { return p.Ops[i].Return > poll.Call }) {
+		if first = m; slices.ContainsFunc(m.Readers, func(i int32) bool { return p.Ops[i].Return > poll.Call }) {
 			return nil
 		}
 	}
@@ -142,22 +146,22 @@ func (p *Partition) missedForGood(poll *operation.Op) (first *message) {
 }
 
 // withheldUnder returns a message that the polls which an allowance excuses may show to be lost, or nil.
-func (p *Partition) withheldUnder(excused []int32) *message {
+func (p *Partition) withheldUnder(excused []int32) *machine.Message {
 	empty := slices.DeleteFunc(slices.Clone(excused), func(i int32) bool { return !returnsNothing(&p.Ops[i]) })
 	if len(empty) == 0 || !p.AcceptedPurges {
 		return p.withheld(empty, anyMessage)
 	}
 	// The allowance also lets a late purge wait for later messages. That is credible only if a poll returns one afterwards.
 	var lastRead int64
-	for o := range p.operations {
+	for o := range p.Operations {
 		if len(o.Answer.Records) > 0 {
 			lastRead = max(lastRead, o.Return)
 		}
 	}
-	return p.withheld(p.effectiveByCall(returnsNothing), func(m *message) bool { return m.stored > lastRead })
+	return p.withheld(p.EffectiveByCall(returnsNothing), func(m *machine.Message) bool { return m.Stored > lastRead })
 }
 
 // returnsNothing reports whether a poll was empty or refused.
 func returnsNothing(o *operation.Op) bool {
-	return isEmptyPoll(o) || o.F == operation.Poll && refused(o)
+	return request.IsEmptyPoll(o) || o.F == operation.Poll && request.Refused(o)
 }

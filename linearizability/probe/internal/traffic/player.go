@@ -10,6 +10,7 @@ import (
 
 	"purgelab/linearizability/probe/internal/adapter"
 	"purgelab/model/broker"
+	"purgelab/model/broker/problem"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -198,7 +199,7 @@ func (p *Player) removed() (messages []message) {
 	if rules.Holes = rules.Opaque || rules.Cursors; p.uncertain || rules.Kind == broker.Queue {
 		return nil
 	}
-	contents, ok := broker.Execute(rules, p.writes)
+	contents, ok := problem.Execute(rules, p.writes)
 	stored := map[op.Payload]bool{}
 	for _, m := range contents.Stored {
 		stored[m.Payload] = true

@@ -1,4 +1,4 @@
-package broker
+package log
 
 import (
 	"cmp"
@@ -6,13 +6,17 @@ import (
 	"slices"
 	"sort"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
 // bookmark is the last offset that a consumer has read, or absent.
 type bookmark struct {
-	span
+	offsets.Span
 	// peak is the highest offset from which the consumer has resumed; see blindPoll.
 	peak int64
 	by   int32 // the operation that set it
@@ -34,7 +38,7 @@ const (
 
 // lastRead converts the consumer offset in the request or the reply of o to the last offset read. Some brokers
 // record the next offset to read instead.
-func (m *logModel) lastRead(o *operation.Op, recorded int64) int64 {
+func (m *Model) lastRead(o *operation.Op, recorded int64) int64 {
 	if m.NextOffsetCommits || o.Ask.NextOffset {
 		return recorded - 1
 	}
@@ -44,80 +48,80 @@ func (m *logModel) lastRead(o *operation.Op, recorded int64) int64 {
 // describeBookmark formats b, the possible values of a consumer's stored offset, for a violation
 // report. It prints the last offset read or the next offset to read, whichever the broker itself
 // stores.
-func (m *logModel) describeBookmark(b span) string {
-	if b.hi == absent {
+func (m *Model) describeBookmark(b offsets.Span) string {
+	if b.Hi == absent {
 		return "no bookmark"
 	}
 	shift := int64(0)
-	if m.NextOffsetCommits || m.any(func(o *operation.Op) bool { return o.Ask.NextOffset }) {
+	if m.NextOffsetCommits || m.Any(func(o *operation.Op) bool { return o.Ask.NextOffset }) {
 		shift = 1
 	}
-	if b.lo < 0 && b.hi == infinite {
+	if b.Lo < 0 && b.Hi == offsets.Infinite {
 		return "a bookmark"
 	}
-	return fmt.Sprintf("a bookmark of %s", span{b.lo + shift, b.hi + shift})
+	return fmt.Sprintf("a bookmark of %s", offsets.Span{Lo: b.Lo + shift, Hi: b.Hi + shift})
 }
 
 // bookmarkIn checks a reply against the consumer's stored offset in the model. The argument is the
 // range of stored offsets that would explain the reply. bookmarkIn narrows the model's possible
 // values to that range, and returns false if none is left.
-func (x *logStep) bookmarkIn(shown span) bool {
-	if x.mark.narrow(shown) {
+func (x *logStep) bookmarkIn(shown offsets.Span) bool {
+	if x.mark.Narrow(shown) {
 		return true
 	}
-	if x.violation == nil {
+	if x.Violation == nil {
 		return false
 	}
-	class, cited := FreshSkipped, by(x.mark.by)
+	class, cited := broker.FreshSkipped, machine.By(x.mark.by)
 	switch {
-	case shown.hi < x.mark.lo && x.F == operation.Poll:
-		return x.reject(BookmarkRewound, cited, "%s has %s, and its poll went back to offset %d",
-			operation.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span), shown.hi+1)
-	case shown.hi < x.mark.lo, x.mark.hi == absent && x.mark.by != noOp && x.mark.by != x.model.creation && x.F != operation.Poll:
-		class = BookmarkRewound
-	case x.mark.by != noOp && x.mark.by == x.model.creation && x.F != operation.Poll:
-		class = OldBookmark
-	case x.mark.by == noOp && x.purgeBy != noOp && (x.F != operation.Poll || x.earlierCommit() != noOp):
-		class, cited = OldBookmark, by(x.purgeOfBookmark(), x.earlierCommit())
+	case shown.Hi < x.mark.Lo && x.F == operation.Poll:
+		return x.Reject(broker.BookmarkRewound, cited, "%s has %s, and its poll went back to offset %d",
+			operation.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.Span), shown.Hi+1)
+	case shown.Hi < x.mark.Lo, x.mark.Hi == absent && x.mark.by != machine.NoOp && x.mark.by != x.model.Creation && x.F != operation.Poll:
+		class = broker.BookmarkRewound
+	case x.mark.by != machine.NoOp && x.mark.by == x.model.Creation && x.F != operation.Poll:
+		class = broker.OldBookmark
+	case x.mark.by == machine.NoOp && x.purgeBy != machine.NoOp && (x.F != operation.Poll || x.earlierCommit() != machine.NoOp):
+		class, cited = broker.OldBookmark, machine.By(x.purgeOfBookmark(), x.earlierCommit())
 	case x.F == operation.Poll:
-		if i := seek(x.entries, max(x.mark.hi+1, x.start.hi)); i < len(x.entries) {
+		if i := machine.Seek(x.entries, max(x.mark.Hi+1, x.start.Hi)); i < len(x.entries) {
 			e := x.entries[i]
 			verb := "skipped"
 			if len(x.Answer.Records) == 0 && x.Answer.Position == nil {
 				verb = "did not return"
 			}
-			return x.reject(class, by(x.mark.by, e.append, x.startBy), "%s has %s, and its poll %s %s at offset %d",
-				operation.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span), verb, e.message, e.offset)
+			return x.Reject(class, machine.By(x.mark.by, e.AppendedBy, x.startBy), "%s has %s, and its poll %s %s at offset %d",
+				operation.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.Span), verb, e.Message, e.Offset)
 		}
 	}
-	return x.reject(class, cited, "the reply shows %s for %s, which has %s",
-		x.model.describeBookmark(shown), operation.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.span))
+	return x.Reject(class, cited, "the reply shows %s for %s, which has %s",
+		x.model.describeBookmark(shown), operation.Printable(x.Ask.Key), x.model.describeBookmark(x.mark.Span))
 }
 
 // earlierCommit finds, for a violation report, the latest operation that may have stored the
 // consumer's offset before the most recent purge.
 func (x *logStep) earlierCommit() int32 {
-	found, ops := int32(noOp), x.model.Ops
+	found, ops := int32(machine.NoOp), x.model.Ops
 	for i := range int32(len(ops)) {
 		o := &ops[i]
-		commits := o.F == operation.StoreBookmark && granted(o) || o.Ask.AutoCommit && len(o.Answer.Records) > 0
-		if commits && o.Ask.Key == x.Ask.Key && o.Call < min(x.Call, ops[x.purgeBy].Return) && (found == noOp || o.Call > ops[found].Call) {
+		commits := o.F == operation.StoreBookmark && request.Granted(o) || o.Ask.AutoCommit && len(o.Answer.Records) > 0
+		if commits && o.Ask.Key == x.Ask.Key && o.Call < min(x.Call, ops[x.purgeBy].Return) && (found == machine.NoOp || o.Call > ops[found].Call) {
 			found = i
 		}
 	}
 	return found
 }
 
-func (x *logStep) setBookmark(to span) {
-	x.mark.span, x.mark.by = to, x.index
-	if x.model.tracksPeak[x.key] {
-		x.mark.peak = max(x.mark.peak, to.hi+1)
+func (x *logStep) setBookmark(to offsets.Span) {
+	x.mark.Span, x.mark.by = to, x.Index
+	if x.model.tracksPeak[x.Key] {
+		x.mark.peak = max(x.mark.peak, to.Hi+1)
 	}
 }
 
 // commit applies a poll's auto-commit, which never lowers the consumer's stored offset.
-func (x *logStep) commit(last span) {
-	if last.raise(x.mark.span); last != x.mark.span {
+func (x *logStep) commit(last offsets.Span) {
+	if last.Raise(x.mark.Span); last != x.mark.Span {
 		x.setBookmark(last)
 	}
 }
@@ -126,16 +130,16 @@ func (x *logStep) commit(last span) {
 // read. If a purge has removed the poll's last message in between, nothing is committed.
 func (x *logStep) lateCommit() bool {
 	if i := x.locate(len(x.Answer.Records) - 1); i >= 0 {
-		x.commit(exactly(x.entries[i].offset))
+		x.commit(offsets.Exactly(x.entries[i].Offset))
 	}
 	return true
 }
 
 // lowering returns the periods in which some request may lower a consumer's bookmark.
-func (m *logModel) lowering(key string) activity {
+func (m *Model) lowering(key string) machine.Activity {
 	a, known := m.lowerings[key]
 	if !known {
-		a = m.activityOf(func(o *operation.Op) bool {
+		a = m.ActivityOf(func(o *operation.Op) bool {
 			return o.Ask.Key == key && (o.F == operation.StoreBookmark || o.F == operation.DeleteBookmark)
 		})
 		m.lowerings[key] = a
@@ -147,26 +151,26 @@ func (m *logModel) lowering(key string) activity {
 // as an auto-commit, can take effect. The broker applies writes in FIFO order. The deadline is
 // therefore the first acknowledgement of a write that was sent after o returned, or else the end of
 // the history.
-func (m *logModel) queuedUntil(o *operation.Op) int64 {
+func (m *Model) queuedUntil(o *operation.Op) int64 {
 	if m.writes == nil {
 		var end int64
 		for i := range m.Ops {
 			w := &m.Ops[i]
-			if !answered(w) {
+			if !request.Answered(w) {
 				continue
 			}
 			end = max(end, w.Return)
-			if granted(w) && (w.F == operation.Append || w.F == operation.StoreBookmark || w.F == operation.DeleteBookmark) {
-				m.writes = append(m.writes, span{w.Call, w.Return})
+			if request.Granted(w) && (w.F == operation.Append || w.F == operation.StoreBookmark || w.F == operation.DeleteBookmark) {
+				m.writes = append(m.writes, offsets.Span{Lo: w.Call, Hi: w.Return})
 			}
 		}
-		m.writes = append(m.writes, span{infinite, end})
-		slices.SortFunc(m.writes, func(a, b span) int { return cmp.Compare(a.lo, b.lo) })
+		m.writes = append(m.writes, offsets.Span{Lo: offsets.Infinite, Hi: end})
+		slices.SortFunc(m.writes, func(a, b offsets.Span) int { return cmp.Compare(a.Lo, b.Lo) })
 		for i := len(m.writes) - 2; i >= 0; i-- {
-			m.writes[i].hi = min(m.writes[i].hi, m.writes[i+1].hi)
+			m.writes[i].Hi = min(m.writes[i].Hi, m.writes[i+1].Hi)
 		}
 	}
-	return m.writes[sort.Search(len(m.writes)-1, func(i int) bool { return m.writes[i].lo > o.Return })].hi
+	return m.writes[sort.Search(len(m.writes)-1, func(i int) bool { return m.writes[i].Lo > o.Return })].Hi
 }
 
 func (x *logStep) storeBookmark() bool {
@@ -174,36 +178,36 @@ func (x *logStep) storeBookmark() bool {
 	switch {
 	case x.model.UncheckedCommits:
 	case x.Ask.At.Offset < 0:
-		return x.reject(WrongAcceptance, by(), "bookmark %s was stored, but no offset is negative", x.Ask.At)
+		return x.Reject(broker.WrongAcceptance, machine.By(), "bookmark %s was stored, but no offset is negative", x.Ask.At)
 	case !x.reaches(at + 1):
-		return x.reject(WrongAcceptance, by(x.endBy), "bookmark %s was stored, but the log ends at %d", x.Ask.At, x.end)
+		return x.Reject(broker.WrongAcceptance, machine.By(x.endBy), "bookmark %s was stored, but the log ends at %d", x.Ask.At, x.end)
 	}
-	x.setBookmark(exactly(max(at, absent)))
+	x.setBookmark(offsets.Exactly(max(at, absent)))
 	return true
 }
 
 func (x *logStep) getBookmark() bool {
 	switch {
-	case notFound(x.Op):
-		return x.bookmarkIn(exactly(absent))
+	case request.NotFound(x.Op):
+		return x.bookmarkIn(offsets.Exactly(absent))
 	case x.Answer.Position == nil:
-		return x.bookmarkIn(atLeast(absent + 1))
+		return x.bookmarkIn(offsets.AtLeast(absent + 1))
 	}
 	at := x.model.lastRead(x.Op, x.Answer.Position.Offset)
 	commitsIt := func(o *operation.Op) bool {
 		return o.F == operation.StoreBookmark && o.Ask.Key == x.Ask.Key && x.model.lastRead(o, o.Ask.At.Offset) == at
 	}
-	if at < absent && x.model.any(commitsIt) { // Kafka returns a negative commit as it got it, and its clients take that for none
+	if at < absent && x.model.Any(commitsIt) { // Kafka returns a negative commit as it got it, and its clients take that for none
 		at = absent
 	}
-	return x.bookmarkIn(exactly(at))
+	return x.bookmarkIn(offsets.Exactly(at))
 }
 
 func (x *logStep) deleteBookmark() bool {
-	if !x.model.UncheckedCommits && !x.bookmarkIn(atLeast(absent+1)) {
+	if !x.model.UncheckedCommits && !x.bookmarkIn(offsets.AtLeast(absent+1)) {
 		return false
 	}
-	x.setBookmark(exactly(absent))
+	x.setBookmark(offsets.Exactly(absent))
 	return true
 }
 
@@ -211,27 +215,27 @@ func (x *logStep) deleteBookmark() bool {
 // selects the side to test: below the start or beyond the end. The model tracks a range of possible
 // values for each offset, and this call narrows the ranges to those that fit.
 func (x *logStep) bookmarkOutOfRange() bool {
-	if x.variant == aboveEnd {
-		return x.mark.narrow(atLeast(x.end))
+	if x.Variant == aboveEnd {
+		return x.mark.Narrow(offsets.AtLeast(x.end))
 	}
-	return x.variant == belowStart && x.mark.narrow(span{absent + 1, max(x.start.hi, x.unsure) - 2}) && x.startFits(atLeast(x.mark.lo+2))
+	return x.Variant == belowStart && x.mark.Narrow(offsets.Span{Lo: absent + 1, Hi: max(x.start.Hi, x.unsure) - 2}) && x.startFits(offsets.AtLeast(x.mark.Lo+2))
 }
 
 // resumesIn reports whether a consumer's poll can start at one of the offsets in the given span. A
 // poll starts after the consumer's stored offset. If that is missing or out of range, the reset
 // policy applies, as with Kafka's auto.offset.reset.
-func (x *logStep) resumesIn(from span) bool {
+func (x *logStep) resumesIn(from offsets.Span) bool {
 	switch {
-	case x.variant == inRange:
-		return x.bookmarkIn(span{from.lo - 1, from.hi - 1}) && x.startIn(atMost(x.mark.hi+1))
-	case x.variant == noBookmark:
+	case x.Variant == inRange:
+		return x.bookmarkIn(offsets.Span{Lo: from.Lo - 1, Hi: from.Hi - 1}) && x.startIn(offsets.AtMost(x.mark.Hi+1))
+	case x.Variant == noBookmark:
 		// A Kafka consumer without a commit also follows its reset policy.
 		atEnd := x.model.UncheckedCommits && x.Ask.Reset == op.Latest && len(x.Answer.Records) == 0
-		return x.mark.narrow(exactly(absent)) && (atEnd || x.startFits(from))
+		return x.mark.Narrow(offsets.Exactly(absent)) && (atEnd || x.startFits(from))
 	case !x.bookmarkOutOfRange():
 		return false
 	case x.Ask.Reset == op.Latest:
-		return len(x.Answer.Records) == 0 && from.hi >= x.end
+		return len(x.Answer.Records) == 0 && from.Hi >= x.end
 	}
 	return x.Ask.Reset == op.Earliest && x.startFits(from)
 }
@@ -241,41 +245,41 @@ func (x *logStep) resumesIn(from span) bool {
 // 0, the poll got a reply and read nothing. With x.variant 1, it read messages and committed the last
 // one's offset.
 func (x *logStep) blindPoll() bool {
-	if x.variant != 1 {
-		return x.variant == 0 && answered(x.Op)
+	if x.Variant != 1 {
+		return x.Variant == 0 && request.Answered(x.Op)
 	}
-	from, wanted := span{x.start.lo, max(x.start.hi, x.unsure)}, int64(limit(x.Op))
+	from, wanted := offsets.Span{Lo: x.start.Lo, Hi: max(x.start.Hi, x.unsure)}, int64(request.Limit(x.Op))
 	switch x.Ask.Strategy {
 	case op.Next:
-		if x.Ask.Reset != op.Earliest && x.mark.lo > absent && x.mark.hi+1 < x.start.lo {
+		if x.Ask.Reset != op.Earliest && x.mark.Lo > absent && x.mark.Hi+1 < x.start.Lo {
 			return false
 		}
-		from.raise(span{x.mark.lo + 1, x.mark.hi + 1})
+		from.Raise(offsets.Span{Lo: x.mark.Lo + 1, Hi: x.mark.Hi + 1})
 		if x.model.SplitAutoCommit {
 			// The read may precede the commit by any time, and so begin at an earlier bookmark.
-			from.hi = max(from.hi, x.mark.peak)
+			from.Hi = max(from.Hi, x.mark.peak)
 		}
 	case op.AtOffset:
-		from = exactly(x.Ask.At.Offset)
-		if !x.names(x.Ask.At) || !x.startFits(atMost(from.lo)) {
+		from = offsets.Exactly(x.Ask.At.Offset)
+		if !x.names(x.Ask.At) || !x.startFits(offsets.AtMost(from.Lo)) {
 			return false
 		}
 	case op.Last:
-		from.raise(exactly(x.lowestEquivalent(x.end) - wanted))
+		from.Raise(offsets.Exactly(x.lowestEquivalent(x.end) - wanted))
 	case op.AtTimestamp:
-		from.raise(x.offsetAtTime())
+		from.Raise(x.offsetAtTime())
 	}
-	if x.remaining(from.lo) <= 0 {
+	if x.remaining(from.Lo) <= 0 {
 		return false
 	}
-	last := span{x.lastOf(from.lo, wanted), x.lastOf(from.hi, wanted)}
+	last := offsets.Span{Lo: x.lastOf(from.Lo, wanted), Hi: x.lastOf(from.Hi, wanted)}
 	switch {
-	case x.model.compacts():
-		last = span{from.lo, x.end - 1}
+	case x.model.Compacts():
+		last = offsets.Span{Lo: from.Lo, Hi: x.end - 1}
 	case x.model.SplitAutoCommit:
-		last.lo = absent // the commit may not have been applied yet
+		last.Lo = absent // the commit may not have been applied yet
 	case x.model.ShortPolls || x.Ask.Max == nil:
-		last.lo = from.lo
+		last.Lo = from.Lo
 	}
 	x.commit(last)
 	return true
@@ -287,5 +291,5 @@ func (x *logStep) lastOf(from, n int64) int64 {
 	if !x.model.Holes {
 		return min(from+n, x.end) - 1
 	}
-	return x.entries[min(seek(x.entries, from)+max(int(n), 1), len(x.entries))-1].offset
+	return x.entries[min(machine.Seek(x.entries, from)+max(int(n), 1), len(x.entries))-1].Offset
 }

@@ -1,8 +1,10 @@
-package broker
+package log
 
 import (
 	"slices"
 
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -15,28 +17,28 @@ import (
 // hides the messages that compaction may have removed, except those in the reply, and then calls
 // read to do the check.
 func (x *logStep) readCompacted(read func() bool) bool {
-	if !x.model.compacts() {
+	if !x.model.Compacts() {
 		return read()
 	}
 	all, readable := x.entries, x.entries
-	if !x.model.stale(x.Op) {
-		readable = all[seek(all, x.start.lo):]
+	if !x.model.Stale(x.Op) {
+		readable = all[machine.Seek(all, x.start.Lo):]
 	}
-	shown := map[int64]bool{offsetOf(x.Answer.Position): x.F == operation.ListOffsets}
-	for _, m := range x.model.of[x.index] {
-		shown[m.at] = true
+	shown := map[int64]bool{offsets.Of(x.Answer.Position): x.F == operation.ListOffsets}
+	for _, m := range x.model.MessagesOf[x.Index] {
+		shown[m.At] = true
 	}
 	for k := range x.Answer.Records {
-		shown[x.model.recordOffset(x.Op, k)] = true
+		shown[x.model.RecordOffset(x.Op, k)] = true
 	}
-	absent := slices.DeleteFunc(x.model.superseded(readable), func(e entry) bool { return shown[e.offset] })
+	absent := slices.DeleteFunc(x.model.Superseded(readable), func(e machine.Entry) bool { return shown[e.Offset] })
 	x.entries = withoutEntries(readable, absent)
 	ok := read()
 	passed := x.passed()
-	absent = slices.DeleteFunc(absent, func(e entry) bool { return e.offset < passed.lo || e.offset > passed.hi })
+	absent = slices.DeleteFunc(absent, func(e machine.Entry) bool { return e.Offset < passed.Lo || e.Offset > passed.Hi })
 	x.entries = withoutEntries(all, absent)
 	for _, e := range absent {
-		x.content -= e.hash()
+		x.content -= e.Hash()
 	}
 	return ok
 }
@@ -46,24 +48,24 @@ func (x *logStep) readCompacted(read func() bool) bool {
 //
 // Each replica compacts independently. The range is therefore empty if reads may come from different
 // replicas.
-func (x *logStep) passed() span {
+func (x *logStep) passed() offsets.Span {
 	n := len(x.Answer.Records)
 	if n == 0 || x.model.UndoneCuts || x.model.StaleReads {
-		return span{0, -1}
+		return offsets.Span{Lo: 0, Hi: -1}
 	}
-	s := span{x.model.recordOffset(x.Op, 0), x.model.recordOffset(x.Op, n-1)}
+	s := offsets.Span{Lo: x.model.RecordOffset(x.Op, 0), Hi: x.model.RecordOffset(x.Op, n-1)}
 	if x.Ask.Strategy == op.AtOffset {
-		s.lo = x.Ask.At.Offset
+		s.Lo = x.Ask.At.Offset
 	}
 	return s
 }
 
 // withoutEntries removes some entries, which are sorted newest first, from an immutable list.
-func withoutEntries(entries, removed []entry) []entry {
+func withoutEntries(entries, removed []machine.Entry) []machine.Entry {
 	if len(removed) == 0 {
 		return entries
 	}
-	out := make([]entry, 0, len(entries)-len(removed))
+	out := make([]machine.Entry, 0, len(entries)-len(removed))
 	for _, e := range entries {
 		if n := len(removed) - 1; n >= 0 && removed[n] == e {
 			removed = removed[:n]
@@ -74,14 +76,14 @@ func withoutEntries(entries, removed []entry) []entry {
 	return out
 }
 
-// compactedBy returns the index of an earlier poll that skipped message m, or noOp if there is none.
+// compactedBy returns the index of an earlier poll that skipped message m, or NoOp if there is none.
 // Such a poll shows that compaction had removed m. Only violation reports use the result.
-func (x *logStep) compactedBy(m *message) int32 {
+func (x *logStep) compactedBy(m *machine.Message) int32 {
 	for i := range int32(len(x.model.Ops)) {
-		earlier := logStep{execution: execution{Op: &x.model.Ops[i]}, logState: logState{model: x.model}}
-		if s := earlier.passed(); earlier.Call < x.Return && s.lo <= m.at && m.at <= s.hi && !slices.Contains(x.model.of[i], m) {
+		earlier := logStep{Execution: machine.Execution{Op: &x.model.Ops[i]}, logState: logState{model: x.model}}
+		if s := earlier.passed(); earlier.Call < x.Return && s.Lo <= m.At && m.At <= s.Hi && !slices.Contains(x.model.MessagesOf[i], m) {
 			return i
 		}
 	}
-	return noOp
+	return machine.NoOp
 }

@@ -1,67 +1,71 @@
-package broker
+package log
 
 import (
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
 // Contents implements machine.Model.
-func (m *logModel) Contents(from search.State) (stored []entry, end int64) {
+func (m *Model) Contents(from search.State) (stored []machine.Entry, end int64) {
 	s := from.(*logState)
-	return s.entries[seek(s.entries, s.start.lo):], s.end
+	return s.entries[machine.Seek(s.entries, s.start.Lo):], s.end
 }
 
 // InitialEnd implements machine.Model.
-func (m *logModel) InitialEnd(s search.State) (operation.Position, bool) {
+func (m *Model) InitialEnd(s search.State) (operation.Position, bool) {
 	end := s.(*logState).end
-	return m.position(end), end > 0
+	return m.Position(end), end > 0
 }
 
 // Expired implements machine.Model.
-func (m *logModel) Expired(before, after search.State) bool {
+func (m *Model) Expired(before, after search.State) bool {
 	s, next := before.(*logState), after.(*logState)
-	return next.start.lo > s.start.lo && next.start.lo <= s.expirable || len(next.entries) < len(s.entries)
+	return next.start.Lo > s.start.Lo && next.start.Lo <= s.expirable || len(next.entries) < len(s.entries)
 }
 
 // Floating implements machine.Model.
-func (m *logModel) Floating(o *operation.Op) (phase, bool) {
-	return primary, isRead(o) && (o.F == operation.Poll || o.Answer.Position != nil || o.Answer.Found != nil)
+func (m *Model) Floating(o *operation.Op) (machine.Phase, bool) {
+	return machine.Primary, request.IsRead(o) && (o.F == operation.Poll || o.Answer.Position != nil || o.Answer.Found != nil)
 }
 
 // NewExcuser implements machine.Model.
-func (m *logModel) NewExcuser(initial search.State) Excuser {
+func (m *Model) NewExcuser(initial search.State) machine.Excuser {
 	w := &excuser{model: m, initialEnd: initial.(*logState).end}
 	return w.excuse
 }
 
 // excuser finds the steps at which a deletion is undone, or retention moves the start.
 type excuser struct {
-	model      *logModel
+	model      *Model
 	initialEnd int64
 	cutSeen    int64 // the cutoff of the latest deletion of unknown outcome that a reply showed
 }
 
-func (w *excuser) excuse(x execution, before, after search.State, _ int64) Allowance {
+func (w *excuser) excuse(x machine.Execution, before, after search.State, _ int64) broker.Allowance {
 	s := before.(*logState)
-	if s.unsure > s.start.lo && w.undoes(x, s) {
-		return UndoneCuts
+	if s.unsure > s.start.Lo && w.undoes(x, s) {
+		return broker.UndoneCuts
 	}
-	if start := after.(*logState).start.lo; !x.Removes() && start > s.start.lo && start > w.initialEnd {
-		return Retention
+	if start := after.(*logState).start.Lo; !x.Removes() && start > s.start.Lo && start > w.initialEnd {
+		return broker.Retention
 	}
 	return ""
 }
 
 // undoes reports whether operation x shows that deleted records have come back. That is so if an
 // earlier reply showed them as deleted, and x's reply is possible only if they still exist.
-func (w *excuser) undoes(x execution, s *logState) bool {
+func (w *excuser) undoes(x machine.Execution, s *logState) bool {
 	other := *s
-	if other.unsure = 0; len(w.model.apply(&other, x, nil)) == 0 {
+	if other.unsure = 0; len(w.model.Apply(&other, x, nil)) == 0 {
 		w.cutSeen = s.unsure
 		return false
 	}
-	other.start.raise(exactly(s.unsure))
-	return w.cutSeen == s.unsure && len(w.model.apply(&other, x, nil)) == 0
+	other.start.Raise(offsets.Exactly(s.unsure))
+	return w.cutSeen == s.unsure && len(w.model.Apply(&other, x, nil)) == 0
 }
 
 // SameContents reports whether two log states have the same start and end offsets and, if replies

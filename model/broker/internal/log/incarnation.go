@@ -1,4 +1,4 @@
-package broker
+package log
 
 import (
 	"cmp"
@@ -6,6 +6,9 @@ import (
 	"math"
 	"slices"
 
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
@@ -21,7 +24,7 @@ import (
 //
 // That log is normally one of the previous incarnation. An operator can force an incarnation
 // when no such log is left. It then continues from the log of an older incarnation, so that
-// incarnations form a tree, or from no log at all. log_rollback.go executes the steps.
+// incarnations form a tree, or from no log at all. rollback.go executes the steps.
 //
 // The model has three gaps:
 //
@@ -59,13 +62,13 @@ func (s *succession) beginsEmpty() bool {
 }
 
 // shownIncarnation returns the incarnation on whose log o took effect, or 0 if the history does not say.
-func (m *logModel) shownIncarnation(o *operation.Op) op.Incarnation {
+func (m *Model) shownIncarnation(o *operation.Op) op.Incarnation {
 	switch {
-	case !answered(o):
+	case !request.Answered(o):
 		return 0
-	case o.F == operation.NewIncarnation && granted(o):
+	case o.F == operation.NewIncarnation && request.Granted(o):
 		return o.Answer.Agreed.Incarnation
-	case showsPosition(o) && isTagged(o.Answer.Position):
+	case request.ShowsPosition(o) && offsets.IsTagged(o.Answer.Position):
 		return o.Answer.Position.Incarnation
 	case o.Answer.Code == op.StaleIncarnation || o.F == operation.Purge && m.Restarts:
 		return 0
@@ -75,15 +78,15 @@ func (m *logModel) shownIncarnation(o *operation.Op) op.Incarnation {
 
 // findIncarnations scans the history for the operations that successfully started a new incarnation
 // of the partition. It also determines the partition's incarnation at the start of the history.
-func (m *logModel) findIncarnations() {
-	m.born, m.bornBy = 1, noOp
+func (m *Model) findIncarnations() {
+	m.born, m.bornBy = 1, machine.NoOp
 	for i := range int32(len(m.Ops)) {
 		o := &m.Ops[i]
-		if o.F == operation.NewIncarnation && granted(o) {
+		if o.F == operation.NewIncarnation && request.Granted(o) {
 			m.successions = append(m.successions, succession{Op: o, index: i})
-			m.newIncarnations = append(m.newIncarnations, o)
+			m.NewIncarnations = append(m.NewIncarnations, o)
 		}
-		if shown := m.shownIncarnation(o); shown != 0 && (m.bornBy == noOp || o.Return < m.Ops[m.bornBy].Return) {
+		if shown := m.shownIncarnation(o); shown != 0 && (m.bornBy == machine.NoOp || o.Return < m.Ops[m.bornBy].Return) {
 			m.born, m.bornBy = shown, i
 		}
 	}
@@ -105,7 +108,7 @@ func (m *logModel) findIncarnations() {
 }
 
 // findSources determines the log from which each new incarnation continues.
-func (m *logModel) findSources() {
+func (m *Model) findSources() {
 	for n := range m.successions {
 		s, previous := &m.successions[n], era(2*n)
 		if s.source = previous; !s.forced() {
@@ -130,8 +133,8 @@ func (m *logModel) findSources() {
 }
 
 // omitsIncarnation reports whether a reply names an incarnation whose start the history lacks.
-func (m *logModel) omitsIncarnation() bool {
-	return m.any(func(o *operation.Op) bool {
+func (m *Model) omitsIncarnation() bool {
+	return m.Any(func(o *operation.Op) bool {
 		shown := m.shownIncarnation(o)
 		_, known := m.eraOf(shown)
 		return shown != 0 && !known
@@ -141,7 +144,7 @@ func (m *logModel) omitsIncarnation() bool {
 // eraOf returns the number of the period in which incarnation i serves clients, and whether the
 // history has that period. Periods of service have even numbers, and the recoveries between them
 // have odd numbers.
-func (m *logModel) eraOf(i op.Incarnation) (era, bool) {
+func (m *Model) eraOf(i op.Incarnation) (era, bool) {
 	if len(m.successions) == 0 || i == m.born {
 		return 0, true
 	}
@@ -150,7 +153,7 @@ func (m *logModel) eraOf(i op.Incarnation) (era, bool) {
 }
 
 // incarnationOf returns the incarnation whose log the partition has in era e.
-func (m *logModel) incarnationOf(e era) op.Incarnation {
+func (m *Model) incarnationOf(e era) op.Incarnation {
 	switch {
 	case e.recovering():
 		return m.successions[e/2].Answer.Agreed.Incarnation
@@ -172,7 +175,7 @@ func (s *logState) serving() era {
 
 // lastRecovery returns the last era before limit in which the partition continues from a log of
 // era e. That is e itself if no incarnation does.
-func (m *logModel) lastRecovery(e, limit era) era {
+func (m *Model) lastRecovery(e, limit era) era {
 	for n, s := range slices.Backward(m.successions) {
 		if recovery := era(2*n + 1); s.source == e && recovery < limit {
 			return recovery
@@ -182,7 +185,7 @@ func (m *logModel) lastRecovery(e, limit era) era {
 }
 
 // incarnationBy returns the index of the operation that started the partition's current incarnation.
-// For the first incarnation, it returns an operation whose reply shows its number, or noOp if there
+// For the first incarnation, it returns an operation whose reply shows its number, or NoOp if there
 // is none. Violation reports cite that operation.
 func (s *logState) incarnationBy() int32 {
 	if e := s.serving(); e > 0 {
@@ -209,7 +212,7 @@ func (s *logState) survives(at *operation.Position) bool {
 	return true
 }
 
-func (m *logModel) addSuccessions() {
+func (m *Model) addSuccessions() {
 	for n := range m.successions {
 		s, e := &m.successions[n], era(2*n)
 		a := &s.Answer
@@ -221,30 +224,30 @@ func (m *logModel) addSuccessions() {
 		step := search.Step{Op: s.index, Call: m.earliestDivergence(s), Return: s.Return, Flags: search.Barrier}
 		m.between(&step, agreed, latest)
 		s.diverge = step
-		step.After = m.push(step, part{phase: diverge})
+		step.After = m.Push(step, machine.Part{Phase: machine.Diverge})
 
 		step.Call, step.Flags = s.Call, 0
 		if s.source < e {
 			agreed = e.first()
 		}
 		m.between(&step, agreed, e.last())
-		step.After = m.push(step, part{phase: rewind})
+		step.After = m.Push(step, machine.Part{Phase: machine.Rewind})
 
 		step.Flags = search.Barrier
 		m.between(&step, (e+1).at(g, *a.End, *a.Start), (e+1).at(g, *a.End, *a.Start))
-		m.push(step, part{})
+		m.Push(step, machine.Part{})
 	}
 }
 
 // earliestDivergence returns the earliest time from which writes may have been lost when the
 // partition restarted as the new incarnation s. The durability policy forbids losing some
 // acknowledged writes, and the result is the call time of the latest of those.
-func (m *logModel) earliestDivergence(s *succession) int64 {
+func (m *Model) earliestDivergence(s *succession) int64 {
 	first, kept := s.Call, int64(math.MinInt64)
 	for i := range m.Ops {
 		o := &m.Ops[i]
 		first = min(first, o.Call)
-		if !granted(o) || o.Return >= s.Call || m.resent(o) {
+		if !request.Granted(o) || o.Return >= s.Call || m.resent(o) {
 			continue
 		}
 		changes := o.F == operation.Append || o.F == operation.StoreBookmark || o.F == operation.DeleteBookmark
@@ -274,26 +277,26 @@ func (s *succession) overlaps(o *operation.Op) bool { return s.Call < o.Return &
 // addRetries lets the linearizability search execute a retried request a second time, if a new
 // incarnation of the partition lost the first execution. It adds one optional step for each such
 // incarnation, and reports whether it added any.
-func (m *logModel) addRetries(original *search.Step) (added bool) {
+func (m *Model) addRetries(original *search.Step) (added bool) {
 	o := &m.Ops[original.Op]
-	if !o.Again || isRead(o) || m.hasIntent(o) || o.F == operation.Register {
+	if !o.Again || request.IsRead(o) || m.hasIntent(o) || o.F == operation.Register {
 		return false
 	}
 	for n := range m.successions {
 		s, e := &m.successions[n], era(2*n+1)
-		if o.Call > s.Return || original.Return < s.diverge.Call || original.Hi[endClock] < s.diverge.Lo[endClock] {
+		if o.Call > s.Return || original.Return < s.diverge.Call || original.Hi[machine.EndClock] < s.diverge.Lo[machine.EndClock] {
 			continue
 		}
 		step := search.Step{Op: original.Op, Call: max(o.Call, s.Call), Return: search.Forever, Key: original.Key, Flags: search.Optional}
-		x := part{role: retry}
+		x := machine.Part{Role: machine.Retry}
 		switch m.unanswered(original.Op); o.F {
 		case operation.Append:
 			step.Flags |= search.Forced
 		case operation.Poll:
-			step.Flags, x.phase = step.Flags|search.Timed, blind
+			step.Flags, x.Phase = step.Flags|search.Timed, machine.Blind
 		}
 		m.between(&step, e.first(), e.last())
-		m.push(step, x)
+		m.Push(step, x)
 		added = true
 	}
 	return added
@@ -301,11 +304,11 @@ func (m *logModel) addRetries(original *search.Step) (added bool) {
 
 // unanswered returns a copy of operation i with an unknown outcome and no reply. The copy models a
 // duplicate of the request: the broker may execute it, but the client sees no second reply.
-func (m *logModel) unanswered(i int32) *operation.Op {
-	if m.copies[i] == nil {
+func (m *Model) unanswered(i int32) *operation.Op {
+	if m.Copies[i] == nil {
 		o := m.Ops[i]
 		o.Outcome, o.Answer, o.Return = operation.Unknown, operation.Answer{}, operation.Never
-		m.copies[i] = &o
+		m.Copies[i] = &o
 	}
-	return m.copies[i]
+	return m.Copies[i]
 }

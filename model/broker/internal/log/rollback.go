@@ -1,14 +1,18 @@
-package broker
+package log
 
 import (
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/search"
 )
 
 // branch is a saved state of the log, from which a later incarnation continues.
 type branch struct {
-	successor int // index of that incarnation in logModel.successions
+	successor int // index of that incarnation in Model.successions
 	// state has no branches of its own. It is nil if the incarnation begins without a log.
 	state *logState
 	// lost lists the executed operations that state lacks, and that may be retried.
@@ -28,12 +32,12 @@ func (s *logState) mixRollbacks(h uint64, key search.Key) uint64 {
 		return h
 	}
 	if committed := s.lastServed(); s.model.successions[s.resumed.successor].shared {
-		h = mix(h, committed.generation.hi, committed.end)
+		h = machine.Mix(h, committed.generation.Hi, committed.end)
 	}
 	return search.Mix(h, s.model.hashLost(s.resumed.lost, key))
 }
 
-func (m *logModel) hashLost(lost []int32, key search.Key) (h uint64) {
+func (m *Model) hashLost(lost []int32, key search.Key) (h uint64) {
 	for _, i := range lost {
 		if key.Covers(m.keyOf(&m.Ops[i])) {
 			h += search.Mix(1, uint64(i))
@@ -54,11 +58,11 @@ func (s *logState) lastServed() *logState {
 // mayBeInherited reports whether the log from which the partition is recovering may hold the current
 // request among its uncommitted operations. The search asks only during a recovery.
 func (x *logStep) mayBeInherited() bool {
-	if answered(x.Op) || x.resumed.state == nil || x.role == retry && !slices.Contains(x.resumed.lost, x.index) {
+	if request.Answered(x.Op) || x.resumed.state == nil || x.Role == machine.Retry && !slices.Contains(x.resumed.lost, x.Index) {
 		return false
 	}
-	if b := *x.resumed; x.role == retry && x.model.successions[b.successor].shared {
-		b.lost = slices.DeleteFunc(slices.Clone(b.lost), func(i int32) bool { return i == x.index })
+	if b := *x.resumed; x.Role == machine.Retry && x.model.successions[b.successor].shared {
+		b.lost = slices.DeleteFunc(slices.Clone(b.lost), func(i int32) bool { return i == x.Index })
 		x.resumed, x.changed = &b, true
 	}
 	return true
@@ -68,16 +72,16 @@ func (x *logStep) mayBeInherited() bool {
 // the current operation. If the client retried the request, mayBeLost also marks it as lost, so that
 // the retry may be executed again.
 func (x *logStep) mayBeLost() bool {
-	narrowed := !x.model.concrete && (isRead(x.Op) || refused(x.Op))
+	narrowed := !x.model.concrete && (request.IsRead(x.Op) || request.Refused(x.Op))
 	for _, b := range x.branches {
 		if next := &x.model.successions[b.successor]; x.differs() && !narrowed && !mayLose(next.Ask.MayLose, x.F) {
-			return x.reject(LostAppend, by(next.index), "the next incarnation lacks this change, which its durability policy must keep")
+			return x.Reject(broker.LostAppend, machine.By(next.index), "the next incarnation lacks this change, which its durability policy must keep")
 		}
 	}
-	if x.role == resent {
+	if x.Role == machine.Resent {
 		x.branches, x.changed = slices.Clone(x.branches), true
 		for n := range x.branches {
-			x.branches[n].lost = append(slices.Clip(x.branches[n].lost), x.index)
+			x.branches[n].lost = append(slices.Clip(x.branches[n].lost), x.Index)
 		}
 	}
 	return true
@@ -87,31 +91,31 @@ func (x *logStep) mayBeLost() bool {
 // three phases: save the state that survives, roll back to it, and resume service. Each call applies
 // one phase, and reports whether it is consistent with the recorded reply.
 func (x *logStep) newIncarnation() bool {
-	n := x.model.successionOf(x.index)
+	n := x.model.successionOf(x.Index)
 	x.changed = true
 	var fits bool
-	switch x.phase {
-	case diverge:
+	switch x.Phase {
+	case machine.Diverge:
 		fits = x.diverge(n)
-	case rewind:
+	case machine.Rewind:
 		return x.rewind(n)
 	default:
 		fits = x.resume(n)
 	}
 	a := &x.Answer
 	g := int64(a.Position.Generation)
-	class := LostAppend
-	if g > x.generation.hi || g == x.generation.hi && *a.End > x.end {
-		class = Gap
+	class := broker.LostAppend
+	if g > x.generation.Hi || g == x.generation.Hi && *a.End > x.end {
+		class = broker.Gap
 	}
 	isNew := a.Position.Incarnation > max(x.model.incarnationOf(era(2*n)), a.Agreed.Incarnation)
-	return isNew && fits || x.reject(class, by(x.endBy, x.startBy, x.purgeBy),
+	return isNew && fits || x.Reject(class, machine.By(x.endBy, x.startBy, x.purgeBy),
 		"incarnation %d begins with generation %d, start %d and end %d, but no state that the durability policy permits has them",
 		a.Position.Incarnation, g, *a.Start, *a.End)
 }
 
 // successionOf returns the index in m.successions of operation i.
-func (m *logModel) successionOf(i int32) int {
+func (m *Model) successionOf(i int32) int {
 	return slices.IndexFunc(m.successions, func(s succession) bool { return s.index == i })
 }
 
@@ -120,13 +124,13 @@ func (m *logModel) successionOf(i int32) int {
 func (x *logStep) holdsAgreed() bool {
 	at := x.Answer.Agreed
 	g := int64(at.Generation)
-	return at.Incarnation == x.incarnation() && (g < x.generation.hi || g == x.generation.hi && x.reaches(at.Offset))
+	return at.Incarnation == x.incarnation() && (g < x.generation.Hi || g == x.generation.Hi && x.reaches(at.Offset))
 }
 
 // diverge saves the state from which incarnation n continues. Variant 1 saves no state.
 func (x *logStep) diverge(n int) bool {
 	b := branch{successor: n}
-	if x.variant == 1 {
+	if x.Variant == 1 {
 		x.branches = append(slices.Clip(x.branches), b)
 		return x.era == era(2*n)
 	}
@@ -137,7 +141,7 @@ func (x *logStep) diverge(n int) bool {
 		b.lost = x.resumed.lost
 		var served logStep
 		last := *x.lastServed() // a pointer into x would move every logStep to the heap
-		if served.begin(&last, x.execution); x.resumed.state == nil || !served.holdsAgreed() {
+		if served.begin(&last, x.Execution); x.resumed.state == nil || !served.holdsAgreed() {
 			return false
 		}
 	}
@@ -145,7 +149,7 @@ func (x *logStep) diverge(n int) bool {
 	a := &x.Answer
 	g := int64(a.Position.Generation)
 	holdsAgreed := x.holdsAgreed()
-	beyond := x.generation.lo > g || x.generation.lo == g && (x.end > *a.End || x.start.lo > *a.Start)
+	beyond := x.generation.Lo > g || x.generation.Lo == g && (x.end > *a.End || x.start.Lo > *a.Start)
 	return holdsAgreed && !beyond && x.serving() == x.model.successions[n].source && x.era <= era(2*n)
 }
 
@@ -161,11 +165,11 @@ func (x *logStep) rewind(n int) bool {
 		next = *b.state
 	} else {
 		next = *x.model.empty
-		next.generation, next.sessions, next.oldest, next.endBy = exactly(0), nil, x.Answer.Agreed.Incarnation, x.index
+		next.generation, next.sessions, next.oldest, next.endBy = offsets.Exactly(0), nil, x.Answer.Agreed.Incarnation, x.Index
 	}
 	next.era, next.time, next.resumed = x.era+1, x.time, &b
 	next.branches = slices.Concat(x.branches[:k], x.branches[k+1:])
-	x.logState, x.mark = next, next.bookmarks[x.key]
+	x.logState, x.mark = next, next.bookmarks[x.Key]
 	return true
 }
 
@@ -173,7 +177,7 @@ func (x *logStep) rewind(n int) bool {
 func (x *logStep) resume(n int) bool {
 	a := &x.Answer
 	holdsAgreed := x.era == era(2*n+1) && x.holdsAgreed()
-	fits := x.generation.narrow(exactly(int64(a.Position.Generation))) && x.reaches(*a.End) && x.end == *a.End && x.start.narrow(exactly(*a.Start))
+	fits := x.generation.Narrow(offsets.Exactly(int64(a.Position.Generation))) && x.reaches(*a.End) && x.end == *a.End && x.start.Narrow(offsets.Exactly(*a.Start))
 	x.era, x.resumed = x.era+1, nil
 	return holdsAgreed && fits
 }

@@ -1,9 +1,12 @@
-package broker
+package log
 
 import (
 	"cmp"
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/internal/sessions"
 	"purgelab/model/op"
 	"purgelab/model/operation"
@@ -21,7 +24,7 @@ type sessionUse struct {
 	// affect a reply; for the others, only their existence can.
 	kept, sequenced map[op.Session]bool
 	// copies counts the requests of sequenced sessions by number.
-	copies map[requestNumber]int
+	copies map[request.Number]int
 	// early lists, sorted, the tracked sessions that the history uses without registering them.
 	early []session
 }
@@ -42,27 +45,27 @@ type session struct {
 
 // sequenced reports whether the model must check the sequence number of request o. It does so only
 // for the client sessions in which deduplication can affect a reply.
-func (m *logModel) sequenced(o *operation.Op) bool {
-	return len(m.sessions.sequenced) > 0 && m.numbered(o) && m.sessions.sequenced[o.Ask.Session]
+func (m *Model) sequenced(o *operation.Op) bool {
+	return len(m.sessions.sequenced) > 0 && m.Numbered(o) && m.sessions.sequenced[o.Ask.Session]
 }
 
 // resent reports whether the history has another request with the same client session and sequence
 // number as o. The broker may then have answered o from its deduplication cache.
-func (m *logModel) resent(o *operation.Op) bool {
-	return m.sequenced(o) && m.sessions.copies[numberOf(o)] > 1
+func (m *Model) resent(o *operation.Op) bool {
+	return m.sequenced(o) && m.sessions.copies[request.NumberOf(o)] > 1
 }
 
-func (m *logModel) findSessions() {
+func (m *Model) findSessions() {
 	type use struct {
 		last  op.Sequence
 		until int64
 	}
-	t := sessionUse{kept: map[op.Session]bool{}, sequenced: map[op.Session]bool{}, copies: map[requestNumber]int{}}
-	if m.rollsBack && m.excerpt == Whole { // an excerpt may omit the register that explains a session
-		t.kept = sessions.AcrossIncarnations(m.operations)
+	t := sessionUse{kept: map[op.Session]bool{}, sequenced: map[op.Session]bool{}, copies: map[request.Number]int{}}
+	if m.RollsBack && m.Excerpt == broker.Whole { // an excerpt may omit the register that explains a session
+		t.kept = sessions.AcrossIncarnations(m.Operations)
 	}
 	uses, opened := map[op.Session]use{}, map[op.Session]bool{}
-	requests := m.effectiveByCall(func(o *operation.Op) bool { return o.F == operation.Register || m.numbered(o) })
+	requests := m.EffectiveByCall(func(o *operation.Op) bool { return o.F == operation.Register || m.Numbered(o) })
 	for _, i := range requests {
 		o := &m.Ops[i]
 		if o.F == operation.Register {
@@ -71,8 +74,8 @@ func (m *logModel) findSessions() {
 		}
 		id := o.Ask.Session
 		u := uses[id]
-		orderly := sequence(o) > u.last && o.Call >= u.until && o.Answer.Code != op.StaleSequence
-		uses[id] = use{max(u.last, sequence(o)), o.Return}
+		orderly := request.Sequence(o) > u.last && o.Call >= u.until && o.Answer.Code != op.StaleSequence
+		uses[id] = use{max(u.last, request.Sequence(o)), o.Return}
 		if !orderly || m.Sessions > 0 {
 			t.kept[id], t.sequenced[id] = true, true
 		} else if o.Answer.Code == op.SessionExpired {
@@ -83,10 +86,10 @@ func (m *logModel) findSessions() {
 		o := &m.Ops[i]
 		id := o.Ask.Session
 		if t.sequenced[id] {
-			t.copies[numberOf(o)]++
+			t.copies[request.NumberOf(o)]++
 		}
-		if t.kept[id] && !opened[id] && m.Sessions == 0 && answered(o) && o.Answer.Code != op.SessionExpired {
-			opened[id], t.early = true, append(t.early, session{id: id, by: noOp})
+		if t.kept[id] && !opened[id] && m.Sessions == 0 && request.Answered(o) && o.Answer.Code != op.SessionExpired {
+			opened[id], t.early = true, append(t.early, session{id: id, by: machine.NoOp})
 		}
 	}
 	slices.SortFunc(t.early, func(a, b session) int { return cmp.Compare(a.id, b.id) })
@@ -95,34 +98,34 @@ func (m *logModel) findSessions() {
 
 // addRegister adds s, a request that opens a client session, to the operations that the linearizability
 // search must order. If the request got no reply, it matters only if it can evict another session.
-func (m *logModel) addRegister(s search.Step) {
+func (m *Model) addRegister(s search.Step) {
 	o := &m.Ops[s.Op]
 	switch id := o.Answer.Session; {
-	case !answered(o) && m.Sessions == 0, granted(o) && id == 0 && !m.Complete:
+	case !request.Answered(o) && m.Sessions == 0, request.Granted(o) && id == 0 && !m.Complete:
 		return
-	case !answered(o):
-		s.Class = m.class(o.F, o.Ask.Incarnation)
-	case refused(o):
+	case !request.Answered(o):
+		s.Class = m.ClassOf(o.F, o.Ask.Incarnation)
+	case request.Refused(o):
 		s.Flags = search.Observes
-	case m.Sessions == 0 && !m.rollsBack && !m.sessions.kept[id]:
+	case m.Sessions == 0 && !m.RollsBack && !m.sessions.kept[id]:
 		s.Flags = search.Commutes // its clock bound orders it after all lower session IDs
 	}
-	m.push(s, part{})
+	m.Push(s, machine.Part{})
 }
 
 func (x *logStep) register() bool {
 	id := x.lastSession + 1
-	if answered(x.Op) {
+	if request.Answered(x.Op) {
 		if id = x.Answer.Session; id <= x.lastSession {
-			return x.reject(RetriedTwice, by(x.registerBy), "session %d was issued after session %d", id, x.lastSession)
+			return x.Reject(broker.RetriedTwice, machine.By(x.registerBy), "session %d was issued after session %d", id, x.lastSession)
 		}
 	}
-	x.lastSession, x.registerBy = id, x.index
+	x.lastSession, x.registerBy = id, x.Index
 	if x.model.Sessions > 0 && len(x.sessions) >= x.model.Sessions {
 		x.sessions = x.sessions[1:]
 	}
 	if x.model.Sessions > 0 || x.model.sessions.kept[id] {
-		x.sessions = append(slices.Clip(x.sessions), session{id: id, by: x.index})
+		x.sessions = append(slices.Clip(x.sessions), session{id: id, by: x.Index})
 	}
 	return true
 }
@@ -130,33 +133,33 @@ func (x *logStep) register() bool {
 // inSession executes a request with deduplication: a client session runs each sequence number at
 // most once. It reports whether the recorded reply is correct.
 func (x *logStep) inSession() bool {
-	id, number, code := x.Ask.Session, sequence(x.Op), x.Answer.Code
+	id, number, code := x.Ask.Session, request.Sequence(x.Op), x.Answer.Code
 	n := slices.IndexFunc(x.sessions, func(s session) bool { return s.id == id })
 	if n < 0 {
-		return answered(x.Op) && (code == op.SessionExpired || x.reject(WrongAcceptance, by(), "session %d is not open", id))
+		return request.Answered(x.Op) && (code == op.SessionExpired || x.Reject(broker.WrongAcceptance, machine.By(), "session %d is not open", id))
 	}
 	s := x.sessions[n]
 	switch {
 	case code == op.SessionExpired:
-		return x.reject(RetriedTwice, by(s.by, x.purgeBy), "session %d was forgotten, so a retry of its last request would not be recognized", id)
+		return x.Reject(broker.RetriedTwice, machine.By(s.by, x.purgeBy), "session %d was forgotten, so a retry of its last request would not be recognized", id)
 	case !x.model.sessions.sequenced[id]:
 		return x.execute()
 	case number < s.last:
-		return answered(x.Op) && (code == op.StaleSequence ||
-			x.reject(RetriedTwice, by(s.by), "sequence %d of session %d was accepted after sequence %d", number, id, s.last))
+		return request.Answered(x.Op) && (code == op.StaleSequence ||
+			x.Reject(broker.RetriedTwice, machine.By(s.by), "sequence %d of session %d was accepted after sequence %d", number, id, s.last))
 	case code == op.StaleSequence:
-		return x.reject(WrongRefusal, by(s.by), "sequence %d of session %d was refused as stale, but the last one was %d", number, id, s.last)
+		return x.Reject(broker.WrongRefusal, machine.By(s.by), "sequence %d of session %d was refused as stale, but the last one was %d", number, id, s.last)
 	case number == s.last:
-		return answered(x.Op) && (x.repeats(s) ||
-			x.reject(RetriedTwice, by(s.by), "the retry of sequence %d of session %d did not get the first reply", number, id))
+		return request.Answered(x.Op) && (x.repeats(s) ||
+			x.Reject(broker.RetriedTwice, machine.By(s.by), "the retry of sequence %d of session %d did not get the first reply", number, id))
 	case !x.refusedUnseen && !x.execute():
 		return false
 	}
-	s = session{id: id, last: number, by: x.index}
+	s = session{id: id, last: number, by: x.Index}
 	if x.model.resent(x.Op) {
-		s.before, s.timestamp, s.reply = x.from, x.timestamp, uint64(x.index)
-		if !answered(x.Op) {
-			s.reply = mix(x.from.Hash(search.All), x.timestamp)
+		s.before, s.timestamp, s.reply = x.from, x.timestamp, uint64(x.Index)
+		if !request.Answered(x.Op) {
+			s.reply = machine.Mix(x.from.Hash(search.All), x.timestamp)
 		}
 	}
 	x.sessions, x.changed = slices.Clone(x.sessions), true
@@ -173,12 +176,12 @@ func (x *logStep) repeats(s session) bool {
 	first.Ask.Incarnation = x.Ask.Incarnation
 	if s.before == nil || first.DescribeRequest() != x.DescribeRequest() {
 		// The client reused the sequence number for another request.
-		return !answered(&first) || first.DescribeAnswer() == x.DescribeAnswer()
+		return !request.Answered(&first) || first.DescribeAnswer() == x.DescribeAnswer()
 	}
 	fits := false
 	for variant := 0; variant < bookmarkCases && !fits; variant++ {
 		var again logStep
-		again.begin(s.before, execution{Op: x.Op, index: x.index, part: x.part, variant: variant})
+		again.begin(s.before, machine.Execution{Op: x.Op, Index: x.Index, Part: x.Part, Variant: variant})
 		again.timestamps = []int64{s.timestamp}
 		fits = again.execute() && again.timestamp == s.timestamp
 		if x.F != operation.Poll {
@@ -189,6 +192,6 @@ func (x *logStep) repeats(s session) bool {
 	if !fits || x.F != operation.Poll || at == nil || len(x.Answer.Records) == 0 && x.Answer.Code != op.Gone {
 		return fits
 	}
-	readable := s.before.era == x.era && s.before.generation == x.generation && at.Offset >= x.start.lo
+	readable := s.before.era == x.era && s.before.generation == x.generation && at.Offset >= x.start.Lo
 	return readable == (x.Answer.Code == op.OK) || x.model.Retention
 }

@@ -1,10 +1,14 @@
-package broker
+package log
 
 import (
 	"cmp"
 	"slices"
 	"sort"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -27,11 +31,11 @@ type placedAppend struct{ at, timestamp int64 }
 
 type logPosition struct{ generation, offset int64 }
 
-func (m *logModel) findTimes() {
+func (m *Model) findTimes() {
 	f := timeFacts{ends: map[int64]int64{}, shown: map[logPosition][]int64{}}
 	needs := func(at *operation.Position, end int64) {
 		g := int64(anyGeneration)
-		if isTagged(at) {
+		if offsets.IsTagged(at) {
 			g = int64(at.Generation)
 		}
 		if end > f.ends[g] {
@@ -43,31 +47,31 @@ func (m *logModel) findTimes() {
 		if at := o.Ask.Expected; at != nil {
 			needs(at, at.Offset+1)
 		}
-		if unseen := !answered(o) || o.Again && m.rollsBack; unseen && !isRead(o) && o.Outcome != operation.NoEffect {
+		if unseen := !request.Answered(o) || o.Again && m.RollsBack; unseen && !request.IsRead(o) && o.Outcome != operation.NoEffect {
 			if at := o.Ask.At; at != nil {
 				needs(at, at.Offset+1)
 			}
 			if o.F == operation.Poll && o.Ask.Strategy == op.AtTimestamp {
-				f.asked = append(f.asked, m.askedTime(o))
+				f.asked = append(f.asked, m.AskedTime(o))
 			}
 		}
-		if !answered(o) {
+		if !request.Answered(o) {
 			continue
 		}
 		at := o.Answer.Position
-		if needs(m.shownPosition(i), m.neededEnd(i).lo); at == nil {
+		if needs(m.shownPosition(i), m.neededEnd(i).Lo); at == nil {
 			continue
 		}
 		switch e, known := m.eraOf(at.Incarnation); {
 		case o.F == operation.NewIncarnation:
 			needs(at, *o.Answer.End)
 			needs(o.Answer.Agreed, o.Answer.Agreed.Offset)
-		case o.F == operation.Append && granted(o) && known && (isTagged(at) || m.monotone) && !m.resent(o):
-			f.appends = append(f.appends, placedAppend{e.pack(int64(at.Generation), at.Offset), m.stamp(o.Answer.Timestamp)})
+		case o.F == operation.Append && request.Granted(o) && known && (offsets.IsTagged(at) || m.monotone) && !m.resent(o):
+			f.appends = append(f.appends, placedAppend{e.pack(int64(at.Generation), at.Offset), m.Stamp(o.Answer.Timestamp)})
 		case o.F == operation.ListOffsets && o.Ask.Which == op.OffsetForTimestamp:
-			f.show(at, m.stamp(o.Answer.Timestamp))
+			f.show(at, m.Stamp(o.Answer.Timestamp))
 		case o.Answer.Code == op.Gone && o.Ask.Strategy == op.AtTimestamp:
-			f.show(at, m.askedTime(o))
+			f.show(at, m.AskedTime(o))
 		}
 	}
 	slices.SortFunc(f.appends, func(a, b placedAppend) int { return cmp.Compare(a.at, b.at) })
@@ -82,13 +86,13 @@ func (f *timeFacts) show(at *operation.Position, timestamp int64) {
 
 // batchTime returns the timestamp of the messages that x appends. If no reply in the history reveals
 // it, the result is the constant unknown.
-func (m *logModel) batchTime(x *execution) int64 {
-	for _, written := range m.of[x.index] {
-		if written.timestamp != unknown && !x.isCopy() {
-			return written.timestamp
+func (m *Model) batchTime(x *machine.Execution) int64 {
+	for _, written := range m.MessagesOf[x.Index] {
+		if written.Timestamp != offsets.Unknown && !x.IsCopy() {
+			return written.Timestamp
 		}
 	}
-	return unknown
+	return offsets.Unknown
 }
 
 // timestampsOf lists candidate timestamps for an append that got no reply: the lowest possible one,
@@ -96,11 +100,11 @@ func (m *logModel) batchTime(x *execution) int64 {
 //
 // An empty list means that the append need not be tried in state s. Either its offsets belong to an
 // acknowledged append, or no other operation depends on it.
-func (m *logModel) timestampsOf(s *logState, x *execution) []int64 {
-	f, g, batch := &m.times, s.generation.lo, m.of[x.index]
-	latest := int64(infinite)
+func (m *Model) timestampsOf(s *logState, x *machine.Execution) []int64 {
+	f, g, batch := &m.times, s.generation.Lo, m.MessagesOf[x.Index]
+	latest := int64(offsets.Infinite)
 	n := sort.Search(len(f.appends), func(n int) bool { return f.appends[n].at >= s.era.pack(g, s.end) })
-	if n < len(f.appends) && f.appends[n].at < s.era.pack(anyGeneration, 0) && s.era.pack(g, s.end) < s.era.pack(g, infinite) {
+	if n < len(f.appends) && f.appends[n].at < s.era.pack(anyGeneration, 0) && s.era.pack(g, s.end) < s.era.pack(g, offsets.Infinite) {
 		if f.appends[n].at < s.era.pack(g, s.end+int64(len(batch))) {
 			return nil
 		}
@@ -112,9 +116,9 @@ func (m *logModel) timestampsOf(s *logState, x *execution) []int64 {
 		if m.tagged {
 			at.generation = g
 		}
-		stamps = append(append(stamps, m.sightings[written.payload]...), f.shown[at]...)
+		stamps = append(append(stamps, m.Sightings[written.Payload]...), f.shown[at]...)
 	}
-	needed := s.end < max(f.ends[g], f.ends[anyGeneration]) || s.start.hi >= s.end || m.sequenced(x.Op)
+	needed := s.end < max(f.ends[g], f.ends[anyGeneration]) || s.start.Hi >= s.end || m.sequenced(x.Op)
 	if needed {
 		stamps = append(stamps, s.timestamp)
 	}
@@ -132,24 +136,24 @@ func (m *logModel) timestampsOf(s *logState, x *execution) []int64 {
 // firstAtTime checks that an offset is that of the first readable message at or after the
 // requested time, as far as the timestamps are recorded.
 func (x *logStep) firstAtTime(offset int64) bool {
-	asked := x.model.askedTime(x.Op)
-	if asked == unknown || x.model.stale(x.Op) {
+	asked := x.model.AskedTime(x.Op)
+	if asked == offsets.Unknown || x.model.Stale(x.Op) {
 		return true
 	}
-	i := seek(x.entries, offset)
-	if i < len(x.entries) && x.entries[i].offset == offset {
-		if e := x.entries[i]; e.stamp != unknown && e.stamp < asked {
-			return x.reject(WrongLookup, by(e.append, e.stampedBy), "the look-up for time %d found %s, which has timestamp %d", asked, e.message, e.stamp)
+	i := machine.Seek(x.entries, offset)
+	if i < len(x.entries) && x.entries[i].Offset == offset {
+		if e := x.entries[i]; e.Stamp != offsets.Unknown && e.Stamp < asked {
+			return x.Reject(broker.WrongLookup, machine.By(e.AppendedBy, e.StampedBy), "the look-up for time %d found %s, which has timestamp %d", asked, e.Message, e.Stamp)
 		}
 	}
 	for _, e := range slices.Backward(x.entries[:i]) {
 		switch {
-		case e.offset < x.start.lo:
+		case e.Offset < x.start.Lo:
 			return true
-		case e.stamp >= asked:
-			return x.startFits(atLeast(e.offset+1)) || x.reject(WrongLookup, by(e.append, e.stampedBy, x.startBy),
-				"the look-up for time %d did not find %s at offset %d, which has timestamp %d", asked, e.message, e.offset, e.stamp)
-		case e.stamp != unknown && !x.model.ProducerTime:
+		case e.Stamp >= asked:
+			return x.startFits(offsets.AtLeast(e.Offset+1)) || x.Reject(broker.WrongLookup, machine.By(e.AppendedBy, e.StampedBy, x.startBy),
+				"the look-up for time %d did not find %s at offset %d, which has timestamp %d", asked, e.Message, e.Offset, e.Stamp)
+		case e.Stamp != offsets.Unknown && !x.model.ProducerTime:
 			return true
 		}
 	}
@@ -159,13 +163,13 @@ func (x *logStep) firstAtTime(offset int64) bool {
 // offsetAtTime returns the offset of the first message at or after the poll's timestamp, even if
 // that message is below the log's start. The result is a range: a single offset if the history
 // determines it, and otherwise all offsets.
-func (x *logStep) offsetAtTime() span {
+func (x *logStep) offsetAtTime() offsets.Span {
 	if !x.model.Complete || x.model.Holes {
-		return atLeast(0)
+		return offsets.AtLeast(0)
 	}
-	asked := x.model.askedTime(x.Op)
-	if i := sort.Search(len(x.entries), func(i int) bool { return x.entries[i].stamp >= asked }); i < len(x.entries) {
-		return exactly(x.entries[i].offset)
+	asked := x.model.AskedTime(x.Op)
+	if i := sort.Search(len(x.entries), func(i int) bool { return x.entries[i].Stamp >= asked }); i < len(x.entries) {
+		return offsets.Exactly(x.entries[i].Offset)
 	}
-	return exactly(x.end)
+	return offsets.Exactly(x.end)
 }

@@ -1,6 +1,9 @@
-package broker
+package machine
 
 import (
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -8,76 +11,76 @@ import (
 // A state remembers only the latest purge or deletion. An explanation must cite the one that removed
 // the message, so it searches the order that led to the state. None of this runs during a search.
 
-// lastStep returns the operation of the latest step, in the order that x is being explained in,
+// LastStep returns the operation of the latest step, in the order that x is being explained in,
 // whose states before and after satisfy selects. It also returns the state after that step. If there
-// is no such step, it returns noOp and nil.
-func lastStep[S search.State](p *History, x *execution, selects func(before, after S) bool) (found int32, state S) {
-	found = noOp
-	if x.violation == nil || x.violation.order == nil {
+// is no such step, it returns NoOp and nil.
+func LastStep[S search.State](p *History, x *Execution, selects func(before, after S) bool) (found int32, state S) {
+	found = NoOp
+	if x.Violation == nil || x.Violation.order == nil {
 		return found, state
 	}
-	p.Walk(x.violation.order, func(step int32, before, after search.State) {
-		if next := unfenced(after).(S); selects(unfenced(before).(S), next) {
+	p.Walk(x.Violation.order, func(step int32, before, after search.State) {
+		if next := Unfenced(after).(S); selects(Unfenced(before).(S), next) {
 			found, state = p.Steps[step].Op, next
 		}
 	})
 	return found, state
 }
 
-// purgeEnding returns the acknowledged purge with the lowest generation above g, or noOp.
+// purgeEnding returns the acknowledged purge with the lowest generation above g, or NoOp.
 func (p *History) purgeEnding(g int64) int32 {
-	found := int32(noOp)
+	found := int32(NoOp)
 	for i := range int32(len(p.Ops)) {
 		o := &p.Ops[i]
-		if o.F == operation.Purge && granted(o) && generationOf(o) > g && (found == noOp || generationOf(o) < generationOf(&p.Ops[found])) {
+		if o.F == operation.Purge && request.Granted(o) && request.GenerationOf(o) > g && (found == NoOp || request.GenerationOf(o) < request.GenerationOf(&p.Ops[found])) {
 			found = i
 		}
 	}
 	return found
 }
 
-// dependsOnOrder reports whether an append or a purge may take effect on either side of x.
-func (p *History) dependsOnOrder(x *execution) bool {
-	return p.any(func(o *operation.Op) bool {
+// DependsOnOrder reports whether an append or a purge may take effect on either side of x.
+func (p *History) DependsOnOrder(x *Execution) bool {
+	return p.Any(func(o *operation.Op) bool {
 		writes := (o.F == operation.Append || o.Removes()) && o.Outcome != operation.NoEffect
 		return writes && o != x.Op && o.Call <= x.Return && o.Return >= x.Call
 	})
 }
 
-// interruptedPurge returns an unanswered purge that was meant to remove a message which the operation read
-// finds missing, or noOp. The message was stored before that purge, and has not been seen since.
-func (p *History) interruptedPurge(lost *message, read int32) int32 {
+// InterruptedPurge returns an unanswered purge that was meant to remove a message which the operation read
+// finds missing, or NoOp. The message was stored before that purge, and has not been seen since.
+func (p *History) InterruptedPurge(lost *Message, read int32) int32 {
 	for i := range int32(len(p.Ops)) {
 		o := &p.Ops[i]
-		if o.F != operation.Purge && !o.DeletesMessage() || o.Outcome != operation.Unknown || o.Call > p.Ops[read].Return || o.Call < max(lost.stored, lost.needed) {
+		if o.F != operation.Purge && !o.DeletesMessage() || o.Outcome != operation.Unknown || o.Call > p.Ops[read].Return || o.Call < max(lost.Stored, lost.Needed) {
 			continue
 		}
 		if o.DeletesMessage() {
-			if offsetOf(o.Ask.At) == lost.at {
+			if offsets.Of(o.Ask.At) == lost.At {
 				return i
 			}
 			continue
 		}
 		newer := uint32(0)
-		for _, other := range p.placed {
-			if other.at > lost.at && other.stored < o.Call && Matches(o.Ask.Subject, other.subject) {
+		for _, other := range p.ByPosition {
+			if other.At > lost.At && other.Stored < o.Call && broker.Matches(o.Ask.Subject, other.Subject) {
 				newer++
 			}
 		}
-		below := offsetOf(o.Ask.At)
-		if Matches(o.Ask.Subject, lost.subject) && (below <= 0 || lost.at < below) && (o.Ask.Keep == nil || newer >= *o.Ask.Keep) {
+		below := offsets.Of(o.Ask.At)
+		if broker.Matches(o.Ask.Subject, lost.Subject) && (below <= 0 || lost.At < below) && (o.Ask.Keep == nil || newer >= *o.Ask.Keep) {
 			return i
 		}
 	}
-	return noOp
+	return NoOp
 }
 
-// purgeBetween returns the index of the latest purge that was called after the call of operation
-// first and before the return of operation last. It returns noOp if there is none.
-func (p *History) purgeBetween(first, last int32) int32 {
-	found := int32(noOp)
+// PurgeBetween returns the index of the latest purge that was called after the call of operation
+// first and before the return of operation last. It returns NoOp if there is none.
+func (p *History) PurgeBetween(first, last int32) int32 {
+	found := int32(NoOp)
 	for i := range int32(len(p.Ops)) {
-		if o := &p.Ops[i]; o.Removes() && p.Ops[first].Call < o.Call && o.Call < p.Ops[last].Return && (found == noOp || o.Call > p.Ops[found].Call) {
+		if o := &p.Ops[i]; o.Removes() && p.Ops[first].Call < o.Call && o.Call < p.Ops[last].Return && (found == NoOp || o.Call > p.Ops[found].Call) {
 			found = i
 		}
 	}

@@ -1,4 +1,4 @@
-package broker
+package machine
 
 import (
 	"slices"
@@ -18,11 +18,11 @@ type fencedState struct {
 	passed int64
 }
 
-func (s *fencedState) Hash(key search.Key) uint64 { return mix(s.State.Hash(key), s.passed) }
+func (s *fencedState) Hash(key search.Key) uint64 { return Mix(s.State.Hash(key), s.passed) }
 
 func (s *fencedState) Clock() search.Clock {
 	c := s.State.Clock()
-	c[timeClock] = max(c[timeClock], s.passed)
+	c[TimeClock] = max(c[TimeClock], s.passed)
 	return c
 }
 
@@ -33,9 +33,9 @@ func (s *fencedState) Bytes() int {
 	return 0
 }
 
-// unfenced returns the broker model's state inside s. It removes the fencedState wrapper, if any,
+// Unfenced returns the broker model's state inside s. It removes the fencedState wrapper, if any,
 // which tracks the deadlines of requests of unknown outcome.
-func unfenced(s search.State) search.State {
+func Unfenced(s search.State) search.State {
 	if f, ok := s.(*fencedState); ok {
 		return f.State
 	}
@@ -50,20 +50,20 @@ func (p *History) addFences() {
 	for _, s := range slices.Clip(p.Steps) {
 		if s.Is(search.Optional) && s.Return != search.Forever && !added[s.Return] {
 			added[s.Return], p.fenced = true, true
-			p.push(search.Step{Op: s.Op, Call: s.Return, Return: s.Return, Hi: search.Unbounded, Flags: search.Barrier}, part{phase: fence})
+			p.Push(search.Step{Op: s.Op, Call: s.Return, Return: s.Return, Hi: search.Unbounded, Flags: search.Barrier}, Part{Phase: Fence})
 		}
 	}
 }
 
 func (p *History) applyFenced(s *fencedState, step int32, out []search.State) []search.State {
 	switch x := &p.Steps[step]; {
-	case p.parts[step].phase == fence:
+	case p.Parts[step].Phase == Fence:
 		return append(out, &fencedState{s.State, max(s.passed, x.Return+1)})
 	case x.Is(search.Optional) && x.Return < s.passed:
 		return out
 	}
 	first := len(out)
-	out = p.machine.apply(s.State, p.execution(step), out)
+	out = p.Machine.Apply(s.State, p.ExecutionOf(step), out)
 	for n := first; n < len(out); n++ {
 		if out[n] == s.State {
 			out[n] = s

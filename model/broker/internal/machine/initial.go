@@ -1,8 +1,11 @@
-package broker
+package machine
 
 import (
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -10,17 +13,17 @@ import (
 // manyMessages is larger than the number of messages that any purge can remove.
 const manyMessages = 1 << 32
 
-// initialEnds lists candidates for the log's end offset at the start of the history, the most likely
+// InitialEnds lists candidates for the log's end offset at the start of the history, the most likely
 // first. It starts from the end offsets in the earliest replies. Appends with unrecorded offsets may have
 // preceded those replies, so it also includes lower values, down by the number of such messages.
-func (p *History) initialEnds(empty int64, needs func(i int32) span) []int64 {
-	if p.creation != noOp {
+func (p *History) InitialEnds(empty int64, needs func(i int32) offsets.Span) []int64 {
+	if p.Creation != NoOp {
 		return []int64{empty}
 	}
 	until := int64(search.Forever)
 	for i := range int32(len(p.Ops)) {
-		if p.Ops[i].Call <= until && needs(i).lo == needs(i).hi {
-			until = min(until, p.deadline(i))
+		if p.Ops[i].Call <= until && needs(i).Lo == needs(i).Hi {
+			until = min(until, p.Deadline(i))
 		}
 	}
 	var ends []int64
@@ -28,10 +31,10 @@ func (p *History) initialEnds(empty int64, needs func(i int32) span) []int64 {
 	for i := range int32(len(p.Ops)) {
 		if o := &p.Ops[i]; o.Call <= until {
 			need := needs(i)
-			highest = max(highest, need.lo)
-			if need.lo == need.hi {
-				ends = append(ends, need.lo)
-			} else if o.F == operation.Append && (p.deadline(i) != search.Forever || len(p.placed) == 0 && o.Outcome == operation.Unknown) {
+			highest = max(highest, need.Lo)
+			if need.Lo == need.Hi {
+				ends = append(ends, need.Lo)
+			} else if o.F == operation.Append && (p.Deadline(i) != search.Forever || len(p.ByPosition) == 0 && o.Outcome == operation.Unknown) {
 				unplaced += int64(len(o.Ask.Payloads))
 			}
 		}
@@ -40,7 +43,7 @@ func (p *History) initialEnds(empty int64, needs func(i int32) span) []int64 {
 	if until == search.Forever {
 		ends = slices.Concat(ends, p.countedEnds(), p.namedEnds())
 	}
-	if p.excerpt != Whole && until == search.Forever {
+	if p.Excerpt != broker.Whole && until == search.Forever {
 		ends = append(ends, highest+manyMessages) // no reply shows the end
 	}
 	slices.Sort(ends)
@@ -60,8 +63,8 @@ func (p *History) initialEnds(empty int64, needs func(i int32) span) []int64 {
 // the highest offset that they name may be that of any message.
 func (p *History) namedEnds() []int64 {
 	var named []int64
-	for o := range p.operations {
-		if at := offsetOf(o.Ask.At); at > 0 && len(p.placed) == 0 && !p.Opaque {
+	for o := range p.Operations {
+		if at := offsets.Of(o.Ask.At); at > 0 && len(p.ByPosition) == 0 && !p.Opaque {
 			named = append(named, at)
 		}
 	}
@@ -74,7 +77,7 @@ func (p *History) namedEnds() []int64 {
 // countedEnds lists the ends that a log may have had at its first count, in a history that shows none. Any
 // position that the history names may have been the start.
 func (p *History) countedEnds() (ends []int64) {
-	first := slices.IndexFunc(p.Ops, func(o operation.Op) bool { return o.F == operation.Count && checksCount(&o) })
+	first := slices.IndexFunc(p.Ops, func(o operation.Op) bool { return o.F == operation.Count && request.ChecksCount(&o) })
 	for i := 0; first >= 0 && i < len(p.Ops); i++ {
 		o := &p.Ops[i]
 		named := []*operation.Position{o.Ask.At, o.Answer.Position}
@@ -82,8 +85,8 @@ func (p *History) countedEnds() (ends []int64) {
 			named = append(named, o.Answer.Records[0].At)
 		}
 		for _, at := range named {
-			if offsetOf(at) > 0 {
-				ends = append(ends, offsetOf(at)+int64(*p.Ops[first].Answer.Count))
+			if offsets.Of(at) > 0 {
+				ends = append(ends, offsets.Of(at)+int64(*p.Ops[first].Answer.Count))
 			}
 		}
 	}

@@ -1,8 +1,9 @@
-package broker
+package machine
 
 import (
 	"slices"
 
+	"purgelab/model/broker/internal/offsets"
 	"purgelab/model/operation"
 )
 
@@ -59,14 +60,14 @@ func (p *History) opaquePosition(offset int64) operation.Position {
 	}
 }
 
-// position is the inverse of offsetOf.
-func (p *History) position(offset int64) operation.Position {
+// Position is the inverse of Of.
+func (p *History) Position(offset int64) operation.Position {
 	if p.Opaque {
 		return p.opaquePosition(offset)
 	}
-	if p.ledgers {
-		ledger := (offset + 1) >> entryBits
-		return operation.Position{Ledger: ledger, Offset: offset - ledger<<entryBits}
+	if p.Ledgers {
+		ledger := (offset + 1) >> offsets.EntryBits
+		return operation.Position{Ledger: ledger, Offset: offset - ledger<<offsets.EntryBits}
 	}
 	return *operation.At(offset)
 }

@@ -1,40 +1,41 @@
-package broker
+package machine
 
 import "purgelab/model/search"
 
-// part identifies the piece of an operation that one step of the linearizability search executes. An
+// Part identifies the piece of an operation that one step of the linearizability search executes. An
 // operation can take several steps: one per phase, such as a read and its offset commit, one per
 // message, or one per retry.
-type part struct {
-	phase phase
-	role  role
-	nth   int32 // index among the operation's messages
-	key   search.Key
+type Part struct {
+	Phase Phase
+	Role  role
+	Nth   int32 // index among the operation's messages
+	Key   search.Key
 }
 
-type phase uint8
+// Phase says which of an operation's steps a Part is.
+type Phase uint8
 
 const (
-	primary   phase = iota
-	secondary       // what follows the effect: a commit, a reply, or the end of a batch
-	blind           // a poll whose records are not in the history
-	rollup          // the purge of an append
-	diverge         // see incarnation.go in package log
-	rewind
-	fence  // the instant after which some operations of unknown outcome never take effect
-	expiry // the instant from which a limit lets some messages be removed
+	Primary   Phase = iota
+	Secondary       // what follows the effect: a commit, a reply, or the end of a batch
+	Blind           // a poll whose records are not in the history
+	Rollup          // the purge of an append
+	Diverge         // see incarnation.go in package log
+	Rewind
+	Fence  // the instant after which some operations of unknown outcome never take effect
+	Expiry // the instant from which a limit lets some messages be removed
 )
 
-// isInstant reports whether this step of the linearizability search is a timer event, such as a
+// IsInstant reports whether this step of the linearizability search is a timer event, such as a
 // retention deadline, rather than part of a client's operation.
-func (x part) isInstant() bool { return x.phase == fence || x.phase == expiry }
+func (x Part) IsInstant() bool { return x.Phase == Fence || x.Phase == Expiry }
 
 // role distinguishes the original of a request from its resent copies.
 type role uint8
 
 const (
 	sole   role = iota
-	resent      // the original of a request whose retries may take effect if it is lost
-	retry       // a retry of a resent request
-	intent      // a purge that the metadata plane proposes until it is settled
+	Resent      // the original of a request whose retries may take effect if it is lost
+	Retry       // a retry of a resent request
+	Intent      // a purge that the metadata plane proposes until it is settled
 )

@@ -1,43 +1,46 @@
-package broker
+package machine
 
 import (
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
-// stale reports whether a lagging replica may have served the read o.
-func (p *History) stale(o *operation.Op) bool {
-	if o.F == operation.Poll && o.Ask.Key == operation.NewConsumer && p.LaggingConsumers && !consumes(o) {
+// Stale reports whether a lagging replica may have served the read o.
+func (p *History) Stale(o *operation.Op) bool {
+	if o.F == operation.Poll && o.Ask.Key == operation.NewConsumer && p.LaggingConsumers && !request.Consumes(o) {
 		return !o.Settled()
 	}
 	if o.Ask.OfPoll { // a new leader serves polls before its high watermark has caught up
 		return !o.Settled() && (p.StaleReads || p.ShortPolls && o.Ask.Which == op.LatestOffset)
 	}
-	return p.StaleReads && !o.Settled() && (o.F == operation.Poll && !consumes(o) || o.F == operation.ListOffsets && p.Kind == Log && !p.LeaderOffsets)
+	return p.StaleReads && !o.Settled() && (o.F == operation.Poll && !request.Consumes(o) || o.F == operation.ListOffsets && p.Kind == broker.Log && !p.LeaderOffsets)
 }
 
-// lagging reports whether the contract lets poll o miss the latest writes, because the broker's
+// Lagging reports whether the contract lets poll o miss the latest writes, because the broker's
 // consumers may lag behind the log.
-func (p *History) lagging(o *operation.Op) bool {
-	return p.LaggingConsumers && consumes(o) && !o.Settled()
+func (p *History) Lagging(o *operation.Op) bool {
+	return p.LaggingConsumers && request.Consumes(o) && !o.Settled()
 }
 
-// mayBeShort reports whether a poll may return fewer messages than are available. A settled broker
+// MayBeShort reports whether a poll may return fewer messages than are available. A settled broker
 // must still make progress, so there only a poll that read something may be short.
-func (p *History) mayBeShort(o *operation.Op) bool {
+func (p *History) MayBeShort(o *operation.Op) bool {
 	return p.ShortPolls && (!o.Settled() || len(o.Answer.Records) > 0 || o.Answer.Code == op.Gone)
 }
 
-// exhausts reports whether a poll claims that no further message was available.
-func (p *History) exhausts(o *operation.Op) bool {
-	return isShort(o) && !p.mayBeShort(o) && !p.stale(o)
+// Exhausts reports whether a poll claims that no further message was available.
+func (p *History) Exhausts(o *operation.Op) bool {
+	return request.IsShort(o) && !p.MayBeShort(o) && !p.Stale(o)
 }
 
-// late reports whether o is a purge or a deletion that may take effect after its reply.
-func (p *History) late(o *operation.Op) bool {
-	if refused(o) || o.Outcome == operation.NoEffect {
+// Late reports whether o is a purge or a deletion that may take effect after its reply.
+func (p *History) Late(o *operation.Op) bool {
+	if request.Refused(o) || o.Outcome == operation.NoEffect {
 		return false
 	}
 	if o.F == operation.DeleteRecords {
@@ -49,39 +52,39 @@ func (p *History) late(o *operation.Op) bool {
 // mayBeRepeated reports whether purge o may be executed twice. That can happen if the partition lost
 // the first execution when it restarted as a new incarnation.
 func (p *History) mayBeRepeated(o *operation.Op) bool {
-	return o.F == operation.Purge && slices.ContainsFunc(p.newIncarnations, func(s *operation.Op) bool {
+	return o.F == operation.Purge && slices.ContainsFunc(p.NewIncarnations, func(s *operation.Op) bool {
 		return o.Call < s.Return && o.Ask.Intent > s.Answer.Position.Generation
 	})
 }
 
-// numbered reports whether the broker deduplicates request o by its client session and sequence number.
-func (p *History) numbered(o *operation.Op) bool {
-	return p.Protocol && p.takesNumber(o) && o.Ask.Session != 0 && sequence(o) != 0
+// Numbered reports whether the broker deduplicates request o by its client session and sequence number.
+func (p *History) Numbered(o *operation.Op) bool {
+	return p.Protocol && p.TakesNumber(o) && o.Ask.Session != 0 && request.Sequence(o) != 0
 }
 
-// takesNumber reports whether o is a type of request that the partition deduplicates, provided that
+// TakesNumber reports whether o is a type of request that the partition deduplicates, provided that
 // the client sends a session ID and a sequence number with it.
-func (p *History) takesNumber(o *operation.Op) bool {
-	return !isRead(o) && o.F != operation.Register && o.F != operation.NewIncarnation && (o.F != operation.Purge || !p.Restarts)
+func (p *History) TakesNumber(o *operation.Op) bool {
+	return !request.IsRead(o) && o.F != operation.Register && o.F != operation.NewIncarnation && (o.F != operation.Purge || !p.Restarts)
 }
 
-// stamp returns the timestamp from a reply as an int64. Third-party brokers send 0 or -1 for "no
+// Stamp returns the timestamp from a reply as an int64. Third-party brokers send 0 or -1 for "no
 // timestamp", so stamp maps those values and nil to the constant unknown. The exception is a history
 // in which no reply omits a field (Rules.Complete): there, every value counts and nil means 0.
-func (p *History) stamp(t *op.Timestamp) int64 {
+func (p *History) Stamp(t *op.Timestamp) int64 {
 	switch {
 	case t != nil && (*t > 0 || p.Complete):
 		return int64(*t)
 	case p.Complete:
 		return 0
 	}
-	return unknown
+	return offsets.Unknown
 }
 
-// askedTime returns the timestamp that a lookup by time asks for, or unknown.
-func (p *History) askedTime(o *operation.Op) int64 {
+// AskedTime returns the timestamp that a lookup by time asks for, or unknown.
+func (p *History) AskedTime(o *operation.Op) int64 {
 	if o.Ask.Timestamp == nil {
-		return p.stamp(nil)
+		return p.Stamp(nil)
 	}
 	return int64(*o.Ask.Timestamp)
 }

@@ -1,21 +1,23 @@
-package broker
+package machine
 
 import (
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
 
 // A broker recognizes a retry by its session and sequence number, or by its Ask.DedupID. This file has the rule for
-// brokers other than purgelab's replicas, whose sessions are part of the state (log_session.go).
+// brokers other than purgelab's replicas, whose sessions are part of the state (session.go in package log).
 //
 // NATS and Kafka keep identities in memory, where a purge leaves them alone. A restart or a snapshot may rebuild
 // them from the stored messages. A DedupID may therefore be forgotten once its message is removed, but only in a fault.
 
 // requestID is what the attempts of one request have in common.
 type requestID struct {
-	requestNumber
+	request.Number
 	f, dedupID string
 }
 
@@ -32,11 +34,11 @@ func (p *History) mergeRetries() {
 	}
 	for i := range int32(len(p.Ops)) {
 		o := &p.Ops[i]
-		if o.Ask.Sequence == nil && !hasDedupID(o) || !granted(o) && o.Outcome != operation.Unknown || isRead(o) {
+		if o.Ask.Sequence == nil && !request.HasDedupID(o) || !request.Granted(o) && o.Outcome != operation.Unknown || request.IsRead(o) {
 			continue
 		}
-		id := requestID{requestNumber: numberOf(o), f: o.F}
-		if hasDedupID(o) {
+		id := requestID{Number: request.NumberOf(o), f: o.F}
+		if request.HasDedupID(o) {
 			id = requestID{dedupID: o.Ask.DedupID}
 		}
 		j, seen := first[id]
@@ -44,12 +46,12 @@ func (p *History) mergeRetries() {
 		a, b := earlier.Answer.Position, o.Answer.Position
 		placed, same := a != nil && b != nil, slices.Equal(earlier.Ask.Payloads, o.Ask.Payloads)
 		switch {
-		case !seen && hasDedupID(o) && o.Again && p.excerpt != Whole: // the excerpt may lack the first attempt
+		case !seen && request.HasDedupID(o) && o.Again && p.Excerpt != broker.Whole: // the excerpt may lack the first attempt
 			dropReply(edit(i))
-		case !seen || !same && !hasDedupID(o):
+		case !seen || !same && !request.HasDedupID(o):
 			first[id] = i
-		case placed && *a != *b && !hasDedupID(o):
-			p.report(RetriedTwice, i, by(j), "sequence %d of session %d was answered with %s and with %s", id.sequence, id.session, a, b)
+		case placed && *a != *b && !request.HasDedupID(o):
+			p.Report(broker.RetriedTwice, i, By(j), "sequence %d of session %d was answered with %s and with %s", id.Sequence, id.Session, a, b)
 		case placed && *a != *b: // see checkStoredOnce
 			first[id] = i
 		case same:
@@ -58,9 +60,9 @@ func (p *History) mergeRetries() {
 				kept, dropped = i, j
 			}
 			edit(kept).Call = min(earlier.Call, o.Call)
-			first[id], p.repeat[dropped] = kept, true
+			first[id], p.Repeat[dropped] = kept, true
 		case placed && earlier.Return < o.Call:
-			p.repeat[i] = true
+			p.Repeat[i] = true
 		default: // only a read can show which of the two payloads was stored
 			if earlier.Return >= o.Call {
 				dropReply(edit(j))
@@ -77,24 +79,24 @@ func dropReply(o *operation.Op) {
 
 // checkStoredOnce reports two messages with one DedupID, unless the broker may have forgotten the first.
 func (p *History) checkStoredOnce() {
-	latest := map[string]*message{}
-	for _, m := range p.placed {
-		if m.append == noOp || !hasDedupID(&p.Ops[m.append]) {
+	latest := map[string]*Message{}
+	for _, m := range p.ByPosition {
+		if m.AppendedBy == NoOp || !request.HasDedupID(&p.Ops[m.AppendedBy]) {
 			continue
 		}
-		id := p.Ops[m.append].Ask.DedupID
+		id := p.Ops[m.AppendedBy].Ask.DedupID
 		first := latest[id]
 		if latest[id] = m; first == nil {
 			continue
 		}
 		const twice = "%s at %s and %s at %s have the same id"
-		switch a, b := p.position(first.at), p.position(m.at); {
-		case p.Ops[first.append].Under().Fault > m.stored:
-			p.report(RetriedTwice, m.placedBy, by(first.append, first.placedBy, m.append), twice+", and no fault lies between them", first, a, m, b)
-		case !p.mayBeRemovedBy(first, m.stored):
-			p.report(RetriedTwice, m.placedBy, by(first.append, first.placedBy, m.append), twice+", and nothing had removed the first", first, a, m, b)
-		case first.needed > m.stored:
-			p.report(RetriedTwice, p.readerAfter(first, m.stored), by(first.append, m.append, m.placedBy), twice+", and the first is still stored", first, a, m, b)
+		switch a, b := p.Position(first.At), p.Position(m.At); {
+		case p.Ops[first.AppendedBy].Under().Fault > m.Stored:
+			p.Report(broker.RetriedTwice, m.PlacedBy, By(first.AppendedBy, first.PlacedBy, m.AppendedBy), twice+", and no fault lies between them", first, a, m, b)
+		case !p.MayBeRemovedBy(first, m.Stored):
+			p.Report(broker.RetriedTwice, m.PlacedBy, By(first.AppendedBy, first.PlacedBy, m.AppendedBy), twice+", and nothing had removed the first", first, a, m, b)
+		case first.Needed > m.Stored:
+			p.Report(broker.RetriedTwice, p.ReaderAfter(first, m.Stored), By(first.AppendedBy, m.AppendedBy, m.PlacedBy), twice+", and the first is still stored", first, a, m, b)
 		}
 	}
 }

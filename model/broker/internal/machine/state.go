@@ -1,4 +1,4 @@
-package broker
+package machine
 
 import (
 	"slices"
@@ -7,22 +7,23 @@ import (
 	"purgelab/model/search"
 )
 
-// entry is a message as a model's state stores it, with its offset and timestamp.
-type entry struct {
-	offset int64
-	stamp  int64 // its timestamp in a log, or unknown
-	*message
+// Entry is a message as a model's state stores it, with its offset and timestamp.
+type Entry struct {
+	Offset int64
+	Stamp  int64 // its timestamp in a log, or unknown
+	*Message
 }
 
-func (e entry) hash() uint64 { return mix(e.identity(), e.offset, e.stamp) }
+// Hash is the entry's share of the hash of a state.
+func (e Entry) Hash() uint64 { return Mix(e.identity(), e.Offset, e.Stamp) }
 
-// seek returns the index of the first entry at or above an offset.
-func seek(entries []entry, offset int64) int {
-	return sort.Search(len(entries), func(i int) bool { return entries[i].offset >= offset })
+// Seek returns the index of the first entry at or above an offset.
+func Seek(entries []Entry, offset int64) int {
+	return sort.Search(len(entries), func(i int) bool { return entries[i].Offset >= offset })
 }
 
-// extend appends to an immutable list. Lists share their memory until they differ.
-func extend[T comparable](list []T, element T) []T {
+// Extend appends to an immutable list. Lists share their memory until they differ.
+func Extend[T comparable](list []T, element T) []T {
 	var unused T
 	if n := len(list); n < cap(list) && list[:n+1][n] != unused && list[:n+1][n] != element {
 		list = slices.Clip(list)
@@ -30,17 +31,17 @@ func extend[T comparable](list []T, element T) []T {
 	return append(list, element)
 }
 
-// mix folds values into the hash h.
-func mix(h uint64, values ...int64) uint64 {
+// Mix folds values into the hash h.
+func Mix(h uint64, values ...int64) uint64 {
 	for _, v := range values {
 		h = search.Mix(h, uint64(v))
 	}
 	return h
 }
 
-// selected takes a slice that is indexed by consumer, and returns the one-element subslice for
+// Selected takes a slice that is indexed by consumer, and returns the one-element subslice for
 // consumer key. The special key search.All selects the whole slice.
-func selected[T any](byKey []T, key search.Key) []T {
+func Selected[T any](byKey []T, key search.Key) []T {
 	if key == search.All {
 		return byKey
 	}
@@ -49,16 +50,16 @@ func selected[T any](byKey []T, key search.Key) []T {
 
 // These constants name the elements of a search.Clock, which summarizes a model state as counters
 // that never decrease, such as the log's end and start offsets. The linearizability search compares
-// the counters with each operation's bounds to skip impossible orders. One more index, timeClock, is
+// the counters with each operation's bounds to skip impossible orders. One more index, TimeClock, is
 // declared separately.
 const (
-	endClock   = 0
-	startClock = 1
+	EndClock   = 0
+	StartClock = 1
 )
 
-// timeClock is the index of real time in search.Clock, the vector of a model state's monotonic
+// TimeClock is the index of real time in search.Clock, the vector of a model state's monotonic
 // counters. That element is a lower bound on the current time.
 //
 // For example, a message must still exist when its last read is called, so removing it advances the
 // time to that call. This keeps the linearizability search from trying a purge too early.
-const timeClock = 2
+const TimeClock = 2

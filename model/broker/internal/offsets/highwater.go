@@ -1,15 +1,17 @@
-package broker
+package offsets
 
 import "sort"
 
-// highWater is an upper bound on the log's end offset as a function of time.
-type highWater []timedEnd
+// HighWater is an upper bound on the log's end offset as a function of time.
+type HighWater []TimedEnd
 
-type timedEnd struct{ time, end int64 }
+// TimedEnd is the value of a HighWater from a time on.
+type TimedEnd struct{ Time, End int64 }
 
-func (h highWater) at(time int64) int64 {
-	if n := sort.Search(len(h), func(n int) bool { return h[n].time > time }); n > 0 {
-		return h[n-1].end
+// At returns the bound at a time, or 0 before the first.
+func (h HighWater) At(time int64) int64 {
+	if n := sort.Search(len(h), func(n int) bool { return h[n].Time > time }); n > 0 {
+		return h[n-1].End
 	}
 	return 0
 }

@@ -1,67 +1,70 @@
-package broker
+package queue
 
 import (
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
 // Contents implements machine.Model. A queue has no offsets.
-func (m *queueModel) Contents(search.State) (stored []entry, end int64) { return nil, 0 }
+func (m *Model) Contents(search.State) (stored []machine.Entry, end int64) { return nil, 0 }
 
 // InitialEnd implements machine.Model.
-func (m *queueModel) InitialEnd(search.State) (operation.Position, bool) {
+func (m *Model) InitialEnd(search.State) (operation.Position, bool) {
 	return operation.Position{}, false
 }
 
 // Expired implements machine.Model. A queue has no limits.
-func (m *queueModel) Expired(_, _ search.State) bool { return false }
+func (m *Model) Expired(_, _ search.State) bool { return false }
 
 // Floating implements machine.Model. A short poll ends with the observation that no message is left.
-func (m *queueModel) Floating(o *operation.Op) (phase, bool) {
-	if o.F != operation.Poll || refused(o) {
-		return primary, false
+func (m *Model) Floating(o *operation.Op) (machine.Phase, bool) {
+	if o.F != operation.Poll || request.Refused(o) {
+		return machine.Primary, false
 	}
-	return secondary, isShort(o)
+	return machine.Secondary, request.IsShort(o)
 }
 
 // NewExcuser implements machine.Model.
-func (m *queueModel) NewExcuser(search.State) Excuser {
-	w := &dropWatch{queueModel: m, counted: map[*message]bool{}}
+func (m *Model) NewExcuser(search.State) machine.Excuser {
+	w := &dropWatch{Model: m, counted: map[*machine.Message]bool{}}
 	return w.excuse
 }
 
 // dropWatch finds the polls that need an allowance, and counts each dropped message once.
 type dropWatch struct {
-	*queueModel
-	counted map[*message]bool
+	*Model
+	counted map[*machine.Message]bool
 }
 
-func (w *dropWatch) excuse(x execution, before, _ search.State, latest int64) Allowance {
+func (w *dropWatch) excuse(x machine.Execution, before, _ search.State, latest int64) broker.Allowance {
 	if x.F != operation.Poll {
 		return ""
 	}
 	passes := x.Call // the poll skipped any remaining message enqueued before this time
-	if x.phase == primary {
-		switch got := w.of[x.index][x.nth]; {
-		case got.append == noOp:
-			return Backlog
+	if x.Phase == machine.Primary {
+		switch got := w.MessagesOf[x.Index][x.Nth]; {
+		case got.AppendedBy == machine.NoOp:
+			return broker.Backlog
 		case latest < x.Call:
-			return Prefetch
+			return broker.Prefetch
 		default:
-			passes = w.Ops[got.append].Call
+			passes = w.Ops[got.AppendedBy].Call
 		}
 	}
 	s := before.(*queueState)
 	for _, it := range slices.Concat(s.returned.flying, s.ready.flying) {
-		if it.done != search.Forever || it.op == noOp || w.Ops[it.op].Return >= passes || w.counted[it.message] || it.holder == anyBlindKey {
+		if it.done != search.Forever || it.op == machine.NoOp || w.Ops[it.op].Return >= passes || w.counted[it.Message] || it.holder == anyBlindKey {
 			continue
 		}
-		if w.counted[it.message] = true; w.LimitsDelivery && it.deliveries > w.DeliveryLimit {
-			return DeliveryLimit
+		if w.counted[it.Message] = true; w.LimitsDelivery && it.deliveries > w.DeliveryLimit {
+			return broker.DeliveryLimit
 		}
-		return Retention
+		return broker.Retention
 	}
 	return ""
 }

@@ -1,9 +1,10 @@
-package broker
+package queue
 
 import (
 	"slices"
 	"sort"
 
+	"purgelab/model/broker/internal/machine"
 	"purgelab/model/search"
 )
 
@@ -20,11 +21,11 @@ import (
 
 // item is a message in a queue or with a consumer.
 type item struct {
-	*message
+	*machine.Message
 	op         int32 // the operation that put the message there
 	call, done int64 // the interval in which it was enqueued
 	// after is the previous message of the same operation.
-	after      *message
+	after      *machine.Message
 	holder     search.Key // the consumer that has it, or that may still have it
 	deliveries int
 	// anonymous items are interchangeable.
@@ -33,13 +34,13 @@ type item struct {
 
 func (it item) hash() uint64 {
 	if it.anonymous {
-		return mix(0, 0)
+		return machine.Mix(0, 0)
 	}
-	return mix(it.id, int64(it.op), int64(it.holder), int64(it.deliveries))
+	return machine.Mix(it.ID, int64(it.op), int64(it.holder), int64(it.deliveries))
 }
 
-func indexOf(items []item, m *message) int {
-	return slices.IndexFunc(items, func(it item) bool { return it.message == m })
+func indexOf(items []item, m *machine.Message) int {
+	return slices.IndexFunc(items, func(it item) bool { return it.Message == m })
 }
 
 func removeAt(items []item, i int) []item { return slices.Concat(items[:i], items[i+1:]) }
@@ -77,7 +78,7 @@ func (p *pool) land(op int32) {
 	var flying []item
 	for _, it := range p.flying {
 		if it.op == op && it.done != search.Forever {
-			p.back = extend(p.back, it)
+			p.back = machine.Extend(p.back, it)
 		} else {
 			flying = append(flying, it)
 		}
@@ -85,7 +86,7 @@ func (p *pool) land(op int32) {
 	p.flying = flying
 }
 
-func (p *pool) take(m *message) (it item, found bool) {
+func (p *pool) take(m *machine.Message) (it item, found bool) {
 	if i := indexOf(p.flying, m); i >= 0 {
 		it, p.flying = p.flying[i], removeAt(p.flying, i)
 	} else if i := indexOf(p.front, m); i >= 0 {
@@ -106,7 +107,7 @@ func (p *pool) ahead(it item) (item, bool) {
 	}
 	for _, items := range [][]item{p.flying, p.front, p.back} {
 		for i := 0; it.after != nil && i < len(items) && items[i].done <= it.done; i++ {
-			if items[i].message == it.after && items[i].op == it.op {
+			if items[i].Message == it.after && items[i].op == it.op {
 				return items[i], true
 			}
 		}

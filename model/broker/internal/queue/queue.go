@@ -1,23 +1,28 @@
-package broker
+// Package queue models a queue with deliveries and acknowledgements, as in RabbitMQ.
+package queue
 
 import (
 	"fmt"
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
 
-// queueModel is a queue whose consumers ack each message or return (nack) it. Returned messages are
+// Model is a queue whose consumers ack each message or return (nack) it. Returned messages are
 // delivered before new ones.
-type queueModel struct {
-	*History
+type Model struct {
+	*machine.History
 	// releases lists the settles and returns of each message.
-	releases map[*message][]int32
+	releases map[*machine.Message][]int32
 	// blindKeys are the consumers that have a poll whose records are not in the history.
 	blindKeys   map[string]bool
-	blindPurges bool     // some purge has an unknown outcome
-	deliveries  activity // the polls that returned a message
+	blindPurges bool             // some purge has an unknown outcome
+	deliveries  machine.Activity // the polls that returned a message
 	// With Prefetch: the first call of each consumer, and its latest delivery step.
 	subscribed   map[string]int64
 	lastDelivery map[string]int32
@@ -55,10 +60,11 @@ func (s *queueState) String() string {
 	return fmt.Sprintf("%d ready, %d returned, %d in flight", s.ready.enqueued(), s.returned.enqueued(), len(s.ready.flying)+len(s.returned.flying))
 }
 
-func newQueue(p *History) *queueModel {
-	m := &queueModel{
+// New returns the model of a queue for a history. It may add violations that need no search.
+func New(p *machine.History) *Model {
+	m := &Model{
 		History:      p,
-		releases:     map[*message][]int32{},
+		releases:     map[*machine.Message][]int32{},
 		blindKeys:    map[string]bool{},
 		subscribed:   map[string]int64{},
 		lastDelivery: map[string]int32{},
@@ -66,17 +72,17 @@ func newQueue(p *History) *queueModel {
 	for i := range int32(len(p.Ops)) {
 		switch o := &p.Ops[i]; {
 		case o.F == operation.Poll:
-			m.blindKeys[o.Ask.Key] = m.blindKeys[o.Ask.Key] || isBlind(o)
+			m.blindKeys[o.Ask.Key] = m.blindKeys[o.Ask.Key] || request.IsBlind(o)
 			if first, ok := m.subscribed[o.Ask.Key]; !ok || o.Call < first {
 				m.subscribed[o.Ask.Key] = o.Call
 			}
-		case o.F == operation.Return && !refused(o), o.F == operation.Settle && granted(o):
-			for _, named := range p.of[i] {
+		case o.F == operation.Return && !request.Refused(o), o.F == operation.Settle && request.Granted(o):
+			for _, named := range p.MessagesOf[i] {
 				m.releases[named] = append(m.releases[named], i)
 			}
 		}
 	}
-	m.deliveries = p.activityOf(func(o *operation.Op) bool { return len(o.Answer.Records) > 0 })
+	m.deliveries = p.ActivityOf(func(o *operation.Op) bool { return len(o.Answer.Records) > 0 })
 	m.checkPurges()
 	return m
 }
@@ -84,57 +90,59 @@ func newQueue(p *History) *queueModel {
 // checkPurges reports a violation if a message was published before a purge and first delivered
 // after it. The linearizability search would also fail on such a history, but with a misleading
 // report: it would say that a newer message was delivered out of order.
-func (m *queueModel) checkPurges() {
-	purges, firstBlind := m.grantedPurges(), int64(search.Forever)
+func (m *Model) checkPurges() {
+	purges, firstBlind := m.GrantedPurges(), int64(search.Forever)
 	for i := range m.Ops {
-		if o := &m.Ops[i]; isBlind(o) {
+		if o := &m.Ops[i]; request.IsBlind(o) {
 			firstBlind = min(firstBlind, o.Call)
 		}
 	}
-	for _, got := range m.all {
-		if m.Prefetch || got.append == noOp || len(got.readers) == 0 {
+	for _, got := range m.Messages {
+		if m.Prefetch || got.AppendedBy == machine.NoOp || len(got.Readers) == 0 {
 			continue
 		}
-		poll := slices.MinFunc(got.readers, m.byCall)
-		later := m.calledAfter(purges, m.Ops[got.append].Return)
+		poll := slices.MinFunc(got.Readers, m.ByCall)
+		later := m.CalledAfter(purges, m.Ops[got.AppendedBy].Return)
 		if len(later) > 0 && m.Ops[later[0]].Return < min(m.Ops[poll].Call, firstBlind) {
-			m.report(PurgedReturned, poll, by(got.append, later[0]), "%s was ready during the purge and was delivered after it", got)
+			m.Report(broker.PurgedReturned, poll, machine.By(got.AppendedBy, later[0]), "%s was ready during the purge and was delivered after it", got)
 		}
 	}
 }
 
-func (m *queueModel) Initial() []search.State {
-	s := &queueState{backlog: m.Backlog, purgeBy: noOp}
-	for _, old := range m.all {
-		if it := (item{message: old, op: noOp, call: unknown, done: unknown}); old.append == noOp && m.Backlog {
+// Initial implements machine.Model.
+func (m *Model) Initial() []search.State {
+	s := &queueState{backlog: m.Backlog, purgeBy: machine.NoOp}
+	for _, old := range m.Messages {
+		if it := (item{Message: old, op: machine.NoOp, call: offsets.Unknown, done: offsets.Unknown}); old.AppendedBy == machine.NoOp && m.Backlog {
 			s.ready.back, s.ready.hash = append(s.ready.back, it), s.ready.hash+it.hash()
 		}
 	}
 	return []search.State{s}
 }
 
-func (m *queueModel) add(i int32) {
-	o, s := &m.Ops[i], m.step(i)
+// Add implements machine.Model.
+func (m *Model) Add(i int32) {
+	o, s := &m.Ops[i], m.NewStep(i)
 	switch {
-	case refused(o):
+	case request.Refused(o):
 	case o.F == operation.Poll:
 		m.addPoll(s)
 	case o.F == operation.Count:
 		m.addCount(s)
 	case o.F == operation.Purge:
-		s.Class, m.blindPurges = m.class(o.F), m.blindPurges || !answered(o)
-		m.push(s, part{})
-	case o.F == operation.Settle && !answered(o):
+		s.Class, m.blindPurges = m.ClassOf(o.F), m.blindPurges || !request.Answered(o)
+		m.Push(s, machine.Part{})
+	case o.F == operation.Settle && !request.Answered(o):
 		// No step is needed: a message that its consumer holds forever is equivalent to a settled
 		// one.
-	case o.F == operation.Append, !answered(o) && !m.deliveryOpen(i):
+	case o.F == operation.Append, !request.Answered(o) && !m.deliveryOpen(i):
 		s.Return, s.Flags = s.Call, search.Commutes
-		m.addLanding(i, m.push(s, part{}))
+		m.addLanding(i, m.Push(s, machine.Part{}))
 	default:
-		if answered(o) && !slices.ContainsFunc(m.of[i], func(named *message) bool { return m.contested(i, named) }) {
+		if request.Answered(o) && !slices.ContainsFunc(m.MessagesOf[i], func(named *machine.Message) bool { return m.contested(i, named) }) {
 			s.Flags = search.Commutes
 		}
-		m.addLanding(i, m.push(s, part{}))
+		m.addLanding(i, m.Push(s, machine.Part{}))
 	}
 }
 
@@ -154,19 +162,19 @@ func enqueuedBy(o *operation.Op) int64 {
 // addLanding schedules the model event that puts the messages of operation i, a publish or a nack,
 // in the queue. The event occurs at the latest time at which they can arrive. Until then the model
 // treats them as in flight.
-func (m *queueModel) addLanding(i, after int32) {
+func (m *Model) addLanding(i, after int32) {
 	if o := &m.Ops[i]; enqueuedBy(o) != search.Forever && o.F != operation.Settle {
 		s := search.Step{Op: i, Call: enqueuedBy(o), Return: enqueuedBy(o), After: after, Hi: search.Unbounded}
-		m.push(s, part{phase: secondary})
+		m.Push(s, machine.Part{Phase: machine.Secondary})
 	}
 }
 
 // deliveryOpen reports whether nack i was sent during a poll: the consumer rejected a message before
 // the poll that delivered it had returned.
-func (m *queueModel) deliveryOpen(i int32) bool {
+func (m *Model) deliveryOpen(i int32) bool {
 	o := &m.Ops[i]
-	for _, named := range m.of[i] {
-		for _, j := range named.readers {
+	for _, named := range m.MessagesOf[i] {
+		for _, j := range named.Readers {
 			if poll := &m.Ops[j]; poll.Ask.Key == o.Ask.Key && poll.Call <= o.Call && o.Call <= poll.Return {
 				return true
 			}
@@ -178,13 +186,13 @@ func (m *queueModel) deliveryOpen(i int32) bool {
 // contested reports whether the linearization point of operation i matters. The operation delivers, acks
 // or nacks the given message. The point matters if, for example, a concurrent operation uses the same
 // message. If it does not, the checker saves work by applying the operation as early as possible.
-func (m *queueModel) contested(i int32, named *message) bool {
+func (m *Model) contested(i int32, named *machine.Message) bool {
 	o, rivals := &m.Ops[i], m.releases[named]
 	if m.releasedBlindly(named) {
 		return true
 	}
 	if o.F == operation.Poll {
-		if rivals = named.readers; m.Backlog {
+		if rivals = named.Readers; m.Backlog {
 			return true
 		}
 	}
@@ -194,13 +202,13 @@ func (m *queueModel) contested(i int32, named *message) bool {
 // releasedBlindly reports whether a consumer acks or nacks the given message more often than the
 // history shows it receiving that message. It may then have received the message from a poll whose
 // reply is missing from the history.
-func (m *queueModel) releasedBlindly(named *message) bool {
+func (m *Model) releasedBlindly(named *machine.Message) bool {
 	return slices.ContainsFunc(m.releases[named], func(i int32) bool {
 		o, held := &m.Ops[i], 0
-		if !answered(o) || !m.blindKeys[o.Ask.Key] {
+		if !request.Answered(o) || !m.blindKeys[o.Ask.Key] {
 			return false
 		}
-		for _, j := range named.readers {
+		for _, j := range named.Readers {
 			if poll := &m.Ops[j]; poll.Ask.Key == o.Ask.Key && poll.Return < o.Call && !poll.Ask.AutoCommit {
 				held++
 			}
@@ -214,26 +222,26 @@ func (m *queueModel) releasedBlindly(named *message) bool {
 	})
 }
 
-// canWait reports whether the linearizability search can postpone one step until after another without
+// CanWait reports whether the linearizability search can postpone one step until after another without
 // missing a valid order. The arguments optional and required are the indexes of the two steps.
 //
 // The first must be a poll whose reply is missing from the history, and the second must be valid without
 // it. The second must not be a purge, because a message survives a purge only if it is delivered first.
 // Nor may it be a nack, whose message goes ahead of those that the poll could have taken.
-func (m *queueModel) canWait(s search.State, optional, required int32) bool {
+func (m *Model) CanWait(s search.State, optional, required int32) bool {
 	f := m.Ops[m.Steps[required].Op].F
-	return m.parts[optional].phase == blind && !m.blindPurges && f != operation.Purge && f != operation.Return &&
-		len(m.apply(s, m.execution(required), nil)) > 0
+	return m.Parts[optional].Phase == machine.Blind && !m.blindPurges && f != operation.Purge && f != operation.Return &&
+		len(m.Apply(s, m.ExecutionOf(required), nil)) > 0
 }
 
 // earliestDelivery returns the earliest time at which the given poll can have received the given
 // message. The message's publish must have been called by then, and every earlier poll that received
 // the message must have returned.
-func (m *queueModel) earliestDelivery(poll *operation.Op, got *message) (earliest int64) {
-	if got.append != noOp {
-		earliest = m.Ops[got.append].Call
+func (m *Model) earliestDelivery(poll *operation.Op, got *machine.Message) (earliest int64) {
+	if got.AppendedBy != machine.NoOp {
+		earliest = m.Ops[got.AppendedBy].Call
 	}
-	for _, j := range got.readers {
+	for _, j := range got.Readers {
 		if returned := m.Ops[j].Return; returned < poll.Call {
 			earliest = max(earliest, returned+1)
 		}
@@ -248,7 +256,7 @@ const maxBlindDeliveries = 100
 
 // addPoll adds the poll s to the linearizability search. Each message that the poll delivers gets
 // its own linearization point.
-func (m *queueModel) addPoll(s search.Step) {
+func (m *Model) addPoll(s search.Step) {
 	o := &m.Ops[s.Op]
 	key := o.Ask.Key
 	if m.Prefetch {
@@ -258,37 +266,37 @@ func (m *queueModel) addPoll(s search.Step) {
 	if last := m.lastDelivery[key]; m.Prefetch && last > 0 && m.Steps[last-1].Return < o.Call {
 		s.After, s.Call = last, m.Steps[last-1].Call
 	}
-	if isBlind(o) {
-		n := limit(o)
+	if request.IsBlind(o) {
+		n := request.Limit(o)
 		s.Return, s.After, s.Flags = o.Under().Fence, 0, search.Optional|search.Forced
-		s.Class = m.class(o.F, o.Ask.AutoCommit, n > maxBlindDeliveries)
+		s.Class = m.ClassOf(o.F, o.Ask.AutoCommit, n > maxBlindDeliveries)
 		if n > maxBlindDeliveries {
 			n, s.Flags = 1, search.Optional|search.Repeatable
 		}
 		for range n {
-			m.push(s, part{phase: blind})
+			m.Push(s, machine.Part{Phase: machine.Blind})
 		}
 		return
 	}
-	for k, got := range m.of[s.Op] {
+	for k, got := range m.MessagesOf[s.Op] {
 		s.Call = min(max(s.Call, m.earliestDelivery(o, got)), s.Return)
 		if s.Flags = 0; !m.contested(s.Op, got) {
 			s.Flags = search.Commutes
 		}
-		s.After = m.push(s, part{nth: int32(k)})
+		s.After = m.Push(s, machine.Part{Nth: int32(k)})
 		m.lastDelivery[key] = s.After
 	}
-	if m.exhausts(o) && !m.Prefetch { // an empty buffer says nothing about the queue
+	if m.Exhausts(o) && !m.Prefetch { // an empty buffer says nothing about the queue
 		s.Flags = search.Observes
-		m.push(s, part{phase: secondary})
+		m.Push(s, machine.Part{Phase: machine.Secondary})
 	}
 }
 
 // addCount adds a queue's count to the search. The search takes a delivery as early as it can, so it cannot
 // place a count during one. With Prefetch, that may be at any time.
-func (m *queueModel) addCount(s search.Step) {
-	if o := &m.Ops[s.Op]; checksCount(o) && !m.Prefetch && !m.deliveries.overlaps(o) {
+func (m *Model) addCount(s search.Step) {
+	if o := &m.Ops[s.Op]; request.ChecksCount(o) && !m.Prefetch && !m.deliveries.Overlaps(o) {
 		s.Flags = search.Observes
-		m.push(s, part{})
+		m.Push(s, machine.Part{})
 	}
 }

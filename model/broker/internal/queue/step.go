@@ -1,8 +1,12 @@
-package broker
+package queue
 
 import (
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -11,12 +15,13 @@ import (
 // sequential model of a queue. It holds the operation and a copy of the model's state. Its methods
 // return false if the recorded reply contradicts that state.
 type queueStep struct {
-	execution
+	machine.Execution
 	queueState
-	model *queueModel
+	model *Model
 }
 
-func (m *queueModel) apply(from search.State, e execution, out []search.State) []search.State {
+// Apply implements machine.Model.
+func (m *Model) Apply(from search.State, e machine.Execution, out []search.State) []search.State {
 	x := queueStep{e, *from.(*queueState), m}
 	ok := true
 	switch {
@@ -26,24 +31,24 @@ func (m *queueModel) apply(from search.State, e execution, out []search.State) [
 		if ok = x.count(); ok {
 			return append(out, from)
 		}
-	case x.phase == blind:
+	case x.Phase == machine.Blind:
 		return x.blindDelivery(out)
-	case x.F == operation.Poll && x.phase == secondary:
+	case x.F == operation.Poll && x.Phase == machine.Secondary:
 		if ok = x.isEmpty(); ok && !x.backlog {
 			return append(out, from)
 		}
 		x.backlog = false
 	case x.F == operation.Poll:
-		ok = x.deliver(m.of[x.index][x.nth])
-	case x.F == operation.Append && x.phase == secondary:
-		if !answered(x.Op) {
+		ok = x.deliver(m.MessagesOf[x.Index][x.Nth])
+	case x.F == operation.Append && x.Phase == machine.Secondary:
+		if !request.Answered(x.Op) {
 			out = x.neverPublished(out)
 		}
-		x.ready.land(x.index)
-	case x.phase == secondary:
-		x.returned.land(x.index)
+		x.ready.land(x.Index)
+	case x.Phase == machine.Secondary:
+		x.returned.land(x.Index)
 	case x.F == operation.Append:
-		for k := range m.of[x.index] {
+		for k := range m.MessagesOf[x.Index] {
 			x.ready.send(x.classified(x.newItem(k)))
 		}
 	default:
@@ -64,7 +69,7 @@ func (x *queueStep) appendTo(out []search.State) []search.State {
 // in-flight messages, and appends the resulting model state to out. It appends nothing if one of the
 // messages is no longer in flight, or if a later operation uses it.
 func (x queueStep) neverPublished(out []search.State) []search.State {
-	for _, m := range x.model.of[x.index] {
+	for _, m := range x.model.MessagesOf[x.Index] {
 		if it, inFlight := x.ready.take(m); !inFlight || x.namedLater(it) {
 			return out
 		}
@@ -75,8 +80,8 @@ func (x queueStep) neverPublished(out []search.State) []search.State {
 // newItem creates the queue element for the kth message of the current publish or nack. The element
 // records the message and the time interval in which it is enqueued.
 func (x *queueStep) newItem(k int) item {
-	messages := x.model.of[x.index]
-	it := item{message: messages[k], op: x.index, call: x.Call, done: enqueuedBy(x.Op)}
+	messages := x.model.MessagesOf[x.Index]
+	it := item{Message: messages[k], op: x.Index, call: x.Call, done: enqueuedBy(x.Op)}
 	if k > 0 {
 		it.after = messages[k-1]
 	}
@@ -90,7 +95,7 @@ func (x *queueStep) newItem(k int) item {
 func (x *queueStep) classified(it item) item {
 	if (x.model.Retention || it.done == search.Forever) && !x.namedLater(it) {
 		it.done = search.Forever
-		it.anonymous = len(x.model.of[x.index]) <= 1 && !x.model.releasedBlindly(it.message)
+		it.anonymous = len(x.model.MessagesOf[x.Index]) <= 1 && !x.model.releasedBlindly(it.Message)
 	}
 	return it
 }
@@ -100,12 +105,12 @@ func (x *queueStep) isEmpty() bool {
 	if !found {
 		it, found = x.ready.head()
 	}
-	return !found || x.reject(LostAppend, by(it.append, it.op, x.purgeBy), "the poll found the queue empty, but %s was ready", it.message)
+	return !found || x.Reject(broker.LostAppend, machine.By(it.AppendedBy, it.op, x.purgeBy), "the poll found the queue empty, but %s was ready", it.Message)
 }
 
 // dequeue removes message m from the queue for delivery. It returns false if m is not in the queue,
 // or if another message is certain to be ahead of it.
-func (x *queueStep) dequeue(m *message) (item, bool) {
+func (x *queueStep) dequeue(m *machine.Message) (item, bool) {
 	it, found := x.returned.take(m)
 	var ahead item
 	var blocked bool
@@ -122,37 +127,37 @@ func (x *queueStep) dequeue(m *message) (item, bool) {
 		if !blocked {
 			ahead, blocked = x.ready.ahead(it)
 		}
-		x.backlog = x.backlog && m.append == noOp
+		x.backlog = x.backlog && m.AppendedBy == machine.NoOp
 	}
 	if !blocked {
 		return it, true
 	}
-	class := WrongOrder
+	class := broker.WrongOrder
 	if !x.namedLater(ahead) {
-		class = FreshSkipped
+		class = broker.FreshSkipped
 	}
-	return it, x.reject(class, by(ahead.op, it.op, x.purgeBy), "%s was delivered while %s was ahead of it", m, ahead.message)
+	return it, x.Reject(class, machine.By(ahead.op, it.op, x.purgeBy), "%s was delivered while %s was ahead of it", m, ahead.Message)
 }
 
-func (x *queueStep) notQueued(m *message) bool {
-	if x.violation == nil {
+func (x *queueStep) notQueued(m *machine.Message) bool {
+	if x.Violation == nil {
 		return false
 	}
 	latest := func(ops []int32) int32 {
 		for _, i := range slices.Backward(ops) {
-			if i != x.index && x.model.Ops[i].Call <= x.Return {
+			if i != x.Index && x.model.Ops[i].Call <= x.Return {
 				return i
 			}
 		}
-		return noOp
+		return machine.NoOp
 	}
-	return x.reject(Redelivered, by(m.append, latest(m.readers), latest(x.model.releases[m])), "%s was delivered again, but no consumer had returned it", m)
+	return x.Reject(broker.Redelivered, machine.By(m.AppendedBy, latest(m.Readers), latest(x.model.releases[m])), "%s was delivered again, but no consumer had returned it", m)
 }
 
-func (x *queueStep) deliver(m *message) bool {
+func (x *queueStep) deliver(m *machine.Message) bool {
 	it, ok := x.dequeue(m)
 	if ok && !x.Ask.AutoCommit && slices.ContainsFunc(x.model.releases[m], x.mayRelease) {
-		x.held = append(slices.Clip(x.held), item{message: m, holder: x.key, deliveries: it.deliveries + 1})
+		x.held = append(slices.Clip(x.held), item{Message: m, holder: x.Key, deliveries: it.deliveries + 1})
 	}
 	return ok
 }
@@ -161,7 +166,7 @@ func (x *queueStep) deliver(m *message) bool {
 // It must come from the same consumer, and must have been called or answered after the poll began.
 func (x *queueStep) mayRelease(i int32) bool {
 	o := &x.model.Ops[i]
-	return o.Ask.Key == x.Ask.Key && (o.Call >= x.Call || answered(o) && o.Return >= x.Call)
+	return o.Ask.Key == x.Ask.Key && (o.Call >= x.Call || request.Answered(o) && o.Return >= x.Call)
 }
 
 // anyBlindKey is a placeholder consumer ID. The queue model assigns a message to it if the message
@@ -174,12 +179,12 @@ const anyBlindKey = search.All
 func (x *queueStep) blindDelivery(out []search.State) []search.State {
 	for _, candidate := range slices.Concat(x.worthHiding(&x.returned), x.worthHiding(&x.ready)) {
 		y := *x
-		it, ok := y.dequeue(candidate.message)
+		it, ok := y.dequeue(candidate.Message)
 		if !ok || x.Ask.AutoCommit && x.namedLater(it) {
 			continue
 		}
 		if !x.Ask.AutoCommit {
-			y.returned.send(x.classified(item{message: it.message, op: it.append, done: search.Forever, holder: anyBlindKey, deliveries: it.deliveries}))
+			y.returned.send(x.classified(item{Message: it.Message, op: it.AppendedBy, done: search.Forever, holder: anyBlindKey, deliveries: it.deliveries}))
 		}
 		out = y.appendTo(out)
 	}
@@ -201,9 +206,9 @@ func (x *queueStep) worthHiding(p *pool) []item {
 			if _, blocked := p.ahead(it); blocked && !(p == &x.returned && x.model.AnyReturnOrder) {
 				continue
 			}
-			survives := !survivor && indexOf(p.flying, it.message) < 0 && x.namedLater(it)
-			inBatch := it.op != noOp && it.holder != anyBlindKey && len(x.model.of[it.op]) > 1
-			if it == head || survives || inBatch || x.model.releasedBlindly(it.message) {
+			survives := !survivor && indexOf(p.flying, it.Message) < 0 && x.namedLater(it)
+			inBatch := it.op != machine.NoOp && it.holder != anyBlindKey && len(x.model.MessagesOf[it.op]) > 1
+			if it == head || survives || inBatch || x.model.releasedBlindly(it.Message) {
 				out, survivor = append(out, it), survivor || survives
 			}
 		}
@@ -214,22 +219,22 @@ func (x *queueStep) worthHiding(p *pool) []item {
 // release applies an ack or a nack of messages. A nack without a reply leaves its message in
 // flight: the broker may requeue it, or the consumer may still have it.
 func (x *queueStep) release() bool {
-	for k, m := range x.model.of[x.index] {
+	for k, m := range x.model.MessagesOf[x.Index] {
 		var had item
-		if i := indexOf(x.held, m); i >= 0 && x.held[i].holder == x.key {
+		if i := indexOf(x.held, m); i >= 0 && x.held[i].holder == x.Key {
 			had, x.held = x.held[i], removeAt(x.held, i)
-		} else if !answered(x.Op) {
+		} else if !request.Answered(x.Op) {
 			continue
-		} else if had, _ = x.returned.take(m); had.holder != x.key && (had.holder != anyBlindKey || !x.model.blindKeys[x.Ask.Key]) {
-			return x.reject(WrongAcceptance, by(m.append), "%s does not hold %s", operation.Printable(x.Ask.Key), m)
+		} else if had, _ = x.returned.take(m); had.holder != x.Key && (had.holder != anyBlindKey || !x.model.blindKeys[x.Ask.Key]) {
+			return x.Reject(broker.WrongAcceptance, machine.By(m.AppendedBy), "%s does not hold %s", operation.Printable(x.Ask.Key), m)
 		}
 		if x.F == operation.Settle {
 			continue
 		}
 		it := x.newItem(k)
 		it.deliveries = had.deliveries
-		if !answered(x.Op) {
-			it.holder = x.key
+		if !request.Answered(x.Op) {
+			it.holder = x.Key
 		}
 		if x.model.LimitsDelivery && it.deliveries > x.model.DeliveryLimit {
 			it.done = search.Forever
@@ -242,11 +247,11 @@ func (x *queueStep) release() bool {
 // namedLater reports whether a later operation in the history delivers, acks or nacks the given
 // queued message. If so, no purge can have removed it.
 func (x *queueStep) namedLater(it item) bool {
-	return it.deliveries < len(it.readers) || slices.ContainsFunc(x.model.releases[it.message], func(i int32) bool {
+	return it.deliveries < len(it.Readers) || slices.ContainsFunc(x.model.releases[it.Message], func(i int32) bool {
 		o := &x.model.Ops[i]
-		neverDelivered := it.op == it.append && it.holder != anyBlindKey
+		neverDelivered := it.op == it.AppendedBy && it.holder != anyBlindKey
 		stillHeld := it.holder > 0 && o.Call > it.call
-		return answered(o) && i != it.op && (o.F == operation.Settle || neverDelivered || stillHeld)
+		return request.Answered(o) && i != it.op && (o.F == operation.Settle || neverDelivered || stillHeld)
 	})
 }
 
@@ -257,7 +262,7 @@ func (x *queueStep) removable(p pool) []item {
 	var out []item
 	for _, it := range p.flying {
 		if _, blocked := p.ahead(it); !blocked && !x.namedLater(it) {
-			p.take(it.message)
+			p.take(it.Message)
 			out = append(out, it)
 		}
 	}
@@ -279,7 +284,7 @@ func (x *queueStep) purge(out []search.State) []search.State {
 			}
 		}
 	}
-	if len(out) == before && x.violation != nil {
+	if len(out) == before && x.Violation != nil {
 		x.explainPurge(enqueued)
 	}
 	return out
@@ -288,30 +293,30 @@ func (x *queueStep) purge(out []search.State) []search.State {
 func (x *queueStep) purged(ready, returned []item) *queueState {
 	next := x.queueState
 	for _, it := range ready {
-		next.ready.take(it.message)
+		next.ready.take(it.Message)
 	}
 	for _, it := range returned {
-		next.returned.take(it.message)
+		next.returned.take(it.Message)
 	}
-	next.backlog, next.purgeBy = false, x.index
+	next.backlog, next.purgeBy = false, x.Index
 	return &next
 }
 
 func (x *queueStep) explainPurge(enqueued []item) {
 	for _, it := range enqueued {
-		if it.deliveries >= len(it.readers) {
+		if it.deliveries >= len(it.Readers) {
 			continue
 		}
-		purge, poll := x.index, it.readers[it.deliveries]
+		purge, poll := x.Index, it.Readers[it.deliveries]
 		if x.Answer.Count == nil || it.done < x.Call && x.model.Ops[poll].Call > x.Return {
-			x.index = poll
-			x.reject(PurgedReturned, by(it.append, it.op, purge), "%s was ready during the purge and was delivered after it", it.message)
+			x.Index = poll
+			x.Reject(broker.PurgedReturned, machine.By(it.AppendedBy, it.op, purge), "%s was ready during the purge and was delivered after it", it.Message)
 			return
 		}
 	}
 	if x.Answer.Count != nil {
 		removed := slices.DeleteFunc(enqueued, x.namedLater)
-		x.reject(WrongCount, by(x.purgeBy), "the purge reports %d removed messages, which fits no instant of its call; at its return %d were ready and never delivered afterwards",
+		x.Reject(broker.WrongCount, machine.By(x.purgeBy), "the purge reports %d removed messages, which fits no instant of its call; at its return %d were ready and never delivered afterwards",
 			*x.Answer.Count, len(removed))
 	}
 }
@@ -319,13 +324,13 @@ func (x *queueStep) explainPurge(enqueued []item) {
 // count checks the number of messages that are ready for delivery.
 func (x *queueStep) count() bool {
 	least := int64(x.ready.enqueued() + x.returned.enqueued())
-	valid := span{least, least + int64(len(x.ready.flying)+len(x.returned.flying))}
+	valid := offsets.Span{Lo: least, Hi: least + int64(len(x.ready.flying)+len(x.returned.flying))}
 	if x.model.Backlog { // a message from before the recording may be with a consumer
 		ready := slices.Concat(x.ready.front, x.ready.back)
-		valid.lo -= int64(len(slices.DeleteFunc(ready, func(it item) bool { return it.append != noOp })))
+		valid.Lo -= int64(len(slices.DeleteFunc(ready, func(it item) bool { return it.AppendedBy != machine.NoOp })))
 	}
 	if x.backlog {
-		valid.hi = infinite
+		valid.Hi = offsets.Infinite
 	}
-	return x.countIn(valid, "the number of ready messages is", by(x.purgeBy))
+	return x.CountIn(valid, "the number of ready messages is", machine.By(x.purgeBy))
 }

@@ -1,8 +1,12 @@
-package broker
+package stream
 
 import (
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/operation"
 )
 
@@ -13,25 +17,25 @@ import (
 // consumerRequests are the requests of one consumer that bear on its redeliveries.
 type consumerRequests struct {
 	key  string
-	acks map[*message]int64   // by message: the call time of its first ack
-	naks map[*message][]int64 // by message: the call times of its naks, in order
+	acks map[*machine.Message]int64   // by message: the call time of its first ack
+	naks map[*machine.Message][]int64 // by message: the call times of its naks, in order
 	// acksAll is the first call of a cumulative ack.
 	acksAll int64
 	// blindUntil gives the last instant at which a poll may have received unrecorded messages.
-	blindUntil highWater
+	blindUntil offsets.HighWater
 	// cleared holds the periods in which a purge may move the consumer past unacknowledged messages.
-	cleared activity
+	cleared machine.Activity
 	// drained are the polls of settled periods that found no further message.
 	drained []int32
 }
 
-func (m *streamModel) checkAckWait() {
-	for _, key := range m.names[1:] {
+func (m *Model) checkAckWait() {
+	for _, key := range m.Names[1:] {
 		c := m.requestsOf(key)
-		for _, got := range m.all {
-			polls := slices.DeleteFunc(slices.Clone(got.readers), func(i int32) bool { return m.Ops[i].Ask.Key != key || !consumes(&m.Ops[i]) })
+		for _, got := range m.Messages {
+			polls := slices.DeleteFunc(slices.Clone(got.Readers), func(i int32) bool { return m.Ops[i].Ask.Key != key || !request.Consumes(&m.Ops[i]) })
 			if len(polls) > 0 {
-				slices.SortStableFunc(polls, m.byCall)
+				slices.SortStableFunc(polls, m.ByCall)
 				m.checkEarlyRedelivery(c, got, polls)
 				m.checkMissingRedelivery(c, got, polls)
 			}
@@ -39,27 +43,27 @@ func (m *streamModel) checkAckWait() {
 	}
 }
 
-func (m *streamModel) requestsOf(key string) *consumerRequests {
-	c := &consumerRequests{key: key, acks: map[*message]int64{}, naks: map[*message][]int64{}, acksAll: operation.Never}
-	c.blindUntil = highWater(m.activityOf(func(o *operation.Op) bool { return o.Ask.Key == key && isBlind(o) }))
-	c.cleared = m.activityOf(func(o *operation.Op) bool {
+func (m *Model) requestsOf(key string) *consumerRequests {
+	c := &consumerRequests{key: key, acks: map[*machine.Message]int64{}, naks: map[*machine.Message][]int64{}, acksAll: operation.Never}
+	c.blindUntil = offsets.HighWater(m.ActivityOf(func(o *operation.Op) bool { return o.Ask.Key == key && request.IsBlind(o) }))
+	c.cleared = m.ActivityOf(func(o *operation.Op) bool {
 		return m.Cursors && o.F == operation.Purge && (o.Ask.Key == "" || o.Ask.Key == key)
 	})
-	for _, i := range m.effectiveByCall(func(o *operation.Op) bool { return o.Ask.Key == key && !refused(o) }) {
+	for _, i := range m.EffectiveByCall(func(o *operation.Op) bool { return o.Ask.Key == key && !request.Refused(o) }) {
 		o := &m.Ops[i]
 		switch {
 		case o.F == operation.StoreBookmark:
 			c.acksAll = min(c.acksAll, o.Call)
 			continue
 		case o.F == operation.Return:
-			for _, named := range m.of[i] {
+			for _, named := range m.MessagesOf[i] {
 				c.naks[named] = append(c.naks[named], o.Call)
 			}
 			continue
-		case o.F == operation.Poll && consumes(o) && granted(o) && o.Settled() && !isBlind(o) && m.exhausts(o):
+		case o.F == operation.Poll && request.Consumes(o) && request.Granted(o) && o.Settled() && !request.IsBlind(o) && m.Exhausts(o):
 			c.drained = append(c.drained, i)
 		}
-		for _, named := range m.of[i] {
+		for _, named := range m.MessagesOf[i] {
 			if _, seen := c.acks[named]; !seen && (o.F != operation.Poll || o.Ask.AutoCommit) {
 				c.acks[named] = o.Call
 			}
@@ -70,48 +74,48 @@ func (m *streamModel) requestsOf(key string) *consumerRequests {
 
 // calledBy reports whether a request about message m, such as an ack, had been sent by the given
 // time. The map argument gives, for each message, the call time of the earliest such request.
-func calledBy(first map[*message]int64, m *message, instant int64) bool {
+func calledBy(first map[*machine.Message]int64, m *machine.Message, instant int64) bool {
 	call, ok := first[m]
 	return ok && call <= instant
 }
 
 // checkEarlyRedelivery reports a message that was redelivered before its ack wait had passed,
 // without a nak. Each nak explains one redelivery. polls are the consumer's polls that got the message, in call order.
-func (m *streamModel) checkEarlyRedelivery(c *consumerRequests, got *message, polls []int32) {
+func (m *Model) checkEarlyRedelivery(c *consumerRequests, got *machine.Message, polls []int32) {
 	naks := c.naks[got]
 	for n := 1; n < len(polls) && !m.Redelivery; n++ { // with Redelivery, a crash may erase a delivery
 		both := operation.Op{Call: m.Ops[polls[n-1]].Call, Return: max(m.Ops[polls[n-1]].Return, m.Ops[polls[n]].Return)}
 		switch {
-		case both.Return >= m.Limits.AckDeadline(both.Call) || m.repositions[c.key].overlaps(&both):
+		case both.Return >= m.Limits.AckDeadline(both.Call) || m.repositions[c.key].Overlaps(&both):
 		case len(naks) > 0 && naks[0] <= both.Return:
 			naks = naks[1:]
 		default:
-			m.report(Redelivered, polls[n], by(got.append, polls[0], polls[n-1]), "%s got %s again without a further nak, and before its ack wait had passed", operation.Printable(c.key), got)
+			m.Report(broker.Redelivered, polls[n], machine.By(got.AppendedBy, polls[0], polls[n-1]), "%s got %s again without a further nak, and before its ack wait had passed", operation.Printable(c.key), got)
 		}
 	}
 }
 
 // checkMissingRedelivery reports an unacknowledged message that was not redelivered after its ack
 // wait, although a later read shows that it was still stored.
-func (m *streamModel) checkMissingRedelivery(c *consumerRequests, got *message, polls []int32) {
-	for _, i := range m.calledAfter(c.drained, m.Ops[polls[0]].Return) {
+func (m *Model) checkMissingRedelivery(c *consumerRequests, got *machine.Message, polls []int32) {
+	for _, i := range m.CalledAfter(c.drained, m.Ops[polls[0]].Return) {
 		o := &m.Ops[i]
-		if o.Return >= got.needed || calledBy(c.acks, got, o.Return) || c.acksAll <= o.Return {
+		if o.Return >= got.Needed || calledBy(c.acks, got, o.Return) || c.acksAll <= o.Return {
 			return
 		}
-		last, delivered := polls[0], min(c.blindUntil.at(o.Return), o.Return)
+		last, delivered := polls[0], min(c.blindUntil.At(o.Return), o.Return)
 		for _, j := range polls {
 			if m.Ops[j].Call <= o.Return {
 				last, delivered = j, max(delivered, m.Ops[j].Return)
 			}
 		}
 		since := operation.Op{Call: m.Ops[last].Call, Return: o.Return}
-		if m.Limits.AckDeadline(max(delivered, 1)) < o.Under().Settled && !m.repositions[c.key].overlaps(&since) && !c.cleared.overlaps(&since) {
-			wrong, reader := i, m.readerAfter(got, o.Return)
-			if m.mayBeRemovedBy(got, o.Return) {
+		if m.Limits.AckDeadline(max(delivered, 1)) < o.Under().Settled && !m.repositions[c.key].Overlaps(&since) && !c.cleared.Overlaps(&since) {
+			wrong, reader := i, m.ReaderAfter(got, o.Return)
+			if m.MayBeRemovedBy(got, o.Return) {
 				wrong = reader
 			}
-			m.report(NotRedelivered, wrong, by(got.append, last, i, reader),
+			m.Report(broker.NotRedelivered, wrong, machine.By(got.AppendedBy, last, i, reader),
 				"%s did not get %s again after its ack wait, although it was unacknowledged and is read afterwards", operation.Printable(c.key), got)
 			return
 		}

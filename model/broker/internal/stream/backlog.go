@@ -1,21 +1,24 @@
-package broker
+package stream
 
 import (
 	"slices"
 
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/operation"
 )
 
 // findAcks fills m.acks.
-func (m *streamModel) findAcks() {
+func (m *Model) findAcks() {
 	m.acks = map[delivery][]int32{}
 	for i := range int32(len(m.Ops)) {
-		o, named := &m.Ops[i], m.of[i]
-		if o.F != operation.Settle && !o.Ask.AutoCommit || refused(o) || o.Outcome == operation.NoEffect {
+		o, named := &m.Ops[i], m.MessagesOf[i]
+		if o.F != operation.Settle && !o.Ask.AutoCommit || request.Refused(o) || o.Outcome == operation.NoEffect {
 			continue
 		}
-		if isBlind(o) {
-			named = []*message{nil}
+		if request.IsBlind(o) {
+			named = []*machine.Message{nil}
 		}
 		for _, acked := range named {
 			d := delivery{o.Ask.Key, acked}
@@ -27,7 +30,7 @@ func (m *streamModel) findAcks() {
 // backlog checks the number of messages that a Pulsar subscription has not acknowledged. Unlike the count of
 // other streams, it includes those that were delivered.
 func (x *streamStep) backlog() bool {
-	if x.cursor.next == unknown {
+	if x.cursor.next == offsets.Unknown {
 		x.advance(0)
 	}
 	if !x.Settled() {
@@ -38,17 +41,17 @@ func (x *streamStep) backlog() bool {
 		from = x.cursor.cleared
 	}
 	sent := func(i int32) bool { return m.Ops[i].Call <= x.Return }
-	confirmed := func(i int32) bool { return granted(&m.Ops[i]) && m.Ops[i].Return < x.Call && !m.Redelivery }
+	confirmed := func(i int32) bool { return request.Granted(&m.Ops[i]) && m.Ops[i].Return < x.Call && !m.Redelivery }
 	anyAcked := slices.ContainsFunc(m.acks[delivery{x.Ask.Key, nil}], sent)
 	least, most := int64(0), max(x.oldEnd-max(x.oldStart, from), 0)
-	for _, e := range x.live[seek(x.live, from):] {
-		acks := m.acks[delivery{x.Ask.Key, e.message}]
+	for _, e := range x.live[machine.Seek(x.live, from):] {
+		acks := m.acks[delivery{x.Ask.Key, e.Message}]
 		if !slices.ContainsFunc(acks, confirmed) {
 			most++
 		}
-		if e.offset >= max(x.cursor.acked, x.expirable, x.aged) && !anyAcked && !slices.ContainsFunc(acks, sent) {
+		if e.Offset >= max(x.cursor.acked, x.expirable, x.aged) && !anyAcked && !slices.ContainsFunc(acks, sent) {
 			least++
 		}
 	}
-	return x.countIn(span{least, most}, operation.Printable(x.Ask.Key)+" has a backlog of", by(x.cursor.clearedBy, x.endBy, x.cursor.by))
+	return x.CountIn(offsets.Span{Lo: least, Hi: most}, operation.Printable(x.Ask.Key)+" has a backlog of", machine.By(x.cursor.clearedBy, x.endBy, x.cursor.by))
 }

@@ -1,9 +1,13 @@
-package broker
+package stream
 
 import (
 	"math"
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -50,7 +54,7 @@ func notBelow(list []int64, at int64) []int64 {
 // the next model state includes it, and records the current operation for violation reports.
 func (x *streamStep) change() *cursor {
 	c := &x.cursor
-	c.by, x.moved = x.index, true
+	c.by, x.moved = x.Index, true
 	if c.existence == presumed && x.model.repositions != nil {
 		c.existence = present
 	}
@@ -73,40 +77,40 @@ func (x *streamStep) advance(to int64) {
 // messages that await redelivery, and for new messages below the given position.
 func (x *streamStep) nothingDue(before int64) bool {
 	for _, at := range x.cursor.returned {
-		if due := x.selectLive(at, at+1, "", 1); len(due) > 0 && x.bindingNak(due[0].message) != noOp && !x.noneIn(at, at+1, "") {
+		if due := x.selectLive(at, at+1, "", 1); len(due) > 0 && x.bindingNak(due[0].Message) != machine.NoOp && !x.noneIn(at, at+1, "") {
 			return false
 		}
 	}
-	if before == infinite && x.windowMayBeFull() {
+	if before == offsets.Infinite && x.windowMayBeFull() {
 		return true
 	}
 	if !x.noneIn(x.cursor.next, before, x.Ask.Subject) {
 		return false
 	}
-	if x.model.Cursors && x.cursor.next == unknown {
+	if x.model.Cursors && x.cursor.next == offsets.Unknown {
 		x.advance(0) // the subscription exists from now on
 	}
 	return true
 }
 
 // bindingNak returns the index of a nak that requires the current poll to redeliver message m before
-// any new message. It returns noOp if there is none. NATS keeps its redelivery queue only in the
+// any new message. It returns NoOp if there is none. NATS keeps its redelivery queue only in the
 // leader's memory, so a fault after the nak cancels the requirement.
-func (x *streamStep) bindingNak(m *message) int32 {
+func (x *streamStep) bindingNak(m *machine.Message) int32 {
 	for _, i := range slices.Backward(x.model.nakked[delivery{x.Ask.Key, m}]) {
 		if nak := &x.model.Ops[i]; nak.Call < x.Return && x.Return <= nak.Under().Fault {
 			return i
 		}
 	}
-	return noOp
+	return machine.NoOp
 }
 
 // deliver checks one record of a poll's reply against the stream model. If the consumer can receive
 // that message next, deliver advances the consumer's cursor and returns true.
 func (x *streamStep) deliver() bool {
-	m := x.model.of[x.index][x.nth]
-	at, ok := x.readable(m, x.model.lagging(x.Op))
-	if !ok || at == unknown {
+	m := x.model.MessagesOf[x.Index][x.Nth]
+	at, ok := x.readable(m, x.model.Lagging(x.Op))
+	if !ok || at == offsets.Unknown {
 		return ok
 	}
 	_, unacked := slices.BinarySearch(x.cursor.unacked, at)
@@ -135,54 +139,54 @@ func (x *streamStep) deliver() bool {
 
 // comesUpAgain reports whether, anywhere in the history, the consumer naks message m or receives it
 // more than once. Only then does the model need to remember that m is unacknowledged.
-func (x *streamStep) comesUpAgain(m *message) bool {
+func (x *streamStep) comesUpAgain(m *machine.Message) bool {
 	if x.model.AlwaysAdvances {
 		return false
 	}
 	polls := 0
-	for _, i := range m.readers {
+	for _, i := range m.Readers {
 		if x.model.Ops[i].Ask.Key == x.Ask.Key {
 			polls++
 		}
 	}
-	return polls > 1 || polls == 1 && x.phase == blind || x.model.nakked[delivery{x.Ask.Key, m}] != nil
+	return polls > 1 || polls == 1 && x.Phase == machine.Blind || x.model.nakked[delivery{x.Ask.Key, m}] != nil
 }
 
-func (x *streamStep) redelivered(m *message, at int64) bool {
+func (x *streamStep) redelivered(m *machine.Message, at int64) bool {
 	key, purge := operation.Printable(x.Ask.Key), x.purgeThatCleared(at)
-	if purge != noOp && (m.append == noOp || x.model.Ops[m.append].Call < x.model.Ops[purge].Return) {
-		return x.reject(PurgedReturned, by(m.append, purge), "%s got %s after its backlog had been cleared", key, m)
+	if purge != machine.NoOp && (m.AppendedBy == machine.NoOp || x.model.Ops[m.AppendedBy].Call < x.model.Ops[purge].Return) {
+		return x.Reject(broker.PurgedReturned, machine.By(m.AppendedBy, purge), "%s got %s after its backlog had been cleared", key, m)
 	}
-	return x.reject(Redelivered, by(m.append, x.delivery(x.model.History, m), x.latestAck(m), x.cursor.by), "%s got %s, which it had already acknowledged or passed", key, m)
+	return x.Reject(broker.Redelivered, machine.By(m.AppendedBy, x.Delivery(x.model.History, m), x.latestAck(m), x.cursor.by), "%s got %s, which it had already acknowledged or passed", key, m)
 }
 
 // latestAck returns the index of the consumer's latest confirmed ack of message m before the current poll,
-// or noOp. Only violation reports use the result.
-func (x *streamStep) latestAck(m *message) int32 {
-	for i := x.index - 1; x.violation != nil && i >= 0; i-- {
-		if o := &x.model.Ops[i]; o.F == operation.Settle && o.Ask.Key == x.Ask.Key && granted(o) && o.Return < x.Call && slices.Contains(x.model.of[i], m) {
+// or NoOp. Only violation reports use the result.
+func (x *streamStep) latestAck(m *machine.Message) int32 {
+	for i := x.Index - 1; x.Violation != nil && i >= 0; i-- {
+		if o := &x.model.Ops[i]; o.F == operation.Settle && o.Ask.Key == x.Ask.Key && request.Granted(o) && o.Return < x.Call && slices.Contains(x.model.MessagesOf[i], m) {
 			return i
 		}
 	}
-	return noOp
+	return machine.NoOp
 }
 
 // blindPoll models a poll whose reply is missing from the history. The checker tries every possible
 // number of delivered messages, and x.variant is the current guess. The client did not see those
 // messages, so they stay unacknowledged.
 func (x *streamStep) blindPoll() {
-	n := limit(x.Op)
+	n := request.Limit(x.Op)
 	if x.Ask.Strategy != op.Next {
 		n = math.MaxInt
 	}
-	due := x.selectLive(x.cursor.next, infinite, x.Ask.Subject, n)
+	due := x.selectLive(x.cursor.next, offsets.Infinite, x.Ask.Subject, n)
 	x.variants = len(due) + 1
-	if x.variant > 0 || len(x.cursor.returned) > 0 {
+	if x.Variant > 0 || len(x.cursor.returned) > 0 {
 		c := x.change()
 		c.returned, c.unacked = nil, slices.Clip(c.unacked)
-		for _, e := range due[:x.variant] {
-			if c.next = e.offset + 1; x.comesUpAgain(e.message) {
-				c.unacked = append(c.unacked, e.offset)
+		for _, e := range due[:x.Variant] {
+			if c.next = e.Offset + 1; x.comesUpAgain(e.Message) {
+				c.unacked = append(c.unacked, e.Offset)
 			}
 		}
 	}
@@ -190,12 +194,12 @@ func (x *streamStep) blindPoll() {
 
 // acknowledge applies an ack or a nak of individual messages to the consumer's cursor.
 func (x *streamStep) acknowledge() {
-	if x.model.mayBeStale(x.index) {
-		if x.variants = 2; x.variant == 1 {
+	if x.model.mayBeStale(x.Index) {
+		if x.variants = 2; x.Variant == 1 {
 			return
 		}
 	}
-	for _, m := range x.model.of[x.index] {
+	for _, m := range x.model.MessagesOf[x.Index] {
 		at, _ := x.find(m)
 		if _, unacked := slices.BinarySearch(x.cursor.unacked, at); !unacked {
 			continue
@@ -215,12 +219,12 @@ func (x *streamStep) acknowledge() {
 // message positions, the checker tries each stored message as the last one acknowledged; x.variant
 // is the current guess.
 func (x *streamStep) acknowledgeThrough() {
-	if len(x.model.placed) > 0 {
-		x.advance(min(offsetOf(x.Ask.At)+1, x.end))
+	if len(x.model.ByPosition) > 0 {
+		x.advance(min(offsets.Of(x.Ask.At)+1, x.end))
 		return
 	}
-	if x.variants = len(x.live) + 1; x.variant > 0 {
-		x.advance(x.live[x.variant-1].offset + 1)
+	if x.variants = len(x.live) + 1; x.Variant > 0 {
+		x.advance(x.live[x.Variant-1].Offset + 1)
 	}
 }
 
@@ -229,13 +233,13 @@ func (x *streamStep) acknowledgeThrough() {
 // checker tries both outcomes: cleared and unchanged.
 func (x *streamStep) skipAll() {
 	end := x.sampledEnd(x.live)
-	if x.Ask.Key == "" && x.cursor.next == unknown {
-		if x.variants++; x.variant == x.variants-1 {
+	if x.Ask.Key == "" && x.cursor.next == offsets.Unknown {
+		if x.variants++; x.Variant == x.variants-1 {
 			return
 		}
 	}
 	x.advance(end)
-	x.cursor.clearedBy = x.index
+	x.cursor.clearedBy = x.Index
 	if x.model.Redelivery {
 		x.cursor.cleared = max(x.cursor.cleared, end)
 	}
@@ -244,11 +248,11 @@ func (x *streamStep) skipAll() {
 // purgeThatCleared returns the purge that moved the step's consumer past a position. It falls back to
 // the consumer's latest purge.
 func (x *streamStep) purgeThatCleared(at int64) int32 {
-	key := x.key
-	i, _ := lastStep(x.model.History, &x.execution, func(before, after *streamState) bool {
+	key := x.Key
+	i, _ := machine.LastStep(x.model.History, &x.Execution, func(before, after *streamState) bool {
 		return before.cursors[key].next <= at && at < after.cursors[key].next
 	})
-	if i == noOp || x.model.Ops[i].F != operation.Purge {
+	if i == machine.NoOp || x.model.Ops[i].F != operation.Purge {
 		return x.cursor.clearedBy
 	}
 	return i

@@ -1,8 +1,12 @@
-package broker
+package stream
 
 import (
 	"math/big"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/operation"
 )
 
@@ -15,7 +19,7 @@ func (x *streamStep) gauges() bool {
 		return true
 	}
 	if bytes, ok := x.Answer.Gauges[operation.StoredBytes]; ok && (bytes < 0 || (bytes == 0) != (*x.Answer.Count == 0)) {
-		return x.reject(WrongSize, by(), "%s is %d, but the count is %d", operation.StoredBytes.Name(), bytes, *x.Answer.Count)
+		return x.Reject(broker.WrongSize, machine.By(), "%s is %d, but the count is %d", operation.StoredBytes.Name(), bytes, *x.Answer.Count)
 	}
 	if x.oldStart < x.oldEnd {
 		return true
@@ -23,70 +27,70 @@ func (x *streamStep) gauges() bool {
 	stored := x.live[len(x.live)-int(*x.Answer.Count):] // the others have expired
 	bytes, subjects := int64(0), map[string]bool{}
 	for _, e := range stored {
-		bytes, subjects[e.subject] = bytes+e.size, true
+		bytes, subjects[e.Subject] = bytes+e.Size, true
 	}
 	holes := int64(0)
 	if len(stored) > 0 {
-		holes = x.end - stored[0].offset - int64(len(stored))
+		holes = x.end - stored[0].Offset - int64(len(stored))
 	}
-	causes := by(x.latestPurge(), x.endBy)
-	return (x.model.Holes || x.gaugeIn(operation.HoleCount, exactly(holes), WrongHoles, causes)) &&
-		(subjects[""] || x.gaugeIn(operation.SubjectCount, exactly(int64(len(subjects))), WrongCounter, causes)) &&
-		(x.model.Limits.Bytes == 0 || x.gaugeIn(operation.StoredBytes, exactly(bytes), WrongSize, causes)) &&
+	causes := machine.By(x.latestPurge(), x.endBy)
+	return (x.model.Holes || x.GaugeIn(operation.HoleCount, offsets.Exactly(holes), broker.WrongHoles, causes)) &&
+		(subjects[""] || x.GaugeIn(operation.SubjectCount, offsets.Exactly(int64(len(subjects))), broker.WrongCounter, causes)) &&
+		(x.model.Limits.Bytes == 0 || x.GaugeIn(operation.StoredBytes, offsets.Exactly(bytes), broker.WrongSize, causes)) &&
 		x.oldestTime(stored) && x.newestTime(stored)
 }
 
-func (x *streamStep) oldestTime(stored []entry) bool {
+func (x *streamStep) oldestTime(stored []machine.Entry) bool {
 	shown, ok := x.Answer.Gauges[operation.OldestTime]
 	switch {
 	case !ok:
 		return true
 	case len(stored) == 0:
-		return shown == 0 || x.reject(WrongBoundaryTime, by(x.latestPurge()), "%s is %d, but no message is stored", operation.OldestTime.Name(), shown)
+		return shown == 0 || x.Reject(broker.WrongBoundaryTime, machine.By(x.latestPurge()), "%s is %d, but no message is stored", operation.OldestTime.Name(), shown)
 	}
-	return x.isTimeOf(operation.OldestTime, stored[0].message, "oldest")
+	return x.isTimeOf(operation.OldestTime, stored[0].Message, "oldest")
 }
 
 // newestTime accepts the time of the newest stored message, and that of the last one appended.
-func (x *streamStep) newestTime(stored []entry) bool {
+func (x *streamStep) newestTime(stored []machine.Entry) bool {
 	shown, ok := x.Answer.Gauges[operation.NewestTime]
-	n, placed := x.model.placedAt(x.end - 1)
+	n, placed := x.model.PlacedAt(x.end - 1)
 	switch {
-	case !ok || !placed || x.model.placed[n].timestamp == shown:
+	case !ok || !placed || x.model.ByPosition[n].Timestamp == shown:
 		return true
 	case len(stored) == 0:
-		return shown == 0 || x.isTimeOf(operation.NewestTime, x.model.placed[n], "last")
+		return shown == 0 || x.isTimeOf(operation.NewestTime, x.model.ByPosition[n], "last")
 	}
-	newest := stored[len(stored)-1].message
-	return x.model.placed[n].timestamp == unknown || newest.timestamp == shown || newest.timestamp == unknown ||
-		x.isTimeOf(operation.NewestTime, x.model.placed[n], "last")
+	newest := stored[len(stored)-1].Message
+	return x.model.ByPosition[n].Timestamp == offsets.Unknown || newest.Timestamp == shown || newest.Timestamp == offsets.Unknown ||
+		x.isTimeOf(operation.NewestTime, x.model.ByPosition[n], "last")
 }
 
-func (x *streamStep) isTimeOf(g operation.Gauge, m *message, which string) bool {
+func (x *streamStep) isTimeOf(g operation.Gauge, m *machine.Message, which string) bool {
 	shown := x.Answer.Gauges[g]
-	return m.timestamp == unknown || m.timestamp == shown || !x.model.hasOwnTimestamp(m) ||
-		x.reject(WrongBoundaryTime, by(m.append, m.stampedBy, x.latestPurge()), "%s is %d, but the %s message, %s, has timestamp %d", g.Name(), shown, which, m, m.timestamp)
+	return m.Timestamp == offsets.Unknown || m.Timestamp == shown || !x.model.hasOwnTimestamp(m) ||
+		x.Reject(broker.WrongBoundaryTime, machine.By(m.AppendedBy, m.StampedBy, x.latestPurge()), "%s is %d, but the %s message, %s, has timestamp %d", g.Name(), shown, which, m, m.Timestamp)
 }
 
 // compareGauges checks each count of the whole stream against the earlier ones.
-func (m *streamModel) compareGauges() {
-	counts := m.effectiveByCall(func(o *operation.Op) bool {
-		return o.F == operation.Count && checksCount(o) && o.Ask.Key == "" && selectsAll(o.Ask.Subject) && len(o.Answer.Gauges) > 0
+func (m *Model) compareGauges() {
+	counts := m.EffectiveByCall(func(o *operation.Op) bool {
+		return o.F == operation.Count && request.ChecksCount(o) && o.Ask.Key == "" && broker.SelectsAll(o.Ask.Subject) && len(o.Answer.Gauges) > 0
 	})
 	if len(counts) == 0 {
 		return
 	}
-	writes := m.activityOf(func(o *operation.Op) bool { return o.F == operation.Append || o.Removes() })
-	equalUntil, previous, filled := m.equalSizesUntil(), int32(noOp), int32(noOp)
+	writes := m.ActivityOf(func(o *operation.Op) bool { return o.F == operation.Append || o.Removes() })
+	equalUntil, previous, filled := m.equalSizesUntil(), int32(machine.NoOp), int32(machine.NoOp)
 	for _, i := range counts {
 		o := &m.Ops[i]
-		if previous != noOp && *m.Ops[previous].Answer.Count == *o.Answer.Count && !writes.overlaps(&operation.Op{Call: m.Ops[previous].Call, Return: o.Return}) {
-			m.checkUnchanged(previous, i, operation.StoredBytes, WrongSize)
-			m.checkUnchanged(previous, i, operation.NewestTime, WrongBoundaryTime)
+		if previous != machine.NoOp && *m.Ops[previous].Answer.Count == *o.Answer.Count && !writes.Overlaps(&operation.Op{Call: m.Ops[previous].Call, Return: o.Return}) {
+			m.checkUnchanged(previous, i, operation.StoredBytes, broker.WrongSize)
+			m.checkUnchanged(previous, i, operation.NewestTime, broker.WrongBoundaryTime)
 		}
 		previous = i
 		if o.Answer.Gauges[operation.StoredBytes] > 0 && *o.Answer.Count > 0 && o.Return < equalUntil {
-			if filled != noOp {
+			if filled != machine.NoOp {
 				m.checkProportional(filled, i)
 			}
 			filled = i
@@ -94,38 +98,38 @@ func (m *streamModel) compareGauges() {
 	}
 }
 
-func (m *streamModel) checkUnchanged(earlier, later int32, g operation.Gauge, class Class) {
+func (m *Model) checkUnchanged(earlier, later int32, g operation.Gauge, class broker.Class) {
 	before, known := m.Ops[earlier].Answer.Gauges[g]
 	if after, ok := m.Ops[later].Answer.Gauges[g]; ok && known && before != after {
-		m.report(class, later, by(earlier), "%s changed from %d to %d, although no message was appended or removed", g.Name(), before, after)
+		m.Report(class, later, machine.By(earlier), "%s changed from %d to %d, although no message was appended or removed", g.Name(), before, after)
 	}
 }
 
 // checkProportional compares two counts of messages that all have the same size.
-func (m *streamModel) checkProportional(earlier, later int32) {
+func (m *Model) checkProportional(earlier, later int32) {
 	a, b := &m.Ops[earlier].Answer, &m.Ops[later].Answer
 	size := func(a *operation.Answer) *big.Rat {
 		return big.NewRat(a.Gauges[operation.StoredBytes], int64(*a.Count))
 	}
 	if size(a).Cmp(size(b)) != 0 {
-		m.report(WrongSize, later, by(earlier, m.placed[0].append), "%s was %d with a count of %d and is %d with a count of %d, although all messages are equally long",
+		m.Report(broker.WrongSize, later, machine.By(earlier, m.ByPosition[0].AppendedBy), "%s was %d with a count of %d and is %d with a count of %d, although all messages are equally long",
 			operation.StoredBytes.Name(), a.Gauges[operation.StoredBytes], *a.Count, b.Gauges[operation.StoredBytes], *b.Count)
 	}
 }
 
 // equalSizesUntil returns the time until which all messages of the stream are known to have the same size.
-func (m *streamModel) equalSizesUntil() int64 {
-	if len(m.placed) == 0 || m.placed[0].append == noOp || m.placed[0].at != m.firstPosition() && m.creation == noOp {
+func (m *Model) equalSizesUntil() int64 {
+	if len(m.ByPosition) == 0 || m.ByPosition[0].AppendedBy == machine.NoOp || m.ByPosition[0].At != m.firstPosition() && m.Creation == machine.NoOp {
 		return 0 // the stream may hold messages from before the recording
 	}
-	first, until := m.placed[0], int64(operation.Never)
-	for _, other := range m.all {
+	first, until := m.ByPosition[0], int64(operation.Never)
+	for _, other := range m.Messages {
 		switch {
-		case other.append == noOp:
+		case other.AppendedBy == machine.NoOp:
 			return 0
-		case len(other.payload) != len(first.payload) || len(other.subject) != len(first.subject) || m.Ops[other.append].Removes(),
-			len(m.Ops[other.append].Ask.DedupID) != len(m.Ops[first.append].Ask.DedupID):
-			until = min(until, m.Ops[other.append].Call)
+		case len(other.Payload) != len(first.Payload) || len(other.Subject) != len(first.Subject) || m.Ops[other.AppendedBy].Removes(),
+			len(m.Ops[other.AppendedBy].Ask.DedupID) != len(m.Ops[first.AppendedBy].Ask.DedupID):
+			until = min(until, m.Ops[other.AppendedBy].Call)
 		}
 	}
 	return until

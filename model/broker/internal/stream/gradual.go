@@ -1,6 +1,8 @@
-package broker
+package stream
 
 import (
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -18,11 +20,13 @@ type trimming struct {
 	below int64
 }
 
-func isGradual(o *operation.Op) bool { return o.F == operation.Purge && o.Ask.Gradual && keep(o) > 0 }
+func isGradual(o *operation.Op) bool {
+	return o.F == operation.Purge && o.Ask.Gradual && request.Keep(o) > 0
+}
 
-func (m *streamModel) addGradualPurge(s search.Step) {
-	if s.After = m.push(s, part{}); answered(&m.Ops[s.Op]) {
-		m.push(s, part{phase: secondary})
+func (m *Model) addGradualPurge(s search.Step) {
+	if s.After = m.Push(s, machine.Part{}); request.Answered(&m.Ops[s.Op]) {
+		m.Push(s, machine.Part{Phase: machine.Secondary})
 	}
 }
 
@@ -31,14 +35,14 @@ func (s *streamState) newest(n int) int64 {
 	if n > len(s.live) {
 		return 0
 	}
-	return s.live[len(s.live)-n].offset
+	return s.live[len(s.live)-n].Offset
 }
 
 func (x *streamStep) gradualPurge() {
-	switch t, n := &x.trimming, keep(x.Op); {
-	case !answered(x.Op):
+	switch t, n := &x.trimming, request.Keep(x.Op); {
+	case !request.Answered(x.Op):
 		x.expirable = max(x.expirable, x.newest(n))
-	case x.phase == secondary:
+	case x.Phase == machine.Secondary:
 		x.endGradualPurge()
 	default:
 		if t.running++; t.keep == 0 || n < t.keep {
@@ -58,11 +62,11 @@ func (x *streamStep) extendTrimming() {
 // endGradualPurge removes the messages that are still in excess. If a concurrent request has removed newer ones, the
 // purge may have gone further before that. x.variant is the number of those further messages.
 func (x *streamStep) endGradualPurge() {
-	below := x.newest(keep(x.Op))
+	below := x.newest(request.Keep(x.Op))
 	if x.trimming.running--; x.trimming.running == 0 {
 		further := x.selectLive(below, x.trimming.below, "", len(x.live))
-		if x.variants, x.trimming = len(further)+1, (trimming{}); x.variant > 0 {
-			below = further[x.variant-1].offset + 1
+		if x.variants, x.trimming = len(further)+1, (trimming{}); x.Variant > 0 {
+			below = further[x.Variant-1].Offset + 1
 		}
 	}
 	x.remove(below, "")

@@ -1,8 +1,12 @@
-package broker
+package stream
 
 import (
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 )
@@ -10,20 +14,22 @@ import (
 // prepareOpaque preprocesses the history of a broker whose message IDs are ordered but not numeric.
 // It collects the requested IDs that belong to no known message. Such a broker must accept any ID,
 // so prepareOpaque also reports a refused purge or poll as a violation.
-func (m *streamModel) prepareOpaque() {
+func (m *Model) prepareOpaque() {
 	for i := range int32(len(m.Ops)) {
 		o := &m.Ops[i]
-		if _, placed := m.placedAt(offsetOf(o.Ask.At)); o.Ask.At != nil && !placed {
-			m.vacant = append(m.vacant, offsetOf(o.Ask.At))
+		if _, placed := m.PlacedAt(offsets.Of(o.Ask.At)); o.Ask.At != nil && !placed {
+			m.vacant = append(m.vacant, offsets.Of(o.Ask.At))
 		}
-		if refused(o) && (o.F == operation.Purge || o.F == operation.Poll && o.Answer.Code != op.NotFound) {
-			m.report(WrongRefusal, i, by(), "the %s was refused with %s, but every position is valid", o.F, o.Answer.Code)
+		if request.Refused(o) && (o.F == operation.Purge || o.F == operation.Poll && o.Answer.Code != op.NotFound) {
+			m.Report(broker.WrongRefusal, i, machine.By(), "the %s was refused with %s, but every position is valid", o.F, o.Answer.Code)
 		}
 	}
 	slices.Sort(m.vacant)
 	m.vacant = slices.Compact(m.vacant)
-	inBatch := func(x *message) bool { return x.at == unknown && x.append != noOp && len(m.of[x.append]) > 1 }
-	if len(m.vacant) > 0 && slices.ContainsFunc(m.all, inBatch) {
+	inBatch := func(x *machine.Message) bool {
+		return x.At == offsets.Unknown && x.AppendedBy != machine.NoOp && len(m.MessagesOf[x.AppendedBy]) > 1
+	}
+	if len(m.vacant) > 0 && slices.ContainsFunc(m.Messages, inBatch) {
 		m.vacant = nil // unrecordedOffset guesses one position per append
 		m.Unsupported = "a batch has a message of unknown position, which may lie on either side of a requested position; record one message per append"
 	}
@@ -35,20 +41,20 @@ func (m *streamModel) prepareOpaque() {
 func (x *streamStep) unrecordedOffset() int64 {
 	m := x.model
 	vacant := notBelow(m.vacant, x.end+1)
-	if n, _ := m.placedAt(x.end); n < len(m.placed) {
-		vacant = vacant[:len(vacant)-len(notBelow(vacant, m.placed[n].at))]
+	if n, _ := m.PlacedAt(x.end); n < len(m.ByPosition) {
+		vacant = vacant[:len(vacant)-len(notBelow(vacant, m.ByPosition[n].At))]
 	}
-	if x.variants = len(vacant) + 1; x.variant == 0 {
+	if x.variants = len(vacant) + 1; x.Variant == 0 {
 		return x.end
 	}
-	return vacant[x.variant-1]
+	return vacant[x.Variant-1]
 }
 
 // lowestEnd finds the last known message below the given offset, and returns its offset plus 1. It
 // returns 0 if there is no such message.
-func (m *streamModel) lowestEnd(offset int64) int64 {
-	if n, _ := m.placedAt(offset); n > 0 {
-		return m.placed[n-1].at + 1
+func (m *Model) lowestEnd(offset int64) int64 {
+	if n, _ := m.PlacedAt(offset); n > 0 {
+		return m.ByPosition[n-1].At + 1
 	}
 	return 0
 }

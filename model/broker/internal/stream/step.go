@@ -1,10 +1,14 @@
-package broker
+package stream
 
 import (
 	"cmp"
 	"math"
 	"slices"
 
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/op"
 	"purgelab/model/operation"
 	"purgelab/model/search"
@@ -13,33 +17,34 @@ import (
 // streamStep applies one step to a copy of a state. Its methods return false if the reply
 // contradicts the state.
 type streamStep struct {
-	execution
+	machine.Execution
 	streamState
-	model *streamModel
+	model *Model
 	// cursor belongs to the step's consumer. moved says that the step changed it.
 	cursor cursor
 	moved  bool
 	// variants is the number of the step's outcomes, if there are several.
 	variants int
 	// lastExpired is the newest message that the step assumed to have expired.
-	lastExpired *message
+	lastExpired *machine.Message
 }
 
-func (m *streamModel) apply(from search.State, e execution, out []search.State) []search.State {
+// Apply implements machine.Model.
+func (m *Model) Apply(from search.State, e machine.Execution, out []search.State) []search.State {
 	s := from.(*streamState)
-	for variants := 1; e.variant < variants; e.variant++ {
-		x := streamStep{execution: e, streamState: *s, model: m, cursor: s.cursors[e.key]}
+	for variants := 1; e.Variant < variants; e.Variant++ {
+		x := streamStep{Execution: e, streamState: *s, model: m, cursor: s.cursors[e.Key]}
 		ok := x.run()
 		variants = x.variants
 		switch {
 		case !ok:
-		case !x.moved && x.streamBounds == s.streamBounds:
+		case !x.moved && x.bounds == s.bounds:
 			out = append(out, s)
 		default:
 			next := x.streamState
 			if x.moved {
 				next.cursors = slices.Clone(s.cursors)
-				next.cursors[e.key] = x.cursor
+				next.cursors[e.Key] = x.cursor
 			}
 			out = append(out, &next)
 		}
@@ -49,11 +54,11 @@ func (m *streamModel) apply(from search.State, e execution, out []search.State) 
 
 func (x *streamStep) run() bool {
 	switch {
-	case x.phase == expiry:
-		x.aged = max(x.aged, x.model.expiry[x.nth].end)
-	case x.F == operation.Append && x.phase == secondary:
+	case x.Phase == machine.Expiry:
+		x.aged = max(x.aged, x.model.Expiry[x.Nth].End)
+	case x.F == operation.Append && x.Phase == machine.Secondary:
 		x.enforceLimits()
-	case x.phase == rollup:
+	case x.Phase == machine.Rollup:
 		x.rollUp()
 	case x.DeletesMessage():
 		return x.deleteMessage()
@@ -67,7 +72,7 @@ func (x *streamStep) run() bool {
 		x.gradualPurge()
 	case x.F == operation.Purge && !x.model.Cursors:
 		return x.purge()
-	case x.F == operation.Purge && x.phase == secondary:
+	case x.F == operation.Purge && x.Phase == machine.Secondary:
 		x.closeLedgers()
 	case x.F == operation.Purge:
 		x.skipAll()
@@ -75,16 +80,16 @@ func (x *streamStep) run() bool {
 		x.acknowledgeThrough()
 	case x.Repositions():
 		return x.reposition()
-	case consumes(x.Op) && x.cursor.existence == deleted:
-		return x.phase != primary || len(x.Answer.Records) == 0 || x.rejectDeleted()
+	case request.Consumes(x.Op) && x.cursor.existence == deleted:
+		return x.Phase != machine.Primary || len(x.Answer.Records) == 0 || x.rejectDeleted()
 	case x.F != operation.Poll:
 		x.acknowledge()
-	case x.phase == blind:
+	case x.Phase == machine.Blind:
 		x.blindPoll()
 	case x.Ask.Strategy != op.Next:
 		return x.get()
-	case x.phase == secondary:
-		return x.nothingDue(infinite)
+	case x.Phase == machine.Secondary:
+		return x.nothingDue(offsets.Infinite)
 	default:
 		return x.deliver()
 	}
@@ -92,10 +97,10 @@ func (x *streamStep) run() bool {
 }
 
 // latestPurge returns the index of the operation that last removed messages from the stream, or
-// noOp.
+// NoOp.
 func (x *streamStep) latestPurge() int32 {
 	if x.purges == nil {
-		return noOp
+		return machine.NoOp
 	}
 	return x.purges.op
 }
@@ -103,53 +108,53 @@ func (x *streamStep) latestPurge() int32 {
 // endIs checks the end position from a reply against the stream model's end, and records a violation
 // if they conflict. A higher position is allowed if the broker may skip positions.
 func (x *streamStep) endIs(at int64) bool {
-	class := LatestRegressed
+	class := broker.LatestRegressed
 	switch {
 	case at == x.end || at > x.end && x.model.Holes:
 		return true
 	case at > x.end:
-		class = Gap
+		class = broker.Gap
 	}
-	return x.reject(class, by(x.endBy, x.latestPurge()), "the reply shows position %s, but the next position is %s", x.model.position(at), x.model.position(x.end))
+	return x.Reject(class, machine.By(x.endBy, x.latestPurge()), "the reply shows position %s, but the next position is %s", x.model.Position(at), x.model.Position(x.end))
 }
 
 func (x *streamStep) append() bool {
-	for _, m := range x.model.of[x.index] {
-		if m.at != unknown && !x.endIs(m.at) {
+	for _, m := range x.model.MessagesOf[x.Index] {
+		if m.At != offsets.Unknown && !x.endIs(m.At) {
 			return false
 		}
-		e := entry{offset: max(m.at, x.end), message: m}
-		if m.at == unknown && len(x.model.vacant) > 0 {
-			e.offset = x.unrecordedOffset()
+		e := machine.Entry{Offset: max(m.At, x.end), Message: m}
+		if m.At == offsets.Unknown && len(x.model.vacant) > 0 {
+			e.Offset = x.unrecordedOffset()
 		}
-		x.live, x.content, x.end = extend(x.live, e), x.content+e.hash(), e.offset+1
+		x.live, x.content, x.end = machine.Extend(x.live, e), x.content+e.Hash(), e.Offset+1
 	}
-	x.endBy = x.index
+	x.endBy = x.Index
 	x.exceedLimits()
 	x.extendTrimming()
 	return true
 }
 
 func (x *streamStep) listOffsets() bool {
-	at, lowest := offsetOf(x.Answer.Position), x.start()
+	at, lowest := offsets.Of(x.Answer.Position), x.start()
 	if x.model.Cursors {
 		lowest = x.expired
 	}
 	switch {
-	case at == unknown:
-		return x.firstAtTime(infinite)
+	case at == offsets.Unknown:
+		return x.firstAtTime(offsets.Infinite)
 	case x.Ask.Which == op.LatestOffset, at > x.end && !x.model.Holes:
 		return x.endIs(at)
 	case at == 0 && x.end == 1:
 		return true // a stream that was never written reports first sequence 0
-	case x.model.excerpt == Sparse && !x.model.Cursors && x.Ask.Which == op.EarliestOffset:
+	case x.model.Excerpt == broker.Sparse && !x.model.Cursors && x.Ask.Which == op.EarliestOffset:
 		// Only a message that the excerpt appends is known to be stored or removed.
-		if n, ok := x.model.placedAt(at); ok && at < x.end {
-			if _, live := x.find(x.model.placed[n]); !live {
+		if n, ok := x.model.PlacedAt(at); ok && at < x.end {
+			if _, live := x.find(x.model.ByPosition[n]); !live {
 				return x.startIsRemoved(at)
 			}
 		}
-	case at < lowest && x.model.excerpt != Sparse:
+	case at < lowest && x.model.Excerpt != broker.Sparse:
 		return x.startIsRemoved(at)
 	case x.Ask.Which == op.OffsetForTimestamp:
 		return x.firstAtTime(at)
@@ -161,39 +166,39 @@ func (x *streamStep) listOffsets() bool {
 // startIsRemoved records the violation for a reply that says the stream starts at a message that was
 // already removed. It always returns false, so that a failing check can return its result.
 func (x *streamStep) startIsRemoved(at int64) bool {
-	if x.violation == nil {
+	if x.Violation == nil {
 		return false
 	}
-	appended, shown := int32(noOp), int32(noOp)
+	appended, shown := int32(machine.NoOp), int32(machine.NoOp)
 	purge := x.latestPurge()
-	if n, ok := x.model.placedAt(at); ok {
-		appended, purge = x.model.placed[n].append, x.removedBy(x.model.placed[n], at)
+	if n, ok := x.model.PlacedAt(at); ok {
+		appended, purge = x.model.ByPosition[n].AppendedBy, x.removedBy(x.model.ByPosition[n], at)
 	}
 	for i := range int32(len(x.model.Ops)) {
-		if o := &x.model.Ops[i]; o.F == operation.ListOffsets && o.Ask.Which == op.EarliestOffset && o.Return < x.Call && offsetOf(o.Answer.Position) > at {
+		if o := &x.model.Ops[i]; o.F == operation.ListOffsets && o.Ask.Which == op.EarliestOffset && o.Return < x.Call && offsets.Of(o.Answer.Position) > at {
 			shown = i
 		}
 	}
-	if shown == noOp && purge != noOp && isPlainAppend(&x.model.Ops[purge]) {
-		return x.reject(LimitExceeded, by(appended, purge), "the reply shows the start at %s after later messages had filled the limit", x.model.position(at))
+	if shown == machine.NoOp && purge != machine.NoOp && isPlainAppend(&x.model.Ops[purge]) {
+		return x.Reject(broker.LimitExceeded, machine.By(appended, purge), "the reply shows the start at %s after later messages had filled the limit", x.model.Position(at))
 	}
-	if shown == noOp && purge != noOp && !answered(&x.model.Ops[purge]) {
-		return x.reject(PurgedReturned, by(appended, purge),
-			"the reply shows the start at %s, but other replies need a purge that removes that message", x.model.position(at))
+	if shown == machine.NoOp && purge != machine.NoOp && !request.Answered(&x.model.Ops[purge]) {
+		return x.Reject(broker.PurgedReturned, machine.By(appended, purge),
+			"the reply shows the start at %s, but other replies need a purge that removes that message", x.model.Position(at))
 	}
-	if latest := x.latestPurge(); shown == noOp && (latest == noOp || !x.model.Ops[latest].Removes()) && (appended == noOp || purge == noOp) {
-		return x.reject(StaleStart, by(appended, latest, x.endBy), "the reply shows the start at %s, where no message is stored", x.model.position(at))
+	if latest := x.latestPurge(); shown == machine.NoOp && (latest == machine.NoOp || !x.model.Ops[latest].Removes()) && (appended == machine.NoOp || purge == machine.NoOp) {
+		return x.Reject(broker.StaleStart, machine.By(appended, latest, x.endBy), "the reply shows the start at %s, where no message is stored", x.model.Position(at))
 	}
-	if shown == noOp && (appended == noOp || purge == noOp) {
-		return x.reject(IgnoredDeletion, by(appended, x.latestPurge()), "the reply shows the start at %s, but the earlier requests moved it beyond that", x.model.position(at))
+	if shown == machine.NoOp && (appended == machine.NoOp || purge == machine.NoOp) {
+		return x.Reject(broker.IgnoredDeletion, machine.By(appended, x.latestPurge()), "the reply shows the start at %s, but the earlier requests moved it beyond that", x.model.Position(at))
 	}
-	if shown == noOp && !x.model.Ops[purge].Removes() {
-		return x.reject(StaleStart, by(appended, purge), "the reply shows the start at %s, but an earlier reply needs that message to be gone", x.model.position(at))
+	if shown == machine.NoOp && !x.model.Ops[purge].Removes() {
+		return x.Reject(broker.StaleStart, machine.By(appended, purge), "the reply shows the start at %s, but an earlier reply needs that message to be gone", x.model.Position(at))
 	}
-	if shown == noOp {
-		return x.reject(IgnoredDeletion, by(appended, purge), "the reply shows the start at %s, but %s had to remove that message", x.model.position(at), kindOfRemoval(&x.model.Ops[purge]))
+	if shown == machine.NoOp {
+		return x.Reject(broker.IgnoredDeletion, machine.By(appended, purge), "the reply shows the start at %s, but %s had to remove that message", x.model.Position(at), kindOfRemoval(&x.model.Ops[purge]))
 	}
-	return x.reject(StartBack, by(appended, purge, shown), "the reply shows the start at %s, after it was at %s", x.model.position(at), x.model.Ops[shown].Answer.Position)
+	return x.Reject(broker.StartBack, machine.By(appended, purge, shown), "the reply shows the start at %s, after it was at %s", x.model.Position(at), x.model.Ops[shown].Answer.Position)
 }
 
 // noneIn reports whether the stream can be free of messages in the positions [from, to) whose
@@ -206,114 +211,114 @@ func (x *streamStep) noneIn(from, to int64, filter string) bool {
 			return true
 		}
 		e, consumer := found[0], x.F == operation.Poll && x.Ask.Strategy == op.Next
-		if e.offset < x.aged && x.model.expiresApart(x.Op) {
-			from = e.offset + 1
+		if e.Offset < x.aged && x.model.ExpiresApart(x.Op) {
+			from = e.Offset + 1
 			continue
 		}
 		// Pulsar trims no ledger that an existing subscription still needs.
-		if x.mayExpire(e) && (x.model.Retention || !x.model.Cursors || !consumer || x.cursor.next == unknown) {
+		if x.mayExpire(e) && (x.model.Retention || !x.model.Cursors || !consumer || x.cursor.next == offsets.Unknown) {
 			x.expire(e)
 			continue
 		}
-		if consumer && slices.Contains(x.cursor.returned, e.offset) {
-			return x.reject(IgnoredNak, by(e.append, x.delivery(x.model.History, e.message), x.bindingNak(e.message), x.latestPurge()), "%s did not get %s again after its nak", operation.Printable(x.Ask.Key), e.message)
+		if consumer && slices.Contains(x.cursor.returned, e.Offset) {
+			return x.Reject(broker.IgnoredNak, machine.By(e.AppendedBy, x.Delivery(x.model.History, e.Message), x.bindingNak(e.Message), x.latestPurge()), "%s did not get %s again after its nak", operation.Printable(x.Ask.Key), e.Message)
 		}
 		if consumer {
-			return x.reject(FreshSkipped, by(e.append, x.cursor.by, x.latestPurge()),
-				"%s did not get %s at %s, which %s", operation.Printable(x.Ask.Key), e.message, x.model.position(e.offset), x.model.noCause(""))
+			return x.Reject(broker.FreshSkipped, machine.By(e.AppendedBy, x.cursor.by, x.latestPurge()),
+				"%s did not get %s at %s, which %s", operation.Printable(x.Ask.Key), e.Message, x.model.Position(e.Offset), x.model.NoCause(""))
 		}
-		if x.violation != nil {
-			if purge := x.model.interruptedPurge(e.message, x.index); purge != noOp {
-				return x.reject(PartialPurge, by(e.append, purge), "%s at %s is missing, but the unanswered purge has not taken full effect", e.message, x.model.position(e.offset))
+		if x.Violation != nil {
+			if purge := x.model.InterruptedPurge(e.Message, x.Index); purge != machine.NoOp {
+				return x.Reject(broker.PartialPurge, machine.By(e.AppendedBy, purge), "%s at %s is missing, but the unanswered purge has not taken full effect", e.Message, x.model.Position(e.Offset))
 			}
 		}
-		return x.reject(LostAppend, by(e.append, x.latestPurge(), x.pendingPurge()),
-			"%s at %s is missing, but %s", e.message, x.model.position(e.offset), x.model.noCause(" it"))
+		return x.Reject(broker.LostAppend, machine.By(e.AppendedBy, x.latestPurge(), x.pendingPurge()),
+			"%s at %s is missing, but %s", e.Message, x.model.Position(e.Offset), x.model.NoCause(" it"))
 	}
 }
 
 // pendingPurge returns the index of an unanswered purge that is newer than the last purge applied,
-// or noOp if there is none. A violation report cites it as a possible cause of a missing message.
+// or NoOp if there is none. A violation report cites it as a possible cause of a missing message.
 func (x *streamStep) pendingPurge() int32 {
-	for i := x.index; x.violation != nil && i > x.latestPurge(); i-- {
+	for i := x.Index; x.Violation != nil && i > x.latestPurge(); i-- {
 		if o := &x.model.Ops[i]; o.F == operation.Purge && o.Outcome == operation.Unknown {
 			return i
 		}
 	}
-	return noOp
+	return machine.NoOp
 }
 
-func (x *streamStep) expire(through entry) {
-	x.remove(through.offset+1, "")
-	if x.lastExpired = through.message; x.model.Cursors {
-		x.expired = through.offset + 1
+func (x *streamStep) expire(through machine.Entry) {
+	x.remove(through.Offset+1, "")
+	if x.lastExpired = through.Message; x.model.Cursors {
+		x.expired = through.Offset + 1
 	}
 }
 
 // remove removes the messages below a position whose subjects match filter.
 func (x *streamStep) remove(below int64, filter string) {
-	n, removed, selects := seek(x.live, below), 0, matcher(filter)
+	n, removed, selects := machine.Seek(x.live, below), 0, broker.Matcher(filter)
 	for _, e := range x.live[:n] {
-		if selects(e.subject) {
-			x.content, x.time, removed = x.content-e.hash(), max(x.time, e.needed), removed+1
+		if selects(e.Subject) {
+			x.content, x.time, removed = x.content-e.Hash(), max(x.time, e.Needed), removed+1
 		}
 	}
 	if removed == n {
 		x.live = x.live[n:]
 	} else if removed > 0 {
-		x.live = slices.DeleteFunc(slices.Clone(x.live), func(e entry) bool { return e.offset < below && selects(e.subject) })
+		x.live = slices.DeleteFunc(slices.Clone(x.live), func(e machine.Entry) bool { return e.Offset < below && selects(e.Subject) })
 	}
-	if selectsAll(filter) {
+	if broker.SelectsAll(filter) {
 		x.oldStart = max(x.oldStart, min(below, x.oldEnd))
 	}
-	x.purges = &removal{op: x.index, below: below, end: x.end, filter: filter, earlier: x.purges}
+	x.purges = &removal{op: x.Index, below: below, end: x.end, filter: filter, earlier: x.purges}
 }
 
 // find returns the position of a message, or unknown, and whether it is stored.
-func (x *streamStep) find(m *message) (at int64, live bool) {
-	if m.append == noOp {
-		return m.at, m.at >= x.oldStart && m.at < x.oldEnd
+func (x *streamStep) find(m *machine.Message) (at int64, live bool) {
+	if m.AppendedBy == machine.NoOp {
+		return m.At, m.At >= x.oldStart && m.At < x.oldEnd
 	}
-	i := seek(x.live, m.at)
-	if m.at == unknown {
-		i = slices.IndexFunc(x.live, func(e entry) bool { return e.message == m })
+	i := machine.Seek(x.live, m.At)
+	if m.At == offsets.Unknown {
+		i = slices.IndexFunc(x.live, func(e machine.Entry) bool { return e.Message == m })
 	}
-	if i < 0 || i == len(x.live) || x.live[i].message != m {
-		return m.at, false
+	if i < 0 || i == len(x.live) || x.live[i].Message != m {
+		return m.At, false
 	}
-	return x.live[i].offset, true
+	return x.live[i].Offset, true
 }
 
 // readable checks that a poll may return message m, and returns m's position. The message must still
 // be stored, unless behind is true, which means that the reader may lag and see removed messages.
-func (x *streamStep) readable(m *message, behind bool) (at int64, ok bool) {
+func (x *streamStep) readable(m *machine.Message, behind bool) (at int64, ok bool) {
 	at, live := x.find(m)
 	switch {
-	case m.subject != "" && !Matches(x.Ask.Subject, m.subject):
-		return at, x.reject(Invented, by(m.append), "%s has the subject %s", m, operation.Printable(m.subject))
-	case m.append == noOp && at >= x.oldEnd:
-		return at, x.reject(Invented, by(), "%s was read, but no operation appended it", m)
+	case m.Subject != "" && !broker.Matches(x.Ask.Subject, m.Subject):
+		return at, x.Reject(broker.Invented, machine.By(m.AppendedBy), "%s has the subject %s", m, operation.Printable(m.Subject))
+	case m.AppendedBy == machine.NoOp && at >= x.oldEnd:
+		return at, x.Reject(broker.Invented, machine.By(), "%s was read, but no operation appended it", m)
 	case at >= x.end:
-		return at, x.reject(Gap, by(m.append, x.endBy), "%s was read at %s, but the next position is %s", m, x.model.position(at), x.model.position(x.end))
-	case live || behind || at < x.aged && x.model.expiresApart(x.Op):
+		return at, x.Reject(broker.Gap, machine.By(m.AppendedBy, x.endBy), "%s was read at %s, but the next position is %s", m, x.model.Position(at), x.model.Position(x.end))
+	case live || behind || at < x.aged && x.model.ExpiresApart(x.Op):
 		return at, true
 	}
 	remover := x.removedBy(m, at)
-	if remover != noOp && isPlainAppend(&x.model.Ops[remover]) {
-		if shown := x.readWithout(m, at); shown != noOp {
-			return at, x.reject(PurgedReturned, by(m.append, remover, shown), "%s was read again after a limit had removed it", m)
+	if remover != machine.NoOp && isPlainAppend(&x.model.Ops[remover]) {
+		if shown := x.readWithout(m, at); shown != machine.NoOp {
+			return at, x.Reject(broker.PurgedReturned, machine.By(m.AppendedBy, remover, shown), "%s was read again after a limit had removed it", m)
 		}
-		return at, x.reject(LimitExceeded, by(m.append, remover), "%s was read after later messages had filled the limit", m)
+		return at, x.Reject(broker.LimitExceeded, machine.By(m.AppendedBy, remover), "%s was read after later messages had filled the limit", m)
 	}
-	return at, x.reject(PurgedReturned, by(m.append, remover), "%s was read after it had been removed", m)
+	return at, x.Reject(broker.PurgedReturned, machine.By(m.AppendedBy, remover), "%s was read after it had been removed", m)
 }
 
-// removedBy returns the index of the operation that removed message m, or noOp if there is none.
+// removedBy returns the index of the operation that removed message m, or NoOp if there is none.
 // Only violation reports use the result.
-func (x *streamStep) removedBy(m *message, at int64) int32 {
-	purge := int32(noOp)
-	for r := x.purges; r != nil && x.violation != nil; r = r.earlier {
-		if (at >= r.from || r.from == 0) && at < min(r.below, r.end) && Matches(r.filter, m.subject) && (at != unknown || purge == noOp) {
+func (x *streamStep) removedBy(m *machine.Message, at int64) int32 {
+	purge := int32(machine.NoOp)
+	for r := x.purges; r != nil && x.Violation != nil; r = r.earlier {
+		if (at >= r.from || r.from == 0) && at < min(r.below, r.end) && broker.Matches(r.filter, m.Subject) && (at != offsets.Unknown || purge == machine.NoOp) {
 			purge = r.op
 		}
 	}
@@ -322,26 +327,26 @@ func (x *streamStep) removedBy(m *message, at int64) int32 {
 
 // get checks a read that does not begin at a consumer's position, such as a get by sequence.
 func (x *streamStep) get() bool {
-	stale, records := x.model.stale(x.Op), x.model.of[x.index]
+	stale, records := x.model.Stale(x.Op), x.model.MessagesOf[x.Index]
 	// A Pulsar reader is a cursor too, so a concurrent truncation moves it past stored messages.
-	skips := x.model.truncations.overlaps(x.Op)
-	exhausts := x.model.exhausts(x.Op) || refused(x.Op)
-	from, to := max(offsetOf(x.Ask.At), 0), int64(infinite)
+	skips := x.model.truncations.Overlaps(x.Op)
+	exhausts := x.model.Exhausts(x.Op) || request.Refused(x.Op)
+	from, to := max(offsets.Of(x.Ask.At), 0), int64(offsets.Infinite)
 	// anchored says that the request fixes where the read begins.
 	anchored := x.Ask.Strategy == op.First || x.Ask.Strategy == op.Last && exhausts
 	if x.Ask.Strategy == op.AtOffset {
-		anchored = len(x.model.placed) > 0
-		if !x.model.Cursors && !x.model.Opaque && x.Ask.Subject == "" && x.Ask.Key != operation.NewConsumer && (limit(x.Op) == 1 || x.Ask.Max == nil || refused(x.Op)) {
+		anchored = len(x.model.ByPosition) > 0
+		if !x.model.Cursors && !x.model.Opaque && x.Ask.Subject == "" && x.Ask.Key != operation.NewConsumer && (request.Limit(x.Op) == 1 || x.Ask.Max == nil || request.Refused(x.Op)) {
 			to = from + 1 // a get by sequence
 		}
 	}
 	if !anchored || x.Ask.Strategy != op.AtOffset {
 		from = 0
 	}
-	first, last := int(x.nth), x.model.readAtOnce(x.index)
+	first, last := int(x.Nth), x.model.readAtOnce(x.Index)
 	if first > 0 {
 		previous, _ := x.find(records[first-1])
-		from, anchored, last = previous+1, previous != unknown, first+1
+		from, anchored, last = previous+1, previous != offsets.Unknown, first+1
 	}
 	records, exhausts = records[first:last], exhausts && last == len(records)
 	if x.Ask.Strategy == op.First && x.Ask.Subject == "" && first == 0 && len(records) == 0 && exhausts && !skips {
@@ -352,30 +357,30 @@ func (x *streamStep) get() bool {
 		switch {
 		case !ok:
 			return false
-		case at < from && at != unknown && m == x.model.of[x.index][0]:
-			return x.reject(WrongStart, by(m.append), "the poll from %s began at %s at %s", x.model.position(from), m, x.model.position(at))
-		case at < from && at != unknown:
-			return x.reject(WrongOrder, by(m.append), "the poll returned %s at %s, where it had reached %s", m, x.model.position(at), x.model.position(from))
-		case anchored && !stale && !skips && !x.noneIn(from, at, x.Ask.Subject), !anchored && at != unknown && !x.firstAtTime(at):
+		case at < from && at != offsets.Unknown && m == x.model.MessagesOf[x.Index][0]:
+			return x.Reject(broker.WrongStart, machine.By(m.AppendedBy), "the poll from %s began at %s at %s", x.model.Position(from), m, x.model.Position(at))
+		case at < from && at != offsets.Unknown:
+			return x.Reject(broker.WrongOrder, machine.By(m.AppendedBy), "the poll returned %s at %s, where it had reached %s", m, x.model.Position(at), x.model.Position(from))
+		case anchored && !stale && !skips && !x.noneIn(from, at, x.Ask.Subject), !anchored && at != offsets.Unknown && !x.firstAtTime(at):
 			return false
 		}
 		from, anchored = at+1, true
 	}
-	newest := x.Ask.Strategy == op.Last && !stale && (!x.model.mayBeShort(x.Op) || len(records) == limit(x.Op))
+	newest := x.Ask.Strategy == op.Last && !stale && (!x.model.MayBeShort(x.Op) || len(records) == request.Limit(x.Op))
 	if anchored && !skips && (exhausts || newest) && !x.noneIn(from, to, x.Ask.Subject) {
 		return false
 	}
 	if len(records) == 0 {
-		return !exhausts || x.firstAtTime(infinite)
+		return !exhausts || x.firstAtTime(offsets.Infinite)
 	}
 	if x.Ask.AutoCommit {
 		x.advance(from)
 	}
 	if _, live := x.find(records[0]); !live && !stale {
 		if newer := x.lastExpired; newer != nil {
-			return x.reject(LostAppend, by(records[0].append, newer.append), "%s is missing, although the poll returned the older message %s", newer, records[0])
+			return x.Reject(broker.LostAppend, machine.By(records[0].AppendedBy, newer.AppendedBy), "%s is missing, although the poll returned the older message %s", newer, records[0])
 		}
-		return x.reject(PurgedReturned, by(records[0].append, x.removedBy(records[0], records[0].at)), "%s was read after it had been removed", records[0])
+		return x.Reject(broker.PurgedReturned, machine.By(records[0].AppendedBy, x.removedBy(records[0], records[0].At)), "%s was read after it had been removed", records[0])
 	}
 	return true
 }
@@ -383,29 +388,29 @@ func (x *streamStep) get() bool {
 // sampledEnd returns the position up to which a purge removes messages. The broker reads the
 // stream's end first and removes messages later, so concurrent appends may survive. The checker
 // tries every end that the broker may have read; x.variant is the index of the current guess.
-func (x *streamStep) sampledEnd(candidates []entry) int64 {
+func (x *streamStep) sampledEnd(candidates []machine.Entry) int64 {
 	first := len(x.live)
-	for first > 0 && x.model.storedBy(x.live[first-1].message) >= x.Call {
+	for first > 0 && x.model.StoredBy(x.live[first-1].Message) >= x.Call {
 		first--
 	}
 	if first == len(x.live) {
 		x.variants = 1
 		return x.end
 	}
-	survivors := candidates[seek(candidates, x.live[first].offset):]
-	if x.variants = len(survivors) + 1; x.variant == 0 || x.variant > len(survivors) {
+	survivors := candidates[machine.Seek(candidates, x.live[first].Offset):]
+	if x.variants = len(survivors) + 1; x.Variant == 0 || x.Variant > len(survivors) {
 		return x.end
 	}
-	return survivors[len(survivors)-x.variant].offset
+	return survivors[len(survivors)-x.Variant].Offset
 }
 
 // purge applies a JetStream purge or a Redis XTRIM. A sequence or keep argument of 0 means unset.
 func (x *streamStep) purge() bool {
-	filter, below := x.Ask.Subject, offsetOf(x.Ask.At)
-	selected := x.selectLive(0, infinite, filter, math.MaxInt)
+	filter, below := x.Ask.Subject, offsets.Of(x.Ask.At)
+	selected := x.selectLive(0, offsets.Infinite, filter, math.MaxInt)
 	// old is an upper bound on the number of purged messages that predate the recording.
 	old := x.oldEnd - x.oldStart
-	switch n := keep(x.Op); {
+	switch n := request.Keep(x.Op); {
 	case below > 0:
 		old = min(old, max(below-x.oldStart, 0))
 	case n == 0 && x.model.Opaque:
@@ -413,11 +418,11 @@ func (x *streamStep) purge() bool {
 	case n == 0:
 		below = x.sampledEnd(selected)
 	case n <= len(selected):
-		below = selected[len(selected)-n].offset
+		below = selected[len(selected)-n].Offset
 	default:
 		below = 0
 	}
-	removed := seek(selected, below)
+	removed := machine.Seek(selected, below)
 	if count := x.Answer.Count; count != nil {
 		switch surplus := removed - int(*count); {
 		case surplus > 0 && x.mayExpire(selected[surplus-1]):
@@ -427,20 +432,20 @@ func (x *streamStep) purge() bool {
 		}
 	}
 	x.remove(min(below, x.end), filter)
-	if below > x.end && selectsAll(filter) && !x.model.Opaque {
-		x.end, x.endBy = below, x.index
+	if below > x.end && broker.SelectsAll(filter) && !x.model.Opaque {
+		x.end, x.endBy = below, x.Index
 	}
 	return true
 }
 
 // wrongCount rejects a purge whose count is not that of the selected messages. Up to old more may
 // predate the recording.
-func (x *streamStep) wrongCount(selected []entry, old int64) bool {
-	if x.violation == nil {
+func (x *streamStep) wrongCount(selected []machine.Entry, old int64) bool {
+	if x.Violation == nil {
 		return false
 	}
 	count, bound, n := int64(*x.Answer.Count), "", int64(len(selected))
-	expirable := int64(seek(selected, x.removable()))
+	expirable := int64(machine.Seek(selected, x.removable()))
 	switch {
 	case old == 0 && expirable == 0:
 	case count < n:
@@ -449,10 +454,10 @@ func (x *streamStep) wrongCount(selected []entry, old int64) bool {
 		bound, n = "at most ", n+old
 	}
 	format := "the purge reports %d removed messages, but it selects %s%d"
-	if x.model.dependsOnOrder(&x.execution) {
+	if x.model.DependsOnOrder(&x.Execution) {
 		format += " in one order of the concurrent requests, and no other order fits"
 	}
-	return x.reject(WrongCount, by(x.latestPurge(), x.endBy), format, count, bound, n)
+	return x.Reject(broker.WrongCount, machine.By(x.latestPurge(), x.endBy), format, count, bound, n)
 }
 
 // closeLedgers applies a Pulsar truncation, which lets the broker delete every closed ledger (storage
@@ -460,13 +465,13 @@ func (x *streamStep) wrongCount(selected []entry, old int64) bool {
 // model therefore assumes that the newest ledger is closed, unless a later message is written to it.
 func (x *streamStep) closeLedgers() {
 	current := x.end - 1
-	if x.model.ledgers {
-		placed, ledger := x.model.placed, current>>entryBits
-		next, _ := slices.BinarySearchFunc(placed, x.end, func(m *message, at int64) int { return cmp.Compare(m.at, at) })
-		if current = x.end; next < len(placed) && placed[next].at>>entryBits == ledger {
-			current = ledger << entryBits
+	if x.model.Ledgers {
+		placed, ledger := x.model.ByPosition, current>>offsets.EntryBits
+		next, _ := slices.BinarySearchFunc(placed, x.end, func(m *machine.Message, at int64) int { return cmp.Compare(m.At, at) })
+		if current = x.end; next < len(placed) && placed[next].At>>offsets.EntryBits == ledger {
+			current = ledger << offsets.EntryBits
 		}
 	}
 	x.expirable = max(x.expirable, current)
-	x.purges = &removal{op: x.index, earlier: x.purges}
+	x.purges = &removal{op: x.Index, earlier: x.purges}
 }

@@ -1,23 +1,28 @@
-package broker
+package stream
 
-import "purgelab/model/operation"
+import (
+	"purgelab/model/broker"
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/offsets"
+	"purgelab/model/operation"
+)
 
 // timesRise reports whether the recorded timestamps never fall from one position to the next. A stream
 // finds a time by binary search, so its look-ups are defined only then.
-func (m *streamModel) timesRise() bool {
-	latest := int64(unknown)
-	for _, stored := range m.placed {
-		if stored.timestamp != unknown && stored.timestamp < latest {
+func (m *Model) timesRise() bool {
+	latest := int64(offsets.Unknown)
+	for _, stored := range m.ByPosition {
+		if stored.Timestamp != offsets.Unknown && stored.Timestamp < latest {
 			return false
 		}
-		latest = max(latest, stored.timestamp)
+		latest = max(latest, stored.Timestamp)
 	}
 	return true
 }
 
 // checksTime reports whether o is a look-up by time whose result the model can check.
-func (m *streamModel) checksTime(o *operation.Op) bool {
-	return m.ordered && o.Kind().Arguments().Has(operation.FieldAtTime) && o.Ask.Timestamp != nil && !m.stale(o) && !m.truncations.overlaps(o)
+func (m *Model) checksTime(o *operation.Op) bool {
+	return m.ordered && o.Kind().Arguments().Has(operation.FieldAtTime) && o.Ask.Timestamp != nil && !m.Stale(o) && !m.truncations.Overlaps(o)
 }
 
 // firstAtTime checks that a look-up by time may have found the given position: the message there is not
@@ -26,20 +31,20 @@ func (x *streamStep) firstAtTime(at int64) bool {
 	if !x.model.checksTime(x.Op) {
 		return true
 	}
-	asked, explanation := x.model.askedTime(x.Op), x.violation
+	asked, explanation := x.model.AskedTime(x.Op), x.Violation
 	for _, e := range x.live {
 		switch {
-		case e.offset > at:
+		case e.Offset > at:
 			return true
-		case e.timestamp == unknown:
-		case e.offset == at && e.timestamp < asked && x.model.hasOwnTimestamp(e.message):
-			return x.reject(WrongLookup, by(e.append, e.stampedBy), "the look-up for time %d found %s, which has timestamp %d", asked, e.message, e.timestamp)
-		case e.offset < at && e.timestamp >= asked:
-			x.violation = nil
-			gone := x.noneIn(e.offset, e.offset+1, x.Ask.Subject)
-			if x.violation = explanation; !gone {
-				return x.reject(WrongLookup, by(e.append, e.stampedBy, x.latestPurge()),
-					"the look-up for time %d did not find %s at %s, which has timestamp %d", asked, e.message, x.model.position(e.offset), e.timestamp)
+		case e.Timestamp == offsets.Unknown:
+		case e.Offset == at && e.Timestamp < asked && x.model.hasOwnTimestamp(e.Message):
+			return x.Reject(broker.WrongLookup, machine.By(e.AppendedBy, e.StampedBy), "the look-up for time %d found %s, which has timestamp %d", asked, e.Message, e.Timestamp)
+		case e.Offset < at && e.Timestamp >= asked:
+			x.Violation = nil
+			gone := x.noneIn(e.Offset, e.Offset+1, x.Ask.Subject)
+			if x.Violation = explanation; !gone {
+				return x.Reject(broker.WrongLookup, machine.By(e.AppendedBy, e.StampedBy, x.latestPurge()),
+					"the look-up for time %d did not find %s at %s, which has timestamp %d", asked, e.Message, x.model.Position(e.Offset), e.Timestamp)
 			}
 		}
 	}
@@ -48,6 +53,6 @@ func (x *streamStep) firstAtTime(at int64) bool {
 
 // hasOwnTimestamp reports whether the timestamp of a message is exact. An append reports only that of
 // its first message, which is a lower bound for the others.
-func (m *streamModel) hasOwnTimestamp(stored *message) bool {
-	return stored.stampedBy != stored.append || m.of[stored.append][0] == stored
+func (m *Model) hasOwnTimestamp(stored *machine.Message) bool {
+	return stored.StampedBy != stored.AppendedBy || m.MessagesOf[stored.AppendedBy][0] == stored
 }

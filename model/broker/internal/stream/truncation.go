@@ -1,8 +1,10 @@
-package broker
+package stream
 
 import (
 	"slices"
 
+	"purgelab/model/broker/internal/machine"
+	"purgelab/model/broker/internal/request"
 	"purgelab/model/operation"
 	"purgelab/model/search"
 )
@@ -26,14 +28,14 @@ type purgeOrder struct {
 	exists map[search.Key]int64
 }
 
-func (m *streamModel) findSubscriptions() {
+func (m *Model) findSubscriptions() {
 	m.purgeOrder = purgeOrder{map[search.Key][]int32{}, map[search.Key]int64{search.Shared: 0}}
 	for i := range m.Ops {
 		o := &m.Ops[i]
-		if !granted(o) || o.Ask.Key == "" || o.F != operation.Purge && !(consumes(o) && len(o.Answer.Records) > 0) {
+		if !request.Granted(o) || o.Ask.Key == "" || o.F != operation.Purge && !(request.Consumes(o) && len(o.Answer.Records) > 0) {
 			continue
 		}
-		key := m.keys[o.Ask.Key]
+		key := m.Keys[o.Ask.Key]
 		if by, ok := m.purgeOrder.exists[key]; !ok || o.Return < by {
 			m.purgeOrder.exists[key] = o.Return
 		}
@@ -45,9 +47,9 @@ func (m *streamModel) findSubscriptions() {
 // Two overlapping purges of one subscription commute if one both starts and ends no later than the
 // other. If s has such a predecessor, pushPurge fixes their order, so that the search does not try
 // both. Of several predecessors, it picks the last to end.
-func (m *streamModel) pushPurge(s search.Step, x part) {
+func (m *Model) pushPurge(s search.Step, x machine.Part) {
 	if by, ok := m.purgeOrder.exists[s.Key]; !ok || s.Call <= by || s.Is(search.Optional) {
-		m.push(s, x)
+		m.Push(s, x)
 		return
 	}
 	last := slices.DeleteFunc(m.purgeOrder.last[s.Key], func(n int32) bool { return m.Steps[n].Return < s.Call })
@@ -57,5 +59,5 @@ func (m *streamModel) pushPurge(s search.Step, x part) {
 		}
 	}
 	last = slices.DeleteFunc(last, func(n int32) bool { return n == s.After-1 })
-	m.purgeOrder.last[s.Key] = append(last, m.push(s, x)-1)
+	m.purgeOrder.last[s.Key] = append(last, m.Push(s, x)-1)
 }
