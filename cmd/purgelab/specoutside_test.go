@@ -24,7 +24,7 @@ func TestOutsideModelGetsTheVerdictOfTLC(t *testing.T) {
 		"NoCrashes":   `\n  no model takes the step NoCrashes!Crash, at NoCrashes.tla:9\n`,
 		"Two":         `\n  no model checks Two!Drains, at Two.tla:11\n`,
 		"TwoLive":     `checked FairSpec against Drains`,
-		"Counted":     ` 6 .*\n  its VIEW may hide a violation, because it omits purges, which TypeOK reads\n`,
+		"Counted":     ` 6 .*\n  no violation in \d+ s when it is checked with purges added to its VIEW, because TypeOK reads that variable\n`,
 		"MCEnds":      ` 126 .*\n  checked Spec against Bounded\n\n`,
 		"Transfer":    ` 3 .*\n  checked Spec against Small\n\n`,
 	} {

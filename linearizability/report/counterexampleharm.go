@@ -16,12 +16,16 @@ func HarmText(h *models.Harm) string {
 	if h == nil {
 		return ""
 	}
-	statement := cmp.Or(h.Statement, Promise(h.Property))
+	statement := cmp.Or(h.Statement, knownPromise(h.Property))
 	if isWitness(h.Property) && h.Statement != "" {
 		statement = "The claim is that this never occurs: " + statement
 	}
+	details := harmDetails(h)
+	if statement != "" {
+		details = append([]Detail{{"Property", statement}}, details...)
+	}
 	var b strings.Builder
-	for _, d := range append([]Detail{{"Property", statement}}, harmDetails(h)...) {
+	for _, d := range details {
 		fmt.Fprintf(&b, "%-9s %s\n", strings.ToLower(d.Label), d.Text)
 	}
 	return b.String()

@@ -73,11 +73,13 @@ var promises = map[string]string{
 
 // Promise states a property in one sentence.
 func Promise(name string) string {
+	return cmp.Or(knownPromise(name), "The property "+name+" must hold, as the specification defines it.")
+}
+
+// knownPromise is like Promise, but returns "" for a property that has no sentence.
+func knownPromise(name string) string {
 	plain := strings.TrimSuffix(name, "OfConsumer")
-	if p := cmp.Or(property.Promise(plain), promises[plain]); p != "" {
-		return p
-	}
-	return "The property " + name + " holds, as the specification defines it."
+	return cmp.Or(property.Promise(plain), promises[plain])
 }
 
 // term is a glossary entry that the HTML report shows beside a violation. Its pattern detects whether

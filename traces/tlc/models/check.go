@@ -170,7 +170,7 @@ func checkOne(ctx context.Context, tool tlc.Tool, m Model, o Options) Outcome {
 	return outcome
 }
 
-// checkWith checks a model with the extension e, and with the result of safeReductions.
+// checkWith checks a model with the extension e, and with its corrections.
 func checkWith(ctx context.Context, tool tlc.Tool, m Model, o Options, e extension) Outcome {
 	var asConfigured Outcome
 	if m.Expect != ExpectPass {
@@ -179,20 +179,31 @@ func checkWith(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensi
 			return asConfigured
 		}
 	}
-	safe, notes, err := safeReductions(ctx, tool, o.Dir, m, o.trees)
-	switch {
-	case err != nil:
+	operators, reductions, err := corrections(ctx, tool, o.Dir, m, o.trees)
+	if err != nil {
 		return Outcome{Model: m, Problem: err.Error()}
-	case notes == nil && m.Expect != ExpectPass:
-		return asConfigured
-	case notes == nil:
-		return runModel(ctx, tool, m, o, e)
 	}
-	outcome := runModel(ctx, tool, m.Uncounted(), o, e.and(safe))
-	outcome.Model = m
-	// What an outside model's reductions may hide matters only to a pass.
-	if outcome.Got() == ExpectPass || !m.outside && (outcome.Result == nil || outcome.Result.Code != tlc.CodeParse) {
-		outcome.note(strings.Join(notes, "\n"))
+	e = e.and(operators.extension)
+	applied := reductions
+	if m.outside { // it may be finite only with its own reductions
+		applied = correction{}
+	}
+	notes := slices.Concat(operators.notes, applied.notes)
+	var outcome Outcome
+	switch {
+	case notes != nil:
+		outcome = runModel(ctx, tool, m.Uncounted(), o, e.and(applied.extension))
+		outcome.Model = m
+		if outcome.Result == nil || outcome.Result.Code != tlc.CodeParse {
+			outcome.note(strings.Join(notes, "\n"))
+		}
+	case m.Expect != ExpectPass:
+		outcome = asConfigured
+	default:
+		outcome = runModel(ctx, tool, m, o, e)
+	}
+	if m.outside && reductions.notes != nil && outcome.Verdict == tlc.Pass && m.Expect == ExpectPass {
+		return searchBehindReductions(ctx, tool, outcome, o, e, reductions)
 	}
 	return outcome
 }
@@ -238,7 +249,6 @@ func runModel(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensio
 	verdict, problem := Compare(expected, res, res.Workers > 1)
 	dirs, root := searchPath(o.Dir, m.Module)
 	addCaptions(dirs, root, res.Trace)
-	notes := ""
 	switch keyword := unknownKeyword(tool, cfg, res); {
 	case keyword != "":
 		res.Code = tlc.CodeConfig
@@ -250,17 +260,13 @@ func runModel(ctx context.Context, tool tlc.Tool, m Model, o Options, e extensio
 			verdict = tlc.Undecided
 		}
 	case verdict == tlc.Pass && res.Verdict == tlc.Pass && res.Distinct == 0 && (cfg.Behaviour() != nil || checksProperties(cfg)):
-		if m.outside {
-			notes = describeNoInitialState(m, cfg, res)
-		} else {
-			verdict, problem = tlc.Undecided, describeNoInitialState(m, cfg, res)
-		}
+		verdict, problem = tlc.Undecided, describeNoInitialState(m, cfg, res)
 	case verdict == tlc.Undecided && res.Code == tlc.CodeParse:
 		problem = sany.ReadErrors(strings.Join(slices.Concat(res.Output, res.Errors), "\n"), "").Error()
 	case evaluationFailed(res):
 		problem = describeEvaluation(dirs, root, res)
 	}
-	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, Notes: notes, Modified: modified, Sample: sample, Harm: harmOf(dirs, res)}
+	return Outcome{Model: m, Result: res, Verdict: verdict, Problem: problem, Modified: modified, Sample: sample, Harm: harmOf(dirs, res)}
 }
 
 // Compare compares TLC's result for model m with what the manifest expects. It also compares the

@@ -188,9 +188,15 @@ func (e *examination) onlyCombines(u *sany.Unit, m Model) bool {
 		slices.ContainsFunc(slices.Collect(maps.Keys(u.Uses)), func(used *sany.Unit) bool { return e.conclusions[used.ID()] != nil })
 }
 
-// initialOnly returns a remark for each state predicate that model m lists under PROPERTY, where TLC checks it only in the
-// initial state. That is right for the initial predicate of a refined specification.
-func (e *examination) initialOnly(m Model) (remarks []remark) {
+// An initialOnly is a state predicate under PROPERTY, where TLC checks it only in the initial state.
+type initialOnly struct {
+	predicate string
+	fact      string
+	advice    string // "" for the initial predicate of a refined specification, for which that is right
+}
+
+// initialOnly returns those of model m.
+func (e *examination) initialOnly(m Model) (list []initialOnly) {
 	extended := e.edit.after.extendedBy(moduleName(m.Module))
 	for _, name := range e.edit.after.config(m).Names(config.Property) {
 		property := e.formulasOf(m).Named(name, sany.Initially)
@@ -202,19 +208,19 @@ func (e *examination) initialOnly(m Model) (remarks []remark) {
 			switch {
 			case u != property.Unit && (e.edit.after.behaviourOf(m)[u.ID()] || !slices.Contains(extended, u.Body.Module)):
 			case u == property.Unit:
-				remarks = append(remarks, slip(m.outside, m.Name,
+				list = append(list, initialOnly{u.Name,
 					fmt.Sprintf("TLC checks %s only in the initial state, because it is a state predicate under PROPERTY", name),
-					fmt.Sprintf("write `INVARIANT %s` in %s", name, filepath.Base(m.Cfg))))
+					fmt.Sprintf("write `INVARIANT %s` in %s, %s", name, filepath.Base(m.Cfg), orOmit(name, m))})
 			case !isSpecificationForm(property) || slices.ContainsFunc(e.guaranteesOf(m), isGuarantee):
-				remarks = append(remarks, slip(m.outside, m.Name,
+				list = append(list, initialOnly{u.Name,
 					fmt.Sprintf("TLC checks %s only in the initial state, because the PROPERTY %s has it without []", u.Name, name),
-					fmt.Sprintf("write `[]%s` at %s, %s", u.Name, placeOf(property.Unit.Text), orOmit(name, m))))
+					fmt.Sprintf("write `[]%s` at %s, %s", u.Name, placeOf(property.Unit.Text), orOmit(name, m))})
 			default:
-				remarks = append(remarks, remark{model: m.Name, text: fmt.Sprintf("the PROPERTY %s checks %s only in the initial state", name, u.Name)})
+				list = append(list, initialOnly{predicate: u.Name, fact: fmt.Sprintf("the PROPERTY %s checks %s only in the initial state", name, u.Name)})
 			}
 		}
 	}
-	return remarks
+	return list
 }
 
 // initialParts returns the outermost state predicates among the conjuncts of a property that the models do not check as

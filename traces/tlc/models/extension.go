@@ -3,6 +3,7 @@ package models
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,13 +23,18 @@ type extension struct {
 	config         string   // appended to the configuration
 	dropSections   []string // the sections that the configuration loses
 	dropProperties []string // the invariants and properties that it loses
+
+	modules map[string]string // the texts of further modules, by name
 }
 
 // and returns the extension that makes the changes of both.
 func (e extension) and(other extension) extension {
+	modules := map[string]string{}
+	maps.Copy(modules, e.modules)
+	maps.Copy(modules, other.modules)
 	return extension{
 		e.definitions + other.definitions, strings.TrimSpace(e.config + "\n" + other.config),
-		slices.Concat(e.dropSections, other.dropSections), slices.Concat(e.dropProperties, other.dropProperties),
+		slices.Concat(e.dropSections, other.dropSections), slices.Concat(e.dropProperties, other.dropProperties), modules,
 	}
 }
 
@@ -55,9 +61,14 @@ func runExtended(ctx context.Context, tool tlc.Tool, o tlc.Options, e extension)
 	}
 	defer os.RemoveAll(scratch)
 	// A user's module may not import the defect modules, so a generated root module extends both.
-	module := fmt.Sprintf("---- MODULE %s ----\nEXTENDS %s\n%s====\n", extendedRoot, strings.Join(append([]string{root}, modules...), ", "), e.definitions)
+	extended := slices.Concat([]string{root}, modules, slices.Sorted(maps.Keys(e.modules)))
+	module := fmt.Sprintf("---- MODULE %s ----\nEXTENDS %s\n%s====\n", extendedRoot, strings.Join(extended, ", "), e.definitions)
 	o.Dir, o.Library, o.Module, o.Config = scratch, dirs, extendedRoot+".tla", extendedRoot+".cfg"
-	for name, text := range map[string]string{o.Module: module, o.Config: text} {
+	files := map[string]string{o.Module: module, o.Config: text}
+	for name, text := range e.modules {
+		files[name+".tla"] = text
+	}
+	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(scratch, name), []byte(text), 0o666); err != nil {
 			return nil, err
 		}

@@ -100,9 +100,13 @@ var reReached = regexp.MustCompile(`purgelab_(?:mark|stuttered)_\d+`)
 // the tuple of an UNCHANGED. The run is then not finished, and must be repeated with the remaining marks.
 func (p *Plan) runMarked(ctx context.Context, tool tlc.Tool, o Options, m Model, marks []*mark) (finished bool, err error) {
 	r := p.edit.after
-	safe, _, err := safeReductions(ctx, tool, r.dir, m, p.trees)
+	operators, reductions, err := corrections(ctx, tool, r.dir, m, p.trees)
 	if err != nil {
 		return false, err
+	}
+	safe := operators.extension
+	if !m.outside {
+		safe = safe.and(reductions.extension)
 	}
 	scratch, err := os.MkdirTemp("", "purgelab-reach-")
 	if err != nil {

@@ -24,7 +24,7 @@
 // To check an edited copy, ReadEdit compares its text with the original, Edit.Plan selects models
 // from the syntax trees, and Plan.Check runs them. Plan.Review then says whether their passes mean
 // anything. CheckAgainst makes the same review of models that the user has selected or configured. In both,
-// a model that imports no built-in module is checked as it is written, and its review only adds notes.
+// a model that imports no built-in module is checked as it is written, and its review searches for what TLC may have missed.
 package models
 
 import (

@@ -14,7 +14,7 @@ import (
 
 // CheckAgainst is like Check, but compares the modules of each model with the specification in the directory original.
 // Those models whose modules or configurations differ are judged together, as by Plan.Check and Plan.Review, and done gets
-// their outcomes last. A model that imports none of the original's modules gets TLC's verdict.
+// their outcomes last. A model that imports none of the original's modules is checked as it is written.
 func CheckAgainst(ctx context.Context, tool tlc.Tool, original string, list []Model, o Options, done func(Outcome)) ([]Outcome, error) {
 	tool, release := tool.Shared()
 	defer release()
@@ -204,7 +204,7 @@ func (o *Outcome) apply(review Review, modules map[string]bool) {
 	for _, k := range review.remarks {
 		switch {
 		case k.model != "" && k.model != o.Model.Name, !k.gap && k.module != "" && !modules[k.module]:
-		case k.gap && o.Verdict == tlc.Pass && !o.Model.outside:
+		case k.gap && o.Verdict == tlc.Pass:
 			gaps = append(gaps, k.text)
 		default: // a gap may explain an error of TLC
 			o.note(k.text)

@@ -26,18 +26,27 @@ var reLabel = regexp.MustCompile(`(?m)^\\\* LABEL (\w+(?:, \w+)*)\s*$`)
 type modelSources struct {
 	sany.Model
 	sources map[string]string // the text of each module that it imports
+	reduced bool              // see hasReductions
 }
 
-// readReduced returns nil if model m has no reduction that could hide a violation.
-func readReduced(dir string, m Model) (*modelSources, error) {
+// hasReductions reports whether model m, with the configuration cfg, has a reduction that could hide a violation.
+func hasReductions(m Model, cfg config.File) bool {
+	onlyGenerates := !checksProperties(cfg) && cfg.Name(config.CheckDeadlock) == "FALSE"
+	return !m.Samples() && !onlyGenerates && cfg.Names(config.View, config.Symmetry) != nil
+}
+
+// readModel reads the configuration and the modules of model m.
+func readModel(dir string, m Model) (*modelSources, error) {
 	cfg, err := m.readConfig(dir)
-	if err != nil || m.Samples() || cfg.Names(config.View, config.Symmetry) == nil {
+	if err != nil {
 		return nil, err
 	}
-	if !checksProperties(cfg) && cfg.Name(config.CheckDeadlock) == "FALSE" {
-		return nil, nil // it only generates behaviours
+	r, err := readSources(dir, m, cfg)
+	if err != nil {
+		return nil, err
 	}
-	return readSources(dir, m, cfg)
+	r.reduced = hasReductions(m, cfg)
+	return r, nil
 }
 
 // readSources reads the modules of model m, which has the configuration cfg.
@@ -65,23 +74,32 @@ func readSources(dir string, m Model, cfg config.File) (*modelSources, error) {
 // safeView names the view that replaces an unsafe one.
 const safeView = "PurgelabSafeView"
 
-// safeReductions returns the extension with which no reduction of model m hides a violation, and a sentence for each
-// change that it makes.
+// A correction changes a model so that TLC misses no violation, and has a sentence for each change.
+type correction struct {
+	extension
+	notes []string
+}
+
+// corrections returns what model m needs for its operators, and for its reductions.
+func corrections(ctx context.Context, tool tlc.Tool, dir string, m Model, trees *syntaxTrees) (operators, reductions correction, err error) {
+	r, err := readModel(dir, m)
+	if err != nil {
+		return operators, reductions, err
+	}
+	return operatorsInTLA(ctx, tool, r, trees), safeReductions(ctx, tool, r, trees), nil
+}
+
+// safeReductions returns the correction with which no reduction of a model hides a violation.
 //
 // It adds the missing variables to a view instead of dropping it. A variable that is a function of the viewed ones
-// then costs no states. An outside model keeps its reductions, and the sentences say what they may hide.
-func safeReductions(ctx context.Context, tool tlc.Tool, dir string, m Model, trees *syntaxTrees) (e extension, notes []string, err error) {
-	r, err := readReduced(dir, m)
-	if r == nil {
-		return e, nil, err
+// then costs no states.
+func safeReductions(ctx context.Context, tool tlc.Tool, r *modelSources, trees *syntaxTrees) (c correction) {
+	if !r.reduced {
+		return c
 	}
 	drop := func(keyword string, why any) {
-		if m.outside {
-			notes = append(notes, fmt.Sprintf("its %s is not known to be safe: %v", keyword, why))
-			return
-		}
-		e.dropSections = append(e.dropSections, keyword)
-		notes = append(notes, fmt.Sprintf("checked without its %s: %v", keyword, why))
+		c.dropSections = append(c.dropSections, keyword)
+		c.notes = append(c.notes, fmt.Sprintf("checked without its %s: %v", keyword, why))
 	}
 	outline, parseErr := trees.outlineOf(ctx, tool, r)
 	if r.Symmetry != "" {
@@ -96,31 +114,26 @@ func safeReductions(ctx context.Context, tool tlc.Tool, dir string, m Model, tre
 		}
 	}
 	if r.View == "" {
-		return e, notes, nil
+		return c
 	}
 	var omissions []sany.Omission
-	if err = parseErr; err == nil {
+	err := parseErr
+	if err == nil {
 		omissions, err = outline.Omissions(r.Model)
 	}
 	if err != nil {
 		drop(config.View, err)
 	}
-	if m.outside {
-		for _, o := range omissions {
-			notes = append(notes, fmt.Sprintf("its VIEW may hide a violation, because it omits %s, which %s reads", o.Variable, o.Reader))
-		}
-		return e, notes, nil
-	}
 	components := []string{r.View}
 	for _, o := range omissions {
 		components = append(components, o.Variable)
-		notes = append(notes, fmt.Sprintf("checked with %s added to its VIEW, because %s reads that variable", o.Variable, o.Reader))
+		c.notes = append(c.notes, fmt.Sprintf("checked with %s added to its VIEW, because %s reads that variable", o.Variable, o.Reader))
 	}
 	if omissions != nil {
-		e.dropSections = append(e.dropSections, config.View)
-		e.definitions, e.config = fmt.Sprintf("%s == <<%s>>\n", safeView, strings.Join(components, ", ")), "VIEW "+safeView
+		c.dropSections = append(c.dropSections, config.View)
+		c.definitions, c.config = fmt.Sprintf("%s == <<%s>>\n", safeView, strings.Join(components, ", ")), "VIEW "+safeView
 	}
-	return e, notes, nil
+	return c
 }
 
 // syntaxTrees parses the modules of several models, as seldom as possible. It is safe for concurrent use.
@@ -143,7 +156,7 @@ func treesFor(dir string, list []Model) *syntaxTrees {
 		if m.Expect != ExpectPass {
 			continue
 		}
-		if r, _ := readReduced(dir, m); r != nil { // the model's own check reports an error
+		if r, _ := readModel(dir, m); r != nil && (r.reduced || r.mayMisevaluate()) { // the model's own check reports an error
 			trees.expected = append(trees.expected, r)
 		}
 	}

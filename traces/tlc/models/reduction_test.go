@@ -14,7 +14,7 @@ import (
 	"purgelab/traces/tlc"
 )
 
-// No view or symmetry of the manifest's models can hide a violation. The test parses them, and runs none.
+// No view or symmetry of the manifest's models can hide a violation, and no ENABLED. The test parses them, and runs none.
 func TestOwnReductionsAreSafe(t *testing.T) {
 	suite.Integration(t)
 	list, err := Load(specDir)
@@ -27,9 +27,9 @@ func TestOwnReductionsAreSafe(t *testing.T) {
 	tool, trees := sharedTLC(t), treesFor(specDir, list)
 	require.Greater(t, len(trees.expected), 100)
 	for _, m := range list {
-		_, notes, err := safeReductions(t.Context(), tool, specDir, m, trees)
+		operators, reductions, err := corrections(t.Context(), tool, specDir, m, trees)
 		require.NoError(t, err)
-		if notes != nil {
+		if notes := slices.Concat(operators.notes, reductions.notes); notes != nil {
 			t.Errorf("%s: %s", m.Name, strings.Join(notes, "; "))
 		}
 	}
@@ -89,8 +89,9 @@ func TestReductions(t *testing.T) {
 		symmetry + "PROPERTY Finishes":        "Finishes is a liveness property",
 		"SYMMETRY Unusual INVARIANT Small":    "not a union of Permutations",
 	} {
-		_, notes, err := safeReductions(t.Context(), tool, gateDir, gateModel(t, config), trees)
+		_, reductions, err := corrections(t.Context(), tool, gateDir, gateModel(t, config), trees)
 		require.NoError(t, err, config)
+		notes := reductions.notes
 		if want == "" {
 			assert.Empty(t, notes, config)
 		} else {

@@ -18,7 +18,7 @@ import (
 //   - TLC's warning that a variable changes while it is UNCHANGED.
 //
 // A model without an initial state is undecided even before the review. Everything else is a note, and so is all that
-// concerns only an outside model (outside.go).
+// concerns only an outside model (outside.go), unless a search finds a counterexample (suspicion.go).
 type Review struct {
 	Reaches  []Reach
 	Disabled []Disabled
@@ -79,7 +79,9 @@ func (p *Plan) Review(ctx context.Context, tool tlc.Tool, o Options, outcomes []
 	for _, outcome := range outcomes {
 		if outcome.Verdict == tlc.Pass && outcome.Model.Expect == ExpectPass {
 			r.add(e.skippedSteps(outcome)...)
-			r.add(e.initialOnly(outcome.Model)...)
+			for _, s := range e.initialOnly(outcome.Model) {
+				r.add(p.judgeInitialOnly(ctx, tool, outcome, o, s))
+			}
 			r.add(e.designNotes(outcome.Model)...)
 		}
 	}
@@ -95,6 +97,16 @@ func (p *Plan) Review(ctx context.Context, tool tlc.Tool, o Options, outcomes []
 	}
 	r.add(p.judgeDisabled(r.Disabled, outcomes)...)
 	return r
+}
+
+func (p *Plan) judgeInitialOnly(ctx context.Context, tool tlc.Tool, passed Outcome, o Options, s initialOnly) remark {
+	switch {
+	case s.advice == "":
+		return remark{model: passed.Model.Name, text: s.fact}
+	case passed.Model.outside:
+		return p.refute(ctx, tool, passed, o, s)
+	}
+	return slip(false, passed.Model.Name, s.fact, s.advice)
 }
 
 func placeOf(s tlc.Span) string { return fmt.Sprintf("%s.tla:%d", s.Module, s.From.Line) }

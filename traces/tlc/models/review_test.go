@@ -109,6 +109,11 @@ Queue!WrongSpec: no model checks this specification`},
 				return
 			}
 			outside := checkOwn(t, tool, absolute(t, tankDir), filepath.Join(dir, "Queue.cfg"))
+			if c.name == "no initial state" {
+				require.Equal(t, o.Problem, outside.Problem)
+				require.Equal(t, tlc.Undecided, outside.Verdict)
+				return
+			}
 			require.Equal(t, tlc.Pass, outside.Verdict, outside.Problem)
 			require.NotContains(t, outside.Notes, "`")
 			for _, problem := range c.problems {

@@ -41,7 +41,7 @@ func ReadErrors(log, obvious string) *InvalidError {
 	}
 	e := &InvalidError{ByModule: map[string]string{}, text: explain(log)}
 	if match := missing.FindStringSubmatch(log); match != nil {
-		e.text = fmt.Sprintf("%s imports %s, and there is no %[2]s.tla beside it; copy that file there, also if it is of TLAPS or the CommunityModules", match[2], match[1])
+		e.text = fmt.Sprintf("%s imports %s, and there is no %[2]s.tla beside it; copy that file there, also if it is of TLAPS or the CommunityModules. If a newer TLC provides it, set TLA2TOOLS_JAR", match[2], match[1])
 	}
 	for _, match := range located.FindAllStringSubmatch(warnings.ReplaceAllString(log, ""), -1) {
 		if module := match[2]; e.ByModule[module] == "" {

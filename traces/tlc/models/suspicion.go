@@ -1,0 +1,72 @@
+package models
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"purgelab/traces/internal/config"
+	"purgelab/traces/tlc"
+)
+
+// The syntax of an outside model can show that its pass may be false, but not that it is. A suspicion therefore changes
+// the verdict only if a search finds the counterexample.
+
+// searchTime limits such a search, beyond twice the time that the pass took. Without its view, a model may be infinite.
+const searchTime = 10 * time.Second
+
+// searchAfter checks the model of a pass again, with the extension e.
+func searchAfter(ctx context.Context, tool tlc.Tool, passed Outcome, o Options, e extension) Outcome {
+	o.Timeout = searchTime + time.Duration(2*passed.Result.Seconds*float64(time.Second))
+	o.Keep, o.Coverage, o.Observer = "", false, nil
+	found := runModel(ctx, tool, passed.Model.Uncounted(), o, e.and(extension{dropSections: []string{config.Postcondition}}))
+	found.Model = passed.Model
+	return found
+}
+
+// searchBehindReductions returns the violation that the suspect reductions of a passing model hide, or else the pass.
+func searchBehindReductions(ctx context.Context, tool tlc.Tool, passed Outcome, o Options, e extension, safe correction) Outcome {
+	found := searchAfter(ctx, tool, passed, o, e.and(safe.extension))
+	notes := strings.Join(safe.notes, "\n")
+	switch {
+	case found.Verdict == tlc.Fail || found.Result != nil && evaluationFailed(found.Result):
+		found.note("TLC misses this with the configuration as it is written\n" + notes)
+		found.Result.Seconds += passed.Result.Seconds
+		return found
+	case ctx.Err() != nil:
+		passed.Verdict, passed.Problem = tlc.Undecided, "not finished: "+context.Cause(ctx).Error()
+	case found.Verdict == tlc.Pass:
+		passed.note("it also passes when it is " + strings.Join(safe.notes, ", and "))
+	case found.Result != nil:
+		passed.note(fmt.Sprintf("no violation in %.0f s when it is %s", found.Result.Seconds, strings.Join(safe.notes, ", and ")))
+	default:
+		passed.Verdict, passed.Problem = tlc.Undecided, found.Problem
+	}
+	return passed
+}
+
+// refute turns the note that a passing outside model checks a predicate only in the initial state into a gap, if the
+// predicate is false in a later state.
+func (p *Plan) refute(ctx context.Context, tool tlc.Tool, passed Outcome, o Options, s initialOnly) remark {
+	note := remark{model: passed.Model.Name, text: s.fact}
+	operators, reductions, err := corrections(ctx, tool, p.edit.after.dir, passed.Model, p.trees)
+	if err != nil {
+		return failure(ctx, err)
+	}
+	o.Dir = p.edit.after.dir
+	found := searchAfter(ctx, tool, passed, o, operators.and(reductions.extension).and(extension{
+		dropSections: []string{config.Invariant, config.Property, config.CheckDeadlock},
+		config:       "CHECK_DEADLOCK FALSE INVARIANT " + s.predicate,
+	}))
+	switch {
+	case found.Got() == s.predicate:
+		fact := fmt.Sprintf("%s, and it is false after step %d", s.fact, len(found.Result.Trace)-1)
+		return slip(false, note.model, fact, s.advice)
+	case ctx.Err() != nil:
+		return failure(ctx, context.Cause(ctx))
+	case found.Verdict == tlc.Pass:
+		note.text += ", but it holds in every state"
+	}
+	return note
+}
