@@ -2,17 +2,21 @@ package traces
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"maps"
 	"os"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"purgelab/impl/observe"
+	"purgelab/internal/excerpt"
 	"purgelab/internal/strictjson"
 )
 
@@ -39,46 +43,82 @@ func ReadFile(path string) (*Trace, error) {
 	return Read(f, path)
 }
 
-// Read reads a trace. It returns a LineError for anything outside the schema: an unknown field or
-// action, a missing field, null, a fraction, a number too large for TLC, or a decreasing time.
+// Read reads a trace. It returns a LineError for anything outside the schema: an unknown, repeated
+// or missing field, an unknown action, null, a fraction, a number too large for TLC, or a decreasing
+// time.
 func Read(r io.Reader, name string) (*Trace, error) {
-	in := strictjson.NewLines(r)
 	t := &Trace{Name: name}
-	n := 0
-	fail := func(err error) (*Trace, error) { return nil, &LineError{File: name, Line: n, Err: err} }
-	for in.Scan() {
-		first := n == 0
-		n = in.Number()
-		if first {
-			if err := readHeader(in.Bytes(), &t.Header); err != nil {
-				return fail(in.Explain(err))
-			}
-			continue
+	err := scan(r, name, &t.Header, func(in *strictjson.Lines) error {
+		if err := checkFields(in); err != nil {
+			return err
 		}
 		var e observe.Event
-		if err := decodeEvent(in.Bytes(), &e); err != nil {
-			return fail(in.Explain(err))
+		if err := in.DecodeOwn(&e); err != nil {
+			return err
 		}
 		if err := t.Header.check(e); err != nil {
-			return fail(err)
+			return err
 		}
 		if k := len(t.Lines); k > 0 && e.Time < t.Lines[k-1].Time {
-			return fail(fmt.Errorf("t must not decrease, but is %d after %d", e.Time, t.Lines[k-1].Time))
+			return fmt.Errorf("t must not decrease, but is %d after %d", e.Time, t.Lines[k-1].Time)
 		}
-		t.Lines = append(t.Lines, Line{Number: n, Event: e})
-	}
-	if err := in.Err(); err != nil {
-		n = in.Number()
-		return fail(err)
-	}
-	if n == 0 {
-		n = 1
-		return fail(errors.New("the file is empty; " + headerHelp))
-	}
-	if want := t.Header.Events; want > 0 && want != len(t.Lines) {
-		return fail(fmt.Errorf("the file has %d events, but the header declares %d", len(t.Lines), want))
+		t.Lines = append(t.Lines, Line{Number: in.Number(), Event: e})
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	return t, nil
+}
+
+// Events yields the events of a trace one at a time, and ends with a LineError if the trace is
+// malformed. It does not check events against the schema, so that it can show a defective replica's.
+func Events(r io.Reader, name string) iter.Seq2[observe.Event, error] {
+	return func(yield func(observe.Event, error) bool) {
+		stopped := errors.New("stopped")
+		err := scan(r, name, new(Header), func(in *strictjson.Lines) error {
+			var e observe.Event
+			if err := in.DecodeOwn(&e); err != nil {
+				return err
+			}
+			if !yield(e, nil) {
+				return stopped
+			}
+			return nil
+		})
+		if err != nil && !errors.Is(err, stopped) {
+			yield(observe.Event{}, err)
+		}
+	}
+}
+
+// scan reads a trace's header into h, and calls event for each further line.
+func scan(r io.Reader, name string, h *Header, event func(*strictjson.Lines) error) error {
+	in := strictjson.NewLines(r)
+	fail := func(line int, err error) error { return &LineError{File: name, Line: line, Err: err} }
+	last, events := 0, 0
+	for in.Scan() {
+		var err error
+		if last == 0 {
+			err = readHeader(in, h)
+		} else {
+			err = event(in)
+			events++
+		}
+		last = in.Number()
+		if err != nil {
+			return fail(last, in.Explain(err))
+		}
+	}
+	switch {
+	case in.Err() != nil:
+		return fail(in.Number(), in.Err())
+	case last == 0:
+		return fail(1, errors.New("the file is empty; "+headerHelp))
+	case h.Events > 0 && h.Events != events:
+		return fail(last, fmt.Errorf("the file has %d events, but the header declares %d", events, h.Events))
+	}
+	return nil
 }
 
 // behaviourFormat is the value of "format" in the header of a file of TLC-generated steps for replay.
@@ -93,12 +133,12 @@ const headerHelp = `the first line must be a header such as {"format":"purgelab-
 
 var errNotObject = errors.New("each line must be one JSON object")
 
-func readHeader(line []byte, h *Header) error {
-	if line[0] != '{' {
+func readHeader(in *strictjson.Lines, h *Header) error {
+	if in.Bytes()[0] != '{' {
 		return fmt.Errorf("%w; %s", errNotObject, headerHelp)
 	}
 	var is struct{ Format string }
-	switch err := json.Unmarshal(line, &is); {
+	switch err := in.DecodeOwn(&is); {
 	case err == nil && is.Format == behaviourFormat:
 		return fmt.Errorf("format %q: this file holds behaviours of the specification, not a trace; use 'purgelab trace replay'", is.Format)
 	case err == nil && is.Format == "":
@@ -106,14 +146,10 @@ func readHeader(line []byte, h *Header) error {
 	case err == nil && is.Format != Format:
 		return fmt.Errorf("format %q: must be %q", is.Format, Format)
 	}
-	dec := json.NewDecoder(bytes.NewReader(line))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(h); err != nil {
+	if err := in.Decode(h); err != nil {
 		return fmt.Errorf("header: %w", err)
 	}
 	switch {
-	case dec.More():
-		return errors.New("header: more than one JSON object on the line; lines must end in LF or CRLF")
 	case h.Version != Version && h.Version != ExactVersion:
 		return fmt.Errorf("header: version %d: must be %d or %d", h.Version, Version, ExactVersion)
 	case findDesign(h.Design) == nil:
@@ -149,19 +185,14 @@ var eventFields, requiredFields = func() (map[string]bool, []string) {
 	return text, must
 }()
 
-// decodeEvent decodes one event. Its error names the field that is wrong.
-func decodeEvent(line []byte, e *observe.Event) error {
-	if line[0] != '{' {
+// checkFields checks the names and types of an event's fields. Its error names the field that is wrong.
+func checkFields(in *strictjson.Lines) error {
+	if in.Bytes()[0] != '{' {
 		return errNotObject
 	}
-	dec := json.NewDecoder(bytes.NewReader(line))
-	dec.UseNumber()
-	var fields map[string]any
-	if err := dec.Decode(&fields); err != nil {
+	var fields map[string]jsontext.Value
+	if err := in.DecodeOwn(&fields); err != nil {
 		return err
-	}
-	if dec.More() {
-		return errors.New("more than one JSON object, or other text after the object")
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		isText, known := eventFields[name]
@@ -177,46 +208,27 @@ func decodeEvent(line []byte, e *observe.Event) error {
 			return fmt.Errorf("missing field %q; every event has %s, even where they are 0", name, strings.Join(requiredFields, ", "))
 		}
 	}
-	return json.Unmarshal(line, e)
-}
-
-func checkValue(name string, isText bool, v any) error {
-	wrongType := func() error {
-		want := "an integer"
-		if isText {
-			want = "a string"
-		}
-		return fmt.Errorf("field %q must be %s, not %s", name, want, jsonWord(v))
-	}
-	switch v := v.(type) {
-	case string:
-		if !isText {
-			return wrongType()
-		}
-		if strings.ContainsAny(v, "\"\\\n") {
-			return fmt.Errorf("field %q is %q: quotes, backslashes and newlines are not allowed", name, v)
-		}
-	case json.Number:
-		n, err := v.Int64()
-		if isText || err != nil {
-			return wrongType()
-		}
-		switch {
-		case n > maxInt && name == "t":
-			return fmt.Errorf("field %q must be at most %d, not %d: count milliseconds from the start of the trace", name, maxInt, n)
-		case n > maxInt || n < -1:
-			return fmt.Errorf("field %q must be between -1 and %d, not %d", name, maxInt, n)
-		}
-	default:
-		return wrongType()
-	}
 	return nil
 }
 
-func jsonWord(v any) string {
-	if v == nil {
-		return "null"
+func checkValue(name string, isText bool, v jsontext.Value) error {
+	if isText {
+		text, _ := jsontext.AppendUnquote(nil, v) // invalid UTF-8 becomes U+FFFD, as in the event
+		switch {
+		case v.Kind() != '"':
+			return fmt.Errorf("field %q must be a string, not %s", name, excerpt.Name(string(v)))
+		case bytes.ContainsAny(text, "\"\\\n"):
+			return fmt.Errorf("field %q is %q: quotes, backslashes and newlines are not allowed", name, text)
+		}
+		return nil
 	}
-	b, _ := json.Marshal(v)
-	return string(b)
+	switch n, err := strconv.ParseInt(string(v), 10, 64); {
+	case err != nil:
+		return fmt.Errorf("field %q must be an integer, not %s", name, excerpt.Name(string(v)))
+	case n > maxInt && name == "t":
+		return fmt.Errorf("field %q must be at most %d, not %d: count milliseconds from the start of the trace", name, maxInt, n)
+	case n > maxInt || n < -1:
+		return fmt.Errorf("field %q must be between -1 and %d, not %d", name, maxInt, n)
+	}
+	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/demo"
+	"purgelab/internal/tabular"
 	"purgelab/linearizability/report"
 	"purgelab/traces/tlc/models"
 )
@@ -106,22 +107,22 @@ func demoJSON(w io.Writer, r *demo.Result, missing string) error {
 
 // printDemo prints the table of checks, the table of coverage and the verdict.
 func printDemo(w io.Writer, r *demo.Result, missing string) error {
-	checks := table{header: []string{"layer", "check", "topics", "verdict", "detail"}}
+	checks := tabular.Table{Header: []string{"layer", "check", "topics", "verdict", "detail"}}
 	for _, c := range r.Checks {
 		if c.Property != "" {
 			c.Detail = c.Property + ": " + c.Detail
 		}
 		if c.Layer != demo.LayerCoverage {
-			checks.add(c.Layer, c.Name, cmp.Or(c.Topics, "-"), report.Label(c.Verdict), c.Detail)
+			checks.Add(c.Layer, c.Name, cmp.Or(c.Topics, "-"), report.Label(c.Verdict), c.Detail)
 		}
 	}
-	coverage := table{header: []string{"topic", "in the specification", "in runs", "in validated traces", "coverage"}}
+	coverage := tabular.Table{Header: []string{"topic", "in the specification", "in runs", "in validated traces", "coverage"}}
 	for _, c := range r.Coverage {
-		coverage.add(c.Topic, c.Models, c.Runs, c.Traces, c.Verdict)
+		coverage.Add(c.Topic, c.Models, c.Runs, c.Traces, c.Verdict)
 	}
 	var b bytes.Buffer
-	for _, t := range []table{checks, coverage} {
-		if err := t.write(&b); err != nil {
+	for _, t := range []tabular.Table{checks, coverage} {
+		if err := t.Write(&b); err != nil {
 			return err
 		}
 		b.WriteByte('\n')

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 
+	"purgelab/internal/tabular"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/guarantee"
 	"purgelab/linearizability/run/invariant"
@@ -40,7 +41,7 @@ func listings(causes map[string]string, properties []string) map[string]string {
 }
 
 // byProperty counts the failing runs that violate each property, with and without a documented cause.
-func byProperty(failures []run.Failure) *table {
+func byProperty(failures []run.Failure) *tabular.Table {
 	type row struct{ property, label string }
 	count, first := map[row]int{}, map[row]uint64{}
 	var rows []row
@@ -55,9 +56,9 @@ func byProperty(failures []run.Failure) *table {
 	}
 	sort.SliceStable(rows, func(i, j int) bool { return rows[i].property < rows[j].property })
 	sort.SliceStable(rows, func(i, j int) bool { return count[rows[i]] > count[rows[j]] })
-	t := &table{header: []string{"violated", "runs", "first seed", "for this design"}}
+	t := &tabular.Table{Header: []string{"violated", "runs", "first seed", "for this design"}}
 	for _, x := range rows {
-		t.add(x.property, fmt.Sprint(count[x]), fmt.Sprint(first[x]), x.label)
+		t.Add(x.property, fmt.Sprint(count[x]), fmt.Sprint(first[x]), x.label)
 	}
 	return t
 }

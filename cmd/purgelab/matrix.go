@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/internal/cmdline"
+	"purgelab/internal/tabular"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/run/guarantee"
@@ -212,7 +213,7 @@ func reportMatrix(cmd *cobra.Command, m *guarantee.Matrix, sum guarantee.Summary
 // printMatrix prints how many properties each configuration violates under each class of faults.
 func printMatrix(w io.Writer, m *guarantee.Matrix, s guarantee.Summary, output matrixOutput) error {
 	var b bytes.Buffer
-	t := table{header: []string{"properties violated by"}}
+	t := tabular.Table{Header: []string{"properties violated by"}}
 	row := map[guarantee.Subject][]any{}
 	var order []guarantee.Subject
 	for _, block := range m.Blocks {
@@ -233,12 +234,12 @@ func printMatrix(w io.Writer, m *guarantee.Matrix, s guarantee.Summary, output m
 		row[block.Subject] = append(row[block.Subject], cell)
 	}
 	for _, c := range faults.Matrix {
-		t.header = append(t.header, string(c))
+		t.Header = append(t.Header, string(c))
 	}
 	for _, s := range order {
-		t.add(row[s]...)
+		t.Add(row[s]...)
 	}
-	if err := t.write(&b); err != nil {
+	if err := t.Write(&b); err != nil {
 		return err
 	}
 	for _, p := range m.Problems() {

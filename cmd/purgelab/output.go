@@ -2,14 +2,12 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 
 	"github.com/schollz/progressbar/v3"
 	"golang.org/x/term"
 
-	"purgelab/internal/tabular"
 	"purgelab/internal/text"
 )
 
@@ -18,25 +16,6 @@ func writeJSON(w io.Writer, v any) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	return enc.Encode(v)
-}
-
-// table collects the rows that a command prints.
-type table struct {
-	header []string
-	rows   [][]string
-}
-
-func (t *table) add(cells ...any) {
-	row := make([]string, len(cells))
-	for i, c := range cells {
-		row[i] = fmt.Sprint(c)
-	}
-	t.rows = append(t.rows, row)
-}
-
-func (t *table) write(w io.Writer) error {
-	_, err := io.WriteString(w, (&tabular.Table{Header: t.header, Rows: t.rows}).Text())
-	return err
 }
 
 // bar is a progress bar that is drawn only on a terminal.

@@ -13,6 +13,7 @@ import (
 	"purgelab/cmd/internal/effects"
 	"purgelab/cmd/internal/sweeps"
 	"purgelab/impl/sim"
+	"purgelab/internal/tabular"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/faults"
 	"purgelab/linearizability/verdict"
@@ -86,21 +87,21 @@ an event never occurred, 2 a run is undecided or was not executed, 3 bad usage.`
 // cluster size and durability policies. Some columns count events that the runs must exercise. Their
 // names are long, so they are headed by letters, with a legend below the table.
 func printPolicyTable(b *bytes.Buffer, of *run.PolicyTable) error {
-	t := table{header: []string{"design", "replicas", "messages", "bookmarks", "runs", "fail", "undecided"}}
+	t := tabular.Table{Header: []string{"design", "replicas", "messages", "bookmarks", "runs", "fail", "undecided"}}
 	var legend strings.Builder
 	for i, name := range of.Met {
 		letter := string(rune('A' + i))
-		t.header = append(t.header, letter)
+		t.Header = append(t.Header, letter)
 		fmt.Fprintf(&legend, "  %s  %s\n", letter, effects.Label(name))
 	}
-	t.header = append(t.header, "ticks to settle", "ticks to serve")
+	t.Header = append(t.Header, "ticks to settle", "ticks to serve")
 	row := func(list []run.PolicySweep, cells ...any) {
 		total, sum := sweeps.Total(list...), run.Sum(list)
 		cells = append(cells, total.Runs, len(total.Fail), len(total.Undecided))
 		for _, name := range of.Met {
 			cells = append(cells, effects.Count(&sum, name))
 		}
-		t.add(append(cells, total.Rested, total.Served)...)
+		t.Add(append(cells, total.Rested, total.Served)...)
 	}
 	for i, sweep := range of.Sweeps {
 		if s := sweep.Settings; sweep.Summary != nil {
@@ -109,7 +110,7 @@ func printPolicyTable(b *bytes.Buffer, of *run.PolicyTable) error {
 	}
 	row(of.Sweeps, "total", "", "", "")
 	fmt.Fprintf(b, "journals: %s\n", of.Log)
-	err := t.write(b)
+	err := t.Write(b)
 	fmt.Fprintln(b, legend.String())
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/impl/replica"
+	"purgelab/internal/tabular"
 	"purgelab/linearizability/run/scenario"
 	"purgelab/linearizability/verdict"
 )
@@ -80,9 +81,9 @@ type scenarioLine struct {
 }
 
 func playAll(cmd *cobra.Command, list []*scenario.Scenario, defective, steps bool) error {
-	t := &table{header: []string{"scenario", "design", "outcome", "violated"}}
+	t := &tabular.Table{Header: []string{"scenario", "design", "outcome", "violated"}}
 	if defective {
-		t.header = []string{"scenario", "design", "defect", "outcome", "violated"}
+		t.Header = []string{"scenario", "design", "defect", "outcome", "violated"}
 	}
 	var trouble, transcript bytes.Buffer
 	code, played := exitPass, 0
@@ -127,9 +128,9 @@ all:
 			}
 			if defective {
 				line.Defect = s.Defect
-				t.add(s.Name, design, s.Defect, outcome, violated)
+				t.Add(s.Name, design, s.Defect, outcome, violated)
 			} else {
-				t.add(s.Name, design, outcome, violated)
+				t.Add(s.Name, design, outcome, violated)
 			}
 			if jsonWanted(cmd) {
 				if err := writeJSON(cmd.OutOrStdout(), line); err != nil {
@@ -150,7 +151,7 @@ all:
 	}
 	out := cmd.OutOrStdout()
 	_, err := transcript.WriteTo(out)
-	if err = errors.Join(err, t.write(out)); err == nil {
+	if err = errors.Join(err, t.Write(out)); err == nil {
 		_, err = trouble.WriteTo(out)
 	}
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"io"
 	"strings"
 
+	"purgelab/internal/tabular"
 	"purgelab/linearizability/verdict"
 )
 
@@ -12,13 +13,13 @@ func printShown(w io.Writer, indent string, list []verdict.Shown) error {
 	if len(list) == 0 {
 		return nil
 	}
-	t := table{header: []string{"line", "process", "call", "return", "request", "reply"}}
+	t := tabular.Table{Header: []string{"line", "process", "call", "return", "request", "reply"}}
 	for _, s := range list {
 		line, process, call, ret := s.Labels()
-		t.add(line, process, call, ret, s.Request, s.Answer)
+		t.Add(line, process, call, ret, s.Request, s.Answer)
 	}
 	var b strings.Builder
-	if err := t.write(&b); err != nil {
+	if err := t.Write(&b); err != nil {
 		return err
 	}
 	_, err := io.WriteString(w, indent+strings.ReplaceAll(strings.TrimSuffix(b.String(), "\n"), "\n", "\n"+indent)+"\n")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/internal/tabular"
 	"purgelab/spec"
 	"purgelab/traces/tlc/models"
 )
@@ -45,14 +46,14 @@ func newSpecListCmd() *cobra.Command {
 				}
 				return nil
 			}
-			t := table{header: []string{"model", "module", "expected", "states", "tier", "description"}}
+			t := tabular.Table{Header: []string{"model", "module", "expected", "states", "tier", "description"}}
 			for _, m := range list {
 				if m.Aliases != "" {
 					m.Why += " (also: " + m.Aliases + ")"
 				}
-				t.add(m.Name, m.Module, m.Expect, orDash(m.Distinct), m.Tier, m.Why)
+				t.Add(m.Name, m.Module, m.Expect, orDash(m.Distinct), m.Tier, m.Why)
 			}
-			return t.write(cmd.OutOrStdout())
+			return t.Write(cmd.OutOrStdout())
 		},
 	}
 	addSpecFlag(cmd)

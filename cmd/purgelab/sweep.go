@@ -19,6 +19,7 @@ import (
 	"purgelab/cmd/internal/rundir"
 	"purgelab/cmd/internal/sweeps"
 	"purgelab/impl/sim"
+	"purgelab/internal/tabular"
 	"purgelab/internal/text"
 	"purgelab/linearizability/run"
 	"purgelab/linearizability/run/faults"
@@ -247,13 +248,13 @@ func writePages(cmd *cobra.Command, s *run.Summary, validator *run.TraceJudge) m
 }
 
 // coverageTable has one row for each situation that a sweep should test.
-func coverageTable(of *run.Settings, c run.Coverage) *table {
-	t := &table{header: []string{"tested", "count", "what happened"}}
+func coverageTable(of *run.Settings, c run.Coverage) *tabular.Table {
+	t := &tabular.Table{Header: []string{"tested", "count", "what happened"}}
 	for _, x := range effects.Situations(of, c) {
 		if x.Count > 0 {
-			t.add(x.Name, x.Count, x.Counted)
+			t.Add(x.Name, x.Count, x.Counted)
 		} else {
-			t.add(x.Name, "not tested", fmt.Sprintf("no %s; try %s", x.Counted, x.Remedy))
+			t.Add(x.Name, "not tested", fmt.Sprintf("no %s; try %s", x.Counted, x.Remedy))
 		}
 	}
 	return t
@@ -273,18 +274,18 @@ func traceValidator(cmd *cobra.Command) (*run.TraceJudge, error) {
 }
 
 func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.TraceJudge, pages map[uint64]string) error {
-	events := table{header: []string{"event", "count"}}
+	events := tabular.Table{Header: []string{"event", "count"}}
 	for _, c := range effects.Summary(&s.Effects) {
-		events.add(c.Name, c.N)
+		events.Add(c.Name, c.N)
 	}
 	var b bytes.Buffer
-	if len(events.rows) > 0 {
-		if err := events.write(&b); err != nil {
+	if len(events.Rows) > 0 {
+		if err := events.Write(&b); err != nil {
 			return err
 		}
 		b.WriteByte('\n')
 	}
-	if err := coverageTable(of, s.Coverage).write(&b); err != nil {
+	if err := coverageTable(of, s.Coverage).Write(&b); err != nil {
 		return err
 	}
 	b.WriteByte('\n')
@@ -305,7 +306,7 @@ func printSweep(w io.Writer, of *run.Settings, s *run.Summary, validator *run.Tr
 	printGroups(&b, run.Groups(secondary), pages)
 	if len(s.Reds) > 0 {
 		b.WriteByte('\n')
-		if err := byProperty(s.Reds).write(&b); err != nil {
+		if err := byProperty(s.Reds).Write(&b); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"purgelab/internal/tabular"
 	"purgelab/linearizability/run/scenario"
 	"purgelab/linearizability/selfcheck/teeth"
 	"purgelab/linearizability/verdict"
@@ -111,11 +112,11 @@ Exit codes: 0 all caught, 1 a defect was missed or a control failed, 2 undecided
 }
 
 func printTeeth(w io.Writer, m *teeth.Matrix, replays bool) error {
-	t := table{header: m.Header()}
+	t := tabular.Table{Header: m.Header()}
 	for i := range m.Rows {
-		t.rows = append(t.rows, m.Rows[i].Text())
+		t.Rows = append(t.Rows, m.Rows[i].Text())
 	}
-	if err := t.write(w); err != nil {
+	if err := t.Write(w); err != nil {
 		return err
 	}
 	fmt.Fprintln(w)

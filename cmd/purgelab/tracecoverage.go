@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"purgelab/cmd/internal/tracefiles"
+	"purgelab/internal/tabular"
 	"purgelab/linearizability/selfcheck/coverage"
 	"purgelab/traces"
 	"purgelab/traces/tlc/models"
@@ -110,7 +111,7 @@ func readTraces(cmd *cobra.Command, paths []string) ([]*traces.Trace, error) {
 // situation (a notable combination of events). It returns how many could have occurred but did not.
 func printCoverage(cmd *cobra.Command, rows []traces.Shown, count int) (missed int, err error) {
 	w := cmd.OutOrStdout()
-	t := table{header: []string{"design", "action or situation", "count", "first"}}
+	t := tabular.Table{Header: []string{"design", "action or situation", "count", "first"}}
 	seen := 0
 	var unseen []string
 	for i := range rows {
@@ -133,12 +134,12 @@ func printCoverage(cmd *cobra.Command, rows []traces.Shown, count int) (missed i
 		} else if r.Held != "" {
 			first += "; checked against: " + r.Held
 		}
-		t.add(r.Design, r.What, r.Count, first)
+		t.Add(r.Design, r.What, r.Count, first)
 	}
 	if jsonWanted(cmd) {
 		return missed, nil
 	}
-	if err := t.write(w); err != nil {
+	if err := t.Write(w); err != nil {
 		return missed, err
 	}
 	for _, text := range unseen {

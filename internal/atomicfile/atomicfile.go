@@ -1,11 +1,12 @@
 // Package atomicfile writes an output file completely or not at all, so that an
-// interrupted command leaves no truncated file. It does not fsync.
+// interrupted command leaves no truncated file.
 package atomicfile
 
 import (
-	"errors"
 	"io"
-	"os"
+	"path/filepath"
+
+	"github.com/google/renameio/v2"
 )
 
 // CreateError reports that the file could not be created, as opposed to a failure
@@ -16,15 +17,13 @@ func (e CreateError) Unwrap() error { return e.error }
 
 // Write calls write with a temporary file and, if it succeeds, renames the file to path.
 func Write(path string, write func(io.Writer) error) error {
-	f, err := os.Create(path + ".new")
+	f, err := renameio.NewPendingFile(path, renameio.WithTempDir(filepath.Dir(path)), renameio.WithPermissions(0o666), renameio.WithExistingPermissions())
 	if err != nil {
 		return CreateError{err}
 	}
-	if err = errors.Join(write(f), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
+	defer f.Cleanup()
+	if err := write(f); err != nil {
+		return err
 	}
-	if err != nil {
-		os.Remove(f.Name())
-	}
-	return err
+	return f.CloseAtomicallyReplace()
 }

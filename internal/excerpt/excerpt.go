@@ -1,4 +1,4 @@
-// Package excerpt makes text from a history file safe to quote in a message.
+// Package excerpt shortens text from a file or a client, and makes it safe to quote in a message.
 package excerpt
 
 import (
@@ -24,6 +24,21 @@ func Name(s string) string { return Escape(Value(s)) }
 // Message makes a longer text, such as an error message, safe to print: it cuts out the middle if
 // the text exceeds maxMessage bytes, and escapes unprintable characters.
 func Message(s string) string { return Escape(shorten(s, maxMessage)) }
+
+// Head returns the first n characters of s, followed by an ellipsis if s has more. It does not
+// escape them.
+func Head(s string, n int) string {
+	for i := range s {
+		if n == 0 {
+			return s[:i] + "…"
+		}
+		n--
+	}
+	return s
+}
+
+// Line is Head for a text whose line breaks and runs of white space become single spaces.
+func Line(s string, n int) string { return Head(strings.Join(strings.Fields(s), " "), n) }
 
 // Escape replaces unprintable characters and invalid UTF-8 with Go escapes.
 func Escape(s string) string {

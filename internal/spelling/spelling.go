@@ -4,6 +4,8 @@ package spelling
 import (
 	"slices"
 	"strings"
+
+	"github.com/hbollon/go-edlib"
 )
 
 const (
@@ -28,7 +30,7 @@ func Similar(typed string, names []string) (similar []string) {
 		if lower == typed {
 			return []string{name}
 		}
-		distances[name] = editDistance(typed, lower)
+		distances[name] = edlib.OSADamerauLevenshteinDistance(typed, lower)
 		isClose := distances[name] <= (len(typed)+1)/3
 		if (isClose || hasWords(lower, typed) || len(lower) >= minPart && strings.Contains(typed, lower)) && !slices.Contains(similar, name) {
 			similar = append(similar, name)
@@ -50,27 +52,4 @@ func Hint(typed string, names []string) string {
 func hasWords(name, typed string) bool {
 	words := strings.FieldsFunc(typed, func(r rune) bool { return strings.ContainsRune("-_ ", r) })
 	return len(strings.Join(words, "")) >= minPart && !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(name, word) })
-}
-
-// editDistance counts the insertions, deletions, substitutions and swaps of adjacent bytes that turn a into b.
-func editDistance(a, b string) int {
-	rows := make([][]int, len(a)+1)
-	for i := range rows {
-		rows[i] = make([]int, len(b)+1)
-		for j := range rows[i] {
-			if i == 0 || j == 0 {
-				rows[i][j] = i + j
-				continue
-			}
-			substituted := rows[i-1][j-1]
-			if a[i-1] != b[j-1] {
-				substituted++
-			}
-			rows[i][j] = min(substituted, rows[i-1][j]+1, rows[i][j-1]+1)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				rows[i][j] = min(rows[i][j], rows[i-2][j-2]+1)
-			}
-		}
-	}
-	return rows[len(a)][len(b)]
 }

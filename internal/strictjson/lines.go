@@ -3,10 +3,11 @@ package strictjson
 import (
 	"bufio"
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"purgelab/internal/textfile"
 )
@@ -62,16 +63,20 @@ func (l *Lines) Err() error {
 	return l.in.Err()
 }
 
-// Explain rewords an error from decoding the current line if the cause is a
-// truncated line or a value of the wrong type. It returns other errors unchanged.
+// Decode is the function Decode for the current line. Its error lacks the line number.
+func (l *Lines) Decode(v any) error { return errors.Unwrap(Decode(l.text, v)) }
+
+// DecodeOwn is the function DecodeOwn for the current line. Its error lacks the line number.
+func (l *Lines) DecodeOwn(v any) error { return errors.Unwrap(DecodeOwn(l.text, v)) }
+
+// Explain rewords an error from decoding the current line if the line does not hold exactly one
+// value. It returns other errors unchanged.
 func (l *Lines) Explain(err error) error {
-	var value json.RawMessage
-	if errors.Is(json.NewDecoder(bytes.NewReader(l.text)).Decode(&value), io.ErrUnexpectedEOF) {
+	if _, e := jsontext.NewDecoder(bytes.NewReader(l.text), common).ReadValue(); errors.Is(e, io.ErrUnexpectedEOF) {
 		return errors.New("not a whole JSON object: the line is cut off, or the object spans several lines")
 	}
-	var wrongType *json.UnmarshalTypeError
-	if errors.As(err, &wrongType) {
-		return inWords(wrongType)
+	if errors.Is(err, ErrTrailing) {
+		return fmt.Errorf("%w; each line holds one object, and ends in LF or CRLF", err)
 	}
 	return err
 }

@@ -1,22 +1,49 @@
 package strictjson
 
-import "bytes"
+import (
+	"encoding"
+	"reflect"
+	"strconv"
+	"strings"
 
-// withoutZeroFractions returns a copy of a well-formed JSON text in which 120.0 has become 120.
-// Scripts that compute with floats write the former, which encoding/json refuses for an integer.
-// Spaces replace the fraction, so that errors keep their columns.
-func withoutZeroFractions(text []byte) []byte {
-	text = bytes.Clone(text)
-	for i := 0; i < len(text); i++ {
-		switch text[i] {
-		case '"':
-			i = closingQuote(text, i)
-		case '.':
-			rest := bytes.TrimLeft(text[i+1:], "0")
-			if len(rest) == 0 || !bytes.ContainsAny(rest[:1], "123456789eE") {
-				copy(text[i:], bytes.Repeat([]byte(" "), len(text)-len(rest)-i))
-			}
-		}
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// decodeInteger decodes a number into the integer that p points to, and leaves any other value to
+// the library. Unlike the library it accepts 120.0, which scripts that compute with floats write.
+func decodeInteger(in *jsontext.Decoder, p any) error {
+	switch p.(type) {
+	case json.Unmarshaler, encoding.TextUnmarshaler:
+		return json.SkipFunc
 	}
-	return text
+	v := reflect.ValueOf(p).Elem()
+	if !v.CanInt() && !v.CanUint() || in.PeekKind() != '0' {
+		return json.SkipFunc
+	}
+	number, err := in.ReadValue()
+	if err != nil {
+		return err
+	}
+	digits := withoutZeroFraction(string(number))
+	if v.CanInt() {
+		var n int64
+		n, err = strconv.ParseInt(digits, 10, v.Type().Bits())
+		v.SetInt(n)
+	} else {
+		var n uint64
+		n, err = strconv.ParseUint(digits, 10, v.Type().Bits())
+		v.SetUint(n)
+	}
+	if err != nil {
+		return &worded{mismatch(v.Type(), "number "+string(number))}
+	}
+	return nil
+}
+
+func withoutZeroFraction(number string) string {
+	if whole, fraction, _ := strings.Cut(number, "."); strings.Trim(fraction, "0") == "" {
+		return whole
+	}
+	return number
 }

@@ -2,6 +2,8 @@ package strictjson
 
 import (
 	"encoding/json"
+	"io"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,7 +42,7 @@ func TestDecode(t *testing.T) {
 		{`{"one": []}`, "line 1: one: expected an object, got array"},
 		{`[]`, "line 1: value: expected an object, got array"},
 		{"{}\n{}", "line 2: unexpected text after the JSON value: {}"},
-		{"{\n\"one\": {,}}", "line 2: invalid character ',' looking for beginning of object key string"},
+		{"{\n\"one\": {,}}", "line 2: invalid character ',' at start of value"},
 		{"{\n\"one\": {", "line 2: the JSON value is cut off"},
 		{"", "line 1: the JSON value is cut off"},
 	} {
@@ -88,4 +90,28 @@ func TestZeroFractions(t *testing.T) {
 	}, v)
 	require.Equal(t, text, string(input), "Decode changed its input")
 	require.EqualError(t, Decode([]byte("{\"one\": {\"call\": 1.0,\n\"at\": 120.05}}"), &v), "line 2: one.at: expected a whole number, got number 120.05")
+}
+
+func TestEach(t *testing.T) {
+	var seen []int64
+	var v struct{ List Each[inner] }
+	v.List = func(x inner) error {
+		seen = append(seen, x.At)
+		if x.At < 0 {
+			return io.ErrClosedPipe
+		}
+		return nil
+	}
+	require.ErrorIs(t, Decode([]byte(`{"list": [{"at": 1.0}, {"at": -1}, {"at": 3}]}`), &v), io.ErrClosedPipe)
+	require.Equal(t, []int64{1, -1}, seen)
+	require.NoError(t, Decode([]byte(`{"list": null}`), &v))
+	require.EqualError(t, Decode([]byte(`{"list": 1}`), &v), "line 1: list: expected an array, got number")
+	require.EqualError(t, Decode([]byte("{\"list\": [{},\n{\"x\": 1}]}"), &v), `line 2: unknown field "x"`)
+	require.EqualError(t, Decode([]byte("{\"list\": [{},\n"), &v), "line 2: the JSON value is cut off")
+}
+
+func TestLongArrayIsRefused(t *testing.T) {
+	text := []byte(`{"who": [` + strings.Repeat("1,", maxElements) + `1]}`)
+	require.EqualError(t, Decode(text, new(inner)), "line 1: who: the array exceeds the limit of 1000000 elements")
+	require.NoError(t, DecodeOwn(text, new(inner)))
 }

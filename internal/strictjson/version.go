@@ -19,7 +19,7 @@ func withoutVersion(text []byte) ([]byte, error) {
 	if m == nil {
 		return text, nil
 	}
-	if err := textfile.CheckVersion(string(text[m[4]:m[5]])); err != nil {
+	if err := textfile.CheckVersion(withoutZeroFraction(string(text[m[4]:m[5]]))); err != nil {
 		return nil, err
 	}
 	blank := bytes.Map(func(r rune) rune {

@@ -3,6 +3,7 @@ package tabular
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"unicode/utf8"
 )
@@ -49,6 +50,12 @@ func (t *Table) Text() string {
 		b.WriteString(strings.TrimRight(line.String(), " ") + "\n")
 	}
 	return b.String()
+}
+
+// Write writes the result of Text.
+func (t *Table) Write(w io.Writer) error {
+	_, err := io.WriteString(w, t.Text())
+	return err
 }
 
 // Markdown renders the table as Markdown. Cells may themselves contain Markdown.

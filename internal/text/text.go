@@ -5,18 +5,13 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/dustin/go-humanize/english"
 )
 
-// Plural returns "1 replica", "3 replicas" or "21 properties".
-func Plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	if stem, ok := strings.CutSuffix(noun, "y"); ok && strings.TrimRight(stem, "aeiou") == stem {
-		noun = stem + "ie"
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
+// Plural returns "1 replica", "3 replicas" or "21 properties". Unlike english.Plural it does not
+// group digits, because scripts read these numbers.
+func Plural(n int, noun string) string { return fmt.Sprint(n, " ", english.PluralWord(n, noun, "")) }
 
 // Reason strips the name of the property from the beginning of a violation's reason.
 func Reason(property, reason string) string {

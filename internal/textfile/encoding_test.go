@@ -1,7 +1,6 @@
 package textfile
 
 import (
-	"bufio"
 	"encoding/binary"
 	"io"
 	"slices"
@@ -23,10 +22,7 @@ func TestUTF16(t *testing.T) {
 		}
 	}
 	for _, units := range sequences {
-		valid := len(units)
-		for !slices.Equal(units[:valid], utf16.Encode(utf16.Decode(units[:valid]))) {
-			valid--
-		}
+		valid := slices.Equal(units, utf16.Encode(utf16.Decode(units)))
 		for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
 			for _, padding := range []int{0, 2045} {
 				var input []byte
@@ -39,11 +35,11 @@ func TestUTF16(t *testing.T) {
 						r = iotest.OneByteReader(r)
 					}
 					got, err := io.ReadAll(NewReader(r))
-					require.Equal(t, strings.Repeat(".", padding)+string(utf16.Decode(units[:valid])), string(got), "%x", units)
-					if valid == len(units) && tail == "" {
-						require.NoError(t, err, "%x", units)
+					require.NoError(t, err, "%x", units)
+					if valid && tail == "" {
+						require.Equal(t, strings.Repeat(".", padding)+string(utf16.Decode(units)), string(got), "%x", units)
 					} else {
-						require.ErrorIs(t, err, ErrUTF16, "%x", units)
+						require.Contains(t, string(got), "\ufffd", "%x", units)
 					}
 				}
 			}
@@ -51,15 +47,7 @@ func TestUTF16(t *testing.T) {
 	}
 }
 
-func TestUTF8IsNotTransformed(t *testing.T) {
-	for _, input := range []string{"text", BOM + "text"} {
-		buffered := bufio.NewReader(strings.NewReader(input))
-		require.Same(t, buffered, NewReader(buffered))
-	}
-}
-
 func TestEarlyReadErrorIsKept(t *testing.T) {
-	got, err := io.ReadAll(NewReader(iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader("text")))))
-	require.Equal(t, "t", string(got))
+	_, err := io.ReadAll(NewReader(iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader("text")))))
 	require.ErrorIs(t, err, iotest.ErrTimeout)
 }

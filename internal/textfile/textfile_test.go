@@ -14,6 +14,7 @@ func TestEncodings(t *testing.T) {
 		"":                      "",
 		"a":                     "a",
 		"a\xffb":                "a\xffb",
+		BOM + "a\xffb":          "a\xffb",
 		BOM + "aé":              "aé",
 		"\xff\xfea\x00\xe9\x00": "aé",
 		"\xfe\xff\x00a\x00\xe9": "aé",

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/internal/text"
 	"purgelab/model/broker"
 	"purgelab/model/broker/problem"
 )
@@ -60,21 +61,14 @@ func TotalEvidence(partitions []Result) *Evidence {
 // String summarizes in one line what the history exercised, such as messages read and purges observed.
 func (e *Evidence) String() string {
 	parts := []string{
-		count(e.Messages, "message", "messages") + " read back",
-		fmt.Sprintf("%d of %s seen to take effect", e.PurgesSeen, count(e.Purges, "acknowledged purge", "acknowledged purges")),
+		text.Plural(e.Messages, "message") + " read back",
+		fmt.Sprintf("%d of %s seen to take effect", e.PurgesSeen, text.Plural(e.Purges, "acknowledged purge")),
 	}
 	if e.Expiries > 0 {
-		parts = append(parts, count(e.Expiries, "removal", "removals")+" by the limits")
+		parts = append(parts, text.Plural(e.Expiries, "removal")+" by the limits")
 	}
 	for _, name := range slices.Sorted(maps.Keys(e.Excused)) {
-		parts = append(parts, count(e.Excused[name], "reply", "replies")+" excused by "+name)
+		parts = append(parts, text.Plural(e.Excused[name], "reply")+" excused by "+name)
 	}
 	return strings.Join(parts, ", ")
-}
-
-func count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
 
-	"purgelab/internal/textfile"
 	"purgelab/linearizability/foreign"
 	"purgelab/linearizability/history"
 )
@@ -91,8 +90,9 @@ func TestOpenEncodings(t *testing.T) {
 		"half a pair":        "\xff\xfea\x00\x3d\xd8",
 		"unpaired surrogate": "\xfe\xff\xde\x00\x00a",
 	} {
-		_, err := readThroughOpen(t, content)
-		require.ErrorIs(t, err, textfile.ErrUTF16, name)
+		got, err := readThroughOpen(t, content)
+		require.NoError(t, err, name)
+		require.Contains(t, got, "\ufffd", name)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 
+	"purgelab/internal/excerpt"
 	"purgelab/linearizability/internal/property"
 )
 
@@ -105,9 +106,9 @@ var terms = []term{
 // i1:g0:0.
 func termsOf(v Violation, simulated bool) []term {
 	const searched = 300 // bytes per text
-	text := shorten(v.Promise, searched) + " " + shorten(v.Reason, searched)
+	text := excerpt.Head(v.Promise, searched) + " " + excerpt.Head(v.Reason, searched)
 	for _, s := range v.Shown {
-		text += " " + shorten(s.Request, searched) + " " + shorten(s.Answer, searched)
+		text += " " + excerpt.Head(s.Request, searched) + " " + excerpt.Head(s.Answer, searched)
 	}
 	if simulated {
 		text += " intent i1:g0:0"

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"purgelab/impl/observe"
+	"purgelab/internal/excerpt"
 	"purgelab/model/op"
 )
 
@@ -71,7 +72,7 @@ func (s *replicaState) cells() []string {
 func (b *bookmarks) String() string {
 	var list []string
 	for _, key := range slices.Sorted(maps.Keys(b.offsets)) {
-		list = append(list, fmt.Sprintf("%s=%d", shorten(key, 40), b.offsets[key]))
+		list = append(list, fmt.Sprintf("%s=%d", excerpt.Head(key, 40), b.offsets[key]))
 	}
 	if b.partial {
 		list = append(list, "(some unknown)")

@@ -272,9 +272,3 @@ func TestModelsOfEachVerdict(t *testing.T) {
 	require.Equal(t, 1, strings.Count(html, "not as expected"))
 	require.Equal(t, 1, strings.Count(html, "no verdict"))
 }
-
-func TestThousands(t *testing.T) {
-	for n, want := range map[int]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567", -1000: "-1,000"} {
-		require.Equal(t, want, thousands(n))
-	}
-}

@@ -3,6 +3,8 @@ package report
 import (
 	"fmt"
 	"strings"
+
+	"github.com/dustin/go-humanize"
 )
 
 // This file has the helpers with which the template lays out its tables.
@@ -52,15 +54,6 @@ func groups(all []Counter) [][]Counter {
 	return out
 }
 
-// thousands prints 1234567 as 1,234,567.
-func thousands(n int) string {
-	s := fmt.Sprint(n)
-	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
-
 // layer is a group of checks that one summary tile of the page shows.
 type layer struct {
 	Name                 string
@@ -89,7 +82,7 @@ func (l layer) Words() string {
 		word string
 	}{{l.Bad, "fail"}, {l.Undecided, "undecided"}, {l.Pass, "pass"}, {l.Listed, "with expected violations"}} {
 		if p.n > 0 {
-			parts = append(parts, fmt.Sprintf("%s %s", thousands(p.n), p.word))
+			parts = append(parts, fmt.Sprintf("%s %s", humanize.Comma(int64(p.n)), p.word))
 		}
 	}
 	return strings.Join(parts, " · ")

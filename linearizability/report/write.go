@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"purgelab/internal/excerpt"
 )
 
@@ -153,7 +155,7 @@ func newRunView(r Run, l limits) runView {
 		x.Promise, x.Replay = sentence(cmp.Or(x.Promise, Promise(x.Property))), cmp.Or(x.Replay, r.Replay)
 		if n := len(x.Shown) - l.violations; n > 0 {
 			x.Shown = x.Shown[n:]
-			v.Omitted = append(v.Omitted, fmt.Sprintf("%s operations of violation %d", thousands(n), i+1))
+			v.Omitted = append(v.Omitted, fmt.Sprintf("%s operations of violation %d", humanize.Comma(int64(n)), i+1))
 		}
 	}
 	if len(r.Porcupine) > l.frame {
@@ -167,7 +169,7 @@ func head[T any](list []T, n int, noun string, omitted *[]string) []T {
 	if len(list) <= n {
 		return list
 	}
-	*omitted = append(*omitted, fmt.Sprintf("%s of %s %s", thousands(len(list)-n), thousands(len(list)), noun))
+	*omitted = append(*omitted, fmt.Sprintf("%s of %s %s", humanize.Comma(int64(len(list)-n)), humanize.Comma(int64(len(list))), noun))
 	return list[:n]
 }
 
@@ -180,8 +182,8 @@ func worstFirst[T any](list []T, verdictOf func(T) string) []T {
 // render returns the HTML, or errTooLarge if it exceeds limit bytes.
 func (v *pageView) render(limit int) ([]byte, error) {
 	t, err := template.New("page").Funcs(template.FuncMap{
-		"text":  func(s string) string { return excerpt.Escape(shorten(s, v.limits.text)) },
-		"lines": func(s string) string { return shorten(s, 4*v.limits.text) },
+		"text":  func(s string) string { return excerpt.Escape(excerpt.Head(s, v.limits.text)) },
+		"lines": func(s string) string { return excerpt.Head(s, 4*v.limits.text) },
 		"style": func() template.CSS { return template.CSS(asset("page.css", "viewer.css")) },
 		"script": func() template.JS {
 			return template.JS("'use strict';\n" + asset(scripts...))
@@ -192,7 +194,7 @@ func (v *pageView) render(limit int) ([]byte, error) {
 		"seconds":  func(s float64) string { return fmt.Sprintf("%.1f s", s) },
 		"class":    class,
 		"label":    Label,
-		"count":    thousands,
+		"count":    func(n int) string { return humanize.Comma(int64(n)) },
 		"share":    share,
 		"groups":   groups,
 		"join":     strings.Join,
@@ -209,14 +211,6 @@ func (v *pageView) render(limit int) ([]byte, error) {
 		return nil, fmt.Errorf("report: %w", err)
 	}
 	return b.text, nil
-}
-
-// shorten cuts a text to about limit bytes.
-func shorten(s string, limit int) string {
-	if len(s) <= limit {
-		return s
-	}
-	return strings.ToValidUTF8(s[:limit], "") + "…"
 }
 
 // sentence capitalizes a clause and ends it with a full stop.
@@ -255,9 +249,9 @@ func involvedRows(v Violation, u Unit) []involvedRow {
 func (u Unit) format(t int64) string {
 	switch u {
 	case Milliseconds:
-		return thousands(int(t)) + " ms"
+		return humanize.Comma(t) + " ms"
 	case Microseconds:
-		return fmt.Sprintf("%s.%03d ms", thousands(int(t/1000)), t%1000)
+		return fmt.Sprintf("%s.%03d ms", humanize.Comma(t/1000), t%1000)
 	}
-	return thousands(int(t))
+	return humanize.Comma(t)
 }

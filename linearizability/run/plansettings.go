@@ -1,13 +1,13 @@
 package run
 
 import (
-	"bytes"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 
+	"purgelab/internal/strictjson"
 	"purgelab/linearizability/run/faults"
 )
 
@@ -16,10 +16,8 @@ import (
 // settings omit default values and the plan itself.
 func Kept(shows *faults.Shows) (Settings, error) {
 	var s Settings
-	d := json.NewDecoder(bytes.NewReader(shows.Settings))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&s); err != nil {
-		return s, fmt.Errorf("settings: %w", err)
+	if err := strictjson.Decode(shows.Settings, &s); err != nil {
+		return s, fmt.Errorf("settings: %w", errors.Unwrap(err)) // the line is not that of the file
 	}
 	return s, nil
 }

@@ -12,6 +12,8 @@ import (
 	"sort"
 	"sync"
 
+	"github.com/google/renameio/v2"
+
 	"purgelab/impl/replica"
 	"purgelab/impl/sim"
 	"purgelab/internal/strictjson"
@@ -339,9 +341,8 @@ func (w *Sweep) save(sum *Summary) error {
 	if err := w.writeLines(); err != nil {
 		return err
 	}
-	path := filepath.Join(w.Out, stateFile)
-	if err := os.WriteFile(path+".new", text, 0o644); err != nil {
+	if err := renameio.WriteFile(filepath.Join(w.Out, stateFile), text, 0o644); err != nil {
 		return fmt.Errorf("sweep: %w", err)
 	}
-	return os.Rename(path+".new", path)
+	return nil
 }

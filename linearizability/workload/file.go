@@ -70,7 +70,7 @@ func Parse(file string, r io.Reader) (*Script, error) {
 	in := strictjson.NewLines(r)
 	s := new(Script)
 	for in.Scan() {
-		step, err := parseStep(in.Bytes())
+		step, err := parseStep(in)
 		if err != nil {
 			return nil, fmt.Errorf("workload: %s:%d: %w", file, in.Number(), in.Explain(err))
 		}
@@ -91,12 +91,10 @@ var scriptKinds = operation.Functions(func(k *operation.Kind) bool { return op.K
 // maxCount limits the number of clients, and that of partitions, in a script.
 const maxCount = 64
 
-func parseStep(text []byte) (Step, error) {
+func parseStep(in *strictjson.Lines) (Step, error) {
 	var l line
-	if err := strictjson.Decode(text, &l); err != nil {
-		var e *strictjson.Error
-		errors.As(err, &e)
-		return Step{}, e.Err
+	if err := in.Decode(&l); err != nil {
+		return Step{}, err
 	}
 	switch {
 	case l.Client == nil || *l.Client < 0 || *l.Client >= maxCount:

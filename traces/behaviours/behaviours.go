@@ -27,6 +27,7 @@ import (
 	"reflect"
 
 	"purgelab/impl/observe"
+	"purgelab/internal/excerpt"
 	"purgelab/internal/strictjson"
 )
 
@@ -145,7 +146,7 @@ func Read(r io.Reader, name string, use func(*Behaviour) error) error {
 			Header
 			Act
 		}
-		if err := json.Unmarshal(in.Bytes(), &l); err != nil {
+		if err := in.DecodeOwn(&l); err != nil {
 			return bad("%w", in.Explain(err))
 		}
 		if l.Format != "" {
@@ -164,7 +165,7 @@ func Read(r io.Reader, name string, use func(*Behaviour) error) error {
 			continue
 		}
 		if b == nil {
-			return bad("expected a behaviour header, found %q", clipped(string(in.Bytes())))
+			return bad("expected a behaviour header, found %q", excerpt.Value(string(in.Bytes())))
 		}
 		if l.Action == "" || len(b.Acts) == 0 && l.Action != "Init" {
 			return bad("invalid action %q: every line needs an action, and the first must be Init", l.Action)
@@ -190,5 +191,3 @@ func Read(r io.Reader, name string, use func(*Behaviour) error) error {
 	}
 	return finish()
 }
-
-func clipped(s string) string { return s[:min(len(s), 60)] }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"purgelab/impl/observe"
+	"purgelab/internal/excerpt"
 	"purgelab/model/op"
 	"purgelab/traces/tlc"
 	"purgelab/traces/tlc/models"
@@ -113,7 +114,7 @@ func explore(ctx context.Context, tool tlc.Tool, spec string, m models.Model, o 
 		if mark, last, shown, ok := printed(s); ok {
 			line(mark, last, shown)
 		} else if bad == nil && strings.Contains(s, `<<\"`) {
-			bad = fmt.Errorf("behaviours: model %s: malformed line %q", m.Name, clipped(s))
+			bad = fmt.Errorf("behaviours: model %s: malformed line %q", m.Name, excerpt.Value(s))
 		}
 	}
 	res, err := tlc.Run(ctx, tool, o)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/dustin/go-humanize"
 	"github.com/stretchr/testify/require"
 
 	"purgelab/internal/suite"
@@ -51,7 +52,7 @@ func TestCoversAreShort(t *testing.T) {
 				return nil
 			}))
 			row := fmt.Sprintf("| `%s` | %s | %s | %s | %s | %.1f |\n", m.Name,
-				thousands(g.States()), thousands(g.Transitions()), thousands(behaviours), thousands(acts), float64(acts)/float64(g.Transitions()))
+				humanize.Comma(int64(g.States())), humanize.Comma(int64(g.Transitions())), humanize.Comma(int64(behaviours)), humanize.Comma(int64(acts)), float64(acts)/float64(g.Transitions()))
 			t.Log(row)
 			require.EqualValues(t, m.Distinct, g.States(), "the graph has the states that TLC counts")
 			require.LessOrEqual(t, acts, mostActs*g.Transitions())
@@ -59,12 +60,4 @@ func TestCoversAreShort(t *testing.T) {
 		})
 	}
 	require.Len(t, covered, 3, "designs")
-}
-
-// thousands formats n with thousands separators.
-func thousands(n int) string {
-	if n < 1000 {
-		return fmt.Sprint(n)
-	}
-	return fmt.Sprintf("%s,%03d", thousands(n/1000), n%1000)
 }

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+
+	"purgelab/internal/excerpt"
 )
 
 // This file converts between the JSON values of a behaviours.Act and the typed states and
@@ -46,7 +48,7 @@ func missing(path string) error { return malformed(path, "is missing") }
 
 func (d *decoder) value(path string, v any, out reflect.Value) {
 	if !d.store(path, v, out) {
-		d.fail(path, "cannot be "+clip(tlaText(v)))
+		d.fail(path, "cannot be "+excerpt.Value(tlaText(v)))
 	}
 }
 
@@ -106,7 +108,7 @@ func (d *decoder) record(path string, record map[string]any, out reflect.Value) 
 	}
 	for _, name := range slices.Sorted(maps.Keys(record)) {
 		if _, ok := t.field(name); !ok {
-			d.fail(path+"."+clip(name), "is unknown")
+			d.fail(path+"."+excerpt.Value(name), "is unknown")
 		}
 	}
 }
@@ -131,19 +133,10 @@ func (d *decoder) function(path string, v any, out reflect.Value) bool {
 			}
 			key = reflect.ValueOf(n)
 		}
-		d.value(path+"."+clip(name), entries[name], value)
+		d.value(path+"."+excerpt.Value(name), entries[name], value)
 		out.SetMapIndex(key, value)
 	}
 	return ok
-}
-
-// clip shortens text from a file for an error message.
-func clip(text string) string {
-	const most = 60 // characters
-	if short := fmt.Sprintf("%.*s", most, text); short != text {
-		return short + "…"
-	}
-	return text
 }
 
 // encode converts a typed value to its JSON value, the inverse of decode.

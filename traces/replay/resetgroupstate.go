@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"purgelab/internal/excerpt"
 	"purgelab/traces/behaviours"
 )
 
@@ -71,7 +72,7 @@ func (s *resetGroupState) check(g *group) error {
 		err = cmp.Or(err, checkMembers(g, "given", s.Given))
 	}
 	if _, ok := s.Rep[s.Leader]; !ok {
-		err = cmp.Or(err, malformed("state.leader", "cannot be "+clip(s.Leader)))
+		err = cmp.Or(err, malformed("state.leader", "cannot be "+excerpt.Value(s.Leader)))
 	}
 	return err
 }

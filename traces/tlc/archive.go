@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"purgelab/internal/excerpt"
 )
 
 // A short run of TLC spends most of its time loading classes. Java can load them faster from a
@@ -121,7 +123,7 @@ func writeArchive(ctx context.Context, tool Tool, dir, made string) error {
 		return err
 	}
 	if !bytes.Contains(out, []byte("No error has been found")) {
-		return fmt.Errorf("tlc: %s", clip(string(out), 200))
+		return fmt.Errorf("tlc: %s", excerpt.Head(string(out), 200))
 	}
 	_, err = os.Stat(made)
 	return err

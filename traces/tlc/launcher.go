@@ -7,6 +7,8 @@ import (
 	"encoding/hex"
 	"os"
 	"path/filepath"
+
+	"github.com/google/renameio/v2"
 )
 
 // launcherJar holds the compiled classes of the directory launcher, so that neither a build nor a run
@@ -27,16 +29,7 @@ func installLauncher(dir string) (string, error) {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return "", err
 	}
-	scratch, err := os.MkdirTemp(dir, "launcher-")
-	if err != nil {
-		return "", err
-	}
-	defer os.RemoveAll(scratch)
-	written := filepath.Join(scratch, "launcher.jar")
-	if err := os.WriteFile(written, launcherJar, 0o666); err != nil {
-		return "", err
-	}
-	if err := os.Rename(written, path); err != nil {
+	if err := renameio.WriteFile(path, launcherJar, 0o666); err != nil {
 		return "", err
 	}
 	return filepath.EvalSymlinks(path)

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"purgelab/internal/java"
 )
 
 var compile = flag.Bool("compile", false, "rebuild launcher.jar with javac")
@@ -42,7 +44,7 @@ func compileLauncher(t *testing.T, sources []string, comment string) []byte {
 	found, err := findJar(t.Context(), cacheDir(t), os.Stderr)
 	require.NoError(t, err)
 	// Inline string concatenation starts faster than the default, which generates classes at run time.
-	flags := []string{"--release", fmt.Sprint(oldestJava), "-XDstringConcat=inline", "-cp", found.Jar, "-d", classes}
+	flags := []string{"--release", fmt.Sprint(java.Oldest), "-XDstringConcat=inline", "-cp", found.Jar, "-d", classes}
 	out, err := exec.Command("javac", append(flags, sources...)...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"purgelab/internal/excerpt"
 )
 
 // Options say which module and configuration TLC checks, and how it is run.
@@ -249,7 +251,7 @@ func (r *reader) decide(c Config, simulated bool, stderr string) {
 		}
 		if r.violation.Number == msgAssertion {
 			_, argument, _ := strings.Cut(r.violation.Text, "\n")
-			res.Reason = "Assertion failed: " + clip(strings.Join(strings.Fields(argument), " "), 500)
+			res.Reason = "Assertion failed: " + excerpt.Line(argument, 500)
 		}
 		if r.badState != nil {
 			// The verdict stands; only the table is incomplete.
@@ -259,7 +261,7 @@ func (r *reader) decide(c Config, simulated bool, stderr string) {
 		undecided(strings.Join(strings.Fields(res.Errors[0]), " "))
 		if res.Code == CodeParse && len(res.Output) > 0 {
 			// SANY explains a parse error outside of the frames.
-			res.Reason += " " + clip(strings.Join(strings.Fields(strings.Join(res.Output, " ")), " "), 500)
+			res.Reason += " " + excerpt.Line(strings.Join(res.Output, " "), 500)
 		}
 	case res.Code == 0 && r.finished && (r.success || simulated):
 		res.Verdict = Pass

@@ -7,9 +7,8 @@ import (
 	"path/filepath"
 )
 
-// SyntaxTree parses a module of the directory dir in a shared JVM, and returns the elements of SANY's XML export.
-// It is several times faster than writing and reading that XML. The result is a list of items, each of which
-// ends with a NUL: "<name" opens an element, "=text" adds text to it, and an empty item closes it.
+// SyntaxTree parses a module of the directory dir in a shared JVM, and returns SANY's XML export of it.
+// It is several times faster than SANY's own command.
 //
 // The result is nil if the tool is not shared or the module has an error, which SANY's own commands can explain.
 func (t Tool) SyntaxTree(ctx context.Context, dir, module string) []byte {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"purgelab/internal/excerpt"
 )
 
 // Table prints a counterexample: one row per step with its action and only
@@ -25,7 +27,7 @@ func Table(steps []Step) string {
 	for i, s := range steps {
 		var changes []string
 		for _, c := range stepChanges(steps, i) {
-			changes = append(changes, clip(c.String(), 160))
+			changes = append(changes, excerpt.Head(c.String(), 160))
 		}
 		if len(changes) == 0 {
 			changes = []string{stillText(s)}
@@ -104,7 +106,7 @@ func actionText(steps []Step, i int) string {
 		for _, a := range s.Arguments {
 			parts = append(parts, a.Name+"="+a.Parsed().String())
 		}
-		return s.Action + "(" + clip(strings.Join(parts, " "), 100) + ")"
+		return s.Action + "(" + excerpt.Head(strings.Join(parts, " "), 100) + ")"
 	}
 	last, ok := s.Lookup("last")
 	if !ok || last.Shape != Record || s.Back > 0 {
@@ -126,13 +128,5 @@ func actionText(steps []Step, i int) string {
 	if len(parts) == 0 {
 		return s.Action
 	}
-	return s.Action + "(" + clip(strings.Join(parts, " "), 100) + ")"
-}
-
-func clip(s string, n int) string {
-	r := []rune(s)
-	if len(r) <= n {
-		return s
-	}
-	return string(r[:n-1]) + "…"
+	return s.Action + "(" + excerpt.Head(strings.Join(parts, " "), 100) + ")"
 }

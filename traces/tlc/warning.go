@@ -3,6 +3,8 @@ package tlc
 import (
 	"regexp"
 	"strings"
+
+	"purgelab/internal/excerpt"
 )
 
 // Warning is a message with which TLC points to a likely mistake, and then goes on.
@@ -18,7 +20,7 @@ var reChangedVariable = regexp.MustCompile(`variable (\w+)`)
 
 func warningOf(m Message) Warning {
 	text, _, _ := strings.Cut(m.Text, "(Use the -nowarning option")
-	w := Warning{Text: clip(strings.Join(strings.Fields(text), " "), 500)}
+	w := Warning{Text: excerpt.Line(text, 500)}
 	if at := reSpan.FindStringSubmatch(text); at != nil {
 		w.At = spanOf(at)
 	}

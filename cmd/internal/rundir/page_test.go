@@ -28,7 +28,7 @@ func TestReplayOfChecks(t *testing.T) {
 func TestViolationsArePlacedInTime(t *testing.T) {
 	r := Run{dir: t.TempDir()}
 	require.NoError(t, r.record.Settings.Complete())
-	require.NoError(t, os.WriteFile(filepath.Join(r.dir, run.TraceFile), []byte(`{"format":"purgelab-trace","version":1}
+	require.NoError(t, os.WriteFile(filepath.Join(r.dir, run.TraceFile), []byte(`{"format":"purgelab-trace","version":1,"design":"ordered","replicas":3,"partitions":2}
 {"t":3,"replica":1,"action":"Boot"}
 {"t":5,"replica":2,"partition":1,"action":"Boot"}
 {"t":6,"replica":3,"action":"Boot"}`), 0o644))

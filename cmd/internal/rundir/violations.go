@@ -87,13 +87,16 @@ func (r *Run) placeInTrace(v *report.Violation) {
 	}
 	rejected, _ := strconv.Atoi(m[1])
 	line := 1 // the header
-	// A read error is reported later, when the report page reads the trace again.
-	_ = r.scanTrace(func(e observe.Event) bool {
-		if line++; line == rejected {
-			*v = Rejected(*v, line, e)
+	for e, err := range r.events {
+		if err != nil {
+			return // reported later, when the page reads the trace again
 		}
-		return line < rejected
-	})
+		line++
+		if line == rejected {
+			*v = Rejected(*v, line, e)
+			return
+		}
+	}
 }
 
 // Rejected returns a copy of the violation v that points at the trace event which the specification

@@ -85,3 +85,24 @@ func TestReplyAgreesWithLibrary(t *testing.T) {
 		require.Equal(t, Encode(&reply), AppendReply(nil, &reply))
 	}
 }
+
+// BenchmarkRequestRoundTrip shows what the encoding in ops.go gains over the library's.
+func BenchmarkRequestRoundTrip(b *testing.B) {
+	request := op.Request{Kind: op.KindNamed("append"), Partition: 1, Payloads: []op.Payload{"m1", "m2", "m3"}}
+	b.Run("direct", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			if _, ok := readRequest(AppendRequest(nil, &request)); !ok {
+				b.Fatal("the request is not read back")
+			}
+		}
+	})
+	b.Run("library", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			if err := Decode(Encode(&request), new(op.Request)); err != nil {
+				b.Fatal(err)
+			}
+		}
+	})
+}

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hbollon/go-edlib"
+
 	"purgelab/linearizability/internal/form"
 )
 
@@ -54,21 +56,7 @@ func resembles(got, want string) bool {
 
 // withinEdits reports whether n insertions, deletions, replacements or swaps turn a into b.
 func withinEdits(a, b string, n int) bool {
-	if len(a) > len(b)+n || len(b) > len(a)+n {
-		return false
-	}
-	for a != "" && b != "" && a[0] == b[0] {
-		a, b = a[1:], b[1:]
-	}
-	switch {
-	case a == "" || b == "":
-		return true
-	case n == 0:
-		return false
-	case len(a) > 1 && len(b) > 1 && a[0] == b[1] && a[1] == b[0] && withinEdits(a[2:], b[2:], n-1):
-		return true
-	}
-	return withinEdits(a[1:], b, n-1) || withinEdits(a, b[1:], n-1) || withinEdits(a[1:], b[1:], n-1)
+	return len(a) <= len(b)+n && len(b) <= len(a)+n && edlib.OSADamerauLevenshteinDistance(a, b) <= n
 }
 
 // HasField returns a function that reports whether map v has a field with a given name. The map's

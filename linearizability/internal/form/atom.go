@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"purgelab/internal/excerpt"
 )
 
 // number matches an EDN number as Clojure prints it, including ratios.
@@ -59,10 +61,7 @@ func (r *Reader) shown(word string) string {
 		c, _ := r.peek()
 		word = string(rune(c))
 	}
-	if len(word) > 30 {
-		word = word[:30] + "..."
-	}
-	return strconv.Quote(word)
+	return strconv.Quote(excerpt.Head(word, 30))
 }
 
 // atom reads a number, a keyword, a symbol, nil, true or false.

@@ -100,6 +100,9 @@ func TestBadPlans(t *testing.T) {
 		{`{"faults": [{"kind": "foreign-disk", "replicas": [1], "whose": "neighbour"}]}`, `whose "neighbour": expected one of [cluster partition replica]`},
 		{`{"faults": [{"kind": "replace-plane-disk", "replicas": [1, 2]}]}`, "replicas must list exactly one replica, not 2"},
 		{`{"faults": [{"kind": "power-loss", "replicas": [1], "at": -1}]}`, "at -1, for 0: times cannot be negative"},
+		{"{\"network\": {\"loss\": 0.1},\n\"faults\": [\n{\"at\": 1,\n\"loss\": 1}]}", `faults: plan:4: unknown field "loss"`},
+		{`{"faults": [{}, this is not read`, `faults: plan: fault 1: kind ""`},
+		{`{"faults": [{"kind": "process-crash", "replicas": [` + strings.Repeat("1,", 16) + `1]}]}`, "replicas has 17 entries, and the limit is 16"},
 		{"{\n\"fault\": []}", `faults: plan:2: unknown field "fault"`},
 	} {
 		_, err := Parse("plan", strings.NewReader(c.text), 3)

@@ -103,6 +103,9 @@ type Shows struct {
 // runs of millions of operations write.
 const maxPlanMiB = 256
 
+// maxListed limits the entries of Fault.Replicas, which may repeat a replica.
+const maxListed = 16
+
 // Parse reads a fault plan for a cluster of n replicas. The argument file is the name that appears
 // in errors.
 func Parse(file string, r io.Reader, n int) (*Plan, error) {
@@ -111,15 +114,25 @@ func Parse(file string, r io.Reader, n int) (*Plan, error) {
 		return nil, fmt.Errorf("faults: %s: %w", file, err)
 	}
 	p := new(Plan)
-	if err := strictjson.Decode(text, p); err != nil {
-		var e *strictjson.Error
-		errors.As(err, &e)
-		return nil, fmt.Errorf("faults: %s:%d: %w", file, e.Line, e.Err)
-	}
-	for i := range p.Faults {
-		if err := p.Faults[i].check(n); err != nil {
-			return nil, fmt.Errorf("faults: %s: fault %d: %w", file, i+1, err)
+	var invalid error
+	// Each fault is checked as it is read, so that invalid ones take no memory.
+	add := func(f Fault) error {
+		if err := f.check(n); err != nil {
+			invalid = fmt.Errorf("faults: %s: fault %d: %w", file, len(p.Faults)+1, err)
 		}
+		p.Faults = append(p.Faults, f)
+		return invalid
+	}
+	fields := struct {
+		*Plan
+		Faults strictjson.Each[Fault] `json:"faults"`
+	}{p, add}
+	err = strictjson.Decode(text, &fields)
+	if invalid != nil {
+		return nil, invalid
+	}
+	if e, ok := errors.AsType[*strictjson.Error](err); ok {
+		return nil, fmt.Errorf("faults: %s:%d: %w", file, e.Line, e.Err)
 	}
 	return p, nil
 }
@@ -134,6 +147,9 @@ func (f *Fault) check(n int) error {
 	k := f.Kind.spec()
 	if k.name == "" {
 		return fmt.Errorf("kind %q: expected one of %v", f.Kind, Kinds)
+	}
+	if len(f.Replicas) > maxListed {
+		return fmt.Errorf("replicas has %d entries, and the limit is %d", len(f.Replicas), maxListed)
 	}
 	for _, r := range f.Replicas {
 		if r < 0 || r > n {

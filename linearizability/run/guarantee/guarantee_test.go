@@ -310,7 +310,7 @@ func TestPolicies(t *testing.T) {
 func TestBadPlans(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{`{"faults": []}`, `w/x.json: the plan has no "shows" section`},
-		{`{"shows": {"class": "none", "properties": ["OffsetUnique"], "settings": {"sead": 1}}}`, `w/x.json: settings: json: unknown field "sead"`},
+		{`{"shows": {"class": "none", "properties": ["OffsetUnique"], "settings": {"sead": 1}}}`, `w/x.json: settings: unknown field "sead"`},
 		{`{"shows": {"class": "none", "properties": ["OffsetUnique"], "settings": {"replicas": 2}}}`, "w/x.json: settings: replicas 2"},
 		{`{"shows": {"class": "none", "properties": ["OffsetUnique"], "settings": {"design": "reset-record", "variant": "keep-floor,retry-sync"}}}`, "is not in the matrix"},
 		{`{"shows": {"class": "rain", "properties": ["OffsetUnique"], "settings": {}}}`, `class "rain" must be one of`},

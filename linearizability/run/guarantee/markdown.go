@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"purgelab/internal/cmdline"
+	"purgelab/internal/excerpt"
 	"purgelab/internal/tabular"
 	"purgelab/linearizability/run/faults"
 )
@@ -208,13 +209,7 @@ func (p *page) unasked(s Subject, classes []faults.Class) string {
 const maxTextLength = 260
 
 // clip reduces a text to one line of at most maxTextLength characters.
-func clip(s string) string {
-	s = strings.Join(strings.Fields(s), " ")
-	if r := []rune(s); len(r) > maxTextLength {
-		s = string(r[:maxTextLength]) + " …"
-	}
-	return s
-}
+func clip(s string) string { return excerpt.Line(s, maxTextLength) }
 
 // escape clips a text and escapes its Markdown syntax.
 func escape(s string) string {

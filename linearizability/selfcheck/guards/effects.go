@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"purgelab/internal/excerpt"
 )
 
 // The mutations of an effect, which is a value that an action stores.
@@ -94,7 +96,7 @@ func (f *effectFinder) valueEnd(from, limit int) int {
 // mutateValue mutates f.text[from:to], the new value of name. old is its old value, or "" in a new record.
 func (f *effectFinder) mutateValue(name, old string, from, to int) {
 	value := f.text[from:to]
-	label := name + " = " + clip(value, 60)
+	label := name + " = " + excerpt.Line(value, 60)
 	if old != "" && !strings.HasPrefix(value, "["+old+" EXCEPT") { // the paths of an EXCEPT have their own mutations
 		f.record(label, keptOld, from, to, old)
 	}

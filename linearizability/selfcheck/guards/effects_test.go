@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"purgelab/internal/excerpt"
 	"purgelab/internal/suite"
 	"purgelab/internal/tabular"
 )
@@ -127,7 +128,7 @@ Store(e) ==
 `
 	var got []string
 	for _, g := range findEffects("M", module) {
-		got = append(got, clip(module[g.from:g.to], 80)+" -> "+g.instead)
+		got = append(got, excerpt.Line(module[g.from:g.to], 80)+" -> "+g.instead)
 	}
 	require.Equal(t, []string{
 		"Max(@, e.o) -> @", "Max(@, e.o) -> (Max(@, e.o)) + 1", "Max(@, e.o) -> (Max(@, e.o)) - 1", "Max( -> Min(",

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/internal/excerpt"
 	"purgelab/internal/tabular"
 )
 
@@ -84,7 +85,7 @@ var detailsHeader = []string{"module", "definition", "guard", "mutation", "detec
 // cells returns the table cells that identify a mutation of the TLA+ specification in the Markdown
 // report: the module, the definition, the condition, and how the condition was changed.
 func (g *Guard) cells() []string {
-	return []string{g.Module, g.Name, "`" + clip(g.Text, 90) + "`", string(g.Change)}
+	return []string{g.Module, g.Name, "`" + excerpt.Line(g.Text, 90) + "`", string(g.Change)}
 }
 
 // parseHints reads an earlier mutation report, and returns the check that detected each mutation,
@@ -109,7 +110,7 @@ func parseHints(page string) map[string]string {
 // test that detected the mutation or, if none did, counts the tests that ran.
 func (x *Answer) describe(g *Guard) string {
 	if x.By != "" {
-		return fmt.Sprintf("%s: %s", x.By, clip(x.Says, 160))
+		return fmt.Sprintf("%s: %s", x.By, excerpt.Line(x.Says, 160))
 	}
 	out := fmt.Sprintf("none of %d", x.Asked)
 	if x.Senseless > 0 {
@@ -122,13 +123,4 @@ func (x *Answer) describe(g *Guard) string {
 		out += ". " + Why(g)
 	}
 	return out
-}
-
-// clip reduces s to one line and shortens it.
-func clip(s string, most int) string {
-	s = strings.Join(strings.Fields(s), " ")
-	if r := []rune(s); len(r) > most {
-		s = string(r[:most]) + "…"
-	}
-	return s
 }

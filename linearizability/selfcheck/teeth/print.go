@@ -2,6 +2,8 @@ package teeth
 
 import (
 	"fmt"
+
+	"purgelab/internal/text"
 )
 
 // Short says in a few words whether the checking method caught the defect, and how many runs, traces
@@ -12,9 +14,9 @@ func (c *Cell) Short() string {
 	case c.Layer == Spec && c.States > 0:
 		took = fmt.Sprintf(", %d states", c.States)
 	case c.Layer == Trace && c.Runs > 0:
-		took = ", " + count(c.Runs, "trace")
+		took = ", " + text.Plural(c.Runs, "trace")
 	case c.Runs > 0:
-		took = ", " + count(c.Runs, "run")
+		took = ", " + text.Plural(c.Runs, "run")
 	}
 	switch c.Outcome {
 	case NotExpected:
@@ -30,13 +32,6 @@ func (c *Cell) Short() string {
 		return "MISSED" + took
 	}
 	return string(c.Outcome) + took
-}
-
-func count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }
 
 // Header returns the column titles of the table that shows which methods caught which defects.
@@ -71,7 +66,7 @@ func (c *Control) String() string {
 	case Red:
 		outcome = "FAILED"
 	}
-	return fmt.Sprintf("%s: %s, %s", c.Of, count(c.Runs, what), outcome)
+	return fmt.Sprintf("%s: %s, %s", c.Of, text.Plural(c.Runs, what), outcome)
 }
 
 // Sum counts the required checks in the matrix, in total and by outcome. A check tests whether one

@@ -15,7 +15,7 @@ import tla2sany.semantic.ModuleNode;
 import tla2sany.xml.SymbolContext;
 import util.SimpleFilenameToStream;
 
-/** Writes the elements of SANY's XML export in the form that Tool.SyntaxTree describes. */
+/** Writes the elements of SANY's XML export, without the indentation and the validation that make its command slow. */
 final class SyntaxTree {
     private final StringBuilder out = new StringBuilder();
 
@@ -43,16 +43,14 @@ final class SyntaxTree {
     }
 
     private void write(Node element) {
-        out.append('<').append(element.getNodeName()).append('\0');
+        out.append('<').append(element.getNodeName()).append('>');
         for (Node child = element.getFirstChild(); child != null; child = child.getNextSibling()) {
             if (child.getNodeType() == Node.ELEMENT_NODE) {
                 write(child);
-            } else if (child.getNodeValue().indexOf('\0') < 0) {
-                out.append('=').append(child.getNodeValue()).append('\0');
             } else {
-                throw new IllegalArgumentException("a module contains a NUL character");
+                out.append(child.getNodeValue().replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;").replace("\r", "&#13;"));
             }
         }
-        out.append('\0');
+        out.append("</").append(element.getNodeName()).append('>');
     }
 }

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/google/renameio/v2"
+
 	"purgelab/traces/tlc"
 )
 
@@ -61,10 +63,7 @@ func Count(ctx context.Context, tool tlc.Tool, list []Model, cache string, o Opt
 		out[i] = Took{Model: c.Model.Name, Actions: Taken([]Outcome{c})}
 		text, err := json.Marshal(out[i])
 		if err == nil {
-			err = os.WriteFile(files[i]+".new", text, 0o644)
-		}
-		if err == nil {
-			err = os.Rename(files[i]+".new", files[i])
+			err = renameio.WriteFile(files[i], text, 0o644)
 		}
 		if err != nil {
 			problems = append(problems, fmt.Errorf("models: %w", err))

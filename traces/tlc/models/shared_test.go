@@ -44,7 +44,7 @@ func TestSharedJVMGivesTheSameResultsInAnyOrder(t *testing.T) {
 	}
 }
 
-// A shared JVM exports syntax trees in another format than SANY's command.
+// A shared JVM writes the XML of syntax trees without SANY's command.
 func TestSharedJVMGivesTheSameOutline(t *testing.T) {
 	suite.Integration(t)
 	r, err := readRevision(tankDir)

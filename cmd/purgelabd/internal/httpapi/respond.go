@@ -15,6 +15,7 @@ import (
 
 	"purgelab/cmd/purgelabd/internal/listen"
 	"purgelab/cmd/purgelabd/internal/server"
+	"purgelab/internal/excerpt"
 	"purgelab/model/op"
 )
 
@@ -158,9 +159,5 @@ func respond(w http.ResponseWriter, r response, err error) {
 
 // quote shortens and escapes a client's text for an error message.
 func quote(s string) string {
-	const limit = 64
-	if len(s) > limit {
-		return strconv.QuoteToASCII(s[:limit]) + "..."
-	}
-	return strconv.QuoteToASCII(s)
+	return strconv.QuoteToASCII(excerpt.Value(s))
 }

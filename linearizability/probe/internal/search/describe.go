@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/text"
 	"purgelab/linearizability/probe/internal/explain/group"
 	"purgelab/linearizability/probe/internal/plan/exhaustive"
 	"purgelab/linearizability/report"
@@ -22,7 +23,7 @@ func (r *SweepResult) Tally() string {
 		return n
 	}
 	failed, known := failures(r.Groups), failures(r.Known)
-	text := fmt.Sprintf("%d: %d pass, %d fail in %s", r.Probes, r.Passed, failed, plural(len(r.Groups), "group"))
+	text := fmt.Sprintf("%d: %d pass, %d fail in %s", r.Probes, r.Passed, failed, text.Plural(len(r.Groups), "group"))
 	if known > 0 {
 		text += fmt.Sprintf(", %d fail as known", known)
 	}
@@ -59,11 +60,11 @@ func (r *SweepResult) Coverage() (lines []report.Setting) {
 			add("", "%s", line)
 		}
 	}
-	for _, text := range slices.Sorted(maps.Keys(r.RaceErrors)) {
-		add("warning", "%s failed during a race: %s", plural(r.RaceErrors[text], "request"), text)
+	for _, line := range slices.Sorted(maps.Keys(r.RaceErrors)) {
+		add("warning", "%s failed during a race: %s", text.Plural(r.RaceErrors[line], "request"), line)
 	}
-	for _, text := range slices.Sorted(maps.Keys(r.Hangs)) {
-		add("warning", "%s hung between a failed call and the restart: %s", plural(r.Hangs[text], "request"), text)
+	for _, line := range slices.Sorted(maps.Keys(r.Hangs)) {
+		add("warning", "%s hung between a failed call and the restart: %s", text.Plural(r.Hangs[line], "request"), line)
 	}
 	if r.CatchUps.Snapshots > 0 {
 		add("snapshots", "%s", r.CatchUps)
@@ -76,13 +77,13 @@ func (r *SweepResult) Coverage() (lines []report.Setting) {
 
 // describeScope gives lengths in requests, because the steps of a printed script also include its faults and reads.
 func describeScope(s Scope) string {
-	scripts, complete := plural(s.Scripts, "script"), "up to "+plural(s.Steps, "request")
+	scripts, complete := text.Plural(s.Scripts, "script"), "up to "+text.Plural(s.Steps, "request")
 	share := fmt.Sprintf("%.0f%%", math.Floor(100*s.NextShare)) // never claims more than was done
 	switch protocol := s.Theme == string(exhaustive.Protocol); {
 	case protocol && s.Steps > 0:
-		return "all " + plural(s.Scripts, "case")
+		return "all " + text.Plural(s.Scripts, "case")
 	case protocol:
-		return fmt.Sprintf("%s, which is %s of all", plural(s.Scripts, "case"), share)
+		return fmt.Sprintf("%s, which is %s of all", text.Plural(s.Scripts, "case"), share)
 	case s.Calls != nil && s.Steps > 0:
 		return fmt.Sprintf("recorded the calls of %s; those with %s have had all their faults", scripts, complete)
 	case s.Calls != nil: // such a search tries new calls before it completes any script, so a share would say little
@@ -93,7 +94,7 @@ func describeScope(s Scope) string {
 		parts = append(parts, "all with "+complete)
 	}
 	if s.NextShare >= 0.01 {
-		parts = append(parts, share+" of those with "+plural(s.Steps+1, "request"))
+		parts = append(parts, share+" of those with "+text.Plural(s.Steps+1, "request"))
 	}
 	if s.NovelSteps > s.Steps+1 {
 		parts = append(parts, fmt.Sprint("a selection with up to ", s.NovelSteps))
@@ -102,11 +103,4 @@ func describeScope(s Scope) string {
 		return scripts + ", which do not cover any length completely"
 	}
 	return scripts + ", including " + strings.Join(parts, ", and ")
-}
-
-func plural(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
 }

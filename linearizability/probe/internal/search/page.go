@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"purgelab/internal/text"
 	"purgelab/internal/textfile"
 	"purgelab/linearizability/probe/internal/explain/bugreport"
 	"purgelab/linearizability/probe/internal/explain/group"
@@ -109,9 +110,9 @@ func (o overview) summary() report.Section {
 
 func (o overview) count(n int) string {
 	if o.Scopes == nil {
-		return plural(n, "probe")
+		return text.Plural(n, "probe")
 	}
-	return plural(n, "script")
+	return text.Plural(n, "script")
 }
 
 // probeDir returns the directory of a seed or a script, relative to that of the search.
@@ -178,7 +179,7 @@ func (o overview) groups(groups []*group.Group, verdict string) (cards []report.
 				continue
 			}
 			if s.Command = r.Command; r.Replays > 0 {
-				note += fmt.Sprintf(" This script failed in %d of %s.", r.Reproduced, plural(r.Replays, "replay"))
+				note += fmt.Sprintf(" This script failed in %d of %s.", r.Reproduced, text.Plural(r.Replays, "replay"))
 			}
 			if r.DiskReplay != nil {
 				note += fmt.Sprintf(" It ran on the simulated disk, and was %s.", r.DiskReplay)
@@ -207,7 +208,7 @@ func (o overview) undecided() (cards []report.Section) {
 		dir := o.probeDir(u.Seed)
 		s := o.card(dir, report.Undecided, u.Reason, dir)
 		if u.Similar > 0 {
-			s.Title += " and " + plural(u.Similar, "similar script")
+			s.Title += " and " + text.Plural(u.Similar, "similar script")
 		}
 		cards = append(cards, s)
 	}

@@ -132,7 +132,7 @@ func export(ctx context.Context, tool tlc.Tool, sources map[string]string, modul
 	}
 	name := module + ".tla"
 	if tree := tool.SyntaxTree(ctx, dir, name); tree != nil {
-		return decodeTree(string(tree)), nil
+		return decode(tree)
 	}
 	// SANY unpacks the standard modules into java.io.tmpdir. Without -o it downloads a schema.
 	java := []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dfile.encoding=UTF-8", "-Djava.io.tmpdir=" + dir, "-cp", tool.Jar}

@@ -26,7 +26,7 @@ type element struct {
 func decode(text []byte) (*element, error) {
 	open := []*element{{}}
 	for in := xml.NewDecoder(bytes.NewReader(text)); ; {
-		token, err := in.Token()
+		token, err := in.RawToken()
 		if err == io.EOF {
 			return open[0].last(), nil
 		} else if err != nil {
@@ -38,28 +38,11 @@ func decode(text []byte) (*element, error) {
 			e := &element{tag: token.Name.Local}
 			parent.Children, open = append(parent.Children, e), append(open, e)
 		case xml.EndElement:
-			open = open[:len(open)-1]
+			open = open[:max(1, len(open)-1)]
 		case xml.CharData:
 			parent.Text += string(token)
 		}
 	}
-}
-
-// decodeTree parses the result of tlc.Tool.SyntaxTree.
-func decodeTree(tree string) *element {
-	open := []*element{{}}
-	for item := range strings.SplitSeq(strings.TrimSuffix(tree, "\x00"), "\x00") {
-		switch parent := open[len(open)-1]; {
-		case item == "":
-			open = open[:max(1, len(open)-1)]
-		case item[0] == '<':
-			e := &element{tag: item[1:]}
-			parent.Children, open = append(parent.Children, e), append(open, e)
-		default:
-			parent.Text += item[1:]
-		}
-	}
-	return open[0].last()
 }
 
 // all returns the descendants on a path of tags.

@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
 	"purgelab/internal/excerpt"
+	"purgelab/internal/java"
 	"purgelab/traces/tlc"
 )
 
@@ -27,13 +27,9 @@ type Server struct {
 // Command returns the java command up to the main class. The class path is the directory
 // jars or, if that is empty, the cached artifacts.
 func (s Server) Command(ctx context.Context, jars string, progress io.Writer) ([]string, error) {
-	java := "java"
-	if home := os.Getenv("JAVA_HOME"); home != "" {
-		java = filepath.Join(home, "bin", "java")
-	}
-	java, err := exec.LookPath(java)
+	program, _, err := java.Find(ctx, s.Name)
 	if err != nil {
-		return nil, fmt.Errorf("%s needs Java 17 or newer on PATH or in JAVA_HOME: %w", s.Name, err)
+		return nil, err
 	}
 	if jars == "" {
 		if jars, err = s.fetch(ctx, progress); err != nil {
@@ -42,7 +38,7 @@ func (s Server) Command(ctx context.Context, jars string, progress io.Writer) ([
 	}
 	// The process is short-lived, so the JVM is tuned for a quick start.
 	return []string{
-		java, "-Xmx" + s.Heap, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
+		program, "-Xmx" + s.Heap, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
 		"-Djava.net.preferIPv4Stack=true", "-Dorg.slf4j.simpleLogger.showDateTime=true", "-cp", filepath.Join(jars, "*"),
 	}, nil
 }
@@ -66,10 +62,6 @@ func (s Server) fetch(ctx context.Context, progress io.Writer) (string, error) {
 		return jars, err
 	}
 	cache := filepath.Dir(jars)
-	mvn, err := exec.LookPath("mvn")
-	if err != nil {
-		return "", fmt.Errorf("fetching %s needs Maven; install it, or pass a directory of jars as --server-bin: %w", s.Name, err)
-	}
 	if err := os.MkdirAll(cache, 0o755); err != nil {
 		return "", err
 	}
@@ -82,11 +74,9 @@ func (s Server) fetch(ctx context.Context, progress io.Writer) (string, error) {
 		return "", err
 	}
 	fmt.Fprintf(progress, "fetching %s with Maven into %s\n", s.Name, jars)
-	cmd := exec.CommandContext(ctx, mvn, "--batch-mode", "--quiet", "--strict-checksums",
-		"dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory=jars")
-	cmd.Dir = work
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("fetching %s with Maven: %w: %s", s.Name, err, excerpt.Message(string(out)))
+	err = java.Maven(ctx, work, "--strict-checksums", "dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory=jars")
+	if err != nil {
+		return "", fmt.Errorf("fetching %s: %s; or pass a directory of jars as --server-bin", s.Name, excerpt.Message(err.Error()))
 	}
 	if err := os.Rename(filepath.Join(work, "jars"), jars); err != nil && !errors.Is(err, os.ErrExist) {
 		return "", err
