@@ -69,6 +69,7 @@ var promises = map[string]string{
 	"EveryReplicaPurges":       "Once the restarts have ended, every replica has purged.",
 	"GroupRecovers":            "Once the restarts have ended, every op commits and every replica serves.",
 	"QuorumReturns":            "Once the restarts have ended, a majority serves, so that an op can commit.",
+	"QuorumStores":             "A message commits only if a majority will store it.",
 	"SameMessages":             "Replicas that have applied the same ops and purges show the same messages.",
 }
 

@@ -98,9 +98,12 @@ MayAccept == TRUE
 MayReply == FALSE
 
 (* The fix of the stall, for NeedsSnapshot: before the first commit, a replica adopts a
-   log whose ops all follow the purge. *)
+   log whose ops all follow the purge, unless its end is above the leader's. *)
 AllOpsFollowPurge(r) == replica[leader].gen >= replica[r].gen /\ replica[leader].floor = 0
-UnlessUncommitted(r) == replica[r].bootedPurged /\ ops # <<>> /\ ~(Commit = 0 /\ AllOpsFollowPurge(r))
+UnlessUncommitted(r) == replica[r].bootedPurged /\ ops # <<>> /\ ~(Commit = 0 /\ AllOpsFollowPurge(r) /\ ~Ahead(r))
+
+(* That fix without its last clause. *)
+EvenIfAhead(r) == replica[r].bootedPurged /\ ops # <<>> /\ ~(Commit = 0 /\ AllOpsFollowPurge(r))
 
 (* A change that is not enough, for MayAccept. *)
 MajorityServes == Majority(Serving)
@@ -231,7 +234,7 @@ PurgedAt(f, floor) == [f EXCEPT !.gen = intent, !.floor = floor, !.messages = {}
 
 (* State f after its next op. A replica that has purged skips a second op for that purge.
    One that has flushed more than the leader may have another message at the same offset.
-   It keeps both here, and its own in Iggy; SameMessages fails either way. *)
+   It keeps both here. Iggy keeps only its own, which QuorumStores takes into account. *)
 Applied(f) ==
     LET n == f.applied + 1
         g == [f EXCEPT !.applied = n]
@@ -361,6 +364,16 @@ SameMessages == \A r, s \in Serving :
     replica[r].applied = Commit /\ replica[s].applied = Commit /\ replica[r].gen = replica[s].gen =>
         \A m \in replica[r].messages : m \in replica[s].messages
 
+(* Replica r has another message at the offset of op n, or beyond it, so Iggy skips that op when it flushes. *)
+Clashes(r, n) ==
+    /\ ops[n] # PurgeOp /\ ~Skips(replica[r], n) /\ ops[n] \notin replica[r].messages
+    /\ \E m \in replica[r].messages : offset[m] >= offset[ops[n]]
+
+WillStore(n) == {r \in Serving : replica[r].held >= n /\ ~Clashes(r, n)}
+
+(* A message commits only if a majority will store it. *)
+QuorumStores == [][Acknowledge => Majority(WillStore(Commit + 1))]_vars
+
 CaughtUp(r) == r \in Serving /\ ~replica[r].waits /\ replica[r].applied = Commit
 
 Recovered == Commit = Len(ops) /\ \A r \in Replicas : ~Ahead(r) => CaughtUp(r)
@@ -450,6 +463,7 @@ NeverLeadsUnpurged == ~(ghost_reply.sent /\ ops = <<>> /\ {r \in Replicas : repl
 \* HARM AppendAfterReplySurvives: m \in replica[r].messages  m{m} was sent after the purge's reply and acknowledged, but replica {r} has purged it
 \* HARM SameMessages: m \in replica[s].messages  replicas {r} and {s} are both up to date, but only replica {r} shows m{m}
 \* HARM Recovered: Commit = Len(ops)  op {Len(ops)} is not committed, because neither follower will acknowledge it
+\* HARM QuorumStores: 2 * Cardinality(S) > Cardinality(Replicas)  op {Commit + 1} commits, but a follower of its quorum has another message at that offset, and will not store it
 \* HARM HasQuorum: Cardinality(Serving) >= 2  no follower serves, so the leader can commit no op
 \* HARM AllPurged: replica[r].gen = intent  a follower has not purged, and nothing makes it do so
 \* HARM NeverWritesBeforeFollowers: ~(ghost_restarts = 1)  all replicas have restarted
