@@ -121,8 +121,8 @@ func testWrongAnswers(t *testing.T, o Options) {
 			return 0, ""
 		}},
 		{"a poll at the first position of the deleted topic was answered ok", func(_ string, f fields) (int, string) {
-			if bytes.HasPrefix(f["at"], []byte(`"i`)) {
-				f["at"] = []byte("0")
+			if f["at"] != nil && f["incarnation"] == nil {
+				delete(f, "at")
 			}
 			return 0, ""
 		}},

@@ -96,8 +96,8 @@ func numbered(registration map[string]any) string {
 func TestContract(t *testing.T) {
 	c := start(t, ``)
 	c.op("append", `{"payloads":["a","",{"base64":"/1BMRQEB"}]}`, 200, `{"code":"ok","position":"i1:g0:0"}`)
-	c.op("poll", `{"at":"i1:g0:1"}`, 200, `{"next":"i1:g0:3","records":[{"offset":1,"payload":""},{"offset":2,"payload":{"base64":"/1BMRQEB"}}]}`)
-	c.op("poll", `{"key":"group-1","auto_commit":true,"max":1}`, 200, `{"records":[{"offset":0,"payload":"a"}]}`)
+	c.op("poll", `{"at":"i1:g0:1"}`, 200, `{"next":"i1:g0:3","records":[{"offset":1,"position":"i1:g0:1","payload":""},{"offset":2,"position":"i1:g0:2","payload":{"base64":"/1BMRQEB"}}]}`)
+	c.op("poll", `{"key":"group-1","auto_commit":true,"max":1}`, 200, `{"records":[{"offset":0,"position":"i1:g0:0","payload":"a"}]}`)
 	c.op("get-bookmark", `{"key":"group-1"}`, 200, `{"found":true,"position":"i1:g0:0"}`)
 	c.op("delete-bookmark", `{"key":"consumer-1"}`, 404, `{"code":"not-found","effect":"none"}`)
 	c.op("store-bookmark", `{"key":"consumer-1","at":3}`, 409, `{"code":"invalid-offset","start":0,"end":3}`)
@@ -115,13 +115,13 @@ func TestContract(t *testing.T) {
 	c.op("append", `{"payloads":["c"]}`, 200, `{"position":"i1:g2:0"}`)
 	c.op("append", once, 200, `{"position":"i1:g0:3"}`)
 	c.op("purge", purge, 200, `{"position":"i1:g2:0"}`)
-	c.op("poll", ``, 200, `{"records":[{"offset":0,"payload":"c"}]}`)
+	c.op("poll", ``, 200, `{"records":[{"offset":0,"position":"i1:g2:0","payload":"c"}]}`)
 	c.op("get-bookmark", `{"key":"consumer-1"}`, 200, `{"found":false,"position":null}`)
 	c.op("poll", `{"at":"i1:g0:0"}`, 409, `{"code":"stale-generation","position":"i1:g2:-1"}`)
 	c.op("rebuild", ``, 400, `{"error":"invalid topic: a single node has no peer to rebuild from"}`)
 	c.op("force-incarnation", `{"incarnation":1}`, 409, `{"code":"not-sealed","effect":"none"}`)
 	c.op("seal", `{"incarnation":1}`, 200, `{}`)
-	c.op("poll", `{"incarnation":2}`, 200, `{"position":"i2:g2:0","records":[{"offset":0,"payload":"c"}]}`)
+	c.op("poll", `{"incarnation":2}`, 200, `{"position":"i2:g2:0","records":[{"offset":0,"position":"i2:g2:0","payload":"c"}]}`)
 	c.op("purge", `{"incarnation":1}`, 409, `{"code":"stale-incarnation","end":1}`)
 }
 
@@ -145,7 +145,7 @@ func TestForceIncarnation(t *testing.T) {
 	c.check(r, 200, `{"dry_run":true,"incarnation":2,`+discards+`}`)
 	c.want("GET /leftovers", ``, 200, `{"leftovers":[]}`)
 	c.op("force-incarnation", `{"incarnation":1}`, 200, `{"dry_run":null,"incarnation":2,`+discards+`}`)
-	c.op("poll", `{"incarnation":2}`, 200, `{"records":[{"offset":0,"payload":"a"}]}`)
+	c.op("poll", `{"incarnation":2}`, 200, `{"records":[{"offset":0,"position":"i2:g0:0","payload":"a"}]}`)
 
 	var left []any
 	for end := time.Now().Add(servertest.Patience); len(left) == 0 && time.Now().Before(end); time.Sleep(20 * time.Millisecond) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -126,28 +125,6 @@ func optional[T any](to **T, parse func(string) (T, error)) field {
 		v, err := parse(s)
 		return &v, err
 	})
-}
-
-// parsePosition parses a position in a partition, such as "i1:g0:42" (incarnation, purge generation
-// and offset). It accepts only the canonical form that Position.String prints.
-func parsePosition(s string) (op.Position, error) {
-	p, err := op.ParsePosition(s)
-	if err != nil || p.String() != s {
-		return p, fmt.Errorf("expected a position such as \"i1:g0:42\", got %s", quote(s))
-	}
-	return p, nil
-}
-
-// positionOrOffset returns a decoder for the request field that gives a position in a partition,
-// which it stores in r. The value is a string such as "i1:g0:5" (incarnation, purge generation and
-// offset), or a number, which is an offset alone.
-func positionOrOffset(r *op.Request) field {
-	return func(d *jsontext.Decoder) error {
-		if r.Bare = d.PeekKind() == '0'; r.Bare {
-			return integer(&r.At.Offset, math.MinInt64, math.MaxInt64)(d)
-		}
-		return text(&r.At, parsePosition)(d)
-	}
 }
 
 func parseKey(s string) (op.Key, error) {

@@ -88,7 +88,7 @@ func TestRefusedPurgesHaveNoEffect(t *testing.T) {
 	chunked := func(body string) io.Reader { return io.MultiReader(strings.NewReader(body)) }
 	c.check(c.try(purge, chunked("{}"+strings.Repeat(" ", httpapi.MaxBodyBytes-1)), nil), 413, refused)
 
-	c.check(c.try("POST "+partition+"poll", chunked(`{"at":0}`), nil), 200, `{"records":[{"offset":0,"payload":"a"}]}`)
+	c.check(c.try("POST "+partition+"poll", chunked(`{"at":0}`), nil), 200, `{"records":[{"offset":0,"position":"i1:g0:0","payload":"a"}]}`)
 	c.awaitMemory(func(n float64) bool { return n == 0 })
 }
 

@@ -60,11 +60,12 @@ func (s *Server) operate(c *call) (response, error) {
 	case op.Append:
 		run = s.append
 	}
-	answer, err := run(c, topic, partition, request)
+	answer, err := run(c, topic, partition, &request.Request)
 	if err != nil {
 		return nil, err
 	}
-	r := newReply(request, &answer.Reply)
+	r := newReply(&request.Request, &answer.Reply)
+	request.explainStale(&answer.Reply, &r.outcome)
 	if answer.Reply.Code == op.NotLeader {
 		s.redirect(c, r, answer.Leader)
 	}
@@ -125,7 +126,7 @@ func newReply(request *op.Request, from *op.Reply) *reply {
 	case op.Poll:
 		next := from.Position
 		next.Offset += op.Offset(len(from.Records))
-		r.Records = &records{from.Position.Offset, from.Records}
+		r.Records = &records{from.Position, from.Records}
 		r.Position, r.Next = from.Position.String(), next.String()
 	case op.GetBookmark, op.ListOffsets:
 		if r.Found = &from.Found; from.Found {

@@ -40,7 +40,7 @@ func (s *Server) poll(c *call, topic string, partition int, request *op.Request)
 
 // records are the result of a poll. They are decoded one at a time while they are written.
 type records struct {
-	first op.Offset
+	first op.Position
 	list  []op.Record
 }
 
@@ -48,6 +48,7 @@ type records struct {
 // producers can have a key, headers or a null payload.
 type record struct {
 	Offset    op.Offset    `json:"offset"`
+	Position  string       `json:"position"`
 	Timestamp op.Timestamp `json:"timestamp"`
 	Payload   payload      `json:"payload"`
 	Key       payload      `json:"key,omitzero"`
@@ -59,9 +60,10 @@ func (r *records) MarshalJSONTo(e *jsontext.Encoder) error {
 	if err := e.WriteToken(jsontext.BeginArray); err != nil {
 		return err
 	}
-	for i, stored := range r.list {
+	at := r.first
+	for _, stored := range r.list {
 		m, err := envelope.Decode(stored)
-		out := record{Offset: r.first + op.Offset(i), Timestamp: m.Timestamp, Payload: m.Value, Key: m.Key}
+		out := record{Offset: at.Offset, Position: at.String(), Timestamp: m.Timestamp, Payload: m.Value, Key: m.Key}
 		for _, h := range m.Headers {
 			out.Headers = append(out.Headers, [2]payload{payload(h.Key), h.Value})
 		}
@@ -71,6 +73,7 @@ func (r *records) MarshalJSONTo(e *jsontext.Encoder) error {
 		if err := json.MarshalEncode(e, &out); err != nil {
 			return err
 		}
+		at.Offset++
 	}
 	return e.WriteToken(jsontext.EndArray)
 }

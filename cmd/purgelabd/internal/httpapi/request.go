@@ -16,13 +16,19 @@ const defaultPollRecords = 100
 // condition: curl -d @FILE, for example, sends an empty body if the file is missing.
 var errEmptyPurge = badRequest("a purge needs a body; send {} for an unconditional one")
 
+// request is a partition operation as a client sent it.
+type request struct {
+	op.Request
+	plainOffset bool // At was sent as an offset alone
+}
+
 // parseRequest parses the JSON body of a partition operation, such as an append or a poll. It refuses
 // every field that the operation would ignore.
-func parseRequest(kind op.Kind, body []byte) (*op.Request, error) {
+func parseRequest(kind op.Kind, body []byte) (*request, error) {
 	if kind == op.Purge && len(body) == 0 {
 		return nil, errEmptyPurge
 	}
-	r := &op.Request{Kind: kind}
+	r := &request{Request: op.Request{Kind: kind}}
 	allowed, required := requestFields(r)
 	given, err := decode(body, allowed)
 	if err != nil {
@@ -36,25 +42,25 @@ func parseRequest(kind op.Kind, body []byte) (*op.Request, error) {
 	}
 	switch kind {
 	case op.Append:
-		err = checkAppend(r)
+		err = checkAppend(&r.Request)
 	case op.Poll:
-		err = completePoll(r, has)
+		err = completePoll(&r.Request, has)
 	case op.ListOffsets:
 		if has("timestamp") != (r.Which == op.OffsetForTimestamp) {
 			err = badRequest(`"which": "timestamp" and the field timestamp go together`)
 		}
 	}
-	return r, cmp.Or(err, checkSession(r))
+	return r, cmp.Or(err, checkSession(&r.Request))
 }
 
 // requestFields returns the JSON keys that an HTTP request of kind r.Kind accepts, each with a
 // decoder that stores the value in r. It also returns the keys that are required.
-func requestFields(r *op.Request) (f fields, required []string) {
+func requestFields(r *request) (f fields, required []string) {
 	f = fields{"incarnation": integer(&r.Incarnation, 1, math.MaxUint32)}
 	switch r.Kind {
 	case op.Register, op.GetBookmark, op.ListOffsets:
 	default:
-		addSession(f, r)
+		addSession(f, &r.Request)
 	}
 	switch r.Kind {
 	case op.Append:

@@ -22,10 +22,11 @@ var validRequests = []struct {
 	{` {"expected":"i1:g2:3","session":4,"sequence":5} `, op.Request{Kind: op.Purge, Expected: &op.Position{Incarnation: 1, Generation: 2, Offset: 3}, Session: 4, Sequence: 5}},
 	{`{"payloads":["","é\u0000",{"base64":"/wA="}],"incarnation":2}`, op.Request{Kind: op.Append, Payloads: []op.Payload{"", "é\x00", "\xff\x00"}, Incarnation: 2}},
 	{`{}`, op.Request{Kind: op.Poll, Strategy: op.First, Max: 100}},
-	{`{"at":7,"max":1}`, op.Request{Kind: op.Poll, Strategy: op.AtOffset, At: op.Position{Offset: 7}, Bare: true, Max: 1}},
+	{`{"at":7,"max":1}`, op.Request{Kind: op.Poll, Strategy: op.AtOffset, At: op.Position{Incarnation: 1, Offset: 7}, Max: 1}},
 	{`{"timestamp":0}`, op.Request{Kind: op.Poll, Strategy: op.AtTimestamp, Max: 100}},
 	{`{"key":"group-3","auto_commit":true,"reset":"error"}`, op.Request{Kind: op.Poll, Key: op.Key{Kind: op.Group, ID: 3}, AutoCommit: true, Reset: op.Fail, Max: 100}},
-	{`{"at":"i1:g0:-1"}`, op.Request{Kind: op.DeleteRecords, At: op.Position{Incarnation: 1, Offset: -1}}},
+	{`{"at":"i2:g3:4"}`, op.Request{Kind: op.DeleteRecords, At: op.Position{Incarnation: 2, Generation: 3, Offset: 4}}},
+	{`{"at":-1}`, op.Request{Kind: op.DeleteRecords, At: op.Position{Offset: -1}, Bare: true}},
 	{`{"which":"timestamp","timestamp":9}`, op.Request{Kind: op.ListOffsets, Which: op.OffsetForTimestamp, Timestamp: 9}},
 }
 
@@ -47,6 +48,7 @@ var invalidRequests = []struct {
 	{op.Purge, `{"expected":"i1:g0:5"`, "unexpected EOF"},
 	{op.Purge, `{"session":1}`, "session and sequence go together"},
 	{op.DeleteRecords, `{}`, "needs the field at"},
+	{op.DeleteRecords, `{"at":"i1:g0:-1"}`, "comes from a refusal"},
 	{op.DeleteRecords, `{"at":1.5}`, "expected a whole number"},
 	{op.DeleteRecords, `{"at":9223372036854775808}`, "expected a whole number"},
 	{op.Append, `{"payloads":[]}`, "at least one message"},
@@ -69,7 +71,7 @@ func TestParseRequest(t *testing.T) {
 	for _, c := range validRequests {
 		got, err := parseRequest(c.want.Kind, []byte(c.body))
 		require.NoError(t, err, c.body)
-		require.Equal(t, c.want, *got, c.body)
+		require.Equal(t, c.want, got.Request, c.body)
 	}
 	for _, c := range invalidRequests {
 		_, err := parseRequest(c.kind, []byte(c.body))

@@ -69,7 +69,7 @@ var codes = map[op.Code]struct {
 	op.Mismatch:         {http.StatusConflict, "the partition does not end at the expected position"},
 	op.Gone:             {http.StatusGone, "the bookmark was raised, but the records were removed before they could be read"},
 	op.StaleSequence:    {http.StatusConflict, "the session has already used a higher sequence number"},
-	op.SessionExpired:   {http.StatusConflict, "the session is unknown, was evicted or is older than the topic; register again"},
+	op.SessionExpired:   {http.StatusConflict, "the session is unknown, was evicted or is older than the topic, so it cannot tell whether an earlier attempt took effect; register again for new requests"},
 	op.UnknownPartition: {http.StatusNotFound, "the topic or partition does not exist"},
 	op.PolicyViolation:  {http.StatusConflict, "the topic does not allow this operation"},
 	op.Transient:        {http.StatusServiceUnavailable, "the node is busy; try again"},

@@ -42,7 +42,7 @@ func TestNothingOfADeletedTopicWorksInItsSuccessor(t *testing.T) {
 				c.want("DELETE /topics/t", deletion, 409, expired)
 				c.op("get-bookmark", `{"key":"group-1"}`, 200, `{"found":false}`)
 				c.op("append", `{"payloads":["a","b"],`+fresh+`}`, 200, `{"position":"i2:g0:0"}`)
-				c.op("poll", ``, 200, `{"records":[{"offset":0,"payload":"a"},{"offset":1,"payload":"b"}]}`)
+				c.op("poll", ``, 200, `{"records":[{"offset":0,"position":"i2:g0:0","payload":"a"},{"offset":1,"position":"i2:g0:1","payload":"b"}]}`)
 				node.Stop()
 				node.Start()
 			}

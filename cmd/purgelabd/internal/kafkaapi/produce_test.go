@@ -87,7 +87,7 @@ func TestHTTPSharesTheLog(t *testing.T) {
 	w.do(produceRequest("t", newBatch(kmsg.Record{Key: []byte("k"), Value: []byte("from kafka"), TimestampDelta64: 5})))
 	post("append", `{"payloads": ["from http"]}`)
 
-	require.Contains(t, post("poll", `{"strategy": "first", "max": 1}`), `{"offset":0,"timestamp":5,"payload":"from kafka","key":"k"}`)
+	require.Contains(t, post("poll", `{"strategy": "first", "max": 1}`), `{"offset":0,"position":"i1:g0:0","timestamp":5,"payload":"from kafka","key":"k"}`)
 	r := recordsOf(t, fetched(w.do(fetchRequest("t", 1<<20, 1)))[0], 1)[0]
 	require.Equal(t, "from http", string(r.Value))
 	require.Nil(t, r.Key)

@@ -65,12 +65,35 @@ func (c *client) Close() {
 }
 
 func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, error) {
-	var r reply
-	var err error
 	if o.F == operation.Append {
 		c.stirSiblings(ctx)
 	}
-	req := c.operation(o.F, fieldsOf(o))
+	for {
+		r, err := c.run(ctx, o)
+		if !c.learnsGeneration(o, &r) {
+			return c.interpret(o, &r, err)
+		}
+	}
+}
+
+// learnsGeneration reports whether r refuses a plain offset because offsets have restarted, and notes the
+// current generation. The probe means the offset in whichever generation is current, so the request,
+// which had no effect, must be sent again with that generation.
+func (c *client) learnsGeneration(o *operation.Op, r *reply) bool {
+	if o.Ask.At == nil || !o.Ask.At.Bare() || r.Code != op.StaleGeneration.String() && r.Code != op.StaleIncarnation.String() {
+		return false
+	}
+	current, err := op.ParsePosition(r.Position)
+	if err != nil || uint32(current.Incarnation) != c.sessions.incarnation || current == c.sessions.generation {
+		return false
+	}
+	c.sessions.generation = current
+	return true
+}
+
+// run sends the request for o, in a session if the client uses them.
+func (c *client) run(ctx context.Context, o *operation.Op) (r reply, err error) {
+	req := c.operation(o.F, c.fieldsOf(o))
 	switch mutates := o.Ask.AutoCommit || o.F != operation.Poll && o.F != operation.GetBookmark && o.F != operation.ListOffsets; {
 	case o.F == operation.Purge && c.uses(adapter.TopicPurge) && c.purges.Add(1)%2 == 0:
 		r, err = c.purgeTopic(ctx)
@@ -81,7 +104,7 @@ func (c *client) Do(ctx context.Context, o *operation.Op) (operation.Answer, err
 	default:
 		r, err = c.send(ctx, req)
 	}
-	return c.interpret(o, &r, err)
+	return r, err
 }
 
 // interpret sorts a response into one of three cases: a reply for the checker to judge, an error
@@ -165,15 +188,20 @@ func (c *client) bare(f string, fields map[string]any) request {
 	return request{http.MethodPost, c.partitionPath(c.probed(), f), fields}
 }
 
-func fieldsOf(o *operation.Op) map[string]any {
+func (c *client) fieldsOf(o *operation.Op) map[string]any {
 	ask, fields := &o.Ask, map[string]any{}
 	if ask.Key != "" {
 		fields["key"] = ask.Key
 	}
-	if ask.At != nil && ask.At.Incarnation != 0 {
+	switch current := c.sessions.generation; {
+	case ask.At == nil:
+	case !ask.At.Bare():
 		fields["at"] = ask.At.String()
-	} else if ask.At != nil {
+	case ask.At.Offset < 0 || current.Incarnation == 0:
 		fields["at"] = ask.At.Offset
+	default:
+		current.Offset = op.Offset(ask.At.Offset)
+		fields["at"] = current.String()
 	}
 	if ask.Timestamp != nil {
 		fields["timestamp"] = *ask.Timestamp

@@ -30,6 +30,8 @@ const (
 type sessions struct {
 	incarnation       uint32 // the incarnation sent in the client's requests
 	partition, purger session
+	// generation is the position in the last refusal of a plain offset, or zero before the first.
+	generation op.Position
 	// retries is set if the client gives all its mutations sequence numbers and retries them.
 	retries bool
 }
