@@ -30,6 +30,7 @@ const (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
+	syscall.Umask(syscall.Umask(0) | 0o077) // the databases' native libraries create files for everyone to read
 	daemon.PadHeap()
 	os.Exit(execute(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }

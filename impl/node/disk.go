@@ -50,7 +50,7 @@ func OpenDisk(root string, boot uint64, wrap func(vfs.FS) vfs.FS) (*Disk, error)
 		fs = wrap(fs)
 	}
 	d := &Disk{FS: fs, flag: filepath.Join(root, fmt.Sprintf("sync-failed-%x", boot)), files: map[*diskFile]struct{}{}}
-	if d.lock, err = os.OpenFile(filepath.Join(root, lockFile), os.O_RDWR|os.O_CREATE, 0o644); err != nil {
+	if d.lock, err = os.OpenFile(filepath.Join(root, lockFile), os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 		return nil, err
 	}
 	if err = syscall.Flock(int(d.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
@@ -72,7 +72,7 @@ func (d *Disk) rebootNeeded() error {
 // matches ErrSyncFailed if the directory must not be used again before a reboot.
 func (d *Disk) Close(cause error) error {
 	if cause != nil && d.syncFailed.Load() {
-		cause = errors.Join(cause, d.rebootNeeded(), os.WriteFile(d.flag, nil, 0o644))
+		cause = errors.Join(cause, d.rebootNeeded(), os.WriteFile(d.flag, nil, 0o600))
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -132,7 +132,7 @@ func (f *diskFile) Close() error {
 // exists, because an earlier call may have crashed between the two steps. If root exists and the
 // parent is unreadable, it skips the fsync and assumes that someone else created root.
 func makeDir(root string) error {
-	err := os.Mkdir(root, 0o755)
+	err := os.Mkdir(root, 0o700)
 	existed := errors.Is(err, os.ErrExist)
 	if err != nil && !existed {
 		return err

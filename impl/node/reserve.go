@@ -84,7 +84,7 @@ func (r *Reserve) ballast() int64 {
 }
 
 func (r *Reserve) growBallast(from, to int64) error {
-	f, err := os.OpenFile(r.file, os.O_WRONLY|os.O_CREATE, 0o644)
+	f, err := os.OpenFile(r.file, os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
 	}

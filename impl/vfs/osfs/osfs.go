@@ -1,5 +1,6 @@
 // Package osfs implements vfs.FS on the real file system, below one root directory. It ignores
-// labels, and syncs with fdatasync, or with fsync where that is missing.
+// labels, and syncs with fdatasync, or with fsync where that is missing. Only their owner can access
+// the files and directories that it creates.
 package osfs
 
 import (
@@ -40,7 +41,7 @@ func (f *osFS) Create(_ vfs.Label, path string) (vfs.File, error) {
 func (f *osFS) Open(path string) (vfs.File, error) { return f.open(path, os.O_RDWR) }
 
 func (f *osFS) open(path string, flag int) (vfs.File, error) {
-	h, err := os.OpenFile(f.at(path), flag, 0o644)
+	h, err := os.OpenFile(f.at(path), flag, 0o600)
 	if err != nil {
 		return nil, wrap(err)
 	}
@@ -64,7 +65,7 @@ func (f *osFS) Remove(_ vfs.Label, path string) error { return wrap(os.Remove(f.
 
 // Mkdir implements vfs.FS.
 func (f *osFS) Mkdir(_ vfs.Label, path string) error {
-	err := os.Mkdir(f.at(path), 0o755)
+	err := os.Mkdir(f.at(path), 0o700)
 	if err != nil {
 		if st, e := os.Stat(f.at(path)); e == nil && st.IsDir() {
 			return nil

@@ -143,7 +143,7 @@ func (b *Broker) load() (err error) {
 	if err := b.trace.check(); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(filepath.Clean(c.Dir)), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(filepath.Clean(c.Dir)), 0o700); err != nil {
 		return err
 	}
 	b.reserve = node.NewReserve(c.Dir, c.ReserveBytes)

@@ -35,7 +35,7 @@ type traceOwner struct {
 // there so that it can be continued. Opening changes no existing file, because the file may belong to
 // a node that is still running.
 func OpenTraceFile(path string) (*TraceFile, error) {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	f := &TraceFile{File: file}
 	if !errors.Is(err, fs.ErrExist) {
 		return f, err
@@ -94,7 +94,7 @@ func (f *TraceFile) claim(c *Config, topic meta.Topic) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(f.Name()+".open", text, 0o644)
+	return os.WriteFile(f.Name()+".open", text, 0o600)
 }
 
 // release records that the trace has ended, so that no later process continues it.

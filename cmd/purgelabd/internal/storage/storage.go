@@ -106,7 +106,7 @@ func locateSlateDB(ctx context.Context, location string) (at slatedb.Location, e
 		if err != nil {
 			return at, err
 		}
-		if err := os.MkdirAll(dir, 0o755); err != nil {
+		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return at, err
 		}
 		return slatedb.Location{Dir: dir}, nil
@@ -148,5 +148,5 @@ func localPath(scheme, path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return path, os.MkdirAll(filepath.Dir(path), 0o755)
+	return path, os.MkdirAll(filepath.Dir(path), 0o700)
 }
