@@ -136,7 +136,7 @@ func (b *batchBuilder) add(offset op.Offset, r op.Record, reserve func(bytes int
 	if batch.NumRecords == 0 {
 		*batch = kmsg.RecordBatch{
 			FirstOffset: int64(offset), FirstTimestamp: int64(timestamp), MaxTimestamp: int64(timestamp),
-			Magic: 2, PartitionLeaderEpoch: -1, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
+			Magic: 2, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
 		}
 		growth = batchHeaderBytes
 	}
@@ -154,10 +154,11 @@ func (b *batchBuilder) add(offset op.Offset, r op.Record, reserve func(bytes int
 
 // bytes returns the encoded batch. If there are no records, it returns an empty slice rather than
 // nil, because Kafka clients reject a null records field.
-func (b *batchBuilder) bytes() []byte {
+func (b *batchBuilder) bytes(leaderEpoch int32) []byte {
 	if b.batch.NumRecords == 0 {
 		return []byte{}
 	}
+	b.batch.PartitionLeaderEpoch = leaderEpoch
 	return sealBatch(b.batch)
 }
 

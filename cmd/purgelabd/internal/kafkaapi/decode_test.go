@@ -52,7 +52,7 @@ func TestInvalidBatches(t *testing.T) {
 		_, err := decodeBatch(sealBatch(b), false, time.Now(), newLease())
 		require.ErrorContains(t, err, want)
 	}
-	one := build(t, "a").bytes()
+	one := build(t, "a").bytes(0)
 	for _, raw := range [][]byte{nil, one[:len(one)-1], slices.Concat(one, one)} {
 		_, err := decodeBatch(raw, false, time.Now(), newLease())
 		require.ErrorContains(t, err, "exactly one complete batch")
@@ -75,7 +75,7 @@ func FuzzBatch(f *testing.F) {
 		if err != nil {
 			return
 		}
-		fetched := kmsg.FetchResponseTopicPartition{RecordBatches: build(t, req.Payloads...).bytes()}
+		fetched := kmsg.FetchResponseTopicPartition{RecordBatches: build(t, req.Payloads...).bytes(0)}
 		got, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{}, &fetched, kgo.DefaultDecompressor(), nil)
 		require.NoError(t, got.Err)
 		require.Len(t, got.Records, int(count))
@@ -91,7 +91,7 @@ func FuzzBatch(f *testing.F) {
 // request that it accepts.
 func FuzzProduce(f *testing.F) {
 	req := kmsg.ProduceRequest{Acks: 1, Topics: []kmsg.ProduceRequestTopic{{
-		Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: build(f, "a").bytes()}, {Partition: 1}},
+		Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: build(f, "a").bytes(0)}, {Partition: 1}},
 	}}}
 	for _, req.Version = range []int16{0, 8} {
 		f.Add(uint8(req.Version), req.AppendTo(nil))

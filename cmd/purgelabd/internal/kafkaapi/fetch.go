@@ -28,7 +28,9 @@ type fetchedPartition struct {
 	maxBytes     int
 	start, end   op.Offset
 	records      batchBuilder
-	err          error
+	// diverging, if not nil, is sent in place of records: the offset lies beyond the end of the client's epoch.
+	diverging *kmsg.FetchResponseTopicPartitionDivergingEpoch
+	err       error
 }
 
 // fetch handles a Fetch request. It responds as soon as it has MinBytes of records, a partition has
@@ -51,10 +53,15 @@ func (r *request) fetch(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) {
 				continue
 			}
 			f := &fetchedPartition{offset: offset, next: offset, maxBytes: int(p.PartitionMaxBytes)}
-			if f.target, f.err = r.resolve(name); f.err == nil {
-				known = append(known, f)
+			if f.target, f.err = r.resolveAt(name, p.CurrentLeaderEpoch); f.err == nil {
+				f.err = r.checkDivergence(f, p.LastFetchedEpoch)
 			}
-			byName[name], done = f, done || f.err != nil
+			byName[name] = f
+			if f.err == nil && f.diverging == nil {
+				known = append(known, f)
+			} else {
+				done = true
+			}
 		}
 	}
 	for total := 0; len(known) > 0; r.awaitRecords(waiting, known) {
@@ -149,9 +156,13 @@ func (r *request) awaitRecords(ctx context.Context, partitions []*fetchedPartiti
 func (f *fetchedPartition) response() kmsg.FetchResponseTopicPartition {
 	p := kmsg.NewFetchResponseTopicPartition()
 	p.Partition, p.ErrorCode, p.HighWatermark, p.RecordBatches = f.index, codeOf(f.err), -1, []byte{}
-	if f.err == nil {
+	switch {
+	case f.err != nil:
+	case f.diverging != nil:
+		p.DivergingEpoch = *f.diverging
+	default:
 		p.HighWatermark, p.LastStableOffset, p.LogStartOffset = int64(f.end), int64(f.end), int64(f.start)
-		p.RecordBatches = f.records.bytes()
+		p.RecordBatches = f.records.bytes(epochOf(f.incarnation))
 	}
 	return p
 }

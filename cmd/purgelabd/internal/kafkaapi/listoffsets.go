@@ -31,7 +31,7 @@ func (r *request) listOffsets(req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffse
 			name, answer := partition{t.Topic, p.Partition}, &answers[i]
 			answer.Default()
 			answer.Partition = p.Partition
-			switch found, err := r.resolve(name); {
+			switch found, err := r.resolveAt(name, p.CurrentLeaderEpoch); {
 			case mentions[name] > 1:
 				answer.ErrorCode = kerr.InvalidRequest.Code
 			case p.Timestamp < earliestTimestamp:
@@ -43,6 +43,9 @@ func (r *request) listOffsets(req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffse
 					offset, timestamp, err := r.lookUp(ctx, found, op.Timestamp(p.Timestamp))
 					if answer.ErrorCode = codeOf(err); err == nil {
 						answer.Offset, answer.Timestamp = int64(offset), int64(timestamp)
+					}
+					if answer.Offset >= 0 {
+						answer.LeaderEpoch = epochOf(found.incarnation)
 					}
 				})
 			}

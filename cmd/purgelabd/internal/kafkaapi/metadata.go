@@ -14,8 +14,7 @@ import (
 	"purgelab/impl/replica"
 )
 
-// metadata handles a Metadata request. It omits leader epochs, which clients use to detect log
-// truncation, because a consumer only ever sees committed records.
+// metadata handles a Metadata request.
 func (r *request) metadata(req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	all := req.Topics == nil || req.Version == 0 && len(req.Topics) == 0
 	if all && !r.broker.Status().CaughtUp && r.sync() != nil {
@@ -118,7 +117,7 @@ func describeTopic(t server.Topic, brokers []kmsg.MetadataResponseBroker) kmsg.M
 	topic := kmsg.NewMetadataResponseTopic()
 	topic.Topic, topic.IsInternal = &t.Name, t.Name == OffsetsTopic
 	for _, p := range t.Partitions {
-		d := kmsg.MetadataResponseTopicPartition{Partition: int32(p.Index), Leader: int32(p.Leader), LeaderEpoch: -1}
+		d := kmsg.MetadataResponseTopicPartition{Partition: int32(p.Index), Leader: int32(p.Leader), LeaderEpoch: epochOf(p.Incarnation)}
 		for _, id := range p.Replicas {
 			d.Replicas = append(d.Replicas, int32(id))
 			if slices.ContainsFunc(brokers, func(b kmsg.MetadataResponseBroker) bool { return int(b.NodeID) == id }) {

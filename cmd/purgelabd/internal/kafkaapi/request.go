@@ -63,6 +63,8 @@ var apis = map[kmsg.Key]api{
 	kmsg.OffsetDelete:    {0, 0, (*request).groupRequest},
 	kmsg.DescribeGroups:  {0, 6, (*request).groupRequest},
 	kmsg.DeleteGroups:    {0, 2, (*request).groupRequest},
+
+	kmsg.OffsetForLeaderEpoch: {2, 4, handler((*request).offsetForLeaderEpoch)},
 }
 
 func handler[Req kmsg.Request, Resp kmsg.Response](f func(*request, Req, Resp)) func(*request, kmsg.Request) kmsg.Response {

@@ -9,6 +9,7 @@
 //
 //	server.go, conn.go, request.go   connections, framing, limits and the table of APIs
 //	partition.go                     reads of one partition, and the mapping of errors
+//	epochs.go                        leader epochs, by which consumers notice reused offsets
 //	batch.go, compression.go         Kafka's record batches
 //	metrics.go                       the result of a request, for Prometheus
 //	coordinator.go                   the driver of the group coordinator

@@ -21,7 +21,7 @@ var versions = map[kmsg.Key]int16{
 	kmsg.Produce: 8, kmsg.Fetch: 12, kmsg.ListOffsets: 6, kmsg.DeleteRecords: 2, kmsg.Metadata: 9, kmsg.CreateTopics: 6,
 	kmsg.DeleteTopics: 5, kmsg.InitProducerID: 4, kmsg.FindCoordinator: 3, kmsg.OffsetCommit: 8, kmsg.OffsetFetch: 7, kmsg.ApiVersions: 4,
 	kmsg.JoinGroup: 9, kmsg.SyncGroup: 5, kmsg.Heartbeat: 4, kmsg.LeaveGroup: 5, kmsg.OffsetDelete: 0, kmsg.ListGroups: 5,
-	kmsg.DescribeGroups: 6, kmsg.DeleteGroups: 2, kmsg.DescribeConfigs: 4, kmsg.DescribeCluster: 2,
+	kmsg.DescribeGroups: 6, kmsg.DeleteGroups: 2, kmsg.DescribeConfigs: 4, kmsg.DescribeCluster: 2, kmsg.OffsetForLeaderEpoch: 4,
 }
 
 // wire is a test's raw Kafka connection, without the retries and routing of a client library.
