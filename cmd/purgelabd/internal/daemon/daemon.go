@@ -127,6 +127,7 @@ func (d *Daemon) openBroker(ctx context.Context, config server.Config) (err erro
 	if url := d.flags.storage; url != "" {
 		db := &storage.Deferred{URL: url}
 		config.Store, config.StoreKind, d.closers = db, storage.Kind(url), append(d.closers, db.Close)
+		config.StoreSkipsFsync = storage.SkipsFsync(url)
 		config.OpenStore = func(check func(context.Context, store.Reader) error) error {
 			err := db.Open(ctx, check)
 			if err == nil {

@@ -156,6 +156,9 @@ func (b *Broker) load() (err error) {
 			return err
 		}
 	}
+	if err := b.checkDefaultPolicy(); err != nil {
+		return err
+	}
 	if b.identity, err = loadIdentity(b.disk, c.ID, c.nodes()); err != nil {
 		return err
 	}

@@ -139,6 +139,9 @@ func (b *Broker) newTopic(s *meta.TopicState) *topic {
 		name: s.Name, id: s.Topic, design: replica.Design(s.Spec.Design), compactOnly: s.Spec.CompactOnly, internal: s.Spec.Internal,
 		policy: replica.Policy{Messages: replica.Durability(s.Spec.Messages), Bookmarks: replica.Durability(s.Spec.Bookmarks)},
 	}
+	if !b.cfg.canKeep(t.policy) {
+		b.log.Warn("a power loss can lose this node's copy of the topic; move it to another engine", "topic", t.name, "error", errNoFsync)
+	}
 	fresh, formatted := true, b.identity.get().Formatted
 	for i, p := range s.Partitions {
 		t.partitions = append(t.partitions, b.newPartition(t, p.ID, i))

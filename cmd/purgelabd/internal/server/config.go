@@ -47,6 +47,8 @@ type Config struct {
 	// kind, which a data directory keeps for life. The caller closes the store after Close.
 	Store     store.Store
 	StoreKind string
+	// StoreSkipsFsync says that Store can lose its commits in a power loss; see durability.go.
+	StoreSkipsFsync bool
 	// OpenStore, if not nil, makes Store usable. It is called once the data directory is locked.
 	// If opening would fence another process, OpenStore must first call check and stop if it fails.
 	OpenStore func(check func(context.Context, store.Reader) error) error

@@ -96,6 +96,9 @@ func (b *Broker) CreateTopic(ctx context.Context, c TopicConfig) (Topic, error) 
 	if b.cfg.Store != nil && *c.Design == replica.ResetRecord {
 		return Topic{}, fmt.Errorf("%w: the reset-record design needs segment files, but this node stores messages in %s", ErrInvalid, b.cfg.StoreKind)
 	}
+	if err := b.checkPolicy(&c); err != nil {
+		return Topic{}, err
+	}
 	if err := b.refuseCollision(ctx); err != nil {
 		return Topic{}, err
 	}

@@ -36,7 +36,7 @@ func newBench(b *testing.B, db storagetest.Database) *bench {
 	x := &bench{b: b}
 	x.broker = servertest.Start(b, servertest.Options{
 		Args: func(int) []string {
-			return []string{"--storage", db.URL(), "--design", "advance"}
+			return append(storageArgs(db.URL()), "--design", "advance")
 		},
 		Configure: func(c *server.Config) { c.Store = watchedStore{c.Store, &x.removed} },
 	}).Nodes[0].Broker

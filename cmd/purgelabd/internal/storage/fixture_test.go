@@ -18,6 +18,7 @@ import (
 
 	"purgelab/cmd/purgelabd/internal/server"
 	"purgelab/cmd/purgelabd/internal/servertest"
+	"purgelab/cmd/purgelabd/internal/storage"
 	"purgelab/cmd/purgelabd/internal/storage/layout"
 	"purgelab/cmd/purgelabd/internal/storage/storagetest"
 	"purgelab/impl/storage/engine/store"
@@ -55,7 +56,18 @@ func (b *backend) args() []string {
 	if b.db == nil {
 		return nil
 	}
-	return []string{"--storage", b.db.URL()}
+	return storageArgs(b.db.URL())
+}
+
+// storageArgs returns the flags of a node that uses the database at url.
+func storageArgs(url string) []string { return append(policyArgs(url), "--storage", url) }
+
+// policyArgs returns the flags that lower a node's default durability to what its database can keep.
+func policyArgs(url string) []string {
+	if storage.SkipsFsync(url) {
+		return []string{"--messages=replicated", "--bookmarks=replicated"}
+	}
+	return nil
 }
 
 func (b *backend) inMemory() bool { return b.engine.Name == "memory" }

@@ -110,3 +110,9 @@ func TestOpenFiles(t *testing.T) {
 		require.Error(t, err, "a directory")
 	}
 }
+
+func TestOnlyLocalSlateDBSkipsFsync(t *testing.T) {
+	for url, want := range map[string]bool{"slatedb:db": true, "slatedb:///db": true, "slatedb:s3://bucket": false, "turso:db": false} {
+		require.Equal(t, want, storage.SkipsFsync(url), url)
+	}
+}

@@ -69,6 +69,7 @@ func probeEngine(t *testing.T, binary string, e storagetest.Engine, server *stor
 			var result *probe.Result
 			for ; o.Duration < 3*time.Minute; o.Duration *= 3 {
 				o.Out, o.Server.Storage = probeDir(t), probeURL(t, e)
+				o.Server.Args = policyArgs(o.Server.Storage)
 				var err error
 				result, err = probe.Run(t.Context(), o)
 				require.NoError(t, err)

@@ -20,6 +20,13 @@ func Kind(raw string) string {
 	return scheme
 }
 
+// SkipsFsync reports whether a --storage URL selects a database that can lose commits in a power loss.
+// SlateDB's library has no setting that makes it fsync a local directory, and it writes files in
+// the background, which a caller cannot fsync in the right order.
+func SkipsFsync(raw string) bool {
+	return Kind(raw) == "slatedb" && !strings.HasPrefix(raw, "slatedb:s3://")
+}
+
 // Redact returns a URL without its login and parameters, for logs.
 func Redact(raw string) string {
 	scheme, rest, _ := strings.Cut(raw, ":")
